@@ -1,4 +1,4 @@
-//! Reads a spreadsheet into rows, by its content and whatever its name: XLSX, XLS, an HTML table, Excel 2003 XML or CSV.
+//! Reads a spreadsheet into rows, by its content and whatever its name: XLSX, XLS, ODS, an HTML table, Excel 2003 XML or CSV.
 //!
 //! What a spreadsheet has damaged is marked, and never guessed. A file that is cut short or beyond the limits is refused whole.
 
@@ -7,6 +7,7 @@ mod cell;
 mod content;
 mod grid;
 mod html;
+mod ods;
 mod separated;
 #[cfg(test)]
 mod tests;
@@ -137,7 +138,7 @@ fn by_content(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
     let has_tags =
         ["<html", "<!doctype", "<table", "<meta", "<style", "<?xml", "</"].iter().any(|tag| head.contains(tag));
     if head.starts_with("mime-version:") {
-        Err(Unread::other_format())
+        Err(Unread::of_format("MHTML"))
     } else if !(head.starts_with('<') && has_tags) {
         separated::read(&text, grid)
     } else if head.contains("<workbook") || head.contains("<ss:workbook") {
@@ -201,6 +202,10 @@ impl Unread {
 
     fn other_format() -> Self {
         Self(msg!("import-other-format"), Some(msg!("hint-import-save-as")))
+    }
+
+    fn of_format(format: &str) -> Self {
+        Self(msg!("import-format-not-read", format), Some(msg!("hint-import-save-as")))
     }
 
     fn locked() -> Self {

@@ -11,6 +11,8 @@ const NO_TEXT_INPUTS: [&str; 8] = ["hidden", "checkbox", "radio", "button", "sub
 #[derive(Default)]
 pub(super) struct Content {
     text: String,
+    /// Whether that is more than spaces.
+    has_words: bool,
     /// The words on buttons, which count only where the cell has no others.
     buttons: String,
     title: Option<String>,
@@ -21,6 +23,8 @@ pub(super) struct Content {
     /// Text that is struck out, or a list of choices.
     unclear: Within,
     is_unclear: bool,
+    /// Within the reading that stands above Chinese characters.
+    is_phonetic: bool,
 }
 
 /// The name of an open element, and how many of that name are open from it inwards.
@@ -42,6 +46,9 @@ impl Content {
         if name == b"input" && !is_hidden && !NO_TEXT_INPUTS.contains(&small("type").as_str()) {
             self.write(&attribute(tag, "value").unwrap_or_default());
         }
+        if let b"rt" | b"rp" | b"rb" = name {
+            self.is_phonetic = name != b"rb";
+        }
         if !UNCLOSED.contains(&name) && !tag.self_closing {
             self.hidden.start(name, is_hidden);
             self.button.start(name, name == b"button");
@@ -52,20 +59,25 @@ impl Content {
     }
 
     pub(super) fn end(&mut self, name: &[u8]) {
+        self.is_phonetic &= !matches!(name, b"rt" | b"rp" | b"ruby");
         for within in [&mut self.hidden, &mut self.button, &mut self.unclear] {
             within.1 = within.1.saturating_sub(usize::from(within.0 == name));
         }
     }
 
     pub(super) fn write(&mut self, more: &str) {
+        if self.is_phonetic {
+            return;
+        }
         let has_words = !more.trim().is_empty();
         if self.hidden.is_open() {
             // Hidden text after the visible may be a key, or the rest of the value: Excel hides what overflows a column.
-            self.is_unclear |= has_words && !self.button.is_open() && !self.text.trim_end().is_empty();
+            self.is_unclear |= has_words && !self.button.is_open() && self.has_words;
         } else if self.button.is_open() {
             self.buttons.push_str(more);
         } else {
             self.is_unclear |= has_words && self.unclear.is_open();
+            self.has_words |= has_words;
             self.text.push_str(more);
         }
     }

@@ -21,7 +21,7 @@ pub(super) struct Grid<'a> {
 }
 
 /// What a file says of one cell.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Found {
     pub(super) at: Position,
     pub(super) cell: Option<Cell>,

@@ -9,6 +9,9 @@ use super::content::Content;
 use super::grid::{Found, Grid};
 use super::{COLUMNS_MAX, Unread};
 
+/// The tokenizer gives the content of these as text, and a browser shows none of it.
+const UNSEEN: [&[u8]; 6] = [b"script", b"style", b"noscript", b"noembed", b"noframes", b"iframe"];
+
 #[derive(Default)]
 struct Page {
     row: u32,
@@ -22,7 +25,7 @@ struct Page {
     open_tables: usize,
     /// Tables within a cell of data, which are only its text.
     inner_tables: usize,
-    is_in_script: bool,
+    is_unseen: bool,
 }
 
 pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
@@ -32,7 +35,7 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
         match token? {
             Token::StartTag(tag) => page.start(&tag, grid)?,
             Token::EndTag(tag) => page.end(&tag.name, grid)?,
-            Token::String(text) if !page.is_in_script => {
+            Token::String(text) if !page.is_unseen => {
                 // A line break of the source is a space to the reader. Other spaces may be part of a path.
                 for (index, line) in String::from_utf8_lossy(&text).replace('\u{a0}', " ").split('\n').enumerate() {
                     page.write(if index == 0 { "" } else { " " });
@@ -57,7 +60,7 @@ impl Page {
             content.start(tag);
         }
         match tag.name.as_slice() {
-            b"script" | b"style" => self.is_in_script = true,
+            name if UNSEEN.contains(&name) => self.is_unseen = true,
             b"br" | b"p" | b"div" | b"li" => self.write("\n"),
             b"a" => {
                 if let Some((found, _)) = self.open.as_mut().filter(|(found, _)| found.link.is_none()) {
@@ -75,6 +78,8 @@ impl Page {
                 self.end_row(grid)?;
                 self.open_tables += 1;
             }
+            // The group before may lack its end tag.
+            b"thead" | b"tbody" | b"tfoot" if self.inner_tables == 0 => self.end_group(grid)?,
             b"tr" => {
                 self.end_row(grid)?;
                 self.is_in_row = true;
@@ -84,8 +89,10 @@ impl Page {
                 while self.taken.get(&self.column).is_some_and(|last| *last >= self.row) {
                     self.column += 1;
                 }
-                let span = |name| attribute(name).and_then(|count| count.trim().parse().ok()).unwrap_or(1_u32).max(1);
-                let (at, width, rows_below) = ((self.row, self.column), span("colspan"), span("rowspan") - 1);
+                let span = |name| attribute(name).and_then(|count| count.trim().parse().ok()).unwrap_or(1_u32);
+                // A `rowspan` of 0 reaches to the end of its group of rows.
+                let rows_below = span("rowspan").checked_sub(1).unwrap_or(u32::MAX);
+                let (at, width) = ((self.row, self.column), span("colspan").max(1));
                 self.column = self.column.saturating_add(width).min(COLUMNS_MAX);
                 self.taken.extend((at.1..self.column).map(|column| (column, at.0.saturating_add(rows_below))));
                 let rows_below = if width == 1 { rows_below } else { 0 };
@@ -102,17 +109,15 @@ impl Page {
             content.end(name);
         }
         match name {
-            b"script" | b"style" => self.is_in_script = false,
+            name if UNSEEN.contains(&name) => self.is_unseen = false,
             b"table" if self.inner_tables > 0 => self.inner_tables -= 1,
             _ if self.inner_tables > 0 => {}
             b"td" | b"th" => self.end_cell(grid)?,
             b"tr" => self.end_row(grid)?,
-            // No merged cell reaches beyond these.
-            b"table" | b"thead" | b"tbody" => {
-                self.end_row(grid)?;
-                self.taken.clear();
-                grid.end_table()?;
-                self.open_tables = self.open_tables.saturating_sub(usize::from(name == b"table"));
+            b"thead" | b"tbody" | b"tfoot" => self.end_group(grid)?,
+            b"table" => {
+                self.end_group(grid)?;
+                self.open_tables = self.open_tables.saturating_sub(1);
             }
             _ => {}
         }
@@ -130,6 +135,13 @@ impl Page {
         let cell = content.cell();
         self.has_cells |= cell.is_some();
         grid.put(Found { cell, ..found })
+    }
+
+    /// No merged cell reaches beyond a group of rows.
+    fn end_group(&mut self, grid: &mut Grid<'_>) -> Result<(), Unread> {
+        self.end_row(grid)?;
+        self.taken.clear();
+        grid.end_table()
     }
 
     fn end_row(&mut self, grid: &mut Grid<'_>) -> Result<(), Unread> {

@@ -23,6 +23,18 @@ const XML: &str = r#"<?xml version="1.0" encoding="GBK"?><Workbook xmlns:ss="urn
     <Row ss:Index="4"><Cell ss:MergeAcross="1"/><Cell><Data ss:Type="Number">17.0</Data></Cell></Row></Table></Worksheet>
     <Worksheet><Table><Row><Cell><Data>x</Data></Cell></Row></Table><WorksheetOptions><Visible>SheetHidden</Visible></WorksheetOptions></Worksheet>
     </Workbook>"#;
+const ODS: &str = r#"<o:document-content><s:style s:name="h"><s:table-properties t:display="false"/></s:style><o:spreadsheet>
+    <t:table t:name="资料"><t:table-row><t:table-cell t:number-rows-spanned="2"><p>一&#20013;队</p></t:table-cell>
+    <t:table-cell><o:annotation><p>x</p></o:annotation><p><a x:href="http://old.example/a%20b.mp4?a=1&amp;b=2">下载</a></p></t:table-cell>
+    <t:table-cell o:value-type="date" o:date-value="2026-03-03"><p>3/3 0:00</p></t:table-cell>
+    <t:table-cell><p><s/>007</p></t:table-cell><t:table-cell t:number-columns-repeated="16000"/></t:table-row>
+    <t:table-row><t:covered-table-cell><p>x</p></t:covered-table-cell>
+    <t:table-cell t:formula='of:=HYPERLINK("..\2022\b.mp4";"甲&amp;乙")' o:value-type="string"><p>甲&amp;乙</p></t:table-cell>
+    <t:table-cell o:date-value="2026-03-03"><p>3月3日</p></t:table-cell><t:table-cell o:value="3.50203E+017"><p>3.50203E+17</p></t:table-cell>
+    </t:table-row><t:table-row/><t:table-row><t:table-cell t:number-columns-repeated="2"/>
+    <t:table-cell o:value="17"><p>17.00</p></t:table-cell></t:table-row><t:table-row t:number-rows-repeated="1048000"/></t:table>
+    <t:table t:style-name="h"><t:table-row><t:table-cell><p>x</p></t:table-cell></t:table-row></t:table>
+    </o:spreadsheet></o:document-content>"#;
 const CSV: &str = r#"一中队,"=HYPERLINK(""http://old.example/a%20b.mp4?a=1&b=2"",""下载"")",2026-03-03 00:00:00.000,="007"
 一中队,"=HYPERLINK(""..\2022\b.mp4"";""甲&乙"")",2026-03-03,3.50203E17
 
@@ -38,6 +50,19 @@ fn xlsx() -> Result<Vec<u8>, rust_xlsxwriter::XlsxError> {
     }
     sheet.write(0, 3, "007")?.write(1, 3, 3.50203e17)?.write(3, 2, 17)?;
     book.save_to_buffer()
+}
+
+fn zipped(parts: &[(&str, &str)]) -> Vec<u8> {
+    let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
+    for (name, text) in parts {
+        zip.start_file(*name, zip::write::SimpleFileOptions::default()).expect("begins");
+        zip.write_all(text.as_bytes()).expect("writes");
+    }
+    zip.finish().expect("ends").into_inner()
+}
+
+fn ods(content: &str) -> Vec<u8> {
+    zipped(&[("mimetype", ods::TYPE), ("content.xml", content)])
 }
 
 /// A workbook with one shared text, and one sheet of these records.
@@ -122,7 +147,7 @@ fn rows_keep_their_numbers_and_lost_texts_are_marked() {
 
 #[test]
 fn every_format_and_encoding_gives_the_same_cells_and_links() {
-    let mut files = vec![XLS.to_vec(), xlsx().expect("writes")];
+    let mut files = vec![XLS.to_vec(), xlsx().expect("writes"), ods(ODS)];
     for text in [HTML, XML, CSV] {
         let wide = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
         files.extend([text.into(), encoding_rs::GBK.encode(text).0.into_owned(), wide]);
@@ -167,7 +192,14 @@ fn a_file_that_is_not_read_has_its_own_cause() {
         (b"<table><td colspan=4000000000 rowspan=4000000000><td>a</table>", "100 columns"),
         (&locked.into_inner().into_inner(), "password"),
         (b"<html><frameset><frame src='a.files/sheet001.htm'></frameset></html>", "without a table"),
-        (b"MIME-Version: 1.0\n\n<table><td a=3D\"b\">", "is not XLSX"),
+        (b"MIME-Version: 1.0\n\n<table><td a=3D\"b\">", "saved as MHTML"),
+        (&zipped(&[("xl/workbook.bin", "")]), "saved as XLSB"),
+        (&zipped(&[("mimetype", ods::TYPE), ("META-INF/manifest.xml", "<m:encryption-data/>")]), "password"),
+        (
+            &ods(&ODS.replace("\"1048000\"/>", "\"1048000\"><t:table-cell><p>a</p></t:table-cell></t:table-row>")),
+            "10000 rows",
+        ),
+        (&ods(&ODS.replace("\"16000\"/>", "\"16000\"><p>a</p></t:table-cell>")), "100 columns"),
         (b"a\n\xd6\xd0\nb\xff\n", "line 3"),
     ] {
         assert!(cause(file).contains(words), "{words}: {}", cause(file));
@@ -177,7 +209,7 @@ fn a_file_that_is_not_read_has_its_own_cause() {
 
 #[test]
 fn a_file_that_is_cut_anywhere_gives_all_its_rows_or_is_refused() {
-    for file in [XLS, &xlsx().expect("writes"), HTML.as_bytes(), XML.as_bytes()] {
+    for file in [XLS, &xlsx().expect("writes"), &ods(ODS), HTML.as_bytes(), XML.as_bytes()] {
         let whole = rows(file);
         for cut in (30..file.len()).step_by(file.len() / 150).map(|end| &file[..end]) {
             assert!(!cause(cut).is_empty() || rows(cut) == whole, "{} of {}", cut.len(), file.len());
@@ -200,6 +232,9 @@ fn a_cell_of_a_web_page_is_what_its_reader_sees() {
         ("<td><s></s>A38 <button>查看</button>", "A38"),
         ("<td><button>A38</button>", "A38"),
         ("<td><input type=hidden value=7><input value=A39>", "A39"),
+        ("<td>A40<noscript><b>请启用脚本</b></noscript>", "A40"),
+        ("<td><ruby>鑫<rp>(<rt>xīn<rp>)</ruby>禾", "鑫禾"),
+        ("<td><ruby>鑫禾<span style='display:none'><rt>xinhe</rt></span></ruby>", "鑫禾"),
     ] {
         assert_eq!(rows(format!("<table>{cell}<td>b</table>").as_bytes()), [format!("1:{meant}|b")], "{cell}");
     }
@@ -215,4 +250,29 @@ fn a_number_whose_format_adds_words_is_marked() {
     assert_eq!(rows(&book.save_to_buffer().expect("saves")), ["1:?|?|17|17"]);
     let xml = XML.replace("Short Date", "0&quot;号&quot;").replace("/><Cell>", "/><Cell ss:StyleID=\"d\">");
     assert_eq!(rows(xml.as_bytes())[2], "4:?");
+}
+
+#[test]
+fn a_number_has_the_format_of_its_row_its_column_its_table_or_its_styles_parent() {
+    let styles = r#"<Style ss:ID="w"><NumberFormat ss:Format="0&quot;号&quot;"/></Style><Style ss:ID="child" ss:Parent="w"/>
+        <Style ss:ID="plain" ss:Parent="w"><NumberFormat/></Style><Style ss:ID="circle" ss:Parent="circle"/>"#;
+    let cells = r#"<Cell><Data ss:Type="Number">17</Data><PhoneticText>x</PhoneticText></Cell>"#.repeat(3);
+    for (before, meant) in [
+        (r#"<Table><Column ss:Index="2" ss:StyleID="w"/><Row>"#, "17|?|17"),
+        (r#"<Table><Column ss:Span="1"/><Column ss:StyleID="child"/><Row>"#, "17|17|?"),
+        (r#"<Table><Row ss:StyleID="child">"#, "?|?|?"),
+        (r#"<Table ss:StyleID="w"><Column ss:StyleID="plain"/><Row>"#, "17|?|?"),
+        (r#"<Table><Column ss:StyleID="w"/><Row ss:StyleID="circle">"#, "17|17|17"),
+    ] {
+        let sheet = format!("<Worksheet>{before}{cells}</Row></Table></Worksheet>");
+        let file = format!("<Workbook><Styles>{styles}</Styles>{sheet}</Workbook>");
+        assert_eq!(rows(file.as_bytes()), [format!("1:{meant}")], "{before}");
+    }
+    assert_eq!(rows(&ods(&ODS.replace("17.00", "城罚〔2026〕17号")))[2], "4:?");
+}
+
+#[test]
+fn a_rowspan_of_zero_reaches_to_the_end_of_its_group() {
+    let page = "<table><tbody><tr><td rowspan=0>一中队<td>a<tr><td>b<tr><td>c<tfoot><tr><td>合计<td>3</table>";
+    assert_eq!(rows(page.as_bytes()), ["1:一中队|a", "2:一中队|b", "3:一中队|c", "4:合计|3"]);
 }

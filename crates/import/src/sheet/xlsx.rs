@@ -1,4 +1,4 @@
-//! XLSX, cell by cell.
+//! XLSX, cell by cell, and the choice among the formats that are ZIP files too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Cursor, Read as _, Seek, SeekFrom};
@@ -8,7 +8,7 @@ use calamine::{DataRef, Reader as _, SheetType, SheetVisible, Style, Xlsx, XlsxF
 use quick_xml::events::Event;
 
 use super::grid::{self, Found, Grid, Position};
-use super::{Cell, Unread, cell};
+use super::{Cell, Unread, cell, ods};
 
 /// A file that cannot be read after its time, which ends whatever the library is doing with it.
 struct Timed<'a>(Cursor<&'a [u8]>, Instant);
@@ -31,7 +31,18 @@ pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
         io::copy(&mut part, &mut io::sink())?;
         left = part.limit().checked_sub(1).ok_or_else(|| limits.too_much_content())?;
     }
-    if ["content.xml", "xl/workbook.bin", "word/document.xml"].iter().any(|part| zip.by_name(part).is_ok()) {
+    let mut text_of = |part: &str| io::read_to_string(zip.by_name(part).ok()?).ok();
+    if text_of("mimetype").is_some_and(|kind| kind.starts_with(ods::TYPE)) {
+        if text_of("META-INF/manifest.xml").is_some_and(|parts| parts.contains("encryption-data")) {
+            return Err(Unread::locked());
+        }
+        return ods::read(&text_of("content.xml").ok_or_else(Unread::damaged)?, grid);
+    }
+    // The library gives neither its number formats nor its links, so a case number could be misread.
+    if zip.by_name("xl/workbook.bin").is_ok() {
+        return Err(Unread::of_format("XLSB"));
+    }
+    if ["content.xml", "word/document.xml"].iter().any(|part| zip.by_name(part).is_ok()) {
         return Err(Unread::other_format());
     }
     let mut book = Xlsx::new(Timed(Cursor::new(file), until))?;

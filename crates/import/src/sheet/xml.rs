@@ -1,29 +1,49 @@
 //! The XML workbooks of Excel 2003, which programs fill from a template.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use quick_xml::events::{BytesStart, Event};
 use quick_xml::{Reader, escape};
 
 use super::grid::{Found, Grid};
-use super::{Cell, Unread, cell};
+use super::{COLUMNS_MAX, Cell, Unread, cell};
 
-type Xml<'a> = Reader<&'a [u8]>;
+/// The style of all that names none, and the parent of every other.
+const DEFAULT_STYLE: &str = "Default";
+/// Parents may form a circle.
+const PARENTS_MAX: usize = 32;
+
+pub(super) type Xml<'a> = Reader<&'a [u8]>;
+
+/// By their ids.
+#[derive(Default)]
+struct Styles(BTreeMap<String, Style>);
+
+#[derive(Default)]
+struct Style {
+    parent: Option<String>,
+    format: Option<Format>,
+}
+
+/// What a number format makes of a value.
+#[derive(Clone, Copy, Default)]
+struct Format {
+    shows_clock: bool,
+    adds_words: bool,
+}
 
 pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
-    let (mut xml, mut style, mut clocks) = (reader(text), String::new(), BTreeSet::new());
-    let mut worded = BTreeSet::new();
+    let (mut xml, mut style, mut styles) = (reader(text), String::new(), Styles::default());
     loop {
         match xml.read_event()? {
             Event::Start(tag) => match tag.local_name().into_inner() {
-                "Style" => style = attribute(&tag, "ID").unwrap_or_default(),
+                "Style" => {
+                    style = attribute(&tag, "ID").unwrap_or_default();
+                    styles.0.insert(style.clone(), Style { parent: attribute(&tag, "Parent"), format: None });
+                }
                 "NumberFormat" => {
-                    let format = attribute(&tag, "Format").unwrap_or_default();
-                    if format == "General Date" || (format != "Short Date" && cell::shows_clock(None, &format)) {
-                        clocks.insert(std::mem::take(&mut style));
-                    } else if cell::adds_words(&format) {
-                        worded.insert(std::mem::take(&mut style));
-                    }
+                    let format = Format::of(&attribute(&tag, "Format").unwrap_or_default());
+                    styles.0.entry(std::mem::take(&mut style)).or_default().format = Some(format);
                 }
                 "Worksheet" => {
                     let span = xml.read_to_end(tag.name()).map_err(|_| Unread::damaged())?;
@@ -31,7 +51,7 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
                     // A sheet says only at its end that it is hidden.
                     if !["Visible>SheetHidden<", "Visible>SheetVeryHidden<"].iter().any(|mark| content.contains(mark)) {
                         grid.begin_sheet(&attribute(&tag, "Name").unwrap_or_default())?;
-                        sheet(reader(content), [&clocks, &worded], grid)?;
+                        sheet(reader(content), &styles, grid)?;
                     }
                 }
                 _ => {}
@@ -43,10 +63,28 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
     }
 }
 
-/// `clocks` are the styles that have hours, and `worded` those that add words.
-fn sheet(mut xml: Xml<'_>, [clocks, worded]: [&BTreeSet<String>; 2], grid: &mut Grid<'_>) -> Result<(), Unread> {
-    // The last row and column that are taken, from 1.
-    let (mut row, mut column) = (0_u32, 0_u32);
+impl Styles {
+    /// The format of a style, which is its parent's unless it has one of its own.
+    fn format(&self, id: &str) -> Format {
+        let line = std::iter::successors(self.0.get(id), |style| self.0.get(style.parent.as_ref()?));
+        line.take(PARENTS_MAX).chain(self.0.get(DEFAULT_STYLE)).find_map(|style| style.format).unwrap_or_default()
+    }
+}
+
+impl Format {
+    fn of(code: &str) -> Self {
+        Self {
+            shows_clock: code == "General Date" || (code != "Short Date" && cell::shows_clock(None, code)),
+            adds_words: cell::adds_words(code),
+        }
+    }
+}
+
+/// A cell without a style has that of its row, its column or its table, in this order.
+fn sheet(mut xml: Xml<'_>, styles: &Styles, grid: &mut Grid<'_>) -> Result<(), Unread> {
+    // The last row and column that are taken, and the last column that is described, from 1.
+    let (mut row, mut column, mut described) = (0_u32, 0_u32, 0_u32);
+    let (mut of_table, mut of_row, mut of_columns) = (styles.format(DEFAULT_STYLE), None, BTreeMap::new());
     loop {
         let tag = match xml.read_event()? {
             Event::Start(tag) => tag,
@@ -54,8 +92,18 @@ fn sheet(mut xml: Xml<'_>, [clocks, worded]: [&BTreeSet<String>; 2], grid: &mut 
             _ => continue,
         };
         let number = |name| attribute(&tag, name).map_or(Ok(0), |number| number.trim().parse::<u32>());
+        let own = attribute(&tag, "StyleID").map(|id| styles.format(&id));
         match tag.local_name().into_inner() {
-            "Row" => (row, column) = (number("Index")?.max(row.saturating_add(1)).saturating_add(number("Span")?), 0),
+            "Table" => of_table = own.unwrap_or(of_table),
+            "Column" => {
+                let first = number("Index")?.max(described.saturating_add(1));
+                described = first.saturating_add(number("Span")?);
+                of_columns.extend((first - 1..described.min(COLUMNS_MAX)).filter_map(|index| Some((index, own?))));
+            }
+            "Row" => {
+                row = number("Index")?.max(row.saturating_add(1)).saturating_add(number("Span")?);
+                (column, of_row) = (0, own);
+            }
             "Cell" => {
                 let (at, across) =
                     ((row.saturating_sub(1), number("Index")?.saturating_sub(1).max(column)), number("MergeAcross")?);
@@ -64,10 +112,9 @@ fn sheet(mut xml: Xml<'_>, [clocks, worded]: [&BTreeSet<String>; 2], grid: &mut 
                 let link = attribute(&tag, "HRef").or_else(|| Some(cell::hyperlink(formula.as_ref()?)?.0.to_owned()));
                 let cell = match data(&mut xml)? {
                     Some((kind, text)) => {
-                        let style = attribute(&tag, "StyleID");
-                        let [shows_clock, has_words] =
-                            [clocks, worded].map(|styles| style.as_ref().is_some_and(|id| styles.contains(id)));
-                        typed(&kind, &text, shows_clock).map(|cell| cell.worded(has_words && kind == "Number"))
+                        let format = own.or(of_row).or_else(|| of_columns.get(&at.1).copied()).unwrap_or(of_table);
+                        let has_words = format.adds_words && kind == "Number";
+                        typed(&kind, &text, format.shows_clock).map(|cell| cell.worded(has_words))
                     }
                     None => Cell::of_workbook(&calamine::Data::Empty, formula.as_deref(), false),
                 };
@@ -83,7 +130,9 @@ fn data(xml: &mut Xml<'_>) -> Result<Option<(String, String)>, Unread> {
     let (mut kind, mut text) = (None, String::new());
     loop {
         match xml.read_event()? {
-            Event::Start(tag) if tag.local_name().into_inner() == "Comment" => _ = xml.read_to_end(tag.name())?,
+            Event::Start(tag) if ["Comment", "PhoneticText"].contains(&tag.local_name().into_inner()) => {
+                xml.read_to_end(tag.name())?;
+            }
             Event::Start(tag) if tag.local_name().into_inner() == "Data" => {
                 kind = Some(attribute(&tag, "Type").unwrap_or_default())
             }
@@ -111,7 +160,7 @@ fn typed(kind: &str, text: &str, shows_clock: bool) -> Option<Cell> {
     })
 }
 
-fn reader(text: &str) -> Xml<'_> {
+pub(super) fn reader(text: &str) -> Xml<'_> {
     let mut xml = Reader::from_str(text);
     // Templates seldom escape the & in a shop's name.
     let config = xml.config_mut();
@@ -119,11 +168,11 @@ fn reader(text: &str) -> Xml<'_> {
     xml
 }
 
-fn attribute(tag: &BytesStart<'_>, name: &str) -> Option<String> {
+pub(super) fn attribute(tag: &BytesStart<'_>, name: &str) -> Option<String> {
     let found = tag.attributes().with_checks(false).flatten().find(|it| it.key.local_name().into_inner() == name)?;
     Some(unescaped(&found.value))
 }
 
-fn unescaped(text: &str) -> String {
+pub(super) fn unescaped(text: &str) -> String {
     escape::unescape(text).map_or_else(|_| text.to_owned(), Into::into)
 }

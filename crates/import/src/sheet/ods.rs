@@ -1,0 +1,162 @@
+//! The workbooks of LibreOffice.
+//!
+//! calamine reads them too, but it gives neither merged cells nor what a cell shows, and it keeps every repeated cell in memory.
+
+use std::collections::BTreeSet;
+
+use quick_xml::events::{BytesStart, Event};
+
+use super::grid::{Found, Grid};
+use super::xml::{Xml, attribute, reader, unescaped};
+use super::{Cell, Unread, cell};
+
+/// The content of the part `mimetype`.
+pub(super) const TYPE: &str = "application/vnd.oasis.opendocument.spreadsheet";
+/// Elements within a cell that are not its text.
+const BESIDE_TEXT: [&str; 6] = ["annotation", "ruby-text", "frame", "custom-shape", "control", "g"];
+
+/// What a cell shows.
+#[derive(Default)]
+struct Shown {
+    text: String,
+    link: Option<String>,
+}
+
+/// Reads the part `content.xml`.
+pub(super) fn read(content: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
+    let (mut xml, mut style, mut hidden, mut index) = (reader(content), None, BTreeSet::new(), 0_u32);
+    loop {
+        match xml.read_event()? {
+            Event::Start(tag) => match tag.local_name().into_inner() {
+                "style" => style = attribute(&tag, "name"),
+                "table-properties" if attribute(&tag, "display").as_deref() == Some("false") => {
+                    hidden.extend(style.take())
+                }
+                "table" if attribute(&tag, "style-name").is_some_and(|name| hidden.contains(&name)) => {
+                    xml.read_to_end(tag.name())?;
+                }
+                // A link to another workbook keeps a copy of its cells.
+                "dde-links" => _ = xml.read_to_end(tag.name())?,
+                "table" => {
+                    grid.begin_sheet(&attribute(&tag, "name").unwrap_or_default())?;
+                    index = 0;
+                }
+                "table-row" => {
+                    let rows = index..index.saturating_add(count(&tag, "number-rows-repeated")?);
+                    index = rows.end;
+                    let cells = row(&mut xml)?;
+                    // The empty rest of a sheet is one row, repeated a million times.
+                    for at in rows.take_while(|_| !cells.is_empty()) {
+                        cells.iter().try_for_each(|found| grid.put(Found { at: (at, found.at.1), ..found.clone() }))?;
+                    }
+                }
+                _ => {}
+            },
+            Event::End(tag) if tag.local_name().into_inner() == "spreadsheet" => return Ok(()),
+            Event::Eof => return Err(Unread::damaged()),
+            _ => {}
+        }
+    }
+}
+
+/// The cells that are not empty. One beyond the last column is enough for the grid to refuse the file.
+fn row(xml: &mut Xml<'_>) -> Result<Vec<Found>, Unread> {
+    let (mut cells, mut column) = (Vec::new(), 0_u32);
+    loop {
+        match xml.read_event()? {
+            Event::Start(tag) => {
+                let columns = column..column.saturating_add(count(&tag, "number-columns-repeated")?);
+                column = columns.end;
+                let Shown { text, link } = shown(xml)?;
+                // A merged cell can keep the values that it covers.
+                let cell = value(&tag, &text).filter(|_| tag.local_name().into_inner() == "table-cell");
+                if cell.is_none() {
+                    continue;
+                }
+                let formula = attribute(&tag, "formula").unwrap_or_default();
+                let link = link.or_else(|| Some(cell::hyperlink(formula.trim_start_matches("of:"))?.0.to_owned()));
+                let is_narrow = count(&tag, "number-columns-spanned")? == 1;
+                let rows_below = if is_narrow { count(&tag, "number-rows-spanned")? - 1 } else { 0 };
+                let found = Found { at: (0, 0), cell, link, rows_below };
+                let room = (super::COLUMNS_MAX as usize + 1).saturating_sub(cells.len());
+                cells.extend(columns.take(room).map(|column| Found { at: (0, column), ..found.clone() }));
+            }
+            Event::End(_) => return Ok(cells),
+            Event::Eof => return Err(Unread::damaged()),
+            _ => {}
+        }
+    }
+}
+
+/// Reads to the end of a cell.
+fn shown(xml: &mut Xml<'_>) -> Result<Shown, Unread> {
+    let (mut shown, mut depth) = (Shown::default(), 0_usize);
+    loop {
+        match xml.read_event()? {
+            Event::Start(tag) if BESIDE_TEXT.contains(&tag.local_name().into_inner()) => {
+                _ = xml.read_to_end(tag.name())?
+            }
+            Event::Start(tag) => {
+                depth += 1;
+                match tag.local_name().into_inner() {
+                    "p" | "line-break" if !shown.text.is_empty() => shown.text.push('\n'),
+                    "tab" => shown.text.push('\t'),
+                    "s" if shown.text.len() <= 2 * cell::BYTES_MAX => {
+                        shown.text += &" ".repeat((count(&tag, "c")? as usize).min(2 * cell::BYTES_MAX));
+                    }
+                    "a" => shown.link = shown.link.or_else(|| attribute(&tag, "href")),
+                    _ => {}
+                }
+            }
+            // Outside a paragraph, text is the indentation of the file.
+            Event::Text(part) if depth > 0 => shown.text.push_str(&part),
+            Event::CData(part) => shown.text.push_str(&part),
+            Event::GeneralRef(name) => shown.text.push_str(&unescaped(&format!("&{};", &*name))),
+            Event::End(_) if depth == 0 => return Ok(shown),
+            Event::End(_) => depth -= 1,
+            Event::Eof => return Err(Unread::damaged()),
+            _ => {}
+        }
+    }
+}
+
+fn value(tag: &BytesStart<'_>, shown: &str) -> Option<Cell> {
+    // LibreOffice calls an error a string, and says the truth in a second attribute of this name.
+    if tag
+        .attributes()
+        .with_checks(false)
+        .flatten()
+        .any(|it| it.key.local_name().into_inner() == "value-type" && ["error", "boolean"].contains(&&*it.value))
+    {
+        return Some(Cell::Failed);
+    }
+    if let Some(number) = attribute(tag, "value") {
+        let cell = number.parse().map_or(Cell::Failed, Cell::of_number);
+        let plain = shown.replace([',', ' '], "");
+        let shows_number = plain.is_empty() || plain.contains("E+") || plain.parse::<f64>().ok() == number.parse().ok();
+        return Some(cell.worded(!shows_number));
+    }
+    if let Some(time) = attribute(tag, "date-value").filter(|time| time.len() <= cell::BYTES_MAX) {
+        // Only what the cell shows tells midnight from a day without a time.
+        let clock = if time.contains('T') || !shown.contains([':', '时']) { "" } else { " 00:00:00.000" };
+        return Some(Cell::Time(time.replace('T', " ") + clock));
+    }
+    if let Some(span) = attribute(tag, "time-value") {
+        return Some(milliseconds(&span).map_or(Cell::Failed, Cell::Span));
+    }
+    let is_uncalculated = attribute(tag, "formula").is_some() && attribute(tag, "value-type").is_none();
+    Cell::of(shown).or_else(|| is_uncalculated.then_some(Cell::Failed))
+}
+
+/// Of a duration such as `PT08H30M00S`.
+fn milliseconds(span: &str) -> Option<i64> {
+    let (hours, rest) = span.strip_prefix("PT")?.split_once('H')?;
+    let (minutes, seconds) = rest.strip_suffix('S')?.split_once('M')?;
+    let [hours, minutes, seconds] = [hours, minutes, seconds].map(|part| part.parse::<f64>().ok());
+    Some(Cell::milliseconds((hours? * 60.0 + minutes?) * 60.0 + seconds?, 1000))
+}
+
+/// A count that is 1 unless the tag says more.
+fn count(tag: &BytesStart<'_>, name: &str) -> Result<u32, Unread> {
+    Ok(attribute(tag, name).map_or(Ok(1), |count| count.parse())?.max(1))
+}
