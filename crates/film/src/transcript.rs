@@ -3,17 +3,21 @@
 mod cue;
 
 use std::fmt::{self, Write as _};
+use std::fs::File;
+use std::io::Read as _;
 use std::path::Path;
 use std::str::FromStr;
 
 use strongroom_client::Failure;
+use strongroom_i18n::text_file;
 use strongroom_profile::derived::Method;
 use strongroom_types::message::MessageError;
-use strongroom_types::msg;
+use strongroom_types::{msg, with_causes};
 
 use crate::ffmpeg::{DerivedFile, Offset};
 
 pub const BYTES_MAX: u64 = 1 << 20;
+const PDF: &[u8] = b"%PDF-";
 pub const HEAD: &str = "WEBVTT";
 /// The tool that is sealed with a transcript for which a person answers.
 pub const BY_PERSON: &str = "written or confirmed by its sender 人工记录或核对";
@@ -45,11 +49,38 @@ enum Block {
 }
 
 impl Transcript {
+    /// Reads any form in which a transcript can be sealed: WebVTT, SRT, or lines as people type them.
+    pub fn read(text: &str) -> Result<Self, MessageError> {
+        if Self::has_cues(text) { Self::from_vtt(text) } else { text.parse() }
+    }
+
+    /// Refuses a file that could not be read back as a transcript once it is sealed. A PDF is shown as a paper.
+    pub fn check_file(path: &Path) -> Result<(), Failure> {
+        let mut head = Vec::new();
+        let read = File::open(path).and_then(|file| file.take(PDF.len() as u64).read_to_end(&mut head));
+        read.map_err(Failure::file("read", path))?;
+        if head == PDF {
+            return Ok(());
+        }
+        let checked = match text_file::read_up_to(path, usize::try_from(BYTES_MAX).expect("1 MiB")) {
+            Ok(text) => match Self::read(&text) {
+                Ok(transcript) if transcript.lines.is_empty() => Err(msg!("transcript-empty")),
+                Ok(_) => Ok(()),
+                Err(error) => Err(error.0),
+            },
+            Err(error) => Err(with_causes!(error)),
+        };
+        checked.map_err(|why| {
+            Failure::caused_by(msg!("transcript-not-sealed", path = path.display()), why)
+                .hint(msg!("hint-transcript-forms"))
+        })
+    }
+
     /// Reads WebVTT and SRT. A cue gives a line for each of its voices, and styles and settings are left out. The error
     /// names the first line that is in neither a cue nor a note.
     pub fn from_vtt(text: &str) -> Result<Self, MessageError> {
         let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n");
-        let (all, mut cues) = (text.lines().collect::<Vec<_>>(), Vec::<(&str, Vec<&str>)>::new());
+        let (all, mut cues) = (text.lines().collect::<Vec<_>>(), Vec::<(usize, Vec<&str>)>::new());
         let mut block = None;
         for (index, &line) in all.iter().enumerate() {
             let is_first = index == 0 || all[index - 1].trim().is_empty();
@@ -57,7 +88,7 @@ impl Transcript {
             let first_word = line.split_whitespace().next().unwrap_or_default();
             match block {
                 _ if line.contains("-->") => {
-                    cues.push((line, Vec::new()));
+                    cues.push((index, Vec::new()));
                     block = Some(Block::Cue);
                 }
                 _ if line.is_empty() => block = None,
@@ -65,14 +96,21 @@ impl Transcript {
                 Some(Block::Cue) => cues.last_mut().expect("one has begun").1.push(line),
                 Some(Block::Other) => {}
                 None if [HEAD, "NOTE", "STYLE", "REGION"].contains(&first_word) => block = Some(Block::Other),
-                None => return Err(unreadable(line)),
+                None => {
+                    return Err(
+                        msg!("transcript-line-outside-cue", number = index + 1, line = shortened(line)).into_error()
+                    );
+                }
             }
         }
         let mut lines = Vec::new();
-        for (times, said) in cues {
+        for (index, said) in cues {
+            let times = all[index];
             let at = |text: &str| text.split_whitespace().next()?.replace(',', ".").parse::<Offset>().ok();
             let span = times.split_once("-->").and_then(|(from, to)| at(from).zip(at(to)));
-            let (from, to) = span.ok_or_else(|| unreadable(times))?;
+            let (from, to) = span.ok_or_else(|| {
+                msg!("transcript-times-unreadable", number = index + 1, line = shortened(times)).into_error()
+            })?;
             lines.extend(cue::voices(&said.join(" ")).into_iter().map(|(speaker, words)| Line {
                 from,
                 to,
@@ -83,11 +121,16 @@ impl Transcript {
         Ok(Self { lines, is_draft: text.lines().any(|line| line == DRAFT) })
     }
 
-    /// Whether a text begins as WebVTT or SRT does.
+    /// Whether a text begins as a transcript does, in any of its forms.
     #[must_use]
     pub fn is_one(text: &str) -> bool {
+        Self::has_cues(text) || text.trim_start().lines().next().and_then(Line::typed).is_some()
+    }
+
+    /// Whether it begins as WebVTT or SRT does. An arrow among typed words makes no cue.
+    fn has_cues(text: &str) -> bool {
         let text = text.trim_start_matches('\u{feff}').trim_start();
-        text.starts_with(HEAD) || text.lines().take(2).any(|line| line.contains("-->"))
+        text.starts_with(HEAD) || text.lines().take(2).any(|line| line.contains("-->") && Line::typed(line).is_none())
     }
 
     #[must_use]
@@ -119,18 +162,25 @@ impl Transcript {
     }
 }
 
+impl Line {
+    fn typed(line: &str) -> Option<Self> {
+        let (times, said) = line.trim().split_once(char::is_whitespace)?;
+        let ((from, to), (speaker, words)) = (Offset::span(times)?, said.split_once([':', '：'])?);
+        let [speaker, words] = [speaker, words].map(|text| text.trim().to_owned());
+        Some(Self { from, to, speaker, words })
+    }
+}
+
 impl FromStr for Transcript {
     type Err = MessageError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let line = |line: &str| {
-            let (times, said) = line.split_once(char::is_whitespace)?;
-            let ((from, to), (speaker, words)) = (Offset::span(times)?, said.split_once([':', '：'])?);
-            let [speaker, words] = [speaker, words].map(|text| text.trim().to_owned());
-            Some(Line { from, to, speaker, words })
+        let line = |(text, number): (&str, usize)| {
+            Line::typed(text)
+                .ok_or_else(|| msg!("transcript-line-unreadable", number, line = shortened(text)).into_error())
         };
-        let lines = text.lines().map(str::trim).filter(|text| !text.is_empty());
-        let mut lines = lines.map(|text| line(text).ok_or_else(|| unreadable(text))).collect::<Result<Vec<_>, _>>()?;
+        let lines = text.lines().zip(1..).filter(|(text, _)| !text.trim().is_empty());
+        let mut lines = lines.map(line).collect::<Result<Vec<_>, _>>()?;
         lines.sort_by_key(|line| line.from);
         Ok(Self { lines, is_draft: false })
     }
@@ -144,8 +194,8 @@ impl fmt::Display for Transcript {
     }
 }
 
-fn unreadable(text: &str) -> MessageError {
-    msg!("transcript-line-unreadable", line = text.chars().take(60).collect::<String>()).into_error()
+fn shortened(line: &str) -> String {
+    line.trim().chars().take(60).collect()
 }
 
 #[cfg(test)]
@@ -172,6 +222,28 @@ mod tests {
             let typed: Transcript = format!("{times}　当事人：１，２").parse().expect(times);
             assert_eq!(typed.to_string(), "00:00:03.000-00:00:05.000 当事人：１，２\n");
         }
+    }
+
+    #[test]
+    fn a_file_that_could_not_be_read_back_is_refused_with_its_line() {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        let refusal = |text: &str| {
+            std::fs::write(&file, text).expect("writes");
+            Transcript::check_file(file.path()).err().map(|why| why.render(strongroom_i18n::Lang::En))
+        };
+        for (text, words) in [
+            ("1\n00:00:01,000 --> 00:00:02,000\n甲\n\n乙\n", "line 5 belongs to no cue"),
+            ("WEBVTT\n\n00:01.000 --> soon\n甲", "times in line 3"),
+            ("0:01-0:02 甲：喂\n\n后来", "line 3"),
+            ("WEBVTT\n", "no line"),
+            ("PK\u{3}\u{4}\0", "not plain text"),
+            (&"0:01-0:02 甲：喂\n".repeat(60_000), "larger than"),
+        ] {
+            assert!(refusal(text).is_some_and(|why| why.contains(words)), "{words}: {:?}", refusal(text));
+        }
+        let typed = "0:01-0:02 甲：a --> b\n";
+        assert_eq!([refusal(typed), refusal("%PDF-1.7")], [None, None]);
+        assert!(Transcript::is_one(typed) && Transcript::read(typed).expect("reads").lines[0].words == "a --> b");
     }
 
     #[test]

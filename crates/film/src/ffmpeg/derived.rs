@@ -11,6 +11,7 @@ use strongroom_client::{
 };
 use strongroom_files::file_name;
 use strongroom_media::TypedValues;
+use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::convert;
 use strongroom_proto::ingest::Derivation;
@@ -39,6 +40,9 @@ impl DerivedFile {
     /// The description that is sealed with it. The original was handed out under `request`.
     pub fn about(&self, original: &Item, request: RequestId) -> Result<OriginalDetails, Failure> {
         let Self { file, method, tool, part, .. } = self;
+        if method == Method::Transcript.name() {
+            Transcript::check_file(file)?;
+        }
         let (start, end) = (UnixMillis(original.recorded_start_unix_ms), UnixMillis(original.recorded_end_unix_ms));
         let (recorded_start, recorded_end) =
             part.map_or((start, end), |(from, to)| (from.after(start), to.after(start)));
@@ -121,7 +125,7 @@ impl viewing::SessionItem<'_> {
         Film::open(&path, original, choice).await
     }
 
-    /// None for an item that is no WebVTT or SRT of a transcript's size.
+    /// None for an item that is no transcript by its beginning or its size.
     pub async fn transcript(&self) -> Result<Option<Transcript>, Failure> {
         let (size_bytes, mut bytes) = (self.granted.size_bytes, Vec::new());
         if size_bytes > transcript::BYTES_MAX {
@@ -133,6 +137,6 @@ impl viewing::SessionItem<'_> {
             bytes.extend(piece);
         }
         let text = strongroom_i18n::text_file::decode(&bytes).ok().filter(|text| Transcript::is_one(text));
-        text.map(|text| Transcript::from_vtt(&text).map_err(|error| Failure::failed(error.0))).transpose()
+        text.map(|text| Transcript::read(&text).map_err(|error| Failure::failed(error.0))).transpose()
     }
 }

@@ -29,7 +29,7 @@ pub(super) async fn of_file(reader: &mut Reader<'_>, about: &FormSubject) -> Res
     let bytes = text_file::read_bytes(path).ok().filter(|bytes| Sha256::digest(bytes)[..] == item.sha256[..]);
     let text =
         bytes.and_then(|bytes| text_file::decode(&bytes).ok()).filter(|_| item.derivation_method == "transcript");
-    let transcript = Transcript::from_vtt(&text.ok_or_else(refused)?).map_err(|error| Refusal::invalid(error.0))?;
+    let transcript = Transcript::read(&text.ok_or_else(refused)?).map_err(|error| Refusal::invalid(error.0))?;
     facts(reader, item, &transcript).await
 }
 
