@@ -3353,6 +3353,7 @@ time-is-period = { $text } is a period: give its start or its end alone
 time-ambiguous = { $text } can mean two times: write the hour from 0 to 24, under the day on which it falls
 time-weekday-mismatch = the date and the weekday of { $text } disagree: check both
 file-not-text = it is not plain text in UTF-8, UTF-16 or GBK; check that it is the right file, or save it as .txt
+toml-sign-looks-alike = line { $line } has { $sign }, which only looks like { $meant }; type it again with an English keyboard
 file-too-large-for-kind = it is larger than { $max }, which no file of this kind is; check that it is the right file
 hint-name-registered-as = { $given } is registered as { $name }: write it so
 name-taken-as-registered = { $given } is registered as { $name }, which is used

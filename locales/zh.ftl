@@ -3329,6 +3329,7 @@ time-is-period = “{ $text }”是一个时段：请只写开始或结束时间
 time-ambiguous = “{ $text }”有两种理解：请用 0 至 24 时写明，日期以实际所在日为准
 time-weekday-mismatch = “{ $text }”的日期与星期不符：请核对
 file-not-text = 该文件不是 UTF-8、UTF-16 或 GBK 编码的纯文本；请核对是否选错文件，或另存为 .txt
+toml-sign-looks-alike = 第 { $line } 行有全角或弯形符号 { $sign }，此处应为半角的 { $meant }；请切换到英文输入法重新输入
 file-too-large-for-kind = 该文件超过 { $max }，此类文件不会这么大；请核对是否选错文件
 hint-name-registered-as = “{ $given }”登记的写法为 { $name }：请照此填写
 name-taken-as-registered = “{ $given }”登记的写法为 { $name }，按此办理

@@ -4,7 +4,6 @@
 //! are relative to the file. It holds paths of keys, never keys.
 
 use std::collections::BTreeMap;
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -127,7 +126,7 @@ impl Context {
     /// Reads a context file. Certificates that lie with their keys in the folder `identities` beside it are identities too, by
     /// their file names.
     pub fn load(path: &Path) -> Result<Self, ContextError> {
-        let text = text_file::read(path).map_err(|source| ContextError::Read { path: path.to_owned(), source })?;
+        let text = text_file::read_toml(path).map_err(|source| ContextError::Read { path: path.to_owned(), source })?;
         let mut context = Self::parse(&text, path)?;
         let beside = path.parent().unwrap_or_else(|| Path::new("")).join(IDENTITIES);
         for certificate in std::fs::read_dir(beside).into_iter().flatten().flatten().map(|entry| entry.path()) {
@@ -150,15 +149,16 @@ impl Context {
         }
         let added = Added { identities: BTreeMap::from([(name.to_owned(), files)]) };
         let text = toml::to_string(&added).expect("paths that were read as text are text");
-        let written = std::fs::OpenOptions::new().append(true).open(path);
-        let written = written.and_then(|mut file| file.write_all(format!("\n{text}").as_bytes()));
-        written.map_err(|source| ContextError::Write { path: path.to_owned(), source })
+        // Appending would spoil a file in GBK or UTF-16.
+        let before = text_file::read(path).map_err(|source| ContextError::Read { path: path.to_owned(), source })?;
+        strongroom_files::file::replace(path, format!("{before}\n{text}").as_bytes())
+            .map_err(|source| ContextError::Write { path: path.to_owned(), source })
     }
 
     /// Writes into a context file where further nodes are. Those that it has stay in it: one node that names few others, or wrong ones,
     /// must not be able to cut somebody off from the cluster. A file that has them all already is not touched.
     pub fn add_endpoints(path: &Path, answered: Option<&str>, named: &[String]) -> Result<(), ContextError> {
-        let text = text_file::read(path).map_err(|source| ContextError::Read { path: path.to_owned(), source })?;
+        let text = text_file::read_toml(path).map_err(|source| ContextError::Read { path: path.to_owned(), source })?;
         let mut file: ContextFile = toml::from_str(&text)
             .map_err(|error| ContextError::Malformed { path: path.to_owned(), detail: argument!(error) })?;
         let endpoints = joined(&file.endpoints, answered, named);

@@ -3,6 +3,8 @@
 //! It takes UTF-8, UTF-16 and GB18030, with or without a byte order mark, and any line ends. The text has `\n` at the end of each
 //! line and no empty line at its end, as our own formats do. What is read here is wiped, since it may be a secret.
 
+mod pasted;
+
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
@@ -17,6 +19,11 @@ use crate::units::short_size;
 /// The text of a file of at most [`TEXT_FILE_BYTES_MAX`].
 pub fn read(path: impl AsRef<Path>) -> io::Result<String> {
     read_up_to(path, TEXT_FILE_BYTES_MAX)
+}
+
+/// The text of a TOML file, also one that was pasted from a web page.
+pub fn read_toml(path: impl AsRef<Path>) -> io::Result<String> {
+    pasted::mended(&read(path)?).map_err(refused)
 }
 
 /// The text of a kind of file that has a limit of its own.

@@ -239,7 +239,7 @@ pub struct VoterKeyPaths {
 impl RawConfig {
     /// Reads and parses the file without validating its values.
     pub fn read(file: &Path) -> Result<Self, ConfigError> {
-        let text = text_file::read(file).map_err(|source| ConfigError::Read { file: file.to_owned(), source })?;
+        let text = text_file::read_toml(file).map_err(|source| ConfigError::Read { file: file.to_owned(), source })?;
         toml::from_str(&text).map_err(|error| ConfigError::Syntax {
             file: file.to_owned(),
             detail: Message::prose(error.to_string().trim()),

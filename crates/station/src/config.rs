@@ -97,7 +97,7 @@ pub struct Parsed<T>(T);
 impl Config {
     /// Reads and checks the file.
     pub fn load(path: &Path) -> Result<Self, Failure> {
-        let text = text_file::read(path)
+        let text = text_file::read_toml(path)
             .map_err(|error| Failure::file("read", path)(error).hint(msg!("hint-run-station-setup")))?;
         Self::parse(&text, path)
     }

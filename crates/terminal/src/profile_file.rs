@@ -9,7 +9,7 @@ use strongroom_types::{Joint, Message, msg};
 
 /// The file and what it says. Every mistake is told as `file:line:column`, where editors jump to.
 pub fn checked(file: &Path) -> Result<(String, Profile), Failure> {
-    let text = text_file::read(file).map_err(Failure::file("read", file))?;
+    let text = text_file::read_toml(file).map_err(Failure::file("read", file))?;
     match Profile::from_toml(&text) {
         Ok(profile) => Ok((text, profile)),
         Err(mistakes) => {

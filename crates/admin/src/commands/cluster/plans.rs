@@ -102,7 +102,7 @@ impl Plan {
 
 /// Carries out a plan.
 pub(crate) async fn apply(globals: &Globals, client: &Client, file: &Path, reason: String) -> Result<(), Failure> {
-    let text = text_file::read(file).map_err(Failure::file("read", file))?;
+    let text = text_file::read_toml(file).map_err(Failure::file("read", file))?;
     let plan: PlanFile = toml::from_str(&text)
         .map_err(|error| Failure::failed(msg!("plan-file-invalid", path = file.display(), error)))?;
     if plan.cluster != client.cluster().to_string() {

@@ -154,7 +154,7 @@ fn without_disk(text: &str, index: usize) -> String {
 /// Makes the file say `wanted`, whole or not at all, with its owner and mode. It keeps its comments where `edit` comes to the same.
 fn rewrite(file: &Path, wanted: &RawConfig, edit: impl FnOnce(&str) -> String) -> io::Result<()> {
     let file = file.canonicalize()?;
-    let (edited, before) = (edit(&text_file::read(&file)?), fs::metadata(&file)?);
+    let (edited, before) = (edit(&text_file::read_toml(&file)?), fs::metadata(&file)?);
     let is_right = toml::from_str::<RawConfig>(&edited).is_ok_and(|found| found == *wanted);
     let folder = file.parent().unwrap_or_else(|| Path::new("/"));
     let mut draft = tempfile::NamedTempFile::new_in(folder)?;

@@ -36,7 +36,7 @@ pub(crate) struct Setup {
 impl Setup {
     pub(super) fn run(self, output: Output) -> Result<(), Failure> {
         let path = &self.at.config;
-        let mut text = match (text_file::read(path), &self.unit) {
+        let mut text = match (text_file::read_toml(path), &self.unit) {
             (Ok(text), _) => text,
             (Err(error), _) if error.kind() != io::ErrorKind::NotFound => {
                 return Err(Failure::file("read", path)(error));

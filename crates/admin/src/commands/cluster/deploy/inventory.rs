@@ -105,7 +105,7 @@ impl<'de, T: FromStr<Err: Display>> Deserialize<'de> for Parsed<T> {
 
 impl Inventory {
     pub(super) fn read(path: &Path) -> Result<Self, Failure> {
-        let text = text_file::read(path).map_err(Failure::file("read", path))?;
+        let text = text_file::read_toml(path).map_err(Failure::file("read", path))?;
         let wrong = |detail| {
             Failure::usage(msg!("inventory-invalid", path = path.display(), detail))
                 .hint(msg!("hint-inventory-example"))
