@@ -195,12 +195,19 @@ impl Receipt {
         if receipt.to_bytes() == bytes { Ok(receipt) } else { Err(ReceiptError::NotCanonical) }
     }
 
+    /// The canonical bytes of a receipt that another program has saved, with other indentation, escapes or order of keys.
+    /// None if it has other keys than a receipt.
+    #[must_use]
+    pub fn respelled(saved: &[u8]) -> Option<Vec<u8>> {
+        let form: Form = serde_json::from_slice(saved).ok()?;
+        // Serde also takes a list of the values.
+        saved.trim_ascii_start().starts_with(b"{").then(|| form.to_bytes())
+    }
+
     /// The file's bytes: indented JSON with fields in fixed order and a newline at the end.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        let mut bytes = serde_json::to_vec_pretty(&self.form()).expect("a form of texts and numbers is always JSON");
-        bytes.push(b'\n');
-        bytes
+        self.form().to_bytes()
     }
 
     /// Whether the receipt proves, under its own policies, that the item was sealed.
@@ -334,6 +341,12 @@ pub(crate) struct ChangeForm {
 }
 
 impl Form {
+    fn to_bytes(&self) -> Vec<u8> {
+        let mut bytes = serde_json::to_vec_pretty(self).expect("a form of texts and numbers is always JSON");
+        bytes.push(b'\n');
+        bytes
+    }
+
     /// The evidence of the form with the facts of its record; the texts for people are not looked at.
     fn read(&self, reader: &impl RecordParser) -> Result<Receipt, ReceiptError> {
         let seal = read_evidence(&self.record, &self.salt, &self.leaf, &self.tlog_proof, &self.tlog_policy)?;

@@ -90,6 +90,7 @@ pub fn verify_files(
 ) -> Result<ReceiptVerdict, Failure> {
     let bytes =
         text_file::read(receipt).map(|text| trimmed(&text).into_bytes()).map_err(Failure::file("read", receipt))?;
+    let bytes = strongroom_package::receipt::Receipt::respelled(&bytes).unwrap_or(bytes);
     let mut file = original.map(|path| File::open(path).map_err(Failure::file("read", path))).transpose()?;
     let file = file.as_mut().map(|file| -> &mut dyn Read { file });
     let shown = original.unwrap_or(receipt).display();

@@ -74,12 +74,14 @@ fn a_second_spelling_of_a_receipt_is_refused() {
     ] {
         assert_ne!(changed, original);
         assert!(matches!(parse(&changed), Err(ReceiptError::NotCanonical)), "{changed}");
+        assert_eq!(Receipt::respelled(changed.as_bytes()), Some(original.clone().into_bytes()));
     }
     let further = original.replacen("{\n", "{\n  \"note\": \"\",\n", 1);
     let twice = original.replacen("{\n", "{\n  \"trial\": false,\n", 1);
     let without = original.replacen("  \"trial\": false,\n", "", 1);
     for changed in [further, twice, without, String::new(), "null".to_owned(), "[".repeat(10_000)] {
         assert!(matches!(parse(&changed), Err(ReceiptError::NotAReceipt(_))), "{changed}");
+        assert_eq!(Receipt::respelled(changed.as_bytes()), None);
     }
     let later = original.replacen("receipt/1", "receipt/2", 1);
     assert!(matches!(parse(&later), Err(ReceiptError::UnknownFormat(_))));
