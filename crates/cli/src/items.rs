@@ -1,4 +1,4 @@
-//! Items as many commands take them: one by one, or from a file with one id a line.
+//! Items as many commands take them: one by one, or from a file with one id a line or a column `item`.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use clap::Args;
 use strongroom_client::{ClientError, Failure};
-use strongroom_i18n::text_file;
+use strongroom_i18n::{Lang, csv, text_file};
 use strongroom_terminal::session::Globals;
 use strongroom_types::{ItemId, Reason, limits, msg};
 
@@ -23,6 +23,10 @@ impl Items {
     #[cfg(test)]
     pub(crate) const fn of(items: Vec<ItemId>) -> Self {
         Self { items, items_from: None }
+    }
+
+    pub(crate) const fn with_file(items: Vec<ItemId>, items_from: Option<PathBuf>) -> Self {
+        Self { items, items_from }
     }
 
     /// All of them, in order and each once; at least one.
@@ -68,6 +72,9 @@ pub(crate) fn lines(path: &Path) -> Result<Vec<(usize, String)>, Failure> {
     let max = limits::LIST_FILE_BYTES_MAX;
     let text = if path == "-" { text_file::read_from(io::stdin(), max) } else { text_file::read_up_to(path, max) };
     let text = text.map_err(Failure::file("read", path))?;
+    if let Some(cells) = csv::column(&text, &[Lang::En, Lang::Zh].map(|lang| lang.head("item").to_string())) {
+        return Ok(cells);
+    }
     // A spreadsheet saves one column with quotes, or with the empty cells beside it.
     let lines =
         text.lines().map(|line| line.trim_matches(|letter: char| letter.is_whitespace() || "\",".contains(letter)));
@@ -87,6 +94,11 @@ mod tests {
         std::fs::write(&path, format!("{}\n\n {} \n", item(2), item(1))).expect("writes");
         let named = Items { items: vec![item(1)], items_from: Some(path.clone()) };
         assert_eq!(named.read().expect("items"), [item(1), item(2)]);
+        for heading in ["unit,item,file", "单位,音像资料,文件"] {
+            let rows = [heading.to_owned(), format!("U1,{},\"a,\r\nb\"", item(3)), format!("U1,\"{}\t\",c", item(4))];
+            std::fs::write(&path, format!("\u{feff}{}\r\n", rows.join("\r\n"))).expect("writes");
+            assert_eq!(Items::with_file(Vec::new(), Some(path.clone())).read().expect("items"), [item(3), item(4)]);
+        }
         std::fs::write(&path, "not an item\n").expect("writes");
         let failure = Items { items: Vec::new(), items_from: Some(path) }.read().expect_err("no item");
         assert_eq!(failure.exit_code(), 2);

@@ -17,6 +17,23 @@ pub fn write<Cell: AsRef<str>>(rows: impl IntoIterator<Item = impl IntoIterator<
     String::from_utf8(writer.into_inner().expect("memory takes it")).expect("every cell is text")
 }
 
+/// The cells under one of these headings, each with its line. None if the first line has no such heading. A row that lacks the
+/// cell gives an empty one, so that nothing is left out in silence.
+#[must_use]
+pub fn column(text: &str, headings: &[String]) -> Option<Vec<(usize, String)>> {
+    // Excel saves "Unicode text" with tabs, and CSV with semicolons in some countries.
+    [b',', b'\t', b';'].into_iter().find_map(|mark| {
+        let mut reader = csv::ReaderBuilder::new().flexible(true).delimiter(mark).from_reader(text.as_bytes());
+        let at = reader.headers().ok()?.iter().position(|head| headings.iter().any(|known| known == head.trim()))?;
+        let rows = reader.into_records().collect::<Result<Vec<_>, _>>().ok()?;
+        let cell = |row: &csv::StringRecord| {
+            let line = row.position().and_then(|position| usize::try_from(position.line()).ok()).unwrap_or(0);
+            (line, row.get(at).unwrap_or_default().trim().to_owned())
+        };
+        Some(rows.iter().filter(|row| row.iter().any(|cell| !cell.trim().is_empty())).map(cell).collect())
+    })
+}
+
 /// An apostrophe keeps a formula from running. A tab at the end, which is not seen, keeps `007` and disc `1/3` as they are.
 fn guarded(cell: &str) -> String {
     let text = visible(&cell.replace("\r\n", "\n"));

@@ -31,9 +31,11 @@ pub(crate) enum Request {
     Submit {
         #[arg(long, value_enum)]
         act: Act,
-        #[arg(long = "item", required_unless_present = "case", value_name = "ITEM")]
+        #[arg(long = "item", required_unless_present_any = ["case", "items_from"], value_name = "ITEM")]
         items: Vec<ItemId>,
-        #[arg(long, conflicts_with = "items")]
+        #[arg(long, value_name = "FILE")]
+        items_from: Option<std::path::PathBuf>,
+        #[arg(long, conflicts_with_all = ["items", "items_from"])]
         case: Option<CaseId>,
         #[arg(long, value_name = "TEXT")]
         reason: Option<String>,
@@ -135,7 +137,8 @@ impl Request {
                 ];
                 return globals.output().rows(&all, &columns);
             }
-            Self::Submit { act, items, reason, fields, case: None } => {
+            Self::Submit { act, items, items_from, reason, fields, case: None } => {
+                let items = crate::items::Items::with_file(items, items_from).read()?;
                 let (act, fields) = (i32::from(act.wire()), form(reason, fields)?);
                 client.ask(request!(SubmitRequestRequest { act, item_ids: items, fields })).await?.request
             }
