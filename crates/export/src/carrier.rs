@@ -17,6 +17,8 @@ use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, ZipArchive, ZipWriter};
 
 const IMAGER: &str = "genisoimage";
+/// ISO 9660 has 32 bits for a size.
+const ISO_FILE_BYTES_MAX: u64 = u32::MAX as u64;
 const PIECE_BYTES: usize = 1 << 20;
 
 /// A bag as one file. Nothing is compressed: footage is compressed already.
@@ -90,9 +92,10 @@ pub(crate) fn find_imager() -> Result<(), Failure> {
 /// Writes an image of ISO 9660 (with Joliet and Rock Ridge) and UDF beside the bag. The bag is the top of the disc.
 pub(crate) fn image(reporter: &dyn Reporter, bag: &Path, disc_bytes: u64) -> Result<PathBuf, Failure> {
     let path = bag.with_extension("iso");
-    let bar = reporter.bytes(&name_of(&path), files(bag)?.values().sum());
+    let files = files(bag)?;
+    let bar = reporter.bytes(&name_of(&path), files.values().sum());
     write_whole(&path, &|to| {
-        let size_bytes = run_imager(to, bag, &bar).map_err(Failure::file("write", &path))?;
+        let size_bytes = run_imager(to, imager(bag, &files), &bar).map_err(Failure::file("write", &path))?;
         if size_bytes > disc_bytes {
             return Err(Failure::failed(msg!("disc-image-too-large", size = short_size(size_bytes)))
                 .hint(msg!("hint-choose-larger-disc")));
@@ -220,15 +223,26 @@ fn read(entry: &Entry, bar: &Progress) -> io::Result<impl Read> {
     Ok(BufReader::with_capacity(PIECE_BYTES, bar.wrap_read(File::open(&entry.path)?)))
 }
 
-/// A file of 4 GiB or more has its right size in UDF only, which is what systems read first.
-fn run_imager(to: &mut Sink, bag: &Path, bar: &Progress) -> io::Result<u64> {
-    let mut child = Command::new(programs::path(IMAGER))
-        .args(["-quiet", "-input-charset", "utf-8", "-udf", "-allow-limited-size", "-r", "-J", "-joliet-long"])
-        .args(["-V", &name_of(bag), "."])
-        .current_dir(bag)
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .spawn()?;
+/// ISO 9660 would show a file of 4 GiB or more as cut short, so only UDF lists it, which systems read first. Such a disc has no
+/// Joliet directory, because genisoimage hides from UDF whatever it hides from Joliet.
+fn imager(bag: &Path, files: &BTreeMap<String, u64>) -> Command {
+    let mut imager = Command::new(programs::path(IMAGER));
+    imager.args(["-quiet", "-input-charset", "utf-8", "-udf", "-allow-limited-size", "-r"]);
+    let large: Vec<_> = files.iter().filter(|(_, size_bytes)| **size_bytes >= ISO_FILE_BYTES_MAX).collect();
+    if large.is_empty() {
+        imager.args(["-J", "-joliet-long"]);
+    }
+    for (path, _) in large {
+        let escaped =
+            ["\\", "[", "*", "?"].iter().fold(path.clone(), |path, sign| path.replace(sign, &format!("\\{sign}")));
+        imager.arg("-hide").arg(format!("./{escaped}"));
+    }
+    imager.args(["-V", &name_of(bag), "."]).current_dir(bag).stdin(Stdio::null()).stdout(Stdio::piped());
+    imager
+}
+
+fn run_imager(to: &mut Sink, mut imager: Command, bar: &Progress) -> io::Result<u64> {
+    let mut child = imager.spawn()?;
     let copied = io::copy(&mut bar.wrap_read(child.stdout.take().expect("it is piped")), to);
     let (status, size_bytes) = (child.wait()?, copied?);
     if status.success() { Ok(size_bytes) } else { Err(io::Error::other(format!("{IMAGER}: {status}"))) }
@@ -236,4 +250,25 @@ fn run_imager(to: &mut Sink, bag: &Path, bar: &Progress) -> io::Result<u64> {
 
 fn name_of(path: &Path) -> String {
     path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_directory_of_a_disc_shows_a_film_of_4_gib_as_a_small_one() {
+        let (bag, size_bytes) = (tempfile::tempdir().expect("a folder"), (4_u64 << 30) + (1 << 20));
+        File::create(bag.path().join("大[1].mp4")).and_then(|film| film.set_len(size_bytes)).expect("a sparse file");
+        fs::write(bag.path().join("small.txt"), "a").expect("writes");
+        let mut child = imager(bag.path(), &files(bag.path()).expect("lists")).spawn().expect("runs");
+        // The directories come before the files.
+        let mut head = Vec::new();
+        child.stdout.take().expect("it is piped").take(2 << 20).read_to_end(&mut head).expect("reads");
+        child.wait().expect("ends");
+        let has = |bytes: &[u8]| head.windows(bytes.len()).any(|there| there == bytes);
+        // ISO 9660 and Joliet write a size in both byte orders.
+        let cut = [(1_u32 << 20).to_le_bytes(), (1_u32 << 20).to_be_bytes()].concat();
+        assert!(has(&size_bytes.to_le_bytes()) && has(b"small.txt") && !has(&cut));
+    }
 }
