@@ -414,6 +414,16 @@ def test_no_range_reads_what_the_session_does_not_allow(trial):
     assert session.refusal() == (400, "GRANT_ENDED")
 
 
+def test_a_download_outlasts_a_pause_of_half_a_minute(tmp_path, monkeypatch):
+    monkeypatch.delenv("STRONGROOM_TRIAL_SPEED", raising=False)
+    with running(tmp_path) as trial:
+        # More than the node reads ahead and the sockets hold.
+        session = Session(Original(trial, 10 * CHUNK).store())
+        with trial.client("archivist").stream("GET", trial.url(session.path())) as answer:
+            time.sleep(35)
+            assert answer.read() == session.item.data
+
+
 def test_a_caller_who_is_revoked_halfway_gets_no_whole_answer(trial):
     issue(trial, "leaver")
     trial.run("--as security principal register leaver --role archivist --certificate", trial.identity("leaver")[0])

@@ -21,7 +21,7 @@ use crate::listen::SEND_BYTES_MAX;
 use crate::pki::peer_name;
 use crate::shard_link::{ALPN_PACED, ALPN_SHARDS, ShardLinks};
 use crate::socket::Socket;
-use crate::tuning::{NetTuning, tune_endpoint, tune_socket};
+use crate::tuning::{NetTuning, UNACKNOWLEDGED_MAX, tune_endpoint, tune_socket};
 
 /// An address or name that cannot be called.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, ToMessage)]
@@ -217,7 +217,7 @@ impl Connector {
 
     async fn try_connect(&self) -> io::Result<PeerStream> {
         let stream = TcpStream::connect(&self.address).await?;
-        tune_socket(&stream)?;
+        tune_socket(&stream, UNACKNOWLEDGED_MAX)?;
         let stream = Socket::new(stream);
         self.tls.connect_with(self.name.clone(), stream, |session| session.set_buffer_limit(Some(SEND_BYTES_MAX))).await
     }

@@ -28,7 +28,7 @@ use tonic::{Extensions, Status, service::Routes};
 use crate::pki::{PkiError, inspect, public_key_of_certificate};
 use crate::shard_link::{ALPN_PACED, ALPN_SHARDS};
 use crate::socket::Socket;
-use crate::tuning::{NetTuning, tune_server, tune_socket};
+use crate::tuning::{NetTuning, UNACKNOWLEDGED_BY_CLIENT_MAX, UNACKNOWLEDGED_MAX, tune_server, tune_socket};
 
 /// Bytes that a connection encrypts before sending, so that many records go out in one system call. With rustls' own
 /// limit of 64 KiB a GiB takes three times as many calls.
@@ -48,13 +48,15 @@ pub struct AcceptLimits {
     pub connections_max: usize,
     /// Encrypted bytes that one connection may buffer. All connections may reach it at once, where nobody reads.
     pub unsent_bytes_max: usize,
+    /// A connection ends when the caller has taken nothing of what was sent for this long.
+    pub unacknowledged_max: Duration,
 }
 
 impl AcceptLimits {
     /// For the peer port: a few nodes that exchange much.
     #[must_use]
     pub fn of_peers() -> Self {
-        Self { unsent_bytes_max: SEND_BYTES_MAX, ..Self::default() }
+        Self { unsent_bytes_max: SEND_BYTES_MAX, unacknowledged_max: UNACKNOWLEDGED_MAX, ..Self::default() }
     }
 }
 
@@ -66,6 +68,7 @@ impl Default for AcceptLimits {
             handshakes_per_source_max: 64,
             connections_max: 2048,
             unsent_bytes_max: 128 << 10,
+            unacknowledged_max: UNACKNOWLEDGED_BY_CLIENT_MAX,
         }
     }
 }
@@ -205,7 +208,7 @@ impl Acceptor {
             self.refuse(source, HandshakeFault::Overloaded);
             return;
         };
-        let handshake = shake_hands(self.tls.clone(), stream, address, self.limits.unsent_bytes_max, permit);
+        let handshake = shake_hands(self.tls.clone(), stream, address, self.limits, permit);
         let task = self.handshakes.spawn(within(self.limits.handshake_timeout, handshake));
         self.sources.begin(task.id(), source);
     }
@@ -274,12 +277,12 @@ async fn shake_hands(
     tls: TlsAcceptor,
     stream: TcpStream,
     address: SocketAddr,
-    unsent_bytes_max: usize,
+    limits: AcceptLimits,
     permit: OwnedSemaphorePermit,
 ) -> Result<TlsConnection, HandshakeFault> {
-    tune_socket(&stream).map_err(|error| HandshakeFault::Other(error.to_string()))?;
+    tune_socket(&stream, limits.unacknowledged_max).map_err(|error| HandshakeFault::Other(error.to_string()))?;
     let stream = Socket::new(stream);
-    let limited = |session: &mut ServerConnection| session.set_buffer_limit(Some(unsent_bytes_max));
+    let limited = |session: &mut ServerConnection| session.set_buffer_limit(Some(limits.unsent_bytes_max));
     let stream = tls.accept_with(stream, limited).await.map_err(|error| fault(&error))?;
     let identity = identify(&stream, address)?;
     Ok(TlsConnection { stream, identity, _permit: permit })

@@ -13,7 +13,10 @@ use tonic::transport::channel::Endpoint;
 
 /// A connection ends when the other machine acknowledges nothing for this long. Its kernel does that, so it holds for
 /// every link that carries anything, and for every process that is merely slow.
-const UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(20);
+pub(crate) const UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(20);
+/// The same towards a client. Linux also ends a connection whose receiver has had no room for this long, and a client may
+/// leave a download unread for a minute.
+pub(crate) const UNACKNOWLEDGED_BY_CLIENT_MAX: Duration = Duration::from_secs(70);
 /// The slowest link that is good for one upload: 256 kbit/s.
 const SLOWEST_BYTES_PER_SECOND: u64 = 32_000;
 
@@ -118,9 +121,9 @@ pub(crate) fn tune_server(server: Server, tuning: &NetTuning) -> Server {
 }
 
 /// Settings of every socket.
-pub(crate) fn tune_socket(stream: &TcpStream) -> io::Result<()> {
+pub(crate) fn tune_socket(stream: &TcpStream, unacknowledged_max: Duration) -> io::Result<()> {
     stream.set_nodelay(true)?;
-    SockRef::from(stream).set_tcp_user_timeout(Some(UNACKNOWLEDGED_MAX))
+    SockRef::from(stream).set_tcp_user_timeout(Some(unacknowledged_max))
 }
 
 pub(crate) fn tune_endpoint(endpoint: Endpoint, tuning: &NetTuning) -> Endpoint {
