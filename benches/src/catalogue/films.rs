@@ -105,8 +105,16 @@ fn upload(maker: &mut Maker, station: KeyHash, number: u64, volume: VolumeId) ->
         let chunks = (0..bytes.div_ceil(chunk_bytes)).map(entry).collect();
         let run = ManifestRun { first, epoch, volume, placement_epoch: PlacementEpoch(0), chunks, absent: Vec::new() };
         let (step, end) = (CommittedChunks { runs: vec![run] }, (offset + bytes == FILM_BYTES).then_some(end));
-        let progress =
-            CommitProgress { item, epoch, first, step, bytes, sha256_midstate: drawn().to_vec().into(), end };
+        let progress = CommitProgress {
+            item,
+            epoch,
+            first,
+            step,
+            bytes,
+            sha256_midstate: drawn().to_vec().into(),
+            end,
+            completed: None,
+        };
         city::report(maker, gateway, progress.into())?;
     }
     maker.apply(station, Seal { item, size_bytes: FILM_BYTES, blake3: Some(end.blake3), sha256: None }.into())?;

@@ -23,7 +23,7 @@ use minicbor::bytes::ByteVec;
 use strongroom_types::{
     ActivityId, DeviceId, ItemDigest, ItemId, MediaType, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Rule,
     Sha256Digest, UnitId, UnixMillis,
-    media_facts::{Finding, MediaFacts, Pause},
+    media_facts::{FileDescription, Finding, MediaFacts, Pause},
     msg,
     rows::{RowError, Rows, Table},
 };
@@ -94,6 +94,12 @@ pub struct Description {
 }
 
 impl Description {
+    /// Takes the times, the type and the facts that a node has read in the file.
+    pub fn complete(&mut self, FileDescription { start, end, media_type, facts }: FileDescription) {
+        (self.recorded_start, self.recorded_end) = (start, end);
+        (self.media_type, self.facts) = (media_type, Some(Box::new(facts)));
+    }
+
     /// Whether it is a paper, and no recording of a device: scanned at a desk, or sent by a station.
     #[must_use]
     pub fn is_paper(&self) -> bool {

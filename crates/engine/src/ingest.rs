@@ -1,6 +1,7 @@
 //! The ingest of an original: open an upload, send its bytes through an [`UploadStream`], seal it. A small original
 //! takes all three steps in one call.
 
+mod facts;
 mod small;
 mod stream;
 

@@ -109,6 +109,18 @@ impl Original {
         Self::of_size(rows, item, upload::read_upload(rows, item).map_err(refusal_of)?.committed_bytes)
     }
 
+    /// Where the chunks of an upload are whose last step is durable, but not committed.
+    pub(crate) fn with_last_step(
+        rows: &dyn Rows,
+        item: ItemId,
+        size_bytes: u64,
+        last: &CommittedChunks,
+    ) -> Result<Self, Refusal> {
+        let mut steps = upload::manifest(rows, item).map_err(broken)?;
+        steps.push(last.clone());
+        Self::of_steps(rows, item, size_bytes, steps)
+    }
+
     /// Every chunk, in order.
     pub(crate) fn chunks(&self) -> Result<Vec<StoredChunk>, Refusal> {
         let mut chunks = Vec::new();
@@ -133,7 +145,10 @@ impl Original {
     }
 
     fn of_size(rows: &dyn Rows, item: ItemId, size_bytes: u64) -> Result<Self, Refusal> {
-        let steps = upload::manifest(rows, item).map_err(broken)?;
+        Self::of_steps(rows, item, size_bytes, upload::manifest(rows, item).map_err(broken)?)
+    }
+
+    fn of_steps(rows: &dyn Rows, item: ItemId, size_bytes: u64, steps: Vec<CommittedChunks>) -> Result<Self, Refusal> {
         let ids: BTreeSet<VolumeId> = steps.iter().flat_map(|step| step.runs.iter().map(|run| run.volume)).collect();
         let volume = |id: VolumeId| {
             let volume = read::volume(rows, id).map_err(broken)?;

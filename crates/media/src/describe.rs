@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use strongroom_types::media_facts::{Finding, MediaFacts, PATH_BYTES_MAX, Source};
+use strongroom_types::media_facts::{FileDescription, Finding, MediaFacts, PATH_BYTES_MAX, Source};
 use strongroom_types::{MediaType, UnixMillis};
 
 use crate::{Content, EarlierChapters, EmbeddedTime, Kind, chapter, kind, name};
@@ -37,15 +37,6 @@ pub struct TypedValues {
     pub start: Option<UnixMillis>,
     pub end: Option<UnixMillis>,
     pub media_type: Option<MediaType>,
-}
-
-/// The facts with which an original is sealed. Where the length is unknown, it ends when it starts.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FileDescription {
-    pub start: UnixMillis,
-    pub end: UnixMillis,
-    pub media_type: Option<MediaType>,
-    pub facts: MediaFacts,
 }
 
 /// Decides each fact of a file.

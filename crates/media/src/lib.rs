@@ -6,6 +6,7 @@
 
 mod audio;
 mod chapter;
+mod complete;
 mod content;
 mod cover;
 mod describe;
@@ -23,10 +24,12 @@ mod stamp;
 mod timeline;
 
 pub use chapter::{EarlierChapters, earlier_chapters};
+pub use complete::{SentFile, complete};
 pub use content::{Content, Track, probe, probe_ends};
-pub use describe::{Entry, FileDescription, TypedValues, describe};
+pub use describe::{Entry, TypedValues, describe};
 pub use kind::{Kind, is_bin, kind};
 pub use mpeg::late::{LateTrack, LateTrackSearch};
 pub use namesakes::{film_among, film_rank};
 pub use reader::ReadAt;
 pub use stamp::EmbeddedTime;
+pub use strongroom_types::media_facts::FileDescription;

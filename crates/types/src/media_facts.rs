@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use crate::{ItemId, named};
+use crate::{ItemId, MediaType, UnixMillis, named};
 
 /// The endings of logs, tracks and previews. The rules tie files by them, so a change needs a new rules version.
 pub const COMPANION_ENDINGS: [&str; 8] = ["gps", "gpx", "log", "lrv", "nmea", "srt", "thm", "txt"];
@@ -79,6 +79,19 @@ impl Finding {
     pub const fn is_of_station(self) -> bool {
         self as u8 >= Self::Marked as u8 && self as u8 <= Self::ClockFault as u8
     }
+}
+
+/// The facts with which an original is sealed. Where the length is unknown, it ends when it starts.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct FileDescription {
+    #[n(0)]
+    pub start: UnixMillis,
+    #[n(1)]
+    pub end: UnixMillis,
+    #[n(2)]
+    pub media_type: Option<MediaType>,
+    #[n(3)]
+    pub facts: MediaFacts,
 }
 
 /// Empty fields are unknown.

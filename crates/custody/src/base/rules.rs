@@ -90,6 +90,7 @@
 //! - An erasure waits for the disks and replicas that have left the cluster, until two people have signed their fate.
 //! - After a restore, earlier items are not read, recovered or marked as lost until every disk has said what it erased.
 //! - While the freeze after a restore lasts, operators and security officers can compare certificates too.
+//! - A node completes the description of a file that its sender has not looked into. A name that begins with another camera's number is a finding.
 //!
 //! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.
 
@@ -467,6 +468,12 @@ impl Rules {
     /// Whether a companion that comes back after its disposal is marked so, and known without its film.
     #[must_use]
     pub const fn knows_returned_companions(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether the node that receives a file completes its description, unless the sender has looked into it.
+    #[must_use]
+    pub const fn completes_descriptions(self) -> bool {
         self.0 >= 7
     }
 

@@ -45,6 +45,7 @@ use crate::{
     registers::decision::Decision,
 };
 
+pub(super) use checks::check_description;
 pub use checks::{check_owner, check_quota, check_reach, filed};
 
 pub use row::{CommitProgress, ExpireUploads, OpenUpload, ResumeUpload, Seal, SealOriginal, UploadRow};
@@ -124,6 +125,10 @@ pub(crate) fn commit_progress(decision: &mut Decision<'_>, command: &CommitProgr
         return Err(out_of_order(command, &row).into());
     }
     check_step(command, &row)?;
+    if let Some(read) = command.completed.clone().filter(|_| decision.rules.completes_descriptions()) {
+        row.description.complete(*read);
+        check_description(&row.description)?;
+    }
     // The last step is exempt: its shards are on the disks already and no more follow, so refusing would save no space.
     if command.end.is_none() {
         check_quota(&*decision.rows, &row, decision.wall)?;

@@ -165,6 +165,7 @@ impl Item {
             bytes: self.end().size_bytes,
             sha256_midstate: vec![9; 8].into(),
             end: Some(self.end()),
+            completed: None,
         }
     }
 

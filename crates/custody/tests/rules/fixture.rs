@@ -148,6 +148,7 @@ pub(crate) fn progress(number: u8, epoch: u32, first: u64, chunks: usize) -> Com
         bytes: (chunks * limits::CHUNK_BYTES) as u64,
         sha256_midstate: vec![9; 8].into(),
         end: None,
+        completed: None,
     }
 }
 

@@ -180,12 +180,19 @@ impl Engine {
     async fn drafts(&self, originals: &[SmallOriginal]) -> Result<Vec<Draft>, Refusal> {
         let items: Vec<_> = originals.iter().map(|_| ItemId::new(self.system.draw())).collect();
         let keys = self.catalog.new_item_keys(&items).await?;
-        let drafts = originals.iter().zip(items).zip(keys).map(|((original, item), (key, wrapped))| {
-            let open = self.opening(item, original.offered.clone(), &wrapped);
+        let mut drafts = Vec::new();
+        for ((original, item), (key, wrapped)) in originals.iter().zip(items).zip(keys) {
+            let mut open = self.opening(item, original.offered.clone(), &wrapped);
+            self.complete_small(&mut open.description, &original.bytes.data).await?;
             let seal = SealOriginal { open, step: CommittedChunks { runs: Vec::new() }, end: original.bytes.end };
-            Draft { key, seal, bytes: original.bytes.clone(), idempotency: Some(original.idempotency.clone()) }
-        });
-        Ok(drafts.collect())
+            drafts.push(Draft {
+                key,
+                seal,
+                bytes: original.bytes.clone(),
+                idempotency: Some(original.idempotency.clone()),
+            });
+        }
+        Ok(drafts)
     }
 
     /// Runs each draft through the rules, which check the sender, the description and the quota before the shards.

@@ -11,6 +11,7 @@ use bytes::Bytes;
 use minicbor::bytes::ByteVec;
 use strongroom_codec::{
     chunker::{Chunker, PlainChunk},
+    seal::ItemKey,
     sha::{Sha256Midstate, Sha256Stream},
     tree::{self, FirstChunkHashes},
 };
@@ -37,7 +38,7 @@ use tokio::{
     time::Instant,
 };
 
-use super::{AnnouncedDigests, Done, SealedItem, Stage, StreamId, caller_of, run_of, seal_of, unexpected};
+use super::{AnnouncedDigests, Done, SealedItem, Stage, StreamId, caller_of, facts, run_of, seal_of, unexpected};
 use crate::{
     catalog::CallerCommand,
     permits::Caller,
@@ -52,6 +53,9 @@ pub struct UploadStream {
     caller: Caller,
     turn: Turn,
     id: StreamId,
+    key: ItemKey,
+    /// The beginning of the original, if it came in this stream.
+    head: Bytes,
     chunker: Chunker,
     /// The full first chunk, held back until more bytes follow: its hash value differs if it is the only chunk.
     first: Option<PlainChunk>,
@@ -169,13 +173,15 @@ impl UploadStream {
     /// A stream for an upload with nothing committed.
     fn new(engine: &Engine, caller: Caller, turn: Turn, stage: Stage) -> Self {
         let (ready, waiting) = oneshot::channel();
-        let id = stage.at;
+        let (id, key) = (stage.at, stage.key.clone());
         let _ = ready.send(stage);
         Self {
             engine: engine.clone(),
             caller,
             turn,
             id,
+            key,
+            head: Bytes::new(),
             chunker: Chunker::new(),
             first: None,
             stage: waiting,
@@ -318,7 +324,10 @@ impl UploadStream {
             self.commit_done().await?;
         }
         let end = self.settle_end().await?;
-        let (progress, count) = self.next_step(self.durable.len(), Some(end));
+        let mut last = self.next_step(self.durable.len(), Some(end));
+        let completed = self.engine.completed(self.caller, &last, (&self.key, self.head.clone()));
+        last.completed = Box::pin(completed).await.map(Box::new);
+        let (progress, count) = self.command_of(last);
         let (committed, sealed) = match seal {
             None => (catalog.submit(progress.actor, progress.command, progress.idempotency).await, None),
             Some(seal) => {
@@ -340,6 +349,9 @@ impl UploadStream {
         self.engine.refuse_superseded(self.id)?;
         let (index, bytes) = (plain.index, plain.bytes.len());
         self.taken = ChunkIndex(index.0 + 1);
+        if index.0 == 0 {
+            self.head = Bytes::copy_from_slice(&plain.bytes[..bytes.min(facts::HEAD_BYTES)]);
+        }
         let (ready, waiting) = oneshot::channel();
         let stage = mem::replace(&mut self.stage, waiting);
         let (engine, began) = (self.engine.clone(), Instant::now());
@@ -406,7 +418,8 @@ impl UploadStream {
 
     /// Starts to commit the next `count` durable chunks. No other commit may be in flight.
     fn commit(&mut self, count: usize) {
-        let (CallerCommand { actor, command, idempotency }, count) = self.next_step(count, None);
+        let step = self.next_step(count, None);
+        let (CallerCommand { actor, command, idempotency }, count) = self.command_of(step);
         let catalog = Arc::clone(&self.engine.catalog);
         self.commits.spawn(async move { (count, catalog.submit(actor, command, idempotency).await) });
     }
@@ -421,12 +434,12 @@ impl UploadStream {
         self.note_committed(&answer?, count)
     }
 
-    /// Removes the next `count` chunks from `durable`. Returns the command that commits them, and their number.
-    fn next_step(&mut self, count: usize, end: Option<ReceivedOriginal>) -> (CallerCommand, u64) {
+    /// Removes the next `count` chunks from `durable`, and returns their step.
+    fn next_step(&mut self, count: usize, end: Option<ReceivedOriginal>) -> CommitProgress {
         let is_only_chunk = end.is_some() && self.taken.0 == 1;
         let chunks: Vec<_> = (0..count).map_while(|_| self.durable.pop_first()).map(|(_, chunk)| chunk).collect();
         self.values.extend(chunks.iter().map(|chunk| chunk.value.settle(is_only_chunk)));
-        let progress = CommitProgress {
+        CommitProgress {
             item: self.id.item,
             epoch: self.id.epoch,
             first: self.committed,
@@ -442,7 +455,12 @@ impl UploadStream {
                     .unwrap_or_default(),
             ),
             end,
-        };
+            completed: None,
+        }
+    }
+
+    /// The command that commits a step, and its number of chunks.
+    fn command_of(&self, progress: CommitProgress) -> (CallerCommand, u64) {
         let (actor, count) = (Actor::Node(self.engine.node), progress.step.chunk_count());
         (CallerCommand { actor, command: custody::Command::CommitProgress(progress).into(), idempotency: None }, count)
     }

@@ -1,4 +1,5 @@
-//! Roads are equal: whichever client brings a card, what holds and closes a film does so for its preview and its log.
+//! Roads are equal: whichever client brings a card, the catalogue says the same of its files, and what holds and closes a film
+//! does so for its preview and its log.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -26,7 +27,8 @@ struct Card {
     camera: &'static str,
     seed: u64,
     folder: PathBuf,
-    start: UnixMillis,
+    /// What a program over HTTP says of its times.
+    span: Option<[UnixMillis; 2]>,
     /// In the order in which they are offered.
     files: Vec<CardFile>,
 }
@@ -39,34 +41,109 @@ struct CardFile {
 
 #[test]
 fn a_films_hold_and_secret_reach_its_preview_and_log_by_every_road() {
-    let built = tempfile::tempdir().expect("a folder");
-    let (world, [python, java]) = thread::scope(|scope| {
+    let world = World::up();
+    let (cluster, now) = (&world.cluster, wall(&world.cluster));
+    let of_road = |(number, camera)| SEEDS.map(|seed| Card::write(cluster, (camera, number), seed, now));
+    let cards: Vec<_> = roads().flat_map(of_road).collect();
+    send(&world, &cards);
+
+    let items = say(cluster, "item list --limit 1000");
+    let faults: Vec<_> = cards.iter().flat_map(|card| protect_and_check(cluster, card, &items)).collect();
+    assert!(faults.is_empty(), "{faults:#?}");
+}
+
+#[test]
+fn one_card_gives_the_same_catalogue_by_every_road() {
+    let (world, folder) = (World::up(), tempfile::tempdir().expect("a folder"));
+    let (cluster, media) = (&world.cluster, recordings(folder.path()));
+    let start = wall(cluster).plus_ms(-3_600_000);
+    let cards: Vec<_> = roads().map(|(_, camera)| Card::copy(cluster, camera, start, &media)).collect();
+    send(&world, &cards);
+
+    let items = say(cluster, "item list --limit 1000");
+    let catalogue = |card: &Card| -> Vec<_> {
+        let entry = |file: &CardFile| {
+            let is_it = |item: &&Value| item["blake3"] == file.blake3.as_str() && item["device"] == card.camera;
+            let item = items.as_array().expect("a list").iter().find(is_it).expect("it came");
+            facts(
+                &call(cluster, "legal", "catalog.v1.CatalogService/ShowItem", &json!({ "itemId": item["item"] }))["item"],
+            )
+        };
+        card.files.iter().map(entry).collect()
+    };
+    let first = catalogue(&cards[0]);
+    let told: Vec<_> = first.iter().map(|it| json!([it["lengthMs"], it["companion"], it["findings"]])).collect();
+    let meant = [
+        json!(["3000", false, []]),
+        json!([null, true, []]),
+        json!(["3000", false, []]),
+        json!([null, false, ["UNFINISHED"]]),
+    ];
+    assert_eq!(told[..4], meant, "{first:#?}");
+    assert_eq!(first[4]["pauses"].as_array().map(Vec::len), Some(1), "{first:#?}");
+    for card in &cards[1..] {
+        assert_eq!(catalogue(card), first, "{} beside {}", card.camera, cards[0].camera);
+    }
+}
+
+/// A film with its log, a film of several chunks with its index at the end, one that lacks its index, and one with a pause.
+fn recordings(folder: &Path) -> [(u32, &'static str, Vec<u8>); 5] {
+    let film = |options: &str| {
+        let made = folder.join("made");
+        succeed(Command::new("ffmpeg").args(["-y", "-f", "lavfi", "-i"]).args(options.split(' ')).arg(&made));
+        fs::read(made).expect("reads")
+    };
+    let small = film("testsrc=s=96x64:r=5:d=3 -pix_fmt yuv420p -f mp4");
+    let large = film("testsrc=s=640x480:r=10:d=3,noise=alls=90:allf=t -qp 0 -preset ultrafast -pix_fmt yuv420p -f mp4");
+    let paused = film("testsrc=s=96x64:r=10:d=4 -vf setpts=PTS+60*gte(T\\,2)/TB -fps_mode vfr -f mpegts");
+    assert!(large.len() > 8 << 20, "{}", large.len());
+    let cut = small[..small.len() / 2].to_vec();
+    [(1, "MP4", small), (1, "gps", bytes(300, 1)), (2, "MP4", large), (3, "MP4", cut), (4, "MP4", paused)]
+}
+
+/// What an item says of its file. How its start was learnt differs by road, and only stations and `ingest` look for blanks.
+fn facts(item: &Value) -> Value {
+    let of_road = |finding: &&Value| *finding != "TAKEN_OVER" && *finding != "SILENT_STRETCH";
+    let findings: Vec<_> = item["media"]["findings"].as_array().into_iter().flatten().filter(of_road).collect();
+    let mut facts = json!({ "findings": findings });
+    for name in ["recordedStartUnixMs", "recordedEndUnixMs", "lengthMs", "mediaType", "unitId"] {
+        facts[name] = item[name].clone();
+    }
+    for name in ["container", "codecs", "width", "height", "pauses", "companion", "lengthSource", "typeSource"] {
+        facts[name] = item["media"][name].clone();
+    }
+    facts
+}
+
+fn roads() -> impl Iterator<Item = (u64, &'static str)> {
+    (1..).zip(OWN_ROADS.into_iter().chain(OTHER_ROADS))
+}
+
+fn wall(cluster: &Cluster) -> UnixMillis {
+    text(&say(cluster, "cluster clock")["wall"]).parse().expect("a time")
+}
+
+/// Sends each card by the road that its camera is named for.
+fn send(world: &World, cards: &[Card]) {
+    let (cluster, built) = (&world.cluster, tempfile::tempdir().expect("a folder"));
+    let [python, java] = thread::scope(|scope| {
         let docks = [python_dock, java_dock].map(|build| {
             let folder = built.path();
             scope.spawn(move || build(folder))
         });
-        (World::up(), docks.map(|dock| dock.join().expect("it is built")))
+        roads().for_each(|(_, camera)| drop(say(cluster, &format!("device add {camera} --unit U1 --type bwc"))));
+        docks.map(|dock| dock.join().expect("it is built"))
     });
-    let (cluster, mut cards) = (&world.cluster, Vec::new());
-    let now: UnixMillis = text(&say(cluster, "cluster clock")["wall"]).parse().expect("a time");
-    for (number, camera) in (1..).zip(OWN_ROADS.into_iter().chain(OTHER_ROADS)) {
-        say(cluster, &format!("device add {camera} --unit U1 --type bwc"));
-        cards.extend(SEEDS.map(|seed| Card::write(cluster, (camera, number), seed, now)));
-    }
     let of = |camera: &str| -> Vec<_> { cards.iter().filter(|card| card.camera == camera).collect() };
     by_station(cluster, &of("STATION"));
     of("INGEST").iter().for_each(|card| by_ingest(cluster, card));
-    by_console(&world, &of("CONSOLE"));
+    by_console(world, &of("CONSOLE"));
     by_takeover(cluster, &of("TAKEOVER"));
     of("CURL").iter().for_each(|card| by_curl(cluster, card));
     for (camera, mut dock) in [("PYTHON", python), ("JAVA", java)] {
         let folder = cluster.path(camera);
         succeed(dock.arg(cluster.file("context.toml")).arg(camera).arg(folder).current_dir(cluster.path("")));
     }
-
-    let items = say(cluster, "item list --limit 1000");
-    let faults: Vec<_> = cards.iter().flat_map(|card| protect_and_check(cluster, card, &items)).collect();
-    assert!(faults.is_empty(), "{faults:#?}");
 }
 
 /// Holds and restricts the film of a card, and returns what is wrong with its companions.
@@ -117,22 +194,48 @@ impl Card {
         let name = PathBuf::from(sound_name(camera, start, u32::try_from(seed).expect("small")));
         let folder = cluster.path(camera).join(seed.to_string());
         let files = (0..).zip(kinds).map(|(position, (ending, size_bytes))| {
-            let path = if ["PYTHON", "JAVA"].contains(&camera) {
-                // The docks of the manual read a time at the start of a name, and go through the folders in order.
-                let (_, timed) = name.to_str().and_then(|name| name.split_once("_000001")).expect("a camera's name");
-                folder.join(position.to_string()).join(timed).with_extension(ending)
-            } else {
-                folder.join(&name).with_extension(ending)
-            };
             let content = bytes(size_bytes, road * 1000 + seed * 10 + position);
-            put(&path, &content);
-            CardFile { ending, path, blake3: blake3::hash(&content).to_string() }
+            CardFile::put((camera, &folder), position, (&name, ending), &content)
         });
-        Self { camera, seed, start, files: files.collect(), folder }
+        Self { camera, seed, span: Some([start, start.plus_ms(60_000)]), files: files.collect(), folder }
+    }
+
+    /// The same files for every camera, five minutes apart. Only their names tell their times.
+    fn copy(
+        cluster: &Cluster,
+        camera: &'static str,
+        start: UnixMillis,
+        media: &[(u32, &'static str, Vec<u8>)],
+    ) -> Self {
+        let folder = cluster.path(camera).join("1");
+        let files = (0..).zip(media).map(|(position, (number, ending, content))| {
+            let name = PathBuf::from(sound_name(camera, start.plus_ms(i64::from(*number) * 300_000), *number));
+            CardFile::put((camera, &folder), position, (&name, ending), content)
+        });
+        Self { camera, seed: 1, span: None, files: files.collect(), folder }
     }
 
     fn paths(&self) -> Vec<&str> {
         self.files.iter().map(|file| file.path.to_str().expect("UTF-8")).collect()
+    }
+}
+
+impl CardFile {
+    fn put(
+        (camera, folder): (&str, &Path),
+        position: u64,
+        (name, ending): (&Path, &'static str),
+        content: &[u8],
+    ) -> Self {
+        let path = if ["PYTHON", "JAVA"].contains(&camera) {
+            // The docks of the manual read a time at the start of a name, and go through the folders in order.
+            let (_, timed) = name.to_str().and_then(|name| name.split_once("_000001")).expect("a camera's name");
+            folder.join(position.to_string()).join(timed).with_extension(ending)
+        } else {
+            folder.join(name).with_extension(ending)
+        };
+        put(&path, content);
+        Self { ending, path, blake3: blake3::hash(content).to_string() }
     }
 }
 
@@ -184,9 +287,10 @@ fn by_curl(cluster: &Cluster, card: &Card) {
     for file in &card.files {
         let (content, name) = (fs::read(&file.path).expect("reads"), file.path.file_name().and_then(|it| it.to_str()));
         let (size, key) = (content.len().to_string(), &file.blake3[..16]);
+        let [start, end] = card.span.unwrap_or_default().map(|time| time.0.to_string());
         let original = json!({
             "deviceId": card.camera, "unitId": "U1", "fileName": name,
-            "recordedStartUnixMs": card.start.0.to_string(), "recordedEndUnixMs": card.start.plus_ms(60_000).0.to_string(),
+            "recordedStartUnixMs": start, "recordedEndUnixMs": end,
         });
         let open = json!({ "idempotencyKey": format!("open-{key}"), "sizeBytes": size, "original": original });
         let item = call(cluster, "station", "ingest.v1.IngestService/OpenUpload", &open)["itemId"].take();

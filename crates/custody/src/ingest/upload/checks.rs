@@ -159,7 +159,7 @@ pub(super) fn check_sender(rows: &dyn Rows, sender: &PrincipalRow, description: 
     Err(role_refused(sender, what, &senders, Rule::C1).into())
 }
 
-fn check_description(description: &Description) -> Result<(), Refusal> {
+pub(in crate::ingest) fn check_description(description: &Description) -> Result<(), Refusal> {
     check_text(msg!("the-upload-file-name"), &description.file_name)?;
     if description.file_name_bytes.as_ref().is_some_and(|bytes| bytes.len() > limits::TEXT_BYTES_MAX) {
         return Err(Refusal::invalid(msg!("upload-file-name-too-long", max = limits::TEXT_BYTES_MAX)));

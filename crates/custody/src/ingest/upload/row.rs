@@ -1,7 +1,9 @@
 //! The stored row of an upload, and the commands that change it. Field numbers are stored and never reused.
 
 use minicbor::bytes::ByteVec;
-use strongroom_types::{ChunkIndex, ItemId, NodeId, PrincipalId, UnixMillis, UploadEpoch};
+use strongroom_types::{
+    ChunkIndex, ItemId, NodeId, PrincipalId, UnixMillis, UploadEpoch, media_facts::FileDescription,
+};
 
 use crate::item::{Description, ReceivedOriginal, manifest::CommittedChunks};
 
@@ -91,6 +93,9 @@ pub struct CommitProgress {
     /// Present where these are the last.
     #[n(6)]
     pub end: Option<ReceivedOriginal>,
+    /// With `end`: what the node has read in a file that its sender had not looked into.
+    #[n(7)]
+    pub completed: Option<Box<FileDescription>>,
 }
 
 /// Seals a received upload.

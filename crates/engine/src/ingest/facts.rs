@@ -1,0 +1,150 @@
+//! Reads the facts of a file whose sender has not looked into it, with the parsers that stations use. So every way in gives the
+//! same catalogue, and no library needs parsers of its own.
+//!
+//! It runs before the seal, so that the receipt has the facts. It never fails an upload: what it cannot read stays unknown.
+
+use std::io;
+
+use bytes::Bytes;
+use strongroom_codec::seal::ItemKey;
+use strongroom_custody::{
+    base::rules::Rules,
+    ingest::upload::{CommitProgress, UPLOADS},
+    item::Description,
+};
+use strongroom_machine::{confined, error::broken};
+use strongroom_media::{Content, FileDescription, SentFile};
+use strongroom_types::{ChunkIndex, Refusal, limits};
+use tokio::sync::{mpsc, oneshot};
+
+use crate::{
+    permits::Caller,
+    read::Original,
+    system::{Engine, off_the_runtime},
+};
+
+/// A stream keeps so much of its file's beginning. A file of no known format is then not read back at all.
+pub(super) const HEAD_BYTES: usize = 64 << 10;
+/// A larger file is read only at its ends, and may get the finding `PAUSES_NOT_CHECKED`. A browser's upload has the same limit.
+const WHOLE_BYTES_MAX: u64 = 32 << 20;
+/// The sender waits for these reads.
+const CHUNKS_MAX: usize = 24;
+const CHUNK_BYTES: u64 = limits::CHUNK_BYTES as u64;
+
+type ChunkRequest = (ChunkIndex, oneshot::Sender<Bytes>);
+
+/// A file's bytes for a parser on a blocking thread. It holds one chunk at a time.
+struct Chunks {
+    /// With its offset in the file.
+    held: (u64, Bytes),
+    requests: mpsc::Sender<ChunkRequest>,
+}
+
+impl Engine {
+    /// Completes the description of an original that came in one call.
+    pub(super) async fn complete_small(&self, about: &mut Description, data: &Bytes) -> Result<(), Refusal> {
+        if !is_unread(about) || !Rules::read(&*self.catalog.read_here()?).map_err(broken)?.completes_descriptions() {
+            return Ok(());
+        }
+        let (size_bytes, chunks) =
+            (data.len() as u64, Chunks { held: (0, data.clone()), requests: mpsc::channel(1).0 });
+        let content = off_the_runtime(data.len(), move || chunks.probe(size_bytes)).await;
+        if let Some(read) = content.and_then(|content| strongroom_media::complete(&sent(about), size_bytes, &content)) {
+            about.complete(read);
+        }
+        Ok(())
+    }
+
+    /// The complete description of an upload whose last step is durable, and about to be committed. `head` may be empty.
+    pub(super) async fn completed(
+        &self,
+        caller: Caller,
+        last: &CommitProgress,
+        (key, head): (&ItemKey, Bytes),
+    ) -> Option<FileDescription> {
+        let size_bytes = last.end?.size_bytes;
+        let unread = self.unread_upload(last, size_bytes);
+        let (about, original) = unread
+            .inspect_err(|error| tracing::warn!(item_id = %last.item, %error, "a file's facts were not read"))
+            .ok()??;
+
+        let (requests, mut wanted) = mpsc::channel(1);
+        let chunks = Chunks { held: (0, head), requests };
+        let parser = tokio::task::spawn_blocking(move || chunks.probe(size_bytes));
+        for _ in 0..CHUNKS_MAX {
+            let Some((index, answer)) = wanted.recv().await else { break };
+            let _permit = self.chunks.take(caller).await;
+            match Box::pin(self.read_chunk(&original, key, index)).await {
+                Ok(plain) => drop(answer.send(plain)),
+                Err(error) => tracing::warn!(item_id = %last.item, %error, "a file's facts were not read whole"),
+            }
+        }
+        // A parser that still asks now gets an error, and leaves the length unknown.
+        drop(wanted);
+        strongroom_media::complete(&sent(&about), size_bytes, &parser.await.ok()??)
+    }
+
+    /// None if there is nothing to complete.
+    fn unread_upload(
+        &self,
+        last: &CommitProgress,
+        size_bytes: u64,
+    ) -> Result<Option<(Description, Original)>, Refusal> {
+        let rows = self.catalog.read_here()?;
+        let upload = UPLOADS.read(&*rows, &last.item).map_err(broken)?;
+        let Some(upload) = upload.filter(|row| row.recovers.is_none() && is_unread(&row.description)) else {
+            return Ok(None);
+        };
+        if !Rules::read(&*rows).map_err(broken)?.completes_descriptions() {
+            return Ok(None);
+        }
+        Ok(Some((upload.description, Original::with_last_step(&*rows, last.item, size_bytes, &last.step)?)))
+    }
+}
+
+impl Chunks {
+    fn probe(mut self, size_bytes: u64) -> Option<Content> {
+        let probe = if size_bytes <= WHOLE_BYTES_MAX { strongroom_media::probe } else { strongroom_media::probe_ends };
+        confined::parse(|| probe(size_bytes, &mut |offset, buffer| self.read_at(offset, buffer)))
+    }
+
+    fn read_at(&mut self, mut offset: u64, mut buffer: &mut [u8]) -> io::Result<()> {
+        while !buffer.is_empty() {
+            if self.held_from(offset).is_empty() {
+                self.fetch(ChunkIndex(offset / CHUNK_BYTES)).ok_or(io::ErrorKind::UnexpectedEof)?;
+            }
+            match io::Write::write(&mut buffer, self.held_from(offset))? {
+                0 => return Err(io::ErrorKind::UnexpectedEof.into()),
+                count => offset += count as u64,
+            }
+        }
+        Ok(())
+    }
+
+    fn held_from(&self, offset: u64) -> &[u8] {
+        let from = offset.checked_sub(self.held.0).and_then(|from| usize::try_from(from).ok());
+        from.and_then(|from| self.held.1.get(from..)).unwrap_or_default()
+    }
+
+    fn fetch(&mut self, index: ChunkIndex) -> Option<()> {
+        let (answer, answered) = oneshot::channel();
+        self.requests.try_send((index, answer)).ok()?;
+        self.held = (index.0 * CHUNK_BYTES, answered.blocking_recv().ok()?);
+        Some(())
+    }
+}
+
+/// Papers and derived items have no times of their own.
+fn is_unread(about: &Description) -> bool {
+    !about.device.is_desk() && about.derived.is_none() && sent(about).is_unread()
+}
+
+fn sent(about: &Description) -> SentFile<'_> {
+    SentFile {
+        name: &about.file_name,
+        start: about.recorded_start,
+        end: about.recorded_end,
+        media_type: about.media_type,
+        facts: about.facts.as_deref(),
+    }
+}
