@@ -2261,6 +2261,7 @@ figure-counts-unlabelled = recordings that are past their deadline and still lac
 figure-counts-unassigned = recordings that belong to no activity
 figure-counts-undated = recordings without an activity whose time is too uncertain to call them late or on time
 figure-counts-gaps = stretches of an activity that no camera recorded and nobody explained
+figure-counts-coverage-unknown = times of an activity that only a recording of unknown length or time may cover; they are not counted as gaps
 figure-counts-interruptions = interruptions that were entered with their cause
 figure-counts-backfilled = recordings that began after their activity had ended
 figure-counts-draws = random samples that were ordered

@@ -70,6 +70,7 @@ pub fn meaning(figure: Figure) -> Message {
         Figure::Undated => msg!("figure-counts-undated"),
         Figure::Interruptions => msg!("figure-counts-interruptions"),
         Figure::DockedInTime => msg!("figure-counts-docked-in-time"),
+        Figure::CoverageUnknown => msg!("figure-counts-coverage-unknown"),
         Figure::Backfilled => msg!("figure-counts-backfilled"),
         Figure::Unapproved => msg!("figure-counts-unapproved"),
     }

@@ -108,10 +108,18 @@ named! {
         26 Backfilled = "backfilled",
         /// 未经批准的查阅、复制，已被拒绝.
         27 Unapproved = "unapproved",
+        /// 是否有录像不明的时段.
+        28 CoverageUnknown = "coverage-unknown",
     }
 }
 
 impl Figure {
+    /// Whether each one has a period of its own as its detail, which only the list of them tells.
+    #[must_use]
+    pub const fn counts_periods(self) -> bool {
+        matches!(self, Self::Gaps | Self::CoverageUnknown)
+    }
+
     /// Whether it is known without reading each record of the period.
     #[must_use]
     pub const fn is_of_field(self) -> bool {

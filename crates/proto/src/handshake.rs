@@ -38,11 +38,12 @@ const NEWER_STATES: [NewerState; 1] = [NewerState {
 }];
 
 /// Figures that callers of earlier releases do not get. Whatever they count, an older figure must go on counting.
-pub const NEWER_FIGURES: [(&str, Release); 4] = [
+pub const NEWER_FIGURES: [(&str, Release); 5] = [
     ("interruptions", Release::new(0, 3)),
     ("docked-in-time", Release::new(0, 3)),
     ("backfilled", Release::new(0, 3)),
     ("unapproved", Release::new(0, 3)),
+    ("coverage-unknown", Release::new(0, 4)),
 ];
 
 /// The first two parts of a version. The last part counts fixes, which add nothing to the API.

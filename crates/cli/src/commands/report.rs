@@ -242,8 +242,7 @@ fn sums<'a>(months: [&'a [Counted]; 2], asked: Option<&'a str>, people: bool) ->
         for one in counted {
             let (unit, figure) = (one.unit_id.as_str(), Figure::from_name(&one.figure));
             let person = if people { one.person.as_str() } else { "" };
-            // Each gap has a time of its own, which only the list of them tells.
-            let detail = if figure == Some(Figure::Gaps) { "" } else { one.detail.as_str() };
+            let detail = if figure.is_some_and(Figure::counts_periods) { "" } else { one.detail.as_str() };
             sums.entry((unit, person, in_order(&one.figure), detail)).or_insert([0_u64; 2])[index] +=
                 figures::count(one);
             there.insert((unit, one.figure.as_str()));

@@ -167,12 +167,12 @@ fn open_points(v: &PageRequest, one: &Activity, report: &ActivityReport, items: 
         // A form holds whole seconds, and the interruption has to cover all of the gap.
         let (from, until) = (time::full(gap.from_unix_ms), time::full(gap.to_unix_ms.saturating_add(999)));
         let length = time::span(v, gap.to_unix_ms.saturating_sub(gap.from_unix_ms));
-        add(
-            t!(v, "activity-nothing-recorded-for-from", length, from),
-            "interruption",
-            &[("from", &from), ("to", &until)],
-            v.t("activity-explain"),
-        );
+        let what = if gap.unknown {
+            t!(v, "activity-not-known-for-from", length, from)
+        } else {
+            t!(v, "activity-nothing-recorded-for-from", length, from)
+        };
+        add(what, "interruption", &[("from", &from), ("to", &until)], v.t("activity-explain"));
     }
     let missing: BTreeSet<_> = items.iter().flat_map(|item| &item.labels_missing).collect();
     if !missing.is_empty() {

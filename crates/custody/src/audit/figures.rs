@@ -93,7 +93,8 @@ pub fn of_activity(
     // Where nothing was recorded at all, that is said already.
     for gap in report.gaps.iter().filter(|gap| !films.is_empty() && gap.is_open()) {
         let detail = format!("{} – {}", gap.from, gap.to);
-        counted.push(FigureEntry { detail, at: gap.from, person: person.to_owned(), ..one(Figure::Gaps) });
+        let figure = if gap.is_unknown { Figure::CoverageUnknown } else { Figure::Gaps };
+        counted.push(FigureEntry { detail, at: gap.from, person: person.to_owned(), ..one(figure) });
     }
     for told in &report.interruptions {
         let person = person.to_owned();

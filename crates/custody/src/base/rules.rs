@@ -91,6 +91,7 @@
 //! - After a restore, earlier items are not read, recovered or marked as lost until every disk has said what it erased.
 //! - While the freeze after a restore lasts, operators and security officers can compare certificates too.
 //! - A node completes the description of a file that its sender has not looked into. A name that begins with another camera's number is a finding.
+//! - A time that a recording of unknown length or time may cover is counted apart from gaps. Dark and silent stretches can be corrected.
 //!
 //! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.
 
@@ -474,6 +475,12 @@ impl Rules {
     /// Whether the node that receives a file completes its description, unless the sender has looked into it.
     #[must_use]
     pub const fn completes_descriptions(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether a gap is unknown where a recording of unknown length or time may cover it.
+    #[must_use]
+    pub const fn knows_unknown_gaps(self) -> bool {
         self.0 >= 7
     }
 

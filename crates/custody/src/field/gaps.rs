@@ -1,5 +1,7 @@
 //! Gaps: times within an activity without a recording. They are not stored but computed from the items whenever they
 //! are shown, so they are never out of date. A gap is closed if one interruption record covers the whole of it.
+//!
+//! Where a recording of unknown length or time may cover a gap, nobody can say that no camera ran. That gap is **unknown**.
 
 use strongroom_types::{ItemId, RecordSeq, UnixMillis, media_facts::Pause};
 
@@ -45,6 +47,16 @@ pub struct Gap {
     pub before: Option<ItemId>,
     /// Interruption record that covers the whole gap.
     pub closed_by: Option<RecordSeq>,
+    pub is_unknown: bool,
+}
+
+/// What a recording may cover whose length or time is unknown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PossibleSpan {
+    /// From its start until its camera's next recording begins.
+    From { start: UnixMillis, until: Option<UnixMillis> },
+    /// Any time, for so long.
+    Anywhere { length_ms: Option<i64> },
 }
 
 impl Gap {
@@ -52,6 +64,19 @@ impl Gap {
     #[must_use]
     pub const fn is_open(&self) -> bool {
         self.closed_by.is_none()
+    }
+
+    /// Whether these recordings may cover it.
+    #[must_use]
+    pub fn may_be_covered_by(&self, possible: &[PossibleSpan]) -> bool {
+        let mut left_ms = self.to.since_ms(self.from) - GAP_TOLERANCE_MS;
+        possible.iter().any(|span| match *span {
+            PossibleSpan::From { start, until } => start <= self.from && until.is_none_or(|until| self.from < until),
+            PossibleSpan::Anywhere { length_ms } => {
+                left_ms = length_ms.map_or(0, |length_ms| left_ms.saturating_sub(length_ms));
+                left_ms <= 0
+            }
+        })
     }
 }
 
@@ -71,7 +96,8 @@ pub fn find(
     let mut note = |from: UnixMillis, to: UnixMillis, after, before| {
         let to = ended.map_or(to, |ended| to.min(ended));
         if to.since_ms(from) > tolerance_ms {
-            gaps.push(Gap { from, to, after, before, closed_by: closing(covered, from, to, tolerance_ms) });
+            let closed_by = closing(covered, from, to, tolerance_ms);
+            gaps.push(Gap { from, to, after, before, closed_by, is_unknown: false });
         }
     };
     for recording in &sorted {

@@ -11,7 +11,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::step::Stop,
+    base::{rules::Rules, step::Stop},
     field::{
         activity::{
             self,
@@ -19,12 +19,12 @@ use crate::{
         },
         deadline::{self, Deadline, IngestDeadlines, Timeliness},
         exemption::ExemptionRow,
-        gaps::{self, ExplainedSpan, GAP_TOLERANCE_MS, Gap, RecordedSpan},
+        gaps::{self, ExplainedSpan, GAP_TOLERANCE_MS, Gap, PossibleSpan, RecordedSpan},
         interruption::{self, InterruptionRow},
         known, unassigned,
     },
     item::{
-        ItemRow,
+        DEVICE_TIME_MIN, ItemRow,
         trace::{self, Going, GoneItemTrace},
     },
     keeping::shared::ActivityAttachmentRow,
@@ -125,12 +125,17 @@ pub fn of(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: UnixMillis) 
     }
     // Where the times of a recording are lost, nobody can say that there was a gap, or that a document differs.
     let is_untimed = items.iter().any(|item| item.counts && item.gone == Some(GoneItemTrace::Untimed));
-    let gaps = if is_untimed { Vec::new() } else { gaps_of(activity, &timed, &interruptions) };
+    let mut gaps = if is_untimed { Vec::new() } else { gaps_of(activity, &timed, &interruptions) };
+    let possible = if Rules::read(rows)?.knows_unknown_gaps() { possible_spans(&items) } else { Vec::new() };
+    gaps.iter_mut().for_each(|gap| gap.is_unknown = gap.may_be_covered_by(&possible));
     let preservation = preservation(activity, &recordings, &gaps, &exemptions, attached.whole);
     let ingest = whole_standing(ingest_due.as_ref(), &items, explained(activity, &exemptions), now);
     let missing_angles = missing_angles(activity, &items);
-    let mut findings =
-        findings(activity, if is_untimed { &[] } else { &timed }, &exemptions, &missing_angles, preservation);
+    let mut findings = activity.findings();
+    if !is_untimed && document_differs(activity, &timed, &possible) {
+        findings.push("DOCUMENT_TIME_MISMATCH".to_owned());
+    }
+    add_findings(&mut findings, activity, &exemptions, &missing_angles, (preservation, &gaps));
     // These are no gaps, since a film of the night is dark too. But they qualify "complete", so the activity has them.
     for doubt in [Finding::PausesNotChecked.name(), DARK_STRETCH, SILENT_STRETCH] {
         let mut of_items = items.iter().filter(|item| item.counts).flat_map(|item| &item.findings);
@@ -158,6 +163,22 @@ fn gaps_of(activity: &ActivityRow, recordings: &[RecordedSpan], interruptions: &
     covered.splice(0..0, activity.sealed.iter().map(|(_, seq)| whole(*seq)));
     let ended = activity.moment(Moment::ActivityEnded);
     gaps::find(activity.started_at, ended, recordings, &covered, GAP_TOLERANCE_MS)
+}
+
+/// Of the films and sounds whose length or time is unknown. An empty file has recorded nothing.
+fn possible_spans(items: &[ItemReport]) -> Vec<PossibleSpan> {
+    let films =
+        || items.iter().filter(|it| it.counts && it.item.description.has_length() && it.item.original.size_bytes > 0);
+    let start_of = |film: &ItemReport| film.times.corrected(film.item.description.recorded_start);
+    let span_of = |film: &ItemReport| {
+        let (about, start) = (&film.item.description, start_of(film));
+        if film.times.undated_at.is_some() || start < DEVICE_TIME_MIN {
+            return Some(PossibleSpan::Anywhere { length_ms: about.length_ms() });
+        }
+        let later = films().filter(|other| other.item.description.device == about.device).map(start_of);
+        about.length_ms().is_none().then(|| PossibleSpan::From { start, until: later.filter(|at| *at > start).min() })
+    };
+    films().filter_map(span_of).collect()
 }
 
 fn item_report(
@@ -257,17 +278,13 @@ fn missing_angles(activity: &ActivityRow, items: &[ItemReport]) -> Vec<String> {
     activity.angles.iter().filter(|angle| !there.contains(angle.as_str())).cloned().collect()
 }
 
-fn findings(
+fn add_findings(
+    findings: &mut Vec<String>,
     activity: &ActivityRow,
-    recordings: &[RecordedSpan],
     exemptions: &[ExemptionRow],
     missing_angles: &[String],
-    preservation: PreservationStatus,
-) -> Vec<String> {
-    let mut findings = activity.findings();
-    if document_differs(activity, recordings) {
-        findings.push("DOCUMENT_TIME_MISMATCH".to_owned());
-    }
+    (preservation, gaps): (PreservationStatus, &[Gap]),
+) {
     if !missing_angles.is_empty() {
         findings.push("ANGLE_MISSING".to_owned());
     }
@@ -281,7 +298,11 @@ fn findings(
     }
     match preservation {
         PreservationStatus::NoFootage => findings.push("NO_FOOTAGE_NO_EXEMPTION".to_owned()),
-        PreservationStatus::Gaps(_) => findings.push("GAP_OPEN".to_owned()),
+        PreservationStatus::Gaps(_) => {
+            let has_open = |is_unknown| gaps.iter().any(|gap| gap.is_open() && gap.is_unknown == is_unknown);
+            findings.extend(has_open(false).then(|| "GAP_OPEN".to_owned()));
+            findings.extend(has_open(true).then(|| "COVERAGE_UNKNOWN".to_owned()));
+        }
         PreservationStatus::InProgress
         | PreservationStatus::Complete
         | PreservationStatus::Exempt
@@ -291,11 +312,10 @@ fn findings(
     if !activity.sealed.is_empty() {
         findings.push("SUSPECTED_SECRET_NOT_UPLOADED".to_owned());
     }
-    findings
 }
 
 /// Both values stay as they are; the difference is a finding.
-fn document_differs(activity: &ActivityRow, recordings: &[RecordedSpan]) -> bool {
+fn document_differs(activity: &ActivityRow, recordings: &[RecordedSpan], possible: &[PossibleSpan]) -> bool {
     let Some(document) = &activity.document else { return false };
     let start = recordings.iter().map(|recording| recording.start).min();
     let end = recordings.iter().map(|recording| recording.end).max();
@@ -303,5 +323,7 @@ fn document_differs(activity: &ActivityRow, recordings: &[RecordedSpan]) -> bool
         (Some(said), Some(seen)) => said.since_ms(seen).unsigned_abs() > DOCUMENT_TOLERANCE_MS,
         (_, _) => false,
     };
-    far(document.start, start) || far(document.end, end)
+    let is_start_known = !possible.iter().any(|span| matches!(span, PossibleSpan::Anywhere { .. }));
+    let is_end_known = possible.iter().all(|span| matches!(span, PossibleSpan::From { until: Some(_), .. }));
+    (is_start_known && far(document.start, start)) || (is_end_known && far(document.end, end))
 }

@@ -181,11 +181,15 @@ pub(super) fn source_mark(item: &Item) -> &'static str {
 /// 记录保存情况. An interruption is told although it is explained.
 fn preserved(report: &ActivityReport) -> String {
     let state = chinese::of_code("preserved", or(&report.preservation_detail, &report.preservation));
-    let gaps_ms: i64 = report.gaps.iter().map(|gap| gap.to_unix_ms.saturating_sub(gap.from_unix_ms)).sum();
-    match report.gaps.len() {
-        0 => state,
-        count => format!("{state}（间断 {count} 处，共 {}）", length(gaps_ms.unsigned_abs())),
-    }
+    let told = |words: &str, is_unknown: bool| {
+        let gaps = report.gaps.iter().filter(|gap| gap.unknown == is_unknown);
+        let gaps_ms: i64 = gaps.clone().map(|gap| gap.to_unix_ms.saturating_sub(gap.from_unix_ms)).sum();
+        match gaps.count() {
+            0 => String::new(),
+            count => format!("（{words} {count} 处，共 {}）", length(gaps_ms.unsigned_abs())),
+        }
+    };
+    state + &told("间断", false) + &told("是否有录像不明", true)
 }
 
 /// The row of an item that was disposed of or removed since its request. Nothing that described it is left.

@@ -187,6 +187,7 @@ fn gap_columns<'a>() -> Columns<'static, NamedGap<'a>> {
     columns![it: NamedGap<'a>;
         activity: it.0.activity_id, from: cell::time(it.0.from_unix_ms), to: cell::time(it.0.to_unix_ms), phase: it.1,
         explained_by: it.0.closed_by.map(Cell::Record),
+        remark: cell::code("preserved", if it.0.unknown { "coverage_unknown" } else { "" }),
     ]
 }
 

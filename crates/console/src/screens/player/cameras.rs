@@ -116,7 +116,7 @@ pub(super) fn timeline(
                         (parts::typed(&name(v, playlist, films[0])))
                     }
                     svg.timeline aria-hidden="true" {
-                        @for gap in gaps { rect.gap x=(part(first, gap.from_unix_ms)) width=(part(gap.from_unix_ms, gap.to_unix_ms)) height="100%" {} }
+                        @for gap in gaps { rect.gap.unknown[gap.unknown] x=(part(first, gap.from_unix_ms)) width=(part(gap.from_unix_ms, gap.to_unix_ms)) height="100%" {} }
                         @for film in films {
                             rect.own[film.item.item_id == item.item_id] x=(part(first, film.from_ms)) width=(part(film.from_ms, film.to_ms)) y="20%" height="60%"
                                 data-item=[ways.opens(playlist, film).then(|| hex::encode(&film.item.item_id))] data-from=(film.from_ms)
@@ -154,9 +154,11 @@ pub(super) fn timeline(
 /// Each gap of a visit, with its explanation.
 pub(crate) fn gap_lines(v: &PageRequest, report: &ActivityReport) -> Markup {
     html! { @for gap in &report.gaps { p.late {
-        (t!(v, "ui-nothing-recorded-from", from = clock(gap.from_unix_ms), to = clock(gap.to_unix_ms)))
+        @let (from, to) = (clock(gap.from_unix_ms), clock(gap.to_unix_ms));
+        @if gap.unknown { (t!(v, "ui-not-known-from", from, to)) } @else { (t!(v, "ui-nothing-recorded-from", from, to)) }
         @match report.interruptions.iter().find(|told| gap.closed_by == Some(told.record_seq)) {
             Some(told) => { (v.t("case-explained")) (parts::typed(&told.text)) }
+            None if gap.unknown => {},
             None => (v.t("case-not-explained")),
         }
     } } }

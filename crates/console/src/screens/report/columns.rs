@@ -52,6 +52,7 @@ pub(super) const GROUPS: [(&str, &[Column]); 5] = [
             Count(F::Unassigned),
             Count(F::Interruptions),
             Count(F::Gaps),
+            Count(F::CoverageUnknown),
             Count(F::Backfilled),
         ],
     ),
@@ -94,6 +95,9 @@ const FIRST_IN_FILES: [Column; 21] = [
     Count(F::Losses),
 ];
 
+/// Those that came after 0.3.0, in the order in which they came. Each ends the file together with its month before.
+pub(super) const LAST_IN_FILES: [Column; 1] = [Count(F::CoverageUnknown)];
+
 /// A line of a report. None stands for all units, or all people; an empty name for what counts for none.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Whose {
@@ -114,8 +118,10 @@ impl Column {
         GROUPS.into_iter().flat_map(|(_, columns)| columns).copied()
     }
 
+    /// The columns of 0.3.0, which a file has for its month and then for the month before.
     pub(super) fn in_files() -> impl Iterator<Item = Self> + Clone {
-        FIRST_IN_FILES.into_iter().chain(Self::all().filter(|column| !FIRST_IN_FILES.contains(column)))
+        let is_between = |column: &Self| !FIRST_IN_FILES.contains(column) && !LAST_IN_FILES.contains(column);
+        FIRST_IN_FILES.into_iter().chain(Self::all().filter(is_between))
     }
 
     pub(super) fn head(self, v: &PageRequest) -> &'static str {
@@ -135,6 +141,7 @@ impl Column {
             Count(F::Undated) => "report-time-unknown",
             Count(F::Interruptions) => "report-gaps-explained",
             Count(F::Gaps) => "report-gaps-open",
+            Count(F::CoverageUnknown) => "report-coverage-unknown",
             Count(F::LabelledLate) => "report-labels-late",
             Count(F::Unlabelled) => "report-labels-overdue",
             Count(F::Met) => "report-spot-checks-met",
@@ -288,7 +295,8 @@ mod tests {
     fn every_figure_is_on_the_page_and_in_the_file_once() {
         for column in F::ALL.map(Count) {
             let times = |all: Vec<Column>| all.into_iter().filter(|one| *one == column).count();
-            assert_eq!([times(Column::all().collect()), times(Column::in_files().collect())], [1, 1], "{column:?}");
+            let in_file = Column::in_files().chain(LAST_IN_FILES).collect();
+            assert_eq!([times(Column::all().collect()), times(in_file)], [1, 1], "{column:?}");
         }
     }
 }

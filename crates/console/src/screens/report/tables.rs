@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use maud::{Markup, html};
 use strongroom_i18n::{figures, pages};
 
-use super::columns::{Column, GROUPS, Tally, Whose};
+use super::columns::{Column, GROUPS, LAST_IN_FILES, Tally, Whose};
 use super::units;
 use crate::page_request::PageRequest;
 use crate::parts::sheet::{Cell, Sheet};
@@ -102,11 +102,13 @@ impl Compared<'_> {
         let mut heads = vec![if v.has("by") { v.t("ui-person") } else { v.t("ui-unit") }];
         heads.extend(columns.iter().map(|column| column.head(v)));
         heads.extend(earlier.iter().map(String::as_str));
+        let last_before = LAST_IN_FILES.map(|it| t!(v, "report-of-month-before", figure = it.head(v)));
+        heads.extend(LAST_IN_FILES.iter().zip(&last_before).flat_map(|(now, before)| [now.head(v), before.as_str()]));
         let later = self.later();
         let later_before: Vec<_> =
             later.iter().map(|figure| t!(v, "report-of-month-before", figure = figure)).collect();
         heads.extend(later.iter().zip(&later_before).flat_map(|(now, before)| [*now, before.as_str()]));
-        let mut lines = self.lines(v, &columns);
+        let mut lines = self.lines(v, &Vec::from_iter(Column::all()));
         // A file has no subtotals, which a formula would add again.
         lines.retain(|whose| whose.unit.is_some() && whose.person.is_some() == v.has("by"));
         lines.extend((lines.len() > 1).then_some(Whose::ALL));
@@ -117,6 +119,9 @@ impl Compared<'_> {
                 sheet.texts([format!("{unit} {}", whose.person.as_deref().unwrap_or_default()).trim().to_owned()]);
             for tally in [self.now, self.before] {
                 row.extend(columns.iter().map(|column| tally.cell(&whose, *column)));
+            }
+            for column in LAST_IN_FILES {
+                row.extend([self.now, self.before].map(|tally| tally.cell(&whose, column)));
             }
             for figure in &later {
                 row.extend([self.now, self.before].map(|tally| Cell::Number(tally.sum_of_later(&whose, figure), None)));

@@ -67,6 +67,9 @@ fn detail(report: &ActivityReport, fixity: Fixity) -> &'static str {
         PreservationStatus::Complete if matches!(fixity, Fixity::Bad(_)) => "",
         PreservationStatus::Complete if gone().any(|is| is) => "partly_gone",
         PreservationStatus::Complete if !report.gaps.is_empty() => "gaps_explained",
+        PreservationStatus::Gaps(_) if report.gaps.iter().all(|gap| gap.is_unknown || !gap.is_open()) => {
+            "coverage_unknown"
+        }
         _ => "",
     }
 }
@@ -198,6 +201,7 @@ fn gap(row: &ActivityRow, gap: &gaps::Gap) -> Gap {
         before_item_id: id(gap.before),
         phase: row.phase_at(gap.from),
         closed_by: gap.closed_by.map(|seq| seq.0),
+        unknown: gap.is_unknown,
     }
 }
 

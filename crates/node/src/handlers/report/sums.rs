@@ -72,8 +72,7 @@ impl Sums {
 
     fn add(&mut self, scope: &Scope<'_>, found: Vec<FigureEntry>) {
         for one in found.into_iter().filter(scope.fits) {
-            // Each gap has a time of its own, which only the list of them tells.
-            let detail = if one.figure == Figure::Gaps { String::new() } else { one.detail };
+            let detail = if one.figure.counts_periods() { String::new() } else { one.detail };
             *self.0.entry((text(one.unit), one.person, one.figure, detail)).or_default() += 1;
         }
     }
