@@ -2067,6 +2067,7 @@ upload-print-list-of-receipts = Print the list of receipts
 upload-receipt-mismatch = The receipt is not of this file: tell the operators
 upload-in-quarantine-ask-custodian = in quarantine: ask the custodian
 upload-not-labelled = not labelled: do it on the item's page
+upload-named-for-other-camera = Its name has the number of another camera than you chose. If you chose the wrong one, tell the custodian.
 upload-sent-by = Sent by
 upload-no-files-uploaded-yet = No files were uploaded yet.
 upload-list-of-receipts = List of receipts

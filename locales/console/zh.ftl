@@ -1993,6 +1993,7 @@ upload-print-list-of-receipts = 打印回执清单
 upload-receipt-mismatch = 回执与文件不符，请告知系统管理员
 upload-in-quarantine-ask-custodian = 已隔离，请找保管人
 upload-not-labelled = 未能标注，请在资料页补上
+upload-named-for-other-camera = 文件名中的设备编号与所选执法记录仪不一致。如果选错了设备，请告知管理员。
 upload-sent-by = 上传人
 upload-no-files-uploaded-yet = 还没有上传文件。
 upload-list-of-receipts = 入库回执清单

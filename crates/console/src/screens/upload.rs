@@ -20,6 +20,7 @@ use strongroom_proto::admin::ListDevicesRequest;
 use strongroom_proto::catalog::{LabelItemRequest, ShowItemRequest};
 use strongroom_proto::ingest::{Derivation, FetchReceiptRequest, OpenUploadRequest, OriginalDescription, SealRequest};
 use strongroom_proto::search::ListUploadsRequest;
+use strongroom_types::media_facts::Finding;
 use strongroom_types::{DeviceId, ItemId, MediaType, Reason, Role, Sha256Digest};
 
 use crate::form::{Choices, Field};
@@ -260,6 +261,9 @@ async fn seal(v: &PageRequest) -> Answer {
     }
     let note = match label(v, facts.item).await {
         _ if facts.sealed_as.quarantined => v.t("upload-in-quarantine-ask-custodian"),
+        _ if facts.sealed_as.findings.iter().any(|found| found == Finding::DeviceDisputed.name()) => {
+            v.t("upload-named-for-other-camera")
+        }
         Ok(()) => "",
         Err(_) => v.t("upload-not-labelled"),
     };

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use strongroom_profile::{Profile, act::Act};
 use strongroom_types::{
-    ItemId, RecordSeq, UnixMillis,
+    DeviceId, ItemId, RecordSeq, UnixMillis,
     media_facts::{Finding, MediaFacts, Pause},
     rows::{RowError, Rows},
 };
@@ -16,6 +16,7 @@ use crate::{
         check,
         clock::{self, ClockRow},
         cluster::newest_first,
+        names,
         record::{Fact, Facts},
         step::Stop,
     },
@@ -72,7 +73,8 @@ pub(super) fn seal_item(
         findings.retain(|finding| finding != intake::LATE);
         findings.push(RETURNED.to_owned());
     }
-    let found = description.findings().chain(undated.as_ref().map(|_| Finding::ClockFault));
+    let disputed = names_other_camera(&*decision.rows, &description)?.then_some(Finding::DeviceDisputed);
+    let found = description.findings().chain(undated.as_ref().map(|_| Finding::ClockFault)).chain(disputed);
     for found in found.map(|finding| finding.name().to_owned()) {
         if !findings.contains(&found) {
             findings.push(found);
@@ -190,6 +192,17 @@ fn findings(
         Some(_) => {}
     }
     findings
+}
+
+/// Whether the file's name begins with the number of another registered camera, as in `A1001_…` or `DCAM_A1001_…`.
+fn names_other_camera(rows: &dyn Rows, about: &Description) -> Result<bool, RowError> {
+    let name = about.file_name.strip_prefix("DCAM_").unwrap_or(&about.file_name);
+    let number = name.split_once('_').and_then(|(number, _)| number.parse::<DeviceId>().ok());
+    let Some(number) = number.filter(|number| *number != about.device && !about.device.is_desk()) else {
+        return Ok(false);
+    };
+    let named = strays::meant(rows, &names::registered(rows, &DEVICES, &number)?)?;
+    Ok(named != about.device && DEVICES.read(rows, &named)?.is_some_and(|row| row.device_type.records()))
 }
 
 fn seal_facts(decision: &Decision<'_>, row: &ItemRow) -> Result<Facts, Stop> {
