@@ -3584,6 +3584,8 @@ blanks-silent = { $file } has a silent stretch
 blanks-timestamps-jump-back = its timestamps jump back, so a position in it is ambiguous
 blanks-part-not-seen = its picture or its sound covers only a part of its length
 blanks-not-checked = { $file } is uploaded without a full check for dark and silent stretches: { $why }
+item-check-incomplete = the picture or the sound now counts as not checked: { $why }
+item-check-other-bytes = { $path } is not a copy of item { $item }: its digest differs
 console-busy-drafting = this console has eight draft transcripts under way; try again when one has ended
 draft-not-taken-yet = the machine's draft is not among these lines yet; wait for it, or discard it
 draft-starts-past-end = the part to draft begins after the recording has ended; the player shows its length
@@ -5001,10 +5003,12 @@ cli-item-label = Appends labels to an item, or to every item of an activity; ear
     .Example = strongroom item label --activity A-7 摄录内容=占道经营现场检查
     .what = The item, unless --activity is given, then labels as NAME=VALUE; a name is the profile's code or its wording
     .activity = Every item of this activity
-cli-item-correct = Corrects the times or the media type of an item; earlier values stay visible
+cli-item-correct = Corrects the times, the media type or the dark and silent stretches of an item; earlier values stay visible
     .recorded_start = The right start by the device's clock; without --recorded-end the length stays
     .recorded_end = The right end by the device's clock; the start itself means an unknown length
     .media_type = The right media type: `video`, `audio` or `photo`
+    .check = A copy of the item, in which to look again for dark and silent stretches; it also gives a length that was unknown
+    .unchecked = Withdraws what is said of dark and silent stretches; the item then counts as not checked
 cli-item-history = Lists the records about an item, in ledger order
 cli-item-extend = Extends an item's retention to a later date
     .Example = strongroom item extend ITEM --until 2030-01-01T00:00:00 --reason 行政诉讼

@@ -791,11 +791,13 @@ declare! {
         => 417 organisation::disk_transfer::{TransferDisk, transfer} in Box since 3
            about {transfer => []; Disk = transfer.disk.as_bytes().as_slice()}
            signs loss::TransferDiskRequest { disk: DiskId = disk_id, to: NodeId = node_id as "node", reason: String };
-    /// Corrects the times or the type with which an item was sealed.
+    /// Corrects the times, the type or the blanks with which an item was sealed.
     420 ItemCorrect "item.correct" [Custodian Legal]
-        => 420 ingest::statement::{CorrectItem, correct} since 3 about [item]
+        => 420 ingest::statement::{CorrectItem, correct}
+           since {correct => Rules(if correct.blanks.is_some() { 7 } else { 3 })} about [item]
            call catalog::CorrectItemRequest {
                item = item_id, start = recorded_start_unix_ms, end = recorded_end_unix_ms, media_type, reason,
+               blanks,
            };
     /// A recording that is an item has come again under another name or time.
     421 ItemRepeat "item.repeat" [];

@@ -1,9 +1,11 @@
 //! Media facts to the wire and back.
 
-use strongroom_types::media_facts::{Finding, MediaFacts, Pause, Position, Source};
+use strongroom_types::media_facts::{Blanks, Finding, MediaFacts, Pause, Position, Source};
 use strongroom_types::{Message, Refusal, msg};
 
-use crate::{convert, ingest};
+use crate::convert::{self, FromWire};
+use crate::sent::IntoWire;
+use crate::{catalog, ingest};
 
 impl From<&MediaFacts> for ingest::MediaFacts {
     fn from(facts: &MediaFacts) -> Self {
@@ -58,6 +60,20 @@ impl TryFrom<ingest::MediaFacts> for MediaFacts {
             codecs: sent.codecs,
             path: sent.path,
         })
+    }
+}
+
+impl IntoWire<Option<catalog::Blanks>> for Option<Blanks> {
+    fn into_wire(self) -> Option<catalog::Blanks> {
+        let checked = |found: Vec<Pause>| ingest::Stretches { found: sent(&found) };
+        self.map(|blanks| catalog::Blanks { dark: blanks.dark.map(checked), silent: blanks.silent.map(checked) })
+    }
+}
+
+impl FromWire<Option<catalog::Blanks>> for Option<Blanks> {
+    fn from_wire(_: &str, sent: Option<catalog::Blanks>) -> Result<Self, Refusal> {
+        let checked = |stretches: ingest::Stretches| received(&stretches.found);
+        Ok(sent.map(|blanks| Blanks { dark: blanks.dark.map(checked), silent: blanks.silent.map(checked) }))
     }
 }
 

@@ -161,6 +161,15 @@ impl MediaFacts {
     }
 }
 
+/// The dark and the silent stretches that replace those of an item. None says that nobody has checked.
+#[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct Blanks {
+    #[n(0)]
+    pub dark: Option<Vec<Pause>>,
+    #[n(1)]
+    pub silent: Option<Vec<Pause>>,
+}
+
 /// A time in which a file lacks picture, sound or both, counted from its start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Pause {

@@ -1,5 +1,6 @@
 //! `strongroom item`: what is kept, why and until when. Never footage, and never the end of any.
 
+mod correct;
 mod find;
 mod refile;
 mod shown;
@@ -14,16 +15,16 @@ use strongroom_i18n::cell::{self, Cell, ToCell as _};
 use strongroom_i18n::{columns, fields};
 use strongroom_profile::words::Of;
 use strongroom_proto::catalog::{
-    ClassifyItemRequest, CorrectItemRequest, ExplainItemRequest, ExtendItemRequest, LabelActivityRequest,
-    LabelItemRequest, ListItemRecordsRequest, ListItemsRequest, Record, ReleaseQuarantineRequest, RestrictItemRequest,
-    RetentionReason, ShowItemRequest, TriggerItemRequest, UnrestrictItemRequest, WithdrawItemRequest,
+    ClassifyItemRequest, ExplainItemRequest, ExtendItemRequest, LabelActivityRequest, LabelItemRequest,
+    ListItemRecordsRequest, ListItemsRequest, Record, ReleaseQuarantineRequest, RestrictItemRequest, RetentionReason,
+    ShowItemRequest, TriggerItemRequest, UnrestrictItemRequest, WithdrawItemRequest,
 };
 use strongroom_proto::request;
 use strongroom_terminal::output::Format;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, UsualRole};
 use strongroom_terminal::shown::{done, fetch, tell_of_lost};
-use strongroom_types::{ActivityId, DeviceId, ItemId, MediaType, UnitId, UnixMillis, msg};
+use strongroom_types::{ActivityId, DeviceId, ItemId, UnitId, UnixMillis, msg};
 
 use crate::{cells, effect};
 
@@ -54,17 +55,7 @@ pub(crate) enum Item {
         #[arg(long)]
         activity: Option<ActivityId>,
     },
-    Correct {
-        item: ItemId,
-        #[arg(long, value_parser = parse::moment, value_name = "TIME", required_unless_present_any = ["recorded_end", "media_type"])]
-        recorded_start: Option<UnixMillis>,
-        #[arg(long, value_parser = parse::moment, value_name = "TIME")]
-        recorded_end: Option<UnixMillis>,
-        #[arg(long)]
-        media_type: Option<MediaType>,
-        #[arg(long, value_name = "TEXT")]
-        reason: String,
-    },
+    Correct(correct::Correct),
     History {
         item: ItemId,
     },
@@ -172,16 +163,7 @@ impl Item {
                 return Err(delete::attempt(&context, globals.identity_in(&context, UsualRole::Legal), item).await?);
             }
             Self::Label { what, activity } => return label(globals, &client, what, activity).await,
-            Self::Correct { item, recorded_start, recorded_end, media_type, reason } => {
-                let request = request!(CorrectItemRequest {
-                    item_id: item,
-                    recorded_start_unix_ms: recorded_start,
-                    recorded_end_unix_ms: recorded_end,
-                    media_type,
-                    reason
-                });
-                (item, client.ask(request).await?.record_seq)
-            }
+            Self::Correct(correct) => (correct.item, correct.run(globals, &client).await?),
             Self::Extend { item, until, reason } => {
                 let request = request!(ExtendItemRequest { item_id: item, until_unix_ms: until, reason });
                 (item, client.ask(request).await?.record_seq)

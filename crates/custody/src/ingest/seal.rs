@@ -269,7 +269,7 @@ fn tie_companion(rows: &mut dyn Rows, id: ItemId, description: &mut Description)
 }
 
 /// The facts as lines of one text, which the verifiers of every release can decode. Position and path stay out.
-fn media_form(facts: &MediaFacts) -> Option<String> {
+pub(super) fn media_form(facts: &MediaFacts) -> Option<String> {
     let listed = |pauses: &[Pause]| {
         pauses.iter().map(|pause| format!("{}-{}", pause.from_ms, pause.to_ms)).collect::<Vec<_>>().join(" ")
     };

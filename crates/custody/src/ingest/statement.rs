@@ -1,10 +1,10 @@
-//! Statements about an item after its seal: a correction of its times or type, and another name or time under which the
+//! Statements about an item after its seal: a correction of its times, type or blanks, and another name or time under which the
 //! same recording comes. Both are appended. The receipt keeps the sealed values, and holds cover every time that was given.
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
     ItemId, MediaType, PrincipalId, RecordSeq, Refusal, Rule, UnixMillis,
-    media_facts::{Finding, MediaFacts, Source},
+    media_facts::{Blanks, DARK_STRETCH, Finding, MediaFacts, SILENT_STRETCH, Source},
     msg,
     rows::{RowError, Rows},
 };
@@ -20,6 +20,7 @@ use crate::{
         device::units::Camera,
         mark, naming, ties,
     },
+    ingest::{seal::media_form, upload::check_description},
     item::{
         DEVICE_TIME_MIN, Description, EarlierDescription, ITEMS, ItemRow, ReceivedOriginal, bytes, companion, index,
         recording::{self, RECORDINGS},
@@ -49,6 +50,9 @@ pub struct CorrectItem {
     pub media_type: Option<MediaType>,
     #[n(4)]
     pub reason: String,
+    /// They replace the item's dark and silent stretches.
+    #[n(5)]
+    pub blanks: Option<Blanks>,
 }
 
 pub(crate) fn correct(decision: &mut Decision<'_>, command: &CorrectItem) -> Result<RecordSeq, Stop> {
@@ -70,6 +74,11 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &CorrectItem) -> Res
         if !item.findings.iter().any(|known| known == finding) {
             item.findings.push(finding.to_owned());
         }
+    }
+    if command.blanks.is_some() {
+        item.findings.retain(|finding| ![DARK_STRETCH, SILENT_STRETCH].contains(&finding.as_str()));
+        let found = item.description.blanks().filter(|(_, found)| !found.is_empty());
+        item.findings.extend(found.map(|(finding, _)| finding.to_owned()));
     }
     ITEMS.write(decision.rows, &id, &item);
     index::add(decision.rows, id, &item);
@@ -94,6 +103,9 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &CorrectItem) -> Res
         before.media_type.map_or("", MediaType::name)
     );
     facts.insert(Fact::Before, was.trim_end().into());
+    // The record of the seal, or of an earlier correction, has the stretches that these replace.
+    let form = item.description.facts.as_deref().filter(|_| command.blanks.is_some()).and_then(media_form);
+    facts.extend(form.map(|form| (Fact::Form, form.into())));
     facts.insert(Fact::ReasonGiven, command.reason.as_str().into());
     Ok(decision.record(Act::ItemCorrect, Rule::G4, vec![id], facts))
 }
@@ -106,7 +118,9 @@ fn corrected(before: &Description, command: &CorrectItem) -> Result<Description,
     let media_type = command.media_type.or(before.media_type);
     let (is_moved, is_retyped) = (start != before.recorded_start, media_type != before.media_type);
     let is_retimed = is_moved || end != before.recorded_end;
-    if !is_retimed && !is_retyped {
+    let mut facts = before.facts.clone().unwrap_or_else(|| Box::new(MediaFacts::UNKNOWN));
+    let blanks = command.blanks.clone().filter(|new| (&new.dark, &new.silent) != (&facts.dark, &facts.silent));
+    if !is_retimed && !is_retyped && blanks.is_none() {
         return Err(Refusal::invalid(msg!("item-correction-changes-nothing", item = command.item)));
     }
     if is_retimed && (start < DEVICE_TIME_MIN || !(0..=LENGTH_MS_MAX).contains(&end.since_ms(start))) {
@@ -116,7 +130,9 @@ fn corrected(before: &Description, command: &CorrectItem) -> Result<Description,
     if is_retyped && (before.device.is_desk() || media_type == Some(MediaType::Document)) {
         return Err(Refusal::invalid(msg!("item-correction-type-invalid")));
     }
-    let mut facts = before.facts.clone().unwrap_or_else(|| Box::new(MediaFacts::UNKNOWN));
+    if let Some(Blanks { dark, silent }) = blanks {
+        (facts.dark, facts.silent) = (dark, silent);
+    }
     let is_resized = end.since_ms(start) != before.recorded_end.since_ms(before.recorded_start);
     for (is_changed, source) in [
         (is_moved, &mut facts.start_source),
@@ -130,7 +146,10 @@ fn corrected(before: &Description, command: &CorrectItem) -> Result<Description,
     facts.is_companion &= !is_retyped;
     // Pauses are part of the length that was wrong. The record of the seal keeps them.
     facts.pauses.retain(|_| !is_resized);
-    Ok(Description { recorded_start: start, recorded_end: end, media_type, facts: Some(facts), ..before.clone() })
+    let about =
+        Description { recorded_start: start, recorded_end: end, media_type, facts: Some(facts), ..before.clone() };
+    command.blanks.iter().try_for_each(|_| check_description(&about))?;
+    Ok(about)
 }
 
 /// The item that has these bytes of this device. An upload that brings another activity, label or signature is not that

@@ -185,8 +185,10 @@ fn a_film_without_a_time_is_kept_for_both_units_and_can_be_refiled_once_it_has_o
     assert_eq!((unit_of(&cluster, 1), holds(&cluster, 1)), ("U2".to_owned(), [true, true, false]));
     cluster.refused("legal", refile(&[1], "U1"), Reason::WrongState);
     let reason = "校时".to_owned();
-    cluster
-        .done("legal", CorrectItem { item: item(1), start: Some(START), end: None, media_type: None, reason }.into());
+    cluster.done(
+        "legal",
+        CorrectItem { item: item(1), start: Some(START), end: None, media_type: None, blanks: None, reason }.into(),
+    );
     assert_eq!(misfiled(&cluster), ["1 U1"]);
 }
 

@@ -12,12 +12,13 @@ use strongroom_custody::{
     },
     ingest::statement::CorrectItem,
     item::{Description, query::HoldQuery},
+    organisation::register::AddDevice,
     search::filing::CARDS,
 };
-use strongroom_profile::act::Act;
+use strongroom_profile::{act::Act, equipment::DeviceType};
 use strongroom_types::{
     MediaType, Reason, UnixMillis,
-    media_facts::{Finding, MediaFacts, Pause, Position, Source},
+    media_facts::{Blanks, Finding, MediaFacts, Pause, Position, Source},
 };
 
 use crate::{
@@ -38,7 +39,14 @@ fn alone_at(at: UnixMillis) -> impl FnOnce(&mut Description) {
 }
 
 fn correction(start: Option<UnixMillis>, end: Option<UnixMillis>, media_type: Option<MediaType>) -> Command {
-    Command::CorrectItem(CorrectItem { item: item(1), start, end, media_type, reason: "FAT times".to_owned() })
+    Command::CorrectItem(CorrectItem {
+        item: item(1),
+        start,
+        end,
+        media_type,
+        blanks: None,
+        reason: "FAT times".to_owned(),
+    })
 }
 
 fn counted(cluster: &Cluster, number: u8) -> Vec<&'static str> {
@@ -88,6 +96,83 @@ fn a_dark_or_silent_stretch_is_a_finding_of_the_item_and_its_activity_and_no_gap
         let mut wrong = small(3, "U1");
         (wrong.open.item, wrong.open.description.facts) = (item(3), checked(dark, None));
         cluster.refused("station", Command::SealOriginal(wrong), Reason::InvalidArgument);
+    }
+}
+
+#[test]
+fn a_later_check_supersedes_the_stretches_of_a_seal() {
+    let mut cluster = opened();
+    let (none, some) = (Some(Vec::new()), Some(vec![Pause { from_ms: 2000, to_ms: 28_000 }]));
+    seal(&mut cluster, 1, |about| {
+        about.facts = Some(Box::new(MediaFacts { dark: none.clone(), silent: some.clone(), ..MediaFacts::UNKNOWN }));
+    });
+    let checked = |dark: &Option<Vec<Pause>>| {
+        let (blanks, reason) = (Some(Blanks { dark: dark.clone(), silent: None }), "checked again".to_owned());
+        Command::CorrectItem(CorrectItem { item: item(1), start: None, end: None, media_type: None, blanks, reason })
+    };
+    cluster.refused("recorder", checked(&some), Reason::RoleNotAllowed);
+    cluster.refused("legal", checked(&Some(vec![Pause { from_ms: 9, to_ms: 5 }])), Reason::InvalidArgument);
+    cluster.done("legal", checked(&some));
+    let form = cluster.last_record().text(Fact::Form).expect("facts").to_owned();
+    assert!(form.contains("dark_ms=2000-28000") && !form.contains("silent_ms"), "{form}");
+    let findings = cluster.item(1).findings;
+    assert!(findings.contains(&"DARK_STRETCH".to_owned()) && !findings.contains(&"SILENT_STRETCH".to_owned()));
+    cluster.refused("legal", checked(&some), Reason::InvalidArgument);
+    cluster.done("legal", checked(&None));
+    assert!(report(&cluster).findings.iter().all(|finding| !finding.ends_with("_STRETCH")));
+}
+
+#[test]
+fn a_time_that_a_film_of_unknown_length_or_time_may_cover_is_not_called_a_gap() {
+    // Start and end in minutes of an activity of an hour, and what its gaps are.
+    let undated = -START.0 / 60_000 + 120;
+    let table: [(&[(i64, i64)], &[&str]); 6] = [
+        (&[(0, 0)], &["unknown"]),
+        (&[(20, 20)], &["gap", "unknown"]),
+        (&[(0, 0), (20, 30)], &["unknown", "gap"]),
+        (&[(0, 20), (undated, undated + 40)], &["unknown"]),
+        (&[(0, 20), (undated, undated + 5)], &["gap"]),
+        (&[(0, 0), (0, 60)], &[]),
+    ];
+    for (films, meant) in table {
+        let mut cluster = opened();
+        let began = small(1, "U1").open.description.recorded_start;
+        for (number, (start, end)) in (1..).zip(films) {
+            let [start, end] = [start, end].map(|minutes| began.plus_ms(minutes * 60_000));
+            seal(&mut cluster, number, |about| (about.recorded_start, about.recorded_end) = (start, end));
+        }
+        let found = report(&cluster);
+        let gaps: Vec<_> = found.gaps.iter().map(|gap| if gap.is_unknown { "unknown" } else { "gap" }).collect();
+        assert_eq!(gaps, meant, "{films:?}");
+        let row =
+            activity::read(&cluster.rows, &cluster.item(1).description.activity.expect("it has one")).expect("reads");
+        let counted = figures::of_activity(&cluster.rows, &row, cluster.wall).expect("reads");
+        for (word, finding, figure) in
+            [("gap", "GAP_OPEN", "gaps"), ("unknown", "COVERAGE_UNKNOWN", "coverage-unknown")]
+        {
+            let told =
+                (found.findings.contains(&finding.to_owned()), counted.iter().any(|it| it.figure.name() == figure));
+            assert_eq!(told, (meant.contains(&word), meant.contains(&word)), "{films:?} {word}");
+        }
+    }
+}
+
+#[test]
+fn a_name_with_another_cameras_number_is_a_finding_whoever_sends_it() {
+    let mut cluster = Cluster::new();
+    let own = small(1, "U1").open.description.device;
+    let other = AddDevice {
+        device: id("A1001"),
+        unit: id("U1"),
+        device_type: DeviceType::Bwc,
+        brand_model: "x".to_owned(),
+        asset: None,
+    };
+    cluster.done("custodian", other.into());
+    let names = ["A1001_0001.MP4", "DCAM_A1001_7.MP4", &format!("{own}_0001.MP4"), "A1002_0001.MP4", "A1001.MP4"];
+    for ((number, name), is_disputed) in (1..).zip(names).zip([true, true, false, false, false]) {
+        seal(&mut cluster, number, |about| name.clone_into(&mut about.file_name));
+        assert_eq!(cluster.item(number).findings.contains(&"DEVICE_DISPUTED".to_owned()), is_disputed, "{name}");
     }
 }
 

@@ -203,7 +203,10 @@ fn a_log_finds_its_film_whichever_comes_first() {
             let mut cluster = sent(files);
             assert_eq!([1, 2].map(|of| members(&cluster, of) == [1, 2]), [is_tied; 2], "{name} {device} {at}");
             let (media_type, reason) = (Some(MediaType::Audio), "实为录音".to_owned());
-            cluster.done("custodian", CorrectItem { item: item(2), start: None, end: None, media_type, reason }.into());
+            cluster.done(
+                "custodian",
+                CorrectItem { item: item(2), start: None, end: None, media_type, blanks: None, reason }.into(),
+            );
             assert_eq!(members(&cluster, 2) == [1, 2], is_tied, "a correction unties nothing");
             assert_ne!(cluster.item(2).as_sealed().media_type, media_type);
         }

@@ -230,6 +230,7 @@ pub(crate) fn written_out() -> Vec<Command> {
             start: Some(START),
             end: None,
             media_type: None,
+            blanks: None,
             reason: "8 hours late".to_owned(),
         }),
         crate::cameras::refile(&[8], "U2"),

@@ -132,8 +132,14 @@ fn an_old_secret_ends_a_grant_when_it_reaches_the_item_later() {
     assert_eq!(ending(&cluster, request), None);
 
     let (start, reason) = (Some(cluster.item(2).description.recorded_start), "时钟有误".to_owned());
-    let correction =
-        strongroom_custody::command::CorrectItem { item: item(9), start, end: None, media_type: None, reason };
+    let correction = strongroom_custody::command::CorrectItem {
+        item: item(9),
+        start,
+        end: None,
+        media_type: None,
+        blanks: None,
+        reason,
+    };
     cluster.done("custodian", correction.into());
     assert_eq!(ending(&cluster, request), Some(Reason::GrantEnded));
 }

@@ -76,7 +76,7 @@ pub(crate) fn label_activity(hand: &mut Hand<'_>) -> Option<Step> {
 pub(crate) fn correct_item(hand: &mut Hand<'_>) -> Option<Step> {
     let start = hand.start().plus_ms(hand.dice.of(&[0, -2 * HOUR, 2 * HOUR, WRONG_CLOCK_MS]));
     let (start, end) = (Some(start), Some(start.plus_ms(20 * MINUTE)));
-    by("legal", CorrectItem { item: hand.item()?, start, end, media_type: None, reason: why() })
+    by("legal", CorrectItem { item: hand.item()?, start, end, media_type: None, blanks: None, reason: why() })
 }
 
 pub(crate) fn release_quarantine(hand: &mut Hand<'_>) -> Option<Step> {

@@ -50,7 +50,15 @@ fn register(cluster: &mut Cluster, name: &str, role: Role, unit: &str) {
 }
 
 fn correct(start: UnixMillis) -> Command {
-    CorrectItem { item: item(1), start: Some(start), end: None, media_type: None, reason: "校时".to_owned() }.into()
+    CorrectItem {
+        item: item(1),
+        start: Some(start),
+        end: None,
+        media_type: None,
+        blanks: None,
+        reason: "校时".to_owned(),
+    }
+    .into()
 }
 
 fn order(verb: Verb, copy: &HeldCopy) -> Command {

@@ -103,7 +103,10 @@ fn a_hold_matches_the_holder_and_the_corrected_time_that_a_correction_has_replac
     let before = |to| HoldQuery { to: Some(START.plus_ms(to)), ..HoldQuery::default() };
     assert_eq!([2 * HOUR, 2 * HOUR + 1].map(|to| covers(&cluster, before(to), 9)), [false, true]);
     let (start, reason) = (Some(START.plus_ms(-MINUTE)), "校时".to_owned());
-    cluster.done("custodian", CorrectItem { item: item(9), start, end: None, media_type: None, reason }.into());
+    cluster.done(
+        "custodian",
+        CorrectItem { item: item(9), start, end: None, media_type: None, blanks: None, reason }.into(),
+    );
     assert!(covers(&cluster, labelled("officer", "recorder"), 9));
 }
 

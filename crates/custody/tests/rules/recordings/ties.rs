@@ -76,7 +76,7 @@ fn what_a_sender_says_prevents_no_tie() {
 fn what_is_learnt_later_ties_as_it_would_have_at_the_seal() {
     let long_ago = START.plus_ms(-30 * DAY);
     let (start, reason) = (Some(START.plus_ms(-1000)), "时钟有误".to_owned());
-    let corrected = CorrectItem { item: item(2), start, end: None, media_type: None, reason }.into();
+    let corrected = CorrectItem { item: item(2), start, end: None, media_type: None, blanks: None, reason }.into();
     let again = file(9, 2, 5000, |about| {
         about.labels.clear();
         about.file_name = "F1.LRV".to_owned();

@@ -48,7 +48,7 @@ pub(super) const DRAFTS: Drafts = &[
     }),
     (Act::ItemCorrect, |it| {
         let (start, end) = (Some(it.now), Some(it.now));
-        it.each(|item| CorrectItem { item, start, end, media_type: None, reason: typed_text() })
+        it.each(|item| CorrectItem { item, start, end, media_type: None, blanks: None, reason: typed_text() })
     }),
     (Act::ItemWithdraw, |it| it.each(|item| WithdrawItem { item, reason: typed_text() })),
     (Act::QuarantineRelease, |it| it.each(|item| ReleaseQuarantine { item, reason: typed_text() })),
