@@ -91,6 +91,7 @@ def people() -> None:
     run(f"principal leave bob --to legal --on {days(20)} --reason x --dry-run")
     run(f"principal leave bob --to legal --on {days(20)} --reason x")
     run("principal stay bob --reason x")
+    run("principal set-card bob ZF205 --reason x")
     run("principal revoke bob --reason x")
     run("principal list")
     given = run(f"--as security mandate appoint approver --until {days(9)} --document x")

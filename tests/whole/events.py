@@ -852,6 +852,19 @@ def the_idle_timeout_is_set(world: World) -> None:
 
 
 @world_event
+def a_card_is_renewed(world: World) -> None:
+    card = f"ZF9{next(world.serial):05}"
+    for who, asked in (("head", card), ("security", "办理中")):
+        refused = world.run(who, f"principal set-card legal {asked} --reason 换证")
+        require(not refused, "only security gives a card, and only a number", refused.out)
+    world.must("security", f"principal set-card legal {card} --reason 换证")
+    taken = world.run("security", f"principal set-card head {card} --reason 换证")
+    require(not taken, "no two people have one card", taken.out)
+    cards = {one["principal"]: one["officer_number"] for one in world.look("security", "principal list")}
+    require(cards["legal"] == card, "the register has the new card", cards)
+
+
+@world_event
 def a_line_is_limited_or_freed(world: World) -> None:
     """Repairs and the archive go on under the limit."""
     line = eventually(lambda: world.look("ops", "cluster line"), "each district has a line")[0]

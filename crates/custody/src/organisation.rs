@@ -2,6 +2,7 @@
 
 pub mod admission;
 pub mod after_restore;
+pub mod cards;
 pub mod certificates;
 pub mod disk_transfer;
 pub mod disown;

@@ -100,6 +100,10 @@ declare! {
     21 PrincipalRotate "principal.rotate" [Security]
         => 12 organisation::register::{RotatePrincipal, rotate_principal} since 1 about [Principal principal]
            signed by own_text;
+    /// Gives a person a law-enforcement card, or replaces it.
+    525 PrincipalCard "principal.card" [Security]
+        => 521 organisation::cards::{SetCard, set} since 7 about [Principal principal]
+           signed_call admin::SetCardRequest { principal: PrincipalId = principal_id, card: String, reason: String };
     /// Ends a principal's access.
     22 PrincipalRevoke "principal.revoke" [Security]
         => 13 organisation::register::{RevokePrincipal, revoke_principal} since 1 about [Principal principal]

@@ -9,7 +9,7 @@ use strongroom_i18n::cell::{self, Columns};
 use strongroom_i18n::{columns, fields, json, text_file};
 use strongroom_import::Register;
 use strongroom_proto::admin::{
-    ListPrincipalsRequest, RegisterPrincipalRequest, RevokePrincipalRequest, RotatePrincipalRequest,
+    ListPrincipalsRequest, RegisterPrincipalRequest, RevokePrincipalRequest, RotatePrincipalRequest, SetCardRequest,
 };
 use strongroom_proto::identity::{DisownAssentRequest, ListAssentsRequest, ListPeopleRequest, WhoAmIRequest};
 use strongroom_proto::organisation::{LeavePrincipalRequest, ListTasksRequest, StayPrincipalRequest};
@@ -39,6 +39,12 @@ pub(crate) enum Principal {
         principal: PrincipalId,
         #[arg(long, value_name = "FILE")]
         certificate: PathBuf,
+    },
+    SetCard {
+        principal: PrincipalId,
+        card: String,
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
     },
     Revoke {
         principal: PrincipalId,
@@ -100,6 +106,10 @@ impl Principal {
             Self::Rotate { principal, certificate } => {
                 let (principal_id, certificate) = (principal.to_string(), read_certificate(&certificate)?);
                 client.decide(request!(RotatePrincipalRequest { principal_id, certificate })).await?.principal
+            }
+            Self::SetCard { principal, card, reason } => {
+                let request = request!(SetCardRequest { principal_id: &principal, card, reason });
+                return done(globals, "person", principal, client.decide(request).await?.record_seq);
             }
             Self::Revoke { principal, reason } => {
                 client.ask(request!(RevokePrincipalRequest { principal_id: &principal, reason })).await?.principal

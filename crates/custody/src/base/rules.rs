@@ -92,6 +92,7 @@
 //! - While the freeze after a restore lasts, operators and security officers can compare certificates too.
 //! - A node completes the description of a file that its sender has not looked into. A name that begins with another camera's number is a finding.
 //! - A time that a recording of unknown length or time may cover is counted apart from gaps. Dark and silent stretches can be corrected.
+//! - A person's card can be added or replaced. A replaced card still names its holder in matters.
 //!
 //! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.
 

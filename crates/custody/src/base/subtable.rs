@@ -43,6 +43,7 @@ pub(crate) enum Number {
     ShownErased = 65,
     NodesAwaited = 66,
     FormerClosures = 67,
+    FormerCards = 68,
 }
 
 pub(crate) struct Subtable<K, V> {

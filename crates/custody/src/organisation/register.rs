@@ -20,7 +20,7 @@ use crate::{
     },
     field::{device, keeper},
     holders::report,
-    organisation::{enrolment, place},
+    organisation::{cards, enrolment, place},
     registers::{
         access::{PRINCIPALS, PRINCIPALS_BY_KEY, PrincipalRow, active, reaches, refuse_known_key, within_unit},
         console,
@@ -153,7 +153,7 @@ pub(crate) fn register_people(decision: &mut Decision<'_>, command: &RegisterPeo
     }
     let first = decision.next_seq();
     let has_cards = decision.rules.guards_bindings() && command.people.iter().any(|(_, number)| !number.is_empty());
-    let mut cards = if has_cards { card_holders(&*decision.rows)? } else { CardHolders::new() };
+    let mut holders_by_card = if has_cards { card_holders(&*decision.rows)? } else { CardHolders::new() };
     for (person, number) in &command.people {
         crate::base::check::check_text(msg!("the-officer-certificate-number"), number)?;
         register_principal(decision, person)?;
@@ -161,13 +161,8 @@ pub(crate) fn register_people(decision: &mut Decision<'_>, command: &RegisterPeo
             OFFICER_NUMBERS.write(decision.rows, &person.principal, number);
         }
         if has_cards && !number.is_empty() {
-            let holders = cards.entry(folded(number)).or_default();
-            for name in &*holders {
-                if PRINCIPALS.read(&*decision.rows, name)?.is_some_and(|holder| holder.revoked_at.is_none()) {
-                    let message = msg!("officer-card-taken", card = Message::quoted(number), name);
-                    refuse!(AlreadyExists, Cite::NONE, message, msg!("hint-check-officer-card"));
-                }
-            }
+            let holders = holders_by_card.entry(folded(number)).or_default();
+            cards::refuse_taken(&*decision.rows, number, holders)?;
             holders.push(person.principal.clone());
         }
     }

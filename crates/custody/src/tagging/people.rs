@@ -21,7 +21,10 @@ use crate::{
         activity::row::Officer,
         matter::{Matter, MatterRow, OfficerMatch},
     },
-    organisation::register::{self, CardHolders, OFFICER_NUMBERS},
+    organisation::{
+        cards,
+        register::{self, CardHolders, OFFICER_NUMBERS},
+    },
     registers::access::{PRINCIPALS, PrincipalRow},
 };
 
@@ -112,6 +115,13 @@ fn by_card(rows: &dyn Rows, cards: &CardHolders, said: &Officer, at: UnixMillis)
     for id in cards.get(&folded(given)).filter(|_| !given.is_empty()).into_iter().flatten() {
         holders.extend(PRINCIPALS.read(rows, id)?);
     }
+    // A replaced card counts only beside its holder's name, because it may have been a slip.
+    let mut former_holders = Vec::new();
+    for person in called.iter().filter(|person| holders.iter().all(|holder| holder.id != person.id)) {
+        former_holders.extend(cards::was_of(rows, &person.id, given)?.then(|| person.clone()));
+    }
+    let is_replaced = !former_holders.is_empty();
+    holders.append(&mut former_holders);
     let is_registered = !holders.is_empty();
     // One person's name with another's card is a slip, and either may be the right one.
     holders.retain(|holder| called.is_empty() || called.iter().any(|one| one.id == holder.id));
@@ -135,6 +145,7 @@ fn by_card(rows: &dyn Rows, cards: &CardHolders, said: &Officer, at: UnixMillis)
             let message = msg!("matter-officer-card-differs", name, card = Message::quoted(given));
             refuse!(InvalidArgument, Cite::NONE, message, msg!("hint-matter-officer-names"))
         }
+        [(id, Some(_))] if is_replaced && !is_shared => (id.to_string(), given.to_owned(), OfficerMatch::Register),
         [(id, Some(card))] if !is_shared => (id.to_string(), card.clone(), OfficerMatch::Register),
         [(id, None)] if !is_shared && id.as_str() == name => {
             (name, given.to_owned(), OfficerMatch::Name(folded(given)))

@@ -177,6 +177,8 @@ impl Name {
             | Self::AdmitProvider | Self::RemoveProvider | Self::LinkAccounts | Self::ConfirmAccounts
             | Self::UnlinkAccount | Self::CloseLogin | Self::InvitePasskey | Self::OfferPasskey | Self::RegisterPasskey
             | Self::ConfirmPasskey | Self::RevokePasskey => return None,
+            // Matters here name their officers without a registered card.
+            Self::SetCard => return None,
             // It takes back a leave that waits for its date, and people here leave at once.
             Self::StayPrincipal => return None,
             // They explain missing footage.

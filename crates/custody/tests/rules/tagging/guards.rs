@@ -1,6 +1,9 @@
 //! What keeps a recording from a wrong case: cards before names, a day to undo an attachment, and a second look after a merger.
 
-use strongroom_custody::organisation::register::RegisterPeople;
+use strongroom_custody::{
+    base::record::Fact,
+    organisation::{cards::SetCard, register::RegisterPeople},
+};
 
 use super::*;
 use crate::units;
@@ -67,6 +70,38 @@ fn a_card_belongs_to_one_person() {
     cluster.refused("security", register("赵敏", "zf101"), Reason::AlreadyExists);
     cluster.done("security", RevokePrincipal { principal: id("王伟"), reason: "调离".to_owned() }.into());
     cluster.done("security", register("赵敏", "ZF101"));
+}
+
+fn set_card(name: &str, card: &str) -> Command {
+    SetCard { principal: id(name), card: card.to_owned(), reason: "换证".to_owned() }.into()
+}
+
+#[test]
+fn a_card_that_is_added_later_tells_namesakes_apart() {
+    let mut cluster = recorded_by(&[("王伟", ""), ("王伟2", ""), ("李强", "ZF103")]);
+    cluster.refused("security", set_card("王伟", "ｚｆ103"), Reason::AlreadyExists);
+    cluster.refused("security", set_card("王伟", "办理中"), Reason::InvalidArgument);
+    cluster.refused("security", set_card("station", "ZF101"), Reason::InvalidArgument);
+    cluster.refused("王伟", set_card("王伟", "ZF101"), Reason::RoleNotAllowed);
+    cluster.done("security", set_card("王伟", "ZF101"));
+    cluster.done("system", post(&[visit("M-1", ("王伟", "ZF101"), BEGIN)], true));
+    assert_eq!((cases_of(&cluster, 9).len(), doubt(&cluster, 9)), (1, None));
+}
+
+#[test]
+fn a_replaced_card_names_its_holder_only_beside_the_name() {
+    for (said, is_bound) in
+        [(("王伟", "ZF205"), true), (("王伟", "ZF101"), true), (("wangwei", "ZF205"), true), (("李强", "ZF101"), false)]
+    {
+        let mut cluster = recorded_by(&[("王伟", "ZF101"), ("李强", "")]);
+        cluster.done("security", set_card("王伟", "ZF205"));
+        let record = cluster.last_record();
+        let facts = [Fact::Before, Fact::After].map(|fact| record.text(fact));
+        assert_eq!(facts, [Some("ZF101"), Some("ZF205")]);
+        cluster.refused("system", post(&[visit("M-1", ("wangwei", "ZF101"), BEGIN)], true), Reason::NotFound);
+        cluster.done("system", post(&[visit("M-1", said, BEGIN)], true));
+        assert_eq!(cases_of(&cluster, 9).len(), usize::from(is_bound), "{said:?}");
+    }
 }
 
 #[test]
