@@ -1512,6 +1512,7 @@ hint-choose-another-district = choose a node in another district
 
 ## shardstore
 
+restore-order-other-next-policy = the restore names other new voters than its signed order does
 restore-order-policy-mismatch = it is of other voters than those before it
 restore-prior-policy-without-cluster = the policy before it names no cluster
 restore-registrations-out-of-order = the registrations are not in their order

@@ -1491,6 +1491,7 @@ hint-choose-another-district = 请选择另一机房区域的节点
 
 ## shardstore
 
+restore-order-other-next-policy = 重建记录所载的新表决节点与已签署的重建令不符
 restore-order-policy-mismatch = 重建令所依据的表决节点与重建前的不符
 restore-prior-policy-without-cluster = 重建前的信任策略未载明集群
 restore-registrations-out-of-order = 登记条目的顺序有误

@@ -82,6 +82,18 @@ def test_a_restore_counts_only_as_two_people_ordered_it(is_new_policy_trusted, r
             verify(order)
 
 
+def test_the_command_line_takes_no_genuine_order_for_other_voters(restored):
+    forger, cluster = Forger(restored), restored.cluster
+
+    def verify(order):
+        (cluster.work / "forged.receipt").write_text(json.dumps(forger.receipt(order)))
+        cluster.run("verify forged.receipt --policy D/policy.tlog-policy")
+
+    verify(forger.order("ops", "security"))
+    with pytest.raises(AssertionError, match="other new voters than its signed order"):
+        verify(forger.genuine_order)
+
+
 def test_signers_count_by_their_role_their_unit_and_the_age_of_their_key(restored, library):
     forger = Forger(restored)
     first, second = ed25519.Ed25519PrivateKey.generate(), ec.generate_private_key(ec.SECP384R1())

@@ -3,7 +3,11 @@
 
 use strongroom_custody::{
     PartlyKnownRecord, Record,
-    organisation::restore::{RestoreOrder, RestorePlan, UnverifiedRecord, order_of},
+    base::check::sha256,
+    organisation::{
+        restore::{RestoreOrder, RestorePlan, UnverifiedRecord, order_of},
+        voters::next_policy,
+    },
 };
 use strongroom_ledger::{Leaf, Policy, Salt, TlogProof, commitment};
 use strongroom_types::{Message, msg};
@@ -13,6 +17,10 @@ use strongroom_types::{Message, msg};
 pub fn restored(record: &[u8], before: &Policy) -> Result<Option<RestorePlan>, Message> {
     let Some(order) = order_of(record)? else { return Ok(None) };
     check_order(&order, before)?;
+    // The record is proved only under the policy that it names. Anybody could put a genuine order into a record of their own.
+    if next_policy(record)? != sha256(order.plan.policy.as_bytes()) {
+        return Err(msg!("restore-order-other-next-policy"));
+    }
     Ok(Some(order.plan))
 }
 
