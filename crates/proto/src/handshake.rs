@@ -46,6 +46,9 @@ pub const NEWER_FIGURES: [(&str, Release); 5] = [
     ("coverage-unknown", Release::new(0, 4)),
 ];
 
+/// Newer figures that were split off an older one, under which earlier callers still get them.
+const SPLIT_FIGURES: [(&str, &str); 1] = [("coverage-unknown", "gaps")];
+
 /// The first two parts of a version. The last part counts fixes, which add nothing to the API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Release {
@@ -135,9 +138,14 @@ pub(crate) fn for_caller(shape: &'static Shape, answer: &[u8], caller: Release) 
             return Edit::Set(state_for(caller, enumeration.name, value));
         }
         let is_count = found.message().is_some_and(|shape| shape.name == "strongroom.report.v1.Counted");
-        let figure = is_count.then(|| Counted::decode(found.contents).ok()).flatten().map(|counted| counted.figure);
-        let is_newer = |figure: String| NEWER_FIGURES.iter().any(|(newer, since)| *newer == figure && caller < *since);
-        if figure.is_some_and(is_newer) { Edit::Drop } else { Edit::Keep }
+        let Some(counted) = is_count.then(|| Counted::decode(found.contents).ok()).flatten() else { return Edit::Keep };
+        if !NEWER_FIGURES.iter().any(|(newer, since)| *newer == counted.figure && caller < *since) {
+            return Edit::Keep;
+        }
+        match SPLIT_FIGURES.iter().find(|(newer, _)| *newer == counted.figure) {
+            Some((_, older)) => Edit::Replace(Counted { figure: (*older).to_owned(), ..counted }.encode_to_vec()),
+            None => Edit::Drop,
+        }
     })
 }
 

@@ -60,12 +60,14 @@ pub struct Found<'a> {
 }
 
 /// What [`rewrite`] does with a field.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub enum Edit {
     Keep,
     Drop,
     /// Gives an enumeration this value.
     Set(i32),
+    /// Gives a message these encoded contents.
+    Replace(Vec<u8>),
 }
 
 impl Shape {
@@ -150,6 +152,7 @@ pub fn rewrite(shape: &'static Shape, message: &[u8], edit: &mut dyn FnMut(&Foun
         match (edit(&found), found.message()) {
             (Edit::Drop, _) => {}
             (Edit::Set(value), _) => encoding::int32::encode(found.number, &value, &mut written),
+            (Edit::Replace(contents), _) => encoding::bytes::encode(found.number, &contents, &mut written),
             (Edit::Keep, Some(inner)) => {
                 encoding::bytes::encode(found.number, &rewrite(inner, found.contents, edit), &mut written);
             }

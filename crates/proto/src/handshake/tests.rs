@@ -63,6 +63,9 @@ fn a_caller_gets_no_state_or_figure_that_is_newer_than_its_release() {
     let now = figures(&["late", "docked-in-time", "views"]);
     assert_eq!(as_answered::<ListFiguresRequest>(&now, Release::UNSAID), now);
     assert_eq!(as_answered::<ListFiguresRequest>(&now, Release::new(0, 2)), figures(&["late", "views"]));
+    let split = figures(&["gaps", "coverage-unknown"]);
+    assert_eq!(as_answered::<ListFiguresRequest>(&split, Release::OWN), split);
+    assert_eq!(as_answered::<ListFiguresRequest>(&split, Release::UNSAID), figures(&["gaps", "gaps"]));
     assert!(understands_all(Release::OWN) && !understands_all(Release::new(0, 2)));
 }
 
