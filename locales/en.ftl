@@ -3564,6 +3564,7 @@ import-card-no-number = { $card } is not the number of a law-enforcement card; w
 hint-import-lost-zero = if the card begins with 0, the spreadsheet has dropped that zero: export the column as text
 import-cell-too-long = the cell { $heading } has more than { $max } bytes; shorten it
 import-encoding-broken = line { $line } has a zero byte or bytes that are neither UTF-8 nor GB18030, or the file mixes the two
+import-link-too-long = a hyperlink in it is longer than { $max } bytes; remove the link, or save the file as CSV
 import-too-much-content = an import takes { $sheets } sheets and about { $mib } MiB of text; split the file, or save it as CSV
 import-file-damaged = the spreadsheet is damaged or cut short
 hint-import-export-again = export or copy it again; if Excel or WPS shows all its rows, save it there as XLSX

@@ -3540,6 +3540,7 @@ import-card-no-number = { $card } 不是执法证号；请按文本填写证号�
 hint-import-lost-zero = 如证号以 0 开头，则是表格丢掉了开头的 0，请把该列按文本导出
 import-cell-too-long = “{ $heading }”单元格超过 { $max } 字节；请缩短
 import-encoding-broken = 第 { $line } 行含有零字节或既非 UTF-8 也非 GB18030 的字节，或文件混用了两种编码
+import-link-too-long = 表中有超链接超过 { $max } 字节；请删除该链接，或另存为 CSV
 import-too-much-content = 一次最多导入 { $sheets } 个工作表、约 { $mib } MiB 文字；请拆分文件，或另存为 CSV
 import-file-damaged = 表格文件已损坏或不完整
 hint-import-export-again = 请重新导出或复制；如果 Excel 或 WPS 能显示全部行，请在其中另存为 XLSX

@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 
 use quick_xml::events::{BytesStart, Event};
+use strongroom_types::msg;
 
 use super::grid::{Found, Grid};
 use super::xml::{Xml, attribute, reader, unescaped};
@@ -14,6 +15,7 @@ use super::{Cell, Unread, cell};
 pub(super) const TYPE: &str = "application/vnd.oasis.opendocument.spreadsheet";
 /// Elements within a cell that are not its text.
 const BESIDE_TEXT: [&str; 6] = ["annotation", "ruby-text", "frame", "custom-shape", "control", "g"];
+const LINK_BYTES_MAX: usize = 32 << 10;
 
 /// What a cell shows.
 #[derive(Default)]
@@ -75,6 +77,11 @@ fn row(xml: &mut Xml<'_>) -> Result<Vec<Found>, Unread> {
                 }
                 let formula = attribute(&tag, "formula").unwrap_or_default();
                 let link = link.or_else(|| Some(cell::hyperlink(formula.trim_start_matches("of:"))?.0.to_owned()));
+                // A repeated cell copies its link, so a small file could fill the memory.
+                if link.as_ref().is_some_and(|link| link.len() > LINK_BYTES_MAX) {
+                    let cause = msg!("import-link-too-long", max = LINK_BYTES_MAX);
+                    return Err(Unread(cause, None));
+                }
                 let is_narrow = count(&tag, "number-columns-spanned")? == 1;
                 let rows_below = if is_narrow { count(&tag, "number-rows-spanned")? - 1 } else { 0 };
                 let found = Found { at: (0, 0), cell, link, rows_below };

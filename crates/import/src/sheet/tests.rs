@@ -200,6 +200,7 @@ fn a_file_that_is_not_read_has_its_own_cause() {
             "10000 rows",
         ),
         (&ods(&ODS.replace("\"16000\"/>", "\"16000\"><p>a</p></t:table-cell>")), "100 columns"),
+        (&ods(&ODS.replace("17.00", &format!("<a href=\"{}\">17</a>", "x".repeat(40_000)))), "hyperlink"),
         (b"a\n\xd6\xd0\nb\xff\n", "line 3"),
     ] {
         assert!(cause(file).contains(words), "{words}: {}", cause(file));
