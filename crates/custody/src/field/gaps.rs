@@ -65,19 +65,23 @@ impl Gap {
     pub const fn is_open(&self) -> bool {
         self.closed_by.is_none()
     }
+}
 
-    /// Whether these recordings may cover it.
-    #[must_use]
-    pub fn may_be_covered_by(&self, possible: &[PossibleSpan]) -> bool {
-        let mut left_ms = self.to.since_ms(self.from) - GAP_TOLERANCE_MS;
+/// Whether these recordings may cover all of these gaps. One of unknown time can cover no more than its length.
+pub fn may_be_covered<'a>(gaps: impl IntoIterator<Item = &'a Gap>, possible: &[PossibleSpan]) -> bool {
+    let is_reached = |gap: &&Gap| {
         possible.iter().any(|span| match *span {
-            PossibleSpan::From { start, until } => start <= self.from && until.is_none_or(|until| self.from < until),
-            PossibleSpan::Anywhere { length_ms } => {
-                left_ms = length_ms.map_or(0, |length_ms| left_ms.saturating_sub(length_ms));
-                left_ms <= 0
-            }
+            PossibleSpan::From { start, until } => start <= gap.from && until.is_none_or(|until| gap.from < until),
+            PossibleSpan::Anywhere { length_ms } => length_ms.is_none(),
         })
-    }
+    };
+    let lengths = possible.iter().filter_map(|span| match *span {
+        PossibleSpan::From { .. } => None,
+        PossibleSpan::Anywhere { length_ms } => length_ms,
+    });
+    let missing =
+        gaps.into_iter().filter(|gap| !is_reached(gap)).map(|gap| gap.to.since_ms(gap.from) - GAP_TOLERANCE_MS);
+    missing.fold(0, i64::saturating_add) <= lengths.fold(0, i64::saturating_add)
 }
 
 /// Every gap longer than `tolerance_ms` between `started` and `ended`. Without an end, there is no gap after the last

@@ -127,7 +127,7 @@ pub fn of(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: UnixMillis) 
     let is_untimed = items.iter().any(|item| item.counts && item.gone == Some(GoneItemTrace::Untimed));
     let mut gaps = if is_untimed { Vec::new() } else { gaps_of(activity, &timed, &interruptions) };
     let possible = if Rules::read(rows)?.knows_unknown_gaps() { possible_spans(&items) } else { Vec::new() };
-    gaps.iter_mut().for_each(|gap| gap.is_unknown = gap.may_be_covered_by(&possible));
+    gaps.iter_mut().for_each(|gap| gap.is_unknown = gaps::may_be_covered([&*gap], &possible));
     let preservation = preservation(activity, &recordings, &gaps, &exemptions, attached.whole);
     let ingest = whole_standing(ingest_due.as_ref(), &items, explained(activity, &exemptions), now);
     let missing_angles = missing_angles(activity, &items);
@@ -135,7 +135,7 @@ pub fn of(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: UnixMillis) 
     if !is_untimed && document_differs(activity, &timed, &possible) {
         findings.push("DOCUMENT_TIME_MISMATCH".to_owned());
     }
-    add_findings(&mut findings, activity, &exemptions, &missing_angles, (preservation, &gaps));
+    add_findings(&mut findings, activity, &exemptions, &missing_angles, (preservation, &gaps, &possible));
     // These are no gaps, since a film of the night is dark too. But they qualify "complete", so the activity has them.
     for doubt in [Finding::PausesNotChecked.name(), DARK_STRETCH, SILENT_STRETCH] {
         let mut of_items = items.iter().filter(|item| item.counts).flat_map(|item| &item.findings);
@@ -283,7 +283,7 @@ fn add_findings(
     activity: &ActivityRow,
     exemptions: &[ExemptionRow],
     missing_angles: &[String],
-    (preservation, gaps): (PreservationStatus, &[Gap]),
+    (preservation, gaps, possible): (PreservationStatus, &[Gap], &[PossibleSpan]),
 ) {
     if !missing_angles.is_empty() {
         findings.push("ANGLE_MISSING".to_owned());
@@ -299,9 +299,10 @@ fn add_findings(
     match preservation {
         PreservationStatus::NoFootage => findings.push("NO_FOOTAGE_NO_EXEMPTION".to_owned()),
         PreservationStatus::Gaps(_) => {
-            let has_open = |is_unknown| gaps.iter().any(|gap| gap.is_open() && gap.is_unknown == is_unknown);
-            findings.extend(has_open(false).then(|| "GAP_OPEN".to_owned()));
-            findings.extend(has_open(true).then(|| "COVERAGE_UNKNOWN".to_owned()));
+            let open = || gaps.iter().filter(|gap| gap.is_open());
+            // Each gap may be unknown, while it is certain that not all of them were recorded.
+            findings.extend((!gaps::may_be_covered(open(), possible)).then(|| "GAP_OPEN".to_owned()));
+            findings.extend(open().any(|gap| gap.is_unknown).then(|| "COVERAGE_UNKNOWN".to_owned()));
         }
         PreservationStatus::InProgress
         | PreservationStatus::Complete

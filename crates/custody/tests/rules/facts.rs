@@ -124,9 +124,10 @@ fn a_later_check_supersedes_the_stretches_of_a_seal() {
 
 #[test]
 fn a_time_that_a_film_of_unknown_length_or_time_may_cover_is_not_called_a_gap() {
+    type Films<'a> = &'a [(i64, i64)];
     // Start and end in minutes of an activity of an hour, and what its gaps are.
     let undated = -START.0 / 60_000 + 120;
-    let table: [(&[(i64, i64)], &[&str]); 6] = [
+    let table: [(Films<'_>, &[&str]); 6] = [
         (&[(0, 0)], &["unknown"]),
         (&[(20, 20)], &["gap", "unknown"]),
         (&[(0, 0), (20, 30)], &["unknown", "gap"]),
@@ -155,6 +156,19 @@ fn a_time_that_a_film_of_unknown_length_or_time_may_cover_is_not_called_a_gap() 
             assert_eq!(told, (meant.contains(&word), meant.contains(&word)), "{films:?} {word}");
         }
     }
+}
+
+#[test]
+fn one_short_film_of_unknown_time_does_not_excuse_every_gap() {
+    let (mut cluster, undated) = (opened(), -START.0 / 60_000 + 120);
+    let began = small(1, "U1").open.description.recorded_start;
+    for (number, film) in (1..).zip([[0, 20], [29, 51], [undated, undated + 10]]) {
+        let [start, end] = film.map(|minutes| began.plus_ms(minutes * 60_000));
+        seal(&mut cluster, number, |about| (about.recorded_start, about.recorded_end) = (start, end));
+    }
+    let found = report(&cluster);
+    assert_eq!(found.gaps.iter().map(|gap| gap.is_unknown).collect::<Vec<_>>(), [true, true]);
+    assert!(["GAP_OPEN", "COVERAGE_UNKNOWN"].iter().all(|finding| found.findings.iter().any(|it| it == finding)));
 }
 
 #[test]
