@@ -33,10 +33,11 @@ const CHUNK_BYTES: u64 = limits::CHUNK_BYTES as u64;
 
 type ChunkRequest = (ChunkIndex, oneshot::Sender<Bytes>);
 
-/// A file's bytes for a parser on a blocking thread. It holds one chunk at a time.
+/// A file's bytes for a parser on a blocking thread. It holds two chunks, because the search for a stream's pauses goes to
+/// and fro across the border between them.
 struct Chunks {
-    /// With its offset in the file.
-    held: (u64, Bytes),
+    /// Each with its offset in the file, the newer first.
+    held: [(u64, Bytes); 2],
     requests: mpsc::Sender<ChunkRequest>,
 }
 
@@ -46,8 +47,7 @@ impl Engine {
         if !is_unread(about) || !Rules::read(&*self.catalog.read_here()?).map_err(broken)?.completes_descriptions() {
             return Ok(());
         }
-        let (size_bytes, chunks) =
-            (data.len() as u64, Chunks { held: (0, data.clone()), requests: mpsc::channel(1).0 });
+        let (size_bytes, chunks) = (data.len() as u64, Chunks::new(data.clone(), mpsc::channel(1).0));
         let content = off_the_runtime(data.len(), move || chunks.probe(size_bytes)).await;
         if let Some(read) = content.and_then(|content| strongroom_media::complete(&sent(about), size_bytes, &content)) {
             about.complete(read);
@@ -69,7 +69,7 @@ impl Engine {
             .ok()??;
 
         let (requests, mut wanted) = mpsc::channel(1);
-        let chunks = Chunks { held: (0, head), requests };
+        let chunks = Chunks::new(head, requests);
         let parser = tokio::task::spawn_blocking(move || chunks.probe(size_bytes));
         for _ in 0..CHUNKS_MAX {
             let Some((index, answer)) = wanted.recv().await else { break };
@@ -103,6 +103,10 @@ impl Engine {
 }
 
 impl Chunks {
+    const fn new(head: Bytes, requests: mpsc::Sender<ChunkRequest>) -> Self {
+        Self { held: [(0, head), (0, Bytes::new())], requests }
+    }
+
     fn probe(mut self, size_bytes: u64) -> Option<Content> {
         let probe = if size_bytes <= WHOLE_BYTES_MAX { strongroom_media::probe } else { strongroom_media::probe_ends };
         confined::parse(|| probe(size_bytes, &mut |offset, buffer| self.read_at(offset, buffer)))
@@ -122,14 +126,18 @@ impl Chunks {
     }
 
     fn held_from(&self, offset: u64) -> &[u8] {
-        let from = offset.checked_sub(self.held.0).and_then(|from| usize::try_from(from).ok());
-        from.and_then(|from| self.held.1.get(from..)).unwrap_or_default()
+        let found = self.held.iter().find_map(|(start, bytes)| {
+            let from = usize::try_from(offset.checked_sub(*start)?).ok()?;
+            bytes.get(from..).filter(|rest| !rest.is_empty())
+        });
+        found.unwrap_or_default()
     }
 
     fn fetch(&mut self, index: ChunkIndex) -> Option<()> {
         let (answer, answered) = oneshot::channel();
         self.requests.try_send((index, answer)).ok()?;
-        self.held = (index.0 * CHUNK_BYTES, answered.blocking_recv().ok()?);
+        self.held[1] = (index.0 * CHUNK_BYTES, answered.blocking_recv().ok()?);
+        self.held.swap(0, 1);
         Some(())
     }
 }

@@ -95,7 +95,9 @@ fn recordings(folder: &Path) -> [(u32, &'static str, Vec<u8>); 5] {
     };
     let small = film("testsrc=s=96x64:r=5:d=3 -pix_fmt yuv420p -f mp4");
     let large = film("testsrc=s=640x480:r=10:d=3,noise=alls=90:allf=t -qp 0 -preset ultrafast -pix_fmt yuv420p -f mp4");
-    let paused = film("testsrc=s=96x64:r=10:d=4 -vf setpts=PTS+60*gte(T\\,2)/TB -fps_mode vfr -f mpegts");
+    // Near the size up to which pauses are searched, and slow, so that the search jumps often.
+    let paused =
+        film("testsrc=s=96x64:r=2:d=900 -vf setpts=PTS+60*gte(T\\,450)/TB -fps_mode vfr -muxrate 256k -f mpegts");
     assert!(large.len() > 8 << 20, "{}", large.len());
     let cut = small[..small.len() / 2].to_vec();
     [(1, "MP4", small), (1, "gps", bytes(300, 1)), (2, "MP4", large), (3, "MP4", cut), (4, "MP4", paused)]
