@@ -163,7 +163,7 @@ impl Item {
                 return Err(delete::attempt(&context, globals.identity_in(&context, UsualRole::Legal), item).await?);
             }
             Self::Label { what, activity } => return label(globals, &client, what, activity).await,
-            Self::Correct(correct) => (correct.item, correct.run(globals, &client).await?),
+            Self::Correct(correct) => return correct.run(globals, &client).await,
             Self::Extend { item, until, reason } => {
                 let request = request!(ExtendItemRequest { item_id: item, until_unix_ms: until, reason });
                 (item, client.ask(request).await?.record_seq)

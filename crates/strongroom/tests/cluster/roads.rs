@@ -10,7 +10,7 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use strongroom_testkit::dock::{Dock, put, sound_name};
-use strongroom_testkit::{Cluster, Random, bytes, wait_for};
+use strongroom_testkit::{Cluster, Random, Shape, bytes, wait_for};
 use strongroom_types::UnixMillis;
 
 use crate::console::chromium::Chromium;
@@ -84,6 +84,24 @@ fn one_card_gives_the_same_catalogue_by_every_road() {
     for card in &cards[1..] {
         assert_eq!(catalogue(card), first, "{} beside {}", card.camera, cards[0].camera);
     }
+}
+
+#[test]
+fn a_later_check_finds_what_the_seal_lacks_and_can_be_repeated_and_withdrawn() {
+    let cluster = Cluster::up(crate::BINARY, Shape { nodes: 3, scheme: "2+1", ..Shape::default() });
+    let [dark, other] = ["dark.mp4", "other.mp4"].map(|name| cluster.path(name).display().to_string());
+    succeed(Command::new("ffmpeg").args("-f lavfi -i color=black:s=96x64:r=5:d=20 -g 5".split(' ')).arg(&dark));
+    fs::write(&other, "another film").expect("writes");
+    say(&cluster, &format!("ingest {dark} --device D1 --unit U1"));
+    let is_dark = || say(&cluster, "--as legal item show dark.mp4")["findings"].to_string().contains("DARK_STRETCH");
+    let correct = |how: &str| format!("--as legal item correct dark.mp4 {how} --reason r");
+    assert!(!is_dark());
+
+    cluster.refused(1, &correct(&format!("--check {other}")).split(' ').collect::<Vec<_>>());
+    assert!(say(&cluster, &correct(&format!("--check {dark}")))["record"].is_u64() && is_dark());
+    assert!(say(&cluster, &correct(&format!("--check {dark}")))["record"].is_null() && is_dark());
+    say(&cluster, &correct("--unchecked"));
+    assert!(!is_dark());
 }
 
 /// A film with its log, a film of several chunks with its index at the end, one that lacks its index, and one with a pause.

@@ -6,21 +6,24 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use strongroom_card as card;
 use strongroom_client::{Client, Failure};
+use strongroom_custody::item::DEVICE_TIME_MIN;
 use strongroom_files::file_name;
 use strongroom_film::ffmpeg::{blanks, digest_of};
 use strongroom_film::player::LocalFile;
+use strongroom_i18n::fields;
 use strongroom_media::{FileDescription, TypedValues};
 use strongroom_proto::catalog::{CorrectItemRequest, Item, ShowItemRequest};
 use strongroom_proto::request;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::Globals;
-use strongroom_types::media_facts::{Blanks, Source};
+use strongroom_terminal::shown::done;
+use strongroom_types::media_facts::{Blanks, Finding, MediaFacts, Source};
 use strongroom_types::{ItemId, MediaType, UnixMillis, msg};
 
 #[derive(Debug, Args)]
 pub(crate) struct Correct {
-    pub(super) item: ItemId,
+    item: ItemId,
     #[arg(long, value_parser = parse::moment, value_name = "TIME",
         required_unless_present_any = ["recorded_end", "media_type", "check", "unchecked"])]
     recorded_start: Option<UnixMillis>,
@@ -37,19 +40,25 @@ pub(crate) struct Correct {
 }
 
 impl Correct {
-    /// Answers the record.
-    pub(super) async fn run(self, globals: &Globals, client: &Client) -> Result<u64, Failure> {
+    pub(super) async fn run(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
         let (mut end, mut blanks) = (self.recorded_end, self.unchecked.then(Blanks::default));
+        let output = globals.output();
         if let Some(file) = &self.check {
             let item = client.ask(ShowItemRequest { item_id: self.item.into() }).await?.item.unwrap_or_default();
-            let FileDescription { start: from, end: to, facts, .. } =
-                Box::pin(check(globals.output(), &item, file)).await?;
+            let read = Box::pin(check(output, &item, file)).await?;
             // A length that somebody has given stays.
-            if item.length_ms.is_none() && facts.length_source == Source::Content {
-                let start = self.recorded_start.unwrap_or(UnixMillis(item.recorded_start_unix_ms));
-                end = end.or_else(|| Some(start.plus_ms(to.since_ms(from))));
+            if item.length_ms.is_none() && end.is_none() {
+                end = end_of(&read, self.recorded_start.unwrap_or(UnixMillis(item.recorded_start_unix_ms)));
+                if end.is_none() {
+                    output.warn(msg!("item-check-length-stays-unknown"));
+                }
             }
-            blanks = Some(Blanks { dark: facts.dark, silent: facts.silent });
+            let stored = item.media.map(MediaFacts::try_from).transpose()?.unwrap_or(MediaFacts::UNKNOWN);
+            blanks = changed_blanks(stored, read.facts);
+        }
+        if (self.recorded_start, end, self.media_type, &blanks) == (None, None, None, &None) {
+            output.warn(msg!("item-check-agrees"));
+            return output.fields(fields![item: self.item.to_string()]);
         }
         let request = request!(CorrectItemRequest {
             item_id: self.item,
@@ -59,11 +68,27 @@ impl Correct {
             blanks,
             reason: self.reason
         });
-        Ok(client.ask(request).await?.record_seq)
+        done(globals, "item", self.item, client.ask(request).await?.record_seq)
     }
 }
 
-/// What a copy of the item says of itself. A check that sees nothing fails, so that it withdraws no finding.
+/// A correction carries no pauses, so the end of a film that may have one would claim a time that was not recorded.
+fn end_of(read: &FileDescription, start: UnixMillis) -> Option<UnixMillis> {
+    let is_unbroken = read.facts.pauses.is_empty() && !read.facts.findings.contains(&Finding::PausesNotChecked);
+    let is_known = read.facts.length_source == Source::Content && start >= DEVICE_TIME_MIN;
+    (is_unbroken && is_known).then(|| start.plus_ms(read.end.since_ms(read.start)))
+}
+
+/// What this machine could not check stays as it is. None if nothing changes.
+fn changed_blanks(stored: MediaFacts, read: MediaFacts) -> Option<Blanks> {
+    let new = Blanks {
+        dark: read.dark.or_else(|| stored.dark.clone()),
+        silent: read.silent.or_else(|| stored.silent.clone()),
+    };
+    (new != Blanks { dark: stored.dark, silent: stored.silent }).then_some(new)
+}
+
+/// What a copy of the item says of itself. Fails if neither its picture nor its sound can be checked.
 async fn check(output: Output, item: &Item, path: &Path) -> Result<FileDescription, Failure> {
     if digest_of(&output, path)? != item.blake3[..] {
         let message = msg!("item-check-other-bytes", path = path.display(), item = hex::encode(&item.item_id));
@@ -72,10 +97,43 @@ async fn check(output: Output, item: &Item, path: &Path) -> Result<FileDescripti
     let mut read = card::describe(path, &file_name::of(path).0, &TypedValues::default()).map_err(Failure::failed)?;
     let file = File::open(path).map_err(Failure::file("read", path))?;
     let checked = blanks::detect(LocalFile { file, key: None, size_bytes: item.size_bytes }, &mut read.facts).await;
-    match checked {
-        Err(why) if read.facts.blanks().next().is_none() => return Err(why),
-        Err(why) => output.warn(msg!("item-check-incomplete", why = why.message().clone())),
-        Ok(()) => {}
+    let checked_count = read.facts.blanks().count();
+    if checked_count < 2 {
+        let why = checked.err().unwrap_or_else(|| Failure::failed(msg!("item-check-no-track")));
+        if checked_count == 0 {
+            return Err(why);
+        }
+        output.warn(msg!("item-check-incomplete", why = why.message().clone()));
     }
     Ok(read)
+}
+
+#[cfg(test)]
+mod tests {
+    use strongroom_types::media_facts::Pause;
+
+    use super::*;
+
+    const STRETCH: Pause = Pause { from_ms: 1000, to_ms: 30_000 };
+
+    #[test]
+    fn what_cannot_be_checked_here_is_not_withdrawn() {
+        let stored = MediaFacts { dark: Some(vec![STRETCH]), ..MediaFacts::UNKNOWN };
+        let heard = MediaFacts { silent: Some(Vec::new()), ..MediaFacts::UNKNOWN };
+        let meant = Blanks { dark: Some(vec![STRETCH]), silent: Some(Vec::new()) };
+        assert_eq!(changed_blanks(stored.clone(), heard), Some(meant));
+        assert_eq!(changed_blanks(stored.clone(), stored), None);
+    }
+
+    #[test]
+    fn only_an_unbroken_film_of_known_time_gets_its_end() {
+        let facts = MediaFacts { length_source: Source::Content, ..MediaFacts::UNKNOWN };
+        let film = |facts| FileDescription { start: UnixMillis(0), end: UnixMillis(60_000), media_type: None, facts };
+        assert_eq!(end_of(&film(facts.clone()), DEVICE_TIME_MIN), Some(DEVICE_TIME_MIN.plus_ms(60_000)));
+        assert_eq!(end_of(&film(facts.clone()), UnixMillis(0)), None);
+        let unsearched = MediaFacts { findings: [Finding::PausesNotChecked].into(), ..facts.clone() };
+        for facts in [unsearched, MediaFacts { pauses: vec![STRETCH], ..facts }] {
+            assert_eq!(end_of(&film(facts), DEVICE_TIME_MIN), None);
+        }
+    }
 }
