@@ -183,12 +183,12 @@ fn show(look: &ReadContext<'_>, id: BatchId) -> Result<ShowDisposalResponse, Sto
     let items = disposal::items(rows, id)?;
     let members = series::members(rows, &row)?;
     let number = erasure::joint::parts_number(rows, id)?;
-    let mut parts = erasure::all_parts(rows, number)?;
+    let mut parts = closing::parts_to_certify(rows, id, number)?;
     // A batch that is attested with its series waits as long as the series does.
     let series = (number != id).then(|| disposal::read(rows, number)).transpose()?;
     // A series also lists each disk or replica that is pending or lost in a batch with parts of its own.
     for member in &members {
-        for (keeper, part) in erasure::all_parts(rows, member.id)? {
+        for (keeper, part) in closing::parts_to_certify(rows, member.id, member.id)? {
             let is_unerased = matches!(part.state, SiteErasureState::Pending | SiteErasureState::Lost { .. });
             if is_unerased && !parts.iter().any(|(known, _)| *known == keeper) {
                 parts.push((keeper, part));

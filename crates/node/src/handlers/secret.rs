@@ -165,7 +165,8 @@ fn show(look: &ReadContext<'_>, id: RemovalId) -> Result<ShowRemovalResponse, St
     }
     let cluster = CLUSTER.read(rows, &())?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?.cluster;
     let statement = removal::statement_of(rows, cluster, &row)?.to_bytes();
-    let parts = erasure::all_parts(rows, removal::number(id))?;
+    let number = removal::number(id);
+    let parts = erasure::closing::parts_to_certify(rows, number, number)?;
     let going: Vec<_> = items.iter().map(|(id, _)| *id).collect();
     let is_told = sees && !matches!(row.state, RemovalState::Withdrawn(..));
     Ok(ShowRemovalResponse {

@@ -16,8 +16,10 @@ use crate::{
     base::{
         check::{check_reason, names},
         record::{Fact, Record},
+        rules::Rules,
         step::{DisposalStepRow, Stop},
     },
+    disposal::SUPERVISORS_COUNT,
     registers::{
         access::different_person,
         decision::Decision,
@@ -163,13 +165,36 @@ fn signed(rows: &dyn Rows, site: ErasureSite, command: &CloseLost, step: Disposa
 /// Has an erasure's closed parts name the newest closure of their media, which may have corrected a fate.
 pub(super) fn follow_corrections(rows: &mut dyn Rows, number: BatchId) -> Result<(), RowError> {
     for (site, part) in super::all_parts(rows, number)? {
-        let SiteErasureState::Lost { seq } = part.state else { continue };
-        if let Some(newest) = removed::last_closure(rows, site)?.filter(|newest| *newest > seq) {
-            let state = SiteErasureState::Lost { seq: newest };
-            PARTS.write(rows, &(number, site), &SiteErasureRow { state, ..part });
+        if let Some(part) = corrected(rows, site, &part)? {
+            PARTS.write(rows, &(number, site), &part);
         }
     }
     Ok(())
+}
+
+/// The parts that lie under `number`, as the certificate of `batch` names them. Supervisors must see what they will sign.
+pub fn parts_to_certify(
+    rows: &dyn Rows,
+    batch: BatchId,
+    number: BatchId,
+) -> Result<Vec<(ErasureSite, SiteErasureRow)>, Stop> {
+    let mut parts = super::all_parts(rows, number)?;
+    let is_open = super::execution(rows, batch)?.is_some_and(|it| it.signatures.len() < SUPERVISORS_COUNT);
+    if is_open && Rules::read(rows)?.accounts_for_removed_media() {
+        for (site, part) in &mut parts {
+            if let Some(newer) = corrected(rows, *site, part)? {
+                *part = newer;
+            }
+        }
+    }
+    Ok(parts)
+}
+
+/// None unless the part names a closure that a newer one has replaced.
+fn corrected(rows: &dyn Rows, site: ErasureSite, part: &SiteErasureRow) -> Result<Option<SiteErasureRow>, RowError> {
+    let SiteErasureState::Lost { seq } = part.state else { return Ok(None) };
+    let newest = removed::last_closure(rows, site)?.filter(|newest| *newest > seq);
+    Ok(newest.map(|seq| SiteErasureRow { state: SiteErasureState::Lost { seq }, ..part.clone() }))
 }
 
 /// Closes a bounded number of the parts that wait, and returns the node of each. Said again, it goes on.

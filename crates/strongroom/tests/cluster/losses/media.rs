@@ -172,6 +172,9 @@ fn c4_a_disk_that_was_signed_as_destroyed_comes_back_only_after_a_correction_whi
     let transfer = |person| ["--as", person, "cluster", "transfer-disk", disk, "--to", "n1", "--reason", "found"];
     assert!(cluster.refused(3, &transfer("ops")).contains("was wiped or destroyed"));
     sign(&format!("--disk {disk}"));
+    let shown = cluster.json(&["--as", "legal", "disposal", "show", "DSP-1"]);
+    let part = shown["parts"].as_array().and_then(|parts| parts.iter().find(|part| part["disk"] == disk));
+    assert_eq!(part.expect("it is listed")["fate"], "unknown", "the supervisors see what they will sign");
     ["ops", "security"].into_iter().for_each(|person| cluster.done(&transfer(person)));
     assert_eq!(named_media(&cluster, &certify(&cluster, "DSP-1")), [["n4", "unknown"], ["n4", "destroyed"]]);
 }
