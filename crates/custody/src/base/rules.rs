@@ -90,6 +90,7 @@
 //! - An erasure waits for the disks and replicas that have left the cluster, until two people have signed their fate.
 //! - After a restore, earlier items are not read, recovered or marked as lost until every disk has said what it erased.
 //! - While the freeze after a restore lasts, operators and security officers can compare certificates too.
+//! - No request opens a secret that a compared certificate calls removed, also once its quarantine is released.
 //! - A node completes the description of a file that its sender has not looked into. A name that begins with another camera's number is a finding.
 //! - A time that a recording of unknown length or time may cover is counted apart from gaps. Dark and silent stretches can be corrected.
 //! - A person's card can be added or replaced. A replaced card still names its holder in matters.

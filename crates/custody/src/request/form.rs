@@ -16,6 +16,7 @@ use crate::{
     },
     item::{refuse_quarantined, sealed},
     keeping::transfer::within_item,
+    organisation::erased,
     registers::{access::PrincipalRow, decision::Decision},
     rulebook::in_force::newest_profile,
 };
@@ -43,6 +44,7 @@ pub(super) fn one_profile(
         let item = sealed(&*decision.rows, *id)?;
         within_item(&*decision.rows, requester, *id, &item)?;
         refuse_quarantined(*id, &item)?;
+        erased::refuse_removed(&*decision.rows, *id)?;
         match &found {
             Some(profile) if *profile != item.retention.profile => {
                 return Err(Refusal::invalid(msg!(

@@ -157,6 +157,19 @@ fn c4_a_certificate_quarantines_only_what_a_restore_has_brought_back() {
     cluster.done(&client(Role::Station), strongroom_custody::Command::SealOriginal(again).into(), None);
     let copy = ITEMS.read(&cluster.rows, &item(9)).expect("reads").expect("sealed");
     assert!(copy.quarantined && copy.has_returned(), "another copy waits in quarantine too");
+
+    for number in [1, 9] {
+        for role in [Role::Custodian, Role::UnitHead] {
+            let release =
+                strongroom_custody::command::ReleaseQuarantine { item: item(number), reason: "keep".to_owned() };
+            cluster.done(&client(role), strongroom_custody::Command::from(release).into(), None);
+        }
+        let fields = BTreeMap::from([("reason".to_owned(), "review".to_owned())]);
+        let submit = SubmitRequest { act: RequestAct::Copy, items: vec![item(number)], fields };
+        let submit = strongroom_custody::Command::SubmitRequest(submit);
+        let refusal = cluster.refused(&client(Role::Legal), submit.into(), None, Reason::Restricted);
+        assert!(refusal.message.english().contains("under RMV-1"), "{refusal:?}");
+    }
 }
 
 /// Whoever registers people could draw up the second one.
