@@ -302,6 +302,9 @@ fn c4_a_node_that_joined_after_the_backup_and_is_never_readmitted_is_named_in_ce
     for person in ["legal", "head"] {
         say(&cluster, &format!("--as {person} disposal close-lost --node n4 --reason r"));
     }
+    // The runbook's last step publishes the new policy.
+    let history = cluster.run(&["ledger", "policy", "--history"]).stdout;
+    std::fs::write(cluster.file("policy.tlog-policy"), history).expect("writes");
     assert_eq!(named_media(&cluster, &certify(&cluster, "DSP-1000001")), [["n4", "unknown"], ["n4", "unknown"]]);
 }
 
