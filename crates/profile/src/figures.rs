@@ -147,6 +147,7 @@ impl Figure {
                 | Self::NotBroughtIn
                 | Self::LabelledLate
                 | Self::Unlabelled
+                | Self::CoverageUnknown
                 | Self::Gaps
                 | Self::Unassigned
                 | Self::Undated
