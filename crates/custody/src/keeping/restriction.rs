@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use strongroom_profile::{act::Act, derived::Method};
 use strongroom_types::{
-    ItemId, Joint, Message, PrincipalId, RecordSeq, Refusal, Role, Rule, UnixMillis, msg,
+    ItemId, Joint, Message, PrincipalId, RecordSeq, Refusal, RemovalId, Role, Rule, UnixMillis, msg,
     rows::{RowError, Rows},
 };
 
@@ -128,6 +128,22 @@ pub(crate) fn suspect(decision: &mut Decision<'_>, id: ItemId, reason: &str, by:
     if !keeping::read(&*decision.rows, id)?.restricted().own.iter().any(is_same) {
         // The record of a tick has no person of its own.
         add(decision, id, kind, Said { by, reason, rule: Rule::B10, facts: facts!(Principal = by) })?;
+    }
+    Ok(())
+}
+
+/// Refuses a recording that a certificate calls removed as a secret. The two who can release a quarantine do not answer for secrets,
+/// so no request opens it until its restriction is lifted.
+pub(crate) fn refuse_removed(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(), Stop> {
+    if !Rules::read(rows)?.asks_disks_after_restore() {
+        return Ok(());
+    }
+    for (_, restriction) in keeping::in_effect(rows, id)?.restrictions {
+        let shown_by = restriction.reason.strip_prefix("= ").and_then(|name| name.parse::<RemovalId>().ok());
+        if let (RestrictionKind::SuspectedSecret, Some(removal)) = (restriction.kind, shown_by) {
+            let message = msg!("item-removed-before-restore", item = id, removal);
+            refuse!(Restricted, Rule::B10, message, msg!("hint-remove-again"));
+        }
     }
     Ok(())
 }

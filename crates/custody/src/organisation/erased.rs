@@ -11,12 +11,11 @@ use strongroom_types::{BatchId, DiskId, ItemId, RecordSeq, Refusal, RemovalId, R
 use crate::{
     base::{
         record::Fact,
-        rules::Rules,
         step::Stop,
         subtable::{Number, Subtable},
     },
     item::{ERASED, ITEMS, ItemRow},
-    keeping::{self, RestrictionKind, restriction, twins},
+    keeping::{restriction, twins},
     registers::{access, decision::Decision, freeze, unanswered},
 };
 
@@ -119,22 +118,6 @@ pub(crate) fn report(decision: &mut Decision<'_>, command: &ReportErased) -> Res
         decision.record(Act::ItemQuarantine, Rule::C4, new, facts!(Disk = command.disk.as_bytes().as_slice()));
     }
     Ok(count)
-}
-
-/// Refuses a recording that a certificate calls removed as a secret. The two who can release a quarantine do not answer for secrets,
-/// so no request opens it until its restriction is lifted.
-pub(crate) fn refuse_removed(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(), Stop> {
-    if !Rules::read(rows)?.asks_disks_after_restore() {
-        return Ok(());
-    }
-    for (_, restriction) in keeping::in_effect(rows, id)?.restrictions {
-        let shown_by = restriction.reason.strip_prefix("= ").and_then(|name| name.parse::<RemovalId>().ok());
-        if let (RestrictionKind::SuspectedSecret, Some(removal)) = (restriction.kind, shown_by) {
-            let message = msg!("item-removed-before-restore", item = id, removal);
-            refuse!(Restricted, Rule::B10, message, msg!("hint-remove-again"));
-        }
-    }
-    Ok(())
 }
 
 /// Whoever restores the cluster may compare certificates too, until the freeze ends. The record names them.

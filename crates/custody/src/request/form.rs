@@ -15,8 +15,7 @@ use crate::{
         step::Stop,
     },
     item::{refuse_quarantined, sealed},
-    keeping::transfer::within_item,
-    organisation::erased,
+    keeping::{restriction, transfer::within_item},
     registers::{access::PrincipalRow, decision::Decision},
     rulebook::in_force::newest_profile,
 };
@@ -44,7 +43,7 @@ pub(super) fn one_profile(
         let item = sealed(&*decision.rows, *id)?;
         within_item(&*decision.rows, requester, *id, &item)?;
         refuse_quarantined(*id, &item)?;
-        erased::refuse_removed(&*decision.rows, *id)?;
+        restriction::refuse_removed(&*decision.rows, *id)?;
         match &found {
             Some(profile) if *profile != item.retention.profile => {
                 return Err(Refusal::invalid(msg!(

@@ -15,7 +15,6 @@ use crate::{
         standing::{self, AllowedReaders},
         transfer,
     },
-    organisation::erased,
     registers::{access, freeze, unanswered},
     request::{self, RequestRow, RequestState, duty, session},
 };
@@ -98,7 +97,7 @@ fn refuse_classed(rows: &(impl Rows + ?Sized), way: ReadingRight<'_>, id: ItemId
 /// Whether a grant still counts for one of its items.
 fn check_grant(rows: &(impl Rows + ?Sized), row: &RequestRow, id: ItemId, item: &ItemRow) -> Result<(), Stop> {
     keeping::withdrawal::refuse(rows, id)?;
-    erased::refuse_removed(rows, id)?;
+    keeping::restriction::refuse_removed(rows, id)?;
     check_reach(rows, row, id, item)?;
     check_approvals(rows, row, id)?;
     if keeping::in_effect(rows, id)?.classes.is_empty() { Ok(()) } else { check_class(rows, row, id) }
