@@ -42,6 +42,7 @@ pub(crate) enum Principal {
     },
     SetCard {
         principal: PrincipalId,
+        #[arg(value_name = "NUMBER")]
         card: String,
         #[arg(long, value_name = "TEXT")]
         reason: String,
