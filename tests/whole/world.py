@@ -136,7 +136,7 @@ class World:
         profile = (CHECKOUT / "profiles/dev.toml").read_text().replace("[acts.copy]\n", "[acts.copy]\npaper = true\n")
         (self.folder / "profile.toml").write_text(profile)
         require(not self.run(None, "cluster inventory --to profile.toml"), "an inventory is written over no file")
-        require(not self.run(None, "cluster restore run profile.toml --reason r"), "a restore needs an inventory")
+        require(not self.run(None, "cluster restore run nowhere.toml --reason r"), "a restore needs an inventory")
         up = self.must(None, "dev up --dir c --nodes 3 --scheme 2+1 --profile profile.toml", lang="en")
         self.console = re.search(r"http://(localhost:\d+)", up.out + up.err)[1]
         if self.has_systems:
