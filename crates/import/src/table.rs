@@ -4,6 +4,7 @@ pub(crate) mod numbers;
 #[cfg(test)]
 mod readings;
 mod times;
+mod two_rows;
 mod values;
 
 use std::cell::RefCell;
@@ -14,7 +15,7 @@ use strongroom_client::Failure;
 use strongroom_types::{Joint, Message, msg, text::folded};
 
 use crate::register::{self, WordMeanings};
-use crate::sheet::{self, Cell, Limits, Row, Width};
+use crate::sheet::{self, Cell, Cells, Limits, Row, Width};
 pub(crate) use times::{DAY, END_DAY, LENGTH};
 pub(crate) use values::{Values, is_no_case, is_nothing};
 
@@ -76,20 +77,29 @@ pub(crate) fn read(
     }
     let wanted = Wanted::of(columns, mapping);
     let (mut layout, mut sheets) = (Layout::default(), Vec::<(String, usize, Result<Headings, Message>)>::new());
+    // The last row, if it was a title or headings.
+    let mut upper: Option<Cells> = None;
     sheet::scan(file, limits, &mut |name, number, row| {
         let cells = &row.cells;
         if sheets.last().is_none_or(|(last, ..)| last != name) {
             sheets.push((name.to_owned(), 0, Err(Message::none())));
+            upper = None;
         }
         let place = if sheets.len() > 1 { format!("{name}!{number}") } else { number.to_string() };
         let (_, above, headings) = sheets.last_mut().expect("there is one now");
-        match (wanted.find(&row, headings.as_ref().ok()), &*headings) {
+        let joined = upper.take().and_then(|upper| {
+            let found = wanted.find_in_two(&upper, &row)?;
+            layout.unread.retain(|heading| upper.values().all(|cell| cell.text() != Some(heading)));
+            Some(Ok(found))
+        });
+        match (joined.or_else(|| wanted.find(&row, headings.as_ref().ok())), &*headings) {
             (Some(Ok(found)), known) if known.is_ok() || *above < TITLE_ROWS_MAX => {
                 let fields = found.fields.iter().map(|(field, (_, heading))| ((*field).to_owned(), heading.clone()));
                 let labels = found.labels.iter().map(|(label, (_, heading))| (label.clone(), heading.clone()));
                 layout.read.extend(fields.chain(labels));
                 layout.unread.extend(found.unread.iter().cloned());
                 *headings = Ok(found);
+                upper = Some(row.cells);
             }
             // A cell with a comma and without quotes moves all that follow it.
             (_, Ok(known)) if row.width.exceeds(known.written) || cells.keys().any(|at| *at >= known.width) => {
@@ -101,6 +111,7 @@ pub(crate) fn read(
                 *above += 1;
                 *headings =
                     Err(found.and_then(Result::err).filter(|_| before.is_empty()).unwrap_or_else(|| before.clone()));
+                upper = Some(row.cells);
             }
         }
     })?;
@@ -138,6 +149,12 @@ impl<'a> Wanted<'a> {
             columns.iter().flat_map(|it| it.headings.split('|').chain([it.field]).map(|word| (folded(word), it.field)));
         let mapped = mapping.columns.values().chain(mapping.labels.values()).map(|heading| folded(heading)).collect();
         Self { columns, mapping, usual: usual.collect(), mapped }
+    }
+
+    fn find_in_two(&self, upper: &Cells, lower: &Row) -> Option<Headings> {
+        let is_known =
+            |text: &str| self.usual.contains_key(&register::bare(text)) || self.mapped.contains(&folded(text));
+        self.find(&two_rows::joined(upper, lower, &is_known)?, None)?.ok()
     }
 
     /// None for a row that is no row of headings; an error for one that lacks a column or has one twice.
@@ -259,6 +276,17 @@ mod tests {
         let file = "导出清单\n案号,路径,拍摄时间\n无,a,2022/3/1 9:30\nC1,b,2022-03-01\nC,1,c,2022/3/1 9:30\nC2,d,3/1/2022 9:30\n路径,案号\ne,C3";
         let expected = ["3: a Some(\"2022-03-01T09:30:00.000+08:00\") ", "4: bad", "5: bad", "6: bad", "8: e None C3"];
         assert_eq!(rows(file.as_bytes(), &[]).expect("reads"), expected);
+    }
+
+    #[test]
+    fn headings_in_two_rows_are_joined() {
+        let meant = ["4: a Some(\"2022-03-01T09:30:00.000+08:00\") C1"];
+        // A workbook repeats a cell that is merged downwards, and CSV leaves it empty.
+        for lower in [",人员,时间,", "路径,人员,时间,案号"] {
+            let file = format!("导出清单\n路径,拍摄,,案号\n{lower}\na,王伟,2022/3/1 9:30,C1");
+            assert_eq!(rows(file.as_bytes(), &[]).expect("reads"), meant, "{lower}");
+        }
+        assert_eq!(rows("路径,案号（选填）,拍摄\na,甲,人员".as_bytes(), &[]).expect("reads"), ["2: a None 甲"]);
     }
 
     #[test]
