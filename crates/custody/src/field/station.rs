@@ -125,13 +125,19 @@ pub fn served(rows: &(impl Rows + ?Sized), stations: &[StationRow]) -> Result<BT
     Ok(units)
 }
 
-/// The holder of a camera that has not been docked for three days, and since when.
+/// The holder of a camera that has not been docked for three days, and since when. Outside the `served` units, only a camera
+/// that has docked elsewhere is missed.
 pub fn undocked(
     rows: &(impl Rows + ?Sized),
     camera: &DeviceRow,
+    served: &BTreeSet<UnitId>,
     now: UnixMillis,
 ) -> Result<Option<(PrincipalId, UnixMillis)>, RowError> {
     let DeviceLocation::Person(holder) = device::custody(rows, &camera.id)?.place else { return Ok(None) };
+    let is_expected = served.contains(&camera.unit) || (!served.is_empty() && history::has_docked(rows, &camera.id)?);
+    if !is_expected {
+        return Ok(None);
+    }
     let since = history::docked_or_issued(rows, &camera.id)?.filter(|_| camera.device_type.records());
     Ok(since.filter(|since| now.since_ms(*since) > UNDOCKED_MS).map(|since| (holder, since)))
 }

@@ -28,15 +28,14 @@ pub(super) fn stations(desk: &mut Desk<'_>) -> Result<(), Stop> {
 
 /// One entry for all. The custodian and the head are told of the unit's cameras, an officer of their own.
 pub(super) fn cameras(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    let mut units = station::served(desk.rows, &station::in_service(desk.rows)?)?;
-    units.retain(|unit| desk.who.covers(unit));
-    if units.is_empty() {
+    let served = station::served(desk.rows, &station::in_service(desk.rows)?)?;
+    if served.is_empty() {
         return Ok(());
     }
     let (is_told_of_all, mut found) = (desk.has(Role::Custodian) || desk.has(Role::UnitHead), Vec::new());
     desk.each(&DEVICES, &(), |desk, _, camera| {
-        if units.contains(&camera.unit)
-            && let Some((holder, since)) = station::undocked(desk.rows, &camera, desk.now)?
+        if desk.who.covers(&camera.unit)
+            && let Some((holder, since)) = station::undocked(desk.rows, &camera, &served, desk.now)?
             && (is_told_of_all || holder == desk.who.id)
         {
             found.push((since, camera.id.to_string()));

@@ -191,6 +191,19 @@ fn a_camera_that_stays_away_is_missed_only_where_there_is_a_station() {
 }
 
 #[test]
+fn a_camera_that_docks_in_another_unit_is_missed_too() {
+    let mut cluster = held();
+    let elsewhere = || report(|report| report.unit = id("U2"));
+    cluster.pass(4 * DAY);
+    cluster.done("station", elsewhere());
+    assert_eq!(told(&cluster, Kind::DockCameras), "", "it may be emptied by hand");
+    cluster.done("station", dock(0, 0));
+    cluster.pass(4 * DAY);
+    cluster.done("station", elsewhere());
+    assert_eq!(told(&cluster, Kind::DockCameras).split(' ').count(), 3);
+}
+
+#[test]
 fn an_important_mark_keeps_an_item_until_the_head_answers_also_when_it_comes_later() {
     for comes_later in [false, true] {
         let mut cluster = Cluster::new();

@@ -108,12 +108,12 @@ fn shown(look: &ReadContext<'_>, row: StationRow) -> Result<Station, Stop> {
 }
 
 fn undocked(look: &ReadContext<'_>, asked: ListUndockedRequest) -> Result<ListUndockedResponse, Stop> {
-    let (mut units, now) = (units(look, &asked.unit_id)?, look.now()?);
+    let (units, now) = (units(look, &asked.unit_id)?, look.now()?);
     let served = station::served(look.rows, &station::in_service(look.rows)?)?;
-    units.retain(|unit| served.contains(unit));
     let page = Page::of(asked.page_size, &asked.page_token);
     let (cameras, next_page_token) = page.fill(look.rows, &DEVICES, &(), |_, row| {
-        let found = units.contains(&row.unit).then(|| station::undocked(look.rows, &row, now)).transpose()?.flatten();
+        let found =
+            units.contains(&row.unit).then(|| station::undocked(look.rows, &row, &served, now)).transpose()?.flatten();
         Ok(found.map(|(holder, since)| UndockedCamera {
             device_id: row.id.to_string(),
             unit_id: row.unit.to_string(),

@@ -138,8 +138,8 @@ fn cameras(node: &Node) -> Result<(), Stop> {
     let (now, mut count) = (clock::read(&*rows)?.bounded_wall(node.system.clock.wall()), 0);
     let served = station::served(&*rows, &station::in_service(&*rows)?)?;
     if !served.is_empty() {
-        for camera in every(&DEVICES, &*rows)?.iter().filter(|camera| served.contains(&camera.unit)) {
-            count += u32::from(station::undocked(&*rows, camera, now)?.is_some());
+        for camera in &every(&DEVICES, &*rows)? {
+            count += u32::from(station::undocked(&*rows, camera, &served, now)?.is_some());
         }
     }
     metrics::undocked_cameras(count);

@@ -108,6 +108,17 @@ pub(crate) fn docked_or_issued(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Re
     Ok(newest)
 }
 
+/// Whether its latest entries have a docking.
+pub(crate) fn has_docked(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<bool, RowError> {
+    let count = device::custody(rows, id)?.entries;
+    for number in (count.saturating_sub(ENTRIES_BACK_MAX)..count).rev() {
+        if entry(rows, id, number)?.docked_at().is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 /// The person who had the device at a time.
 pub(crate) fn holder_at(
     rows: &(impl Rows + ?Sized),
