@@ -39,7 +39,7 @@ const TRUSTED_FOR: Duration = Duration::from_secs(1);
 const SUMMED: &str = "strongroom.report.v1.ListFiguresRequest.summed";
 
 /// Fields that are left out for a node that lacks them, because the caller copes with what it then gets.
-const DISPENSABLE: [&str; 11] = [
+const DISPENSABLE: [&str; 12] = [
     // The node answers whole, and the client sees that.
     "strongroom.disposal.v1.FetchCertificateRequest.part_bytes",
     "strongroom.disposal.v1.FetchCertificateRequest.part_token",
@@ -50,6 +50,7 @@ const DISPENSABLE: [&str; 11] = [
     // The answer has another order, or lacks a part that is then not shown.
     "strongroom.search.v1.ListDueRequest.ended_first",
     "strongroom.hold.v1.ShowHoldRequest.with_coverage",
+    "strongroom.activity.v1.ListLateRequest.unlabelled",
     // The login is refused if the node would have needed it.
     "strongroom.identity.v1.OpenSsoLoginRequest.access_token",
     // The item then says that it was not checked, and the footage must not wait for an upgrade.
