@@ -44,6 +44,7 @@ pub(crate) enum Number {
     NodesAwaited = 66,
     FormerClosures = 67,
     FormerCards = 68,
+    PastConfirmations = 69,
 }
 
 pub(crate) struct Subtable<K, V> {

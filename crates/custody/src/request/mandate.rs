@@ -30,6 +30,7 @@ use crate::{
         record::{Fact, Facts},
         rules::Rules,
         step::{RoleStepRow, Stop},
+        subtable::{Number, Subtable},
     },
     registers::{
         access::{self, PRINCIPALS, PrincipalRow, different_person, role_refused, within_unit},
@@ -43,6 +44,9 @@ use crate::{
 
 /// Mandates of a person.
 pub const MANDATES: Table<PrincipalId, MandatesRow> = Table::new(90, "mandates");
+/// The confirmations of appointments that have left their holder's row.
+const PAST_CONFIRMATIONS: Subtable<(PrincipalId, RecordSeq), RoleStepRow> =
+    Subtable::new(Number::PastConfirmations, "past_confirmations");
 
 /// The mandates of one person: those that count, wait or are to come. Those that are over go with the next one that is
 /// given, and stay in the ledger.
@@ -225,7 +229,7 @@ pub(crate) fn give(decision: &mut Decision<'_>, command: &GiveMandate) -> Result
     }
     let from = check_dates(command, decision.wall)?;
     let mut row = MANDATES.read(decision.rows, &holder.id)?.unwrap_or_default();
-    row.mandates.retain(|mandate| !matches!(mandate.state_name(decision.wall), "over" | "revoked"));
+    forget_ended(decision, &holder.id, &mut row);
     if row.mandates.len() >= limits::MANDATES_MAX {
         return Err(Refusal::invalid(msg!("mandates-too-many", max = limits::MANDATES_MAX)).into());
     }
@@ -298,6 +302,16 @@ pub(crate) fn revoke_now(
     Ok(seq)
 }
 
+/// Makes room in a person's row. Approvals outlast their mandate, so its confirmation is kept for [`beneath`].
+fn forget_ended(decision: &mut Decision<'_>, holder: &PrincipalId, row: &mut MandatesRow) {
+    let now = decision.wall;
+    for ended in row.mandates.extract_if(.., |mandate| matches!(mandate.state_name(now), "over" | "revoked")) {
+        if let Some(step) = ended.confirmed.filter(|_| decision.rules.ends_decisions_alike()) {
+            PAST_CONFIRMATIONS.write(decision.rows, (holder.clone(), ended.seq), &step);
+        }
+    }
+}
+
 /// Who gave and confirmed the mandates under which a request was approved, each with the record. An approval outlasts the end
 /// of its mandate, but not a doubt about those people.
 pub(crate) fn beneath(
@@ -309,7 +323,10 @@ pub(crate) fn beneath(
         let Some(under) = &approval.mandate else { continue };
         steps.push((under.given_by.clone(), under.mandate));
         let held = MANDATES.read(rows, &approval.approver)?.unwrap_or_default().mandates;
-        let confirmed = held.into_iter().find(|mandate| mandate.seq == under.mandate).and_then(|it| it.confirmed);
+        let confirmed = match held.into_iter().find(|mandate| mandate.seq == under.mandate) {
+            Some(mandate) => mandate.confirmed,
+            None => PAST_CONFIRMATIONS.read(rows, (approval.approver.clone(), under.mandate))?,
+        };
         steps.extend(confirmed.map(|step| (step.by, step.seq)));
     }
     Ok(steps)

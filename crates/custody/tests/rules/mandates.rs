@@ -95,6 +95,20 @@ fn a_deputy_who_is_appointed_counts_as_the_head_once_a_second_person_has_seen_th
 }
 
 #[test]
+fn a_new_mandate_revives_no_grant_whose_appointment_a_revoked_person_confirmed() {
+    let mut cluster = five();
+    let deputy = appointment("approver", &cluster);
+    let mandate = give(&mut cluster, "security", deputy.clone());
+    cluster.done("legal-2", confirm("approver", mandate));
+    let request = judicial(&mut cluster);
+    cluster.approve("approver", request);
+    cluster.done("security", RevokePrincipal { principal: id("legal-2"), reason: "密钥被盗".to_owned() }.into());
+    cluster.refused("keeper Q1", view(1, request, QIDONG), Reason::GrantEnded);
+    give(&mut cluster, "security", deputy);
+    cluster.refused("keeper Q1", view(1, request, QIDONG), Reason::GrantEnded);
+}
+
+#[test]
 fn a_lent_right_counts_where_the_text_says_so_and_nowhere_else_r_000_26_r_000_25a_r_004_18() {
     let mut cluster = five();
     let lent = delegation("unit-head", &cluster);
