@@ -110,27 +110,38 @@ pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> R
 
     let (mut set, seq) = (keeping::read(&*decision.rows, id)?.classed(), decision.next_seq());
     ended.iter().for_each(|class| set.end_own(*class));
+    let mut secrets = Vec::new();
     for other in Recording::of(&*decision.rows, id)?.members().filter(|other| *other != id) {
         let theirs = keeping::read(&*decision.rows, other)?.classed().own;
         let reaching: Vec<_> = theirs.iter().filter(|one| ended.contains(&one.class) && !set.overrules(one)).collect();
         set.released_from.extend(reaching.iter().map(|one| one.seq));
+        secrets.extend(theirs.iter().filter(|one| one.class == Class::StateSecret).map(|one| one.seq));
     }
     if command.class != Class::Open && !command.lifts {
         set.add(ConfidentialityRow { class: command.class, basis: command.basis.clone(), by: by.id.clone(), seq });
     }
     write(decision.rows, id, set)?;
     if ended.contains(&Class::StateSecret) {
-        refuse_secret_beside(decision, command, item)?;
+        let may_differ =
+            restriction::may_differ(&*decision.rows, (id, item.clone()), &Recording::of(&*decision.rows, id)?)?;
+        let mut row = keeping::read(&*decision.rows, id)?;
+        row.restrictions.iter_mut().for_each(|set| set.note_release(&secrets, may_differ));
+        KEEPING.write(decision.rows, &id, &row);
+        refuse_secret_beside(decision, command, &item, may_differ)?;
     }
     record(decision, id, &before, (&by.id, &command.basis), Facts::new())
 }
 
 /// Refuses the end of a state secret that is written already, if the item shows what another still keeps secret.
-fn refuse_secret_beside(decision: &Decision<'_>, command: &ClassifyItem, item: ItemRow) -> Result<(), Stop> {
+fn refuse_secret_beside(
+    decision: &Decision<'_>,
+    command: &ClassifyItem,
+    item: &ItemRow,
+    may_differ: bool,
+) -> Result<(), Stop> {
     let (rows, id) = (&*decision.rows, command.item);
     let recording = Recording::of(rows, id)?;
     let is_derived = item.description.derived.is_some();
-    let may_differ = restriction::may_differ(rows, (id, item), &recording)?;
     if !may_differ
         && let Some(original) = restriction::closed_whole(rows, &recording, RestrictionsAndClass::is_state_secret)?
     {

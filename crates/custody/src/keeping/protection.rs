@@ -116,12 +116,17 @@ pub(crate) fn known_now(rows: &dyn Rows, items: &[ItemId]) -> Result<Option<Vec<
 /// The protection of the item whose recording this is.
 ///
 /// A part shows what its film does. So a release that it was given before the film arrived counts only once the film has one.
+/// That also holds if a second film then puts the part in doubt, because an upload must open nothing.
 pub(crate) fn within(rows: &(impl Rows + ?Sized), recording: &Recording) -> Result<RestrictionsAndClass, RowError> {
     let own = as_decided(rows, recording, &OnWholes::default())?;
-    if (own.released_from.is_empty() && !own.is_released_from_secret) || restriction::any_may_differ(rows, recording)? {
+    if own.released_from.is_empty() && !own.is_released_from_secret {
         return Ok(own);
     }
-    let mut on_wholes = OnWholes::default();
+    let only = restriction::any_may_differ(rows, recording)?.then(|| released_as_alike(rows, recording)).transpose()?;
+    if only.as_ref().is_some_and(Vec::is_empty) {
+        return Ok(own);
+    }
+    let mut on_wholes = OnWholes { only, ..OnWholes::default() };
     for whole in recording.stored_wholes() {
         let theirs = as_decided(rows, &Recording::of(rows, whole)?, &OnWholes::default())?;
         on_wholes.restrictions.extend(theirs.restrictions.iter().map(|(_, restriction)| restriction.seq));
@@ -135,6 +140,22 @@ pub(crate) fn within(rows: &(impl Rows + ?Sized), recording: &Recording) -> Resu
 struct OnWholes {
     restrictions: Vec<RecordSeq>,
     is_state_secret: bool,
+    /// For a part that may differ from them: the records that count all the same.
+    only: Option<Vec<RecordSeq>>,
+}
+
+impl OnWholes {
+    fn can_overrule(&self, record: RecordSeq) -> bool {
+        self.only.as_ref().is_none_or(|only| only.contains(&record))
+    }
+}
+
+fn released_as_alike(rows: &(impl Rows + ?Sized), recording: &Recording) -> Result<Vec<RecordSeq>, RowError> {
+    let mut records = Vec::new();
+    for copy in recording.members().filter(|member| recording.is_of(*member)) {
+        records.extend(KEEPING.read(rows, &copy)?.into_iter().flat_map(|row| row.restricted().released_as_alike));
+    }
+    Ok(records)
 }
 
 fn as_decided(
@@ -165,7 +186,8 @@ fn as_decided(
     for source in &decided {
         let is_ended = |ends: &dyn Fn(&Decided) -> bool| is_ended_between(rows, (recording, &decided), source, ends);
         for restriction in &source.restrictions.own {
-            let is_on_whole = on_wholes.restrictions.contains(&restriction.seq);
+            let is_on_whole =
+                on_wholes.restrictions.contains(&restriction.seq) && on_wholes.can_overrule(restriction.seq);
             if !is_on_whole && is_ended(&|other| other.restrictions.released_from.contains(&restriction.seq))? {
                 released_from.push(restriction.seq);
             } else {
@@ -177,7 +199,7 @@ fn as_decided(
             if source.member.kin == MemberRelation::Part && !is_secret {
                 continue;
             }
-            let is_on_whole = is_secret && on_wholes.is_state_secret;
+            let is_on_whole = is_secret && on_wholes.is_state_secret && on_wholes.can_overrule(set.seq);
             if !is_on_whole && is_ended(&|other| other.classes.overrules(set))? {
                 is_released_from_secret |= is_secret;
             } else {

@@ -61,6 +61,18 @@ pub struct Restrictions {
     /// Absent until its classes change under rules version 7. They lie here because the retention digest leaves this out.
     #[n(4)]
     pub classes: Option<Classes>,
+    /// The records of restrictions and state secrets from which it was released while it could not differ from a film.
+    #[n(5)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub released_as_alike: Vec<RecordSeq>,
+}
+
+impl Restrictions {
+    /// Notes whether whoever releases the item from these records knows that it may differ from its film.
+    pub(super) fn note_release(&mut self, records: &[RecordSeq], may_differ: bool) {
+        self.released_as_alike.retain(|record| !records.contains(record));
+        self.released_as_alike.extend(records.iter().filter(|_| !may_differ));
+    }
 }
 
 /// Restricts an item, or ends its restriction.
@@ -195,6 +207,9 @@ pub(crate) fn lift(decision: &mut Decision<'_>, command: &LiftRestriction) -> Re
             let mut set = row.restricted();
             keeping::room(set.released_from.len(), "restrictions")?;
             set.released_from.push(lifted.seq);
+            if decision.rules.adds_protections_up() {
+                set.note_release(&[lifted.seq], may_differ);
+            }
             (id, set)
         }
     };

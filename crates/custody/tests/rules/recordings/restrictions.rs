@@ -333,6 +333,27 @@ fn a_preview_that_was_released_before_its_film_came_is_closed_with_that_film() {
 }
 
 #[test]
+fn a_second_film_of_its_name_does_not_open_a_preview_that_was_released_before_the_first() {
+    let gps = file(2, 2, 100, |about| {
+        about.file_name = "F1.GPS".to_owned();
+        super::as_log(about, None);
+    });
+    let mut cluster = sent([gps, loose(3, 1)]);
+    let record = restrict(&mut cluster, 2, SuspectedSecret, "疑似涉密");
+    cluster.done("legal", classify(2, Class::StateSecret));
+    let release = |cluster: &mut Cluster| {
+        cluster.done("legal", lift(3, None, Some(record)));
+        cluster.done("legal", super::classes::lift(3, Class::StateSecret));
+    };
+    release(&mut cluster);
+
+    send(&mut cluster, [film(1, 1), file(4, 4, 1000, |about| about.file_name = "F1.MOV".to_owned())]);
+    assert_eq!((kinds(&cluster, 3), class(&cluster, 3)), (vec![SuspectedSecret], Class::StateSecret));
+    release(&mut cluster);
+    assert!(is_open(&cluster, 3) && !is_open(&cluster, 1), "legal now knows that it is tied in doubt");
+}
+
+#[test]
 fn a_restriction_that_is_lifted_twice_is_said_to_be_lifted() {
     let mut cluster = sent([film(1, 1)]);
     let record = restrict(&mut cluster, 1, PersonalInformation, "张三申请");
