@@ -195,6 +195,7 @@ impl Command {
     pub const fn first_rules(&self) -> u32 {
         match self {
             Self::RegisterNode(node) if !node.kind.serves() => 6,
+            Self::PlanMoves(seen) | Self::RebalanceSlots(seen) if seen.spreads_rebuilds => 7,
             Self::RegisterNode(_)
             | Self::UpdateNode(_)
             | Self::SetNodeState { .. }
@@ -246,6 +247,10 @@ pub struct PlanMoves {
     #[n(4)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub stalled: Vec<VolumeId>,
+    /// Whether a lost slot goes behind the line that has least to carry. Before rules version 7 it stays in its district.
+    #[n(5)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub spreads_rebuilds: bool,
 }
 
 /// The space that a disk reported.

@@ -15,6 +15,7 @@
 //! It never erases anything: a closed volume keeps its row for good, as does a removed node, whose id is not reused.
 
 pub mod command;
+pub mod crossing;
 pub mod durability;
 pub mod faults;
 pub mod kinds;

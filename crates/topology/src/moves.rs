@@ -35,7 +35,7 @@ use crate::{
     unreachable::Lost,
     volumes,
 };
-pub use forecast::{ClassRisk, VolumeToMove, afterwards, are_wanted, risks, waiting};
+pub use forecast::{Afterwards, ClassRisk, VolumeToMove, afterwards, are_wanted, risks, waiting};
 
 /// Slots that are on their way at once. More wait, so that those of the volumes with the fewest spares come first.
 pub const MOVES_MAX: usize = 64;
@@ -45,11 +45,18 @@ pub(crate) struct Availability {
     nodes: Vec<NodeRow>,
     lost: Lost,
     pub(crate) has_span: bool,
+    spreads_rebuilds: bool,
 }
 
 impl Availability {
     pub(crate) fn read(rows: &dyn Rows) -> Result<Self, RowError> {
-        Ok(Self { nodes: read::nodes(rows)?, lost: Lost::read(rows)?, has_span: span::read(rows)?.is_some() })
+        let has_span = span::read(rows)?.is_some();
+        Ok(Self { nodes: read::nodes(rows)?, lost: Lost::read(rows)?, has_span, spreads_rebuilds: false })
+    }
+
+    /// The same, for choosing places in the way that `seen` asks for.
+    fn for_plan(rows: &dyn Rows, seen: &PlanMoves) -> Result<Self, RowError> {
+        Ok(Self { spreads_rebuilds: seen.spreads_rebuilds, ..Self::read(rows)? })
     }
 
     pub(crate) fn nodes(&self) -> &[NodeRow] {
@@ -118,6 +125,26 @@ impl Availability {
         first.or_else(|| (!self.keeps(class, volume, |_| true)).then_some(MoveCause::DurabilityPolicy))
     }
 
+    /// Counts a slot that is on its way: on its new disk, and on the lines.
+    fn count(&self, load: &mut Load, volume: &VolumeRow, slot: ShardIndex, to: &Slot) {
+        let bytes = volume.slot_bytes();
+        load.add_slot(to, bytes);
+        let district = |place: &Slot| self.node(place.node).map(|node| &node.district);
+        let (Some(from), Some(there)) = (volume.slots.get(usize::from(slot.0)), district(to)) else { return };
+        let sources = if self.is_alive(from) {
+            vec![from]
+        } else {
+            // As `engine::gather` chooses them: those of its own district, and then in the order of the slots.
+            let mut alive: Vec<_> = volume.slots.iter().filter(|place| self.is_alive(place)).collect();
+            alive.sort_by_key(|place| district(place) != Some(there));
+            alive.truncate(volume.scheme.data());
+            alive
+        };
+        for here in sources.into_iter().filter_map(district) {
+            load.crossing.send(here, there, bytes);
+        }
+    }
+
     /// The next move of a volume, where it needs one and there is a place for it.
     fn next(
         &self,
@@ -130,24 +157,22 @@ impl Availability {
         if places.len() < volume.slots.len() {
             return None;
         }
-        let elsewhere = |slot: ShardIndex, may_break: bool| {
-            let position = usize::from(slot.0);
-            let leaving = Leaving {
-                volume,
-                position,
-                places: &places,
-                promise: class.promise,
-                may_break,
-                has_span: self.has_span,
-            };
-            candidates.elsewhere(&leaving, load)
+        let leaving = |slot: ShardIndex, may_break: bool| Leaving {
+            volume,
+            position: usize::from(slot.0),
+            places: &places,
+            promise: class.promise,
+            may_break,
+            has_span: self.has_span,
         };
+        let elsewhere = |slot: ShardIndex, may_break: bool| candidates.elsewhere(&leaving(slot, may_break), load);
         let (to_go, is_broken) = (self.to_go(volume), !self.keeps(class, volume, |_| true));
         let planned = |(cause, slot): &(MoveCause, ShardIndex)| {
             let to = match cause {
                 // Nothing can be made anew out of too few: what is lost may come back, and must be found where it was.
                 MoveCause::Lost if self.spares(volume).is_none() => None,
                 // A lost shard is nowhere: it is better anywhere.
+                MoveCause::Lost if self.spreads_rebuilds => candidates.behind_freest_line(&leaving(*slot, true), load),
                 MoveCause::Lost => elsewhere(*slot, true),
                 MoveCause::Drained | MoveCause::DurabilityPolicy | MoveCause::Rebalance => elsewhere(*slot, is_broken),
             };
@@ -173,13 +198,13 @@ impl Avoided {
     }
 }
 
-/// The load and free space of disks, including moves under way.
-pub(crate) fn load(rows: &dyn Rows, seen: &PlanMoves) -> Result<Load, RowError> {
+/// The load of disks and lines and the free space of disks, including moves under way.
+pub(crate) fn load(rows: &dyn Rows, standing: &Availability, seen: &PlanMoves) -> Result<Load, RowError> {
     let mut load = Load::new(&read::all(&DISK_USE, rows, &())?, &read::open_volumes_of_all_classes(rows)?);
     load = load.with_rooms(&seen.rooms);
     for row in under_way(rows)?.iter().filter(|row| !row.moved) {
         if let Some(volume) = VOLUMES.read(rows, &row.volume)? {
-            load.add_slot(&row.to, volume.slot_bytes());
+            standing.count(&mut load, &volume, row.slot, &row.to);
         }
     }
     Ok(load)
@@ -188,10 +213,10 @@ pub(crate) fn load(rows: &dyn Rows, seen: &PlanMoves) -> Result<Load, RowError> 
 /// Plans the next move of volumes that need one, as far as there is room.
 pub(crate) fn plan(rows: &mut dyn Rows, asked: &PlanMoves) -> Outcome {
     let events = drained(rows)?;
-    let standing = Availability::read(rows)?;
+    let standing = Availability::for_plan(rows, asked)?;
     let avoided = standing.avoided(asked);
     let candidates = Candidates::among(&standing.nodes, avoided.all());
-    let (mut under_way, mut load) = (under_way(rows)?, load(rows, asked)?);
+    let (mut under_way, mut load) = (under_way(rows)?, load(rows, &standing, asked)?);
     // Moves of footage that cannot be read wait for a node to return, and keep no others waiting.
     let mut stalled: BTreeSet<_> = asked.stalled.iter().copied().collect();
     for row in &under_way {
@@ -225,7 +250,7 @@ pub(crate) fn plan(rows: &mut dyn Rows, asked: &PlanMoves) -> Outcome {
             break;
         }
         let Some((slot, to, cause)) = standing.next(&class, &volume, &candidates, &load) else { continue };
-        load.add_slot(&to, volume.slot_bytes());
+        standing.count(&mut load, &volume, slot, &to);
         under_way.push(begin(rows, &volume, (slot, to), cause));
     }
     done(events)

@@ -12,6 +12,7 @@ use strongroom_types::{Cite, DiskId, DistrictName, ErasureScheme, Joint, Message
 
 use crate::{
     command::DiskSpace,
+    crossing::Crossing,
     durability::{self, DurabilityPolicy},
     row::{ClassRow, DiskRow, DiskState, DiskUseRow, NodeRow, NodeState, Slot, VolumeRow},
     span,
@@ -102,6 +103,37 @@ impl<'a> Candidates<'a> {
     /// The place to which a slot of a volume goes. Promise first; then, under a span, the volume's districts; then another
     /// disk of the same node, which costs no network; then the district with the fewest slots, then load.
     pub(crate) fn elsewhere(&self, leaving: &Leaving<'_>, load: &Load) -> Option<Slot> {
+        let strays = |target: &Target<'_>| target.keeps_promise && leaving.strays_to(target.district);
+        let targets = self.targets(leaving, load).into_iter();
+        targets.min_by_key(|target| (!target.keeps_promise, strays(target), target.rank())).map(|target| target.slot)
+    }
+
+    /// The place at which a lost slot is rebuilt. Promise first; then the district whose line has least to bring in, so that
+    /// all lines share the rebuild of a node.
+    ///
+    /// No district gets more of the volume than its fullest had, because the loss of a district would then cost more. The
+    /// exception is a volume for which that leaves a single line: a slow rebuild is the greater risk.
+    pub(crate) fn behind_freest_line(&self, leaving: &Leaving<'_>, load: &Load) -> Option<Slot> {
+        let (scheme, targets) = (leaving.volume.scheme, self.targets(leaving, load));
+        let slots_in = |district| leaving.places.iter().filter(|(_, own)| own == district).count();
+        let fullest = leaving.places.iter().map(|(_, district)| slots_in(district)).max().unwrap_or_default();
+        let even = targets.iter().filter(|target| target.keeps_promise && target.neighbours < fullest);
+        let has_choice = even.map(|target| target.district).collect::<BTreeSet<_>>().len() > 1;
+        let slots_max = if has_choice { fullest } else { fullest.max(scheme.parity()) };
+        let inward_bytes = |target: &Target<'_>| {
+            let fetched_shards = scheme.data().saturating_sub(target.neighbours) as u64;
+            let own_bytes = fetched_shards.saturating_mul(leaving.volume.slot_bytes());
+            load.crossing.of(target.district).inward.saturating_add(own_bytes)
+        };
+        let best = targets.iter().min_by_key(|target| {
+            let excess = (target.neighbours + 1).saturating_sub(slots_max);
+            (!target.keeps_promise, excess, inward_bytes(target), target.rank())
+        });
+        best.map(|target| target.slot)
+    }
+
+    /// Each node that may take a slot, with its least loaded disk that has room.
+    fn targets(&self, leaving: &Leaving<'_>, load: &Load) -> Vec<Target<'a>> {
         let (before, rest) = leaving.places.split_at(leaving.position);
         let others = || before.iter().chain(&rest[1..]);
         let from = &leaving.volume.slots[leaving.position];
@@ -110,7 +142,7 @@ impl<'a> Candidates<'a> {
         let parity = leaving.volume.scheme.parity();
         let behind = others().filter(|(_, district)| *district == rest[0].1).count();
         let is_crowded = leaving.promise == DurabilityPolicy::SurviveDistrict && behind >= parity;
-        let place = |node: &&'a NodeRow| {
+        let target = |node: &'a NodeRow| {
             if others().any(|(other, _)| *other == node.id) {
                 return None;
             }
@@ -118,20 +150,20 @@ impl<'a> Candidates<'a> {
             let (disk_load, disk) = disks.map(|disk| (load.of(disk.id), disk.id)).min()?;
             let mut places = leaving.places.to_vec();
             places[leaving.position] = (node.id, node.district.clone());
-            let is_kept = durability::meets(leaving.promise, leaving.volume.scheme, &places, &vec![true; places.len()]);
+            let keeps_promise =
+                durability::meets(leaving.promise, leaving.volume.scheme, &places, &vec![true; places.len()]);
             let neighbours = others().filter(|(_, district)| *district == node.district).count();
-            let is_possible = is_kept || leaving.may_break || is_crowded && neighbours < parity;
-            let strays = is_kept && leaving.strays_to(&node.district);
-            is_possible.then_some((
-                !is_kept,
-                strays,
-                node.id != from.node,
+            let is_possible = keeps_promise || leaving.may_break || is_crowded && neighbours < parity;
+            is_possible.then_some(Target {
+                slot: Slot { node: node.id, disk },
+                district: &node.district,
+                keeps_promise,
+                is_other_node: node.id != from.node,
                 neighbours,
                 disk_load,
-                Slot { node: node.id, disk },
-            ))
+            })
         };
-        self.nodes.iter().filter_map(place).min().map(|(.., to)| to)
+        self.nodes.iter().copied().filter_map(target).collect()
     }
 
     pub(crate) fn district(&self, node: NodeId) -> Option<&'a DistrictName> {
@@ -183,6 +215,24 @@ impl Leaving<'_> {
     }
 }
 
+/// A place that may take a slot.
+struct Target<'a> {
+    slot: Slot,
+    district: &'a DistrictName,
+    keeps_promise: bool,
+    is_other_node: bool,
+    /// The volume's other slots in its district.
+    neighbours: usize,
+    disk_load: DiskLoad,
+}
+
+impl Target<'_> {
+    /// Of two that are otherwise equal, the lesser is taken.
+    const fn rank(&self) -> (bool, usize, DiskLoad, Slot) {
+        (self.is_other_node, self.neighbours, self.disk_load, self.slot)
+    }
+}
+
 fn slots_on(nodes: &[&NodeRow], volumes: &[VolumeRow]) -> usize {
     volumes.iter().flat_map(|volume| &volume.slots).filter(|slot| nodes.iter().any(|node| node.id == slot.node)).count()
 }
@@ -203,7 +253,7 @@ struct NodeLoad {
     busy_slots: usize,
 }
 
-/// The load of every disk that carries anything.
+/// The load of every disk and line that carries anything.
 #[derive(Debug, Default)]
 pub(crate) struct Load {
     disks: BTreeMap<DiskId, DiskLoad>,
@@ -211,6 +261,8 @@ pub(crate) struct Load {
     free: BTreeMap<DiskId, u64>,
     /// See [`Self::count_nodes`].
     busy_slots: BTreeMap<NodeId, usize>,
+    /// What the slots on their way send over the lines.
+    pub(crate) crossing: Crossing,
 }
 
 impl Load {

@@ -18,6 +18,7 @@ use strongroom_types::{
 
 use crate::{
     command::{Event, PlanMoves, RebalanceStep},
+    crossing::Crossing,
     moves::{self, Availability},
     outcome::{Outcome, done},
     place::{Candidates, Leaving, on_disk},
@@ -100,6 +101,7 @@ pub struct RebalanceForecast {
     pub before: (u64, u64),
     /// The same afterwards.
     pub after: (u64, u64),
+    pub crossing: Crossing,
 }
 
 /// The moves left until disks are about even; with no move under way, all that spreading would move.
@@ -113,6 +115,10 @@ pub fn ahead(rows: &dyn Rows, seen: &PlanMoves) -> Result<RebalanceForecast, Row
         let Some(step) = level.next(&nobody) else { break };
         ahead.slots += 1;
         ahead.bytes = ahead.bytes.saturating_add(step.bytes);
+        if let Some(to) = level.candidates.district(step.to.node) {
+            let (_, from) = &level.volumes[step.volume].places[usize::from(step.slot.0)];
+            ahead.crossing.send(from, to, step.bytes);
+        }
         level.take(&step);
     }
     ahead.after = level.ends();
@@ -172,7 +178,7 @@ impl<'a> Level<'a> {
         standing: &'a Availability,
         candidates: Candidates<'a>,
     ) -> Result<Self, RowError> {
-        let load = moves::load(rows, seen)?;
+        let load = moves::load(rows, standing, seen)?;
         let in_service = standing.nodes().iter().filter(|node| node.state == NodeState::InService);
         let places = in_service.flat_map(|node| {
             let in_service = node.disks.iter().filter(|disk| disk.state == DiskState::InService);

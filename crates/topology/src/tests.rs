@@ -8,6 +8,7 @@ mod kinds;
 mod moves;
 mod orphans;
 mod rebalance;
+mod rebuilds;
 mod scrubs;
 mod shapes;
 mod spans;

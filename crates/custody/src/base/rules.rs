@@ -94,6 +94,7 @@
 //! - A node completes the description of a file that its sender has not looked into. A name that begins with another camera's number is a finding.
 //! - A time that a recording of unknown length or time may cover is counted apart from gaps. Dark and silent stretches can be corrected.
 //! - A person's card can be added or replaced. A replaced card still names its holder in matters.
+//! - A lost slot is rebuilt behind the line that has least to carry.
 //!
 //! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.
 
@@ -483,6 +484,12 @@ impl Rules {
     /// Whether a gap is unknown where a recording of unknown length or time may cover it.
     #[must_use]
     pub const fn knows_unknown_gaps(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether the rebuild of a lost slot may be planned behind any line.
+    #[must_use]
+    pub const fn spreads_rebuilds(self) -> bool {
         self.0 >= 7
     }
 

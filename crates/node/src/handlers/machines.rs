@@ -148,7 +148,7 @@ pub(super) fn plan(look: &ReadContext<'_>, mut asked: PlanMachineRequest) -> Res
     let lost = told.changes.iter().filter(|planned| matches!(planned.change, MachineChange::LostIn(_)));
     let mut without = out_now(look.node, &read::nodes(look.rows)?);
     without.extend(lost.map(|planned| NodeOrDisk { node: planned.node, disk: planned.disk }));
-    let (afterwards, stuck_volumes) = moves::afterwards(&changed, &seen)?;
+    let moves::Afterwards { risks: afterwards, stuck_volumes, .. } = moves::afterwards(&changed, &seen)?;
     Ok(PlanMachineResponse {
         moving_volumes: (waiting.len().saturating_sub(waited.len()) as u64).saturating_add(ahead.slots),
         moving_bytes,

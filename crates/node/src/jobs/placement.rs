@@ -9,7 +9,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-use strongroom_custody::{Actor, base::clock, disposal::erasure::ReleaseSlots, organisation::maintenance};
+use strongroom_custody::{
+    Actor,
+    base::{clock, rules::Rules},
+    disposal::erasure::ReleaseSlots,
+    organisation::maintenance,
+};
 use strongroom_engine::Catalog;
 use strongroom_machine::{Command, machine};
 use strongroom_topology::{
@@ -59,7 +64,9 @@ pub(super) async fn run(node: Arc<Node>) {
 
 /// This node's view for planning moves: the nodes and disks that cannot be targets now, free space, and stalled moves.
 pub(crate) fn seen(node: &Node) -> PlanMoves {
-    let (mut seen, view) = (PlanMoves::default(), node.metastore.view());
+    let view = node.metastore.view();
+    let spreads_rebuilds = Rules::read(&*view.rows()).is_ok_and(Rules::spreads_rebuilds);
+    let mut seen = PlanMoves { spreads_rebuilds, ..PlanMoves::default() };
     for row in node.directory.nodes().iter().filter(|row| row.state != NodeState::Removed) {
         let Some(answer) = node.beats.fresh(row.id, node.boottime_ms()) else {
             seen.avoid.push(row.id);

@@ -10,6 +10,7 @@ use strongroom_types::{
 use super::{Availability, class_of, load};
 use crate::{
     command::PlanMoves,
+    crossing::Crossing,
     place::{Avoid, Candidates},
     read,
     row::{ClassRow, DISK_USE, MOVES, MoveCause, MoveRow, NodeOrDisk, Slot, VolumeRow},
@@ -55,10 +56,10 @@ pub fn are_wanted(rows: &dyn Rows) -> Result<bool, RowError> {
 /// Volumes with slots that have to go elsewhere, those with the fewest spares first. `seen` says what takes nothing now; volumes that
 /// it names do not matter.
 pub fn waiting(rows: &dyn Rows, seen: &PlanMoves) -> Result<Vec<VolumeToMove>, RowError> {
-    let standing = Availability::read(rows)?;
+    let standing = Availability::for_plan(rows, seen)?;
     let avoided = standing.avoided(seen);
     let candidates = Candidates::among(&standing.nodes, avoided.all());
-    let (load, mut waiting) = (load(rows, seen)?, Vec::new());
+    let (load, mut waiting) = (load(rows, &standing, seen)?, Vec::new());
     read::each_volume(rows, |volume| {
         if volume.is_open() {
             return Ok(());
@@ -78,29 +79,40 @@ pub fn waiting(rows: &dyn Rows, seen: &PlanMoves) -> Result<Vec<VolumeToMove>, R
     Ok(waiting)
 }
 
-/// The risks of each class after all possible moves, and how many volumes still have slots that cannot stay.
-pub fn afterwards(rows: &dyn Rows, seen: &PlanMoves) -> Result<(Vec<ClassRisk>, u64), RowError> {
-    let standing = Availability::read(rows)?;
+/// The end of all possible moves.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Afterwards {
+    pub risks: Vec<ClassRisk>,
+    /// Volumes that still have slots that cannot stay.
+    pub stuck_volumes: u64,
+    /// What the moves have sent over the lines.
+    pub crossing: Crossing,
+}
+
+/// Plays all possible moves.
+pub fn afterwards(rows: &dyn Rows, seen: &PlanMoves) -> Result<Afterwards, RowError> {
+    let standing = Availability::for_plan(rows, seen)?;
     let avoided = standing.avoided(seen);
     let candidates = Candidates::among(&standing.nodes, avoided.all());
-    let (mut load, mut stuck) = (load(rows, seen)?, 0);
+    let (mut load, mut stuck) = (load(rows, &standing, seen)?, 0);
+    // The moves under way are played again below.
+    load.crossing = Crossing::default();
     let mut risks = empty_risks(rows, &candidates)?;
     read::each_volume(rows, |mut volume| {
         let class = class_of(rows, &volume)?;
-        let bytes = volume.slot_bytes();
         // Each step leaves one slot less that cannot stay; a volume that only breaks its promise takes as many at most.
         for _ in 0..2 * volume.slots.len() {
             let is_needed = !volume.is_open() && standing.need(&class, &volume).is_some();
             let next = if is_needed { standing.next(&class, &volume, &candidates, &load) } else { None };
             let Some((slot, to, _)) = next else { break };
+            standing.count(&mut load, &volume, slot, &to);
             volume.slots[usize::from(slot.0)] = to;
-            load.add_slot(&to, bytes);
         }
         stuck += u64::from(!volume.is_open() && standing.need(&class, &volume).is_some());
         count_risk(&mut risks, &volume, volume.slots.iter().filter(|slot| standing.is_alive(slot)).count());
         Ok(())
     })?;
-    Ok((risks, stuck))
+    Ok(Afterwards { risks, stuck_volumes: stuck, crossing: load.crossing })
 }
 
 /// The losses that the volumes of a class survive.

@@ -36,7 +36,7 @@ fn plan(rows: &mut MemoryRows) -> Vec<MoveRow> {
 }
 
 /// The same where the leader sees this.
-fn plan_where(rows: &mut MemoryRows, seen: PlanMoves) -> Vec<MoveRow> {
+pub(super) fn plan_where(rows: &mut MemoryRows, seen: PlanMoves) -> Vec<MoveRow> {
     let waiting = moves::waiting(rows, &seen).expect("reads").into_iter().filter(|one| one.has_place);
     let volumes = waiting.map(|one| one.volume).take(moves::MOVES_MAX).collect();
     accept(rows, &Command::PlanMoves(PlanMoves { volumes, ..seen }));

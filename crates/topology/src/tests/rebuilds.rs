@@ -1,0 +1,92 @@
+//! The rebuild of a lost node uses all lines that its volumes' promise allows.
+
+use super::{
+    moves::{arrive, end, lose, plan_where},
+    *,
+};
+use crate::{DiskSpace, PlanMoves, crossing::Crossing, moves};
+
+fn spreading() -> PlanMoves {
+    PlanMoves { spreads_rebuilds: true, ..PlanMoves::default() }
+}
+
+/// Closed volumes of 4+2, of which the lost node n1 has at least 24.
+fn without_first_node(shape: &[usize], span: Option<u32>) -> MemoryRows {
+    let mut rows = cluster(shape, DurabilityPolicy::SurviveDistrict, "4+2");
+    // The checks of `accept` would copy the rows for every volume.
+    let mut done = |command| apply(&mut rows, &command).expect("reads").expect("is accepted");
+    done(Command::SetSpan(span));
+    let mut on_first = 0;
+    while on_first < 24 {
+        let Answer::Volumes(volumes) = done(ensure_command(&[])).answer else { panic!("no volumes") };
+        for volume in volumes {
+            on_first += usize::from(nodes_of(&volume).contains(&1));
+            done(Command::AddVolumeBytes { volume: volume.id, bytes: 4 << 30 });
+            done(Command::CloseVolume { volume: volume.id, why: CloseReason::Full });
+        }
+    }
+    lose(&mut rows, 1);
+    rows
+}
+
+fn busiest_bytes(crossing: &Crossing) -> u64 {
+    crossing.lines().map(|(_, line)| line.inward.max(line.outward)).max().unwrap_or(0)
+}
+
+/// Rebuilds everything, and returns the most slots that a volume then has in one district.
+fn rebuild(rows: &mut MemoryRows) -> usize {
+    for row in plan_where(rows, spreading()) {
+        arrive(rows, &row);
+        end(rows, row.volume);
+    }
+    assert_eq!(plan_where(rows, spreading()), [], "nothing moves back");
+    let fullest = |volume: &VolumeRow| {
+        check_volume(rows, DurabilityPolicy::SurviveDistrict, volume);
+        assert!(!nodes_of(volume).contains(&1));
+        let places = read::slot_places(rows, volume).expect("reads");
+        places.iter().map(|(_, one)| places.iter().filter(|(_, other)| other == one).count()).max().expect("slots")
+    };
+    read::volumes(rows, None, 1000).expect("reads").iter().map(fullest).max().expect("volumes")
+}
+
+#[test]
+fn a_rebuild_shares_the_lines_and_keeps_each_volume_as_spread_as_it_can() {
+    for (shape, span, times_faster, slots_in_a_district) in [
+        (vec![3; 6], Some(3), 3, 2),
+        (vec![2; 7], None, 3, 1),
+        // Only the lost node's own district has no other slot of these volumes.
+        (vec![2; 6], None, 4, 2),
+        // Any other district would take three slots with it.
+        (vec![3; 3], None, 1, 2),
+    ] {
+        let mut rows = without_first_node(&shape, span);
+        let busiest = |seen| busiest_bytes(&moves::afterwards(&rows, &seen).expect("reads").crossing);
+        let (before, now) = (busiest(PlanMoves::default()), busiest(spreading()));
+        assert!(now > 0 && now * times_faster <= before, "{shape:?} {span:?}: {now} after {before}");
+        assert_eq!(rebuild(&mut rows), slots_in_a_district, "{shape:?} {span:?}");
+    }
+}
+
+#[test]
+fn a_line_that_is_slow_or_has_no_room_behind_it_gets_fewer_slots() {
+    let mut rows = without_first_node(&[2; 6], None);
+    let full = |node| DiskSpace { disk: disk(node, 0), free_bytes: 0, total_bytes: 1 };
+    let seen = PlanMoves { rooms: vec![full(3), full(4)], ..spreading() };
+    let volumes: Vec<_> = moves::waiting(&rows, &seen).expect("reads").iter().map(|one| one.volume).collect();
+    let is_behind_slow_line = |row: &crate::MoveRow| [5, 6].contains(&row.to.node.0);
+    for next in volumes.chunks(6) {
+        accept(&mut rows, &Command::PlanMoves(PlanMoves { volumes: next.to_vec(), ..seen.clone() }));
+        for row in moves::under_way(&rows).expect("reads").iter().filter(|row| !is_behind_slow_line(row)) {
+            assert!(![3, 4].contains(&row.to.node.0), "{row:?}");
+            arrive(&mut rows, row);
+            end(&mut rows, row.volume);
+        }
+    }
+    let slow = moves::under_way(&rows).expect("reads").len();
+    assert!((1..=2).contains(&slow), "{slow} of {} wait for one line", volumes.len());
+}
+
+#[test]
+fn only_rules_that_know_it_take_a_plan_that_spreads_rebuilds() {
+    assert_eq!([PlanMoves::default(), spreading()].map(|seen| Command::PlanMoves(seen).first_rules()), [1, 7]);
+}
