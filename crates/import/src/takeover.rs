@@ -25,7 +25,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use strongroom_client::{Client, Failure};
-use strongroom_types::{Message, media_facts::Source, msg, takeover};
+use strongroom_types::{Message, case_number, media_facts::Source, msg, takeover};
 
 use crate::register::{self, Existing, Register, UnknownWords};
 use crate::table::{ColumnChoices, Layout, Values, numbers};
@@ -127,7 +127,7 @@ impl Plan {
                 (None, Err(problem)) => State::Bad(Box::new(problem)),
                 (None, Ok(Some(Kind::Gone))) => State::Missing,
                 (None, Ok(Some(kind))) => kind.problem().map_or(State::New, |problem| State::Bad(Box::new(problem))),
-                (None, Ok(None)) if numbers::is_footer(&claims.path) => {
+                (None, Ok(None)) if case_number::is_footer(&claims.path) => {
                     State::Bad(Box::new(msg!("takeover-row-total")))
                 }
                 (None, Ok(None)) => {

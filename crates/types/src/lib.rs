@@ -9,6 +9,7 @@ extern crate self as strongroom_types;
 
 mod archive;
 pub mod buffer;
+pub mod case_number;
 pub mod clock;
 pub mod cpu;
 pub mod digest;

@@ -1,7 +1,7 @@
 //! When a row starts and ends: from whole times, from a day and times of day, or from a start and a duration.
 
 use strongroom_types::time::{CHINA_MS, DAY_MS, HOUR_MS, MINUTE_MS, TypedTime};
-use strongroom_types::{Message, ToMessage as _, UnixMillis, msg, text};
+use strongroom_types::{Message, ToMessage as _, UnixMillis, case_number::MONTHS, msg, text};
 
 use super::{Column, Values};
 use crate::sheet::Cell;
@@ -27,8 +27,6 @@ const LENGTH_MS_MAX: i64 = 31 * DAY_MS;
 const SERIAL_OF_1970: f64 = 25_569.0;
 /// Databases put these before a time of day, or write their midnight where they have no time.
 const ZERO_DAYS: [&str; 6] = ["0001-01-01", "1753-01-01", "1899-12-30", "1899-12-31", "1900-01-01", "1970-01-01"];
-pub(super) const MONTHS: [&str; 12] =
-    ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 const UNITS: [(&str, i64); 4] = [
     ("毫秒|ms", 1),
     ("秒|秒钟|s|sec|seconds", 1000),

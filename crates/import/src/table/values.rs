@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_types::case_number::{self, SEPARATORS};
 use strongroom_types::{Joint, Message, msg, text};
 
 use super::{Headings, numbers};
@@ -12,7 +13,6 @@ const NOTHING: &str = "无|暂无|/|-|--|---|待定|不予立案|未关联|未�
     0000-00-00|0000-00-0000:00:00";
 /// And for no case.
 const NO_CASE: &str = "-1|(1)|1-|-1.0|0.0|未绑定|未绑定案件|未关联案件|无案件|无案号|待立案|不立案|否|空|false|na";
-pub(super) const SEPARATORS: [char; 7] = ['、', ',', '，', ';', '；', '|', '\n'];
 
 pub(crate) struct Values<'a> {
     pub(super) headings: &'a Headings,
@@ -119,7 +119,7 @@ impl Values<'_> {
 
     /// Refuses a name that a program has printed as an amount: `17.0` may have been `0017`, and `1,001` would be a second `1001`.
     pub(crate) fn undamaged<'a>(&self, field: &str, number: &'a str) -> Result<&'a str, Message> {
-        if numbers::is_amount(number) {
+        if case_number::is_amount(number) {
             return Err(msg!("import-cell-rounded", heading = self.heading(field), number));
         }
         Ok(number)
