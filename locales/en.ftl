@@ -3557,6 +3557,7 @@ import-cell-unclear = the cell { $heading } has struck-out text, a hidden ending
 import-case-garbled = the case number { $case } seems to have lost characters to a wrong encoding
 import-case-incomplete = the case number { $case } seems shortened, or not filled in
 import-case-converted = a spreadsheet seems to have made a date or a rounded number of the case number { $case }
+import-case-may-be-converted = a spreadsheet may have made a date or a rounded number of { $cases }; compare that with the case system
 import-case-has-slash = { $case } may be a date or several numbers, and no case number has a slash; write one number, as text, with - for /
 hint-import-case-doubt = write the whole number as text, or delete a row of totals or notes; if the number is right, a person can open the case first
 hint-import-case-needed = write the case's number, or delete the row until it has one

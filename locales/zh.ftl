@@ -3533,6 +3533,7 @@ import-cell-unclear = “{ $heading }”单元格含有带删除线的文字、�
 import-case-garbled = 案号 { $case } 疑因编码错误出现乱码
 import-case-incomplete = 案号 { $case } 疑被截短或尚未填全
 import-case-converted = 案号 { $case } 疑被表格转换成了日期或舍入后的数值
+import-case-may-be-converted = { $cases } 可能已被表格转换成日期或舍入后的数值；请与办案系统核对
 import-case-has-slash = { $case } 可能是日期或多个案号，案号不能含斜杠；请按文本填写一个案号，用 - 代替 /
 hint-import-case-doubt = 请按文本填写完整案号，合计行、说明行请删去；案号无误的，请先由人员登记该案件
 hint-import-case-needed = 请填写案号；尚无案号的，请先删去本行

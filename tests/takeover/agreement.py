@@ -95,14 +95,14 @@ def a_hyperlink_names_the_file_unless_its_text_names_another(world: World) -> No
 
 def a_plan_names_what_is_doubtful(world: World) -> None:
     store = Store(world, "doubts")
-    cases = {"a": "", "b": "Mar-26", "c": "Apr-26"}
+    cases = {"a": "", "b": "Mar-26", "c": "Apr-26", "d": "2026-03-01"}
     for name in cases:
         store.put(name)
     (store.folder / "a").write_bytes(b"")
     world.must("legal", "case open Apr-26 --unit U1 --title t")
     store.export([{"文件名": name, "案号": case} for name, case in (cases | {"合计：3": ""}).items()])
     store.run()
-    expected = [("new", "0 bytes"), ("bad", "a date"), ("new", "file system"), ("bad", "totals")]
+    expected = [("new", "0 bytes"), ("bad", "a date"), ("new", "file system"), ("new", "a date"), ("bad", "totals")]
     for line, (result, words) in zip(store.lines("list"), expected, strict=True):
         require(line["result"] == result and words in line["problem"], "a doubtful row is refused or noted", line)
 

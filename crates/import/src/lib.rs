@@ -18,7 +18,7 @@ use strongroom_proto::admin::{AddDeviceRequest, ListedPerson, RegisterPeopleRequ
 use strongroom_proto::case::OpenCaseRequest;
 use strongroom_proto::device::IssueDeviceRequest;
 use strongroom_proto::plan::step::Call;
-use strongroom_types::{Joint, Message, Reason, Refusal, limits, msg, text::folded};
+use strongroom_types::{Joint, Message, Reason, Refusal, case_number, limits, msg, text::folded};
 use tokio::sync::Semaphore;
 
 use register::{Existing, Headings};
@@ -27,6 +27,7 @@ pub use sheet::is_reading;
 pub use table::{ColumnChoices, Layout};
 
 const LOOKUPS_AT_ONCE: usize = 16;
+const NOTED_MAX: usize = 20;
 /// A call has a time limit. Rows of different calls could only clash by name or card, which `read` has compared.
 const REHEARSED_AT_ONCE: usize = 200;
 /// A console reads one file at a time, so that files leave it a processor for its pages.
@@ -34,7 +35,7 @@ static READING: Semaphore = Semaphore::const_new(1);
 
 pub struct Plan {
     pub rows: Vec<Row>,
-    /// Names the columns that are not read.
+    /// Names the columns that are not read, and what else needs a look.
     pub note: Option<Message>,
     pub unknown: UnknownWords,
 }
@@ -81,13 +82,28 @@ pub async fn plan(
     let Plan { rows, note, unknown } = plan?;
     let lookups: Vec<_> = rows.into_iter().map(|row| Box::pin(compared(client, &known, row))).collect();
     let mut rows: Vec<_> = futures::stream::iter(lookups).buffered(LOOKUPS_AT_ONCE).try_collect().await?;
+    let note = joined(note, converted_cases(&rows));
     for some in rows.chunks_mut(REHEARSED_AT_ONCE) {
         if !Box::pin(rehearse(client, some)).await? {
-            let note = Some(Joint::Semicolon.of(note.into_iter().chain([msg!("plan-not-rehearsed")])));
-            return Ok(Plan { rows, note, unknown });
+            return Ok(Plan { rows, note: joined(note, Some(msg!("plan-not-rehearsed"))), unknown });
         }
     }
     Ok(Plan { rows, note, unknown })
+}
+
+/// Names the first new cases whose numbers need a look.
+fn converted_cases(rows: &[Row]) -> Option<Message> {
+    let new = rows.iter().filter(|row| matches!(row.state, State::New(Entry::Case(_))));
+    let cases: Vec<_> = new.map(|row| row.name.as_str()).filter(|name| case_number::may_be_converted(name)).collect();
+    let cases = &cases[..cases.len().min(NOTED_MAX)];
+    (!cases.is_empty()).then(|| msg!("import-case-may-be-converted", cases = Joint::Comma.of(cases.iter().copied())))
+}
+
+fn joined(one: Option<Message>, other: Option<Message>) -> Option<Message> {
+    match (one, other) {
+        (Some(one), Some(other)) => Some(Joint::Semicolon.of([one, other])),
+        (one, other) => one.or(other),
+    }
 }
 
 /// Gives each new row the refusal that its calls would meet. False if the cluster cannot tell.

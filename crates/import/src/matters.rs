@@ -6,7 +6,7 @@ use icu_normalizer::ComposingNormalizer;
 use strongroom_client::{Client, ClientError, Failure};
 use strongroom_proto::matter::{Matter, Officer, PlanMattersRequest, PlannedMatter, PostMattersRequest};
 use strongroom_proto::{convert, request, typed};
-use strongroom_types::{ActivityId, Joint, Message, UnixMillis, limits, msg, text::folded};
+use strongroom_types::{ActivityId, Joint, Message, UnixMillis, case_number, limits, msg, text::folded};
 
 use crate::register::{self, Existing, Register, UnknownWords};
 use crate::sheet::Limits;
@@ -212,6 +212,9 @@ impl Row {
         let doubt = (!self.namesakes.is_empty())
             .then(|| msg!("matter-may-mean-namesake", names = Joint::Comma.of(&self.namesakes)));
         let mut notes: Vec<_> = self.opens_case.then(|| msg!("matter-opens-case")).into_iter().chain(doubt).collect();
+        if self.opens_case && case_number::may_be_converted(&self.said.case_id) {
+            notes.push(msg!("import-case-may-be-converted", cases = self.said.case_id.as_str()));
+        }
         for (said, holder) in self.renamed() {
             notes.push(msg!("matter-officer-by-card", name = said.name.as_str(), holder = holder.name.as_str()));
         }
@@ -315,6 +318,22 @@ mod tests {
         assert!(note(["陈新", "李娜"]).contains("陈新") && note(["李娜等2人", "李娜"]).contains("name each"));
         assert_eq!([note(["王伟", "王伟2"]), note(["李娜", "李 娜"])], ["", ""]);
         assert!(Row::default().note().is_some_and(|note| note.english().contains("ends when it starts")));
+    }
+
+    #[test]
+    fn a_new_case_that_may_be_a_day_or_a_rounded_number_has_a_note() {
+        let is_noted = |case| {
+            let note = Row { opens_case: true, ..row(["李娜"; 2], "ZF3", case) }.note();
+            note.is_some_and(|note| note.english().contains("spreadsheet"))
+        };
+        assert_eq!(
+            ["3502032026030210", "35020320260302100", "2026-03-01", "2026-3-1 00:00:00"].map(is_noted),
+            [true; 4]
+        );
+        assert_eq!(
+            ["3502032026030211", "35020320260302110", "350203202603020", "2026-03-001"].map(is_noted),
+            [false; 4]
+        );
     }
 
     #[test]

@@ -23,12 +23,23 @@ pub fn doubt(number: &str) -> Option<Message> {
         msg!("import-case-garbled", case)
     } else if plain.contains("...") || plain.contains('…') || has_only_year(&plain) {
         msg!("import-case-incomplete", case)
-    } else if is_amount(number) || is_zeroed(number) || is_date(number) {
+    } else if is_amount(number) || is_zeroed(number, ZEROS_MIN) || is_date(number) {
         msg!("import-case-converted", case)
     } else {
         return None;
     };
     Some(cause)
+}
+
+/// Whether a spreadsheet may have made it of another number. Too many true numbers look so for it to be refused.
+#[must_use]
+pub fn may_be_converted(number: &str) -> bool {
+    let day = number.split([' ', 'T']).next().unwrap_or(number);
+    let within =
+        |part: &str, max: u8| part.len() <= 2 && part.parse().is_ok_and(|count: u8| (1..=max).contains(&count));
+    let is_day = matches!(day.split('-').collect::<Vec<_>>()[..], [year, month, day]
+        if year.parse().is_ok_and(|year: u16| (1900..2100).contains(&year)) && within(month, 12) && within(day, 31));
+    is_day || is_zeroed(number, 1)
 }
 
 /// As in `合计：21` and `共 12 条`.
@@ -74,8 +85,8 @@ fn has_only_year(plain: &str) -> bool {
     !has_count(before) && rest.split_once(')').is_some_and(is_blank)
 }
 
-fn is_zeroed(number: &str) -> bool {
-    number.len() >= DIGITS_KEPT + ZEROS_MIN
+fn is_zeroed(number: &str, zeros_min: usize) -> bool {
+    number.len() >= DIGITS_KEPT + zeros_min
         && number.bytes().all(|byte| byte.is_ascii_digit())
         && number.trim_end_matches('0').len() <= DIGITS_KEPT
         && !number.starts_with('0')

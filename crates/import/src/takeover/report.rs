@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use strongroom_files::file_name;
 use strongroom_i18n::{Lang, cell, cell::Cell, csv};
-use strongroom_types::{Message, media_facts::Source, msg, takeover};
+use strongroom_types::{Message, case_number, media_facts::Source, msg, takeover};
 
 use super::{Claims, Plan, Row, State, Taken, tree::Kind};
 
@@ -132,6 +132,10 @@ impl Plan {
 
     /// What needs a look in a row that is taken all the same.
     fn note(&self, row: &Row) -> Option<Message> {
+        let opened = row.opens_case.then(|| row.claims().label(takeover::CASE).to_owned());
+        if let Some(cases) = opened.filter(|case| case_number::may_be_converted(case)) {
+            return Some(msg!("import-case-may-be-converted", cases));
+        }
         if self.has_empty_file(row) {
             return Some(msg!("takeover-file-empty"));
         }
