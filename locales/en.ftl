@@ -1104,6 +1104,7 @@ hint-matter-new-number = post it for the other unit under a new number
 matter-case-of-other-unit = case { $case } is handled by another unit, { $unit }, and a system binds no footage across units
 matters-touch-too-many = these matters concern more than { $max } recordings; send fewer at a time
 matter-case-no-number = { $case } does not look like the number of one case
+matter-case-doubtful = matter { $activity } is entered, but { $why }. If the number is wrong, post the matter again with the right one
 hint-matter-one-case = leave it empty where there is no case; if it is one, a person can open it first
 matter-start-too-early = a matter cannot have started at { $start }
 hint-matter-milliseconds = give its real time; in a call that is in milliseconds, not seconds

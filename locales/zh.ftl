@@ -1093,6 +1093,7 @@ hint-matter-new-number = 请用新的编号为另一单位推送
 matter-case-of-other-unit = 案件 { $case } 由另一单位 { $unit } 办理，业务系统不能跨单位关联资料
 matters-touch-too-many = 这些事项涉及的摄录资料超过 { $max } 份，请分批发送
 matter-case-no-number = { $case } 不像是一个案件的案号
+matter-case-doubtful = 事项 { $activity } 已录入，但{ $why }。案号有误的，请用正确的案号重新提交该事项
 hint-matter-one-case = 没有案件请留空；确是案号的，请先由人员登记该案件
 matter-start-too-early = 事项的开始时间不可能是 { $start }
 hint-matter-milliseconds = 请填写实际时间；接口中的时间以毫秒计，不是秒

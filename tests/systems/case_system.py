@@ -501,14 +501,14 @@ def matching(agency):
 
     # By its own clock, the earlier recording lies in the later matter.
     earlier = agency.record("D1", at(1.5 + 2))
-    same(post(matter(1, 1, 2), matter(2, 3, 4)), (200, {"changed": 2}))
+    same(post(matter(1, 1, 2), matter(2, 3, 4)), (200, {"changed": 2, "warnings": [], "warningsTyped": []}))
     later = agency.record("D1", at(3.5 + 2))
     for number, item in ((1, earlier), (2, later)):
         same(tags(item), of_matter(number))
         history = agency.do("auditor", f"item history {item}")
         steps = {(it["act"], it["actor"]) for it in history if it["act"].startswith(("activity", "item.label", "case"))}
         same(steps, {(act, "system") for act in ("activity.attach", "item.label", "case.bind")})
-    same(post(matter(1, 1, 2)), (200, {"changed": 0}))
+    same(post(matter(1, 1, 2)), (200, {"changed": 0, "warnings": [], "warningsTyped": []}))
 
     # A case waits until no overlapping matter can follow.
     between = agency.record("D1", at(6.5 + 2))
@@ -536,6 +536,12 @@ def matching(agency):
     correction = agency.do("legal", f"correction propose binding C-6 {waiting} --reason r")["correction"]
     agency.do("head", f"correction approve {correction}")
     same(told(agency.events()[-1:]), [("binding-corrected", [waiting], ["C-6"], correction)])
+
+    cases = {7: "城罚?2026?7号", 8: "C-8", 9: "2026-03-01"}
+    status, answer = post(*(matter(it, 2 * it, 2 * it + 1) | {"caseId": case} for it, case in cases.items()))
+    same((status, answer["changed"]), (200, 3))
+    garbled, converted = answer["warnings"]
+    assert "M-7" in garbled and "encoding" in garbled and "M-9" in converted and "a date" in converted, answer
 
 
 def main():

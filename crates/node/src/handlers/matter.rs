@@ -9,18 +9,31 @@ use strongroom_custody::{
     tagging::{doubts, post},
 };
 use strongroom_proto::matter::*;
+use strongroom_types::case_number;
 
 use super::prelude::*;
 
 service! { matter_service_server::MatterService, caller, asked;
     post_matters(PostMattersRequest) => {
-        match caller.submit(PostMatters { matters: parsed(asked.matters)?, is_complete: asked.complete }).await? {
-            Answer::Changed(changed) => Response { changed },
+        let matters = parsed(asked.matters)?;
+        let warnings: Vec<_> = matters.iter().filter_map(warning).collect();
+        match caller.submit(PostMatters { matters, is_complete: asked.complete }).await? {
+            Answer::Changed(changed) => {
+                Response { changed, warnings: typed::english(&warnings), warnings_typed: typed::all(&warnings) }
+            }
             other => return Err(unexpected(&other)),
         }
     };
     plan_matters(PlanMattersRequest) => caller.look(Act::MatterPost, parsed(asked.matters)?, plan).await?;
     list_doubts(ListDoubtsRequest) => caller.look(Act::MatterAnswer, asked, list).await?;
+}
+
+/// Released programs post such numbers, so none is refused. It goes by the number alone, so that a retry hears the same.
+fn warning(matter: &matter::Matter) -> Option<Message> {
+    let case = matter.case.as_ref()?.as_str();
+    let why = case_number::doubt(case)
+        .or_else(|| case_number::may_be_converted(case).then(|| msg!("import-case-may-be-converted", cases = case)))?;
+    Some(msg!("matter-case-doubtful", activity = matter.activity, why))
 }
 
 fn plan(look: &ReadContext<'_>, matters: Vec<matter::Matter>) -> Result<PlanMattersResponse, Stop> {
