@@ -1184,6 +1184,7 @@ hint-takeover-source = give `takeover run` its --folder and --index once, or nam
 takeover-items-unknown = the cluster no longer has { $count } items of this takeover, as after a restore
 takeover-nothing-taken = no row was taken
 takeover-items-unlisted = the cluster has { $count } items of this takeover that this machine's record lacks
+takeover-files-forgotten = the list of the files that earlier runs saw is lost, so it is unknown whether files outside the index have gone since; compare with an earlier list of the store
 takeover-rows-left = { $count } rows are not taken, and none can be after the end
 hint-takeover-run = run `takeover run { $name } --apply` first
 hint-takeover-leave-rest = take them with `takeover run { $name } --apply`, or end without them with --leave-rest

@@ -1173,6 +1173,7 @@ hint-takeover-source = 请先给 `takeover run` 一次 --folder 和 --index，�
 takeover-items-unknown = 本次接管有 { $count } 份资料已不在集群中（如集群重建之后）
 takeover-nothing-taken = 尚未接管任何一行
 takeover-items-unlisted = 集群中本次接管的资料，有 { $count } 份不在本机的记录中
+takeover-files-forgotten = 此前各次运行所见文件的清单已丢失，无法得知索引之外的文件此后是否有消失；请与旧存储先前的清单核对
 takeover-rows-left = 还有 { $count } 行未接管，结束后不能再接管
 hint-takeover-run = 请先运行 `takeover run { $name } --apply`
 hint-takeover-leave-rest = 请用 `takeover run { $name } --apply` 接管，或加 --leave-rest 放弃这些行

@@ -215,10 +215,11 @@ def the_signed_report_has_its_four_lists(office):
     items = office.items()
     ended = office.must("custodian", f"takeover finish {NAME} --report report.csv --leave-rest").json
     report = lines(office, "report.csv")
-    outcomes = {"taken": ROWS, "different": 1, "missing": 1, "not-in-index": 1}
+    outcomes = {"taken": ROWS, "different": 1, "missing": 1, "not-in-index": 1, "unseen": 1}
     same(Counter(line["outcome"] for line in report), outcomes, "the report has every row and every file")
     odd = [(line["outcome"], line["old_number"] or line["path"]) for line in report if line["outcome"] != "taken"]
-    same(odd, [("different", f"Z{ALTERED}"), ("missing", f"Z{MISSING}"), ("not-in-index", STRAY)], "it names them")
+    named = [("different", f"Z{ALTERED}"), ("missing", f"Z{MISSING}"), ("not-in-index", STRAY)]
+    same(odd, [*named, ("unseen", "")], "it names them, and says that the state was lost")
     listed = {int(line["old_number"][1:]): line["item"] for line in report if line["item"]}
     same(listed, {number: item["item"] for number, item in items.items()}, "it names each row's item")
     office.must(None, "verify report.csv")

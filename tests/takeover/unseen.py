@@ -82,6 +82,8 @@ def a_journal_that_is_damaged_old_or_lost_hides_no_dropped_share(world: World) -
         refuses(store, "an empty folder", "--accept-unseen 0")
     figures = store.finish().json
     same([figures[name] for name in ("taken", "not_in_index", "unseen")], [3, 1, 0], "the whole store is signed for")
+    last = store.lines("report")[-1]
+    require(last["result"] == "unseen" and "is unknown" in last["problem"], "the report tells of the lost state", last)
 
 
 def empty_folders_and_further_columns_need_no_option(world: World) -> None:

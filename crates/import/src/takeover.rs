@@ -25,6 +25,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use strongroom_client::{Client, Failure};
+use strongroom_proto::takeover::ListTakeoversRequest;
 use strongroom_types::{Message, case_number, media_facts::Source, msg, takeover};
 
 use crate::register::{self, Existing, Register, UnknownWords};
@@ -55,6 +56,8 @@ pub struct Plan {
     earlier: Vec<Taken>,
     /// Items that the cluster counts and the journal lacks.
     unlisted: u64,
+    /// Whether earlier runs saw the store, and their list of files is lost.
+    pub has_forgotten: bool,
     tree: Tree,
     pub layout: Layout,
     pub unknown: UnknownWords,
@@ -148,13 +151,30 @@ impl Plan {
             });
         })?;
         Box::pin(refuse_doubtful_cases(client, &mut rows)).await?;
+        if !journal.has_seen()? {
+            let takeovers = Box::pin(client.ask(ListTakeoversRequest {})).await?.takeovers;
+            if takeovers.iter().any(|one| one.name == name && one.items > 0) {
+                journal.put_late()?;
+            }
+        }
+        let has_forgotten = journal.is_late()?;
         journal.put_seen(tree.seen())?;
         journal.remember(settings)?;
         let kept: HashSet<_> = taken.iter().filter(|(key, _)| seen.contains(*key)).map(|(_, it)| it.item).collect();
         let mut earlier: Vec<_> = taken.into_values().filter(|it| !kept.contains(&it.item)).collect();
         earlier.sort_unstable_by_key(|it| it.item);
         earlier.dedup_by_key(|it| it.item);
-        Ok(Self { name: name.to_owned(), rows, earlier, unlisted: 0, tree, layout, unknown, likely_prefix })
+        Ok(Self {
+            name: name.to_owned(),
+            rows,
+            earlier,
+            unlisted: 0,
+            has_forgotten,
+            tree,
+            layout,
+            unknown,
+            likely_prefix,
+        })
     }
 }
 

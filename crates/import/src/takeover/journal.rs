@@ -81,6 +81,25 @@ impl Journal {
         Ok(paths.map(|path| Path::new(OsStr::from_bytes(path)).into()).collect())
     }
 
+    pub(super) fn has_seen(&self) -> Result<bool, Failure> {
+        self.has("seen")
+    }
+
+    /// Whether its list of files began after the takeover's first item, and so may lack what earlier runs saw.
+    pub(super) fn is_late(&self) -> Result<bool, Failure> {
+        self.has("late")
+    }
+
+    pub(super) fn put_late(&self) -> Result<(), Failure> {
+        let path = self.folder.join("late");
+        file::replace(&path, b"").map_err(Failure::file("write", &path))
+    }
+
+    fn has(&self, name: &str) -> Result<bool, Failure> {
+        let path = self.folder.join(name);
+        path.try_exists().map_err(Failure::file("read", &path))
+    }
+
     /// Each path ends with a zero byte, and the list with its BLAKE3.
     pub(super) fn put_seen<'a>(&self, files: impl Iterator<Item = &'a Path>) -> Result<(), Failure> {
         let (path, mut bytes) = (self.folder.join("seen"), Vec::new());

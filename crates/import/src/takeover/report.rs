@@ -122,12 +122,17 @@ impl Plan {
             let problem = Some(msg!("takeover-items-unlisted", count = self.unlisted));
             Line { outcome: "unseen", problem, ..Line::default() }
         });
+        let forgotten = (self.has_forgotten && is_wanted("unseen")).then(|| Line {
+            outcome: "unseen",
+            problem: Some(msg!("takeover-files-forgotten")),
+            ..Line::default()
+        });
         let files = self.tree.files.iter().filter(|file| !file.is_in_index).filter_map(move |file| {
             let outcome = if file.kind == Kind::EmptyFolder { "unseen" } else { "not-in-index" };
             let path = is_wanted(outcome).then(|| file_name::shown(&file.path))?;
             Some(Line { path, outcome, problem: file.kind.problem(), ..Line::default() })
         });
-        rows.chain(earlier).chain(unlisted).chain(files)
+        rows.chain(earlier).chain(unlisted).chain(files).chain(forgotten)
     }
 
     /// What needs a look in a row that is taken all the same.

@@ -46,6 +46,9 @@ pub(super) fn result(output: Output, name: &str, plan: &Plan, more: cell::Fields
     }
     unseen(output, plan);
     let counts @ Counts { different, missing, bad, not_in_index, .. } = plan.counts();
+    if plan.has_forgotten {
+        output.warn(msg!("takeover-files-forgotten"));
+    }
     if counts.empty > 0 {
         output.warn(msg!("takeover-files-empty", count = counts.empty));
     }
