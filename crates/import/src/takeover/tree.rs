@@ -121,6 +121,17 @@ impl Tree {
         !is_of_web && !link.rmatch_indices(['/', '\\']).take(LINK_DEPTH_MAX).any(|(at, _)| finds_it(at))
     }
 
+    /// Whether a table in the form of `fstab` mounts something at an empty folder, or further down in one.
+    pub(super) fn has_empty_mount_point(&self, table: &[u8]) -> bool {
+        let table = String::from_utf8_lossy(table);
+        let lines = table.lines().filter(|line| !line.trim_start().starts_with('#'));
+        let points = lines.filter_map(|line| line.split_ascii_whitespace().nth(1)).filter(|it| it.starts_with('/'));
+        let points = points.map(|point| PathBuf::from(point.replace("\\040", " ")));
+        let points: Vec<_> = points.map(|point| point.canonicalize().unwrap_or(point)).collect();
+        let mut empty = self.files.iter().filter(|file| file.kind == Kind::EmptyFolder);
+        empty.any(|folder| points.iter().any(|point| point.starts_with(self.root.join(&folder.path))))
+    }
+
     /// The files that the next run must see again.
     pub(super) fn seen(&self) -> impl Iterator<Item = &Path> {
         self.files.iter().filter(|file| matches!(file.kind, Kind::Plain(_) | Kind::Gone)).map(|file| &*file.path)
@@ -241,6 +252,19 @@ mod tests {
             ["missing"; 3]
         );
         assert_eq!(tree.prefix_of("D:\\video\\2022\\a.mp4").as_deref(), Some("D:\\video"));
+    }
+
+    #[test]
+    fn an_empty_folder_is_a_share_if_the_machine_is_meant_to_mount_one_there() {
+        let root = tempfile::tempdir().expect("a folder");
+        ["old share", "full/empty"].iter().for_each(|name| fs::create_dir_all(root.path().join(name)).expect("makes"));
+        let tree = Tree::read(root.path(), Path::new("none"), Vec::new()).expect("reads");
+        let is_share = |start: &str, point: &str| {
+            let table = format!("/dev/a / ext4\n{start}//nas/video\t{}/{point} cifs ro 0 0\n", root.path().display());
+            tree.has_empty_mount_point(table.as_bytes())
+        };
+        assert_eq!([is_share("", "old\\040share"), is_share("", "full/empty/")], [true; 2]);
+        assert_eq!([is_share("#", "full/empty"), is_share("", "full"), is_share("", "old")], [false; 3]);
     }
 
     #[test]

@@ -8,6 +8,9 @@ use strongroom_types::{Message, msg};
 
 use super::{Plan, Row, State, spelling, tree::Kind};
 
+/// What this machine is meant to mount. Without it, nothing tells the place of a share from another empty folder.
+const MOUNTS: &str = "/etc/fstab";
+
 /// A file or a folder.
 pub struct UnseenPath {
     pub path: String,
@@ -30,7 +33,8 @@ impl Plan {
         self.unlisted
     }
 
-    /// Whether all that is unseen are empty folders, in which no row expects a file. Most stores have such folders.
+    /// Whether all that is unseen are empty folders, in which no row expects a file and no share belongs. Most stores
+    /// have such folders.
     #[must_use]
     pub fn has_only_empty_folders_unseen(&self) -> bool {
         let empty = || self.tree.files.iter().filter(|file| file.kind == Kind::EmptyFolder);
@@ -40,7 +44,9 @@ impl Plan {
             |path: &String| !path.contains('/') || path.split('/').any(|part| names.contains(&spelling::small(part)));
         let mut lacking =
             self.rows.iter().filter(|row| row.is_absent && row.file.is_none()).map(|row| row.claims().path);
+        let mounts = std::fs::read(MOUNTS).unwrap_or_default();
         self.unseen().count() == empty().count()
+            && !self.tree.has_empty_mount_point(&mounts)
             && !lacking.any(|path| !path.is_empty() && spelling::of_index(&path, "").iter().any(may_be_within))
     }
 
