@@ -3387,6 +3387,7 @@ token-pin-empty = its first line is empty
 token-pin-file-spent = the token has not accepted the PIN in { $path }. It is not tried again, because a few wrong PINs lock a token; write the right PIN into that file
 token-tries-spent = the token has not accepted the PIN in { $path }, and another wrong PIN may lock it. Log in once with the maker's tool, write the right PIN into that file, and delete { $note }
 token-try-not-noted = each try of a PIN file is noted first, and { $path } cannot be written: { $error }. Let this user write there, or name a lasting folder in XDG_STATE_HOME
+token-wrong-pin-seen = the token's last login failed, and this user can write no note of tries, so the PIN in { $path } is not tried. Check that file, and log in once with the maker's tool, or name a lasting folder in XDG_STATE_HOME
 token-pin-locked = the token is locked after too many wrong PINs; unlock it with the maker's tool
 token-mechanism-missing = the token lacks the algorithm: an identity needs ECDSA with P-256, and a key device AES-256 in CBC mode; use a token that has it
 token-key-not-found = the token does not have exactly one key with the label { $label }

@@ -3363,6 +3363,7 @@ token-pin-empty = 文件的第一行为空
 token-pin-file-spent = 密码设备未接受 { $path } 中的 PIN。连续输错几次会锁定设备，因此不再尝试；请把正确的 PIN 写入该文件
 token-tries-spent = 密码设备未接受 { $path } 中的 PIN，再错一次可能锁定。请用厂商的工具登录一次，把正确的 PIN 写入该文件，再删除 { $note }
 token-try-not-noted = 每次尝试 PIN 文件之前都要先作记录，而 { $path } 无法写入：{ $error }。请允许当前用户写入该位置，或用 XDG_STATE_HOME 指定一个长期保留的文件夹
+token-wrong-pin-seen = 密码设备上一次登录失败，而当前用户无处记录尝试情况，因此不尝试 { $path } 中的 PIN。请核对该文件，再用厂商的工具登录一次，或用 XDG_STATE_HOME 指定一个长期保留的文件夹
 token-pin-locked = PIN 输错次数过多，密码设备已锁定；请用厂商的工具解锁
 token-mechanism-missing = 密码设备不支持所需算法：身份密钥需要 P-256 曲线的 ECDSA，保护节点密钥需要 CBC 模式的 AES-256；请换用支持该算法的设备
 token-key-not-found = 密码设备中标签为 { $label } 的密钥不存在或不唯一

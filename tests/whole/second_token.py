@@ -90,6 +90,16 @@ def second_token(world: World) -> None:
     (world.folder / "pin-tries").touch()
     require(start(world, using, XDG_STATE_HOME="/dev/null") == 0, "the right PIN works where no note can be written")
 
+    # A voter's own logins would set the token's count back.
+    world.must(None, "dev kill n1 --dir c")
+    world.must(None, using)
+    (wrong := world.folder / "wrong-pin").write_text("00000000")
+    codes = [start(world, using.replace(str(pin), str(wrong)), XDG_STATE_HOME="/dev/null") for _ in range(3)]
+    require(all(codes) and wrong_pins() == 1, "a wrong PIN is tried once where no note can be written", codes)
+    world.must(None, using)
+    world.must(None, "dev start n1 --dir c")
+    eventually(lambda: place() == "device", "the voter has its key again", place)
+
 
 def start(world: World, line: str, **variables: str) -> int:
     words, environment = [world.binary, *line.split()], world.environment | variables

@@ -52,6 +52,9 @@ pub enum TokenError {
     /// Only deleting the note allows another try.
     #[message("token-tries-spent", path, note)]
     TriesSpent { path: PathBuf, note: PathBuf },
+    /// The token's last login failed, and no note says whether it was with this file.
+    #[message("token-wrong-pin-seen", path)]
+    WrongPinSeen { path: PathBuf },
     #[message("token-try-not-noted", path, error)]
     NotNoted { path: PathBuf, error: Message },
     #[message("token-pin-locked")]
@@ -258,8 +261,13 @@ impl Token {
         if token.has(CKF_USER_PIN_FINAL_TRY) {
             return Err(TokenError::LastTry);
         }
-        // A read-only machine must not keep a program from its key. There, only this process remembers a wrong PIN.
-        let Some(tries) = Tries::open(&token.names, pin_file)? else { return Ok(self.present_pin(session)?) };
+        // A read-only machine must not keep a program from its key. There, only the token remembers a wrong PIN.
+        let Some(tries) = Tries::open(&token.names, pin_file)? else {
+            if token.has(CKF_USER_PIN_COUNT_LOW) {
+                return Err(TokenError::WrongPinSeen { path: pin_file.to_owned() });
+            }
+            return Ok(self.present_pin(session)?);
+        };
         tries.begin(self.writing, token.has(CKF_USER_PIN_COUNT_LOW))?;
         let answer = self.present_pin(session);
         let is_away = matches!(answer, Err(Error::Pkcs11(RvError::DeviceRemoved | RvError::TokenNotPresent, _)));
