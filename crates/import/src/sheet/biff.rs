@@ -9,14 +9,17 @@ const FORMULA: u16 = 0x06;
 const EOF: u16 = 0x0a;
 const NAME: u16 = 0x18;
 const FILE_PASS: u16 = 0x2f;
+const FONT: u16 = 0x31;
 const CONTINUE: u16 = 0x3c;
 const BOUND_SHEET: u16 = 0x85;
 const MUL_RK: u16 = 0xbd;
+const RICH_LABEL: u16 = 0xd6;
 const XF: u16 = 0xe0;
 const SST: u16 = 0xfc;
 const LABEL_SST: u16 = 0xfd;
 const HLINK: u16 = 0x1b8;
 const NUMBER: u16 = 0x203;
+const LABEL: u16 = 0x204;
 const ARRAY: u16 = 0x221;
 const RK: u16 = 0x27e;
 const FORMAT: u16 = 0x41e;
@@ -41,6 +44,8 @@ pub(super) struct Sheet {
     pub(super) clocks: BTreeSet<Position>,
     /// And those whose format adds words.
     pub(super) worded: BTreeSet<Position>,
+    /// The cells of which anything is struck out.
+    pub(super) struck: BTreeSet<Position>,
 }
 
 /// What all sheets share.
@@ -50,7 +55,10 @@ struct Globals {
     clocks: Vec<bool>,
     /// And whether it adds words.
     words: Vec<bool>,
-    text_lengths: Vec<u16>,
+    /// And whether it strikes out.
+    strikes: Vec<bool>,
+    /// The characters of each shared text, and whether a run of it is struck out.
+    texts: Vec<(u16, bool)>,
     longest_name: u8,
 }
 
@@ -61,7 +69,7 @@ struct Bytes<'a>(&'a [u8]);
 pub(super) fn outline(stream: &[u8]) -> Option<Outline> {
     let (mut rest, mut outline, mut globals) = (Bytes(stream), Outline::default(), Globals::default());
     let (mut starts, mut formats, mut styles) = (Vec::new(), BTreeSet::new(), Vec::new());
-    let mut worded = BTreeSet::new();
+    let (mut worded, mut fonts) = (BTreeSet::new(), Vec::new());
     loop {
         match rest.record()? {
             (EOF, _) => break,
@@ -80,8 +88,16 @@ pub(super) fn outline(stream: &[u8]) -> Option<Outline> {
                 formats.extend(cell::shows_clock(None, &code).then_some(id));
                 worded.extend(cell::adds_words(&code).then_some(id));
             }
-            (XF, mut data) => styles.push(data.skip(2)?.u16()?),
-            (SST, mut data) => globals.text_lengths = text_lengths(*data.skip(8)?, rest)?,
+            (FONT, data) => {
+                // No font has the number 4.
+                fonts.extend((fonts.len() == 4).then_some(false));
+                fonts.push(font_strikes(data)?);
+            }
+            (XF, mut data) => {
+                globals.strikes.push(fonts.get(usize::from(data.u16()?)) == Some(&true));
+                styles.push(data.u16()?);
+            }
+            (SST, mut data) => globals.texts = texts(*data.skip(8)?, rest, &fonts)?,
             _ => {}
         }
     }
@@ -113,7 +129,13 @@ impl Globals {
                 EOF => depth -= 1,
                 // A chart in the sheet.
                 _ if depth > 1 => {}
-                LABEL_SST => *memory_bytes += 3 * usize::from(*self.text_lengths.get(data.skip(6)?.length()?)?),
+                LABEL_SST | LABEL | RICH_LABEL => {
+                    let (at, style) = ((data.u16()?.into(), data.u16()?.into()), usize::from(data.u16()?));
+                    let (length, is_struck) =
+                        if kind == LABEL_SST { *self.texts.get(data.length()?)? } else { (0, false) };
+                    *memory_bytes += 3 * usize::from(length);
+                    sheet.struck.extend((is_struck || self.strikes.get(style) == Some(&true)).then_some(at));
+                }
                 SHARED_FORMULA | ARRAY => longest_shared = data.0.len().max(longest_shared),
                 NUMBER | RK | MUL_RK | FORMULA => {
                     let (row, first) = (u32::from(data.u16()?), u32::from(data.u16()?));
@@ -121,6 +143,7 @@ impl Globals {
                     for (column, number) in (first..).zip(numbers) {
                         let style = usize::from(Bytes(number).u16()?);
                         sheet.clocks.extend((self.clocks.get(style) == Some(&true)).then_some((row, column)));
+                        sheet.struck.extend((self.strikes.get(style) == Some(&true)).then_some((row, column)));
                         sheet.worded.extend((self.words.get(style) == Some(&true)).then_some((row, column)));
                     }
                 }
@@ -137,29 +160,43 @@ impl Globals {
     }
 }
 
-/// The characters of each shared text. A text goes on in the next record, where it says anew whether its characters are wide.
-fn text_lengths<'a>(mut data: Bytes<'a>, mut rest: Bytes<'a>) -> Option<Vec<u16>> {
+fn font_strikes(mut font: Bytes<'_>) -> Option<bool> {
+    Some(font.skip(2)?.u16()? & 8 != 0)
+}
+
+/// Each run is the place of its first character, and its font.
+fn runs_strike(runs: &[u8], length: usize, fonts: &[bool]) -> bool {
+    runs.as_chunks::<4>().0.iter().any(|[a, b, c, d]| {
+        let [first, font] = [[*a, *b], [*c, *d]].map(|bytes| usize::from(u16::from_le_bytes(bytes)));
+        first < length && fonts.get(font) == Some(&true)
+    })
+}
+
+/// [`Globals::texts`]. A text goes on in the next record, where it says anew whether its characters are wide.
+fn texts<'a>(mut data: Bytes<'a>, mut rest: Bytes<'a>, fonts: &[bool]) -> Option<Vec<(u16, bool)>> {
     let mut next = || rest.record().filter(|(kind, _)| *kind == CONTINUE).map(|(_, data)| data);
-    let mut lengths = Vec::new();
+    let mut texts = Vec::new();
     loop {
         while data.0.is_empty() {
-            let Some(more) = next() else { return Some(lengths) };
+            let Some(more) = next() else { return Some(texts) };
             data = more;
         }
         let (length, mut flags) = (data.u16()?, data.take(1)?[0]);
-        let mut trailer_bytes = if flags & 8 == 0 { 0 } else { 4 * usize::from(data.u16()?) };
-        trailer_bytes += if flags & 4 == 0 { 0 } else { data.length()? };
+        let runs_bytes = if flags & 8 == 0 { 0 } else { 4 * usize::from(data.u16()?) };
+        let trailer_bytes = runs_bytes + if flags & 4 == 0 { 0 } else { data.length()? };
         let mut left = usize::from(length);
         while data.skip(left << (flags & 1)).is_none() {
             left -= data.0.len() >> (flags & 1);
             data = next()?;
             flags = data.take(1)?[0];
         }
-        while data.skip(trailer_bytes).is_none() {
-            trailer_bytes -= data.0.len();
+        let mut trailer = Vec::new();
+        while trailer.len() + data.0.len() < trailer_bytes {
+            trailer.extend_from_slice(data.0);
             data = next()?;
         }
-        lengths.push(length);
+        trailer.extend_from_slice(data.take(trailer_bytes - trailer.len())?);
+        texts.push((length, runs_strike(&trailer[..runs_bytes], length.into(), fonts)));
     }
 }
 

@@ -23,7 +23,7 @@ pub(crate) enum Cell {
     Rounded(String),
     /// A whole number whose format adds words, so that people see another text than the cell holds.
     Worded(String),
-    /// A web page has struck out or hidden a part of it, or offers choices.
+    /// A part of it is struck out or hidden, or it offers choices.
     Unclear,
     TooLong,
     /// An error, or a formula without a stored result.
@@ -79,6 +79,11 @@ impl Cell {
             Self::Text(number) if has_words && number.parse::<u64>().is_ok() => Self::Worded(number),
             other => other,
         }
+    }
+
+    /// People strike out what no longer counts, and may write the new value beside it.
+    pub(super) fn struck(self, is_struck: bool) -> Self {
+        if is_struck { Self::Unclear } else { self }
     }
 
     /// Only the cell's format tells midnight from a day without a time.

@@ -22,11 +22,22 @@ const LINK_BYTES_MAX: usize = 32 << 10;
 struct Shown {
     text: String,
     link: Option<String>,
+    is_struck: bool,
+}
+
+/// What strikes out text.
+#[derive(Default)]
+struct Strikes {
+    styles: BTreeSet<String>,
+    /// The columns whose style does, for cells that have none.
+    columns: BTreeSet<u32>,
+    column_count: u32,
 }
 
 /// Reads the part `content.xml`.
 pub(super) fn read(content: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
     let (mut xml, mut style, mut hidden, mut index) = (reader(content), None, BTreeSet::new(), 0_u32);
+    let mut strikes = Strikes::default();
     loop {
         match xml.read_event()? {
             Event::Start(tag) => match tag.local_name().into_inner() {
@@ -34,6 +45,10 @@ pub(super) fn read(content: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
                 "table-properties" if attribute(&tag, "display").as_deref() == Some("false") => {
                     hidden.extend(style.take())
                 }
+                "text-properties" if attribute(&tag, "text-line-through-style").is_some_and(|line| line != "none") => {
+                    strikes.styles.extend(style.take())
+                }
+                "table-column" => strikes.add_columns(&tag)?,
                 "table" if attribute(&tag, "style-name").is_some_and(|name| hidden.contains(&name)) => {
                     xml.read_to_end(tag.name())?;
                 }
@@ -41,12 +56,12 @@ pub(super) fn read(content: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
                 "dde-links" => _ = xml.read_to_end(tag.name())?,
                 "table" => {
                     grid.begin_sheet(&attribute(&tag, "name").unwrap_or_default())?;
-                    index = 0;
+                    (index, strikes.columns, strikes.column_count) = (0, BTreeSet::new(), 0);
                 }
                 "table-row" => {
                     let rows = index..index.saturating_add(count(&tag, "number-rows-repeated")?);
                     index = rows.end;
-                    let cells = row(&mut xml)?;
+                    let cells = row(&mut xml, &strikes)?;
                     // The empty rest of a sheet is one row, repeated a million times.
                     for at in rows.take_while(|_| !cells.is_empty()) {
                         cells.iter().try_for_each(|found| grid.put(Found { at: (at, found.at.1), ..found.clone() }))?;
@@ -54,6 +69,7 @@ pub(super) fn read(content: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
                 }
                 _ => {}
             },
+            Event::End(tag) if tag.local_name().into_inner() == "style" => style = None,
             Event::End(tag) if tag.local_name().into_inner() == "spreadsheet" => return Ok(()),
             Event::Eof => return Err(Unread::damaged()),
             _ => {}
@@ -61,15 +77,31 @@ pub(super) fn read(content: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
     }
 }
 
+impl Strikes {
+    /// None where the tag names no style.
+    fn by(&self, tag: &BytesStart<'_>, name: &str) -> Option<bool> {
+        attribute(tag, name).map(|style| self.styles.contains(&style))
+    }
+
+    fn add_columns(&mut self, tag: &BytesStart<'_>) -> Result<(), Unread> {
+        let first = self.column_count;
+        self.column_count = first.saturating_add(count(tag, "number-columns-repeated")?);
+        if self.by(tag, "default-cell-style-name") == Some(true) {
+            self.columns.extend(first..self.column_count.min(super::COLUMNS_MAX));
+        }
+        Ok(())
+    }
+}
+
 /// The cells that are not empty. One beyond the last column is enough for the grid to refuse the file.
-fn row(xml: &mut Xml<'_>) -> Result<Vec<Found>, Unread> {
+fn row(xml: &mut Xml<'_>, strikes: &Strikes) -> Result<Vec<Found>, Unread> {
     let (mut cells, mut column) = (Vec::new(), 0_u32);
     loop {
         match xml.read_event()? {
             Event::Start(tag) => {
                 let columns = column..column.saturating_add(count(&tag, "number-columns-repeated")?);
                 column = columns.end;
-                let Shown { text, link } = shown(xml)?;
+                let Shown { text, link, is_struck } = shown(xml, strikes)?;
                 // A merged cell can keep the values that it covers.
                 let cell = value(&tag, &text).filter(|_| tag.local_name().into_inner() == "table-cell");
                 if cell.is_none() {
@@ -86,7 +118,11 @@ fn row(xml: &mut Xml<'_>) -> Result<Vec<Found>, Unread> {
                 let rows_below = if is_narrow { count(&tag, "number-rows-spanned")? - 1 } else { 0 };
                 let found = Found { at: (0, 0), cell, link, rows_below };
                 let room = (super::COLUMNS_MAX as usize + 1).saturating_sub(cells.len());
-                cells.extend(columns.take(room).map(|column| Found { at: (0, column), ..found.clone() }));
+                let own = strikes.by(&tag, "style-name");
+                cells.extend(columns.take(room).map(|column| {
+                    let is_struck = is_struck || own.unwrap_or_else(|| strikes.columns.contains(&column));
+                    Found { at: (0, column), cell: found.cell.clone().map(|it| it.struck(is_struck)), ..found.clone() }
+                }));
             }
             Event::End(_) => return Ok(cells),
             Event::Eof => return Err(Unread::damaged()),
@@ -96,7 +132,7 @@ fn row(xml: &mut Xml<'_>) -> Result<Vec<Found>, Unread> {
 }
 
 /// Reads to the end of a cell.
-fn shown(xml: &mut Xml<'_>) -> Result<Shown, Unread> {
+fn shown(xml: &mut Xml<'_>, strikes: &Strikes) -> Result<Shown, Unread> {
     let (mut shown, mut depth) = (Shown::default(), 0_usize);
     loop {
         match xml.read_event()? {
@@ -111,6 +147,7 @@ fn shown(xml: &mut Xml<'_>) -> Result<Shown, Unread> {
                     "s" if shown.text.len() <= 2 * cell::BYTES_MAX => {
                         shown.text += &" ".repeat((count(&tag, "c")? as usize).min(2 * cell::BYTES_MAX));
                     }
+                    "span" => shown.is_struck |= strikes.by(&tag, "style-name") == Some(true),
                     "a" => shown.link = shown.link.or_else(|| attribute(&tag, "href")),
                     _ => {}
                 }

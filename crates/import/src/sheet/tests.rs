@@ -67,13 +67,20 @@ fn ods(content: &str) -> Vec<u8> {
 
 /// A workbook with one shared text, and one sheet of these records.
 fn xls(text_bytes: u16, records: &[(u16, &[u8])]) -> Vec<u8> {
+    let text = [&[0; 8][..], &text_bytes.to_le_bytes(), &[0], &vec![b'a'; text_bytes.into()]].concat();
+    xls_with(&[(0xfc, &text)], records)
+}
+
+fn xls_with(shared: &[(u16, &[u8])], records: &[(u16, &[u8])]) -> Vec<u8> {
     let joined = |records: &[(u16, &[u8])]| -> Vec<u8> {
         let all = [(0x809, &[0, 6, 0, 0][..])].into_iter().chain(records.iter().copied()).chain([(0x0a, &[][..])]);
         let size = |data: &[u8]| u16::try_from(data.len()).expect("fits").to_le_bytes();
         all.flat_map(|(kind, data)| [&kind.to_le_bytes()[..], &size(data), data].concat()).collect()
     };
-    let text = [&[0; 8][..], &text_bytes.to_le_bytes(), &[0], &vec![b'a'; text_bytes.into()]].concat();
-    let globals = |at: usize| joined(&[(0x85, &[&at.to_le_bytes()[..6], &[1, 0, b's']].concat()), (0xfc, &text)]);
+    let globals = |at: usize| {
+        let sheet = [&at.to_le_bytes()[..6], &[1, 0, b's']].concat();
+        joined(&[&[(0x85, &sheet[..])][..], shared].concat())
+    };
     let mut file = cfb::CompoundFile::create(Cursor::new(Vec::new())).expect("creates");
     let stream = [globals(globals(0).len()), joined(records)].concat();
     file.create_stream("Workbook").and_then(|mut it| it.write_all(&stream)).expect("writes");
@@ -276,4 +283,29 @@ fn a_number_has_the_format_of_its_row_its_column_its_table_or_its_styles_parent(
 fn a_rowspan_of_zero_reaches_to_the_end_of_its_group() {
     let page = "<table><tbody><tr><td rowspan=0>一中队<td>a<tr><td>b<tr><td>c<tfoot><tr><td>合计<td>3</table>";
     assert_eq!(rows(page.as_bytes()), ["1:一中队|a", "2:一中队|b", "3:一中队|c", "4:合计|3"]);
+}
+
+#[test]
+fn text_that_a_workbook_strikes_out_is_marked() {
+    let (mut book, plain, struck) = (Workbook::new(), Format::new(), Format::new().set_font_strikethrough());
+    let sheet = book.add_worksheet().write_with_format(0, 0, "A1", &struck).expect("writes");
+    sheet.write_rich_string(0, 1, &[(&struck, "A&2"), (&plain, " A3")]).expect("writes");
+    sheet.write_rich_string(0, 2, &[(&Format::new().set_bold(), "A"), (&plain, "4")]).expect("writes");
+    let xml = r#"<Workbook><Style ss:ID="s"><Font ss:StrikeThrough="1"/></Style><Style ss:ID="c" ss:Parent="s"><NumberFormat/></Style>
+        <Worksheet><Table><Row><Cell ss:StyleID="c"><Data>A1</Data></Cell><Cell><Data><S>A2</S>A3</Data></Cell>
+        <Cell><Data><B>A</B>4</Data></Cell></Row></Table></Worksheet></Workbook>"#;
+    let content = r#"<style name="s"><text-properties text-line-through-style="solid"/></style><spreadsheet><table>
+        <table-column default-cell-style-name="s"/><table-column/><table-column default-cell-style-name="s"/><table-row>
+        <table-cell><p>A1</p></table-cell><table-cell><p><span style-name="s">A2</span>A3</p></table-cell>
+        <table-cell style-name="Default"><p>A4</p></table-cell></table-row></table></spreadsheet>"#;
+    // The fifth font, whose number is 5, strikes out. So do the second style, and a run of the first text.
+    let (font, striking) = ((0x31, &[0; 16][..]), (0x31, &[0, 0, 8, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0][..]));
+    let styles = [(0xe0, &[0; 20][..]), (0xe0, &[5, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0][..])];
+    let texts = b"\x02\0\0\0\x02\0\0\0\x04\0\x08\x01\0A2A3\x02\0\x05\0\x02\0\0A4";
+    let cells = [[0, 0, 0, 0, 1, 0, 1, 0, 0, 0], [0, 0, 1, 0, 0, 0, 0, 0, 0, 0], [0, 0, 2, 0, 0, 0, 1, 0, 0, 0]];
+    let shared = [font, font, font, font, striking, styles[0], styles[1], (0xfc, &texts[..])];
+    let old = xls_with(&shared, &cells.each_ref().map(|cell| (0xfd, &cell[..])));
+    for (index, file) in [book.save_to_buffer().expect("saves"), xml.into(), ods(content), old].iter().enumerate() {
+        assert_eq!(rows(file), ["1:?|?|A4"], "file {index}");
+    }
 }

@@ -34,7 +34,7 @@ pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
             let at = (top + u32::try_from(row)?, left + u32::try_from(column)?);
             let formula = formulas.get_value(at).map(String::as_str).filter(|formula| !formula.is_empty());
             let cell = Cell::of_workbook(value, formula, more.clocks.contains(&at));
-            let cell = cell.map(|cell| cell.worded(more.worded.contains(&at)));
+            let cell = cell.map(|cell| cell.worded(more.worded.contains(&at)).struck(more.struck.contains(&at)));
             let link = more.links.remove(&at).or_else(|| Some(cell::hyperlink(formula?)?.0.to_owned()));
             grid.put(Found { at, cell, link, rows_below: merged.get(&at).copied().unwrap_or(0) })?;
         }

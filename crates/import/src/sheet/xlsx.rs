@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Cursor, Read as _, Seek, SeekFrom};
 use std::time::Instant;
 
-use calamine::{DataRef, Reader as _, SheetType, SheetVisible, Style, Xlsx, XlsxFormulaMetadata};
+use calamine::{DataRef, Font, Reader as _, SheetType, SheetVisible, Style, Xlsx, XlsxFormulaMetadata};
 use quick_xml::events::Event;
 
 use super::grid::{self, Found, Grid, Position};
-use super::{Cell, Unread, cell, ods};
+use super::{Cell, Unread, cell, ods, xml};
 
 /// A file that cannot be read after its time, which ends whatever the library is doing with it.
 struct Timed<'a>(Cursor<&'a [u8]>, Instant);
@@ -20,14 +20,27 @@ struct Links {
     longest_bytes: u64,
 }
 
+/// The texts of which a run is struck out, without their spaces. The library gives no runs.
+#[derive(Default)]
+struct Runs {
+    struck: BTreeSet<String>,
+    text: String,
+    is_struck: bool,
+    is_in_struck_run: bool,
+    is_phonetic: bool,
+}
+
 pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
     let limits = grid.limits;
     let (until, mut left) = (Instant::now() + limits.reading, limits.unpacked_bytes);
     let mut zip = zip::ZipArchive::new(Timed(Cursor::new(file), until)).map_err(|_| Unread::damaged())?;
-    let mut links = Links::default();
+    let (mut links, mut runs) = (Links::default(), Runs::default());
     for index in 0..zip.len() {
         let mut part = zip.by_index(index)?.take(left + 1);
-        links.measure(&mut part);
+        walk(&mut part, |event| {
+            links.measure(event);
+            runs.follow(event);
+        });
         io::copy(&mut part, &mut io::sink())?;
         left = part.limit().checked_sub(1).ok_or_else(|| limits.too_much_content())?;
     }
@@ -57,7 +70,7 @@ pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
         let listed = if links.count == 0 { Vec::new() } else { book.hyperlinks_by_sheet_name(&name)? };
         let mut targets: BTreeMap<_, _> =
             listed.into_iter().filter_map(|it| Some((it.range.start, it.target?))).collect();
-        let [midnights, worded] = formatted(&mut book, &name)?;
+        let [midnights, worded, struck] = formatted(&mut book, &name)?;
         let mut reader = book.worksheet_cells_reader(&name)?;
         while let Some(next) = reader.next_cell_with_formula_metadata()? {
             let formula = next.formula.as_ref().map(|formula| match formula {
@@ -69,7 +82,8 @@ pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
                 DataRef::SharedString(text) => Cell::of(text),
                 value => Cell::of_workbook(&value.into(), formula, midnights.contains(&next.pos)),
             };
-            let cell = cell.map(|cell| cell.worded(worded.contains(&next.pos)));
+            let is_struck = struck.contains(&next.pos) || cell.as_ref().is_some_and(|cell| runs.strike(cell));
+            let cell = cell.map(|cell| cell.worded(worded.contains(&next.pos)).struck(is_struck));
             let link = targets.remove(&next.pos).or_else(|| Some(cell::hyperlink(formula?)?.0.to_owned()));
             grid.put(Found { at: next.pos, cell, link, rows_below: merged.get(&next.pos).copied().unwrap_or(0) })?;
         }
@@ -77,9 +91,9 @@ pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
     Ok(())
 }
 
-/// The whole days whose format shows a time of day, and the numbers whose format adds words. The library gives a cell's
-/// format or its formula, so this is a pass of its own.
-fn formatted(book: &mut Xlsx<Timed<'_>>, sheet: &str) -> Result<[BTreeSet<Position>; 2], Unread> {
+/// The whole days whose format shows a time of day, the numbers whose format adds words, and the cells that are struck
+/// out. The library gives a cell's format or its formula, so this is a pass of its own.
+fn formatted(book: &mut Xlsx<Timed<'_>>, sheet: &str) -> Result<[BTreeSet<Position>; 3], Unread> {
     let (mut reader, mut midnights, mut worded) =
         (book.worksheet_cells_reader(sheet)?, BTreeSet::new(), BTreeSet::new());
     let adds_words = |style: &Style| style.number_format.as_ref().is_some_and(|it| cell::adds_words(&it.format_code));
@@ -87,35 +101,82 @@ fn formatted(book: &mut Xlsx<Timed<'_>>, sheet: &str) -> Result<[BTreeSet<Positi
     let shows_clock =
         |style: &Style| style.number_format.as_ref().is_some_and(|it| cell::shows_clock(it.format_id, &it.format_code));
     let clocks: Vec<_> = reader.styles().iter().map(shows_clock).collect();
-    if clocks.contains(&true) || words.contains(&true) {
+    let strikes: Vec<_> =
+        reader.styles().iter().map(|it| it.font.as_ref().is_some_and(Font::has_strikethrough)).collect();
+    let mut struck = BTreeSet::new();
+    if [&clocks, &words, &strikes].iter().any(|styles| styles.contains(&true)) {
         while let Some((cell, style)) = reader.next_cell_with_style_id()? {
             let is_whole = matches!(cell.get_value(), DataRef::DateTime(time) if time.as_f64().fract() == 0.0);
             let is_number = matches!(cell.get_value(), DataRef::Int(_) | DataRef::Float(_));
             worded.extend((is_number && words.get(style) == Some(&true)).then(|| cell.get_position()));
+            let is_empty = matches!(cell.get_value(), DataRef::Empty);
+            struck.extend((!is_empty && strikes.get(style) == Some(&true)).then(|| cell.get_position()));
             midnights.extend((is_whole && clocks.get(style) == Some(&true)).then(|| cell.get_position()));
         }
     }
-    Ok([midnights, worded])
+    Ok([midnights, worded, struck])
+}
+
+/// Stops where the part is no XML, as the library would.
+fn walk(part: impl io::Read, mut each: impl FnMut(&Event<'_>)) {
+    let (mut reader, mut buffer) = (quick_xml::Reader::from_reader(io::BufReader::new(part)), Vec::new());
+    let config = reader.config_mut();
+    (config.check_end_names, config.allow_unmatched_ends, config.allow_dangling_amp) = (false, true, true);
+    loop {
+        match reader.read_event_into(&mut buffer) {
+            Ok(Event::Eof) | Err(_) => return,
+            Ok(event) => each(&event),
+        }
+        buffer.clear();
+    }
 }
 
 impl Links {
-    /// Stops where the part is no XML, as the library would.
-    fn measure(&mut self, part: impl io::Read) {
-        let (mut reader, mut buffer) = (quick_xml::Reader::from_reader(io::BufReader::new(part)), Vec::new());
-        let config = reader.config_mut();
-        (config.check_end_names, config.allow_unmatched_ends, config.allow_dangling_amp) = (false, true, true);
-        loop {
-            match reader.read_event_into(&mut buffer) {
-                Ok(Event::Start(tag) | Event::Empty(tag)) => match tag.local_name().into_inner() {
-                    "hyperlink" => self.count += 1,
-                    "Relationship" => self.longest_bytes = self.longest_bytes.max(tag.len() as u64),
-                    _ => {}
-                },
-                Ok(Event::Eof) | Err(_) => return,
-                Ok(_) => {}
-            }
-            buffer.clear();
+    fn measure(&mut self, event: &Event<'_>) {
+        let (Event::Start(tag) | Event::Empty(tag)) = event else { return };
+        match tag.local_name().into_inner() {
+            "hyperlink" => self.count += 1,
+            "Relationship" => self.longest_bytes = self.longest_bytes.max(tag.len() as u64),
+            _ => {}
         }
+    }
+}
+
+impl Runs {
+    /// A text is shared (`si`), or stands in its cell (`is`).
+    fn follow(&mut self, event: &Event<'_>) {
+        match event {
+            Event::Start(tag) | Event::Empty(tag) => match tag.local_name().into_inner() {
+                "si" | "is" => *self = Self { struck: std::mem::take(&mut self.struck), ..Self::default() },
+                "strike" => {
+                    self.is_in_struck_run = !matches!(xml::attribute(tag, "val").as_deref(), Some("0" | "false"));
+                }
+                "rPh" => self.is_phonetic = true,
+                _ => {}
+            },
+            Event::End(tag) => match tag.local_name().into_inner() {
+                "si" | "is" if self.is_struck => _ = self.struck.insert(std::mem::take(&mut self.text)),
+                "r" => self.is_in_struck_run = false,
+                _ => {}
+            },
+            Event::Text(part) => self.write(part),
+            Event::CData(part) => self.write(part),
+            Event::GeneralRef(name) => self.write(&xml::unescaped(&format!("&{};", &**name))),
+            _ => {}
+        }
+    }
+
+    fn write(&mut self, more: &str) {
+        if !self.is_phonetic && self.text.len() <= cell::BYTES_MAX {
+            let before = self.text.len();
+            self.text.extend(more.replace("_x000D_", "").split_whitespace());
+            self.is_struck |= self.is_in_struck_run && self.text.len() > before;
+        }
+    }
+
+    fn strike(&self, cell: &Cell) -> bool {
+        let is_among = |text: &String| self.struck.contains(&text.split_whitespace().collect::<String>());
+        !self.struck.is_empty() && cell.text().is_some_and(is_among)
     }
 }
 

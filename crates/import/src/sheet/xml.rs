@@ -23,27 +23,28 @@ struct Styles(BTreeMap<String, Style>);
 struct Style {
     parent: Option<String>,
     format: Option<Format>,
+    strikes: Option<bool>,
 }
 
-/// What a number format makes of a value.
+/// What a style makes of a value.
 #[derive(Clone, Copy, Default)]
 struct Format {
     shows_clock: bool,
     adds_words: bool,
+    strikes: bool,
 }
 
 pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
-    let (mut xml, mut style, mut styles) = (reader(text), String::new(), Styles::default());
+    let (mut xml, mut style, mut styles) = (reader(text), None::<(String, Style)>, Styles::default());
     loop {
         match xml.read_event()? {
             Event::Start(tag) => match tag.local_name().into_inner() {
-                "Style" => {
-                    style = attribute(&tag, "ID").unwrap_or_default();
-                    styles.0.insert(style.clone(), Style { parent: attribute(&tag, "Parent"), format: None });
+                "Style" => style = Some((attribute(&tag, "ID").unwrap_or_default(), Style::of(&tag))),
+                "NumberFormat" if let Some((_, style)) = &mut style => {
+                    style.format = Some(Format::of(&attribute(&tag, "Format").unwrap_or_default()));
                 }
-                "NumberFormat" => {
-                    let format = Format::of(&attribute(&tag, "Format").unwrap_or_default());
-                    styles.0.entry(std::mem::take(&mut style)).or_default().format = Some(format);
+                "Font" if let Some((_, style)) = &mut style => {
+                    style.strikes = Some(attribute(&tag, "StrikeThrough").as_deref() == Some("1"));
                 }
                 "Worksheet" => {
                     let span = xml.read_to_end(tag.name()).map_err(|_| Unread::damaged())?;
@@ -56,6 +57,7 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
                 }
                 _ => {}
             },
+            Event::End(tag) if tag.local_name().into_inner() == "Style" => styles.0.extend(style.take()),
             Event::End(tag) if tag.local_name().into_inner() == "Workbook" => return Ok(()),
             Event::Eof => return Err(Unread::damaged()),
             _ => {}
@@ -66,8 +68,18 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
 impl Styles {
     /// The format of a style, which is its parent's unless it has one of its own.
     fn format(&self, id: &str) -> Format {
-        let line = std::iter::successors(self.0.get(id), |style| self.0.get(style.parent.as_ref()?));
-        line.take(PARENTS_MAX).chain(self.0.get(DEFAULT_STYLE)).find_map(|style| style.format).unwrap_or_default()
+        let line = || {
+            let line = std::iter::successors(self.0.get(id), |style| self.0.get(style.parent.as_ref()?));
+            line.take(PARENTS_MAX).chain(self.0.get(DEFAULT_STYLE))
+        };
+        let strikes = line().find_map(|style| style.strikes).unwrap_or(false);
+        Format { strikes, ..line().find_map(|style| style.format).unwrap_or_default() }
+    }
+}
+
+impl Style {
+    fn of(tag: &BytesStart<'_>) -> Self {
+        Self { parent: attribute(tag, "Parent"), ..Self::default() }
     }
 }
 
@@ -76,6 +88,7 @@ impl Format {
         Self {
             shows_clock: code == "General Date" || (code != "Short Date" && cell::shows_clock(None, code)),
             adds_words: cell::adds_words(code),
+            strikes: false,
         }
     }
 }
@@ -111,10 +124,11 @@ fn sheet(mut xml: Xml<'_>, styles: &Styles, grid: &mut Grid<'_>) -> Result<(), U
                 let formula = attribute(&tag, "Formula");
                 let link = attribute(&tag, "HRef").or_else(|| Some(cell::hyperlink(formula.as_ref()?)?.0.to_owned()));
                 let cell = match data(&mut xml)? {
-                    Some((kind, text)) => {
+                    Some((kind, text, is_struck)) => {
                         let format = own.or(of_row).or_else(|| of_columns.get(&at.1).copied()).unwrap_or(of_table);
                         let has_words = format.adds_words && kind == "Number";
-                        typed(&kind, &text, format.shows_clock).map(|cell| cell.worded(has_words))
+                        let cell = typed(&kind, &text, format.shows_clock);
+                        cell.map(|cell| cell.worded(has_words).struck(is_struck || format.strikes))
                     }
                     None => Cell::of_workbook(&calamine::Data::Empty, formula.as_deref(), false),
                 };
@@ -125,9 +139,9 @@ fn sheet(mut xml: Xml<'_>, styles: &Styles, grid: &mut Grid<'_>) -> Result<(), U
     }
 }
 
-/// Reads to the end of a cell, and returns its type and its text.
-fn data(xml: &mut Xml<'_>) -> Result<Option<(String, String)>, Unread> {
-    let (mut kind, mut text) = (None, String::new());
+/// Reads to the end of a cell, and returns its type, its text, and whether a part of that is struck out.
+fn data(xml: &mut Xml<'_>) -> Result<Option<(String, String, bool)>, Unread> {
+    let (mut kind, mut text, mut is_struck) = (None, String::new(), false);
     loop {
         match xml.read_event()? {
             Event::Start(tag) if ["Comment", "PhoneticText"].contains(&tag.local_name().into_inner()) => {
@@ -136,10 +150,13 @@ fn data(xml: &mut Xml<'_>) -> Result<Option<(String, String)>, Unread> {
             Event::Start(tag) if tag.local_name().into_inner() == "Data" => {
                 kind = Some(attribute(&tag, "Type").unwrap_or_default())
             }
+            Event::Start(tag) if tag.local_name().into_inner() == "S" => is_struck = true,
             Event::Text(part) => text.push_str(&part),
             Event::CData(part) => text.push_str(&part),
             Event::GeneralRef(name) => text.push_str(&unescaped(&format!("&{};", &*name))),
-            Event::End(tag) if tag.local_name().into_inner() == "Cell" => return Ok(kind.map(|kind| (kind, text))),
+            Event::End(tag) if tag.local_name().into_inner() == "Cell" => {
+                return Ok(kind.map(|kind| (kind, text, is_struck)));
+            }
             Event::Eof => return Err(Unread::damaged()),
             _ => {}
         }
