@@ -5,6 +5,7 @@
 mod biff;
 mod cell;
 mod content;
+mod css;
 mod grid;
 mod html;
 mod ods;

@@ -3,6 +3,7 @@
 use html5gum::StartTag;
 
 use super::Cell;
+use super::css::{self, Rules};
 
 /// These have no end tag, or may leave it out.
 const UNCLOSED: [&[u8]; 7] = [b"br", b"hr", b"img", b"input", b"tr", b"td", b"th"];
@@ -20,8 +21,10 @@ pub(super) struct Content {
     number: Option<f64>,
     hidden: Within,
     button: Within,
-    /// Text that is struck out, or a list of choices.
+    /// Text that is struck out or that a style sheet may hide, or a list of choices.
     unclear: Within,
+    /// Whether the whole cell is struck out.
+    is_struck: bool,
     is_unclear: bool,
     /// Within the reading that stands above Chinese characters.
     is_phonetic: bool,
@@ -33,16 +36,15 @@ struct Within(Vec<u8>, usize);
 
 impl Content {
     /// A cell that is hidden as a whole is read, like a workbook's hidden column.
-    pub(super) fn of(cell: &StartTag<()>) -> Self {
+    pub(super) fn of(cell: &StartTag<()>, is_struck: bool) -> Self {
         let number = attribute(cell, "x:num").and_then(|number| number.parse().ok());
-        Self { title: attribute(cell, "title"), number, ..Self::default() }
+        Self { title: attribute(cell, "title"), number, is_struck, ..Self::default() }
     }
 
-    pub(super) fn start(&mut self, tag: &StartTag<()>) {
+    pub(super) fn start(&mut self, tag: &StartTag<()>, rules: &Rules) {
         let small = |name| attribute(tag, name).unwrap_or_default().to_lowercase().replace(char::is_whitespace, "");
         let (name, style): (&[u8], _) = (tag.name.as_slice(), small("style"));
-        let is_hidden =
-            style.contains("display:none") || style.contains("visibility:hidden") || attribute(tag, "hidden").is_some();
+        let is_hidden = css::hides(&style) || attribute(tag, "hidden").is_some();
         if name == b"input" && !is_hidden && !NO_TEXT_INPUTS.contains(&small("type").as_str()) {
             self.write(&attribute(tag, "value").unwrap_or_default());
         }
@@ -52,7 +54,9 @@ impl Content {
         if !UNCLOSED.contains(&name) && !tag.self_closing {
             self.hidden.start(name, is_hidden);
             self.button.start(name, name == b"button");
-            let is_unclear = matches!(name, b"s" | b"del" | b"strike" | b"select") || style.contains("line-through");
+            let is_unclear = matches!(name, b"s" | b"del" | b"strike" | b"select")
+                || rules.may_strike(tag)
+                || (!self.is_phonetic && rules.may_hide(tag));
             self.unclear.start(name, is_unclear);
         }
         self.title = self.title.take().or_else(|| attribute(tag, "title"));
@@ -76,7 +80,7 @@ impl Content {
         } else if self.button.is_open() {
             self.buttons.push_str(more);
         } else {
-            self.is_unclear |= has_words && self.unclear.is_open();
+            self.is_unclear |= has_words && (self.is_struck || self.unclear.is_open());
             self.has_words |= has_words;
             self.text.push_str(more);
         }

@@ -6,6 +6,7 @@ use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
 use strongroom_types::msg;
 
 use super::content::Content;
+use super::css::Rules;
 use super::grid::{Found, Grid};
 use super::{COLUMNS_MAX, Unread};
 
@@ -26,6 +27,10 @@ struct Page {
     /// Tables within a cell of data, which are only its text.
     inner_tables: usize,
     is_unseen: bool,
+    rules: Rules,
+    /// The style sheet that is open.
+    style: Option<String>,
+    is_row_struck: bool,
 }
 
 pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
@@ -35,6 +40,7 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
         match token? {
             Token::StartTag(tag) => page.start(&tag, grid)?,
             Token::EndTag(tag) => page.end(&tag.name, grid)?,
+            Token::String(text) if let Some(style) = &mut page.style => style.push_str(&String::from_utf8_lossy(&text)),
             Token::String(text) if !page.is_unseen => {
                 // A line break of the source is a space to the reader. Other spaces may be part of a path.
                 for (index, line) in String::from_utf8_lossy(&text).replace('\u{a0}', " ").split('\n').enumerate() {
@@ -57,7 +63,10 @@ impl Page {
     fn start(&mut self, tag: &StartTag<()>, grid: &mut Grid<'_>) -> Result<(), Unread> {
         let attribute = |name: &str| tag.attributes.get(name.as_bytes()).map(|value| String::from_utf8_lossy(value));
         if let Some((_, content)) = &mut self.open {
-            content.start(tag);
+            content.start(tag, &self.rules);
+        }
+        if tag.name.as_slice() == b"style" && attribute("media").is_none_or(|media| media != "print") {
+            self.style = Some(String::new());
         }
         match tag.name.as_slice() {
             name if UNSEEN.contains(&name) => self.is_unseen = true,
@@ -82,7 +91,7 @@ impl Page {
             b"thead" | b"tbody" | b"tfoot" if self.inner_tables == 0 => self.end_group(grid)?,
             b"tr" => {
                 self.end_row(grid)?;
-                self.is_in_row = true;
+                (self.is_in_row, self.is_row_struck) = (true, self.rules.may_strike(tag));
             }
             b"td" | b"th" => {
                 self.end_cell(grid)?;
@@ -96,8 +105,8 @@ impl Page {
                 self.column = self.column.saturating_add(width).min(COLUMNS_MAX);
                 self.taken.extend((at.1..self.column).map(|column| (column, at.0.saturating_add(rows_below))));
                 let rows_below = if width == 1 { rows_below } else { 0 };
-                (self.open, self.is_in_row) =
-                    (Some((Found { at, rows_below, ..Found::default() }, Content::of(tag))), true);
+                let content = Content::of(tag, self.is_row_struck || self.rules.may_strike(tag));
+                (self.open, self.is_in_row) = (Some((Found { at, rows_below, ..Found::default() }, content)), true);
             }
             _ => {}
         }
@@ -107,6 +116,9 @@ impl Page {
     fn end(&mut self, name: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
         if let Some((_, content)) = &mut self.open {
             content.end(name);
+        }
+        if let Some(style) = self.style.take() {
+            self.rules.add(&style);
         }
         match name {
             name if UNSEEN.contains(&name) => self.is_unseen = false,
@@ -147,7 +159,7 @@ impl Page {
     fn end_row(&mut self, grid: &mut Grid<'_>) -> Result<(), Unread> {
         self.end_cell(grid)?;
         self.row += u32::from(self.is_in_row);
-        (self.column, self.is_in_row, self.has_cells) = (0, false, false);
+        (self.column, self.is_in_row, self.has_cells, self.is_row_struck) = (0, false, false, false);
         Ok(())
     }
 }

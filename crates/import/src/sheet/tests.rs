@@ -309,3 +309,21 @@ fn text_that_a_workbook_strikes_out_is_marked() {
         assert_eq!(rows(file), ["1:?|?|A4"], "file {index}");
     }
 }
+
+#[test]
+fn text_that_a_style_sheet_hides_or_strikes_out_is_marked() {
+    let style = "<style><!-- /* .plain { display: none } */ .a, span#KEY { DISPLAY: none } rt { display: none }
+        @media print { .paper { display: none } } .old { text-decoration: line-through } .plain { text-line-through: none } --></style>";
+    for (row, meant) in [
+        ("<td><span class='x a'>991</span>A32", "?|b"),
+        ("<td>A32<span id=KEY>1</span>", "?|b"),
+        ("<td class=old>A32", "?|b"),
+        ("<td style='text-decoration: line-through'>A32", "?|b"),
+        ("<tr class=old><td>A32", "?|?"),
+        ("<td class=a>A32", "A32|b"),
+        ("<td class=plain><b id=KEY class='paper plain'>A32</b><button class=a>查看</button>", "A32|b"),
+        ("<td><ruby>鑫<rt>xin</ruby>禾", "鑫禾|b"),
+    ] {
+        assert_eq!(rows(format!("{style}<table>{row}<td>b</table>").as_bytes()), [format!("1:{meant}")], "{row}");
+    }
+}
