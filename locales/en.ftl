@@ -1124,6 +1124,7 @@ table-columns-missing = the headings lack { $columns }; those found are { $found
 table-column-twice = several columns could be { $column }: { $headings }
 hint-table-map-column = say which heading a field has: --column FIELD=HEADING
 table-row-too-wide = the row has more cells than there are headings; a comma may have split a cell: put that cell in quotation marks, or remove the extra comma
+table-lines-wide = most lines have more cells than there are headings, and end with an empty one; if a comma has split a cell, the cells after it are in the wrong columns, so check the plan or export as XLSX
 table-cell-empty = the cell is empty
 table-day-missing = a time of day needs its day: write both in the cell, or name the column of days with --column day=HEADING
 table-times-reversed = the end is before the start

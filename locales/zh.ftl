@@ -1113,6 +1113,7 @@ table-columns-missing = 表头缺少这些列：{ $columns }；现有表头为�
 table-column-twice = 有多列都可能是“{ $column }”：{ $headings }
 hint-table-map-column = 请用 --column 字段=表头 指明对应的列
 table-row-too-wide = 该行的单元格多于表头，可能有单元格被逗号拆开；请给该单元格加上引号，或删去多余的逗号
+table-lines-wide = 多数行的单元格多于表头，且以空单元格结尾；如果有单元格被逗号拆开，其后的内容就会错列，请核对各行，或导出为 XLSX
 table-cell-empty = 单元格为空
 table-day-missing = 只有时刻而没有日期：请写在同一单元格，或用 --column day=表头 指明日期所在的列
 table-times-reversed = 结束时间早于开始时间

@@ -36,6 +36,9 @@ pub(crate) fn tell(output: Output, layout: &Layout, unknown: &UnknownWords) {
     if !layout.unread.is_empty() {
         output.warn(msg!("import-headings-unread", headings = Joint::Comma.of(&layout.unread)));
     }
+    if layout.has_wide_lines {
+        output.warn(msg!("table-lines-wide"));
+    }
     tell_unknown(output, unknown);
 }
 

@@ -163,7 +163,7 @@ pub async fn enter_lists(client: &Client, rows: &mut [Row]) -> Result<(), Client
 /// The plan as if the register were empty.
 fn read(known: &Existing, file: &[u8]) -> Result<Plan, Failure> {
     let (sheets, mut rows, mut first) = (sheet::read(file)?, Vec::new(), BTreeMap::new());
-    let (mut unknown, mut cards) = (UnknownWords::new(), BTreeMap::new());
+    let (mut unknown, mut cards, mut has_wide_lines) = (UnknownWords::new(), BTreeMap::new(), false);
     let found: Vec<_> = sheets.iter().map(|sheet| Headings::find(known.register, sheet)).collect::<Result<_, _>>()?;
     let no_headings = |found: Option<&Result<Headings, Message>>| {
         let lacks = found.and_then(|found| found.as_ref().err()).cloned();
@@ -194,6 +194,7 @@ fn read(known: &Existing, file: &[u8]) -> Result<Plan, Failure> {
             };
             let (name, details) = headings.shown(cells, &known.usual_unit);
             let is_split = sheet.widths[number].exceeds(sheet.widths[heading_row]);
+            has_wide_lines |= sheet.widths[number].fits_by_habit(sheet.widths[heading_row]);
             let values = if is_split { Err(msg!("table-row-too-wide")) } else { headings.values(cells) };
             let state = values.and_then(|values| known.entry(&values, &mut unknown)).map_or_else(State::Bad, |entry| {
                 match first.entry(folded(&name)).or_insert_with(|| (place.clone(), entry.clone())) {
@@ -218,7 +219,8 @@ fn read(known: &Existing, file: &[u8]) -> Result<Plan, Failure> {
     }
     let unread: BTreeSet<_> = all.iter().flat_map(|headings| &headings.unread).map(String::as_str).collect();
     let headings = Vec::from_iter(unread).join(", ");
-    Ok(Plan { rows, unknown, note: (!headings.is_empty()).then(|| msg!("import-headings-unread", headings)) })
+    let note = (!headings.is_empty()).then(|| msg!("import-headings-unread", headings));
+    Ok(Plan { rows, unknown, note: joined(note, has_wide_lines.then(|| msg!("table-lines-wide"))) })
 }
 
 impl Row {

@@ -72,6 +72,7 @@ pub(crate) struct Width {
     count: usize,
     /// Whether its separator at the end is only the habit of its file.
     is_padded: bool,
+    may_be_split: bool,
 }
 
 pub(crate) struct Sheet {
@@ -191,6 +192,11 @@ impl Limits {
 }
 
 impl Width {
+    /// Whether it fits only if its last separator is a habit. A comma that split a cell would look the same.
+    pub(crate) const fn fits_by_habit(self, headings: Self) -> bool {
+        self.count > headings.count && self.is_padded && self.may_be_split
+    }
+
     pub(crate) const fn exceeds(self, headings: Self) -> bool {
         self.count > headings.count && !self.is_padded
     }

@@ -51,6 +51,8 @@ pub struct Layout {
     /// Fields and labels, each with its heading.
     pub read: BTreeSet<(String, String)>,
     pub unread: BTreeSet<String>,
+    /// Whether lines of CSV were read although they have more cells than the headings.
+    pub has_wide_lines: bool,
 }
 
 /// The column and the heading of each field and label.
@@ -106,7 +108,10 @@ pub(crate) fn read(
                 each(place, Err(msg!("table-row-too-wide")));
             }
             (Some(Err(problem)), Ok(_)) => each(place, Err(problem)),
-            (_, Ok(known)) => each(place, Ok(Values { headings: known, row })),
+            (_, Ok(known)) => {
+                layout.has_wide_lines |= row.width.fits_by_habit(known.written);
+                each(place, Ok(Values { headings: known, row }));
+            }
             (found, Err(before)) => {
                 *above += 1;
                 *headings =
@@ -305,6 +310,17 @@ mod tests {
         assert_eq!(read("a,南路,88号,\nb,南路,"), ["2: bad", "3: b None "]);
         assert_eq!(read("a,南路,88号,\nb,南路,88号,C1"), ["2: bad", "3: bad"]);
         assert_eq!(read("a,南路,C1,\nb,南路,,"), ["2: a None C1", "3: b None "]);
+    }
+
+    #[test]
+    fn lines_that_are_wider_than_their_headings_are_told_of() {
+        let is_told = |file: &str| {
+            let layout =
+                read((file.as_bytes(), Limits::REGISTER), (&COLUMNS, &ColumnChoices::default()), &mut |_, _| {});
+            layout.is_ok_and(|layout| layout.has_wide_lines)
+        };
+        assert!(is_told("路径,备注,案号\na,南路,88号,\nb,北路,9号,"));
+        assert!(!is_told("路径,备注,案号,\na,南路,C1,\nb,北路,,") && !is_told("路径,案号\na,C1\nb,,,"));
     }
 
     #[test]

@@ -39,8 +39,8 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
         }
         // Nobody types a tab into a cell.
         if mark != b'\t' {
-            let is_padded = padded == Some(record.len()) || !may_be_split(&record);
-            grid.set_width(Width { count: record.len(), is_padded });
+            let (count, may_be_split) = (record.len(), may_be_split(&record));
+            grid.set_width(Width { count, is_padded: padded == Some(count) || !may_be_split, may_be_split });
         }
     }
     Ok(())
