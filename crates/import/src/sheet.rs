@@ -1,4 +1,4 @@
-//! Reads a spreadsheet into rows, by its content and whatever its name: XLSX, XLS, ODS, an HTML table, Excel 2003 XML or CSV.
+//! Reads a spreadsheet into rows, by its content and whatever its name: XLSX, XLSB, XLS, ODS, an HTML table, Excel 2003 XML or CSV.
 //!
 //! What a spreadsheet has damaged is marked, and never guessed. A file that is cut short or beyond the limits is refused whole.
 
@@ -13,6 +13,7 @@ mod separated;
 #[cfg(test)]
 mod tests;
 mod xls;
+mod xlsb;
 mod xlsx;
 mod xml;
 

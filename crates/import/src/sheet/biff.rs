@@ -63,7 +63,7 @@ struct Globals {
 }
 
 #[derive(Clone, Copy)]
-struct Bytes<'a>(&'a [u8]);
+pub(super) struct Bytes<'a>(pub(super) &'a [u8]);
 
 /// None if the stream is damaged.
 pub(super) fn outline(stream: &[u8]) -> Option<Outline> {
@@ -160,12 +160,12 @@ impl Globals {
     }
 }
 
-fn font_strikes(mut font: Bytes<'_>) -> Option<bool> {
+pub(super) fn font_strikes(mut font: Bytes<'_>) -> Option<bool> {
     Some(font.skip(2)?.u16()? & 8 != 0)
 }
 
 /// Each run is the place of its first character, and its font.
-fn runs_strike(runs: &[u8], length: usize, fonts: &[bool]) -> bool {
+pub(super) fn runs_strike(runs: &[u8], length: usize, fonts: &[bool]) -> bool {
     runs.as_chunks::<4>().0.iter().any(|[a, b, c, d]| {
         let [first, font] = [[*a, *b], [*c, *d]].map(|bytes| usize::from(u16::from_le_bytes(bytes)));
         first < length && fonts.get(font) == Some(&true)
@@ -228,7 +228,7 @@ fn target(mut data: Bytes<'_>) -> Option<String> {
     }
 }
 
-fn utf16(bytes: &[u8]) -> String {
+pub(super) fn utf16(bytes: &[u8]) -> String {
     let text = encoding_rs::UTF_16LE.decode_without_bom_handling(bytes).0;
     text.split('\0').next().unwrap_or_default().to_owned()
 }
@@ -240,23 +240,23 @@ impl<'a> Bytes<'a> {
     }
 
     /// Takes nothing where there is too little.
-    fn take(&mut self, count: usize) -> Option<&'a [u8]> {
+    pub(super) fn take(&mut self, count: usize) -> Option<&'a [u8]> {
         self.0.split_off(..count)
     }
 
-    fn skip(&mut self, count: usize) -> Option<&mut Self> {
+    pub(super) fn skip(&mut self, count: usize) -> Option<&mut Self> {
         self.take(count).map(|_| self)
     }
 
-    fn u16(&mut self) -> Option<u16> {
+    pub(super) fn u16(&mut self) -> Option<u16> {
         self.take(2)?.try_into().ok().map(u16::from_le_bytes)
     }
 
-    fn length(&mut self) -> Option<usize> {
+    pub(super) fn length(&mut self) -> Option<usize> {
         u32::from_le_bytes(self.take(4)?.try_into().ok()?).try_into().ok()
     }
 
-    fn counted(&mut self, unit_bytes: usize) -> Option<&'a [u8]> {
+    pub(super) fn counted(&mut self, unit_bytes: usize) -> Option<&'a [u8]> {
         let count = self.length()?;
         self.take(count.checked_mul(unit_bytes)?)
     }

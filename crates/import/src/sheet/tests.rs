@@ -8,6 +8,8 @@ use super::*;
 
 /// Written by Perl's Spreadsheet::WriteExcel. A hidden sheet has a text that runs over two records.
 const XLS: &[u8] = include_bytes!("sample.xls");
+/// Written by SheetJS, with a hidden sheet.
+const XLSB: &[u8] = include_bytes!("sample.xlsb");
 const HTML: &str = r#"<meta charset=gb2312><script>let a = "<td>x"</script><table><tr><td><TABLE>
     <tr><TD rowspan=2>一中队<td><a href="http://old.example/a%20b.mp4?a=1&b=2">下<b>载</b></a><td>2026-03-03
         00:00:00.000<td>&nbsp;007
@@ -52,11 +54,11 @@ fn xlsx() -> Result<Vec<u8>, rust_xlsxwriter::XlsxError> {
     book.save_to_buffer()
 }
 
-fn zipped(parts: &[(&str, &str)]) -> Vec<u8> {
+fn zipped(parts: &[(&str, impl AsRef<[u8]>)]) -> Vec<u8> {
     let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for (name, text) in parts {
         zip.start_file(*name, zip::write::SimpleFileOptions::default()).expect("begins");
-        zip.write_all(text.as_bytes()).expect("writes");
+        zip.write_all(text.as_ref()).expect("writes");
     }
     zip.finish().expect("ends").into_inner()
 }
@@ -154,7 +156,7 @@ fn rows_keep_their_numbers_and_lost_texts_are_marked() {
 
 #[test]
 fn every_format_and_encoding_gives_the_same_cells_and_links() {
-    let mut files = vec![XLS.to_vec(), xlsx().expect("writes"), ods(ODS)];
+    let mut files = vec![XLS.to_vec(), XLSB.to_vec(), xlsx().expect("writes"), ods(ODS)];
     for text in [HTML, XML, CSV] {
         let wide = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
         files.extend([text.into(), encoding_rs::GBK.encode(text).0.into_owned(), wide]);
@@ -200,7 +202,7 @@ fn a_file_that_is_not_read_has_its_own_cause() {
         (&locked.into_inner().into_inner(), "password"),
         (b"<html><frameset><frame src='a.files/sheet001.htm'></frameset></html>", "without a table"),
         (b"MIME-Version: 1.0\n\n<table><td a=3D\"b\">", "saved as MHTML"),
-        (&zipped(&[("xl/workbook.bin", "")]), "saved as XLSB"),
+        (&zipped(&[("xl/workbook.bin", "")]), "damaged"),
         (&zipped(&[("mimetype", ods::TYPE), ("META-INF/manifest.xml", "<m:encryption-data/>")]), "password"),
         (
             &ods(&ODS.replace("\"1048000\"/>", "\"1048000\"><t:table-cell><p>a</p></t:table-cell></t:table-row>")),
@@ -217,7 +219,7 @@ fn a_file_that_is_not_read_has_its_own_cause() {
 
 #[test]
 fn a_file_that_is_cut_anywhere_gives_all_its_rows_or_is_refused() {
-    for file in [XLS, &xlsx().expect("writes"), &ods(ODS), HTML.as_bytes(), XML.as_bytes()] {
+    for file in [XLS, XLSB, &xlsx().expect("writes"), &ods(ODS), HTML.as_bytes(), XML.as_bytes()] {
         let whole = rows(file);
         for cut in (30..file.len()).step_by(file.len() / 150).map(|end| &file[..end]) {
             assert!(!cause(cut).is_empty() || rows(cut) == whole, "{} of {}", cut.len(), file.len());
@@ -326,4 +328,47 @@ fn text_that_a_style_sheet_hides_or_strikes_out_is_marked() {
     ] {
         assert_eq!(rows(format!("{style}<table>{row}<td>b</table>").as_bytes()), [format!("1:{meant}")], "{row}");
     }
+}
+
+#[test]
+fn an_xlsb_cell_is_read_with_its_format_its_font_and_its_formula() {
+    let part = |records: &[(u16, &[u8])]| -> Vec<u8> {
+        let head = |kind: u16, size: usize| [kind & 0x7f | 0x80, kind >> 7, u16::try_from(size).expect("fits")];
+        let head = |kind, size| head(kind, size).map(|byte| u8::try_from(byte).expect("fits"));
+        records.iter().flat_map(|(kind, data)| [&head(*kind, data.len())[..], data].concat()).collect()
+    };
+    let book = part(&[(0x9c, b"\0\0\0\0\x01\0\0\0\x01\0\0\0r\0\x01\0\0\0s\0"), (0x84, b"")]);
+    let styles = part(&[
+        (0x2c, b"\xa4\0\x04\0\0\0\"\0d\0\"\x000\0"),
+        (0x2b, &[0; 4]),
+        (0x2b, &[0, 0, 8, 0]),
+        (0x269, b""),
+        (0x2f, &[0; 6]),
+        (0x2f, &[0, 0, 0xa4, 0, 0, 0]),
+        (0x2f, &[0, 0, 0, 0, 1, 0]),
+    ]);
+    let cells = [
+        // 17 in each style, a text with a struck run, and `HYPERLINK("a","b")` without a result.
+        (0x0d, &[0, 0, 0, 0, 0x46, 0, 0, 0][..]),
+        (0x0d, &[1, 0, 0, 0, 0x46, 0, 0, 0]),
+        (0x0d, &[2, 0, 0, 0, 0x46, 0, 0, 0]),
+        (0x3e, b"\x03\0\0\0\0\0\0\0\x01\x02\0\0\0a\0b\0\x01\0\0\0\x01\0\x01\0"),
+        (0x08, b"\x04\0\0\0\0\0\0\0\0\0\0\0\0\0\x0e\0\0\0\x17\x01\0a\0\x17\x01\0b\0\x42\x02\x67\x01"),
+        (0x82, b""),
+    ];
+    let file = |cells: &[(u16, &[u8])]| {
+        zipped(&[
+            ("xl/workbook.bin", book.clone()),
+            ("xl/_rels/workbook.bin.rels", br#"<Relationship Id="r" Target="worksheets/s.bin"/>"#.to_vec()),
+            ("xl/styles.bin", styles.clone()),
+            ("xl/worksheets/s.bin", part(cells)),
+        ])
+    };
+    let mut found = Row::default();
+    scan(&file(&cells), Limits::REGISTER, &mut |_, _, row| found = row).expect("reads");
+    let meant =
+        [Cell::Text("17".into()), Cell::Worded("17".into()), Cell::Unclear, Cell::Unclear, Cell::Text("b".into())];
+    assert_eq!(Vec::from_iter(found.cells.into_values()), meant);
+    assert_eq!(Vec::from_iter(found.links), [(4, "a".to_owned())]);
+    assert!(cause(&file(&cells[..5])).contains("cut short"));
 }

@@ -8,7 +8,7 @@ use calamine::{DataRef, Font, Reader as _, SheetType, SheetVisible, Style, Xlsx,
 use quick_xml::events::Event;
 
 use super::grid::{self, Found, Grid, Position};
-use super::{Cell, Unread, cell, ods, xml};
+use super::{Cell, Unread, cell, ods, xlsb, xml};
 
 /// A file that cannot be read after its time, which ends whatever the library is doing with it.
 struct Timed<'a>(Cursor<&'a [u8]>, Instant);
@@ -51,9 +51,13 @@ pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
         }
         return ods::read(&text_of("content.xml").ok_or_else(Unread::damaged)?, grid);
     }
-    // The library gives neither its number formats nor its links, so a case number could be misread.
-    if zip.by_name("xl/workbook.bin").is_ok() {
-        return Err(Unread::of_format("XLSB"));
+    if zip.by_name(xlsb::WORKBOOK).is_ok() {
+        let mut part = |name: &str| -> Result<Option<Vec<u8>>, Unread> {
+            let (Some(index), mut bytes) = (zip.index_for_name(name), Vec::new()) else { return Ok(None) };
+            zip.by_index(index)?.read_to_end(&mut bytes)?;
+            Ok(Some(bytes))
+        };
+        return xlsb::read(&mut part, grid);
     }
     if ["content.xml", "word/document.xml"].iter().any(|part| zip.by_name(part).is_ok()) {
         return Err(Unread::other_format());

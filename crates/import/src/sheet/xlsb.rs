@@ -1,0 +1,306 @@
+//! The binary workbooks of Excel 2007 and later. Microsoft's MS-XLSB describes the records.
+//!
+//! calamine reads them too, but it gives neither number formats nor fonts nor links, so a case number could be misread.
+
+use std::collections::BTreeMap;
+
+use calamine::{Data, ExcelDateTime, ExcelDateTimeType};
+use quick_xml::events::Event;
+
+use super::biff::{self, Bytes};
+use super::grid::{Found, Grid, Position};
+use super::{Cell, Unread, cell, xml};
+
+pub(super) const WORKBOOK: &str = "xl/workbook.bin";
+
+const ROW: usize = 0x00;
+const BLANK: usize = 0x01;
+const RK: usize = 0x02;
+const REAL: usize = 0x05;
+const TEXT: usize = 0x06;
+const SHARED_TEXT: usize = 0x07;
+const TEXT_FORMULA: usize = 0x08;
+const NUMBER_FORMULA: usize = 0x09;
+const ERROR_FORMULA: usize = 0x0b;
+/// From this to the last, they are [`BLANK`] to [`SHARED_TEXT`] in the next column.
+const SHORT_FIRST: usize = 0x0c;
+const SHORT_LAST: usize = 0x12;
+const SST_ITEM: usize = 0x13;
+const FONT: usize = 0x2b;
+const FORMAT: usize = 0x2c;
+const XF: usize = 0x2f;
+const RICH_TEXT: usize = 0x3e;
+const END_SHEET: usize = 0x82;
+const END_BOOK: usize = 0x84;
+const PROPERTIES: usize = 0x99;
+const SHEET: usize = 0x9c;
+const MERGE: usize = 0xb0;
+const LINK: usize = 0x1ee;
+const BEGIN_CELL_XFS: usize = 0x269;
+
+/// Gives a part of the ZIP file by its path.
+pub(super) type Parts<'a> = &'a mut dyn FnMut(&str) -> Result<Option<Vec<u8>>, Unread>;
+
+/// What all sheets share.
+#[derive(Default)]
+struct Book {
+    is_1904: bool,
+    /// The relationship and the name of each sheet that is shown.
+    sheets: Vec<(String, String)>,
+    /// Whether each strikes out.
+    fonts: Vec<bool>,
+    styles: Vec<Style>,
+    texts: Vec<Option<Cell>>,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Style {
+    time: Option<ExcelDateTimeType>,
+    shows_clock: bool,
+    adds_words: bool,
+    strikes: bool,
+}
+
+/// What a sheet says after its cells.
+#[derive(Default)]
+struct Areas {
+    rows_below: BTreeMap<Position, u32>,
+    /// By their relationships.
+    links: BTreeMap<Position, String>,
+}
+
+pub(super) fn read(parts: Parts<'_>, grid: &mut Grid<'_>) -> Result<(), Unread> {
+    let mut book = Book::of(&parts(WORKBOOK)?.unwrap_or_default()).ok_or_else(Unread::damaged)?;
+    book.add_styles(&parts("xl/styles.bin")?.unwrap_or_default()).ok_or_else(Unread::damaged)?;
+    book.add_texts(&parts("xl/sharedStrings.bin")?.unwrap_or_default()).ok_or_else(Unread::damaged)?;
+    let paths = relationships(parts, WORKBOOK)?;
+    for (id, name) in &book.sheets {
+        let path = paths.get(id).ok_or_else(Unread::damaged)?;
+        let path = path.strip_prefix("/xl/").unwrap_or(path);
+        if path.starts_with("worksheets/") {
+            grid.begin_sheet(name)?;
+            let path = format!("xl/{path}");
+            let (sheet, targets) = (parts(&path)?.unwrap_or_default(), relationships(parts, &path)?);
+            book.sheet(&sheet, &targets, grid)?;
+        }
+    }
+    Ok(())
+}
+
+impl Book {
+    fn of(part: &[u8]) -> Option<Self> {
+        let (mut rest, mut book) = (Bytes(part), Self::default());
+        loop {
+            match record(&mut rest)? {
+                (END_BOOK, _) => return Some(book),
+                (PROPERTIES, data) => book.is_1904 = data.0.first()? & 1 != 0,
+                (SHEET, mut data) if data.0.starts_with(&[0; 4]) => {
+                    book.sheets.push((text(data.skip(8)?)?, text(&mut data)?));
+                }
+                _ => {}
+            }
+        }
+    }
+
+    fn add_styles(&mut self, part: &[u8]) -> Option<()> {
+        let (mut rest, mut formats, mut are_of_cells) = (Bytes(part), BTreeMap::new(), false);
+        while !rest.0.is_empty() {
+            match record(&mut rest)? {
+                (FORMAT, mut data) => {
+                    let id = data.u16()?;
+                    formats.insert(id, Style::of(id, &text(&mut data)?));
+                }
+                (FONT, data) => self.fonts.push(biff::font_strikes(data)?),
+                (BEGIN_CELL_XFS, _) => are_of_cells = true,
+                (XF, mut data) if are_of_cells => {
+                    let (id, font) = (data.skip(2)?.u16()?, usize::from(data.u16()?));
+                    let format = formats.get(&id).copied().unwrap_or_else(|| Style::of(id, ""));
+                    self.styles.push(Style { strikes: self.fonts.get(font) == Some(&true), ..format });
+                }
+                _ => {}
+            }
+        }
+        Some(())
+    }
+
+    fn add_texts(&mut self, part: &[u8]) -> Option<()> {
+        let mut rest = Bytes(part);
+        while !rest.0.is_empty() {
+            if let (SST_ITEM, data) = record(&mut rest)? {
+                let (text, is_struck) = self.rich_text(data)?;
+                self.texts.push(Cell::of(&text).map(|cell| cell.struck(is_struck)));
+            }
+        }
+        Some(())
+    }
+
+    /// With whether a run of it is struck out.
+    fn rich_text(&self, mut data: Bytes<'_>) -> Option<(String, bool)> {
+        let (has_runs, wide) = (data.take(1)?[0] & 1 != 0, data.counted(2)?);
+        Some((biff::utf16(wide), has_runs && biff::runs_strike(data.counted(4)?, wide.len() / 2, &self.fonts)))
+    }
+
+    fn sheet(&self, part: &[u8], targets: &BTreeMap<String, String>, grid: &mut Grid<'_>) -> Result<(), Unread> {
+        let Areas { rows_below, mut links } = Areas::of(part).ok_or_else(Unread::damaged)?;
+        // Each link gets a copy of its target.
+        let link_bytes: usize = links.values().filter_map(|id| targets.get(id)).map(String::len).sum();
+        if link_bytes > grid.limits.text_bytes {
+            return Err(grid.limits.too_much_content());
+        }
+        let (mut rest, mut row, mut next) = (Bytes(part), 0, 0_u32);
+        while let Some((kind, mut data)) = record(&mut rest) {
+            let (kind, column) = match kind {
+                ROW => {
+                    (row, next) = (number(&mut data).ok_or_else(Unread::damaged)?, 0);
+                    continue;
+                }
+                BLANK..=ERROR_FORMULA | RICH_TEXT => (kind, number(&mut data).ok_or_else(Unread::damaged)?),
+                SHORT_FIRST..=SHORT_LAST => (kind - SHORT_FIRST + BLANK, next),
+                _ => continue,
+            };
+            next = column.saturating_add(1);
+            let (at, found) = ((row, column), self.cell(kind, data).ok_or_else(Unread::damaged)?);
+            let link = links.remove(&at).and_then(|id| targets.get(&id));
+            let rows_below = rows_below.get(&at).copied().unwrap_or(0);
+            grid.put(Found { at, cell: found.cell, link: link.cloned().or(found.link), rows_below })?;
+        }
+        Ok(())
+    }
+
+    /// Its value, and the link of its formula.
+    fn cell(&self, kind: usize, mut data: Bytes<'_>) -> Option<Found> {
+        let mut style = self.styles.get(data.length()? & 0xff_ffff).copied().unwrap_or_default();
+        let value = match kind {
+            BLANK => Data::Empty,
+            RK => self.dated(rk(number(&mut data)?), style),
+            REAL | NUMBER_FORMULA => self.dated(f64::from_le_bytes(data.take(8)?.try_into().ok()?), style),
+            TEXT | TEXT_FORMULA => Data::String(text(&mut data)?),
+            RICH_TEXT => {
+                let (text, is_struck) = self.rich_text(data)?;
+                style.strikes |= is_struck;
+                Data::String(text)
+            }
+            SHARED_TEXT => {
+                let cell = self.texts.get(data.length()?)?.clone().map(|cell| cell.struck(style.strikes));
+                return Some(Found { cell, ..Found::default() });
+            }
+            _ => return Some(Found { cell: Some(Cell::Failed), ..Found::default() }),
+        };
+        let formula = match kind {
+            TEXT_FORMULA | NUMBER_FORMULA => Some(hyperlink(data.skip(2)?.counted(1)?).unwrap_or_default()),
+            _ => None,
+        };
+        let has_words = style.adds_words && matches!(value, Data::Float(_));
+        let cell = Cell::of_workbook(&value, formula.as_deref(), style.shows_clock);
+        let link = formula.as_deref().and_then(cell::hyperlink).map(|(target, _)| target.to_owned());
+        Some(Found { cell: cell.map(|cell| cell.worded(has_words).struck(style.strikes)), link, ..Found::default() })
+    }
+
+    fn dated(&self, number: f64, style: Style) -> Data {
+        style.time.map_or(Data::Float(number), |kind| Data::DateTime(ExcelDateTime::new(number, kind, self.is_1904)))
+    }
+}
+
+impl Style {
+    /// Of a number format, built in or written out.
+    fn of(id: u16, code: &str) -> Self {
+        let unquoted = code.split('"').step_by(2).collect::<String>().to_ascii_lowercase();
+        let mut escaped = unquoted.split(';').next().unwrap_or_default().split(['\\', '_', '*']);
+        let first = escaped.next().unwrap_or_default().chars();
+        let marks: String = first.chain(escaped.flat_map(|piece| piece.chars().skip(1))).collect();
+        // Brackets hold colours and languages, or the unit in which a duration is counted.
+        let pieces = || marks.split(['[', ']']);
+        let is_span = id == 46 || pieces().skip(1).step_by(2).any(|it| ["h", "hh", "m", "mm", "s", "ss"].contains(&it));
+        let is_time = matches!(id, 14..=22 | 27..=36 | 45 | 47 | 50..=58)
+            || pieces().step_by(2).any(|it| it.contains(['y', 'm', 'd', 'h', 's']));
+        Self {
+            time: if is_span {
+                Some(ExcelDateTimeType::TimeDelta)
+            } else {
+                is_time.then_some(ExcelDateTimeType::DateTime)
+            },
+            shows_clock: cell::shows_clock(Some(id.into()), code),
+            adds_words: cell::adds_words(code),
+            strikes: false,
+        }
+    }
+}
+
+impl Areas {
+    /// None for a sheet that is cut short.
+    fn of(part: &[u8]) -> Option<Self> {
+        let (mut rest, mut areas) = (Bytes(part), Self::default());
+        loop {
+            match record(&mut rest)? {
+                (END_SHEET, _) => return Some(areas),
+                (kind @ (MERGE | LINK), mut data) => {
+                    let [top, bottom, left, right] = [(); 4].map(|()| number(&mut data));
+                    if kind == LINK {
+                        areas.links.insert((top?, left?), text(&mut data).unwrap_or_default());
+                    } else if left == right {
+                        areas.rows_below.insert((top?, left?), bottom?.saturating_sub(top?));
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+}
+
+/// The targets of a part's relationships, by their ids.
+fn relationships(parts: Parts<'_>, path: &str) -> Result<BTreeMap<String, String>, Unread> {
+    let (folder, name) = path.rsplit_once('/').unwrap_or_default();
+    let text = String::from_utf8(parts(&format!("{folder}/_rels/{name}.rels"))?.unwrap_or_default())?;
+    let (mut reader, mut targets) = (xml::reader(&text), BTreeMap::new());
+    loop {
+        match reader.read_event()? {
+            Event::Start(tag) => targets.extend(xml::attribute(&tag, "Id").zip(xml::attribute(&tag, "Target"))),
+            Event::Eof => return Ok(targets),
+            _ => {}
+        }
+    }
+}
+
+/// Writes out a formula that only calls `HYPERLINK` with texts.
+fn hyperlink(tokens: &[u8]) -> Option<String> {
+    let (mut rest, mut texts) = (Bytes(tokens), Vec::new());
+    loop {
+        match rest.take(1)? {
+            [0x17] => {
+                let length = usize::from(rest.u16()?);
+                texts.push(biff::utf16(rest.take(2 * length)?));
+            }
+            // A space.
+            [0x19] if rest.take(3)?[0] == 0x40 => {}
+            [0x22 | 0x42 | 0x62] if matches!(rest.0, [_, 0x67, 0x01]) => {
+                return Some(format!("HYPERLINK(\"{}\")", texts.join("\",\"")));
+            }
+            _ => return None,
+        }
+    }
+}
+
+/// A number in 30 bits: a whole one or the beginning of a float, and perhaps in hundredths.
+fn rk(bits: u32) -> f64 {
+    let number =
+        if bits & 2 == 0 { f64::from_bits(u64::from(bits & !3) << 32) } else { f64::from(bits.cast_signed() >> 2) };
+    if bits & 1 == 0 { number } else { number / 100.0 }
+}
+
+/// Kind and size have seven bits in each of their bytes.
+fn record<'a>(rest: &mut Bytes<'a>) -> Option<(usize, Bytes<'a>)> {
+    let mut packed = || {
+        let last = rest.0.iter().take(4).position(|byte| *byte < 0x80)?;
+        Some(rest.take(last + 1)?.iter().rev().fold(0, |sum, byte| (sum << 7) | usize::from(byte & 0x7f)))
+    };
+    let (kind, size_bytes) = (packed()?, packed()?);
+    Some((kind, Bytes(rest.take(size_bytes)?)))
+}
+
+fn number(data: &mut Bytes<'_>) -> Option<u32> {
+    data.take(4)?.try_into().ok().map(u32::from_le_bytes)
+}
+
+fn text(data: &mut Bytes<'_>) -> Option<String> {
+    data.counted(2).map(biff::utf16)
+}
