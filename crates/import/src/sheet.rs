@@ -1,4 +1,5 @@
-//! Reads a spreadsheet into rows, by its content and whatever its name: XLSX, XLSB, XLS, ODS, an HTML table, Excel 2003 XML or CSV.
+//! Reads a spreadsheet into rows, by its content and whatever its name: XLSX, XLSB, XLS, ODS, an HTML table, MHTML,
+//! Excel 2003 XML or CSV.
 //!
 //! What a spreadsheet has damaged is marked, and never guessed. A file that is cut short or beyond the limits is refused whole.
 
@@ -8,6 +9,7 @@ mod content;
 mod css;
 mod grid;
 mod html;
+mod mhtml;
 mod ods;
 mod separated;
 #[cfg(test)]
@@ -136,12 +138,16 @@ fn by_content(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
     if file.starts_with(b"\xd0\xcf\x11\xe0") {
         return xls::read(file, grid);
     }
+    let message = file.strip_prefix("\u{feff}".as_bytes()).unwrap_or(file).trim_ascii_start();
+    if mhtml::begins(&head(message)) {
+        return mhtml::read(message, grid);
+    }
     let text = decoded(file)?;
     let head = head(text.trim_start().as_bytes());
     let has_tags =
         ["<html", "<!doctype", "<table", "<meta", "<style", "<?xml", "</"].iter().any(|tag| head.contains(tag));
-    if head.starts_with("mime-version:") {
-        Err(Unread::of_format("MHTML"))
+    if mhtml::begins(&head) {
+        Err(Unread::other_format())
     } else if !(head.starts_with('<') && has_tags) {
         separated::read(&text, grid)
     } else if head.contains("<workbook") || head.contains("<ss:workbook") {
@@ -210,10 +216,6 @@ impl Unread {
 
     fn other_format() -> Self {
         Self(msg!("import-other-format"), Some(msg!("hint-import-save-as")))
-    }
-
-    fn of_format(format: &str) -> Self {
-        Self(msg!("import-format-not-read", format), Some(msg!("hint-import-save-as")))
     }
 
     fn locked() -> Self {

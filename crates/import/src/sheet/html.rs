@@ -34,7 +34,16 @@ struct Page {
 }
 
 pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
-    let (mut page, mut emitter) = (Page::default(), DefaultEmitter::default());
+    if read_tables(text, &mut Rules::default(), grid)? { Ok(()) } else { Err(no_table()) }
+}
+
+pub(super) fn no_table() -> Unread {
+    Unread(msg!("import-page-without-table"), Some(msg!("hint-import-save-as")))
+}
+
+/// Returns whether there was a row. The page adds its own style sheets to the rules.
+pub(super) fn read_tables(text: &str, rules: &mut Rules, grid: &mut Grid<'_>) -> Result<bool, Unread> {
+    let (mut page, mut emitter) = (Page { rules: std::mem::take(rules), ..Page::default() }, DefaultEmitter::default());
     emitter.naively_switch_states(true);
     for token in Tokenizer::new_with_emitter(text, emitter) {
         match token? {
@@ -52,11 +61,8 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
         }
     }
     page.end_row(grid)?;
-    match page {
-        Page { open_tables: 1.., .. } => Err(Unread::damaged()),
-        Page { row: 0, .. } => Err(Unread(msg!("import-page-without-table"), Some(msg!("hint-import-save-as")))),
-        _ => Ok(()),
-    }
+    *rules = page.rules;
+    if page.open_tables > 0 { Err(Unread::damaged()) } else { Ok(page.row > 0) }
 }
 
 impl Page {

@@ -54,6 +54,25 @@ fn xlsx() -> Result<Vec<u8>, rust_xlsxwriter::XlsxError> {
     book.save_to_buffer()
 }
 
+/// In the layout of Excel: frames, the sheets, of which one is hidden, and their tabs.
+fn mhtml() -> Vec<u8> {
+    let gbk = encoding_rs::GBK.encode(HTML).0;
+    let lines: Vec<String> =
+        gbk.chunks(20).map(|line| line.iter().map(|byte| format!("={byte:02X}")).collect()).collect();
+    let part = |name: &str, body: &str| {
+        let coding = "Content-Transfer-Encoding: quoted-printable\r\nContent-Type: text/html; charset=\"gb2312\"";
+        format!("--=_Next\r\nContent-Location: file:///C:/a/{name}.htm\r\n{coding}\r\n\r\n{body}\r\n\r\n")
+    };
+    let parts = [
+        part("a", "<html><frameset rows=3D\"*,39\"></frameset></html>"),
+        part("sheet001", &lines.join("=\r\n")),
+        part("sheet002", "<!--<x:Visible>SheetHidden</x:Visible>--><table><td>x</table>"),
+        part("tabstrip", "<table><td>x</table>"),
+    ];
+    let top = "MIME-Version: 1.0\r\nContent-Type: multipart/related;\r\n\tboundary=\"=_Next\"";
+    format!("{top}\r\n\r\nThis is a single file web page.\r\n{}--=_Next--\r\n", parts.concat()).into()
+}
+
 fn zipped(parts: &[(&str, impl AsRef<[u8]>)]) -> Vec<u8> {
     let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for (name, text) in parts {
@@ -156,7 +175,7 @@ fn rows_keep_their_numbers_and_lost_texts_are_marked() {
 
 #[test]
 fn every_format_and_encoding_gives_the_same_cells_and_links() {
-    let mut files = vec![XLS.to_vec(), XLSB.to_vec(), xlsx().expect("writes"), ods(ODS)];
+    let mut files = vec![XLS.to_vec(), XLSB.to_vec(), xlsx().expect("writes"), ods(ODS), mhtml()];
     for text in [HTML, XML, CSV] {
         let wide = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
         files.extend([text.into(), encoding_rs::GBK.encode(text).0.into_owned(), wide]);
@@ -180,6 +199,10 @@ fn every_format_and_encoding_gives_the_same_cells_and_links() {
         assert_eq!(found, expected, "file {index}");
     }
     assert_eq!(rows(&encoding_rs::BIG5.encode("<meta charset='big5'><table><td>單位</table>").0), ["1:單位"]);
+    assert_eq!(
+        rows(b"MIME-Version: 1.0\nContent-Transfer-Encoding: base64\n\nPHRhYmxlPjx0ZD5h\nPC90YWJsZT4="),
+        ["1:a"]
+    );
 }
 
 #[test]
@@ -201,7 +224,8 @@ fn a_file_that_is_not_read_has_its_own_cause() {
         (b"<table><td colspan=4000000000 rowspan=4000000000><td>a</table>", "100 columns"),
         (&locked.into_inner().into_inner(), "password"),
         (b"<html><frameset><frame src='a.files/sheet001.htm'></frameset></html>", "without a table"),
-        (b"MIME-Version: 1.0\n\n<table><td a=3D\"b\">", "saved as MHTML"),
+        (&mhtml()[..mhtml().len() - 9], "cut short"),
+        (b"MIME-Version: 1.0\n\n<p>a letter", "without a table"),
         (&zipped(&[("xl/workbook.bin", "")]), "damaged"),
         (&zipped(&[("mimetype", ods::TYPE), ("META-INF/manifest.xml", "<m:encryption-data/>")]), "password"),
         (

@@ -50,7 +50,7 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
                     let span = xml.read_to_end(tag.name()).map_err(|_| Unread::damaged())?;
                     let content = &text[usize::try_from(span.start)?..usize::try_from(span.end)?];
                     // A sheet says only at its end that it is hidden.
-                    if !["Visible>SheetHidden<", "Visible>SheetVeryHidden<"].iter().any(|mark| content.contains(mark)) {
+                    if !is_hidden(content) {
                         grid.begin_sheet(&attribute(&tag, "Name").unwrap_or_default())?;
                         sheet(reader(content), &styles, grid)?;
                     }
@@ -175,6 +175,11 @@ fn typed(kind: &str, text: &str, shows_clock: bool) -> Option<Cell> {
         ("DateTime", _) => Cell::Time(text.replace('T', " ")),
         _ => cell,
     })
+}
+
+/// Of a sheet in XML, or as one of Excel's web pages.
+pub(super) fn is_hidden(sheet: &str) -> bool {
+    ["Visible>SheetHidden<", "Visible>SheetVeryHidden<"].iter().any(|mark| sheet.contains(mark))
 }
 
 pub(super) fn reader(text: &str) -> Xml<'_> {
