@@ -7,8 +7,8 @@ from base64 import b64decode
 from datetime import datetime, timedelta, timezone
 
 import pytest
-from cluster import succeed
-from library import Failure
+from cluster import Cluster, succeed
+from library import Camera, Failure, Library
 
 BEGAN = datetime.now(timezone(timedelta(hours=8))).replace(microsecond=0) - timedelta(days=3)
 BEGAN_MS = int(BEGAN.timestamp()) * 1000
@@ -96,6 +96,32 @@ def test_a_film_that_is_gone_stays_on_the_card_and_hides_none_that_begins_alike(
     film.write_bytes(film.read_bytes()[:-7] + b"another")
     camera.dock(context=liar.context)
     assert len(set(cluster.digests(camera.device))) == 2
+
+
+def test_a_removed_secret_is_cleared_from_the_card(cluster: Cluster, library: Library, camera: Camera) -> None:
+    secret = camera.record(1_300_000)
+    (item,) = camera.take()
+    cluster.run("--as legal item restrict --kind suspected-secret --reason r", item)
+    cluster.run("secret key lisi --to keys")
+    receiver = "--organ o --receiver 李四 --receiver-key keys/lisi.pub --carrier JM-1 --executor archivist --basis b"
+    removal = cluster.run(f"--as legal secret propose {receiver} --item", item)["removal"]
+    for line in (
+        f"--as secrecy secret approve {removal}",
+        f"--as head secret approve {removal}",
+        f"--as archivist secret hand-over {removal} --to carrier",
+        "secret sign carrier --key keys/lisi.key --to signature",
+        f"--as archivist secret file-signature {removal} --signature signature",
+        f"--as archivist secret execute {removal} --supervisor inspector --supervisor unit-head",
+    ):
+        cluster.run(line)
+    content = secret.read_bytes()
+    camera.record(1000)
+    assert (len(camera.take()), library.do("clear")) == (1, 2)
+    assert not list(camera.card.iterdir())
+    # Another dock has no note of it, and the card has nothing else.
+    secret.write_bytes(content)
+    assert (camera.take(files=[secret], state=camera.state.with_name("other")), library.do("clear")) == ([], 1)
+    assert not secret.exists()
 
 
 def test_a_file_that_changes_keeps_the_whole_card(cluster, library, camera):

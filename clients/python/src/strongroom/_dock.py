@@ -14,6 +14,7 @@ from ._receipt import Receipt
 from ._recording import Recording
 from ._source import Source
 from .device.v1.device_service_pb2 import DockDeviceRequest, DockDeviceResponse
+from .holder.v1.holder_service_pb2 import LookUpBytesRequest, LookUpBytesResponse
 from .station.v1 import station_service_pb2 as station
 
 BATCH_ITEMS_MAX = 1000
@@ -55,6 +56,7 @@ class Dock:
                 reason = error.reason if isinstance(error, Refused) else None
                 if reason in ("DISPOSED", "REMOVED"):
                     docking.gone.append(path)
+                    docking._secrets += [source] if reason == "REMOVED" else []
                     continue
                 failures.append(error)
                 failures[0].add_note(f"not taken: {path}: {error}")
@@ -84,7 +86,7 @@ class Dock:
 class Docking:
     """A card that `Dock.take` has taken. End it with `clear`, or with `finish`.
 
-    `gone` lists the files whose items were disposed of or removed. They stay on the card.
+    `gone` lists the files whose items were disposed of or removed. Only a removed secret is cleared.
     """
 
     def __init__(self, nodes: Nodes, device: str, count: int, at_ms: int) -> None:
@@ -92,6 +94,7 @@ class Docking:
         self._nodes, self._device, self._count = nodes, device, count
         self._id, self._at_ms = uuid.uuid4().hex, at_ms
         self._stored: list[tuple[Source, Receipt]] = []
+        self._secrets: list[Source] = []
 
     @property
     def receipts(self) -> dict[Path, Receipt]:
@@ -99,8 +102,9 @@ class Docking:
 
     def clear(self) -> list[Path]:
         """Gets the permit, deletes the files and finishes the docking. Returns what it has deleted."""
-        paths = self.permit()
-        for source, _ in self._stored:
+        sources = self._permit()
+        paths = [source.path for source in sources]
+        for source in sources:
             source.check_unchanged()
             source.path.unlink()
         for folder in {path.parent for path in paths}:
@@ -110,17 +114,27 @@ class Docking:
 
     def permit(self) -> list[Path]:
         """Has the cluster read every item back and record the clearing. Returns the files that may be deleted now."""
+        return [source.path for source in self._permit()]
+
+    def _permit(self) -> list[Source]:
         paths = {bytes.fromhex(receipt.item): source.path for source, receipt in self._stored}
         for item, path in paths.items():
             if _upload.read_back(self._nodes, item) is None:
                 raise KeepCard(f"the cluster has lost {path}: dock the camera again, which sends it again")
-        for source, _ in self._stored:
+        sources = [source for source, _ in self._stored]
+        for source in self._secrets:
+            # A refusal may be about another file, so the cluster must know these very bytes as removed.
+            known = self._nodes.call(LookUpBytesRequest(blake3=source.digest()), LookUpBytesResponse)
+            if known.standing == "removed":
+                paths[known.item_id] = source.path
+                sources.append(source)
+        for source in sources:
             source.compare_again()
         for first in range(0, len(paths), BATCH_ITEMS_MAX):
             items = list(paths)[first : first + BATCH_ITEMS_MAX]
             clearing = station.ClearDeviceRequest(device_id=self._device, docking_id=self._id, item_ids=items)
             self._nodes.call(clearing, station.ClearDeviceResponse)
-        return list(self.receipts)
+        return sources
 
     def finish(self, deleted: int) -> None:
         """Records the end of the docking, and how many files the dock has deleted."""

@@ -50,14 +50,18 @@ public final class Dock {
         }
         boolean isEntered = first == null;
         for (Recording recording : card.values()) {
+            Source source = null;
             try {
-                Source source = new Source(recording.path);
+                source = new Source(recording.path);
                 docking.stored.put(source, upload(camera, recording, source));
             } catch (UnavailableException | InterruptedIOException outage) {
                 throw outage;
             } catch (IOException failure) {
                 if (RefusedException.is(failure, "DISPOSED", "REMOVED")) {
                     docking.gone.add(recording.path);
+                    if (RefusedException.is(failure, "REMOVED")) {
+                        docking.secrets.add(source);
+                    }
                     continue;
                 }
                 first = first == null ? failure : first;

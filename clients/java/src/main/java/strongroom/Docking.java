@@ -1,5 +1,6 @@
 package strongroom;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
@@ -20,6 +21,7 @@ public final class Docking {
 
     final Map<Source, Receipt> stored = new LinkedHashMap<>();
     final List<Path> gone = new ArrayList<>();
+    final List<Source> secrets = new ArrayList<>();
     private final Nodes nodes;
     private final String device;
     private final int count;
@@ -39,15 +41,16 @@ public final class Docking {
         return receipts;
     }
 
-    /** The files whose items were disposed of or removed. They stay on the card. */
+    /** The files whose items were disposed of or removed. Only a removed secret is cleared. */
     public List<Path> gone() {
         return Collections.unmodifiableList(gone);
     }
 
     /** Gets the permit, deletes the files and finishes the docking. Returns what it has deleted. */
     public List<Path> clear() throws IOException {
-        List<Path> paths = permit();
-        for (Source source : stored.keySet()) {
+        List<Source> sources = permitted();
+        List<Path> paths = pathsOf(sources);
+        for (Source source : sources) {
             source.checkUnchanged();
             Files.delete(source.path);
         }
@@ -60,6 +63,10 @@ public final class Docking {
 
     /** Has the cluster read every item back and record the clearing. Returns the files that may be deleted now. */
     public List<Path> permit() throws IOException {
+        return pathsOf(permitted());
+    }
+
+    private List<Source> permitted() throws IOException {
         Map<Id, Path> paths = new LinkedHashMap<>();
         stored.forEach((source, receipt) -> paths.put(receipt.item, source.path));
         for (Id item : paths.keySet()) {
@@ -68,7 +75,17 @@ public final class Docking {
                         "the cluster has lost " + paths.get(item) + ": dock the camera again, which sends it again");
             }
         }
-        for (Source source : stored.keySet()) {
+        List<Source> sources = new ArrayList<>(stored.keySet());
+        for (Source source : secrets) {
+            // A refusal may be about another file, so the cluster must know these very bytes as removed.
+            JsonNode asking = Client.message().put("blake3", source.blake3());
+            JsonNode known = nodes.call("holder.v1.HolderService/LookUpBytes", asking);
+            if (known.path("standing").asText().equals("removed")) {
+                paths.put(Id.of(known.path("itemId")), source.path);
+                sources.add(source);
+            }
+        }
+        for (Source source : sources) {
             source.compareAgain();
         }
         for (int first = 0; first < paths.size(); first += BATCH_ITEMS_MAX) {
@@ -77,7 +94,7 @@ public final class Docking {
             paths.keySet().stream().skip(first).limit(BATCH_ITEMS_MAX).forEach(item -> items.add(item.bytes()));
             nodes.call(SERVICE + "ClearDevice", clearing);
         }
-        return new ArrayList<>(receipts().keySet());
+        return sources;
     }
 
     /** Records the end of the docking, and how many files the dock has deleted. */
@@ -97,6 +114,10 @@ public final class Docking {
                 .put("clockUnmeasured", clockOffset == null)
                 .put("offsetMs", clockOffset == null ? 0 : clockOffset.toMillis())
                 .put("against", "station"));
+    }
+
+    private static List<Path> pathsOf(List<Source> sources) {
+        return sources.stream().map(source -> source.path).collect(Collectors.toList());
     }
 
     private ObjectNode command() {

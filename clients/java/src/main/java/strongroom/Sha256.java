@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 
-/** Every item has a SHA-256 beside its BLAKE3, so the JDK's digests are enough. */
+/** Every item has a SHA-256 beside its BLAKE3, so the JDK's faster digest serves uploads and receipts. */
 final class Sha256 {
     private Sha256() {}
 

@@ -8,6 +8,8 @@ import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Arrays;
 import java.util.List;
+import org.bouncycastle.crypto.digests.Blake3Digest;
+import org.bouncycastle.crypto.io.DigestInputStream;
 
 /** A file that was read whole for its digest. It notices if the file changes afterwards. */
 final class Source {
@@ -40,6 +42,19 @@ final class Source {
             throw changed();
         }
         look = now;
+    }
+
+    /** Reads the file once more, for the digest by which the cluster looks up bytes. */
+    byte[] blake3() throws IOException {
+        Blake3Digest hash = new Blake3Digest();
+        try (InputStream file = new DigestInputStream(Files.newInputStream(path), hash)) {
+            if (!Arrays.equals(Sha256.of(file), sha256)) {
+                throw changed();
+            }
+        }
+        byte[] digest = new byte[hash.getDigestSize()];
+        hash.doFinal(digest, 0);
+        return digest;
     }
 
     KeepCardException changed() {
