@@ -233,6 +233,7 @@ bench: build ## what the path costs, stage by stage and end to end: make bench A
 	$(if $(ARGS),,benches/copies.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,benches/blanks.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,benches/takeover.py "$(RELEASE)/strongroom")
+	$(if $(ARGS),,benches/readers.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,benches/key_device.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,benches/python_client.py "$(RELEASE)/strongroom")
 
