@@ -30,6 +30,7 @@ use crate::{
     recover::Recoverer,
     site::{IDLE, Job, Share, Site, Stop},
     targets::Target,
+    targets::lazy::LazyTarget,
     targets::silence::{Watch, unless_silent},
     verify::Verifier,
     voter::VoterAccess,
@@ -129,13 +130,9 @@ impl Sites {
             let mut sites = Vec::new();
             for (id, settings) in wanted.clone() {
                 let names = Names::new(host.genesis.create.cluster.cluster, id);
-                match (host.open)(settings.clone()).await {
-                    Ok(target) => {
-                        let (host, damage) = (Arc::clone(host), std::sync::Mutex::default());
-                        sites.push(Arc::new(Site { host, id, settings, names, target, damage }));
-                    }
-                    Err(refusal) => tracing::error!(error = %refusal, "an archive cannot be opened"),
-                }
+                let target = Arc::new(LazyTarget::new(Arc::clone(host), settings.clone()));
+                let (host, damage) = (Arc::clone(host), std::sync::Mutex::default());
+                sites.push(Arc::new(Site { host, id, settings, names, target, damage }));
             }
             *opened = Arc::new(Opened { wanted, sites });
         }

@@ -19,6 +19,7 @@ use tokio::time::Instant;
 use crate::{
     layout, locks,
     site::{DAY_MS, Site, Stop},
+    targets,
 };
 
 /// A sweep gives way to the extension of locks after this long.
@@ -93,7 +94,11 @@ impl Cursor {
         for (key, pack) in page {
             let (day, object) = (pack.id.0, site.names.pack(pack.id, &pack.version));
             if self.day != Some(day) {
-                let objects = site.target.list(&site.names.packs_of(day)).await?;
+                let objects = match site.target.list(&site.names.packs_of(day)).await {
+                    // Without a listing, each pack of that day is asked for by its name.
+                    Err(refusal) if refusal == targets::too_many() => Vec::new(),
+                    listed => listed?,
+                };
                 (self.day, self.names) = (Some(day), objects.into_iter().map(|(object, _)| object.name).collect());
             }
             // The pack may be newer than the listing.

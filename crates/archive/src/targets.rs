@@ -4,6 +4,7 @@
 
 mod bucket;
 mod folder;
+pub(crate) mod lazy;
 pub(crate) mod silence;
 
 use std::{sync::Arc, time::Duration};

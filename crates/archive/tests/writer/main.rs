@@ -24,7 +24,6 @@ use memory::{Fault, Memory};
 use strongroom_archive::{
     ArchivingNode, ClusterMember,
     layout::{self, Head},
-    targets::Target,
     voter::{EncryptedMetadata, VoterAccess},
 };
 use strongroom_codec::{
@@ -136,7 +135,7 @@ impl World {
     }
 
     fn start(&mut self, node: u64) {
-        let (cluster, target) = (&self.cluster, Arc::new(self.target.seen_by(node)) as Arc<dyn Target>);
+        let (cluster, target) = (&self.cluster, self.target.seen_by(node));
         let (nodes, member) =
             (Arc::clone(&self.nodes), |node: &u64| ClusterMember { node: NodeId(*node), votes: *node == 1 });
         self.jobs.spawn(strongroom_archive::run(ArchivingNode {
@@ -146,7 +145,7 @@ impl World {
             engine: cluster.engine(),
             catalog: cluster.catalog.clone(),
             voter: Box::new(InMemory(Arc::clone(&cluster.catalog), self.shared_tables)),
-            open: Box::new(move |_| Box::pin(std::future::ready(Ok(Arc::clone(&target))))),
+            open: Box::new(move |_| Box::pin(std::future::ready(target.open()))),
             system: cluster.system.clone(),
             members: Box::new(move || nodes.lock().unwrap().iter().map(member).collect()),
         }));
@@ -433,4 +432,26 @@ async fn c4_a_cluster_that_was_set_back_writes_no_head_over_its_own_future() {
     behind.pass(30).await;
     assert_eq!(behind.names("heads/"), before.into_iter().filter(|name| name.starts_with("heads/")).collect());
     assert!(behind.row().troubles.values().any(|why| why.english().contains("set back")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_cannot_open_the_archive_is_named_and_the_others_take_its_share() {
+    let mut world = World::new(10_000, None).await;
+    world.target.state().closed_to = Some(2);
+    world.nodes.lock().unwrap().push(2);
+    world.start(2);
+    world.archive(8).await;
+    assert_eq!(world.read_back().await, [0, 0]);
+    let troubles = world.row().troubles;
+    assert!(troubles.iter().any(|((node, _), why)| node.0 == 2 && why.english().contains("no authorities")));
+    world.target.state().closed_to = None;
+    world.until("its return", |row| row.troubles.is_empty()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn g1_a_missing_pack_is_found_in_a_folder_that_is_too_full_to_list() {
+    let world = World::new(10_000, None).await;
+    world.target.state().is_crowded = true;
+    world.target.state().objects.retain(|name, _| !name.starts_with("packs/"));
+    world.quietly_until("the finding", |row| row.damaged_at.is_some() && row.archived() == 0).await;
 }

@@ -27,6 +27,10 @@ pub(crate) struct State {
     pub(crate) objects: Objects,
     pub(crate) calls: BTreeMap<(&'static str, &'static str), usize>,
     pub(crate) fault: Option<Fault>,
+    /// The node that cannot open the target.
+    pub(crate) closed_to: Option<u64>,
+    /// Whether a listing of packs is too long.
+    pub(crate) is_crowded: bool,
     /// Each read of a pack, with its node.
     pub(crate) pack_reads: Vec<(u64, String)>,
 }
@@ -57,6 +61,13 @@ impl Memory {
         self.state.lock().unwrap()
     }
 
+    pub(crate) fn open(&self) -> Result<Arc<dyn Target>, Refusal> {
+        if self.state().closed_to == Some(self.node) {
+            return Err(Refusal::invalid(Message::text("no authorities")));
+        }
+        Ok(Arc::new(self.clone()))
+    }
+
     /// What a restore would find now.
     pub(crate) fn copy(&self) -> Self {
         let copy = Self::new(Arc::clone(&self.clock), None);
@@ -81,6 +92,9 @@ impl Memory {
 #[async_trait]
 impl ArchiveReader for Memory {
     async fn list(&self, prefix: &str) -> Result<Vec<(Object, u64)>, Refusal> {
+        if self.state().is_crowded && prefix.starts_with("packs/") {
+            return Err(strongroom_archive::targets::too_many());
+        }
         self.call("list", prefix, |objects| {
             objects
                 .iter()
