@@ -64,6 +64,8 @@ pub(crate) struct Writer {
     recorded_copy: u64,
     /// When the target was last compared with the rows.
     stock_taken_at: Option<Instant>,
+    /// The last head whose loss this writer has recorded.
+    lost: Option<archive::Head>,
     /// Whether this replica is known to have compacted the keys of disposals that it had no part in.
     is_compacted: bool,
     /// The erasure that is pending on this replica, and since when.
@@ -93,6 +95,7 @@ struct Round<'a> {
     /// A new lock runs until then, so that the next heads need not extend it.
     until: UnixMillis,
     known: &'a mut BTreeMap<String, MetadataPart>,
+    lost: &'a mut Option<archive::Head>,
 }
 
 #[async_trait]
@@ -161,11 +164,14 @@ impl Writer {
         Ok(State { records, last_copy: row.counts.last_copy, rewrites: row.rewrites, clean })
     }
 
-    /// If the target lacks the newest state, forgets the written parts, so that a complete new state is due.
+    /// If the target lacks the newest state, records that and forgets the written parts, so that a new state is due.
     async fn take_stock(&mut self, site: &Site, row: &ArchiveRow) -> Result<(), Stop> {
         match stock::take(site, row).await {
             Ok(true) => {}
-            Ok(false) => (self.parts, self.last) = (None, None),
+            Ok(false) => {
+                record_loss(site, &mut self.lost).await?;
+                (self.parts, self.last) = (None, None);
+            }
             // Anybody with the credentials can make a listing too long. The locks must be extended regardless.
             Err(Stop(refusal)) if refusal == targets::too_many() => {}
             Err(stop) => return Err(stop),
@@ -209,12 +215,13 @@ impl Writer {
         let (state, at, lineage) =
             (self.state(site, &**rows, &row)?, site.cluster_now(&**rows)?, Lineage::read(&**rows)?);
         let (backup, history) = (site.host.voter.tables(state.records).await?, lineage.own());
-        let known = self.parts.get_or_insert_default();
+        let (known, lost) = (self.parts.get_or_insert_default(), &mut self.lost);
         forget_damaged(site, known, state.rewrites);
         let least = site.now().plus_ms(site.settings.key_lock_ms);
         let until = least.plus_ms(site.settings.key_lock_ms / 4);
         let format = if Rules::read(&**rows)?.scales_archives() { Format::Tree } else { Format::Flat };
-        let mut round = Round { site, share, state, history: &history, backup: &backup, format, least, until, known };
+        let mut round =
+            Round { site, share, state, history: &history, backup: &backup, format, least, until, known, lost };
         let mut head = Head {
             format,
             name: String::new(),
@@ -256,6 +263,17 @@ impl Writer {
         let pruned = self.pruner.prune(site, &needed, (&history, state.clean)).await;
         site.report(ArchiveJob::Prune, pruned.and(carry_tools(site).await).err()).await
     }
+}
+
+/// Records that metadata has vanished. That is done once for each head, however often its replacement fails.
+async fn record_loss(site: &Site, recorded: &mut Option<archive::Head>) -> Result<(), Stop> {
+    let head = site.rows()?.1.head;
+    if head != *recorded {
+        site.confirm().await?;
+        site.note(ArchiveEvent::MetadataDamaged).await?;
+        *recorded = head;
+    }
+    Ok(())
 }
 
 /// After a report of damage, forgets the parts that have to be written again: all, unless this node found the damage and
@@ -348,13 +366,15 @@ impl Round<'_> {
 
     /// Fails if a part of the head has vanished meanwhile, and extends the locks that a long round has run down.
     async fn confirm(&mut self, lists: [&mut Vec<MetadataPart>; 4]) -> Result<(), Stop> {
-        let (site, mut is_whole) = (self.site, true);
+        let (site, mut is_whole, mut is_lost) = (self.site, true, false);
         let listed = site.target.list(&site.names.parts()).await.ok().map(BTreeSet::from_iter);
         let (least, until) = (site.now().plus_ms(site.settings.key_lock_ms / 2), self.fresh(self.until));
         for list in lists {
             for part in list {
                 let mut is_there =
                     listed.as_ref().is_none_or(|listed| listed.contains(&(part.object.clone(), part.size_bytes)));
+                // A part whose lock has ended may have been pruned.
+                is_lost |= !is_there && part.locked_until_unix_ms > site.now().0;
                 if is_there && part.locked_until_unix_ms < least.0 {
                     (is_there, part.locked_until_unix_ms) = (site.target.lock(&part.object, until).await?, until.0);
                 }
@@ -363,6 +383,9 @@ impl Round<'_> {
                     is_whole = false;
                 }
             }
+        }
+        if is_lost {
+            record_loss(site, self.lost).await?;
         }
         if is_whole { Ok(()) } else { Err(site.not_here().into()) }
     }

@@ -335,8 +335,7 @@ async fn g1_an_older_copy_in_the_place_of_the_archive_is_noticed_and_filled() {
             world.cluster.clock.advance(1000);
         }
         assert_eq!(world.row().archived(), 1 + u64::from(has_pack), "{has_state} {has_pack}");
-        // A missing state is recorded only if the read-back meets it before the writer has replaced it.
-        assert!(has_pack || world.row().damaged_at.is_some(), "{has_state} {has_pack}");
+        assert!(world.row().damaged_at.is_some(), "{has_state} {has_pack}");
         assert!(world.head().await.unwrap().records >= world.row().head.unwrap().records, "{has_state} {has_pack}");
         world.by(Role::Ops, AdvanceClock { by_ms: 3600 * 1000, reason: "r".to_owned() }).await;
         world.until("a whole archive", |row| row.archived() == 2).await;
@@ -454,4 +453,23 @@ async fn g1_a_missing_pack_is_found_in_a_folder_that_is_too_full_to_list() {
     world.target.state().is_crowded = true;
     world.target.state().objects.retain(|name, _| !name.starts_with("packs/"));
     world.quietly_until("the finding", |row| row.damaged_at.is_some() && row.archived() == 0).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn g1_metadata_that_the_writer_finds_missing_is_recorded_once_before_it_is_replaced() {
+    for folder in ["heads/", "meta/"] {
+        let mut world = World::new(60_000, None).await;
+        let older = world.names("");
+        world.restrict().await;
+        world.until("a further head", |row| row.unsent.is_empty()).await;
+        let lost = world.row().head;
+        world.target.state().objects.retain(|name, _| older.contains(name) || !name.starts_with(folder));
+        // After a restart the writer comes before the read-back. Its first attempts fail.
+        let done = world.target.state().calls[&("create", "heads")];
+        world.target.state().fault = Some(Fault { step: ("create", "heads"), calls: (done + 1, 2), is_late: false });
+        world.restart();
+        world.quietly_until("a new head", |row| row.head != lost).await;
+        assert_eq!((world.row().damaged_at.is_some(), world.row().rewrites), (true, 1), "{folder}");
+        assert_eq!(world.read_back().await, [0, 0], "{folder}");
+    }
 }
