@@ -96,8 +96,9 @@ impl Pruner {
         }
         // Histories share parts, and those under another key cannot be told apart.
         let (deletable, mut failures) = (if survey.is_alone { &listed } else { &survey.discarded }, Vec::new());
+        let latest = site.key_lock_latest()?;
         for object in deletable.iter().filter(|object| !needed.contains(&object.name)) {
-            match self.delete(site, object).await {
+            match self.delete(site, object, latest).await {
                 Ok(false) if object.name.starts_with(&site.names.parts()) => {
                     let known = self.clean.get(&object.name).copied();
                     clean = clean.min(known.unwrap_or_else(|| site.names.clean_of(history, &object.name)));
@@ -118,13 +119,18 @@ impl Pruner {
     }
 
     /// Deletes an object if its lock has ended, and returns whether it did. An object that has vanished counts as
-    /// deleted only once a listing lacks it.
-    async fn delete(&mut self, site: &Site, object: &Object) -> Result<bool, Stop> {
+    /// deleted only once a listing lacks it. A lock beyond `latest` is counted anew from now.
+    async fn delete(&mut self, site: &Site, object: &Object, latest: Option<UnixMillis>) -> Result<bool, Stop> {
+        let is_false = |until: UnixMillis| latest.is_some_and(|latest| until > latest);
         let until = match self.locks.get(object) {
-            Some(until) if *until >= site.now() => return Ok(false),
+            Some(until) if *until >= site.now() && !is_false(*until) => return Ok(false),
             Some(_) | None => site.target.locked_until(object).await?,
         };
-        let Some(until) = until else { return Ok(false) };
+        let Some(mut until) = until else { return Ok(false) };
+        if is_false(until) {
+            until = site.now().plus_ms(site.settings.key_lock_ms);
+            site.target.shorten(object, until).await?;
+        }
         self.locks.insert(object.clone(), until);
         Ok(until < site.now() && site.target.delete(object).await?)
     }

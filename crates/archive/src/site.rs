@@ -112,9 +112,18 @@ impl Site {
     pub(crate) fn now(&self) -> UnixMillis {
         let wall = self.host.system.clock.wall();
         let clock = self.host.catalog.read_here().ok().and_then(|rows| clock::read(&*rows).ok());
-        let measured = clock.map(|clock| clock.t.plus_ms(clock.explained_ms() - clock.trial_ms));
+        let measured = clock.as_ref().map(measured_by);
         let has_jumped = |measured: &UnixMillis| wall.since_ms(*measured) > limits::CLOCK_APART_MS_MAX;
         measured.filter(|measured| !self.settings.is_bucket() && has_jumped(measured)).unwrap_or(wall)
+    }
+
+    /// The time beyond which a folder's lock on metadata must come from a start with wrong clocks. None until two
+    /// offices have corrected that false outage and the clocks are right: clocks that are behind must shorten no lock.
+    pub(crate) fn key_lock_latest(&self) -> Result<Option<UnixMillis>, Stop> {
+        let (clock, now) = (clock::read(&*self.host.catalog.read_here()?)?, self.now());
+        let is_right = now.since_ms(measured_by(&clock)).saturating_abs() <= limits::CLOCK_APART_MS_MAX;
+        let latest = now.plus_ms(self.settings.key_lock_ms / 4 * 5 + limits::CLOCK_APART_MS_MAX);
+        Ok((!self.settings.is_bucket() && clock.corrected_ms < 0 && is_right).then_some(latest))
     }
 
     /// The time as the rows count it, which is ahead in a trial cluster.
@@ -203,6 +212,11 @@ impl FallbackChunkSource for Site {
         let message = msg!("archive-chunk-damaged", item = chunk.item, chunk = chunk.index);
         Err(Refusal::new(Reason::Corrupt, Rule::G1, message, msg!("hint-archive-verify")))
     }
+}
+
+/// The wall time that follows from the compliance clock and its outages.
+fn measured_by(clock: &clock::ClockRow) -> UnixMillis {
+    clock.t.plus_ms(clock.explained_ms() - clock.trial_ms)
 }
 
 pub(crate) fn is_held(

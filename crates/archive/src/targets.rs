@@ -65,6 +65,11 @@ pub trait Target: ArchiveReader {
     /// Locks an object at least until then. False if it is missing, or if a fixed retention ends sooner.
     async fn lock(&self, object: &Object, until: UnixMillis) -> Result<bool, Refusal>;
 
+    /// Ends a lock sooner. A bucket cannot, and needs no such remedy: it takes no lock from a node with a wrong clock.
+    async fn shorten(&self, _object: &Object, _until: UnixMillis) -> Result<(), Refusal> {
+        Ok(())
+    }
+
     /// Deletes an object whose lock has ended. False if it is still there.
     async fn delete(&self, object: &Object) -> Result<bool, Refusal>;
 }

@@ -7,7 +7,7 @@ use strongroom_codec::{
     seal::ItemKey,
     wrap::{self, KeyEncryptionKey, WrappedKey},
 };
-use strongroom_custody::{Actor, ingest::upload, item::ITEM_KEYS, request::session};
+use strongroom_custody::{Actor, base::clock, ingest::upload, item::ITEM_KEYS, request::session};
 use strongroom_ledger::{CosignerKey, LogKey, tree};
 use strongroom_machine::{
     Answer, Command, CommandEnvelope, Idempotency, Machine,
@@ -54,6 +54,14 @@ impl MemoryCatalog {
     pub fn set_rules(&self, version: u32) {
         let mut rows = self.rows.lock().unwrap_or_else(PoisonError::into_inner);
         strongroom_machine::rules::set(&mut *rows, version).expect("rows in memory can be read");
+    }
+
+    /// Changes the compliance clock, as ticks and corrections would.
+    pub fn change_clock(&self, change: impl FnOnce(&mut clock::ClockRow)) {
+        let mut rows = self.rows.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut row = clock::read(&*rows).expect("rows in memory can be read");
+        change(&mut row);
+        clock::CLOCK.write(&mut *rows, &(), &row);
     }
 
     /// The key of an item or upload, as a voter has it.

@@ -9,7 +9,7 @@ use std::{
     os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt},
     path::{Path, PathBuf},
     sync::Arc,
-    time::{Duration, UNIX_EPOCH},
+    time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
 use async_trait::async_trait;
@@ -210,6 +210,14 @@ impl Target for Folder {
         locking.await
     }
 
+    async fn shorten(&self, object: &Object, until: UnixMillis) -> Result<(), Refusal> {
+        let shortening = self.at(&object.name, move |path| match unless_missing(File::open(path))? {
+            Some(file) => file.set_modified(time_of(until)).and_then(|()| file.sync_all()),
+            None => Ok(()),
+        });
+        shortening.await
+    }
+
     async fn delete(&self, object: &Object) -> Result<bool, Refusal> {
         let now = self.clock.wall();
         let deleting = self.at(&object.name, move |path| match unless_missing(fs::metadata(path))? {
@@ -272,9 +280,13 @@ fn read_in_pieces(file: &impl FileExt, bytes: &mut [u8], offset_bytes: u64, prog
 
 fn lock(file: &File, until: UnixMillis) -> io::Result<()> {
     if lock_of(&file.metadata()?) < until {
-        file.set_modified(UNIX_EPOCH + Duration::from_millis(until.plus_ms(TIME_STEP_MS).0.unsigned_abs()))?;
+        file.set_modified(time_of(until))?;
     }
     file.sync_all()
+}
+
+fn time_of(until: UnixMillis) -> SystemTime {
+    UNIX_EPOCH + Duration::from_millis(until.plus_ms(TIME_STEP_MS).0.unsigned_abs())
 }
 
 fn lock_of(facts: &fs::Metadata) -> UnixMillis {

@@ -68,6 +68,10 @@ impl Target for LazyTarget {
         self.open().await?.lock(object, until).await
     }
 
+    async fn shorten(&self, object: &Object, until: UnixMillis) -> Result<(), Refusal> {
+        self.open().await?.shorten(object, until).await
+    }
+
     async fn delete(&self, object: &Object) -> Result<bool, Refusal> {
         self.open().await?.delete(object).await
     }

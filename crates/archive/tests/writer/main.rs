@@ -473,3 +473,27 @@ async fn g1_metadata_that_the_writer_finds_missing_is_recorded_once_before_it_is
         assert_eq!(world.read_back().await, [0, 0], "{folder}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn c2_locks_from_a_start_with_wrong_clocks_run_anew_from_the_correction() {
+    const YEAR_MS: i64 = 365 * 24 * 3600 * 1000;
+    let world = World::new(10_000, None).await;
+    let set_clocks = |by_ms| {
+        world.cluster.clock.advance(by_ms);
+        world.cluster.catalog.change_clock(|clock| clock.wall = clock.wall.plus_ms(by_ms));
+    };
+    let before = world.names("heads/");
+    set_clocks(YEAR_MS);
+    world.cluster.catalog.change_clock(|clock| clock.outages_ms += YEAR_MS);
+    world.restrict().await;
+    world.quietly_until("a further head", |row| row.unsent.is_empty()).await;
+    let ahead = &world.names("heads/") - &before;
+    set_clocks(-YEAR_MS);
+    world.pass(120).await;
+    assert!(!ahead.is_empty() && world.names("heads/").is_superset(&ahead), "the clocks might be behind now");
+    world.cluster.catalog.change_clock(|clock| clock.corrected_ms -= YEAR_MS);
+    world.pass(60).await;
+    assert!(world.names("heads/").is_superset(&ahead), "they are locked for 80 seconds");
+    world.pass(50).await;
+    assert!(world.names("heads/").is_disjoint(&ahead));
+}

@@ -140,6 +140,10 @@ impl Target for Memory {
         self.call("lock", name, |objects| objects.get_mut(name).map(|(_, lock)| *lock = until.max(*lock)).is_some())
     }
 
+    async fn shorten(&self, Object { name, .. }: &Object, until: UnixMillis) -> Result<(), Refusal> {
+        self.call("shorten", name, |objects| objects.get_mut(name).into_iter().for_each(|(_, lock)| *lock = until))
+    }
+
     async fn delete(&self, Object { name, .. }: &Object) -> Result<bool, Refusal> {
         self.call("delete", name, |objects| {
             objects.retain(|other, (_, until)| other != name || *until >= self.clock.wall());
