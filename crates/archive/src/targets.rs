@@ -14,7 +14,7 @@ use bytes::{Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 use strongroom_types::{ArchiveSettings, Cite, Clock, Message, Reason, Refusal, UnixMillis, msg};
 
-/// A call may stand still for this long. Of the calls to a folder, only reads show progress.
+/// A call may stand still for this long. Of the calls to a folder, only reads and writes show progress.
 const SILENCE_MAX: Duration = Duration::from_secs(300);
 /// Objects in one listing.
 pub(crate) const LISTED_MAX: usize = 1_000_000;

@@ -15,7 +15,10 @@ use std::{
 use async_trait::async_trait;
 use bytes::{Bytes, BytesMut};
 use strongroom_types::{Clock, Message, Reason, Refusal, UnixMillis, msg};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::{
+    sync::{OwnedSemaphorePermit, Semaphore},
+    time::Instant,
+};
 
 use super::{
     ArchiveReader, LISTED_MAX, Object, SILENCE_MAX, Target, Upload, lacks,
@@ -25,8 +28,10 @@ use super::{
 
 /// A hung share blocks its threads, and must not use up those that the node's own disks need.
 const THREADS_MAX: usize = 8;
-/// Written bytes are synced this often, so that no single call waits for a gigabyte.
-const UNSYNCED_BYTES_MAX: u64 = 64 << 20;
+/// A sync shows no progress, so it covers what the share has lately taken in this time, far within the timeout.
+const SYNC_TIME: Duration = Duration::from_secs(30);
+const UNSYNCED_BYTES_FIRST: usize = 1 << 20;
+const UNSYNCED_BYTES_MAX: usize = 64 << 20;
 /// A read shows progress after this many bytes: every second at 1 Mbit/s.
 const PIECE_BYTES: usize = 128 << 10;
 /// How often a call that waits for a thread looks whether the others move.
@@ -51,6 +56,15 @@ struct Writing {
     until: UnixMillis,
     draft: Arc<Draft>,
     size_bytes: u64,
+    unsynced: Unsynced,
+}
+
+/// What was written to a file since its last sync.
+#[derive(Clone, Copy)]
+struct Unsynced {
+    bytes: usize,
+    bytes_max: usize,
+    since: Instant,
 }
 
 /// A file that is deleted unless it was renamed.
@@ -195,7 +209,8 @@ impl Target for Folder {
             Ok(Draft { file: File::options().write(true).create_new(true).mode(0o640).open(&path)?, path })
         });
         let draft = Arc::new(draft.await?);
-        Ok(Box::new(Writing { folder: self.clone(), name: name.to_owned(), until, draft, size_bytes: 0 }))
+        let unsynced = Unsynced::none(UNSYNCED_BYTES_FIRST);
+        Ok(Box::new(Writing { folder: self.clone(), name: name.to_owned(), until, draft, size_bytes: 0, unsynced }))
     }
 
     async fn locked_until(&self, object: &Object) -> Result<Option<UnixMillis>, Refusal> {
@@ -232,18 +247,17 @@ impl Target for Folder {
 #[async_trait]
 impl Upload for Writing {
     async fn write(&mut self, bytes: Bytes) -> Result<(), Refusal> {
-        let (draft, before) = (Arc::clone(&self.draft), self.size_bytes);
+        let (draft, unsynced) = (Arc::clone(&self.draft), self.unsynced);
         self.size_bytes += bytes.len() as u64;
-        let is_due = before / UNSYNCED_BYTES_MAX != self.size_bytes / UNSYNCED_BYTES_MAX;
-        let writing = move |_: &Path| {
-            (&draft.file).write_all(&bytes)?;
-            if is_due { draft.file.sync_data() } else { Ok(()) }
-        };
-        self.folder.at("", writing).await
+        let writing = self.folder.with_progress("", move |_, progress| {
+            unsynced.write(&bytes, |piece| (&draft.file).write_all(piece), || draft.file.sync_data(), progress)
+        });
+        self.unsynced = writing.await?;
+        Ok(())
     }
 
     async fn finish(self: Box<Self>) -> Result<Object, Refusal> {
-        let Self { folder, name, until, draft, size_bytes } = *self;
+        let Self { folder, name, until, draft, size_bytes, .. } = *self;
         let finishing = folder.at(&name, move |path| {
             // A network share resets the modification time when it flushes, so fsync before setting the lock.
             draft.file.sync_data()?;
@@ -258,6 +272,34 @@ impl Upload for Writing {
             return Err(trouble(msg!("archive-write-unconfirmed"), msg!("hint-archive-keep-times")));
         }
         Ok(Object { name, version: String::new() })
+    }
+}
+
+impl Unsynced {
+    fn none(bytes_max: usize) -> Self {
+        Self { bytes: 0, bytes_max, since: Instant::now() }
+    }
+
+    fn write(
+        mut self,
+        mut bytes: &[u8],
+        write: impl Fn(&[u8]) -> io::Result<()>,
+        sync: impl Fn() -> io::Result<()>,
+        progress: &Progress,
+    ) -> io::Result<Self> {
+        while !bytes.is_empty() {
+            let (piece, rest) = bytes.split_at(bytes.len().min(self.bytes_max - self.bytes));
+            write(piece)?;
+            (bytes, self.bytes) = (rest, self.bytes + piece.len());
+            if self.bytes == self.bytes_max {
+                sync()?;
+                progress.note();
+                let in_time = self.bytes as u128 * SYNC_TIME.as_millis() / self.since.elapsed().as_millis().max(1);
+                self =
+                    Self::none(usize::try_from(in_time).unwrap_or(usize::MAX).clamp(PIECE_BYTES, UNSYNCED_BYTES_MAX));
+            }
+        }
+        Ok(self)
     }
 }
 
@@ -306,6 +348,8 @@ fn unless_missing<T>(outcome: io::Result<T>) -> io::Result<Option<T>> {
 
 #[cfg(test)]
 mod tests {
+    use std::cell::Cell;
+
     use super::*;
 
     /// A share that takes this many microseconds of the paused clock for each byte.
@@ -338,6 +382,32 @@ mod tests {
                 tokio::task::spawn_blocking(read).await.unwrap().unwrap();
             };
             assert_eq!(unless_silent(Duration::from_secs(30), reading).await.is_some(), arrives);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_pack_reaches_a_slow_share_and_a_quick_one_is_seldom_synced() {
+        // 0.5 Mbit/s takes 18 minutes for 64 MiB.
+        for (byte_us, syncs) in [(16, 40..50), (0, 2..3)] {
+            let writing = async {
+                let progress = Progress::current();
+                let write = move || {
+                    let (cached, count) = (Cell::new(0), Cell::new(0));
+                    let write = |piece: &[u8]| {
+                        cached.set(cached.get() + piece.len());
+                        Ok(())
+                    };
+                    let sync = || {
+                        count.set(count.get() + 1);
+                        Slow(byte_us).read_exact_at(&mut vec![0; cached.take()], 0)
+                    };
+                    Unsynced::none(UNSYNCED_BYTES_FIRST).write(&vec![0; 80 << 20], write, sync, &progress).unwrap();
+                    count.get()
+                };
+                tokio::task::spawn_blocking(write).await.unwrap()
+            };
+            let count = unless_silent(SILENCE_MAX, writing).await.expect("it moves");
+            assert!(syncs.contains(&count), "{count}");
         }
     }
 }
