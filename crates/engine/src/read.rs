@@ -255,7 +255,7 @@ impl Engine {
         let indices = if offset_bytes == end { 0..0 } else { offset_bytes / chunk..end.div_ceil(chunk) };
         let (engine, reader) = (self.clone(), Some(ticket.reader));
         let newest = Arc::new(Mutex::new(ticket));
-        let pieces = indices.map(move |index| {
+        let fetch = move |index: u64| {
             let priority = if index == offset_bytes / chunk { Priority::FirstChunk } else { Priority::Foreground };
             let (engine, newest) = (engine.at(priority), Arc::clone(&newest));
             // Spawn a task, which is aborted with the stream. A stalled reader stops polling, so a plain future would
@@ -275,8 +275,8 @@ impl Engine {
                 let to = usize::try_from(end - start).map_or(bytes.len(), |to| to.min(bytes.len()));
                 Ok((start + from as u64, bytes.slice(from..to)))
             }
-        });
-        Ok(ahead::in_order(pieces, Arc::clone(&self.spare_chunks)).boxed())
+        };
+        Ok(ahead::in_order(indices, fetch, Arc::clone(&self.spare_chunks)).boxed())
     }
 
     /// The SM3 digest of an original, from verified chunks. It needs no session, because no byte leaves.
