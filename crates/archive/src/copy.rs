@@ -69,6 +69,8 @@ impl Job for Copier {
         let until = site.settings.bucket_retention_ms.map_or(until, |kept_ms| site.now().plus_ms(kept_ms));
         site.confirm().await?;
         let id = ((site.now().0 / DAY_MS).unsigned_abs(), u64::from_be_bytes(site.host.system.draw()));
+        // Each read holds shards and their chunk, and one chunk is being written.
+        let _memory = site.count_memory(2 * READ_AHEAD + 1);
         let mut upload = site.target.create(&site.names.pack(id, "").name, until).await?;
         let (mut items, mut extents, mut offset_bytes) = (Vec::new(), Vec::<PackExtent>::new(), 0);
         let mut reads = stream::iter(chunks).map(|chunk| read(site, chunk)).buffered(READ_AHEAD).boxed();

@@ -436,6 +436,7 @@ impl Round<'_> {
                 return Ok(part.clone());
             }
         }
+        let _memory = site.count_memory(1);
         let mut upload = site
             .target
             .create(&site.names.part(self.history, self.state.clean, site.host.system.draw()), until)

@@ -19,7 +19,7 @@ use strongroom_custody::{
     item::ITEMS,
     retention::ReasonsToKeep,
 };
-use strongroom_engine::{Snapshot, last_source::FallbackChunkSource};
+use strongroom_engine::{Snapshot, background::Counted, last_source::FallbackChunkSource};
 use strongroom_machine::{StoredChunk, error::broken};
 use strongroom_types::{
     ArchiveSettings, ItemId, Joint, Reason, RecordSeq, Refusal, Rule, UnixMillis, limits, msg,
@@ -30,7 +30,7 @@ use tokio::time::Instant;
 use crate::{
     layout::Names,
     run::ArchivingNode,
-    targets::{Object, Target, trouble},
+    targets::{BUFFERED_BYTES_MAX, Object, Target, trouble},
 };
 
 pub(crate) use strongroom_types::time::DAY_MS;
@@ -158,6 +158,12 @@ impl Site {
 
     pub(crate) fn not_here(&self) -> Refusal {
         trouble(msg!("archive-not-at-place", place = self.settings.place), msg!("hint-archive-bring-back"))
+    }
+
+    /// Counts the writing of one object in the node's memory budget, with the chunks that its writer holds.
+    pub(crate) fn count_memory(&self, chunks: usize) -> Counted {
+        let buffered_bytes = if self.settings.is_bucket() { BUFFERED_BYTES_MAX } else { 0 };
+        self.host.engine.background_memory().count(chunks * limits::CHUNK_BYTES + buffered_bytes)
     }
 
     /// Throttles after a transfer that started at `began`, to keep the configured rate. On a busy node it pauses at

@@ -14,6 +14,8 @@ use bytes::{Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 use strongroom_types::{ArchiveSettings, Cite, Clock, Message, Reason, Refusal, UnixMillis, msg};
 
+pub(crate) use bucket::BUFFERED_BYTES_MAX;
+
 /// A call may stand still for this long. Of the calls to a folder, only reads and writes show progress.
 const SILENCE_MAX: Duration = Duration::from_secs(300);
 /// Objects in one listing.

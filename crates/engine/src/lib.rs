@@ -6,6 +6,7 @@
 //!
 //! The commands that it submits are applied by `strongroom_machine`.
 
+pub mod background;
 mod bag_records;
 pub mod cache;
 pub mod catalog;

@@ -162,6 +162,8 @@ impl Engine {
             return Err(waits());
         }
         let engine = self.at(Priority::Background);
+        // The old shards, the chunk, and the new shards.
+        let _memory = self.background_memory.count(4 * chunk.plain_bytes);
         let Ok(read) = engine.sealed(chunk).await else { return Ok(None) };
         let sealed = SealedChunk::named(chunk.entry.name, read.sealed, read.tag);
         let placed = engine.place_in(&[(id, sealed.clone())], &volume, false).await?;

@@ -6,6 +6,7 @@ use strongroom_types::{Clock, KeyHash, NodeId, Priority, limits};
 use tokio::sync::Semaphore;
 
 use crate::{
+    background::BackgroundMemory,
     cache::OpenVolumeCache,
     catalog::Catalog,
     faults::BadShards,
@@ -79,6 +80,7 @@ pub struct Engine {
     /// One permit for each chunk that meets its policy and stays in memory for its late puts.
     pub(crate) late_chunks: Arc<Semaphore>,
     pub(crate) repair_memory: Arc<crate::repair::memory::Memory>,
+    pub(crate) background_memory: BackgroundMemory,
     /// One permit for each further chunk that a fast read fetches ahead.
     pub(crate) spare_chunks: Arc<Semaphore>,
 }
@@ -114,6 +116,7 @@ impl Engine {
             first_streams: Arc::default(),
             last_source: Arc::default(),
             repair_memory: Arc::default(),
+            background_memory: BackgroundMemory::default(),
             chunks: Permits::fixed(limits::GATEWAY_CHUNKS_IN_FLIGHT),
             streamed_chunks: Permits::paced(limits::GATEWAY_CHUNKS_IN_FLIGHT),
             small_chunks: Permits::paced(limits::GATEWAY_CHUNKS_IN_FLIGHT),
@@ -159,6 +162,11 @@ impl Engine {
     #[must_use]
     pub fn catalog(&self) -> &Arc<dyn Catalog> {
         &self.catalog
+    }
+
+    #[must_use]
+    pub const fn background_memory(&self) -> &BackgroundMemory {
+        &self.background_memory
     }
 
     /// Bad shards that reads have found.

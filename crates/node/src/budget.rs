@@ -2,7 +2,7 @@
 //!
 //! No kind takes more than three quarters, no caller more than half for one kind, and streams leave an eighth to calls.
 //! So stations that upload a backlog block neither a viewing nor an approval. A request that does not fit is refused,
-//! and the client tries another node.
+//! and the client tries another node. Archive copies and re-encoding count too, but leave clients half.
 
 use std::{
     collections::HashMap,
@@ -12,6 +12,7 @@ use std::{
     },
 };
 
+use strongroom_engine::background::BackgroundMemory;
 use strongroom_types::{Cite, KeyHash, Reason, Refusal, limits, msg};
 
 use crate::metrics::OpenStream;
@@ -42,6 +43,7 @@ enum Kind {
 pub(crate) struct Budget {
     shared_bytes: u64,
     upload_bytes: u64,
+    background: BackgroundMemory,
     /// Bytes held per caller and kind. An entry is removed when it drops to zero.
     held: Mutex<HashMap<(KeyHash, Kind), u64>>,
 }
@@ -55,8 +57,12 @@ pub(crate) struct Claim {
 
 impl Budget {
     pub(crate) fn new(budget_bytes: u64, upload_window_bytes: u32) -> Arc<Self> {
+        Self::beside(BackgroundMemory::default(), budget_bytes, upload_window_bytes)
+    }
+
+    pub(crate) fn beside(background: BackgroundMemory, budget_bytes: u64, upload_window_bytes: u32) -> Arc<Self> {
         let upload_bytes = UPLOAD_BYTES + u64::from(upload_window_bytes);
-        Arc::new(Self { shared_bytes: budget_bytes - OWN_BYTES, upload_bytes, held: Mutex::default() })
+        Arc::new(Self { shared_bytes: budget_bytes - OWN_BYTES, upload_bytes, background, held: Mutex::default() })
     }
 
     pub(crate) fn upload(self: &Arc<Self>, caller: KeyHash) -> Result<(Claim, OpenStream), Refusal> {
@@ -104,6 +110,9 @@ impl Claim {
         let of_kind = || held.iter().filter(|((_, other), _)| *other == kind).map(|(_, bytes)| *bytes);
         let (all, alike, own) =
             (held.values().sum::<u64>(), of_kind().sum::<u64>(), held.get(&self.holder).copied().unwrap_or(0));
+        // Background work is never refused, so it may have begun on a full node. It must not take the eighth of calls.
+        let streams: u64 = held.iter().filter(|((_, of), _)| *of != Kind::Call).map(|(_, bytes)| *bytes).sum();
+        let all = all + self.of.background.bytes().min(4 * eighth).min((7 * eighth).saturating_sub(streams));
         let (all_max, alike_max) = (eighth * if kind == Kind::Call { 8 } else { 7 }, 6 * eighth);
         // The second half of a kind's allowance is for callers that stay within an equal share, and for each one's first
         // stream. A call grows as it arrives, so it is judged by what it holds.
@@ -173,6 +182,19 @@ mod tests {
         assert_eq!((others.len(), uploads(&budget, 24).len()), (23, 2));
         let more: Vec<_> = (25..=30).flat_map(|caller| budget.upload(key(caller))).collect();
         assert_eq!((more.len(), uploads(&budget, 31).len()), (6, 1), "two would be over a thirtieth of 48");
+    }
+
+    #[test]
+    fn archive_copies_displace_streams_up_to_half_and_never_a_call() {
+        let background = BackgroundMemory::default();
+        let budget = Budget::beside(background.clone(), DEFAULT_BYTES, 1 << 20);
+        let streams = || [uploads(&budget, 1), uploads(&budget, 2), reads(&budget, 3)];
+        for (copies_mib, admitted) in [(128, [32, 8, 0]), (1000, [24, 0, 0]), (0, [32, 16, 4])] {
+            let _copies = background.count(copies_mib << 20);
+            assert_eq!(streams().each_ref().map(Vec::len), admitted);
+        }
+        let _full = (streams(), background.count(128 << 20));
+        assert!(budget.call(key(1)).received(16 << 20).is_ok());
     }
 
     #[test]

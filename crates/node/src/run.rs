@@ -175,7 +175,8 @@ async fn run_until(config: Config, listeners: Listeners, shutdown: &mut BoxFutur
         jobs.once("metrics", metrics::serve(listener, handle, Arc::clone(&node.ready), stopped.clone()));
     }
 
-    let budget = Budget::new(config.memory_budget_bytes, config.upload_window_bytes);
+    let budget =
+        Budget::beside(node.engine.background_memory().clone(), config.memory_budget_bytes, config.upload_window_bytes);
     let edge = Edge::new(Arc::clone(&node), Arc::clone(&refusals), budget);
     let gate =
         Gate { member: Arc::clone(&node.member), refusals: Arc::clone(&refusals), replica: Some(node.catalog()) };

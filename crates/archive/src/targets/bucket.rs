@@ -13,7 +13,7 @@ use async_trait::async_trait;
 use bytes::{Bytes, BytesMut};
 use rusty_s3::Method;
 use serde::Deserialize;
-use strongroom_types::{ArchiveSettings, Clock, Refusal, UnixMillis, msg};
+use strongroom_types::{ArchiveSettings, Clock, Refusal, UnixMillis, limits, msg};
 use tokio::task::JoinHandle;
 
 use super::{ArchiveReader, LISTED_MAX, Object, Target, Upload, too_many, trouble};
@@ -22,6 +22,8 @@ use request::{Answer, Endpoint, Request, unexpected};
 /// S3 requires at least 5 MiB in every part but the last.
 const PART_BYTES_MIN: usize = 8 << 20;
 const PARTS_AT_ONCE: usize = 2;
+/// The parts under way and the one being filled. A part's last chunk can exceed the minimum.
+pub(crate) const BUFFERED_BYTES_MAX: usize = (PARTS_AT_ONCE + 1) * (PART_BYTES_MIN + limits::CHUNK_BYTES);
 /// The most versions of one name that are listed.
 const VERSIONS_MAX: usize = 10_000;
 
