@@ -141,6 +141,8 @@ pub enum IngestProgress {
     Committed {
         /// Bytes that a later attempt will not send again.
         done_bytes: u64,
+        /// Those and the further bytes that have reached the node.
+        arrived_bytes: u64,
         total_bytes: u64,
     },
     /// Everything is there; the seal and its receipt are under way.

@@ -393,7 +393,8 @@ impl Fake {
             }
             if (bytes.len() as u64).is_multiple_of(COMMIT_BYTES) {
                 upload_of(&mut self.state(), &header.item_id)?.bytes.clone_from(&bytes);
-                let _ = say(Told::Progress(UploadProgress { committed_bytes: bytes.len() as u64 })).await;
+                let _ =
+                    say(Told::Progress(UploadProgress { committed_bytes: bytes.len() as u64, arrived_bytes: 0 })).await;
             }
         }
         upload_of(&mut self.state(), &header.item_id)?.bytes.clone_from(&bytes);

@@ -149,6 +149,32 @@ async fn ingests_a_small_original_once(cluster: &mut Cluster, data: &[u8]) -> By
     first.item_id
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_slow_upload_shows_progress_within_its_first_chunk() {
+    let mut cluster = Cluster::start().await;
+    cluster.serving(0).await;
+    all_healthy(&mut cluster).await;
+    let mut station = IngestServiceClient::new(cluster.channel("station", 0));
+    let original = Some(description("slow.mp4"));
+    let open = OpenUploadRequest { idempotency_key: "slow".to_owned(), original, size_bytes: None };
+    let item_id = station.open_upload(open).await.expect("opened").into_inner().item_id;
+    let pieces = stream::iter(0..200).then(|number| async move {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+        upload_request::Part::Data(UploadData { offset_bytes: number * 1000, data: vec![7; 1000].into() })
+    });
+    let parts = stream::iter([upload_request::Part::Header(UploadHeader { item_id })]).chain(pieces);
+    let requests = parts.map(|part| UploadRequest { part: Some(part) });
+    let mut answers = station.upload(requests).await.expect("accepted").into_inner();
+    loop {
+        if let Some(upload_response::Part::Progress(told)) =
+            answers.message().await.expect("uploads").expect("open").part
+        {
+            assert!(told.committed_bytes == 0 && (1000..200_000).contains(&told.arrived_bytes), "{told:?}");
+            break;
+        }
+    }
+}
+
 async fn ingests_a_large_original_as_a_stream(cluster: &mut Cluster, data: &[u8]) -> Bytes {
     let mut station = IngestServiceClient::new(cluster.channel("station", 1));
     let open = OpenUploadRequest {

@@ -124,7 +124,7 @@ async fn send(
         ..IngestOptions::new(Arc::new(UploadStateFolder::with_seed(entry.seed)))
     };
     let progress = |progress| match progress {
-        IngestProgress::Committed { done_bytes, .. } => spool.note_sent(&entry.id, done_bytes),
+        IngestProgress::Committed { arrived_bytes, .. } => spool.note_sent(&entry.id, arrived_bytes),
         IngestProgress::Hashing { .. } | IngestProgress::Sealing | IngestProgress::Waiting { .. } => {}
     };
     let error = match link.client().ingest_file(&path, &original, &options, &*link.cluster.verify, progress).await {

@@ -207,9 +207,9 @@ impl Grant {
         let options = IngestOptions { patience, ..IngestOptions::new(Arc::new(self.state.station()?)) };
         let bar = globals.output().bar(&about.file_name, 0);
         let progress = |progress: IngestProgress| {
-            if let IngestProgress::Committed { done_bytes, total_bytes } = progress {
+            if let IngestProgress::Committed { arrived_bytes, total_bytes, .. } = progress {
                 bar.set_length(total_bytes);
-                bar.set_position(done_bytes);
+                bar.set_position(arrived_bytes);
             }
         };
         let done = Box::pin(client.ingest_file(&file, &about, &options, &verify, progress)).await;

@@ -231,9 +231,8 @@ impl Run<'_> {
         let ingested = self
             .client
             .ingest_file(file, &original, &self.options, self.verify, |progress| match progress {
-                IngestProgress::Hashing { done_bytes, .. } | IngestProgress::Committed { done_bytes, .. } => {
-                    see(done_bytes);
-                }
+                IngestProgress::Hashing { done_bytes, .. } => see(done_bytes),
+                IngestProgress::Committed { arrived_bytes, .. } => see(arrived_bytes),
                 IngestProgress::Sealing => see(total),
                 IngestProgress::Waiting { reason } => self.tell_waiting(reason),
             })

@@ -185,7 +185,11 @@ impl Ingest<'_> {
             return Err(too_much(from, total).into());
         }
         course.attempts.pause_longest = STREAM_PAUSE_LONGEST;
-        progress(IngestProgress::Committed { done_bytes: open.committed_bytes, total_bytes: total });
+        progress(IngestProgress::Committed {
+            done_bytes: open.committed_bytes,
+            arrived_bytes: from,
+            total_bytes: total,
+        });
         // The node may have more than is committed: the beginning of a chunk, in its memory.
         self.hash_to(from, progress).await?;
         let (item, key) = (open.item, seal_key.clone());
@@ -362,7 +366,7 @@ async fn listen(
     progress: &mut (impl FnMut(IngestProgress) + Send),
 ) -> Result<Listened, IngestError> {
     let (mut moved, mut sent_before) = (Instant::now(), sending.sent_bytes());
-    let mut patience = course.attempts.patience_left();
+    let (mut patience, mut arrived_bytes) = (course.attempts.patience_left(), 0);
     loop {
         let answer = tokio::time::timeout(POLL_INTERVAL, answers.message()).await;
         let sent = sending.sent_bytes();
@@ -382,7 +386,9 @@ async fn listen(
                     if course.note(Reached { committed_bytes: told.committed_bytes, ..course.reached }) {
                         patience = course.attempts.patience_left();
                     }
-                    progress(IngestProgress::Committed { done_bytes: told.committed_bytes, total_bytes: total });
+                    let done_bytes = told.committed_bytes;
+                    arrived_bytes = told.arrived_bytes.clamp(done_bytes.max(arrived_bytes), total);
+                    progress(IngestProgress::Committed { done_bytes, arrived_bytes, total_bytes: total });
                 }
                 Told::Received(received) => return Ok(Listened::Received(received)),
                 Told::Accepted(_) | Told::Sealed(_) => {

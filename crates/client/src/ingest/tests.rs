@@ -194,7 +194,9 @@ async fn a_file_that_changes_while_it_is_read_is_not_sealed_and_its_stream_does_
     let path = write(&running, &bytes);
     let (original, options, client) = (original(), options(&running), running.client());
     let spoil = |progress| {
-        if progress == (IngestProgress::Committed { done_bytes: 2 * MIB, total_bytes: 24 * MIB }) {
+        if progress
+            == (IngestProgress::Committed { done_bytes: 2 * MIB, arrived_bytes: 2 * MIB, total_bytes: 24 * MIB })
+        {
             fs::OpenOptions::new()
                 .append(true)
                 .open(&path)

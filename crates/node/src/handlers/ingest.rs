@@ -36,6 +36,8 @@ pub(super) use small::all_know_batches;
 
 /// The capacity of an upload's response queue. Progress messages are dropped when it is full: more will come.
 const ANSWERS: usize = 8;
+/// Behind a slow line a chunk takes minutes, so the bytes that have arrived are told this often.
+const ARRIVAL_TOLD_EVERY: Duration = Duration::from_secs(1);
 /// The idle timeout of an upload. It is long because one message takes minutes if several uploads share a slow link.
 /// The transport notices a broken connection sooner.
 const SILENCE_MAX: Duration = Duration::from_secs(600);
@@ -238,7 +240,7 @@ async fn receive_all(
     if stream.is_received() {
         return Ok(None);
     }
-    let mut told = stream.committed_bytes();
+    let (mut told, mut told_at) = (stream.committed_bytes(), Instant::now());
     let mut seal = None;
     loop {
         // Only waiting is cancelled, never a push. A message that has arrived is taken before a takeover or a hang-up
@@ -264,9 +266,10 @@ async fn receive_all(
         metrics::bytes_in(data.data.len());
         let pushed = reassuring((caller, answers, told), pin!(stream.push(data.offset_bytes, data.data))).await;
         pushed.map_err(|refusal| status_of(&refusal))?;
-        if stream.committed_bytes() > told {
-            told = stream.committed_bytes();
-            let _ = answers.try_send(Ok(response(Part::Progress(UploadProgress { committed_bytes: told }))));
+        if stream.committed_bytes() > told || told_at.elapsed() >= ARRIVAL_TOLD_EVERY {
+            (told, told_at) = (stream.committed_bytes(), Instant::now());
+            let progress = UploadProgress { committed_bytes: told, arrived_bytes: stream.offset() };
+            let _ = answers.try_send(Ok(response(Part::Progress(progress))));
         }
     }
 }
@@ -282,7 +285,8 @@ async fn reassuring<T>(
             return done;
         }
         if crate::lines::any(node, |line| line.has_uploaded_since(since)) {
-            let _ = answers.try_send(Ok(response(Part::Progress(UploadProgress { committed_bytes }))));
+            let _ =
+                answers.try_send(Ok(response(Part::Progress(UploadProgress { committed_bytes, arrived_bytes: 0 }))));
         }
     }
 }
