@@ -1966,6 +1966,7 @@ context-no-default-identity = the context names no default identity: pass --as N
 context-identity-unknown = the context has no identity { $name }: it has { $identities }
 context-endpoints-empty = endpoints is empty: name the client port of at least one node
 context-default-identity-unknown = default-identity { $name } is not among the identities
+context-district-without-nodes = no node of district { $district } answers, so other districts serve: { $districts }. Check `district` in context.toml
 copy-out-folder-taken = { $path } holds a copy-out of { $request } already: choose an empty folder
 copy-out-folder-locked = another copy-out is writing into { $path }: wait for its end, or choose another folder
 copy-out-file-conflict = { $path } is there already and is not item { $item }: { $detail }

@@ -1945,6 +1945,7 @@ context-no-default-identity = 上下文文件未写明默认身份：请用 --as
 context-identity-unknown = 上下文文件中没有身份 { $name }，现有：{ $identities }
 context-endpoints-empty = endpoints 为空：请写明至少一个节点的客户端口
 context-default-identity-unknown = default-identity { $name } 不在身份之列
+context-district-without-nodes = 机房区域 { $district } 没有节点应答，改由其他机房区域提供服务：{ $districts }。请检查 context.toml 中的 `district`
 copy-out-folder-taken = { $path } 中已有{ $request }的复制输出：请选择空文件夹
 copy-out-folder-locked = 另一次复制输出正在写入 { $path }：请等待其结束，或另选文件夹
 copy-out-file-conflict = { $path } 已存在，且不是资料 { $item }：{ $detail }

@@ -60,6 +60,8 @@ pub struct ClientSettings {
     pub nodes: Option<Arc<Mutex<LearnedAddresses>>>,
     /// Is shown what is about to be signed, and may refuse it.
     pub confirm: Option<ConfirmSigning>,
+    /// Shows a warning about the context. Without it, the warning is logged.
+    pub warn: Option<Arc<dyn Fn(Message) + Send + Sync>>,
     /// Where commands leave word for each other of nodes that do not answer.
     pub state_folder: Option<PathBuf>,
 }
@@ -88,6 +90,7 @@ impl Default for ClientSettings {
             has_succeeded: Arc::default(),
             nodes: None,
             confirm: None,
+            warn: None,
             state_folder: None,
         }
     }
@@ -506,7 +509,11 @@ impl Client {
             let endpoints = self.inner.endpoints.read().unwrap_or_else(PoisonError::into_inner);
             let mut gateways = self.gateways();
             let is_first = gateways.has_to_ask();
-            gateways.note_told(told);
+            match (gateways.note_told(told), &self.inner.settings.warn) {
+                (Some(warning), Some(warn)) => warn(warning),
+                (Some(warning), None) => tracing::warn!("{}", warning.english()),
+                (None, _) => {}
+            }
             // Through another district's node, footage would cross the lines once more. Later turns have their reasons.
             let current = self.preferred.load(Ordering::Relaxed);
             if is_first && let Some(nearer) = gateways.nearer_than(current, &endpoints, self.now()) {

@@ -1,9 +1,9 @@
 //! Which node to ask: one that has not just been silent, and for an upload the next in turn, in the client's own district if it has one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use strongroom_types::{UnixMillis, limits};
+use strongroom_types::{Joint, Message, UnixMillis, limits, msg};
 
 /// A node that gave no answer is asked last for this long.
 const SILENT_MS: i64 = 10 * 60 * 1000;
@@ -70,10 +70,13 @@ impl Gateways {
             .collect()
     }
 
-    pub(crate) fn note_told(&mut self, told: &str) {
-        if self.told.as_deref() != Some(told) {
-            self.told = Some(told.to_owned());
+    /// Returns a warning if the first answer names no node of the own district.
+    pub(crate) fn note_told(&mut self, told: &str) -> Option<Message> {
+        if self.told.as_deref() == Some(told) {
+            return None;
         }
+        let is_first = self.told.replace(told.to_owned()).is_none();
+        self.district.as_deref().filter(|_| is_first).and_then(|own| absence_of(own, told))
     }
 
     pub(crate) fn note_answer(&mut self, address: &str) {
@@ -101,6 +104,17 @@ impl Gateways {
     }
 }
 
+fn absence_of(district: &str, told: &str) -> Option<Message> {
+    let nodes: Vec<_> = told.split(',').filter_map(|one| Some(one.split_once(' ')?.1)).collect();
+    // A full list may have left that district's nodes out.
+    if !(1..limits::NODES_TOLD_MAX).contains(&nodes.len()) || nodes.contains(&district) {
+        return None;
+    }
+    let name = |text: &str| Message::quoted(&*String::from_utf8_lossy(&hex::decode(text).unwrap_or_default()));
+    let districts = Joint::Comma.of(BTreeSet::from_iter(nodes).into_iter().map(name));
+    Some(msg!("context-district-without-nodes", district = name(district), districts))
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
@@ -123,5 +137,17 @@ mod tests {
         ["b:1", "c:1"].iter().for_each(|address| gateways.note_silence(address, NOW));
         assert_eq!(chosen(&mut gateways), [0].into(), "no node has named d");
         assert_eq!([NOW, NOW.plus_ms(SILENT_MS)].map(|now| gateways.first_heard(&endpoints, 1, now)), [3, 1]);
+    }
+
+    #[test]
+    fn a_district_without_nodes_is_warned_of_once() {
+        let mut mistyped = Gateways::new(1, Some("D2"), None);
+        let warning = mistyped.note_told("a:1 6431,b:1 6432,c:1 6432").expect("warns").english();
+        assert!(["D2", "d1", "d2", "context.toml"].iter().all(|word| warning.contains(word)), "{warning}");
+        assert!(mistyped.note_told("a:1 6431").is_none());
+        let full = ["a:1 6431"; limits::NODES_TOLD_MAX].join(",");
+        for (district, told) in [(Some("d2"), "b:1 6432"), (None, "b:1 6432"), (Some("d2"), ""), (Some("d2"), &full)] {
+            assert!(Gateways::new(1, district, None).note_told(told).is_none(), "{district:?} {told}");
+        }
     }
 }

@@ -196,7 +196,9 @@ impl Globals {
         // A context that was named may stand for one node. A station goes on with any.
         let goes_on = self.has_own_context || usual == UsualRole::Station;
         let nodes = goes_on.then(|| Arc::clone(&self.nodes));
+        let output = self.output();
         let settings = ClientSettings {
+            warn: Some(Arc::new(move |warning| output.warn(warning))),
             has_succeeded: Arc::clone(&self.has_succeeded),
             met_trial,
             changed,
@@ -206,7 +208,6 @@ impl Globals {
             ..settings
         };
         let client = Client::connect_with(&context, identity, settings)?.noting(self.gaps.clone());
-        let output = self.output();
         let (end, now) = (client.certificate().facts().not_after, crate::clock::now());
         if output.format == Format::Text && end > now && end.since_ms(now) < RENEW_BEFORE_MS {
             output.warn(msg!("certificate-renewal-due", time = end));

@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.logging.Logger;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.bouncycastle.util.encoders.Hex;
@@ -21,12 +22,15 @@ import org.bouncycastle.util.encoders.Hex;
 final class District {
     /** Every answer names the nodes that take uploads, as "HOST:PORT DISTRICT_IN_HEX", with commas between them. */
     static final String HEADER = "strongroom-gateways";
+    /** A list of this length may have left nodes out. */
+    private static final int NODES_TOLD_MAX = 32;
     /** A node that gave no answer is not preferred for this long. */
     private static final long SILENT_NS = TimeUnit.MINUTES.toNanos(10);
 
     private final Context context;
     private final Map<Integer, Long> silentSinceNs = new ConcurrentHashMap<>();
     private volatile List<Integer> near = Collections.emptyList();
+    private volatile boolean isChecked;
 
     District(Context context) {
         this.context = context;
@@ -38,6 +42,12 @@ final class District {
         }
         List<String> nodes = Arrays.asList(told.split(","));
         String nameHex = Hex.toHexString(context.district.getBytes(UTF_8));
+        boolean isKnown = nodes.stream().anyMatch(one -> one.endsWith(" " + nameHex));
+        if (!isChecked && !isKnown && !told.isEmpty() && nodes.size() < NODES_TOLD_MAX) {
+            Logger.getLogger("strongroom")
+                    .warning("no node of district " + context.district + " answers: check `district` in context.toml");
+        }
+        isChecked = true;
         near = IntStream.range(0, context.endpoints.size())
                 .filter(turn -> nodes.contains(context.endpoints.get(turn) + " " + nameHex))
                 .boxed()
