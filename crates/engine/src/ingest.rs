@@ -5,6 +5,8 @@ mod facts;
 mod small;
 mod stream;
 
+use std::time::Duration;
+
 use minicbor::bytes::ByteVec;
 use strongroom_codec::{
     chunker::PlainChunk,
@@ -33,6 +35,7 @@ use strongroom_types::{
     msg,
     rows::{RowError, encode},
 };
+use tokio::time::Instant;
 
 use crate::{
     catalog::{CallerCommand, Snapshot},
@@ -44,6 +47,9 @@ use crate::{
 
 pub use small::{HashedBytes, SmallOriginal};
 pub use stream::UploadStream;
+
+/// A call waits this long for its turn to open an upload, which is less than a client waits for the answer.
+const TURN_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// The sender's description of an original, given before its bytes.
 #[derive(Clone, Debug)]
@@ -109,10 +115,16 @@ impl Engine {
             Some(Outcome::Done(answer)) => (answer, None),
             // A reused idempotency key is left to `apply`, which records the refusal.
             Some(Outcome::Refused(_)) | None => {
+                let turn = tokio::time::timeout(TURN_WAIT_MAX, self.openings.take(caller_of(&actor))).await;
+                let (_turn, began) = (turn.map_err(|_| no_turn())?, Instant::now());
                 let (key, open) = self.new_item(offered).await?;
                 let drawn = (open.item, key);
                 let command = custody::Command::OpenUpload(open).into();
-                (self.catalog.submit(actor.clone(), command, Some(idempotency)).await?, Some(drawn))
+                let answer = self.catalog.submit(actor.clone(), command, Some(idempotency)).await?;
+                // The time may be that of a line to the leader, which fewer calls would not shorten.
+                let took = began.elapsed();
+                self.openings.pace_over_line(took, took);
+                (answer, Some(drawn))
             }
         };
         match (answer, drawn) {
@@ -260,6 +272,10 @@ pub(crate) fn run_of(epoch: UploadEpoch, first: ChunkIndex, entry: ChunkEntry, p
 
 fn remembered_in(rows: &Snapshot, actor: &Actor, idempotency: &Idempotency) -> Result<Option<Outcome>, Refusal> {
     remembered(&**rows, actor, idempotency).map_err(broken)
+}
+
+fn no_turn() -> Refusal {
+    Refusal::new(Reason::Overloaded, Cite::NONE, msg!("command-queue-full"), msg!("hint-another-node-or-wait"))
 }
 
 const fn caller_of(actor: &Actor) -> Caller {

@@ -27,7 +27,7 @@ const SLOW: Duration = Duration::from_secs(2);
 /// Time on a line counts up to this, which leaves two permits: the line stays busy while a chunk waits for its last shard.
 const ON_LINE_MAX: Duration = Duration::from_millis(1400);
 /// The most callers that a node tells the others of.
-const CALLERS_TOLD_MAX: usize = 64;
+pub(crate) const CALLERS_TOLD_MAX: usize = 64;
 
 /// A client's key; none for the cluster's own work.
 pub(crate) type Caller = Option<KeyHash>;

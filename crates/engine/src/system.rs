@@ -1,6 +1,9 @@
 //! The engine of one node, with the clock and randomness that its use cases work with.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::{BTreeSet, HashMap},
+    sync::Arc,
+};
 
 use strongroom_types::{Clock, KeyHash, NodeId, Priority, limits};
 use tokio::sync::Semaphore;
@@ -13,7 +16,7 @@ use crate::{
     first_streams::FirstStreams,
     health::PeerHealth,
     lines::Lines,
-    permits::{Caller, Permits},
+    permits::{CALLERS_TOLD_MAX, Caller, Permits},
     shards::ShardStores,
     turns::Turns,
 };
@@ -77,6 +80,8 @@ pub struct Engine {
     pub(crate) streamed_chunks: Arc<Permits>,
     /// The same for small originals, whose calls cannot wait for as long as a full chunk may take.
     pub(crate) small_chunks: Arc<Permits>,
+    /// One permit for each upload that is being opened. With short films the metadata is the limit, and not the chunks.
+    pub(crate) openings: Arc<Permits>,
     /// One permit for each chunk that meets its policy and stays in memory for its late puts.
     pub(crate) late_chunks: Arc<Semaphore>,
     pub(crate) repair_memory: Arc<crate::repair::memory::Memory>,
@@ -120,6 +125,7 @@ impl Engine {
             chunks: Permits::fixed(limits::GATEWAY_CHUNKS_IN_FLIGHT),
             streamed_chunks: Permits::paced(limits::GATEWAY_CHUNKS_IN_FLIGHT),
             small_chunks: Permits::paced(limits::GATEWAY_CHUNKS_IN_FLIGHT),
+            openings: Permits::paced(limits::GATEWAY_CHUNKS_IN_FLIGHT),
             late_chunks: Arc::new(Semaphore::new(limits::GATEWAY_LATE_CHUNKS)),
             spare_chunks: Arc::new(Semaphore::new(crate::read::ahead::SPARE_CHUNKS)),
         }
@@ -148,14 +154,16 @@ impl Engine {
         &self.lines
     }
 
-    /// A short tag for each client whose streams are being stored here.
+    /// A short tag for each client whose uploads are being opened or stored here.
     #[must_use]
     pub fn uploaders(&self) -> Vec<u32> {
-        self.streamed_chunks.callers()
+        let tags: BTreeSet<_> = self.streamed_chunks.callers().into_iter().chain(self.openings.callers()).collect();
+        tags.into_iter().take(CALLERS_TOLD_MAX).collect()
     }
 
     /// At how many other nodes each of them uploads. It gets that much less here.
     pub fn set_uploaders_elsewhere(&self, nodes: HashMap<u32, u64>) {
+        self.openings.set_elsewhere(nodes.clone());
         self.streamed_chunks.set_elsewhere(nodes);
     }
 

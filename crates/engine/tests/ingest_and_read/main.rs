@@ -10,6 +10,7 @@ mod moving;
 mod people;
 mod reencoding;
 mod repairing;
+mod shares;
 mod slow_nodes;
 
 use bytes::Bytes;
