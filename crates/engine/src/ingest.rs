@@ -4,6 +4,7 @@
 mod facts;
 mod small;
 mod stream;
+pub(crate) mod unsealed;
 
 use std::time::Duration;
 

@@ -100,7 +100,7 @@ impl Engine {
             let (row, has_slow_node) = (&volume.row, self.has_slow_node(volume));
             return Ok(Placed { volume: row.id, placement_epoch: row.placement_epoch, shards, has_slow_node, on_line });
         }
-        // The shards that did become durable stay on their disks, and the seal does not erase them. Clear the cache of
+        // The shards that did become durable stay on their disks until the item is erased. Clear the cache of
         // open volumes, so that the next attempt chooses from current ones.
         self.volumes.forget();
         let count = durable.iter().filter(|durable| **durable).count();

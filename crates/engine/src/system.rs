@@ -73,6 +73,7 @@ pub struct Engine {
     pub(crate) turns: Arc<Turns>,
     pub(crate) checks: Arc<crate::loss::Checks>,
     pub(crate) first_streams: Arc<FirstStreams>,
+    pub(crate) unsealed: Arc<crate::ingest::unsealed::Unsealed>,
     pub(crate) last_source: Arc<std::sync::OnceLock<Arc<dyn crate::last_source::FallbackChunkSource>>>,
     /// One permit for each chunk in memory for an upload, read, check or recovery.
     pub(crate) chunks: Arc<Permits>,
@@ -119,6 +120,7 @@ impl Engine {
             turns: Arc::default(),
             checks: Arc::default(),
             first_streams: Arc::default(),
+            unsealed: Arc::default(),
             last_source: Arc::default(),
             repair_memory: Arc::default(),
             background_memory: BackgroundMemory::default(),

@@ -71,6 +71,7 @@
 //!
 //! Version 7:
 //!
+//! - The shards of a small original that was not sealed are erased.
 //! - A restriction is known by its record alone, and classes and triggers add up. What earlier rules overwrote is restored.
 //! - The cluster ties a companion to every film that fits any camera, name and time that either has had, whatever its sender said.
 //! - A camera's seal restricts what is filed under it later, and outlasts a report of its loss.
@@ -478,6 +479,12 @@ impl Rules {
     /// Whether the node that receives a file completes its description, unless the sender has looked into it.
     #[must_use]
     pub const fn completes_descriptions(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether a node may have the shards of small originals erased that it could not seal.
+    #[must_use]
+    pub const fn abandons_originals(self) -> bool {
         self.0 >= 7
     }
 

@@ -190,6 +190,8 @@ impl Name {
             | Self::ReportStation | Self::NoteSm3 => return None,
             // It fills a page that the next tick would fill.
             Self::FillIndex => return None,
+            // It touches only ids that no item or upload has.
+            Self::AbandonOriginals => return None,
             // They only admit or stop uploads.
             Self::ResumeUpload | Self::SetQuota | Self::NoteRoom | Self::FinishTakeover => return None,
             // They account for what is already erased or handed out.

@@ -584,6 +584,7 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
         // Most of what nodes do for an archive is housekeeping.
         (Command::NoteArchive(_), _) => records.len().min(1),
         (Command::Tick(_) | Command::FillIndex(_), _) => records.len(),
+        (Command::AbandonOriginals(_), Answer::Expired(count)) => usize::from(*count > 0),
         (Command::ExpireUploads(_), Answer::Expired(count)) => usize::try_from(*count).expect("few"),
         // Besides the disposal, one refusal of each item that dropped out.
         (Command::ExecuteDisposal(_), Answer::Disposal(row)) => {
@@ -732,7 +733,7 @@ fn act_of(command: &Command) -> Act {
         Command::AddDevice(_) => Act::DeviceAdd,
         Command::Tick(_) | Command::FillIndex(_) => Act::ClockTick,
         Command::NoteRefusal(note) => note.act,
-        Command::ExpireUploads(_) => Act::UploadExpire,
+        Command::ExpireUploads(_) | Command::AbandonOriginals(_) => Act::UploadExpire,
         Command::ProposeDisposal(_) | Command::ProposeSeries(_) => Act::DisposalPropose,
         Command::CarryOutSeries(_) => Act::DisposalCarryOut,
         Command::SetQuota(_) => Act::QuotaSet,

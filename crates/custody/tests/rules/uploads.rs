@@ -225,6 +225,19 @@ fn an_end_fits_whatever_came_before_it() {
 }
 
 #[test]
+fn g1_a_node_abandons_only_ids_that_nothing_has_and_nothing_gets_them_afterwards() {
+    let mut cluster = opened();
+    let abandon = || Command::from(upload::AbandonOriginals { items: vec![item(1), item(2)], unit: id("U1") });
+    cluster.refused("station", abandon(), Reason::RoleNotAllowed);
+    assert_eq!(cluster.by_node(abandon()), Ok(Answer::Expired(1)));
+    let record = cluster.last_record();
+    assert_eq!((&record.items[..], record.number(Fact::EraseCount)), (&[item(2)][..], Some(1)));
+    assert_eq!(cluster.by_node(abandon()), Ok(Answer::Expired(0)));
+    assert!(cluster.upload(1).is_some());
+    cluster.refused("station", Command::OpenUpload(open(2, "U1")), Reason::OriginalImmutable);
+}
+
+#[test]
 fn an_upload_expires_after_seven_days_without_progress_and_not_before() {
     let mut cluster = opened();
     let expire = |cluster: &mut Cluster| cluster.by_node(Command::ExpireUploads(ExpireUploads { limit: 10 }));

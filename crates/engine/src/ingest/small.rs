@@ -8,6 +8,8 @@
 //! Each original has its own key, command, record and idempotency key, so the rules know nothing of batches. The shards
 //! are durable before the commands are submitted: a crash leaves whole items, or shards that no manifest names.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use futures::future::join_all;
 use strongroom_codec::{
@@ -35,7 +37,7 @@ use strongroom_types::{
     rows::Rows,
 };
 
-use super::{AnnouncedDigests, OfferedOriginal, SealedItem, caller_of, run_of, sealed};
+use super::{AnnouncedDigests, OfferedOriginal, SealedItem, caller_of, run_of, sealed, unsealed::Writing};
 use crate::{
     catalog::CallerCommand,
     loss::ItemCheckResult,
@@ -233,7 +235,8 @@ impl Engine {
             return Vec::new();
         }
         let (mut commands, mut placed) = (Vec::new(), Vec::new());
-        for draft in self.place_small(actor, drafts).await {
+        let mut writing = Writing { engine: self, items: BTreeMap::new() };
+        for draft in self.place_small(actor, drafts, &mut writing).await {
             placed.push(draft.map(|Draft { seal, idempotency, .. }| {
                 commands.push(CallerCommand {
                     actor: actor.clone(),
@@ -243,15 +246,27 @@ impl Engine {
             }));
         }
         let mut answers = self.catalog.submit_all(commands).await.into_iter();
-        placed
+        let outcomes: Vec<_> = placed
             .into_iter()
             .map(|placed| placed.and_then(|()| sealed(answers.next().expect("each command has an answer")?)))
-            .collect()
+            .collect();
+        for sealed in outcomes.iter().flatten() {
+            writing.items.remove(&sealed.item);
+        }
+        outcomes
     }
 
     /// Encrypts and writes each draft's chunk, and names it in the draft's command.
-    async fn place_small(&self, actor: &Actor, drafts: Vec<Draft>) -> Vec<Result<Draft, Refusal>> {
+    async fn place_small(
+        &self,
+        actor: &Actor,
+        drafts: Vec<Draft>,
+        writing: &mut Writing<'_>,
+    ) -> Vec<Result<Draft, Refusal>> {
         let _permits = [self.small_chunks.take(caller_of(actor)).await, self.chunks.take(caller_of(actor)).await];
+        writing
+            .items
+            .extend(drafts.iter().map(|draft| (draft.seal.open.item, draft.seal.open.description.unit.clone())));
         let bytes = drafts.iter().map(|draft| draft.bytes.data.len()).sum();
         let (chunks, drafts): (Vec<_>, _) =
             off_the_runtime(bytes, || (drafts.iter().map(Draft::chunk).collect(), drafts)).await;

@@ -1,4 +1,5 @@
-//! Once an hour the leader proposes to expire uploads without progress; which ones is decided in `apply`.
+//! Once an hour the leader proposes to expire uploads without progress; which ones is decided in `apply`. Every node
+//! has the shards erased that its failed small uploads have left.
 
 use std::{sync::Arc, time::Duration};
 
@@ -10,8 +11,22 @@ use crate::node::Node;
 const INTERVAL: Duration = Duration::from_secs(3600);
 /// The most uploads that one command expires.
 const LIMIT: u32 = 500;
+const UNSEALED_INTERVAL: Duration = Duration::from_secs(60);
 
 pub(super) async fn run(node: Arc<Node>) {
+    tokio::join!(expire(&node), erase_unsealed(&node));
+}
+
+async fn erase_unsealed(node: &Node) {
+    loop {
+        tokio::time::sleep(UNSEALED_INTERVAL).await;
+        if let Err(refusal) = node.engine.erase_unsealed().await {
+            tracing::info!(error = %refusal, "the shards of failed uploads wait for their erasure");
+        }
+    }
+}
+
+async fn expire(node: &Node) {
     loop {
         tokio::time::sleep(INTERVAL).await;
         if !node.leads() {
