@@ -9,7 +9,9 @@ import subprocess
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
+from urllib.parse import quote
 
+ROOT = Path(__file__).resolve().parents[2]
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 SOURCES = f"""\
 deb [signed-by={KEYRING}] http://deb.debian.org/debian bookworm main
@@ -45,6 +47,14 @@ class Component:
     version: str
     licence: str
     source: str
+    # The package URL, by which scanners look it up.
+    purl: str
+    # The package URL of what it is compiled into; empty if a package holds it as a file.
+    within: str = ""
+
+
+def purl(kind: str, name: str, version: str) -> str:
+    return f"pkg:{kind}/{quote(name, safe='')}" + (f"@{quote(version, safe=':')}" if version else "")
 
 
 def output(*command: str | Path, cwd: Path | None = None) -> str:
@@ -65,6 +75,17 @@ def put_text(text: str, target: Path, mode: int = 0o644) -> None:
     target.parent.mkdir(parents=True, exist_ok=True)
     target.write_text(text)
     target.chmod(mode)
+
+
+def described(package: Path, copyright: Path) -> Component:
+    fields = "${Package} ${Version} ${Architecture} ${source:Package} ${source:Version}"
+    shown = output("dpkg-deb", "--show", "--showformat", fields, package)
+    name, version, architecture, source, source_version = shown.split()
+    named = sorted(set(re.findall(r"^License: *(\S.*?) *$", copyright.read_text(errors="replace"), re.M)))
+    licence = "; ".join(named) or f"see licences/{name}/copyright"
+    # Debian's advisories name the source package.
+    url = f"{purl('deb/debian', name, version)}?arch={architecture}&distro=debian-12&upstream={quote(source)}"
+    return Component(name, version, licence, f"Debian 12: apt-get source {source}={source_version}", url)
 
 
 class Debian:
@@ -154,14 +175,10 @@ class Debian:
         """Copies the copyright file of each package that was used since the last call, and lists these packages."""
         components = []
         for package in sorted(self.used):
-            fields = "${Package} ${Version} ${source:Package} ${source:Version}"
-            shown = output("dpkg-deb", "--show", "--showformat", fields, package)
-            name, version, source, source_version = shown.split()
+            name = package.name.split("_")[0]
             copyright = self.copyright_of(name, package)
             put(copyright, licences / name / "copyright")
-            named = sorted(set(re.findall(r"^License: *(\S.*?) *$", copyright.read_text(errors="replace"), re.M)))
-            licence = "; ".join(named) or f"see licences/{name}/copyright"
-            components.append(Component(name, version, licence, f"Debian 12: apt-get source {source}={source_version}"))
+            components.append(described(package, copyright))
         # The copyright files refer to these texts.
         shutil.copytree("/usr/share/common-licenses", licences / "common-licenses")
         self.used.clear()

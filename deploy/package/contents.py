@@ -2,26 +2,19 @@
 
 import csv
 import gzip
-import json
 import os
 import re
-from dataclasses import astuple
 from pathlib import Path
 
-from carried import Component, Debian, output, put, put_text
+import compiled
+from carried import ROOT, Component, Debian, output, put, put_text
 
-ROOT = Path(__file__).resolve().parents[2]
 TOOLS = ["ffmpeg", "ffprobe", "genisoimage", "pdfinfo", "pdftoppm", "fc-list"]
 COMPLETIONS = {
     "strongroom.bash": "bash-completion/completions/strongroom",
     "_strongroom": "zsh/vendor-completions/_strongroom",
     "strongroom.fish": "fish/vendor_completions.d/strongroom.fish",
 }
-# Linked into every program that we build.
-RUNTIMES = [
-    ("Rust standard library", "MIT OR Apache-2.0", "rustc"),
-    ("libstdc++ and libgcc", "GPL-3.0-or-later WITH GCC-exception-3.1", os.environ.get("TARGET_CC", "cc")),
-]
 
 
 def program(binary: Path, run: list[str | Path], target: str, debian: Debian, usr: Path) -> list[Component]:
@@ -47,25 +40,10 @@ def program(binary: Path, run: list[str | Path], target: str, debian: Debian, us
     manual(doc)
     put(ROOT / "LICENSE", doc / "copyright")
 
-    tools = ROOT / "scripts/tools.sh"
-    typst = Path(output(tools, "typst-for", target).strip()) / "bin/typst"
+    typst = Path(output(ROOT / "scripts/tools.sh", "typst-for", target).strip()) / "bin/typst"
     debian.carry([typst], usr / "lib/strongroom", "typesetter")
-    typst_licences = Path(output(tools, "typst-licences").strip())
-    for file in typst_licences.rglob("*"):
-        if file.is_file():
-            put(file, doc / "licences/typst" / file.relative_to(typst_licences))
-    version = typst_licences.parent.name.removeprefix("typst-")
-    components = [Component("typst", version, "Apache-2.0, and those in licences/typst", "crates.io: typst-cli")]
-    # Only conda-forge's build comes with this list.
-    for listing in typst_licences.glob("THIRDPARTY.yml"):
-        rows = re.findall(r"_name: (.*)\n.*_version: (.*)\n(?:.*\n)?.* license: (.*)", listing.read_text())
-        components += [Component(name, version, licence, "crates.io, in Typst") for name, version, licence in rows]
-    for version in set(re.findall(rb"OpenSSL (3\.\d+\.\d+) \d", typst.read_bytes())):
-        components.append(Component("OpenSSL", version.decode(), "Apache-2.0", "crates.io: openssl-src, in Typst"))
-    for name, licence, compiler in RUNTIMES:
-        version = re.findall(r"\d+\.\d+\.\d+", output(compiler, "--version"))[0]
-        components.append(Component(name, version, licence, "the compiler"))
-    components += [*crates(target, doc / "licences"), *debian.account(doc / "licences")]
+    components = compiled.program(target, doc / "licences") + compiled.typst(typst, doc / "licences/typst")
+    components += debian.account(doc / "licences")
     return listed(components, doc / "components.csv")
 
 
@@ -90,23 +68,8 @@ def manual(doc: Path) -> None:
                     put(file, doc / file.relative_to(ROOT), 0o755 if os.access(file, os.X_OK) else 0o644)
 
 
-def crates(target: str, licences: Path) -> list[Component]:
-    """The crates that the program is compiled from. Their licence files are copied, also those of C code in them."""
-    tree = ["cargo", "tree", "--locked", "--package=strongroom", "--edges=normal", "--prefix=none", "--target", target]
-    used = {tuple(line.split()[:2]) for line in output(*tree, cwd=ROOT).splitlines()}
-    metadata = output("cargo", "metadata", "--locked", "--format-version=1", "--filter-platform", target, cwd=ROOT)
-    components = []
-    for crate in json.loads(metadata)["packages"]:
-        name, version, folder = crate["name"], crate["version"], Path(crate["manifest_path"]).parent
-        if crate["source"] and (name, f"v{version}") in used:
-            components.append(Component(name, version, crate["license"] or "see its licence file", "crates.io"))
-            for file in (file for depth in ["*", "*/*", "*/*/*"] for file in folder.glob(depth)):
-                if file.is_file() and re.match(r"licen[cs]e|copying|copyright|notice", file.name, re.I):
-                    put(file, licences / f"{name}-{version}" / file.relative_to(folder))
-    return components
-
-
 def listed(components: list[Component], path: Path) -> list[Component]:
+    rows = sorted({(it.name, it.version, it.licence, it.source) for it in components})
     with path.open("w", newline="") as file:
-        csv.writer(file).writerows([("name", "version", "licence", "source"), *map(astuple, sorted(components))])
+        csv.writer(file).writerows([("name", "version", "licence", "source"), *rows])
     return components

@@ -13,12 +13,12 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import contents
-from carried import Debian, needed, output, put, put_text
+from carried import ROOT, Debian, needed, output, put, put_text
 
 DEBIAN_NAMES = {"x86_64": "amd64", "aarch64": "arm64"}
 # What a build under scripts/cross.sh may ask of a system, by the prefix of its symbols' versions.
 NEWEST = {"GLIBC": (2, 28), "GCC": (7, 0, 0)}
-SERVICES = " ".join(sorted(unit.name for unit in contents.ROOT.glob("deploy/*.service")))
+SERVICES = " ".join(sorted(unit.name for unit in ROOT.glob("deploy/*.service")))
 INSTALLED = (Path(__file__).parent / "installed.sh").read_text()
 # Keys and footage stay, whatever becomes of the package.
 STOP = f"if [ -d /run/systemd/system ]; then systemctl stop {SERVICES} || true; fi"
@@ -136,7 +136,7 @@ def tarball(packages: list[Package], folder: Path) -> None:
     top.mkdir()
     for package in packages:
         output("cp", "-al", f"{package.tree}/usr/.", top)
-    for unit in contents.ROOT.glob("deploy/*.service"):
+    for unit in ROOT.glob("deploy/*.service"):
         put(unit, top / "lib/systemd/system" / unit.name)
     put_text(f"#!/bin/sh\nset -e\n{INSTALLED}", top / "share/strongroom/add-users", 0o755)
     file = folder / f"{top.name}-{first.architecture}.tar.gz"
@@ -178,7 +178,7 @@ def main() -> None:
                 package.rpm(folder)
         if arguments.bundle:
             tarball(packages, folder)
-            contents.listed(list(set(components)), folder / f"components-{architecture}.csv")
+            contents.listed(components, folder / f"components-{architecture}.csv")
             files = sorted(file for file in folder.iterdir() if file.name != "SHA256SUMS")
             sums = (f"{hashlib.sha256(file.read_bytes()).hexdigest()}  {file.name}\n" for file in files)
             put_text("".join(sums), folder / "SHA256SUMS")
