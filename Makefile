@@ -68,6 +68,8 @@ test-rest: ## the other tests of CI, with Chromium, ffmpeg, MinIO, Java and more
 	@scripts/bootstrap.sh --test
 	scripts/declared-test.sh
 	scripts/parts-test.sh
+	$(NEXTEST) --no-run
+	tests/package/run.sh "$(CARGO_TARGET_DIR)/debug/strongroom"
 	$(NEXTEST) $(call REST,$(WANTED) and not $(SLOW)); $(KEEP_DURATIONS)
 
 test-all: test test-rest ## both, as CI runs them
@@ -205,6 +207,7 @@ installed: root deb ## the package on a minimal Debian 12: demo, form, disc and 
 
 machines: root bundle ## the life of a cluster, from the package to a restore, on machines that are namespaces; as root
 	@scripts/bootstrap.sh --machines
+	tests/package/run.sh "$(RELEASE)/strongroom" "$(DIST)"
 	tests/machines/founding.sh "$(DIST)"/strongroom_*_$$(dpkg --print-architecture).deb
 	tests/machines/deploy.sh "$(DIST)"
 	tests/machines/restore.sh "$(DIST)"

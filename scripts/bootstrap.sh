@@ -174,6 +174,9 @@ if needs test; then
     has_artifact com/fasterxml/jackson/dataformat/jackson-dataformat-cbor || missing+=(libjackson2-dataformat-cbor)
 fi
 if needs forms && ! has python3; then missing+=(python3); fi
+if needs test || needs machines; then
+    if ! has gpg || ! has gpg-agent || ! has gpgv; then missing+=(gpg gpg-agent gpgv); fi
+fi
 if needs dist; then
     if ! has rpmbuild; then missing+=(rpm); fi
     if ! has qemu-aarch64; then missing+=(qemu-user); fi
@@ -194,7 +197,7 @@ if needs machines; then
     if ! has sudo; then missing+=(sudo); fi
     if ! has ssh; then missing+=(openssh-client); fi
     if ! compgen -G '/usr/lib/*/libwrap.so.0' >/dev/null; then missing+=(libwrap0); fi
-    if ! has python3; then missing+=(python3); fi
+    if ! python3 -c 'import ensurepip, venv' 2>/dev/null; then missing+=(python3-venv); fi
     if ! has pdftotext; then missing+=(poppler-utils); fi
 fi
 if needs station && ! has qemu-system-x86_64; then missing+=(qemu-system-x86); fi

@@ -11,6 +11,7 @@
 #   scripts/tools.sh promtool                             the one on PATH, else Debian's, whose package would start a server
 #   scripts/tools.sh sshd | qemu-user-static              Debian's, unpacked, because their packages change the whole machine
 #   scripts/tools.sh python-client                        a virtual environment with tests/clients/requirements.txt
+#   scripts/tools.sh cyclonedx                            one with tests/package/requirements.txt
 #   scripts/tools.sh oidc-provider                        npm's, as a second OpenID provider
 #   scripts/tools.sh java-8                               conda-forge's JDK 8, and Debian's Jackson compiled for it
 #   scripts/tools.sh linters                              shellcheck, and what scripts/lint/ pins from PyPI and npm
@@ -146,12 +147,13 @@ licences_of_crates() {
     cp "$1/typst-assets-${versions[typst]}"/{LICENSE,NOTICE} "$1/"
 }
 
-python_client() {
-    local folder requirements=../tests/clients/requirements.txt
-    folder=$cache/python-client-$(cksum <"$requirements" | cut -d' ' -f1)
+# python_tools NAME REQUIREMENTS PURPOSE
+python_tools() {
+    local folder requirements=$2
+    folder=$cache/$1-$(cksum <"$requirements" | cut -d' ' -f1)
     lock "$folder"
     if [ ! -e "$folder/complete" ] || ! runs "$folder/bin/python"; then
-        say "installing the tools of the Python package"
+        say "installing $3"
         rm -rf "$folder"
         python3 -m venv "$folder" >&2
         "$folder/bin/pip" install --quiet --disable-pip-version-check --requirement "$requirements" >&2
@@ -238,12 +240,13 @@ case "${1:-}" in
     promtool) promtool ;;
     sshd) unpacked openssh-server ;;
     qemu-user-static) unpacked "$1" ;;
-    python-client) python_client ;;
+    python-client) python_tools "$1" ../tests/clients/requirements.txt "the tools of the Python package" ;;
+    cyclonedx) python_tools "$1" ../tests/package/requirements.txt "the validator of CycloneDX" ;;
     oidc-provider) oidc_provider ;;
     java-8) java_8 ;;
     linters) linters ;;
     *)
-        say "usage: scripts/tools.sh [--no-compile] typst | cargo-nextest | cargo-deny | typst-for TARGET | ffmpeg VERSION | typst-licences | minio-server | promtool | sshd | qemu-user-static | python-client | oidc-provider | java-8 | linters"
+        say "usage: scripts/tools.sh [--no-compile] typst | cargo-nextest | cargo-deny | typst-for TARGET | ffmpeg VERSION | typst-licences | minio-server | promtool | sshd | qemu-user-static | python-client | cyclonedx | oidc-provider | java-8 | linters"
         exit 2
         ;;
 esac

@@ -2,7 +2,6 @@
 """Packs a built binary. `make deb` and `make dist` run this; deploy/README.md says what the files are."""
 
 import argparse
-import hashlib
 import os
 import platform
 import re
@@ -13,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import contents
+import papers
 from carried import ROOT, Debian, needed, output, put, put_text
 
 DEBIAN_NAMES = {"x86_64": "amd64", "aarch64": "arm64"}
@@ -147,7 +147,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", type=Path)
     parser.add_argument("folder", type=Path)
-    parser.add_argument("--bundle", action="store_true", help="also the tools, rpm, a tarball and checksums")
+    parser.add_argument("--bundle", action="store_true", help="also the tools, rpm, a tarball and the papers")
     arguments = parser.parse_args()
     binary, folder = arguments.binary.resolve(strict=True), arguments.folder.resolve()
     architecture = os.environ.get("CROSS_ARCHITECTURE", platform.machine())
@@ -167,10 +167,10 @@ def main() -> None:
     with tempfile.TemporaryDirectory(dir=folder.parent) as work:
         packages = [Package("strongroom", line, architecture, Path(work, "program"), asks)]
         target = f"{architecture}-unknown-linux-gnu"
-        components = contents.program(binary, run, target, debian, packages[0].tree / "usr")
+        components = {"strongroom": contents.program(binary, run, target, debian, packages[0].tree / "usr")}
         if arguments.bundle:
             packages.append(Package("strongroom-tools", line, architecture, Path(work, "tools"), {}))
-            components += contents.tools(debian, packages[1].tree / "usr")
+            components["strongroom-tools"] = contents.tools(debian, packages[1].tree / "usr")
         for package in packages:
             print(f"packing {package.name} for {architecture}", file=sys.stderr)
             package.deb(folder)
@@ -178,10 +178,12 @@ def main() -> None:
                 package.rpm(folder)
         if arguments.bundle:
             tarball(packages, folder)
-            contents.listed(components, folder / f"components-{architecture}.csv")
-            files = sorted(file for file in folder.iterdir() if file.name != "SHA256SUMS")
-            sums = (f"{hashlib.sha256(file.read_bytes()).hexdigest()}  {file.name}\n" for file in files)
-            put_text("".join(sums), folder / "SHA256SUMS")
+            contents.listed(sum(components.values(), []), folder / f"components-{architecture}.csv")
+            papers.put_json(papers.bill(line, architecture, components), folder / f"components-{architecture}.cdx.json")
+            # It is the same for every architecture, and an emulated binary cannot start its nodes.
+            if architecture == platform.machine():
+                papers.put_json(papers.openapi(binary), folder / "openapi.json")
+            papers.put_checksums(folder)
 
 
 if __name__ == "__main__":
