@@ -1068,6 +1068,7 @@ inbox-steps =
     .dock-cameras = Have the cameras docked
     .confirm-visits = Confirm and label your recordings
     .confirm-matches = Say which matter recordings belong to
+    .correct-camera = Sign the corrected camera of item
 
 ## inspection
 
@@ -1167,6 +1168,9 @@ item-which-restriction = The restriction to lift
 item-restrict-reaches = It also restricts the rest of the recording:
 item-classify = Classify
 item-correct-times-or-type = Correct times or type
+item-correct-camera = Correct the camera
+item-camera-that-recorded = Number of the camera that recorded it
+item-correct-camera-help = It is filed under camera { $device }. Legal and the head must both sign. It then counts for whoever had the camera that you name, and holds on either camera cover it. To confirm a disputed camera, name the present one.
 item-add-to-activity = Add to an activity
 item-correct-term = Correct a term
 item-propose-disposal = Propose disposal
@@ -2067,7 +2071,7 @@ upload-print-list-of-receipts = Print the list of receipts
 upload-receipt-mismatch = The receipt is not of this file: tell the operators
 upload-in-quarantine-ask-custodian = in quarantine: ask the custodian
 upload-not-labelled = not labelled: do it on the item's page
-upload-named-for-other-camera = Its name has the number of another camera than you chose. If you chose the wrong one, tell the custodian.
+upload-named-for-other-camera = Its name has the number of another camera than you chose. If you chose the wrong one, ask the legal office to correct it.
 upload-sent-by = Sent by
 upload-no-files-uploaded-yet = No files were uploaded yet.
 upload-list-of-receipts = List of receipts

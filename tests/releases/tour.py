@@ -374,6 +374,9 @@ def since_3cae7d9() -> None:
         *[f"--as legal item restrict {item} --kind {kind} --reason x" for kind in ["non-duty", "personal-information"]],
     ]:
         run(line)
+    if has("item correct-camera"):
+        for office in ["legal", "head"]:
+            run(f"--as {office} item correct-camera {item} --to D1 --reason x")
     run(f"--as legal item show {item}", name="item show restricted")
     run(f"--as legal item unrestrict {item} --kind non-duty --reason x")
     run("hold place T --authority x --reason x --text 张三", name="hold place --text")

@@ -162,7 +162,7 @@ def play(
         world.start()
         world.must("security", "unit add U3 --name v --profile dev")
         if "move" in subcommands(binary, "device"):
-            in_world(units.play)
+            in_world(partial(units.play, corrects_cameras="correct-camera" in subcommands(binary, "item")))
         each(partial(begin, script=script))
         for is_of_world, group in itertools.groupby(script, lambda step: step.life is None):
             steps = list(group)

@@ -37,7 +37,7 @@ class Camera:
         require(filed == wanted, "each recording is one item, under the unit that held the camera", f"{filed} {wanted}")
 
 
-def play(world: World) -> None:
+def play(world: World, corrects_cameras: bool) -> None:
     """It comes first in a world, while the cameras' clocks are right. Its items then share the world's fate."""
     away, home = Station(world, "d", "U3"), world.stations["a"]
     cameras = [Camera(world, f"X{unit}", unit) for unit in OTHER]
@@ -61,6 +61,8 @@ def play(world: World) -> None:
     finally:
         away.kill()
     refile(world, cameras[0])
+    if corrects_cameras:
+        mistake_camera(world, *cameras)
 
 
 def refile(world: World, camera: Camera) -> None:
@@ -78,3 +80,14 @@ def refile(world: World, camera: Camera) -> None:
     camera.films[film] = unit
     camera.check()
     require(not world.look("legal", "item misfiled"), "refiled footage is not listed")
+
+
+def mistake_camera(world: World, own: Camera, other: Camera) -> None:
+    """Its last film is given to the other camera, and then back."""
+    item = next(row["item"] for row in own.rows() if row["sha256"] == list(own.films)[-1].sha256)
+    for camera in (other, own):
+        for who in ("legal", "head"):
+            require(all(row["item"] != item for row in camera.rows()), "a camera is corrected only by two offices")
+            line = f"item correct-camera {item} --to {camera.name} --reason r"
+            world.must(who, line, lang="zh" if who == "head" else "en")
+    own.check()

@@ -27,6 +27,7 @@ loosening_calls! {
     ClassifyItem: catalog::ClassifyItemRequest;
     ReleaseQuarantine: catalog::ReleaseQuarantineRequest;
     RefileItems: catalog::RefileItemsRequest;
+    CorrectCamera: catalog::CorrectCameraRequest;
     ReleaseHold: hold::ReleaseHoldRequest;
     ProposeCorrection: correction::ProposeCorrectionRequest;
     ApproveCorrection: correction::ApproveCorrectionRequest;

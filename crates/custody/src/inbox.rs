@@ -95,6 +95,7 @@ const LISTS: &[(&str, Act, List)] = &[
     ("requests", Act::RequestShow, decisions::requests),
     ("holds", Act::HoldRelease, decisions::holds),
     ("corrections", Act::CorrectionApprove, decisions::corrections),
+    ("corrections", Act::ItemCorrectCamera, decisions::cameras),
     ("disposals", Act::DisposalShow, decisions::disposals),
     ("removals", Act::DisposalShow, decisions::removals),
     ("proposals", Act::ProfileWithdraw, decisions::proposals),

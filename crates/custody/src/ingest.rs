@@ -1,5 +1,6 @@
 //! How originals come in.
 
+pub mod camera;
 mod derivation;
 pub mod label;
 pub mod quarantine;

@@ -772,7 +772,7 @@ declare! {
            signed by own_text;
     /// Sees the bytes of a removed item again.
     469 SecretSighted "secret.sighted" [];
-    /// Files items under the camera whose number they were sealed with.
+    /// Files items under the camera whose number they were sealed with, or that two people have named.
     470 ItemRefile "item.refile" [];
     /// Gives a device to another unit.
     517 DeviceMove "device.move" [Custodian]
@@ -803,6 +803,12 @@ declare! {
            call catalog::CorrectItemRequest {
                item = item_id, start = recorded_start_unix_ms, end = recorded_end_unix_ms, media_type, reason,
                blanks,
+           };
+    /// Takes one of the two steps that correct the camera of items.
+    526 ItemCorrectCamera "item.correct-camera" [Legal Head]
+        => 522 ingest::camera::{CorrectCamera, sign} since 7 about [items ..BATCH_ITEMS_MAX, Device device] answers signed
+           signs catalog::CorrectCameraRequest {
+               device: DeviceId = device_id, items: Vec<ItemId> = item_ids as "item", reason: String,
            };
     /// A recording that is an item has come again under another name or time.
     421 ItemRepeat "item.repeat" [];

@@ -4,7 +4,7 @@ const ACT = { seal: 4, voters: 185, restore: 247, keys: 273, package: 341, witne
 const FACT = { size: 1, sha256: 3, device: 4, unit: 5, name: 6, request: 13, bags: 25, digest: 29, cluster: 30, trial: 31,
   finding: 33, start: 7, sealedAt: 35, policy: 38, form: 39, receiver: 91, mediaType: 214, bag: 340, derivedFrom: 360, method: 361 };
 // The highest numbers that this page's release knows. Later releases number on from there.
-const NEWEST = { act: 525, fact: 514 };
+const NEWEST = { act: 526, fact: 514 };
 const RECORD_FIELDS = 7, STAMP_FIELDS = 3;
 const EVIDENCE = ["record", "salt", "leaf", "tlog_proof", "tlog_policy"];
 

@@ -65,5 +65,6 @@ named! {
         59 ReplacePerson = "replace-person",
         60 ConfirmMatches = "confirm-matches",
         61 DecideRestriction = "decide-restriction",
+        62 CorrectCamera = "correct-camera",
     }
 }

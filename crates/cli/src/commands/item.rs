@@ -113,6 +113,7 @@ pub(crate) enum Item {
     },
     Misfiled(refile::Misfiled),
     Refile(refile::Refile),
+    CorrectCamera(refile::CorrectCamera),
     #[command(hide = true)]
     Delete {
         item: ItemId,
@@ -155,6 +156,7 @@ impl Item {
             Self::Due(due) => return due.show(globals, &client).await,
             Self::Misfiled(misfiled) => return misfiled.show(globals, &client).await,
             Self::Refile(refile) => return refile.sign(globals, &client).await,
+            Self::CorrectCamera(correct) => return correct.sign(globals, &client).await,
             Self::Uploads => return find::uploads(globals, &client).await,
             Self::Explain { item } => return explain(globals, &client, item).await,
             Self::History { item } => return history(globals, &client, item).await,

@@ -168,7 +168,7 @@ fn title(v: &PageRequest, entry: &InboxEntry) -> String {
     // An item is known by the end of its id.
     let subject = subject
         .get(26..)
-        .filter(|_| [Kind::BurnDisc, Kind::DecideRestriction].iter().any(|it| it.name() == kind))
+        .filter(|_| [Kind::BurnDisc, Kind::DecideRestriction, Kind::CorrectCamera].iter().any(|it| it.name() == kind))
         .unwrap_or(subject);
     let (known, step) = (Kind::from_name(kind), pages::inbox_step(v.lang, kind));
     if known == Some(Kind::ReadNotice) {
@@ -207,6 +207,7 @@ fn if_left(v: &PageRequest, kind: Kind) -> Option<&'static str> {
         (Kind::ReleaseHold, "inbox-unsigned-hold-stands"),
         (Kind::ResumeDisposal, "inbox-unsigned-disposal-stays-frozen"),
         (Kind::ApproveCorrection, "inbox-unsigned-nothing-changes"),
+        (Kind::CorrectCamera, "inbox-unsigned-nothing-changes"),
         (Kind::ApproveUnits, "inbox-unsigned-nothing-changes"),
         (Kind::ApproveDisposal, "inbox-unsigned-items-are-kept"),
         (Kind::ApproveRemoval, "inbox-unsigned-items-stay-here"),
@@ -249,6 +250,7 @@ fn address(entry: &InboxEntry) -> Option<String> {
         Kind::LabelItems if !entry.subject.is_empty() => format!("/reports/counted?figure=unlabelled&month={id}"),
         Kind::LabelItems => "/items?mark=unlabelled".to_owned(),
         Kind::DecideRestriction => format!("/items/{id}"),
+        Kind::CorrectCamera => crate::url::address(&format!("/items/{id}/camera"), &[("device", &entry.text)]),
         Kind::BurnDisc => format!("/items/{id}/disc"),
         Kind::Help | Kind::ReadAnswer => format!("/help/{id}"),
         Kind::TendMachines | Kind::ChangeDisk => "/health".to_owned(),

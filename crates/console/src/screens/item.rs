@@ -35,6 +35,7 @@ routes! {
     Form "/items/{item}/withdraw" [ItemWithdraw] change::withdraw;
     Form "/items/{item}/classify" [ItemClassify] change::classify;
     Form "/items/{item}/correct" [ItemCorrect] change::correct;
+    Form "/items/{item}/camera" [ItemCorrectCamera] change::camera;
 }
 
 /// The newest records that are shown without being asked for.
@@ -250,6 +251,7 @@ fn actions(v: &PageRequest, item: &Item) -> Markup {
         .when(!item.restriction.is_empty(), |it| it.more(&own("unrestrict"), v.t("item-end-restriction")))
         .more(&own("classify"), v.t("item-classify"))
         .more(&own("correct"), v.t("item-correct-times-or-type"))
+        .more(&own("camera"), v.t("item-correct-camera"))
         .more(&with("/activities/attach"), v.t("item-add-to-activity"))
         .more(&with("/lists/new"), v.t("ui-give-for-review"))
         .more(&with("/inspections/target"), v.t("ui-inspect"))

@@ -45,6 +45,7 @@ pub(crate) enum Number {
     FormerClosures = 67,
     FormerCards = 68,
     PastConfirmations = 69,
+    CameraCorrectionsBegun = 70,
 }
 
 pub(crate) struct Subtable<K, V> {

@@ -29,7 +29,7 @@ const STRAYS: Table<(DeviceId, ItemId), ItemId> = Table::new(198, "items_by_unkn
 const TO_REFILE: Table<DeviceId, (DeviceId, Option<ItemId>)> = Table::new(199, "numbers_to_refile");
 
 /// An item is filed under no more cameras than this.
-const FILINGS_MAX: usize = 16;
+pub(crate) const FILINGS_MAX: usize = 16;
 
 /// The device that a sender means: itself if it is registered, and else the one that has it as a number.
 pub(crate) fn meant(rows: &dyn Rows, said: &DeviceId) -> Result<DeviceId, RowError> {
@@ -101,21 +101,7 @@ fn refile(decision: &mut Decision<'_>, (number, device): (&DeviceId, &DeviceId),
         if is_filed || meant(rows, sealed_with(&item))? != *device {
             continue;
         }
-        let content = |item: &ItemRow| recording::content(&item.description, &item.original);
-        index::remove(rows, *id, &item);
-        if let Some(digest) = content(&item)
-            && RECORDINGS.read(rows, &digest)? == Some(*id)
-        {
-            RECORDINGS.remove(rows, &digest);
-        }
-        item.filed_before.push(std::mem::replace(&mut item.description.device, device.clone()));
-        ITEMS.write(rows, id, &item);
-        index::add(rows, *id, &item);
-        if let Some(digest) = content(&item)
-            && RECORDINGS.read(rows, &digest)?.is_none()
-        {
-            RECORDINGS.write(rows, &digest, id);
-        }
+        file_under(rows, (*id, &mut item), device)?;
         let times = activity::times(rows, *id)?.remembering(decision.rules, &item.description);
         let user = history::holder_at(rows, device, times.corrected(item.description.recorded_start))?;
         ITEM_TIMES.write(rows, id, &ItemTimesRow { user: user.filter(|_| !item.description.is_taken_over()), ..times });
@@ -136,6 +122,30 @@ fn refile(decision: &mut Decision<'_>, (number, device): (&DeviceId, &DeviceId),
     }
     if decision.rules.ties_by_every_name() {
         gone.into_iter().try_for_each(|id| ties::file_gone(decision, id, Some(device)))?;
+    }
+    Ok(())
+}
+
+/// Gives an item another camera, and rewrites the indexes that do not follow by themselves.
+pub(crate) fn file_under(
+    rows: &mut dyn Rows,
+    (id, item): (ItemId, &mut ItemRow),
+    device: &DeviceId,
+) -> Result<(), RowError> {
+    let content = |item: &ItemRow| recording::content(&item.description, &item.original);
+    index::remove(rows, id, item);
+    if let Some(digest) = content(item)
+        && RECORDINGS.read(rows, &digest)? == Some(id)
+    {
+        RECORDINGS.remove(rows, &digest);
+    }
+    item.filed_before.push(std::mem::replace(&mut item.description.device, device.clone()));
+    ITEMS.write(rows, &id, item);
+    index::add(rows, id, item);
+    if let Some(digest) = content(item)
+        && RECORDINGS.read(rows, &digest)?.is_none()
+    {
+        RECORDINGS.write(rows, &digest, &id);
     }
     Ok(())
 }

@@ -13,7 +13,10 @@ use crate::{
         removal::{ExecuteRemoval, REMOVALS, RemovalState, RemovalStep, StepRemoval},
     },
     inbox::{Desk, Entry, LIST_COST_MAX, TYPED, name_in},
-    ingest::quarantine::{ReleaseQuarantine, first_release},
+    ingest::{
+        camera::{self, CorrectCamera},
+        quarantine::{ReleaseQuarantine, first_release},
+    },
     item::{
         ITEMS,
         loss::{self, OPEN_LOSSES},
@@ -179,6 +182,18 @@ pub(super) fn corrections(desk: &mut Desk<'_>) -> Result<(), Stop> {
             return Ok(());
         }
         desk.try_step(entry, ApproveCorrection { correction: row.id }.into())
+    })
+}
+
+pub(super) fn cameras(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.each(&camera::BEGUN.table, &camera::BEGUN.number, |desk, _, (item, device, first)| {
+        if !two_person::counts(desk.rows, &first, desk.now)? || ITEMS.read(desk.rows, &item)?.is_none() {
+            return Ok(());
+        }
+        let entry = Entry::new(Kind::CorrectCamera, &item).begun(&first.by, first.at, first.seq);
+        let (due, roles) = (Some(first.at.plus_ms(limits::SECOND_STEP_MS)), others(Act::ItemCorrectCamera, first.role));
+        let entry = Entry { text: device.to_string(), due, roles, ..entry };
+        desk.try_step(entry, CorrectCamera { device, items: vec![item], reason: TYPED.to_owned() }.into())
     })
 }
 

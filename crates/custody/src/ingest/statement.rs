@@ -34,7 +34,7 @@ use crate::{
 /// Most corrections of one item, and most other names and times.
 const STATEMENTS_MAX: usize = 16;
 const LENGTH_MS_MAX: i64 = 7 * 24 * 3600 * 1000;
-const CORRECTED: &str = "FACTS_CORRECTED";
+pub(super) const CORRECTED: &str = "FACTS_CORRECTED";
 
 /// Corrects what an item was sealed as.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]

@@ -116,6 +116,7 @@ fn withdraw(decision: &mut Decision<'_>, row: &SignedDecisionRow, reason: String
             Ok(())
         }
         Act::RefilingSign => crate::ingest::refiling::disown(decision.rows, seq),
+        Act::ItemCorrectCamera => crate::ingest::camera::disown(decision.rows, seq),
         Act::TakeoverBackdate => crate::ingest::takeover::disown(decision, &row.subject, seq),
         Act::SsoAdmit | Act::SsoLink | Act::SsoConfirm => sign_on::disown(decision.rows, seq),
         Act::HoldRelease => hold::keep(decision, &subject(row)?, seq),

@@ -179,6 +179,8 @@ impl Name {
             | Self::ConfirmPasskey | Self::RevokePasskey => return None,
             // Matters here name their officers without a registered card.
             Self::SetCard => return None,
+            // The diary takes a file's camera from its recording. `rules/cameras/corrected.rs` tests what it must keep.
+            Self::CorrectCamera => return None,
             // It takes back a leave that waits for its date, and people here leave at once.
             Self::StayPrincipal => return None,
             // They explain missing footage.

@@ -1,6 +1,7 @@
 //! Whose footage it is: cameras at other units' stations, cameras that move, and footage that is refiled.
 
 mod across;
+pub(crate) mod corrected;
 
 use strongroom_custody::{
     Answer, Command, Fact,

@@ -667,6 +667,7 @@ fn split_followed<'a>(command: &Command, records: &'a [Record]) -> (&'a [Record]
             Act::ItemRestrict | Act::ItemClassify,
         )
         | (Command::NumberDevice(_), Act::ItemRefile)
+        | (Command::CorrectCamera(_), Act::ItemRefile | Act::ItemRestrict)
         | (Command::RefileItems(_), Act::RefilingApply)
         | (Command::ExecuteDisposal(_) | Command::ExecuteRemoval(_), Act::UploadExpire)
         | (Command::ReplacePerson(_), Act::DisposalReplace) => index > 0,
@@ -947,6 +948,7 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         Command::FileStatement(file) => vec![file.item],
         Command::FilePaper(file) => vec![file.form],
         Command::RefileItems(refile) => refile.items.iter().take(limits::BATCH_ITEMS_MAX).copied().collect(),
+        Command::CorrectCamera(says) => says.items.iter().take(limits::BATCH_ITEMS_MAX).copied().collect(),
         Command::GiveList(give) => give.items.clone(),
         Command::AnswerDoubts(answer) => answer.items.iter().take(limits::BATCH_ITEMS_MAX).copied().collect(),
         Command::EnterConsequence(enter) => match enter.about {

@@ -234,6 +234,7 @@ pub(crate) fn written_out() -> Vec<Command> {
             reason: "8 hours late".to_owned(),
         }),
         crate::cameras::refile(&[8], "U2"),
+        crate::cameras::corrected::to("D1", &[8]),
         Command::ReleaseQuarantine(ReleaseQuarantine { item: item(8), reason: "ours".to_owned() }),
         Command::OpenCase(OpenCase {
             case: id("城罚〔2026〕1号"), unit: id("U1"), title: "占道经营".to_owned()

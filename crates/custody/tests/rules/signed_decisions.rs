@@ -94,6 +94,7 @@ fn what_is_signed_is_what_ends_retention_opens_footage_or_says_who_may() {
         Act::CaseArchive,
         Act::QuarantineRelease,
         Act::RefilingSign,
+        Act::ItemCorrectCamera,
         Act::OrphanAdopt,
         Act::OrphanDispose,
         Act::WitnessSet,

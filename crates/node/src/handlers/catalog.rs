@@ -75,6 +75,7 @@ service! { catalog_service_server::CatalogService, caller, asked;
     unrestrict_item(UnrestrictItemRequest) => unrestrict(caller, asked).await?;
     classify_item(ClassifyItemRequest) records classification(asked)?;
     list_misfiled(ListMisfiledRequest) => caller.look(Act::RefilingList, asked, super::refiling::list).await?;
+    correct_camera(CorrectCameraRequest) => super::refiling::correct_camera(caller, asked).await?;
     refile_items(RefileItemsRequest) => super::refiling::sign(caller, asked).await?;
     release_quarantine(ReleaseQuarantineRequest) => {
         let item = item_id(&asked.item_id)?;

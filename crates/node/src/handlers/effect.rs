@@ -56,6 +56,7 @@ async fn command_of(caller: &Caller, head: &Request<()>, call: Call) -> Option<C
         Call::ClassifyItem(asked) => drop(edge.classify_item(within(head, &slot, asked)).await),
         Call::ReleaseQuarantine(asked) => drop(edge.release_quarantine(within(head, &slot, asked)).await),
         Call::RefileItems(asked) => drop(edge.refile_items(within(head, &slot, asked)).await),
+        Call::CorrectCamera(asked) => drop(edge.correct_camera(within(head, &slot, asked)).await),
         Call::ReleaseHold(asked) => drop(edge.release_hold(within(head, &slot, asked)).await),
         Call::ProposeCorrection(asked) => drop(edge.propose_correction(within(head, &slot, asked)).await),
         Call::ApproveCorrection(asked) => drop(edge.approve_correction(within(head, &slot, asked)).await),

@@ -1,4 +1,5 @@
-//! Footage that is filed under the wrong unit. The rules are in `custody::field::owner` and `custody::ingest::refiling`.
+//! Footage that is filed under the wrong unit or camera. The rules are in `custody::field::owner`,
+//! `custody::ingest::refiling` and `custody::ingest::camera`.
 
 use strongroom_custody::{
     Answer,
@@ -16,6 +17,15 @@ pub(super) async fn sign(caller: Caller, asked: RefileItemsRequest) -> Result<Re
     let items = asked.item_ids.iter().map(|id| convert::fixed("item_ids", id)).collect::<Result<_, _>>()?;
     match caller.submit(RefileItems { to, items, reason: asked.reason }).await? {
         Answer::Signed(seq, refiled) => Ok(RefileItemsResponse { record_seq: seq.0, refiled }),
+        other => Err(unexpected(&other)),
+    }
+}
+
+pub(super) async fn correct_camera(caller: Caller, asked: CorrectCameraRequest) -> Result<CorrectCameraResponse, Stop> {
+    let device = convert::parsed("device_id", &asked.device_id)?;
+    let items = asked.item_ids.iter().map(|id| convert::fixed("item_ids", id)).collect::<Result<_, _>>()?;
+    match caller.submit(CorrectCamera { device, items, reason: asked.reason }).await? {
+        Answer::Signed(seq, corrected) => Ok(CorrectCameraResponse { record_seq: seq.0, corrected }),
         other => Err(unexpected(&other)),
     }
 }

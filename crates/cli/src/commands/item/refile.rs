@@ -1,13 +1,13 @@
-//! `strongroom item misfiled` and `item refile`: footage that is filed under the wrong unit.
+//! `strongroom item misfiled`, `item refile` and `item correct-camera`: footage under the wrong unit or camera.
 
 use clap::Args;
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::{cell, columns, fields};
-use strongroom_proto::catalog::{ListMisfiledRequest, MisfiledItem, RefileItemsRequest};
+use strongroom_proto::catalog::{CorrectCameraRequest, ListMisfiledRequest, MisfiledItem, RefileItemsRequest};
 use strongroom_proto::request;
 use strongroom_terminal::session::Globals;
 use strongroom_terminal::shown;
-use strongroom_types::{ItemId, UnitId, msg};
+use strongroom_types::{DeviceId, ItemId, UnitId, msg};
 
 use crate::effect;
 
@@ -23,6 +23,16 @@ pub(crate) struct Refile {
     items: Vec<ItemId>,
     #[arg(long, value_name = "UNIT")]
     to: UnitId,
+    #[arg(long, value_name = "TEXT")]
+    reason: String,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct CorrectCamera {
+    #[arg(required = true, value_name = "ITEM")]
+    items: Vec<ItemId>,
+    #[arg(long, value_name = "DEVICE")]
+    to: DeviceId,
     #[arg(long, value_name = "TEXT")]
     reason: String,
 }
@@ -43,6 +53,17 @@ impl Refile {
             request!(RefileItemsRequest { to_unit_id: &self.to, item_ids: &self.items[..], reason: self.reason });
         let answer = effect::decide(globals, client, request).await?;
         let state = if answer.refiled { msg!("refiling-done", unit = self.to) } else { msg!("refiling-waits") };
+        globals.output().answer(&answer, fields![record: cell::record(answer.record_seq), state])
+    }
+}
+
+impl CorrectCamera {
+    pub(super) async fn sign(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
+        let request =
+            request!(CorrectCameraRequest { device_id: &self.to, item_ids: &self.items[..], reason: self.reason });
+        let answer = effect::decide(globals, client, request).await?;
+        let state =
+            if answer.corrected { msg!("camera-correction-done", device = self.to) } else { msg!("refiling-waits") };
         globals.output().answer(&answer, fields![record: cell::record(answer.record_seq), state])
     }
 }

@@ -3,8 +3,8 @@
 use maud::html;
 use strongroom_profile::words::{DISC, Of};
 use strongroom_proto::catalog::{
-    ClassifyItemRequest, CorrectItemRequest, ExtendItemRequest, Item, LabelItemRequest, RestrictItemRequest,
-    TriggerItemRequest, UnrestrictItemRequest, WithdrawItemRequest,
+    ClassifyItemRequest, CorrectCameraRequest, CorrectItemRequest, ExtendItemRequest, Item, LabelItemRequest,
+    RestrictItemRequest, TriggerItemRequest, UnrestrictItemRequest, WithdrawItemRequest,
 };
 use strongroom_proto::request;
 
@@ -13,6 +13,7 @@ use crate::form::{Field, Form};
 use crate::page_request::PageRequest;
 use crate::parts::{self, Tone, effect, item_address};
 use crate::reply::{Answer, Page};
+use crate::sign::Signing;
 use crate::time;
 use crate::words::t;
 
@@ -196,6 +197,19 @@ pub(super) async fn correct(v: &PageRequest) -> Answer {
         ..Default::default()
     };
     v.submit(request, &item_address(&item.item_id)).await
+}
+
+pub(super) async fn camera(v: &PageRequest) -> Answer {
+    let (item, title) = (entry(v).await?, v.t("item-correct-camera"));
+    form(v, &item, title)
+        .about(t!(v, "item-correct-camera-help", device = item.device_id.as_str()))
+        .field(Field::text("device", v.t("item-camera-that-recorded")))
+        .field(Field::reason(v))
+        .button(v.t("ui-go-on-to-sign"))
+        .filled(v)?;
+    let (device_id, item_ids, reason) = (v.text("device"), vec![item.item_id.clone()], v.text("reason"));
+    let request = CorrectCameraRequest { device_id, item_ids, reason, ..Default::default() };
+    Signing::new(title, item_address(&item.item_id)).effect_of(&request).submit(v, request).await
 }
 
 fn form(v: &PageRequest, item: &Item, title: &str) -> Form {

@@ -106,6 +106,13 @@ fn second_step(rows: &dyn Rows, first: &Command, answer: &Answer) -> Result<Opti
             }
             (!items.is_empty()).then(|| RefileItems { items, ..says.clone() }.into())
         }
+        (Command::CorrectCamera(says), _) => {
+            let mut items = Vec::new();
+            for id in &says.items {
+                items.extend(strongroom_custody::ingest::camera::is_begun(rows, *id)?.then_some(*id));
+            }
+            (!items.is_empty()).then(|| CorrectCamera { items, ..says.clone() }.into())
+        }
         _ => None,
     })
 }

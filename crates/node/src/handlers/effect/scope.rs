@@ -35,6 +35,7 @@ pub(super) fn of<'a>(look: &ReadContext<'a>, command: &Command) -> Result<Scope<
             says.items.iter().try_for_each(|item| concerned.item(*item))?;
             scope.receiver = Some(says.to.clone());
         }
+        Command::CorrectCamera(says) => says.items.iter().try_for_each(|item| concerned.item(*item))?,
         Command::ReleaseHold(says) => concerned.hold(&hold::read(rows, &says.hold)?)?,
         Command::ArchiveCase(says) => concerned.case(&says.case)?,
         Command::OfferCase(says) => scope.transfer(&says.case, says.to.clone())?,

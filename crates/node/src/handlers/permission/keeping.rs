@@ -13,7 +13,7 @@ use strongroom_custody::{
         correction::Mistake,
         hold::{self, HoldScope},
     },
-    registers::freeze,
+    registers::{equipment::DEVICES, freeze},
     rulebook::in_force::newest_profile,
 };
 use strongroom_profile::Profile;
@@ -27,6 +27,8 @@ use crate::handlers::{disposal::visible, prelude::*};
 
 /// The last millisecond of the year 9999 in Beijing: no term ends later.
 const LATEST: UnixMillis = UnixMillis(253_402_271_999_999);
+
+const CAMERAS_TRIED: usize = 16;
 
 pub(super) const DRAFTS: Drafts = &[
     (Act::ItemExtend, |it| it.each(|item| ExtendItem { item, until: LATEST, reason: typed_text() })),
@@ -49,6 +51,14 @@ pub(super) const DRAFTS: Drafts = &[
     (Act::ItemCorrect, |it| {
         let (start, end) = (Some(it.now), Some(it.now));
         it.each(|item| CorrectItem { item, start, end, media_type: None, blanks: None, reason: typed_text() })
+    }),
+    (Act::ItemCorrectCamera, |it| {
+        // Any other camera will do, so only the item is judged.
+        let about = item::sealed(it.rows, it.item()?)?.description;
+        let cameras = DEVICES.scan(it.rows, &(), None, CAMERAS_TRIED)?.into_iter().map(|(_, row)| row.id);
+        any(cameras.chain([about.device]), |device| {
+            it.decide(CorrectCamera { device, items: it.items()?, reason: typed_text() })
+        })
     }),
     (Act::ItemWithdraw, |it| it.each(|item| WithdrawItem { item, reason: typed_text() })),
     (Act::QuarantineRelease, |it| it.each(|item| ReleaseQuarantine { item, reason: typed_text() })),

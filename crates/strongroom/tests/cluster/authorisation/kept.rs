@@ -8,8 +8,8 @@ use strongroom_proto::case::{
     ListTransfersRequest, Outcome, ShowCaseRequest,
 };
 use strongroom_proto::catalog::{
-    ClassifyItemRequest, ListMisfiledRequest, RefileItemsRequest, ReleaseQuarantineRequest, RestrictItemRequest,
-    TriggerItemRequest, UnrestrictItemRequest,
+    ClassifyItemRequest, CorrectCameraRequest, ListMisfiledRequest, RefileItemsRequest, ReleaseQuarantineRequest,
+    RestrictItemRequest, TriggerItemRequest, UnrestrictItemRequest,
 };
 use strongroom_proto::correction::{
     ApproveCorrectionRequest, ListCorrectionsRequest, Mark, Mistake, PlanOutagesRequest, ProposeCorrectionRequest,
@@ -76,6 +76,14 @@ fn of_items() -> Vec<Call> {
             to_unit_id: "U1".to_owned(),
             item_ids: vec![NOTHING],
             reason: why(),
+        }),
+        row("/strongroom.catalog.v1.CatalogService/CorrectCamera", Act::ItemCorrectCamera, |key| {
+            CorrectCameraRequest {
+                idempotency_key: key,
+                device_id: "D1".to_owned(),
+                item_ids: vec![NOTHING],
+                reason: why(),
+            }
         }),
         row("/strongroom.catalog.v1.CatalogService/ReleaseQuarantine", Act::QuarantineRelease, |key| {
             ReleaseQuarantineRequest { idempotency_key: key, item_id: NOTHING, reason: why() }
