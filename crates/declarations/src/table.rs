@@ -776,8 +776,9 @@ declare! {
     470 ItemRefile "item.refile" [];
     /// Gives a device to another unit.
     517 DeviceMove "device.move" [Custodian]
-        => 514 field::device_move::{MoveDevice, give} since 6 about [Device device, ToUnit to]
-           call device::MoveDeviceRequest { device = device_id, to = to_unit_id, reason };
+        => 514 field::device_move::{MoveDevice, give}
+           since {give => Rules(if give.since.is_some() { 7 } else { 6 })} about [Device device, ToUnit to]
+           call device::MoveDeviceRequest { device = device_id, to = to_unit_id, reason, since = since_unix_ms };
     /// Lists footage that is not filed under the unit which had its camera.
     518 RefilingList "refiling.list" [Custodian UnitHead Legal Head Inspector Auditor];
     /// Takes one of the two steps that file it there.

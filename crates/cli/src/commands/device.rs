@@ -141,6 +141,8 @@ pub(crate) enum Device {
         to: UnitId,
         #[arg(long, value_name = "TEXT")]
         reason: String,
+        #[arg(long, value_parser = strongroom_terminal::parse::moment, value_name = "TIME")]
+        since: Option<UnixMillis>,
     },
     Correct {
         device: DeviceId,
@@ -331,8 +333,9 @@ impl Device {
                 let request = request!(NumberDeviceRequest { device_id: &device, numbers });
                 (device, client.ask(request).await?.record_seq)
             }
-            Self::Move { device, to, reason } => {
-                let request = request!(MoveDeviceRequest { device_id: &device, to_unit_id: to, reason });
+            Self::Move { device, to, reason, since } => {
+                let request =
+                    request!(MoveDeviceRequest { device_id: &device, to_unit_id: to, reason, since_unix_ms: since });
                 (device, client.ask(request).await?.record_seq)
             }
             Self::Correct { device, entry, field, value, reason } => {

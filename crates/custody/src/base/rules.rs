@@ -94,7 +94,7 @@
 //! - No request opens a secret that a compared certificate calls removed, also once its quarantine is released.
 //! - A node completes the description of a file that its sender has not looked into. A name that begins with another camera's number is a finding.
 //! - A time that a recording of unknown length or time may cover is counted apart from gaps. Dark and silent stretches can be corrected.
-//! - Two people correct the camera of an item.
+//! - Two people correct the camera of an item. A camera's move can be backdated.
 //! - A person's card can be added or replaced. A replaced card still names its holder in matters.
 //! - A lost slot is rebuilt behind the line that has least to carry.
 //!

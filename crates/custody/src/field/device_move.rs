@@ -1,13 +1,15 @@
 //! A device moves to another unit 调拨. What it has recorded so far stays the old unit's, also if it is still on the card.
+//!
+//! A backdated move leaves what is sealed where it is. Two people refile that, see [`crate::ingest::refiling`].
 
 use strongroom_profile::{act::Act, topic::Topic};
-use strongroom_types::{DeviceId, PrincipalId, RecordSeq, Refusal, UnitId, msg};
+use strongroom_types::{DeviceId, PrincipalId, RecordSeq, Refusal, UnitId, UnixMillis, msg};
 
 use crate::{
-    base::{check::check_reason, step::Stop},
+    base::{check::check_reason, record::Fact, step::Stop},
     field::{
         device::{self, row::DeviceLocation, units},
-        keeper, notice_list,
+        keeper, notice_list, owner,
     },
     registers::{access, decision::Decision, unit},
     rulebook::in_force,
@@ -24,11 +26,14 @@ pub struct MoveDevice {
     pub to: UnitId,
     #[n(2)]
     pub reason: String,
+    /// When it changed hands, if that was before now.
+    #[n(3)]
+    pub since: Option<UnixMillis>,
 }
 
 /// The custodian gives the device away, and the head of its new unit is told.
 pub(crate) fn give(decision: &mut Decision<'_>, command: &MoveDevice) -> Result<RecordSeq, Stop> {
-    let (custodian, MoveDevice { device: id, to, reason }) = (decision.authorize(Act::DeviceMove)?, command);
+    let (custodian, MoveDevice { device: id, to, reason, since }) = (decision.authorize(Act::DeviceMove)?, command);
     check_reason(reason)?;
     let (device, mut row) = device::own(decision, &custodian, id)?;
     let rows = &*decision.rows;
@@ -43,8 +48,16 @@ pub(crate) fn give(decision: &mut Decision<'_>, command: &MoveDevice) -> Result<
             msg!("hint-no-action-needed")
         );
     }
-    if units::moves(rows, id)?.len() >= MOVES_MAX {
+    let moves = units::moves(rows, id)?;
+    if moves.len() >= MOVES_MAX {
         return Err(Refusal::invalid(msg!("device-too-many-moves", max = MOVES_MAX)).into());
+    }
+    if let Some(since) = since {
+        let earliest = moves.last().map_or(owner::registered_at(rows, id)?, units::Move::at);
+        if !(earliest..=decision.wall).contains(since) {
+            let message = msg!("device-move-time-invalid", device = id, time = *since, earliest);
+            refuse!(InvalidArgument, &rule, message, msg!("hint-give-time-of-move"));
+        }
     }
     let works_there =
         |person: &PrincipalId| access::principal(rows, person).map(|row| row.is_some_and(|row| row.covers(to)));
@@ -61,8 +74,9 @@ pub(crate) fn give(decision: &mut Decision<'_>, command: &MoveDevice) -> Result<
         row.custodian = None;
         device::write(decision.rows, id, &row);
     }
-    let facts = facts!(..device::facts(id, &device), ToUnit = to, ReasonGiven = reason);
-    units::change(decision, device, to, Some(custodian.id))?;
+    let mut facts = facts!(..device::facts(id, &device), ToUnit = to, ReasonGiven = reason);
+    facts.extend(Fact::From.optional(*since));
+    units::change(decision, device, to, Some(custodian.id), *since)?;
     notice_list::give(decision, to, "DEVICE_RECEIVED", None, Some(id))?;
     Ok(decision.record(Act::DeviceMove, &rule, Vec::new(), facts))
 }

@@ -107,7 +107,8 @@ impl OwningUnitFinder {
     }
 
     /// Every unit whose holds and minimum cover an item: those that it was filed under, and those that had its camera at
-    /// any of the times that it has shown. So misfiled footage is safe before anybody has found it.
+    /// any of the times that it has shown. So misfiled footage is safe before anybody has found it. A backdated move takes
+    /// no unit away, because one custodian enters it.
     pub(crate) fn ever(
         &self,
         rows: &(impl Rows + ?Sized),
@@ -121,9 +122,11 @@ impl OwningUnitFinder {
                 units.extend(camera.units().cloned());
             }
             for at in times {
+                units.extend(camera.units_shown_for(rows, item.sealed_at.min(*at))?);
                 units.extend(by_time(rows, &camera, &item.description, Some(*at), item.sealed_at)?);
                 if camera.has_moved() && *at < earliest(rows, device)? {
                     units.extend(by_time(rows, &camera, &item.description, None, item.sealed_at)?);
+                    units.extend(camera.units_shown_for(rows, item.sealed_at)?);
                 }
             }
         }
@@ -135,7 +138,7 @@ impl OwningUnitFinder {
         if !known.contains_key(id) {
             known.insert(id.clone(), Camera::read(rows, id)?);
         }
-        Ok(known[id].clone().map(|camera| camera.before(item.seq)))
+        Ok(known[id].clone().map(|camera| camera.before(item.seq, item.sealed_at)))
     }
 }
 
@@ -184,7 +187,7 @@ fn started(
 }
 
 /// Early clusters registered devices without an entry.
-fn registered_at(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<UnixMillis, RowError> {
+pub(super) fn registered_at(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<UnixMillis, RowError> {
     let first = DEVICE_ENTRIES.read(rows, &(id.clone(), 0))?;
     Ok(first.filter(|entry| entry.what == DeviceEvent::Registered).map_or(UnixMillis(0), |entry| entry.at))
 }

@@ -371,7 +371,7 @@ fn move_named(
         MovedThing::Device(id) => {
             let Some(device) = DEVICES.read(decision.rows, id)? else { return Ok(None) };
             if ends(decision.rows, &device.unit)? {
-                device::units::change(decision, device, to, None)?;
+                device::units::change(decision, device, to, None, None)?;
             }
         }
         MovedThing::Person(_) => {}

@@ -68,7 +68,11 @@ fn repeat(cluster: &mut Cluster, upload: u8, start: UnixMillis) {
 }
 
 fn give(to: &str) -> Command {
-    MoveDevice { device: id("D1"), to: id(to), reason: "调拨".to_owned() }.into()
+    MoveDevice { device: id("D1"), to: id(to), reason: "调拨".to_owned(), since: None }.into()
+}
+
+fn gave(to: &str, since: UnixMillis) -> Command {
+    MoveDevice { device: id("D1"), to: id(to), reason: "补录调拨".to_owned(), since: Some(since) }.into()
 }
 
 pub(crate) fn refile(items: &[u8], to: &str) -> Command {
@@ -175,6 +179,31 @@ fn a_later_move_takes_nothing_that_is_sealed_even_if_its_clock_was_ahead() {
     cluster.done("station", film(1, cluster.wall.plus_ms(30 * MINUTE)).into());
     cluster.done("custodian", give("U2"));
     assert_eq!((misfiled(&cluster).len(), holds(&cluster, 1)), (0, [true, false, false]));
+}
+
+#[test]
+fn a_backdated_move_misfiles_what_is_sealed_since_and_takes_no_units_holds_away() {
+    let (mut cluster, moved) = (agency(), START.plus_ms(2 * HOUR));
+    cluster.done("station", film(1, moved.plus_ms(-HOUR)).into());
+    cluster.done("station", film(2, moved.plus_ms(2 * HOUR)).into());
+    cluster.pass(DAY);
+    for since in [START.plus_ms(-DAY), cluster.wall.plus_ms(HOUR)] {
+        cluster.refused("custodian", gave("U2", since), Reason::InvalidArgument);
+    }
+    cluster.done("custodian", gave("U2", moved));
+    assert_eq!(cluster.last_record().time(Fact::From), Some(moved));
+    cluster.done("station", film(3, moved.plus_ms(3 * HOUR)).into());
+    assert_eq!([1, 2, 3].map(|it| unit_of(&cluster, it)), ["U1", "U1", "U2"]);
+    assert_eq!(misfiled(&cluster), ["2 U2"]);
+    assert_eq!(
+        [1, 2, 3].map(|it| holds(&cluster, it)),
+        [[true, false, false], [true, true, false], [true, true, false]]
+    );
+
+    cluster.refused("custodian", gave("U3", moved.plus_ms(-1)), Reason::InvalidArgument);
+    cluster.done("custodian", gave("U3", moved.plus_ms(HOUR)));
+    assert_eq!(misfiled(&cluster), ["2 U3", "3 U3"]);
+    assert_eq!([2, 3].map(|it| holds(&cluster, it)), [[true; 3]; 2]);
 }
 
 #[test]

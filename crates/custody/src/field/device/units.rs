@@ -33,6 +33,9 @@ pub(crate) struct Move {
     at: UnixMillis,
     #[n(2)]
     seq: RecordSeq,
+    /// Present where it was entered later than `at`.
+    #[n(3)]
+    entered_at: Option<UnixMillis>,
 }
 
 /// A registered camera with all the units that it has had.
@@ -48,9 +51,11 @@ impl Camera {
         registered(rows, id)?.map(|row| Ok(Self { unit: row.unit, moves: moves(rows, id)? })).transpose()
     }
 
-    /// As it was before this record. No later move concerns what was sealed then, whatever the camera's clock said.
-    pub(crate) fn before(mut self, seq: RecordSeq) -> Self {
-        while let Some(later) = self.moves.pop_if(|last| last.seq > seq) {
+    /// As it was at a seal. No later move concerns what was sealed then, whatever the camera's clock said, unless the
+    /// move is backdated to before the seal.
+    pub(crate) fn before(mut self, seq: RecordSeq, sealed_at: UnixMillis) -> Self {
+        let is_later = |last: &mut Move| last.seq > seq && (last.entered_at.is_none() || last.at > sealed_at);
+        while let Some(later) = self.moves.pop_if(is_later) {
             self.unit = later.from;
         }
         self
@@ -67,8 +72,20 @@ impl Camera {
     /// Its unit at a time. A merger rewrites no device, so a unit that had ended by then stands for its successor.
     pub(crate) fn unit_at(&self, rows: &(impl Rows + ?Sized), at: UnixMillis) -> Result<UnitId, RowError> {
         let named = self.moves.iter().find(|one| at < one.at).map_or(&self.unit, |one| &one.from);
-        let ended = unit::ends(rows, named)?.into_iter().rfind(|end| end.at <= at);
-        Ok(ended.and_then(|end| end.successors.into_iter().next()).unwrap_or_else(|| named.clone()))
+        standing_for(rows, named, at)
+    }
+
+    /// The units that the register showed for a time until a move was backdated over it.
+    pub(crate) fn units_shown_for(&self, rows: &(impl Rows + ?Sized), at: UnixMillis) -> Result<Vec<UnitId>, RowError> {
+        let backdated =
+            self.moves.iter().filter(|one| one.entered_at.is_some_and(|entered| (one.at..=entered).contains(&at)));
+        backdated.map(|one| standing_for(rows, &one.from, at)).collect()
+    }
+}
+
+impl Move {
+    pub(crate) const fn at(&self) -> UnixMillis {
+        self.at
     }
 }
 
@@ -86,17 +103,19 @@ pub fn serves(rows: &(impl Rows + ?Sized), sender: &PrincipalRow, id: &DeviceId)
     Ok(registered(rows, id)?.is_some_and(|row| sender.roles.contains(&Role::Station) || sender.covers(&row.unit)))
 }
 
-/// Gives a device to another unit, under the record that is appended next.
+/// Gives a device to another unit, under the record that is appended next. It counts from now, or `since` then.
 pub(crate) fn change(
     decision: &mut Decision<'_>,
     mut row: DeviceRow,
     to: &UnitId,
     by: Option<PrincipalId>,
+    since: Option<UnixMillis>,
 ) -> Result<(), RowError> {
     let from = std::mem::replace(&mut row.unit, to.clone());
     if decision.rules.files_by_register() {
         let mut moves = moves(&*decision.rows, &row.id)?;
-        moves.push(Move { from: from.clone(), at: decision.wall, seq: decision.next_seq() });
+        let (at, entered_at) = (since.unwrap_or(decision.wall), since.map(|_| decision.wall));
+        moves.push(Move { from: from.clone(), at, seq: decision.next_seq(), entered_at });
         MOVES.write(decision.rows, row.id.clone(), &moves);
     }
     DEVICES.write(decision.rows, &row.id, &row);
@@ -126,9 +145,14 @@ pub(crate) fn moves(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<Vec<Mo
     }
     let moves = scan::values(&DEVICE_ENTRIES, rows, id)?.into_iter().filter_map(|entry| {
         let DeviceEvent::UnitMoved(from, _) = entry.what else { return None };
-        Some(Move { from, at: entry.at, seq: entry.seq })
+        Some(Move { from, at: entry.at, seq: entry.seq, entered_at: None })
     });
     Ok(moves.collect())
+}
+
+fn standing_for(rows: &(impl Rows + ?Sized), named: &UnitId, at: UnixMillis) -> Result<UnitId, RowError> {
+    let ended = unit::ends(rows, named)?.into_iter().rfind(|end| end.at <= at);
+    Ok(ended.and_then(|end| end.successors.into_iter().next()).unwrap_or_else(|| named.clone()))
 }
 
 fn registered(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<Option<DeviceRow>, RowError> {

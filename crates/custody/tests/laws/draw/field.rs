@@ -32,7 +32,10 @@ pub(crate) fn number_device(hand: &mut Hand<'_>) -> Option<Step> {
 }
 
 pub(crate) fn move_device(hand: &mut Hand<'_>) -> Option<Step> {
-    by("custodian", MoveDevice { device: id(hand.focus.camera()), to: id(hand.dice.of(&UNITS)), reason: why() })
+    by(
+        "custodian",
+        MoveDevice { device: id(hand.focus.camera()), to: id(hand.dice.of(&UNITS)), reason: why(), since: None },
+    )
 }
 
 pub(crate) fn offer_device(hand: &mut Hand<'_>) -> Option<Step> {
