@@ -6023,6 +6023,7 @@ codes-inbox_task = inbox_task
     .confirm-visits = 确认并标注近日的执法活动
     .confirm-matches = 确认资料属于哪个业务事项
     .correct-camera = 签署更正资料的记录仪
+    .refile-items = 签署将资料改归单位
 codes-inbox_list = inbox_list
     .losses__list = 灭失资料
     .requests__list = 申请

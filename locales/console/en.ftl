@@ -501,6 +501,9 @@ device-register = Register
 device-its-items = Its items
 device-blanks = Dark and silent
 device-number = Device number
+device-move = Move to another unit
+device-moved-at = Changed hands at
+device-moved-at-help = Leave it empty for now. What it has recorded before then stays the old unit’s. Later recordings that are already sealed must be refiled by legal and the head.
 device-blank-heads = Device|Recordings checked|With a dark stretch|With a silent stretch|Latest
 device-blanks-help = Of the latest { $count } items, { $checked } were checked. A camera that is often dark or silent may have a covered lens or a faulty microphone; night work is dark too.
 device-no-blanks = None of the checked recordings has a dark or a silent stretch.
@@ -1069,6 +1072,7 @@ inbox-steps =
     .confirm-visits = Confirm and label your recordings
     .confirm-matches = Say which matter recordings belong to
     .correct-camera = Sign the corrected camera of item
+    .refile-items = Sign the refiling of items to unit
 
 ## inspection
 

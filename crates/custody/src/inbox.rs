@@ -96,6 +96,7 @@ const LISTS: &[(&str, Act, List)] = &[
     ("holds", Act::HoldRelease, decisions::holds),
     ("corrections", Act::CorrectionApprove, decisions::corrections),
     ("corrections", Act::ItemCorrectCamera, decisions::cameras),
+    ("corrections", Act::RefilingSign, decisions::refilings),
     ("disposals", Act::DisposalShow, decisions::disposals),
     ("removals", Act::DisposalShow, decisions::removals),
     ("proposals", Act::ProfileWithdraw, decisions::proposals),

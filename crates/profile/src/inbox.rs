@@ -66,5 +66,6 @@ named! {
         60 ConfirmMatches = "confirm-matches",
         61 DecideRestriction = "decide-restriction",
         62 CorrectCamera = "correct-camera",
+        63 RefileItems = "refile-items",
     }
 }

@@ -43,6 +43,7 @@ routes! {
     Form "/device/{id}/restore" [DeviceRestore] change::restore;
     Form "/device/{id}/check" [DeviceDock] change::check;
     Form "/device/{id}/numbers" [DeviceNumber] change::numbers;
+    Form "/device/{id}/move" [DeviceMove] change::give_away;
     Form "/device/{id}/correct" [DeviceCorrect] change::correct;
 }
 
@@ -145,6 +146,7 @@ async fn show(v: &PageRequest) -> Answer {
                 @if !["lost", "sealed"].contains(&one.place.as_str()) {
                     (button("check", "device-record-check"))
                     (button("numbers", "device-enter-its-numbers"))
+                    (button("move", "device-move"))
                     (button("fault", "device-report-fault"))
                     (button("loss", "device-report-it-lost"))
                     (button("seal", "device-seal-as-secret"))

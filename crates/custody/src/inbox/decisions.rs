@@ -12,10 +12,12 @@ use crate::{
         ApproveDisposal, BatchState, DISPOSALS, ExecuteDisposal, SignDisposal,
         removal::{ExecuteRemoval, REMOVALS, RemovalState, RemovalStep, StepRemoval},
     },
+    field::owner::OwningUnitFinder,
     inbox::{Desk, Entry, LIST_COST_MAX, TYPED, name_in},
     ingest::{
         camera::{self, CorrectCamera},
         quarantine::{ReleaseQuarantine, first_release},
+        refiling::{self, RefileItems},
     },
     item::{
         ITEMS,
@@ -195,6 +197,28 @@ pub(super) fn cameras(desk: &mut Desk<'_>) -> Result<(), Stop> {
         let entry = Entry { text: device.to_string(), due, roles, ..entry };
         desk.try_step(entry, CorrectCamera { device, items: vec![item], reason: TYPED.to_owned() }.into())
     })
+}
+
+/// One entry for each first signature, with those of its items that are still misfiled.
+pub(super) fn refilings(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    let (owners, mut waiting) = (OwningUnitFinder::default(), BTreeMap::new());
+    desk.each(&refiling::BEGUN.table, &refiling::BEGUN.number, |desk, _, (id, to, first)| {
+        if two_person::counts(desk.rows, &first, desk.now)?
+            && let Some(item) = ITEMS.read(desk.rows, &id)?.filter(|item| desk.who.covers(&item.description.unit))
+            && owners.misfiled(desk.rows, id, &item)?.as_ref() == Some(&to)
+        {
+            let (.., count) = waiting.entry(first.seq).or_insert((id, to, first, 0));
+            *count += 1;
+        }
+        Ok(())
+    })?;
+    for (id, to, first, items) in waiting.into_values().take(limits::INBOX_ENTRIES_MAX) {
+        let entry = Entry::new(Kind::RefileItems, &to).begun(&first.by, first.at, first.seq);
+        let (due, roles) = (Some(first.at.plus_ms(limits::SECOND_STEP_MS)), others(Act::RefilingSign, first.role));
+        let step = RefileItems { to, items: vec![id], reason: TYPED.to_owned() };
+        desk.try_step(Entry { items, due, roles, ..entry }, step.into())?;
+    }
+    Ok(())
 }
 
 pub(super) fn disposals(desk: &mut Desk<'_>) -> Result<(), Stop> {

@@ -41,7 +41,8 @@ use crate::{
 };
 
 /// First signatures, each with its item and the unit that it is for.
-const BEGUN: Subtable<ItemId, (ItemId, UnitId, RoleStepRow)> = Subtable::new(Number::RefilingsBegun, "refilings_begun");
+pub(crate) const BEGUN: Subtable<ItemId, (ItemId, UnitId, RoleStepRow)> =
+    Subtable::new(Number::RefilingsBegun, "refilings_begun");
 
 const RULE: Rule = Rule::C1;
 

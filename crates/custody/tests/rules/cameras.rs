@@ -20,6 +20,7 @@ use strongroom_custody::{
     organisation::unit_change::{MovedThing, SuccessorAssignment, UnitChange},
     retention,
 };
+use strongroom_profile::inbox::Kind;
 use strongroom_types::{
     Reason, RecordSeq, Role, UnixMillis,
     media_facts::{Finding, MediaFacts},
@@ -30,7 +31,7 @@ use crate::{
     devices, disposals,
     fixture::{Cluster, DAY, GATEWAY, HOUR, MINUTE, START, fields, id, item, key, progress, small},
     holds::on_query,
-    stations, units,
+    inboxes, stations, units,
 };
 
 fn agency() -> Cluster {
@@ -283,8 +284,10 @@ fn two_offices_refile_a_film_with_its_log_and_nothing_that_protects_it_ends() {
     assert!(matches!(cluster.done("legal", refile(&[1], "U1")), Answer::Signed(_, false)));
     cluster.refused("legal", refile(&[1], "U1"), Reason::SamePerson);
     cluster.refused("legal-2", refile(&[1], "U1"), Reason::RoleNotAllowed);
-    assert_eq!(unit_of(&cluster, 1), "U2");
+    assert_eq!([unit_of(&cluster, 1), inboxes::told(&cluster, Kind::RefileItems)], ["U2", "head"]);
+    assert!(inboxes::of(&cluster, "legal").waiting.iter().any(|it| (it.kind, it.items) == (Kind::RefileItems, 1)));
     assert!(matches!(cluster.done("head", refile(&[1], "U1")), Answer::Signed(_, true)));
+    assert_eq!(inboxes::told(&cluster, Kind::RefileItems), "");
 
     let listed = ITEMS_BY_UNIT.scan(&cluster.rows, &crate::fixture::unit("U1"), None, 9).expect("reads");
     assert_eq!((listed.len(), stored_bytes(&cluster), misfiled(&cluster).len()), (2, [2000, 0], 0));

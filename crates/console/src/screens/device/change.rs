@@ -5,8 +5,8 @@ use strongroom_profile::{act::Act, equipment::DeviceType};
 use strongroom_proto::admin::{AddDeviceRequest, Device};
 use strongroom_proto::device::{
     AnswerOfferRequest, ConfirmFaultRequest, CorrectEntryRequest, DockDeviceRequest, HandOverDeviceRequest,
-    IssueDeviceRequest, NumberDeviceRequest, ReportFaultRequest, ReportLossRequest, RestoreDeviceRequest,
-    ReturnDeviceRequest, SendToRepairRequest,
+    IssueDeviceRequest, MoveDeviceRequest, NumberDeviceRequest, ReportFaultRequest, ReportLossRequest,
+    RestoreDeviceRequest, ReturnDeviceRequest, SendToRepairRequest,
 };
 use strongroom_proto::request;
 use strongroom_proto::secret::SealDeviceRequest;
@@ -179,6 +179,21 @@ pub(super) async fn numbers(v: &PageRequest) -> Answer {
     form(v, v.t("device-enter-its-numbers")).field(field.hint(v.t("device-numbers-help"))).filled(v)?;
     let numbers = v.get("numbers").lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect();
     v.submit(NumberDeviceRequest { device_id: v.text("id"), numbers, ..Default::default() }, &back(v)).await
+}
+
+pub(super) async fn give_away(v: &PageRequest) -> Answer {
+    let one = read(v).await?;
+    let others = v.units().into_iter().filter(|(id, _)| *id != one.unit_id).collect();
+    form(v, v.t("device-move"))
+        .field(Field::choice("unit", v.t("case-receiving-unit"), others))
+        .field(Field::time("since", v.t("device-moved-at")).hint(v.t("device-moved-at-help")).optional())
+        .field(Field::reason(v))
+        .filled(v)?;
+    let (to_unit_id, reason, since_unix_ms) = (v.text("unit"), v.text("reason"), pick::instant(v, "since")?);
+    let request =
+        MoveDeviceRequest { device_id: v.text("id"), to_unit_id, reason, since_unix_ms, ..Default::default() };
+    // The custodian of the old unit can no longer open the device's page.
+    v.submit(request, "/devices").await
 }
 
 pub(super) async fn correct(v: &PageRequest) -> Answer {

@@ -110,6 +110,14 @@ pub(super) const DRAFTS: Drafts = &[
         it.decide(CorrectEntry { device: device(it)?, entry: it.record()?.0, field, value, reason })
     }),
     (Act::DeviceNumber, |it| it.decide(NumberDevice { device: device(it)?, numbers: Vec::new() })),
+    (Act::DeviceMove, |it| {
+        let device = device(it)?;
+        let (own, mut units) = (DEVICES.read(it.rows, &device)?.map(|row| row.unit), it.units()?);
+        units.sort_by_key(|unit| Some(&unit.id) == own.as_ref());
+        any(units, |unit| {
+            it.decide(MoveDevice { device: device.clone(), to: unit.id, reason: typed_text(), since: None })
+        })
+    }),
     (Act::SecretSealDevice, |it| {
         let (envelope, found_by, reason) = (typed_text(), it.who.id.clone(), typed_text());
         it.decide(SealDevice { device: device(it)?, envelope, found_by, reason, activity: None })
