@@ -44,12 +44,23 @@ pub(crate) async fn check_all(service: Arc<Service>) {
     }
 }
 
+/// Notes that an upload begins without a result. A later one would change its description, and so begin another upload.
+pub(crate) fn forgo(service: &Service, entry: &Entry) {
+    if lacks_check(entry) {
+        logged(block_in_place(|| service.spool.update(&entry.id, |own| own.goes_unchecked = true)).map(drop));
+    }
+}
+
 fn is_due(service: &Service, slot: &Slot) -> bool {
-    let Entry { facts, media_type, start, end, recovers, .. } = &slot.entry;
     matches!(slot.blank_check, BlankCheck::NotBegun(since) if since.elapsed() < WAIT_MAX)
         && service.config.detect_blanks
         && !slot.is_sealed()
         && slot.source.is_none()
+        && lacks_check(&slot.entry)
+}
+
+fn lacks_check(Entry { facts, media_type, start, end, recovers, goes_unchecked, .. }: &Entry) -> bool {
+    !goes_unchecked
         && recovers.is_none()
         && facts.blanks().next().is_none()
         && blanks::can_have(facts, *media_type, end.since_ms(*start))

@@ -65,6 +65,10 @@ pub(crate) struct Entry {
     /// How often its camera had been sealed as a suspected state secret when it was taken.
     #[n(16)]
     pub(crate) sealings: Option<u64>,
+    /// Whether an upload under this seed has begun without a check for dark and silent stretches.
+    #[n(17)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub(crate) goes_unchecked: bool,
 }
 
 /// The part of an entry that stays when its copy has gone.

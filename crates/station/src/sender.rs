@@ -114,6 +114,7 @@ async fn send(
         None => block_in_place(|| spool.copy(&entry.id))
             .map_err(|error| (AFTER_REFUSAL, Some((Trouble::SpoolFailed, Message::prose(error)))))?,
     };
+    blanks::forgo(service, entry);
     let options = IngestOptions {
         receipt: ReceiptDestination::In(config.state.join("receipts")),
         patience: PATIENCE,

@@ -355,8 +355,10 @@ impl Spool {
 
     /// Sends a copy again whose item the cluster has lost, or does not know. Returns whether there is a copy.
     pub(crate) fn send_again(&self, id: &str, recovers: Option<ItemId>) -> io::Result<bool> {
-        let has_copy =
-            self.update(id, |entry| (entry.known.item, entry.recovers, entry.seed) = (None, recovers, rand::random()))?;
+        let has_copy = self.update(id, |entry| {
+            (entry.known.item, entry.recovers, entry.seed) = (None, recovers, rand::random());
+            entry.goes_unchecked = false;
+        })?;
         self.release(id);
         Ok(has_copy)
     }

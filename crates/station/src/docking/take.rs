@@ -226,6 +226,7 @@ impl Docking {
             taken_at: self.service.link.client().now(),
             seed: rand::random(),
             recovers: None,
+            goes_unchecked: false,
             sealings: Some(self.sealings)
                 .filter(|_| !file.look.as_ref().is_some_and(|(id, _)| self.service.spool.was_suspect(id))),
         })

@@ -1,8 +1,10 @@
 //! Two things go wrong at once.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 
 use strongroom_testkit::dock::{Dock, STATIONS, put, sound, sound_name};
+use strongroom_testkit::shim::{Call, Rule};
 use strongroom_testkit::{Shim, wait_for};
 
 use super::day::while_it_copies;
@@ -51,6 +53,32 @@ fn an_outage_with_a_full_or_failing_spool_hides_no_recording() {
     };
     wait_for("the ends of two dockings", || finished().len() >= 2);
     assert!(finished().iter().any(|entry| entry["details"]["un_ingested"] == "1"), "{:#?}", finished());
+}
+
+#[test]
+fn an_upload_that_began_after_a_failed_check_is_not_begun_again_when_the_check_would_succeed() {
+    let cluster = cluster();
+    let (mut dock, card, recording) = (Dock::new(&cluster, "s", 1, ""), cluster.path("card"), sound(200, 1));
+    put(&card.join(name(1)), &recording);
+    let broken = cluster.path("programs/ffprobe");
+    put(&broken, b"#!/bin/sh\nexit 1\n");
+    fs::set_permissions(&broken, PermissionsExt::from_mode(0o755)).expect("permits");
+    // The station is killed before it has stored the receipt.
+    let shim = Shim::new(&cluster.path("shim"), &cluster.path(STATIONS));
+    shim.set_rules(&[Rule::Delay { call: Call::Sync, microseconds: 60_000_000, path: "receipts" }]);
+    dock.environment = shim.environment(None);
+    dock.environment.push(("STRONGROOM_PROGRAMS".into(), cluster.path("programs").into()));
+    dock.start();
+    dock.plug(1, &card);
+    wait_for("the seal", || items_of(&cluster, &recording).len() == 1);
+    assert_eq!(dock.status()["backlog_files"], 1);
+    dock.kill();
+
+    dock.environment.clear();
+    dock.start();
+    dock.wait(1, "sealed 1/1 -1");
+    let records = rows(&cluster, "--as auditor ledger records --limit 9999");
+    assert_eq!(records.iter().filter(|record| record["act"] == "upload.open").count(), 1);
 }
 
 #[test]
