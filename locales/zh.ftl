@@ -6024,6 +6024,7 @@ codes-inbox_task = inbox_task
     .confirm-matches = 确认资料属于哪个业务事项
     .correct-camera = 签署更正资料的记录仪
     .refile-items = 签署将资料改归单位
+    .try-camera = 记录仪连续较暗或无声，请检查
 codes-inbox_list = inbox_list
     .losses__list = 灭失资料
     .requests__list = 申请

@@ -505,7 +505,7 @@ device-move = Move to another unit
 device-moved-at = Changed hands at
 device-moved-at-help = Leave it empty for now. What it has recorded before then stays the old unit’s. Later recordings that are already sealed must be refiled by legal and the head.
 device-blank-heads = Device|Recordings checked|With a dark stretch|With a silent stretch|Latest
-device-blanks-help = Of the latest { $count } items, { $checked } were checked. A camera that is often dark or silent may have a covered lens or a faulty microphone; night work is dark too.
+device-blanks-help = This page counts { $count } items, the latest first, and { $checked } of them were checked. A camera that is often dark or silent may have a covered lens or a faulty microphone; night work is dark too.
 device-no-blanks = None of the checked recordings has a dark or a silent stretch.
 device-record-check = Record a check
 device-enter-its-numbers = Enter its numbers
@@ -1073,6 +1073,7 @@ inbox-steps =
     .confirm-matches = Say which matter recordings belong to
     .correct-camera = Sign the corrected camera of item
     .refile-items = Sign the refiling of items to unit
+    .try-camera = Try the cameras that keep recording dark or silent stretches
 
 ## inspection
 

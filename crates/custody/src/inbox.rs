@@ -116,6 +116,7 @@ const LISTS: &[(&str, Act, List)] = &[
     ("visits", Act::MatterAnswer, docking::matches),
     ("stations", Act::StationList, docking::stations),
     ("stations", Act::DeviceAccept, docking::cameras),
+    ("stations", Act::DeviceIssue, docking::blanks),
     ("due", Act::DisposalPropose, work::appraisal),
     ("inspections", Act::InspectionResult, work::inspections),
     ("rectifications", Act::InspectionRectify, work::rectifications),

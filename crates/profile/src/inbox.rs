@@ -67,5 +67,6 @@ named! {
         61 DecideRestriction = "decide-restriction",
         62 CorrectCamera = "correct-camera",
         63 RefileItems = "refile-items",
+        64 TryCamera = "try-camera",
     }
 }

@@ -266,6 +266,7 @@ fn address(entry: &InboxEntry) -> Option<String> {
         Kind::RegisterPasskey | Kind::CheckPasskey => format!("/keys?person={id}"),
         Kind::CheckDisowned => "/signed".to_owned(),
         Kind::TendStation | Kind::DockCameras => "/stations".to_owned(),
+        Kind::TryCamera => "/devices/blanks".to_owned(),
         Kind::ConfirmVisits => "/activities/proposed".to_owned(),
         Kind::ConfirmMatches => "/activities/matches".to_owned(),
     })

@@ -1,15 +1,26 @@
-//! Inbox entries about ingest stations: stations that need somebody, cameras that stay away, and visits and matches to confirm.
+//! Inbox entries about ingest stations: stations that need somebody, cameras that stay away or record nothing, and visits and matches to confirm.
 
 use strongroom_profile::{act::Act, inbox::Kind};
-use strongroom_types::{Joint, Role, time::DAY_MS};
+use strongroom_types::{
+    Joint, Role, UnixMillis,
+    rows::{RowError, Rows},
+    time::DAY_MS,
+};
 
 use crate::{
     base::step::Stop,
     field::{matter::DOUBTS, station},
     inbox::{Desk, Entry},
-    registers::equipment::DEVICES,
+    item::{ITEMS, index::ITEMS_BY_DEVICE},
+    registers::equipment::{DEVICES, DeviceRow},
     search::{self, visits},
 };
+
+/// One dark film says nothing of a camera.
+const BLANKS_IN_A_ROW: usize = 3;
+/// They are looked for among so many of its latest items, which include logs and photos.
+const ITEMS_BACK_MAX: usize = 32;
+const BLANKS_SHOWN_MS: i64 = 7 * DAY_MS;
 
 pub(super) fn stations(desk: &mut Desk<'_>) -> Result<(), Stop> {
     if ![Role::Custodian, Role::UnitHead, Role::Ops].into_iter().any(|role| desk.has(role)) {
@@ -48,6 +59,47 @@ pub(super) fn cameras(desk: &mut Desk<'_>) -> Result<(), Stop> {
         desk.add(Entry { text, since: Some(*since), ..Entry::new(Kind::DockCameras, &"") }, Act::DeviceAccept);
     }
     Ok(())
+}
+
+/// One entry for all cameras whose latest checked recordings are all dark, or all silent.
+pub(super) fn blanks(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    let mut found = Vec::new();
+    desk.each(&DEVICES, &(), |desk, _, camera| {
+        if desk.who.covers(&camera.unit) {
+            found.extend(blank_since(desk.rows, &camera, desk.now)?.map(|since| (since, camera.id.to_string())));
+        }
+        Ok(())
+    })?;
+    found.sort();
+    if let Some((since, _)) = found.first() {
+        let text = found.iter().map(|(_, camera)| camera.as_str()).collect::<Vec<_>>().join(" ");
+        desk.add(Entry { text, since: Some(*since), ..Entry::new(Kind::TryCamera, &"") }, Act::DeviceIssue);
+    }
+    Ok(())
+}
+
+/// When the first of those recordings was sealed.
+fn blank_since(rows: &dyn Rows, camera: &DeviceRow, now: UnixMillis) -> Result<Option<UnixMillis>, RowError> {
+    let (mut common, mut count) = (None::<Vec<&str>>, 0);
+    for (_, listed) in ITEMS_BY_DEVICE.scan(rows, &(&camera.id, &camera.unit), None, ITEMS_BACK_MAX)? {
+        let Some(item) = ITEMS.read(rows, &listed.item)? else { continue };
+        if now.since_ms(item.sealed_at) > BLANKS_SHOWN_MS {
+            break;
+        }
+        if item.description.blanks().next().is_none() {
+            continue;
+        }
+        let own = item.description.blanks().filter(|(_, found)| !found.is_empty()).map(|(kind, _)| kind);
+        let shared: Vec<_> = own.filter(|kind| common.as_ref().is_none_or(|all| all.contains(kind))).collect();
+        if shared.is_empty() {
+            break;
+        }
+        (common, count) = (Some(shared), count + 1);
+        if count == BLANKS_IN_A_ROW {
+            return Ok(Some(item.sealed_at));
+        }
+    }
+    Ok(None)
 }
 
 pub(super) fn visits(desk: &mut Desk<'_>) -> Result<(), Stop> {

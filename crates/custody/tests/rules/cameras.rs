@@ -23,7 +23,7 @@ use strongroom_custody::{
 use strongroom_profile::inbox::Kind;
 use strongroom_types::{
     Reason, RecordSeq, Role, UnixMillis,
-    media_facts::{Finding, MediaFacts},
+    media_facts::{Finding, MediaFacts, Pause},
     takeover,
 };
 
@@ -321,4 +321,21 @@ fn a_disowned_signature_does_not_count_and_nothing_leaves_a_batch_by_refiling() 
     assert!(matches!(cluster.done("head", refile(&[1], "U1")), Answer::Signed(_, false)));
     cluster.done("archivist", disposals::propose(&[1]));
     cluster.refused("legal", refile(&[1], "U1"), Reason::InDisposal);
+}
+
+#[test]
+fn the_custodian_is_told_of_three_dark_films_in_a_row_until_a_good_one_comes_or_a_week_has_passed() {
+    let send = |cluster: &mut Cluster, number, dark: Option<Vec<Pause>>| {
+        let mut seal = film(number, START);
+        seal.open.description.facts = Some(MediaFacts { dark, ..MediaFacts::UNKNOWN }.into());
+        cluster.done("station", seal.into());
+        inboxes::told(cluster, Kind::TryCamera)
+    };
+    let (mut cluster, dark) = (agency(), || Some(vec![Pause { from_ms: 0, to_ms: 30_000 }]));
+    let told = [(1, dark()), (2, None), (3, dark()), (4, dark())].map(|(it, dark)| send(&mut cluster, it, dark));
+    assert_eq!(told, ["", "", "", "custodian"]);
+    assert!(inboxes::of(&cluster, "custodian-u2").entries.iter().all(|entry| entry.kind != Kind::TryCamera));
+    assert_eq!(send(&mut cluster.clone(), 5, Some(Vec::new())), "");
+    cluster.pass(8 * DAY);
+    assert_eq!(inboxes::told(&cluster, Kind::TryCamera), "");
 }

@@ -15,14 +15,15 @@ use crate::reply::{Answer, Page};
 use crate::words::t;
 use crate::{form, pick, time};
 
-/// A unit's latest items that are counted.
+/// The items that one page counts.
 const ITEMS_MAX: u32 = 1000;
 
 pub(super) async fn list(v: &PageRequest) -> Answer {
     let mut by_device = BTreeMap::<String, Vec<Item>>::new();
     let asked =
         request!(ListItemsRequest { unit_id: v.text("unit"), device_id: v.text("device"), page_size: ITEMS_MAX });
-    let items = v.ask(asked).await?.items;
+    let listed = v.ask(ListItemsRequest { page_token: v.page_token()?, ..asked }).await?;
+    let items = listed.items;
     let count = items.len();
     for item in items.into_iter().filter(|item| Blank::ALL.iter().any(|kind| kind.of(item).is_some())) {
         by_device.entry(item.device_id.clone()).or_default().push(item);
@@ -41,7 +42,7 @@ pub(super) async fn list(v: &PageRequest) -> Answer {
         } };
         cells![named(v, "device", device), items.len(), with(Blank::Dark), with(Blank::Silent), latest]
     });
-    let table = table(v, "device-blank-heads").numbers(&[1, 2, 3]).rows(rows);
+    let table = table(v, "device-blank-heads").numbers(&[1, 2, 3]).rows(rows).next(v, &listed.next_page_token);
     Page::new(v.t("device-blanks")).show(html! {
         (matter::tabs(v, TABS))
         (form::filters(v, vec![pick::unit(v), form::Field::text("device", v.t("device-number"))]))
