@@ -1,6 +1,7 @@
 //! An office does its work by links and forms alone. The stories click what a page offers and choose what a form lists, so a
 //! button that is missing, or shown to the wrong person, fails them.
 
+mod cameras;
 mod court;
 mod field;
 mod imports;
