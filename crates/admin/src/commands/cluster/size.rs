@@ -3,17 +3,21 @@
 mod estimate;
 
 use clap::{Args, value_parser};
+use serde_json::{Value, json};
 use strongroom_client::Failure;
 use strongroom_i18n::{cell, fields, keys, units};
 use strongroom_terminal::session::Globals;
 use strongroom_types::{ErasureScheme, Message, message::MessageError, msg, quantity::ByteSize};
 
-use estimate::{Archive, City, Load};
+use estimate::{Archive, City, Load, NINES_NOTICED};
 
+use super::span::Districts;
 use crate::show;
 
 /// 10 EB, which 64 bits still count.
 const STORED_BYTES_MAX: f64 = 1e19;
+/// A rebuild that takes longer is worth a warning.
+const MONTH_HOURS: f64 = 30.0 * 24.0;
 
 #[derive(Debug, Args)]
 pub(crate) struct Size {
@@ -34,7 +38,7 @@ pub(crate) struct Size {
     #[arg(long, value_name = "K+M", default_value = "4+2")]
     scheme: ErasureScheme,
     #[arg(long, value_name = "COUNT")]
-    span: Option<usize>,
+    span: Option<Districts>,
     #[arg(long, value_name = "RATE", value_parser = units::bit_rate, default_value = "1gbit")]
     line: u64,
     #[arg(long, value_name = "KIND", value_enum, default_value = "none")]
@@ -51,7 +55,7 @@ impl Size {
         let disks = disks_per_node * nodes as u64;
         let (metadata_bytes, metadata_yearly_bytes) =
             (whole(city.metadata_bytes()), whole(city.metadata_yearly_bytes()));
-        let time = |hours: f64| cell::span(i64::try_from(whole(hours.ceil() * 3_600_000.0)).unwrap_or(i64::MAX));
+        let time = |hours: f64| cell::span(whole_hours_ms(hours));
         let disk_rebuild = rebuild.map(|it| time(it.disk_hours));
         let node_rebuild = rebuild.map(|it| time(it.node_hours));
         let mut json = keys![
@@ -62,7 +66,9 @@ impl Size {
             survives_a_district: city.survives_a_district(), metadata_bytes, metadata_yearly_bytes,
         ]
         .json();
-        json["nines"] = nines.map(|nines| (nines * 10.0).round() / 10.0).into();
+        json["nines"] = nines.map(tenths).into();
+        let better = better(&city);
+        json["recommended"] = better.map(|it| it.json()).into();
         let fields = fields![
             footage_a_day: cell::size(daily_bytes), stored_with_parity: cell::size(stored_bytes), nodes, disks_per_node,
             disks, metadata_per_replica: cell::size(metadata_bytes), metadata_added_a_year: cell::size(metadata_yearly_bytes),
@@ -70,13 +76,13 @@ impl Size {
             each_line_out: rate_text(load.outward), evening_peak: rate_text(load.peak), disk_rebuild, node_rebuild,
             nines: nines.map(|nines| format!("{nines:.1}")),
         ];
-        show::with_steps(globals.output(), &json, fields, notes(&city, load))
+        show::with_steps(globals.output(), &json, fields, notes(&city, load, better))
     }
 
     fn city(&self) -> Result<City, Failure> {
         let (districts, shards) = (usize::from(self.districts), self.scheme.total());
         let span_max = districts.min(shards);
-        let span = self.span.unwrap_or(span_max);
+        let span = self.span.and_then(|span| span.0).map_or(span_max, |count| count as usize);
         if !(1..=span_max).contains(&span) {
             return Err(Failure::usage(msg!("sizing-span-invalid", districts, shards, span_max)));
         }
@@ -104,7 +110,36 @@ impl Size {
     }
 }
 
-fn notes(city: &City, load: Load) -> Vec<Message> {
+/// A scheme and span that give more nines on the same nodes and lines.
+#[derive(Clone, Copy)]
+struct Recommended {
+    scheme: ErasureScheme,
+    span: usize,
+    nines: f64,
+    node_rebuild_ms: i64,
+}
+
+impl Recommended {
+    fn json(self) -> Value {
+        let Self { scheme, span, nines, node_rebuild_ms } = self;
+        json!({ "scheme": scheme.to_string(), "span": span, "nines": tenths(nines), "node_rebuild_ms": node_rebuild_ms })
+    }
+
+    fn note(self) -> Message {
+        let Self { scheme, span, nines, node_rebuild_ms } = self;
+        let (nines, lasts) = (format!("{nines:.1}"), units::length_text(node_rebuild_ms));
+        msg!("sizing-recommended", scheme, span, nines, lasts)
+    }
+}
+
+fn better(city: &City) -> Option<Recommended> {
+    let best = city.most_durable()?;
+    let (nines, node_rebuild_ms) = (best.nines()?, whole_hours_ms(best.rebuild()?.node_hours));
+    let is_better = city.nines().is_none_or(|own| nines - own >= NINES_NOTICED);
+    is_better.then_some(Recommended { scheme: best.scheme, span: best.span, nines, node_rebuild_ms })
+}
+
+fn notes(city: &City, load: Load, better: Option<Recommended>) -> Vec<Message> {
     let line = rate_text(city.line);
     let mut notes = vec![if city.line > load.peak {
         msg!("sizing-line-suffices", line)
@@ -113,6 +148,8 @@ fn notes(city: &City, load: Load) -> Vec<Message> {
     } else {
         msg!("sizing-line-too-slow", line)
     }];
+    notes.extend(city.rebuild().filter(|it| it.node_hours > MONTH_HOURS).map(|_| msg!("sizing-rebuild-over-a-month")));
+    notes.extend(better.map(Recommended::note));
     notes.extend((!city.has_spare_node()).then(|| msg!("sizing-no-spare-node")));
     notes.extend((!city.survives_a_district()).then(|| msg!("sizing-district-not-survived")));
     // Two in each district, so that one can be down, and enough for five voters.
@@ -140,6 +177,14 @@ fn disk_size(text: &str) -> Result<u64, MessageError> {
         .ok_or_else(|| msg!("hint-sizing-disk").into_error())
 }
 
+fn whole_hours_ms(hours: f64) -> i64 {
+    i64::try_from(whole(hours.ceil() * 3_600_000.0)).unwrap_or(i64::MAX)
+}
+
+fn tenths(nines: f64) -> f64 {
+    (nines * 10.0).round() / 10.0
+}
+
 fn rate_text(bits_per_s: f64) -> String {
     units::bit_rate_text(whole(bits_per_s))
 }
@@ -165,6 +210,18 @@ mod tests {
     fn by_default_each_district_has_a_spare_node() {
         let city = city("--line 1.5Gbit/s").unwrap();
         assert_eq!((city.daily_bytes, city.nodes, city.span, city.line), (180e9, 9, 3, 1.5e9));
+    }
+
+    #[test]
+    fn a_rebuild_of_over_a_month_is_warned_of_and_a_better_layout_is_named() {
+        let told = |options: &str| {
+            let city = city(options).unwrap();
+            let is_warned = notes(&city, city.load(), None).contains(&msg!("sizing-rebuild-over-a-month"));
+            (is_warned, better(&city).map(|it| (it.scheme.to_string(), it.span)))
+        };
+        assert_eq!(told("--span all"), (false, None));
+        assert_eq!(told("--line 20mbit"), (true, None));
+        assert_eq!(told("--districts 7 --nodes 8 --span 5"), (false, Some(("4+2".to_owned(), 6))));
     }
 
     #[test]

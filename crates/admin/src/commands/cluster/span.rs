@@ -30,7 +30,7 @@ pub(crate) enum Span {
 
 /// A number, or `all` for as many as possible.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Districts(Option<u32>);
+pub(crate) struct Districts(pub(super) Option<u32>);
 
 impl FromStr for Districts {
     type Err = MessageError;

@@ -4,7 +4,7 @@
 //! Rates are in bits a second.
 
 use strongroom_topology::nines::{self, Assumptions};
-use strongroom_types::ErasureScheme;
+use strongroom_types::{ErasureScheme, limits};
 
 /// Bits on a line for each byte of footage, with a tenth for packet headers and acknowledgements.
 const LINE_BITS_PER_BYTE: f64 = 8.0 * 1.1;
@@ -18,6 +18,8 @@ const REBUILD_BYTES_PER_S: f64 = 66.0 * 1024.0 * 1024.0;
 const FILM_BYTES: f64 = 1e8;
 const KEPT_FILM_BYTES: f64 = 3500.0;
 const DISPOSED_FILM_BYTES: f64 = 1300.0;
+/// A smaller difference in nines says nothing, given the model's guesses.
+pub(super) const NINES_NOTICED: f64 = 0.2;
 
 /// A cluster that is yet to be bought. No number is 0, and a volume [fits](Self::fits_a_volume).
 #[derive(Clone, Copy, Debug)]
@@ -77,10 +79,10 @@ impl City {
         self.daily_bytes / FILM_BYTES * 365.0 * DISPOSED_FILM_BYTES
     }
 
-    /// The disks leave room for the shards of one lost node, in its own district if that has a node to spare.
+    /// The disks leave room for the shards of one lost node, in the districts that take them.
     pub(super) fn disks_per_node(&self) -> f64 {
         let neighbours = self.nodes / self.districts;
-        let growth = if neighbours > self.home_shards() {
+        let growth = if self.rebuilding_lines() == 1 && neighbours > self.home_shards() {
             1.0 / (neighbours - 1) as f64
         } else if self.has_spare_node() {
             1.0 / (self.nodes - 1) as f64
@@ -113,18 +115,20 @@ impl City {
         Load { inward, outward, peak: (upload * PEAK).max(outward) }
     }
 
-    /// A rebuild stays in its district, so all that it fetches passes one line. There is none if the line has nothing left.
+    /// A rebuild gets what the lines have left. There is none if that is nothing.
     pub(super) fn rebuild(&self) -> Option<Rebuild> {
         let Load { inward, outward, .. } = self.load();
         if self.line <= outward {
             return None;
         }
-        let left = (self.line - inward).min((self.line - outward) * (self.districts - 1).max(1) as f64);
-        let fetched_shards = self.scheme.data().saturating_sub(self.scheme.total() / self.span - 1);
+        let fetched = self.fetched_per_line();
+        // The lost node's district may have no other shard of the volume to send.
+        let sent = fetched * self.rebuilding_lines() as f64 / (self.districts - 1).max(1) as f64;
+        let line_s_per_byte = LINE_BITS_PER_BYTE * (fetched / (self.line - inward)).max(sent / (self.line - outward));
         let disk_bytes = self.node_bytes() / self.disks_per_node();
         // The disks of a node are rebuilt side by side.
         let disk_s = disk_bytes / REBUILD_BYTES_PER_S;
-        let hours = |bytes: f64| (bytes * fetched_shards as f64 * LINE_BITS_PER_BYTE / left).max(disk_s) / 3600.0;
+        let hours = |bytes: f64| (bytes * line_s_per_byte).max(disk_s) / 3600.0;
         Some(Rebuild { disk_hours: hours(disk_bytes), node_hours: hours(self.node_bytes()) })
     }
 
@@ -133,7 +137,62 @@ impl City {
         let waiting_hours = if self.has_spare_node() { 0.0 } else { nines::USUAL.replace_hours };
         let repair_hours = (waiting_hours + self.rebuild()?.node_hours).max(nines::USUAL.repair_hours);
         let spare_nodes = self.nodes - self.nodes.div_ceil(self.districts) >= self.scheme.total();
-        Assumptions { repair_hours, spare_nodes, ..nines::USUAL }.nines(self.scheme, self.span)
+        let assumed = Assumptions { repair_hours, spare_nodes, ..nines::USUAL };
+        let lost = |span: usize| assumed.nines(self.scheme, span).map(|nines| 10_f64.powf(-nines));
+        let (narrowed, lost_as_written) = (self.narrowed_share(), lost(self.span)?);
+        let lost_if_narrowed = if narrowed > 0.0 { lost(self.span - 1)? } else { 0.0 };
+        Some(-((1.0 - narrowed) * lost_as_written + narrowed * lost_if_narrowed).log10())
+    }
+
+    /// The same city with the scheme and span that give the most nines. They take no more room, leave a spare node,
+    /// and survive the loss of a district if this one does. Of two that are nearly as good, the narrower is taken, because it reads from fewer nodes.
+    pub(super) fn most_durable(&self) -> Option<Self> {
+        let parities = 1..=limits::PARITY_SHARDS_MAX;
+        let schemes = parities.filter_map(|parity| {
+            let data = (self.scheme.data() * usize::from(parity)).div_ceil(self.scheme.parity());
+            ErasureScheme::new(u8::try_from(data).ok()?, parity).ok()
+        });
+        let spans = |scheme: ErasureScheme| {
+            (1..=self.districts.min(scheme.total())).map(move |span| Self { scheme, span, ..*self })
+        };
+        let is_as_safe = |city: &Self| city.survives_a_district() || !self.survives_a_district();
+        let possible =
+            schemes.flat_map(spans).filter(|city| city.fits_a_volume() && city.has_spare_node() && is_as_safe(city));
+        let rated: Vec<_> = possible.filter_map(|city| Some((city, city.nines()?))).collect();
+        let most = rated.iter().map(|(_, nines)| *nines).reduce(f64::max)?;
+        rated.into_iter().find(|(_, nines)| most - nines < NINES_NOTICED).map(|(city, _)| city)
+    }
+
+    /// The lines behind which lost slots are rebuilt. Where every district holds as many shards of a volume as it may, only
+    /// the lost node's own can take them.
+    fn rebuilding_lines(&self) -> usize {
+        let is_each_full = self.is_even_over_all() && self.home_shards() >= self.scheme.parity();
+        if is_each_full { 1 } else { self.districts }
+    }
+
+    /// What each rebuilding line brings in for a byte that is lost. Slots go where they keep the lines equally busy.
+    fn fetched_per_line(&self) -> f64 {
+        let neighbours = self.scheme.total() / self.span;
+        let fetched = |near_shards: usize| self.scheme.data().saturating_sub(near_shards) as f64;
+        let at_home = fetched(neighbours - 1);
+        let elsewhere = fetched(if self.span < self.districts { 0 } else { neighbours }).max(1.0);
+        at_home / (1.0 + (self.rebuilding_lines() - 1) as f64 * at_home / elsewhere)
+    }
+
+    /// The share of volumes that a rebuild has left in one district fewer. That happens only where they spanned all.
+    fn narrowed_share(&self) -> f64 {
+        if !self.is_even_over_all() || self.rebuilding_lines() == 1 {
+            return 0.0;
+        }
+        let mean_age_years = self.retention_days / 365.0 / 2.0;
+        let rebuilds =
+            self.scheme.total() as f64 * (nines::USUAL.disks_lost + nines::USUAL.nodes_lost) * mean_age_years;
+        1.0 - (-rebuilds).exp()
+    }
+
+    /// Whether every district holds the same number of a volume's shards.
+    fn is_even_over_all(&self) -> bool {
+        self.span == self.districts && self.scheme.total().is_multiple_of(self.span)
     }
 
     fn node_bytes(&self) -> f64 {
@@ -173,8 +232,10 @@ mod tests {
     #[test]
     fn the_disks_hold_parity_and_a_lost_neighbour() {
         assert_near(city().stored_bytes(), 15e15);
-        // 150 TB and a ninth lie on disks of 15.2 TB.
-        assert_near(city().disks_per_node(), 11.0);
+        // 150 TB and a 99th lie on disks of 15.2 TB.
+        assert_near(city().disks_per_node(), 10.0);
+        // With three districts, a node's two neighbours take half of its 1,667 TB each.
+        assert_near(City { districts: 3, nodes: 9, ..city() }.disks_per_node(), 165.0);
         assert_near(City { districts: 3, nodes: 6, ..city() }.disks_per_node(), 165.0);
         assert_near(City { districts: 3, nodes: 7, ..city() }.disks_per_node(), 165.0);
     }
@@ -198,9 +259,11 @@ mod tests {
 
     #[test]
     fn a_rebuild_takes_what_the_line_has_left_and_is_no_faster_than_a_disk() {
-        // Three times 150 TB and a tenth pass at 860.5 Mbit/s.
-        assert_near(city().rebuild().unwrap().node_hours, 1278.0);
-        assert_near(city().rebuild().unwrap().disk_hours, 116.2);
+        // Nine lines send 3.87 times 150 TB and a tenth, each at 860.5 Mbit/s.
+        assert_near(city().rebuild().unwrap().node_hours, 183.3);
+        assert_near(city().rebuild().unwrap().disk_hours, 60.2);
+        // Of three districts, one brings in three times 150 TB and a tenth at 535 Mbit/s.
+        assert_near(City { districts: 3, ..city() }.rebuild().unwrap().node_hours, 2056.0);
         // One district needs ten disks a node, and 15 TB are written at 69.2 MB/s.
         assert_near(City { districts: 1, span: 1, ..city() }.rebuild().unwrap().node_hours, 60.2);
         assert!(City { line: 139e6, ..city() }.rebuild().is_none());
@@ -211,6 +274,28 @@ mod tests {
         assert!(city().nines().unwrap() < City { line: 1e10, ..city() }.nines().unwrap());
         let nines = |nodes| City { daily_bytes: 1e9, districts: 3, nodes, ..city() }.nines().unwrap();
         assert!(nines(6) < nines(7) && nines(7) < nines(9));
+    }
+
+    #[test]
+    fn the_city_of_the_manual_rebuilds_a_node_in_ten_days_with_six_nines() {
+        let city = City { daily_bytes: 1.35e13, span: 6, archive: Archive::OwnLine, ..city() };
+        assert!(city.rebuild().unwrap().node_hours <= 240.0 && city.nines().unwrap() >= 6.0, "{:?}", city.rebuild());
+    }
+
+    #[test]
+    fn a_district_beyond_the_span_keeps_rebuilt_volumes_as_safe_as_new_ones() {
+        let nines = |districts| City { daily_bytes: 1e9, districts, span: 6, ..city() }.nines().unwrap();
+        assert!(nines(6) + 0.5 < nines(7), "{} and {}", nines(6), nines(7));
+    }
+
+    #[test]
+    fn the_most_durable_layout_takes_no_more_room_and_fits_the_nodes() {
+        let best = city().most_durable().unwrap();
+        assert!(best.nines().unwrap() > City { span: 6, ..city() }.nines().unwrap() && best.span > 3, "{best:?}");
+        assert_near(best.stored_bytes(), city().stored_bytes());
+        let few = City { daily_bytes: 1e9, districts: 3, nodes: 9, ..city() }.most_durable().unwrap();
+        assert_eq!((few.scheme, few.span), (city().scheme, 3));
+        assert!(City { line: 1e6, districts: 3, ..city() }.most_durable().is_none());
     }
 
     #[test]
