@@ -145,6 +145,12 @@ impl Line {
         self.lanes.iter().flatten().for_each(|lane| lock(&lane.window).give_way(during));
     }
 
+    /// Lets background work insist against other people's traffic for a while. All nodes must end the turn together: a lane
+    /// that went on would keep a queue which the others take for foreign, and it would never get short again.
+    pub fn give_background_a_turn(&self, during: Duration) {
+        self.lanes.iter().for_each(|lanes| lock(&lanes[Priority::Background as usize].window).give_turn(during));
+    }
+
     /// For how long silence means nothing on this line.
     #[must_use]
     pub fn usual_silence(&self) -> Duration {

@@ -7,10 +7,12 @@ mod sum;
 use std::{
     collections::{BTreeMap, HashMap},
     sync::{Mutex, MutexGuard, PoisonError},
+    time::Duration,
 };
 
 use strongroom_custody::organisation::lines::{self, BandwidthLimit};
 use strongroom_i18n::units::length_text;
+use strongroom_net::shard_link::ShardLinks;
 use strongroom_proto::{cluster::LineStatus, peer::PingLines};
 use strongroom_topology::NodeState;
 use strongroom_types::{
@@ -31,6 +33,8 @@ const FREE: &str = "free";
 const CONCERN_MS: i64 = 10 * MINUTE_MS;
 /// A shorter break does not end the time for which a line has been full.
 const BREAK_MS: i64 = 30_000;
+/// For this long after each full minute, background work claims a share of a line that other people's traffic fills.
+const BACKGROUND_TURN_MS: i64 = 20_000;
 
 /// What [`follow`] found last.
 #[derive(Default)]
@@ -85,6 +89,11 @@ pub(crate) fn follow(node: &Node) {
     node.engine.set_uploaders_elsewhere(uploaders_elsewhere(&reports, node.id));
     for gone in node.lines.note(reports.lines(), node.boottime_ms()) {
         metrics::line(&sum::unknown(&gone.district));
+    }
+    let turn_left_ms = BACKGROUND_TURN_MS - node.system.clock.wall().0.rem_euclid(MINUTE_MS);
+    let turn_left = Duration::from_millis(turn_left_ms.try_into().unwrap_or(0));
+    for links in links_to_peers(node) {
+        links.line().give_background_a_turn(turn_left);
     }
     if let Err(error) = follow_limits(node, &reports) {
         tracing::error!(%error, "the limits of the lines could not be read");
@@ -145,13 +154,17 @@ fn uploaders_elsewhere(reports: &Reports, own: NodeId) -> HashMap<u32, u64> {
 }
 
 /// A stream that waits for the lines repeats its progress this often, so that its client keeps waiting too.
-pub(crate) const REASSURE_EVERY: std::time::Duration = std::time::Duration::from_secs(2);
+pub(crate) const REASSURE_EVERY: Duration = Duration::from_secs(2);
 
 /// Whether something is true of the way to any peer.
 pub(crate) fn any(node: &Node, is_so: impl Fn(&strongroom_net::line::Line) -> bool) -> bool {
+    links_to_peers(node).iter().any(|links| is_so(links.line()))
+}
+
+fn links_to_peers(node: &Node) -> Vec<ShardLinks> {
     let nodes = node.directory.nodes();
     let peers = nodes.iter().filter(|row| row.id != node.id && row.state != NodeState::Removed);
-    peers.flat_map(|peer| node.channels.shards(peer.id, &peer.peer_address)).any(|links| is_so(links.line()))
+    peers.flat_map(|peer| node.channels.shards(peer.id, &peer.peer_address)).collect()
 }
 
 #[cfg(test)]

@@ -126,6 +126,37 @@ async fn a_queue_on_the_way_back_slows_nothing_and_other_peoples_queue_does_not_
     }
 }
 
+/// The share of 20 Mbit/s that the last of these lanes gets in five minutes, with a turn of 20 s in each, and the queue
+/// that the lanes keep at the end.
+async fn share_with_turns(others: Others, priorities: &[Priority]) -> (f64, Duration) {
+    let router = Arc::new(Router { bytes_per_second: 2_500_000.0, free_at: Mutex::new(Instant::now()), others });
+    let (mut lanes, lines) = (JoinSet::new(), Vec::from_iter(priorities.iter().map(|_| Arc::new(Line::new()))));
+    for (line, priority) in lines.iter().zip(priorities) {
+        line.note_ping(TRIP, Some(stamp().wrapping_sub(CLOCKS_APART)));
+        lanes.spawn(send_for_ever(Arc::clone(line), *priority, Arc::clone(&router)));
+    }
+    for _ in 0..5 {
+        lines.iter().for_each(|line| line.give_background_a_turn(Duration::from_secs(20)));
+        sleep(Duration::from_secs(60)).await;
+    }
+    let share = lines[lines.len() - 1].state().sent_bytes as f64 / router.bytes_per_second / 300.0;
+    (share, *lock(&router.free_at) - Instant::now())
+}
+
+#[tokio::test(start_paused = true)]
+async fn repair_keeps_a_share_of_a_line_that_other_people_fill_and_still_gives_way_to_uploads() {
+    use Priority::{Background, Foreground, UrgentRepair};
+    let busy = Others { there: Duration::from_millis(100), ..Others::default() };
+    let (share, queue) = share_with_turns(busy, &[Background]).await;
+    assert!((0.15..0.4).contains(&share) && queue < TRIP, "{share}, and {queue:?} after the turn");
+    let (share, _) = share_with_turns(busy, &[UrgentRepair]).await;
+    assert!(share > 0.7, "{share}");
+    for repair in [Background, UrgentRepair] {
+        let (share, queue) = share_with_turns(Others::default(), &[Foreground, repair]).await;
+        assert!(share < 0.2 && queue < Duration::from_millis(70), "{repair:?}: {share}, {queue:?}");
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn uploads_leave_a_line_to_a_reader_at_once_and_take_it_back() {
     let free_at = Mutex::new(Instant::now());

@@ -29,6 +29,8 @@ const GIVING_WAY_ROUNDS: u32 = 5;
 /// It then tolerates so much more, and tries again without that after a while.
 const INSISTS_BY: Duration = Duration::from_millis(120);
 const INSISTS_FOR: Duration = Duration::from_secs(60);
+/// Repair takes a shorter queue for that of our own uploads and reads, and goes on giving way to it.
+const FOREIGN_QUEUE_MIN: Duration = Duration::from_millis(70);
 /// After so long without an arrival, the window says nothing about the line any more.
 const STALE_AFTER: Duration = Duration::from_secs(3);
 
@@ -37,6 +39,8 @@ pub(super) struct Window {
     last_trip: Duration,
     squeezed_rounds: u32,
     insists_until: Instant,
+    /// Background work insists only until then.
+    turn_ends: Instant,
     gives_way_until: Instant,
     bytes: usize,
     flying_bytes: usize,
@@ -68,6 +72,7 @@ impl Window {
             last_trip: Duration::ZERO,
             squeezed_rounds: 0,
             insists_until: Instant::now(),
+            turn_ends: Instant::now(),
             gives_way_until: Instant::now(),
             bytes: bytes_at_first(priority),
             flying_bytes: 0,
@@ -106,6 +111,10 @@ impl Window {
         }
     }
 
+    pub(super) fn give_turn(&mut self, during: Duration) {
+        self.turn_ends = Instant::now() + during;
+    }
+
     pub(super) fn note_moving(&mut self) {
         self.rests_until = self.rests_until.max(Instant::now());
     }
@@ -142,18 +151,22 @@ impl Window {
             let rest = self.last_trip.mul_f64(piece.bytes as f64 / self.bytes as f64 - 1.0);
             self.rests_until = Instant::now() + rest.min(REST_MAX);
         }
-        if self.priority <= Priority::Foreground {
+        if self.priority <= Priority::Foreground || shortest_queue > FOREIGN_QUEUE_MIN {
             self.insist_if_squeezed(if gives_way { 1 } else { GIVING_WAY_ROUNDS });
+        } else {
+            self.squeezed_rounds = 0;
         }
         was_filled && shortest_queue > usual / 2
     }
 
     fn insist_if_squeezed(&mut self, weight: u32) {
         let enough_bytes = PIECE_BYTES_MIN * if self.priority == Priority::FirstChunk { 12 } else { 1 };
-        let rounds = self.squeezed_rounds + if self.bytes < enough_bytes / 3 { weight } else { 0 };
+        let rounds = self.squeezed_rounds.saturating_add(if self.bytes < enough_bytes / 3 { weight } else { 0 });
         self.squeezed_rounds = if self.bytes > enough_bytes { 0 } else { rounds };
-        if self.squeezed_rounds >= SQUEEZED_ROUNDS_MAX * GIVING_WAY_ROUNDS {
-            (self.squeezed_rounds, self.insists_until) = (0, Instant::now() + INSISTS_FOR);
+        let now = Instant::now();
+        let until = if self.priority == Priority::Background { self.turn_ends } else { now + INSISTS_FOR };
+        if self.squeezed_rounds >= SQUEEZED_ROUNDS_MAX * GIVING_WAY_ROUNDS && until > now {
+            (self.squeezed_rounds, self.insists_until) = (0, until);
         }
     }
 
