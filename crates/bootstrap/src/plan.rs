@@ -29,6 +29,13 @@ pub fn promise(districts: &[DistrictName], scheme: ErasureScheme) -> Option<Dura
     }
 }
 
+/// The scheme that these nodes write until there are enough for `scheme`. They can keep the `promise`.
+#[must_use]
+pub fn first_scheme(districts: &[DistrictName], scheme: ErasureScheme, promise: DurabilityPolicy) -> ErasureScheme {
+    let counts = by_district(districts).into_values().map(|nodes| nodes.len());
+    promise.widest(scheme, counts).unwrap_or(scheme)
+}
+
 /// Positions of the first voters, chosen among the catalogue nodes: `count` of them, or the usual number. `districts` and
 /// `kinds` are those of the same nodes.
 pub fn first_voters(

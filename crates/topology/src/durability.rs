@@ -20,6 +20,24 @@ named! {
 #[message("durability-unknown", name = Message::quoted(_0), known = Joint::Comma.of(DurabilityPolicy::ALL.map(DurabilityPolicy::name)))]
 pub struct DurabilityPolicyError(String);
 
+impl DurabilityPolicy {
+    /// The widest scheme up to `wanted`, with its parity, that keeps this policy on so many nodes in each district. There
+    /// is none if even 1+m does not fit.
+    pub fn widest(self, wanted: ErasureScheme, districts: impl Iterator<Item = usize>) -> Option<ErasureScheme> {
+        let slots_max: usize = districts.map(|nodes| self.room(wanted, nodes)).sum();
+        let data = wanted.data().min(slots_max.saturating_sub(wanted.parity()));
+        ErasureScheme::new(u8::try_from(data).ok()?, u8::try_from(wanted.parity()).ok()?).ok()
+    }
+
+    /// The slots of one volume that a district of so many nodes may hold.
+    pub(crate) fn room(self, scheme: ErasureScheme, nodes: usize) -> usize {
+        match self {
+            Self::SurviveNode => nodes,
+            Self::SurviveDistrict => nodes.min(scheme.parity()),
+        }
+    }
+}
+
 impl fmt::Display for DurabilityPolicy {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name())

@@ -56,11 +56,7 @@ impl<'a> Candidates<'a> {
 
     /// The widest scheme of the class that they can carry and that keeps its promise; none if even 1+m does not fit.
     pub(crate) fn widest(&self, class: &ClassRow) -> Option<ErasureScheme> {
-        let slots_max: usize = self.by_district().values().map(|nodes| class.room(nodes.len())).sum();
-        let data = class.widest.data().min(slots_max.saturating_sub(class.widest.parity()));
-        let data = u8::try_from(data).expect("at most 16");
-        let parity = u8::try_from(class.widest.parity()).expect("at most 4");
-        ErasureScheme::new(data, parity).ok()
+        class.promise.widest(class.widest, self.by_district().values().map(Vec::len))
     }
 
     /// The slots of a new volume.

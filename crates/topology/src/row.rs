@@ -154,10 +154,7 @@ pub struct ClassRow {
 impl ClassRow {
     /// The slots of one volume that a district with so many nodes may hold.
     pub(crate) fn room(&self, nodes: usize) -> usize {
-        match self.promise {
-            DurabilityPolicy::SurviveNode => nodes,
-            DurabilityPolicy::SurviveDistrict => nodes.min(self.widest.parity()),
-        }
+        self.promise.room(self.widest, nodes)
     }
 }
 

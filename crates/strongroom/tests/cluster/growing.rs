@@ -3,11 +3,14 @@
 
 use std::fs;
 use std::path::PathBuf;
+use std::thread;
 
 use serde_json::Value;
 use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
 
 use crate::BINARY;
+use crate::losses::Film;
+use crate::reencoding::wait_until_wide;
 
 /// So small that a few films fill a good part of it.
 const CAPACITY: &str = "1GiB";
@@ -115,5 +118,28 @@ fn stored_footage_spreads_over_a_new_node_and_plans_hold_for_the_cluster_that_th
     for (file, item) in &stored {
         let copy = cluster.copy_out(item, &format!("copy-{item}"));
         assert!(fs::read(copy).expect("reads") == fs::read(file).expect("reads"), "{item}");
+    }
+}
+
+#[test]
+fn a_pilot_grows_from_three_nodes_to_seven_under_load_and_ends_at_the_full_scheme() {
+    let cluster = Cluster::up(BINARY, Shape { nodes: 3, districts: 3, ..Shape::default() });
+    let mut films = vec![Film::ingest(&cluster, "first", 9_000_000)];
+    assert_eq!(cluster.json(&["cluster", "plan"])["risks"][0]["new_scheme"], "1+2");
+    thread::scope(|scope| {
+        let growing = scope.spawn(|| {
+            for district in ["d1", "d2", "d3", "d1"] {
+                cluster.done(&["dev", "add-node", "--dir", &cluster.dir(), "--district", district]);
+            }
+        });
+        while !growing.is_finished() {
+            // The name is the film's seed.
+            films.push(Film::ingest(&cluster, &"f".repeat(films.len()), 1_000_000 + films.len()));
+            thread::sleep(std::time::Duration::from_secs(1));
+        }
+    });
+    wait_until_wide(&cluster, &films.iter().collect::<Vec<_>>());
+    for film in &films {
+        assert!(film.is_readable(&cluster), "{}", film.item);
     }
 }

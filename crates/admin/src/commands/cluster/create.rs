@@ -80,6 +80,9 @@ struct Plan<'a> {
     people: &'a [Person],
     profiles: Vec<(Profile, String)>,
     promise: DurabilityPolicy,
+    scheme: ErasureScheme,
+    /// Narrower than `scheme` where there are too few nodes.
+    first_scheme: ErasureScheme,
     voters: Vec<usize>,
     warnings: Vec<Message>,
 }
@@ -180,7 +183,8 @@ impl Founding<'_> {
                 return Err(Failure::usage(message).hint(msg!("hint-separate-security-and-ops")));
             }
         }
-        Ok(Plan { people: &self.people, requests, profiles, promise, voters, warnings })
+        let (scheme, first_scheme) = (self.scheme, plan::first_scheme(districts, self.scheme, promise));
+        Ok(Plan { people: &self.people, requests, profiles, promise, scheme, first_scheme, voters, warnings })
     }
 }
 
@@ -275,6 +279,17 @@ fn unresolved(requests: &[NodeRequest]) -> Vec<Message> {
 }
 
 impl Plan<'_> {
+    /// The room that footage takes, now and when the cluster has grown.
+    fn schemes(&self) -> Message {
+        let size = |scheme: ErasureScheme| format!("{:.1}", scheme.total() as f64 / scheme.data() as f64);
+        let Self { scheme, first_scheme, .. } = *self;
+        if first_scheme == scheme {
+            return msg!("cluster-create-scheme", scheme, times = size(scheme));
+        }
+        let (times, first_times, nodes) = (size(scheme), size(first_scheme), scheme.total());
+        msg!("cluster-create-scheme-grows", first_scheme, first_times, scheme, times, nodes)
+    }
+
     fn tell(&self, output: Output) {
         let nodes: Vec<_> = self.requests.iter().enumerate().collect();
         let survives = match self.promise {
@@ -301,6 +316,7 @@ impl Plan<'_> {
             if !storage_nodes.is_empty() {
                 page.fields(fields![storage_nodes]);
             }
+            page.print(self.schemes());
             for warning in &self.warnings {
                 page.print(msg!("cluster-create-warning", warning));
             }

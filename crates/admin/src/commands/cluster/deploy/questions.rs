@@ -95,14 +95,9 @@ fn inventory(output: Output, profile: &Path) -> Result<String, Failure> {
         }
     }
     let camera = quoted(&ask(output, msg!("inventory-ask-camera"), Some("D1"))?);
-    let scheme = match addresses.len() {
-        6.. => "4+2",
-        4 | 5 => "2+2",
-        _ => "1+2",
-    };
     let profile = quoted(&profile.to_string_lossy());
     Ok(format!(
-        "name = \"strongroom.local\"\nprofiles = [{profile}]\nscheme = \"{scheme}\"\ndisks = {disks}\n\
+        "name = \"strongroom.local\"\nprofiles = [{profile}]\ndisks = {disks}\n\
          nodes = [\n{nodes}]\npeople = [\n{people}]\n\
          devices = [{{ name = {camera}, unit = \"{UNIT}\", type = \"bwc\" }}]\n"
     ))
