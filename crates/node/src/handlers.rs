@@ -14,6 +14,7 @@ mod correction;
 mod device;
 mod disposal;
 mod effect;
+mod estimate;
 mod event;
 mod hold;
 mod holder;

@@ -47,12 +47,19 @@ struct Seen {
     lines: Vec<LineStatus>,
     /// When each line was first and last seen full.
     full_ms: BTreeMap<String, (i64, i64)>,
+    /// The most that each line carried in one direction during the latest time in which it was full.
+    full_bits_per_second: BTreeMap<String, u64>,
 }
 
 impl Lines {
     /// This node's report.
     pub(crate) fn told(&self) -> PingLines {
         self.lock().own.clone()
+    }
+
+    /// What a line can carry in each direction. It is unknown until this node has seen the line full.
+    pub(crate) fn bits_per_second(&self, district: &DistrictName) -> Option<u64> {
+        self.lock().full_bits_per_second.get(district.as_str()).copied().filter(|rate| *rate > 0)
     }
 
     pub(crate) fn concerns(&self) -> Vec<Message> {
@@ -71,6 +78,9 @@ impl Lines {
             let (first_ms, last_ms) = seen.full_ms.entry(line.district.clone()).or_insert((now_ms, now_ms));
             *last_ms = now_ms;
             line.full_for_ms = Some(now_ms - *first_ms);
+            let carried = line.in_bits_per_second.max(line.out_bits_per_second).unwrap_or(0);
+            let most = seen.full_bits_per_second.entry(line.district.clone()).or_default();
+            *most = if line.full_for_ms == Some(0) { carried } else { carried.max(*most) };
         }
         seen.lines.retain(|before| lines.iter().all(|line| line.district != before.district));
         std::mem::replace(&mut seen.lines, lines)

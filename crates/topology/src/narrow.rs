@@ -7,11 +7,12 @@
 
 use minicbor::{Decode, Encode};
 use strongroom_types::{
-    Cite, Message, Reason, Refusal, ShardIndex, UnixMillis, VolumeId, limits, msg,
+    Cite, ErasureScheme, Message, Reason, Refusal, ShardIndex, UnixMillis, VolumeId, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
+    ClassName,
     command::PlanMoves,
     losses,
     moves::{self, Availability},
@@ -88,6 +89,19 @@ pub fn has_width(rows: &dyn Rows, seen: &PlanMoves) -> Result<bool, RowError> {
     let avoided = standing.avoided(seen);
     let candidates = Candidates::among(standing.nodes(), avoided.all());
     Ok(read::classes(rows)?.iter().all(|class| candidates.widest(class) == Some(class.widest)))
+}
+
+/// The classes that are set to fewer data shards than the usual 4+2, although the nodes could carry that.
+pub fn outgrown(rows: &dyn Rows, seen: &PlanMoves) -> Result<Vec<ClassName>, RowError> {
+    let usual = ErasureScheme::new(4, 2).expect("a scheme");
+    let standing = Availability::read(rows)?;
+    let avoided = standing.avoided(seen);
+    let candidates = Candidates::among(standing.nodes(), avoided.all());
+    let is_outgrown = |class: &ClassRow| {
+        let is_narrower = class.widest.data() < usual.data() && class.widest.parity() == usual.parity();
+        is_narrower && candidates.widest(&ClassRow { widest: usual, ..class.clone() }) == Some(usual)
+    };
+    Ok(read::classes(rows)?.into_iter().filter(is_outgrown).map(|class| class.name).collect())
 }
 
 pub fn all(rows: &dyn Rows) -> Result<Vec<Reencoding>, RowError> {

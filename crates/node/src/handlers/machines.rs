@@ -23,13 +23,16 @@ use strongroom_topology::{
     DiskSpace, MoveCause, MoveRow, NodeOrDisk, NodeRow, NodeState, PlanMoves, Registration, ScrubPosition,
     UnreachableRow,
     moves::{self, VolumeToMove},
-    read,
+    narrow, read,
     rebalance::{self, RebalanceForecast},
     scrubs, unreachable,
 };
 use strongroom_types::{DiskId, Rule, rows::Overlay};
 
-use super::prelude::*;
+use super::{
+    estimate::{self, Rates},
+    prelude::*,
+};
 use crate::{
     jobs,
     node::{FAILED, Node, REBUILDING, REMOVED},
@@ -148,12 +151,24 @@ pub(super) fn plan(look: &ReadContext<'_>, mut asked: PlanMachineRequest) -> Res
     let lost = told.changes.iter().filter(|planned| matches!(planned.change, MachineChange::LostIn(_)));
     let mut without = out_now(look.node, &read::nodes(look.rows)?);
     without.extend(lost.map(|planned| NodeOrDisk { node: planned.node, disk: planned.disk }));
-    let moves::Afterwards { risks: afterwards, stuck_volumes, .. } = moves::afterwards(&changed, &seen)?;
+    let moves::Afterwards { risks: afterwards, stuck_volumes, crossing } = moves::afterwards(&changed, &seen)?;
+    let mut crossing = crossing.beyond(&moves::afterwards(&before, &seen)?.crossing);
+    ahead.crossing.lines().for_each(|(district, bytes)| crossing.add(district, bytes));
+    let busiest = crossing.lines().map(|(district, bytes)| (bytes.inward.max(bytes.outward), district)).max();
+    let (reencoded, narrow_bytes) = estimate::reencoding((look.rows, &changed), &seen)?;
+    let rates = Rates::read(look.node, look.rows, usual_rate(look.node))?;
     Ok(PlanMachineResponse {
         moving_volumes: (waiting.len().saturating_sub(waited.len()) as u64).saturating_add(ahead.slots),
         moving_bytes,
         stuck_volumes,
-        lasts_ms: lasts_ms(moving_bytes, usual_rate(look.node)),
+        lasts_ms: rates.lasts_ms(moving_bytes, &crossing),
+        busiest_line: busiest.map(|(_, district)| district.to_string()).unwrap_or_default(),
+        busiest_line_bytes: busiest.map_or(0, |(bytes, _)| bytes),
+        unmeasured_lines: rates.unmeasured([&crossing, &reencoded.crossing]),
+        reencoded_bytes: reencoded.original_bytes,
+        reencoding_ms: rates.lasts_ms(reencoded.written_bytes, &reencoded.crossing),
+        narrow_bytes,
+        outgrown_classes: narrow::outgrown(&changed, &seen)?.iter().map(ToString::to_string).collect(),
         risks: risks(look.node, &changed, &without)?,
         risks_afterwards: afterwards.into_iter().map(|risk| class_risk(&changed, risk)).collect::<Result<_, _>>()?,
         planned_for,
@@ -216,10 +231,6 @@ fn usual_rate(node: &Node) -> u64 {
     }
 }
 
-fn lasts_ms(bytes: u64, rate: u64) -> u64 {
-    bytes.saturating_mul(1000).checked_div(rate).unwrap_or(0)
-}
-
 pub(super) fn repair(node: &Node, rows: &dyn Rows) -> Result<ShowRepairResponse, Stop> {
     let moves: Vec<_> = moves::coming(rows)?.iter().map(|row| moving(node, rows, row)).collect::<Result<_, _>>()?;
     let seen = jobs::seen(node);
@@ -246,7 +257,7 @@ pub(super) fn repair(node: &Node, rows: &dyn Rows) -> Result<ShowRepairResponse,
         stuck_volumes: waiting.iter().filter(|one| one.is_stuck()).count() as u64,
         left_bytes,
         rate_bytes,
-        left_ms: lasts_ms(left_bytes, rate_bytes),
+        left_ms: estimate::ms_for(left_bytes, rate_bytes),
         spreading: match (spread, rests_until) {
             (None, _) => "",
             (Some(_), None) => "under way",

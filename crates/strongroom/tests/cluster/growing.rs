@@ -125,7 +125,17 @@ fn stored_footage_spreads_over_a_new_node_and_plans_hold_for_the_cluster_that_th
 fn a_pilot_grows_from_three_nodes_to_seven_under_load_and_ends_at_the_full_scheme() {
     let cluster = Cluster::up(BINARY, Shape { nodes: 3, districts: 3, ..Shape::default() });
     let mut films = vec![Film::ingest(&cluster, "first", 9_000_000)];
-    assert_eq!(cluster.json(&["cluster", "plan"])["risks"][0]["new_scheme"], "1+2");
+    let plan = |added: &[&str]| cluster.json(&[&["cluster", "plan"], added].concat());
+    let with_four = plan(&["--add", "d1=1x1TB"]);
+    assert!(with_four["reencoded_bytes"] == 0 && with_four["narrow_bytes"] == 9_000_000, "{with_four:#}");
+    let to_seven = ["--add", "d1=2x1TB", "--add", "d2=1x1TB", "--add", "d3=1x1TB"];
+    let planned = plan(&to_seven);
+    assert!(planned["reencoded_bytes"] == 9_000_000 && planned["risks"][0]["new_scheme"] == "4+2", "{planned:#}");
+    assert_eq!(planned["unmeasured_lines"], serde_json::json!(["d1", "d2", "d3"]));
+    // A line sends 3 MB and takes in 3 MB, at 10 kB/s.
+    cluster.done(&["cluster", "line", "limit", "d2", "80kbit", "--reason", "a test"]);
+    assert_eq!(plan(&to_seven)["reencoding_ms"], 600_000);
+    cluster.done(&["cluster", "line", "unlimit", "d2", "--reason", "a test"]);
     thread::scope(|scope| {
         let growing = scope.spawn(|| {
             for district in ["d1", "d2", "d3", "d1"] {

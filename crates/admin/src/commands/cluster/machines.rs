@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::units::{length_text, short_size};
+use strongroom_i18n::units::short_size;
 use strongroom_i18n::{cell, columns, fields, json};
 use strongroom_proto::cluster::{
     AwayMachine, ChangeMachineRequest, MovingSlot, PlanMachineRequest, PlanStopRequest, PlanStopResponse,
@@ -21,7 +21,7 @@ use strongroom_types::{DiskId, Joint, NodeId, msg};
 
 use super::arguments::{Pause, Why};
 use super::plans::{self, Plan};
-use super::risks::{left_behind, show_plan, show_risks, time_left, without_place};
+use super::risks::{further_work, lasts_text, left_behind, show_plan, show_risks, time_left, without_place};
 use crate::show;
 
 /// Between two looks whether nodes can be stopped.
@@ -125,8 +125,9 @@ impl Which {
             globals.output().warn(msg!("loss-leaves-volumes-unreadable", count = unreadable));
         } else if planned.reason.is_empty() && planned.moving_bytes > 0 && planned.moving_volumes > 0 {
             let (volumes, size) = (planned.moving_volumes, short_size(planned.moving_bytes));
-            let lasts = length_text(i64::try_from(planned.lasts_ms).unwrap_or(i64::MAX));
+            let lasts = lasts_text(planned.lasts_ms);
             globals.output().warn(msg!("volumes-move-elsewhere", size, volumes, lasts));
+            further_work(&planned).into_iter().for_each(|line| globals.output().warn(line));
         }
         if planned.stuck_volumes > 0 {
             globals.output().warn(without_place(planned.stuck_volumes));

@@ -3,6 +3,7 @@
 use strongroom_client::Failure;
 use strongroom_i18n::cell::{self, Cell};
 use strongroom_i18n::table::Page;
+use strongroom_i18n::units::{length_text, short_size};
 use strongroom_i18n::{columns, fields, json};
 use strongroom_proto::cluster::{ClassRisk, PlanMachineResponse, RemovedMedium};
 use strongroom_proto::typed;
@@ -25,6 +26,7 @@ pub(crate) fn show_plan(globals: &Globals, planned: &PlanMachineResponse) -> Res
             volumes_that_move: planned.moving_volumes, size: cell::size(planned.moving_bytes),
             lasts: lasts(planned.lasts_ms),
         ]);
+        further_work(planned).into_iter().for_each(|line| page.print(line));
         if planned.fullest_permille > 0 {
             page.print(fullness(planned));
         }
@@ -39,6 +41,32 @@ pub(crate) fn show_plan(globals: &Globals, planned: &PlanMachineResponse) -> Res
             show_risks(page, &planned.risks_afterwards);
         }
     })
+}
+
+/// What a plan rewrites beside its moves, and what it asks of the lines.
+pub(super) fn further_work(planned: &PlanMachineResponse) -> Vec<Message> {
+    let mut told = Vec::new();
+    if planned.busiest_line_bytes > 0 {
+        let (district, size) = (&planned.busiest_line, short_size(planned.busiest_line_bytes));
+        told.push(msg!("plan-busiest-line", district, size));
+    }
+    if planned.reencoded_bytes > 0 {
+        let (size, lasts) = (short_size(planned.reencoded_bytes), lasts_text(planned.reencoding_ms));
+        told.push(msg!("plan-reencodes", size, lasts));
+    }
+    if planned.narrow_bytes > 0 {
+        told.push(msg!("plan-leaves-narrow", size = short_size(planned.narrow_bytes)));
+    }
+    if !planned.unmeasured_lines.is_empty() {
+        told.push(msg!("plan-lines-unmeasured", districts = Joint::Comma.of(&planned.unmeasured_lines)));
+    }
+    told.extend(planned.outgrown_classes.iter().map(|class| msg!("plan-class-outgrown", class)));
+    told
+}
+
+/// Work that takes less than a second still takes time.
+pub(super) fn lasts_text(ms: u64) -> String {
+    length_text(i64::try_from(ms.max(1000)).unwrap_or(i64::MAX))
 }
 
 /// What is still on the media that a change takes out of the cluster, and what must become of them.
