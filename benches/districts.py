@@ -1,4 +1,4 @@
-"""Three districts as network namespaces, each behind its own line, and a trial cluster with two nodes in each.
+"""Districts as network namespaces, each behind its own line, and a trial cluster with two nodes in each.
 
     machines --veth-- router --tap-- switch, which delays every packet
 
@@ -75,8 +75,9 @@ class Traffic:
 
 
 class District:
-    def __init__(self, number: int, congestion: str) -> None:
-        self.name, self.address, self.nodes = f"d{number}", f"198.18.{number}.2", [f"n{number}", f"n{number + 3}"]
+    def __init__(self, number: int, all_numbers: range, congestion: str) -> None:
+        self.name, self.address = f"d{number}", f"198.18.{number}.2"
+        self.nodes = [f"n{number}", f"n{number + len(all_numbers)}"]
         self.machines, self.router = new_namespace(), new_namespace()
         eventually(lambda: ip(f"link set {self.name} netns {self.router} name outward"))
         with within(self.router):
@@ -86,7 +87,7 @@ class District:
                 f"address add 198.18.{number}.1/24 dev inward",
                 f"address add 198.18.0.{number}/24 dev outward",
                 "link set outward up",
-                *(f"route add 198.18.{other}.0/24 via 198.18.0.{other}" for other in {1, 2, 3} - {number}),
+                *(f"route add 198.18.{other}.0/24 via 198.18.0.{other}" for other in set(all_numbers) - {number}),
             )
             for way in ("outward", "inward"):
                 call(*f"tc qdisc add dev {way} root handle 1: htb default 1".split())
@@ -118,33 +119,37 @@ class District:
         return Traffic(queue["bytes"], queue["packets"], queue["drops"])
 
 
-def lay_lines(stack: ExitStack, round_trip_ms: int, congestion: str) -> list[District]:
+def lay_lines(stack: ExitStack, count: int, round_trip_ms: int, congestion: str) -> list[District]:
     call("cc", "-O2", "-o", "switch", SWITCH)
     # A switch that waits for a processor adds delay. Only root gets the priority.
-    words = ["nice", "-n", "-15", "./switch", "d1", "d2", "d3"]
+    numbers = range(1, count + 1)
+    words = ["nice", "-n", "-15", "./switch", *(f"d{number}" for number in numbers)]
     switch = spawn(stack, words, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL)
     print(round_trip_ms // 2, 0, file=switch.stdin, flush=True)
-    return [District(number, congestion) for number in (1, 2, 3)]
+    return [District(number, numbers, congestion) for number in numbers]
 
 
 class Cluster:
-    """Six nodes at 4+2 in the folder `cluster`. Clients reach only the nodes of their own district."""
+    """The districts' nodes at 4+2, in the folder `cluster`. Clients reach only the nodes of their own district."""
 
     def __init__(self, stack: ExitStack, binary: str, districts: list[District]) -> None:
         self.binary, self.districts = binary, districts
         self.homes = {node: district for district in districts for node in district.nodes}
         try:
-            call(binary, "dev", "up", "--dir", "cluster", "--no-console")
+            shape = f"--nodes {len(self.homes)} --districts {len(districts)}"
+            call(binary, "dev", "up", "--dir", "cluster", "--no-console", *shape.split())
         finally:
             call(binary, "dev", "down", "--dir", "cluster")
         configs = {node: Path(f"cluster/nodes/{node}/node.toml").resolve() for node in self.homes}
         self.listen = {node: tomllib.loads(config.read_text())["listen"] for node, config in configs.items()}
         peers = {node: it["peer"].replace("127.0.0.1", self.homes[node].address) for node, it in self.listen.items()}
         table = "\n[peer-addresses]\n" + "".join(f'{node} = "{peer}"\n' for node, peer in peers.items())
+        self.processes = {}
         for node, config in configs.items():
             config.write_text(config.read_text().replace(self.listen[node]["peer"], peers[node]) + table)
             with within(self.homes[node].machines), config.with_name("node.log").open("w") as log:
-                spawn(stack, [binary, "node", "run", "--config", str(config)], stdout=log, stderr=log)
+                words = [binary, "node", "run", "--config", str(config)]
+                self.processes[node] = spawn(stack, words, stdout=log, stderr=log)
         for district in districts:
             own = f"district = '{district.name}'\nendpoints = {[self.listen[it]['client'] for it in district.nodes]}"
             context = re.sub(r"endpoints = \[[^]]*]", own, Path("cluster/context.toml").read_text())
@@ -155,6 +160,19 @@ class Cluster:
         status = self.run("cluster status")
         if not status["healthy"] or any(node["unreached_nodes"] for node in status["nodes"]):
             raise OSError(f"the cluster is not healthy: {status['concerns']}")
+
+    def wait_for_repairs(self) -> None:
+        def check() -> None:
+            if waiting := self.run("cluster status")["repair_queue"]:
+                raise OSError(f"{waiting} shards wait for repair")
+
+        eventually(check)
+
+    def plan_loss(self, node: str) -> Any:
+        planned = self.run(f"cluster lost {node} --dry-run")
+        if not planned["possible"]:
+            raise OSError(planned["message"])
+        return planned
 
     def command(self, district: District, words: str) -> list[str]:
         context = Path(f"cluster/{district.name}.toml").resolve()

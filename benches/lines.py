@@ -1,5 +1,5 @@
 #!/usr/bin/env -S python3 -B
-"""Three districts of two nodes at 4+2, each behind a slow line, with MinIO over the same lines.
+"""Districts of two nodes at 4+2, each behind a slow line, with MinIO over the same lines.
 
 Every measure gets a new cluster. docs/reference/performance.md defines the figures. MB are 10^6 bytes.
 """
@@ -178,6 +178,50 @@ def greedy(stack: ExitStack, mbit: float) -> None:
             raise TimeoutError("nothing was committed")
         others = ", ".join(f"{it / equal:.2f}" for it in sorted(sent[1:]))
         say(f"  the greedy station got {sent[0] / equal:.2f} shares of {equal / MB:.0f} MB, the others {others}")
+
+
+def rebuild(stack: ExitStack, mbit: float) -> None:
+    """The time to rebuild a lost node, beside what the planners said, and beside an earlier release."""
+    seconds = []
+    for binary in filter(None, [arguments.strongroom, arguments.earlier]):
+        say(f"  {call(binary, '--version').strip()}")
+        shape(FAST_MBIT)
+        with chdir(tempfile.mkdtemp(dir=".")), ExitStack() as own:
+            seconds.append(seconds_per_rebuilt_byte(Cluster(own, binary, districts), mbit))
+    if arguments.earlier:
+        say(f"  {seconds[1] / seconds[0]:.1f} times as fast as the earlier release")
+
+
+def seconds_per_rebuilt_byte(cluster: Cluster, mbit: float) -> float:
+    stations = add_stations(cluster)
+    shape(mbit)
+    with ExitStack() as uploads:
+        flood(uploads, cluster, stations, allowed(mbit) * arguments.seconds)
+        # A city's node has thousands of volumes. Changing the span closes the open ones, so these are many and small.
+        end = time.monotonic() + arguments.seconds
+        while time.monotonic() < end:
+            for span in (len(districts), "all"):
+                cluster.run(f"cluster span set {span} --reason bench")
+                time.sleep(0.5)
+    cluster.wait_for_repairs()
+    lost = districts[-1].nodes[-1]
+    cluster.processes[lost].kill()
+    eventually(partial(cluster.plan_loss, lost))
+    planned = cluster.plan_loss(lost)
+    cluster.run(f"cluster lost {lost} --reason bench")
+    meter, size_bytes = Meter(), planned["moving_bytes"]
+    if not comes_about(lambda: not cluster.run("cluster repair")["waiting_volumes"]):
+        raise TimeoutError(f"the rebuild is not done after {meter.seconds():.0f} s: raise --timeout")
+    seconds, inward = meter.seconds(), "/".join(f"{it.size_bytes / MB:.0f}" for it in meter.traffic("inward"))
+    # A camera that records next to nothing leaves the lines idle, and its centuries make the rounding to hours small.
+    city = cluster.run(
+        f"cluster size --cameras 1 --hours 0.1 --bit-rate 1mbit --retention-days 36600 --line {mbit:g}mbit "
+        f"--districts {len(districts)} --nodes {len(cluster.homes)}"
+    )
+    sized = city["node_rebuild_ms"] / 1000 * size_bytes / (city["stored_bytes"] / city["nodes"])
+    say(f"    {size_bytes / MB:.0f} MB in {planned['moving_volumes']} volumes took {seconds:.0f} s; {inward} MB came in")
+    say(f"    `cluster size` gives {sized:.0f} s, and `cluster lost` gave {planned['lasts_ms'] / 1000:.0f} s")
+    return float(seconds / size_bytes)
 
 
 def up(stack: ExitStack, mbit: float) -> None:
@@ -384,8 +428,11 @@ MEASURES = {
     "view": (view, [20], 120),
     "calm": (calm, [20], 600),
     "greedy": (greedy, [100], 180),
+    "rebuild": (rebuild, [10], 90),
     "up": (up, [20], 0),
 }
+# These run only when they are asked for.
+ANY_DISTRICTS = {"rebuild", "up"}
 
 
 def measure(name: str) -> bool:
@@ -414,6 +461,8 @@ def parse() -> argparse.Namespace:
     option("strongroom", type=os.path.abspath)
     option("minio", type=os.path.abspath, nargs="?", help="without it, only Strongroom is measured")
     option("--only", choices=MEASURES, nargs="+", help="`up` only starts the cluster, for trying things by hand")
+    option("--districts", type=int, default=3, choices=range(3, 9), help="only `rebuild` and `up` take more than 3")
+    option("--earlier", type=os.path.abspath, help="an earlier release's binary, for `rebuild`")
     option("--mbit", type=float, nargs="+", help="the rates of each line, each way")
     option("--seconds", type=float, dest="length", help="how long the footage of a measure fills the lines")
     option("--timeout", type=float, help="seconds until a step is given up (three times --seconds, and 30)")
@@ -431,7 +480,10 @@ def parse() -> argparse.Namespace:
     parsed = parser.parse_args()
     if "minio" in (parsed.only or ()) and not parsed.minio:
         parser.error("name MinIO's binary to measure it")
-    parsed.only = parsed.only or [name for name in MEASURES if name != "up" and (parsed.minio or name != "minio")]
+    usual = [name for name in MEASURES if name not in ANY_DISTRICTS and (parsed.minio or name != "minio")]
+    parsed.only = parsed.only or usual
+    if parsed.districts > 3 and not set(parsed.only) <= ANY_DISTRICTS:
+        parser.error("only `rebuild` and `up` take more than three districts")
     return parsed
 
 
@@ -446,7 +498,7 @@ if __name__ == "__main__":
         os.makedirs(arguments.keep, exist_ok=True)
     call("ip", "link", "set", "lo", "up")
     with tempfile.TemporaryDirectory() as home, chdir(home), ExitStack() as lines:
-        districts = lay_lines(lines, arguments.round_trip_ms, arguments.congestion)
+        districts = lay_lines(lines, arguments.districts, arguments.round_trip_ms, arguments.congestion)
         say(f"{arguments.round_trip_ms} ms round trip, buffers of {arguments.buffer_ms:g} ms, {arguments.congestion}")
         outcomes = [measure(name) for name in arguments.only]
     sys.exit(0 if all(outcomes) else 1)
