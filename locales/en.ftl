@@ -3160,6 +3160,7 @@ command-needs-newer-rules = this needs rules version { $needed }, and the cluste
 hint-upgrade-every-node = upgrade every node, and commit the upgrade if the rules are held<cli>; `strongroom cluster rules` shows what is missing</cli>
 rules-held = The rules are held at version { $version }, so nodes can go back to a release that knows this version.<cli> `strongroom cluster rules commit` ends the hold.</cli>
 rules-await-nodes = Newer rules wait for the upgrade of { $nodes }.
+rules-await-stopped-nodes = The rules are not held. Newer ones take effect as soon as these nodes run or are lost: { $nodes }.
 indexes-filling-since = Indexes have been filling since { $time }.
 rules-hold-unsupported = no node that answers has release 0.3.0 or later, and this cluster cannot hold the rules without one
 hint-upgrade-one-node-first = Upgrade one node first. Another node must keep the earlier release until the rules are held.

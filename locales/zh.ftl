@@ -3136,6 +3136,7 @@ command-needs-newer-rules = 此操作需要规则版本 { $needed }，集群目�
 hint-upgrade-every-node = 请升级全部节点；如已暂缓启用新规则，还须确认升级<cli>；`strongroom cluster rules` 显示还缺哪一步</cli>
 rules-held = 已暂缓启用新规则，现行规则保持为第 { $version } 版，节点可以回退到支持该版规则的软件版本。<cli>`strongroom cluster rules commit` 结束暂缓。</cli>
 rules-await-nodes = 新规则须等 { $nodes } 升级后才能生效。
+rules-await-stopped-nodes = 未暂缓启用新规则。以下节点恢复运行或者灭失后，新规则即生效：{ $nodes }。
 indexes-filling-since = 自 { $time } 起正在补建索引。
 rules-hold-unsupported = 有应答的节点均早于 0.3.0 版，本集群目前无法暂缓启用新规则
 hint-upgrade-one-node-first = 请先升级一个节点。暂缓之前，须有另一个节点保持原版本。

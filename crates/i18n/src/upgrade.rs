@@ -16,8 +16,22 @@ pub fn remarks(status: &ShowStatusResponse) -> Vec<Message> {
     if !status.rules_held_back_by.is_empty() {
         remarks.push(msg!("rules-await-nodes", nodes = Joint::Comma.of(&status.rules_held_back_by)));
     }
+    let stopped = commit_awaits(status);
+    if !stopped.is_empty() {
+        remarks.push(msg!("rules-await-stopped-nodes", nodes = Joint::Comma.of(stopped)));
+    }
     remarks.extend(upgrade.filling_since_unix_ms.map(|since| msg!("indexes-filling-since", time = UnixMillis(since))));
     remarks
+}
+
+/// The stopped nodes that keep newer rules waiting, although all nodes know those and nobody holds them. Such a node
+/// has yet to report that its hold has ended.
+#[must_use]
+pub fn commit_awaits(status: &ShowStatusResponse) -> Vec<String> {
+    let is_committed = status.upgrade.as_ref().is_some_and(|upgrade| !upgrade.held)
+        && status.nodes.iter().all(|node| node.rules_version > status.rules_version);
+    let stopped = status.nodes.iter().filter(|node| is_committed && node.state == "unreachable");
+    stopped.map(|node| node.name.clone()).collect()
 }
 
 /// The indexes that are not whole yet.

@@ -3,9 +3,10 @@
 use std::fs;
 
 use serde_json::json;
+use strongroom_i18n::upgrade;
 use strongroom_machine::rules;
 use strongroom_node::version;
-use strongroom_proto::cluster::NodeStatus;
+use strongroom_proto::cluster::{NodeStatus, ShowStatusResponse, Upgrade};
 use strongroom_testkit::{Cluster, Shape, wait_for};
 
 use crate::BINARY;
@@ -57,5 +58,25 @@ fn nodes_hold_the_rules_back_only_while_another_knows_newer_ones() {
         };
         let nodes: Vec<_> = (1..).zip(known).map(node).collect();
         assert_eq!(version::holding_back(version, &nodes), expected, "{known:?} at {version}");
+    }
+}
+
+#[test]
+fn a_commit_names_the_stopped_nodes_that_it_waits_for() {
+    for (held, version, expected) in [(false, 6, &["n2"][..]), (true, 6, &[]), (false, 7, &[])] {
+        let node = |(name, state): (&str, &str)| NodeStatus {
+            name: name.to_owned(),
+            state: state.to_owned(),
+            rules_version: Some(7),
+            ..NodeStatus::default()
+        };
+        let status = ShowStatusResponse {
+            rules_version: Some(version),
+            upgrade: Some(Upgrade { held, ..Upgrade::default() }),
+            nodes: [("n1", "in-service"), ("n2", "unreachable")].map(node).into(),
+            ..ShowStatusResponse::default()
+        };
+        assert_eq!(upgrade::commit_awaits(&status), expected, "held: {held}, at {version}");
+        assert_eq!(upgrade::remarks(&status).iter().any(|it| it.english().contains("n2")), !expected.is_empty());
     }
 }

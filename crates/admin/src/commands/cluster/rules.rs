@@ -47,6 +47,7 @@ pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Rules>)
     let mut json = json::of(&status.upgrade.clone().unwrap_or_default());
     json["rules_version"] = status.rules_version.into();
     json["rules_held_back_by"] = status.rules_held_back_by.clone().into();
+    json["commit_awaits"] = upgrade::commit_awaits(&status).into();
     globals.output().show(&json, |page| {
         page.fields(fields![status; rules_version]);
         show(page, &status);
