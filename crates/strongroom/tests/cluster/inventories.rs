@@ -115,7 +115,11 @@ fn a_bundle_goes_to_bare_machines_and_only_if_it_is_whole_and_of_this_build() {
     bundle(&own);
     let planned = deploy("--dry-run --output json");
     let plan: Value = serde_json::from_slice(&planned.stdout).unwrap_or_else(|_| panic!("{planned:?}"));
-    assert_eq!(plan, json!([{ "machine": MACHINES[2], "packages": ["strongroom_1_mock.deb"] }]));
+    assert_eq!(plan[0], json!({ "machine": MACHINES[2], "packages": ["strongroom_1_mock.deb"] }));
+    let rest = &plan.as_array().expect("steps")[1..];
+    let names: Vec<_> = rest.iter().map(|step| step["name"].as_str().expect("a name")).collect();
+    assert_eq!(names, [&MACHINES[..], &["chen", "wang", "li"]].concat());
+    assert!(rest.iter().all(|step| step["packages"] == json!([])) && !town.0.path("new").exists(), "{plan}");
     script(&town.0.path(&format!("{}/dpkg", MACHINES[2])), "echo arm64");
     fails(&deploy("--yes"), "strongroom*_arm64.deb");
     fails(&town.run("cluster upgrade inventory.toml bundle --yes"), "strongroom*_arm64.deb");

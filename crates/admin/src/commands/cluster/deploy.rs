@@ -100,12 +100,12 @@ impl Deploy {
         let (output, inventory) = (globals.output(), Inventory::read(&self.inventory)?);
         let is_new = !self.to.exists();
         let warnings = if is_new { inventory.rehearse()? } else { Vec::new() };
-        if let Some(bundle) = &self.bundle
-            && !install::install(globals, &inventory, bundle, self.dry_run)?
-        {
-            return Ok(());
-        }
-        let (found, unreached) = survey::survey(&inventory, output)?;
+        let to_install = match &self.bundle {
+            Some(bundle) => install::install(globals, &inventory, bundle, self.dry_run)?,
+            None => Vec::new(),
+        };
+        let lacking: Vec<_> = to_install.iter().map(|(host, _)| host.name()).collect();
+        let (found, unreached) = survey::survey(&inventory, output, &lacking)?;
         if is_new && !unreached.is_empty() {
             return Err(Failure::failed(msg!("deploy-problem-count", count = unreached.len())));
         }
@@ -125,11 +125,15 @@ impl Deploy {
         if self.dry_run || !compared.steps.is_empty() {
             output.warn_page(|page| page.sublist(&compared.differences, &difference_columns()));
         }
-        if open.is_empty() && compared.differences.is_empty() && unreached.is_empty() {
+        if open.is_empty() && compared.differences.is_empty() && unreached.is_empty() && lacking.is_empty() {
             output.warn(msg!("deploy-nothing-to-do"));
         }
         if self.dry_run {
-            output.show(&open.iter().map(|one| planned(one).json()).collect(), |_| {})?;
+            let installs = to_install.iter().map(install::planned);
+            // Programs expect this key in every step of a plan that installs something.
+            let no_packages = || (!lacking.is_empty()).then(|| keys![packages: Vec::<String>::new()]);
+            let steps = installs.chain(open.iter().map(|one| planned(one).and(no_packages())));
+            output.show(&steps.map(|step| step.json()).collect(), |_| {})?;
             return left_out(&unreached);
         }
         let cluster = before.map(|run| run.place.cluster);

@@ -4,6 +4,7 @@
 use std::path::Path;
 
 use strongroom_client::Failure;
+use strongroom_i18n::cell::Fields;
 use strongroom_i18n::{columns, keys};
 use strongroom_terminal::session::Globals;
 use strongroom_types::msg;
@@ -17,8 +18,13 @@ use crate::show;
 const IS_BARE: &str = r#"command -v "$0" > /dev/null || echo bare
 if [ -e /usr/bin/strongroom ] && ! getent passwd strongroom-station > /dev/null; then echo bare; fi"#;
 
-/// Answers whether the machines have the program now, which after a dry run they may not.
-pub(super) fn install(globals: &Globals, inventory: &Inventory, bundle: &Path, is_dry: bool) -> Result<bool, Failure> {
+/// Returns the machines that still lack packages, as they do after a dry run.
+pub(super) fn install(
+    globals: &Globals,
+    inventory: &Inventory,
+    bundle: &Path,
+    is_dry: bool,
+) -> Result<Vec<(Host, Packages)>, Failure> {
     let nodes = inventory.nodes.iter().map(|node| (node.host(), false));
     let all: Vec<_> = nodes.chain(inventory.consoles.iter().map(|console| (console.host(), true))).collect();
     let looked = on_each(&all, |(host, _)| host.run(&[SYSTEM, IS_BARE].concat(), &[], None));
@@ -40,7 +46,7 @@ pub(super) fn install(globals: &Globals, inventory: &Inventory, bundle: &Path, i
             plan.push((host, packages));
         }
     }
-    let Some((_, first)) = plan.first() else { return Ok(true) };
+    let Some((_, first)) = plan.first() else { return Ok(plan) };
     let (version, own_version) = (first.release.to_string(), strongroom_node::version::line());
     if version != own_version {
         return Err(Failure::failed(msg!("bundle-other-version", version, own_version)));
@@ -49,12 +55,15 @@ pub(super) fn install(globals: &Globals, inventory: &Inventory, bundle: &Path, i
         page.sublist(&plan, &columns![it: (Host, Packages); machine: it.0.name(), software_packages: it.1.names()]);
     });
     if is_dry {
-        let steps = plan.iter().map(|(host, packages)| keys![machine: host.name(), packages: packages.names()].json());
-        return output.show(&steps.collect(), |_| {}).map(|()| false);
+        return Ok(plan);
     }
     globals.agree(&output.lang.render(&msg!("confirm-install")))?;
     let installed = on_each(&plan, |(host, packages)| {
         packages.install(host).inspect(|()| show::warn_about(output, host.name(), &msg!("deploy-installed")))
     });
-    installed.into_iter().collect::<Result<(), _>>().map(|()| true)
+    installed.into_iter().collect::<Result<(), _>>().map(|()| Vec::new())
+}
+
+pub(super) fn planned((host, packages): &(Host, Packages)) -> Fields {
+    keys![machine: host.name(), packages: packages.names()]
 }

@@ -74,10 +74,12 @@ impl Run {
     pub(crate) async fn run(mut self, globals: &Globals) -> Result<(), Failure> {
         let (output, inventory) = (globals.output(), Inventory::read(&self.inventory)?);
         self.check_paths()?;
-        if let Some(bundle) = &self.bundle
-            && !install::install(globals, &inventory, bundle, self.dry_run)?
-        {
-            return Ok(());
+        if let Some(bundle) = &self.bundle {
+            let to_install = install::install(globals, &inventory, bundle, self.dry_run)?;
+            // Only the program can say what a machine holds.
+            if !to_install.is_empty() {
+                return output.show(&to_install.iter().map(|it| install::planned(it).json()).collect(), |_| {});
+            }
         }
         let (machines, unreached) = machine::look(&inventory, output)?;
         let known = self.order_path().map(|path| RestoreFile::read(&path)).transpose()?;

@@ -102,11 +102,16 @@ impl Part<'_> {
     }
 }
 
-/// Nodes first, in the order of the file; and the names of those that `ssh` does not get into.
-pub(super) fn survey(inventory: &Inventory, output: Output) -> Result<(Vec<Found<'_>>, Vec<String>), Failure> {
+/// Nodes first, in the order of the file; and the names of those that `ssh` does not get into. The machines that are
+/// `lacking` packages will get them first.
+pub(super) fn survey<'a>(
+    inventory: &'a Inventory,
+    output: Output,
+    lacking: &[&str],
+) -> Result<(Vec<Found<'a>>, Vec<String>), Failure> {
     let parts = parts(inventory);
     let (mut found, mut unreached, mut count) = (Vec::new(), Vec::new(), 0);
-    for (part, looked) in parts.iter().zip(on_each(&parts, |part| look(inventory, *part))) {
+    for (part, looked) in parts.iter().zip(on_each(&parts, |part| look(inventory, *part, lacking))) {
         match looked {
             Ok(one) => found.push(one),
             Err(problems) => {
@@ -124,7 +129,7 @@ pub(super) fn survey(inventory: &Inventory, output: Output) -> Result<(Vec<Found
 
 /// The machines after a run, without what [`survey`] has told already.
 pub(super) fn again(inventory: &Inventory) -> Vec<Found<'_>> {
-    on_each(&parts(inventory), |part| look(inventory, *part).ok()).into_iter().flatten().collect()
+    on_each(&parts(inventory), |part| look(inventory, *part, &[]).ok()).into_iter().flatten().collect()
 }
 
 fn parts(inventory: &Inventory) -> Vec<Part<'_>> {
@@ -132,7 +137,7 @@ fn parts(inventory: &Inventory) -> Vec<Part<'_>> {
     nodes.chain(consoles).chain(inventory.people.iter().map(Part::Person)).collect()
 }
 
-fn look<'a>(inventory: &Inventory, part: Part<'a>) -> Result<Found<'a>, Vec<Failure>> {
+fn look<'a>(inventory: &Inventory, part: Part<'a>, lacking: &[&str]) -> Result<Found<'a>, Vec<Failure>> {
     let (host, script, words) = match part {
         Part::Node(node) => {
             let (disks, names) =
@@ -157,7 +162,10 @@ fn look<'a>(inventory: &Inventory, part: Part<'a>) -> Result<Found<'a>, Vec<Fail
         ["done", "joined", "joining"].map(|word| said.lines().any(|line| line == word));
     // A machine can lose the node's folder and keep its service.
     let is_done = is_done && (has_joined || !matches!(part, Part::Node(_)));
+    // The package brings the program, and the console's user and folder.
+    let is_bare = lacking.contains(&host.name()) && said.lines().any(|line| line == "version ");
     let problem = |line: &str| match line.split_once(' ').unwrap_or((line, "")) {
+        ("version" | "no-file", _) if is_bare => None,
         ("version", "") => Some(msg!("deploy-not-installed")),
         ("version", said) => {
             let (version, own_version) = (said.trim_start_matches("strongroom "), strongroom_node::version::line());
@@ -179,6 +187,7 @@ fn look<'a>(inventory: &Inventory, part: Part<'a>) -> Result<Found<'a>, Vec<Fail
     let problems: Vec<_> = problems.map(of_machine).map(Failure::failed).collect();
     let warning = |line: &str| match line.split_once(' ')? {
         ("shared", disk) => Some(msg!("deploy-disk-shared", disk)),
+        ("no-file", path) if is_bare => Some(msg!("deploy-no-web-certificate", path)),
         ("outside", disk) => Some(msg!("deploy-disk-outside-srv", disk)),
         _ => None,
     };
