@@ -3835,6 +3835,7 @@ deploy-disk-shared = { $disk } is on the file system of the operating system or 
 deploy-disk-outside-srv = { $disk } is not under /srv, so the service needs a line `ReadWritePaths=` for it
 deploy-only-adds = This command neither compares nor changes people's roles and cameras.
 upgrade-node-not-joined = { $address } has not joined the cluster, so it got the package and was not restarted. If its service runs, restart that before it joins.
+upgrade-node-known-otherwise = { $listed } is node { $node }, which the cluster knows as { $address }. Correct the inventory when you can.
 upgrade-district-unknown = the inventory has no node in district { $district }; its districts are { $known }
 upgrade-node-unknown = the cluster has no node at { $address }
 upgrade-other-node-down = { $node } is unreachable, so no other node is restarted

@@ -3811,6 +3811,7 @@ deploy-disk-shared = { $disk } 与操作系统或另一块磁盘同在一个文�
 deploy-disk-outside-srv = { $disk } 不在 /srv 之下，须为服务添加一行 `ReadWritePaths=`
 deploy-only-adds = 本命令不比对也不更改人员角色和设备。
 upgrade-node-not-joined = { $address } 尚未加入集群，因此只安装了软件包，没有重启。其服务如在运行，请在加入之前重启。
+upgrade-node-known-otherwise = { $listed } 是节点 { $node }，集群中登记的地址为 { $address }。请适时更正清单。
 upgrade-district-unknown = 清单中没有位于机房区域 { $district } 的节点；清单中的机房区域为 { $known }
 upgrade-node-unknown = 集群中没有地址为 { $address } 的节点
 upgrade-other-node-down = 无法连接 { $node }，因此不重启其他节点

@@ -135,6 +135,26 @@ fn a_bundle_goes_to_bare_machines_and_only_if_it_is_whole_and_of_this_build() {
 }
 
 #[test]
+fn an_upgrade_restarts_a_node_that_the_cluster_knows_by_another_address() {
+    let town = Town::up();
+    let later = format!("99.0.0 (commit 1111111, data version 3, rules version {})", rules::NEWEST);
+    town.install(MACHINES[1], EARLIER[1]);
+    town.install("new", &later);
+    script(&town.0.path("bin/apt-get"), &format!("cp new/strongroom {}/", MACHINES[1]));
+    script(&town.0.path("bin/systemctl"), r#"[ "$1" != restart ] || touch restarted; [ -e restarted ]"#);
+    let marker = fs::read(town.0.file("nodes/n2/disk0/strongroom-disk.cbor")).expect("reads");
+    put(&town.0.path("disk/strongroom-disk.cbor"), &marker);
+    // With another number it is a new node that has n2's disk.
+    for (number, is_known) in [(9, false), (2, true)] {
+        put(&town.0.path("strongroom/node.toml"), format!("node-id = {number}\n").as_bytes());
+        let done = town.upgrade(&later, "--district d2 --yes");
+        let said = String::from_utf8_lossy(&done.stderr);
+        assert!(done.status.success() && said.contains("has not joined") != is_known, "{said}");
+        assert_eq!(town.0.path("restarted").exists(), is_known);
+    }
+}
+
+#[test]
 fn an_upgrade_begins_with_the_duties_of_this_cluster() {
     let town = Town::up();
     let newer = format!("99.0.0 (commit 2222222, data version 3, rules version {})", rules::NEWEST + 1);

@@ -210,6 +210,13 @@ impl Node {
         address.rsplit_once(':').is_some_and(|(host, _)| host.trim_matches(['[', ']']) == self.address)
     }
 
+    /// Goes by the cluster's `HOST:PORT` for this machine from now on. `ssh` reaches it as before.
+    pub(super) fn take_address(&mut self, known: &str) {
+        let host = known.rsplit_once(':').map_or(known, |(host, _)| host).trim_matches(['[', ']']);
+        let listed = std::mem::replace(&mut self.address, host.to_owned());
+        self.ssh.get_or_insert(listed);
+    }
+
     pub(super) fn host(&self) -> Host {
         Host::Ssh(self.ssh.as_ref().unwrap_or(&self.address).clone())
     }

@@ -11,6 +11,7 @@ use clap::Args;
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::{columns, fields, keys};
 use strongroom_machine::rules::notice;
+use strongroom_shardstore::DiskMarker;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, UsualRole};
 use strongroom_types::{DistrictName, Joint, msg, with_causes};
@@ -32,6 +33,9 @@ const FORGET_DONE: &str = r#"sudo -n rm -f "/var/lib/$1.package""#;
 const RESTART: &str = r#"sudo -n systemctl restart "$1""#;
 /// With the digest of the packages before the service.
 const NOTE_DONE: &str = r#"systemctl is-active "$2" >&2; echo "$1" | sudo -n tee "/var/lib/$2.package""#;
+/// With the disks. Prints the node's number, and each disk's marker.
+const WHO: &str = r#"sudo -n sed -n 's/^node-id = /node n/p' /var/lib/strongroom/node.toml 2> /dev/null || true
+for disk; do echo "marker $(sudo -n od -An -v -tx1 -N4096 "$disk/strongroom-disk.cbor" 2> /dev/null | tr -d ' \n')"; done"#;
 
 #[derive(Debug, Args)]
 pub(crate) struct Upgrade {
@@ -54,9 +58,10 @@ type Machine<'a> = (Host, &'static str, Option<&'a Node>);
 
 impl Upgrade {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let (output, inventory, client) =
+        let (output, mut inventory, client) =
             (globals.output(), Inventory::read(&self.inventory)?, globals.client(UsualRole::Ops)?);
         self.package.metadata().map_err(Failure::file("read", &self.package))?;
+        take_known_addresses(&client, output, &mut inventory).await;
         let all = self.machines(&inventory)?;
         let look = [INSTALLED, SYSTEM, STATE].concat();
         let done = on_each(&all, |(host, service, _)| host.run(&look, &[service], None));
@@ -115,7 +120,7 @@ impl Upgrade {
             }
             show::warn_about(output, host.name(), &msg!("upgrade-begins"));
             if let Some(node) = node {
-                // It is not restarted: it may be a node that the cluster needs, and knows by another address.
+                // It is not restarted: it may be a node that another cluster needs.
                 if client.show_status().await.is_ok_and(|it| it.nodes.iter().all(|known| !node.is_at(&known.address))) {
                     packages.install(host)?;
                     output.warn(msg!("upgrade-node-not-joined", address = node.address));
@@ -238,6 +243,29 @@ impl Upgrade {
         let Some((machine, later)) = later else { return Ok(()) };
         let message = msg!("upgrade-package-earlier", version, machine, installed = later.to_string());
         Err(Failure::failed(message).hint(msg!("hint-upgrade-downgrade")))
+    }
+}
+
+/// Finds the nodes that the cluster knows by another address than the inventory's. Other clusters have the same node
+/// numbers, so a disk's marker must name this cluster and that number.
+async fn take_known_addresses(client: &Client, output: Output, inventory: &mut Inventory) {
+    let Ok(status) = client.show_status().await else { return };
+    let mut strangers: Vec<_> = inventory.nodes.iter_mut().collect();
+    strangers.retain(|node| status.nodes.iter().all(|known| !node.is_at(&known.address)));
+    let asked = on_each(&strangers, |node| {
+        node.host().run(WHO, &node.disks.iter().map(String::as_str).collect::<Vec<_>>(), None)
+    });
+    for (node, said) in strangers.into_iter().zip(asked) {
+        // The run itself names a machine that fails.
+        let said = said.unwrap_or_default();
+        let read = |line: &str| minicbor::decode::<DiskMarker>(&hex::decode(line.strip_prefix("marker ")?).ok()?).ok();
+        let is_own = |it: &DiskMarker| it.cluster == client.cluster() && has_line(&said, &format!("node {}", it.node));
+        let name = said.lines().filter_map(read).find(is_own).map(|marker| marker.node.to_string());
+        if let Some(known) = status.nodes.iter().find(|known| Some(&known.name) == name.as_ref()) {
+            let (listed, address) = (&node.address, &known.address);
+            output.warn(msg!("upgrade-node-known-otherwise", listed, node = known.name, address));
+            node.take_address(address);
+        }
     }
 }
 
