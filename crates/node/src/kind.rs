@@ -52,7 +52,19 @@ pub fn is_storage_node(config: &Config) -> anyhow::Result<bool> {
 
 /// Whether the node is or was a storage node.
 pub(crate) fn was_ever_storage(config: &Config) -> bool {
-    path(config).exists()
+    path(config).exists() || mark_path(config).exists()
+}
+
+/// Notes beside the keys that the node has been a storage node. The data folder may be lost, and the genesis file would
+/// then call a founding voter one that lacks its keys.
+pub(crate) fn mark_former_storage(config: &Config) {
+    let mark = mark_path(config);
+    if path(config).exists()
+        && !mark.exists()
+        && let Err(error) = file::replace(&mark, b"")
+    {
+        tracing::warn!(path = %mark.display(), %error, "only the data folder says that this node has been a storage node");
+    }
 }
 
 /// Durably notes what the node is at its next start, and which peers it knows.
@@ -170,6 +182,10 @@ fn read(config: &Config) -> anyhow::Result<Option<KindFile>> {
 
 fn path(config: &Config) -> PathBuf {
     config.meta_dir.with_file_name("kind.cbor")
+}
+
+fn mark_path(config: &Config) -> PathBuf {
+    config.keys.guard.with_file_name(format!("{}-was-storage", config.node))
 }
 
 #[cfg(test)]

@@ -140,6 +140,7 @@ fn compiled_here(
     mut shutdown: BoxFuture<'_, ()>,
 ) -> LocalBoxFuture<'_, anyhow::Result<Ended>> {
     Box::pin(async move {
+        kind::mark_former_storage(&config);
         let ended = if kind::is_storage_node(&config)? {
             Box::pin(storage::run(config, listeners, &mut shutdown)).await?
         } else {

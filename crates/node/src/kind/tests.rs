@@ -127,6 +127,25 @@ fn a_voter_that_joined_as_a_storage_node_keeps_its_keys_when_its_data_folder_is_
 }
 
 #[test]
+fn a_founding_voter_that_was_a_storage_node_needs_no_voters_keys_when_its_data_folder_is_lost() {
+    for has_catalogue_again in [false, true] {
+        let home = FormerVoter::new();
+        let votes = || run::own_row(&home.config(), &genesis(), None).expect("a row").voter;
+        mark_former_storage(&home.config());
+        assert!(votes(), "it has never been one");
+        home.is_told();
+        mark_former_storage(&home.config());
+        assert!(home.starts_as_storage());
+        if has_catalogue_again {
+            take_catalogue(&home.config(), &genesis().to_bytes()).expect("takes");
+        }
+        fs::remove_dir_all(home.path("data")).expect("was there");
+        assert!(!votes());
+        assert_eq!(home.starts_as_storage(), !has_catalogue_again);
+    }
+}
+
+#[test]
 fn a_restore_has_a_storage_node_forget_the_voters_of_the_lost_history() {
     let home = FormerVoter::new();
     put(&home.config(), NodeKind::Shedding, Roster { changes: 2, ..Roster::default() }).expect("writes");
