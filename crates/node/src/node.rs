@@ -273,6 +273,7 @@ impl Node {
             // 0 would mean "not reported".
             metadata_free_bytes: self.room.free_bytes().map_or(0, |free| free.max(1)),
             old_metadata: self.room.old_folders().unwrap_or_default(),
+            rollback_seen_by_node_ids: self.wards.seeing_rollback().iter().map(|id| id.0).collect(),
             moves: self.arrivals.told(),
             moved_bytes_per_second: self.arrivals.bytes_per_second(),
             ..self.status(&|disk| self.is_removed(disk))

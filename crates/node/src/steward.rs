@@ -6,7 +6,10 @@ mod disks;
 
 use std::{
     collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 
@@ -59,6 +62,8 @@ pub(crate) struct Ward {
     report: Mutex<(Instant, CheckInRequest)>,
     arrivals: Arc<IncomingMoves>,
     over: CancellationToken,
+    /// Whether its disks have verified a ledger that this replica does not continue.
+    pub(crate) sees_rollback: AtomicBool,
 }
 
 impl Wards {
@@ -70,6 +75,11 @@ impl Wards {
             }
             self.came.notified().await;
         }
+    }
+
+    pub(crate) fn seeing_rollback(&self) -> Vec<NodeId> {
+        let sees = |ward: &&Arc<Ward>| !ward.over.is_cancelled() && ward.sees_rollback.load(Ordering::Relaxed);
+        lock(&self.all).values().filter(sees).map(|ward| ward.id).collect()
     }
 
     /// A node's first check-in after a start never obeys. So jobs never outlive a start, after which a disk may be an
@@ -84,8 +94,13 @@ impl Wards {
             *lock(&ward.report) = heard;
             return Some(Arc::clone(ward));
         }
-        let ward =
-            Arc::new(Ward { id, report: heard.into(), arrivals: Arc::default(), over: CancellationToken::new() });
+        let ward = Arc::new(Ward {
+            id,
+            report: heard.into(),
+            arrivals: Arc::default(),
+            over: CancellationToken::new(),
+            sees_rollback: false.into(),
+        });
         all.insert(id, Arc::clone(&ward));
         lock(&self.new).insert(id, Arc::clone(&ward));
         self.came.notify_one();

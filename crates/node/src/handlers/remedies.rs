@@ -37,6 +37,7 @@ fn by_id(id: &str) -> Option<(&'static str, Message)> {
             ("NODE_KEEPS_KEYS", msg!("hint-for-node-keeps-keys"))
         }
         "health-no-steward" => ("NO_STEWARD", msg!("hint-for-no-steward")),
+        "health-rollback-suspected" => ("ROLLBACK_SUSPECTED", msg!("hint-for-rollback-suspected")),
         "health-key-device-awaited" | "health-key-device-away" => ("KEY_DEVICE_AWAY", msg!("hint-for-key-device-away")),
         "node-certificate-not-renewed" => ("CERTIFICATE_ENDS", msg!("hint-for-certificate-ends")),
         "node-releases-mixed" => ("RELEASES_MIXED", msg!("hint-for-releases-mixed")),

@@ -13,7 +13,13 @@
 //!                                                          └ it still has fewer ────▶ abort
 //! ```
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use strongroom_engine::{disposal::checkpoint_proof, succession};
 use strongroom_ledger::{Policy, TreeHead, tree};
@@ -50,10 +56,11 @@ pub(super) async fn run(site: Arc<Site>, on_fatal: FatalHook) {
 }
 
 /// Waits until the ledger is known to extend what a storage node's disks have verified. A suspicion keeps the jobs off
-/// those disks, but ends no process: one storage node could otherwise stop every catalogue node in turn.
-pub(super) async fn settle(site: &Site) {
+/// those disks, but ends no process: one storage node could otherwise stop every catalogue node in turn. The status
+/// shows it by `is_suspected`.
+pub(super) async fn settle(site: &Site, is_suspected: &AtomicBool) {
     loop {
-        match compare(site).await {
+        match compare(site).await.inspect(|suspicion| is_suspected.store(suspicion.is_some(), Ordering::Relaxed)) {
             Ok(None) => return site.settled.becomes_known(),
             Ok(Some(suspicion)) => {
                 tracing::error!(error = suspicion, "a storage node's disks are left alone");

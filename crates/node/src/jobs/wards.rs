@@ -44,7 +44,7 @@ async fn look_after(node: Arc<Node>, ward: Arc<Ward>) {
     tracing::info!("this node is the steward of a storage node");
     let (site, disks) = ward.site(&node);
     let jobs = async {
-        rollback::settle(&site).await;
+        rollback::settle(&site, &ward.sees_rollback).await;
         let of_disks = join_all(super::of_disks(&site).map(|(_, job)| job));
         tokio::join!(of_disks, report(&site, &ward), record_refusals(&site, &disks));
     };

@@ -18,10 +18,12 @@ use strongroom_proto::peer::{
     CheckInRequest, CommitForRequest, KeepRequest, NewItemKeyRequest, ProposeRequest, UnwrapSessionKeyRequest,
 };
 use strongroom_proto::rpc::{self, Call};
+use strongroom_shardstore::Disk;
 use strongroom_testkit::damage::{StoredShard, has_bytes_of, present_shards_of};
 use strongroom_testkit::{Cluster, Shape, wait_for};
 
 use crate::BINARY;
+use crate::losses::media::wait_for_concern;
 
 /// People of the genesis file, who also sign the permit; a file's name; and what somebody typed.
 const NAMES: [&str; 5] = ["archivist", "custodian", "inspector", "张伟", "李娜"];
@@ -72,6 +74,35 @@ fn storage_nodes_keep_shards_and_nothing_else() {
     let [own, first] =
         ["nodes/n4/genesis.cbor", "genesis.cbor"].map(|name| fs::read(cluster.file(name)).expect("reads"));
     assert!(own == first, "its genesis file is whole again");
+}
+
+/// Three voters, and the storage node n4.
+fn with_one() -> Cluster {
+    Cluster::up(BINARY, Shape { nodes: 4, storage_nodes: 1, scheme: "2+1", ..Shape::default() })
+}
+
+#[test]
+fn the_status_says_that_a_storage_nodes_disk_has_verified_another_ledger() {
+    let cluster = with_one();
+    wait_for("a steward", || node(&cluster, "n4")["steward"].is_string());
+    let say_more = |times| (0..times).for_each(|_| say(&cluster, "cluster scrub start --reason test"));
+    let shell = |script: &str| {
+        let ran = std::process::Command::new("sh").args(["-ec", script]).current_dir(cluster.file("nodes")).status();
+        assert!(ran.expect("runs").success(), "{script}");
+    };
+    let voters = ["n1", "n2", "n3"];
+    cluster.on("stop", &voters);
+    shell("mkdir ../image; cp -a --sparse=always n1 n2 n3 ../image");
+    cluster.bring_up();
+    say_more(3);
+    let size = cluster.status()["ledger_size"].as_u64().expect("a size");
+    let verified = || Disk::read_trust(&cluster.file("nodes/n4/disk0")).ok().flatten().map(|trust| trust.newest.size);
+    wait_for("the disk to verify that", || verified() >= Some(size));
+
+    cluster.on("stop", &voters);
+    shell("rm -r n1 n2 n3; mv ../image/* .");
+    cluster.bring_up();
+    wait_for_concern(&cluster, "ROLLBACK_SUSPECTED");
 }
 
 #[tokio::main(flavor = "current_thread")]

@@ -70,7 +70,14 @@ pub(in crate::handlers) fn concerns(node: &Node, nodes: &[NodeRow]) -> Vec<Messa
             }
         }
     };
-    nodes.iter().filter(|row| row.state != NodeState::Removed).filter_map(concern).collect()
+    let living = || nodes.iter().filter(|row| row.state != NodeState::Removed);
+    let mut concerns: Vec<_> = living().filter_map(concern).collect();
+    for row in living() {
+        let Some(answer) = node.beats.fresh(row.id, node.boottime_ms()) else { continue };
+        let wards = answer.rollback_seen_by_node_ids.iter().map(|id| NodeId(*id));
+        concerns.extend(wards.map(|ward| msg!("health-rollback-suspected", node = ward, steward = row.id)));
+    }
+    concerns
 }
 
 fn order(asked: PlanKindRequest) -> Result<SetKind, Refusal> {
