@@ -95,7 +95,7 @@ pub(crate) fn shed(config: &Config) -> anyhow::Result<Roster> {
     if kind != Some(NodeKind::Storage) {
         put(config, NodeKind::Storage, roster.clone())?;
     }
-    // The shards must be served even where these files are read-only. They are reported as leftovers then.
+    // The shards must be served even where these files are read-only. The status names them then.
     for error in [forget_voter_keys(config), forget_names(config)].into_iter().filter_map(Result::err) {
         tracing::warn!(error = format!("{error:#}"), "a file stays that a storage node should not have");
     }
@@ -108,6 +108,11 @@ pub(crate) fn leftovers(config: &Config) -> anyhow::Result<Vec<String>> {
     let mut found = MetadataSpace::at(&config.meta_dir).old_folders()?;
     found.extend(voter_keys(config)?.iter().filter(|path| path.exists()).map(|path| path.display().to_string()));
     Ok(found)
+}
+
+/// The genesis file, if [`shed`] has had to leave the founders' names in it.
+pub(crate) fn genesis_with_names(config: &Config) -> anyhow::Result<Option<String>> {
+    Ok(run::read_genesis(&config.genesis)?.is_whole().then(|| config.genesis.display().to_string()))
 }
 
 /// Makes these files those of a catalogue node that has no replica yet.

@@ -58,6 +58,8 @@ struct State {
     erased: Erased,
     /// See [`kind::leftovers`].
     leftovers: Vec<String>,
+    /// See [`kind::genesis_with_names`].
+    genesis_with_names: Option<String>,
 }
 
 /// Runs a storage node until `shutdown` is ready, or the cluster gives it the catalogue.
@@ -71,7 +73,8 @@ pub(crate) async fn run(
     let member::Opened { member, client_tls, peer_tls, .. } = member::open(&config, NodeKind::Storage).await?;
     let roster = kind::shed(&config)?;
     member.directory.follow(roster.clone());
-    let state = Mutex::new(State { roster, leftovers: kind::leftovers(&config)?, ..State::default() });
+    let (leftovers, genesis_with_names) = (kind::leftovers(&config)?, kind::genesis_with_names(&config)?);
+    let state = Mutex::new(State { roster, leftovers, genesis_with_names, ..State::default() });
     let (disks, refusals) = (Arc::new(OwnDisks(Arc::clone(&member))), Refusals::new().0);
     let gate = Gate { member: Arc::clone(&member), refusals: Arc::clone(&refusals), replica: None };
     let node = Arc::new(Storage { member, config, disks, refusals, state });
@@ -146,6 +149,7 @@ impl Storage {
             moves: state.moves.clone(),
             moved_bytes_per_second: state.moved_bytes_per_second,
             old_metadata: state.leftovers.clone(),
+            genesis_with_names: state.genesis_with_names.clone().unwrap_or_default(),
             ..status
         }
     }

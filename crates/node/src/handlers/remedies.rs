@@ -36,6 +36,7 @@ fn by_id(id: &str) -> Option<(&'static str, Message)> {
         "old-metadata-keeps-keys" | "node-shedding-leftovers" | "node-still-shedding" => {
             ("NODE_KEEPS_KEYS", msg!("hint-for-node-keeps-keys"))
         }
+        "health-node-keeps-names" => ("NODE_KEEPS_NAMES", msg!("hint-for-node-keeps-names")),
         "health-no-steward" => ("NO_STEWARD", msg!("hint-for-no-steward")),
         "health-rollback-suspected" => ("ROLLBACK_SUSPECTED", msg!("hint-for-rollback-suspected")),
         "health-key-device-awaited" | "health-key-device-away" => ("KEY_DEVICE_AWAY", msg!("hint-for-key-device-away")),

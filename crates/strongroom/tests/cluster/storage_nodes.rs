@@ -23,7 +23,7 @@ use strongroom_testkit::damage::{StoredShard, has_bytes_of, present_shards_of};
 use strongroom_testkit::{Cluster, Shape, wait_for};
 
 use crate::BINARY;
-use crate::losses::media::wait_for_concern;
+use crate::losses::media::{codes, wait_for_concern};
 
 /// People of the genesis file, who also sign the permit; a file's name; and what somebody typed.
 const NAMES: [&str; 5] = ["archivist", "custodian", "inspector", "张伟", "李娜"];
@@ -79,6 +79,26 @@ fn storage_nodes_keep_shards_and_nothing_else() {
 /// Three voters, and the storage node n4.
 fn with_one() -> Cluster {
     Cluster::up(BINARY, Shape { nodes: 4, storage_nodes: 1, scheme: "2+1", ..Shape::default() })
+}
+
+#[test]
+fn the_status_names_a_genesis_file_from_which_a_storage_node_cannot_take_the_names() {
+    let cluster = with_one();
+    let (own, shared) = (cluster.file("nodes/n4/genesis.cbor"), cluster.file("genesis.cbor"));
+    let whole = fs::read(&shared).expect("reads");
+    cluster.on("stop", &["n4"]);
+    fs::remove_file(&own).expect("removes");
+    std::os::unix::fs::symlink(&shared, &own).expect("links");
+    cluster.on("start", &["n4"]);
+    wait_for_concern(&cluster, "NODE_KEEPS_NAMES");
+    assert!(fs::read(&shared).expect("reads") == whole, "other nodes may need it");
+
+    cluster.on("stop", &["n4"]);
+    fs::remove_file(&own).expect("removes");
+    fs::write(&own, &whole).expect("writes");
+    cluster.on("start", &["n4"]);
+    wait_for("a healthy cluster", || codes(&cluster).iter().all(|it| !it.starts_with("NODE_")));
+    assert!(files_with(&own, b"archivist").is_empty());
 }
 
 #[test]

@@ -56,9 +56,9 @@ done
 if [ "$kind" = storage ]; then set -- "$@" --storage; fi
 cd / && sudo -n -u strongroom "$0" node init --district="$district" --address="$address" "$@" > /dev/null
 sudo -n cat /var/lib/strongroom/node.request"#;
-/// With the cluster's fingerprint, and the admission as its input.
-const JOIN: &str = r#"cd / && sudo -n -u strongroom sh -ec 'umask 077; file=/var/lib/strongroom/deploy.admission; cat > $file
-"$0" node join $file --no-start --fingerprint "$1"; rm $file' "$0" "$1""#;
+/// With the cluster's fingerprint, and the admission as its input. That names people, so it does not outlast a failure.
+const JOIN: &str = r#"cd / && sudo -n -u strongroom sh -ec 'umask 077; file=/var/lib/strongroom/deploy.admission
+trap "rm -f $file" EXIT; cat > $file; "$0" node join $file --no-start --fingerprint "$1"' "$0" "$1""#;
 const IDENTITY: &str =
     r#""$0" identity new -- "$1" > /dev/null; cat "${XDG_CONFIG_HOME:-$HOME/.config}/strongroom/$1.request""#;
 /// With the cluster's fingerprint, and the welcome as its input.

@@ -76,6 +76,9 @@ pub(in crate::handlers) fn concerns(node: &Node, nodes: &[NodeRow]) -> Vec<Messa
         let Some(answer) = node.beats.fresh(row.id, node.boottime_ms()) else { continue };
         let wards = answer.rollback_seen_by_node_ids.iter().map(|id| NodeId(*id));
         concerns.extend(wards.map(|ward| msg!("health-rollback-suspected", node = ward, steward = row.id)));
+        if !answer.genesis_with_names.is_empty() {
+            concerns.push(msg!("health-node-keeps-names", node = row.id, path = answer.genesis_with_names));
+        }
     }
     concerns
 }
