@@ -173,6 +173,7 @@ pub(super) fn plan(look: &ReadContext<'_>, mut asked: PlanMachineRequest) -> Res
         risks_afterwards: afterwards.into_iter().map(|risk| class_risk(&changed, risk)).collect::<Result<_, _>>()?,
         planned_for,
         leaving_media: super::media::leaving(&before, &changed)?,
+        districts_without_catalogue: super::cluster::kinds::bared_districts(&changed, &told.changes)?,
         fullest_permille: ahead.before.0,
         emptiest_permille: ahead.before.1,
         fullest_then_permille: ahead.after.0,

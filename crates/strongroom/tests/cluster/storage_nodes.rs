@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use strongroom_custody::item::ITEM_KEYS;
 use strongroom_machine::Genesis;
 use strongroom_metastore::{MetastoreConfig, catalog::MachineApplier, offline::Replica};
@@ -79,6 +79,20 @@ fn storage_nodes_keep_shards_and_nothing_else() {
 /// Three voters, and the storage node n4.
 fn with_one() -> Cluster {
     Cluster::up(BINARY, Shape { nodes: 4, storage_nodes: 1, scheme: "2+1", ..Shape::default() })
+}
+
+#[test]
+fn draining_the_last_catalogue_node_of_a_district_is_warned_of() {
+    // n4 shares d1 with n1, and the storage node n5 shares d2 with n2.
+    let cluster = Cluster::up(BINARY, Shape { nodes: 5, storage_nodes: 1, scheme: "2+1", ..Shape::default() });
+    let bared = |node| {
+        cluster.json(&["cluster", "drain", node, "--reason", "r", "--dry-run"])["districts_without_catalogue"].clone()
+    };
+    assert_eq!(["n2", "n4", "n5"].map(bared), [json!(["d2"]), json!([]), json!([])]);
+    say(&cluster, "cluster drain n1 --reason r");
+    let drained = cluster.run(&["cluster", "drain", "n4", "--reason", "r"]);
+    let said = String::from_utf8_lossy(&drained.stderr);
+    assert!(drained.status.success() && said.contains("district d1 is left without a catalogue node"), "{said}");
 }
 
 #[test]

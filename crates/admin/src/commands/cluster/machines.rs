@@ -132,6 +132,7 @@ impl Which {
         if planned.stuck_volumes > 0 {
             globals.output().warn(without_place(planned.stuck_volumes));
         }
+        super::risks::bared_districts(&planned).for_each(|line| globals.output().warn(line));
         left_behind(&planned.leaving_media).into_iter().for_each(|line| globals.output().warn(line));
         let request = request!(ChangeMachineRequest { node_id, disk_id, change, lost_in_ms, reason });
         let record = client.ask(request).await?.record_seq;

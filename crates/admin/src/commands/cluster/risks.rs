@@ -33,6 +33,7 @@ pub(crate) fn show_plan(globals: &Globals, planned: &PlanMachineResponse) -> Res
         if planned.stuck_volumes > 0 {
             page.print(without_place(planned.stuck_volumes));
         }
+        bared_districts(planned).for_each(|line| page.print(line));
         left_behind(&planned.leaving_media).into_iter().for_each(|line| page.print(line));
         show_risks(page, &planned.risks);
         if planned.risks_afterwards != planned.risks {
@@ -67,6 +68,12 @@ pub(super) fn further_work(planned: &PlanMachineResponse) -> Vec<Message> {
 /// Work that takes less than a second still takes time.
 pub(super) fn lasts_text(ms: u64) -> String {
     length_text(i64::try_from(ms.max(1000)).unwrap_or(i64::MAX))
+}
+
+/// A warning for each district that loses its last catalogue node.
+pub(super) fn bared_districts(planned: &PlanMachineResponse) -> impl Iterator<Item = Message> {
+    let warning = |district| msg!("district-will-lack-catalogue", district);
+    planned.districts_without_catalogue.iter().map(move |it| msg!("cluster-create-warning", warning = warning(it)))
 }
 
 /// What is still on the media that a change takes out of the cluster, and what must become of them.

@@ -1,8 +1,8 @@
 //! Calls and concerns about which nodes keep the catalogue. The rules judge the rows; this adds who answers now.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use strongroom_custody::registers::access;
+use strongroom_custody::{organisation::plans::PlannedChange, registers::access};
 use strongroom_machine::{NodeRequest, machine, rules};
 use strongroom_proto::cluster::*;
 use strongroom_topology::{NODES_MAX, NodeKind, NodeRow, NodeState, kinds, read};
@@ -41,6 +41,18 @@ pub(super) fn plan(look: &ReadContext<'_>, asked: PlanKindRequest) -> Result<Pla
         districts: districts.into_values().collect(),
         ..PlanKindResponse::default()
     })
+}
+
+/// The districts that have no dependable catalogue node once these changes are made, although one of theirs is changed.
+pub(in crate::handlers) fn bared_districts(
+    changed: &dyn Rows,
+    changes: &[PlannedChange],
+) -> Result<Vec<String>, RowError> {
+    let staying = kinds::dependable(changed)?;
+    let mut leaving = read::nodes(changed)?;
+    leaving.retain(|row| row.kind.serves() && changes.iter().any(|it| it.node == row.id && it.disk.is_none()));
+    leaving.retain(|row| staying.iter().all(|other| other.district != row.district));
+    Ok(texts(leaving.iter().map(|row| &row.district).collect::<BTreeSet<_>>()))
 }
 
 /// Refuses a storage node's request under rules that would give it the catalogue. A caller who may not propose nodes is
