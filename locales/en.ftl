@@ -3908,6 +3908,7 @@ hint-fewer-storage-nodes = make fewer of the machines storage nodes
 district-loses-catalogue = without { $node }, district { $district } has no catalogue node that is in service and up to date
 hint-keep-district-catalogue = first give the catalogue to another node there<cli>, or accept it with `--last-in-district`</cli>
 district-without-catalogue = district { $district } has no catalogue node, so all its uploads, reads and repairs cross its line
+node-lacks-catalogue-room = { $node } has { $free } free in its data folder, and the catalogue needs { $needed }
 district-will-lack-catalogue = district { $district } is left without a catalogue node in service, so all its uploads, reads and repairs will cross its line
 storage-node-cannot-vote = { $node } cannot vote, because it does not keep the catalogue
 hint-give-catalogue-first = make { $node } a catalogue node first<cli>: `strongroom cluster set-kind catalogue { $node }`</cli>

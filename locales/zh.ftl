@@ -3884,6 +3884,7 @@ hint-fewer-storage-nodes = 请减少存储节点的数量
 district-loses-catalogue = 没有 { $node }，机房区域 { $district } 就没有在用且已同步的目录节点
 hint-keep-district-catalogue = 请先把该区域的另一个节点改为目录节点<cli>，或者用 `--last-in-district` 表示接受</cli>
 district-without-catalogue = 机房区域 { $district } 没有目录节点，其上传、读取和修复都要经过线路
+node-lacks-catalogue-room = { $node } 的数据文件夹只剩 { $free } 可用，而目录需要 { $needed }
 district-will-lack-catalogue = 机房区域 { $district } 将没有在用的目录节点，其上传、读取和修复都要经过线路
 storage-node-cannot-vote = { $node } 不保存目录，不能参与表决
 hint-give-catalogue-first = 请先把 { $node } 改为目录节点<cli>：`strongroom cluster set-kind catalogue { $node }`</cli>

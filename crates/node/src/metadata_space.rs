@@ -71,6 +71,15 @@ impl MetadataSpace {
         Ok(space(&self.folder)?.available_bytes)
     }
 
+    /// What the metadata takes, with its log and snapshots. Files that go meanwhile are left out.
+    pub(crate) fn used_bytes(&self) -> u64 {
+        let size = |entry: fs::DirEntry| match entry.metadata() {
+            Ok(found) if found.is_dir() => Self::at(&entry.path()).used_bytes(),
+            found => found.map_or(0, |found| found.len()),
+        };
+        fs::read_dir(&self.folder).into_iter().flatten().flatten().map(size).sum()
+    }
+
     /// Old metadata folders that a restore or a migration left. They hold item keys, and no disposal reaches them.
     pub(crate) fn old_folders(&self) -> io::Result<Vec<String>> {
         let (Some(parent), Some(name)) = (self.folder.parent(), self.folder.file_name()) else { return Ok(Vec::new()) };

@@ -60,6 +60,8 @@ struct State {
     leftovers: Vec<String>,
     /// See [`kind::genesis_with_names`].
     genesis_with_names: Option<String>,
+    /// What is free in the data folder.
+    catalogue_room_bytes: Option<u64>,
 }
 
 /// Runs a storage node until `shutdown` is ready, or the cluster gives it the catalogue.
@@ -149,6 +151,7 @@ impl Storage {
             moves: state.moves.clone(),
             moved_bytes_per_second: state.moved_bytes_per_second,
             old_metadata: state.leftovers.clone(),
+            catalogue_room_bytes: state.catalogue_room_bytes,
             genesis_with_names: state.genesis_with_names.clone().unwrap_or_default(),
             ..status
         }
@@ -217,6 +220,8 @@ impl Storage {
             // A folder that cannot be searched may hold keys.
             let leftovers = kind::leftovers(&self.config).unwrap_or_else(|error| vec![format!("{error:#}")]);
             self.state().leftovers = leftovers;
+            let room = self.config.meta_dir.parent().and_then(|data| strongroom_shardstore::space(data).ok());
+            self.state().catalogue_room_bytes = room.map(|room| room.available_bytes);
             tokio::time::sleep(GAUGES_EVERY).await;
         }
     }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_custody::{organisation::plans::PlannedChange, registers::access};
+use strongroom_i18n::units::short_size;
 use strongroom_machine::{NodeRequest, machine, rules};
 use strongroom_proto::cluster::*;
 use strongroom_topology::{NODES_MAX, NodeKind, NodeRow, NodeState, kinds, read};
@@ -125,11 +126,33 @@ fn hindrance(node: &Node, rows: &dyn Rows, order: &SetKind) -> Result<Option<Ref
         return Ok(Some(Refusal::new(Reason::WrongState, Rule::C3, message, remedy)));
     }
     if !order.storage {
-        return Ok(None);
+        let (used_bytes, now) = (node.room.used_bytes(), node.boottime_ms());
+        let room = |id| node.beats.fresh(id, now)?.catalogue_room_bytes;
+        return Ok(changing.iter().find_map(|row| lack_of_room(row.id, room(row.id)?, used_bytes)));
     }
     let least_index = raft.last_applied.saturating_sub(ENTRIES_BEHIND_MAX).max(1);
     let has_caught_up = |id| node.beats.fresh(id, node.boottime_ms()).is_some_and(|it| it.applied_index >= least_index);
     let mut staying = kinds::dependable(rows)?;
     staying.retain(|row| !order.nodes.contains(&row.id) && has_caught_up(row.id));
     Ok(kinds::refuse_too_few(&changing, &staying, order.last_in_district).err())
+}
+
+/// A node with less would be short of metadata space as soon as it has caught up.
+fn lack_of_room(node: NodeId, free_bytes: u64, catalogue_bytes: u64) -> Option<Refusal> {
+    let needed_bytes = catalogue_bytes.saturating_add(limits::METADATA_ROOM_FOR_UPLOADS);
+    let [free, needed] = [free_bytes, needed_bytes].map(short_size);
+    let (message, remedy) =
+        (msg!("node-lacks-catalogue-room", node, free, needed), msg!("hint-for-metadata-space-low"));
+    (free_bytes < needed_bytes).then(|| Refusal::new(Reason::WrongState, Rule::C3, message, remedy))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_catalogue_node_needs_room_for_the_catalogue_and_a_gibibyte_more() {
+        let lacks = |free_gib: u64| lack_of_room(NodeId(4), free_gib << 30, 10 << 30).is_some();
+        assert_eq!([0, 10, 11].map(lacks), [true, true, false]);
+    }
 }
