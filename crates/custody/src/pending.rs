@@ -13,7 +13,7 @@ use std::{
 use minicbor::bytes::ByteVec;
 use strongroom_types::{
     ActivityId, ItemId, RequestId, UnitId, limits,
-    rows::{Key, RowError, Rows, Table, TableId},
+    rows::{Key, RowError, Rows, StoredRow, Table, TableId},
     time::DAY_MS,
 };
 
@@ -138,9 +138,60 @@ pub(crate) fn is_whole(rows: &dyn Rows, table: TableId) -> Result<bool, RowError
 /// The requests that may be a task. None until all are listed, or if they are too many to be read at once.
 pub fn requests(rows: &dyn Rows) -> Result<Option<BTreeSet<RequestId>>, RowError> {
     let listed = PENDING.scan(rows, &OpenTaskKey::new(REQUESTS.id, None, &[]), None, REQUESTS_MAX)?;
-    let ids =
-        listed.iter().filter_map(|(_, key)| Some(RequestId(newest_first(u64::from_be_bytes(*key.last_chunk()?)))));
+    let ids = listed.iter().filter_map(|(_, key)| request_in(key));
     Ok((listed.len() < REQUESTS_MAX && is_whole(rows, REQUESTS.id)?).then(|| ids.collect()))
+}
+
+/// The request at the end of a key of [`REQUESTS`] or of [`PENDING`].
+pub(crate) fn request_in(key: &[u8]) -> Option<RequestId> {
+    Some(RequestId(newest_first(u64::from_be_bytes(*key.last_chunk()?))))
+}
+
+/// Whether a request may be a task, however many are.
+pub(crate) fn lists_request(rows: &dyn Rows, id: RequestId) -> Result<bool, RowError> {
+    let key = OpenTaskKey::new(REQUESTS.id, Some(&Group::All), &newest_first(id.0).to_bytes());
+    Ok(PENDING.read(rows, &key)?.is_some())
+}
+
+/// Rows that can only be read, and in which a scan of [`REQUESTS`] finds only those that may be a task.
+pub struct OpenRequests<'a>(&'a dyn Rows);
+
+impl<'a> OpenRequests<'a> {
+    /// None until all are listed.
+    pub fn of(rows: &'a dyn Rows) -> Result<Option<Self>, RowError> {
+        Ok(is_whole(rows, REQUESTS.id)?.then_some(Self(rows)))
+    }
+}
+
+impl Rows for OpenRequests<'_> {
+    fn read(&self, table: TableId, key: &[u8]) -> Result<Option<Vec<u8>>, RowError> {
+        self.0.read(table, key)
+    }
+
+    fn scan(&self, table: TableId, from: &[u8], to: Bound<&[u8]>, limit: usize) -> Result<Vec<StoredRow>, RowError> {
+        if table != REQUESTS.id {
+            return self.0.scan(table, from, to, limit);
+        }
+        let listed = |key: &[u8]| OpenTaskKey::new(table, Some(&Group::All), key).0;
+        let end = match to {
+            Bound::Unbounded => Bound::Excluded(OpenTaskKey::new(table, Some(&Group::Requests), &[]).0),
+            Bound::Included(_) | Bound::Excluded(_) => to.map(listed),
+        };
+        let mut found = Vec::new();
+        for (_, key) in self.0.scan(PENDING.id, &listed(from), end.as_ref().map(Vec::as_slice), limit)? {
+            let key = Vec::from(PENDING.decode(&key)?);
+            found.extend(self.0.read(table, &key)?.map(|row| (key, row)));
+        }
+        Ok(found)
+    }
+
+    fn write(&mut self, _: TableId, _: &[u8], _: Vec<u8>) {
+        unreachable!("these rows are never held mutably");
+    }
+
+    fn remove(&mut self, _: TableId, _: &[u8]) {
+        unreachable!("these rows are never held mutably");
+    }
 }
 
 /// The group of a stored row; none if nothing of it is left to do.

@@ -54,21 +54,38 @@ use crate::{
         card::{Field, IndexPosition},
     },
 };
-use strongroom_types::msg;
+use strongroom_types::{msg, rows::Key};
 
 /// Every request that is pending or granted has an end that is still to come, so the others are never read. Nor are
-/// the grants that were used.
+/// the grants that were used. The soonest ends come first. A new request ends last, so if those take half of what the
+/// list may read, the rest goes to the newest.
 pub(super) fn requests(desk: &mut Desk<'_>) -> Result<(), Stop> {
     let (mut seen, open) = (BTreeSet::new(), pending::requests(desk.rows)?);
     if open.as_ref().is_some_and(BTreeSet::is_empty) {
         return Ok(());
     }
-    desk.each(&REQUESTS_DUE, &(), |desk, key, ()| {
+    let (is_indexed, mut is_long) = (pending::is_whole(desk.rows, request::REQUESTS.id)?, false);
+    desk.walk(REQUESTS_DUE.id, Vec::new(), &mut |desk, key, _| {
         let (_, id) = request::due_of(key)?;
-        if open.as_ref().is_none_or(|open| open.contains(&id)) && seen.insert(id) {
+        let is_open = match &open {
+            Some(open) => open.contains(&id),
+            None => !is_indexed || pending::lists_request(desk.rows, id)?,
+        };
+        if is_open && seen.insert(id) {
             request(desk, &request::read(desk.rows, id)?)?;
         }
-        Ok(())
+        is_long = is_indexed && desk.meter.cost() > super::LIST_COST_MAX / 2;
+        Ok(!is_long)
+    })?;
+    if !is_long {
+        return Ok(());
+    }
+    let newest = pending::OpenTaskKey::new(request::REQUESTS.id, None, &[]).to_bytes();
+    desk.walk(pending::PENDING.id, newest, &mut |desk, key, _| {
+        if let Some(id) = pending::request_in(key).filter(|id| seen.insert(*id)) {
+            request(desk, &request::read(desk.rows, id)?)?;
+        }
+        Ok(true)
     })
 }
 

@@ -131,6 +131,37 @@ fn a_new_request_is_found_behind_a_month_of_used_grants_and_leaves_the_index_whe
 }
 
 #[test]
+fn a_new_request_is_found_among_more_than_ten_thousand_open_ones() {
+    let mut cluster = Cluster::with_items();
+    cluster.replay = None;
+    let ask = |cluster: &mut Cluster| cluster.request("legal", submit(RequestAct::Copy, &[1], &[("reason", "复议")]));
+    let [urgent, unused] = [ask(&mut cluster), ask(&mut cluster)];
+    drop(cluster.approve("approver", unused));
+    let key = |number| [&[REQUESTS.id.0, 0][..], &newest_first(number).to_be_bytes()].concat();
+    let copy = |cluster: &mut Cluster, of, number, due| {
+        let row = request::RequestRow { id: RequestId(number), ..request::read(&cluster.rows, of).expect("reads") };
+        REQUESTS.write(&mut cluster.rows, &newest_first(number), &row);
+        REQUESTS_DUE.write(&mut cluster.rows, &(row.submitted_at.plus_ms(due), row.id), &());
+        let listed = minicbor::bytes::ByteVec::from(newest_first(number).to_be_bytes().to_vec());
+        cluster.rows.write(PENDING.id, &key(number), strongroom_types::rows::encode(&listed));
+    };
+    copy(&mut cluster, urgent, urgent.0, 1);
+    (1000..12_000).for_each(|number| copy(&mut cluster, unused, number, DAY));
+    copy(&mut cluster, urgent, 12_000, 2 * DAY);
+    let (mut found, cut) = subjects(&cluster, "approver", Kind::ApproveRequest);
+    found.sort();
+    assert_eq!((found, cut), (vec![urgent.to_string(), RequestId(12_000).to_string()], vec!["requests"]));
+
+    let finished = request::read(&cluster.rows, unused).expect("reads");
+    REQUESTS.write(&mut cluster.rows, &newest_first(12_001), &finished);
+    let open = pending::OpenRequests::of(&cluster.rows).expect("reads").expect("is whole");
+    let first = REQUESTS.scan(&open, &(), None, 2).expect("reads");
+    let rest = REQUESTS.scan(&open, &(), Some(&first[1].0), usize::MAX).expect("reads");
+    assert_eq!([first[0].1.id.0, first[1].1.id.0, rest[0].1.id.0], [12_000, 11_999, 11_998]);
+    assert_eq!(rest.len(), 11_001);
+}
+
+#[test]
 fn tasks_from_earlier_rules_are_found_before_and_after_they_are_taken_in() {
     let mut cluster = with_unrecorded_rows();
     cluster.done("legal", holds::on_items("H-9", &[1]));

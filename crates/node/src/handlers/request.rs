@@ -118,29 +118,32 @@ fn list(look: &ReadContext<'_>, asked: ListRequestsRequest) -> Result<ListReques
         (Some(item), Some(RequestStatus::Pending | RequestStatus::Approved)) => {
             request::open::of_item(look.rows, item)?
         }
-        _ if asked.pending_only || asked.my_turn || state == Some(RequestStatus::Pending) => {
-            pending::requests(look.rows)?
-        }
         _ => None,
     };
     let few = few.map(|ids| rows_of(look.rows, ids)).transpose()?;
-    let (requests, next_page_token) =
-        page.fill(few.as_ref().map_or(look.rows, |few| few), &REQUESTS, &(), |_, row| {
-            page.looked_at(row.items.len() / ITEMS_A_ROW);
-            let shown = (!asked.pending_only || row.state == RequestState::Pending)
-                && (!asked.mine || row.requester == look.principal.id)
-                && item.is_none_or(|item| row.items.contains(&item))
-                && (unit.is_none() || request::units(look.rows, &row)?.iter().any(|own| Some(own) == unit.as_ref()))
-                && (!asked.my_turn || inbox::is_turn(look.rows, &look.principal, wall, &row)?)
-                && is_visible(look, &row)?
-                && (state.is_none() || state == Some(standing(&row)?));
-            let told = shown.then(|| message(look.rows, &row, now)).transpose()?;
-            // Each item of an open request was read to see whether it has ended.
-            let is_open =
-                |told: &Request| [WireState::Pending, WireState::Approved, WireState::Ended].contains(&told.state());
-            page.looked_at(if told.as_ref().is_some_and(is_open) { row.items.len() } else { 0 });
-            Ok(told.filter(|told| state.is_none() || wants_ended == (told.state() == WireState::Ended)))
-        })?;
+    let wants_open = asked.pending_only || asked.my_turn || state == Some(RequestStatus::Pending);
+    let open = pending::OpenRequests::of(look.rows)?.filter(|_| wants_open);
+    let among: &dyn Rows = match (&few, &open) {
+        (Some(few), _) => few,
+        (None, Some(open)) => open,
+        (None, None) => look.rows,
+    };
+    let (requests, next_page_token) = page.fill(among, &REQUESTS, &(), |_, row| {
+        page.looked_at(row.items.len() / ITEMS_A_ROW);
+        let shown = (!asked.pending_only || row.state == RequestState::Pending)
+            && (!asked.mine || row.requester == look.principal.id)
+            && item.is_none_or(|item| row.items.contains(&item))
+            && (unit.is_none() || request::units(look.rows, &row)?.iter().any(|own| Some(own) == unit.as_ref()))
+            && (!asked.my_turn || inbox::is_turn(look.rows, &look.principal, wall, &row)?)
+            && is_visible(look, &row)?
+            && (state.is_none() || state == Some(standing(&row)?));
+        let told = shown.then(|| message(look.rows, &row, now)).transpose()?;
+        // Each item of an open request was read to see whether it has ended.
+        let is_open =
+            |told: &Request| [WireState::Pending, WireState::Approved, WireState::Ended].contains(&told.state());
+        page.looked_at(if told.as_ref().is_some_and(is_open) { row.items.len() } else { 0 });
+        Ok(told.filter(|told| state.is_none() || wants_ended == (told.state() == WireState::Ended)))
+    })?;
     Ok(ListRequestsResponse { requests, next_page_token })
 }
 
