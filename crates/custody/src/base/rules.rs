@@ -87,6 +87,7 @@
 //! - A hold that names a disposed item covers its footage when that comes back. A removal records a triggered activity.
 //! - A sender who checks the file of a removed secret is a sighting.
 //! - Archives count an erasure as done while an earlier series runs. A lost disk that erases in time joins the attestation.
+//! - Any report of a disk that was closed as lost ends that closure.
 //! - The execution of a joint attestation has no counts of 0, so verifiers up to 0.2.0 decline its certificate.
 //! - An erasure waits for the disks and replicas that have left the cluster, until two people have signed their fate.
 //! - After a restore, earlier items are not read, recovered or marked as lost until every disk has said what it erased.
@@ -441,7 +442,8 @@ impl Rules {
         self.0 >= 7
     }
 
-    /// Whether a disk that was closed as lost joins a joint attestation if it returns before a supervisor signs.
+    /// Whether a disk that was closed as lost joins a joint attestation if it returns before a supervisor signs,
+    /// and is awaited again after any report.
     #[must_use]
     pub const fn attests_returned_disks(self) -> bool {
         self.0 >= 7

@@ -280,6 +280,10 @@ pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteErasure) -> Result
         joint::attest(decision.rows, joint, keeper, &Attestation { node, count, payload_bytes, signature, vkey })?;
     }
     if followed(&*decision.rows, command.disk)?.is_some_and(|done| done >= command.order) {
+        // A disk that returns may have followed every order already.
+        if decision.rules.attests_returned_disks() && closing::is_closed_member(&*decision.rows, keeper)? {
+            LOST.remove(decision.rows, &keeper);
+        }
         return Ok(command.order);
     }
     if let Some(skipped) = first_owed_receipt(&*decision.rows, keeper)?.filter(|first| *first < command.order) {

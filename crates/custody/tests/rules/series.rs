@@ -296,3 +296,26 @@ fn a_lost_disk_that_erases_before_a_supervisor_signs_is_attested_with_the_others
         assert_eq!(open(&cluster), []);
     }
 }
+
+#[test]
+fn a_closure_ends_when_its_disk_or_replica_attests_although_it_has_missed_no_order() {
+    use disposal::erasure::closing;
+
+    let mut cluster = approved();
+    cluster.done("custodian", execute());
+    while carry_out(&mut cluster) > 0 {}
+    let order = row(&cluster, 3).execution.expect("is executed").step.seq;
+    // The disk had reported its progress before that order was known to be the last.
+    disposal::erasure::DISK_PROGRESS.write(&mut cluster.rows, &DISKS[1].disk, &order);
+    let sites = [ErasureSite::Disk(DISKS[1].disk), ErasureSite::Replica(REPLICAS[1])];
+    for (who, site) in ["legal", "head"].into_iter().flat_map(|who| sites.map(|site| (who, site))) {
+        cluster.done(who, CloseLost::of(site, "stolen".to_owned()).into());
+    }
+    let closed = |cluster: &Cluster| sites.map(|site| closing::is_closed_member(&cluster.rows, site).expect("reads"));
+    let missed = |cluster: &Cluster| closing::missed_by_replica(&cluster.rows, REPLICAS[1]).expect("reads");
+    assert_eq!((closed(&cluster), missed(&cluster)), ([true; 2], vec![SERIES]));
+    for command in [erased(2, order), keys_gone(1)] {
+        cluster.apply(&Actor::Node(REPLICAS[1]), &command).expect("is noted");
+    }
+    assert_eq!((closed(&cluster), missed(&cluster)), ([false; 2], vec![]));
+}

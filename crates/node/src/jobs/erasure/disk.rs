@@ -136,7 +136,12 @@ impl<'a> Follower<'a> {
             let joint = standing::joint_due(&*rows, self.disk, passed)?;
             let is_time = self.reported.is_none_or(|at| at.elapsed() > REPORT_INTERVAL);
             let has_news = joint.is_empty() && erasure::followed(&*rows, self.disk)? < Some(passed);
-            if has_news && (is_time || standing::is_misjudged(&*rows, self.disk)?) { vec![passed] } else { joint }
+            let is_due = has_news && (is_time || standing::is_misjudged(&*rows, self.disk)?);
+            if is_due || joint.is_empty() && standing::can_end_closure(&*rows, self.disk)? {
+                vec![passed]
+            } else {
+                joint
+            }
         };
         for seq in due {
             // A node signs only for an order whose permit its disk has verified.

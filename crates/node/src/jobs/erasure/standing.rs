@@ -1,9 +1,9 @@
 //! Reads from a replica's rows where a disk stands among the erase orders, and what the cluster awaits from it.
 
 use strongroom_custody::{
-    base::step::Stop,
+    base::{rules::Rules, step::Stop},
     disposal::erasure::{
-        self, ERASE_ORDERS, EraseOrderRow, ErasureSite, LOST, PARTS, SiteErasureState, joint, released,
+        self, ERASE_ORDERS, EraseOrderRow, ErasureSite, LOST, PARTS, SiteErasureState, closing, joint, released,
     },
 };
 use strongroom_shardstore::{DiskStat, LastEraseOrder};
@@ -85,6 +85,11 @@ pub(super) fn joint_due(rows: &dyn Rows, disk: DiskId, passed: RecordSeq) -> Res
 /// Whether the next disposal would misjudge a disk, as lost or as holding a released slot, unless it reports now.
 pub(super) fn is_misjudged(rows: &dyn Rows, disk: DiskId) -> Result<bool, RowError> {
     Ok(LOST.read(rows, &ErasureSite::Disk(disk))?.is_some() || released::may_hold(rows, disk, |_| true)?)
+}
+
+/// Whether a disk is closed as lost, and a report would end that even if it repeats an earlier one.
+pub(super) fn can_end_closure(rows: &dyn Rows, disk: DiskId) -> Result<bool, RowError> {
+    Ok(closing::is_closed_member(rows, ErasureSite::Disk(disk))? && Rules::read(rows)?.attests_returned_disks())
 }
 
 /// Whether a supervisor has signed for an order's erasure.
