@@ -9,6 +9,7 @@
 //! that are there, and spends no second use, unless the session has ended meanwhile: it lasts a day. A file under its final name has had its length and BLAKE3
 //! compared with what the cluster granted, and its SHA-256 where [`DigestsToCompare`] says so; whatever else comes is thrown away.
 
+mod earlier;
 pub mod name;
 pub mod outgoing;
 mod paper;
@@ -208,16 +209,18 @@ impl Client {
 
     /// Writes the originals of an approved removal into a folder, which is then put on the classified carrier, with the
     /// statement that its receiver compares and signs. As [`Self::copy_out`] otherwise. After any error, another run
-    /// with the same folder resumes.
+    /// with the same folder resumes. An original that lies in the folder `earlier` is taken from there: after a restore,
+    /// the cluster may list a secret whose shards it has erased.
     pub async fn hand_over(
         &self,
         removal: RemovalId,
+        earlier: Option<&Path>,
         folder: &Path,
         mut progress: impl FnMut(CopyOutProgress) + Send,
     ) -> Result<RemovalHandOverResult, CopyOutError> {
         file::create_folder(folder).map_err(CopyOutError::file("create", folder))?;
         let mut state = State::begin(self, &removal.to_string(), folder)?;
-        let by = GrantedBy::Removal(removal);
+        let by = GrantedBy::Removal(removal, earlier);
         let (begun, session, items) = self.fetch_in_session(&mut state, by, folder, &mut progress).await?;
         let shown = self.ask(ShowRemovalRequest { removal_id: removal.to_string() }).await?;
         let statement = paper::write_removal(folder, removal, &shown.statement, &items)?;
@@ -237,6 +240,12 @@ impl Client {
     ) -> Result<(BeginCopyOutResponse, SessionId, Vec<CopiedItem>), CopyOutError> {
         let mut begun = self.begin_session(&state.key, by).await?;
         let names = state.names(&begun.items)?;
+        if let GrantedBy::Removal(_, Some(earlier)) = by {
+            for (granted, name) in begun.items.iter().zip(&names) {
+                let (wanted, from, to) = (wanted(granted, by.compared())?, earlier.to_owned(), folder.join(name));
+                blocking(move || earlier::take(&from, &wanted, &to)).await??;
+            }
+        }
         let fetched = match self.fetch_all(&begun, &names, by.compared(), folder, progress).await {
             Err(CopyOutError::Client(error)) if error.is(Reason::GrantEnded) => {
                 let over = fixed("session_id", &begun.session_id).map_err(wrong_answer)?;
@@ -262,7 +271,7 @@ impl Client {
                 begin.request_id = request.to_string();
                 begin.registered = registered.clone().into_iter().collect();
             }
-            GrantedBy::Removal(removal) => begin.removal_id = removal.to_string(),
+            GrantedBy::Removal(removal, _) => begin.removal_id = removal.to_string(),
         }
         self.ask(begin).await
     }
@@ -378,7 +387,8 @@ impl Client {
 enum GrantedBy<'a> {
     /// With what is written into its register.
     Request(RequestId, &'a BTreeMap<String, String>, DigestsToCompare),
-    Removal(RemovalId),
+    /// With a folder that may hold its originals.
+    Removal(RemovalId, Option<&'a Path>),
 }
 
 impl GrantedBy<'_> {
@@ -386,7 +396,7 @@ impl GrantedBy<'_> {
         match self {
             Self::Request(.., compared) => compared,
             // The originals are erased afterwards, so nobody can compare later.
-            Self::Removal(_) => DigestsToCompare::Both,
+            Self::Removal(..) => DigestsToCompare::Both,
         }
     }
 }

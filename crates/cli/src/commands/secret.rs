@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use clap::{Args, Subcommand};
+use strongroom_client::copy_out::CopyOutError;
 use strongroom_client::{Client, CopyOutProgress, Failure};
 use strongroom_custody::disposal::removal::statement::{Statement, is_signed};
 use strongroom_i18n::cell::{self, Cell, Columns, Fields};
@@ -26,8 +27,8 @@ use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, UsualRole};
 use strongroom_terminal::shown::{self, ids};
 use strongroom_types::{
-    ActivityId, DeviceId, ItemDigest, ItemId, PrincipalId, RemovalId, Sha256Digest, UnixMillis, message::MessageError,
-    msg, with_causes,
+    ActivityId, DeviceId, ItemDigest, ItemId, PrincipalId, Reason, RemovalId, Sha256Digest, UnixMillis,
+    message::MessageError, msg, with_causes,
 };
 
 use crate::copied::{self, Bars};
@@ -54,6 +55,8 @@ pub(crate) enum Secret {
         removal: RemovalId,
         #[arg(long, value_name = "DIR")]
         to: PathBuf,
+        #[arg(long, value_name = "DIR")]
+        from: Option<PathBuf>,
     },
     Sign {
         carrier: PathBuf,
@@ -179,7 +182,9 @@ impl Secret {
             Self::Withdraw { removal, reason } => {
                 client.ask(request!(WithdrawRemovalRequest { removal_id: removal, reason })).await?.removal
             }
-            Self::HandOver { removal, to } => return hand_over(globals, &client, removal, &to).await,
+            Self::HandOver { removal, to, from } => {
+                return hand_over(globals, &client, removal, from.as_deref(), &to).await;
+            }
             Self::FileSignature { removal, signature } => {
                 let signature =
                     Bytes::from(text_file::read_bytes(&signature).map_err(Failure::file("read", &signature))?);
@@ -345,10 +350,19 @@ fn statement_in(carrier: &Path) -> Result<PathBuf, Failure> {
     }
 }
 
-async fn hand_over(globals: &Globals, client: &Client, removal: RemovalId, to: &Path) -> Result<(), Failure> {
+async fn hand_over(
+    globals: &Globals,
+    client: &Client,
+    removal: RemovalId,
+    from: Option<&Path>,
+    to: &Path,
+) -> Result<(), Failure> {
     let mut bars = Bars::new(globals.output());
-    let handed = client.hand_over(removal, to, |progress: CopyOutProgress| bars.tell(&progress)).await;
+    let handed = client.hand_over(removal, from, to, |progress: CopyOutProgress| bars.tell(&progress)).await;
     bars.finish();
+    if matches!(&handed, Err(CopyOutError::Client(error)) if error.is(Reason::ShardsMissing)) {
+        globals.output().warn(msg!("hint-hand-over-from-earlier"));
+    }
     let handed = handed?;
     let (session, items) = (cell::text(handed.session), copied::files(&handed.items));
     let json = keys![handed; removal, begun, ended, statement].and(fields![session, items]).json();

@@ -255,6 +255,44 @@ fn c4_what_was_erased_before_its_disks_were_drained_is_no_loss_after_a_restore()
 }
 
 #[test]
+fn b10_a_secret_that_a_restore_has_brought_back_without_shards_is_removed_again_from_its_carrier() {
+    let cluster = up(3);
+    let (machines, at) = (Machines::of(&cluster), text(&cluster.path("")));
+    let secret = Film::ingest(&cluster, "secret", 3000);
+    cluster.wait_until_repaired();
+    machines.done("desk", "strongroom backup write \"$STICK/backup\"");
+    remove_secret(&cluster, &secret);
+    wait_for("the erasure", || holders(&cluster, &secret).is_empty());
+    restore_backup(&cluster, &machines);
+    wait_for("the quarantine", || cluster.json(&["item", "show", &secret.item])["quarantined"] == true);
+    for person in ["legal", "head"] {
+        say(&cluster, &format!("--as {person} disposal resume --reason compared"));
+    }
+
+    let item = &secret.item;
+    say(&cluster, &format!("item restrict {item} --kind suspected-secret --reason 涉密"));
+    let form = "--organ 保密局 --receiver 李四 --carrier JM-1 --executor archivist --basis 审查意见";
+    let propose = format!("--as legal secret propose --item {item} --receiver-key {at}/keys/li.pub {form}");
+    let proposed = cluster.json(&propose.split(' ').collect::<Vec<_>>());
+    let number = proposed["removal"].as_str().expect("a number");
+    ["secrecy", "head"].iter().for_each(|person| say(&cluster, &format!("--as {person} secret approve {number}")));
+    // A file of the same length is not the secret.
+    strongroom_testkit::dock::put(&cluster.path("other/secret"), &[0; 3000]);
+    let hand_over = |from: &str| format!("secret hand-over {number} --to {at}/again --from {at}/{from}");
+    let refused = cluster.run(&hand_over("other").split(' ').collect::<Vec<_>>());
+    assert!(!refused.status.success() && String::from_utf8_lossy(&refused.stderr).contains("--from"), "{refused:?}");
+    for line in [
+        hand_over("carrier"),
+        format!("secret sign {at}/again --key {at}/keys/li.key --to {at}/signature-2"),
+        format!("secret file-signature {number} --signature {at}/signature-2"),
+        format!("--as archivist secret execute {number} --supervisor inspector --supervisor unit-head"),
+    ] {
+        say(&cluster, &line);
+    }
+    assert_eq!(cluster.json(&["secret", "show", number])["state"], "executed");
+}
+
+#[test]
 fn c4_after_a_restore_older_footage_waits_for_a_silent_disk_until_somebody_decides() {
     let cluster = up(4);
     let machines = Machines::of(&cluster);
