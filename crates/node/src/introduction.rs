@@ -23,8 +23,8 @@ const DOMAIN: &[u8] = b"strongroom introduction v1\n";
 pub(crate) struct Introduced {
     pub(crate) row: NodeRow,
     pub(crate) changes: usize,
-    /// The plan of the latest restore, if there was one.
-    pub(crate) restored: Option<RestorePlan>,
+    /// The plans of the restores, oldest first.
+    pub(crate) restored: Vec<RestorePlan>,
 }
 
 /// This node's introduction; `None` unless it is a voter and the voters have changed since genesis.
@@ -84,7 +84,7 @@ pub(crate) fn verify(
     let shown = shown.collect::<Result<Vec<VoterSuccession>, Refusal>>()?;
     let orders = shown.iter().map(|step| restore::order_of(&step.record));
     let orders = orders.collect::<Result<Vec<_>, _>>().map_err(|why| refused(why.english()))?;
-    let restored = orders.into_iter().flatten().next_back().map(|order| order.plan);
+    let restored = orders.into_iter().flatten().map(|order| order.plan).collect();
     let first = Policy::parse_canonical(&genesis.create.cluster.policy).map_err(broken)?;
     let policy = succession::follow(first, shown).map_err(|error| refused(error.to_string()))?;
     let signed = message(genesis, &request.node_row_cbor);
@@ -157,7 +157,7 @@ mod tests {
             verify(&genesis, &Roster::default(), key, request)
         };
         let known = row_of(&registration(2), true);
-        assert_eq!(shown(&own, &own.peer_key), Ok(Introduced { row: own.clone(), changes: 0, restored: None }));
+        assert_eq!(shown(&own, &own.peer_key), Ok(Introduced { row: own.clone(), changes: 0, restored: Vec::new() }));
         for (what, row, key) in [
             ("by another's certificate", own.clone(), known.peer_key),
             ("as a node that is known", NodeRow { id: known.id, ..own.clone() }, own.peer_key),

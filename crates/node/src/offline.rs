@@ -392,7 +392,11 @@ fn choose(
     let nodes = read::nodes(rows)?;
     let row = |node: NodeId| nodes.iter().find(|row| row.id == node && row.state == NodeState::InService);
     // A node that is further behind needs purged entries, and a snapshot would need other voters' signatures.
-    let follows = |survey: &&Survey| survey.metadata.is_some_and(|held| held.end.index >= newest.purged);
+    let follows = |survey: &&Survey| {
+        let end = survey.metadata.map(|held| held.end);
+        // One that has missed a restore may hold entries of the history that was lost.
+        end.is_some_and(|end| end.index >= newest.purged && !is_restored_between(end.term, newest.end.term))
+    };
     let mut able: Vec<&NodeRow> = surveys.iter().filter(follows).filter_map(|survey| row(survey.node)).collect();
     if !wanted.is_empty() {
         ensure!(wanted.contains(&first), msg!("restore-first-node-must-vote", node = first).into_error());
@@ -473,6 +477,13 @@ pub enum PlanComparison {
         /// Whether the node was a voter.
         voted: bool,
     },
+    /// Its log ends before an earlier restore, which the plan's state includes. The plan does not say how much of that
+    /// log the earlier restore has kept.
+    MissedRestore {
+        voted: bool,
+        /// Whether an order that the node has taken shows that it holds no more.
+        is_checked: bool,
+    },
     /// The node has entries that the restored cluster will not have.
     Ahead,
 }
@@ -488,11 +499,24 @@ pub fn standing(config: &Config, plan: &RestorePlan) -> anyhow::Result<PlanCompa
     }
     let planned = LogEnd { term: plan.term, index: plan.index };
     let voted = voters?.contains(&config.node);
+    if is_restored_between(end.term, plan.term) {
+        let covers = |taken: &RestorePlan| {
+            let kept = end <= LogEnd { term: taken.term, index: taken.index };
+            taken.key == plan.key || kept && !is_restored_between(taken.next_term, plan.term)
+        };
+        let is_checked = run::read_restore_order(config)?.is_some_and(|taken| covers(&taken.plan));
+        return Ok(PlanComparison::MissedRestore { voted, is_checked });
+    }
     Ok(if end > planned { PlanComparison::Ahead } else { PlanComparison::Behind { voted } })
 }
 
+/// Only a restore leaves so many terms out. Voters that are cut off would need days to count through them.
+const fn is_restored_between(earlier_term: u64, later_term: u64) -> bool {
+    later_term.saturating_sub(earlier_term) >= rules::TERMS_LEFT_OUT / 2
+}
+
 /// The disks of a node that cannot follow a plan: they trust voters that were appointed after the plan's state, or have
-/// verified a longer ledger than the plan's signers knew of.
+/// verified a longer ledger than the plan's signers knew of. That may be so of any disk whose node has missed a restore.
 pub fn disks_ahead(config: &Config, plan: &RestorePlan, standing: PlanComparison) -> anyhow::Result<Vec<PathBuf>> {
     let mut followed = vec![plan.policy.clone()];
     if standing == PlanComparison::Knows {
@@ -501,9 +525,10 @@ pub fn disks_ahead(config: &Config, plan: &RestorePlan, standing: PlanComparison
             .at_end(|rows| policies::changes(&*rows))??;
         followed.extend(steps.into_iter().map(|step| step.after));
     }
+    let has_missed = matches!(standing, PlanComparison::MissedRestore { .. });
     let is_ahead = |trust: DiskTrust| match *trust.policy.fingerprint().as_bytes() == plan.before {
         true => trust.newest.size > plan.known,
-        false => trust.newest.size > plan.size && !followed.contains(&trust.policy.to_string()),
+        false => (has_missed || trust.newest.size > plan.size) && !followed.contains(&trust.policy.to_string()),
     };
     let paths = config.disks.iter().map(|disk| disk.path.clone());
     Ok(paths.filter(|path| Disk::read_trust(path).ok().flatten().is_some_and(is_ahead)).collect())

@@ -359,6 +359,10 @@ fn restore(
     let standing = match offline::standing(&config, plan) {
         // Metadata that does not open is set aside only on request.
         Err(_) if set_aside => PlanComparison::Ahead,
+        // A former voter's metadata is set aside in any case.
+        Ok(PlanComparison::MissedRestore { voted, is_checked }) if !set_aside && (voted || is_checked) => {
+            PlanComparison::Behind { voted }
+        }
         standing => standing.map_err(of_node)?,
     };
     let votes = plan.voters.contains(&node);
@@ -378,6 +382,11 @@ fn restore(
         PlanComparison::Ahead if !set_aside => {
             return Err(Failure::failed(msg!("restore-node-holds-more", node)).hint(msg!("hint-replan-or-set-aside")));
         }
+        PlanComparison::MissedRestore { .. } if !set_aside => {
+            return Err(
+                Failure::failed(msg!("restore-node-missed-one", node)).hint(msg!("hint-earlier-order-or-set-aside"))
+            );
+        }
         PlanComparison::Empty | PlanComparison::Ahead | PlanComparison::Behind { .. } if is_storage && !votes => {
             release_disks(&config, plan, standing, set_aside)?;
             offline::forget_peers(&config).map_err(of_node)?;
@@ -385,7 +394,12 @@ fn restore(
             from_backup = false;
             msg!("restore-node-follows-voters")
         }
-        PlanComparison::Empty | PlanComparison::Ahead | PlanComparison::Behind { voted: true } if !votes => {
+        PlanComparison::Empty
+        | PlanComparison::Ahead
+        | PlanComparison::MissedRestore { .. }
+        | PlanComparison::Behind { voted: true }
+            if !votes =>
+        {
             release_disks(&config, plan, standing, set_aside)?;
             // The order comes first: a former voter of the genesis file that has neither would found a cluster of its own.
             keep_order()?;
@@ -393,7 +407,7 @@ fn restore(
             from_backup = false;
             msg!("restore-metadata-set-aside")
         }
-        PlanComparison::Ahead => {
+        PlanComparison::Ahead | PlanComparison::MissedRestore { .. } => {
             return Err(
                 Failure::failed(msg!("restore-voter-metadata-changed", node)).hint(msg!("hint-survey-and-replan"))
             );

@@ -119,18 +119,20 @@ async fn compare(site: &Site) -> Result<Option<String>, Refusal> {
 /// the comparison. Returns whether some disk must wait because the restore is not cosigned yet.
 async fn lead_past_restore(site: &Site) -> Result<bool, Refusal> {
     let steps = policies::changes(&*site.catalog.read_here()?).map_err(broken)?;
-    let Some(restored) = steps.into_iter().rfind(|step| step.restored == Some(true)) else { return Ok(false) };
-    let before = Policy::parse_canonical(&restored.before).map_err(broken)?.fingerprint();
     let mut waits = false;
-    for (disk, _) in verified(site).await?.into_iter().filter(|(_, newest)| newest.size > restored.seq.0) {
-        if site.disks.trust(disk).await.map_err(broken)?.policy != before {
-            continue;
-        }
-        waits |= restored.settled.is_none();
-        let _turn = site.proving.wait(disk).await;
-        let newest = site.disks.trust(disk).await.map_err(broken)?.newest;
-        if let Err(error) = lead(site, disk, newest).await {
-            tracing::error!(%disk, %error, "a disk does not take it that the cluster began anew");
+    // A disk may have missed several.
+    for restored in steps.into_iter().filter(|step| step.restored == Some(true)) {
+        let before = Policy::parse_canonical(&restored.before).map_err(broken)?.fingerprint();
+        for (disk, _) in verified(site).await?.into_iter().filter(|(_, newest)| newest.size > restored.seq.0) {
+            if site.disks.trust(disk).await.map_err(broken)?.policy != before {
+                continue;
+            }
+            waits |= restored.settled.is_none();
+            let _turn = site.proving.wait(disk).await;
+            let newest = site.disks.trust(disk).await.map_err(broken)?.newest;
+            if let Err(error) = lead(site, disk, newest).await {
+                tracing::error!(%disk, %error, "a disk does not take it that the cluster began anew");
+            }
         }
     }
     Ok(waits)

@@ -169,12 +169,10 @@ impl MetaService for Meta {
         let roster = Roster::read(&*rows).map_err(|error| status_of(&broken(error)))?;
         let shown = introduction::verify(&self.node.genesis, &roster, &key, request.into_inner());
         let voter = shown.map_err(|refusal| status::from_refusal(&refusal))?;
-        if let Some(plan) = &voter.restored {
-            let known = restore::last(&*rows).map_err(|error| status_of(&broken(error)))?;
-            if known.is_none_or(|known| known.plan.size < plan.size) {
-                self.hear_of_restore(plan).map_err(|refusal| status::from_refusal(&refusal))?;
-            }
-        }
+        let known = restore::last(&*rows).map_err(|error| status_of(&broken(error)))?;
+        let is_news = |plan: &&RestorePlan| known.as_ref().is_none_or(|known| known.plan.size < plan.size);
+        let missed: Vec<_> = voter.restored.iter().filter(is_news).collect();
+        self.hear_of_restores(&missed).map_err(|refusal| status::from_refusal(&refusal))?;
         tracing::info!(peer_id = %voter.row.id, changes = voter.changes, "a voter proved itself that this node did not know");
         self.node.directory.introduce(voter);
         self.node.directory.follow(roster);
@@ -211,9 +209,10 @@ impl Meta {
         self.node.directory.node(node).is_some_and(|row| row.voter) || self.node.metastore.may_lead(node)
     }
 
-    /// Handles the news of a restore that this node did not know of. A former voter that the restore left out aborts:
+    /// Handles the news of restores that this node did not know of. A former voter that the last one left out aborts:
     /// with another such voter it could form a quorum of the old group.
-    fn hear_of_restore(&self, plan: &RestorePlan) -> Result<(), Refusal> {
+    fn hear_of_restores(&self, plans: &[&RestorePlan]) -> Result<(), Refusal> {
+        let Some(plan) = plans.last() else { return Ok(()) };
         let node = &self.node;
         let remedy = msg!("hint-keep-metadata-restore-node");
         if node.metastore.may_lead(node.id) && !plan.voters.contains(&node.id) {
@@ -229,7 +228,7 @@ impl Meta {
             );
         }
         let metrics = node.metastore.metrics();
-        if metrics.last_log_index > plan.index && metrics.term < plan.next_term {
+        if plans.iter().any(|plan| metrics.last_log_index > plan.index && metrics.term < plan.next_term) {
             let what = msg!("restore-node-has-extra-entries", node = node.id);
             return Err(Refusal::new(Reason::WrongState, Rule::C3, what, remedy));
         }

@@ -261,6 +261,34 @@ fn c3_all_voters_but_one_are_gone_and_one_comes_back() {
 }
 
 #[test]
+fn c3_a_node_that_has_missed_two_restores_and_holds_more_than_the_first_is_set_aside_and_catches_up() {
+    let cluster = Cluster::up(BINARY, Shape { nodes: 4, scheme: "2+1", ..Shape::default() });
+    let (machines, left) = (Machines::of(&cluster), ["n1", "n2", "n3"]);
+    let restore = || crate::losses::disasters::restore_backup_on(&cluster, &machines, &left);
+    machines.done("desk", "strongroom backup write \"$STICK/backup\"");
+    let (_, lost) = cluster.ingest_bytes("lost", &bytes(3000, 1));
+    let through = cluster.context_of(&["n4"]);
+    let knows = |item: &Value| {
+        let shown = ["item", "show", item["item"].as_str().expect("an id")];
+        cluster.run_in(&through, &shown).status.success()
+    };
+    wait_for("n4 to have it", || knows(&lost));
+    cluster.on("kill", &["n4"]);
+    restore();
+    let (_, later) = cluster.ingest_bytes("later", &bytes(3000, 2));
+    machines.done("desk", "rm -r \"$STICK\"/*; strongroom backup write \"$STICK/backup\"");
+    restore();
+
+    let apply = "strongroom node restore \"$STICK/restore.order\"";
+    let refused = machines.run("n4", apply);
+    assert!(!refused.status.success() && text(&refused.stderr).contains("missed an earlier restore"), "{refused:?}");
+    machines.done("n4", &format!("{apply} --set-aside; systemctl start strongroom"));
+    wait_for_answers(&cluster);
+    wait_for("n4 to catch up", || knows(&later));
+    assert!(!knows(&lost));
+}
+
+#[test]
 fn c3_all_voters_are_gone() {
     let shape = Shape { nodes: 7, scheme: "2+3", ..Shape::default() };
     let cluster = Cluster::up(BINARY, shape);

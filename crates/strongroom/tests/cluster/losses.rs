@@ -12,7 +12,7 @@ use strongroom_testkit::{Cluster, Shape, bytes, damage, wait_for};
 use crate::BINARY;
 use crate::console::world::World;
 
-mod disasters;
+pub(crate) mod disasters;
 pub(crate) mod media;
 mod rounds;
 

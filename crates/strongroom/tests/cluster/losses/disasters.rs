@@ -19,7 +19,7 @@ pub(super) fn restore_backup(cluster: &Cluster, machines: &Machines<'_>) {
 }
 
 /// The same, where only these machines are left.
-pub(super) fn restore_backup_on(cluster: &Cluster, machines: &Machines<'_>, all: &[&str]) {
+pub(crate) fn restore_backup_on(cluster: &Cluster, machines: &Machines<'_>, all: &[&str]) {
     lose_metadata(machines, all);
     for Step { place, commands } in steps("All metadata is gone") {
         match &place[..2] {
