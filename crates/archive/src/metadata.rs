@@ -34,7 +34,7 @@ use crate::{
     prune::Pruner,
     site::{IDLE, Job, Share, Site, Stop},
     stock,
-    targets::{self, trouble},
+    targets::{self, Object, trouble},
     tree::{self, Pair, Tree},
     voter::EncryptedMetadata,
 };
@@ -265,6 +265,13 @@ impl Writer {
     }
 }
 
+/// Whether a locked part has vanished, also one that the next head will not need. Only names count, because a bucket
+/// that was copied has other versions.
+fn lacks_any(listed: &BTreeSet<(Object, u64)>, known: &BTreeMap<String, MetadataPart>, now: UnixMillis) -> bool {
+    let names: BTreeSet<_> = listed.iter().map(|(object, _)| &object.name).collect();
+    known.values().any(|part| part.locked_until_unix_ms > now.0 && !names.contains(&part.object.name))
+}
+
 /// Records that metadata has vanished. That is done once for each head, however often its replacement fails.
 async fn record_loss(site: &Site, recorded: &mut Option<archive::Head>) -> Result<(), Stop> {
     let head = site.rows()?.1.head;
@@ -366,15 +373,16 @@ impl Round<'_> {
 
     /// Fails if a part of the head has vanished meanwhile, and extends the locks that a long round has run down.
     async fn confirm(&mut self, lists: [&mut Vec<MetadataPart>; 4]) -> Result<(), Stop> {
-        let (site, mut is_whole, mut is_lost) = (self.site, true, false);
+        let (site, mut is_whole) = (self.site, true);
         let listed = site.target.list(&site.names.parts()).await.ok().map(BTreeSet::from_iter);
+        if listed.as_ref().is_some_and(|listed| lacks_any(listed, self.known, site.now())) {
+            record_loss(site, self.lost).await?;
+        }
         let (least, until) = (site.now().plus_ms(site.settings.key_lock_ms / 2), self.fresh(self.until));
         for list in lists {
             for part in list {
                 let mut is_there =
                     listed.as_ref().is_none_or(|listed| listed.contains(&(part.object.clone(), part.size_bytes)));
-                // A part whose lock has ended may have been pruned.
-                is_lost |= !is_there && part.locked_until_unix_ms > site.now().0;
                 if is_there && part.locked_until_unix_ms < least.0 {
                     (is_there, part.locked_until_unix_ms) = (site.target.lock(&part.object, until).await?, until.0);
                 }
@@ -383,9 +391,6 @@ impl Round<'_> {
                     is_whole = false;
                 }
             }
-        }
-        if is_lost {
-            record_loss(site, self.lost).await?;
         }
         if is_whole { Ok(()) } else { Err(site.not_here().into()) }
     }
