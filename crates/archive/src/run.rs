@@ -130,9 +130,9 @@ impl Sites {
             let mut sites = Vec::new();
             for (id, settings) in wanted.clone() {
                 let names = Names::new(host.genesis.create.cluster.cluster, id);
-                let target = Arc::new(LazyTarget::new(Arc::clone(host), settings.clone()));
+                let lazy = Arc::new(LazyTarget::new(Arc::clone(host), settings.clone()));
                 let (host, damage) = (Arc::clone(host), std::sync::Mutex::default());
-                sites.push(Arc::new(Site { host, id, settings, names, target, damage }));
+                sites.push(Arc::new(Site { host, id, settings, names, target: Arc::clone(&lazy) as _, lazy, damage }));
             }
             *opened = Arc::new(Opened { wanted, sites });
         }
@@ -149,7 +149,11 @@ async fn work(site: Arc<Site>, work: ArchiveJob, mut job: Box<dyn Job>) {
             continue;
         };
         let outcome = match share(&row, work, own, &members) {
-            Some(share) => job.step(&site, share).await,
+            // An idle step would succeed without the target, and the node would get its share back.
+            Some(share) => match site.lazy.open().await {
+                Ok(_) => job.step(&site, share).await,
+                Err(refusal) => Err(refusal.into()),
+            },
             None if work == ArchiveJob::Metadata => site.report(ArchiveJob::Prune, None).await.map(|()| IDLE),
             None => Ok(IDLE),
         };

@@ -30,7 +30,7 @@ use tokio::time::Instant;
 use crate::{
     layout::Names,
     run::ArchivingNode,
-    targets::{BUFFERED_BYTES_MAX, Object, Target, trouble},
+    targets::{BUFFERED_BYTES_MAX, Object, Target, lazy::LazyTarget, trouble},
 };
 
 pub(crate) use strongroom_types::time::DAY_MS;
@@ -41,6 +41,8 @@ pub(crate) struct Site {
     pub(crate) settings: ArchiveSettings,
     pub(crate) names: Names,
     pub(crate) target: Arc<dyn Target>,
+    /// The same target, for opening it.
+    pub(crate) lazy: Arc<LazyTarget>,
     pub(crate) damage: Mutex<Option<Damage>>,
 }
 

@@ -22,7 +22,7 @@ impl LazyTarget {
         Self { host, settings, opened: OnceCell::new() }
     }
 
-    async fn open(&self) -> Result<&Arc<dyn Target>, Refusal> {
+    pub(crate) async fn open(&self) -> Result<&Arc<dyn Target>, Refusal> {
         self.opened.get_or_try_init(|| (self.host.open)(self.settings.clone())).await
     }
 }

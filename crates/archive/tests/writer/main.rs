@@ -440,11 +440,13 @@ async fn a_node_that_cannot_open_the_archive_is_named_and_the_others_take_its_sh
     world.nodes.lock().unwrap().push(2);
     world.start(2);
     world.archive(8).await;
-    assert_eq!(world.read_back().await, [0, 0]);
+    world.by(Role::Ops, VerifyArchive { name: "nas".to_owned() }).await;
+    world.quietly_until("the read-back", |row| row.verification.unwrap().finished_at.is_some()).await;
+    assert_eq!(world.row().verification.map(|found| [found.damaged, found.unread]), Some([0, 0]));
     let troubles = world.row().troubles;
     assert!(troubles.iter().any(|((node, _), why)| node.0 == 2 && why.english().contains("no authorities")));
     world.target.state().closed_to = None;
-    world.until("its return", |row| row.troubles.is_empty()).await;
+    world.quietly_until("its return", |row| row.troubles.is_empty()).await;
 }
 
 #[tokio::test(start_paused = true)]
