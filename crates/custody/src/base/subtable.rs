@@ -46,6 +46,7 @@ pub(crate) enum Number {
     FormerCards = 68,
     PastConfirmations = 69,
     CameraCorrectionsBegun = 70,
+    CamerasCorrected = 71,
 }
 
 pub(crate) struct Subtable<K, V> {

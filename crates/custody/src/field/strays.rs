@@ -9,7 +9,11 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{rules::Rules, step::Stop},
+    base::{
+        rules::Rules,
+        step::Stop,
+        subtable::{Number, Subtable},
+    },
     field::{
         activity::{self, ITEM_TIMES, row::ItemTimesRow},
         device::{history, numbers},
@@ -27,6 +31,9 @@ use crate::{
 const STRAYS: Table<(DeviceId, ItemId), ItemId> = Table::new(198, "items_by_unknown_number");
 /// Registered numbers that have such items, each with the last of them that is done.
 const TO_REFILE: Table<DeviceId, (DeviceId, Option<ItemId>)> = Table::new(199, "numbers_to_refile");
+
+/// Items whose camera two people have named.
+const SETTLED: Subtable<ItemId, ()> = Subtable::new(Number::CamerasCorrected, "cameras_corrected");
 
 /// An item is filed under no more cameras than this.
 pub(crate) const FILINGS_MAX: usize = 16;
@@ -55,6 +62,11 @@ pub(crate) fn forget(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<
         STRAYS.remove(rows, &(number, id));
     }
     Ok(())
+}
+
+/// The item follows its number no more. Else one custodian could undo what two people have decided.
+pub(crate) fn settle(rows: &mut dyn Rows, id: ItemId) {
+    SETTLED.write(rows, id, &());
 }
 
 /// Files what has come under these numbers so far.
@@ -98,7 +110,7 @@ fn refile(decision: &mut Decision<'_>, (number, device): (&DeviceId, &DeviceId),
             continue;
         };
         let is_filed = item.description.device == *device || item.filed_before.len() >= FILINGS_MAX;
-        if is_filed || meant(rows, sealed_with(&item))? != *device {
+        if is_filed || meant(rows, sealed_with(&item))? != *device || SETTLED.read(rows, *id)?.is_some() {
             continue;
         }
         file_under(rows, (*id, &mut item), device)?;

@@ -152,8 +152,7 @@ fn carry_out(decision: &mut Decision<'_>, (named, device): (ItemId, &DeviceId), 
 fn file(decision: &mut Decision<'_>, (id, mut item): (ItemId, ItemRow), device: &DeviceId) -> Result<(), Stop> {
     let rows = &mut *decision.rows;
     BEGUN.remove(rows, id);
-    // Else the custodian alone could take it away again, with the number that it came under.
-    strays::forget(rows, id, &item)?;
+    strays::settle(rows, id);
     item.findings.retain(|found| found != Finding::DeviceDisputed.name() && found != CORRECTED);
     item.findings.push(CORRECTED.to_owned());
     if item.description.device == *device {
