@@ -27,5 +27,6 @@ pub mod rotation;
 pub mod scrub;
 pub mod sign_on;
 pub mod unit_change;
+pub mod unsealed;
 pub(crate) mod voiding;
 pub mod voters;

@@ -240,7 +240,7 @@ declare! {
     /// Expires an upload without progress.
     38 UploadExpire "upload.expire" []
         => 18 ingest::upload::{ExpireUploads, expire} since 1 answers Expired
-        => 527 ingest::upload::{AbandonOriginals, abandon} since 7 answers Expired;
+        => 527 organisation::unsealed::{AbandonOriginals, abandon} since 7 answers Expired;
     /// Activates a profile.
     39 ProfileActivate "profile.activate" [];
     /// Finds a shard that is missing, corrupt or lying.

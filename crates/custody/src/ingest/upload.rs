@@ -42,16 +42,13 @@ use crate::{
         quota, sealed,
         tombstone::{self, Tombstone},
     },
-    organisation::orphans,
-    registers::{decision::Decision, freeze},
+    registers::decision::Decision,
 };
 
 pub(super) use checks::check_description;
 pub use checks::{check_owner, check_quota, check_reach, filed};
 
-pub use row::{
-    AbandonOriginals, CommitProgress, ExpireUploads, OpenUpload, ResumeUpload, Seal, SealOriginal, UploadRow,
-};
+pub use row::{CommitProgress, ExpireUploads, OpenUpload, ResumeUpload, Seal, SealOriginal, UploadRow};
 
 pub const UPLOADS: Table<ItemId, UploadRow> = Table::new(6, "uploads");
 
@@ -313,31 +310,6 @@ pub(crate) fn expire(decision: &mut Decision<'_>, command: &ExpireUploads) -> Re
         expired += 1;
     }
     Ok(expired)
-}
-
-/// Orders the shards of small originals erased that never came to their seal, and returns their number.
-///
-/// An id that the rows know is left alone, and the tombstone of any other refuses a seal that is still under way. So
-/// no order of commands erases an item. Shards from before a restore are left to the decision of two people.
-pub(crate) fn abandon(decision: &mut Decision<'_>, command: &AbandonOriginals) -> Result<u32, Stop> {
-    decision.node()?;
-    freeze::refuse_frozen(&*decision.rows)?;
-    let (seq, mut items) = (decision.next_seq(), Vec::new());
-    for item in command.items.iter().copied().take(limits::ERASE_TARGETS_MAX) {
-        if !orphans::is_known(&*decision.rows, item)? && orphans::ORPHAN_ITEMS.read(&*decision.rows, &item)?.is_none() {
-            tombstone::bury(decision.rows, item, &Tombstone::Expired(command.unit.clone(), seq));
-            items.push(item);
-        }
-    }
-    let count = u32::try_from(items.len()).expect("they are limited");
-    if count > 0 {
-        let debris = EraseList::new(items.iter().copied().map(EraseTarget::Item)).expect("they are limited");
-        let mut facts = facts!(Unit = &command.unit);
-        facts.extend(erasure::permit_facts(decision, Fact::EraseRoot, &debris)?);
-        erasure::order(decision.rows, seq, None, debris)?;
-        decision.record(Act::UploadExpire, Rule::C4, items, facts);
-    }
-    Ok(count)
 }
 
 /// After a restore, exempts every open upload from timing out: see [`UPLOADS_KEPT`]. The uploads can be resumed.

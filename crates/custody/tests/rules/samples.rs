@@ -843,7 +843,7 @@ pub(crate) fn of_nodes() -> Vec<Command> {
             item: Some(item(8)),
         }),
         Command::ExpireUploads(ExpireUploads { limit: 10 }),
-        strongroom_custody::ingest::upload::AbandonOriginals { items: vec![item(99)], unit: id("U1") }.into(),
+        strongroom_custody::organisation::unsealed::AbandonOriginals { items: vec![item(99)], unit: id("U1") }.into(),
         Command::NoteRoom(NoteRoom { free_bytes: 1 << 40 }),
         Command::CarryOutSeries(Box::new(CarryOutSeries {
             series: NO_BATCH,

@@ -227,7 +227,12 @@ fn an_end_fits_whatever_came_before_it() {
 #[test]
 fn g1_a_node_abandons_only_ids_that_nothing_has_and_nothing_gets_them_afterwards() {
     let mut cluster = opened();
-    let abandon = || Command::from(upload::AbandonOriginals { items: vec![item(1), item(2)], unit: id("U1") });
+    let abandon = || {
+        Command::from(strongroom_custody::organisation::unsealed::AbandonOriginals {
+            items: vec![item(1), item(2)],
+            unit: id("U1"),
+        })
+    };
     cluster.refused("station", abandon(), Reason::RoleNotAllowed);
     assert_eq!(cluster.by_node(abandon()), Ok(Answer::Expired(1)));
     let record = cluster.last_record();

@@ -10,7 +10,10 @@ use std::{
 };
 
 use strongroom_custody::{
-    Actor, Command, base::rules::Rules, ingest::upload::AbandonOriginals, organisation::orphans, registers::freeze,
+    Actor, Command,
+    base::rules::Rules,
+    organisation::{orphans, unsealed::AbandonOriginals},
+    registers::freeze,
 };
 use strongroom_types::{ItemId, Refusal, UnitId, limits};
 

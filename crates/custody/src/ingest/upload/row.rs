@@ -2,7 +2,7 @@
 
 use minicbor::bytes::ByteVec;
 use strongroom_types::{
-    ChunkIndex, ItemId, NodeId, PrincipalId, UnitId, UnixMillis, UploadEpoch, media_facts::FileDescription,
+    ChunkIndex, ItemId, NodeId, PrincipalId, UnixMillis, UploadEpoch, media_facts::FileDescription,
 };
 
 use crate::item::{Description, ReceivedOriginal, manifest::CommittedChunks};
@@ -132,13 +132,4 @@ pub struct SealOriginal {
 pub struct ExpireUploads {
     #[n(0)]
     pub limit: u32,
-}
-
-/// Gives up small originals whose shards a node has written, and which it could not seal.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct AbandonOriginals {
-    #[n(0)]
-    pub items: Vec<ItemId>,
-    #[n(1)]
-    pub unit: UnitId,
 }
