@@ -312,10 +312,9 @@ fn a_closure_ends_when_its_disk_or_replica_attests_although_it_has_missed_no_ord
         cluster.done(who, CloseLost::of(site, "stolen".to_owned()).into());
     }
     let closed = |cluster: &Cluster| sites.map(|site| closing::is_closed_member(&cluster.rows, site).expect("reads"));
-    let missed = |cluster: &Cluster| closing::missed_by_replica(&cluster.rows, REPLICAS[1]).expect("reads");
-    assert_eq!((closed(&cluster), missed(&cluster)), ([true; 2], vec![SERIES]));
+    assert_eq!(closed(&cluster), [true; 2]);
     for command in [erased(2, order), keys_gone(1)] {
         cluster.apply(&Actor::Node(REPLICAS[1]), &command).expect("is noted");
     }
-    assert_eq!((closed(&cluster), missed(&cluster)), ([false; 2], vec![]));
+    assert_eq!(closed(&cluster), [false; 2]);
 }

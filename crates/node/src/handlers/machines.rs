@@ -469,10 +469,7 @@ pub(super) fn concerns(
         }
         concerns.extend(answer.snapshot.map(|snapshot| super::upgrade::catching_up(row.id, snapshot)));
         concerns.extend(running_out(row.id, &answer, node.known_wall(rows)?));
-        let replica = ErasureSite::Replica(row.id);
-        if !answer.old_metadata.is_empty()
-            && (!erasure::pending(rows, replica, 1)?.is_empty() || erasure::closing::is_closed_member(rows, replica)?)
-        {
+        if !answer.old_metadata.is_empty() && !erasure::pending(rows, ErasureSite::Replica(row.id), 1)?.is_empty() {
             concerns.push(msg!("old-metadata-keeps-keys", node = row.id, folders = answer.old_metadata.join(", ")));
         }
         concerns.extend(being_searched(rows, row)?);

@@ -17,7 +17,7 @@ use strongroom_custody::{
     base::{clock, step::Stop},
     disposal::{
         self,
-        erasure::{self, AttestKeys, ErasureSite, closing, joint},
+        erasure::{self, AttestKeys, ErasureSite, joint},
         series,
     },
     organisation::{
@@ -113,10 +113,8 @@ struct Purge {
 fn due(node: &Node, purged: Option<RecordSeq>) -> Result<Option<Purge>, Stop> {
     let view = node.metastore.view();
     let rows = view.rows();
-    // Nothing waits for a replica that was closed as lost, until it has attested again.
-    let batches = closing::missed_by_replica(&*rows, node.id)?;
-    let (mut is_due, mut patient) = (!batches.is_empty(), None);
-    let mut purge = Purge { batches, unfinished: None, applied: rows.applied_index()? };
+    let mut purge = Purge { batches: Vec::new(), unfinished: None, applied: rows.applied_index()? };
+    let (mut is_due, mut patient) = (false, None);
     for (_, number) in erasure::pending(&*rows, ErasureSite::Replica(node.id), 2 * limits::SERIES_BATCHES_MAX)? {
         let unfinished = joint::of(&*rows, number)?.filter(|joint| joint.waiting > 0).map(|joint| joint.through);
         purge.unfinished = purge.unfinished.max(unfinished);

@@ -17,10 +17,9 @@ use crate::{
         check::{check_reason, names},
         record::{Fact, Record},
         rules::Rules,
-        scan,
         step::{DisposalStepRow, Stop},
     },
-    disposal::{DISPOSALS, SUPERVISORS_COUNT, removal},
+    disposal::SUPERVISORS_COUNT,
     registers::{
         access::different_person,
         decision::Decision,
@@ -51,27 +50,6 @@ pub fn signed_fate(rows: &dyn Rows, site: ErasureSite) -> Result<Option<MediumFa
 /// Whether a medium is closed as lost although it has not left the cluster. Its next attestation ends that.
 pub fn is_closed_member(rows: &dyn Rows, site: ErasureSite) -> Result<bool, RowError> {
     Ok(signed_fate(rows, site)?.is_some() && removed::read(rows, site)?.is_none())
-}
-
-/// The series, batches and removals that have stopped waiting for a closed replica, and for which it can attest now
-/// that it is back. At most a page of each, oldest first.
-pub fn missed_by_replica(rows: &dyn Rows, node: NodeId) -> Result<Vec<BatchId>, RowError> {
-    let site = ErasureSite::Replica(node);
-    if !is_closed_member(rows, site)? {
-        return Ok(Vec::new());
-    }
-    let if_missed = |number: BatchId| -> Result<_, RowError> {
-        let is_lost =
-            PARTS.read(rows, &(number, site))?.is_some_and(|it| matches!(it.state, SiteErasureState::Lost { .. }));
-        Ok((is_lost && joint::of(rows, number)?.is_none_or(|joint| joint.waiting == 0)).then_some(number))
-    };
-    let batches = scan::keyed(&DISPOSALS, rows, &()).map(|row| if_missed(row?.1.id));
-    let removals = scan::keyed(&removal::REMOVALS, rows, &()).map(|row| if_missed(removal::number(row?.1.id)));
-    let batches = batches.filter_map(Result::transpose).take(limits::PAGE_ROWS_MAX);
-    let removals = removals.filter_map(Result::transpose).take(limits::PAGE_ROWS_MAX);
-    let mut missed = batches.chain(removals).collect::<Result<Vec<_>, _>>()?;
-    missed.sort_unstable();
-    Ok(missed)
 }
 
 /// Why a disk cannot come back into the cluster. Open certificates rest on its fate, so people must correct that first.
