@@ -110,9 +110,13 @@ impl Claim {
         let of_kind = || held.iter().filter(|((_, other), _)| *other == kind).map(|(_, bytes)| *bytes);
         let (all, alike, own) =
             (held.values().sum::<u64>(), of_kind().sum::<u64>(), held.get(&self.holder).copied().unwrap_or(0));
-        // Background work is never refused, so it may have begun on a full node. It must not take the eighth of calls.
-        let streams: u64 = held.iter().filter(|((_, of), _)| *of != Kind::Call).map(|(_, bytes)| *bytes).sum();
-        let all = all + self.of.background.bytes().min(4 * eighth).min((7 * eighth).saturating_sub(streams));
+        // Background work is never refused, so it may have begun on a full node. It counts like uploads, and takes neither
+        // the eighth that they leave to reads nor that of calls.
+        let held_by = |kind: Kind| held.iter().filter(|((_, of), _)| *of == kind).map(|(_, bytes)| *bytes).sum::<u64>();
+        let (uploads, reads) = (held_by(Kind::Upload), held_by(Kind::Read));
+        let room = (6 * eighth).saturating_sub(uploads).min((7 * eighth).saturating_sub(uploads + reads));
+        let background = self.of.background.bytes().min(4 * eighth).min(room);
+        let (all, alike) = (all + background, if kind == Kind::Upload { alike + background } else { alike });
         let (all_max, alike_max) = (eighth * if kind == Kind::Call { 8 } else { 7 }, 6 * eighth);
         // The second half of a kind's allowance is for callers that stay within an equal share, and for each one's first
         // stream. A call grows as it arrives, so it is judged by what it holds.
@@ -185,14 +189,18 @@ mod tests {
     }
 
     #[test]
-    fn archive_copies_displace_streams_up_to_half_and_never_a_call() {
+    fn archive_copies_displace_uploads_and_leave_room_for_reads_and_calls() {
         let background = BackgroundMemory::default();
         let budget = Budget::beside(background.clone(), DEFAULT_BYTES, 1 << 20);
         let streams = || [uploads(&budget, 1), uploads(&budget, 2), reads(&budget, 3)];
-        for (copies_mib, admitted) in [(128, [32, 8, 0]), (1000, [24, 0, 0]), (0, [32, 16, 4])] {
+        for (copies_mib, admitted) in [(128, [32, 0, 4]), (1000, [16, 0, 4]), (0, [32, 16, 4])] {
             let _copies = background.count(copies_mib << 20);
             assert_eq!(streams().each_ref().map(Vec::len), admitted);
         }
+        let backlog = [uploads(&budget, 1), uploads(&budget, 2)];
+        let copies = background.count(128 << 20);
+        assert_eq!(reads(&budget, 3).len(), 4, "copies that begin during a backlog block no viewing");
+        drop((backlog, copies));
         let _full = (streams(), background.count(128 << 20));
         assert!(budget.call(key(1)).received(16 << 20).is_ok());
     }
