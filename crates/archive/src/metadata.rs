@@ -32,7 +32,7 @@ use crate::{
     index,
     layout::{self, Format, HEAD_BYTES_MAX, Head, MetadataPart, SPARE},
     prune::Pruner,
-    site::{IDLE, Job, Share, Site, Stop},
+    site::{Damage, IDLE, Job, Share, Site, Stop},
     stock,
     targets::{self, Object, trouble},
     tree::{self, Pair, Tree},
@@ -265,11 +265,16 @@ impl Writer {
     }
 }
 
-/// Whether a locked part has vanished, also one that the next head will not need. Only names count, because a bucket
+/// The locked parts that have vanished, also those that the next head will not need. Only names count, because a bucket
 /// that was copied has other versions.
-fn lacks_any(listed: &BTreeSet<(Object, u64)>, known: &BTreeMap<String, MetadataPart>, now: UnixMillis) -> bool {
+fn vanished(
+    listed: &BTreeSet<(Object, u64)>,
+    known: &BTreeMap<String, MetadataPart>,
+    now: UnixMillis,
+) -> BTreeSet<Object> {
     let names: BTreeSet<_> = listed.iter().map(|(object, _)| &object.name).collect();
-    known.values().any(|part| part.locked_until_unix_ms > now.0 && !names.contains(&part.object.name))
+    let is_gone = |part: &&MetadataPart| part.locked_until_unix_ms > now.0 && !names.contains(&part.object.name);
+    known.values().filter(is_gone).map(|part| part.object.clone()).collect()
 }
 
 /// Records that metadata has vanished. That is done once for each head, however often its replacement fails.
@@ -375,7 +380,13 @@ impl Round<'_> {
     async fn confirm(&mut self, lists: [&mut Vec<MetadataPart>; 4]) -> Result<(), Stop> {
         let (site, mut is_whole) = (self.site, true);
         let listed = site.target.list(&site.names.parts()).await.ok().map(BTreeSet::from_iter);
-        if listed.as_ref().is_some_and(|listed| lacks_any(listed, self.known, site.now())) {
+        let objects = listed.as_ref().map(|listed| vanished(listed, self.known, site.now())).unwrap_or_default();
+        if !objects.is_empty() {
+            let row = site.rows()?.1;
+            if row.head != *self.lost {
+                // Otherwise every part would be written again.
+                *site.damage() = Some(Damage { rewrites: row.rewrites + 1, objects });
+            }
             record_loss(site, self.lost).await?;
         }
         let (least, until) = (site.now().plus_ms(site.settings.key_lock_ms / 2), self.fresh(self.until));
