@@ -387,7 +387,12 @@ fn restore(
                 Failure::failed(msg!("restore-node-missed-one", node)).hint(msg!("hint-earlier-order-or-set-aside"))
             );
         }
-        PlanComparison::Empty | PlanComparison::Ahead | PlanComparison::Behind { .. } if is_storage && !votes => {
+        PlanComparison::Empty
+        | PlanComparison::Ahead
+        | PlanComparison::MissedRestore { .. }
+        | PlanComparison::Behind { .. }
+            if is_storage && !votes =>
+        {
             release_disks(&config, plan, standing, set_aside)?;
             offline::forget_peers(&config).map_err(of_node)?;
             keep_order()?;
