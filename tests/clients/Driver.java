@@ -58,6 +58,8 @@ public final class Driver {
                 return docking.receipts().values().stream().map(receipt -> receipt.item.toString()).toArray();
             case "clear":
                 return docking.clear().size();
+            case "clear-with-secrets":
+                return docking.includeSecrets().clear().size();
             case "verify":
                 return Receipt.verify(text("receipt").getBytes(UTF_8), text("policies"), path("file")).item.toString();
             case "reissue":

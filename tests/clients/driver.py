@@ -24,6 +24,8 @@ def run(job: SimpleNamespace) -> object:
             return [receipt.item for receipt in dockings[0].receipts.values()]
         case "clear":
             return len(dockings[0].clear())
+        case "clear-with-secrets":
+            return len(dockings[0].clear(secrets=True))
         case "verify":
             return strongroom.verify_receipt(job.receipt.encode(), job.policies, job.file).item
         case "reissue":

@@ -116,11 +116,15 @@ def test_a_removed_secret_is_cleared_from_the_card(cluster: Cluster, library: Li
         cluster.run(line)
     content = secret.read_bytes()
     camera.record(1000)
-    assert (len(camera.take()), library.do("clear")) == (1, 2)
+    assert (len(camera.take()), library.do("clear")) == (1, 1)
+    assert list(camera.card.iterdir()) == [secret], "a dock that was written for 0.3.0 expects it there"
+    later = camera.record(1001)
+    assert (len(camera.take(files=[secret, later])), library.do("clear-with-secrets")) == (1, 2)
     assert not list(camera.card.iterdir())
     # Another dock has no note of it, and the card has nothing else.
     secret.write_bytes(content)
-    assert (camera.take(files=[secret], state=camera.state.with_name("other")), library.do("clear")) == ([], 1)
+    assert camera.take(files=[secret], state=camera.state.with_name("other")) == []
+    assert library.do("clear-with-secrets") == 1
     assert not secret.exists()
 
 

@@ -86,7 +86,8 @@ class Dock:
 class Docking:
     """A card that `Dock.take` has taken. End it with `clear`, or with `finish`.
 
-    `gone` lists the files whose items were disposed of or removed. Only a removed secret is cleared.
+    `gone` lists the files whose items were disposed of or removed. They stay on the card, unless `clear` or `permit`
+    is asked to include the removed secrets.
     """
 
     def __init__(self, nodes: Nodes, device: str, count: int, at_ms: int) -> None:
@@ -100,9 +101,9 @@ class Docking:
     def receipts(self) -> dict[Path, Receipt]:
         return {source.path: receipt for source, receipt in self._stored}
 
-    def clear(self) -> list[Path]:
+    def clear(self, *, secrets: bool = False) -> list[Path]:
         """Gets the permit, deletes the files and finishes the docking. Returns what it has deleted."""
-        sources = self._permit()
+        sources = self._permit(secrets=secrets)
         paths = [source.path for source in sources]
         for source in sources:
             source.check_unchanged()
@@ -112,17 +113,17 @@ class Docking:
         self.finish(deleted=len(paths))
         return paths
 
-    def permit(self) -> list[Path]:
+    def permit(self, *, secrets: bool = False) -> list[Path]:
         """Has the cluster read every item back and record the clearing. Returns the files that may be deleted now."""
-        return [source.path for source in self._permit()]
+        return [source.path for source in self._permit(secrets=secrets)]
 
-    def _permit(self) -> list[Source]:
+    def _permit(self, *, secrets: bool) -> list[Source]:
         paths = {bytes.fromhex(receipt.item): source.path for source, receipt in self._stored}
         for item, path in paths.items():
             if _upload.read_back(self._nodes, item) is None:
                 raise KeepCard(f"the cluster has lost {path}: dock the camera again, which sends it again")
         sources = [source for source, _ in self._stored]
-        for source in self._secrets:
+        for source in self._secrets if secrets else []:
             # A refusal may be about another file, so the cluster must know these very bytes as removed.
             known = self._nodes.call(LookUpBytesRequest(blake3=source.digest()), LookUpBytesResponse)
             if known.standing == "removed":

@@ -25,6 +25,7 @@ public final class Docking {
     private final Nodes nodes;
     private final String device;
     private final int count;
+    private boolean includesSecrets;
     private final String id = Nodes.newKey();
     private final long atMs;
 
@@ -41,9 +42,15 @@ public final class Docking {
         return receipts;
     }
 
-    /** The files whose items were disposed of or removed. Only a removed secret is cleared. */
+    /** The files whose items were disposed of or removed. They stay on the card, but see {@link #includeSecrets}. */
     public List<Path> gone() {
         return Collections.unmodifiableList(gone);
+    }
+
+    /** Has {@link #clear} and {@link #permit} also cover the files that were removed as state secrets. */
+    public Docking includeSecrets() {
+        includesSecrets = true;
+        return this;
     }
 
     /** Gets the permit, deletes the files and finishes the docking. Returns what it has deleted. */
@@ -76,7 +83,7 @@ public final class Docking {
             }
         }
         List<Source> sources = new ArrayList<>(stored.keySet());
-        for (Source source : secrets) {
+        for (Source source : includesSecrets ? secrets : Collections.<Source>emptyList()) {
             // A refusal may be about another file, so the cluster must know these very bytes as removed.
             JsonNode asking = Client.message().put("blake3", source.blake3());
             JsonNode known = nodes.call("holder.v1.HolderService/LookUpBytes", asking);
