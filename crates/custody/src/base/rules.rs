@@ -497,6 +497,12 @@ impl Rules {
         self.0 >= 7
     }
 
+    /// Whether a card that comes again under an item's earlier camera is that item.
+    #[must_use]
+    pub const fn corrects_cameras(self) -> bool {
+        self.0 >= 7
+    }
+
     /// Whether the rebuild of a lost slot may be planned behind any line.
     #[must_use]
     pub const fn spreads_rebuilds(self) -> bool {

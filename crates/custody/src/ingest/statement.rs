@@ -13,6 +13,7 @@ use crate::{
     base::{
         check::{check_given, refuse_future},
         record::{Fact, Facts},
+        rules::Rules,
         step::Stop,
     },
     field::{
@@ -168,11 +169,13 @@ pub(super) fn same_recording(
     if !bytes::are_telling(original.size_bytes, said.is_companion()) || Camera::read(rows, &said.device)?.is_none() {
         return Ok(None);
     }
-    // It may be misfiled, or have come with another time before its camera moved.
+    // It may be misfiled, have come with another time before its camera moved, or have had its camera corrected.
     for id in bytes::items_with(rows, original.blake3)? {
         let Some(item) = ITEMS.read(rows, &id)?.filter(|item| item.original == *original) else { continue };
         let is_elsewhere = item.description.unit != said.unit || !item.refilings.is_empty();
-        if is_elsewhere && item.description.device == said.device && repeats(rows, said, (id, &item))? {
+        let was_its_camera = item.filed_before.contains(&said.device) && Rules::read(rows)?.corrects_cameras();
+        let is_same = was_its_camera || is_elsewhere && item.description.device == said.device;
+        if is_same && repeats(rows, said, (id, &item))? {
             return Ok(Some(id));
         }
     }

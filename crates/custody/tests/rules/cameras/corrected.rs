@@ -86,6 +86,16 @@ fn a_film_and_its_log_count_for_the_right_officer_once_two_offices_have_signed()
 }
 
 #[test]
+fn a_card_that_comes_again_under_the_wrong_camera_gives_no_second_item() {
+    let mut cluster = with_slip(|_| {});
+    correct(&mut cluster, "A1001");
+    let mut again = film(1, cluster.item(1).description.recorded_start);
+    (again.open.item, again.open.description.file_name) = (item(9), "A1001_1.MP4".to_owned());
+    assert!(matches!(cluster.done("station", again.into()), Answer::Sealed(same, ..) if same == item(1)));
+    assert_eq!(filed(&cluster, 1), "A1001 recorder-u1 false");
+}
+
+#[test]
 fn confirming_the_camera_ends_the_finding_and_changes_nothing_else() {
     let mut cluster = with_slip(|_| {});
     correct(&mut cluster, "D1");
