@@ -161,6 +161,14 @@ fn recorder(item: &Item, officers: &[&str]) -> String {
     }
 }
 
+/// A receipt goes on naming the camera of the seal, so a paper must explain why it names another.
+fn device_number(item: &Item) -> String {
+    match item.sealed_device_id.as_str() {
+        "" => item.device_id.clone(),
+        sealed => format!("{}（经更正，封存时记为 {sealed}）", item.device_id),
+    }
+}
+
 /// Where a start came from, unless that is the device's own clock.
 pub(super) fn source_mark(item: &Item) -> &'static str {
     let has = |finding: &str| item.findings.iter().any(|found| found == finding);
@@ -331,7 +339,7 @@ fn row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> 
         department: reader.unit_name(&item.unit_id),
         device: item.device_id,
         unit: item.unit_id,
-        device_no: if is_desk { "—" } else { item.device_id.as_str() },
+        device_no: if is_desk { "—".to_owned() } else { device_number(item) },
         brand_model: device.map_or("", |device| device.brand_model.as_str()),
         rec_start: start,
         rec_end: end,
@@ -417,5 +425,13 @@ mod tests {
     fn a_form_names_only_a_case_that_has_all_its_recordings() {
         assert!(common_cases(&[hit("cam", Some("A")), hit("cam", None)]).is_empty());
         assert_eq!(common_cases(&[hit("cam", Some("A")), hit(DeviceId::DESK, None)]), ["A"]);
+    }
+
+    #[test]
+    fn a_corrected_camera_is_printed_with_the_one_that_the_receipt_names() {
+        let item = Item { device_id: "A1001".to_owned(), ..Item::default() };
+        assert_eq!(super::device_number(&item), "A1001");
+        let corrected = Item { sealed_device_id: "A1002".to_owned(), ..item };
+        assert_eq!(super::device_number(&corrected), "A1001（经更正，封存时记为 A1002）");
     }
 }

@@ -482,6 +482,7 @@ pub(super) fn item_message(
         quarantined: item::is_quarantined(look.rows, id, row)?,
         profile: format!("{}@{}", row.retention.profile, row.retention.version),
         sent_by: row.sent_by.to_string(),
+        sealed_device_id: text(row.filed_before.first().filter(|sealed| **sealed != about.device)),
         findings: row.findings.clone(),
         hold_ids: masking::hold_ids(look, id, &kept)?,
         restriction: text(said.strongest().map(RestrictionKind::name)),
