@@ -5253,6 +5253,7 @@ cli-takeover-run = Shows the plan, or takes what is not taken yet; it can be sto
     .meanings = Which unit a word of the file stands for (repeatable)
     .list = Write every row, its state and what it will be entered as to this CSV file
     .apply = Take the files
+    .detect_blanks = Check each film for dark and silent stretches first, as a station does; needs ffmpeg, and takes longer
 cli-takeover-finish = Checks that the cluster has all, writes and seals the report, and ends the takeover with your signature
     .report = The new CSV file
     .leave_rest = End it although rows are not taken

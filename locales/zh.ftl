@@ -7022,6 +7022,7 @@ cli-takeover-run = 显示计划，或接管尚未接管的资料；可随时中�
     .meanings = 文件中的某个写法指哪个单位；每个写一次
     .list = 把每一行的状态及将登记的内容写入该 CSV 文件
     .apply = 执行接管
+    .detect_blanks = 先像采集站一样检查每段录像有无较暗和无声时段；需要 `ffmpeg`，用时更长
 cli-takeover-finish = 核对集群中资料齐全，写出报告并入库，签署后结束接管
     .report = 要新建的 CSV 文件
     .leave_rest = 尚有未接管的行也结束

@@ -3,6 +3,7 @@
 mod commands;
 
 mod act;
+mod blanks;
 mod cells;
 mod conditions;
 mod copied;

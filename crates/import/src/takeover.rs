@@ -34,6 +34,7 @@ use index::Claims;
 pub use journal::Journal;
 use journal::{Key, Taken};
 pub use report::{Counts, Entry, Line, Paper};
+pub use take::Inspection;
 use tree::{Found, Kind, Tree};
 pub use unseen::UnseenPath;
 

@@ -5,7 +5,6 @@ mod summary;
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::fs::File;
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -22,20 +21,17 @@ use strongroom_client::{
 };
 use strongroom_engine::receipt::CustodyRecordParser;
 use strongroom_files::file_name;
-use strongroom_film::ffmpeg::blanks;
-use strongroom_film::player::LocalFile;
 use strongroom_i18n::text_file;
 use strongroom_i18n::units::short_size;
 use strongroom_media::{FileDescription, TypedValues};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, UsualRole};
-use strongroom_types::media_facts::DARK_STRETCH;
 use strongroom_types::{ItemId, Message, Reason, msg};
 use strongroom_verify::receipts;
-use tokio::sync::Semaphore;
 use tokio::time::{Instant, interval_at};
 
+use crate::blanks;
 use summary::Outcome;
 
 pub(crate) use options::Ingest;
@@ -44,9 +40,6 @@ pub(crate) use options::Ingest;
 const TELL_PERIOD: Duration = Duration::from_secs(10);
 /// While the cluster is waited for, that is said this often.
 const TELL_WAITING_PERIOD: Duration = Duration::from_secs(60);
-
-/// Checks for dark and silent stretches that run at once.
-static CHECKS: Semaphore = Semaphore::const_new(2);
 
 /// The state that all files of a run share.
 struct Run<'a> {
@@ -125,26 +118,8 @@ impl Ingest {
         let FileDescription { start, end, media_type, mut facts } =
             read.map_err(|_| Failure::failed(msg!("file-thread-died")))??;
         facts.companion_of = companion_of;
-        if self.detect_blanks && blanks::can_have(&facts, media_type, end.since_ms(start)) {
-            let opened = File::open(file).and_then(|file| Ok((file.metadata()?.len(), file)));
-            let (size_bytes, opened) = opened.map_err(Failure::file("read", file))?;
-            let _turn = CHECKS.acquire().await;
-            if let Err(why) =
-                Box::pin(blanks::detect(LocalFile { file: opened, key: None, size_bytes }, &mut facts)).await
-            {
-                output.warn(msg!("blanks-not-checked", file = file_name::shown(file), why = why.message().clone()));
-            }
-            for (finding, _) in facts.blanks().filter(|(_, found)| !found.is_empty()) {
-                let file = file_name::shown(file);
-                output.warn(if finding == DARK_STRETCH {
-                    msg!("blanks-dark", file)
-                } else {
-                    msg!("blanks-silent", file)
-                });
-            }
-        }
         let (file_name, file_name_bytes) = file_name::of(file);
-        Ok(OriginalDetails {
+        let mut original = OriginalDetails {
             device: self.device.clone(),
             unit: self.unit.clone(),
             file_name,
@@ -157,7 +132,11 @@ impl Ingest {
             facts: Some(facts),
             device_proof: self.device_proof(file)?,
             derived: None,
-        })
+        };
+        if self.detect_blanks {
+            Box::pin(blanks::detect(file, &mut original, output)).await.map_err(Failure::failed)?;
+        }
+        Ok(original)
     }
 
     fn device_proof(&self, file: &Path) -> Result<Option<(String, Bytes)>, Failure> {

@@ -15,7 +15,7 @@ use strongroom_files::file_name;
 use strongroom_i18n::cell::{self, Cell};
 use strongroom_i18n::units::short_size;
 use strongroom_i18n::{columns, fields};
-use strongroom_import::takeover::{Counts, Journal, Paper, Plan, Settings};
+use strongroom_import::takeover::{Counts, Inspection, Journal, Paper, Plan, Settings};
 use strongroom_proto::request;
 use strongroom_proto::takeover::{
     BackdateTakeoverRequest, FinishTakeoverRequest, ListTakeoversRequest, OpenTakeoverRequest, Takeover as Listed,
@@ -80,6 +80,8 @@ pub(crate) struct Run {
     list: Option<PathBuf>,
     #[arg(long)]
     apply: bool,
+    #[arg(long)]
+    detect_blanks: bool,
     #[command(flatten)]
     state: StationFolder,
 }
@@ -160,7 +162,9 @@ impl Run {
                     bar.suspend(|| output.warn(msg!("ingest-waiting-for-cluster")));
                 }
             };
-            ended = plan.take((client, &*verifier(globals)?), &journal, (tell, waits)).await;
+            let detect: &Inspection = &move |path, original| Box::pin(crate::blanks::detect(path, original, output));
+            let inspect = self.detect_blanks.then_some(detect);
+            ended = plan.take((client, &*verifier(globals)?), (&journal, inspect), (tell, waits)).await;
             bar.finish_and_clear();
         } else {
             let is_open = opened.is_some_and(|one| one.report_sha256.is_empty());

@@ -1,13 +1,15 @@
 //! Sends the rows of a plan that are not in the cluster yet.
 
 use std::collections::HashMap;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use futures::{StreamExt as _, stream};
+use futures::{StreamExt as _, future::BoxFuture, stream};
 use strongroom_client::{
-    Batches, Client, Failure, IngestError, IngestOptions, ReceiptDestination, ReceiptVerifier, UploadStateFolder,
+    Batches, Client, Failure, IngestError, IngestOptions, OriginalDetails, ReceiptDestination, ReceiptVerifier,
+    UploadStateFolder,
 };
 use strongroom_proto::{ingest::FetchReceiptRequest, takeover::ListTakeoversRequest};
 use strongroom_types::{ItemId, Message, Reason, limits, msg, takeover, text::folded};
@@ -27,6 +29,9 @@ const LOOK_PERIOD: Duration = Duration::from_secs(2);
 /// Only an item that was sealed is refused so.
 const THERE_OR_GONE: [Reason; 4] = [Reason::Restricted, Reason::OutsideUnit, Reason::Disposed, Reason::Removed];
 
+/// Looks further into a file before it is sent, and adds to its facts.
+pub type Inspection = dyn for<'a> Fn(&'a Path, &'a mut OriginalDetails) -> BoxFuture<'a, Result<(), Message>> + Sync;
+
 struct Run<'a> {
     client: &'a Client,
     verify: &'a ReceiptVerifier,
@@ -38,6 +43,7 @@ struct Run<'a> {
     others_upload: AtomicBool,
     tree: &'a Tree,
     reader: Reader,
+    inspect: Option<&'a Inspection>,
 }
 
 /// Why a row was not taken, and whether the run must end for it.
@@ -49,15 +55,25 @@ impl Plan {
     pub async fn take(
         &mut self,
         (client, verify): (&Client, &ReceiptVerifier),
-        journal: &Journal,
+        (journal, inspect): (&Journal, Option<&Inspection>),
         (mut done, mut waits): (impl FnMut(u64), impl FnMut()),
     ) -> Result<(), Failure> {
         let (room, others_upload) = (Semaphore::new(AT_ONCE as usize), AtomicBool::new(true));
         let (files, reader) =
             ((0..8 * AT_ONCE).map(|_| Mutex::default()).collect(), Reader::new(&self.name, Depth::Run));
         let batches = Batches::new();
-        let run =
-            &Run { client, verify, name: &self.name, room, batches, files, others_upload, tree: &self.tree, reader };
+        let run = &Run {
+            client,
+            verify,
+            name: &self.name,
+            room,
+            batches,
+            files,
+            others_upload,
+            tree: &self.tree,
+            reader,
+            inspect,
+        };
         run.look().await?;
         let all = async {
             // The row that opens a case keeps its turn, so that the case is as the plan has shown.
@@ -199,6 +215,9 @@ impl<'a> Run<'a> {
             self.reader.offer(self.tree, row).await.map_err(|problem| NotTaken(problem, None))?;
         if let Some(facts) = original.facts.as_mut().filter(|facts| facts.is_companion) {
             facts.companion_of = film;
+        }
+        if let Some(inspect) = self.inspect {
+            inspect(&path, &mut original).await.map_err(|problem| NotTaken(problem, None))?;
         }
         let station = Arc::new(UploadStateFolder::with_seed(blake3::hash(&row.key.0).into()));
         let batches = Some(Arc::clone(&self.batches));

@@ -104,6 +104,20 @@ fn a_later_check_finds_what_the_seal_lacks_and_can_be_repeated_and_withdrawn() {
     assert!(!is_dark());
 }
 
+#[test]
+fn a_takeover_finds_a_dark_film_if_it_is_asked_to_look() {
+    let cluster = Cluster::up(crate::BINARY, Shape { nodes: 3, scheme: "2+1", ..Shape::default() });
+    let [store, index, state] = ["store", "index.csv", "state"].map(|name| cluster.path(name).display().to_string());
+    put(Path::new(&index), "文件路径,设备编号,单位,开始时间\ndark.mp4,D1,U1,2026-03-01 09:00:00".as_bytes());
+    fs::create_dir(&store).expect("is made");
+    let black = "-f lavfi -i color=black:s=96x64:r=5:d=20 -g 5 dark.mp4";
+    succeed(Command::new("ffmpeg").args(black.split(' ')).current_dir(&store));
+    say(&cluster, "--as legal takeover open old --system s --custodian custodian");
+    let run = "--as custodian --yes takeover run old --apply --detect-blanks";
+    say(&cluster, &format!("{run} --folder {store} --index {index} --state {state}"));
+    assert!(say(&cluster, "--as legal item show dark.mp4")["findings"].to_string().contains("DARK_STRETCH"));
+}
+
 /// A film with its log, a film of several chunks with its index at the end, one that lacks its index, and one with a pause.
 fn recordings(folder: &Path) -> [(u32, &'static str, Vec<u8>); 5] {
     let film = |options: &str| {
