@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, PoisonError, RwLock};
 
-use strongroom_custody::Actor;
+use strongroom_custody::{Actor, base::rules::Rules};
 use strongroom_machine::{Answer, error::broken};
 use strongroom_topology::{self as topology, ClassName, DurabilityPolicy, VolumeRow, read};
 use strongroom_types::{
@@ -132,7 +132,9 @@ impl OpenVolumeCache {
         whole: bool,
     ) -> Result<Vec<Arc<OpenVolume>>, Refusal> {
         let class = self.class().await?;
-        let command = topology::Command::EnsureVolume { class: class.clone(), avoid, avoid_disks, whole };
+        let mixes_districts = Rules::read(&*self.catalog.read_here()?).map_err(broken)?.spreads_rebuilds();
+        let command =
+            topology::Command::EnsureVolume { class: class.clone(), avoid, avoid_disks, whole, mixes_districts };
         // A client that waits for a node retries every few seconds. Check first, so that a refusal costs no Raft entry.
         would_refuse(&*self.catalog.read().await?, &command)?;
         let answer = self.catalog.submit(Actor::Node(self.node), command.into(), None).await?;

@@ -322,7 +322,8 @@ mod tests {
         let class: strongroom_topology::ClassName = "evidence".parse().expect("a name");
         let widest = "2+1".parse().expect("a scheme");
         done(Command::DefineClass(ClassRow { name: class.clone(), promise: DurabilityPolicy::SurviveNode, widest }));
-        let ensure = Command::EnsureVolume { class, avoid: vec![], avoid_disks: vec![], whole: false };
+        let ensure =
+            Command::EnsureVolume { class, avoid: vec![], avoid_disks: vec![], whole: false, mixes_districts: false };
         let Answer::Volumes(volumes) = done(ensure) else { panic!("no volumes") };
         let many = CHOSEN_MAX as u64 * 2 + 5;
         let absent = AbsentShards {

@@ -445,7 +445,11 @@ fn a_report_from_before_a_repair_is_dropped_from_version_5_on() {
         let (mut cluster, by) = (Cluster::new(), Actor::Node(NodeId(1)));
         VERSION.write(&mut cluster.rows, &(), &version);
         let (class, avoid, avoid_disks) = (id("standard"), Vec::new(), Vec::new());
-        cluster.done(&by, topology::Command::EnsureVolume { class, avoid, avoid_disks, whole: false }.into(), None);
+        cluster.done(
+            &by,
+            topology::Command::EnsureVolume { class, avoid, avoid_disks, whole: false, mixes_districts: false }.into(),
+            None,
+        );
         cluster.done(&client(Role::Station), seal(1), None);
         let volume = topology::read::volume(&cluster.rows, VolumeId(1)).expect("reads").expect("is open");
         let (place, slot, chunk) = (volume.slots[0], ShardIndex(0), ChunkIndex(0));

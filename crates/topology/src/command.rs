@@ -62,6 +62,10 @@ pub enum Command {
         #[n(3)]
         #[cbor(default, skip_if = "is_unset")]
         whole: bool,
+        /// Whether districts that are about equally full take turns in ever new company. From rules version 7 on.
+        #[n(4)]
+        #[cbor(default, skip_if = "is_unset")]
+        mixes_districts: bool,
     },
     /// The volume takes no more chunks. Closing it again changes nothing.
     #[n(6)]
@@ -195,6 +199,7 @@ impl Command {
     pub const fn first_rules(&self) -> u32 {
         match self {
             Self::RegisterNode(node) if !node.kind.serves() => 6,
+            Self::EnsureVolume { mixes_districts: true, .. } => 7,
             Self::PlanMoves(seen) | Self::RebalanceSlots(seen) if seen.spreads_rebuilds => 7,
             Self::RegisterNode(_)
             | Self::UpdateNode(_)

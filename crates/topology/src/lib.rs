@@ -94,8 +94,9 @@ pub fn apply(rows: &mut dyn Rows, command: &Command) -> Result<Result<Applied, R
         Command::SetNodeState { node, state } => nodes::set_state(rows, *node, *state),
         Command::SetVoters { voters } => nodes::set_voters(rows, voters),
         Command::DefineClass(class) => classes::define(rows, class),
-        Command::EnsureVolume { class, avoid, avoid_disks, whole } => {
-            volumes::ensure(rows, class, Avoid { nodes: avoid, disks: avoid_disks }, *whole)
+        Command::EnsureVolume { class, avoid, avoid_disks, whole, mixes_districts } => {
+            let wanted = volumes::Wanted { whole: *whole, mixes_districts: *mixes_districts };
+            volumes::ensure(rows, class, Avoid { nodes: avoid, disks: avoid_disks }, wanted)
         }
         Command::CloseVolume { volume, why } => volumes::close(rows, *volume, *why),
         Command::AddVolumeBytes { volume, bytes } => volumes::add_bytes(rows, *volume, *bytes),

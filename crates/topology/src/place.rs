@@ -8,7 +8,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use strongroom_types::{Cite, DiskId, DistrictName, ErasureScheme, Joint, Message, NodeId, Reason, Refusal, msg};
+use strongroom_types::{
+    Cite, DiskId, DistrictName, ErasureScheme, Joint, Message, NodeId, Reason, Refusal, VolumeId, msg,
+};
 
 use crate::{
     command::DiskSpace,
@@ -23,6 +25,8 @@ const NAMED_NODES_MAX: usize = 8;
 /// A node with so many slots among the volumes that take chunks side by side waits until the others have as many. The
 /// mean is one, so an empty node still catches up.
 const CROWDED_SLOTS: usize = 2;
+/// Districts whose emptiest disks lie within the same step of this size count as equally full.
+const EQUALLY_FULL_BYTES: u64 = 512 << 30;
 
 /// Nodes and disks that the caller knows to take nothing now, whatever the rows say.
 #[derive(Clone, Copy, Debug, Default)]
@@ -44,6 +48,10 @@ impl<'a> Candidates<'a> {
 
     pub(crate) fn count(&self) -> usize {
         self.nodes.len()
+    }
+
+    pub(crate) fn district_count(&self) -> usize {
+        self.by_district().len()
     }
 
     /// Whether this slot's node and disk are among them.
@@ -80,16 +88,21 @@ impl<'a> Candidates<'a> {
 
     /// Those in the districts that the next volume takes under a span: the districts with the fewest open slots for
     /// each node, then the least loaded. One that has no open slot is among them, however small it is.
+    ///
+    /// With a `lot`, the number of that volume, the lot decides among districts that are about equally full. By load alone,
+    /// the same districts would keep meeting, and only their lines would have shards to send in a rebuild.
     pub(crate) fn within(
         &self,
-        span: u32,
+        (span, lot): (u32, Option<VolumeId>),
         (class, scheme): (&ClassRow, ErasureScheme),
         open: &[VolumeRow],
         load: &Load,
     ) -> Self {
         let mut districts: Vec<_> = self.by_district().into_values().collect();
         districts.sort_by_cached_key(|nodes| {
-            (slots_on(nodes, open) * crate::NODES_MAX / nodes.len(), DistrictQueue::new(nodes, self.avoid, load).rank())
+            let rank @ (_, least, _) = DistrictQueue::new(nodes, self.avoid, load).rank();
+            let drawn = lot.map(|volume| (least.disk.bytes / EQUALLY_FULL_BYTES, draw(volume, nodes[0].id)));
+            (slots_on(nodes, open) * crate::NODES_MAX / nodes.len(), drawn, rank)
         });
         let rooms: Vec<_> = districts.iter().map(|nodes| class.room(nodes.len())).collect();
         let picked = span::pick(&rooms, usize::from(self.lack_a_district(open)), span, scheme.total());
@@ -227,6 +240,14 @@ impl Target<'_> {
     const fn rank(&self) -> (bool, usize, DiskLoad, Slot) {
         (self.is_other_node, self.neighbours, self.disk_load, self.slot)
     }
+}
+
+/// A number that looks random, and is the same on every replica. The constants are those of `SplitMix64`.
+const fn draw(volume: VolumeId, node: NodeId) -> u64 {
+    let mixed = (volume.0 ^ node.0.rotate_left(32)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    let mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    mixed ^ (mixed >> 31)
 }
 
 fn slots_on(nodes: &[&NodeRow], volumes: &[VolumeRow]) -> usize {

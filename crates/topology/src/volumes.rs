@@ -35,13 +35,20 @@ const VOLUMES_LEFT_OUT: u64 = 1 << 20;
 /// So many moves of one volume may have been that nobody knows of.
 const EPOCHS_UNKNOWN_MAX: u32 = 1 << 16;
 
+/// The kind of volumes that [`ensure`] is asked for.
+#[derive(Clone, Copy)]
+pub(crate) struct Wanted {
+    pub(crate) whole: bool,
+    pub(crate) mixes_districts: bool,
+}
+
 /// Answers with the open volumes that new chunks can go to: all of the widest scheme that the reachable nodes can
 /// carry, as many as those nodes can carry side by side. Repeating it with the same nodes opens nothing more.
 /// With a span, there are also enough of them for every district to have a slot.
 ///
 /// `whole` asks for volumes of 1+m instead: a chunk of a few KiB takes as much of the disks there as cut, and half the calls
 /// and syncs. They stand open beside the others.
-pub(crate) fn ensure(rows: &mut dyn Rows, name: &ClassName, avoid: Avoid<'_>, whole: bool) -> Outcome {
+pub(crate) fn ensure(rows: &mut dyn Rows, name: &ClassName, avoid: Avoid<'_>, kind: Wanted) -> Outcome {
     let class = CLASSES.read(rows, name)?.ok_or_else(|| Refusal::not_found(msg!("the-storage-class", class = name)))?;
     let (nodes, lost) = (read::nodes(rows)?, Lost::read(rows)?);
     let avoid_nodes: Vec<_> = avoid.nodes.iter().chain(&lost.nodes).copied().collect();
@@ -49,7 +56,7 @@ pub(crate) fn ensure(rows: &mut dyn Rows, name: &ClassName, avoid: Avoid<'_>, wh
     let avoid = Avoid { nodes: &avoid_nodes, disks: &avoid_disks };
     let candidates = Candidates::among(&nodes, avoid);
     let widest = candidates.widest(&class).ok_or_else(|| place::promise_unmet(&class, &nodes, avoid))?;
-    let scheme = if whole { widest.of_whole_chunks() } else { widest };
+    let scheme = if kind.whole { widest.of_whole_chunks() } else { widest };
 
     let wanted = (candidates.count() / scheme.total()).clamp(1, OPEN_VOLUMES_WANTED_MAX);
     let (mut fitting, others): (Vec<_>, Vec<_>) = read::open_volumes(rows, name)?
@@ -68,7 +75,13 @@ pub(crate) fn ensure(rows: &mut dyn Rows, name: &ClassName, avoid: Avoid<'_>, wh
             if counts_nodes {
                 load.count_nodes(&fitting);
             }
-            let near = span.map(|span| candidates.within(span, (&class, scheme), &fitting, &load));
+            let next = META.read(rows, &())?.unwrap_or(MetaRow::FIRST).next_volume;
+            let lot = kind.mixes_districts.then_some(next);
+            // A volume without a span leaves districts out too, if there are more than it has slots.
+            let slot_count = u32::try_from(scheme.total()).expect("at most 20 slots");
+            let leaves_out = kind.mixes_districts && candidates.district_count() > scheme.total();
+            let span = span.or_else(|| leaves_out.then_some(slot_count));
+            let near = span.map(|span| candidates.within((span, lot), (&class, scheme), &fitting, &load));
             let slots = near.as_ref().unwrap_or(&candidates).choose(scheme, &load);
             let opened = open(rows, &class, scheme, slots)?;
             load.add(&opened);

@@ -100,7 +100,13 @@ impl City {
 
 pub(super) fn open_volumes(maker: &mut Maker) -> Result<Vec<VolumeId>> {
     let class = CLUSTER.read(&maker.rows, &())?.context("no cluster")?.class.parse()?;
-    let ensure = topology::Command::EnsureVolume { class, avoid: Vec::new(), avoid_disks: Vec::new(), whole: false };
+    let ensure = topology::Command::EnsureVolume {
+        class,
+        avoid: Vec::new(),
+        avoid_disks: Vec::new(),
+        whole: false,
+        mixes_districts: false,
+    };
     let answer = submit(maker, LEADER, ensure.into())?;
     let Answer::Topology(topology::Answer::Volumes(volumes)) = answer else { bail!("no volumes: {answer:?}") };
     Ok(volumes.iter().map(|volume| volume.id).collect())

@@ -97,7 +97,7 @@
 //! - A time that a recording of unknown length or time may cover is counted apart from gaps. Dark and silent stretches can be corrected.
 //! - Two people correct the camera of an item. A camera's move can be backdated.
 //! - A person's card can be added or replaced. A replaced card still names its holder in matters.
-//! - A lost slot is rebuilt behind the line that has least to carry.
+//! - A lost slot is rebuilt behind the line that has least to carry. New volumes mix the districts.
 //!
 //! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.
 
@@ -503,7 +503,7 @@ impl Rules {
         self.0 >= 7
     }
 
-    /// Whether the rebuild of a lost slot may be planned behind any line.
+    /// Whether the rebuild of a lost slot may be planned behind any line, and volumes are placed for that.
     #[must_use]
     pub const fn spreads_rebuilds(self) -> bool {
         self.0 >= 7

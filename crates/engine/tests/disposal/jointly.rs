@@ -62,6 +62,7 @@ impl World {
             avoid,
             avoid_disks: Vec::new(),
             whole: false,
+            mixes_districts: false,
         });
         let open = topology::read::open_volumes_of_all_classes(&self.rows).expect("reads");
         let mut seal = small(number);

@@ -67,6 +67,7 @@ fn command(rows: &MemoryRows, step: &Step) -> Option<Command> {
             avoid: avoid.iter().filter_map(|node| Some(pick_node(node)?.id)).collect(),
             avoid_disks: vec![],
             whole: false,
+            mixes_districts: false,
         },
         Step::Close(volume) => Command::CloseVolume { volume: pick_volume(volume)?.id, why: CloseReason::Full },
         Step::Add(volume, bytes) => Command::AddVolumeBytes { volume: pick_volume(volume)?.id, bytes: *bytes },

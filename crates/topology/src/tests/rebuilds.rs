@@ -1,5 +1,7 @@
 //! The rebuild of a lost node uses all lines that its volumes' promise allows.
 
+use strongroom_types::limits;
+
 use super::{
     moves::{arrive, end, lose, plan_where},
     *,
@@ -10,6 +12,16 @@ fn spreading() -> PlanMoves {
     PlanMoves { spreads_rebuilds: true, ..PlanMoves::default() }
 }
 
+fn ensure_mixed() -> Command {
+    Command::EnsureVolume {
+        class: class_name(),
+        avoid: vec![],
+        avoid_disks: vec![],
+        whole: false,
+        mixes_districts: true,
+    }
+}
+
 /// Closed volumes of 4+2, of which the lost node n1 has at least 24.
 fn without_first_node(shape: &[usize], span: Option<u32>) -> MemoryRows {
     let mut rows = cluster(shape, DurabilityPolicy::SurviveDistrict, "4+2");
@@ -18,7 +30,7 @@ fn without_first_node(shape: &[usize], span: Option<u32>) -> MemoryRows {
     done(Command::SetSpan(span));
     let mut on_first = 0;
     while on_first < 24 {
-        let Answer::Volumes(volumes) = done(ensure_command(&[])).answer else { panic!("no volumes") };
+        let Answer::Volumes(volumes) = done(ensure_mixed()).answer else { panic!("no volumes") };
         for volume in volumes {
             on_first += usize::from(nodes_of(&volume).contains(&1));
             done(Command::AddVolumeBytes { volume: volume.id, bytes: 4 << 30 });
@@ -51,20 +63,39 @@ fn rebuild(rows: &mut MemoryRows) -> usize {
 
 #[test]
 fn a_rebuild_shares_the_lines_and_keeps_each_volume_as_spread_as_it_can() {
-    for (shape, span, times_faster, slots_in_a_district) in [
-        (vec![3; 6], Some(3), 3, 2),
-        (vec![2; 7], None, 3, 1),
+    // 24 GiB are lost. The other districts share three or four times as much, and the plan may err by a quarter.
+    for (shape, span, busiest_gib_max, slots_in_a_district) in [
+        (vec![3; 6], Some(3), 24, 2),
+        (vec![2; 7], None, 20, 1),
         // Only the lost node's own district has no other slot of these volumes.
-        (vec![2; 6], None, 4, 2),
+        (vec![2; 6], None, 20, 2),
         // Any other district would take three slots with it.
-        (vec![3; 3], None, 1, 2),
+        (vec![3; 3], None, 72, 2),
     ] {
         let mut rows = without_first_node(&shape, span);
         let busiest = |seen| busiest_bytes(&moves::afterwards(&rows, &seen).expect("reads").crossing);
         let (before, now) = (busiest(PlanMoves::default()), busiest(spreading()));
-        assert!(now > 0 && now * times_faster <= before, "{shape:?} {span:?}: {now} after {before}");
+        assert!(now > 0 && now <= before.min(busiest_gib_max << 30), "{shape:?} {span:?}: {now} after {before}");
         assert_eq!(rebuild(&mut rows), slots_in_a_district, "{shape:?} {span:?}");
     }
+}
+
+#[test]
+fn the_busiest_line_of_a_city_carries_what_the_manual_plans_for() {
+    let mut rows = cluster(&[10; 10], DurabilityPolicy::SurviveDistrict, "4+2");
+    let mut done = |command| apply(&mut rows, &command).expect("reads").expect("is accepted");
+    let mut lost_bytes = 0;
+    // The volumes fill one after the other, and each is replaced at once.
+    for _ in 0..3000 {
+        let Answer::Volumes(volumes) = done(ensure_mixed()).answer else { panic!("no volumes") };
+        let oldest = volumes.iter().min_by_key(|volume| volume.id).expect("a volume");
+        lost_bytes += u64::from(nodes_of(oldest).contains(&1)) * limits::VOLUME_BYTES_MAX / 4;
+        done(Command::AddVolumeBytes { volume: oldest.id, bytes: limits::VOLUME_BYTES_MAX });
+    }
+    lose(&mut rows, 1);
+    let busiest = busiest_bytes(&moves::afterwards(&rows, &spreading()).expect("reads").crossing);
+    // Nine lines send four bytes for each that is lost, and the plan may err by a quarter.
+    assert!(busiest * 9 <= lost_bytes * 5, "{busiest} for {lost_bytes}");
 }
 
 #[test]
@@ -89,4 +120,5 @@ fn a_line_that_is_slow_or_has_no_room_behind_it_gets_fewer_slots() {
 #[test]
 fn only_rules_that_know_it_take_a_plan_that_spreads_rebuilds() {
     assert_eq!([PlanMoves::default(), spreading()].map(|seen| Command::PlanMoves(seen).first_rules()), [1, 7]);
+    assert_eq!([ensure_command(&[]), ensure_mixed()].map(|command| command.first_rules()), [1, 7]);
 }

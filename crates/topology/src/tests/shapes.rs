@@ -125,6 +125,7 @@ fn a_disk_that_takes_nothing_leaves_its_node_to_the_others() {
         avoid: vec![],
         avoid_disks: disks.to_vec(),
         whole: false,
+        mixes_districts: false,
     };
     let before = ensure_one(&mut rows, &[]);
     let lost = before.slots[0];
@@ -201,7 +202,13 @@ fn disks_that_are_being_written_are_spared_before_those_that_are_fuller() {
     accept(&mut rows, &Command::DefineClass(class));
     accept(
         &mut rows,
-        &Command::EnsureVolume { class: other.clone(), avoid: vec![], avoid_disks: vec![], whole: false },
+        &Command::EnsureVolume {
+            class: other.clone(),
+            avoid: vec![],
+            avoid_disks: vec![],
+            whole: false,
+            mixes_districts: false,
+        },
     );
     let volume = read::open_volumes(&rows, &other).expect("reads").remove(0);
     assert!(idle.is_subset(&nodes_of(&volume)), "{volume:?} leaves {idle:?} idle");
@@ -244,7 +251,13 @@ fn a_wider_volume_supersedes_the_narrower_ones() {
 #[test]
 fn volumes_of_whole_chunks_stand_open_beside_the_others() {
     let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
-    let whole = Command::EnsureVolume { class: class_name(), avoid: vec![], avoid_disks: vec![], whole: true };
+    let whole = Command::EnsureVolume {
+        class: class_name(),
+        avoid: vec![],
+        avoid_disks: vec![],
+        whole: true,
+        mixes_districts: false,
+    };
     let wide = ensure_one(&mut rows, &[]);
     let small = volumes_of(&mut rows, &whole);
     assert_eq!(small.iter().map(|volume| volume.scheme).collect::<Vec<_>>(), [scheme("1+2"), scheme("1+2")]);
