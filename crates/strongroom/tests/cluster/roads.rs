@@ -102,6 +102,14 @@ fn a_later_check_finds_what_the_seal_lacks_and_can_be_repeated_and_withdrawn() {
     assert!(say(&cluster, &correct(&format!("--check {dark}")))["record"].is_null() && is_dark());
     say(&cluster, &correct("--unchecked"));
     assert!(!is_dark());
+
+    // A film of under ten seconds stays "not checked", however black it is.
+    let short = cluster.path("short.mp4").display().to_string();
+    succeed(Command::new("ffmpeg").args("-f lavfi -i color=black:s=96x64:r=5:d=9".split(' ')).arg(&short));
+    say(&cluster, &format!("ingest {short} --device D1 --unit U1"));
+    let said =
+        cluster.refused(1, &["--as", "legal", "item", "correct", "short.mp4", "--check", &short, "--reason", "r"]);
+    assert!(said.contains("10 seconds"), "{said}");
 }
 
 #[test]

@@ -95,6 +95,15 @@ async fn check(output: Output, item: &Item, path: &Path) -> Result<FileDescripti
         return Err(Failure::failed(message).hint(msg!("hint-name-copied-out-file")));
     }
     let mut read = card::describe(path, &file_name::of(path).0, &TypedValues::default()).map_err(Failure::failed)?;
+    if !blanks::can_have(&read.facts, read.media_type, read.end.since_ms(read.start)) {
+        // A short film has no stretch even if it is all black, so "none found" would mislead. It can still give its length.
+        let why = msg!("item-check-no-track");
+        if item.length_ms.is_some() || read.facts.length_source != Source::Content {
+            return Err(Failure::failed(why));
+        }
+        output.warn(msg!("item-check-incomplete", why));
+        return Ok(read);
+    }
     let file = File::open(path).map_err(Failure::file("read", path))?;
     let checked = blanks::detect(LocalFile { file, key: None, size_bytes: item.size_bytes }, &mut read.facts).await;
     let checked_count = read.facts.blanks().count();
