@@ -2575,7 +2575,7 @@ ingest-quarantined-unregistered-device = in quarantine: no device is registered 
 ingest-empty-file-kept = empty: the device wrote nothing to this file. It is kept as it is
 ingest-accepted-with-finding = taken as it is, with a finding
 ingest-sealed-field-differs = nothing was changed: it is in the cluster already, sealed with { $field } { $sealed }, and you say { $given }. What is sealed stays as it is; `strongroom item correct` puts a time right, and `strongroom item refile` a unit
-ingest-sealed-device-differs = nothing was changed: it is in the cluster already, sealed with device { $sealed }, and you say { $given }. No hold or seal on that device reaches it. If that device is right, upload it again with `--label device={ $given }`: it is then stored under both, as one recording
+ingest-sealed-device-differs = nothing was changed: it is in the cluster already, sealed with device { $sealed }, and you say { $given }. Unless its camera has been corrected, no hold or seal on that device reaches it. If that device is right, have the legal office and the head run `item correct-camera`. Or upload it again with `--label device={ $given }`: it is then stored under both, as one recording
 ingest-duplicate-of-file = the same original, and so the same item, as
 inspection-result-invalid = { $text } says neither `met` nor `not met`
 hint-inspection-result-syntax = write --head CODE=met, or --head CODE='not met: what was seen'
@@ -3290,7 +3290,7 @@ item-not-misfiled = item { $item } is filed under unit { $unit }, as its film or
 hint-list-misfiled = name only misfiled items<cli>, as `strongroom item misfiled` lists them</cli>; if a recording has the wrong time, correct that first
 the-refiling = a unit that had its camera
 refiling-done = filed under unit { $unit }
-refiling-waits = signed; legal and the head must both sign before an item moves
+refiling-waits = signed; legal and the head must both sign before an item moves. Both must name the same destination: a signature for another one replaces the earlier signature
 camera-correction-done = filed under camera { $device }
 camera-correction-changes-nothing = item { $item } is filed under camera { $device } already, and that is not disputed
 hint-correct-original-camera = name the recording that came from the camera

@@ -2551,7 +2551,7 @@ ingest-quarantined-unregistered-device = 隔离待核：该设备编号未登记
 ingest-empty-file-kept = 空文件：设备未写入任何内容，已按原样留存
 ingest-accepted-with-finding = 已按原样入库，并记录异常
 ingest-sealed-field-differs = 未作任何更改：该文件此前已入库，入库时 { $field } 为 { $sealed }，本次为 { $given }。入库内容不可更改；时间有误的可用 `strongroom item correct` 更正，单位有误的可用 `strongroom item refile` 改归
-ingest-sealed-device-differs = 未作任何更改：该文件此前已入库，入库时设备为 { $sealed }，本次为 { $given }。针对本次所填设备的暂缓销毁和封存不及于它。如果本次无误，请加上 `--label device={ $given }` 重新上传，它将同时记在两台设备名下，按同源资料保存
+ingest-sealed-device-differs = 未作任何更改：该文件此前已入库，入库时设备为 { $sealed }，本次为 { $given }。除非其记录仪已经更正，针对本次所填设备的暂缓销毁和封存不及于它。如果本次无误，请由法制部门和机关负责人执行 `item correct-camera`；也可以加上 `--label device={ $given }` 重新上传，它将同时记在两台设备名下，按同源资料保存
 ingest-duplicate-of-file = 与下列文件为同一原件，属同一份资料：
 inspection-result-invalid = “{ $text }”既不是“符合”，也不是“不符合”
 hint-inspection-result-syntax = 请写 --head 项目=符合，或 --head 项目=不符合：所见问题
@@ -3266,7 +3266,7 @@ item-not-misfiled = 资料 { $item } 现属于单位 { $unit }，与其所属录
 hint-list-misfiled = 请只填写归属有误的资料<cli>，见 `strongroom item misfiled`</cli>；录制时间有误的，请先更正时间
 the-refiling = 记录仪所属单位
 refiling-done = 已归入单位 { $unit }
-refiling-waits = 已签署；须法制部门和机关负责人均签署后方才生效
+refiling-waits = 已签署；须法制部门和机关负责人均签署后方才生效。两人指定的去向须一致：指定其他去向的签署会取代此前的签署
 camera-correction-done = 已归入记录仪 { $device } 名下
 camera-correction-changes-nothing = 资料 { $item } 已在记录仪 { $device } 名下，且设备来源没有疑问
 hint-correct-original-camera = 请填写来自记录仪的原始资料
