@@ -74,7 +74,7 @@ pub(super) fn requests(desk: &mut Desk<'_>) -> Result<(), Stop> {
         if is_open && seen.insert(id) {
             request(desk, &request::read(desk.rows, id)?)?;
         }
-        is_long = is_indexed && desk.meter.cost() > super::LIST_COST_MAX / 2;
+        is_long = is_indexed && open.is_none() && desk.meter.cost() > super::LIST_COST_MAX / 2;
         Ok(!is_long)
     })?;
     if !is_long {
