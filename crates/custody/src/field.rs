@@ -56,6 +56,8 @@ pub mod report;
 
 pub mod late;
 
+pub mod repeats;
+
 pub mod device_rules;
 
 pub mod device_move;

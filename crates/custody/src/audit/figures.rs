@@ -24,8 +24,8 @@ use crate::{
         deadline::Timeliness,
         device::{DEVICE_ENTRIES, DEVICE_INCIDENTS, history},
         late::{self, RecordingDeadlines},
+        repeats,
         report::{self, PreservationStatus},
-        unassigned,
     },
     inspection::{self, InspectionId, draw::DRAWS},
     item,
@@ -74,7 +74,7 @@ pub fn of_activity(
         request: None,
         due: None,
     };
-    let films: Vec<_> = RecordingDeadlines::of_activity(activity, &report).collect();
+    let films = repeats::first_of_each(RecordingDeadlines::of_activity(activity, &report).collect());
     let mut counted = vec![one(Figure::Activities), one(fate(report.preservation, !films.is_empty()))];
     if late::is_missing(&report) {
         counted
@@ -110,7 +110,7 @@ pub fn of_item(
     item: &ItemRow,
     now: UnixMillis,
 ) -> Result<Vec<FigureEntry>, Stop> {
-    let Some(alone) = unassigned::of(rows, id, item, now)? else { return Ok(Vec::new()) };
+    let Some(alone) = repeats::unassigned_once(rows, id, item, now)? else { return Ok(Vec::new()) };
     let film = RecordingDeadlines::alone(id, item, &alone);
     let marks = [Figure::Unassigned].into_iter().chain(alone.is_undated.then_some(Figure::Undated));
     let marks = marks.map(|figure| FigureEntry { at: film.began, ..of_film(&film, figure) });

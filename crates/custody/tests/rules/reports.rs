@@ -89,6 +89,32 @@ fn r_003_6d_a_film_counts_for_whoever_held_the_camera() {
 }
 
 #[test]
+fn a_recording_that_is_sent_again_counts_once() {
+    let visit = Some("A-7");
+    for (activities, unassigned, of_the_visit) in
+        [([None, None], 1, 0), ([None, visit], 0, 1), ([visit, None], 0, 1), ([visit, visit], 0, 1)]
+    {
+        let (mut cluster, mut counted) = (visit_of_two(), Vec::new());
+        for (number, activity) in (1..).zip(activities) {
+            let mut seal = small(number, "U1");
+            seal.end = small(1, "U1").end;
+            let about = &mut seal.open.description;
+            (about.recorded_start, about.recorded_end) = (START.plus_ms(HOUR), START.plus_ms(2 * HOUR));
+            about.activity = activity.map(id);
+            about.labels.insert("party".to_owned(), number.to_string());
+            cluster.done("station", seal.into());
+        }
+        for number in [1, 2] {
+            let row = cluster.item(number);
+            counted.extend(figures::of_item(&cluster.rows, item(number), &row, cluster.wall).expect("reads"));
+        }
+        let count = |entries: &[FigureEntry], figure| entries.iter().filter(|one| one.figure == figure).count();
+        assert_eq!(count(&counted, Figure::Unassigned), unassigned, "{activities:?}");
+        assert_eq!(count(&of_visit(&cluster), Figure::OnTime), of_the_visit, "{activities:?}");
+    }
+}
+
+#[test]
 fn r_003_5a_a_late_film_says_whether_its_camera_was_docked_in_time() {
     let mut cluster = visit_of_two();
     for device in ["D1", "D2"] {

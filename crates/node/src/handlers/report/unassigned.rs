@@ -3,7 +3,7 @@
 use strongroom_custody::{
     field::{
         late::{ActivityPastDeadline, LateState, RecordingDeadlines},
-        unassigned,
+        repeats,
     },
     starts::StartKind,
 };
@@ -28,7 +28,7 @@ pub(in crate::handlers) fn late(look: &ReadContext<'_>, asked: &ListLateRequest)
     let place = Place::of(asked.page_size, asked.page_token.strip_prefix(TOKEN).unwrap_or(&asked.page_token))?;
     let (late, next) = walk::field(look, (&period, unit.as_ref(), StartKind::Items), place, |begun| {
         let Begun::Item(id, item) = begun else { return Ok(Vec::new()) };
-        let Some(alone) = unassigned::of(look.rows, id, item, now)? else { return Ok(Vec::new()) };
+        let Some(alone) = repeats::unassigned_once(look.rows, id, item, now)? else { return Ok(Vec::new()) };
         let film = RecordingDeadlines::alone(id, item, &alone);
         let (state, due) = match asked.unlabelled {
             true => (LateState::Overdue, film.label_due.filter(|_| film.has_labels_overdue())),
