@@ -1375,6 +1375,7 @@ request-rejected = request { $request } was rejected by { $person }: { $reason }
 request-withdrawn = request { $request } was withdrawn by { $person }: { $reason }
 grant-expired = the grant of request { $request } ended at { $time }
 grant-used-up = the grant of request { $request } is spent: { $used } of { $max } uses
+grant-item-used-up = item { $item } was shown as often as request { $request } allows: { $max }
 request-approved-before-classification = request { $request } was approved before its items were classified
 hint-resubmit-for-missing-approvals = missing: { $missing }; submit another
 the-session = session { $session }

@@ -1355,6 +1355,7 @@ request-rejected = 申请 { $request } 已被 { $person } 驳回：{ $reason }
 request-withdrawn = 申请 { $request } 已由 { $person } 撤回：{ $reason }
 grant-expired = 申请 { $request } 的使用许可已于{ $time }到期
 grant-used-up = 申请 { $request } 的使用许可已用完：{ $used }/{ $max } 次
+grant-item-used-up = 资料 { $item } 的查阅次数已用完：申请 { $request } 允许每件 { $max } 次
 request-approved-before-classification = 申请 { $request } 批准在先，资料定密在后
 hint-resubmit-for-missing-approvals = 尚缺：{ $missing }；请另行提交申请
 the-session = 使用会话 { $session }

@@ -1878,6 +1878,7 @@ request-approval = Approval
 request-handed-out-by = Handed out by
 request-once-approved = Once approved
 request-good-for-days-uses = good for { $valid_days } days; uses: { $uses }
+request-good-for-days-views = good for { $valid_days } days; viewings of each item: { $uses }
 request-ask-to-act = Ask to { $act }
 request-split = A request takes 1,000 items, so { $count } are submitted, and each is approved.
 request-submit-request = Submit the request

@@ -1805,6 +1805,7 @@ request-approval = 审批
 request-handed-out-by = 提供
 request-once-approved = 批准以后
 request-good-for-days-uses = { $valid_days } 天内可用 { $uses } 次
+request-good-for-days-views = { $valid_days } 天内每件资料可查阅 { $uses } 次
 request-ask-to-act = 申请{ $act }
 request-split = 每份申请最多 1000 件资料，将提交 { $count } 份申请，须分别批准。
 request-submit-request = 提交申请

@@ -113,6 +113,7 @@ pub(crate) fn submit(decision: &mut Decision<'_>, command: &SubmitRequest) -> Re
         steps: Vec::new(),
         paper: None,
         known: protection::known_now(&*decision.rows, &command.items)?,
+        has_uses_per_item: command.act == RequestAct::View && decision.rules.views_every_item(),
     };
     register::refuse_outsider(&*decision.rows, &row, &rule, &row.fields)?;
     register::refuse_known(&*decision.rows, &row, &row.fields)?;

@@ -98,6 +98,7 @@
 //! - Two people correct the camera of an item. A camera's move can be backdated.
 //! - A person's card can be added or replaced. A replaced card still names its holder in matters.
 //! - A lost slot is rebuilt behind the line that has least to carry. New volumes mix the districts.
+//! - Each item of an approved viewing has the uses of the profile.
 //!
 //! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.
 
@@ -506,6 +507,12 @@ impl Rules {
     /// Whether the rebuild of a lost slot may be planned behind any line, and volumes are placed for that.
     #[must_use]
     pub const fn spreads_rebuilds(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether the uses of a viewing are counted for each of its items.
+    #[must_use]
+    pub const fn views_every_item(self) -> bool {
         self.0 >= 7
     }
 

@@ -72,7 +72,7 @@ fn usable_until(rows: &dyn Rows, row: &RequestRow) -> Result<Option<UnixMillis>,
     Ok(match (&row.state, last_use) {
         (RequestState::Pending, _) => Some(request::decide_by(row, &rule)),
         // Its last session may still be reading.
-        (RequestState::Approved(until), Some(step)) if row.uses >= rule.uses => {
+        (RequestState::Approved(until), Some(step)) if row.uses >= row.uses_max(&rule) => {
             Some(step.at.plus_ms(SESSION_MS).min(*until))
         }
         (RequestState::Approved(until), _) => Some(*until),

@@ -63,7 +63,7 @@ pub fn standing(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> RequestSta
         RequestState::Withdrawn(..) => RequestStatus::Withdrawn,
         RequestState::Revoked(..) => RequestStatus::Revoked,
         RequestState::Lapsed(_) => RequestStatus::Lapsed,
-        RequestState::Approved(_) if row.uses >= rule.uses => RequestStatus::Spent,
+        RequestState::Approved(_) if row.uses >= row.uses_max(rule) => RequestStatus::Spent,
         RequestState::Approved(until) if is_over(*until, rule, now) => RequestStatus::Expired,
         RequestState::Approved(_) => RequestStatus::Approved,
     }
@@ -90,8 +90,8 @@ pub fn next_steps(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Vec<Mess
         }
         RequestStatus::Approved => {
             let mut next: Vec<_> = row.approvals.iter().filter_map(|approval| approval.unconfirmed()).collect();
-            let left = rule.uses - row.uses;
-            next.push(msg!("grant-uses-left", remaining = left, max = rule.uses, roles = names(&rule.executors)));
+            let max = row.uses_max(rule);
+            next.push(msg!("grant-uses-left", remaining = max - row.uses, max, roles = names(&rule.executors)));
             next.push(msg!("hint-who-can-revoke-grant"));
             next
         }

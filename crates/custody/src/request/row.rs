@@ -2,13 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use strongroom_profile::{act::Act, acts::RequestAct};
+use strongroom_profile::{
+    act::Act,
+    acts::{ActRule, RequestAct},
+};
 use strongroom_types::{ItemId, PrincipalId, ProfileName, RecordSeq, RequestId, UnixMillis};
 
 use crate::{
     keeping::Given,
     request::approval::{ApprovalRow, PaperRow},
 };
+
+/// Each session adds a step to the row of its request.
+const SESSIONS_MAX: u32 = 10_000;
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct SubmitRequest {
@@ -91,6 +97,10 @@ pub struct RequestRow {
     /// The restrictions that each item had at the submission, from rules version 7 on.
     #[n(13)]
     pub known: Option<Vec<(ItemId, RecordSeq)>>,
+    /// Whether each item has the uses of the profile. So it is for a viewing that was asked for from rules version 7 on.
+    #[n(14)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub has_uses_per_item: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -133,6 +143,22 @@ pub enum RequestState {
 }
 
 impl RequestRow {
+    /// The sessions that it allows in all. A session of a viewing shows one item.
+    #[must_use]
+    pub fn uses_max(&self, rule: &ActRule) -> u32 {
+        if !self.has_uses_per_item {
+            return rule.uses;
+        }
+        let items = u32::try_from(self.items.len()).unwrap_or(u32::MAX);
+        rule.uses.saturating_mul(items).min(SESSIONS_MAX)
+    }
+
+    /// Whether this item has had its own uses, while others may have some left.
+    pub(crate) fn is_spent_on(&self, item: ItemId, rule: &ActRule) -> bool {
+        let shown = self.steps.iter().filter(|step| step.act == Act::ViewBegin && step.item == Some(item));
+        self.has_uses_per_item && shown.count() >= rule.uses as usize
+    }
+
     /// When an approval of it was given. A paper is signed, and a word is said, at some time after the submission.
     pub(crate) fn given<'a>(&'a self, approval: &'a ApprovalRow) -> Given<'a> {
         match (&approval.known, approval.paper.is_some() || approval.oral.is_some()) {

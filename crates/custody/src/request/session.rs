@@ -282,9 +282,9 @@ fn granted_until(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Result<Un
             msg!("grant-expired", request = row.id, time = until),
             msg!("hint-submit-another-request"),
         ),
-        RequestState::Approved(_) if row.uses >= rule.uses => refuse(
+        RequestState::Approved(_) if row.uses >= row.uses_max(rule) => refuse(
             Reason::GrantEnded,
-            msg!("grant-used-up", request = row.id, used = row.uses, max = rule.uses),
+            msg!("grant-used-up", request = row.id, used = row.uses, max = row.uses_max(rule)),
             msg!("hint-submit-another-request"),
         ),
         // A class that was set since may ask for more than was given.

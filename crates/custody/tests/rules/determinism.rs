@@ -170,7 +170,7 @@ fn check_invariants(cluster: &Cluster) {
         assert_eq!(people.len(), row.approvals.len() + 1, "somebody took two steps: {row:?}");
         let complete = request::still_missing(row, &rule).is_empty();
         assert_eq!(complete, matches!(row.state, RequestState::Approved(_)), "{row:?}");
-        assert!(row.uses <= rule.uses && (complete || row.uses == 0), "{row:?}");
+        assert!(row.uses <= row.uses_max(&rule) && (complete || row.uses == 0), "{row:?}");
     }
     for (_, row) in SESSIONS.scan(rows, &(), None, 100).expect("reads") {
         let Some(request) = row.request else { continue };

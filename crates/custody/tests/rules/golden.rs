@@ -475,6 +475,7 @@ fn request(state: RequestState) -> RequestRow {
         steps: Vec::new(),
         paper: None,
         known: None,
+        has_uses_per_item: false,
     }
 }
 

@@ -275,7 +275,7 @@ fn message(rows: &dyn Rows, row: &RequestRow, now: UnixMillis) -> Result<Request
         missing_typed: typed::all(&missing),
         valid_until_unix_ms: valid_until,
         uses: row.uses,
-        uses_max: rule.uses,
+        uses_max: row.uses_max(&rule),
         executor_role: executors.join(", "),
         rejection,
         decide_by_unix_ms: request::decide_by(row, &rule).0,

@@ -51,13 +51,15 @@ pub(super) async fn ask(v: &PageRequest) -> Answer {
         names.push(RECIPIENT);
         fields.push(field(v, rule, RECIPIENT).optional());
     }
+    let good_for = if act == RequestAct::View {
+        t!(v, "request-good-for-days-views", valid_days = rule.valid_days, uses = rule.uses)
+    } else {
+        t!(v, "request-good-for-days-uses", valid_days = rule.valid_days, uses = rule.uses)
+    };
     let follows = Facts::new()
         .fact(v.t("request-approval"), approvers(v, rule))
         .fact(v.t("request-handed-out-by"), roles(v, &rule.executors))
-        .fact(
-            v.t("request-once-approved"),
-            t!(v, "request-good-for-days-uses", valid_days = rule.valid_days, uses = rule.uses),
-        );
+        .fact(v.t("request-once-approved"), good_for);
     Form::new(t!(v, "request-ask-to-act", act = named(v, act, rule)), address(v, "", ""))
         .about(html! { @if v.has("whole") { b { (parts::matter::named(v, "case", v.get("whole"))) } } (pick::chosen(v, &items)) })
         .about(html! { @for why in &left_out { (parts::note(parts::Tone::Amber, v.render(why))) } })

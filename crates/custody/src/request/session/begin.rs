@@ -57,6 +57,10 @@ pub(super) fn begin_granted(
     request::refuse_forbidden(&*decision.rows, &row)?;
     row.state = request::state(&row, &rule);
     let until = granted_until(&row, &rule, decision.wall)?;
+    if let Some(item) = only.filter(|item| row.is_spent_on(*item, &rule)) {
+        let message = msg!("grant-item-used-up", request, item, max = rule.uses);
+        refuse!(GrantEnded, &rule.source, message, msg!("hint-submit-another-request"));
+    }
     check_people(decision.rows, &row)?;
     if !reader.roles.iter().any(|role| rule.executors.contains(role)) {
         let what = msg!("to-execute-request", request);
