@@ -68,6 +68,12 @@ impl Profile {
         cited(self.articles.get(&topic), topic.general())
     }
 
+    /// Whether the custodian takes the devices back each day 收回: the register of devices then has a column for that.
+    #[must_use]
+    pub fn collects_devices_daily(&self) -> bool {
+        self.forms.get("device_ledger").is_some_and(|form| form.fields.iter().any(|field| field.name == "collected_at"))
+    }
+
     /// The rule by which recordings are brought in.
     #[must_use]
     pub fn ingest_rule(&self) -> Cite<'_> {

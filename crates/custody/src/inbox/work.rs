@@ -42,6 +42,7 @@ use crate::{
         sponsor::{NEW_MS, SPONSORS},
     },
     request::viewlist::VIEW_LISTS,
+    rulebook::in_force,
     search::{self, PageRequest, card::IndexPosition, due},
 };
 
@@ -94,6 +95,7 @@ pub(super) fn devices(desk: &mut Desk<'_>) -> Result<(), Stop> {
     for (since, device, holder) in uncollected {
         if desk.goes_on()
             && let Some(row) = DEVICES.read(desk.rows, &device)?.filter(|row| desk.who.covers(&row.unit))
+            && in_force::row_of(desk.rows, &row.unit)?.profile.collects_devices_daily()
         {
             let entry = Entry { roles: vec![Role::Custodian], ..Entry::new(Kind::CollectDevice, &device) };
             desk.add(

@@ -13,7 +13,7 @@ use strongroom_profile::{acts::RequestAct, inbox::Kind};
 use strongroom_types::{Reason, Refusal, Role, limits, rows::MemoryRows};
 
 use crate::{
-    activities, devices, disposals,
+    activities, days, disposals,
     fixture::{Cluster, DAY, id, key, session, submit},
     holds,
 };
@@ -172,7 +172,7 @@ fn a_note_is_for_one_colleague_who_answers_it_and_cannot_be_flooded() {
 
 #[test]
 fn a_device_that_stayed_out_overnight_is_the_custodians_to_collect() {
-    let mut cluster = devices::held();
+    let mut cluster = days::day_under(&days::NEIQIU);
     assert_eq!(told(&cluster, Kind::CollectDevice), "");
     cluster.pass(DAY);
     assert_eq!(told(&cluster, Kind::CollectDevice), "custodian");

@@ -11,6 +11,7 @@ mod cameras;
 mod cases;
 mod chains;
 mod corrections;
+mod days;
 mod derived;
 mod determinism;
 mod disposals;
