@@ -31,8 +31,8 @@ use strongroom_proto::convert::fixed;
 use strongroom_proto::request;
 use strongroom_proto::secret::ShowRemovalRequest;
 use strongroom_types::{
-    IdempotencyKey, ItemDigest, ItemId, Message, Reason, RecordSeq, Refusal, RemovalId, RequestId, SessionId,
-    Sha256Digest, ToMessage, msg,
+    ErrorKind, IdempotencyKey, ItemDigest, ItemId, Message, Reason, RecordSeq, Refusal, RemovalId, RequestId,
+    SessionId, Sha256Digest, ToMessage, msg,
 };
 use tokio::sync::mpsc;
 
@@ -238,7 +238,7 @@ impl Client {
         folder: &Path,
         progress: &mut (impl FnMut(CopyOutProgress) + Send),
     ) -> Result<(BeginCopyOutResponse, SessionId, Vec<CopiedItem>), CopyOutError> {
-        let mut begun = self.begin_session(&state.key, by).await?;
+        let mut begun = self.begin_in_folder(state, by).await?;
         let names = state.names(&begun.items)?;
         if let GrantedBy::Removal(_, Some(earlier)) = by {
             for (granted, name) in begun.items.iter().zip(&names) {
@@ -258,6 +258,16 @@ impl Client {
         };
         let (session, items) = fetched?;
         Ok((begun, session, items))
+    }
+
+    /// A folder that was taken just now is let go if the rules refuse, since it has no session to resume.
+    async fn begin_in_folder(&self, state: &State, by: GrantedBy<'_>) -> Result<BeginCopyOutResponse, CopyOutError> {
+        let begun = self.begin_session(&state.key, by).await;
+        let refused = begun.as_ref().err().and_then(ClientError::refusal).map(|refusal| refusal.reason.kind());
+        if state.is_new && matches!(refused, Some(ErrorKind::RefusedByPolicy | ErrorKind::FixYourRequest)) {
+            state.remove()?;
+        }
+        Ok(begun?)
     }
 
     async fn begin_session(
@@ -412,6 +422,8 @@ struct State {
     key: IdempotencyKey,
     /// Names of the files; empty before they are planned.
     names: Vec<String>,
+    /// Whether this run has taken the folder, and is at its first session.
+    is_new: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -442,19 +454,19 @@ impl State {
                 return Err(taken(Message::text(stored.request)));
             }
             let key = stored.key.parse().map_err(|_| malformed(msg!("copy-out-key-invalid")))?;
-            return Ok(Self { _folder: locked, path, cluster, request, key, names: stored.names });
+            return Ok(Self { _folder: locked, path, cluster, request, key, names: stored.names, is_new: false });
         }
         if folder.join(paper::REQUEST_FILE).exists() || folder.join(paper::SUMS_FILE).exists() {
             return Err(taken(msg!("the-unspecified-request")));
         }
-        let state = Self { _folder: locked, path, cluster, request, key: new_key(), names: Vec::new() };
+        let state = Self { _folder: locked, path, cluster, request, key: new_key(), names: Vec::new(), is_new: true };
         state.write()?;
         Ok(state)
     }
 
     /// Goes on in another session.
     fn renew(&mut self) -> Result<(), CopyOutError> {
-        self.key = new_key();
+        (self.key, self.is_new) = (new_key(), false);
         self.write()
     }
 
@@ -480,6 +492,10 @@ impl State {
     }
 
     fn finish(self) -> Result<(), CopyOutError> {
+        self.remove()
+    }
+
+    fn remove(&self) -> Result<(), CopyOutError> {
         file::remove(&self.path).map_err(CopyOutError::file("remove", &self.path))
     }
 }

@@ -36,7 +36,7 @@ impl<'a> OutgoingFolder<'a> {
     pub async fn begin(&self, registered: &BTreeMap<String, String>) -> Result<SessionId, CopyOutError> {
         let begun = self
             .client
-            .begin_session(&self.state.key, GrantedBy::Request(self.request, registered, DigestsToCompare::Both))
+            .begin_in_folder(&self.state, GrantedBy::Request(self.request, registered, DigestsToCompare::Both))
             .await?;
         Ok(fixed("session_id", &begun.session_id).map_err(wrong_answer)?)
     }

@@ -111,9 +111,7 @@ fn a_transfer_goes_the_way_of_its_article(cluster: &Cluster) {
     let other = cluster.path("unregistered");
     let said = cluster.refused(2, &["--as", "keeper-q", "copy-out", request, "--to", &other.display().to_string()]);
     assert!(said.contains("transfer_register") && said.contains("receiver"), "{said}");
-    // The note by which a copy-out is resumed is written before anything is asked for; nothing else is.
-    let files = fs::read_dir(&other).expect("reads").map(|entry| entry.expect("an entry").file_name());
-    assert_eq!(files.collect::<Vec<_>>(), [".strongroom-copy-out"]);
+    assert_eq!(fs::read_dir(&other).expect("reads").count(), 0, "the folder is free for another request");
 }
 
 fn what_a_text_leaves_open_is_refused(cluster: &Cluster) {
