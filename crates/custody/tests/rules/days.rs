@@ -51,13 +51,13 @@ struct Viewing {
 
 const FOR_A_COURT: Viewing = Viewing { form: &JUDICIAL, requester: "legal", approvers: &["head"], executor: "keeper" };
 
-/// 第十九条 当天, 第二十条 分类存储, 第二十一条 6个月, 第二十五条 局主要领导.
+/// 第十九条 当天, 第二十条 摄录内容, 第二十一条 6个月, 第二十五条 局主要领导.
 const QIDONG: Text = Text {
     profile: include_str!("../../../../profiles/qidong-chengguan.toml"),
     months_kept: Some(6),
     brought_in_by: [MIDNIGHT; 2],
     labelled_by: None,
-    tasks: &[Kind::LabelItems],
+    tasks: &[Kind::LabelActivity, Kind::LabelItems],
     viewing: Some(FOR_A_COURT),
 };
 
