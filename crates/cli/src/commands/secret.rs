@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use clap::{Args, Subcommand};
 use strongroom_client::copy_out::CopyOutError;
-use strongroom_client::{Client, CopyOutProgress, Failure};
+use strongroom_client::{Client, ClientError, CopyOutProgress, Failure};
 use strongroom_custody::disposal::removal::statement::{Statement, is_signed};
 use strongroom_i18n::cell::{self, Cell, Columns, Fields};
 use strongroom_i18n::table::Page;
@@ -360,7 +360,9 @@ async fn hand_over(
     let mut bars = Bars::new(globals.output());
     let handed = client.hand_over(removal, from, to, |progress: CopyOutProgress| bars.tell(&progress)).await;
     bars.finish();
-    if matches!(&handed, Err(CopyOutError::Client(error)) if error.is(Reason::ShardsMissing)) {
+    // An item that is known to have been erased is not called lost, but quarantined.
+    let is_unreadable = |error: &ClientError| error.is(Reason::ShardsMissing) || error.is(Reason::Quarantined);
+    if matches!(&handed, Err(CopyOutError::Client(error)) if is_unreadable(error)) {
         globals.output().warn(msg!("hint-hand-over-from-earlier"));
     }
     let handed = handed?;
