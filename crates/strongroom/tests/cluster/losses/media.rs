@@ -180,7 +180,7 @@ fn c4_a_disk_that_was_signed_as_destroyed_comes_back_only_after_a_correction_whi
 }
 
 #[test]
-fn c4_a_replica_that_was_closed_as_lost_attests_when_it_returns_and_is_awaited_again() {
+fn c4_a_replica_that_was_closed_as_lost_is_named_in_certificates_also_after_its_return() {
     let cluster = up(4);
     let [due, secret] = ["due", "secret"].map(|name| Film::ingest(&cluster, name, 3000));
     cluster.wait_until_repaired();
@@ -191,17 +191,11 @@ fn c4_a_replica_that_was_closed_as_lost_attests_when_it_returns_and_is_awaited_a
         say(&cluster, &format!("--as {person} disposal close-lost --replica n4 --reason 下落不明"));
     }
     cluster.on("start", &["n4"]);
-    wait_for("its word", || logs(&cluster, "n4").contains("keys of a disposed batch are forgotten"));
-    assert_eq!(named_media(&cluster, &certify(&cluster, "DSP-1")), [[""; 2]; 0]);
+    assert_eq!(named_media(&cluster, &certify(&cluster, "DSP-1")), [["n4", "unknown"]]);
 
-    cluster.on("stop", &["n4"]);
     let number = remove_secret(&cluster, &secret);
-    let shown = cluster.json(&["secret", "show", &number]);
-    let of_n4 = shown["parts"].as_array().expect("parts").iter().rfind(|part| part["disk"].is_null());
-    assert_eq!(of_n4.expect("replicas come last")["state"], "pending", "{shown}");
     say(&cluster, &format!("--as custodian secret copies {number} --destroyed 0 --note n"));
-    cluster.on("start", &["n4"]);
-    assert_eq!(named_media(&cluster, &certify(&cluster, &number)), [[""; 2]; 0]);
+    assert_eq!(named_media(&cluster, &certify(&cluster, &number)), [["n4", "unknown"]]);
 }
 
 #[test]
