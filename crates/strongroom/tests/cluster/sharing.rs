@@ -136,10 +136,10 @@ fn a_few_answers_give_an_inventory_whose_first_unit_has_the_agencys_name() {
         r#""li", roles = ["security"], ssh = "li@o""#,
         r#""ju", roles = ["head"]"#,
         r#"["/a", "/b"]"#,
-        "1+2",
     ] {
         assert!(inventory.contains(part), "{part} in {inventory}");
     }
+    assert!(!inventory.contains("scheme"), "a pilot grows to the default scheme: {inventory}");
     assert!(profile.contains("城管") && !profile.contains("演示"), "{profile}");
     assert!(answer("city.toml", answers).1.contains("is there already"));
 
