@@ -6,7 +6,7 @@ use strongroom_i18n::cell::Fields;
 use strongroom_i18n::fields;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::Globals;
-use strongroom_types::{Message, RecordSeq};
+use strongroom_types::{Message, RecordSeq, msg};
 
 /// Prints the record of a change.
 pub(crate) fn recorded(globals: &Globals, record_seq: u64) -> Result<(), Failure> {
@@ -34,6 +34,11 @@ pub(crate) fn with_steps(
     steps: impl IntoIterator<Item = Message>,
 ) -> Result<(), Failure> {
     noted(output, json, fields, [Message::text("")].into_iter().chain(steps))
+}
+
+/// Steps with their numbers, from 1 on.
+pub(crate) fn numbered(steps: impl IntoIterator<Item = Message>) -> impl Iterator<Item = Message> {
+    (1_u32..).zip(steps).map(|(number, step)| msg!("numbered-step", number, step))
 }
 
 /// Writes `subject: message` to stderr.

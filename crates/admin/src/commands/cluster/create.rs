@@ -99,22 +99,30 @@ impl Create {
         let Self { requests, profiles, scheme, voters, name, to, passphrase, .. } = self;
         let founding =
             Founding { requests, profiles: &profiles, people, devices: Vec::new(), scheme, voters, name: &name };
-        let [cluster, fingerprint, policy_fingerprint] = founding.make(globals, &to, &passphrase)?;
+        let question = msg!("confirm-cluster-creation");
+        let [cluster, fingerprint, policy_fingerprint] = founding.make(globals, &question, &to, &passphrase)?;
         let json = keys![cluster, fingerprint, folder: to, policy_fingerprint].json();
         let fields = fields![cluster, cluster_fingerprint: fingerprint, policy_fingerprint, data: to];
-        show::with_steps(globals.output(), &json, fields, next_steps())
+        let steps = [msg!("hint-after-create-fingerprint")].into_iter().chain(show::numbered(next_steps()));
+        show::with_steps(globals.output(), &json, fields, steps)
     }
 }
 
 impl Founding<'_> {
     /// Shows the plan, asks, and writes the folder `to`. Returns the cluster's id, its fingerprint and its policy's.
-    pub(super) fn make(&self, globals: &Globals, to: &Path, passphrase: &Passphrase) -> Result<[String; 3], Failure> {
+    pub(super) fn make(
+        &self,
+        globals: &Globals,
+        question: &Message,
+        to: &Path,
+        passphrase: &Passphrase,
+    ) -> Result<[String; 3], Failure> {
         let (output, plan, system) = (globals.output(), self.plan()?, clock::system()?);
         let founder = NewClusterSecrets::draw(self.name, &system)?;
         let founded = founder.found(self.terms(&plan), &plan.requests)?;
         founded.genesis.rehearse()?;
         plan.tell(output);
-        globals.agree(&output.lang.render(&msg!("confirm-cluster-creation")))?;
+        globals.agree(&output.lang.render(question))?;
         let made = Made { founder: &founder, founded: &founded, requests: &plan.requests, people: plan.people };
         made.write_whole(to, passphrase.choose(output)?, &system, output)?;
         let policy = hex::encode(founded.policy.fingerprint().as_bytes());
@@ -397,9 +405,8 @@ pub(crate) fn write_authorities(
     Ok(())
 }
 
-fn next_steps() -> [Message; 5] {
+fn next_steps() -> [Message; 4] {
     [
-        msg!("hint-after-create-fingerprint"),
         msg!("hint-after-create-admissions"),
         msg!("hint-after-create-people"),
         msg!("hint-after-create-shares"),

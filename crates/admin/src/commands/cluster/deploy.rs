@@ -34,7 +34,7 @@ use strongroom_net::pki::{self, Authority, AuthorityKind};
 use strongroom_proto::cluster::{ListAdmissionsRequest, ProposeNodeRequest};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, UsualRole};
-use strongroom_types::{ClusterId, Message, NodeId, Role, msg};
+use strongroom_types::{ClusterId, Joint, Message, NodeId, Role, msg};
 
 use super::create::{Person, read_person};
 use crate::passphrase::Passphrase;
@@ -149,21 +149,23 @@ impl Deploy {
         let mut run = Run::open(&self, globals)?;
         if let Err(failure) = run.set_up(&inventory, &open, &compared).await {
             // The next run finds these parts done, and would not say it.
-            output.warn_page(|page| run.next_steps.into_iter().for_each(|step| page.print(step)));
+            output.warn_page(|page| show::numbered(run.next_steps).for_each(|step| page.print(step)));
             return Err(failure);
         }
-        run.next_steps.extend((!is_new).then(|| msg!("deploy-only-adds")));
         if self.to.join("recovery-shares").exists() {
-            run.next_steps.extend([msg!("hint-after-create-shares"), msg!("hint-after-create-folder")]);
+            run.next_steps.extend([msg!("hint-after-create-shares"), msg!("hint-deploy-keep-folder")]);
         }
-        run.finish(&inventory).and_then(|()| left_out(&unreached))
+        run.finish(&inventory, (!is_new).then(|| msg!("deploy-only-adds"))).and_then(|()| left_out(&unreached))
     }
 
     fn found(&self, globals: &Globals, inventory: &Inventory, open: &[(&Found<'_>, PathBuf)]) -> Result<(), Failure> {
         let (nodes, people): (Vec<_>, Vec<_>) = open.iter().partition(|(one, _)| one.node().is_some());
         let requests = nodes.into_iter().map(|(_, request)| request.clone()).collect();
         let people = people.into_iter().map(|(one, request)| person(one, request)).collect::<Result<_, _>>()?;
-        inventory.founding(requests, people).make(globals, &self.to, &self.passphrase).map(drop)
+        inventory
+            .founding(requests, people)
+            .make(globals, &founding_question(open), &self.to, &self.passphrase)
+            .map(drop)
     }
 
     fn welcome_of(&self, name: &str) -> PathBuf {
@@ -361,18 +363,28 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    fn finish(self, inventory: &Inventory) -> Result<(), Failure> {
+    fn finish(self, inventory: &Inventory, remark: Option<Message>) -> Result<(), Failure> {
         let (cluster, fingerprint, folder) = (self.place.cluster, &self.fingerprint, &self.deploy.to);
         let consoles: Vec<_> = inventory.consoles.iter().map(|console| &console.origin).collect();
         let differences: Vec<_> = self.differences.iter().map(|one| difference_columns().of(one)).collect();
-        let json = keys![cluster, fingerprint, folder, consoles, differences, next_steps: self.next_steps].json();
+        let next_steps: Vec<_> = self.next_steps.iter().chain(&remark).cloned().collect();
+        let json = keys![cluster, fingerprint, folder, consoles, differences, next_steps].json();
         self.globals.output().show(&json, |page| {
             page.fields(fields![cluster, cluster_fingerprint: fingerprint, data: folder, console: consoles]);
             page.sublist(&self.differences, &difference_columns());
             page.line("");
-            self.next_steps.into_iter().for_each(|step| page.print(step));
+            show::numbered(self.next_steps).chain(remark).for_each(|step| page.print(step));
         })
     }
+}
+
+/// SSH has shown where a request came from. Only one that somebody sent as a file is still to be compared.
+fn founding_question(open: &[(&Found<'_>, PathBuf)]) -> Message {
+    let senders: Vec<_> = open.iter().filter(|(one, _)| one.host.is_none()).map(|(one, _)| one.part.name()).collect();
+    if senders.is_empty() {
+        return msg!("confirm-deploy-creation");
+    }
+    msg!("confirm-deploy-creation-with-files", people = Joint::Comma.of(senders.into_iter().map(Message::text)))
 }
 
 fn difference_columns() -> Columns<'static, Difference> {
