@@ -1993,6 +1993,17 @@ streaming-ended = This view or download has ended. Begin another from the page o
 ## trial
 
 trial-trial-enter-as-somebody = Trial: enter as somebody
+trial-stories-help = This showroom runs under a real Chinese regulation. Its people, visits and films are made up. Take a step, and then log out to come back here.
+trial-enter-as-role = Enter as { $role }
+trial-watch = Find and watch a visit
+trial-watch-step = The search has found a visit to a fruit stall. Press “Watch one after another”, and give a reason. Then tick the second camera under the picture.
+trial-court = Hand a case to a court
+trial-court-ask = Fill in the request to transfer the fruit stall's case.
+trial-court-approve = Read and sign that request to transfer, in your inbox.
+trial-court-package = Open it in your inbox, make the package and download it. Unpack it, and open 核验.html as the judge would.
+trial-hold = Hold footage
+trial-hold-place = The stall's owner has complained. Place a hold on the visit's footage.
+trial-hold-dispose = Try to dispose of that footage, and read what keeps it.
 
 ## unit
 

@@ -1916,6 +1916,17 @@ streaming-ended = 本次查阅或下载已经结束。请从资料页或申请�
 ## trial
 
 trial-trial-enter-as-somebody = 试用：选一个身份进入
+trial-stories-help = 本样板间按一份真实的管理制度运行，人员、执法活动和录像均为虚构。每做完一步，点“退出”即回到本页。
+trial-enter-as-role = 以{ $role }身份进入
+trial-watch = 查找并查阅一次执法活动
+trial-watch-step = 已检索到对水果摊的一次检查。点“连续查阅”并填写事由，再在画面下方勾选第二台记录仪。
+trial-court = 向法院移送案件
+trial-court-ask = 填写移送水果摊一案的申请。
+trial-court-approve = 在待办中查看并签署这份移送申请。
+trial-court-package = 在待办中打开该申请，制作并下载证据材料包。解压后，像法官那样打开 核验.html。
+trial-hold = 暂缓销毁
+trial-hold-place = 摊主提出了投诉。对这次检查的资料办理暂缓销毁。
+trial-hold-dispose = 试着提请销毁这份资料，看看它为什么必须保存。
 
 ## unit
 

@@ -40,7 +40,10 @@ async fn page(v: &PageRequest) -> Answer {
         input type="hidden" name=(PAGE) value=(page);
         button.btn.go.tall { (v.t("login-with-key")) }
     };
+    let stories = super::trial::stories(v).await;
     Page::new(v.t("login-log-in")).asset("sign.js").show(html! {
+        (stories)
+        (super::trial::door(v))
         .box.stack {
             @if rp_id.is_empty() {
                 (parts::note(Tone::Amber, v.t("login-console-not-listed")))
@@ -62,6 +65,5 @@ async fn page(v: &PageRequest) -> Answer {
                 a.btn href="/check" { (v.t("ui-check-computer")) }
             }
         }
-        (super::trial::door(v))
     })
 }

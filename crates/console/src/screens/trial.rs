@@ -1,16 +1,52 @@
 //! The door of a trial cluster: visitors enter as one of its identities, without a passkey. It is there only if the console was
 //! started with it, on a loopback address, and lets people in only while the cluster says that it is a trial.
+//!
+//! In a showroom it also offers three stories. Each step is that same door, with a person and a page chosen.
 
 use maud::{Markup, html};
+use strongroom_profile::acts::{RecipientKind, RequestAct};
+use strongroom_profile::fields::RECIPIENT_KIND;
+use strongroom_proto::case::ListCasesRequest;
 use strongroom_types::Role;
 
 use crate::handler::routes;
 use crate::page_request::PageRequest;
-use crate::refused;
 use crate::reply::{Answer, Reply};
+use crate::words::t;
+use crate::{refused, url};
 
 routes! {
     Public "/login/trial" [] enter;
+}
+
+/// The case that `devcluster::showroom` opens for the stories, and the party of its visit.
+const CASE: &str = "城执罚〔示例〕160号";
+const PARTY: &str = "果香水果摊";
+
+/// Who takes a step, on which page, and the id of what to do there.
+type Step = (Role, String, &'static str);
+
+/// The stories, if the cluster is a showroom.
+pub(super) async fn stories(v: &PageRequest) -> Markup {
+    let Some(item) = Box::pin(film_of_stories(v)).await else { return html! {} };
+    let to_court =
+        [("whole", CASE), ("act", RequestAct::Transfer.name()), (RECIPIENT_KIND, RecipientKind::Court.name())];
+    let watch = [(Role::Recorder, url::address("/items", &[("q", PARTY)]), "trial-watch-step")];
+    let court = [
+        (Role::Legal, url::address("/requests/new", &to_court), "trial-court-ask"),
+        (Role::Head, "/".to_owned(), "trial-court-approve"),
+        (Role::Archivist, "/".to_owned(), "trial-court-package"),
+    ];
+    let hold = [
+        (Role::Legal, url::address("/holds/new", &[("item", &item)]), "trial-hold-place"),
+        (Role::Archivist, url::address("/disposals/new", &[("item", &item)]), "trial-hold-dispose"),
+    ];
+    html! {
+        p { (v.t("trial-stories-help")) }
+        (story(v, v.t("trial-watch"), &watch))
+        (story(v, v.t("trial-court"), &court))
+        (story(v, v.t("trial-hold"), &hold))
+    }
 }
 
 /// A button for each identity, for the login page.
@@ -37,4 +73,30 @@ async fn enter(v: &PageRequest) -> Answer {
     }
     v.begin_trial(v.get("who"));
     Ok(Reply::redirect(v.get("next")))
+}
+
+/// An item of the stories' case. The list is asked first, because asking for a case that is not there would be a refusal.
+async fn film_of_stories(v: &PageRequest) -> Option<String> {
+    let legal = v.console.trial_clients.get(Role::Legal.name())?;
+    legal.ask(ListCasesRequest::default()).await.ok()?.cases.iter().find(|case| case.case_id == CASE)?;
+    legal.evidence_of(CASE).await.ok()?.first().map(hex::encode)
+}
+
+fn story(v: &PageRequest, title: &str, steps: &[Step]) -> Markup {
+    html! {
+        section.box.story {
+            h2 { (title) }
+            @for (number, (role, page, words)) in (1..).zip(steps) {
+                form method="post" action="/login/trial" {
+                    (v.key_field())
+                    input type="hidden" name="next" value=(page);
+                    button.btn.go[number == 1] name="who" value=(role.name()) {
+                        @if steps.len() > 1 { (number) ". " }
+                        (t!(v, "trial-enter-as-role", role = v.role(role.name())))
+                    }
+                    span { (v.t(words)) }
+                }
+            }
+        }
+    }
 }
