@@ -74,6 +74,10 @@ def strongroom(words):
     return json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout)
 
 
+def down(folder):
+    subprocess.run([sys.argv[1], "dev", "down", "--dir", folder], check=False)
+
+
 def ingest(name, source):
     subprocess.run(f"ffmpeg -nostdin -v error -f lavfi -i {source} -t 5 {name}".split(), check=True)
     times = "--recorded-start 2026-03-01T09:30:00 --recorded-end 2026-03-01T09:30:05"
@@ -162,15 +166,17 @@ def main():
     assert "Chrome/80." in browser.profile().httpUserAgent(), browser.profile().httpUserAgent()
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
-        os.environ["STRONGROOM_CONTEXT"] = f"{folder}/cluster/context.toml"
+        os.environ["STRONGROOM_CONTEXT"] = f"{folder}/trial/context.toml"
         try:
             subprocess.run([sys.argv[1], "demo", "--keep", "--dir", folder], check=True, stdout=subprocess.DEVNULL)
-            trial = strongroom("dev up --dir cluster")
+            down("cluster")
+            trial = strongroom("dev up --dir trial --nodes 3 --scheme 2+1 --samples")
             package(browser, Path(folder, "package/REQ-1"))
             wall(browser, trial["wall"])
             console(browser, trial["consoles"][0])
         finally:
-            subprocess.run([sys.argv[1], "dev", "down", "--dir", "cluster"], check=False)
+            down("cluster")
+            down("trial")
     application.quit()
     print("browser: passed")
 

@@ -1,6 +1,7 @@
 #!/bin/sh
-# What an unprivileged user does with a fresh installation, in the current folder: the demo, a disc image, a form, a clip,
-# a still and a masked copy. It needs only a POSIX shell and its tools. The caller reads `form/*.pdf` and `out/REQ-1.iso`.
+# What an unprivileged user does with a fresh installation, in the current folder: the demo, the showroom, a disc image,
+# a form, a clip, a still and a masked copy. It needs only a POSIX shell and its tools. The caller reads
+# `form/*.pdf` and `out/REQ-1.iso`.
 #
 #   clerk.sh FOLDER_OF_FFMPEG
 set -eux
@@ -8,8 +9,11 @@ ffmpeg=$1/ffmpeg ffprobe=$1/ffprobe
 export LANG=C.UTF-8
 
 strongroom --lang en demo >demo.txt || { cat demo.txt && exit 1; }
-grep '_0001.MP4 copied out, identical to the original' demo.txt
-if grep 'ffmpeg is not at hand' demo.txt; then exit 1; fi
+grep 'film-1.mp4 is copied out, identical to the original' demo.txt
+grep 'The certificate verifies offline' demo.txt
+strongroom --lang en dev up --dir showroom --showroom --nodes 3 --scheme 2+1 >showroom.txt 2>&1 || { cat showroom.txt && exit 1; }
+strongroom dev down --dir showroom --delete
+if grep 'ffmpeg is missing' demo.txt showroom.txt; then exit 1; fi
 strongroom --lang en doctor >doctor.txt
 if grep -E 'strongroom-tools|PDF needs' doctor.txt; then exit 1; fi
 

@@ -1,83 +1,128 @@
-//! Something to ingest: real video with a running clock in the picture where ffmpeg is at hand, random bytes otherwise.
+//! Something to ingest: a drawn street scene with sound, a clock and the camera's number where ffmpeg is at hand, and random
+//! bytes otherwise. Every picture says that it is a sample.
+
+mod canvas;
+mod letters;
+mod street;
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::io::{self, Write};
 use std::process::{Command, Stdio};
 
-use strongroom_client::Failure;
 use strongroom_engine::ClockAndRandom;
 use strongroom_host::programs;
 use strongroom_types::UnixMillis;
 
-/// Seconds of each recording.
-pub(crate) const SECONDS: u32 = 6;
-/// Seconds of a small one.
-pub(crate) const SMALL_SECONDS: i64 = 30;
-/// Bytes of a file where there is no ffmpeg.
-const RANDOM_BYTES: usize = 3 << 20;
+use canvas::{Canvas, Pen, View};
+pub use street::{Angle, Subject};
 
-/// A file that looks like a recording.
-#[derive(Clone, Debug)]
-pub struct Recording {
-    pub path: PathBuf,
+const WIDTH: i32 = 640;
+const HEIGHT: i32 = 360;
+const FRAMES_PER_SECOND: i32 = 10;
+/// A camera on a chest sways by up to so many pixels.
+const SWAY: i32 = 8;
+/// Bytes of a file where there is no ffmpeg.
+const RANDOM_BYTES: usize = 64 << 10;
+
+/// What one camera records. Two shots with the same subject and start show the same moments.
+#[derive(Clone, Copy, Debug)]
+pub struct Shot<'a> {
+    pub camera: &'a str,
+    pub subject: Subject,
+    pub angle: Angle,
     pub start: UnixMillis,
-    pub end: UnixMillis,
+    pub seconds: u8,
+}
+
+/// The bytes of a recording. They fit into one call.
+#[derive(Clone, Debug)]
+pub struct Footage {
+    pub bytes: Vec<u8>,
     pub is_video: bool,
 }
 
-/// Makes the recording number `number` in `folder`; it ends about now.
-pub fn make(folder: &Path, number: u32, system: &ClockAndRandom) -> Result<Recording, Failure> {
-    fs::create_dir_all(folder).map_err(Failure::file("create", folder))?;
-    let end = system.clock.wall();
-    let start = end.plus_ms(-1000 * i64::from(SECONDS));
-    let video = folder.join(format!("BWC-{number:04}.mp4"));
-    if film(&video, number, start) {
-        return Ok(Recording { path: video, start, end, is_video: true });
+impl Shot<'_> {
+    pub fn end(&self) -> UnixMillis {
+        self.start.plus_ms(1000 * i64::from(self.seconds))
     }
-    // A half-written file of a failed ffmpeg is not left lying about.
-    let _ = fs::remove_file(&video);
-    let path = folder.join(format!("BWC-{number:04}.bin"));
-    let mut bytes = vec![0; RANDOM_BYTES + usize::try_from(number).unwrap_or(0)];
-    (system.random)(&mut bytes);
-    fs::write(&path, bytes).map_err(Failure::file("write", &path))?;
-    Ok(Recording { path, start, end, is_video: false })
-}
 
-/// A film that fits into one call.
-pub fn small(system: &ClockAndRandom) -> Vec<u8> {
-    let filmed = || {
+    /// It blocks while ffmpeg encodes.
+    pub fn record(&self, system: &ClockAndRandom) -> Footage {
+        if let Some(bytes) = self.encode() {
+            return Footage { bytes, is_video: true };
+        }
+        let mut bytes = vec![0; RANDOM_BYTES];
+        (system.random)(&mut bytes);
+        Footage { bytes, is_video: false }
+    }
+
+    /// H.264 and AAC. The pictures are drawn here, so ffmpeg needs no font. The sound is the swelling hum of traffic.
+    fn encode(&self) -> Option<Vec<u8>> {
         let file = tempfile::NamedTempFile::new().ok()?;
         let words = format!(
-            "-nostdin -y -f lavfi -i testsrc=size=640x360:rate=10:duration={SMALL_SECONDS} -c:v libx264 -preset superfast \
-             -vf hue=s=0.2 -pix_fmt yuv420p -maxrate 200k -bufsize 400k -f mp4"
+            "-v error -y -f rawvideo -pix_fmt yuv420p -s {WIDTH}x{HEIGHT} -r {FRAMES_PER_SECOND} -i - \
+             -f lavfi -i anoisesrc=color=brown:amplitude=0.4:sample_rate=16000:duration={} -af tremolo=f=0.2:d=0.6 \
+             -c:v libx264 -preset superfast -crf 28 -g 50 -maxrate 150k -bufsize 600k -c:a aac -b:a 16k \
+             -movflags +faststart -f mp4",
+            self.seconds
         );
-        let done = Command::new(programs::path("ffmpeg")).args(words.split(' ')).arg(file.path()).output().ok()?;
-        fs::read(file.path()).ok().filter(|_| done.status.success())
-    };
-    filmed().unwrap_or_else(|| system.draw::<4096>().to_vec())
-}
-
-/// H.264 and AAC. First with a clock drawn by the font library, then with the test picture's own counter.
-fn film(path: &Path, number: u32, start: UnixMillis) -> bool {
-    let seconds = start.0.div_euclid(1000);
-    let clock = format!(
-        "drawtext=text='D1  %{{pts\\:localtime\\:{seconds}\\:%F %T}}':x=24:y=24:fontsize=40:fontcolor=white:box=1:boxcolor=black@0.6"
-    );
-    encode(path, number, Some(&clock)) || encode(path, number, None)
-}
-
-fn encode(path: &Path, number: u32, filter: Option<&str>) -> bool {
-    let mut command = Command::new(programs::path("ffmpeg"));
-    command.args(["-nostdin", "-hide_banner", "-loglevel", "error", "-y"]);
-    command.args(["-f", "lavfi", "-i", "testsrc2=size=1280x720:rate=25"]);
-    command.args(["-f", "lavfi", "-i", &format!("sine=frequency={}:sample_rate=48000", 330 + 110 * number)]);
-    if let Some(filter) = filter {
-        command.args(["-vf", filter]);
+        let mut command = Command::new(programs::path("ffmpeg"));
+        command.args(words.split(' ')).arg(file.path());
+        let mut ffmpeg = command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().ok()?;
+        let drawn = ffmpeg.stdin.take().map(|pipe| self.draw(pipe));
+        let is_whole = ffmpeg.wait().ok()?.success() && drawn?.is_ok();
+        fs::read(file.path()).ok().filter(|_| is_whole)
     }
-    command.args(["-t", &SECONDS.to_string(), "-c:v", "libx264", "-preset", "ultrafast", "-pix_fmt", "yuv420p"]);
-    command.args(["-b:v", "4M", "-maxrate", "4M", "-bufsize", "8M", "-c:a", "aac", "-b:a", "128k"]);
-    // Beijing time without any time-zone file.
-    command.arg(path).env("TZ", "CST-8");
-    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    command.status().is_ok_and(|status| status.success()) && fs::metadata(path).is_ok_and(|file| file.len() > 0)
+
+    fn draw(&self, mut to: impl Write) -> io::Result<()> {
+        let view = self.angle.view();
+        let mut backdrop = Canvas::new(WIDTH + SWAY, HEIGHT + SWAY);
+        street::backdrop(&mut Pen::new(&mut backdrop, view), self.subject);
+        for frame in 0..i32::from(self.seconds) * FRAMES_PER_SECOND {
+            let (left, top) = (street::swing(frame + view.zoom_percent, 46, SWAY), street::swing(frame, 30, SWAY / 2));
+            // Two pixels share a colour, so a window begins at an even one.
+            let (left, top) = (left & !1, top & !1);
+            let mut picture = backdrop.window((left, top), (WIDTH, HEIGHT));
+            let swayed = View { left: view.left + left, top: view.top + top, ..view };
+            street::life(&mut Pen::new(&mut picture, swayed), self.angle, frame);
+            self.caption(&mut Pen::new(&mut picture, View::PLAIN), frame);
+            picture.write(&mut to)?;
+        }
+        Ok(())
+    }
+
+    /// What a camera burns into its picture.
+    fn caption(&self, pen: &mut Pen<'_>, frame: i32) {
+        let now = self.start.plus_ms(i64::from(frame * 1000 / FRAMES_PER_SECOND)).to_string();
+        let clock = now.split('.').next().unwrap_or_default().replace('T', " ");
+        pen.rect((0, HEIGHT - 26), (WIDTH, 26), 0x1c_2128);
+        letters::write(pen, (12, HEIGHT - 20), &format!("{}  {clock}", self.camera), 0xff_ffff);
+        letters::write(pen, (WIDTH - 82, HEIGHT - 20), "SAMPLE", 0xff_d24a);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shot_has_its_length_and_differs_by_camera_angle_subject_and_time() {
+        let shot = Shot { camera: "D1", subject: Subject::Stall, angle: Angle::Wide, start: UnixMillis(0), seconds: 1 };
+        let pictures = |shot: Shot<'_>| {
+            let mut bytes = Vec::new();
+            shot.draw(&mut bytes).expect("a vector takes all");
+            bytes
+        };
+        let drawn = pictures(shot);
+        assert_eq!(i32::try_from(drawn.len()), Ok(FRAMES_PER_SECOND * WIDTH * HEIGHT * 3 / 2));
+        assert!(drawn == pictures(shot));
+        for other in [
+            Shot { camera: "D2", ..shot },
+            Shot { angle: Angle::Close, ..shot },
+            Shot { subject: Subject::Lorry, ..shot },
+            Shot { start: UnixMillis(1000), ..shot },
+        ] {
+            assert!(drawn != pictures(other), "{other:?}");
+        }
+    }
 }

@@ -12,6 +12,7 @@ pub mod node;
 pub mod ports;
 pub mod process;
 pub mod samples;
+pub mod showroom;
 pub mod start;
 pub mod station;
 pub mod tamper;

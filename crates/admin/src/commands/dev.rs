@@ -12,7 +12,7 @@ use strongroom_devcluster::folder::{DevFolder, NodeFolder};
 use strongroom_devcluster::process::{self, Signal};
 use strongroom_devcluster::start::{UP_TIMEOUT, bring_up};
 use strongroom_devcluster::station::StationFolder;
-use strongroom_devcluster::{console, health, node, samples};
+use strongroom_devcluster::{console, health, node, samples, showroom};
 use strongroom_i18n::cell::{self, Cell, Fields};
 use strongroom_i18n::table::Page;
 use strongroom_i18n::{columns, fields, keys};
@@ -44,6 +44,8 @@ pub(crate) enum Dev {
         no_console: bool,
         #[arg(long)]
         samples: bool,
+        #[arg(long, conflicts_with_all = ["samples", "profiles"])]
+        showroom: bool,
     },
     Status(At),
     Stop(Which),
@@ -95,15 +97,26 @@ pub(crate) struct Shape {
     profiles: Vec<PathBuf>,
 }
 
+/// What is put into a cluster that has no items yet.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Contents {
+    Nothing,
+    Samples,
+    Showroom,
+}
+
 impl Dev {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let output = globals.output();
         match self {
-            Self::Up { at, shape, no_console, samples } => {
-                let cluster = up(&at.dir, &shape, output).await?;
-                if samples && Client::connect(&cluster.context()?, Some("ops"))?.show_status().await?.items == 0 {
-                    Box::pin(samples::add(&cluster)).await?;
-                }
+            Self::Up { at, shape, no_console, samples, showroom } => {
+                let contents = match (showroom, samples) {
+                    (true, _) => Contents::Showroom,
+                    (false, true) => Contents::Samples,
+                    (false, false) => Contents::Nothing,
+                };
+                let cluster = up(&at.dir, &shape, contents, output).await?;
+                Box::pin(fill(&cluster, contents, output)).await?;
                 let station = StationFolder::of(&cluster);
                 if station.exists() {
                     station.bring_up().await?;
@@ -126,17 +139,37 @@ impl Dev {
     }
 }
 
-async fn up(dir: &Path, shape: &Shape, output: Output) -> Result<DevFolder, Failure> {
+async fn up(dir: &Path, shape: &Shape, contents: Contents, output: Output) -> Result<DevFolder, Failure> {
     let cluster = if DevFolder::exists(dir) {
         let cluster = DevFolder::open(dir)?;
         migration::where_due(cluster.nodes().map(|node| node.config()), output)?;
         cluster
     } else {
-        let plan = Plan::new(shape.nodes, shape.districts, shape.scheme, profiles(&shape.profiles)?)?;
+        let profiles = if contents == Contents::Showroom { showroom::profiles() } else { profiles(&shape.profiles)? };
+        let plan = Plan::new(shape.nodes, shape.districts, shape.scheme, profiles)?;
         create::create(dir, &plan.with_storage_nodes(shape.storage_nodes), &clock::system()?)?
     };
     bring_up(&cluster, &output).await?;
     Ok(cluster)
+}
+
+async fn fill(cluster: &DevFolder, contents: Contents, output: Output) -> Result<(), Failure> {
+    if contents == Contents::Showroom && !showroom::fits(cluster).await? {
+        return Err(Failure::usage(msg!("dev-showroom-other-profile", path = cluster.root().display()))
+            .hint(msg!("hint-choose-empty-folder")));
+    }
+    if contents == Contents::Nothing
+        || Client::connect(&cluster.context()?, Some("ops"))?.show_status().await?.items > 0
+    {
+        return Ok(());
+    }
+    output.warn(msg!("dev-adding-samples"));
+    let has_films =
+        if contents == Contents::Showroom { showroom::add(cluster).await? } else { samples::add(cluster).await? };
+    if !has_films {
+        output.warn(msg!("demo-without-ffmpeg"));
+    }
+    Ok(())
 }
 
 fn profiles(files: &[PathBuf]) -> Result<Vec<(Profile, String)>, Failure> {

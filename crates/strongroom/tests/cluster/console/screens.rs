@@ -1,4 +1,4 @@
-//! Every screen that links lead to, with the data of the demo.
+//! Every screen that links lead to, with the samples.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

@@ -168,7 +168,12 @@ fn at_a_terminal_the_demo_ends_with_a_console_to_click_through_until_ctrl_c() {
     let told: Vec<_> = lines.by_ref().take_while(|line| !line.contains("Ctrl-C ends it")).collect();
     let origin = told.iter().map(|line| line.trim()).rfind(|line| line.starts_with("http://localhost:"));
     let head = Visitor::new(origin.unwrap_or_else(|| panic!("{told:#?}")), None);
-    head.submit(&head.get("/login"), "/login/trial", &[("who", "head")]).ok().says("REQ-");
+    head.submit(head.get("/login").says("向法院移送案件"), "选一个身份", &[("who", "head")]).ok().says("REQ-");
+    for words in
+        ["hold C-17", "保存期限不少于一年", "✓ The court verifies", "✓ The certificate verifies", "docs/ideas.md"]
+    {
+        assert!(told.iter().any(|line| line.contains(words)), "{words}: {told:#?}");
+    }
     terminal.stdin.as_mut().expect("a pipe").write_all(b"\x03").expect("types Ctrl-C");
     let last: Vec<_> = lines.collect();
     assert!(terminal.wait().expect("ends").success() && !stage.exists(), "{last:#?}");

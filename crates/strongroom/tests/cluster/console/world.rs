@@ -23,7 +23,7 @@ impl World {
         Self::up_with(None, &[])
     }
 
-    /// With the footage, cases and requests of the demo.
+    /// With sample footage, cases and requests.
     pub(crate) fn with_samples() -> Self {
         Self::up_with(None, &["--samples"])
     }

@@ -1,0 +1,82 @@
+//! How the demo speaks: numbered chapters, a ✓ for what was done and checked, and a ✗ for what was refused as it must be.
+
+use std::fmt::Display;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use strongroom_client::Failure;
+use strongroom_terminal::output::{Output, may_colour};
+use strongroom_types::{ItemId, Message, Reason, Rule, msg};
+
+pub(super) struct Narrator {
+    output: Output,
+    chapters: AtomicU32,
+    /// The ids of items, with the names that stand for them in what the cluster says.
+    names: Mutex<Vec<(String, String)>>,
+}
+
+impl Narrator {
+    pub(super) fn new(output: Output) -> Self {
+        Self { output, chapters: AtomicU32::new(0), names: Mutex::default() }
+    }
+
+    pub(super) const fn output(&self) -> Output {
+        self.output
+    }
+
+    pub(super) fn introduce(&self, item: ItemId, name: &str) {
+        self.names.lock().expect("no holder panics").push((item.to_string(), name.to_owned()));
+    }
+
+    pub(super) fn chapter(&self, title: &Message) -> Result<(), Failure> {
+        let (number, title) = (self.chapters.fetch_add(1, Ordering::Relaxed) + 1, self.output.lang.render(title));
+        let (bold, plain) = if may_colour() { ("\u{1b}[1m", "\u{1b}[0m") } else { ("", "") };
+        self.output.print(&format!("\n{bold}{number}. {title}{plain}\n"))
+    }
+
+    pub(super) fn say(&self, text: &Message) -> Result<(), Failure> {
+        self.lines("", self.output.lang.render(text))
+    }
+
+    pub(super) fn done(&self, text: &Message) -> Result<(), Failure> {
+        self.lines("✓ ", self.output.lang.render(text))
+    }
+
+    pub(super) fn failed(&self, attempt: &Message) -> Result<(), Failure> {
+        self.lines("✗ ", self.output.lang.render(attempt))
+    }
+
+    /// Sets off a command, an address or the cluster's own words.
+    pub(super) fn quote(&self, text: impl Display) -> Result<(), Failure> {
+        self.lines("    ", text)
+    }
+
+    /// Tells of an attempt, which must have failed, and for the reason that was expected.
+    pub(super) fn refused<T>(
+        &self,
+        attempt: &Message,
+        outcome: Result<T, impl Into<Failure>>,
+        expected: Reason,
+    ) -> Result<(), Failure> {
+        let Err(refused) = outcome.map_err(Into::<Failure>::into) else {
+            return Err(Failure::failed(msg!("demo-action-not-refused", action = attempt)));
+        };
+        if refused.reason() != Some(expected) {
+            return Err(refused);
+        }
+        let lang = self.output.lang;
+        self.failed(attempt)?;
+        // Codes, remedies and our general rules are for somebody who has work to do. The cause and the article tell the story.
+        let left_out = [msg!("label-failure-why"), msg!("label-failure-hint")].map(|label| lang.render(&label));
+        let told = refused.render(lang);
+        let mut lines = told.lines().filter(|line| !left_out.iter().any(|label| line.starts_with(label)));
+        let (cause, article) = (lines.next(), lines.next().filter(|_| Rule::from_id(refused.rule()).is_none()));
+        cause.into_iter().chain(article).try_for_each(|line| self.quote(line))
+    }
+
+    fn lines(&self, mark: &str, text: impl Display) -> Result<(), Failure> {
+        let names = self.names.lock().expect("no holder panics");
+        let text = names.iter().fold(text.to_string(), |text, (id, name)| text.replace(id, name));
+        text.lines().try_for_each(|line| self.output.print(&format!("   {mark}{line}\n")))
+    }
+}
