@@ -39,7 +39,7 @@ SLOW := test(/^($(shell grep '^[a-z]' .config/slow-tests.txt | paste -sd '|'))/)
 REST = --profile quick --ignore-default-filter --filterset '($(1)) and not default()'
 # Both tiers need one profile for its filter, so each moves its durations to a folder of its own, also after a failure.
 KEEP_DURATIONS = status=$$?; mkdir -p target/nextest/$@; mv target/nextest/quick/junit.xml target/nextest/$@/; exit $$status
-ILLUSTRATED := test(/^(console::(screens|stories|masking|assistance)|station::(day|morning)|leaving::page)::/)
+ILLUSTRATED := test(/^(console::(screens|showroom|stories|masking|assistance)|station::(day|morning)|leaving::page)::/)
 DURATIONS = $(wildcard $(patsubst %,target/nextest/%/junit.xml,$(or $(OF),test test-rest)))
 
 .DEFAULT_GOAL := help
@@ -110,7 +110,7 @@ console: ## every screen of the console in Chromium, in both languages and at 20
 pictures: ## updates the manual's screenshots, in docs/pictures
 	@scripts/bootstrap.sh --test
 	UPDATE_PICTURES=1 $(NEXTEST) --filterset '$(ILLUSTRATED)'
-	UPDATE_PICTURES=1 CONSOLE_SCREENS=en $(NEXTEST) the_guide_shows a_recording_is_uploaded_handed_out
+	UPDATE_PICTURES=1 CONSOLE_SCREENS=en $(NEXTEST) the_showroom_has a_recording_is_uploaded_handed_out
 
 ## Long tests
 whole: ## random lives of the whole product, 60 for each seed: make whole WORLDS=0..3

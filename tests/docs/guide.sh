@@ -2,6 +2,7 @@
 # Runs the `sh` blocks of the README, of the user guide or of the pages on HTTP. Each page runs in an empty folder and a
 # shell of its own, so it cannot use what another page made.
 # A `text` block that directly follows an `sh` block must show what those commands printed: see outputs.py.
+# Every command must succeed, except one whose line ends with `# refused`.
 #
 #   tests/docs/guide.sh path/to/strongroom readme|guide|http [PAGE]
 #
@@ -77,6 +78,14 @@ strongroom() {
         sleep 0.5
     done
     if [[ /dev/stdout -ef $printed ]]; then cat "$folder/attempt"; else cat "$folder/attempt" >&2; fi
+}
+
+# outputs.py puts this in place of `strongroom` on a line that ends with `# refused`. A rule must refuse the command.
+refused() {
+    local status=0
+    echo "\$ strongroom $*" >&3
+    "$binary" "$@" 3>&- || status=$?
+    ((status == 3))
 }
 
 # A page shows data and messages in the order of a terminal, but a pipe must get only the data.

@@ -58,6 +58,7 @@ def split(folder: Path, pages: list[Path]) -> None:
     for page in pages:
         for block in blocks(page):
             commands = re.sub(r"^make .*\n", "", block.match["commands"], flags=re.M)
+            commands = re.sub(r"^strongroom (.*)  # refused$", r"refused \1", commands, flags=re.M)
             (folder / f"{block.name}.sh").write_text(commands, "utf-8")
             print(block.name)
 

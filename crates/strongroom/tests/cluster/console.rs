@@ -21,5 +21,6 @@ mod profiles;
 mod reporting;
 mod reviewing;
 mod screens;
+mod showroom;
 mod sign_on;
 mod stories;

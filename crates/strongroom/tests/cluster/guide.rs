@@ -17,7 +17,10 @@ fn run(script: &str, arguments: &[&str]) -> String {
 
 #[test]
 fn the_commands_of_the_readme_run() {
-    assert!(run("guide.sh", &["readme"]).contains("clip.mp4: verified"));
+    let printed = run("guide.sh", &["readme"]);
+    for words in ["HOLD_ACTIVE", "every file is as recorded", "clip.mp4: verified"] {
+        assert!(printed.contains(words), "{words}: {printed}");
+    }
 }
 
 #[test]
