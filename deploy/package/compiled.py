@@ -16,6 +16,7 @@ RUNTIMES = [
     ("Rust standard library", "rust-std", "MIT OR Apache-2.0", "rustc"),
     ("libstdc++ and libgcc", "gcc", "GPL-3.0-or-later WITH GCC-exception-3.1", os.environ.get("TARGET_CC", "cc")),
 ]
+ICONS = ROOT / "crates/console/assets/lucide"
 TYPST_FONTS = {
     "DejaVu Sans Mono": "Bitstream-Vera",
     "Foxit": "BSD-3-Clause",
@@ -70,8 +71,8 @@ LIBRARIES = {
 
 
 def program(target: str, licences: Path) -> list[Component]:
-    """The compilers' libraries, the crates, and the C libraries in those."""
-    components = []
+    """The console's icons, the compilers' libraries, the crates, and the C libraries in those."""
+    components = [icons(licences)]
     for name, short, licence, compiler in RUNTIMES:
         version = re.findall(r"\d+\.\d+\.\d+", output(compiler, "--version"))[0]
         components.append(Component(name, version, licence, "the compiler", purl("generic", short, version), PROGRAM))
@@ -88,6 +89,16 @@ def program(target: str, licences: Path) -> list[Component]:
                 if file.is_file() and re.match(r"licen[cs]e|copying|copyright|notice", file.name, re.I):
                     put(file, licences / f"{name}-{version}" / file.relative_to(folder))
     return components
+
+
+def icons(licences: Path) -> Component:
+    """Each file names the release that it was taken from."""
+    versions = {re.findall(r"lucide-static v([\d.]+)", file.read_text())[0] for file in ICONS.glob("*.svg")}
+    if len(versions) != 1:
+        sys.exit(f"the icons in {ICONS} are of several releases: take all from one")
+    version = versions.pop()
+    put(ICONS / "LICENSE", licences / f"lucide-static-{version}" / "LICENSE")
+    return Component("Lucide", version, "ISC AND MIT", "npm", purl("npm", "lucide-static", version), PROGRAM)
 
 
 def libraries(crate: dict[str, Any]) -> list[Component]:

@@ -74,7 +74,7 @@ def test_references_urls_and_licences_are_valid_which_the_schema_does_not_check(
 
 def test_the_list_has_what_is_shipped_and_nothing_that_only_tests_use(bill: Json) -> None:
     program = held(bill, "strongroom")
-    assert {"Rust standard library", "openraft", "rustls", "typst"} <= program.keys()
+    assert {"Rust standard library", "openraft", "rustls", "typst", "Lucide"} <= program.keys()
     assert not {"proptest", "fantoccini"} & program.keys()
     assert "ffmpeg" in held(bill, "strongroom-tools")
     assert {"AWS-LC", "jitterentropy"} == held(bill, "aws-lc-sys").keys()

@@ -205,7 +205,8 @@ export class Stage {
   /** @param {Film} film */
   show(film) {
     const play = control("play"), seek = control("seek"), position = `${written(film.time)} / ${written(film.length)}`;
-    play.textContent = play.dataset[film.video.paused ? "play" : "pause"] ?? "";
+    play.classList.toggle("plays", !film.video.paused);
+    all("#play span")[0].textContent = play.dataset[film.video.paused ? "play" : "pause"] ?? "";
     seek.max = String(film.length || 0);
     seek.value = String(film.time);
     seek.setAttribute("aria-valuetext", position);

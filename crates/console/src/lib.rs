@@ -24,6 +24,8 @@ mod reply;
 
 mod assets;
 
+mod icon;
+
 mod guide;
 
 mod session;

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 
 use super::HEARTBEAT;
+use crate::icon::Icon;
 use crate::page_request::PageRequest;
 use crate::parts::{self, Tone};
 use crate::reply::{Answer, Page};
@@ -78,18 +79,20 @@ impl Stage {
             }
             .controls {
                 @if self.is_film {
-                    button #play type="button" data-play=(v.t("ui-play")) data-pause=(v.t("player-pause")) { (v.t("ui-play")) }
-                    button type="button" data-skip="-10" { (v.t("player-back-10-s")) }
-                    button type="button" data-skip="10" { (v.t("player-forward-10-s")) }
+                    button #play type="button" data-play=(v.t("ui-play")) data-pause=(v.t("player-pause")) {
+                        (Icon::Play) (Icon::Pause) span { (v.t("ui-play")) }
+                    }
+                    button type="button" data-skip="-10" { (Icon::Rewind) (v.t("player-back-10-s")) }
+                    button type="button" data-skip="10" { (Icon::FastForward) (v.t("player-forward-10-s")) }
                     @if self.from_ms.is_some() { b #wall title=(v.t("player-wall-clock")) {} }
                     input #seek type="range" min="0" max="0" step="any" value="0" aria-label=(v.t("ui-position"));
                     span #position { "00:00 / 00:00" }
                     select #speed aria-label=(v.t("player-speed")) {
                         @for speed in ["0.5", "1", "2", "4"] { option value=(speed) selected[speed == "1"] { (speed) "×" } }
                     }
-                    label { (v.t("player-volume")) input #volume type="range" min="0" max="1" step="0.1" value="1"; }
+                    label { (Icon::Volume2) (v.t("player-volume")) input #volume type="range" min="0" max="1" step="0.1" value="1"; }
                 }
-                button #full type="button" { (v.t("player-full-screen")) }
+                button #full type="button" { (Icon::Maximize) (v.t("player-full-screen")) }
             }
         } }
     }

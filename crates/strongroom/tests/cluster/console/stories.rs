@@ -189,6 +189,8 @@ fn a_clip_goes_on_after_a_pause_in_which_ops_sees_a_node_die_and_its_repair() {
     chromium.follow(GO);
     chromium.click("#play");
     chromium.until("footage.duration === 300 && footage.videoWidth === 320 && footage.currentTime > 0.5");
+    let shown_icons = "[...play.querySelectorAll('.icon')].map(it => it.getBBox().width > 0).join()";
+    chromium.until(&format!("{shown_icons} === 'false,true'"));
     chromium.click("[data-skip='10']");
     chromium.fill("#play", "m");
     chromium.until("footage.paused && footage.currentTime > 10");

@@ -1,0 +1,38 @@
+//! Icons, from Lucide. `assets/lucide` has the files as the npm package `lucide-static` has them, with their licence.
+//!
+//! An icon is written into the page, so that it takes the colour of its text. It only adorns: words stand beside it.
+
+use maud::{Markup, PreEscaped, Render, html};
+
+macro_rules! icons {
+    ($($variant:ident $name:literal)*) => {
+        #[derive(Clone, Copy)]
+        pub(crate) enum Icon {
+            $($variant),*
+        }
+
+        impl Icon {
+            const fn file(self) -> &'static str {
+                match self {
+                    $(Self::$variant => include_str!(concat!("../assets/lucide/", $name, ".svg"))),*
+                }
+            }
+        }
+    };
+}
+
+icons! {
+    FastForward "fast-forward"
+    Maximize "maximize"
+    Pause "pause"
+    Play "play"
+    Rewind "rewind"
+    Volume2 "volume-2"
+}
+
+impl Render for Icon {
+    fn render(&self) -> Markup {
+        let shapes = self.file().lines().map(str::trim).filter(|line| line.ends_with("/>"));
+        html! { svg.icon viewBox="0 0 24 24" aria-hidden="true" { @for shape in shapes { (PreEscaped(shape)) } } }
+    }
+}
