@@ -1,15 +1,18 @@
 // Draws the small pictures of a list, and wipes each as soon as the cluster no longer allows it.
 
+/** The console answers for so many items at once. Further ones get no picture. */
+const ITEMS_MAX = 200;
 const form = document.getElementById("watch");
-/** @type {Map<string, HTMLCanvasElement>} */
+/** @type {Map<string, HTMLCanvasElement[]>} A page can show an item twice. */
 const canvases = new Map();
 for (const canvas of document.querySelectorAll("canvas")) {
-  if (canvas.dataset.preview) canvases.set(canvas.dataset.preview, canvas);
+  const id = canvas.dataset.preview;
+  if (id) canvases.set(id, [...canvases.get(id) ?? [], canvas]);
 }
 
 /** @param {string} path */
 async function ask(path) {
-  const items = [...canvases.keys()].map((id) => `&item=${id}`).join("");
+  const items = [...canvases.keys()].slice(0, ITEMS_MAX).map((id) => `&item=${id}`).join("");
   const headers = { "x-form-key": form?.querySelector("input")?.value ?? "" };
   const answer = await fetch(`${path}?unattended=yes${items}`, { method: "PUT", headers });
   if (!answer.ok) throw new Error(answer.statusText);
@@ -18,11 +21,12 @@ async function ask(path) {
 
 /** @param {(id: string, canvas: HTMLCanvasElement) => boolean} goes */
 function wipe(goes) {
-  for (const [id, canvas] of canvases) {
-    if (!goes(id, canvas)) continue;
-    canvas.width = 0;
-    canvas.dataset.state = "none";
-    canvases.delete(id);
+  for (const [id, places] of canvases) {
+    for (const canvas of places.filter((one) => goes(id, one))) {
+      canvas.width = 0;
+      canvas.dataset.state = "none";
+      canvases.delete(id);
+    }
   }
 }
 
@@ -31,13 +35,13 @@ async function draw(line) {
   const [id = "", encoded = ""] = line.split(" ");
   const text = atob(encoded), bytes = new Uint8Array(text.length).map((_, index) => text.charCodeAt(index));
   const picture = await createImageBitmap(new Blob([bytes])).catch(() => null);
-  const canvas = canvases.get(id);
-  if (picture && canvas) {
+  if (!picture) return;
+  for (const canvas of canvases.get(id) ?? []) {
     [canvas.width, canvas.height] = [picture.width, picture.height];
     canvas.getContext("2d")?.drawImage(picture, 0, 0);
     canvas.dataset.state = "shown";
   }
-  picture?.close();
+  picture.close();
 }
 
 async function load() {

@@ -23,10 +23,14 @@ macro_rules! icons {
 
 icons! {
     FastForward "fast-forward"
+    FileText "file-text"
+    Image "image"
     Maximize "maximize"
+    Mic "mic"
     Pause "pause"
     Play "play"
     Rewind "rewind"
+    Video "video"
     Volume2 "volume-2"
 }
 

@@ -5,6 +5,7 @@ use http::header;
 use maud::{DOCTYPE, Markup, html};
 
 use crate::page_request::PageRequest;
+use crate::previews::CHECK_INTERVAL;
 use crate::reply::{self, Page};
 use crate::words::t;
 use crate::{assets, guard, guide, parts, time, url};
@@ -34,14 +35,14 @@ const MENU: [&[(&[&str], &str)]; 5] = [
 ];
 
 /// Screens whose subject is records, rules or nodes. They always show their details.
-const DETAILED: [&str; 4] = ["ledger", "corrections", "health", "profile"];
+const DETAILED: [&str; 3] = ["ledger", "health", "profile"];
 
 pub(crate) fn response(v: &PageRequest, page: &Page, inbox_count: usize) -> Response {
     let is_done = !v.cookie(guard::DONE).is_empty();
     if is_done {
         v.set_cookie(guard::DONE, "");
     }
-    let is_inside = !v.me.name.is_empty();
+    let (is_inside, has_pictures) = (!v.me.name.is_empty(), v.notes().has_pictures);
     let whole = html! {
         (DOCTYPE)
         html.large[is_large(v)] lang=(v.t("layout-en")) {
@@ -53,7 +54,7 @@ pub(crate) fn response(v: &PageRequest, page: &Page, inbox_count: usize) -> Resp
                 title { (page.title) " · " (v.t("layout-strongroom")) }
                 link rel="icon" href=(assets::address("icon.svg"));
                 script defer src=(assets::address("too-old.js")) {}
-                @for name in ["console.css", "console.js"].iter().chain(&page.assets) {
+                @for name in ["console.css", "films.css", "console.js"].iter().chain(&page.assets) {
                     @if name.ends_with(".css") { link rel="stylesheet" href=(assets::address(name)); }
                     @else { script type="module" src=(assets::address(name)) {} }
                 }
@@ -85,6 +86,7 @@ pub(crate) fn response(v: &PageRequest, page: &Page, inbox_count: usize) -> Resp
                     }
                 }
                 (foot(v))
+                @if has_pictures { (pictures(v)) }
                 @if is_inside { (idle_notes(v)) }
             }
         }
@@ -153,6 +155,14 @@ fn foot(v: &PageRequest) -> Markup {
             a.no-print href="/check" { (v.t("layout-shortcuts-and-computer-check")) }
             @if !v.me.node.is_empty() { span.no-print.detail { (t!(v, "layout-through-node", node = v.me.node)) } }
         }
+    }
+}
+
+/// The form that a picture sends when it is a button. It stands apart, because a list may be a form itself.
+fn pictures(v: &PageRequest) -> Markup {
+    html! {
+        form #watch method="post" hidden data-check-ms=(v.console.timing.of(CHECK_INTERVAL).as_millis()) { (v.key_field()) }
+        script type="module" src=(assets::address("previews.js")) {}
     }
 }
 

@@ -1,6 +1,6 @@
 //! One request of a browser, as a screen sees it: who asks, what they sent, and the cluster in their name.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -18,6 +18,7 @@ use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_proto::identity::{ListPeopleRequest, Person};
 use strongroom_proto::inbox::ListInboxRequest;
 use strongroom_proto::rpc::{Call, Paged};
+use strongroom_proto::search::Hit;
 use strongroom_types::{ItemId, Message, Refusal, UnixMillis};
 use strongroom_types::{ToMessage as _, TypedTime, time::TimeError};
 
@@ -32,11 +33,11 @@ use crate::{guard, url};
 /// Rows of one page of a list.
 const PAGE_ROWS: u32 = 50;
 /// So many items of one list are looked up for their names.
-const ITEMS_NAMED_MAX: usize = 200;
+pub(crate) const ITEMS_NAMED_MAX: usize = 200;
 /// The longest address that carries the text of a form.
 const FILLED_BYTES_MAX: usize = 8000;
 /// So many calls of one page are under way at once.
-const CALLS_AT_ONCE: usize = 8;
+pub(crate) const CALLS_AT_ONCE: usize = 8;
 /// A page does not wait longer for the menu's count.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -72,6 +73,12 @@ pub(crate) struct Notes {
     pub(crate) offers: Vec<(String, String)>,
     /// What the placeholders in the page stand for.
     pub(crate) unsettled: Vec<Offer>,
+    /// What the cards of the page say, by item.
+    pub(crate) described: BTreeMap<Bytes, Hit>,
+    /// The items whose cards have a picture.
+    pub(crate) viewable: BTreeSet<Bytes>,
+    /// Whether the page needs the script and the form of pictures.
+    pub(crate) has_pictures: bool,
     /// Where a refusal leads back to.
     pub(crate) back: Option<String>,
     /// Values of `Set-Cookie`.
@@ -308,7 +315,7 @@ impl PageRequest {
     }
 
     /// The entries of these items, to name them. One that the cluster does not tell has nothing but its id.
-    pub(crate) async fn items(&self, ids: &[Bytes]) -> Vec<Item> {
+    pub(crate) async fn entries_or_ids(&self, ids: &[Bytes]) -> Vec<Item> {
         let (named, others) = ids.split_at(ids.len().min(ITEMS_NAMED_MAX));
         let calls: Vec<_> = named.iter().map(|id| self.entry(id).unwrap_or_else(|_| bare(id))).collect();
         let items: Vec<_> = futures::stream::iter(calls).buffered(CALLS_AT_ONCE).collect().await;
@@ -320,14 +327,6 @@ impl PageRequest {
     pub(crate) async fn entries(&self, ids: &[Bytes]) -> Result<Vec<Item>, Stop> {
         let calls: Vec<_> = ids.iter().map(|id| self.entry(id)).collect();
         futures::stream::iter(calls).buffered(CALLS_AT_ONCE).try_collect().await
-    }
-
-    /// The entries of the items whose ids stand in a text.
-    pub(crate) async fn items_in(&self, text: &str) -> Vec<Item> {
-        let words = text.split(|letter: char| !letter.is_ascii_hexdigit());
-        let ids: BTreeSet<ItemId> = words.filter_map(|word| word.parse().ok()).collect();
-        let ids: Vec<_> = ids.into_iter().map(Bytes::from).collect();
-        self.items(&ids).await
     }
 
     async fn entry(&self, id: &Bytes) -> Result<Item, Stop> {

@@ -1,7 +1,9 @@
 //! The pieces that pages are made of. `assets/console.css` begins with the classes that lay them out.
 
 mod blanks;
+pub(crate) mod card;
 mod chain;
+pub(crate) mod described;
 mod detail;
 pub(crate) mod effect;
 pub(crate) mod filter;
@@ -20,6 +22,7 @@ use strongroom_proto::request::Request;
 use strongroom_types::Rule;
 
 pub(crate) use blanks::Blank;
+pub(crate) use card::{item, item_link, item_name, item_with_id, items, with_names};
 pub(crate) use chain::{Progress, Step, chain};
 pub(crate) use detail::{article, detail};
 pub(crate) use offers::{
@@ -30,7 +33,6 @@ pub(crate) use strongroom_i18n::is_unseen;
 pub(crate) use table::{Facts, Table, cells};
 
 use crate::page_request::PageRequest;
-use crate::time;
 use crate::words::{capital, t};
 
 /// The colour of a tag or a note. The words say the same without it.
@@ -103,22 +105,6 @@ pub(crate) fn item_address(id: &[u8]) -> String {
     format!("/items/{}", hex::encode(id))
 }
 
-/// The name by which people know an item.
-pub(crate) fn item_name(item: &Item) -> String {
-    let name = [&item.display_name, &item.file_name].into_iter().find(|name| !name.is_empty());
-    name.cloned().unwrap_or_else(|| hex::encode(&item.item_id))
-}
-
-/// An item's name as a link to its page.
-pub(crate) fn item(v: &PageRequest, item: &Item) -> Markup {
-    let name = link(v, &item_address(&item.item_id), &item_name(item));
-    html! {
-        (name)
-        @if let Some(loss) = &item.loss { " " (loss_tag(v, loss)) }
-        @if item.withdrawn_record_seq > 0 { " " (tag(Tone::Amber, v.t("ui-item-withdrawn"))) }
-    }
-}
-
 pub(crate) fn loss_tag(v: &PageRequest, loss: &strongroom_proto::loss::Loss) -> Markup {
     let words = match (loss.lost_bytes == loss.size_bytes, loss.written_off) {
         (true, false) => v.t("ui-lost"),
@@ -133,30 +119,8 @@ pub(crate) fn loss_tag(v: &PageRequest, loss: &strongroom_proto::loss::Loss) -> 
 pub(crate) fn reason(v: &PageRequest, reason: &RetentionReason) -> Markup {
     html! {
         @if reason.waits { (tag(Tone::Amber, v.t("ui-open-question"))) }
-        (typed(&v.tell(&reason.text_en, reason.text_en_typed.as_ref())))
+        (typed(&with_names(v, &v.tell(&reason.text_en, reason.text_en_typed.as_ref()))))
     }
-}
-
-/// A table of items, as [`PageRequest::items`] gives them.
-pub(crate) fn items(v: &PageRequest, items: &[Item]) -> Markup {
-    let heads = [v.t("ui-name"), v.t("ui-recorded"), v.t("ui-length"), v.t("ui-size"), v.t("ui-id-ends-in")];
-    let row = |one: &Item| {
-        let tail = detail(html! { span.mono.dim { (id_tail(&one.item_id)) } });
-        if one.size_bytes == 0 {
-            return cells![item(v, one), "", "", "", tail];
-        }
-        let length = time::recorded(v, one.recorded_start_unix_ms, one.recorded_end_unix_ms, &one.media_type);
-        let kinds = one.restrictions.iter().map(|it| &it.kind).chain([&one.restriction]);
-        let name = html! { (item(v, one)) (protections(v, kinds, one.classes.iter().chain([&one.class]))) };
-        cells![name, time::at(v, one.recorded_start_unix_ms), length, size(one.size_bytes), tail]
-    };
-    let mut by_time: Vec<_> = items.iter().collect();
-    by_time.sort_by_key(|one| (one.size_bytes == 0, one.recorded_start_unix_ms));
-    Table::new(&heads).numbers(&[2, 3]).rows(by_time.into_iter().map(row)).show(v.t("ui-no-items"))
-}
-
-fn id_tail(id: &[u8]) -> String {
-    hex::encode(&id[id.len().saturating_sub(3)..])
 }
 
 /// A tag for each kind of restriction, and for each class that is not open.
@@ -173,15 +137,15 @@ pub(crate) fn protections<'a>(
     }
 }
 
-/// What everybody who takes a step at a request must know of its items. A long table of them shows only the first in full.
+/// What everybody who takes a step at a request must know of its items. A long list of them shows only the first in full.
 pub(crate) fn request_warnings(v: &PageRequest, request: &Request) -> Markup {
     html! {
-        @if !request.ended.is_empty() { (note(Tone::Amber, v.tell(&request.ended, request.ended_typed.as_ref()))) }
-        @for twin in &request.withdrawn_twins { (note(Tone::Amber, v.render(&twin.warning()))) }
+        @if !request.ended.is_empty() { (note(Tone::Amber, with_names(v, &v.tell(&request.ended, request.ended_typed.as_ref())))) }
+        @for twin in &request.withdrawn_twins { (note(Tone::Amber, with_names(v, &v.render(&twin.warning())))) }
         @if !request.protected_items.is_empty() { (note(Tone::Amber, html! { div {
             (v.render(&strongroom_types::msg!("request-has-protected-items", request = &request.request_id)))
             @for one in &request.protected_items { div {
-                span.mono { "…" (link(v, &item_address(&one.item_id), &id_tail(&one.item_id))) }
+                (link(v, &item_address(&one.item_id), &card::name_or_tail(v, &one.item_id)))
                 (protections(v, &one.restrictions, one.classes.iter().chain([&one.class])))
             } }
         } })) }
@@ -205,7 +169,7 @@ pub(crate) fn left_out(v: &PageRequest, items: &[Item]) -> Markup {
     let refused: Vec<_> = items.iter().filter(|one| one.size_bytes == 0).collect();
     html! { @if !refused.is_empty() { (note(Tone::Amber, html! {
         (v.t("ui-items-left-out"))
-        @for one in refused { " " (item(v, one)) }
+        @for one in refused { " " (item_link(v, one)) (detail(hex::encode(&one.item_id))) }
     })) } }
 }
 

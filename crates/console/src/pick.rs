@@ -25,16 +25,11 @@ pub(crate) async fn items(v: &PageRequest, title: &str) -> Result<Vec<Item>, Sto
         return Ok(v.items(&ids).await);
     }
     let (hits, next) = v.page(SearchItemsRequest { text: v.text("q"), ..Default::default() }).await?;
-    let rows = hits.into_iter().map(|hit| {
-        let item = hit.item.unwrap_or_default();
-        cells![
-            tick(&item, Tick::Off),
-            time::at(v, hit.started_unix_ms),
-            v.unit(&item.unit_id),
-            v.join(hit.officers),
-            hit.party
-        ]
-    });
+    v.describe_found(&hits).await;
+    let rows = hits
+        .into_iter()
+        .filter_map(|hit| hit.item)
+        .map(|item| cells![tick(v, &item, Tick::Off), v.unit(&item.unit_id)]);
     let table = table(v, "pick-heads").rows(rows).next(v, &next);
     let mut kept: Vec<_> = ["case", "activity"].map(|name| Field::hidden(name, v.get(name))).into();
     let hidden = html! { @for field in &kept { (field.show(v)) } };
@@ -66,20 +61,18 @@ pub(crate) enum Tick {
     Off,
 }
 
-/// An item's name with the box that chooses it.
-pub(crate) fn tick(item: &Item, tick: Tick) -> Markup {
-    html! {
-        label.tick {
-            input type="checkbox" name="item" value=(hex::encode(&item.item_id)) checked[tick == Tick::On];
-            (parts::typed(&parts::item_name(item)))
-        }
-    }
+/// An item's card with the box that chooses it.
+pub(crate) fn tick(v: &PageRequest, item: &Item, tick: Tick) -> Markup {
+    html! { .ticked {
+        input type="checkbox" name="item" value=(hex::encode(&item.item_id)) checked[tick == Tick::On]
+            aria-label=(parts::item_name(v, item));
+        (parts::item(v, item))
+    } }
 }
 
-/// Items by name and time of recording.
-pub(crate) fn of_items(items: &[Item]) -> Choices {
-    let words = |item: &Item| format!("{} · {}", parts::item_name(item), time::full(item.recorded_start_unix_ms));
-    items.iter().map(|item| (hex::encode(&item.item_id), words(item))).collect()
+/// Items by their names.
+pub(crate) fn of_items(v: &PageRequest, items: &[Item]) -> Choices {
+    items.iter().map(|item| (hex::encode(&item.item_id), parts::item_name(v, item))).collect()
 }
 
 /// The papers that a unit scanned last. An empty unit stands for any.
@@ -88,7 +81,7 @@ pub(crate) async fn papers(v: &PageRequest, unit: &str) -> Result<Choices, Stop>
     let mut papers: Vec<_> = v.ask(request).await?.hits.into_iter().filter_map(|hit| hit.item).collect();
     // Clips and transcripts come from a desk too.
     papers.retain(|item| item.derivation_method.is_empty());
-    Ok(of_items(&papers))
+    Ok(of_items(v, &papers))
 }
 
 /// People with one of these roles who work in this unit or for the whole agency. An empty unit stands for any.

@@ -65,11 +65,10 @@ pub(crate) async fn reply(v: &PageRequest, error: &ClientError) -> Reply {
     }
     // Where not even the form came about, the item may be one that the person cannot look up.
     if form.is_some() && refusal.reason != Reason::OutsideUnit {
-        for item in v.items_in(&refusal.message.english()).await {
-            message = message.replace(&hex::encode(&item.item_id), &parts::item_name(&item));
-        }
+        v.items_in(&refusal.message.english()).await;
     }
-    let remedy = v.render(&refusal.remedy);
+    let message = parts::with_names(v, &message);
+    let remedy = parts::with_names(v, &v.render(&refusal.remedy));
     let told = html! {
         section.box.refusal role="alert" {
             h2 { (heading(v, refusal.reason)) }

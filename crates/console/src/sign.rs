@@ -242,7 +242,7 @@ pub(crate) fn signed(v: &PageRequest) -> Result<(IdempotencyKey, Assertion), Sto
 fn sentence(v: &PageRequest, line: &Message, items: &[Item]) -> String {
     let named = line.clone().map(&|part| match &part {
         Message::Text(text) if let Some(item) = items.iter().find(|item| hex::encode(&item.item_id) == **text) => {
-            Message::quoted(parts::item_name(item))
+            Message::quoted(parts::item_name(v, item))
         }
         _ => part,
     });

@@ -9,7 +9,7 @@ use strongroom_proto::typed;
 use strongroom_types::{Message, msg};
 
 use crate::page_request::PageRequest;
-use crate::parts::matter::{self, two_lines};
+use crate::parts::matter;
 use crate::parts::{self, Table, Tone, cells};
 use crate::reply::{Answer, Stop};
 use crate::time;
@@ -38,10 +38,10 @@ async fn show(v: &PageRequest, effect: Option<PreviewEffectResponse>) -> Markup 
     let ids: Vec<_> = effect.items.iter().map(|one| one.item_id.clone()).collect();
     let items = v.items(&ids).await;
     // These sentences hold what people typed.
-    let lines = |sentences: Vec<Message>| html! { @for one in &sentences { div { (parts::typed(&v.render(one))) } } };
+    let lines = |sentences: Vec<Message>| html! { @for one in &sentences { div { (parts::typed(&parts::with_names(v, &v.render(one)))) } } };
     let row = |(one, item): (&ItemEffect, &Item)| {
         cells![
-            two_lines(parts::item(v, item), time::at(v, one.recorded_start_unix_ms)),
+            html! { (parts::item(v, item)) @if item.size_bytes == 0 { (time::at(v, one.recorded_start_unix_ms)) } },
             lines(typed::read_all(&one.changes, &one.changes_typed)),
             lines(typed::read_all(&one.remains, &one.remains_typed)),
         ]

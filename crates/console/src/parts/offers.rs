@@ -13,7 +13,7 @@ use strongroom_types::{ItemId, Reason, Refusal};
 use crate::may::{self, View};
 use crate::offer::{Button, Look, Offer};
 use crate::page_request::PageRequest;
-use crate::parts::{Tone, law, note, typed};
+use crate::parts::{Tone, law, note, typed, with_names};
 use crate::reply::Page;
 use crate::routing::RouteMethod;
 use crate::url;
@@ -298,9 +298,9 @@ fn is_post(v: &PageRequest, address: &str) -> bool {
     v.console.route_of(address).is_some_and(|route| route.kind == RouteMethod::Post)
 }
 
-/// The cause and the remedy. An item is called by the end of its id, as in the tables of items.
+/// The cause and the remedy. An item that is not on the page is called by the end of its id.
 fn told(v: &PageRequest, refusal: &Refusal) -> String {
-    let parts = [&refusal.message, &refusal.remedy].map(|message| v.render(message));
+    let parts = [&refusal.message, &refusal.remedy].map(|message| with_names(v, &v.render(message)));
     let text = parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(v.lang.pick("; ", "；"));
     let ids = text.split(|letter: char| !letter.is_ascii_hexdigit()).filter(|word| word.parse::<ItemId>().is_ok());
     ids.fold(text.clone(), |text, id| text.replace(id, &format!("…{}", &id[id.len() - 6..])))

@@ -76,13 +76,15 @@ impl Table {
             filled.next().is_some_and(is_detail) && filled.all(is_detail)
         };
         let details: Vec<_> = (0..self.heads.len()).filter(has_only_details).collect();
+        // A picture has no baseline to share with the other cells.
+        let has_cards = self.rows.iter().flatten().any(|cell| cell.0.contains(r#"<div class="film">"#));
         let class = |column| {
             if details.contains(&column) { Some("detail") } else { self.numbers.contains(&column).then_some("number") }
         };
         html! {
             @if self.rows.is_empty() { p.empty { (self.unfinished.unwrap_or(empty)) } } @else {
                 // On a narrow screen it scrolls sideways, also by keyboard.
-                .scroll tabindex="0" { table {
+                .scroll tabindex="0" { table.carded[has_cards] {
                     thead { tr { @for (column, head) in self.heads.iter().enumerate() {
                         @if head.is_empty() { td class=[class(column)] {} } @else { th scope="col" class=[class(column)] { (head) } }
                     } } }

@@ -16,7 +16,7 @@ use strongroom_proto::catalog::Item;
 use strongroom_proto::request;
 use strongroom_types::Role;
 
-use super::films::{self, Film, Films};
+use super::films::{Film, Films};
 use super::player::{self, Scope};
 use crate::form::{self, Field, Form};
 use crate::handler::routes;
@@ -106,7 +106,7 @@ async fn show(v: &PageRequest) -> Answer {
     let films = items.iter().map(|item| film(v, &report, item)).collect();
     let films = Films::of(v, films).await?;
     let actions = actions(v, &one, &items).await?;
-    films::page(title(v, &one))
+    Page::new(title(v, &one))
         .crumb("/activities", v.t("ui-activities"))
         .beside(matter::state(v, "preserved", preserved(&report)))
         .action(html! { @if films.may_view_any() { (player::watch(v, &Scope::Visit(one.activity_id.clone()), &[], v.t("player-watch-all"))) } })
@@ -127,7 +127,6 @@ async fn show(v: &PageRequest) -> Answer {
                     .buttons { (super::forms::button(v, "activities", &one.activity_id)) (parts::print_button(v)) }
                 }
             }
-            (films.form(v))
         })
 }
 

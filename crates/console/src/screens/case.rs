@@ -17,7 +17,7 @@ use strongroom_proto::case::{
 };
 use strongroom_proto::catalog::Item;
 
-use super::films::{self, Film, Films};
+use super::films::{Film, Films};
 use super::player::{self, Scope};
 use crate::form::{self, Choices, Field};
 use crate::handler::routes;
@@ -100,7 +100,7 @@ async fn show(v: &PageRequest) -> Answer {
     let listed = v.ask(asked).await?;
     let bindings = &listed.bindings;
     let ids: Vec<_> = bindings.iter().filter(|one| one.gone.is_empty()).map(|one| one.item_id.clone()).collect();
-    let items = v.items(&ids).await;
+    let items = v.entries_or_ids(&ids).await;
     let (reports, unread) = activities(v, &items).await;
     let films = bindings.iter().filter(|one| one.gone.is_empty()).zip(&items).map(|(one, item)| {
         let is_corrected = !one.correction_id.is_empty() || !one.proposed_correction_id.is_empty();
@@ -109,7 +109,7 @@ async fn show(v: &PageRequest) -> Answer {
     let films = films.collect();
     let films = Films::of(v, films).await?.played_as(Scope::Case(case.case_id.clone()));
     let actions = actions(v, &case, &items).await?;
-    films::page(&case.case_id)
+    Page::new(&case.case_id)
         .crumb("/cases", v.t("ui-cases"))
         .beside(matter::state(v, "case.state", case.state_word()))
         .action(html! { @if films.may_view_any() { (player::watch(v, &Scope::Case(case.case_id.clone()), &[], v.t("player-watch-all"))) } })
@@ -135,7 +135,6 @@ async fn show(v: &PageRequest) -> Answer {
                 @if !unread.is_empty() { p.dim { (t!(v, "case-items-unread", unread = v.join(unread))) } }
             }))
             @if !moves.is_empty() { (parts::section(v.t("case-transfers"), transfers(v, &moves))) }
-            (films.form(v))
         })
 }
 
@@ -214,14 +213,9 @@ fn facts(v: &PageRequest, case: &Case) -> Facts {
 fn bound(v: &PageRequest, bindings: &[Binding], items: &[Item]) -> Markup {
     let mut bound: Vec<_> = bindings.iter().filter(|one| one.gone.is_empty()).zip(items).collect();
     bound.sort_by_key(|(_, item)| item.recorded_start_unix_ms);
-    let rows = bound.into_iter().map(|(one, item)| {
-        cells![
-            parts::item(v, item),
-            time::at(v, item.recorded_start_unix_ms),
-            taken(v, &one.by, 0, one.record_seq),
-            correction(v, one)
-        ]
-    });
+    let rows = bound
+        .into_iter()
+        .map(|(one, item)| cells![parts::item_link(v, item), taken(v, &one.by, 0, one.record_seq), correction(v, one)]);
     table(v, "case-item-heads").rows(rows).show("")
 }
 

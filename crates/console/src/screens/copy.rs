@@ -45,9 +45,10 @@ async fn begin(v: &PageRequest) -> Answer {
     if let Some(copy) = open.iter().find(|one| one.purpose == Purpose::Copy && one.request == *id) {
         return Ok(Reply::redirect(&format!("/copying/{}", copy.session)));
     }
+    let items = v.items(&request.item_ids).await;
     Form::new(t!(v, "copy-hand-out-id", id), request_address(id))
         .about(parts::request_warnings(v, &request))
-        .about(parts::items(v, &v.items(&request.item_ids).await))
+        .about(parts::items(v, &items))
         .about(t!(v, "copy-uses-so-far", uses = request.uses, uses_max = request.uses_max))
         .fields(register(v, &request))
         .button(v.t("copy-record-it-and-download"))
@@ -80,11 +81,12 @@ async fn begin(v: &PageRequest) -> Answer {
 async fn files(v: &PageRequest) -> Answer {
     let copy = streaming::viewing(v, Purpose::Copy)?;
     let (id, here) = (&copy.request, format!("/copying/{}", copy.session));
+    v.items(&Vec::from_iter(copy.items.iter().map(|item| item.item_id.clone()))).await;
     let rows = copy.items.iter().zip(name::plan(&copy.items)).enumerate().map(|(index, (item, name))| {
         let named = html! {
-            (parts::typed(&name)) " "
+            (parts::item_with_id(v, &item.item_id))
             @if copy.sent().contains(&index) { (parts::tag(Tone::Green, v.t("ui-sent"))) }
-            .mono.dim.detail { (hex::encode(&item.sha256)) }
+            .mono.dim.detail { (parts::typed(&name)) " " (hex::encode(&item.sha256)) }
         };
         let buttons = html! { .nowrap {
             a.btn.go href={ (here) "/original/" (index) } { (v.t("ui-download")) } " "
@@ -98,7 +100,7 @@ async fn files(v: &PageRequest) -> Answer {
         } };
         cells![named, parts::size(item.size_bytes), buttons]
     });
-    let table = Table::new(&[v.t("ui-file-and-sha-256"), v.t("ui-size"), ""]).numbers(&[1, 2]).rows(rows);
+    let table = Table::new(&[v.t("ui-item"), v.t("ui-size"), ""]).numbers(&[1, 2]).rows(rows);
     let facts = Facts::new()
         .fact(v.t("ui-reason"), parts::typed(&copy.reason))
         .fact(v.t("ui-began"), html! { (time::at(v, copy.began.0)) " " (parts::record(v, copy.record_seq)) });

@@ -179,7 +179,7 @@ async fn read(v: &PageRequest) -> Result<(Correction, Markup), Stop> {
             v.t("ui-item"),
             html! { @for item in &items {
                 // The page of an item that the cluster did not show would be refused.
-                @if item.size_bytes > 0 { (parts::item(v, item)) } @else { (parts::item_name(item)) }
+                @if item.size_bytes > 0 { (parts::item(v, item)) } @else { (parts::item_name(v, item)) " " (parts::detail(hex::encode(&item.item_id))) }
             } },
         )
         .fact(v.t("ui-reason"), &one.reason);
@@ -188,8 +188,8 @@ async fn read(v: &PageRequest) -> Result<(Correction, Markup), Stop> {
 
 fn effect(v: &PageRequest, one: &Correction) -> Markup {
     html! { @match kind(one) {
-        Some(mistake::Kind::Extension(mark)) => { (v.t("correction-takes-back-extension-of")) (parts::record(v, mark.record_seq)) }
-        Some(mistake::Kind::Trigger(mark)) => { (v.t("correction-takes-back-trigger-of")) (parts::record(v, mark.record_seq)) }
+        Some(mistake::Kind::Extension(mark)) => { (v.t("correction-takes-back-extension-of")) (record(v, mark.record_seq)) }
+        Some(mistake::Kind::Trigger(mark)) => { (v.t("correction-takes-back-trigger-of")) (record(v, mark.record_seq)) }
         Some(mistake::Kind::Binding(binding)) => { (v.t("correction-takes-item-out-case")) (named(v, "case", &binding.case_id)) }
         Some(mistake::Kind::Archive(right)) => {
             (named(v, "case", &right.case_id))
@@ -197,10 +197,15 @@ fn effect(v: &PageRequest, one: &Correction) -> Markup {
         }
         Some(mistake::Kind::Outages(right)) => { @for outage in &right.outages { div {
             (t!(v, "correction-outage-clock-counts-s", seconds = outage.right_ms / 1000))
-            (parts::record(v, outage.record_seq()))
+            (record(v, outage.record_seq()))
         } } }
         None => {}
     } }
+}
+
+/// No detail here: the number is all that says what is corrected.
+fn record(v: &PageRequest, seq: u64) -> Markup {
+    parts::link(v, &format!("/ledger/{seq}"), &t!(v, "ui-record-number", record = parts::count(seq)))
 }
 
 fn kind(one: &Correction) -> Option<&mistake::Kind> {

@@ -55,6 +55,7 @@ async fn due(v: &PageRequest) -> Answer {
     let asked = ListDueRequest { unit_id: v.text("unit"), within_days, ended_first: true, ..Default::default() };
     let (mut due, next) = v.page(asked).await?;
     due.sort_by_key(|one| one.decide_by_unix_ms);
+    v.describe(&Vec::from_iter(due.iter().filter_map(|one| one.item.clone()))).await;
     let proposes = v.may(Act::DisposalPropose) && due.iter().any(|one| one.ended);
     let rows = due.into_iter().map(|one| {
         let item = one.item.unwrap_or_default();
@@ -69,12 +70,11 @@ async fn due(v: &PageRequest) -> Answer {
         };
         cells![
             if proposes && one.ended {
-                pick::tick(&item, if v.has("all") { Tick::On } else { Tick::Off })
+                pick::tick(v, &item, if v.has("all") { Tick::On } else { Tick::Off })
             } else {
                 parts::item(v, &item)
             },
             v.unit(&item.unit_id),
-            time::at(v, item.recorded_start_unix_ms),
             time::kept_until(v, &item),
             html! { a.nowrap href=(address) { (parts::article(v, &one.rule)) } },
             standing,
@@ -267,11 +267,9 @@ async fn propose(v: &PageRequest) -> Answer {
     let mut form = Form::new(title, "/due").about(parts::items(v, &items));
     if !v.is_sent() {
         let planned = v.ask(PlanDisposalRequest { item_ids: v.item_ids()?, ..Default::default() }).await?;
-        for (item, one) in items.iter().zip(planned.items) {
+        for one in planned.items {
             if let Some(verdict) = one.verdict.filter(|verdict| !verdict.reason.is_empty()) {
-                let why = v
-                    .tell(&verdict.message, verdict.message_typed.as_ref())
-                    .replace(&hex::encode(&item.item_id), &parts::item_name(item));
+                let why = parts::with_names(v, &v.tell(&verdict.message, verdict.message_typed.as_ref()));
                 form = form.about(parts::note(
                     Tone::Amber,
                     two_lines(
@@ -320,7 +318,7 @@ async fn protected(v: &PageRequest, shown: ShowDisposalResponse) -> Result<Marku
     Ok(html! { @if !found.is_empty() { (parts::note(Tone::Amber, html! { div {
         (v.render(&msg!("disposal-has-protected-items", batch = v.get("id"))))
         @for (one, item) in found.iter().zip(&items) {
-            div { (parts::item(v, item)) (parts::protections(v, &one.restrictions, &one.classes)) }
+            div { (parts::item_link(v, item)) (parts::protections(v, &one.restrictions, &one.classes)) }
         }
     } })) } })
 }
@@ -397,10 +395,12 @@ async fn staying_by_name(v: &PageRequest, all: Option<&Staying>) -> Markup {
 pub(super) fn staying(v: &PageRequest, all: Option<&Staying>, named: &[Item]) -> Markup {
     let Some((all, summary)) = all.zip(all.and_then(strongroom_i18n::staying::summary)) else { return html! {} };
     let rows = all.items.iter().map(|one| {
-        let id = hex::encode(&one.item_id);
-        let name = named.iter().find(|item| item.item_id == one.item_id).map_or_else(|| id.clone(), parts::item_name);
-        let why = v.tell(&one.why, one.why_typed.as_ref()).replace(&id, &name);
-        cells![two_lines(parts::link(v, &parts::item_address(&one.item_id), &name), why), v.value("shares", &one.tie)]
+        let name = match named.iter().find(|item| item.item_id == one.item_id) {
+            Some(item) => parts::item(v, item),
+            None => parts::link(v, &parts::item_address(&one.item_id), &hex::encode(&one.item_id)),
+        };
+        let why = parts::with_names(v, &v.tell(&one.why, one.why_typed.as_ref()));
+        cells![two_lines(name, why), v.value("shares", &one.tie)]
     });
     let table = Table::new(&[v.t("disposal-stays"), v.t("disposal-of-the-same")]).rows(rows);
     html! { (parts::note(Tone::Amber, v.render(&summary))) @if !all.items.is_empty() { (table.show("")) } }
@@ -433,17 +433,17 @@ async fn going(v: &PageRequest, shown: &ShowDisposalResponse) -> Markup {
         let name = match (item, one.recorded_start_unix_ms) {
             (Some(item), _) => parts::item(v, item),
             (None, Some(start)) => html! { (v.device(&one.device_id)) " " (time::full(start)) " " (parts::detail(id)) },
-            (None, None) => id,
+            (None, None) => parts::item_with_id(v, &one.item_id),
         };
         let why = one
             .dropped
             .as_ref()
             .or(one.kept.as_ref())
-            .map(|verdict| v.tell(&verdict.message, verdict.message_typed.as_ref()))
+            .map(|verdict| parts::with_names(v, &v.tell(&verdict.message, verdict.message_typed.as_ref())))
             .unwrap_or_default();
         cells![
             two_lines(
-                html! { (name) (parts::protections(v, &one.restrictions, &one.classes)) },
+                html! { (name) @if item.is_none() { (parts::protections(v, &one.restrictions, &one.classes)) } },
                 html! { (v.unit(&one.unit_id)) " " @if common != Some(&one.basis) { (one.basis) " " } (why) }
             ),
             html! { @if let Some(item) = item { span.nowrap { (time::kept_until(v, item)) } } },

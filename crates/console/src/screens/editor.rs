@@ -55,6 +55,7 @@ async fn edit(v: &PageRequest) -> Answer {
         let (_turn, folder) = bench(v)?;
         Box::pin(fetch(v, &copy, (&item, &mut probed), &folder)).await?;
     }
+    v.describe(std::slice::from_ref(&item)).await;
     let mut transcripts = v.items(&item.derived_item_ids).await;
     transcripts.retain(|one| one.derivation_method == Method::Transcript.name() && one.withdrawn_record_seq == 0);
     let opened = match transcripts.iter().find(|one| hex::encode(&one.item_id) == v.get("words")) {

@@ -10,8 +10,9 @@ use strongroom_types::Role;
 use super::player::{self, Scope};
 use super::previews;
 use crate::page_request::PageRequest;
-use crate::parts::{self, Tone, matter};
-use crate::reply::{Page, Stop};
+use crate::parts::described::{self, is_nameless};
+use crate::parts::{self, Tone, card, matter};
+use crate::reply::Stop;
 use crate::time::{self, DAY_MS};
 use crate::words::t;
 use crate::{may, url};
@@ -45,19 +46,7 @@ impl Film {
 
     /// An item with what these reports say of its visit.
     pub(super) fn of(item: Item, reports: &[ActivityReport]) -> Self {
-        let mut about = Hit { started_unix_ms: item.recorded_start_unix_ms, ..Hit::default() };
-        for report in reports {
-            if let Some(one) = report.items.iter().find(|one| one.item_id == item.item_id) {
-                about.started_unix_ms = one.corrected_start_unix_ms;
-            }
-            if let Some(one) =
-                report.activity.as_ref().filter(|one| item.activity_ids.first() == Some(&one.activity_id))
-            {
-                (about.party, about.place, about.matter) = (one.party.clone(), one.place.clone(), one.matter.clone());
-                about.officers = one.officers.iter().map(|officer| officer.name.clone()).collect();
-            }
-        }
-        Self::found(Hit { item: Some(item), ..about })
+        Self::found(described::about(item, reports))
     }
 
     pub(super) fn with(self, more: Markup) -> Self {
@@ -87,6 +76,7 @@ impl Films {
         }
         let mut visits: Vec<Vec<Film>> = Vec::new();
         for film in films {
+            v.note_found(Hit { item: Some(film.item.clone()), ..film.about.clone() });
             let group = film.group();
             match visits.iter().rposition(|visit| visit[0].group() == group) {
                 Some(index) => visits[index].push(film),
@@ -129,11 +119,6 @@ impl Films {
         html! { @if films.is_empty() { p.empty { (empty) } } @else { (self.cards(v, films.into_iter())) } }
     }
 
-    /// What the list's buttons send. It belongs outside any other form.
-    pub(super) fn form(&self, v: &PageRequest) -> Markup {
-        html! { @if self.may_view_any() { (previews::form(v)) } }
-    }
-
     fn heading(&self, v: &PageRequest, visit: &[Film]) -> Markup {
         let (first, (activity, device, _)) = (&visit[0].about, visit[0].group());
         let names: Vec<_> =
@@ -144,7 +129,8 @@ impl Films {
             (activity, _) if names.is_empty() => activity.to_owned(),
             _ => names.join(" · "),
         };
-        let (address, marked) = (matter::address_of("activity", activity), |text: &str| marked(text, &first.matches));
+        let (address, marked) =
+            (matter::address_of("activity", activity), |text: &str| card::marked(text, &first.matches));
         // A station may name an activity that nobody has opened yet. An opened one has officers and a place.
         let is_opened = !activity.is_empty() && !first.place.is_empty();
         html! { .heading {
@@ -164,50 +150,25 @@ impl Films {
     }
 
     fn cards<'a>(&self, v: &PageRequest, films: impl Iterator<Item = &'a Film>) -> Markup {
-        let mut films = films.peekable();
-        let day = films.peek().map(|film| time::date(film.about.started_unix_ms)).unwrap_or_default();
-        html! { ul.films { @for film in films { (self.card(v, film, &day)) } } }
+        html! { ul.films { @for film in films { (self.card(v, film)) } } }
     }
 
-    fn card(&self, v: &PageRequest, film: &Film, day: &str) -> Markup {
+    fn card(&self, v: &PageRequest, film: &Film) -> Markup {
         let Film { item, about, more, is_free } = film;
-        let (name, start) = (
-            if is_nameless(item) { v.t("films-names-hidden").to_owned() } else { parts::item_name(item) },
-            about.started_unix_ms,
-        );
-        let marked = |text: &str| marked(text, &about.matches);
-        let has_holder = !item.recorded_by.is_empty() && !is_nameless(item);
-        html! { li data-row {
-            @if self.has_ticks { input.no-print type="checkbox" name="item" value=(hex::encode(&item.item_id)) aria-label=(name) checked[v.has("all")]; }
-            @if *is_free { (previews::button(v, item, self.playlist.as_ref())) }
-            div {
-                @if item.size_bytes > 0 { .said {
-                    b { @if time::date(start) == day { (time::written(start, "%H:%M")) } @else { (time::at(v, start)) } }
-                    @if has_holder { (marked(&item.recorded_by)) } @else { (marked(&v.device(&item.device_id))) }
-                    span.dim { (length(v, item)) }
-                } }
-                a.name href=(parts::item_address(&item.item_id)) { (marked(&name)) }
-                .said.small {
-                    @if item.activity_ids.is_empty() {
-                        @for text in [&about.party, &about.place, &about.matter].into_iter().chain(&about.officers) {
-                            @if !name.contains(text) && *text != item.recorded_by { span.dim { (marked(text)) } }
-                        }
-                    }
-                    @for case in &about.case_ids { (matter::named(v, "case", case)) }
-                    (marks(v, item)) (more)
-                    @if item.size_bytes > 0 { (parts::detail(html! {
-                        @if has_holder { (marked(&v.device(&item.device_id))) " · " }
-                        (v.t("ui-kept-until")) " " (time::kept_until(v, item))
-                    })) }
-                }
+        let more = html! {
+            @if item.activity_ids.is_empty() && !about.place.is_empty() { span.dim { (card::marked(&about.place, &about.matches)) } }
+            @for case in &about.case_ids { (matter::named(v, "case", case)) }
+            (marks(v, item)) (more)
+        };
+        html! { li.film data-row {
+            @if self.has_ticks {
+                input.no-print type="checkbox" name="item" value=(hex::encode(&item.item_id))
+                    aria-label=(parts::item_name(v, item)) checked[v.has("all")];
             }
+            @if *is_free { (previews::button(v, item, self.playlist.as_ref())) } @else { (card::no_picture(item)) }
+            (card::words(v, item, &more))
         } }
     }
-}
-
-/// A page that may have such a list.
-pub(super) fn page(title: impl Into<String>) -> Page {
-    Page::new(title).asset("films.css").asset("previews.js")
 }
 
 /// An officer's latest recordings, for the first page.
@@ -221,48 +182,18 @@ pub(super) async fn recent(v: &PageRequest) -> Result<Markup, Stop> {
     let films = Films::of(v, found.hits.into_iter().map(Film::found).collect()).await?.latest_first();
     Ok(html! { @if !films.visits.is_empty() { section.box {
         h2 { (v.t("films-my-recent")) " " small { a href=(url::address("/items", &[("mine", "yes")])) { (v.t("films-all-mine")) } } }
-        (films.show(v, "")) (films.form(v))
+        (films.show(v, ""))
     } } })
-}
-
-/// Whether the cluster has hidden the item's words from this person.
-pub(super) fn is_nameless(item: &Item) -> bool {
-    item.file_name.is_empty() && (!item.restriction.is_empty() || item.class == "state-secret")
-}
-
-/// In words, because 12:30 beside a time of day would look like another.
-pub(super) fn length(v: &PageRequest, item: &Item) -> String {
-    match item.recorded_end_unix_ms.saturating_sub(item.recorded_start_unix_ms) {
-        ms @ 1.. => time::span(v, ms),
-        _ => String::new(),
-    }
 }
 
 fn marks(v: &PageRequest, item: &Item) -> Markup {
     let missing = v.join(item.labels_missing.iter().map(|label| v.word(Of::Label, label)));
     html! {
-        @if let Some(loss) = &item.loss { (parts::loss_tag(v, loss)) }
-        @if item.withdrawn_record_seq > 0 { (parts::tag(Tone::Amber, v.t("ui-item-withdrawn"))) }
         @if item.quarantined { (parts::tag(Tone::Amber, v.t("search-quarantine-tag"))) }
         @if !item.hold_ids.is_empty() { (parts::tag(Tone::Blue, v.t("ui-on-hold"))) }
-        @if !item.restriction.is_empty() { (parts::tag(Tone::Plain, v.t("search-restricted"))) }
-        @if !["", "open"].contains(&item.class.as_str()) { (parts::tag(Tone::Plain, v.value("class", &item.class))) }
         @if !["", "video"].contains(&item.media_type.as_str()) { (parts::tag(Tone::Plain, v.value("media type", &item.media_type))) }
         @if !missing.is_empty() && item.media_type != "document" { (parts::tag(Tone::Amber, t!(v, "search-lacks-missing", missing))) }
         (matter::findings(v, &item.findings))
         @if item.viewed_unix_ms > 0 { (parts::tag(Tone::Green, v.t("player-opened"))) }
     }
-}
-
-/// A text with what the search found in it.
-fn marked(text: &str, matches: &[String]) -> Markup {
-    let first_in = |text: &str| {
-        matches.iter().filter(|one| !one.is_empty()).filter_map(|one| Some((text.find(one)?, one.len()))).min()
-    };
-    let (mut pieces, mut rest) = (Vec::new(), text);
-    while let Some((at, length)) = first_in(rest) {
-        pieces.push(rest[..at + length].split_at(at));
-        rest = &rest[at + length..];
-    }
-    html! { bdi { @for (before, found) in pieces { (before) mark { (found) } } (rest) } }
 }

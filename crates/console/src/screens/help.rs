@@ -4,6 +4,7 @@ use maud::html;
 use strongroom_client::ClientError;
 use strongroom_profile::inbox::Kind;
 use strongroom_proto::inbox::{AskHelpRequest, CloseHelpRequest, InboxEntry, ListInboxRequest};
+use strongroom_types::Reason;
 
 use crate::form::{Field, Form};
 use crate::handler::routes;
@@ -24,6 +25,10 @@ routes! {
 async fn why(v: &PageRequest) -> Answer {
     let address = url::local(v.get("of"));
     if let View::Refused(refusal) = may::verdict(v, address).await? {
+        if refusal.reason != Reason::OutsideUnit {
+            // The refusal can then call its items by their names.
+            v.items_in(&refusal.message.english()).await;
+        }
         return Ok(match refused::reply(v, &ClientError::Refused(*refusal)).await {
             Reply::Page(page) => Page::new(v.t("may-not-possible")).reply(page.body),
             raw @ Reply::Raw(_) => raw,

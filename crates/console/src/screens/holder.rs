@@ -59,7 +59,7 @@ async fn copies(v: &PageRequest) -> Answer {
         let with = |path| url::address(path, &[("holder", v.get("holder")), ("copy", &digest)]);
         let standing = matter::said(v, "copy.standing", &one.standing);
         cells![
-            two_lines(named(v, "device", &one.device_id), html! { code { (digest) } }),
+            two_lines(named(v, "device", &one.device_id), parts::detail(html! { code { (digest) } })),
             two_lines(parts::size(one.size_bytes), time::at(v, one.recorded_start_unix_ms)),
             html! { @if one.item_id.is_empty() { (standing) } @else { (parts::link(v, &parts::item_address(&one.item_id), &standing)) } },
             html! {

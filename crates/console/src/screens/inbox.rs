@@ -9,7 +9,7 @@ use strongroom_proto::inbox::{InboxEntry, ListInboxRequest};
 use crate::handler::routes;
 use crate::page_request::PageRequest;
 use crate::parts::{self, Tone};
-use crate::reply::Answer;
+use crate::reply::{Answer, Page};
 use crate::time::{self, DAY_MS};
 use crate::url::segment;
 use crate::words::t;
@@ -32,7 +32,7 @@ async fn inbox(v: &PageRequest) -> Answer {
         @if to_sign > 0 { (t!(v, "inbox-to-sign-to-sign", to_sign)) }
     } };
     let recent = super::films::recent(v).await?;
-    super::films::page(v.t("ui-inbox")).beside(beside).asset("lists.css").show(html! {
+    Page::new(v.t("ui-inbox")).beside(beside).asset("lists.css").show(html! {
         .split.inbox {
             .stack {
                 .box {
@@ -111,7 +111,7 @@ async fn drafts(v: &PageRequest) -> Vec<Markup> {
     for (copy, index, drafting) in v.console.viewings.drafting_of(&v.me.name) {
         // The item's name may have been restricted since the job began.
         let item = v.items(std::slice::from_ref(&drafting.order.granted.item_id)).await.pop();
-        let name = item.as_ref().map(parts::item_name).unwrap_or_default();
+        let name = item.as_ref().map(|item| parts::item_name(v, item)).unwrap_or_default();
         let state = match (drafting.outcome(), drafting.percent()) {
             (Some(Ok(_)), _) => v.t("inbox-draft-ready").to_owned(),
             (Some(Err(_)), _) => v.t("inbox-draft-failed").to_owned(),

@@ -119,10 +119,7 @@ async fn show(v: &PageRequest) -> Answer {
 
 fn row(v: &PageRequest, sheet: &ShowSheetResponse, line: &SheetLine, item: &Item, way: &View) -> Vec<Markup> {
     let id = hex::encode(&line.item_id);
-    let name = two_lines(
-        parts::item(v, item),
-        html! { (v.unit(&item.unit_id)) " " (time::at(v, item.recorded_start_unix_ms)) },
-    );
+    let name = two_lines(parts::item(v, item), v.unit(&item.unit_id));
     let enter = format!("{}/result?item={id}", back(v));
     let play = player::watch(v, &Scope::Inspection(v.text("id")), &line.item_id, v.t("ui-play"));
     let Some((last, earlier)) = line.entries.split_last() else {

@@ -13,12 +13,11 @@ use strongroom_proto::ingest::FetchReceiptRequest;
 use strongroom_types::Message;
 
 use super::player::{self, Scope};
-use super::{films, previews};
 use crate::handler::routes;
 use crate::may::{self, View};
 use crate::page_request::PageRequest;
-use crate::parts::{self, Actions, Facts, Table, Tone, cells};
-use crate::reply::{Answer, Reply, Stop};
+use crate::parts::{self, Actions, Facts, Table, Tone, card, cells, described};
+use crate::reply::{Answer, Page, Reply, Stop};
 use crate::time;
 use crate::url::{address, segment};
 use crate::words::t;
@@ -65,7 +64,7 @@ async fn show(v: &PageRequest) -> Answer {
         .iter()
         .chain(known)
         .fold(Facts::new(), |facts, (name, value)| facts.fact(&v.word(Of::Label, name), value));
-    films::page(parts::item_name(&item))
+    Page::new(card::title(v, &item))
         .crumb("/items", v.t("ui-items"))
         .crumb(address("/items", &[("unit", &item.unit_id)]), v.unit(&item.unit_id))
         .beside(tags(v, &item))
@@ -93,14 +92,14 @@ async fn lead(v: &PageRequest, item: &Item) -> Result<Markup, Stop> {
     let view = if v.may(Act::ViewBegin) { may::views(v, ids, "").await?.pop() } else { None };
     let facts = Facts::new()
         .fact(v.t("ui-recorded"), time::full(item.recorded_start_unix_ms))
-        .fact(v.t("ui-length"), films::length(v, item))
-        .fact(v.t("item-recorded-by"), if films::is_nameless(item) { "" } else { &item.recorded_by });
+        .fact(v.t("ui-length"), card::length(v, item))
+        .fact(v.t("item-recorded-by"), if described::is_nameless(item) { "" } else { &item.recorded_by });
     let facts = activity(v, item, facts).await.fact(v.t("ui-unit"), v.unit(&item.unit_id));
     let closed = |why: Markup| html! { .shot.closed.no-print { b { (v.t("item-no-picture-shown")) } (why) } };
     let (picture, button) = match &view {
         Some(View::Free) => (
-            html! { .shot.no-print { (previews::picture(v, item)) } },
-            html! { (player::watch(v, &Scope::Item(item.item_id.clone()), &[], v.t("ui-view"))) (previews::form(v)) },
+            html! { .shot.no-print { (card::picture(v, item)) } },
+            player::watch(v, &Scope::Item(item.item_id.clone()), &[], v.t("ui-view")),
         ),
         Some(View::Under(request)) => (
             closed(html! { (t!(v, "item-viewed-under-request", request)) }),
@@ -125,7 +124,9 @@ async fn receipt(v: &PageRequest) -> Answer {
 }
 
 async fn entry(v: &PageRequest) -> Result<Item, Stop> {
-    Ok(required("item", v.ask(ShowItemRequest { item_id: v.item_id("item")? }).await?.item)?)
+    let item = required("item", v.ask(ShowItemRequest { item_id: v.item_id("item")? }).await?.item)?;
+    v.describe(std::slice::from_ref(&item)).await;
+    Ok(item)
 }
 
 /// Adds the activity, its officers and its other recordings. Nothing where the item's words may be hidden from the reader.
@@ -276,7 +277,7 @@ fn facts(v: &PageRequest, item: &Item) -> Facts {
     let others = html! { @for one in &item.other_statements { div {
         (if one.replaced { v.t("item-before-correction") } else { v.t("item-another-upload") })
         (time::full(one.recorded_start_unix_ms)) " – " (time::full(one.recorded_end_unix_ms)) " "
-        (parts::typed(&one.file_name)) " " (parts::record(v, one.record_seq))
+        (parts::detail(parts::typed(&one.file_name))) " " (parts::record(v, one.record_seq))
     } } };
     Facts::new()
         .fact(
@@ -292,12 +293,11 @@ fn facts(v: &PageRequest, item: &Item) -> Facts {
         .fact(v.t("item-also-stated"), others)
         .fact(v.t("item-format"), format.join(" ").trim())
         .fact(v.t("item-position"), &media.position)
-        .fact(v.t("item-path-on-card"), &media.path)
         .fact(
             v.t("ui-size"),
             html! { (parts::size(item.size_bytes)) " " (v.value("media type", &item.media_type)) },
         )
-        .fact(v.t("item-file-name"), &item.file_name)
+        .fact(v.t("ui-name"), &item.display_name)
         .fact(v.t("item-made-with"), if is_by_command(item) { "ffmpeg" } else { &item.derivation_tool })
         .fact(
             v.t("ui-device"),
@@ -325,6 +325,8 @@ fn is_by_command(item: &Item) -> bool {
 /// An original's digests are always on paper, since its page is printed for the file.
 fn codes(v: &PageRequest, item: &Item) -> Markup {
     let codes = Facts::new()
+        .fact(v.t("item-file-name"), &item.file_name)
+        .fact(v.t("item-path-on-card"), item.media.as_ref().map_or("", |media| media.path.as_str()))
         .fact(v.t("item-command"), if is_by_command(item) { item.derivation_tool.as_str() } else { "" })
         .fact(v.t("item-id"), html! { span.mono { (hex::encode(&item.item_id)) } })
         .fact("SHA-256", html! { span.mono { (hex::encode(&item.sha256)) } })

@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use strongroom_profile::act::Act;
+use strongroom_proto::catalog::Item;
 use strongroom_proto::loss::{
     ListLossesRequest, Loss, OfficeSignature, ResumeDisposalRequest, ShowFreezeRequest, WriteOffLossesRequest,
 };
@@ -13,8 +14,8 @@ use crate::parts::matter::{self, named, table, taken, two_lines};
 use crate::parts::{self, Facts, Tone, cells};
 use crate::reply::{Answer, Page};
 use crate::sign::Signing;
-use crate::time;
 use crate::words::t;
+use crate::{pick, time};
 
 routes! {
     Page "/losses" [LossList] list;
@@ -27,6 +28,7 @@ const SIGNED_MAX: usize = 100;
 
 async fn list(v: &PageRequest) -> Answer {
     let (losses, next) = v.page(ListLossesRequest { written_off_too: true, ..Default::default() }).await?;
+    lost_items(v, &losses).await;
     let freeze = v.ask(ShowFreezeRequest {}).await?;
     let mut page = Page::new(v.t("ui-losses"));
     if losses.iter().any(|loss| is_my_turn(v, loss)) {
@@ -63,7 +65,7 @@ async fn write_off(v: &PageRequest) -> Answer {
     let Some(first) = losses.first() else { return v.done("/losses") };
     let title = v.t("loss-write-off-lost-items");
     let about = |losses: &[Loss]| html! { p { (explanation(v)) } (rows(v, losses).show("")) };
-    let choices = losses.iter().map(|loss| (hex::encode(&loss.item_id), name(loss))).collect();
+    let choices = pick::of_items(v, &lost_items(v, &losses).await);
     // A held item is written off only where somebody ticks it, and the cluster refuses one that an archive has.
     let free = losses
         .iter()
@@ -106,7 +108,7 @@ async fn resume(v: &PageRequest) -> Answer {
 fn rows(v: &PageRequest, losses: &[Loss]) -> parts::Table {
     let row = |loss: &Loss| {
         cells![
-            two_lines(parts::link(v, &parts::item_address(&loss.item_id), &name(loss)), v.unit(&loss.unit_id)),
+            two_lines(parts::item_with_id(v, &loss.item_id), v.unit(&loss.unit_id)),
             two_lines(
                 parts::loss_tag(v, loss),
                 format!("{} / {}", parts::size(loss.lost_bytes), parts::size(loss.size_bytes))
@@ -122,8 +124,9 @@ fn rows(v: &PageRequest, losses: &[Loss]) -> parts::Table {
     table(v, "loss-heads").rows(losses.iter().map(row))
 }
 
-fn name(loss: &Loss) -> String {
-    if loss.file_name.is_empty() { hex::encode(&loss.item_id) } else { loss.file_name.clone() }
+/// Their entries, which the cards of [`rows`] need.
+async fn lost_items(v: &PageRequest, losses: &[Loss]) -> Vec<Item> {
+    v.items(&Vec::from_iter(losses.iter().map(|loss| loss.item_id.clone()))).await
 }
 
 fn signatures(v: &PageRequest, signed: &[OfficeSignature]) -> Markup {

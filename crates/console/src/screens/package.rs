@@ -62,9 +62,10 @@ async fn begin(v: &PageRequest) -> Answer {
         ("bd", v.t("package-blu-ray")),
     ];
     let carriers = carriers.map(|(code, words)| (code.to_owned(), words.to_owned())).into();
+    let items = v.items(&request.item_ids).await;
     Form::new(t!(v, "package-make-package-of", id), back(v))
         .about(parts::request_warnings(v, &request))
-        .about(parts::items(v, &v.items(&request.item_ids).await))
+        .about(parts::items(v, &items))
         .about(v.t("package-help"))
         .field(Field::choice("carrier", v.t("package-carrier"), carriers).preset("zip"))
         .fields(dossier.leaves_agency().then(|| {

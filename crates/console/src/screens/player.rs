@@ -107,6 +107,7 @@ async fn player(v: &PageRequest) -> Answer {
         let (entry, ways) = tokio::try_join!(v.ask(ShowItemRequest { item_id }), Ways::ask(v, playlist))?;
         let (item, ways) = (entry.item.unwrap_or_default(), ways.with_open(v, sitting));
         playlist::note_progress(playlist, &item);
+        v.note_found(parts::described::about(item.clone(), &Vec::from_iter(playlist.visits.get(&lead.visit).cloned())));
         let verdict = Box::pin(verdict::panel(v, &seat, &ways, &item)).await?;
         Ok::<_, Stop>((item, ways, verdict))
     });
@@ -216,7 +217,7 @@ fn this_view(v: &PageRequest, Seat { viewing, .. }: &Seat, item: &Item) -> Marku
         request => matter::named(v, "requests", request),
     };
     let facts = Facts::new()
-        .fact(v.t("player-item"), parts::item(v, item))
+        .fact(v.t("player-item"), parts::item_link(v, item))
         .fact(v.t("ui-basis"), basis)
         .fact(v.t("ui-reason"), parts::typed(&viewing.reason))
         .fact(v.t("ui-began"), html! { (time::at(v, viewing.began.0)) " " (parts::record(v, viewing.record_seq)) });

@@ -17,7 +17,7 @@ use strongroom_types::{ItemId, Refusal, limits, msg};
 use super::player::{self, Scope};
 use crate::handler::routes;
 use crate::page_request::PageRequest;
-use crate::previews::{CHECK_INTERVAL, MAKERS_MAX, Pass};
+use crate::previews::{MAKERS_MAX, Pass};
 use crate::reply::{self, Answer, Reply, Stop};
 use crate::words::t;
 use crate::{guard, may, parts};
@@ -27,7 +27,7 @@ routes! {
     Put "/previews/allowed" [SessionRead] still_allowed;
 }
 
-/// The button that plays an item, with its picture. It needs [`form`] on its page.
+/// The button that plays an item, with its picture.
 pub(super) fn button(v: &PageRequest, item: &Item, playlist: Option<&Scope>) -> Markup {
     let address = match playlist {
         Some(scope) => player::watch_address(scope, &item.item_id),
@@ -36,25 +36,10 @@ pub(super) fn button(v: &PageRequest, item: &Item, playlist: Option<&Scope>) -> 
     html! {
         button.shot.no-print form="watch" formaction=(address) {
             // A label on the button itself would hide its visible words from people who work by voice.
-            span role="img" aria-label=(t!(v, "ui-view-name", name = parts::item_name(item))) {}
-            (picture(v, item))
+            span role="img" aria-label=(t!(v, "ui-view-name", name = parts::item_name(v, item))) {}
+            (parts::card::picture(v, item))
         }
     }
-}
-
-/// The place of the picture of an item that the person may view.
-pub(super) fn picture(v: &PageRequest, item: &Item) -> Markup {
-    html! {
-        @if ["", "video", "photo"].contains(&item.media_type.as_str()) {
-            canvas data-preview=(hex::encode(&item.item_id)) width="0" height="0" {}
-            span.none { (v.t("films-no-picture")) }
-        } @else { span { (v.value("media type", &item.media_type)) } }
-    }
-}
-
-/// It stands apart, because a list may be a form itself.
-pub(super) fn form(v: &PageRequest) -> Markup {
-    html! { form #watch method="post" hidden data-check-ms=(v.console.timing.of(CHECK_INTERVAL).as_millis()) { (v.key_field()) } }
 }
 
 /// A line for each allowed item as soon as its picture is made: its id, a space, and its JPEG in Base64.

@@ -21,6 +21,7 @@ routes! {
 
 async fn list(v: &PageRequest) -> Answer {
     let (hits, next) = v.page(SearchItemsRequest { quarantined: true, ..Default::default() }).await?;
+    v.describe_found(&hits).await;
     let mut rows = Vec::new();
     for hit in hits {
         let item = hit.item.unwrap_or_default();

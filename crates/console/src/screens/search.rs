@@ -8,11 +8,11 @@ use strongroom_proto::catalog::Item;
 use strongroom_proto::search::{CountItemsRequest, CountItemsResponse, Hit, SearchItemsRequest, SearchItemsResponse};
 use strongroom_types::{Reason, UnixMillis};
 
-use super::films::{self, Film, Films};
+use super::films::{Film, Films};
 use crate::handler::routes;
 use crate::page_request::PageRequest;
 use crate::parts::{self, Table, Tone, filter, sheet::Sheet};
-use crate::reply::{Answer, Stop};
+use crate::reply::{Answer, Page, Stop};
 use crate::time::{self, DAY_MS};
 use crate::url::address;
 use crate::words::t;
@@ -49,7 +49,7 @@ async fn search(v: &PageRequest) -> Answer {
         t!(v, "search-at-least-count-found", count)
     };
     let results = results(v, &found).await?;
-    let page = films::page(v.t("ui-items")).asset("lists.css").asset("ticks.js");
+    let page = Page::new(v.t("ui-items")).asset("lists.css").asset("ticks.js");
     let page = page.beside(html! { span.dim { @if v.has("page") { (v.t("search-from-this-page-on")) } (count) } });
     page.action(html! { @if !found.hits.is_empty() { (scope_buttons(v)) (Sheet::buttons(v)) } }).show(html! {
         (conditions(v))
@@ -195,7 +195,6 @@ async fn results(v: &PageRequest, found: &SearchItemsResponse) -> Result<Markup,
                 }
             }
         }
-        (films.form(v))
     })
 }
 
@@ -226,7 +225,7 @@ async fn export(v: &PageRequest, request: SearchItemsRequest) -> Answer {
     let hits = Sheet::all(v, request).await?;
     let columns = columns![row: (&Hit, &Item);
         item_id: row.1.item_id, recorded: UnixMillis(row.0.started_unix_ms), length: length(row.1),
-        name: parts::item_name(row.1), unit: v.unit(&row.1.unit_id), officers: v.join(row.0.officers.clone()),
+        name: parts::card::filed_name(row.1), unit: v.unit(&row.1.unit_id), officers: v.join(row.0.officers.clone()),
         party: row.0.party, place: row.0.place, device: row.1.device_id, case: v.join(row.0.case_ids.clone()),
         kept_until: time::kept_until(v, row.1), sha256: row.1.sha256,
     ];

@@ -288,14 +288,14 @@ async fn receipts(v: &PageRequest) -> Answer {
     let items = v.items(&v.item_ids()?).await;
     let rows = items.iter().map(|item| {
         cells![
-            html! { (parts::item(v, item)) .mono.dim.detail { (hex::encode(&item.sha256)) } },
+            html! { (parts::item(v, item)) .mono.dim.detail { (hex::encode(&item.sha256)) } .printed { (parts::typed(&item.file_name)) } },
             v.device(&item.device_id),
             parts::size(item.size_bytes),
             html! { (time::at(v, item.sealed_at_unix_ms)) " " (parts::record(v, item.record_seq)) },
             item.sent_by,
         ]
     });
-    let heads = [v.t("ui-file-and-sha-256"), v.t("ui-device"), v.t("ui-size"), v.t("ui-sealed"), v.t("upload-sent-by")];
+    let heads = [v.t("ui-item"), v.t("ui-device"), v.t("ui-size"), v.t("ui-sealed"), v.t("upload-sent-by")];
     let table = Table::new(&heads).numbers(&[2]).rows(rows).show(v.t("upload-no-files-uploaded-yet"));
     let page = Page::new(v.t("upload-list-of-receipts")).crumb("/upload", v.t("ui-upload"));
     page.action(parts::print_button(v)).show(html! { .box { (table) } })

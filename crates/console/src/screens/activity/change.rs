@@ -223,7 +223,7 @@ pub(super) async fn detach(v: &PageRequest) -> Answer {
     let items = super::recordings(v, &report).await;
     form_about(v, &one, v.t("activity-take-item-out"))
         .about(v.t("activity-detach-help"))
-        .field(Field::choice("item", v.t("ui-item"), pick::of_items(&items)))
+        .field(Field::choice("item", v.t("ui-item"), pick::of_items(v, &items)))
         .field(Field::reason(v))
         .filled(v)?;
     let request = request!(AttachItemRequest {

@@ -67,7 +67,7 @@ pub(super) async fn interruption(v: &PageRequest) -> Answer {
     let [paper, reported] = paper_fields(v, &one, stated.as_ref().and_then(|stated| stated.report_to.as_ref())).await?;
     let causes: Vec<_> = stated.iter().flat_map(|stated| stated.causes.iter().chain(&stated.gaps)).cloned().collect();
     let voice = [
-        Field::choice("voice", v.t("activity-recording-with-voice-note"), pick::of_items(&recordings))
+        Field::choice("voice", v.t("activity-recording-with-voice-note"), pick::of_items(v, &recordings))
             .optional()
             .hint(v.t("activity-voice-note-help")),
         Field::number("second", v.t("activity-second-at-which-spoken")).optional(),

@@ -10,6 +10,7 @@ use strongroom_proto::activity::{
 };
 use strongroom_proto::catalog::{Item, LabelItemRequest};
 use strongroom_proto::request;
+use strongroom_proto::search::Hit;
 use strongroom_types::Reason;
 
 use super::change;
@@ -51,13 +52,21 @@ fn confirm_address(v: &PageRequest, visit: &ProposedVisit, part: &[usize]) -> St
     url::address("/activities/confirm", &query)
 }
 
+/// No activity says yet by how much the camera's clock was off, but the proposal does.
+fn note_starts(v: &PageRequest, visits: &[ProposedVisit], items: &[Item]) {
+    for (id, start) in visits.iter().flat_map(|visit| visit.item_ids.iter().zip(&visit.item_starts_unix_ms)) {
+        if let Some(item) = items.iter().find(|item| item.item_id == *id) {
+            v.note_found(Hit { started_unix_ms: *start, ..parts::card::about(v, item) });
+        }
+    }
+}
+
 /// The recordings of the form. Each can be watched or disowned, and a later one can begin another visit.
 fn recordings(v: &PageRequest, visits: &[ProposedVisit], items: &[Item]) -> Markup {
     let visit = visits.iter().find(|visit| items.iter().all(|item| visit.item_ids.contains(&item.item_id)));
     let index_of = |item: &Item| visit?.item_ids.iter().position(|id| *id == item.item_id);
     let row = |(at, item): (usize, &Item)| {
         let id = hex::encode(&item.item_id);
-        let start = index_of(item).and_then(|index| visit?.item_starts_unix_ms.get(index).copied());
         let view = url::address(&format!("/view/{id}"), &[("reason", v.t("activity-confirming-visit"))]);
         let before: Vec<_> = items[..at].iter().filter_map(index_of).collect();
         // The rest of a split is so close to the first part that it is proposed for the same activity.
@@ -74,11 +83,7 @@ fn recordings(v: &PageRequest, visits: &[ProposedVisit], items: &[Item]) -> Mark
             @if let Some(apart) = apart { a.btn href=(apart) { (v.t("activity-another-visit-begins-here")) } }
             (parts::button(v, &url::address("/activities/disown", &[("item", &id)]), v.t("activity-not-mine")))
         } };
-        cells![
-            two_lines(time::at(v, start.unwrap_or(item.recorded_start_unix_ms)), parts::item(v, item)),
-            time::recorded(v, item.recorded_start_unix_ms, item.recorded_end_unix_ms, &item.media_type),
-            steps
-        ]
+        cells![parts::item(v, item), steps]
     };
     table(v, "activity-recording-heads").rows(items.iter().enumerate().map(row)).show("")
 }
@@ -121,6 +126,7 @@ pub(super) async fn confirm(v: &PageRequest) -> Answer {
     let title = v.t("activity-confirm-and-label");
     let (items, known) = (pick::items(v, title).await?, known(v).await?);
     let listed = v.ask(ListVisitsRequest {}).await?;
+    note_starts(v, &listed.visits, &items);
     let form = Form::new(title, LIST).about(recordings(v, &listed.visits, &items));
     let form = match &known {
         Some(one) => form.about(html! { (v.t("activity-they-go-to")) (parts::link(v, &address_of("activity", &one.activity_id), &super::title(v, one))) }),

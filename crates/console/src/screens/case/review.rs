@@ -10,12 +10,12 @@ use strongroom_types::{DeviceId, Role};
 
 use super::back;
 use crate::form::{Field, Form};
+use crate::may;
 use crate::page_request::PageRequest;
 use crate::parts::{self, matter};
 use crate::reply::Answer;
 use crate::screens::player::{self, Scope};
 use crate::words::t;
-use crate::{may, time};
 
 const PAGE_ITEMS: usize = 20;
 const LABELS: [&str; 5] = ["category", "record_item", "review.complete", "review.standard", "review.remark"];
@@ -29,6 +29,7 @@ pub(super) async fn rows(v: &PageRequest) -> Answer {
     let mut items = v.entries(ids.chunks(PAGE_ITEMS).nth(page).unwrap_or_default()).await?;
     let left_out = parts::left_out(v, &items);
     items.retain(|item| item.size_bytes > 0 && item.device_id != DeviceId::DESK);
+    v.describe(&items).await;
     let mut visits = BTreeMap::new();
     for activity_id in items.iter().filter_map(|item| item.activity_ids.first()).collect::<BTreeSet<_>>() {
         // An activity that the reviewer may not see leaves its recordings to be reviewed all the same.
@@ -50,11 +51,10 @@ pub(super) async fn rows(v: &PageRequest) -> Answer {
             player::verdict::label_fields(v, &input(&item.item_id, name), name, before).map(Field::optional)
         };
         let watch = player::watch_address(&Scope::Case(v.text("id")), &item.item_id);
-        let length = time::recorded(v, item.recorded_start_unix_ms, item.recorded_end_unix_ms, &item.media_type);
         form = form.about(html! { @if let Some(report) = item.activity_ids.first().and_then(|id| visits.remove(id)) { (visit(v, &report)) } });
         form = form.about(html! { fieldset.line {
-            legend {
-                (time::at(v, item.recorded_start_unix_ms)) " " (length) " " (parts::item(v, item)) " "
+            legend.ticked {
+                (parts::item(v, item))
                 @if way.is_allowed() { a.btn href=(watch) target="player" { (v.t("ui-play")) } }
                 @else { (parts::button(v, &format!("/view/{}", hex::encode(&item.item_id)), v.t("ui-play"))) }
             }

@@ -89,7 +89,7 @@ pub(super) fn show(v: &PageRequest, laid: &Laid<'_>) -> Markup {
                     }
                 }
                 .stack {
-                    b { (parts::item(v, laid.item)) }
+                    b { (parts::item_link(v, laid.item)) }
                     (Field::choice("method", v.t("editor-make"), methods).preset("masked").show(v))
                     @for (name, choice, chosen) in player::track_fields(v, tracks) { (field(choice, name).preset(chosen).show(v)) }
                     p.small.dim { (v.t("editor-box-help")) }
@@ -157,7 +157,7 @@ fn words(v: &PageRequest, laid: &Laid<'_>) -> Markup {
         input #words type="hidden" name="words" value="";
         .buttons { @for one in laid.transcripts {
             button.btn type="button" data-words=(hex::encode(&one.item_id)) {
-                (v.t("editor-mute-from-transcript")) (parts::typed(&parts::item_name(one)))
+                (v.t("editor-mute-from-transcript")) (parts::typed(&parts::item_name(v, one)))
             }
         } }
         @if let Some(transcript) = laid.spoken { fieldset #spoken .field {

@@ -84,7 +84,7 @@ pub(super) async fn alive(v: &PageRequest) -> Answer {
 fn show(v: &PageRequest, copy: &Viewing, draft: &Draft) -> Answer {
     let address = format!("/copying/{}/masked/{}", copy.session, draft.id);
     let picture = html! { figure.lead {
-        figcaption { span { (v.t("editor-masked-copy")) " · " (parts::typed(&parts::item_name(&draft.original))) } }
+        figcaption { span { (v.t("editor-masked-copy")) " · " (parts::typed(&parts::item_name(v, &draft.original))) } }
         video #footage data-source=(address) playsinline disablepictureinpicture disableremoteplayback {}
     } };
     let beside = html! { form #seal .box.stack method="post" action=(v.path()) {

@@ -31,6 +31,7 @@ pub(super) async fn write(v: &PageRequest) -> Answer {
     let (source, here) = (source(v, &copy)?, format!("/copying/{}", copy.session));
     let item = v.ask(ShowItemRequest { item_id: source.granted.item_id.clone() }).await?.item.unwrap_or_default();
     let (mut lines, mut is_by_machine) = (v.get("lines").to_owned(), v.has("machine"));
+    v.describe(std::slice::from_ref(&item)).await;
     let mut drafts = v.items(&item.derived_item_ids).await;
     drafts.retain(|one| one.derivation_method == Method::Transcript.name() && one.derivation_tool != BY_PERSON);
     drafts.retain(|one| one.withdrawn_record_seq == 0);
@@ -78,7 +79,7 @@ pub(super) async fn write(v: &PageRequest) -> Answer {
             Err(shown) => return Err(shown),
         }
     }
-    let page = Page::new(v.t("ui-transcript")).crumb(&here, parts::item_name(&item));
+    let page = Page::new(v.t("ui-transcript")).crumb(&here, parts::item_name(v, &item));
     page.asset("media.css").asset("transcript.js").show(html! { .halves {
         (film(v, &here, &probed))
         form.box.stack method="post" action=(v.here()) {
@@ -98,7 +99,7 @@ pub(super) async fn write(v: &PageRequest) -> Answer {
                 button.btn name="print" value="yes" { (v.t("editor-keep-and-download-pdf")) }
                 @for draft in drafts.iter().filter(|_| lines.is_empty() && drafting.is_none()) {
                     button.btn name="load" value=(hex::encode(&draft.item_id)) {
-                        (v.t("editor-check-draft")) (parts::typed(&parts::item_name(draft)))
+                        (v.t("editor-check-draft")) (parts::typed(&parts::item_name(v, draft)))
                     }
                 }
             }

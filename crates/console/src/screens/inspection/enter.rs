@@ -80,6 +80,7 @@ pub(super) async fn result(v: &PageRequest) -> Answer {
     let (item_id, corrects_record_seq) = (v.item_id("item")?, v.optional("corrects")?.unwrap_or(0));
     let item = v.ask(ShowItemRequest { item_id: item_id.clone() }).await?.item.unwrap_or_default();
     let (profile, before) = (v.profile_of(std::slice::from_ref(&item)).await?, entry(v, corrects_record_seq).await?);
+    v.describe(std::slice::from_ref(&item)).await;
     let fields = verdict::result_fields(v, &profile, &item.unit_id, &before).await?;
     Form::new(v.t("inspection-enter-result-title"), back(v))
         .about(parts::items(v, &[item]))

@@ -84,7 +84,7 @@ pub(super) async fn keep(v: &PageRequest) -> Answer {
     let triggers =
         v.profile_of(std::slice::from_ref(&item)).await?.long_term.map(|long| long.triggers).unwrap_or_default();
     if triggers.is_empty() {
-        let page = Page::new(v.t("ui-keep-without-end")).crumb(item_address(&item.item_id), parts::item_name(&item));
+        let page = Page::new(v.t("ui-keep-without-end")).crumb(item_address(&item.item_id), parts::item_name(v, &item));
         return page.show(parts::note(Tone::Blue, v.t("item-no-triggers")));
     }
     let choices = triggers.into_iter().map(|trigger| (trigger.code, trigger.words)).collect();
@@ -213,5 +213,5 @@ pub(super) async fn camera(v: &PageRequest) -> Answer {
 }
 
 fn form(v: &PageRequest, item: &Item, title: &str) -> Form {
-    Form::new(title, item_address(&item.item_id)).about(html! { b { (parts::item(v, item)) } })
+    Form::new(title, item_address(&item.item_id)).about(parts::item(v, item))
 }

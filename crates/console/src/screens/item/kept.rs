@@ -29,7 +29,7 @@ pub(super) fn show(v: &PageRequest, item: &Item, why: &ExplainItemResponse) -> M
     html! {
         section.box.kept {
             h2 { (verdict) @if terms.len() > 1 { " " small { (v.t("item-longest-reason-counts")) } } }
-            @for reason in questions { .reason { (question(v, reason)) } }
+            @for reason in questions { .reason { (question(v, reason, item)) } }
             @for (index, reason) in terms.iter().enumerate() {
                 .reason {
                     (told(v, reason, item))
@@ -48,9 +48,11 @@ pub(super) fn show(v: &PageRequest, item: &Item, why: &ExplainItemResponse) -> M
 }
 
 /// An open question has no bar, since nobody knows when it will be decided.
-fn question(v: &PageRequest, reason: &RetentionReason) -> Markup {
+fn question(v: &PageRequest, reason: &RetentionReason, item: &Item) -> Markup {
+    let own = t!(v, "item-named-by-id", id = hex::encode(&item.item_id));
+    let text = v.tell(&reason.text_en, reason.text_en_typed.as_ref()).replace(&own, v.t("item-this-item"));
     html! { div {
-        (parts::reason(v, reason))
+        (parts::tag(parts::Tone::Amber, v.t("ui-open-question"))) (parts::typed(&parts::with_names(v, &text)))
         p.small.dim { (parts::article(v, &reason.rule)) " " (parts::record(v, reason.record_seq)) }
     } }
 }
@@ -74,7 +76,7 @@ fn told(v: &PageRequest, reason: &RetentionReason, item: &Item) -> Markup {
     let until = time::until(v, reason.until_unix_ms);
     html! {
         div {
-            b { (parts::typed(said)) }
+            b { (parts::typed(&parts::with_names(v, said))) }
             @if !article.is_empty() { p.quote lang="zh-CN" { "“" (article) "”" } }
             p.small.dim {
                 @if reason.until_unix_ms.is_some() { (v.t("item-until")) }

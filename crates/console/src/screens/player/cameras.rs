@@ -57,7 +57,7 @@ pub(super) fn tiles<'a>(
 /// Who held the camera, its angle and its number. What no camera recorded goes by its own name.
 pub(super) fn name(v: &PageRequest, playlist: &Playlist, film: &Film) -> String {
     if film.item.device_id == DeviceId::DESK || film.item.size_bytes == 0 {
-        return parts::item_name(&film.item);
+        return parts::item_name(v, &film.item);
     }
     let mut attached = playlist.visits.get(&film.visit).into_iter().flat_map(|report| &report.items);
     let angle = attached.find(|one| one.item_id == film.item.item_id).map(|one| one.angle.clone()).unwrap_or_default();

@@ -150,7 +150,7 @@ pub(super) fn show(v: &PageRequest, sitting: &Sitting, ways: &Ways, lead: &Film)
                 h3 { (parts::typed(&heading(playlist, &films[0]))) }
                 @for film in films {
                     @if ways.opens(playlist, film) {
-                        button.entry name="item" value=(hex::encode(&film.item.item_id)) title=(parts::item_name(&film.item))
+                        button.entry name="item" value=(hex::encode(&film.item.item_id))
                             aria-current=[(film.item.item_id == lead.item.item_id).then_some("true")] { (entry(v, playlist, film)) }
                     } @else {
                         details { summary.entry { (entry(v, playlist, film)) (parts::tag(Tone::Amber, v.t("player-closed-to-you"))) } (ways.why_not(v, film)) }
@@ -200,7 +200,7 @@ async fn members(v: &PageRequest, scope: &Scope, playlist: &mut Playlist) -> Res
                 playlist.visits.extend(visit(v, activity_id).await?);
             }
             let named = playlist.visits.values().map(visit_name).find(|name| !name.is_empty());
-            playlist.title = named.unwrap_or_else(|| parts::item_name(&item));
+            playlist.title = named.unwrap_or_else(|| parts::item_name(v, &item));
             let mut ids: Vec<_> = playlist.visits.values().flat_map(attached).collect();
             ids.extend((!ids.contains(id)).then(|| id.clone()));
             Ok(ids)

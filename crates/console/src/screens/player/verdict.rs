@@ -125,7 +125,7 @@ pub(crate) fn check_unchanged(v: &PageRequest, item: &Item, case: &Case, prefix:
         let stored = item.labels.get(&verdict_label(name, case)).map_or("", |value| value.trim());
         // A form that is sent again finds its own answers.
         if stored != v.get(&format!("{prefix}{name}.before")) && stored != v.text(&format!("{prefix}{name}")) {
-            return Err(v.mistake(t!(v, "player-verdict-changed", item = parts::item_name(item))));
+            return Err(v.mistake(t!(v, "player-verdict-changed", item = parts::item_name(v, item))));
         }
     }
     Ok(())

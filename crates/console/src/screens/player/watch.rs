@@ -106,6 +106,7 @@ pub(super) async fn review(v: &PageRequest) -> Answer {
         evident.ok_or_else(|| Stop::Shown(Reply::redirect(v.here())))?
     } else {
         let hidden = [Field::hidden(ASKED, "yes"), Field::hidden("play", "yes")];
+        v.describe(std::slice::from_ref(&film.item)).await;
         form(v, &scope, &playlist, film, evident)?.fields(hidden).filled(v)?;
         v.text("reason")
     };
@@ -118,6 +119,7 @@ pub(super) async fn view(v: &PageRequest) -> Answer {
     let scope = if v.has("request") { Scope::Request(v.text("request")) } else { Scope::Item(id.clone()) };
     let playlist = playlist::load(v, &scope, Some(&id)).await?;
     let film = playlist.find(&id).ok_or_else(|| v.mistake(v.t("player-not-in-playlist")))?;
+    v.describe(std::slice::from_ref(&film.item)).await;
     let asked = if v.has("request") {
         html! {}
     } else {

@@ -95,6 +95,7 @@ pub(super) async fn search(v: &PageRequest) -> Answer {
     let (mut items, next) = if v.has("every") { of_days(v).await? } else { of_items(v, title).await? };
     let left_out = parts::left_out(v, &items);
     items.retain(is_transcript);
+    v.describe(&items).await;
     let more = html! { @if !next.is_empty() { (parts::note(Tone::Amber, v.t("player-more-to-search"))) } };
     Form::new(title, "/items")
         .about(parts::items(v, &items))
@@ -130,7 +131,7 @@ pub(super) async fn search(v: &PageRequest) -> Answer {
             ),
             Err(stop) => return Err(stop),
         };
-        found.push(html! { section.box { h2 { (parts::item(v, item)) } (shown) } });
+        found.push(html! { section.box { h2 { (parts::item_link(v, item)) } (shown) } });
     }
     Page::new(title).beside(parts::typed(sought)).show(html! {
         (left_out)

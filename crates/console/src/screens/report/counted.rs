@@ -71,10 +71,7 @@ async fn table(v: &PageRequest, figure: Figure, all: &[Counted]) -> Table {
             (v.t("ui-activity"), named("activity", &one.activity_id)),
             (v.t("ui-device"), named("device", &one.device_id)),
             (v.t("report-request"), named("requests", &one.request_id)),
-            (
-                v.t("ui-item"),
-                html! { @if let Some(item) = items.get(&one.item_id) { span.name { (parts::item(v, item)) } } },
-            ),
+            (v.t("ui-item"), html! { @if let Some(item) = items.get(&one.item_id) { (parts::item(v, item)) } }),
             (v.t("ui-record"), parts::record(v, one.record_seq)),
         ]
     };

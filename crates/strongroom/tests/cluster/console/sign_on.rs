@@ -55,7 +55,8 @@ fn a_sign_on_needs_no_passkey_and_signs_nothing_and_a_provider_that_is_down_lock
     chromium.fill("#userfield", "dwho");
     chromium.fill("#passwordfield", "dwho");
     chromium.click("#lform button[type=submit]");
-    chromium.says("现场.mp4");
+    chromium.says(either("未标注的录像", "Unlabelled video"));
+    assert_eq!(chromium.value("location.pathname"), format!("/items/{item}"));
     chromium.open(&origin, "/hold/H/release");
     chromium.fill("[name=reason]", "结案");
     chromium.follow("form > .buttons .go, form > .buttons .sign");
