@@ -3,6 +3,9 @@
 //!
 //! A card only has a place for its picture. `screens::previews` asks the cluster again before it sends one.
 
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
 use maud::{Markup, html};
 use strongroom_proto::catalog::Item;
 use strongroom_proto::search::Hit;
@@ -14,6 +17,9 @@ use crate::icon::Icon;
 use crate::page_request::PageRequest;
 use crate::time;
 use crate::words::{capital, t};
+
+/// A row of a list shows so many items of its matter.
+pub(crate) const SAMPLE_MAX: usize = 3;
 
 /// An item's card. [`PageRequest::items`] or [`PageRequest::describe`] has found out what it says.
 pub(crate) fn item(v: &PageRequest, item: &Item) -> Markup {
@@ -36,7 +42,24 @@ pub(crate) fn items(v: &PageRequest, items: &[Item]) -> Markup {
 
 /// The card of an item that the page has looked up.
 pub(crate) fn item_with_id(v: &PageRequest, id: &[u8]) -> Markup {
-    item(v, &entry(v, id).unwrap_or_else(|| Item { item_id: id.to_vec().into(), ..Item::default() }))
+    item(v, &entry_or_id(v, id))
+}
+
+/// Looks up what [`sample`] shows of each of these lists. If they are many, the first ones get their cards.
+pub(crate) async fn describe_samples(v: &PageRequest, lists: &[&[Bytes]]) {
+    let mut seen = BTreeSet::new();
+    let first = lists.iter().flat_map(|ids| ids.iter().take(SAMPLE_MAX));
+    let ids: Vec<_> = first.filter(|id| seen.insert(*id)).cloned().collect();
+    v.items(&ids).await;
+}
+
+/// The cards of the first few of these items, for a row of a list.
+pub(crate) fn sample(v: &PageRequest, ids: &[Bytes]) -> Markup {
+    let shown: Vec<_> = ids.iter().take(SAMPLE_MAX).map(|id| entry_or_id(v, id)).collect();
+    html! {
+        @if !shown.is_empty() { (items(v, &shown)) }
+        @if ids.len() > shown.len() { .small.dim { (t!(v, "films-and-more", count = ids.len() - shown.len())) } }
+    }
 }
 
 /// An item's name as a link to its page, where a line has no room for its card.
@@ -152,6 +175,10 @@ pub(crate) fn marked(text: &str, matches: &[String]) -> Markup {
 pub(crate) fn about(v: &PageRequest, item: &Item) -> Hit {
     let known = v.notes().described.get(&item.item_id).cloned();
     known.unwrap_or_else(|| described::about(item.clone(), &[]))
+}
+
+fn entry_or_id(v: &PageRequest, id: &[u8]) -> Item {
+    entry(v, id).unwrap_or_else(|| Item { item_id: Bytes::copy_from_slice(id), ..Item::default() })
 }
 
 fn entry(v: &PageRequest, id: &[u8]) -> Option<Item> {

@@ -30,6 +30,8 @@ pub(crate) enum Cell {
     Link(String, String),
     /// With the address at which it is explained, if any.
     Number(u64, Option<String>),
+    /// A text for the files, and what the page shows in its place.
+    Shown(String, Markup),
     /// A part of a whole, in percent. Of nothing there is no share.
     Share(u64, u64),
 }
@@ -56,7 +58,7 @@ impl Cell {
 
     pub(crate) fn text(&self) -> String {
         match self {
-            Self::Text(text) | Self::Link(text, _) => plain(text),
+            Self::Text(text) | Self::Link(text, _) | Self::Shown(text, _) => plain(text),
             Self::Number(number, _) => number.to_string(),
             Self::Share(..) => {
                 self.permille().map(|share| format!("{}.{}%", share / 10, share % 10)).unwrap_or_default()
@@ -123,6 +125,7 @@ impl Sheet {
                 parts::detail(parts::link(v, address, &cell.text()))
             }
             Cell::Number(1.., Some(address)) | Cell::Link(_, address) => parts::link(v, address, &cell.text()),
+            Cell::Shown(_, shown) => shown.clone(),
             Cell::Text(_) | Cell::Number(..) | Cell::Share(..) => parts::typed(&cell.text()),
         };
         let first = self.rows.first().into_iter().flatten().enumerate();
@@ -173,7 +176,7 @@ impl Sheet {
                         sheet.write_number_with_format(line, column, share as f64 / 1000.0, &percent)?
                     }
                     (Cell::Number(number, _), _) => sheet.write_number(line, column, *number as f64)?,
-                    (Cell::Text(_) | Cell::Link(..) | Cell::Share(..), None) => {
+                    (Cell::Text(_) | Cell::Link(..) | Cell::Shown(..) | Cell::Share(..), None) => {
                         sheet.write_string(line, column, cell.text())?
                     }
                 };

@@ -1,5 +1,8 @@
 //! 待办: what waits for the person, by deadline. The cluster says whose turn it is; this page only says where each step is taken.
 
+mod films;
+
+use bytes::Bytes;
 use maud::{Markup, html};
 use strongroom_i18n::pages;
 use strongroom_profile::inbox::Kind;
@@ -31,7 +34,8 @@ async fn inbox(v: &PageRequest) -> Answer {
         @if count > 0 { (t!(v, "inbox-count-in-all", count)) }
         @if to_sign > 0 { (t!(v, "inbox-to-sign-to-sign", to_sign)) }
     } };
-    let recent = super::films::recent(v).await?;
+    let (recent, items) = (super::films::recent(v).await?, Box::pin(films::of(v, &inbox.entries)).await);
+    let tasks: Vec<_> = inbox.entries.iter().zip(items).collect();
     Page::new(v.t("ui-inbox")).beside(beside).asset("lists.css").show(html! {
         .split.inbox {
             .stack {
@@ -39,9 +43,9 @@ async fn inbox(v: &PageRequest) -> Answer {
                     @if count == 0 && drafts.is_empty() {
                         p.empty { (v.t("inbox-empty")) }
                     }
-                    @for entries in inbox.entries.chunk_by(|a, b| group(v, a) == group(v, b)) {
-                        h2 { (group(v, &entries[0])) " " span.dim { (entries.len()) } }
-                        ul { @for entry in entries { (row(v, entry)) } }
+                    @for tasks in tasks.chunk_by(|a, b| group(v, a.0) == group(v, b.0)) {
+                        h2 { (group(v, tasks[0].0)) " " span.dim { (tasks.len()) } }
+                        ul { @for (entry, items) in tasks { (row(v, entry, items)) } }
                     }
                     @if !drafts.is_empty() {
                         h2 { (v.t("inbox-draft-transcripts")) " " span.dim { (drafts.len()) } }
@@ -70,7 +74,7 @@ fn group(v: &PageRequest, entry: &InboxEntry) -> &'static str {
     }
 }
 
-fn row(v: &PageRequest, entry: &InboxEntry) -> Markup {
+fn row(v: &PageRequest, entry: &InboxEntry, items: &[Bytes]) -> Markup {
     let (now, kind, title) = (v.now().0, Kind::from_name(&entry.kind), title(v, entry));
     let address = address(entry).filter(|address| v.may_open(address));
     let verb = if entry.needs_signature { v.t("inbox-read-and-sign") } else { v.t("inbox-open") };
@@ -87,7 +91,7 @@ fn row(v: &PageRequest, entry: &InboxEntry) -> Markup {
             .what {
                 div { @if entry.needs_signature { (parts::tag(Tone::Sign, v.t("inbox-sign"))) } (parts::typed(&title)) }
                 .small.dim {
-                    @if !entry.text.is_empty() { (parts::typed(&text(v, entry))) }
+                    @if !entry.text.is_empty() { (parts::typed(&parts::with_names(v, &text(v, entry)))) }
                     @if entry.items > 0 { span { (t!(v, "inbox-items", items = parts::count(entry.items))) } }
                     @if !entry.unit_id.is_empty() { span { (v.unit(&entry.unit_id)) } }
                     @if let Some(words) = kind.and_then(|kind| if_left(v, kind)) { span { (words) } }
@@ -101,6 +105,7 @@ fn row(v: &PageRequest, entry: &InboxEntry) -> Markup {
             } @else {
                 span.small.dim { (v.t("inbox-at-command-line")) }
             }
+            @if !items.is_empty() { .about { (parts::card::sample(v, items)) } }
         }
     }
 }
@@ -150,7 +155,8 @@ fn beside_the_list(v: &PageRequest, waiting: &[InboxEntry], signed: &[SignedAsse
             h2 { (v.t("inbox-signed-this-week")) }
             @for one in &signed {
                 p {
-                    (v.value("act", &one.act)) " " (parts::typed(&one.subject))
+                    (v.value("act", &one.act)) " "
+                    @if is_digits(&one.subject) { (parts::detail(&one.subject)) } @else { (parts::typed(&one.subject)) }
                     br; span.small.dim { (time::at(v, one.at_unix_ms)) " " (parts::record(v, one.record_seq)) }
                 }
             }
@@ -163,20 +169,22 @@ fn beside_the_list(v: &PageRequest, waiting: &[InboxEntry], signed: &[SignedAsse
     }
 }
 
+/// Whether this is an id or a digest, which tells a person nothing.
+fn is_digits(subject: &str) -> bool {
+    subject.len() >= 32 && subject.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
 fn title(v: &PageRequest, entry: &InboxEntry) -> String {
     let InboxEntry { kind, subject, detail, .. } = entry;
-    // An item is known by the end of its id.
-    let subject = subject
-        .get(26..)
-        .filter(|_| [Kind::BurnDisc, Kind::DecideRestriction, Kind::CorrectCamera].iter().any(|it| it.name() == kind))
-        .unwrap_or(subject);
+    // An item has its card below the title.
+    let subject = if films::subject(entry).is_some() { "" } else { subject.as_str() };
     let (known, step) = (Kind::from_name(kind), pages::inbox_step(v.lang, kind));
     if known == Some(Kind::ReadNotice) {
         t!(v, "inbox-step-detail", step, detail = v.value("finding", detail))
     } else if matches!(known, Some(Kind::Help | Kind::ReadAnswer)) {
         step
     } else if detail.is_empty() {
-        format!("{step} {subject}")
+        format!("{step} {subject}").trim_end().to_owned()
     } else {
         t!(v, "inbox-step-subject-act", step, subject, act = v.value("request act", detail))
     }

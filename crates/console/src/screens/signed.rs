@@ -3,7 +3,7 @@
 
 use maud::{Markup, html};
 use strongroom_proto::identity::{DisownAssentRequest, ListAssentsRequest, ShowConsolesRequest, SignedAssent};
-use strongroom_types::Role;
+use strongroom_types::{ItemId, Role};
 
 use super::keys::check_code;
 use crate::form::{Field, Form};
@@ -75,7 +75,9 @@ fn subject(v: &PageRequest, one: &SignedAssent) -> Markup {
         ("secret", _) | ("disposal", "sign") => "removals",
         ("correction", "propose") => return parts::link(v, "/corrections", v.t("ui-corrections")),
         ("correction", _) => "corrections",
-        ("quarantine", _) => "items",
+        _ if one.subject.parse::<ItemId>().is_ok() => {
+            return html! { (parts::link(v, &format!("/items/{}", one.subject), v.t("ui-item"))) " " (parts::detail(&one.subject)) };
+        }
         ("hold", _) => "hold",
         ("case", _) => "case",
         _ => return parts::typed(&one.subject),

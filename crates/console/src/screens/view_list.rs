@@ -9,7 +9,7 @@ use crate::form::{Field, Form};
 use crate::handler::routes;
 use crate::may::{self, View};
 use crate::page_request::PageRequest;
-use crate::parts::{self, Tone, cells, matter};
+use crate::parts::{self, Tone, card, cells, matter};
 use crate::reply::{Answer, Page};
 use crate::url::segment;
 use crate::words::t;
@@ -32,10 +32,14 @@ async fn list(v: &PageRequest) -> Answer {
         let views = may::views(v, &list.item_ids[..list.item_ids.len().min(TRIED_MAX)], "").await?;
         watchable.extend(views.iter().any(View::is_free).then_some(list.record_seq));
     }
+    card::describe_samples(v, &Vec::from_iter(lists.iter().map(|list| list.item_ids.as_slice()))).await;
     let row = |list: &ViewList| {
-        let items = html! { @for (number, id) in (1_u32..).zip(&list.item_ids) {
-            (parts::link(v, &parts::item_address(id), &t!(v, "view-list-item-number", number))) " "
-        } };
+        let items = html! {
+            (card::sample(v, &list.item_ids))
+            @for (number, id) in (1_u32..).zip(&list.item_ids).skip(card::SAMPLE_MAX) {
+                (parts::link(v, &parts::item_address(id), &t!(v, "view-list-item-number", number))) " "
+            }
+        };
         let close = format!("/lists/{}/{}/close", segment(&list.viewer), list.record_seq);
         let state = html! {
             @if watchable.contains(&list.record_seq) {

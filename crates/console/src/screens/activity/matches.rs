@@ -16,6 +16,7 @@ const LIST: &str = "/activities/matches";
 pub(super) async fn list(v: &PageRequest) -> Answer {
     let (mut doubts, next) = v.page(ListDoubtsRequest::default()).await?;
     doubts.sort_by_key(|doubt| (doubt.officers.clone(), doubt.start_unix_ms));
+    v.items(&Vec::from_iter(doubts.iter().map(|doubt| doubt.item_id.clone()))).await;
     // Where several matters fit, each recording may belong to another.
     let is_alike = |one: &Doubt, next: &Doubt| {
         one.matters.len() == 1 && (&one.matters, &one.officers, &one.why) == (&next.matters, &next.officers, &next.why)
@@ -42,7 +43,7 @@ fn row(v: &PageRequest, alike: &[Doubt]) -> Vec<Markup> {
     };
     cells![
         html! { @for doubt in alike {
-            div { (parts::link(v, &parts::item_address(&doubt.item_id), &span(doubt.start_unix_ms, doubt.end_unix_ms))) }
+            (two_lines(parts::item_with_id(v, &doubt.item_id), span(doubt.start_unix_ms, doubt.end_unix_ms)))
         } },
         two_lines(parts::typed(&alike[0].officers.join(" ")), v.value("doubt", &alike[0].why)),
         html! { @for one in &alike[0].matters { div { (choice(one)) } } },

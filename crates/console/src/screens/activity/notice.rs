@@ -14,11 +14,12 @@ use crate::{time, url};
 pub(super) async fn list(v: &PageRequest) -> Answer {
     let (notices, next) =
         v.page(request!(ListNoticesRequest { unseen_only: !v.has("seen"), unit_id: v.text("unit") })).await?;
+    v.items(&Vec::from_iter(notices.iter().map(|one| one.item_id.clone()).filter(|id| !id.is_empty()))).await;
     let rows = notices.iter().map(|one| {
         let about = html! {
             (named(v, "activity", &one.activity_id)) " " (named(v, "device", &one.device_id)) " " (named(v, "requests", &one.request_id))
             @if !one.case_id.is_empty() { (named(v, "case", &one.case_id)) " " }
-            @if !one.item_id.is_empty() { (parts::link(v, &parts::item_address(&one.item_id), v.t("activity-item"))) }
+            @if !one.item_id.is_empty() { (parts::item_with_id(v, &one.item_id)) }
         };
         cells![
             two_lines(v.value("finding", &one.finding), v.join(one.prompts.iter().map(|prompt| prompt.words.clone()))),
@@ -66,9 +67,11 @@ pub(super) async fn acknowledge(v: &PageRequest) -> Answer {
     let open =
         v.ask(ListNoticesRequest { unit_id: unit_id.clone(), unseen_only: true, ..Default::default() }).await?.notices;
     let one = open.into_iter().find(|one| one.record_seq == number).unwrap_or_default();
+    let items = if one.item_id.is_empty() { Vec::new() } else { v.items(std::slice::from_ref(&one.item_id)).await };
     Form::new(v.t("activity-acknowledge-notice"), "/notices")
         .about(html! {
             b { (v.value("finding", &one.finding)) } " " (one.activity_id) (one.device_id) (one.request_id) " " (parts::record(v, number))
+            @for item in &items { (parts::item(v, item)) }
             @for prompt in &one.prompts { (parts::law(v, &prompt.rule, &prompt.article)) }
         })
         .field(match one.prompts.is_empty() {

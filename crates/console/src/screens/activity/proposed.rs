@@ -26,6 +26,8 @@ const LIST: &str = "/activities/proposed";
 
 pub(super) async fn list(v: &PageRequest) -> Answer {
     let listed = v.ask(ListVisitsRequest {}).await?;
+    parts::card::describe_samples(v, &Vec::from_iter(listed.visits.iter().map(|visit| visit.item_ids.as_slice())))
+        .await;
     let visits = table(v, "activity-visit-heads");
     Page::new(v.t("activity-recordings-to-confirm")).show(html! {
         (matter::tabs(v, super::TABS))
@@ -115,7 +117,7 @@ fn row(v: &PageRequest, visit: &ProposedVisit) -> Vec<Markup> {
     cells![
         html! { (time::at(v, start)) " – " (time::written(visit.end_unix_ms, "%H:%M")) },
         time::recorded(v, start, visit.end_unix_ms, ""),
-        two_lines(count, v.join(visit.device_ids.clone())),
+        html! { (two_lines(count, v.join(visit.device_ids.clone()))) (parts::card::sample(v, &visit.item_ids)) },
         named(v, "activity", &visit.activity_id),
         parts::main_button(v, &confirm_address(v, visit, &items), words),
     ]

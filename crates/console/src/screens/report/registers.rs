@@ -14,8 +14,8 @@ use strongroom_types::{RecordSeq, RequestId, UnixMillis};
 
 use super::{Month, answer, units, walk};
 use crate::page_request::PageRequest;
-use crate::parts::filter;
 use crate::parts::sheet::{Cell, Sheet};
+use crate::parts::{card, filter};
 use crate::reply::{Answer, Stop};
 use crate::screens::device;
 use crate::time::{self, DAY_MS};
@@ -29,6 +29,10 @@ pub(super) async fn uses(v: &PageRequest) -> Answer {
     let all = Sheet::all(v, request).await?;
     let register = v.get("register");
     let uses: Vec<_> = all.iter().rev().filter(|one| register.is_empty() || one.title == register).collect();
+    if !v.has("format") {
+        // The latest come first, in case that not all get their cards.
+        card::describe_samples(v, &Vec::from_iter(uses.iter().rev().map(|one| one.item_ids.as_slice()))).await;
+    }
     let sheet =
         if register.is_empty() { of_all(v, &month, &uses) } else { of_register(v, &month.title(v, register), &uses) };
     let any = ("", v.t("ui-all"));
@@ -46,20 +50,24 @@ pub(super) async fn uses(v: &PageRequest) -> Answer {
 }
 
 fn of_all(v: &PageRequest, month: &Month, uses: &[&Use]) -> Sheet {
-    let heads: Vec<_> = v.t("report-use-heads").split('|').chain(last_heads(v)).collect();
+    let mut heads: Vec<_> = v.t("report-use-heads").split('|').chain(last_heads(v)).collect();
+    if !v.has("format") {
+        heads[2] = v.t("ui-items");
+    }
     let mut sheet = Sheet::new(&month.title(v, v.t("report-viewings-and-copies")), &heads);
     for one in uses {
-        let items = v.join(one.item_ids.iter().map(|id| hex::encode(&id[..id.len().min(6)])));
-        let texts = [
-            time::full(one.at_unix_ms),
-            v.value("request act", &one.act),
-            items,
-            reason(&one.reason),
-            one.requester.clone(),
-        ];
-        sheet.texts(texts).extend(last_cells(v, one));
+        let row = sheet.texts([time::full(one.at_unix_ms), v.value("request act", &one.act)]);
+        row.extend([items(v, one), Cell::Text(reason(&one.reason)), Cell::Text(one.requester.clone())]);
+        row.extend(last_cells(v, one));
     }
     sheet
+}
+
+/// The page shows a few cards. On paper and in files, the register names every item.
+fn items(v: &PageRequest, one: &Use) -> Cell {
+    let ids = v.join(one.item_ids.iter().map(|id| hex::encode(&id[..id.len().min(6)])));
+    let shown = html! { @if !v.has("format") { (card::sample(v, &one.item_ids)) .printed { (ids) } } };
+    Cell::Shown(ids, shown)
 }
 
 /// The record of a view by somebody who decides on a request has only that request's number as its reason.
@@ -75,13 +83,15 @@ fn of_register(v: &PageRequest, title: &str, uses: &[&Use]) -> Sheet {
     // A new version of the profile may have added fields during the month.
     let mut seen = BTreeSet::new();
     let fields: Vec<_> = uses.iter().flat_map(|one| &one.fields).filter(|field| seen.insert(&field.name)).collect();
-    let mut sheet =
-        Sheet::new(title, &fields.iter().map(|field| field.words.as_str()).chain(last_heads(v)).collect::<Vec<_>>());
+    // Files keep the columns that the agency's text gives them.
+    let cards = (!v.has("format")).then(|| v.t("ui-items"));
+    let heads: Vec<_> = fields.iter().map(|field| field.words.as_str()).chain(cards).chain(last_heads(v)).collect();
+    let mut sheet = Sheet::new(title, &heads);
     for one in uses {
         let text = |field: &&Field| {
             one.fields.iter().find(|own| own.name == field.name).map(|own| own.text.clone()).unwrap_or_default()
         };
-        sheet.texts(fields.iter().map(text)).extend(last_cells(v, one));
+        sheet.texts(fields.iter().map(text)).extend(cards.map(|_| items(v, one)).into_iter().chain(last_cells(v, one)));
     }
     sheet
 }

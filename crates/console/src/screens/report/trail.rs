@@ -39,8 +39,11 @@ pub(super) async fn show(v: &PageRequest) -> Answer {
     if v.has("format") {
         return sheet.download(v);
     }
-    let page = Page::new(&sheet.title).crumb(matter::address_of(kind, id), v.t("ui-back")).asset("lists.css");
+    let named = if kind == "items" { v.items(&[v.item_id("item")?]).await } else { Vec::new() };
+    let title = named.first().filter(|item| item.size_bytes > 0).map(|item| parts::item_name(v, item));
+    let title = title.map_or_else(|| sheet.title.clone(), |id| t!(v, "report-trail-of-id", id));
+    let page = Page::new(title).crumb(matter::address_of(kind, id), v.t("ui-back")).asset("lists.css");
     page.action(parts::print_button(v))
         .action(Sheet::buttons(v))
-        .show(html! { .box.sheet.trail { (sheet.table(v).show("")) } })
+        .show(html! { p.printed { (id) } .box.sheet.trail { (sheet.table(v).show("")) } })
 }
