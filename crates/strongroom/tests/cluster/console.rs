@@ -7,6 +7,7 @@ pub(crate) mod visitor;
 pub(crate) mod world;
 
 mod assistance;
+mod cards;
 mod finding;
 mod firefox;
 mod footage;

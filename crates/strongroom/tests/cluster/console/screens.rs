@@ -148,7 +148,7 @@ fn crawl(visitor: &Visitor) -> Vec<Page> {
     pages
 }
 
-fn name_of(address: &str) -> String {
+pub(super) fn name_of(address: &str) -> String {
     format!("screen{}", route_of(address).map_or(address, |route| route.path).replace('/', "-").replace(['{', '}'], ""))
 }
 

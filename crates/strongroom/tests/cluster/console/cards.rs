@@ -1,0 +1,179 @@
+//! Every page calls a film by its party, matter, time and officer, and keeps ids and cameras' file names for its details.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::fs;
+use std::path::Path;
+
+use serde_json::Value;
+use strongroom_testkit::wait_for;
+
+use super::screens::name_of;
+use super::visitor::{self, Page, Visitor};
+use super::world::World;
+
+const CLERKS: [&str; 7] = ["recorder", "custodian", "unit-head", "legal", "archivist", "head", "inspector"];
+/// Pages for auditors and operators, whose subject is records and rules, and the guide, which names files.
+const TECHNICAL: [&str; 7] = ["/ledger", "/health", "/profile", "/reports/trail", "/guide", "/check", "/prefer"];
+/// A clerk opens so many pages of each screen.
+const PAGES_MAX: usize = 2;
+/// The party and the films of each visit. The latest two have five films, so six would end within the first.
+const VISITS: [(&str, u32); 3] = [("鑫禾餐饮店", 4), ("永康药房", 3), ("江北工地", 2)];
+
+#[test]
+fn no_page_of_a_clerk_shows_an_id_or_the_name_of_a_cameras_file() {
+    let profile = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../profiles/qidong-chengguan.toml");
+    let world = World::up_with(Some(profile), &[]);
+    let films = nine_films(&world);
+    matters(&world, &films);
+    let mut seen = BTreeSet::new();
+    let mut faults: BTreeSet<_> = CLERKS.iter().flat_map(|who| walk(&world.visitor(who), "/", &mut seen)).collect();
+    those_who_decide_read_the_same_words(&world);
+
+    world.let_pass(400);
+    run(&world, &format!("--as archivist disposal propose --item {} --basis 期满", films[8]));
+    world.let_pass(8);
+    run(&world, "--as legal disposal approve DSP-1");
+    let head = world.visitor("head");
+    for path in ["/", "/due", "/disposals/DSP-1"] {
+        assert!(shown(head.get(path).ok()).contains("江北工地 · 占道经营"), "{path}");
+    }
+    faults.extend(["archivist", "head"].iter().flat_map(|who| walk(&world.visitor(who), "/d", &mut seen)));
+
+    assert_eq!(faults, BTreeSet::new());
+    for screen in ["/items/1", "/requests/1/approve", "/reports/uses", "/notices", "/disposals/1/approve", "/hold/1"] {
+        assert!(seen.contains(&name_of(screen)), "nobody came to {screen}");
+    }
+}
+
+fn run(world: &World, line: &str) -> Value {
+    world.cluster.json(&line.split_whitespace().collect::<Vec<_>>())
+}
+
+fn nine_films(world: &World) -> Vec<String> {
+    run(world, "--as custodian device add A1001 --unit U1 --type bwc");
+    let now: strongroom_types::UnixMillis =
+        run(world, "--as legal principal whoami")["now"].as_str().and_then(|now| now.parse().ok()).expect("a time");
+    let day = now.plus_ms(-86_400_000).to_string()[..10].to_owned();
+    let mut films = Vec::new();
+    for (hour, (party, count)) in (10..).zip(VISITS) {
+        let about =
+            format!("--kind site_inspection --party {party} --matter 占道经营 --place 江北路 --officer recorder:3201");
+        run(world, &format!("--as recorder activity open A-{hour} --unit U1 {about} --started {day}T{hour}:00"));
+        for minute in 0..count {
+            let path = world.cluster.path(&format!("A1001_{}{hour}0{minute}00.MP4", day.replace('-', "")));
+            fs::write(&path, format!("{hour} {minute}")).expect("writes");
+            let times = format!("--recorded-start {day}T{hour}:0{minute}:00 --recorded-end {day}T{hour}:0{minute}:59");
+            let sealed =
+                run(world, &format!("ingest {} --device A1001 --unit U1 --activity A-{hour} {times}", path.display()));
+            films.push(sealed[0]["item"].as_str().expect("an item").to_owned());
+        }
+    }
+    films
+}
+
+/// A case with a transfer that waits, a view, a hold, a prompt, a restriction, a correction, and a failed check.
+fn matters(world: &World, films: &[String]) {
+    run(world, "--as legal case open C-1 --unit U1 --title 占道经营案");
+    run(world, &format!("--as legal case bind C-1 --item {} --item {}", films[0], films[1]));
+    let court = "--field recipient=区法院 --field recipient_kind=court --field letter_no=9号 --field agent_id=3号";
+    run(world, &format!("--as legal request submit --act transfer --case C-1 --reason 举证 {court}"));
+    run(world, &format!("--as legal hold place H-1 --authority 法院 --reason 诉讼 --item {}", films[2]));
+    run(world, &format!("--as recorder item label {} content=群众投诉", films[4]));
+    run(world, &format!("--as legal item restrict {} --kind personal-information --reason 申请", films[3]));
+    let extended =
+        run(world, &format!("--as legal item extend {} --until 2099-01-01T00:00:00 --reason 信访", films[5]));
+    run(
+        world,
+        &format!("--as legal correction propose extension {} --record {} --reason 有误", films[5], extended["record"]),
+    );
+
+    let target =
+        run(world, &format!("--as inspector inspection target --item {} --complaint 12345-7 --reason 核查", films[6]));
+    let (inspector, sheet) = (world.visitor("inspector"), format!("/inspections/{}", target["record"]));
+    inspector.submit(&inspector.get(&format!("/view/{}", films[6])), "/view/", &[("reason", "核查")]).ok();
+    let failed = ["recorded", "conduct", "uninterrupted", "handling", "devices"].map(|code| format!("head.{code}"));
+    let mut values: Vec<_> = failed.iter().map(|name| (name.as_str(), "not met")).collect();
+    values.extend([("problem", "未亮证"), ("measure", "重新培训"), ("responsible", "recorder"), ("due", "2098-01-01")]);
+    inspector.submit(&inspector.get(&format!("{sheet}/result?item={}", films[6])), "/result", &values).ok();
+    wait_for("the task", || world.visitor("recorder").get("/").text().contains("重新培训"));
+}
+
+fn those_who_decide_read_the_same_words(world: &World) {
+    for (who, path, words) in [
+        ("head", "/", "鑫禾餐饮店 · 占道经营"),
+        ("head", "/requests/REQ-1/approve", "鑫禾餐饮店 · 占道经营"),
+        ("legal", "/items?q=xhcy", "鑫禾餐饮店 · 占道经营"),
+        ("unit-head", "/", "永康药房 · 占道经营、群众投诉"),
+        ("unit-head", "/notices", "永康药房 · 占道经营、群众投诉"),
+        ("legal", "/reports/uses", "永康药房 · 占道经营"),
+    ] {
+        let text = shown(world.visitor(who).get(path).ok());
+        assert!(text.contains(words), "{who} at {path}: {text}");
+    }
+    let (legal, has_picture) = (world.visitor("legal"), |page: Page| page.ok().html().contains("<canvas"));
+    assert!(legal.get("/requests/REQ-1").text().contains("A1001_"), "the file's name is among the details");
+    assert!(legal.get("/reports/uses?format=csv").html().contains("资料编号（前 12 位）"));
+    assert_eq!(["inspector", "head"].map(|who| has_picture(world.visitor(who).get("/reports/uses"))), [true, false]);
+}
+
+/// Follows the links that begin so, and answers what the pages show that no clerk should have to read.
+fn walk(visitor: &Visitor, beginning: &str, seen: &mut BTreeSet<String>) -> Vec<String> {
+    let (mut links, mut opened) = (VecDeque::from(["/".to_owned()]), BTreeMap::<_, BTreeSet<_>>::new());
+    let mut faults = Vec::new();
+    while let Some(link) = links.pop_front() {
+        let of_screen = opened.entry(name_of(&link)).or_default();
+        if of_screen.len() == PAGES_MAX || !of_screen.insert(link.split('?').next().map(str::to_owned)) {
+            continue;
+        }
+        let page = visitor.get(&link);
+        if page.header("content-type").starts_with("text/html") {
+            seen.insert(name_of(&page.path));
+            faults.extend(internal(&shown(&page)).map(|word| format!("{}: {word}", name_of(&page.path))));
+            let is_wanted =
+                |link: &String| link.starts_with(beginning) && !TECHNICAL.iter().any(|it| link.starts_with(it));
+            links.extend(page.links().into_iter().filter(is_wanted));
+        }
+    }
+    faults
+}
+
+/// The ids of items and rules in a text, also shortened ones, and the names of cameras' files.
+fn internal(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|letter: char| !(letter.is_ascii_alphanumeric() || "._-…".contains(letter))).filter(|word| {
+        let is_hex = |digits: &str| digits.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
+        let is_id = match word.strip_prefix('…') {
+            Some(tail) => tail.len() >= 6 && is_hex(tail),
+            None => word.len() >= 12 && is_hex(word),
+        };
+        is_id || word.starts_with("R-0") || strongroom_types::Rule::from_id(word).is_some() || word.contains("A1001_")
+    })
+}
+
+/// The text of a page without its details, what is only printed, and what is folded away.
+fn shown(page: &Page) -> String {
+    let html = page.html();
+    let (mut text, mut hidden) = (String::new(), None::<(&str, usize)>);
+    for (tag, after) in html.split('<').filter_map(|piece| piece.split_once('>')) {
+        let name = tag.split(' ').next().unwrap_or_default();
+        let classes = tag.split_once(" class=\"").and_then(|(_, rest)| rest.split('"').next()).unwrap_or_default();
+        let hides = classes.split(' ').any(|class| ["detail", "printed"].contains(&class))
+            || (name == "details" && !tag.contains(" open"));
+        hidden = match hidden {
+            Some((outer, depth)) if name == outer => Some((outer, depth + 1)),
+            Some((outer, depth)) if name.strip_prefix('/') == Some(outer) => (depth > 0).then(|| (outer, depth - 1)),
+            None => hides.then_some((name, 0)),
+            within @ Some(_) => within,
+        };
+        if hidden.is_none() {
+            text.push_str(if name.ends_with("mark") { "" } else { " " });
+            text.push_str(&visitor::text(after, ""));
+        }
+    }
+    text
+}
+
+#[test]
+fn the_walk_knows_an_id_when_it_sees_one() {
+    let text = "资料 be8a2d039b05，…f6008f 见 R-003-5e 和 G7：A1001_0001.MP4，2027-01-05 REQ-1 A1001";
+    assert_eq!(Vec::from_iter(internal(text)), ["be8a2d039b05", "…f6008f", "R-003-5e", "G7", "A1001_0001.MP4"]);
+}
