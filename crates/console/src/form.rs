@@ -41,6 +41,7 @@ enum Input {
     Area,
     Suggest(Choices),
     Choice(Choices),
+    Radio(Choices),
     Several(Choices),
     Check,
     Hidden,
@@ -166,6 +167,11 @@ impl Field {
         Self::new(name, label, Input::Choice(choices))
     }
 
+    /// One of a few, each of which takes a single click.
+    pub(crate) fn radio(name: &str, label: &str, choices: Choices) -> Self {
+        Self::new(name, label, Input::Radio(choices))
+    }
+
     /// One of these, or any other text.
     pub(crate) fn suggest(name: &str, label: &str, choices: Choices) -> Self {
         Self::new(name, label, Input::Suggest(choices))
@@ -259,6 +265,16 @@ impl Field {
                     @for (code, words) in choices { option value=(code) selected[code == value] { (words) } }
                 }
             }),
+            Input::Radio(choices) => html! {
+                fieldset.field {
+                    legend { (words) }
+                    .ticks { @for (code, words) in choices { label.tick {
+                        input type="radio" name=(name) value=(code) required[*is_required] checked[code == value];
+                        (words)
+                    } } }
+                    (hint)
+                }
+            },
             // The empty value says that the boxes were on the form, so that the query does not tick them again.
             Input::Several(choices) => html! {
                 fieldset.field {

@@ -14,14 +14,14 @@ use strongroom_proto::request::{Request, RequestState};
 use strongroom_types::{DeviceId, Role};
 
 use super::{Seat, cameras, playlist::Ways, watch};
-use crate::form::Field;
+use crate::form::{Choices, Field};
 use crate::may::{self, View};
 use crate::page_request::PageRequest;
 use crate::parts::{self, Tone, matter};
-use crate::pick;
 use crate::reply::{Answer, Reply, Stop};
-use crate::viewings::sitting::Scope;
+use crate::viewings::sitting::{Playlist, Scope};
 use crate::words::{capital, t};
+use crate::{pick, time};
 
 /// The labels of a case review that are answered with yes or no, and the one for remarks.
 const QUESTIONS: [&str; 2] = ["review.complete", "review.standard"];
@@ -30,6 +30,18 @@ const REMARK: &str = "review.remark";
 const YES: &str = "是";
 const NO: &str = "否";
 
+/// The form beside the picture proposes so many days to put something right.
+const RECTIFICATION_DAYS: i64 = 7;
+/// The field with what that form has proposed.
+const PROPOSED: &str = "proposed";
+
+/// Who is to put something right and by when, until the inspector says otherwise.
+#[derive(Default)]
+struct Proposal {
+    responsible: String,
+    due: String,
+}
+
 /// The two ways to give a verdict.
 struct Choice<'a> {
     /// What the one button affirms, with its hidden fields.
@@ -37,6 +49,8 @@ struct Choice<'a> {
     affirm: &'a str,
     /// The whole form.
     fields: Vec<Field>,
+    /// Fields that are seldom needed, and folded away.
+    further: Vec<Field>,
 }
 
 pub(super) async fn panel(v: &PageRequest, seat: &Seat, ways: &Ways, item: &Item) -> Result<Markup, Stop> {
@@ -48,7 +62,7 @@ pub(super) async fn panel(v: &PageRequest, seat: &Seat, ways: &Ways, item: &Item
             (v.t("player-result"), parts::link(v, &back, v.t("player-to-sheet")))
         }
         Scope::Inspection(_) if v.may(Act::InspectionResult) => {
-            let forms = forms(v, seat, ways, &of_inspection(v, item).await?);
+            let forms = forms(v, seat, ways, &of_inspection(v, playlist, item).await?);
             (v.t("player-result"), parts::if_allowed(v, &format!("{back}/result?item={id}"), forms))
         }
         Scope::Case(_) if v.me.roles.contains(&Role::Legal) && item.device_id != DeviceId::DESK => {
@@ -172,29 +186,54 @@ pub(crate) async fn result_fields(
     before: &ResultEntry,
 ) -> Result<Vec<Field>, Stop> {
     let people = pick::people(v, Act::InspectionRectify.roles(), unit, &[]).await?;
-    let verdict = |code: &str, words: &str| {
-        let preset = before.heads.get(code).map_or("", |head| if head.met { "met" } else { "not met" });
-        Field::choice(&format!("head.{code}"), words, v.values("found", &["met", "not met"])).preset(preset)
-    };
-    let heads = profile.inspection.iter().flat_map(|stated| &stated.heads);
-    let points = profile.inspection.iter().flat_map(|stated| &stated.points);
+    let main = main_fields(v, profile, before, (people, &Proposal::default()));
+    Ok(main.into_iter().chain(further_fields(v, profile, before)).collect())
+}
+
+/// Each heading starts as met, so that a failed check takes one click for each fault.
+fn main_fields(
+    v: &PageRequest,
+    profile: &Profile,
+    before: &ResultEntry,
+    (people, proposal): (Choices, &Proposal),
+) -> Vec<Field> {
+    let heads = profile.inspection.iter().flat_map(|stated| &stated.heads).map(|head| {
+        let field = Field::radio(&format!("head.{}", head.code), &head.words, v.values("found", &["met", "not met"]));
+        field.preset(found(before, &head.code).unwrap_or("met"))
+    });
     let others = [
-        Field::area("problem", v.t("inspection-problem")).preset(&before.problem).hint(v.t("inspection-note-help")),
-        Field::text("measure", v.t("inspection-what-put-right")),
-        Field::choice("responsible", v.t("inspection-by-whom"), people),
-        Field::date("due", v.t("inspection-by-when")),
-        Field::text("period", v.t("inspection-period-of-report"))
-            .preset(&before.report_period)
-            .hint(v.t("inspection-period-help")),
+        Field::area("problem", v.t("inspection-problem"))
+            .preset(&before.problem)
+            .required_as(v.t("inspection-note-help")),
+        Field::text("measure", v.t("inspection-what-put-right")).optional().hint(v.t("inspection-measure-help")),
+        Field::choice("responsible", v.t("inspection-by-whom"), people).optional().preset(&proposal.responsible),
+        Field::date("due", v.t("inspection-by-when")).optional().preset(&proposal.due),
     ];
-    let optional = points.map(|point| verdict(&point.code, &point.words)).chain(others).map(Field::optional);
-    Ok(heads.map(|head| verdict(&head.code, &head.words)).chain(optional).collect())
+    heads.chain(others).collect()
+}
+
+fn further_fields(v: &PageRequest, profile: &Profile, before: &ResultEntry) -> Vec<Field> {
+    let points = profile.inspection.iter().flat_map(|stated| &stated.points).map(|point| {
+        let field =
+            Field::choice(&format!("head.{}", point.code), &point.words, v.values("found", &["met", "not met"]));
+        field.preset(found(before, &point.code).unwrap_or_default())
+    });
+    let period = Field::text("period", v.t("inspection-period-of-report"))
+        .preset(&before.report_period)
+        .hint(v.t("inspection-period-help"));
+    points.chain([period]).map(Field::optional).collect()
+}
+
+fn found(before: &ResultEntry, code: &str) -> Option<&'static str> {
+    before.heads.get(code).map(|head| if head.met { "met" } else { "not met" })
 }
 
 /// What those fields say.
 pub(crate) fn result(v: &PageRequest, inspection_id: &str, item_id: Bytes) -> Result<RecordResultRequest, Stop> {
     let rectification = match ["measure", "responsible", "due"].map(|name| v.has(name)) {
         [false, false, false] => None,
+        // Nobody has touched what the form proposed, so no rectification is asked for.
+        [false, ..] if v.get(PROPOSED) == format!("{} {}", v.get("due"), v.get("responsible")).trim() => None,
         [true, true, true] => Some(Rectification {
             measure: v.text("measure"),
             responsible: v.text("responsible"),
@@ -220,14 +259,30 @@ pub(crate) fn result(v: &PageRequest, inspection_id: &str, item_id: Bytes) -> Re
     }))
 }
 
-async fn of_inspection(v: &PageRequest, item: &Item) -> Result<Choice<'static>, Stop> {
+async fn of_inspection(v: &PageRequest, playlist: &Playlist, item: &Item) -> Result<Choice<'static>, Stop> {
     let profile = v.profile_of(std::slice::from_ref(item)).await?;
     let heads = profile.inspection.as_ref().map(|stated| stated.heads.as_slice()).unwrap_or_default();
     let affirmed = html! { ul.small { @for head in heads {
         li { (head.words) input type="hidden" name={ "head." (head.code) } value="met"; }
     } } };
-    let fields = result_fields(v, &profile, &item.unit_id, &ResultEntry::default()).await?;
-    Ok(Choice { affirmed, affirm: v.t("inspection-everything-met"), fields })
+    let people = pick::people(v, Act::InspectionRectify.roles(), &item.unit_id, &[]).await?;
+    let visit = item.activity_ids.first().and_then(|id| playlist.visits.get(id)?.activity.as_ref());
+    let officers = visit.into_iter().flat_map(|visit| &visit.officers).map(|officer| &officer.name);
+    let responsible =
+        [&item.recorded_by].into_iter().chain(officers).find(|name| people.iter().any(|(id, _)| id == *name));
+    let proposal = Proposal {
+        responsible: responsible.cloned().unwrap_or_default(),
+        due: time::date(v.now().0 + RECTIFICATION_DAYS * time::DAY_MS),
+    };
+    let before = ResultEntry::default();
+    let mut fields = main_fields(v, &profile, &before, (people, &proposal));
+    fields.push(Field::hidden(PROPOSED, format!("{} {}", proposal.due, proposal.responsible)));
+    Ok(Choice {
+        affirmed,
+        affirm: v.t("inspection-everything-met"),
+        fields,
+        further: further_fields(v, &profile, &before),
+    })
 }
 
 fn of_case(v: &PageRequest, item: &Item, case: &Case) -> Choice<'static> {
@@ -239,7 +294,7 @@ fn of_case(v: &PageRequest, item: &Item, case: &Case) -> Choice<'static> {
         @for name in QUESTIONS.into_iter().chain([REMARK]) { input type="hidden" name={ (name) ".before" } value=(before(name)); }
         @if !before(REMARK).is_empty() { p { (parts::typed(before(REMARK))) } }
     };
-    Choice { affirmed, affirm: v.t("player-complete-and-proper"), fields: fields.collect() }
+    Choice { affirmed, affirm: v.t("player-complete-and-proper"), fields: fields.collect(), further: Vec::new() }
 }
 
 fn forms(v: &PageRequest, seat: &Seat, ways: &Ways, choice: &Choice<'_>) -> Markup {
@@ -256,11 +311,18 @@ fn forms(v: &PageRequest, seat: &Seat, ways: &Ways, choice: &Choice<'_>) -> Mark
             button.btn.go { (capital(words)) @if next.is_some() { (v.t("player-and-next")) } }
         } }
     };
+    let whole = html! {
+        @for field in &choice.fields { (field.show(v)) }
+        @if !choice.further.is_empty() { details {
+            summary { (v.t("player-further-fields")) }
+            .stack { @for field in &choice.further { (field.show(v)) } }
+        } }
+    };
     html! {
         (form("affirm", &choice.affirmed, choice.affirm))
         details {
             summary { (v.t("player-enter-in-full")) }
-            (form("judge", &html! { @for field in &choice.fields { (field.show(v)) } }, v.t("case-save")))
+            (form("judge", &whole, v.t("case-save")))
         }
     }
 }

@@ -2,6 +2,7 @@
 
 mod meanwhile;
 
+use std::io::Write as _;
 use std::process::Command;
 
 use serde_json::{Value, json};
@@ -23,6 +24,9 @@ const FILMS: [(&str, &str); 7] = [
 ];
 /// Their indexes in time order.
 const IN_ORDER: [usize; 7] = [4, 0, 1, 2, 3, 5, 6];
+/// With these, a spot check has five headings, as in Qidong.
+const FURTHER_HEADS: &str = r#"{ code = "recorded", words = "是否进行记录" }, { code = "conduct", words = "用语、行为是否规范" },
+    { code = "whole", words = "是否不间断记录" }, { code = "handling", words = "资料的移交、管理和使用" }, "#;
 const VIDEOS: &str = "[...document.querySelectorAll('video')]";
 
 struct Office {
@@ -36,6 +40,7 @@ fn a_visit_is_reviewed_in_few_clicks_and_only_what_was_opened_is_recorded() {
     let office = Office::with_a_visit();
     an_officer_watches_their_own_film(&office);
     a_spot_check_goes_from_film_to_film(&office);
+    a_failed_check_takes_five_clicks_beside_the_picture(&office);
     four_cameras_play_on_one_clock(&office);
     a_case_gets_its_verdicts(&office);
     a_grant_is_not_spent_by_going_back(&office);
@@ -77,7 +82,7 @@ fn a_spot_check_goes_from_film_to_film(office: &Office) {
 
     // A refusal keeps the film and what was entered.
     chromium.click("#verdict summary");
-    chromium.click("#judge option[value='not met']");
+    chromium.click("#judge [value='not met']");
     chromium.click("#judge button");
     chromium.until("!refused.hidden && affirm.hidden");
     chromium.shot("review-refused");
@@ -100,6 +105,28 @@ fn a_spot_check_goes_from_film_to_film(office: &Office) {
     let tags =
         chromium.value("[...films.querySelectorAll('.entry')].map(it => it.querySelector('.tag')?.classList[1] ?? '')");
     assert_eq!(tags, json!(["green", "green", "amber", "plain", "plain", "", ""]));
+}
+
+/// It goes on from the film at which the sitting stands.
+fn a_failed_check_takes_five_clicks_beside_the_picture(office: &Office) {
+    let chromium = &office.chromium;
+    let effort = chromium.effort(|| {
+        chromium.click("#verdict summary");
+        chromium.click("#judge [name='head.conduct'][value='not met']");
+        chromium.fill("[name=problem]", "用语不规范");
+        chromium.fill("[name=measure]", "重新培训");
+        chromium.value("judge.querySelector('button').scrollIntoView({ block: 'end' })");
+        let is_in_view =
+            "(it => scrollY > 0 && it.top >= 0 && it.bottom <= innerHeight)(footage.getBoundingClientRect())";
+        assert_eq!(chromium.value(is_in_view), true);
+        chromium.shot("review-failed");
+        chromium.click("#judge button");
+        office.plays(IN_ORDER[4]);
+    });
+    assert_eq!(effort, Effort { clicks: 5, page_loads: 0 });
+    let sheet = office.world.visitor("inspector").get("/inspections/DRAW-1").text();
+    assert_eq!(["不符合", "待整改"].map(|words| sheet.matches(words).count()), [2, 1], "{sheet}");
+    office.world.visitor("recorder").get("/").says("重新培训");
 }
 
 fn four_cameras_play_on_one_clock(office: &Office) {
@@ -184,7 +211,15 @@ fn a_grant_is_not_spent_by_going_back(office: &Office) {
 
 impl Office {
     fn with_a_visit() -> Self {
-        let mut office = Self { world: World::up(), chromium: Chromium::start(), items: Vec::new() };
+        let mut profile = tempfile::NamedTempFile::new().expect("a file");
+        let text =
+            include_str!("../../../../../profiles/dev.toml").replace("heads = [", &format!("heads = [{FURTHER_HEADS}"));
+        profile.write_all(text.as_bytes()).expect("writes");
+        let mut office = Self {
+            world: World::up_with(Some(profile.path().to_owned()), &[]),
+            chromium: Chromium::start(),
+            items: Vec::new(),
+        };
         (2..=5)
             .for_each(|number| drop(office.run(&format!("--as custodian device add D{number} --unit U1 --type bwc"))));
         office.run(
