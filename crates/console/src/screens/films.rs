@@ -9,6 +9,7 @@ use strongroom_types::Role;
 
 use super::player::{self, Scope};
 use super::previews;
+use crate::icon::Icon;
 use crate::page_request::PageRequest;
 use crate::parts::described::{self, is_nameless};
 use crate::parts::{self, Tone, card, matter};
@@ -108,7 +109,9 @@ impl Films {
     pub(super) fn show(&self, v: &PageRequest, empty: &str) -> Markup {
         html! {
             @if self.visits.is_empty() { p.empty { (empty) } }
-            @for visit in &self.visits { .visit { (self.heading(v, visit)) (self.cards(v, visit.iter())) } }
+            .visits { @for visit in &self.visits {
+                .visit data-films=(visit.len()) { (self.heading(v, visit)) (self.cards(v, visit.iter())) }
+            } }
         }
     }
 
@@ -135,16 +138,16 @@ impl Films {
         let is_opened = !activity.is_empty() && !first.place.is_empty();
         html! { .heading {
             @if self.has_ticks { input.no-print type="checkbox" aria-label=(t!(v, "films-choose-visit", title)) hidden; }
-            h3 {
-                (time::at(v, first.started_unix_ms)) " "
+            h3 title=(title) {
                 @if is_opened && v.may_open(&address) { a href=(address) { (marked(&title)) } } @else { (marked(&title)) }
             }
             span.small.dim {
-                @if !activity.is_empty() { (marked(&first.place)) (marked(&v.join(first.officers.clone()))) }
                 span { (t!(v, "search-count-items", count = visit.len())) }
+                (time::at(v, first.started_unix_ms))
+                @if !activity.is_empty() { (marked(&first.place)) (marked(&v.join(first.officers.clone()))) }
             }
             @if is_opened && self.playlist.is_none() && visit.iter().filter(|film| film.is_free).count() > 1 {
-                button.btn form="watch" formaction=(player::watch_address(&Scope::Visit(activity.to_owned()), &[])) { (v.t("player-watch-all")) }
+                button.btn form="watch" formaction=(player::watch_address(&Scope::Visit(activity.to_owned()), &[])) { (Icon::Play) (v.t("player-watch-all")) }
             }
         } }
     }

@@ -64,6 +64,12 @@ fn a_case_takes_seven_clicks_at_most(world: &World, chromium: &Chromium, visits:
     let effort = chromium.effort(|| {
         chromium.follow(".menu a[href='/items']");
         assert_eq!(listed(), json!([visits[2], visits[1], visits[0]]));
+        let tops = "[...document.querySelectorAll('.films > li')].map(it => it.getBoundingClientRect().top)";
+        assert_eq!(
+            chromium.value(&format!("{tops}.filter((top, _, all) => top === all[0]).length")),
+            6,
+            "two visits fill a row"
+        );
         (1..=3).for_each(|visit| chromium.click(&format!(".visit:nth-child({visit}) .heading input")));
         chromium.follow("[formaction='/cases/new']");
         type_into(chromium, &[("case", "C-9"), ("title", "占道经营案")]);
