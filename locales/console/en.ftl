@@ -1302,6 +1302,7 @@ layout-other-language = 中文
 layout-log-out = Log out
 layout-browser-too-old = This browser is too old for keys, the player and uploads. Use Chromium 80 or later. In a browser with two engines, choose the fast mode.
 layout-main-menu = Main menu
+layout-everything-else = Everything else
 layout-beijing-time = Beijing time{ " " }
 layout-printed-by-person = Printed by { $person }
 layout-trial-warning = A trial cluster: it keeps no evidence

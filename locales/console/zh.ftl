@@ -1229,6 +1229,7 @@ layout-other-language = English
 layout-log-out = 退出
 layout-browser-too-old = 此浏览器版本过低，密钥、播放器和文件上传均无法使用。请换用 Chromium 80 或更新的浏览器；双核浏览器请切换到极速模式。
 layout-main-menu = 主菜单
+layout-everything-else = 其他功能
 layout-beijing-time = 北京时间{ " " }
 layout-printed-by-person = 打印人：{ $person }
 layout-trial-warning = 试验集群，不得存放证据

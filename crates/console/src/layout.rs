@@ -8,31 +8,7 @@ use crate::page_request::PageRequest;
 use crate::previews::CHECK_INTERVAL;
 use crate::reply::{self, Page};
 use crate::words::t;
-use crate::{assets, guard, guide, parts, time, url};
-
-/// The menu, in groups. An entry has its address with the other paths that belong to it, and the id of its words.
-const MENU: [&[(&[&str], &str)]; 5] = [
-    &[
-        (&["/", "/help"], "ui-inbox"),
-        (&["/items", "/view", "/viewing", "/review", "/labels"], "ui-items"),
-        (&["/activities", "/activity", "/notices"], "ui-activities"),
-        (&["/cases", "/case"], "ui-cases"),
-        (&["/requests", "/copy", "/copying", "/lists"], "ui-requests"),
-    ],
-    &[(&["/devices", "/device", "/stations"], "ui-devices"), (&["/upload"], "ui-upload")],
-    &[
-        (&["/holds", "/hold"], "ui-holds"),
-        (&["/disposals", "/due", "/corrections", "/removals", "/quarantine", "/losses"], "layout-retention"),
-        (&["/inspections"], "ui-inspections"),
-        (&["/reports"], "layout-reports"),
-    ],
-    &[
-        (&["/units", "/unit", "/people", "/person", "/mandates", "/profiles", "/profile"], "layout-organisation"),
-        (&["/health"], "ui-health"),
-        (&["/ledger"], "ui-ledger"),
-    ],
-    &[(&["/signed"], "layout-my-signatures"), (&["/keys"], "ui-keys")],
-];
+use crate::{assets, guard, guide, menu, parts, time, url};
 
 /// Screens whose subject is records, rules or nodes. They always show their details.
 const DETAILED: [&str; 3] = ["ledger", "health", "profile"];
@@ -61,7 +37,7 @@ pub(crate) fn response(v: &PageRequest, page: &Page, inbox_count: usize) -> Resp
             }
             body.outside[!is_inside].brief[!shows_details(v)] {
                 (bar(v))
-                @if is_inside { (menu(v, inbox_count)) }
+                @if is_inside { (menu::show(v, inbox_count)) }
                 main #main {
                     p.printed { (v.me.agency) }
                     .title {
@@ -132,20 +108,6 @@ fn bar(v: &PageRequest) -> Markup {
     }
 }
 
-fn menu(v: &PageRequest, inbox_count: usize) -> Markup {
-    let here = format!("/{}", v.path().split('/').nth(1).unwrap_or_default());
-    html! {
-        nav.menu aria-label=(v.t("layout-main-menu")) { @for group in MENU { div {
-            @for (paths, id) in group.iter().filter(|(paths, _)| v.may_open(paths[0])) {
-                a href=(paths[0]) aria-current=[paths.contains(&here.as_str()).then_some("true")] {
-                    (v.t(id))
-                    @if paths[0] == "/" && inbox_count > 0 { " " b { (inbox_count) } }
-                }
-            }
-        } } }
-    }
-}
-
 fn foot(v: &PageRequest) -> Markup {
     html! {
         footer.foot {
@@ -190,21 +152,4 @@ fn is_always_detailed(v: &PageRequest) -> bool {
 
 fn is_large(v: &PageRequest) -> bool {
     v.cookie(guard::SIZE) == "large"
-}
-
-#[cfg(test)]
-mod tests {
-    use strongroom_i18n::{Lang, pages};
-
-    use super::*;
-
-    #[test]
-    fn the_guide_covers_every_entry_of_the_menu() {
-        for (paths, id) in MENU.into_iter().flatten() {
-            let name = |path: &&str| guide::name_for(path).unwrap_or_else(|| panic!("no page explains {path}"));
-            let names: Vec<_> = paths.iter().map(name).collect();
-            let entry = format!("“{}”", pages::text(Lang::Zh, id));
-            assert!(guide::page(names[0]).expect("a page").1.0.contains(&entry), "{}.md lacks {entry}", names[0]);
-        }
-    }
 }

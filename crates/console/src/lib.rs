@@ -56,6 +56,8 @@ mod parts;
 
 mod pick;
 
+mod menu;
+
 mod layout;
 
 mod refused;

@@ -61,6 +61,8 @@ fn a_case_takes_seven_clicks_at_most(world: &World, chromium: &Chromium, visits:
         chromium.value("[...document.querySelectorAll('.films')].map(it => [...it.querySelectorAll('.name')].map(it => it.href.slice(-32)))")
     };
     sit(world, chromium, "legal");
+    assert_eq!(chromium.value("document.querySelectorAll('.menu > div a').length"), 8);
+    assert_eq!(chromium.value("document.querySelector('.menu details:not([open]) a').pathname"), "/activities");
     let effort = chromium.effort(|| {
         chromium.follow(".menu a[href='/items']");
         assert_eq!(listed(), json!([visits[2], visits[1], visits[0]]));
