@@ -10,16 +10,17 @@ use strongroom_types::Role;
 use super::player::{self, Scope};
 use super::previews;
 use crate::icon::Icon;
+use crate::may;
 use crate::page_request::PageRequest;
 use crate::parts::described::{self, is_nameless};
 use crate::parts::{self, Tone, card, matter};
 use crate::reply::Stop;
 use crate::time::{self, DAY_MS};
 use crate::words::t;
-use crate::{may, url};
 
-/// The first page shows an officer so many recordings of so many days.
-const RECENT_MAX: u32 = 6;
+/// The first page shows whole visits of so many days, until it has so many recordings. It looks for them in one page.
+const RECENT_MIN: usize = 6;
+const RECENT_PAGE_ROWS: u32 = 50;
 const RECENT_DAYS: i64 = 14;
 
 /// An item in a list.
@@ -174,17 +175,25 @@ impl Films {
     }
 }
 
-/// An officer's latest recordings, for the first page.
+/// For the first page: an officer's latest recordings, or those of the unit that the person looks after.
 pub(super) async fn recent(v: &PageRequest) -> Result<Markup, Stop> {
-    if !v.me.roles.contains(&Role::Recorder) {
+    let mine = v.me.roles.contains(&Role::Recorder);
+    if !mine && ![Role::Custodian, Role::UnitHead].iter().any(|role| v.me.roles.contains(role)) {
         return Ok(html! {});
     }
     let from_unix_ms = Some(v.now().0 - RECENT_DAYS * DAY_MS);
     let found =
-        v.ask(SearchItemsRequest { mine: true, from_unix_ms, page_size: RECENT_MAX, ..Default::default() }).await?;
-    let films = Films::of(v, found.hits.into_iter().map(Film::found).collect()).await?.latest_first();
+        v.ask(SearchItemsRequest { mine, from_unix_ms, page_size: RECENT_PAGE_ROWS, ..Default::default() }).await?;
+    let mut films = Films::of(v, found.hits.into_iter().map(Film::found).collect()).await?.latest_first();
+    let mut count = 0;
+    films.visits.retain(|visit| {
+        let has_room = count < RECENT_MIN;
+        count += visit.len();
+        has_room
+    });
+    let (title, all) = if mine { ("films-my-recent", "films-all-mine") } else { ("films-recent", "films-all") };
     Ok(html! { @if !films.visits.is_empty() { section.box {
-        h2 { (v.t("films-my-recent")) " " small { a href=(url::address("/items", &[("mine", "yes")])) { (v.t("films-all-mine")) } } }
+        h2 { (v.t(title)) " " small { a href=(if mine { "/items?mine=yes" } else { "/items" }) { (v.t(all)) } } }
         (films.show(v, ""))
     } } })
 }

@@ -1,6 +1,7 @@
 //! 待办: what waits for the person, by deadline. The cluster says whose turn it is; this page only says where each step is taken.
 
 mod films;
+mod shortcuts;
 
 use bytes::Bytes;
 use maud::{Markup, html};
@@ -22,6 +23,8 @@ routes! {
 }
 
 const WEEK_MS: i64 = 7 * DAY_MS;
+/// Further checks of certificates and keys are folded, all of them, so that they bury no decision.
+const ROUTINE_SHOWN_MAX: usize = 3;
 
 async fn inbox(v: &PageRequest) -> Answer {
     let signed = v.ask(ListAssentsRequest { page_size: 5, ..Default::default() });
@@ -35,7 +38,9 @@ async fn inbox(v: &PageRequest) -> Answer {
         @if to_sign > 0 { (t!(v, "inbox-to-sign-to-sign", to_sign)) }
     } };
     let (recent, items) = (super::films::recent(v).await?, Box::pin(films::of(v, &inbox.entries)).await);
-    let tasks: Vec<_> = inbox.entries.iter().zip(items).collect();
+    let folds = inbox.entries.iter().filter(|entry| is_routine(entry)).count() > ROUTINE_SHOWN_MAX;
+    let (routine, tasks): (Vec<_>, Vec<_>) =
+        inbox.entries.iter().zip(items).partition(|(entry, _)| folds && is_routine(entry));
     Page::new(v.t("ui-inbox")).beside(beside).asset("lists.css").show(html! {
         .split.inbox {
             .stack {
@@ -47,6 +52,10 @@ async fn inbox(v: &PageRequest) -> Answer {
                         h2 { (group(v, tasks[0].0)) " " span.dim { (tasks.len()) } }
                         ul { @for (entry, items) in tasks { (row(v, entry, items)) } }
                     }
+                    @if !routine.is_empty() { details {
+                        summary { (t!(v, "inbox-routine", count = routine.len())) }
+                        ul { @for (entry, items) in &routine { (row(v, entry, items)) } }
+                    } }
                     @if !drafts.is_empty() {
                         h2 { (v.t("inbox-draft-transcripts")) " " span.dim { (drafts.len()) } }
                         ul { @for draft in &drafts { (draft) } }
@@ -60,6 +69,10 @@ async fn inbox(v: &PageRequest) -> Answer {
         }
         (recent)
     })
+}
+
+fn is_routine(entry: &InboxEntry) -> bool {
+    matches!(Kind::from_name(&entry.kind), Some(Kind::CheckCertificate | Kind::CheckPasskey))
 }
 
 fn group(v: &PageRequest, entry: &InboxEntry) -> &'static str {
@@ -136,9 +149,7 @@ async fn drafts(v: &PageRequest) -> Vec<Markup> {
 fn beside_the_list(v: &PageRequest, waiting: &[InboxEntry], signed: &[SignedAssent]) -> Markup {
     let signed: Vec<_> = signed.iter().filter(|one| v.now().0.saturating_sub(one.at_unix_ms) < WEEK_MS).collect();
     html! {
-        (parts::main_button(v, "/items", v.t("inbox-find-footage")))
-        (parts::button(v, "/upload", v.t("inbox-upload")))
-        (parts::button(v, "/health", v.t("inbox-see-how-machines-are")))
+        (shortcuts::show(v))
         @if !waiting.is_empty() {
             section {
                 h2 { (v.t("inbox-waiting-for-others")) }

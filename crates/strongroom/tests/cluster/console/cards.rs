@@ -28,6 +28,7 @@ fn no_page_of_a_clerk_shows_an_id_or_the_name_of_a_cameras_file() {
     let mut seen = BTreeSet::new();
     let mut faults: BTreeSet<_> = CLERKS.iter().flat_map(|who| walk(&world.visitor(who), "/", &mut seen)).collect();
     those_who_decide_read_the_same_words(&world);
+    each_role_has_its_own_first_page(&world);
 
     world.let_pass(400);
     run(&world, &format!("--as archivist disposal propose --item {} --basis 期满", films[8]));
@@ -114,6 +115,18 @@ fn those_who_decide_read_the_same_words(world: &World) {
     assert!(legal.get("/requests/REQ-1").text().contains("A1001_"), "the file's name is among the details");
     assert!(legal.get("/reports/uses?format=csv").html().contains("资料编号（前 12 位）"));
     assert_eq!(["inspector", "head"].map(|who| has_picture(world.visitor(who).get("/reports/uses"))), [true, false]);
+}
+
+fn each_role_has_its_own_first_page(world: &World) {
+    let first = |who| world.visitor(who).get("/");
+    for (who, own, foreign) in [
+        ("head", "本月总览", "发起抽查"),
+        ("inspector", "发起抽查", "到期资料"),
+        ("custodian", "最近的录像", "本月总览"),
+    ] {
+        assert!(!first(who).says(own).text().contains(foreign), "{who}");
+    }
+    assert!(first("custodian").html().contains("data-films=\"4\""), "a visit is never cut");
 }
 
 /// Follows the links that begin so, and answers what the pages show that no clerk should have to read.
