@@ -26,8 +26,13 @@ frame.addEventListener("submit", (event) => {
   if (form.id === "cameras") sendCameras(values);
   else send(form, form.closest("#notes") ? { at: String(Math.floor(stage.time)) } : values);
 });
+let usesPointer = false;
+for (const name of ["pointerdown", "keydown"]) addEventListener(name, () => { usesPointer = name === "pointerdown"; }, true);
 frame.addEventListener("change", (event) => {
-  if (/** @type {Element} */ (event.target).matches("[name=camera]")) sendCameras({});
+  if (!(/** @type {Element} */ (event.target).matches("[name=camera]"))) return;
+  // After a click, Space is meant to pause. Whoever works by keyboard keeps their place.
+  if (usesPointer) byId("play")?.focus({ preventScroll: true });
+  sendCameras({});
 });
 // Whoever is entering a problem must not pass the film by the wrong button.
 frame.addEventListener("toggle", () => byId("affirm")?.toggleAttribute("hidden", all("#verdict details[open]").length > 0), true);

@@ -146,6 +146,7 @@ fn four_cameras_play_on_one_clock(office: &Office) {
         chromium.click(&format!("[type=checkbox][value={camera}]"));
         stand_at(seconds);
     }
+    assert_eq!(chromium.value("document.activeElement.id"), "play", "Space would untick the camera");
     assert_eq!(chromium.text("#wall"), "09:00:10");
     assert_eq!(chromium.value("document.querySelector('[value=D5]').disabled"), true);
     chromium.click("[data-camera=D3] .sound");
