@@ -1491,6 +1491,7 @@ player-end-viewing = End viewing
 player-ended = The view has ended
 player-converted = Converted for this view; the original is unchanged
 player-pause = Pause
+player-loading = Loading…
 player-back-10-s = −10 s
 player-forward-10-s = +10 s
 player-speed = Speed

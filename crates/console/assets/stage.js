@@ -54,6 +54,8 @@ export class Stage {
       this.addControls(film);
       this.applySettings();
       footage.addEventListener("loadeddata", () => this.loadStrip(), { once: true });
+      const pending = byId("pending");
+      for (const name of ["loadeddata", "error"]) footage.addEventListener(name, () => pending?.remove());
       if ("plays" in this.root.dataset) film.toggle();
     }
   }

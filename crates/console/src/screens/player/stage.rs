@@ -72,6 +72,7 @@ impl Stage {
         html! { #player tabindex="-1" {
             .picture.several[self.tiles.len() > 1].rows[self.tiles.len() > 2] {
                 @for tile in &self.tiles { (tile) }
+                @if self.is_film { span #pending { (v.t("player-loading")) } }
                 span #converted hidden[!self.is_converted] { (v.t("player-converted")) }
                 .watermark aria-hidden="true" { @for _ in 0..5 {
                     span { (v.me.name) " " (office) " " span.now { (time::full(v.now().0)) } " #" (self.record_seq) }

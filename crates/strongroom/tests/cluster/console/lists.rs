@@ -138,7 +138,7 @@ fn pictures_are_for_who_may_view_and_are_no_viewing(world: &World, chromium: &Ch
     let count = |act: &str| records.as_array().expect("records").iter().filter(|one| one["act"] == act).count();
     assert_eq!(["session.read", "view.begin"].map(count), [1, 0]);
     assert_eq!(run(world, "register uses"), json!([]));
-    assert!(!officer.get("/items").text().contains("看过"));
+    assert!(!officer.get("/items").text().contains("打开过"));
     legal.get(&format!("/reports/trail?item={}", visits[0][0])).says("缩略图");
 }
 

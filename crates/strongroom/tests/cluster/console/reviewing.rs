@@ -61,6 +61,10 @@ fn an_officer_watches_their_own_film(office: &Office) {
     assert_eq!(office.counts("view.begin recorder"), [1, 0, 0, 0, 0, 0, 0]);
     let history = office.run(&format!("item history {}", office.items[0])).to_string();
     assert!(history.contains("回看本人参加的执法活动的记录"), "the reason must fit a partner's film too: {history}");
+    assert!(office.world.visitor("recorder").get("/items").text().contains("打开过"));
+    let page = "fetch(location.href).then(it => it.text()).then(it => it.includes('id=\"pending\"'))";
+    assert_eq!(chromium.value(page), true, "the page says that its film is loading");
+    chromium.until("!document.getElementById('pending')");
     chromium.shot("review-own");
 }
 
