@@ -1767,6 +1767,7 @@ request-chain-help = 现行制度的条文。申请、批准、提供须为不�
 request-step-submitted = 提交
 request-of-uses-made = 已用 { $uses } 次，共 { $uses_max } 次
 request-handing-out = 提供并登记
+request-state-handed-out = 已提供
 request-lapses-on-decide-by = { $decide_by } 前不决定即失效
 request-good-until-valid-until = 有效期至 { $valid_until }
 request-said-before-witness = 口头批准，{ $witness } 在场
@@ -1886,12 +1887,12 @@ search-sha256 = SHA-256
 
 ## sign
 
-sign-items-of-case = 所属案件：{ $case }（{ $count } 份资料）
+sign-items-of-case = 所属案件：{ $case }（{ $count } 件资料）
 sign-cases-incomplete = 部分资料未能查到所属案件，所列案件可能不全。
 sign-what-you-sign = 您要签署的内容
 sign-for-your-information = 供参考
-sign-nodes-agree = 不同节点给出的原文一致
-sign-only-one-node-ask = 只有一个节点可以询问
+sign-nodes-agree = 签署内容已经多台服务器核对一致
+sign-only-one-node-ask = 签署内容只经一台服务器核对
 sign-code-help = 在另一个控制台打开同一事项，应显示同一个码。
 sign-sign-with-my-key = 用我的密钥签署
 sign-key-help = 请插入 USB 密钥或者使用本机密钥，并输入 PIN。签署写入存证日志，不能抹去。
@@ -2024,6 +2025,7 @@ upload-in-quarantine-ask-custodian = 已隔离，请找保管人
 upload-not-labelled = 未能标注，请在资料页补上
 upload-named-for-other-camera = 文件名中的设备编号与所选执法记录仪不一致。如果选错了设备，请法制部门更正。
 upload-sent-by = 上传人
+upload-label-now-or-later = 必须标注，也可以上传后再补。
 upload-no-files-uploaded-yet = 还没有上传文件。
 upload-list-of-receipts = 入库回执清单
 upload-time-from-file = 按文件的修改时间推算，请核对

@@ -59,6 +59,8 @@ pub(crate) fn choices(v: &PageRequest, set: &'static str, codes: &[&str]) -> Cho
 pub(crate) fn state(v: &PageRequest, set: &'static str, code: &str) -> Markup {
     let tone = match code {
         "" => return html! {},
+        // A deadline that has not begun asks nothing of anybody.
+        "open" if ["ingest", "labels"].contains(&set) => return html! {},
         "closed" | "archived" | "in-force" | "in force" | "complete" | "completed" | "on_time" | "answered"
         | "taken" | "confirmed" | "store" | "no open gap" => Tone::Green,
         "open" | "standing" | "in_progress" | "person" | "due" | "to come" => Tone::Blue,

@@ -268,8 +268,11 @@ fn facts(v: &PageRequest, item: &Item) -> Facts {
     let named = |path: &str, name: &str| parts::link(v, &format!("{path}/{}", segment(name)), name);
     let (start, end) = (item.recorded_start_unix_ms, item.recorded_end_unix_ms);
     let media = item.media.clone().unwrap_or_default();
+    // That nobody said where a time comes from matters to an auditor, and only puzzles a clerk.
     let source = |name: &str| {
-        t!(v, "item-source", source = v.value("start source", strongroom_types::takeover::source(name, &item.findings)))
+        let code = strongroom_types::takeover::source(name, &item.findings);
+        let words = html! { " " (t!(v, "item-source", source = v.value("start source", code))) };
+        if ["", "unknown"].contains(&code) { parts::detail(words) } else { words }
     };
     let length = time::recorded(v, start, end, &item.media_type);
     let picture = media.width.zip(media.height).map(|(width, height)| format!("{width}×{height}"));
@@ -282,7 +285,7 @@ fn facts(v: &PageRequest, item: &Item) -> Facts {
     Facts::new()
         .fact(
             v.t("item-recorded"),
-            html! { (time::full(start)) br; small.dim { (v.t("item-by-device-clock")) " · " (source(&media.start_source)) } },
+            html! { (time::full(start)) br; small.dim { (v.t("item-by-device-clock")) (source(&media.start_source)) } },
         )
         .fact(v.t("ui-length"), html! { (length) @if item.length_ms.is_some() { br; small.dim { (source(&media.length_source)) } } })
         .fact(v.t("item-pauses"), html! { @for pause in &media.pauses {

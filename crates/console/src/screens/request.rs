@@ -273,6 +273,10 @@ fn title(v: &PageRequest, request: &Request) -> String {
 }
 
 fn state(v: &PageRequest, request: &Request) -> Markup {
+    // For a copy or a transfer, using the approval up is the goal and no failure.
+    if request.state() == RequestState::Spent && request.act() != Act::View {
+        return parts::tag(Tone::Green, v.t("request-state-handed-out"));
+    }
     let tones = [(RequestState::Pending, Tone::Amber), (RequestState::Approved, Tone::Green)];
     let tone = tones.into_iter().find(|(state, _)| *state == request.state()).map_or(Tone::Plain, |(_, tone)| tone);
     parts::tag(tone, v.value("state", request.state_word()))

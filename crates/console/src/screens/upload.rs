@@ -132,10 +132,10 @@ async fn fields(v: &PageRequest) -> Result<Vec<Field>, Stop> {
     if v.may(Act::ItemLabel) {
         let required = v.profile(&v.me.unit).await?.labels.map(|labels| labels.required).unwrap_or_default();
         let typed = required.iter().filter(|label| !KNOWN_LABELS.contains(&label.name.as_str()));
-        fields
-            .extend(typed.map(|label| {
-                Field::text(&format!("label.{}", label.name), &v.word(Of::Label, &label.name)).optional()
-            }));
+        fields.extend(typed.map(|label| {
+            Field::text(&format!("label.{}", label.name), &v.word(Of::Label, &label.name))
+                .required_as(v.t("upload-label-now-or-later"))
+        }));
     }
     Ok(fields)
 }

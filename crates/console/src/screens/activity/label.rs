@@ -41,11 +41,13 @@ fn labels(v: &PageRequest, form: Form, items: &[Item], party: &str) -> Result<BT
     let fields = names.iter().map(|name| {
         let values: BTreeSet<_> = items.iter().filter_map(|item| item.labels.get(*name)).collect();
         let suggested = values.into_iter().map(|value| (value.clone(), String::new())).collect();
-        let field = Field::suggest(&format!("label.{name}"), &v.word(Of::Label, name), suggested).optional();
+        let field = Field::suggest(&format!("label.{name}"), &v.word(Of::Label, name), suggested);
         match items.iter().filter(|item| item.labels_missing.contains(name)).count() {
-            0 => field,
-            count if *name == "party" && count == items.len() && !party.is_empty() => field.preset(party),
-            count => field.hint(t!(v, "activity-items-still-lack", count)),
+            0 => field.optional(),
+            count if *name == "party" && count == items.len() && !party.is_empty() => {
+                field.required_as("").preset(party)
+            }
+            count => field.required_as(&t!(v, "activity-items-still-lack", count)),
         }
     });
     form.about(parts::items(v, items))

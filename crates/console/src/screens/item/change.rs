@@ -37,13 +37,10 @@ pub(super) async fn label(v: &PageRequest) -> Answer {
     let mut form = form(v, &item, v.t("ui-label")).about(v.t("item-label-help"));
     for name in &names {
         let before = item.labels.get(*name).cloned().unwrap_or_default();
-        let hint = if before.is_empty() { v.t("item-label-required") } else { "" };
+        let field = Field::text(&format!("label.{name}"), &v.word(Of::Label, name)).preset(&before);
+        let field = field.required_as(if before.is_empty() { v.t("item-label-required") } else { "" });
         // Only what this person changes is sent, so that a colleague's newer label stays.
-        form = form
-            .field(
-                Field::text(&format!("label.{name}"), &v.word(Of::Label, name)).optional().preset(&before).hint(hint),
-            )
-            .field(Field::hidden(&format!("before.{name}"), before));
+        form = form.field(field).field(Field::hidden(&format!("before.{name}"), before));
     }
     let suggested = v.words(Of::Label).into_iter().filter(|(code, _)| !names.contains(&code)).collect();
     form.field(Field::suggest("name", v.t("ui-another-label-its-name"), suggested).optional())

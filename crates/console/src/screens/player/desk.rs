@@ -40,7 +40,7 @@ pub(super) fn labels(v: &PageRequest, here: &str, item: &Item) -> Markup {
         (if_labelling(v, item, parts::section(v.t("ui-labels"), html! { form #labels .stack method="post" action={ (here) "/label" } data-in-place {
             (v.key_field())
             input type="hidden" name="at" value="0";
-            @for name in &item.labels_missing { (Field::text(&format!("label.{name}"), &v.word(Of::Label, name)).optional().show(v)) }
+            @for name in &item.labels_missing { (Field::text(&format!("label.{name}"), &v.word(Of::Label, name)).required_as("").show(v)) }
             div { button.btn.go { (v.t("ui-save-labels")) } }
         } })))
     } }

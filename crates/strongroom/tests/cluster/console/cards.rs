@@ -29,6 +29,7 @@ fn no_page_of_a_clerk_shows_an_id_or_the_name_of_a_cameras_file() {
     let mut faults: BTreeSet<_> = CLERKS.iter().flat_map(|who| walk(&world.visitor(who), "/", &mut seen)).collect();
     those_who_decide_read_the_same_words(&world);
     each_role_has_its_own_first_page(&world);
+    no_page_puzzles_an_officer(&world, &films[0]);
 
     world.let_pass(400);
     run(&world, &format!("--as archivist disposal propose --item {} --basis 期满", films[8]));
@@ -127,6 +128,19 @@ fn each_role_has_its_own_first_page(world: &World) {
         assert!(!first(who).says(own).text().contains(foreign), "{who}");
     }
     assert!(first("custodian").html().contains("data-films=\"4\""), "a visit is never cut");
+}
+
+fn no_page_puzzles_an_officer(world: &World, film: &str) {
+    let officer = world.visitor("recorder");
+    for (path, puzzle) in [
+        ("/activity/A-10".to_owned(), "尚未起算"),
+        (format!("/items/{film}"), "来源：不明"),
+        (format!("/items/{film}/label"), "摄录内容（选填）"),
+        (format!("/labels?item={film}"), "摄录内容（选填）"),
+        ("/upload".to_owned(), "摄录内容（选填）"),
+    ] {
+        assert!(!shown(officer.get(&path).ok()).replace(' ', "").contains(puzzle), "{path}");
+    }
 }
 
 /// Follows the links that begin so, and answers what the pages show that no clerk should have to read.

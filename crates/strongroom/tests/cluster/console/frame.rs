@@ -160,7 +160,7 @@ fn a_request_goes_through_its_chain(world: &World, legal: &Visitor, item: &str) 
     // The signature is over the text with its hidden mark, and is good for this request only.
     let head = world.with_passkey("head");
     ask().says("REQ-2");
-    let signed = head.signed(head.get("/requests/REQ-1/approve").says("原文一致").says(DISARMED));
+    let signed = head.signed(head.get("/requests/REQ-1/approve").says("核对一致").says(DISARMED));
     assert_eq!(head.post("/requests/REQ-2/approve", &signed.fields).status, 403);
     head.sign(&head.get("/requests/REQ-1/approve")).ok().says("已批准").says("已签署");
     assert_eq!(times(world, item, "request.approve head"), 1);

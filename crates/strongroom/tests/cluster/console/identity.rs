@@ -174,7 +174,7 @@ fn a_signature_counts_for_one_call_and_the_second_comes_through_another_console(
 ) {
     let to_sign = |by: &Visitor| by.submit(&by.get("/hold/H1/release"), "/release", &[("reason", "已结案")]);
     // Before the first signature, this console still offers the head its button.
-    let (form, early) = (legal.signed(to_sign(legal).says("不同节点给出的原文一致")), to_sign(head));
+    let (form, early) = (legal.signed(to_sign(legal).says("多台服务器核对一致")), to_sign(head));
     legal.post("/hold/H2/release", &form.fields).says("ASSENT_MISSING");
     let signature = form.fields.iter().filter(|(name, _)| name != "_key");
     let signature: Vec<_> = signature.map(|(name, value)| (name.as_str(), value.as_str())).collect();
