@@ -56,8 +56,12 @@ async function load() {
 
 async function check() {
   if (document.hidden || canvases.size === 0) return;
-  const allowed = await ask("/previews/allowed").then((answer) => answer.text()).catch(() => "");
-  wipe((id) => !allowed.includes(id));
+  const allowed = await ask("/previews/allowed").then((answer) => answer.text()).catch(() => null);
+  // Without an answer the pictures go, but the films may still be played.
+  for (const [id, places] of allowed === null ? [] : canvases) {
+    if (!allowed?.includes(id)) for (const canvas of places) canvas.closest("button")?.setAttribute("disabled", "");
+  }
+  wipe((id) => !allowed?.includes(id));
 }
 
 if (form && canvases.size > 0) {

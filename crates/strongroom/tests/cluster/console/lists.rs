@@ -150,6 +150,10 @@ fn a_restriction_takes_the_picture_from_an_open_page(world: &World, chromium: &C
     run(world, &format!("item restrict {item} --kind personal-information --reason 申请"));
     assert_eq!(pictures(&officer, item).ok().html(), "");
     chromium.until(&format!("{SHOWN} == 5 && document.querySelector('[data-preview=\"{item}\"]').width == 0"));
+    assert_eq!(
+        chromium.value("[...document.querySelectorAll('button.shot:disabled canvas')].map(it => it.dataset.preview)"),
+        json!([item])
+    );
 }
 
 /// Somebody at their first page.
