@@ -183,6 +183,8 @@ impl Chromium {
         let shown = shown.as_str().expect("a text");
         assert!(language() != "zh" || !shown.is_empty(), "{name} has nothing to compare");
         if std::env::var_os("UPDATE_PICTURES").is_some() && picture.exists() {
+            // A thumbnail that has not come yet is a black box.
+            self.until("!document.querySelector('canvas[data-preview]:not([data-state])')");
             let taken = self.driver.folder.path().join("taken.png");
             fs::write(&taken, block_on(self.client.screenshot()).expect("a picture")).expect("writes");
             // The binary carries the pictures, and a palette makes them a third of the size.
