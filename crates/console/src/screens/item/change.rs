@@ -2,6 +2,7 @@
 
 use maud::html;
 use strongroom_profile::words::{DISC, Of};
+use strongroom_proto::admin::ListDevicesRequest;
 use strongroom_proto::catalog::{
     ClassifyItemRequest, CorrectCameraRequest, CorrectItemRequest, ExtendItemRequest, Item, LabelItemRequest,
     RestrictItemRequest, TriggerItemRequest, UnrestrictItemRequest, WithdrawItemRequest,
@@ -198,9 +199,13 @@ pub(super) async fn correct(v: &PageRequest) -> Answer {
 
 pub(super) async fn camera(v: &PageRequest) -> Answer {
     let (item, title) = (entry(v).await?, v.t("item-correct-camera"));
+    let mut cameras = v.ask(ListDevicesRequest {}).await?.devices;
+    cameras.retain(|one| one.device_id != item.device_id);
+    cameras.sort_by_key(|one| one.unit_id != item.unit_id);
+    let cameras = cameras.into_iter().map(|one| (one.device_id, v.unit(&one.unit_id))).collect();
     form(v, &item, title)
         .about(t!(v, "item-correct-camera-help", device = item.device_id.as_str()))
-        .field(Field::text("device", v.t("item-camera-that-recorded")))
+        .field(Field::suggest("device", v.t("item-camera-that-recorded"), cameras))
         .field(Field::reason(v))
         .button(v.t("ui-go-on-to-sign"))
         .filled(v)?;
