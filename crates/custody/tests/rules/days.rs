@@ -96,13 +96,13 @@ const TEXTS: [Text; 5] = [
             executor: "keeper",
         }),
     },
-    // 五: 每天工作或每项执法活动结束后24小时, 48小时 and 一年; 六（三） 主管领导 and 档案管理员.
+    // 五: 每天工作或每项执法活动结束后24小时, 48小时 for 检查内容, and 一年; 六（三） 主管领导 and 档案管理员.
     Text {
         profile: include_str!("../../../../profiles/xiamen-chengguan.toml"),
         months_kept: Some(12),
         brought_in_by: [A_DAY_LATER, UnixMillis(MIDNIGHT.0 + DAY)],
         labelled_by: Some(UnixMillis(ENDED.0 + 2 * DAY)),
-        tasks: &[Kind::LabelItems],
+        tasks: &[Kind::LabelActivity, Kind::LabelItems],
         viewing: Some(Viewing {
             form: &[("reason", "案件"), ("applicant_unit", "U1 中队")],
             requester: "legal",
