@@ -219,7 +219,8 @@ def seconds_per_rebuilt_byte(cluster: Cluster, mbit: float) -> float:
         f"--districts {len(districts)} --nodes {len(cluster.homes)}"
     )
     sized = city["node_rebuild_ms"] / 1000 * size_bytes / (city["stored_bytes"] / city["nodes"])
-    say(f"    {size_bytes / MB:.0f} MB in {planned['moving_volumes']} volumes took {seconds:.0f} s; {inward} MB came in")
+    volumes = planned["moving_volumes"]
+    say(f"    {size_bytes / MB:.0f} MB in {volumes} volumes took {seconds:.0f} s; {inward} MB came in")
     say(f"    `cluster size` gives {sized:.0f} s, and `cluster lost` gave {planned['lasts_ms'] / 1000:.0f} s")
     return float(seconds / size_bytes)
 
