@@ -244,6 +244,15 @@ impl ItemRow {
         self.description.is_taken_over() || self.is_sealed_again()
     }
 
+    /// Whether `other` is the same recording, and one that reports count. Where two cameras are named for the same
+    /// bytes, nobody knows yet whose recording it is, so it counts for both.
+    pub(crate) fn repeats(&self, other: &Self) -> bool {
+        self.original.blake3 == other.original.blake3
+            && bytes::are_telling(self.original.size_bytes, false)
+            && self.description.device == other.description.device
+            && !other.is_uncounted()
+    }
+
     /// Whether another item had its bytes, and was disposed of.
     pub(crate) fn is_sealed_again(&self) -> bool {
         self.findings.iter().any(|finding| finding == RETURNED)

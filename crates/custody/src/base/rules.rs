@@ -99,6 +99,7 @@
 //! - A person's card can be added or replaced. A replaced card still names its holder in matters.
 //! - A lost slot is rebuilt behind the line that has least to carry. New volumes mix the districts.
 //! - Each item of an approved viewing has the uses of the profile.
+//! - A recording that was sent again meets its activity's deadline by its first seal.
 //!
 //! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.
 
@@ -513,6 +514,12 @@ impl Rules {
     /// Whether the uses of a viewing are counted for each of its items.
     #[must_use]
     pub const fn views_every_item(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether a recording that was sent again meets its activity's deadline by its first seal.
+    #[must_use]
+    pub const fn dates_by_first_seal(self) -> bool {
         self.0 >= 7
     }
 

@@ -16,7 +16,7 @@ use crate::{
 #[must_use]
 pub fn first_of_each(films: Vec<RecordingDeadlines<'_>>) -> Vec<RecordingDeadlines<'_>> {
     let is_repeat = |film: &RecordingDeadlines<'_>| {
-        films.iter().any(|other| other.item.seq < film.item.seq && is_same_recording(other.item, film.item))
+        films.iter().any(|other| other.item.seq < film.item.seq && film.item.repeats(other.item))
     };
     films.iter().filter(|film| !is_repeat(film)).copied().collect()
 }
@@ -31,7 +31,7 @@ pub fn unassigned_once(
     let Some(alone) = unassigned::of(rows, id, item, now)? else { return Ok(None) };
     for twin in bytes::items_with(rows, item.original.blake3)?.into_iter().filter(|twin| *twin != id) {
         let Some(trace::ItemForReports { item: other, .. }) = trace::read(rows, twin)? else { continue };
-        if is_same_recording(&other, item)
+        if item.repeats(&other)
             && (activity::first_of(rows, twin, &other)?.is_some()
                 || (other.seq < item.seq && unassigned::of(rows, twin, &other, now)?.is_some()))
         {
@@ -39,12 +39,4 @@ pub fn unassigned_once(
         }
     }
     Ok(Some(alone))
-}
-
-/// Where two cameras are named for the same bytes, nobody knows yet whose recording it is, so it counts for both.
-fn is_same_recording(one: &ItemRow, other: &ItemRow) -> bool {
-    one.original.blake3 == other.original.blake3
-        && bytes::are_telling(one.original.size_bytes, false)
-        && one.description.device == other.description.device
-        && !one.is_uncounted()
 }

@@ -24,7 +24,7 @@ use crate::{
         known, unassigned,
     },
     item::{
-        DEVICE_TIME_MIN, ItemRow,
+        DEVICE_TIME_MIN, ItemRow, bytes,
         trace::{self, Going, GoneItemTrace},
     },
     keeping::shared::ActivityAttachmentRow,
@@ -79,6 +79,8 @@ pub struct ItemReport {
     pub counts: bool,
     /// Present if it was disposed of or removed. `item` then has its times, and nothing that people wrote.
     pub gone: Option<GoneItemTrace>,
+    /// Its seal; or, if that was late, the first seal of the same recording.
+    pub came: UnixMillis,
     pub ingest: Timeliness,
     pub label: Timeliness,
     pub findings: Vec<String>,
@@ -201,7 +203,9 @@ fn item_report(
         times.labelled_at = Some(item.sealed_at.max(activity.opened_at));
     }
     let [ingest_due, label_due] = [ingest_due, label_due].map(|due| due.filter(|_| !item.is_uncounted()));
-    let ingest = deadline::standing(ingest_due, Some(item.sealed_at), now);
+    let is_sealed_late = deadline::standing(ingest_due, Some(item.sealed_at), now) == Timeliness::Late;
+    let came = if is_sealed_late { first_seal(rows, &item)? } else { item.sealed_at };
+    let ingest = deadline::standing(ingest_due, Some(came), now);
     let label = deadline::standing(label_due, times.labelled_at, stopped_at.unwrap_or(now));
     let mut findings = activity::backfill(activity, times.corrected(item.description.recorded_start));
     if ingest == Timeliness::Late {
@@ -215,7 +219,20 @@ fn item_report(
             findings.push(finding.clone());
         }
     }
-    Ok(Some(ItemReport { id, item, attached, times, counts, gone, ingest, label, findings }))
+    Ok(Some(ItemReport { id, item, attached, times, counts, gone, came, ingest, label, findings }))
+}
+
+/// A recording that is sent again with a forgotten label has been here since it first came.
+fn first_seal(rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<UnixMillis, RowError> {
+    let mut first = item.sealed_at;
+    if Rules::read(rows)?.dates_by_first_seal() {
+        for twin in bytes::items_with(rows, item.original.blake3)? {
+            if let Some(other) = trace::read(rows, twin)?.filter(|other| item.repeats(&other.item)) {
+                first = first.min(other.item.sealed_at);
+            }
+        }
+    }
+    Ok(first)
 }
 
 /// The facts that reports have to remember of an item that is about to go.
@@ -244,7 +261,7 @@ fn whole_standing(due: Option<&Deadline>, items: &[ItemReport], explained: bool,
 
 /// When the last recording that has a deadline came.
 pub(super) fn last_came(items: &[ItemReport]) -> Option<UnixMillis> {
-    items.iter().filter(|item| item.counts && !item.item.is_uncounted()).map(|item| item.item.sealed_at).max()
+    items.iter().filter(|item| item.counts && !item.item.is_uncounted()).map(|item| item.came).max()
 }
 
 fn preservation(

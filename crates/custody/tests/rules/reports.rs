@@ -10,6 +10,7 @@ use strongroom_custody::{
     command::{AnswerOffer, DockDevice, OfferDevice, OpenActivity, ReportFault, ReportLoss},
     field::{
         activity::row::{Moment, Officer},
+        deadline::Timeliness,
         device::row::Way,
     },
     organisation::register::AddDevice,
@@ -103,6 +104,7 @@ fn a_recording_that_is_sent_again_counts_once() {
             about.activity = activity.map(id);
             about.labels.insert("party".to_owned(), number.to_string());
             cluster.done("station", seal.into());
+            cluster.pass(3 * DAY);
         }
         for number in [1, 2] {
             let row = cluster.item(number);
@@ -111,6 +113,7 @@ fn a_recording_that_is_sent_again_counts_once() {
         let count = |entries: &[FigureEntry], figure| entries.iter().filter(|one| one.figure == figure).count();
         assert_eq!(count(&counted, Figure::Unassigned), unassigned, "{activities:?}");
         assert_eq!(count(&of_visit(&cluster), Figure::OnTime), of_the_visit, "{activities:?}");
+        assert_ne!(activities::report(&cluster).ingest, Timeliness::Late, "{activities:?}");
     }
 }
 

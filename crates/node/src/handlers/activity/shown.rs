@@ -133,7 +133,8 @@ fn moment(name: row::Moment, value: &row::GivenTime) -> Moment {
 }
 
 pub(super) fn late(row: &ActivityRow, report: &ActivityReport, late: &ActivityPastDeadline) -> LateActivity {
-    let films: Vec<_> = RecordingDeadlines::of_activity(row, report).filter(RecordingDeadlines::came_late).collect();
+    let late_films = RecordingDeadlines::of_activity(row, report).filter(RecordingDeadlines::came_late);
+    let films = strongroom_custody::field::repeats::first_of_each(late_films.collect());
     let missing = late::is_missing(report).then(|| late::recording_officer(row));
     let people: BTreeSet<_> = films.iter().map(|film| film.person).chain(missing).collect();
     let told = late.delay.as_ref().map(|value| moment(row::Moment::ReturnedToUnit, value)).unwrap_or_default();
