@@ -7,6 +7,7 @@ use maud::{Markup, html};
 use strongroom_profile::acts::{RecipientKind, RequestAct};
 use strongroom_profile::fields::RECIPIENT_KIND;
 use strongroom_proto::case::ListCasesRequest;
+use strongroom_proto::identity::WhoAmIRequest;
 use strongroom_types::Role;
 
 use crate::handler::routes;
@@ -78,6 +79,8 @@ async fn enter(v: &PageRequest) -> Answer {
 /// An item of the stories' case. The list is asked first, because asking for a case that is not there would be a refusal.
 async fn film_of_stories(v: &PageRequest) -> Option<String> {
     let legal = v.console.trial_clients.get(Role::Legal.name())?;
+    // Nobody has logged in, so nothing is read from a cluster that holds evidence.
+    legal.ask(WhoAmIRequest {}).await.ok().filter(|told| told.trial)?;
     legal.ask(ListCasesRequest::default()).await.ok()?.cases.iter().find(|case| case.case_id == CASE)?;
     legal.evidence_of(CASE).await.ok()?.first().map(hex::encode)
 }
