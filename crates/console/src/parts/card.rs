@@ -73,7 +73,9 @@ pub(crate) fn item_name(v: &PageRequest, item: &Item) -> String {
         return title(v, item);
     }
     let about = about(v, item);
-    let parts = [title(v, item), time::full(about.started_unix_ms), officer(v, item, &about)];
+    // The time of a removed secret is not told.
+    let started = if about.started_unix_ms == 0 { String::new() } else { time::full(about.started_unix_ms) };
+    let parts = [title(v, item), started, officer(v, item, &about)];
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
