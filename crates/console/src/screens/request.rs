@@ -273,7 +273,7 @@ fn title(v: &PageRequest, request: &Request) -> String {
 }
 
 fn state(v: &PageRequest, request: &Request) -> Markup {
-    // For a copy or a transfer, using the approval up is the goal and no failure.
+    // For a copy or a transfer, using the approval up is the goal and no failure. Whether all arrived is not known here.
     if request.state() == RequestState::Spent && request.act() != Act::View {
         return parts::tag(Tone::Green, v.t("request-state-handed-out"));
     }

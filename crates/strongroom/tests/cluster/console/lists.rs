@@ -113,7 +113,7 @@ fn a_transfer_takes_twelve_clicks_at_most(world: &World, chromium: &Chromium) {
     let request = run(world, "--as legal request show REQ-1");
     assert_eq!((request["items"].as_array().map(Vec::len), &request["uses"]), (Some(9), &json!(1)));
     assert_eq!(request["fields"]["recipient_kind"], "court");
-    assert!(!world.visitor("legal").get("/requests").says("已提供").text().contains("次数已用完"));
+    assert!(!world.visitor("legal").get("/requests").says("已登记提供").text().contains("次数已用完"));
 }
 
 fn pictures_are_for_who_may_view_and_are_no_viewing(world: &World, chromium: &Chromium, visits: &[Vec<String>; 3]) {
