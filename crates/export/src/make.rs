@@ -87,7 +87,10 @@ impl PackageOrder {
         self.check_tools(&plan)?;
         let parts = plan.cut(self.request, self.disc)?;
         let mut outgoing = OutgoingFolder::open(client, self.request, &self.to)?;
-        self.check_space(&parts)?;
+        if let Err(failure) = self.check_space(&parts) {
+            outgoing.leave()?;
+            return Err(failure);
+        }
 
         let mut may_begin_again = true;
         loop {

@@ -41,6 +41,11 @@ impl<'a> OutgoingFolder<'a> {
         Ok(fixed("session_id", &begun.session_id).map_err(wrong_answer)?)
     }
 
+    /// Lets the folder go before [`Self::begin`], unless it has an earlier run's session to resume.
+    pub fn leave(self) -> Result<(), CopyOutError> {
+        if self.state.is_new { self.state.finish() } else { Ok(()) }
+    }
+
     /// Gives up a session that has run out. The next [`Self::begin`] spends another use.
     pub async fn give_up(&mut self, session: SessionId) -> Result<(), CopyOutError> {
         self.client.end_session(&self.state.end_key(), session, false).await?;
