@@ -2430,6 +2430,8 @@ package-left-without-timestamp = the package has no time-stamp: { $error }
 item-name-unknown = no item that you may see is called { $name }
 hint-find-item = file names are case-sensitive; `item find` and `item list` show them
 item-name-ambiguous = { $name } names more than one item
+item-name-not-looked-up = the cluster did not say which item is called { $name }
+hint-reach-cluster-or-give-id = check that the cluster runs, that your context names it, and that you may list items; or give the item's id
 output-not-list = this is no list
 hint-output-text-or-json = pass --output text or --output json
 hint-name-value-format = write NAME=VALUE

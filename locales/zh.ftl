@@ -2406,6 +2406,8 @@ package-left-without-timestamp = 证据材料包未加盖时间戳：{ $error }
 item-name-unknown = 在您有权查看的资料中，没有名为“{ $name }”的
 hint-find-item = 文件名区分大小写；可用 `item find` 或 `item list` 查看
 item-name-ambiguous = “{ $name }”涉及多条资料
+item-name-not-looked-up = 集群未能答复哪件资料名为 { $name }
+hint-reach-cluster-or-give-id = 请确认集群正在运行、上下文文件指向该集群，且本人有权列出资料；也可以直接给出资料编号
 output-not-list = 此项不是列表
 hint-output-text-or-json = 请写 --output text 或 --output json
 hint-name-value-format = 请写“名称=值”

@@ -40,10 +40,18 @@ pub fn in_full(line: &[OsString], error: &Error) -> Result<Option<Vec<OsString>>
     let (argument, said) = (of(ContextKind::InvalidArg), of(ContextKind::InvalidValue));
     // A basis or a place within it may follow.
     let (name, rest) = said.split_at(said.find(['=', '@']).unwrap_or(said.len()));
-    let Some(found) = ask(line, name) else { return Ok(None) };
+    // A file name is not a mistyped id, which the parser's own error explains.
+    let is_file_name = name.contains('.') && rest.is_empty();
+    let Some(found) = ask(line, name) else {
+        let message = msg!("item-name-not-looked-up", name = Message::quoted(name));
+        return if is_file_name {
+            Err(Failure::usage(message).hint(msg!("hint-reach-cluster-or-give-id")))
+        } else {
+            Ok(None)
+        };
+    };
     match found.as_slice() {
-        // A file name is not a mistyped id, which the parser's own error explains.
-        [] if name.contains('.') && rest.is_empty() => {
+        [] if is_file_name => {
             Err(Failure::usage(msg!("item-name-unknown", name = Message::quoted(name))).hint(msg!("hint-find-item")))
         }
         [] => Ok(None),

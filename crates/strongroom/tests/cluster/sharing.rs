@@ -112,6 +112,14 @@ fn an_inventory_with_a_mistake_is_refused_before_any_machine_is_asked() {
 }
 
 #[test]
+fn a_file_name_is_not_blamed_where_no_cluster_can_be_asked() {
+    let mut command = std::process::Command::new(BINARY);
+    let ran = command.args(["--lang", "en", "item", "explain", "clip.mp4"]).env_clear().output().expect("runs");
+    let said = String::from_utf8_lossy(&ran.stderr);
+    assert!(ran.status.code() == Some(2) && said.contains("check that the cluster runs"), "{said}");
+}
+
+#[test]
 fn a_few_answers_give_an_inventory_whose_first_unit_has_the_agencys_name() {
     let folder = tempfile::tempdir().expect("a folder");
     let answer = |to: &str, answers: &str| {
