@@ -136,9 +136,9 @@ ago() {
     date -u -d "@$((began - $1 * 60 + 8 * 3600))" +%Y-%m-%dT%H:%M:%S
 }
 
-# Whether what ended five minutes ago is of today: where midnight has passed since, 当天 is over.
+# MINUTES: whether what ended so long ago is of today: where midnight has passed since, 当天 is over.
 same_day() {
-    [ "$(ago 5 | cut -c1-10)" = "$(date -u -d '+8 hours' +%Y-%m-%d)" ]
+    [ "$(ago "$1" | cut -c1-10)" = "$(date -u -d '+8 hours' +%Y-%m-%d)" ]
 }
 
 # NAME FROM TO [OPTION…]: a recording of device D1 from so many minutes ago to so many; its item is in $item, its file

@@ -42,7 +42,7 @@ second=$item
 run station device dock-check D1 --offset-ms 0 --un-ingested 0
 run recorder activity end A-1 --at "$(ago 5)"
 run recorder activity show A-1
-if same_day; then shows ingest on_time; fi
+if same_day 5; then shows ingest on_time; fi
 shows preservation gaps_open
 step "an inspection of the twelve kinds is recorded and stored the same day, with a gap of 20 minutes (R-000-7, R-000-14, R-000-19)"
 
@@ -157,7 +157,8 @@ says '"by": "keeper"'
 registered keeper '查阅登记（局各部门）' 1
 says '"text": "占道经营现场检查"'
 counts recorded 2 65
-if same_day; then counts on-time 4 65; fi
+# The second visit ended 40 minutes ago, and has no reason for delay.
+if same_day 40; then counts on-time 4 65; fi
 counts gaps 0 65
 counts views 4
 follow legal item "$first"

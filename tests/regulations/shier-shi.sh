@@ -32,7 +32,7 @@ second=$item
 run station device dock-check D1 --offset-ms 0 --un-ingested 0
 run recorder activity end A-1 --at "$(ago 5)"
 run recorder activity show A-1
-if same_day; then shows ingest on_time; fi
+if same_day 5; then shows ingest on_time; fi
 shows preservation gaps_open
 run recorder activity return A-1 --at "$(ago 3)" --delay remote
 returned=$(value record)
