@@ -139,7 +139,7 @@ impl<'a> Story<'a> {
         self.narrator.refused(&attempt, self.propose_disposal(held).await, Reason::HoldActive)?;
         let attempt = msg!("demo-try-dispose-early", film = other.name);
         self.narrator.refused(&attempt, self.propose_disposal(other).await, Reason::RetentionActive)?;
-        let refused = Failure::from(delete::attempt(&self.context, Some(Role::Security.name()), other.item).await?);
+        let refused = delete::attempt(&self.context, Some(Role::Security.name()), other.item).await?;
         if refused.reason() != Some(Reason::NoSuchAct) {
             return Err(refused);
         }
