@@ -39,13 +39,14 @@ SLOW := test(/^($(shell grep '^[a-z]' .config/slow-tests.txt | paste -sd '|'))/)
 REST = --profile quick --ignore-default-filter --filterset '($(1)) and not default()'
 # Both tiers need one profile for its filter, so each moves its durations to a folder of its own, also after a failure.
 KEEP_DURATIONS = status=$$?; mkdir -p target/nextest/$@; mv target/nextest/quick/junit.xml target/nextest/$@/; exit $$status
+OF_RULES := (package(=strongroom-custody) or package(=strongroom-topology) or package(=strongroom-engine))
 ILLUSTRATED := test(/^(console::(screens|showroom|stories|masking|assistance)|station::(day|morning)|leaving::page)::/)
 DURATIONS = $(wildcard $(patsubst %,target/nextest/%/junit.xml,$(or $(OF),test test-rest)))
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 .PHONY: help demo dev test test-rest test-all test-slow check gate soak slowest long bare only crate console pictures whole lives laws flips faults crashes disasters upgrade answers build wheel deb dist bundle portable mixed browser java8 ffmpegs installed machines station whisper ceph bench lines \
-	verify lint doc tidy fmt fix bootstrap root
+	regenerate verify lint doc tidy fmt fix bootstrap root
 
 help: ## this menu
 	@sed -nE 's/^([a-z-]+):.*## (.*)/  make \1\t\2/p; s/^## /\n/p' $(MAKEFILE_LIST) | expand -t 18
@@ -232,19 +233,25 @@ bench: build ## what the path costs, stage by stage and end to end: make bench A
 	$(if $(ARGS),,benches/console.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,minio=$$(scripts/tools.sh minio-server) && benches/archive.py "$(RELEASE)/strongroom" "$$minio/bin/minio")
 	$(if $(ARGS),,minio=$$(scripts/tools.sh minio-server) && benches/minio.py "$(RELEASE)/strongroom" "$$minio/bin/minio")
-	$(if $(ARGS),,benches/instructions.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,benches/copies.py "$(RELEASE)/strongroom")
-	$(if $(ARGS),,benches/blanks.py "$(RELEASE)/strongroom")
-	$(if $(ARGS),,benches/takeover.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,benches/readers.py "$(RELEASE)/strongroom")
-	$(if $(ARGS),,benches/key_device.py "$(RELEASE)/strongroom")
-	$(if $(ARGS),,benches/python_client.py "$(RELEASE)/strongroom")
 
 lines: build ## three districts behind slow lines, beside MinIO: make lines ARGS="--only rate --mbit 6"
 	@scripts/bootstrap.sh --bench
 	minio=$$(scripts/tools.sh minio-server) && python3 -B benches/lines.py "$(RELEASE)/strongroom" "$$minio/bin/minio" $(ARGS)
 
 ## Tidy up
+# The tests of the rules note the commands that they apply, and the newest log is chosen from those notes.
+regenerate: ## after a change to commands or rules: the golden bytes, the newest rules' log, and the generated pages
+	@scripts/bootstrap.sh --quick
+	notes=$$(mktemp -d) && trap 'rm -rf "$$notes"' EXIT && export RECORD_COMMANDS_TO="$$notes" && \
+		UPDATE_GOLDEN=1 $(NEXTEST) --filterset '$(OF_RULES) and not binary(=replay)' && \
+		cargo test $(ALL) --test replay -- --ignored record_the_newest_version
+	cargo build $(ALL) --bin strongroom --bin xtask --examples
+	"$(CARGO_TARGET_DIR)/debug/xtask" api > docs/reference/api.md
+	"$(CARGO_TARGET_DIR)/debug/xtask" requirements > docs/reference/rules.md
+	tests/docs/commands.sh "$(CARGO_TARGET_DIR)/debug/strongroom" > docs/reference/commands.md
+
 verify: lint doc tidy ## lints, documentation and tidiness; changes no source
 
 # Clippy shares the macros and C libraries of the tests, which take minutes to compile.

@@ -30,7 +30,7 @@ use strongroom_types::{KeyHash, limits};
 use crate::{
     Scale, client, cluster,
     custody::{self, Batch, Leader},
-    one_worker, say,
+    print_progress, single_worker_runtime,
 };
 
 /// Holds the number of items, once all are made.
@@ -48,40 +48,43 @@ pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Pat
     ensure!(binary.is_file(), "{} is not there: run `make build` first", binary.display());
     let count = count.max(1).next_multiple_of(agency::ITEMS_PER_CASE);
     let passing = tempfile::tempdir()?;
-    let cluster = up(binary, scale, count, kept.unwrap_or_else(|| passing.path()))?;
-    ensure!(!disposal::has_begun(&cluster), "a disposal has used this catalogue: name an empty folder");
+    let cluster = start_filled_cluster(binary, scale, count, kept.unwrap_or_else(|| passing.path()))?;
+    ensure!(!disposal::is_disposal_proposed(&cluster), "a disposal has used this catalogue: name an empty folder");
     let mut figures = Figures::new();
     let mut note = |key, value: f64| {
-        say(&format!("{key} {value:.1}"));
+        print_progress(&format!("{key} {value:.1}"));
         figures.push((key, value));
     };
-    one_worker()?.block_on(async {
-        let context = Context::load(&cluster.file("context.toml"))?;
+    single_worker_runtime()?.block_on(async {
+        let context = Context::load(&cluster.file_path("context.toml"))?;
         let ops = Client::connect(&context, Some("ops"))?;
         let mut sealer = Sealer::new(&cluster, ops.show_status().await?.items)?;
         ensure!(sealer.next >= count, "the cluster has {} items", sealer.next);
         note("catalogue_items", sealer.next as f64);
         let batches = scale.pick(50, 2);
-        note("catalogue_seals_per_s", sealer.batches(batches).await?);
-        let waits = sealer.through_two_snapshots().await?;
+        note("catalogue_seals_per_s", sealer.measure_batch_seal_rate(batches).await?);
+        let waits = sealer.time_seals_over_two_snapshots().await?;
         note("catalogue_write_median_ms", percentile_ms(&waits, 50));
         note("catalogue_snapshot_pause_ms", percentile_ms(&waits, 100));
         let (mut resident_mib, mut killed, mut stopped) = (0.0_f64, Duration::ZERO, Duration::ZERO);
         // How much a crash leaves to apply again depends on when it comes.
         for verb in ["kill", "kill", "kill", "stop"] {
-            sealer.batches(batches).await?;
+            sealer.measure_batch_seal_rate(batches).await?;
             resident_mib = resident_mib.max(cluster::resident_max_mib(&cluster)?);
             let longest = if verb == "kill" { &mut killed } else { &mut stopped };
-            *longest = restart_leader(&cluster, verb).max(*longest);
+            *longest = time_leader_restart(&cluster, verb).max(*longest);
         }
         note("catalogue_restart_after_kill_s", killed.as_secs_f64());
         note("catalogue_restart_s", stopped.as_secs_f64());
-        let (nodes, mut random) = (client::one_for_each_node(&context, "legal")?, Random::new(sealer.next));
+        let (nodes, mut random) = (client::connect_to_each_node(&context, "legal")?, Random::new(sealer.next));
         for (key, list) in LISTS {
             let mut took = Vec::new();
             for node in nodes.iter().cycle().take(scale.pick(300, 12)) {
-                let (item, start) = (random.below(count), Instant::now());
-                ensure!(list.rows(node, item).await? > 0, "{key}: nothing is listed for item number {item}");
+                let (item, start) = (random.next_below(count), Instant::now());
+                ensure!(
+                    list.fetch_and_count_rows(node, item).await? > 0,
+                    "{key}: nothing is listed for item number {item}"
+                );
                 took.push(start.elapsed());
             }
             note(key, percentile_ms(&took, 99));
@@ -89,8 +92,8 @@ pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Pat
         for (key, search) in searches::ALL {
             let mut took = Vec::new();
             for node in nodes.iter().cycle().take(scale.pick(200, 6)) {
-                let (item, start) = (random.below(count), Instant::now());
-                search.ask(node, item).await.with_context(|| format!("{key}, item number {item}"))?;
+                let (item, start) = (random.next_below(count), Instant::now());
+                search.search_for_item(node, item).await.with_context(|| format!("{key}, item number {item}"))?;
                 took.push(start.elapsed());
             }
             note(key, percentile_ms(&took, 99));
@@ -108,7 +111,7 @@ pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Pat
     Ok(figures)
 }
 
-fn up(binary: &Path, scale: Scale, count: u64, folder: &Path) -> Result<Cluster> {
+fn start_filled_cluster(binary: &Path, scale: Scale, count: u64, folder: &Path) -> Result<Cluster> {
     fs::create_dir_all(folder)?;
     let is_new = fs::read_dir(folder)?.next().is_none();
     let is_made = fs::read_to_string(folder.join(MADE_FILE)).is_ok_and(|made| made == count.to_string());
@@ -117,26 +120,27 @@ fn up(binary: &Path, scale: Scale, count: u64, folder: &Path) -> Result<Cluster>
         "{} holds no complete catalogue of {count} items: name an empty folder",
         folder.display()
     );
-    say("catalogue: three voters come up");
-    let cluster = Cluster::up_lasting(folder, binary, Shape { nodes: 3, scheme: "1+2", ..Shape::default() });
+    print_progress("catalogue: three voters come up");
+    let cluster =
+        Cluster::start_in_persistent_folder(folder, binary, Shape { nodes: 3, scheme: "1+2", ..Shape::default() });
     if is_new {
-        make::items(&cluster, count, Ok)?;
-        for node in cluster.names().iter().filter(|_| scale == Scale::Quick) {
-            let file = cluster.file(&format!("nodes/{node}/node.toml"));
+        make::load_items_into_cluster(&cluster, count, Ok)?;
+        for node in cluster.node_names().iter().filter(|_| scale == Scale::Quick) {
+            let file = cluster.file_path(&format!("nodes/{node}/node.toml"));
             fs::write(&file, fs::read_to_string(&file)? + "\n[raft]\nsnapshot-after-entries = 200\n")?;
         }
         fs::write(folder.join(MADE_FILE), count.to_string())?;
-        cluster.bring_up();
+        cluster.start_nodes_until_healthy();
     }
     Ok(cluster)
 }
 
 /// From the start of its process until it answers with the newest state, and every node sees it healthy.
-fn restart_leader(cluster: &Cluster, verb: &str) -> Duration {
+fn time_leader_restart(cluster: &Cluster, verb: &str) -> Duration {
     let (leader, _) = cluster.leader_and_others();
-    cluster.on(verb, &[&leader]);
+    cluster.run_dev_verb_on_nodes(verb, &[&leader]);
     let start = Instant::now();
-    cluster.on("start", &[&leader]);
+    cluster.run_dev_verb_on_nodes("start", &[&leader]);
     start.elapsed()
 }
 
@@ -175,10 +179,10 @@ const LISTS: [(&str, List); 10] = [
 
 impl List {
     /// Asks for the list that has this item, page after page until it is full or ends; answers how many rows came.
-    async fn rows(self, legal: &Client, item: u64) -> Result<usize> {
-        let camera = agency::device_of(item);
-        let (unit_id, device_id) = (agency::unit(camera), agency::device(camera));
-        let (from, ever) = (agency::start_of(item).0 / DAY_MS * DAY_MS, ListItemsRequest::default());
+    async fn fetch_and_count_rows(self, legal: &Client, item: u64) -> Result<usize> {
+        let camera = agency::device_number_of_item(item);
+        let (unit_id, device_id) = (agency::unit_id_of_device(camera), agency::device_id(camera));
+        let (from, ever) = (agency::item_start_time(item).0 / DAY_MS * DAY_MS, ListItemsRequest::default());
         let day = ListItemsRequest {
             recorded_from_unix_ms: Some(from),
             recorded_to_unix_ms: Some(from + DAY_MS),
@@ -187,7 +191,7 @@ impl List {
         let request = match self {
             Self::Unit => ListItemsRequest { unit_id, ..ever },
             Self::Device => ListItemsRequest { device_id, ..ever },
-            Self::RareDevice => ListItemsRequest { device_id: agency::device(item % agency::RARE_DEVICES), ..ever },
+            Self::RareDevice => ListItemsRequest { device_id: agency::device_id(item % agency::RARE_DEVICES), ..ever },
             Self::Day => day,
             Self::UnitAndDay => ListItemsRequest { unit_id, ..day },
             Self::DeviceAndDay => ListItemsRequest { device_id, ..day },
@@ -199,7 +203,7 @@ impl List {
                 ListItemsRequest { kept_until_max_unix_ms: Some(until.0), unit_id, ..ever }
             }
             Self::Case => {
-                let request = ListCaseItemsRequest { case_id: agency::case(item), ..Default::default() };
+                let request = ListCaseItemsRequest { case_id: agency::case_id_of_item(item), ..Default::default() };
                 return Ok(legal.list(request, LIST_ROWS).await?.rows.len());
             }
         };
@@ -218,58 +222,64 @@ struct Sealer<'a> {
 
 impl<'a> Sealer<'a> {
     fn new(cluster: &'a Cluster, next: u64) -> Result<Self> {
-        let (leader, station) = (Leader::find(cluster)?, custody::key_of(cluster, agency::STATION)?);
+        let (leader, station) = (Leader::find(cluster)?, custody::identity_key_hash(cluster, agency::STATION)?);
         Ok(Self { cluster, leader, station, next, random: Random::new(custody::now()?.0.cast_unsigned()) })
     }
 
     /// Full entries, one after the other; answers the seals in a second.
-    async fn batches(&mut self, count: usize) -> Result<f64> {
+    async fn measure_batch_seal_rate(&mut self, count: usize) -> Result<f64> {
         let start = Instant::now();
         for _ in 0..count {
-            self.seal(limits::BATCH_COMMANDS_MAX).await?;
+            self.seal_batch(limits::BATCH_COMMANDS_MAX).await?;
         }
         // Every voter has applied them when it answers.
-        self.cluster.bring_up();
+        self.cluster.start_nodes_until_healthy();
         Ok((count * limits::BATCH_COMMANDS_MAX) as f64 / start.elapsed().as_secs_f64())
     }
 
     /// What single seals take, one right after the other, until every voter has made two more snapshots.
-    async fn through_two_snapshots(&mut self) -> Result<Vec<Duration>> {
-        let (start, before, mut waits) = (Instant::now(), self.snapshots()?, Vec::new());
-        while self.snapshots()?.iter().zip(&before).any(|(now, before)| *now < before + 2) {
+    async fn time_seals_over_two_snapshots(&mut self) -> Result<Vec<Duration>> {
+        let (start, before, mut waits) = (Instant::now(), self.count_snapshots_per_voter()?, Vec::new());
+        while self.count_snapshots_per_voter()?.iter().zip(&before).any(|(now, before)| *now < before + 2) {
             ensure!(start.elapsed() < TIMEOUT, "not every voter has made two snapshots");
             for _ in 0..100 {
                 let asked = Instant::now();
-                self.seal(1).await?;
+                self.seal_batch(1).await?;
                 waits.push(asked.elapsed());
             }
         }
         Ok(waits)
     }
 
-    fn snapshots(&self) -> Result<Vec<usize>> {
+    fn count_snapshots_per_voter(&self) -> Result<Vec<usize>> {
         let of_node = |node: &String| {
-            let log = fs::read_to_string(self.cluster.file(&format!("nodes/{node}/node.log")))?;
+            let log = fs::read_to_string(self.cluster.file_path(&format!("nodes/{node}/node.log")))?;
             Ok(log.matches("snapshot signed by most voters").count())
         };
-        self.cluster.names().iter().map(of_node).collect()
+        self.cluster.node_names().iter().map(of_node).collect()
     }
 
     /// One entry; another one where somebody else leads by now.
-    async fn seal(&mut self, count: usize) -> Result<usize> {
-        if let Ok(sealed) = custody::propose(self.leader.call(), self.batch(count)?).await {
+    async fn seal_batch(&mut self, count: usize) -> Result<usize> {
+        if let Ok(sealed) =
+            custody::propose_seal_batch(self.leader.meta_service_client(), self.encode_next_batch(count)?).await
+        {
             return Ok(sealed);
         }
-        self.cluster.bring_up();
+        self.cluster.start_nodes_until_healthy();
         self.leader = Leader::find(self.cluster)?;
-        custody::propose(self.leader.call(), self.batch(count)?).await.context("could not seal through the leader")
+        custody::propose_seal_batch(self.leader.meta_service_client(), self.encode_next_batch(count)?)
+            .await
+            .context("could not seal through the leader")
     }
 
-    fn batch(&mut self, count: usize) -> Result<Vec<u8>> {
+    fn encode_next_batch(&mut self, count: usize) -> Result<Vec<u8>> {
         let mut items = Vec::new();
         for _ in 0..count {
-            let command = strongroom_custody::Command::from(agency::original(self.next, &mut self.random)?).into();
-            let (actor, seed) = (Actor::Client(self.station), agency::drawn(&mut self.random));
+            let command =
+                strongroom_custody::Command::from(agency::seal_empty_original_command(self.next, &mut self.random)?)
+                    .into();
+            let (actor, seed) = (Actor::Client(self.station), agency::random_bytes(&mut self.random));
             items.push(
                 minicbor::to_vec(CommandEnvelope { command, actor, wall: custody::now()?, seed, idempotency: None })?
                     .into(),

@@ -22,7 +22,7 @@ use strongroom_proto::catalog::LabelItemRequest;
 use strongroom_types::{ItemId, Message, RequestId, ToMessage, UnixMillis};
 use tokio::task::JoinSet;
 
-use crate::{one_worker, sys};
+use crate::{single_worker_runtime, sys};
 
 /// What the process is to do.
 #[derive(Debug, Args)]
@@ -57,14 +57,14 @@ pub(crate) struct Took {
     pub(crate) items: Vec<String>,
 }
 
-pub(crate) fn run(job: Job) -> Result<()> {
+pub(crate) fn run_job(job: Job) -> Result<()> {
     let context = Context::load(&job.context)?;
-    let runtime = one_worker()?;
+    let runtime = single_worker_runtime()?;
     let (clock, cpu) = (Instant::now(), sys::process_cpu());
     let (bytes, items) = match job.what {
-        What::Ingest { clients, folder } => runtime.block_on(ingest(&context, clients, &folder))?,
+        What::Ingest { clients, folder } => runtime.block_on(ingest_folder_concurrently(&context, clients, &folder))?,
         What::CopyOut { request, to } => runtime.block_on(copy_out(&context, request, &to))?,
-        What::Label { item, count } => runtime.block_on(label(&context, item, count))?,
+        What::Label { item, count } => runtime.block_on(label_item_repeatedly(&context, item, count))?,
     };
     let took = Took { wall_s: seconds(clock.elapsed()), cpu_s: seconds(sys::process_cpu() - cpu), bytes, items };
     println!("{}", serde_json::to_string(&took)?);
@@ -76,7 +76,7 @@ fn seconds(duration: Duration) -> f64 {
 }
 
 /// Answers one item for each label.
-async fn label(context: &Context, item: ItemId, count: usize) -> Result<(u64, Vec<String>)> {
+async fn label_item_repeatedly(context: &Context, item: ItemId, count: usize) -> Result<(u64, Vec<String>)> {
     let client = Client::connect(context, Some("legal"))?;
     // A label keeps a hundred values.
     for number in 0..count {
@@ -86,7 +86,7 @@ async fn label(context: &Context, item: ItemId, count: usize) -> Result<(u64, Ve
     Ok((0, vec![item.to_string(); count]))
 }
 
-async fn ingest(context: &Context, clients: usize, folder: &Path) -> Result<(u64, Vec<String>)> {
+async fn ingest_folder_concurrently(context: &Context, clients: usize, folder: &Path) -> Result<(u64, Vec<String>)> {
     let mut files = Vec::new();
     for entry in std::fs::read_dir(folder)? {
         files.push(entry?.path());
@@ -94,7 +94,7 @@ async fn ingest(context: &Context, clients: usize, folder: &Path) -> Result<(u64
     files.sort();
     let files = Arc::new(files);
     let next = Arc::new(AtomicUsize::new(0));
-    let verify = Arc::new(verifier(context)?);
+    let verify = Arc::new(receipt_verifier(context)?);
     let station = Arc::new(UploadStateFolder::new(folder.with_extension("station")));
     let mut running = JoinSet::new();
     for number in 0..clients {
@@ -108,7 +108,7 @@ async fn ingest(context: &Context, clients: usize, folder: &Path) -> Result<(u64
             let mut done = Vec::new();
             while let Some(file) = files.get(next.fetch_add(1, Ordering::Relaxed)) {
                 let options = IngestOptions::new(Arc::clone(&station));
-                let item = client.ingest_file(file, &original(file)?, &options, &*verify, |_| {}).await?;
+                let item = client.ingest_file(file, &original_details(file)?, &options, &*verify, |_| {}).await?;
                 done.push((item.size_bytes, item.item.to_string()));
             }
             Ok::<_, anyhow::Error>(done)
@@ -122,7 +122,7 @@ async fn ingest(context: &Context, clients: usize, folder: &Path) -> Result<(u64
 }
 
 /// One client for each node, which it asks first.
-pub(crate) fn one_for_each_node(context: &Context, identity: &str) -> Result<Vec<Client>> {
+pub(crate) fn connect_to_each_node(context: &Context, identity: &str) -> Result<Vec<Client>> {
     let of_node = |number| {
         let mut context = context.clone();
         context.endpoints.rotate_left(number);
@@ -131,7 +131,7 @@ pub(crate) fn one_for_each_node(context: &Context, identity: &str) -> Result<Vec
     (0..context.endpoints.len()).map(of_node).collect()
 }
 
-pub(crate) fn original(file: &Path) -> Result<OriginalDetails> {
+pub(crate) fn original_details(file: &Path) -> Result<OriginalDetails> {
     let name = file.file_name().and_then(|name| name.to_str()).context("a file has a name")?;
     Ok(OriginalDetails {
         device: "D1".parse()?,
@@ -149,7 +149,7 @@ pub(crate) fn original(file: &Path) -> Result<OriginalDetails> {
     })
 }
 
-pub(crate) fn verifier(
+pub(crate) fn receipt_verifier(
     context: &Context,
 ) -> Result<impl Fn(&[u8]) -> Result<ReceiptFacts, Message> + Send + Sync + 'static> {
     let policy = std::fs::read_to_string(context.policy.as_deref().context("the context names a policy")?)?;

@@ -36,7 +36,7 @@ use strongroom_testkit::{Cluster, Shape};
 use strongroom_types::{CaseId, HoldId, ItemDigest, ItemId, KeyHash, NodeId, Sha256Digest, UnixMillis, limits};
 use tokio::task::JoinSet;
 
-use crate::{Scale, client, one_worker, say};
+use crate::{Scale, client, print_progress, single_worker_runtime};
 
 /// Batches under way at once: one is decided while the next is written and sent.
 const UNDER_WAY: usize = 4;
@@ -62,15 +62,15 @@ pub(crate) struct Custody {
 pub(crate) fn measure(binary: &Path, scale: Scale) -> Result<Custody> {
     ensure!(binary.is_file(), "{} is not there: run `make build` first", binary.display());
     let (count, case_count, explained) = scale.pick((1_000_000, 100_000, 2000), (20_000, 2000, 200));
-    say("custody: six nodes come up");
-    let cluster = Cluster::up(binary, Shape::default());
-    one_worker()?.block_on(async {
-        let items = fill(&cluster, count).await?;
-        let context = Context::load(&cluster.file("context.toml"))?;
-        let nodes = client::one_for_each_node(&context, "legal")?;
-        let case = bind(&nodes[0], &items[..case_count]).await?;
-        let hold_in_force = hold(&nodes, &case, items[case_count - 1]).await?;
-        let mut took = explain(&nodes, &items, explained).await?;
+    print_progress("custody: six nodes come up");
+    let cluster = Cluster::start_new(binary, Shape::default());
+    single_worker_runtime()?.block_on(async {
+        let items = seal_empty_originals(&cluster, count).await?;
+        let context = Context::load(&cluster.file_path("context.toml"))?;
+        let nodes = client::connect_to_each_node(&context, "legal")?;
+        let case = open_case_with_items(&nodes[0], &items[..case_count]).await?;
+        let hold_in_force = time_hold_propagation(&nodes, &case, items[case_count - 1]).await?;
+        let mut took = time_retention_explanations(&nodes, &items, explained).await?;
         took.sort_unstable();
         Ok(Custody {
             items: count,
@@ -90,10 +90,10 @@ pub(crate) struct Batch {
 }
 
 /// Seals `count` empty originals.
-async fn fill(cluster: &Cluster, count: usize) -> Result<Vec<ItemId>> {
+async fn seal_empty_originals(cluster: &Cluster, count: usize) -> Result<Vec<ItemId>> {
     let leader = Leader::find(cluster)?;
-    let station = key_of(cluster, "station")?;
-    let items: Vec<ItemId> = (1..=count as u64).map(item).collect();
+    let station = identity_key_hash(cluster, "station")?;
+    let items: Vec<ItemId> = (1..=count as u64).map(item_id).collect();
     let (start, mut done, mut said) = (Instant::now(), 0, 0);
     let mut running = JoinSet::new();
     for batch in items.chunks(limits::BATCH_COMMANDS_MAX) {
@@ -104,23 +104,23 @@ async fn fill(cluster: &Cluster, count: usize) -> Result<Vec<ItemId>> {
         }
         if done * 10 / count > said {
             said = done * 10 / count;
-            say(&format!("custody: {done} of {count} items, {:.0} s", start.elapsed().as_secs_f64()));
+            print_progress(&format!("custody: {done} of {count} items, {:.0} s", start.elapsed().as_secs_f64()));
         }
-        let commands = batch.iter().map(|item| seal(station, *item)).collect::<Result<_>>()?;
+        let commands = batch.iter().map(|item| encode_seal_command(station, *item)).collect::<Result<_>>()?;
         let batch_cbor = minicbor::to_vec(Batch { items: commands })?;
-        running.spawn(propose(leader.call(), batch_cbor));
+        running.spawn(propose_seal_batch(leader.meta_service_client(), batch_cbor));
     }
     while let Some(sealed) = running.join_next().await {
         done += sealed??;
     }
     ensure!(done == count, "{done} of {count} were sealed");
     let seconds = start.elapsed().as_secs_f64();
-    say(&format!("custody: {count} items in {seconds:.0} s"));
+    print_progress(&format!("custody: {count} items in {seconds:.0} s"));
     Ok(items)
 }
 
 /// Ids without repetition, spread as random ones are: an odd factor only changes the order of all numbers.
-fn item(number: u64) -> ItemId {
+fn item_id(number: u64) -> ItemId {
     ItemId::new(u128::from(number).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835).to_be_bytes())
 }
 
@@ -133,14 +133,14 @@ pub(crate) struct Leader {
 
 impl Leader {
     pub(crate) fn find(cluster: &Cluster) -> Result<Self> {
-        let status = cluster.json(&["dev", "status", "--dir", &cluster.dir()]);
+        let status = cluster.run_for_json(&["dev", "status", "--dir", &cluster.dir()]);
         let name = status["leader"].as_str().context("there is a leader")?.to_owned();
-        let other = cluster.names().into_iter().find(|other| *other != name).context("there are others")?;
-        let folder = cluster.file(&format!("nodes/{other}/tls"));
+        let other = cluster.node_names().into_iter().find(|other| *other != name).context("there are others")?;
+        let folder = cluster.file_path(&format!("nodes/{other}/tls"));
         let own = CertificateFiles::open(&folder.join("peer.pem"), &folder.join("peer.key"))?;
-        let authority = TrustedAuthority::from_file(&cluster.file("pki/peer-ca.pem"))?;
-        let channels = Channels::new(tls::client(own, &authority, TlsTime::system())?, NetTuning::LAN);
-        let file: toml::Value = toml::from_str(&std::fs::read_to_string(cluster.file("dev.toml"))?)?;
+        let authority = TrustedAuthority::from_file(&cluster.file_path("pki/peer-ca.pem"))?;
+        let channels = Channels::new(tls::client_config(own, &authority, TlsTime::system())?, NetTuning::LAN);
+        let file: toml::Value = toml::from_str(&std::fs::read_to_string(cluster.file_path("dev.toml"))?)?;
         let nodes = file.get("node").and_then(toml::Value::as_array).context("dev.toml lists nodes")?;
         let of_leader = |node: &&toml::Value| node.get("name").and_then(toml::Value::as_str) == Some(&name);
         let row = nodes.iter().find(of_leader).context("dev.toml lists the leader")?;
@@ -149,15 +149,15 @@ impl Leader {
         Ok(Self { node: NodeId(number), address, channels })
     }
 
-    pub(crate) fn call(&self) -> Result<MetaServiceClient> {
-        let channel = self.channels.peer(self.node, &self.address)?;
+    pub(crate) fn meta_service_client(&self) -> Result<MetaServiceClient> {
+        let channel = self.channels.peer_channel(self.node, &self.address)?;
         Ok(MetaServiceClient::new(channel))
     }
 }
 
 /// The key of one of the cluster's identities.
-pub(crate) fn key_of(cluster: &Cluster, identity: &str) -> Result<KeyHash> {
-    Ok(key_hash_of_certificate(&std::fs::read(cluster.file(&format!("identities/{identity}.pem")))?)?)
+pub(crate) fn identity_key_hash(cluster: &Cluster, identity: &str) -> Result<KeyHash> {
+    Ok(key_hash_of_certificate(&std::fs::read(cluster.file_path(&format!("identities/{identity}.pem")))?)?)
 }
 
 #[expect(clippy::disallowed_methods, reason = "a bench proposes as a node does, at the time of this machine")]
@@ -166,7 +166,7 @@ pub(crate) fn now() -> Result<UnixMillis> {
 }
 
 /// One empty original of the station, sealed in one command.
-fn seal(station: KeyHash, item: ItemId) -> Result<ByteVec> {
+fn encode_seal_command(station: KeyHash, item: ItemId) -> Result<ByteVec> {
     let wall = now()?;
     let open = OpenUpload {
         item,
@@ -208,7 +208,7 @@ fn seal(station: KeyHash, item: ItemId) -> Result<ByteVec> {
 }
 
 /// Proposes a batch; answers how many it sealed.
-pub(crate) async fn propose(leader: Result<MetaServiceClient>, batch_cbor: Vec<u8>) -> Result<usize> {
+pub(crate) async fn propose_seal_batch(leader: Result<MetaServiceClient>, batch_cbor: Vec<u8>) -> Result<usize> {
     let answer = leader?.propose(ProposeRequest { batch_cbor: batch_cbor.into() }).await?.into_inner();
     let outcomes: Batch = minicbor::decode(&answer.outcomes_cbor)?;
     for outcome in &outcomes.items {
@@ -220,9 +220,9 @@ pub(crate) async fn propose(leader: Result<MetaServiceClient>, batch_cbor: Vec<u
 }
 
 /// Opens a case and binds the items to it.
-async fn bind(legal: &Client, items: &[ItemId]) -> Result<CaseId> {
+async fn open_case_with_items(legal: &Client, items: &[ItemId]) -> Result<CaseId> {
     let case: CaseId = "2026-0001".parse()?;
-    say(&format!("custody: {} items are bound to a case", items.len()));
+    print_progress(&format!("custody: {} items are bound to a case", items.len()));
     let (case_id, unit_id, title) = (case.to_string(), "U1".to_owned(), "a case of many items".to_owned());
     legal.ask(OpenCaseRequest { case_id, unit_id, title, ..Default::default() }).await?;
     for batch in items.chunks(limits::BATCH_ITEMS_MAX) {
@@ -233,9 +233,9 @@ async fn bind(legal: &Client, items: &[ItemId]) -> Result<CaseId> {
 }
 
 /// Places a hold on the case and waits until every node names it where it says why `item` is kept.
-async fn hold(nodes: &[Client], case: &CaseId, item: ItemId) -> Result<Duration> {
+async fn time_hold_propagation(nodes: &[Client], case: &CaseId, item: ItemId) -> Result<Duration> {
     let hold: HoldId = "matter-1".parse()?;
-    say("custody: the case is held");
+    print_progress("custody: the case is held");
     let start = Instant::now();
     let placed = nodes[0]
         .ask(PlaceHoldRequest {
@@ -259,8 +259,8 @@ async fn hold(nodes: &[Client], case: &CaseId, item: ItemId) -> Result<Duration>
 }
 
 /// Asks each node in turn why items all over the catalogue are kept.
-async fn explain(nodes: &[Client], items: &[ItemId], count: usize) -> Result<Vec<Duration>> {
-    say(&format!("custody: {count} items are explained"));
+async fn time_retention_explanations(nodes: &[Client], items: &[ItemId], count: usize) -> Result<Vec<Duration>> {
+    print_progress(&format!("custody: {count} items are explained"));
     let step = items.len() / count;
     let mut took = Vec::with_capacity(count);
     for (number, item) in items.iter().step_by(step).take(count).enumerate() {

@@ -9,10 +9,10 @@ use strongroom_card as card;
 use strongroom_media::TypedValues;
 use strongroom_testkit::{Cluster, Shape};
 
-use crate::say;
+use crate::print_progress;
 
-pub(crate) fn measure(binary: &Path) -> Result<()> {
-    let (folder, cluster) = (tempfile::tempdir()?, Cluster::up(binary, Shape::default()));
+pub(crate) fn time_media_fact_reading(binary: &Path) -> Result<()> {
+    let (folder, cluster) = (tempfile::tempdir()?, Cluster::start_new(binary, Shape::default()));
     let ffmpeg = |line: &str| {
         let ran = Command::new("ffmpeg").args(["-v", "error"]).args(line.split(' ')).current_dir(&folder).status()?;
         ensure!(ran.success(), "ffmpeg {line}");
@@ -26,13 +26,14 @@ pub(crate) fn measure(binary: &Path) -> Result<()> {
         ffmpeg(&format!("-stream_loop 95 -i part.mp4 -c copy {options}"))?;
         let name = options.rsplit(' ').next().unwrap_or(options);
         let (file, began) = (folder.path().join(name), Instant::now());
-        let read = card::describe(&file, name, &TypedValues::default()).map_err(|why| anyhow!(why.english()))?;
+        let read = card::read_file_description(&file, name, &TypedValues::default())
+            .map_err(|why| anyhow!(why.render_english()))?;
         let (reading, began) = (began.elapsed(), Instant::now());
         let _ = cluster.ingest(&file);
         let share = 100.0 * reading.div_duration_f64(began.elapsed().saturating_sub(reading));
-        say(&format!(
+        print_progress(&format!(
             "facts of {name}, {} s: {reading:.1?}, which adds {share:.2} % to its ingest",
-            read.end.since_ms(read.start) / 1000
+            read.end.ms_since(read.start) / 1000
         ));
         std::fs::remove_file(file)?;
     }

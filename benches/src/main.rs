@@ -111,19 +111,19 @@ impl Scale {
 }
 
 fn main() -> ExitCode {
-    memory::copy_fast();
-    memory::keep_freed();
-    memory::use_few_arenas();
-    memory::use_small_pages();
+    memory::reexec_for_fast_memcpy_on_amd();
+    memory::set_mimalloc_purge_delay();
+    memory::limit_glibc_arenas();
+    memory::disable_huge_pages();
     let arguments = Arguments::parse();
     let done = match arguments.role {
-        Some(Role::Client(job)) => client::run(job),
+        Some(Role::Client(job)) => client::run_job(job),
         None => measure(&arguments),
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            say(&format!("{error:#}"));
+            print_progress(&format!("{error:#}"));
             ExitCode::FAILURE
         }
     }
@@ -140,7 +140,7 @@ fn measure(arguments: &Arguments) -> Result<()> {
         report::print_seals(&cluster::measure_seals(&binary, scale)?);
     }
     if arguments.only.contains(&Part::Facts) {
-        facts::measure(&binary)?;
+        facts::time_media_fact_reading(&binary)?;
     }
     if is_asked(Part::Station) {
         station::measure(&binary, scale)?;
@@ -152,7 +152,7 @@ fn measure(arguments: &Arguments) -> Result<()> {
         let stages = measured.stages.insert(stages::measure(scale)?);
         if arguments.only.contains(&Part::Repair) {
             let node_mib = arguments.node_mib.unwrap_or_else(|| scale.pick(8192, 512));
-            measured.figures.extend(repair::measure(&binary, scale, node_mib)?.named(stages));
+            measured.figures.extend(repair::measure(&binary, scale, node_mib)?.named_figures(stages));
         }
     }
     let count = arguments.items.unwrap_or_else(|| scale.pick(10_000_000, 20_000));
@@ -186,7 +186,7 @@ fn measure(arguments: &Arguments) -> Result<()> {
         measured.peer = peer::measure(command)?;
     }
     let folder = beside.parent().unwrap_or_else(|| Path::new(".")).join("bench");
-    report::write(&folder, &measured)
+    report::write_and_print(&folder, &measured)
 }
 
 /// What was measured: all parts, or those that were asked for.
@@ -200,16 +200,16 @@ struct Measured {
     peer: Vec<peer::PeerRun>,
 }
 
-fn say(text: &str) {
+fn print_progress(text: &str) {
     eprintln!("bench: {text}");
 }
 
 /// The scheme that everything is measured with.
-fn scheme() -> ErasureScheme {
+fn erasure_scheme() -> ErasureScheme {
     ErasureScheme::new(4, 2).expect("4+2 is a scheme")
 }
 
 /// One worker costs less than two on machines with few cores.
-fn one_worker() -> Result<Runtime> {
+fn single_worker_runtime() -> Result<Runtime> {
     Builder::new_multi_thread().worker_threads(1).enable_all().build().context("could not start a runtime")
 }

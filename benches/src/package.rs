@@ -8,9 +8,9 @@ use std::time::Instant;
 
 use anyhow::{Context, Result};
 use strongroom_package::FileDigests;
-use strongroom_testkit::{Cluster, Shape, bytes};
+use strongroom_testkit::{Cluster, Shape, seeded_random_bytes};
 
-use crate::{Scale, cluster::memory_folder, say};
+use crate::{Scale, cluster::create_ram_temp_folder, print_progress};
 
 const ITEMS: usize = 8;
 const ROUNDS: usize = 3;
@@ -18,19 +18,19 @@ const ROUNDS: usize = 3;
 const FIELDS: [&str; 7] = ["case_no", "purpose_of_proof", "witness", "officers", "category", "matter", "record_item"];
 
 pub(crate) fn measure(binary: &Path, scale: Scale) -> Result<Vec<(&'static str, f64)>> {
-    say("package: six nodes come up");
-    let (cluster, memory) = (Cluster::up(binary, Shape::default()), memory_folder()?);
+    print_progress("package: six nodes come up");
+    let (cluster, memory) = (Cluster::start_new(binary, Shape::default()), create_ram_temp_folder()?);
     let item_mib = scale.pick(256, 4);
     let mut submit = "--as legal request submit --act copy --reason bench".to_owned();
     for number in 0..ITEMS {
         let file = memory.path().join(format!("{number}.mp4"));
-        fs::write(&file, bytes(item_mib << 20, number as u64))?;
+        fs::write(&file, seeded_random_bytes(item_mib << 20, number as u64))?;
         submit = submit + " --item " + cluster.ingest(&file)["item"].as_str().context("an item")?;
         fs::remove_file(file)?;
     }
     let seconds = |line: &str| {
         let began = Instant::now();
-        cluster.done(&line.split(' ').collect::<Vec<_>>());
+        cluster.run_expecting_success(&line.split(' ').collect::<Vec<_>>());
         began.elapsed().as_secs_f64()
     };
     let folder = memory.path().join("out");
@@ -45,7 +45,7 @@ pub(crate) fn measure(binary: &Path, scale: Scale) -> Result<Vec<(&'static str, 
     };
     let mut rounds = Vec::new();
     for round in 1..=ROUNDS {
-        say(&format!("package: round {round} of {ROUNDS}"));
+        print_progress(&format!("package: round {round} of {ROUNDS}"));
         let read = seconds(&format!("copy-out {} --to {to}", granted()));
         fs::remove_dir_all(&folder)?;
         let bare = seconds(&format!("package make {} --to {to} --no-forms", granted()));
@@ -55,7 +55,7 @@ pub(crate) fn measure(binary: &Path, scale: Scale) -> Result<Vec<(&'static str, 
         let verified = seconds(&format!("verify {to}/{request}"));
         let began = Instant::now();
         for entry in fs::read_dir(folder.join(request).join("data/originals"))? {
-            FileDigests::of(&mut File::open(entry?.path())?)?;
+            FileDigests::from_reader(&mut File::open(entry?.path())?)?;
         }
         rounds.push([read, bare, made, verified, began.elapsed().as_secs_f64()]);
         fs::remove_dir_all(&folder)?;

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use anyhow::{Context, Result, ensure};
 use serde::Deserialize;
 
-use crate::say;
+use crate::print_progress;
 
 /// What one of its jobs took.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
@@ -25,14 +25,14 @@ pub(crate) struct PeerRun {
 
 /// Runs the command with a shell.
 pub(crate) fn measure(command: &str) -> Result<Vec<PeerRun>> {
-    say(&format!("peer: {command}"));
+    print_progress(&format!("peer: {command}"));
     let output = Command::new("sh").args(["-c", command]).stderr(Stdio::inherit()).output();
     let output = output.context("could not start the peer's command")?;
     ensure!(output.status.success(), "the peer's command ended with {}", output.status);
-    runs_in(&String::from_utf8(output.stdout).context("the peer's command prints text")?)
+    parse_runs(&String::from_utf8(output.stdout).context("the peer's command prints text")?)
 }
 
-fn runs_in(lines: &str) -> Result<Vec<PeerRun>> {
+fn parse_runs(lines: &str) -> Result<Vec<PeerRun>> {
     let runs = lines.lines().filter(|line| line.starts_with('{')).map(serde_json::from_str);
     let runs = runs.collect::<Result<Vec<PeerRun>, _>>().context("could not understand the peer's command")?;
     ensure!(!runs.is_empty(), "the peer's command measured nothing");
@@ -42,7 +42,7 @@ fn runs_in(lines: &str) -> Result<Vec<PeerRun>> {
 }
 
 /// Lines of the same columns as those of the whole path.
-pub(crate) fn table(runs: &[PeerRun]) -> String {
+pub(crate) fn format_table(runs: &[PeerRun]) -> String {
     let mut table = String::new();
     for PeerRun { label, phase, mib_s, servers_cpu_s_per_gib, client_cpu_s_per_gib, .. } in runs {
         let name = format!("{label}: {phase}");
@@ -59,9 +59,9 @@ mod tests {
 
     #[test]
     fn a_peer_is_shown_in_our_columns_and_not_with_failed_calls() {
-        let runs = runs_in(&format!("up\n{GOOD}\n")).expect("reads");
-        assert_eq!(table(&runs), "ceph: put_1g                       166        8.67        0.16\n");
-        assert!(runs_in(&GOOD.replace("\"errs\": 0", "\"errs\": 2")).is_err());
-        assert!(runs_in("up\n").is_err());
+        let runs = parse_runs(&format!("up\n{GOOD}\n")).expect("reads");
+        assert_eq!(format_table(&runs), "ceph: put_1g                       166        8.67        0.16\n");
+        assert!(parse_runs(&GOOD.replace("\"errs\": 0", "\"errs\": 2")).is_err());
+        assert!(parse_runs("up\n").is_err());
     }
 }

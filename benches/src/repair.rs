@@ -12,12 +12,12 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result, ensure};
 use strongroom_client::{Client, Context, IngestOptions, UploadStateFolder};
 use strongroom_proto::cluster::{ShowRepairRequest, ShowRepairResponse};
-use strongroom_testkit::{Cluster, Shape, bytes};
+use strongroom_testkit::{Cluster, Shape, seeded_random_bytes};
 use tempfile::TempDir;
 use tokio::{task::JoinSet, time::sleep};
 
 use crate::{
-    Scale, client, cluster, one_worker, say,
+    Scale, client, cluster, print_progress, single_worker_runtime,
     stages::{Stages, together},
     sums, sys,
 };
@@ -37,7 +37,7 @@ const LEFT_S_MIN: f64 = 5.0;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Repair {
     alone: Alone,
-    /// Of [`together::rebuild_mib_s`]: the better of one run before the repairs and one after them.
+    /// Of [`together::measure_rebuild_mib_per_second`]: the better of one run before the repairs and one after them.
     together_mib_s: f64,
     ingest_max: Ingested,
     paced: Ingested,
@@ -53,7 +53,7 @@ struct Alone {
     mib: f64,
     seconds: f64,
     nodes_cpu_s: f64,
-    /// Of [`sys::unused`]: it says what a slow run waited for.
+    /// Of [`sys::idle_iowait_steal_times`]: it says what a slow run waited for.
     unused_s: [f64; 3],
     /// Shards that were read for each that was made: 4, unless a node was slow and some volumes are narrower.
     sources: f64,
@@ -69,10 +69,10 @@ struct Ingested {
 
 impl Repair {
     /// Every figure under its key.
-    pub(crate) fn named(&self, stages: &Stages) -> Vec<(&'static str, f64)> {
+    pub(crate) fn named_figures(&self, stages: &Stages) -> Vec<(&'static str, f64)> {
         let Alone { mib, seconds, nodes_cpu_s, unused_s, sources, eta_error } = self.alone;
         let cores = std::thread::available_parallelism().map_or(1, usize::from) as f64;
-        let stages_cpu = sums::total(&sums::rebuild(stages, sources));
+        let stages_cpu = sums::total(&sums::rebuild_costs(stages, sources));
         let by_cpu = cores * 1024.0 / stages_cpu;
         let by_disk = 1.0 / (sources / stages.shard_read_mib_s + 1.0 / stages.shard_append_mib_s);
         let [idle, waiting, stolen] = unused_s.map(|unused| 100.0 * unused / (cores * seconds));
@@ -111,7 +111,7 @@ pub(crate) fn measure(binary: &Path, scale: Scale, node_mib: u32) -> Result<Repa
     // A disk takes a slot only with an eighth more room than that needs, above its reserve.
     let (needed, free) = (
         6 * node_bytes + node_bytes / 4 + SPARE_BYTES,
-        strongroom_shardstore::space(&std::env::temp_dir())?.available_bytes,
+        strongroom_shardstore::file_system_space(&std::env::temp_dir())?.available_bytes,
     );
     ensure!(
         needed <= free,
@@ -119,36 +119,36 @@ pub(crate) fn measure(binary: &Path, scale: Scale, node_mib: u32) -> Result<Repa
         needed >> 20,
         free >> 20
     );
-    say("repair: six nodes come up");
-    let cluster = Cluster::up(binary, Shape::default());
+    print_progress("repair: six nodes come up");
+    let cluster = Cluster::start_new(binary, Shape::default());
     let capacity_bytes = node_bytes * 3 / 2 + SPARE_BYTES;
     set_capacity(&cluster, &["n1", "n2", "n3", "n4", "n5", "n6"], capacity_bytes)?;
-    let together_mib_s = together::rebuild_mib_s(scale)?;
-    let repair = one_worker()?.block_on(async {
-        let context = Context::load(&cluster.file("context.toml"))?;
+    let together_mib_s = together::measure_rebuild_mib_per_second(scale)?;
+    let repair = single_worker_runtime()?.block_on(async {
+        let context = Context::load(&cluster.file_path("context.toml"))?;
         let ops = Client::connect(&context, Some("ops"))?;
         let stations = Stations::new(context, scale.pick(64, 16))?;
-        say(&format!("repair: {} MiB of originals come in", 4 * node_mib));
+        print_progress(&format!("repair: {} MiB of originals come in", 4 * node_mib));
         let count = (4 * node_mib).div_ceil(stations.original_mib);
-        let ingest_max = stations.send(Duration::ZERO, async |sent| Ok(sent < count)).await?;
-        say(&format!("repair: that was {:.0} MiB/s; now a quarter of it", ingest_max.mib_s));
+        let ingest_max = stations.ingest_paced(Duration::ZERO, async |sent| Ok(sent < count)).await?;
+        print_progress(&format!("repair: that was {:.0} MiB/s; now a quarter of it", ingest_max.mib_s));
         let gap = Duration::from_secs_f64(4.0 * f64::from(stations.original_mib) / ingest_max.mib_s);
-        let paced = stations.send(gap, async |sent| Ok(sent < 8)).await?;
+        let paced = stations.ingest_paced(gap, async |sent| Ok(sent < 8)).await?;
 
-        let lost = Held::by(&ops, "n6").await?;
-        replace(&cluster, "n6", capacity_bytes).await?;
-        let alone = rebuild_alone(&cluster, &ops, &lost).await?;
-        say(&format!("repair: {alone:.2?}"));
-        ensure!(Held::by(&ops, "n6").await?.user_bytes == 0, "volumes still name the lost node");
+        let lost = Held::fetch_for_node(&ops, "n6").await?;
+        replace_node(&cluster, "n6", capacity_bytes).await?;
+        let alone = measure_idle_rebuild(&cluster, &ops, &lost).await?;
+        print_progress(&format!("repair: {alone:.2?}"));
+        ensure!(Held::fetch_for_node(&ops, "n6").await?.user_bytes == 0, "volumes still name the lost node");
         let start = Instant::now();
-        while !Held::by(&ops, "n7").await?.is_there {
+        while !Held::fetch_for_node(&ops, "n7").await?.is_there {
             ensure!(start.elapsed() < TIMEOUT, "the new node has fewer shards than its volumes have chunks");
             sleep(POLL_INTERVAL).await;
         }
 
-        replace(&cluster, "n7", capacity_bytes).await?;
-        let (paced_beside, rebuilt_beside_mib_s) = rebuild_beside(&ops, &stations, gap).await?;
-        let reencoded_mib_s = reencode(&cluster, &ops, &stations, node_mib.min(1024)).await?;
+        replace_node(&cluster, "n7", capacity_bytes).await?;
+        let (paced_beside, rebuilt_beside_mib_s) = measure_rebuild_under_ingest(&ops, &stations, gap).await?;
+        let reencoded_mib_s = measure_reencode_rate(&cluster, &ops, &stations, node_mib.min(1024)).await?;
         anyhow::Ok(Repair {
             alone,
             reencoded_mib_s,
@@ -160,36 +160,36 @@ pub(crate) fn measure(binary: &Path, scale: Scale, node_mib: u32) -> Result<Repa
         })
     })?;
     drop(cluster);
-    let after = together::rebuild_mib_s(scale)?;
-    say(&format!("repair: its stages together made {together_mib_s:.0} MiB/s before, and {after:.0} after"));
+    let after = together::measure_rebuild_mib_per_second(scale)?;
+    print_progress(&format!("repair: its stages together made {together_mib_s:.0} MiB/s before, and {after:.0} after"));
     Ok(Repair { together_mib_s: together_mib_s.max(after), ..repair })
 }
 
 /// Without a capacity, a disk keeps a twentieth of the whole file system free, which may be more than the run leaves.
 fn set_capacity(cluster: &Cluster, nodes: &[&str], capacity_bytes: u64) -> Result<()> {
-    cluster.on("stop", nodes);
+    cluster.run_dev_verb_on_nodes("stop", nodes);
     for node in nodes {
-        let file = cluster.file(&format!("nodes/{node}/node.toml"));
+        let file = cluster.file_path(&format!("nodes/{node}/node.toml"));
         let disk = format!("[[disk]]\ncapacity = \"{}MiB\"\n", capacity_bytes >> 20);
         fs::write(&file, fs::read_to_string(&file)?.replace("[[disk]]\n", &disk))?;
     }
-    cluster.on("start", nodes);
+    cluster.run_dev_verb_on_nodes("start", nodes);
     Ok(())
 }
 
 /// Adds a node to the third district, destroys this one of it, and says that it is lost.
-async fn replace(cluster: &Cluster, node: &str, capacity_bytes: u64) -> Result<()> {
-    let added = cluster.json(&["dev", "add-node", "--district", "d3", "--dir", &cluster.dir()]);
+async fn replace_node(cluster: &Cluster, node: &str, capacity_bytes: u64) -> Result<()> {
+    let added = cluster.run_for_json(&["dev", "add-node", "--district", "d3", "--dir", &cluster.dir()]);
     set_capacity(cluster, &[added["name"].as_str().context("a node has a name")?], capacity_bytes)?;
-    cluster.on("kill", &[node]);
-    fs::remove_dir_all(cluster.file(&format!("nodes/{node}/disk0")))?;
+    cluster.run_dev_verb_on_nodes("kill", &[node]);
+    fs::remove_dir_all(cluster.file_path(&format!("nodes/{node}/disk0")))?;
     let start = Instant::now();
     // It is refused while the last answer of that node is fresh.
     while !cluster.run(&["cluster", "lost", node, "--reason", "a bench"]).status.success() {
         ensure!(start.elapsed() < TIMEOUT, "{node} cannot be declared lost");
         sleep(POLL_INTERVAL).await;
     }
-    say(&format!("repair: {node} is lost"));
+    print_progress(&format!("repair: {node} is lost"));
     Ok(())
 }
 
@@ -202,7 +202,7 @@ struct Held {
 }
 
 impl Held {
-    async fn by(ops: &Client, node: &str) -> Result<Self> {
+    async fn fetch_for_node(ops: &Client, node: &str) -> Result<Self> {
         let status = ops.show_status().await?;
         let volumes = status.volumes.iter().filter(|volume| volume.nodes.iter().any(|name| name == node));
         let user_bytes: u64 = volumes.map(|volume| volume.user_bytes).sum();
@@ -212,12 +212,13 @@ impl Held {
     }
 }
 
-async fn rebuild_alone(cluster: &Cluster, ops: &Client, lost: &Held) -> Result<Alone> {
-    let (start, cpu, unused_before) = (Instant::now(), cluster::nodes_cpu(cluster)?, sys::unused()?);
+async fn measure_idle_rebuild(cluster: &Cluster, ops: &Client, lost: &Held) -> Result<Alone> {
+    let (start, cpu, unused_before) =
+        (Instant::now(), cluster::cpu_time_by_node_pid(cluster)?, sys::idle_iowait_steal_times()?);
     let mut told = ops.ask(ShowRepairRequest {}).await?;
     let (bytes, mut etas, mut progress_at) = (told.left_bytes, Vec::new(), start);
     ensure!(bytes > 0, "nothing was lost");
-    while !is_whole(&told) {
+    while !is_repair_done(&told) {
         sleep(POLL_INTERVAL).await;
         let before = std::mem::replace(&mut told, ops.ask(ShowRepairRequest {}).await?);
         if told.left_bytes < before.left_bytes {
@@ -228,46 +229,51 @@ async fn rebuild_alone(cluster: &Cluster, ops: &Client, lost: &Held) -> Result<A
             etas.push((start.elapsed(), Duration::from_millis(told.left_ms)));
         }
     }
-    let (took, unused) = (start.elapsed(), sys::unused()?);
+    let (took, unused) = (start.elapsed(), sys::idle_iowait_steal_times()?);
     Ok(Alone {
         mib: bytes as f64 / MIB,
         seconds: took.as_secs_f64(),
-        nodes_cpu_s: cluster::since(&cpu, &cluster::nodes_cpu(cluster)?).as_secs_f64(),
+        nodes_cpu_s: cluster::cpu_used_between(&cpu, &cluster::cpu_time_by_node_pid(cluster)?).as_secs_f64(),
         unused_s: std::array::from_fn(|kind| unused[kind].saturating_sub(unused_before[kind]).as_secs_f64()),
         sources: lost.user_bytes as f64 / bytes as f64,
-        eta_error: eta_error(&etas, took),
+        eta_error: worst_eta_error(&etas, took),
     })
 }
 
 /// The paced ingest for up to 24 originals while shards are rebuilt, and how many MiB of those in a second.
-async fn rebuild_beside(ops: &Client, stations: &Arc<Stations>, gap: Duration) -> Result<(Ingested, f64)> {
+async fn measure_rebuild_under_ingest(
+    ops: &Client,
+    stations: &Arc<Stations>,
+    gap: Duration,
+) -> Result<(Ingested, f64)> {
     let (asked, look) = (Instant::now(), || ops.ask(ShowRepairRequest {}));
     let mut before = look().await?;
     while before.moves.iter().all(|one| one.done_bytes == 0) {
-        ensure!(!is_whole(&before), "the repair was over before an ingest could begin: raise --node-mib");
+        ensure!(!is_repair_done(&before), "the repair was over before an ingest could begin: raise --node-mib");
         ensure!(asked.elapsed() < TIMEOUT, "the repair does not begin: {before:?}");
         sleep(POLL_INTERVAL).await;
         before = look().await?;
     }
     let start = Instant::now();
-    let ingested = stations.send(gap, async |sent| Ok(sent == 0 || sent < 24 && !is_whole(&look().await?))).await?;
+    let ingested =
+        stations.ingest_paced(gap, async |sent| Ok(sent == 0 || sent < 24 && !is_repair_done(&look().await?))).await?;
     let rebuilt = before.left_bytes.saturating_sub(look().await?.left_bytes);
     Ok((ingested, rebuilt as f64 / MIB / start.elapsed().as_secs_f64()))
 }
 
 /// Stores so many MiB while two nodes are away, and answers how many are re-encoded in a second, from the end of a pause on.
-async fn reencode(cluster: &Cluster, ops: &Client, stations: &Arc<Stations>, mib: u32) -> Result<f64> {
-    while !is_whole(&ops.ask(ShowRepairRequest {}).await?) {
+async fn measure_reencode_rate(cluster: &Cluster, ops: &Client, stations: &Arc<Stations>, mib: u32) -> Result<f64> {
+    while !is_repair_done(&ops.ask(ShowRepairRequest {}).await?) {
         sleep(POLL_INTERVAL).await;
     }
-    say("repair: two nodes are away while footage comes in");
-    cluster.on("stop", &["n5", "n8"]);
-    stations.send(Duration::ZERO, async |sent| Ok(sent * stations.original_mib < mib)).await?;
+    print_progress("repair: two nodes are away while footage comes in");
+    cluster.run_dev_verb_on_nodes("stop", &["n5", "n8"]);
+    stations.ingest_paced(Duration::ZERO, async |sent| Ok(sent * stations.original_mib < mib)).await?;
     let narrow = async || anyhow::Ok(ops.show_status().await?.reencoding.unwrap_or_default().narrow_bytes);
     let bytes = narrow().await?;
-    cluster.done(&["cluster", "scrub", "pause", "--for", "20s", "--reason", "a bench"]);
+    cluster.run_expecting_success(&["cluster", "scrub", "pause", "--for", "20s", "--reason", "a bench"]);
     let start = Instant::now() + Duration::from_secs(20);
-    cluster.on("start", &["n5", "n8"]);
+    cluster.run_dev_verb_on_nodes("start", &["n5", "n8"]);
     let (mut left, mut progress_at) = (bytes, start);
     while left > 0 {
         sleep(POLL_INTERVAL).await;
@@ -279,12 +285,12 @@ async fn reencode(cluster: &Cluster, ops: &Client, stations: &Arc<Stations>, mib
     Ok(bytes as f64 / MIB / start.elapsed().as_secs_f64())
 }
 
-fn is_whole(told: &ShowRepairResponse) -> bool {
+fn is_repair_done(told: &ShowRepairResponse) -> bool {
     told.waiting_volumes == 0 && told.moves.is_empty()
 }
 
 /// The worst error among (when it was asked, the time that was said to be left), as a share of the time that was left.
-fn eta_error(etas: &[(Duration, Duration)], took: Duration) -> f64 {
+fn worst_eta_error(etas: &[(Duration, Duration)], took: Duration) -> f64 {
     let error = |(at, said): &(Duration, Duration)| {
         let left = took.saturating_sub(*at);
         said.abs_diff(left).as_secs_f64() / left.as_secs_f64().max(LEFT_S_MIN)
@@ -303,16 +309,20 @@ struct Stations {
 
 impl Stations {
     fn new(context: Context, original_mib: u32) -> Result<Arc<Self>> {
-        let folder = cluster::memory_folder()?;
-        let original = bytes(usize::try_from(original_mib)? << 20, 1);
+        let folder = cluster::create_ram_temp_folder()?;
+        let original = seeded_random_bytes(usize::try_from(original_mib)? << 20, 1);
         (0..STATIONS).try_for_each(|station| fs::write(folder.path().join(station.to_string()), &original))?;
-        let mut clients = client::one_for_each_node(&context, "station")?;
+        let mut clients = client::connect_to_each_node(&context, "station")?;
         clients.truncate(STATIONS);
         Ok(Arc::new(Self { context, clients, folder, original_mib, sent: AtomicU32::new(0) }))
     }
 
     /// Begins an original after every `gap`, where a station is free, while `goes_on` says so of the number that were begun.
-    async fn send(self: &Arc<Self>, gap: Duration, goes_on: impl AsyncFn(u32) -> Result<bool>) -> Result<Ingested> {
+    async fn ingest_paced(
+        self: &Arc<Self>,
+        gap: Duration,
+        goes_on: impl AsyncFn(u32) -> Result<bool>,
+    ) -> Result<Ingested> {
         let (start, mut sent, mut running, mut took) = (Instant::now(), 0, JoinSet::new(), Vec::new());
         while goes_on(sent).await? {
             let mut free = running.len();
@@ -321,7 +331,7 @@ impl Stations {
                 took.push(time);
                 free = station;
             }
-            running.spawn(Arc::clone(self).send_one(free));
+            running.spawn(Arc::clone(self).ingest_one(free));
             sent += 1;
             sleep((gap * sent).saturating_sub(start.elapsed())).await;
         }
@@ -333,13 +343,13 @@ impl Stations {
         Ok(Ingested { mib_s, each_s: took.get(took.len() / 2).context("nothing was sent")?.as_secs_f64() })
     }
 
-    async fn send_one(self: Arc<Self>, by: usize) -> Result<(usize, Duration)> {
+    async fn ingest_one(self: Arc<Self>, by: usize) -> Result<(usize, Duration)> {
         let (start, number) = (Instant::now(), self.sent.fetch_add(1, Ordering::Relaxed));
         let file = self.folder.path().join(format!("{number}.mp4"));
         std::os::unix::fs::symlink(by.to_string(), &file)?;
         let station = Arc::new(UploadStateFolder::new(file.with_extension("station")));
         let options = IngestOptions { patience: TIMEOUT, ..IngestOptions::new(station) };
-        let (original, verify) = (client::original(&file)?, client::verifier(&self.context)?);
+        let (original, verify) = (client::original_details(&file)?, client::receipt_verifier(&self.context)?);
         self.clients[by].ingest_file(&file, &original, &options, &verify, |_| {}).await?;
         Ok((by, start.elapsed()))
     }
@@ -353,7 +363,7 @@ mod tests {
     fn the_error_of_an_eta_is_the_worst_share_of_what_was_left() {
         for (etas, expected) in [([(10, 90), (60, 40)], 0.0), ([(10, 99), (60, 20)], 0.5), ([(10, 90), (99, 2)], 0.2)] {
             let etas = etas.map(|(at, said)| (Duration::from_secs(at), Duration::from_secs(said)));
-            assert!((eta_error(&etas, Duration::from_secs(100)) - expected).abs() < 1e-9, "{etas:?}");
+            assert!((worst_eta_error(&etas, Duration::from_secs(100)) - expected).abs() < 1e-9, "{etas:?}");
         }
     }
 }

@@ -45,41 +45,41 @@ enum Aim {
 }
 
 /// Writes and prints everything that was measured.
-pub(crate) fn write(folder: &Path, measured: &Measured) -> Result<()> {
+pub(crate) fn write_and_print(folder: &Path, measured: &Measured) -> Result<()> {
     let (stages, whole) = (measured.stages.as_ref(), measured.whole.as_ref());
     fs::create_dir_all(folder).with_context(|| format!("could not create {}", folder.display()))?;
     if let Some(stages) = stages {
         print!("{}", stage_table(stages));
     }
     if let Some(whole) = whole {
-        print!("{}", path_table(stages, whole));
+        print!("{}", end_to_end_cost_table(stages, whole));
     }
-    print!("{}", peer::table(&measured.peer));
+    print!("{}", peer::format_table(&measured.peer));
     if let Some(custody) = &measured.custody {
         print!("{}", custody_table(custody));
     }
     print!("{}", figure_table(&measured.figures));
-    let summary = serde_json::to_string_pretty(&summary(measured))?;
+    let summary = serde_json::to_string_pretty(&summary_json(measured))?;
     fs::write(folder.join("summary.json"), summary + "\n")?;
     if let (Some(stages), Some(whole)) = (stages, whole) {
-        fs::write(folder.join("cpu.svg"), chart(&bars(stages, whole)))?;
+        fs::write(folder.join("cpu.svg"), render_bar_chart(&cpu_cost_bars(stages, whole)))?;
     }
     println!("\nsummary.json is in {}", folder.display());
     Ok(())
 }
 
 /// A path, its measured run, and the terms of its sum of stages.
-fn paths<'a>(stages: &Stages, whole: &'a Whole) -> [(&'static str, &'a Run, Vec<Term>); 3] {
+fn runs_with_stage_costs<'a>(stages: &Stages, whole: &'a Whole) -> [(&'static str, &'a Run, Vec<Term>); 3] {
     [
-        ("ingest", &whole.ingest, sums::ingest(stages)),
-        ("read", &whole.read, sums::read(stages)),
-        ("degraded_read", &whole.degraded_read, sums::degraded_read(stages)),
+        ("ingest", &whole.ingest, sums::ingest_costs(stages)),
+        ("read", &whole.read, sums::read_costs(stages)),
+        ("degraded_read", &whole.degraded_read, sums::degraded_read_costs(stages)),
     ]
 }
 
 fn stage_table(stages: &Stages) -> String {
     let mut table = format!("\n{:<26}{:>14}\n", "stage", "CPU-s/GiB");
-    for (name, cost) in stages.named() {
+    for (name, cost) in stages.named_figures() {
         let _ = writeln!(table, "{name:<26}{cost:>14.3}");
     }
     let _ = writeln!(table, "{:<26}{:>14.0} MiB/s", "shard_append", stages.shard_append_mib_s);
@@ -87,12 +87,15 @@ fn stage_table(stages: &Stages) -> String {
     table
 }
 
-fn path_table(stages: Option<&Stages>, whole: &Whole) -> String {
+fn end_to_end_cost_table(stages: Option<&Stages>, whole: &Whole) -> String {
     let mut table =
         format!("\n{:<28}{:>10}{:>12}{:>12}{:>10}{:>8}\n", "path", "MiB/s", "nodes", "client", "stages", "ratio");
     let sum_of = |name: &str| {
         let stages = stages?;
-        paths(stages, whole).into_iter().find(|(_, run, _)| run.name == name).map(|(_, _, terms)| sums::total(&terms))
+        runs_with_stage_costs(stages, whole)
+            .into_iter()
+            .find(|(_, run, _)| run.name == name)
+            .map(|(_, _, terms)| sums::total(&terms))
     };
     let Whole {
         ingest,
@@ -107,14 +110,14 @@ fn path_table(stages: Option<&Stages>, whole: &Whole) -> String {
     } = whole;
     for run in [ingest, ingest_many, ingest_many_by_four, ingest_large_by_four, read, degraded_read] {
         let (nodes, client) = (run.nodes_cpu_s_per_gib(), run.client_cpu_s_per_gib());
-        let _ = write!(table, "{:<28}{:>10.0}{nodes:>12.2}{client:>12.2}", run.name, run.mib_s());
+        let _ = write!(table, "{:<28}{:>10.0}{nodes:>12.2}{client:>12.2}", run.name, run.mib_per_second());
         let _ = match sum_of(run.name) {
             Some(sum) => writeln!(table, "{sum:>10.2}{:>8.2}", nodes / sum),
             None => writeln!(table),
         };
     }
     table.push_str(&seals_line(seals));
-    let (cpu, wall) = (commits.nodes_cpu_ms_per_item(), 1000.0 / commits.per_s());
+    let (cpu, wall) = (commits.nodes_cpu_ms_per_item(), 1000.0 / commits.items_per_second());
     let _ =
         writeln!(table, "{:<28}{cpu:>10.2} CPU-ms of the nodes each, {wall:.2} ms until it is answered", "Raft commit");
     let _ = writeln!(table, "{:<28}{node_rss_max_mib:>10.0} MiB", "largest node in memory");
@@ -128,7 +131,7 @@ pub(crate) fn print_seals(seals: &Run) {
 
 fn seals_line(seals: &Run) -> String {
     let (nodes, client) = (seals.nodes_cpu_ms_per_item(), seals.client_cpu_ms_per_item());
-    let per_s = seals.per_s();
+    let per_s = seals.items_per_second();
     format!("{:<28}{per_s:>10.0} seals/s, {nodes:.2} CPU-ms of the nodes each, {client:.2} of the client\n", seals.name)
 }
 
@@ -159,30 +162,36 @@ fn figure_table(figures: &[(&str, f64)]) -> String {
     table + "\n"
 }
 
-fn summary(measured: &Measured) -> Value {
+fn summary_json(measured: &Measured) -> Value {
     let (stages, whole) = (measured.stages.as_ref(), measured.whole.as_ref());
     let mut flat = Map::new();
     let mut put = |key: String, value: f64| flat.insert(key, Value::from((value * 1000.0).round() / 1000.0));
     if let Some(stages) = stages {
-        for (name, cost) in stages.named() {
+        for (name, cost) in stages.named_figures() {
             put(format!("stage_{name}_cpu_s_per_gib"), cost);
         }
         put("stage_shard_append_mib_s".to_owned(), stages.shard_append_mib_s);
     }
     if let Some(whole) = whole {
-        put("ingest_many_mib_s".to_owned(), whole.ingest_many.mib_s());
-        put("ingest_many_4_clients_mib_s".to_owned(), whole.ingest_many_by_four.mib_s());
-        put("ingest_many_over_one_cpu".to_owned(), over(&whole.ingest_many, &whole.ingest));
-        put("ingest_large_4_clients_mib_s".to_owned(), whole.ingest_large_by_four.mib_s());
-        put("seal_per_s".to_owned(), whole.seals.per_s());
+        put("ingest_many_mib_s".to_owned(), whole.ingest_many.mib_per_second());
+        put("ingest_many_4_clients_mib_s".to_owned(), whole.ingest_many_by_four.mib_per_second());
+        put("ingest_many_over_one_cpu".to_owned(), node_cpu_ratio_between_runs(&whole.ingest_many, &whole.ingest));
+        put("ingest_large_4_clients_mib_s".to_owned(), whole.ingest_large_by_four.mib_per_second());
+        put("seal_per_s".to_owned(), whole.seals.items_per_second());
         put("seal_cpu_ms".to_owned(), whole.seals.nodes_cpu_ms_per_item());
         put("raft_commit_cpu_ms".to_owned(), whole.commits.nodes_cpu_ms_per_item());
-        put("raft_commit_ms".to_owned(), 1000.0 / whole.commits.per_s());
-        put("degraded_over_healthy_read_mib_s".to_owned(), whole.degraded_read.mib_s() / whole.read.mib_s());
-        put("degraded_over_healthy_read_cpu".to_owned(), over(&whole.degraded_read, &whole.read));
+        put("raft_commit_ms".to_owned(), 1000.0 / whole.commits.items_per_second());
+        put(
+            "degraded_over_healthy_read_mib_s".to_owned(),
+            whole.degraded_read.mib_per_second() / whole.read.mib_per_second(),
+        );
+        put(
+            "degraded_over_healthy_read_cpu".to_owned(),
+            node_cpu_ratio_between_runs(&whole.degraded_read, &whole.read),
+        );
         put("node_rss_max_mib".to_owned(), whole.node_rss_max_mib);
         for (name, run) in [("ingest", &whole.ingest), ("read", &whole.read), ("degraded_read", &whole.degraded_read)] {
-            put(format!("{name}_mib_s"), run.mib_s());
+            put(format!("{name}_mib_s"), run.mib_per_second());
             put(format!("{name}_cpu_s_per_gib"), run.nodes_cpu_s_per_gib());
             put(format!("{name}_client_cpu_s_per_gib"), run.client_cpu_s_per_gib());
         }
@@ -196,7 +205,7 @@ fn summary(measured: &Measured) -> Value {
         put("explain_p99_ms".to_owned(), custody.explain_p99.as_secs_f64() * 1000.0);
     }
     if let (Some(stages), Some(whole)) = (stages, whole) {
-        for (name, run, terms) in paths(stages, whole) {
+        for (name, run, terms) in runs_with_stage_costs(stages, whole) {
             put(format!("{name}_stages_cpu_s_per_gib"), sums::total(&terms));
             put(format!("{name}_cost_ratio"), run.nodes_cpu_s_per_gib() / sums::total(&terms));
         }
@@ -208,7 +217,7 @@ fn summary(measured: &Measured) -> Value {
 }
 
 /// What the nodes spend on a GiB of one run, as a multiple of another's.
-fn over(run: &Run, other: &Run) -> f64 {
+fn node_cpu_ratio_between_runs(run: &Run, other: &Run) -> f64 {
     run.nodes_cpu_s_per_gib() / other.nodes_cpu_s_per_gib()
 }
 
@@ -218,13 +227,13 @@ struct Bar {
     segments: Vec<Term>,
 }
 
-fn bars(stages: &Stages, whole: &Whole) -> Vec<Bar> {
+fn cpu_cost_bars(stages: &Stages, whole: &Whole) -> Vec<Bar> {
     let bar = |(_, run, mut segments): (&str, &Run, Vec<Term>)| {
         let measured = run.nodes_cpu_s_per_gib();
         segments.push(("all else", (measured - sums::total(&segments)).max(0.0)));
         Bar { title: format!("{}: {measured:.2} CPU-s per GiB", run.name), segments }
     };
-    paths(stages, whole).map(bar).into()
+    runs_with_stage_costs(stages, whole).map(bar).into()
 }
 
 const CHART_WIDTH: f64 = 900.0;
@@ -234,7 +243,7 @@ const COLOURS: [&str; 10] =
     ["#4e79a7", "#f28e2b", "#e15759", "#76b7b2", "#59a14f", "#edc948", "#b07aa1", "#ff9da7", "#9c755f", "#bab0ac"];
 
 /// Stacked bars, each with its legend below it.
-fn chart(bars: &[Bar]) -> String {
+fn render_bar_chart(bars: &[Bar]) -> String {
     let longest = bars.iter().map(|bar| sums::total(&bar.segments)).fold(f64::MIN_POSITIVE, f64::max);
     let (mut body, mut top) = (String::new(), 8.0);
     for bar in bars {
@@ -272,21 +281,21 @@ mod tests {
     use super::*;
     use crate::client::Took;
 
-    fn run(name: &'static str, nodes_cpu_s: u64) -> Run {
+    fn sample_run(name: &'static str, nodes_cpu_s: u64) -> Run {
         let took = Took { wall_s: 2.0, cpu_s: 1.0, bytes: 1 << 30, items: vec!["a".to_owned(); 10] };
         Run { name, took, nodes_cpu: Duration::from_secs(nodes_cpu_s) }
     }
 
-    fn whole() -> Whole {
+    fn sample_cluster_results() -> Whole {
         Whole {
-            ingest: run("ingest", 6),
-            ingest_many: run("many", 6),
-            ingest_many_by_four: run("four", 6),
-            seals: run("seals", 1),
-            commits: run("commits", 2),
-            read: run("read", 4),
-            degraded_read: run("degraded", 5),
-            ingest_large_by_four: run("large", 6),
+            ingest: sample_run("ingest", 6),
+            ingest_many: sample_run("many", 6),
+            ingest_many_by_four: sample_run("four", 6),
+            seals: sample_run("seals", 1),
+            commits: sample_run("commits", 2),
+            read: sample_run("read", 4),
+            degraded_read: sample_run("degraded", 5),
+            ingest_large_by_four: sample_run("large", 6),
             node_rss_max_mib: 100.0,
         }
     }
@@ -301,9 +310,13 @@ mod tests {
             explain_median: Duration::from_micros(2500),
             explain_p99: Duration::from_millis(9),
         };
-        let measured =
-            Measured { stages: Some(stages), whole: Some(whole()), custody: Some(custody), ..Measured::default() };
-        let summary = summary(&measured);
+        let measured = Measured {
+            stages: Some(stages),
+            whole: Some(sample_cluster_results()),
+            custody: Some(custody),
+            ..Measured::default()
+        };
+        let summary = summary_json(&measured);
         for (key, expected) in [
             ("ingest_mib_s", 512.0),
             ("ingest_cpu_s_per_gib", 6.0),
@@ -336,19 +349,19 @@ mod tests {
     fn one_half_alone_has_no_ratio() {
         let stages = Stages::default();
         let one = Measured { stages: Some(stages), ..Measured::default() };
-        let other = Measured { whole: Some(whole()), ..Measured::default() };
-        assert!(summary(&one).get("ingest_cost_ratio").is_none());
-        assert!(summary(&other).get("ingest_cost_ratio").is_none());
-        assert!(path_table(None, &whole()).contains("seals/s"));
+        let other = Measured { whole: Some(sample_cluster_results()), ..Measured::default() };
+        assert!(summary_json(&one).get("ingest_cost_ratio").is_none());
+        assert!(summary_json(&other).get("ingest_cost_ratio").is_none());
+        assert!(end_to_end_cost_table(None, &sample_cluster_results()).contains("seals/s"));
     }
 
     #[test]
     fn the_chart_fills_each_bar_up_to_what_was_measured() {
         let stages = Stages { sha256: 2.0, ..Stages::default() };
-        let bars = bars(&stages, &whole());
+        let bars = cpu_cost_bars(&stages, &sample_cluster_results());
         assert!((sums::total(&bars[0].segments) - 6.0).abs() < 1e-9);
         assert!(bars.iter().all(|bar| bar.segments.len() <= COLOURS.len()));
-        let chart = chart(&bars);
+        let chart = render_bar_chart(&bars);
         assert!(chart.contains("all else 4.00") && chart.ends_with("</svg>\n"));
     }
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use crate::{Scale, say};
+use crate::{Scale, print_progress};
 
 /// One GiB in bytes, as a measure.
 pub(crate) const GIB: f64 = (1_u64 << 30) as f64;
@@ -55,7 +55,7 @@ pub(crate) struct Stages {
 
 impl Stages {
     /// Every CPU figure under its key.
-    pub(crate) fn named(&self) -> [(&'static str, f64); 13] {
+    pub(crate) fn named_figures(&self) -> [(&'static str, f64); 13] {
         [
             ("sha256", self.sha256),
             ("blake3_plain", self.blake3_plain),
@@ -77,17 +77,17 @@ impl Stages {
 /// Measures all of them.
 pub(crate) fn measure(scale: Scale) -> Result<Stages> {
     let mut stages = Stages::default();
-    say("stages: codecs");
+    print_progress("stages: codecs");
     codec::measure(scale, &mut stages);
-    say("stages: shards on a disk");
+    print_progress("stages: shards on a disk");
     disk::measure(scale, &mut stages)?;
-    say("stages: TCP");
+    print_progress("stages: TCP");
     transport::measure(scale, &mut stages)?;
     Ok(stages)
 }
 
 /// CPU-seconds per GiB.
-fn per_gib(cpu: Duration, bytes: usize) -> f64 {
+fn cpu_seconds_per_gib(cpu: Duration, bytes: usize) -> f64 {
     cpu.as_secs_f64() * GIB / f64::from(u32::try_from(bytes).expect("a round is below 4 GiB"))
 }
 
@@ -108,6 +108,6 @@ mod tests {
 
     #[test]
     fn half_a_second_for_half_a_gibibyte_is_one_second_per_gibibyte() {
-        assert!((per_gib(Duration::from_millis(500), 1 << 29) - 1.0).abs() < 1e-9);
+        assert!((cpu_seconds_per_gib(Duration::from_millis(500), 1 << 29) - 1.0).abs() < 1e-9);
     }
 }

@@ -9,11 +9,11 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
-use strongroom_testkit::dock::{Dock, put, sound, sound_name};
+use strongroom_testkit::dock::{Dock, make_wav_bytes, wav_path_on_card, write_file_with_parents};
 use strongroom_testkit::{Cluster, Shape, wait_for};
 use strongroom_types::UnixMillis;
 
-use crate::{Scale, say, sys};
+use crate::{Scale, print_progress, sys};
 
 const CARDS: u32 = 25;
 const IDLE: Duration = Duration::from_secs(20);
@@ -24,16 +24,16 @@ struct Bench {
 }
 
 pub(crate) fn measure(binary: &Path, scale: Scale) -> Result<()> {
-    let mut bench = Bench { cluster: Cluster::up(binary, Shape::default()), seed: 0 };
+    let mut bench = Bench { cluster: Cluster::start_new(binary, Shape::default()), seed: 0 };
     // 8,000 bytes are a second.
     let (files, seconds) = (scale.pick(2, 1), scale.pick(4000, 500));
     let mib = f64::from(CARDS * files * seconds) * 8000.0 / f64::from(1 << 20);
     for _ in 0..scale.pick(3, 1) {
-        let ingest = bench.ingest(files, seconds)?;
-        let (sealed, resident, _) = bench.dock(files, seconds, false, Duration::ZERO)?;
-        let (cleared, resident_clearing, _) = bench.dock(files, seconds, true, Duration::ZERO)?;
+        let ingest = bench.time_ingest(files, seconds)?;
+        let (sealed, resident, _) = bench.measure_docking(files, seconds, false, Duration::ZERO)?;
+        let (cleared, resident_clearing, _) = bench.measure_docking(files, seconds, true, Duration::ZERO)?;
         let share = |took| 100.0 * ingest.div_duration_f64(took);
-        say(&format!(
+        print_progress(&format!(
             "station, {CARDS} cards, {mib:.0} MiB: ingest {:.0} MiB/s; sealed at {:.0} % of that, and cleared at {:.0} %; {} MiB of memory",
             mib / ingest.as_secs_f64(),
             share(sealed),
@@ -42,9 +42,9 @@ pub(crate) fn measure(binary: &Path, scale: Scale) -> Result<()> {
         ));
     }
     let few = scale.pick(20, 2);
-    let (short, ..) = bench.dock(few, 1, true, Duration::ZERO)?;
-    let (long, resident, idle) = bench.dock(10 * few, 1, true, IDLE)?;
-    say(&format!(
+    let (short, ..) = bench.measure_docking(few, 1, true, Duration::ZERO)?;
+    let (long, resident, idle) = bench.measure_docking(10 * few, 1, true, IDLE)?;
+    print_progress(&format!(
         "station, {} small files: {short:.1?}; ten times as many take {:.1} times as long, in {} MiB; then it idles at {:.2} % of a core",
         CARDS * few,
         long.div_duration_f64(short),
@@ -55,16 +55,29 @@ pub(crate) fn measure(binary: &Path, scale: Scale) -> Result<()> {
 }
 
 impl Bench {
-    fn ingest(&mut self, files: u32, seconds: u32) -> Result<Duration> {
-        let (folder, _) = self.cards(files, seconds)?;
+    fn time_ingest(&mut self, files: u32, seconds: u32) -> Result<Duration> {
+        let (folder, _) = self.create_camera_cards(files, seconds)?;
         let began = Instant::now();
-        self.cluster.done(&["ingest", "--device", "D1", "--unit", "U1", &folder.path().to_string_lossy()]);
+        self.cluster.run_expecting_success(&[
+            "ingest",
+            "--device",
+            "D1",
+            "--unit",
+            "U1",
+            &folder.path().to_string_lossy(),
+        ]);
         Ok(began.elapsed())
     }
 
     /// The time until every bay is green, the station's largest memory, and its CPU time while it then idles.
-    fn dock(&mut self, files: u32, seconds: u32, clears: bool, idle: Duration) -> Result<(Duration, u64, Duration)> {
-        let (_folder, cards) = self.cards(files, seconds)?;
+    fn measure_docking(
+        &mut self,
+        files: u32,
+        seconds: u32,
+        clears: bool,
+        idle: Duration,
+    ) -> Result<(Duration, u64, Duration)> {
+        let (_folder, cards) = self.create_camera_cards(files, seconds)?;
         let mut dock = Dock::new(&self.cluster, &self.seed.to_string(), CARDS, "");
         if !clears {
             let settings = dock.path("station.toml");
@@ -73,7 +86,7 @@ impl Bench {
         dock.start();
         wait_for("the station", || dock.status()["connected"] == true);
         let (pid, began) = (dock.pid().context("the station has ended")?, Instant::now());
-        (1..).zip(&cards).for_each(|(bay, card)| dock.plug(bay, card));
+        (1..).zip(&cards).for_each(|(bay, card)| dock.plug_card(bay, card));
         loop {
             sleep(Duration::from_millis(200));
             let status = dock.status();
@@ -88,23 +101,23 @@ impl Bench {
         }
         let took = began.elapsed();
         sleep(idle / 4);
-        let before = sys::cpu_of(pid)?;
+        let before = sys::cpu_time_of_pid(pid)?;
         sleep(idle);
-        let measured = (took, sys::resident_max_of(pid)?, sys::cpu_of(pid)? - before);
+        let measured = (took, sys::peak_resident_bytes(pid)?, sys::cpu_time_of_pid(pid)? - before);
         dock.kill();
         std::fs::remove_dir_all(dock.path("state"))?;
         Ok(measured)
     }
 
-    fn cards(&mut self, files: u32, seconds: u32) -> Result<(tempfile::TempDir, Vec<PathBuf>)> {
+    fn create_camera_cards(&mut self, files: u32, seconds: u32) -> Result<(tempfile::TempDir, Vec<PathBuf>)> {
         let folder = tempfile::tempdir()?;
         let (cards, mut paths): (Vec<_>, _) =
             ((0..CARDS).map(|card| folder.path().join(card.to_string())).collect(), Vec::new());
         for (card, counter) in cards.iter().flat_map(|card| (0..files).map(move |counter| (card, counter))) {
             self.seed += 1;
             let start = UnixMillis(1_767_225_600_000 + 1000 * i64::try_from(self.seed)?);
-            let path = card.join(sound_name("D1", start, counter));
-            put(&path, &sound(seconds, self.seed));
+            let path = card.join(wav_path_on_card("D1", start, counter));
+            write_file_with_parents(&path, &make_wav_bytes(seconds, self.seed));
             paths.push(path);
         }
         ensure!(Command::new("sync").status()?.success(), "sync failed");

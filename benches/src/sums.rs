@@ -27,33 +27,33 @@ const DEGRADED_RECONSTRUCTED: f64 = 2.0 / 3.0;
 pub(crate) type Term = (&'static str, f64);
 
 /// Ingest, without the client.
-pub(crate) fn ingest(stages: &Stages) -> Vec<Term> {
+pub(crate) fn ingest_costs(stages: &Stages) -> Vec<Term> {
     vec![
         ("from the client", stages.tcp_receive + stages.aes_open),
         ("SHA-256", stages.sha256),
         ("BLAKE3 of the original", stages.blake3_plain),
         ("AES-256-GCM", stages.aes_seal),
         ("Reed-Solomon", stages.rs_encode),
-        ("between nodes", between_nodes(stages) * INGEST_BETWEEN_NODES),
+        ("between nodes", node_transfer_cost(stages) * INGEST_BETWEEN_NODES),
         ("appending shards", stages.shard_append * SHARDS),
     ]
 }
 
 /// Read, without the client.
-pub(crate) fn read(stages: &Stages) -> Vec<Term> {
-    reading(stages, RECONSTRUCTED)
+pub(crate) fn read_costs(stages: &Stages) -> Vec<Term> {
+    read_costs_for_rebuilt_share(stages, RECONSTRUCTED)
 }
 
 /// Read with two nodes lost.
-pub(crate) fn degraded_read(stages: &Stages) -> Vec<Term> {
-    reading(stages, DEGRADED_RECONSTRUCTED)
+pub(crate) fn degraded_read_costs(stages: &Stages) -> Vec<Term> {
+    read_costs_for_rebuilt_share(stages, DEGRADED_RECONSTRUCTED)
 }
 
-fn reading(stages: &Stages, reconstructed: f64) -> Vec<Term> {
+fn read_costs_for_rebuilt_share(stages: &Stages, reconstructed: f64) -> Vec<Term> {
     let decoding = stages.rs_join + (stages.rs_reconstruct - stages.rs_join) * reconstructed;
     vec![
         ("reading shards", stages.shard_read),
-        ("between nodes", between_nodes(stages) * READ_BETWEEN_NODES),
+        ("between nodes", node_transfer_cost(stages) * READ_BETWEEN_NODES),
         ("Reed-Solomon", decoding),
         ("AES-256-GCM", stages.aes_open),
         ("BLAKE3 of the original", stages.blake3_plain),
@@ -62,10 +62,10 @@ fn reading(stages: &Stages, reconstructed: f64) -> Vec<Term> {
 }
 
 /// One GiB of *shards* made anew on a node that has no others of their chunks, each out of so many `sources`.
-pub(crate) fn rebuild(stages: &Stages, sources: f64) -> Vec<Term> {
+pub(crate) fn rebuild_costs(stages: &Stages, sources: f64) -> Vec<Term> {
     vec![
         ("reading shards", stages.shard_read * sources),
-        ("between nodes", (between_nodes(stages) + stages.crc32c) * sources),
+        ("between nodes", (node_transfer_cost(stages) + stages.crc32c) * sources),
         // Encoding calculates two shards of a chunk.
         ("Reed-Solomon", stages.rs_encode / 2.0 * sources),
         ("BLAKE3 of the sealed chunk", stages.blake3_sealed * sources),
@@ -74,7 +74,7 @@ pub(crate) fn rebuild(stages: &Stages, sources: f64) -> Vec<Term> {
 }
 
 /// Both ends.
-fn between_nodes(stages: &Stages) -> f64 {
+fn node_transfer_cost(stages: &Stages) -> f64 {
     stages.tcp_send + stages.aes_seal + stages.tcp_receive + stages.aes_open
 }
 
@@ -87,31 +87,31 @@ pub(crate) fn total(terms: &[Term]) -> f64 {
 mod tests {
     use super::*;
 
-    fn check(terms: &[Term], expected: f64) {
+    fn assert_total(terms: &[Term], expected: f64) {
         assert!((total(terms) - expected).abs() < 1e-9, "{terms:?}");
     }
 
     #[test]
     fn what_crosses_the_network_follows_from_six_slots_on_six_nodes() {
         let stages = Stages { tcp_send: 1.0, ..Stages::default() };
-        check(&ingest(&stages), 1.25);
-        check(&read(&stages), 1.0 + 0.75);
-        check(&degraded_read(&stages), 1.0 + 0.75);
+        assert_total(&ingest_costs(&stages), 1.25);
+        assert_total(&read_costs(&stages), 1.0 + 0.75);
+        assert_total(&degraded_read_costs(&stages), 1.0 + 0.75);
     }
 
     #[test]
     fn every_gibibyte_is_written_one_and_a_half_times_and_read_once() {
         let stages = Stages { shard_append: 1.0, shard_read: 10.0, ..Stages::default() };
-        check(&ingest(&stages), 1.5);
-        check(&read(&stages), 10.0);
-        check(&rebuild(&stages, 4.0), 41.0);
-        check(&degraded_read(&stages), 10.0);
+        assert_total(&ingest_costs(&stages), 1.5);
+        assert_total(&read_costs(&stages), 10.0);
+        assert_total(&rebuild_costs(&stages, 4.0), 41.0);
+        assert_total(&degraded_read_costs(&stages), 10.0);
     }
 
     #[test]
     fn a_read_decodes_a_third_of_a_shard_and_a_degraded_one_four_thirds() {
         let stages = Stages { rs_join: 1.0, rs_reconstruct: 7.0, ..Stages::default() };
-        check(&read(&stages), 2.0);
-        check(&degraded_read(&stages), 5.0);
+        assert_total(&read_costs(&stages), 2.0);
+        assert_total(&degraded_read_costs(&stages), 5.0);
     }
 }

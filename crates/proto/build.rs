@@ -50,15 +50,16 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     });
     let keyed = keyed.collect();
     let paged = descriptors.file.iter().flat_map(|file| {
-        let row =
-            |message: &DescriptorProto| Some((format!(".{}.{}", file.package(), message.name()), row_of(message)?));
+        let row = |message: &DescriptorProto| {
+            Some((format!(".{}.{}", file.package(), message.name()), page_rows_field_and_type(message)?))
+        };
         file.message_type.iter().filter_map(row)
     });
     let paged = paged.collect();
-    let shapes = Shapes::of(&descriptors.file);
-    fs::write(out.join("shapes.rs"), shapes.tables())?;
-    fs::write(out.join("words.rs"), shapes.words())?;
-    fs::write(out.join("client_port.rs"), client_port(&descriptors.file))?;
+    let shapes = Shapes::from_files(&descriptors.file);
+    fs::write(out.join("shapes.rs"), shapes.generate_static_tables())?;
+    fs::write(out.join("words.rs"), shapes.generate_wire_enum_impls())?;
+    fs::write(out.join("client_port.rs"), generate_client_port_router(&descriptors.file))?;
     Config::new()
         .bytes(["."])
         .btree_map(["."])
@@ -70,10 +71,10 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
 }
 
 /// A function that routes every service of the client port to one set of handlers.
-fn client_port(files: &[FileDescriptorProto]) -> String {
+fn generate_client_port_router(files: &[FileDescriptorProto]) -> String {
     let services = files.iter().filter(|file| !file.package().starts_with("strongroom.peer.")).flat_map(|file| {
         let module = file.package().replace('.', "::");
-        file.service.iter().map(move |it| format!("{module}::{}_server::{}", snake_case(it.name()), it.name()))
+        file.service.iter().map(move |it| format!("{module}::{}_server::{}", to_snake_case(it.name()), it.name()))
     });
     let (traits, added): (String, String) = services
         .map(|name| (format!("{name} + "), format!(".add_service({name}Server::new(handlers.clone()))")))
@@ -86,7 +87,7 @@ fn client_port(files: &[FileDescriptorProto]) -> String {
 }
 
 /// The field that holds the rows, and their type, of an answer that is one page of a list.
-fn row_of(answer: &DescriptorProto) -> Option<(String, String)> {
+fn page_rows_field_and_type(answer: &DescriptorProto) -> Option<(String, String)> {
     answer.field.iter().find(|field| field.name() == "next_page_token")?;
     let mut lists = answer.field.iter().filter(|field| field.label() == Label::Repeated);
     let (rows, None) = (lists.next()?, lists.next()) else { return None };
@@ -105,14 +106,14 @@ struct Services {
 
 impl ServiceGenerator for Services {
     fn generate(&mut self, service: Service, code: &mut String) {
-        let (name, module) = (&service.name, snake_case(&service.name));
+        let (name, module) = (&service.name, to_snake_case(&service.name));
         let path = |method: &Method| format!("/{}.{}/{}", service.package, service.proto_name, method.proto_name);
         let (mut calls, mut handlers, mut served, mut asked) = Default::default();
         let mut declared = String::new();
         for method in &service.methods {
             let (request, answer) = (&method.input_type, &method.output_type);
             let is_keyed = self.keyed.contains(&method.input_proto_type);
-            write_call(&mut calls, (method, &path(method)), is_keyed, &self.shapes);
+            write_call_trait_impl(&mut calls, (method, &path(method)), is_keyed, &self.shapes);
             if let Some((rows, row)) = self.paged.get(&method.output_proto_type) {
                 writeln!(
                     calls,
@@ -126,21 +127,21 @@ impl ServiceGenerator for Services {
             method.comments.append_with_indent(2, &mut asked);
             if DECLARED.contains(&method.input_proto_type.as_str()) {
                 declared += &format!(" + crate::rpc::ServesCall<{request}>");
-                write_served(&mut served, method, "crate::rpc::ServesCall::serve(&*handlers, request)");
+                write_method_table_entry(&mut served, method, "crate::rpc::ServesCall::serve(&*handlers, request)");
             } else {
                 method.comments.append_with_indent(2, &mut handlers);
-                write_handler(&mut handlers, method);
-                write_served(&mut served, method, &format!("handlers.{}(request)", method.name));
+                write_handler_signature(&mut handlers, method);
+                write_method_table_entry(&mut served, method, &format!("handlers.{}(request)", method.name));
             }
             let (wanted, way) = match method.client_streaming {
                 true => (format!("tonic::IntoStreamingRequest<Message = {request}>"), "into_streaming_request"),
                 false => (format!("tonic::IntoRequest<{request}>"), "into_request"),
             };
             let (answer, sent) = match (method.client_streaming, method.server_streaming) {
-                (false, false) => (answer.clone(), "ask"),
-                (true, false) => (answer.clone(), "send"),
-                (false, true) => (format!("tonic::Streaming<{answer}>"), "listen"),
-                (true, true) => (format!("tonic::Streaming<{answer}>"), "talk"),
+                (false, false) => (answer.clone(), "call_unary"),
+                (true, false) => (answer.clone(), "call_client_streaming"),
+                (false, true) => (format!("tonic::Streaming<{answer}>"), "call_server_streaming"),
+                (true, true) => (format!("tonic::Streaming<{answer}>"), "call_bidirectional"),
             };
             writeln!(
                 asked,
@@ -180,7 +181,7 @@ pub mod {module}_server {{
             std::task::Poll::Ready(Ok(()))
         }}
         fn call(&mut self, request: tonic::codegen::http::Request<tonic::body::Body>) -> Self::Future {{
-            self.served.answer(request)
+            self.served.dispatch_request(request)
         }}
     }}
 }}
@@ -200,14 +201,17 @@ pub mod {module}_client {{
     }
 }
 
-fn write_call(code: &mut String, (method, path): (&Method, &str), is_keyed: bool, shapes: &Shapes) {
+fn write_call_trait_impl(code: &mut String, (method, path): (&Method, &str), is_keyed: bool, shapes: &Shapes) {
     let (request, answer) = (&method.input_type, &method.output_type);
     let key = if is_keyed {
         "fn idempotency_key(&mut self) -> Option<&mut String> { Some(&mut self.idempotency_key) }"
     } else {
         ""
     };
-    let (asked, answered) = (shapes.message(&method.input_proto_type), shapes.message(&method.output_proto_type));
+    let (asked, answered) = (
+        shapes.message_entry_expression(&method.input_proto_type),
+        shapes.message_entry_expression(&method.output_proto_type),
+    );
     writeln!(
         code,
         "impl crate::rpc::Call for {request} {{ type Answer = {answer}; const PATH: &'static str = \"{path}\"; \
@@ -218,7 +222,7 @@ fn write_call(code: &mut String, (method, path): (&Method, &str), is_keyed: bool
 }
 
 /// The method of the trait; its shape is tonic's, so that handlers read as everywhere else.
-fn write_handler(code: &mut String, method: &Method) {
+fn write_handler_signature(code: &mut String, method: &Method) {
     let (request, answer) = (&method.input_type, &method.output_type);
     let request = if method.client_streaming { format!("tonic::Streaming<{request}>") } else { request.clone() };
     let answer = if method.server_streaming {
@@ -243,7 +247,7 @@ fn write_handler(code: &mut String, method: &Method) {
 }
 
 /// The entry of the server's table of methods.
-fn write_served(code: &mut String, method: &Method, answer: &str) {
+fn write_method_table_entry(code: &mut String, method: &Method, answer: &str) {
     let (way, stream) = match (method.client_streaming, method.server_streaming) {
         (false, false) => ("unary", ""),
         (true, false) => ("client_streaming", ""),
@@ -252,7 +256,7 @@ fn write_served(code: &mut String, method: &Method, answer: &str) {
         }
         (false, true) => ("server_streaming", ", _"),
         // Only `Upload` streams both ways.
-        (true, true) => ("footage::streaming", ", _"),
+        (true, true) => ("footage::bidirectional_streaming", ", _"),
     };
     writeln!(
         code,
@@ -263,7 +267,7 @@ fn write_served(code: &mut String, method: &Method, answer: &str) {
     .expect("a string grows");
 }
 
-fn snake_case(name: &str) -> String {
+fn to_snake_case(name: &str) -> String {
     let mut snake = String::new();
     for letter in name.chars() {
         if letter.is_uppercase() && !snake.is_empty() {

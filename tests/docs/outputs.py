@@ -24,6 +24,7 @@ PASSING = re.compile(r"waiting for the cluster|\d+ / \d+ files, ")
 # What varies, and the word that stands for it. The patterns apply in this order.
 MASKS = [
     (r"\d{4}-\d\d-\d\dT[\d:.]+\+08:00|\d{8}T\d{6}", "TIME"),
+    (r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\b", "TIME"),  # in an item's name
     (r"\d\d:?\d\d:?\d\d\.\d{3}", "POSITION"),  # in a film: it depends on ffmpeg's release
     (r"[A-Za-z0-9+/]{43}=", "DIGEST"),
     (r"\b[0-9a-f]{8,}\b", "ID"),  # also a digest, and a time or date in digits

@@ -37,13 +37,13 @@ step "one of five kinds; 24 hours run from the end of the activity, and both rec
 # 第六条
 interruption=(activity interruption A-1 --from "$(ago 45)" --to "$(ago 25)")
 refused recorder INVALID_ARGUMENT R-004-6 "${interruption[@]}" --cause bad_weather --voice-note "$second@5"
-refused recorder STATEMENT_MISSING R-004-6 "${interruption[@]}" --cause technical --voice-note "$second@5"
 record statement.pdf 4 4
 statement=$item
+# The article asks for no explanation, but one may be added.
 run recorder "${interruption[@]}" --cause technical --statement "$statement" --reported-to '监督所所长'
 run recorder activity show A-1
 shows preservation complete
-step "only a technical cause may interrupt, and it is explained in writing (R-004-6 第六条)"
+step "only a technical cause may interrupt (R-004-6 第六条)"
 
 # 第十四条: 年、月、日, 逐日逐案
 # Around midnight the two are of two days.

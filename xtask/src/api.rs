@@ -40,7 +40,7 @@ The other signed calls add what is being decided, such as the items of a request
 
 /// The page, as it must be.
 #[must_use]
-pub fn page(files: &[SourceFile]) -> String {
+pub fn render_page(files: &[SourceFile]) -> String {
     let mut page = HEAD.to_owned();
     for file in files.iter().filter(|file| file.path.ends_with(".proto") && !file.path.starts_with(INTERNAL)) {
         let lines: Vec<&str> = file.text.lines().collect();
@@ -48,16 +48,17 @@ pub fn page(files: &[SourceFile]) -> String {
             let Some(name) = line.strip_prefix("service ").and_then(|rest| rest.strip_suffix(" {")) else { continue };
             let mut comment: Vec<_> = lines[..at].iter().rev().map_while(|line| line.strip_prefix("// ")).collect();
             comment.reverse();
-            let calls: Vec<_> = lines[at..].iter().take_while(|line| **line != "}").copied().filter_map(call).collect();
+            let calls: Vec<_> =
+                lines[at..].iter().take_while(|line| **line != "}").copied().filter_map(format_rpc_name).collect();
             let _ =
                 write!(page, "\n## [{name}](../../{})\n\n{}\n\n{}\n", file.path, comment.join(" "), calls.join(", "));
         }
     }
-    page + &acts()
+    page + &render_acts_table()
 }
 
 /// The table of declarations: who may ask for each act, since when, and the lines that they sign.
-fn acts() -> String {
+fn render_acts_table() -> String {
     macro_rules! acts {
         ($($(#[$doc:meta])* $_number:literal $act:ident $name:literal [$($role:ident)*];)*) => {
             [$((stringify!($act), $name, [$(stringify!($doc)),*].map(doc_text).concat(), &[$(stringify!($role)),*] as &[&str])),*]
@@ -97,13 +98,13 @@ fn doc_text(attribute: &str) -> &str {
     attribute.split_once('"').and_then(|(_, rest)| rest.rsplit_once('"')).map_or("", |(text, _)| text)
 }
 
-fn call(line: &str) -> Option<String> {
+fn format_rpc_name(line: &str) -> Option<String> {
     let (name, messages) = line.trim_start().strip_prefix("rpc ")?.split_once('(')?;
     Some(format!("`{name}`{}", if messages.contains("stream ") { " (streaming)" } else { "" }))
 }
 
-pub(crate) fn check(files: &[SourceFile]) -> Option<Finding> {
-    let is_current = files.iter().any(|file| file.path == PAGE && file.text == page(files));
+pub(crate) fn check_page_is_current(files: &[SourceFile]) -> Option<Finding> {
+    let is_current = files.iter().any(|file| file.path == PAGE && file.text == render_page(files));
     (!is_current).then(|| Finding::new(PAGE, 0, format!("out of date: cargo run -p xtask -- api > {PAGE}")))
 }
 
@@ -118,13 +119,13 @@ mod tests {
     fn public_services_are_listed_and_a_new_call_makes_the_page_stale() {
         let mut files =
             vec![SourceFile::new("proto/a.proto", PROTO), SourceFile::new(&format!("{INTERNAL}b.proto"), PROTO)];
-        let made = page(&files);
+        let made = render_page(&files);
         let listed = "\n## [AService](../../proto/a.proto)\n\nDoes things.\n\n`Show`, `Read` (streaming)\n";
-        assert_eq!(made.strip_prefix(HEAD), Some(&*format!("{listed}{}", acts())));
+        assert_eq!(made.strip_prefix(HEAD), Some(&*format!("{listed}{}", render_acts_table())));
         assert!(made.contains("| `hold.release` | legal head |"), "{made}");
         files.push(SourceFile::new(PAGE, &made));
-        assert_eq!(check(&files), None);
+        assert_eq!(check_page_is_current(&files), None);
         files[0].text = PROTO.replace("Show(", "List(");
-        assert!(check(&files).is_some());
+        assert!(check_page_is_current(&files).is_some());
     }
 }

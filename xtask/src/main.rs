@@ -14,11 +14,11 @@ fn main() -> Result<ExitCode> {
     match words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["tidy"] => run_tidy(),
         ["requirements"] => {
-            print!("{}", requirements::page(&Repository::here()?.files));
+            print!("{}", requirements::render_page(&Repository::load_own_checkout()?.files));
             Ok(ExitCode::SUCCESS)
         }
         ["api"] => {
-            print!("{}", api::page(&Repository::here()?.files));
+            print!("{}", api::render_page(&Repository::load_own_checkout()?.files));
             Ok(ExitCode::SUCCESS)
         }
         _ => {
@@ -29,7 +29,7 @@ fn main() -> Result<ExitCode> {
 }
 
 fn run_tidy() -> Result<ExitCode> {
-    let report = tidy::run(&Repository::here()?)?;
+    let report = tidy::run(&Repository::load_own_checkout()?)?;
     for remark in &report.remarks {
         println!("remark: {remark}");
     }

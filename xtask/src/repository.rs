@@ -35,7 +35,7 @@ impl SourceFile {
 
     /// The path's last part.
     #[must_use]
-    pub fn name(&self) -> &str {
+    pub fn file_name(&self) -> &str {
         self.path.rsplit('/').next().unwrap_or(&self.path)
     }
 }
@@ -56,11 +56,11 @@ impl Repository {
     ///
     /// # Errors
     /// Where a file cannot be read or `cargo metadata` fails.
-    pub fn here() -> Result<Self> {
+    pub fn load_own_checkout() -> Result<Self> {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().context("xtask lies in the repository")?;
-        let mut paths = files_of(root)?;
+        let mut paths = files_in_folder(root)?;
         for folder in FOLDERS {
-            collect(&root.join(folder), &mut paths)?;
+            collect_files_recursively(&root.join(folder), &mut paths)?;
         }
         paths.retain(|path| !UNTRACKED.iter().any(|untracked| path.ends_with(untracked)));
         paths.sort();
@@ -74,11 +74,11 @@ impl Repository {
             }
             names.push(name);
         }
-        Ok(Self { files, paths: names, metadata: metadata(root)? })
+        Ok(Self { files, paths: names, metadata: run_cargo_metadata(root)? })
     }
 }
 
-fn files_of(folder: &Path) -> Result<Vec<PathBuf>> {
+fn files_in_folder(folder: &Path) -> Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in fs::read_dir(folder).with_context(|| format!("could not list {}", folder.display()))? {
         let entry = entry?;
@@ -89,21 +89,21 @@ fn files_of(folder: &Path) -> Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-fn collect(folder: &Path, paths: &mut Vec<PathBuf>) -> Result<()> {
+fn collect_files_recursively(folder: &Path, paths: &mut Vec<PathBuf>) -> Result<()> {
     if !folder.is_dir() {
         return Ok(());
     }
-    paths.extend(files_of(folder)?);
+    paths.extend(files_in_folder(folder)?);
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
         if entry.file_type()?.is_dir() && entry.file_name() != "target" {
-            collect(&entry.path(), paths)?;
+            collect_files_recursively(&entry.path(), paths)?;
         }
     }
     Ok(())
 }
 
-fn metadata(root: &Path) -> Result<serde_json::Value> {
+fn run_cargo_metadata(root: &Path) -> Result<serde_json::Value> {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let output = Command::new(cargo)
         .args(["metadata", "--no-deps", "--format-version", "1", "--offline"])

@@ -64,23 +64,25 @@ pub(crate) struct Test<'a> {
 
 /// The page, as it must be.
 #[must_use]
-pub fn page(files: &[SourceFile]) -> String {
+pub fn render_page(files: &[SourceFile]) -> String {
     let text_of = |path: &str| files.iter().find(|file| file.path == path).map_or("", |file| file.text.as_str());
     let mut page = HEAD.to_owned();
-    for (id, words) in general_rules(&std::fs::read_to_string(ENGLISH).expect("the checkout has its catalogue")) {
+    for (id, words) in
+        parse_general_rule_texts(&std::fs::read_to_string(ENGLISH).expect("the checkout has its catalogue"))
+    {
         let _ = writeln!(page, "- **{id}**: {words}");
     }
     page.push_str("\n## Refusal reasons\n\n");
-    for (name, meaning) in reasons(text_of(REASONS)) {
+    for (name, meaning) in parse_documented_reasons(text_of(REASONS)) {
         let _ = writeln!(page, "- `{name}`: {meaning}");
     }
     page.push_str(ARTICLES);
     let mut group = "";
     for Requirement { id, kind, asks, untested, people, .. } in
-        read(files).0.iter().filter(|each| each.id.starts_with('R'))
+        read_list(files).0.iter().filter(|each| each.id.starts_with('R'))
     {
-        if group_of(id) != group {
-            group = group_of(id);
+        if group_title_of_id(id) != group {
+            group = group_title_of_id(id);
             let _ = write!(page, "\n### {group}\n\n");
         }
         let note = match untested.and_then(|why| why.split_once(": ")) {
@@ -94,13 +96,13 @@ pub fn page(files: &[SourceFile]) -> String {
 }
 
 /// Id and English words of each general rule.
-fn general_rules(english: &str) -> impl Iterator<Item = (String, &str)> {
+fn parse_general_rule_texts(english: &str) -> impl Iterator<Item = (String, &str)> {
     let entries = english.lines().filter_map(|line| line.strip_prefix("general-rule-")?.split_once(" = "));
     entries.map(|(id, words)| (id.to_uppercase(), words))
 }
 
 /// Name and documentation of each line of `reasons!`.
-fn reasons(source: &str) -> Vec<(&str, String)> {
+fn parse_documented_reasons(source: &str) -> Vec<(&str, String)> {
     let (mut reasons, mut meaning) = (Vec::new(), Vec::new());
     for line in source.lines().skip_while(|line| *line != "reasons! {").take_while(|line| *line != "}") {
         if let Some(words) = line.trim_start().strip_prefix("/// ") {
@@ -112,7 +114,7 @@ fn reasons(source: &str) -> Vec<(&str, String)> {
     reasons
 }
 
-fn group_of(id: &str) -> &'static str {
+fn group_title_of_id(id: &str) -> &'static str {
     match id.get(2..5) {
         Some("000") => "000 Qidong 启东",
         Some("001") => "001 Civil air defence 市人防办",
@@ -125,8 +127,8 @@ fn group_of(id: &str) -> &'static str {
 
 /// What is wrong with the list, and with the page.
 pub(crate) fn check(files: &[SourceFile]) -> Vec<Finding> {
-    let (requirements, mut findings) = read(files);
-    let covered = covered(files, &requirements);
+    let (requirements, mut findings) = read_list(files);
+    let covered = ids_covered_by_tests(files, &requirements);
     for requirement in &requirements {
         let what = match (covered.contains(requirement.id), requirement.untested) {
             (false, None) => "no test names it: write one, or say why it has none",
@@ -135,19 +137,19 @@ pub(crate) fn check(files: &[SourceFile]) -> Vec<Finding> {
         };
         findings.push(Finding::new(LIST, requirement.line, format!("{}: {what}", requirement.id)));
     }
-    if files.iter().find(|file| file.path == PAGE).is_none_or(|file| file.text != page(files)) {
+    if files.iter().find(|file| file.path == PAGE).is_none_or(|file| file.text != render_page(files)) {
         findings.push(Finding::new(PAGE, 0, format!("out of date: cargo run -p xtask -- requirements > {PAGE}")));
     }
     findings
 }
 
-fn read(files: &[SourceFile]) -> (Vec<Requirement<'_>>, Vec<Finding>) {
+fn read_list(files: &[SourceFile]) -> (Vec<Requirement<'_>>, Vec<Finding>) {
     let Some(list) = files.iter().find(|file| file.path == LIST) else {
         return (Vec::new(), vec![Finding::new(LIST, 0, "the list of requirements is missing")]);
     };
     let (mut requirements, mut findings, mut seen) = (Vec::new(), Vec::new(), BTreeSet::new());
     for (number, line) in (1..).zip(list.text.lines()).filter(|(_, line)| !line.is_empty() && !line.starts_with('#')) {
-        let Some(requirement) = parse(number, line) else {
+        let Some(requirement) = parse_line(number, line) else {
             findings.push(Finding::new(
                 LIST,
                 number,
@@ -163,7 +165,7 @@ fn read(files: &[SourceFile]) -> (Vec<Requirement<'_>>, Vec<Finding>) {
     (requirements, findings)
 }
 
-fn parse(number: usize, line: &str) -> Option<Requirement<'_>> {
+fn parse_line(number: usize, line: &str) -> Option<Requirement<'_>> {
     let (line, people) = line.split_once(" | people: ").map_or((line, None), |(line, part)| (line, Some(part)));
     let parts: Vec<&str> = line.split(" | ").collect();
     let (id, kind, asks, untested) = match parts[..] {
@@ -187,9 +189,9 @@ fn is_id(id: &str) -> bool {
 }
 
 /// The requirements that a test names.
-fn covered<'a>(files: &[SourceFile], requirements: &[Requirement<'a>]) -> BTreeSet<&'a str> {
+fn ids_covered_by_tests<'a>(files: &[SourceFile], requirements: &[Requirement<'a>]) -> BTreeSet<&'a str> {
     let mut covered = BTreeSet::new();
-    for test in files.iter().flat_map(tests_of) {
+    for test in files.iter().flat_map(tests_in_file) {
         let words: BTreeSet<&str> = test.text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-').collect();
         for requirement in requirements {
             let snake = requirement.id.to_lowercase().replace('-', "_");
@@ -203,7 +205,7 @@ fn covered<'a>(files: &[SourceFile], requirements: &[Requirement<'a>]) -> BTreeS
 }
 
 /// The tests of a file: functions under a `#[test]` in Rust as `rustfmt` writes it, or a whole script.
-pub(crate) fn tests_of(file: &SourceFile) -> Vec<Test<'_>> {
+pub(crate) fn tests_in_file(file: &SourceFile) -> Vec<Test<'_>> {
     if file.path.starts_with("tests/") && !file.path.ends_with(".md") {
         return vec![Test { name: file.path.trim_start_matches("tests/"), text: file.text.clone() }];
     }
@@ -215,7 +217,7 @@ pub(crate) fn tests_of(file: &SourceFile) -> Vec<Test<'_>> {
     let mut tests = Vec::new();
     for (at, line) in lines.iter().enumerate().filter(|(_, line)| is_test_attribute(line)) {
         let start = lines[..at].iter().rposition(|line| !is_above(line)).map_or(0, |before| before + 1);
-        let Some(name) = lines[at..].iter().take(5).find_map(|line| name_of(line)) else { continue };
+        let Some(name) = lines[at..].iter().take(5).find_map(|line| function_name_in_line(line)) else { continue };
         let close = format!("{}}}", &line[..line.len() - line.trim_start().len()]);
         let end = lines[at..].iter().position(|line| *line == close).map_or(lines.len(), |length| at + length);
         tests.push(Test { name, text: lines[start..end].join("\n") });
@@ -228,7 +230,7 @@ fn is_test_attribute(line: &str) -> bool {
     ["test]", "tokio::test]", "tokio::test(", "test_case("].iter().any(|test| attribute.starts_with(test))
 }
 
-fn name_of(line: &str) -> Option<&str> {
+fn function_name_in_line(line: &str) -> Option<&str> {
     let line = line.trim_start();
     line.strip_prefix("fn ").or_else(|| line.strip_prefix("async fn "))?.split('(').next()
 }
@@ -257,7 +259,7 @@ mod tests {
 }
 ";
 
-    fn files(list: &str) -> Vec<SourceFile> {
+    fn sample_files(list: &str) -> Vec<SourceFile> {
         vec![
             SourceFile::new("crates/a/src/lib.rs", CODE),
             SourceFile::new("tests/regulations/000.sh", "# R-000-19: the same day\n"),
@@ -269,11 +271,11 @@ mod tests {
     fn a_test_covers_what_it_names() {
         let list = "G6 | S | case term\nR-000-2 | D | kinds\nR-000-7 | D | clock\nR-000-19 | F | same day\n\
                     R-000-20 | D | archive\nR-000-21a | S | six months\nR-003-6c | F | slip\n";
-        let files = files(list);
-        let (requirements, findings) = read(&files);
+        let files = sample_files(list);
+        let (requirements, findings) = read_list(&files);
         assert!(findings.is_empty(), "{findings:?}");
         assert_eq!(
-            Vec::from_iter(covered(&files, &requirements)),
+            Vec::from_iter(ids_covered_by_tests(&files, &requirements)),
             ["G6", "R-000-19", "R-000-2", "R-000-21a", "R-003-6c"],
             "R-000-7 is in no test, R-000-20 only begins like one that is"
         );
@@ -292,10 +294,10 @@ mod tests {
             ("R-20 | D | archive | later: with the forms\n", 2),
         ] {
             // One of them is always that the page is missing.
-            assert_eq!(check(&files(list)).len(), expected, "{list:?}");
+            assert_eq!(check(&sample_files(list)).len(), expected, "{list:?}");
         }
-        let mut files = files("G6 | S | case term\n");
-        files.push(SourceFile::new(PAGE, &page(&files)));
+        let mut files = sample_files("G6 | S | case term\n");
+        files.push(SourceFile::new(PAGE, &render_page(&files)));
         assert!(check(&files).is_empty(), "the page that was made is the right one");
         files[0].text = CODE.replace("G6", "G7");
         assert_eq!(check(&files).len(), 1, "a test that is gone leaves a requirement bare");
@@ -305,15 +307,17 @@ mod tests {
 
     #[test]
     fn the_page_defines_general_rules_reasons_and_articles() {
-        let mut files = files(
+        let mut files = sample_files(
             "G6 | S | case term\nR-000-5 | DS | live upload | later: segments\nR-000-2 | D | kinds | people: buying\n",
         );
         files.push(SourceFile::new(REASONS, "reasons! {\n    /// One\n    /// two.\n    1 A \"AN_ID\" Fix;\n}"));
-        let page = page(&files);
+        let page = render_page(&files);
         assert!(page.contains("- R-000-2 (D): kinds. *Stays with people:* buying.\n"), "{page}");
-        for line in
-            ["- **G7**: long-term has no end", "- `AN_ID`: One two.", "- R-000-5 (DS): live upload. *Not built.*"]
-        {
+        for line in [
+            "- **G7**: long-term has no end, and an item stays while nobody has decided whether it is long-term",
+            "- `AN_ID`: One two.",
+            "- R-000-5 (DS): live upload. *Not built.*",
+        ] {
             assert!(page.lines().any(|each| each == line), "{line} in {page}");
         }
     }

@@ -76,12 +76,12 @@ pub fn run(repository: &Repository) -> Result<Report> {
     findings.extend(module_order::check(files));
     findings.extend(dependencies::check(files)?);
     findings.extend(requirements::check(files));
-    findings.extend(api::check(files));
+    findings.extend(api::check_page_is_current(files));
     findings.extend(named_tests::check(files));
     findings.extend(translations::check(files));
     findings.extend(terms::check(files));
     findings.sort();
-    Ok(Report { findings, remarks: size::remarks(files) })
+    Ok(Report { findings, remarks: size::find_oversized_code(files) })
 }
 
 #[cfg(test)]
@@ -90,7 +90,7 @@ mod tests {
 
     #[test]
     fn this_repository_is_tidy() {
-        let repository = Repository::here().expect("the repository reads");
+        let repository = Repository::load_own_checkout().expect("the repository reads");
         assert!(repository.files.iter().any(|file| file.path == "crates/types/src/lib.rs"), "found the wrong folder");
         let report = run(&repository).expect("the checks run");
         let findings: Vec<String> = report.findings.iter().map(ToString::to_string).collect();

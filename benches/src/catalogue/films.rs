@@ -26,7 +26,7 @@ use strongroom_types::{
 };
 
 use super::{DAY_MS, Figures, agency, disposal::DUE_AFTER_DAYS, make};
-use crate::{custody::key_of, say};
+use crate::{custody::identity_key_hash, print_progress};
 use city::City;
 
 const FILM_BYTES: u64 = 100_000_000;
@@ -42,51 +42,51 @@ pub(crate) fn measure(binary: &Path, count: u64) -> Result<Figures> {
     ensure!(binary.is_file(), "{} is not there: run `make build` first", binary.display());
     ensure!(count > 0, "it takes at least one item");
     // This cluster only provides the first rows and the people's keys.
-    let cluster = Cluster::up(binary, Shape::default());
-    let first_rows = BulkLoad::open(&make::prepare(&cluster)?[0])?.take_all()?;
+    let cluster = Cluster::start_new(binary, Shape::default());
+    let first_rows = BulkLoad::open(&make::register_station_and_stop(&cluster)?[0])?.remove_and_return_all_rows()?;
     let mut maker = Maker { rows: Tables(vec![MemoryRows::default(); 256]), random: Random::new(1) };
     for (table, key, value) in first_rows.iter().filter(|(table, ..)| *table != city::NODES_TABLE) {
         maker.rows.write(table, key, value.to_vec());
     }
     let city = City::register(&mut maker)?;
-    maker.register(&cluster)?;
-    let (start, empty_bytes, mut figures) = (Instant::now(), stored_bytes(&maker.rows)?, Figures::new());
+    maker.register_units_and_devices(&cluster)?;
+    let (start, empty_bytes, mut figures) = (Instant::now(), measure_database_bytes(&maker.rows)?, Figures::new());
     let mut note_per_film = |key, total: u64| {
         let value = total as f64 / count as f64;
-        say(&format!("{key} {value:.3}, {:.0?}", start.elapsed()));
+        print_progress(&format!("{key} {value:.3}, {:.0?}", start.elapsed()));
         figures.push((key, value));
     };
 
-    let (station, mut volumes, mut items) = (key_of(&cluster, agency::STATION)?, Vec::new(), Vec::new());
+    let (station, mut volumes, mut items) = (identity_key_hash(&cluster, agency::STATION)?, Vec::new(), Vec::new());
     for number in 0..count {
         if number.is_multiple_of(1000) {
             city.tick(&mut maker)?;
             volumes = city::open_volumes(&mut maker)?;
         }
-        let volume = *maker.random.one_of(&volumes);
-        items.push(upload(&mut maker, station, number, volume)?);
+        let volume = *maker.random.choose(&volumes);
+        items.push(apply_film_upload_commands(&mut maker, station, number, volume)?);
         if (number + 1) * 20 / count > number * 20 / count {
-            say(&format!("films: {} of {count} are sealed, {:.0?}", number + 1, start.elapsed()));
+            print_progress(&format!("films: {} of {count} are sealed, {:.0?}", number + 1, start.elapsed()));
         }
     }
-    note_per_film("films_kept_bytes_each", stored_bytes(&maker.rows)?.saturating_sub(empty_bytes));
+    note_per_film("films_kept_bytes_each", measure_database_bytes(&maker.rows)?.saturating_sub(empty_bytes));
 
-    pass_days(&mut maker, &cluster, DUE_AFTER_DAYS)?;
+    advance_clock_days(&mut maker, &cluster, DUE_AFTER_DAYS)?;
     let records = tree::size(&maker.rows)?;
     for series in items.chunks(SERIES_ITEMS) {
         dispose(&mut maker, &cluster, &city, series)?;
-        say(&format!("films: a series of {} is closed, {:.0?}", series.len(), start.elapsed()));
+        print_progress(&format!("films: a series of {} is closed, {:.0?}", series.len(), start.elapsed()));
     }
     let left = COUNTERS.read(&maker.rows, &())?.context("no counters")?.items;
     ensure!(left == 0 && MANIFEST.scan(&maker.rows, &(), None, 1)?.is_empty(), "{left} items or a manifest are left");
     note_per_film("films_disposal_records_per_1000", 1000 * (tree::size(&maker.rows)? - records));
-    note_per_film("films_disposed_bytes_each", stored_bytes(&maker.rows)?.saturating_sub(empty_bytes));
+    note_per_film("films_disposed_bytes_each", measure_database_bytes(&maker.rows)?.saturating_sub(empty_bytes));
     Ok(figures)
 }
 
 /// The commands of a stream on a fast link.
-fn upload(maker: &mut Maker, station: KeyHash, number: u64, volume: VolumeId) -> Result<ItemId> {
-    let SealOriginal { mut open, mut end, .. } = agency::original(number, &mut maker.random)?;
+fn apply_film_upload_commands(maker: &mut Maker, station: KeyHash, number: u64, volume: VolumeId) -> Result<ItemId> {
+    let SealOriginal { mut open, mut end, .. } = agency::seal_empty_original_command(number, &mut maker.random)?;
     open.description.facts = Some(Box::new(MediaFacts {
         container: "mp4".to_owned(),
         codecs: ["h264", "aac"].map(str::to_owned).into(),
@@ -100,7 +100,7 @@ fn upload(maker: &mut Maker, station: KeyHash, number: u64, volume: VolumeId) ->
     let step_bytes = limits::PROGRESS_CHUNKS * limits::CHUNK_BYTES;
     for offset in (0..FILM_BYTES).step_by(step_bytes) {
         let (first, bytes) = (ChunkIndex(offset / chunk_bytes), (FILM_BYTES - offset).min(step_bytes as u64));
-        let mut drawn = || agency::drawn::<32>(&mut maker.random);
+        let mut drawn = || agency::random_bytes::<32>(&mut maker.random);
         let entry = |_| ChunkEntry { name: ChunkDigest::new(drawn()), value: SubtreeValue::new(drawn()) };
         let chunks = (0..bytes.div_ceil(chunk_bytes)).map(entry).collect();
         let run = ManifestRun { first, epoch, volume, placement_epoch: PlacementEpoch(0), chunks, absent: Vec::new() };
@@ -115,7 +115,7 @@ fn upload(maker: &mut Maker, station: KeyHash, number: u64, volume: VolumeId) ->
             end,
             completed: None,
         };
-        city::report(maker, gateway, progress.into())?;
+        city::apply_custody_command_as_node(maker, gateway, progress.into())?;
     }
     maker.apply(station, Seal { item, size_bytes: FILM_BYTES, blake3: Some(end.blake3), sha256: None }.into())?;
     Ok(item)
@@ -124,7 +124,7 @@ fn upload(maker: &mut Maker, station: KeyHash, number: u64, volume: VolumeId) ->
 fn dispose(maker: &mut Maker, cluster: &Cluster, city: &City, items: &[ItemId]) -> Result<()> {
     // A signature is refused about an hour after the last tick.
     city.tick(maker)?;
-    let (archivist, mut series) = (key_of(cluster, "archivist")?, None);
+    let (archivist, mut series) = (identity_key_hash(cluster, "archivist")?, None);
     for batch in items.chunks(BATCH_ITEMS) {
         let items = batch.iter().map(|item| ProposedItem { item: *item, basis: String::new() }).collect();
         let batch = ProposeDisposal { items, basis: "保存期限届满".to_owned() };
@@ -133,26 +133,26 @@ fn dispose(maker: &mut Maker, cluster: &Cluster, city: &City, items: &[ItemId]) 
         series = Some(row.id);
     }
     let (batch, supervisors) = (series.context("no items")?, ["inspector", "approver"]);
-    pass_days(maker, cluster, 8)?;
+    advance_clock_days(maker, cluster, 8)?;
     for person in ["legal", "head"] {
-        maker.decide(cluster, person, ApproveDisposal { batch }.into())?;
+        maker.sign_and_apply(cluster, person, ApproveDisposal { batch }.into())?;
     }
     let named = supervisors.into_iter().map(str::parse).collect::<Result<_, _>>()?;
     let execute = ExecuteDisposal { batch, supervisors: named, disks: Vec::new(), replicas: Vec::new() };
-    maker.decide(cluster, "custodian", Box::new(execute).into())?;
-    city.carry_out(maker, batch)?;
+    maker.sign_and_apply(cluster, "custodian", Box::new(execute).into())?;
+    city.execute_disposal_series(maker, batch)?;
     supervisors
         .into_iter()
-        .try_for_each(|person| maker.decide(cluster, person, SignDisposal { batch }.into()).map(drop))
+        .try_for_each(|person| maker.sign_and_apply(cluster, person, SignDisposal { batch }.into()).map(drop))
 }
 
-fn pass_days(maker: &mut Maker, cluster: &Cluster, days: i64) -> Result<()> {
+fn advance_clock_days(maker: &mut Maker, cluster: &Cluster, days: i64) -> Result<()> {
     let pass = AdvanceClock { by_ms: days * DAY_MS, reason: "bench".to_owned() };
-    maker.apply(key_of(cluster, "ops")?, pass.into()).map(drop)
+    maker.apply(identity_key_hash(cluster, "ops")?, pass.into()).map(drop)
 }
 
 /// The size of a node's database with these rows.
-fn stored_bytes(rows: &Tables) -> Result<u64> {
+fn measure_database_bytes(rows: &Tables) -> Result<u64> {
     let folder = tempfile::tempdir()?;
     fs::create_dir(folder.path().join("state"))?;
     let (mut load, mut part, mut raw_bytes) = (BulkLoad::open(folder.path())?, MemoryRows::default(), BTreeMap::new());
@@ -160,20 +160,20 @@ fn stored_bytes(rows: &Tables) -> Result<u64> {
         *raw_bytes.entry(table.0).or_insert(0) += key.len() + value.len();
         part.write(table, key, value.to_vec());
         if index.is_multiple_of(ROWS_PER_WRITE) {
-            load.add(&std::mem::take(&mut part))?;
+            load.add_rows(&std::mem::take(&mut part))?;
         }
     }
-    load.add(&part)?;
-    load.finish()?;
+    load.add_rows(&part)?;
+    load.compact_and_close()?;
     let total: usize = raw_bytes.values().sum();
     raw_bytes.retain(|_, bytes| *bytes > total / 50);
-    say(&format!("films: {total} bytes before compression, in the largest tables {raw_bytes:?}"));
-    table_bytes(folder.path())
+    print_progress(&format!("films: {total} bytes before compression, in the largest tables {raw_bytes:?}"));
+    table_file_bytes(folder.path())
 }
 
-fn table_bytes(path: &Path) -> Result<u64> {
+fn table_file_bytes(path: &Path) -> Result<u64> {
     if path.is_dir() {
-        return fs::read_dir(path)?.map(|entry| table_bytes(&entry?.path())).sum();
+        return fs::read_dir(path)?.map(|entry| table_file_bytes(&entry?.path())).sum();
     }
     Ok(if path.extension().is_some_and(|extension| extension == "sst") { path.metadata()?.len() } else { 0 })
 }

@@ -22,11 +22,11 @@ pub(super) struct Making {
 }
 
 impl Making {
-    fn of(&self, table: TableId) -> &MemoryRows {
+    fn row_store_holding_table(&self, table: TableId) -> &MemoryRows {
         if OF_ONE_ITEM.contains(&table.0) { &self.new } else { &self.shared }
     }
 
-    fn of_mut(&mut self, table: TableId) -> &mut MemoryRows {
+    fn row_store_holding_table_mut(&mut self, table: TableId) -> &mut MemoryRows {
         if OF_ONE_ITEM.contains(&table.0) { &mut self.new } else { &mut self.shared }
     }
 }
@@ -34,28 +34,28 @@ impl Making {
 impl Rows for Making {
     fn read(&self, table: TableId, key: &[u8]) -> Result<Option<Vec<u8>>, RowError> {
         if table != LEDGER_HASHES {
-            return self.of(table).read(table, key);
+            return self.row_store_holding_table(table).read(table, key);
         }
-        Ok(self.hashes.get(position(key)).map(|hash| hash.to_vec()))
+        Ok(self.hashes.get(key_as_index(key)).map(|hash| hash.to_vec()))
     }
 
     fn scan(&self, table: TableId, from: &[u8], to: Bound<&[u8]>, limit: usize) -> Result<Vec<StoredRow>, RowError> {
-        self.of(table).scan(table, from, to, limit)
+        self.row_store_holding_table(table).scan(table, from, to, limit)
     }
 
     fn write(&mut self, table: TableId, key: &[u8], value: Vec<u8>) {
         if table == LEDGER_HASHES {
-            assert_eq!(position(key), self.hashes.len(), "hashes are written in order");
+            assert_eq!(key_as_index(key), self.hashes.len(), "hashes are written in order");
             self.hashes.push(value.as_slice().try_into().expect("the CBOR of 32 bytes"));
         }
-        self.of_mut(table).write(table, key, value);
+        self.row_store_holding_table_mut(table).write(table, key, value);
     }
 
     fn remove(&mut self, table: TableId, key: &[u8]) {
-        self.of_mut(table).remove(table, key);
+        self.row_store_holding_table_mut(table).remove(table, key);
     }
 }
 
-fn position(key: &[u8]) -> usize {
+fn key_as_index(key: &[u8]) -> usize {
     key.iter().fold(0, |number, byte| (number << 8) | usize::from(*byte))
 }

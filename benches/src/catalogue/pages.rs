@@ -43,14 +43,14 @@ pub(super) async fn measure(
     count: u64,
     note: &mut dyn FnMut(&'static str, f64),
 ) -> Result<()> {
-    open_activities(legal).await?;
-    let places = cluster.json(&["dev", "up", "--dir", &cluster.dir()]);
+    ensure_activities(legal).await?;
+    let places = cluster.run_for_json(&["dev", "up", "--dir", &cluster.dir()]);
     let port = places["consoles"][0].as_str().and_then(|origin| origin.rsplit(':').next()).context("no console")?;
     let mut random = Random::new(count);
     for (key, who, pattern, wanted) in PAGES {
         let mut took = Vec::new();
         for _ in 0..scale.pick(100, 2) {
-            let address = filled(legal, pattern, random.below(count)).await?;
+            let address = fill_url_pattern(legal, pattern, random.next_below(count)).await?;
             let start = Instant::now();
             let page = fetch(port, who, &address)?;
             took.push(start.elapsed());
@@ -62,23 +62,23 @@ pub(super) async fn measure(
 }
 
 /// Gives the first unit its activities of January 2024, unless an earlier run did.
-async fn open_activities(legal: &Client) -> Result<()> {
+async fn ensure_activities(legal: &Client) -> Result<()> {
     if !legal.ask(ListActivitiesRequest::default()).await?.reports.is_empty() {
         return Ok(());
     }
-    let (unit_id, to_unix_ms) = (agency::unit(0), Some(agency::JANUARY_END.0));
+    let (unit_id, to_unix_ms) = (agency::unit_id_of_device(0), Some(agency::JANUARY_END.0));
     let hits = legal.list(SearchItemsRequest { unit_id, to_unix_ms, ..Default::default() }, 2 * ACTIVITIES).await?.rows;
     let items: Vec<_> = hits.into_iter().rev().filter_map(|hit| hit.item).collect();
     for (number, [first, second]) in (0..).zip(items.as_chunks().0) {
         let id = || format!("activity-{number}");
-        let officer = |number| Officer { name: agency::officer(number).0, certificate: format!("ZF{number}") };
+        let officer = |number| Officer { name: agency::officer_name(number).0, certificate: format!("ZF{number}") };
         let activity = Activity {
             activity_id: id(),
-            unit_id: agency::unit(0),
+            unit_id: agency::unit_id_of_device(0),
             kind: "patrol".to_owned(),
             officers: vec![officer(0), officer(1)],
-            place: agency::place(number).0,
-            party: agency::party(number).0,
+            place: agency::place_name(number).0,
+            party: agency::party_name(number).0,
             started_unix_ms: first.recorded_start_unix_ms,
             ..Default::default()
         };
@@ -92,8 +92,9 @@ async fn open_activities(legal: &Client) -> Result<()> {
     Ok(())
 }
 
-async fn filled(legal: &Client, pattern: &str, item: u64) -> Result<String> {
-    let (unit_id, start) = (agency::unit(agency::device_of(item)), agency::start_of(item));
+async fn fill_url_pattern(legal: &Client, pattern: &str, item: u64) -> Result<String> {
+    let (unit_id, start) =
+        (agency::unit_id_of_device(agency::device_number_of_item(item)), agency::item_start_time(item));
     if pattern.contains("ITEM") {
         let request = SearchItemsRequest {
             unit_id,
@@ -105,8 +106,11 @@ async fn filled(legal: &Client, pattern: &str, item: u64) -> Result<String> {
             legal.list(request, 1).await?.rows.pop().and_then(|hit| hit.item).context("an item is not found")?;
         return Ok(pattern.replace("ITEM", &hex::encode(found.item_id)));
     }
-    let initials: String = agency::party(item).1.iter().map(|syllable| &syllable[..1]).collect();
-    let address = pattern.replace("INITIALS", &initials).replace("UNIT", &unit_id).replace("CASE", &agency::case(item));
+    let initials: String = agency::party_name(item).1.iter().map(|syllable| &syllable[..1]).collect();
+    let address = pattern
+        .replace("INITIALS", &initials)
+        .replace("UNIT", &unit_id)
+        .replace("CASE", &agency::case_id_of_item(item));
     Ok(address.replace("DAY", &start.to_string()[.."2024-01-01".len()]))
 }
 

@@ -40,8 +40,9 @@ pub(super) const ALL: [(&str, Search); 10] = [
 
 impl Search {
     /// Looks for this item, until a page is full or the search ends.
-    pub(super) async fn ask(self, legal: &Client, item: u64) -> Result<()> {
-        let (camera, start, (party, pinyin)) = (agency::device_of(item), agency::start_of(item).0, agency::party(item));
+    pub(super) async fn search_for_item(self, legal: &Client, item: u64) -> Result<()> {
+        let (camera, start, (party, pinyin)) =
+            (agency::device_number_of_item(item), agency::item_start_time(item).0, agency::party_name(item));
         let initials = |pinyin: &[&str]| pinyin.iter().map(|syllable| &syllable[..1]).collect::<String>();
         let words = |text| SearchItemsRequest { text, ..Default::default() };
         let request = match self {
@@ -50,16 +51,16 @@ impl Search {
             Self::Pinyin => words(pinyin.concat()),
             Self::Initials => words(initials(&pinyin)),
             Self::TwoWords => {
-                SearchItemsRequest { officer: initials(&agency::officer(camera).1), ..words(pinyin[..2].concat()) }
+                SearchItemsRequest { officer: initials(&agency::officer_name(camera).1), ..words(pinyin[..2].concat()) }
             }
             Self::CommonWord => words("canyin".to_owned()),
             Self::UnitAndWeek => SearchItemsRequest {
-                unit_id: agency::unit(camera),
+                unit_id: agency::unit_id_of_device(camera),
                 from_unix_ms: Some(start - 6 * DAY_MS),
                 to_unix_ms: Some(start + DAY_MS),
                 ..words(initials(&pinyin[..2]))
             },
-            Self::Case => SearchItemsRequest { case_id: agency::case(item), ..Default::default() },
+            Self::Case => SearchItemsRequest { case_id: agency::case_id_of_item(item), ..Default::default() },
             Self::Days => {
                 let days =
                     legal.ask(CountItemsRequest { last_day_unix_ms: Some(start), ..Default::default() }).await?.days;

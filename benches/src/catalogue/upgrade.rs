@@ -19,7 +19,7 @@ use strongroom_testkit::{Cluster, Shape};
 use strongroom_types::rows::{MemoryRows, Rows, TableId, encode};
 
 use super::{Figures, Sealer, TIMEOUT, agency, make};
-use crate::{one_worker, say};
+use crate::{print_progress, single_worker_runtime};
 
 /// Each index, with the keys of its own rate and of the share of their rate that seals keep.
 const MEASURED: [(&str, [&str; 2]); 2] = [
@@ -46,10 +46,14 @@ struct Look {
 pub(crate) fn measure(binary: &Path, count: u64) -> Result<Figures> {
     ensure!(binary.is_file(), "{} is not there: run `make build` first", binary.display());
     let (folder, count) = (tempfile::tempdir()?, count.max(1).next_multiple_of(agency::ITEMS_PER_CASE));
-    let cluster = Cluster::up_lasting(folder.path(), binary, Shape { nodes: 3, scheme: "1+2", ..Shape::default() });
-    make::items(&cluster, count, as_upgraded)?;
-    cluster.bring_up();
-    let looks = one_worker()?.block_on(watch(&cluster))?;
+    let cluster = Cluster::start_in_persistent_folder(
+        folder.path(),
+        binary,
+        Shape { nodes: 3, scheme: "1+2", ..Shape::default() },
+    );
+    make::load_items_into_cluster(&cluster, count, strip_indexes_and_set_lengths)?;
+    cluster.start_nodes_until_healthy();
+    let looks = single_worker_runtime()?.block_on(watch_indexing_while_sealing(&cluster))?;
     let rates = |index: Option<&str>| {
         let Some([first, .., last]) = looks.get(&index.map(str::to_owned)).map(Vec::as_slice) else { return None };
         let share = f64::from(last.millionths - first.millionths) / f64::from(Progress::WHOLE);
@@ -63,13 +67,13 @@ pub(crate) fn measure(binary: &Path, count: u64) -> Result<Figures> {
             rates(Some(index)).with_context(|| format!("{index} was filled too soon: raise --items"))?;
         figures.extend(keys.into_iter().zip([filled, sealed / alone]));
     }
-    figures.iter().for_each(|(key, value)| say(&format!("{key} {value:.2}")));
+    figures.iter().for_each(|(key, value)| print_progress(&format!("{key} {value:.2}")));
     Ok(figures)
 }
 
 /// Drops the indexes, and gives each item a length: an empty one would be in no index of bytes.
-fn as_upgraded(made: MemoryRows) -> Result<MemoryRows> {
-    let measured = indexes::all().filter(|index| MEASURED.iter().any(|(name, _)| *name == index.name));
+fn strip_indexes_and_set_lengths(made: MemoryRows) -> Result<MemoryRows> {
+    let measured = indexes::all_indexes().filter(|index| MEASURED.iter().any(|(name, _)| *name == index.name));
     let dropped: Vec<_> = measured.flat_map(|index| index.rows).chain([&NAMESAKES]).collect();
     let mut rows = MemoryRows::default();
     for (table, key, value) in made.iter() {
@@ -85,8 +89,8 @@ fn as_upgraded(made: MemoryRows) -> Result<MemoryRows> {
 }
 
 /// Seals throughout. Answers what the status showed, by the index that was reading the items.
-async fn watch(cluster: &Cluster) -> Result<BTreeMap<Option<String>, Vec<Look>>> {
-    let ops = Client::connect(&Context::load(&cluster.file("context.toml"))?, Some("ops"))?;
+async fn watch_indexing_while_sealing(cluster: &Cluster) -> Result<BTreeMap<Option<String>, Vec<Look>>> {
+    let ops = Client::connect(&Context::load(&cluster.file_path("context.toml"))?, Some("ops"))?;
     let mut sealer = Sealer::new(cluster, ops.show_status().await?.items)?;
     let timeout = TIMEOUT + Duration::from_millis(sealer.next * TIMEOUT_MS_PER_ITEM);
     let (start, mut looks) = (Instant::now(), BTreeMap::<_, Vec<_>>::new());
@@ -99,7 +103,7 @@ async fn watch(cluster: &Cluster) -> Result<BTreeMap<Option<String>, Vec<Look>>>
             looks.entry(first.map(|it| it.index)).or_default().push(Look { at, items: status.items, millionths });
         }
         while at.elapsed() < LOOK_EVERY {
-            sealer.seal(SEALS_AT_ONCE).await?;
+            sealer.seal_batch(SEALS_AT_ONCE).await?;
         }
     }
     Ok(looks)

@@ -14,8 +14,8 @@ use strongroom_types::{
 };
 use tokio::task::JoinSet;
 
-use super::{Stages, median, per_gib};
-use crate::{Scale, one_worker, sys};
+use super::{Stages, cpu_seconds_per_gib, median};
+use crate::{Scale, single_worker_runtime, sys};
 
 pub(super) const DISK: DiskId = DiskId::new([1; 16]);
 pub(super) const SHARD_BYTES: usize = 1 << 20;
@@ -23,19 +23,21 @@ const AT_ONCE: usize = 16;
 
 pub(super) fn measure(scale: Scale, stages: &mut Stages) -> Result<()> {
     let folder = tempfile::tempdir()?;
-    let runtime = one_worker()?;
-    let store = Arc::new(open(folder.path().join("disk"))?);
+    let runtime = single_worker_runtime()?;
+    let store = Arc::new(create_shard_store(folder.path().join("disk"))?);
     let (rounds, shards) = (scale.pick(5, 3), scale.pick(256, 64));
     let (mut append, mut rate, mut read, mut read_rate) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for round in 0..rounds {
         let (first, bytes) = (round * shards, shards * SHARD_BYTES);
         let (cpu, clock) = (sys::process_cpu(), Instant::now());
-        runtime.block_on(for_each(first..first + shards, |index| put(Arc::clone(&store), index)));
-        append.push(per_gib(sys::process_cpu() - cpu, bytes));
+        runtime.block_on(for_each_concurrently(first..first + shards, |index| put_shard(Arc::clone(&store), index)));
+        append.push(cpu_seconds_per_gib(sys::process_cpu() - cpu, bytes));
         rate.push(f64::from(u32::try_from(shards)?) / clock.elapsed().as_secs_f64());
         let (cpu, clock) = (sys::process_cpu(), Instant::now());
-        runtime.block_on(for_each(first..first + shards, |index| read_back(Arc::clone(&store), index)));
-        read.push(per_gib(sys::process_cpu() - cpu, bytes));
+        runtime.block_on(for_each_concurrently(first..first + shards, |index| {
+            read_shard_and_check_length(Arc::clone(&store), index)
+        }));
+        read.push(cpu_seconds_per_gib(sys::process_cpu() - cpu, bytes));
         read_rate.push(f64::from(u32::try_from(shards)?) / clock.elapsed().as_secs_f64());
     }
     runtime.block_on(store.shutdown());
@@ -44,7 +46,7 @@ pub(super) fn measure(scale: Scale, stages: &mut Stages) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn open(path: std::path::PathBuf) -> Result<LocalShards> {
+pub(super) fn create_shard_store(path: std::path::PathBuf) -> Result<LocalShards> {
     let marker = DiskMarker {
         format_version: DiskMarker::FORMAT_VERSION,
         cluster: ClusterId::new([2; 16]),
@@ -58,7 +60,7 @@ pub(super) fn open(path: std::path::PathBuf) -> Result<LocalShards> {
     Ok(LocalShards::open(&[DiskConfig { path, capacity_bytes: None }], &[], &expected, &StoreSettings::default())?)
 }
 
-async fn for_each<F>(indexes: std::ops::Range<usize>, work: impl Fn(usize) -> F)
+async fn for_each_concurrently<F>(indexes: std::ops::Range<usize>, work: impl Fn(usize) -> F)
 where
     F: Future<Output = ()> + Send + 'static,
 {
@@ -74,17 +76,17 @@ where
     }
 }
 
-async fn put(store: Arc<LocalShards>, index: usize) {
+async fn put_shard(store: Arc<LocalShards>, index: usize) {
     // As from a network buffer: not aligned to anything.
     static SOURCE: [u8; SHARD_BYTES + 4096] = [0x5a; SHARD_BYTES + 4096];
     let start = index % 4000 + 1;
-    store.put(shard(index, Bytes::from_static(&SOURCE[start..start + SHARD_BYTES]))).await.expect("stored");
+    store.put(put_shard_request(index, Bytes::from_static(&SOURCE[start..start + SHARD_BYTES]))).await.expect("stored");
 }
 
-pub(super) fn shard(index: usize, payload: Bytes) -> PutShard {
+pub(super) fn put_shard_request(index: usize, payload: Bytes) -> PutShard {
     PutShard {
         disk: DISK,
-        address: address(index),
+        address: shard_address(index),
         chunk: ChunkDigest::new([4; 32]),
         tag: [5; 16],
         sealed_bytes: 4 << 20,
@@ -93,11 +95,11 @@ pub(super) fn shard(index: usize, payload: Bytes) -> PutShard {
     }
 }
 
-async fn read_back(store: Arc<LocalShards>, index: usize) {
-    assert_eq!(store.get(DISK, &address(index)).await.expect("found").payload().len(), SHARD_BYTES);
+async fn read_shard_and_check_length(store: Arc<LocalShards>, index: usize) {
+    assert_eq!(store.get(DISK, &shard_address(index)).await.expect("found").payload().len(), SHARD_BYTES);
 }
 
-pub(super) fn address(index: usize) -> ShardAddress {
+pub(super) fn shard_address(index: usize) -> ShardAddress {
     ShardAddress {
         item: ItemId::new([6; 16]),
         index: ChunkIndex(index as u64),

@@ -19,10 +19,10 @@ use strongroom_types::ShardIndex;
 use tokio::runtime::Runtime;
 
 use super::{
-    codec::position,
+    codec::chunk_position,
     disk::{self, DISK, SHARD_BYTES},
 };
-use crate::{Scale, one_worker, scheme};
+use crate::{Scale, erasure_scheme, single_worker_runtime};
 
 /// Pairs of a sender and a receiver: enough to keep the processors busy while some wait for the disk.
 const LANES: usize = 16;
@@ -30,12 +30,15 @@ const LANES: usize = 16;
 const STORED: usize = 128;
 
 /// MiB of shards that are made in a second. It needs about a GiB in the temporary folder.
-pub(crate) fn rebuild_mib_s(scale: Scale) -> Result<f64> {
-    let (folder, runtime) = (tempfile::tempdir()?, one_worker()?);
+pub(crate) fn measure_rebuild_mib_per_second(scale: Scale) -> Result<f64> {
+    let (folder, runtime) = (tempfile::tempdir()?, single_worker_runtime()?);
     // Two stores, as on two nodes: reads of a file wait for the writes that extend it.
-    let (source, target) = (disk::open(folder.path().join("source"))?, disk::open(folder.path().join("target"))?);
+    let (source, target) = (
+        disk::create_shard_store(folder.path().join("source"))?,
+        disk::create_shard_store(folder.path().join("target"))?,
+    );
     for index in 0..STORED {
-        runtime.block_on(source.put(disk::shard(index, vec![1; SHARD_BYTES].into())))?;
+        runtime.block_on(source.put(disk::put_shard_request(index, vec![1; SHARD_BYTES].into())))?;
     }
     let bench = Bench { source, target, runtime, key: ItemKey::from_bytes([7; 32]), each: scale.pick(64, 2) };
     let (listener, start) = (TcpListener::bind("127.0.0.1:0")?, Instant::now());
@@ -43,8 +46,8 @@ pub(crate) fn rebuild_mib_s(scale: Scale) -> Result<f64> {
         let (bench, mut running) = (&bench, Vec::new());
         for lane in 0..LANES {
             let (sending, (receiving, _)) = (TcpStream::connect(listener.local_addr()?)?, listener.accept()?);
-            running.push(scope.spawn(move || bench.send(lane, sending)));
-            running.push(scope.spawn(move || bench.rebuild(lane, receiving)));
+            running.push(scope.spawn(move || bench.send_shards(lane, sending)));
+            running.push(scope.spawn(move || bench.receive_and_rebuild_shards(lane, receiving)));
         }
         running.into_iter().try_for_each(|half| half.join().expect("no stage panics"))
     })?;
@@ -66,11 +69,11 @@ struct Bench {
 
 impl Bench {
     /// Reads shards, encrypts and sends them. Sealing also hashes each with BLAKE3, as the receiver would.
-    fn send(&self, lane: usize, mut socket: TcpStream) -> Result<()> {
-        for number in 0..self.each * scheme().data() {
-            let address = disk::address((lane * STORED / LANES + number) % STORED);
+    fn send_shards(&self, lane: usize, mut socket: TcpStream) -> Result<()> {
+        for number in 0..self.each * erasure_scheme().data_shards() {
+            let address = disk::shard_address((lane * STORED / LANES + number) % STORED);
             let (_, payload) = self.runtime.block_on(self.source.get(DISK, &address))?.into_parts();
-            let sealed = seal::seal(&self.key, position(0), payload.into());
+            let sealed = seal::encrypt_chunk(&self.key, chunk_position(0), payload.into());
             socket.write_all(sealed.tag.as_bytes())?;
             socket.write_all(&sealed.bytes)?;
         }
@@ -78,20 +81,20 @@ impl Bench {
     }
 
     /// Receives, decrypts and checks four shards, calculates a fifth, and stores it.
-    fn rebuild(&self, lane: usize, mut socket: TcpStream) -> Result<()> {
-        let mut shards: Vec<Option<Bytes>> = vec![None; scheme().total()];
+    fn receive_and_rebuild_shards(&self, lane: usize, mut socket: TcpStream) -> Result<()> {
+        let mut shards: Vec<Option<Bytes>> = vec![None; erasure_scheme().total_shards()];
         for number in 0..self.each {
-            for shard in &mut shards[..scheme().data()] {
+            for shard in &mut shards[..erasure_scheme().data_shards()] {
                 let mut sealed = shard.take().map_or_else(|| BytesMut::zeroed(SHARD_BYTES), BytesMut::from);
                 let mut tag = [0; 16];
                 socket.read_exact(&mut tag)?;
                 socket.read_exact(&mut sealed)?;
-                let opened = seal::open(&self.key, position(0), SHARD_BYTES, sealed, &GcmTag::new(tag))?;
+                let opened = seal::decrypt_chunk(&self.key, chunk_position(0), SHARD_BYTES, sealed, &GcmTag::new(tag))?;
                 std::hint::black_box(crc32c(&opened));
                 *shard = Some(opened);
             }
-            let made = erasure::reconstruct_shard(scheme(), &shards, ShardIndex(5))?;
-            self.runtime.block_on(self.target.put(disk::shard(lane * self.each + number, made)))?;
+            let made = erasure::reconstruct_shard(erasure_scheme(), &shards, ShardIndex(5))?;
+            self.runtime.block_on(self.target.put(disk::put_shard_request(lane * self.each + number, made)))?;
         }
         Ok(())
     }

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use super::{Stages, median, per_gib};
+use super::{Stages, cpu_seconds_per_gib, median};
 use crate::{Scale, sys};
 
 const WRITE_BYTES: usize = 1 << 20;
@@ -22,27 +22,28 @@ const IN_TURN: usize = 128;
 const KEPT: usize = 16;
 
 pub(super) fn measure(scale: Scale, stages: &mut Stages) -> Result<()> {
-    let payloads: Vec<_> = (0..IN_TURN as u64).map(|seed| strongroom_testkit::bytes(WRITE_BYTES, seed)).collect();
+    let payloads: Vec<_> =
+        (0..IN_TURN as u64).map(|seed| strongroom_testkit::seeded_random_bytes(WRITE_BYTES, seed)).collect();
     let (rounds, writes) = (scale.pick(5, 3), scale.pick(512, 64));
     let (mut sent, mut received) = (Vec::new(), Vec::new());
     for _ in 0..rounds {
         let listener = TcpListener::bind("127.0.0.1:0").context("loopback has no free port")?;
         let mut socket = TcpStream::connect(listener.local_addr()?)?;
         let (other, _) = listener.accept()?;
-        let receiver = thread::spawn(move || receive(other, writes));
+        let receiver = thread::spawn(move || measure_receive_cpu(other, writes));
         let start = sys::thread_cpu();
         for payload in payloads.iter().cycle().take(writes) {
             socket.write_all(payload)?;
         }
-        sent.push(per_gib(sys::thread_cpu() - start, writes * WRITE_BYTES));
+        sent.push(cpu_seconds_per_gib(sys::thread_cpu() - start, writes * WRITE_BYTES));
         let cpu = receiver.join().expect("receiving does not panic")?;
-        received.push(per_gib(cpu, writes * WRITE_BYTES));
+        received.push(cpu_seconds_per_gib(cpu, writes * WRITE_BYTES));
     }
     (stages.tcp_send, stages.tcp_receive) = (median(sent), median(received));
     Ok(())
 }
 
-fn receive(mut socket: TcpStream, writes: usize) -> Result<Duration> {
+fn measure_receive_cpu(mut socket: TcpStream, writes: usize) -> Result<Duration> {
     let start = sys::thread_cpu();
     let mut kept = VecDeque::with_capacity(KEPT + 1);
     for _ in 0..writes {

@@ -17,7 +17,7 @@ mod witness;
 
 use clap::Subcommand;
 use strongroom_client::Failure;
-use strongroom_terminal::runtime::{on_one_thread, on_threads};
+use strongroom_terminal::runtime::{block_on_multi_thread, block_on_single_thread};
 use strongroom_terminal::session::Globals;
 
 /// Commands that make clusters, nodes and keys; help lists them first.
@@ -45,10 +45,10 @@ impl SetupCommand {
     /// Runs the command.
     pub fn run(self, globals: &Globals) -> Result<(), Failure> {
         match self {
-            Self::Demo(command) => on_threads(command.run(globals)),
-            Self::Dev(command) => on_one_thread(command.run(globals)),
+            Self::Demo(command) => block_on_multi_thread(command.run(globals)),
+            Self::Dev(command) => block_on_single_thread(command.run(globals)),
             Self::Node(command) => command.run(globals),
-            Self::Console(command) => on_threads(command.run(globals)),
+            Self::Console(command) => block_on_multi_thread(command.run(globals)),
             Self::Station(command) => command.run(globals),
             Self::Pki(command) => command.run(globals),
             Self::Recovery(command) => command.run(globals),
@@ -77,11 +77,11 @@ impl MaintenanceCommand {
     /// Runs the command.
     pub fn run(self, globals: &Globals) -> Result<(), Failure> {
         match self {
-            Self::Cluster(command) => on_one_thread(command.run(globals)),
-            Self::Backup(command) => on_threads(command.run(globals)),
-            Self::Archive(command) => on_threads(command.run(globals)),
-            Self::Witness(command) => on_one_thread(command.run(globals)),
-            Self::Doctor(command) => on_one_thread(command.run(globals)),
+            Self::Cluster(command) => block_on_single_thread(command.run(globals)),
+            Self::Backup(command) => block_on_multi_thread(command.run(globals)),
+            Self::Archive(command) => block_on_multi_thread(command.run(globals)),
+            Self::Witness(command) => block_on_single_thread(command.run(globals)),
+            Self::Doctor(command) => block_on_single_thread(command.run(globals)),
             Self::Fsck(command) => command.run(globals),
         }
     }

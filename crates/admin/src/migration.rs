@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::{Value, json};
-use strongroom_bootstrap::home::{NodeHome, of_node};
+use strongroom_bootstrap::home::{NodeHome, offline_node_failure};
 use strongroom_client::Failure;
 use strongroom_i18n::{cell, keys};
 use strongroom_node::Config;
@@ -22,58 +22,58 @@ pub(crate) struct Migrate {
 
 impl Migrate {
     pub(crate) fn run(self, output: Output) -> Result<(), Failure> {
-        let configs = self.homes.iter().map(|home| NodeHome::at(home).load()).collect::<Result<_, _>>()?;
-        let plan = migration::plan(configs).map_err(of_node)?;
-        let json = plan.as_ref().map_or_else(|| json!({ "nodes": [] }), shown);
+        let configs = self.homes.iter().map(|home| NodeHome::at(home).load_config()).collect::<Result<_, _>>()?;
+        let plan = migration::plan_migration(configs).map_err(offline_node_failure)?;
+        let json = plan.as_ref().map_or_else(|| json!({ "nodes": [] }), plan_json);
         match plan {
-            None => output.warn_page(|page| page.print(msg!("migration-not-needed"))),
-            Some(plan) if self.dry_run => tell(&plan, output),
-            Some(plan) => carry_out(plan, output)?,
+            None => output.print_page_to_stderr(|page| page.write_message(msg!("migration-not-needed"))),
+            Some(plan) if self.dry_run => print_plan(&plan, output),
+            Some(plan) => run_migration(plan, output)?,
         }
-        output.show(&json, |_| ())
+        output.print_json_or_text(&json, |_| ())
     }
 }
 
 /// Migrates a trial cluster, if it needs that.
-pub(crate) fn where_due(configs: impl Iterator<Item = PathBuf>, output: Output) -> Result<(), Failure> {
+pub(crate) fn migrate_if_needed(configs: impl Iterator<Item = PathBuf>, output: Output) -> Result<(), Failure> {
     // A configuration that does not load is for its node to complain of.
     let configs = configs.filter_map(|file| Config::load(&file).ok()).collect();
-    migration::plan(configs).map_err(of_node)?.map_or(Ok(()), |plan| carry_out(plan, output))
+    migration::plan_migration(configs).map_err(offline_node_failure)?.map_or(Ok(()), |plan| run_migration(plan, output))
 }
 
-fn carry_out(plan: Plan, output: Output) -> Result<(), Failure> {
-    tell(&plan, output);
-    plan.carry_out().map_err(of_node)?;
-    output.warn_page(|page| page.print(msg!("migration-done")));
+fn run_migration(plan: Plan, output: Output) -> Result<(), Failure> {
+    print_plan(&plan, output);
+    plan.carry_out().map_err(offline_node_failure)?;
+    output.print_page_to_stderr(|page| page.write_message(msg!("migration-done")));
     Ok(())
 }
 
-fn tell(plan: &Plan, output: Output) {
+fn print_plan(plan: &Plan, output: Output) {
     let Plan { source, log_index, dropped, migrated, .. } = plan;
-    output.warn_page(|page| {
-        page.print(msg!("migration-plan-source", source, index = log_index));
-        page.print(msg!("migration-plan-indexes", record = migrated.record.0));
+    output.print_page_to_stderr(|page| {
+        page.write_message(msg!("migration-plan-source", source, index = log_index));
+        page.write_message(msg!("migration-plan-indexes", record = migrated.record.0));
         if *dropped > 0 {
-            page.print(msg!("migration-plan-dropped", count = dropped));
+            page.write_message(msg!("migration-plan-dropped", count = dropped));
         }
-        for step in plan.steps() {
+        for step in plan.remaining_steps() {
             let kept = step.kept.display();
-            page.print(msg!("migration-plan-node", node = step.node, index = step.log_index, path = kept));
+            page.write_message(msg!("migration-plan-node", node = step.node, index = step.log_index, path = kept));
         }
         for node in &plan.unnamed {
-            page.print(msg!("migration-plan-node-unnamed", node));
+            page.write_message(msg!("migration-plan-node-unnamed", node));
         }
         if !migrated.recomputes {
-            page.print(msg!("migration-rows-differ"));
+            page.write_message(msg!("migration-rows-differ"));
         }
     });
 }
 
-fn shown(plan: &Plan) -> Value {
-    let nodes: Vec<_> = plan.steps().map(|step| keys![step; node, log_index, kept]).collect();
+fn plan_json(plan: &Plan) -> Value {
+    let nodes: Vec<_> = plan.remaining_steps().map(|step| keys![step; node, log_index, kept]).collect();
     let fields = keys![plan;
         source, log_index, record_seq: plan.migrated.record, dropped, recomputes: plan.migrated.recomputes,
         nodes: nodes, unnamed: cell::list(&plan.unnamed, cell::text),
     ];
-    fields.json()
+    fields.to_json()
 }

@@ -31,31 +31,36 @@ impl std::fmt::Debug for Entered {
 
 impl Passphrase {
     /// A new one.
-    pub(crate) fn choose(&self, output: Output) -> Result<&str, Failure> {
-        let chosen = match self.named()? {
-            Some(named) => passphrase::checked(named)?,
-            None => passphrase::repeated(output, passphrase::ask(output, &msg!("label-new-ca-passphrase"))?)?,
+    pub(crate) fn choose_new(&self, output: Output) -> Result<&str, Failure> {
+        let chosen = match self.read_from_file()? {
+            Some(named) => passphrase::refuse_if_too_short(named)?,
+            None => passphrase::check_and_ask_to_repeat(
+                output,
+                passphrase::ask_passphrase(output, &msg!("label-new-ca-passphrase"))?,
+            )?,
         };
         Ok(self.known.0.get_or_init(|| chosen))
     }
 
     /// The one that was chosen before.
-    fn recall(&self, output: Output) -> Result<&str, Failure> {
+    fn cached_or_ask(&self, output: Output) -> Result<&str, Failure> {
         if let Some(known) = self.known.0.get() {
             return Ok(known);
         }
-        let given = self.named()?.map_or_else(|| passphrase::ask(output, &msg!("label-ca-passphrase")), Ok)?;
+        let given = self
+            .read_from_file()?
+            .map_or_else(|| passphrase::ask_passphrase(output, &msg!("label-ca-passphrase")), Ok)?;
         Ok(self.known.0.get_or_init(|| given))
     }
 
     /// Recalls it when a locked key needs it.
-    pub(crate) fn on_demand(&self, output: Output) -> impl Fn() -> Result<Zeroizing<String>, Failure> + Sync {
-        move || Ok(Zeroizing::new(self.recall(output)?.to_owned()))
+    pub(crate) fn lazy_provider(&self, output: Output) -> impl Fn() -> Result<Zeroizing<String>, Failure> + Sync {
+        move || Ok(Zeroizing::new(self.cached_or_ask(output)?.to_owned()))
     }
 
-    fn named(&self) -> Result<Option<Zeroizing<String>>, Failure> {
+    fn read_from_file(&self) -> Result<Option<Zeroizing<String>>, Failure> {
         let Some(path) = &self.passphrase_file else { return Ok(None) };
-        let text = Zeroizing::new(text_file::read(path).map_err(Failure::file("read", path))?);
+        let text = Zeroizing::new(text_file::read(path).map_err(Failure::file_error_mapper("read", path))?);
         Ok(Some(Zeroizing::new(text.lines().next().unwrap_or_default().to_owned())))
     }
 }

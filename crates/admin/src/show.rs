@@ -9,44 +9,44 @@ use strongroom_terminal::session::Globals;
 use strongroom_types::{Message, RecordSeq, msg};
 
 /// Prints the record of a change.
-pub(crate) fn recorded(globals: &Globals, record_seq: u64) -> Result<(), Failure> {
-    globals.output().fields(fields![record: RecordSeq(record_seq)])
+pub(crate) fn print_record_seq(globals: &Globals, record_seq: u64) -> Result<(), Failure> {
+    globals.output().print_fields(fields![record: RecordSeq(record_seq)])
 }
 
 /// Prints `json`, or else the fields and a line for each note.
-pub(crate) fn noted(
+pub(crate) fn print_with_notes(
     output: Output,
     json: &Value,
     fields: Fields,
     notes: impl IntoIterator<Item = Message>,
 ) -> Result<(), Failure> {
-    output.show(json, |page| {
-        page.fields(fields);
-        notes.into_iter().for_each(|note| page.print(note));
+    output.print_json_or_text(json, |page| {
+        page.write_fields(fields);
+        notes.into_iter().for_each(|note| page.write_message(note));
     })
 }
 
-/// Like [`noted`], with an empty line before the next steps.
-pub(crate) fn with_steps(
+/// Like [`print_with_notes`], with an empty line before the next steps.
+pub(crate) fn print_with_steps(
     output: Output,
     json: &Value,
     fields: Fields,
     steps: impl IntoIterator<Item = Message>,
 ) -> Result<(), Failure> {
-    noted(output, json, fields, [Message::text("")].into_iter().chain(steps))
+    print_with_notes(output, json, fields, [Message::text("")].into_iter().chain(steps))
 }
 
 /// Steps with their numbers, from 1 on.
-pub(crate) fn numbered(steps: impl IntoIterator<Item = Message>) -> impl Iterator<Item = Message> {
+pub(crate) fn numbered_steps(steps: impl IntoIterator<Item = Message>) -> impl Iterator<Item = Message> {
     (1_u32..).zip(steps).map(|(number, step)| msg!("numbered-step", number, step))
 }
 
 /// Writes `subject: message` to stderr.
-pub(crate) fn warn_about(output: Output, subject: impl std::fmt::Display, message: &Message) {
-    output.warn(output.lang.pair(subject, output.lang.render(message)));
+pub(crate) fn warn_with_subject(output: Output, subject: impl std::fmt::Display, message: &Message) {
+    output.warn(output.lang.join_with_colon(subject, output.lang.render(message)));
 }
 
 /// The kind of a machine that asks to be a storage node. Nothing is said of the usual kind.
-pub(crate) fn kind(request: &strongroom_machine::NodeRequest) -> Option<Fields> {
+pub(crate) fn kind_field_if_storage_node(request: &strongroom_machine::NodeRequest) -> Option<Fields> {
     request.storage.then(|| fields![kind: strongroom_i18n::cell::code("node_kind", request.kind().name())])
 }

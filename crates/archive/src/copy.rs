@@ -22,7 +22,8 @@ use tokio::{task::JoinSet, time::Instant};
 
 use crate::{
     locks,
-    site::{DAY_MS, IDLE, Job, Share, Site, Stop, is_held},
+    site::{DAY_MS, IDLE, Job, Share, Site, is_item_under_hold},
+    stop::Stop,
 };
 
 /// An item of this size shares no pack, so that its disposal frees its space.
@@ -52,28 +53,41 @@ impl Job for Copier {
     async fn step(&mut self, site: &Arc<Site>, share: Share) -> Result<Duration, Stop> {
         self.resting.retain(|_, since| since.elapsed() < REST);
         let (chunks, until) = {
-            let (rows, _) = site.rows()?;
-            let chosen = self.choose(site, &*rows, share)?;
+            let (rows, _) = site.snapshot_and_row()?;
+            let chosen = self.choose_pack_items(site, &*rows, share)?;
             let items: Vec<_> = chosen.iter().map(|(item, _)| *item).collect();
             let mut chunks = Vec::new();
             for (item, row) in chosen {
-                let left =
-                    last_source::chunks_of(&*rows, item)?.into_iter().filter(|chunk| chunk.index.0 >= row.chunks());
+                let left = last_source::load_item_chunks(&*rows, item)?
+                    .into_iter()
+                    .filter(|chunk| chunk.index.0 >= row.packed_chunk_count());
                 chunks.extend(left.take(PACK_CHUNKS_MAX));
             }
-            (chunks, locks::wanted(&*rows, &ReasonsToKeep::load(&*rows as &dyn Rows)?, &items, site.now())?.until)
+            (
+                chunks,
+                locks::wanted_lock_times(
+                    &*rows,
+                    &ReasonsToKeep::load(&*rows as &dyn Rows)?,
+                    &items,
+                    site.now_for_locks(),
+                )?
+                .until,
+            )
         };
         if chunks.is_empty() {
             return Ok(IDLE);
         }
-        let until = site.settings.bucket_retention_ms.map_or(until, |kept_ms| site.now().plus_ms(kept_ms));
-        site.confirm().await?;
-        let id = ((site.now().0 / DAY_MS).unsigned_abs(), u64::from_be_bytes(site.host.system.draw()));
+        let until = site.settings.bucket_retention_ms.map_or(until, |kept_ms| site.now_for_locks().plus_ms(kept_ms));
+        site.require_archive_present().await?;
+        let id =
+            ((site.now_for_locks().0 / DAY_MS).unsigned_abs(), u64::from_be_bytes(site.host.system.random_bytes()));
         // Each read holds shards and their chunk, and one chunk is being written.
-        let _memory = site.count_memory(2 * READ_AHEAD + 1);
-        let mut upload = site.target.create(&site.names.pack(id, "").name, until).await?;
-        let (mut items, mut extents, mut offset_bytes) = (Vec::new(), Vec::<PackExtent>::new(), 0);
-        let mut reads = stream::iter(chunks).map(|chunk| read(site, chunk)).buffered(READ_AHEAD).boxed();
+        let _memory = site.charge_memory_budget(2 * READ_AHEAD + 1);
+        let mut upload = site.target.create(&site.names.pack_object(id, "").name, until).await?;
+        let mut items = Vec::new();
+        let mut extents = Vec::<PackExtent>::new();
+        let mut offset_bytes = 0;
+        let mut reads = stream::iter(chunks).map(|chunk| spawn_chunk_read(site, chunk)).buffered(READ_AHEAD).boxed();
         let mut began = Instant::now();
         while let Some((chunk, bytes)) = reads.next().await {
             let Some(pieces) = bytes.filter(|_| !self.resting.contains_key(&chunk.item)) else {
@@ -91,7 +105,7 @@ impl Job for Copier {
                 offset_bytes += piece.len() as u64;
                 upload.write(piece).await?;
             }
-            site.pace(share, chunk.plain_bytes, began).await;
+            site.throttle(share, chunk.plain_bytes, began).await;
             began = Instant::now();
         }
         // An item may have been withheld as a secret meanwhile. An unfinished pack is not locked, and is discarded.
@@ -104,8 +118,9 @@ impl Job for Copier {
         drop(rows);
         if !items.is_empty() {
             let version = upload.finish().await?.version;
-            site.confirm().await?;
-            site.note(ArchiveEvent::Packed(PackRow { id, version, locked_until: until, items }, extents)).await?;
+            site.require_archive_present().await?;
+            site.commit_event(ArchiveEvent::Packed(PackRow { id, version, locked_until: until, items }, extents))
+                .await?;
         }
         Ok(Duration::ZERO)
     }
@@ -113,8 +128,8 @@ impl Job for Copier {
 
 impl Copier {
     /// The items of the next pack. Empty if it is worth waiting for more.
-    fn choose(&mut self, site: &Site, rows: &dyn Rows, share: Share) -> Result<Vec<Queued>, Stop> {
-        let (first, _) = self.page(site, rows, share, None)?;
+    fn choose_pack_items(&mut self, site: &Site, rows: &dyn Rows, share: Share) -> Result<Vec<Queued>, Stop> {
+        let (first, _) = self.read_queue_page(site, rows, share, None)?;
         let (large, small): (Vec<_>, Vec<_>) = first.iter().partition(|(_, row)| row.size_bytes >= LARGE_BYTES);
         let due = site.cluster_now(rows)?.plus_ms(-site.settings.every_ms / 2);
         let is_full =
@@ -124,29 +139,33 @@ impl Copier {
             return Ok(Vec::new());
         }
         let ((page, next), keepers) =
-            (self.page(site, rows, share, self.held_after.as_deref())?, ReasonsToKeep::load(rows)?);
+            (self.read_queue_page(site, rows, share, self.held_after.as_deref())?, ReasonsToKeep::load(rows)?);
         let mut held = Vec::new();
         for (item, row) in page {
-            held.extend(is_held(rows, &keepers, item)?.then_some((item, row)));
+            held.extend(is_item_under_hold(rows, &keepers, item)?.then_some((item, row)));
         }
         if !held.is_empty() {
-            return Ok(one_pack(held));
+            return Ok(select_for_one_pack(held));
         }
         self.held_after = next;
-        Ok(one_pack(first.into_iter().filter(|(_, row)| is_small_due || row.size_bytes >= LARGE_BYTES).collect()))
+        Ok(select_for_one_pack(
+            first.into_iter().filter(|(_, row)| is_small_due || row.size_bytes >= LARGE_BYTES).collect(),
+        ))
     }
 
     /// This node's items in one page of the queue, and the cursor for the next page.
-    fn page(
+    fn read_queue_page(
         &self,
         site: &Site,
         rows: &dyn Rows,
         share: Share,
         after: Option<&[u8]>,
     ) -> Result<(Vec<Queued>, Option<Vec<u8>>), Stop> {
-        let (page, mut found) = (QUEUE.scan(rows, &site.id, after, LOOKED_MAX)?, Vec::new());
+        let page = QUEUE.scan(rows, &site.id, after, LOOKED_MAX)?;
+        let mut found = Vec::new();
         for (key, item) in &page {
-            let is_ours = key.last_chunk().is_some_and(|number| share.has(u64::from_be_bytes(*number)));
+            let is_ours =
+                key.last_chunk().is_some_and(|number| share.includes_work_number(u64::from_be_bytes(*number)));
             if is_ours && !self.resting.contains_key(item) {
                 found.extend(COPIES.read(rows, &(site.id, *item))?.map(|row| (*item, row)));
             }
@@ -156,7 +175,7 @@ impl Copier {
 }
 
 /// The first item alone if it is large, and else the small ones that fit.
-fn one_pack(mut queued: Vec<Queued>) -> Vec<Queued> {
+fn select_for_one_pack(mut queued: Vec<Queued>) -> Vec<Queued> {
     if queued.first().is_some_and(|(_, row)| row.size_bytes >= LARGE_BYTES) {
         queued.truncate(1);
         return queued;
@@ -171,9 +190,14 @@ fn one_pack(mut queued: Vec<Queued>) -> Vec<Queued> {
 }
 
 /// Reads a chunk's ciphertext and tag. It runs as its own task, so that a slow target does not make it time out.
-fn read(site: &Site, chunk: StoredChunk) -> impl Future<Output = (StoredChunk, Option<[Bytes; 2]>)> + use<> {
-    let (mut task, engine, asked) = (JoinSet::new(), site.host.engine.at(Priority::Background), chunk.clone());
-    task.spawn(async move { engine.sealed(&asked).await.ok() });
+fn spawn_chunk_read(
+    site: &Site,
+    chunk: StoredChunk,
+) -> impl Future<Output = (StoredChunk, Option<[Bytes; 2]>)> + use<> {
+    let mut task = JoinSet::new();
+    let engine = site.host.engine.with_priority(Priority::Background);
+    let asked = chunk.clone();
+    task.spawn(async move { engine.read_sealed_chunk(&asked).await.ok() });
     async move {
         let read = task.join_next().await.and_then(Result::ok).flatten();
         (chunk, read.map(|read| [read.sealed.freeze(), Bytes::copy_from_slice(read.tag.as_bytes())]))

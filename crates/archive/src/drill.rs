@@ -11,14 +11,14 @@ use strongroom_custody::{
 };
 use strongroom_engine::last_source;
 use strongroom_machine::{
-    error::{broken, refusal_of},
+    error::{internal_refusal, refusal_from_stop},
     key_ring::KeyRing,
 };
 use strongroom_types::{ItemId, Message, RecordSeq, Refusal, limits, rows::Rows};
 
 use crate::{
     layout::{self, Head, Names},
-    site::Stop,
+    stop::Stop,
     targets::{self, ArchiveReader},
 };
 
@@ -47,15 +47,17 @@ pub struct Findings {
 impl Drill<'_> {
     /// An object that is missing or in cold storage is a finding, not an error.
     pub async fn run(mut self, rows: &dyn Rows) -> Result<Findings, Refusal> {
-        self.check(rows).await.map_err(|Stop(refusal)| refusal)
+        self.check_parts_and_items(rows).await.map_err(|Stop(refusal)| refusal)
     }
 
-    async fn check(&mut self, rows: &dyn Rows) -> Result<Findings, Stop> {
-        let (names, ring) = (names_of(rows, self.archive)?, KeyRing::new(self.kek.clone()));
-        let (mut found, mut after) = (Findings::default(), None::<Vec<u8>>);
+    async fn check_parts_and_items(&mut self, rows: &dyn Rows) -> Result<Findings, Stop> {
+        let names = read_naming_scheme(rows, self.archive)?;
+        let ring = KeyRing::new(self.kek.clone());
+        let mut found = Findings::default();
+        let mut after = None::<Vec<u8>>;
         for part in self.head.parts() {
-            let read = layout::read_part(self.target, part, |_| Ok(())).await;
-            found.damaged_parts += u64::from(!is_good(read.map_err(Stop))?);
+            let read = layout::read_verified_part(self.target, part, |_| Ok(())).await;
+            found.damaged_parts += u64::from(!permanent_error_as_false(read.map_err(Stop))?);
         }
         loop {
             let page = COPIES.scan(rows, &self.archive, after.as_deref(), limits::PAGE_ROWS_MAX)?;
@@ -65,9 +67,9 @@ impl Drill<'_> {
                 if !matches!(copy.state, CopyState::Copied(_)) || !(self.takes)() {
                     continue;
                 }
-                let id = ItemId::try_from(&key[size_of::<RecordSeq>()..]).map_err(broken)?;
+                let id = ItemId::try_from(&key[size_of::<RecordSeq>()..]).map_err(internal_refusal)?;
                 (found.checked, found.checked_bytes) = (found.checked + 1, found.checked_bytes + copy.size_bytes);
-                if !is_good(self.comes_back(rows, (&names, &ring), (id, &copy)).await)? {
+                if !permanent_error_as_false(self.is_item_recoverable(rows, (&names, &ring), (id, &copy)).await)? {
                     found.failed += 1;
                     found.failed_items.extend((found.failed_items.len() < NAMED_MAX).then_some(id));
                 }
@@ -76,33 +78,42 @@ impl Drill<'_> {
     }
 
     /// Whether the packs decrypt, with the item's key, to the original that was sealed.
-    async fn comes_back(
+    async fn is_item_recoverable(
         &self,
         rows: &dyn Rows,
         (names, ring): (&Names, &KeyRing),
         (id, copy): (ItemId, &CopyRow),
     ) -> Result<bool, Stop> {
         let wrapped = ITEM_KEYS.read(rows, &id)?.and_then(|wrapped| minicbor::decode::<WrappedKey>(&wrapped).ok());
-        let Some(key) = wrapped.and_then(|wrapped| ring.open(rows, id, &wrapped).ok()) else { return Ok(false) };
+        let Some(key) = wrapped.and_then(|wrapped| ring.unwrap_item_key(rows, id, &wrapped).ok()) else {
+            return Ok(false);
+        };
         let mut hasher = Sha256::new();
-        for chunk in last_source::chunks_of(rows, id)? {
-            let Some(extent) = copy.places(chunk.index.0).next() else { return Ok(false) };
+        for chunk in last_source::load_item_chunks(rows, id)? {
+            let Some(extent) = copy.extents_of_chunk(chunk.index.0).next() else { return Ok(false) };
             let Some(pack) = PACKS.read(rows, &(self.archive, extent.pack))? else { return Ok(false) };
-            let sealed = names.read(self.target, &chunk, (&pack, *extent)).await?;
-            let Some(plain) = sealed.and_then(|sealed| last_source::opened(&chunk, &key, sealed)) else {
+            let sealed = names.read_verified_chunk(self.target, &chunk, (&pack, *extent)).await?;
+            let Some(plain) = sealed.and_then(|sealed| last_source::decrypt_chunk(&chunk, &key, sealed)) else {
                 return Ok(false);
             };
             hasher.update(plain);
         }
-        Ok(hasher.finalize()[..] == item::sealed(rows, id).map_err(refusal_of)?.original.sha256.as_bytes()[..])
+        Ok(hasher.finalize()[..]
+            == item::read_sealed(rows, id).map_err(refusal_from_stop)?.original.sha256.as_bytes()[..])
     }
 }
 
 /// Counts the items that need a pack which the target does not list, as after an interrupted copy. It reads no pack.
-pub async fn absent(target: &dyn ArchiveReader, archive: RecordSeq, rows: &dyn Rows) -> Result<usize, Refusal> {
+pub async fn count_items_missing_packs(
+    target: &dyn ArchiveReader,
+    archive: RecordSeq,
+    rows: &dyn Rows,
+) -> Result<usize, Refusal> {
     let count = async {
-        let (names, mut items) = (names_of(rows, archive)?, BTreeSet::new());
-        let (mut after, mut listed) = (None::<Vec<u8>>, (None, BTreeSet::new()));
+        let names = read_naming_scheme(rows, archive)?;
+        let mut items = BTreeSet::new();
+        let mut after = None::<Vec<u8>>;
+        let mut listed = (None, BTreeSet::new());
         loop {
             let page = PACKS.scan(rows, &archive, after.as_deref(), limits::PAGE_ROWS_MAX)?;
             if page.is_empty() {
@@ -110,10 +121,10 @@ pub async fn absent(target: &dyn ArchiveReader, archive: RecordSeq, rows: &dyn R
             }
             for (key, pack) in page {
                 if listed.0 != Some(pack.id.0) {
-                    let objects = target.list(&names.packs_of(pack.id.0)).await?;
+                    let objects = target.list(&names.packs_prefix(pack.id.0)).await?;
                     listed = (Some(pack.id.0), objects.into_iter().map(|(object, _)| object.name).collect());
                 }
-                if !listed.1.contains(&names.pack(pack.id, &pack.version).name) {
+                if !listed.1.contains(&names.pack_object(pack.id, &pack.version).name) {
                     items.extend(pack.items);
                 }
                 after = Some(key);
@@ -123,11 +134,11 @@ pub async fn absent(target: &dyn ArchiveReader, archive: RecordSeq, rows: &dyn R
     count.await.map_err(|Stop(refusal)| refusal)
 }
 
-fn names_of(rows: &dyn Rows, archive: RecordSeq) -> Result<Names, Stop> {
+fn read_naming_scheme(rows: &dyn Rows, archive: RecordSeq) -> Result<Names, Stop> {
     let cluster = CLUSTER.read(rows, &())?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?.cluster;
     Ok(Names::new(cluster, archive))
 }
 
-fn is_good(read: Result<bool, Stop>) -> Result<bool, Stop> {
-    read.or_else(|stop| if targets::is_lasting(&stop.0) { Ok(false) } else { Err(stop) })
+fn permanent_error_as_false(read: Result<bool, Stop>) -> Result<bool, Stop> {
+    read.or_else(|stop| if targets::is_permanent_error(&stop.0) { Ok(false) } else { Err(stop) })
 }

@@ -54,12 +54,12 @@ pub struct Lineage(Vec<(HistoryId, u64)>);
 impl HistoryId {
     /// Whether `named`, which was parsed from a name and may lack the tag, is this history.
     #[must_use]
-    pub fn is(&self, named: &Self) -> bool {
+    pub fn matches(&self, named: &Self) -> bool {
         self.term == named.term && (named.tag.is_empty() || self.tag == named.tag)
     }
 
     /// The suffix of the names of its heads and parts.
-    pub(crate) fn suffix(&self) -> String {
+    pub(crate) fn name_suffix(&self) -> String {
         if self.tag.is_empty() { String::new() } else { format!("-{}", self.tag) }
     }
 }
@@ -77,9 +77,9 @@ impl fmt::Display for HistoryId {
 impl StatePosition {
     /// Whether the legal office and the agency's head have discarded its history, up to this state.
     #[must_use]
-    pub fn is_given_up_in(&self, archive: &ArchiveRow) -> bool {
+    pub fn is_discarded_in(&self, archive: &ArchiveRow) -> bool {
         let fork = archive.forks.get(&self.history.to_string());
-        fork.is_some_and(|fork| fork.is_discarded() && fork.covers(self.records, self.at))
+        fork.is_some_and(|fork| fork.is_discarded() && fork.is_tip_at_or_after(self.records, self.at))
     }
 }
 
@@ -103,7 +103,8 @@ impl HeadName {
 
 impl Lineage {
     pub fn read(rows: &dyn Rows) -> Result<Self, RowError> {
-        let (mut histories, mut records) = (Vec::new(), tree::size(rows)?);
+        let mut histories = Vec::new();
+        let mut records = tree::size(rows)?;
         for (_, restore) in RESTORES.scan(rows, &(), None, limits::PAGE_ROWS_MAX)? {
             let tag = blake3::hash(restore.plan.key.as_str().as_bytes()).to_hex()[..TAG_DIGITS].to_owned();
             histories.push((HistoryId { term: restore.plan.next_term, tag }, records));
@@ -114,20 +115,20 @@ impl Lineage {
     }
 
     #[must_use]
-    pub fn own(&self) -> HistoryId {
+    pub fn own_history(&self) -> HistoryId {
         self.0.first().map(|(history, _)| history.clone()).unwrap_or_default()
     }
 
     #[must_use]
     pub fn descends_from(&self, state: &StatePosition) -> bool {
-        self.0.iter().any(|(history, records)| history.is(&state.history) && state.records <= *records)
+        self.0.iter().any(|(history, records)| history.matches(&state.history) && state.records <= *records)
     }
 
     /// The forks among `states`: for each history, the newest state that this lineage does not descend from.
-    pub(crate) fn forks(&self, states: impl Iterator<Item = StatePosition>) -> BTreeMap<String, OtherHistoryHead> {
+    pub(crate) fn find_forks(&self, states: impl Iterator<Item = StatePosition>) -> BTreeMap<String, OtherHistoryHead> {
         let mut states: Vec<_> = states.filter(|state| !self.descends_from(state)).collect();
         states.sort();
-        let own = self.own();
+        let own = self.own_history();
         let tip = |StatePosition { history, records, at }| {
             (history.to_string(), OtherHistoryHead { records, at, is_later: history.term > own.term })
         };
@@ -153,7 +154,7 @@ mod tests {
             ("9-10-1-00000000.partial", None),
         ] {
             let named = HeadName::parse(&format!("heads/{}-3-{name}", "c".repeat(32)));
-            let forks = lineage.forks(named.into_iter().map(|named| named.position));
+            let forks = lineage.find_forks(named.into_iter().map(|named| named.position));
             assert_eq!(forks.iter().next().map(|(history, tip)| (history.as_str(), tip.is_later)), fork, "{name}");
         }
     }

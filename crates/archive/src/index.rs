@@ -16,18 +16,14 @@ use strongroom_custody::{
     item::{self, ITEM_KEYS},
 };
 use strongroom_engine::Snapshot;
-use strongroom_machine::error::{broken, refusal_of};
+use strongroom_machine::error::{internal_refusal, refusal_from_stop};
 use strongroom_types::{
     ItemId, limits,
     rows::{Rows, encode},
 };
 use zeroize::Zeroizing;
 
-use crate::{
-    layout::Format,
-    site::{Site, Stop},
-    targets::Object,
-};
+use crate::{layout::Format, site::Site, stop::Stop, targets::Object};
 
 /// Consecutive numbers in one index of the growing group.
 const SLICE_ITEMS: u64 = 25;
@@ -43,15 +39,16 @@ pub(crate) struct Index {
 }
 
 /// The indexes of a state, oldest items first.
-pub(crate) fn all(rows: &dyn Rows, archive: &ArchiveRow, format: Format) -> Result<Vec<Index>, Stop> {
-    let (mut indexes, mut after) = (Vec::new(), None::<Vec<u8>>);
+pub(crate) fn list_for_state(rows: &dyn Rows, archive: &ArchiveRow, format: Format) -> Result<Vec<Index>, Stop> {
+    let mut indexes = Vec::new();
+    let mut after = None::<Vec<u8>>;
     loop {
         let page = GROUPS.scan(rows, &archive.id, after.as_deref(), limits::PAGE_ROWS_MAX)?;
         let Some((last, _)) = page.last() else { return Ok(indexes) };
         after = Some(last.clone());
         for (_, (group, changes)) in page {
             if format == Format::Tree && group == archive.counts.last_number / GROUP_ITEMS {
-                indexes.extend(slices(rows, archive, group)?);
+                indexes.extend(slice_group_into_indexes(rows, archive, group)?);
             } else if !GROUPED.scan(rows, &(archive.id, group), None, 1)?.is_empty() {
                 indexes.push(Index { name: format!("{group}-{changes}"), group, positions: 0..limits::PAGE_ROWS_MAX });
             }
@@ -60,26 +57,35 @@ pub(crate) fn all(rows: &dyn Rows, archive: &ArchiveRow, format: Format) -> Resu
 }
 
 impl Index {
-    /// Its stored bytes, from the rows that [`all`] was given.
-    pub(crate) fn seal(&self, site: &Site, rows: &Snapshot, key: &BackupKey, format: Format) -> Result<Vec<u8>, Stop> {
+    /// Its stored bytes, from the rows that [`list_for_state`] was given.
+    pub(crate) fn build_encrypted(
+        &self,
+        site: &Site,
+        rows: &Snapshot,
+        key: &BackupKey,
+        format: Format,
+    ) -> Result<Vec<u8>, Stop> {
         // Later rows, because they have a checkpoint that covers every seal.
-        let (later, mut entries, mut lines) = (site.host.catalog.read_here()?, Vec::new(), Lines::default());
+        let later = site.host.catalog.read_here()?;
+        let mut entries = Vec::new();
+        let mut lines = Lines::default();
         let items = GROUPED.scan(&**rows, &(site.id, self.group), None, self.positions.end)?;
         for (_, item) in items.into_iter().skip(self.positions.start) {
             if item::ITEMS.read(&*later, &item)?.is_some() {
-                let receipt = String::from_utf8(site.host.engine.receipt_now(&later, item)?).map_err(broken)?;
+                let receipt = String::from_utf8(site.host.engine.receipt_without_waiting(&later, item)?)
+                    .map_err(internal_refusal)?;
                 let receipt = match format {
                     Format::Flat => receipt.into(),
-                    Format::Tree => lines.numbers_of(&receipt).into(),
+                    Format::Tree => lines.intern_receipt_lines(&receipt).into(),
                 };
-                entries.push(entry(site, &**rows, item, receipt)?);
+                entries.push(item_entry_json(site, &**rows, item, receipt)?);
             }
         }
         let index = match format {
             Format::Flat => Value::from(entries),
             Format::Tree => json!({ "lines": lines.texts, "entries": entries }),
         };
-        Ok(key.seal(&Zeroizing::new(serde_json::to_vec(&index).map_err(broken)?)))
+        Ok(key.encrypt(&Zeroizing::new(serde_json::to_vec(&index).map_err(internal_refusal)?)))
     }
 }
 
@@ -93,7 +99,7 @@ struct Lines {
 }
 
 impl Lines {
-    fn numbers_of(&mut self, receipt: &str) -> Vec<usize> {
+    fn intern_receipt_lines(&mut self, receipt: &str) -> Vec<usize> {
         // A proof is a text of several lines inside a JSON string.
         let lines = receipt.split_inclusive('\n').flat_map(|line| line.split_inclusive("\\n"));
         let number = |line: &str| {
@@ -106,8 +112,10 @@ impl Lines {
     }
 }
 
-fn slices(rows: &dyn Rows, archive: &ArchiveRow, group: u64) -> Result<Vec<Index>, Stop> {
-    let (mut copies, mut indexes, mut start) = (Vec::new(), Vec::new(), 0);
+fn slice_group_into_indexes(rows: &dyn Rows, archive: &ArchiveRow, group: u64) -> Result<Vec<Index>, Stop> {
+    let mut copies = Vec::new();
+    let mut indexes = Vec::new();
+    let mut start = 0;
     for (_, item) in GROUPED.scan(rows, &(archive.id, group), None, limits::PAGE_ROWS_MAX)? {
         let copy = COPIES.read(rows, &(archive.id, item))?;
         copies.push((copy.as_ref().map(|copy| copy.number / SLICE_ITEMS), item, copy));
@@ -120,18 +128,18 @@ fn slices(rows: &dyn Rows, archive: &ArchiveRow, group: u64) -> Result<Vec<Index
     Ok(indexes)
 }
 
-fn entry(site: &Site, rows: &dyn Rows, id: ItemId, receipt: Value) -> Result<Value, Stop> {
-    let original = item::sealed(rows, id).map_err(refusal_of)?.original;
+fn item_entry_json(site: &Site, rows: &dyn Rows, id: ItemId, receipt: Value) -> Result<Value, Stop> {
+    let original = item::read_sealed(rows, id).map_err(refusal_from_stop)?.original;
     let wrapped: WrappedKey =
-        minicbor::decode(&ITEM_KEYS.read(rows, &id)?.unwrap_or_else(|| Vec::new().into())).map_err(broken)?;
+        minicbor::decode(&ITEM_KEYS.read(rows, &id)?.unwrap_or_else(|| Vec::new().into())).map_err(internal_refusal)?;
     let key = site.host.voter.item_key(rows, id, &wrapped)?;
-    let runs = upload::manifest(rows, id)?.into_iter().flat_map(|step| step.runs);
+    let runs = upload::read_manifest(rows, id)?.into_iter().flat_map(|step| step.runs);
     let mut epochs: Vec<_> = runs.map(|run| (run.first.0, run.epoch.0)).collect();
     epochs.dedup_by_key(|(_, epoch)| *epoch);
     let mut extents = Vec::new();
     for extent in COPIES.read(rows, &(site.id, id))?.map(|row| row.extents).unwrap_or_default() {
         let version = PACKS.read(rows, &(site.id, extent.pack))?.map(|pack| pack.version).unwrap_or_default();
-        let Object { name, version } = site.names.pack(extent.pack, &version);
+        let Object { name, version } = site.names.pack_object(extent.pack, &version);
         extents.push(
             json!({ "name": name, "version": version, "offset_bytes": extent.offset_bytes, "chunks": extent.chunks }),
         );

@@ -24,18 +24,18 @@ use strongroom_custody::archive::{
     ArchiveRegister,
     copies::{PackExtent, PackId, PackRow},
 };
-use strongroom_machine::{StoredChunk, error::broken};
+use strongroom_machine::{StoredChunk, error::internal_refusal};
 use strongroom_types::{
     ArchiveSettings, Cite, ClusterId, Message, Reason, RecordSeq, Refusal, limits, msg, rows::Rows,
 };
 
 use crate::{
     history::{HeadName, HistoryId, Lineage, StatePosition},
-    targets::{ArchiveReader, Object, Target, trouble},
+    targets::{ArchiveReader, Object, Target, wrong_state_refusal},
     tree::{self, Pair, Tree},
 };
 
-/// In a folder that [`download`] has filled, the file with [`Head::contents`]. Each table has its id as its name.
+/// In a folder that [`download_tables`] has filled, the file with [`Head::contents`]. Each table has its id as its name.
 pub const CONTENTS: &str = "contents";
 
 /// The suffix of a second copy's id.
@@ -109,20 +109,24 @@ impl Head {
     }
 
     /// Its stored bytes. Refuses a head that could not be read again, because older states are pruned for it.
-    pub(crate) fn seal(&mut self, key: &BackupKey, bytes_max: usize) -> Result<Vec<u8>, Refusal> {
-        let (count, max) = (self.tables.len(), strongroom_metastore::backup::PARTS_MAX);
+    pub(crate) fn encrypt_for_storage(&mut self, key: &BackupKey, bytes_max: usize) -> Result<Vec<u8>, Refusal> {
+        let count = self.tables.len();
+        let max = strongroom_metastore::backup::PARTS_MAX;
         if count > max {
-            return Err(trouble(msg!("archive-too-many-tables", count, max), msg!("hint-operator-must-investigate")));
+            return Err(wrong_state_refusal(
+                msg!("archive-too-many-tables", count, max),
+                msg!("hint-operator-must-investigate"),
+            ));
         }
-        let sealed = key.seal(&self.text().map_err(broken)?);
+        let sealed = key.encrypt(&self.serialize_json().map_err(internal_refusal)?);
         if sealed.len() > bytes_max {
             let cause = msg!("archive-head-not-written", max = bytes_max);
-            return Err(trouble(cause, msg!("hint-upgrade-every-node")));
+            return Err(wrong_state_refusal(cause, msg!("hint-upgrade-every-node")));
         }
         Ok(sealed)
     }
 
-    fn text(&mut self) -> serde_json::Result<Vec<u8>> {
+    fn serialize_json(&mut self) -> serde_json::Result<Vec<u8>> {
         if self.format == Format::Flat {
             return serde_json::to_vec(self);
         }
@@ -137,8 +141,8 @@ impl Head {
 
     /// Whether the ledger in these rows begins with this head's, as far as the head tells.
     #[must_use]
-    pub fn is_continued_by(&self, rows: &dyn Rows) -> bool {
-        strongroom_ledger::tree::root(rows, self.records)
+    pub fn is_ledger_prefix_of(&self, rows: &dyn Rows) -> bool {
+        strongroom_ledger::tree::root_at_size(rows, self.records)
             .is_ok_and(|ours| self.root.as_ref().is_none_or(|root| *root == hex::encode(ours.as_bytes())))
     }
 }
@@ -167,39 +171,39 @@ impl Names {
         Self(format!("{}-{}", hex::encode(cluster.as_bytes()), archive.0))
     }
 
-    pub(crate) fn heads(&self) -> String {
+    pub(crate) fn heads_prefix(&self) -> String {
         format!("heads/{}-", self.0)
     }
 
-    pub(crate) fn parts(&self) -> String {
+    pub(crate) fn parts_prefix(&self) -> String {
         format!("meta/{}-", self.0)
     }
 
-    pub(crate) fn head(&self, StatePosition { history, records, at }: &StatePosition, random: [u8; 4]) -> String {
+    pub(crate) fn head_name(&self, StatePosition { history, records, at }: &StatePosition, random: [u8; 4]) -> String {
         format!(
             "{}{:012}-{records:012}-{:013}-{}{}",
-            self.heads(),
+            self.heads_prefix(),
             history.term,
             at.0,
             hex::encode(random),
-            history.suffix()
+            history.name_suffix()
         )
     }
 
     /// The name of a part that holds no key which was deleted before the record `clean` of this history.
-    pub(crate) fn part(&self, history: &HistoryId, clean: RecordSeq, random: [u8; 12]) -> String {
-        format!("{}{}-{}{}", self.parts(), clean.0, hex::encode(random), history.suffix())
+    pub(crate) fn part_name(&self, history: &HistoryId, clean: RecordSeq, random: [u8; 12]) -> String {
+        format!("{}{}-{}{}", self.parts_prefix(), clean.0, hex::encode(random), history.name_suffix())
     }
 
     /// Parses `clean` from a part's name. Returns 0 for another history, whose record numbers mean nothing here.
-    pub(crate) fn clean_of(&self, history: &HistoryId, name: &str) -> RecordSeq {
-        let mut words = name.strip_prefix(&self.parts()).unwrap_or_default().split('-');
+    pub(crate) fn parse_keys_erased_before_seq(&self, history: &HistoryId, name: &str) -> RecordSeq {
+        let mut words = name.strip_prefix(&self.parts_prefix()).unwrap_or_default().split('-');
         let number = words.next().and_then(|clean| clean.parse().ok());
         RecordSeq(number.filter(|_| words.nth(1).unwrap_or_default() == history.tag).unwrap_or(0))
     }
 
     /// Reads a chunk from one extent, and verifies it against its name. None if it is missing or changed.
-    pub(crate) async fn read(
+    pub(crate) async fn read_verified_chunk(
         &self,
         target: &dyn ArchiveReader,
         chunk: &StoredChunk,
@@ -207,25 +211,28 @@ impl Names {
     ) -> Result<Option<SealedChunk>, Refusal> {
         let offset_bytes =
             extent.offset_bytes + (chunk.index.0 - extent.first) * (limits::CHUNK_BYTES + TAG_BYTES) as u64;
-        let read = target.read(&self.pack(pack.id, &pack.version), offset_bytes, chunk.plain_bytes + TAG_BYTES).await?;
+        let read =
+            target.read(&self.pack_object(pack.id, &pack.version), offset_bytes, chunk.plain_bytes + TAG_BYTES).await?;
         let Some(mut bytes) = read else { return Ok(None) };
         let tag = GcmTag::new(*bytes.last_chunk().expect("a tag was read"));
         bytes.truncate(chunk.plain_bytes);
-        let sealed = tokio::task::spawn_blocking(move || SealedChunk::of(bytes, tag)).await.map_err(broken)?;
+        let sealed = tokio::task::spawn_blocking(move || SealedChunk::from_sealed_bytes(bytes, tag))
+            .await
+            .map_err(internal_refusal)?;
         Ok(Some(sealed).filter(|sealed| sealed.name == chunk.entry.name))
     }
 
-    pub(crate) fn pack(&self, (day, random): PackId, version: &str) -> Object {
-        Object { name: format!("{}{random:016x}", self.packs_of(day)), version: version.to_owned() }
+    pub(crate) fn pack_object(&self, (day, random): PackId, version: &str) -> Object {
+        Object { name: format!("{}{random:016x}", self.packs_prefix(day)), version: version.to_owned() }
     }
 
-    pub(crate) fn packs_of(&self, day: u64) -> String {
+    pub(crate) fn packs_prefix(&self, day: u64) -> String {
         format!("packs/{}/{day}/", self.0)
     }
 }
 
 /// The heads whose names begin with `heads/` and `start`, the newest first.
-pub async fn heads(target: &dyn ArchiveReader, start: &str) -> Result<Vec<(HeadName, (Object, u64))>, Refusal> {
+pub async fn list_heads(target: &dyn ArchiveReader, start: &str) -> Result<Vec<(HeadName, (Object, u64))>, Refusal> {
     let listed = target.list(&format!("heads/{}", start.trim_start_matches("heads/"))).await?;
     let mut heads: Vec<_> = listed.into_iter().filter_map(|one| Some((HeadName::parse(&one.0.name)?, one))).collect();
     heads.sort_by(|one, other| other.cmp(one));
@@ -233,7 +240,7 @@ pub async fn heads(target: &dyn ArchiveReader, start: &str) -> Result<Vec<(HeadN
 }
 
 /// Refuses to move an archive to a place that lacks its heads, and to add a moved archive as a new one.
-pub async fn check_place(
+pub async fn refuse_wrong_move_or_duplicate(
     target: &dyn Target,
     cluster: ClusterId,
     register: &ArchiveRegister,
@@ -243,11 +250,17 @@ pub async fn check_place(
         return Ok(());
     }
     for row in register.archives.iter().filter(|row| row.head.is_some()) {
-        let (place, archive) = (&settings.place, &row.name);
-        match (row.name == name, target.has_any(&Names::new(cluster, row.id).heads()).await?) {
-            (true, false) => return Err(trouble(msg!("archive-not-at-place", place), msg!("hint-archive-copy-first"))),
+        let place = &settings.place;
+        let archive = &row.name;
+        match (row.name == name, target.has_any(&Names::new(cluster, row.id).heads_prefix()).await?) {
+            (true, false) => {
+                return Err(wrong_state_refusal(msg!("archive-not-at-place", place), msg!("hint-archive-copy-first")));
+            }
             (false, true) => {
-                return Err(trouble(msg!("archive-place-taken", archive), msg!("hint-archive-moved", archive)));
+                return Err(wrong_state_refusal(
+                    msg!("archive-place-taken", archive),
+                    msg!("hint-archive-moved", archive),
+                ));
             }
             (true, true) => return Ok(()),
             (false, false) => {}
@@ -257,7 +270,10 @@ pub async fn check_place(
     if !register.abandoned.values().any(|left| left == place)
         && target.has_any(&format!("heads/{}-", hex::encode(cluster.as_bytes()))).await?
     {
-        return Err(trouble(msg!("archive-place-of-other-history", place), msg!("hint-archive-compare-place")));
+        return Err(wrong_state_refusal(
+            msg!("archive-place-of-other-history", place),
+            msg!("hint-archive-compare-place"),
+        ));
     }
     Ok(())
 }
@@ -272,7 +288,7 @@ pub async fn open_head(
     let Some(mut head) = open_without_lists(target, key, listed, RESTORED_HEAD_BYTES_MAX).await? else {
         return Ok(None);
     };
-    tree::read(target, key, &mut head).await?;
+    tree::load_parts_into_head(target, key, &mut head).await?;
     Ok(Some(head))
 }
 
@@ -295,7 +311,7 @@ pub(crate) async fn open_without_lists(
         return Err(Refusal::new(Reason::Corrupt, Cite::NONE, cause, msg!("hint-archive-own-place")));
     };
     let Some(mut bytes) = target.read(object, 0, size_bytes).await? else { return Ok(None) };
-    let Some(text) = key.open(&mut bytes) else { return Ok(None) };
+    let Some(text) = key.decrypt_in_place(&mut bytes) else { return Ok(None) };
     if let Ok(head) = serde_json::from_slice::<Head>(text) {
         return Ok(Some(head).filter(|head| head.name == object.name));
     }
@@ -308,12 +324,12 @@ pub(crate) async fn open_without_lists(
     }
 }
 
-pub(crate) fn damaged(name: &str) -> Refusal {
-    trouble(msg!("archive-object-damaged", object = name), msg!("hint-archive-older-head"))
+pub(crate) fn damaged_refusal(name: &str) -> Refusal {
+    wrong_state_refusal(msg!("archive-object-damaged", object = name), msg!("hint-archive-older-head"))
 }
 
 /// Reads a part range by range, and returns whether it matches the digest in its head.
-pub(crate) async fn read_part(
+pub(crate) async fn read_verified_part(
     target: &dyn ArchiveReader,
     part: &MetadataPart,
     mut each: impl FnMut(BytesMut) -> Result<(), Refusal>,
@@ -331,24 +347,28 @@ pub(crate) async fn read_part(
 
 /// Writes the tables of a head into a folder, as they are: encrypted. `progress` gets the size of each range. Fails if
 /// both copies of a table are missing or changed.
-pub async fn download(
+pub async fn download_tables(
     target: &dyn ArchiveReader,
     head: &Head,
     folder: &Path,
     progress: impl Fn(u64),
 ) -> Result<(), Refusal> {
     let unwritten = |error: std::io::Error| {
-        trouble(msg!("path-write-failed", path = folder).because(Message::of_error(&error)), Message::none())
+        wrong_state_refusal(
+            msg!("path-write-failed", path = folder).with_cause(Message::from_error(&error)),
+            Message::none(),
+        )
     };
     head.tables_unlisted.clone().map_or(Ok(()), Err)?;
     let spares: BTreeMap<_, _> = head.spares.iter().map(|spare| (spare.id.trim_end_matches(SPARE), spare)).collect();
-    let contents = hex::decode(&head.contents).map_err(|_| damaged(&head.name))?;
+    let contents = hex::decode(&head.contents).map_err(|_| damaged_refusal(&head.name))?;
     File::create_new(folder.join(CONTENTS))
         .and_then(|mut file| file.write_all(&contents).and_then(|()| file.sync_all()))
         .map_err(unwritten)?;
     for part in &head.tables {
-        let id = hex::decode(&part.id).map_err(|_| damaged(&head.name))?;
-        let (mut file, mut outcome) = (File::create_new(folder.join(hex::encode(id))).map_err(unwritten)?, Ok(false));
+        let id = hex::decode(&part.id).map_err(|_| damaged_refusal(&head.name))?;
+        let mut file = File::create_new(folder.join(hex::encode(id))).map_err(unwritten)?;
+        let mut outcome = Ok(false);
         for copy in std::iter::once(part).chain(spares.get(part.id.as_str()).copied()) {
             // Both copies have the same length, so the second overwrites all of the first.
             file.rewind().map_err(unwritten)?;
@@ -356,13 +376,13 @@ pub async fn download(
                 progress(bytes.len() as u64);
                 file.write_all(&bytes).map_err(unwritten)
             };
-            outcome = read_part(target, copy, write).await;
+            outcome = read_verified_part(target, copy, write).await;
             if outcome == Ok(true) {
                 break;
             }
         }
         if !outcome? {
-            return Err(damaged(&part.object.name));
+            return Err(damaged_refusal(&part.object.name));
         }
         file.sync_all().map_err(unwritten)?;
     }
@@ -377,15 +397,21 @@ mod tests {
 
     #[test]
     fn a_head_that_a_reader_would_refuse_is_not_written() {
-        let key = BackupKey::of(&KeyEncryptionKey::from_bytes([1; 32]));
+        let key = BackupKey::derive(&KeyEncryptionKey::from_bytes([1; 32]));
         let text = r#"{"format":"strongroom-archive/1","name":"h","at_unix_ms":1,"records":2,"genesis":"","client_ca":"",
             "contents":"","indexes":[],"tables":[{"id":"00","rewrites":0,"name":"t","version":"","size_bytes":1,
             "blake3":"","locked_until_unix_ms":3}]}"#;
         let mut head: Head = serde_json::from_str(text).unwrap();
-        let size_bytes = head.seal(&key, HEAD_BYTES_MAX).unwrap().len();
-        assert!(head.seal(&key, size_bytes).is_ok());
-        assert!(head.seal(&key, size_bytes - 1).unwrap_err().message.english().contains("could not be read"));
+        let size_bytes = head.encrypt_for_storage(&key, HEAD_BYTES_MAX).unwrap().len();
+        assert!(head.encrypt_for_storage(&key, size_bytes).is_ok());
+        assert!(
+            head.encrypt_for_storage(&key, size_bytes - 1)
+                .unwrap_err()
+                .message
+                .render_english()
+                .contains("could not be read")
+        );
         head.tables = vec![head.tables[0].clone(); strongroom_metastore::backup::PARTS_MAX + 1];
-        assert!(head.seal(&key, HEAD_BYTES_MAX).unwrap_err().message.english().contains("65"));
+        assert!(head.encrypt_for_storage(&key, HEAD_BYTES_MAX).unwrap_err().message.render_english().contains("65"));
     }
 }

@@ -12,14 +12,17 @@ mod index;
 pub mod layout;
 mod locks;
 mod metadata;
+mod node;
 mod prune;
 mod recover;
 mod run;
 mod site;
 mod stock;
+mod stop;
 pub mod targets;
 mod tree;
 mod verify;
 pub mod voter;
 
-pub use run::{ArchivingNode, ClusterMember, run};
+pub use node::{ArchivingNode, ClusterMember};
+pub use run::run_archive_jobs;

@@ -7,10 +7,7 @@ use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use strongroom_custody::{
-    archive::{
-        copies::{PACKS, PackRow},
-        notes::ArchiveEvent,
-    },
+    archive::{copies::PACKS, notes::ArchiveEvent},
     base::clock,
     item::ITEMS,
     registers::freeze,
@@ -21,7 +18,11 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
-use crate::site::{DAY_MS, FAILURES_MAX, Job, Share, Site, Stop};
+use crate::{
+    site::{DAY_MS, FAILURES_MAX, Job, Share, Site},
+    stock::report_missing_pack,
+    stop::Stop,
+};
 
 /// How far ahead a pack is locked for an item whose retention has ended, and for one whose retention has no end.
 const AHEAD_MS: i64 = 30 * DAY_MS;
@@ -44,17 +45,19 @@ pub(crate) struct Wanted {
     least: UnixMillis,
 }
 
-pub(crate) fn wanted(
+pub(crate) fn wanted_lock_times(
     rows: &dyn Rows,
     keepers: &ReasonsToKeep<'_, dyn Rows + '_>,
     items: &[ItemId],
     now: UnixMillis,
 ) -> Result<Wanted, RowError> {
-    let (trial_ms, mut end, mut ahead_ms) = (clock::read(rows)?.trial_ms, now, AHEAD_MS);
+    let trial_ms = clock::read(rows)?.trial_ms;
+    let mut end = now;
+    let mut ahead_ms = AHEAD_MS;
     for id in items {
         let Some(item) = ITEMS.read(rows, id)? else { continue };
         // An open question may end tomorrow, and nobody can shorten a lock.
-        for kept in keepers.of(*id, &item)?.into_iter().filter(|kept| !kept.is_waiting()) {
+        for kept in keepers.for_item(*id, &item)?.into_iter().filter(|kept| !kept.is_open_question()) {
             match kept.until {
                 Some(until) => end = end.max(until.plus_ms(-trial_ms)),
                 None => ahead_ms = AHEAD_OPEN_MS,
@@ -68,15 +71,18 @@ pub(crate) fn wanted(
 #[async_trait]
 impl Job for Locker {
     async fn step(&mut self, site: &Arc<Site>, _: Share) -> Result<Duration, Stop> {
-        let (mut short, mut unneeded, now) = (Vec::new(), Vec::new(), site.now());
+        let mut short = Vec::new();
+        let mut unneeded = Vec::new();
+        let now = site.now_for_locks();
         let next = {
             let snapshot = site.host.catalog.read().await?;
             let rows: &dyn Rows = &*snapshot;
-            let (keepers, is_frozen) = (ReasonsToKeep::load(rows)?, freeze::in_force(rows)?.is_some());
+            let keepers = ReasonsToKeep::load(rows)?;
+            let is_frozen = freeze::current_freeze(rows)?.is_some();
             let page = PACKS.scan(rows, &site.id, self.after.as_deref(), limits::PAGE_ROWS_MAX)?;
             let next = page.get(limits::PAGE_ROWS_MAX - 1).map(|(key, _)| key.clone());
             for (_, pack) in page {
-                let Wanted { until, least } = wanted(rows, &keepers, &pack.items, now)?;
+                let Wanted { until, least } = wanted_lock_times(rows, &keepers, &pack.items, now)?;
                 match pack.items.is_empty() {
                     false if pack.locked_until < least && site.settings.bucket_retention_ms.is_none() => {
                         short.push((pack, until))
@@ -88,11 +94,13 @@ impl Job for Locker {
             next
         };
         self.after = next;
-        let (mut locked, mut deleted, mut failures) = (Vec::new(), Vec::new(), Vec::new());
+        let mut locked = Vec::new();
+        let mut deleted = Vec::new();
+        let mut failures = Vec::new();
         for (pack, until) in short {
-            match site.target.lock(&site.names.pack(pack.id, &pack.version), until).await {
+            match site.target.lock(&site.names.pack_object(pack.id, &pack.version), until).await {
                 Ok(true) => locked.push((pack.id, until)),
-                Ok(false) => missing(site, &pack).await?,
+                Ok(false) => report_missing_pack(site, &pack).await?,
                 Err(refusal) => failures.push(refusal),
             }
             if failures.len() >= FAILURES_MAX {
@@ -100,14 +108,17 @@ impl Job for Locker {
             }
         }
         if !locked.is_empty() {
-            site.note(ArchiveEvent::Locked(locked)).await?;
+            site.commit_event(ArchiveEvent::Locked(locked)).await?;
         }
         // The newest head, or another history, may still need these packs.
-        if !unneeded.is_empty() && (!site.rows()?.1.unsent.is_empty() || !crate::prune::survey(site).await?.is_alone) {
+        if !unneeded.is_empty()
+            && (!site.snapshot_and_row()?.1.unsent.is_empty()
+                || !crate::prune::survey_and_record_forks(site).await?.is_alone)
+        {
             unneeded.clear();
         }
         for pack in unneeded {
-            match site.target.delete(&site.names.pack(pack.id, &pack.version)).await {
+            match site.target.delete(&site.names.pack_object(pack.id, &pack.version)).await {
                 Ok(is_gone) => deleted.extend(is_gone.then_some(pack.id)),
                 Err(refusal) => failures.push(refusal),
             }
@@ -116,30 +127,11 @@ impl Job for Locker {
             }
         }
         if !deleted.is_empty() {
-            site.confirm().await?;
-            site.note(ArchiveEvent::Deleted(deleted)).await?;
+            site.require_archive_present().await?;
+            site.commit_event(ArchiveEvent::Deleted(deleted)).await?;
         }
-        self.sweep.step(site).await?;
+        self.sweep.check_packs_if_due(site).await?;
         failures.into_iter().next().map_or(Ok(()), Err)?;
         Ok(Duration::from_millis(site.settings.every_ms.min(PAUSE_MS_MAX).unsigned_abs()))
     }
-}
-
-/// Reports the items of a pack that is gone, once.
-pub(crate) async fn missing(site: &Site, pack: &PackRow) -> Result<(), Stop> {
-    let items = items_in(site, pack)?;
-    if !items.is_empty() {
-        site.confirm().await?;
-        site.note(ArchiveEvent::Damaged(pack.id, items)).await?;
-    }
-    Ok(())
-}
-
-/// The items of a pack, except those whose copy in it is known to be damaged.
-pub(crate) fn items_in(site: &Site, pack: &PackRow) -> Result<Vec<ItemId>, Stop> {
-    let mut items = Vec::new();
-    for item in &pack.items {
-        items.extend(site.extent_in(pack.id, *item)?.map(|_| *item));
-    }
-    Ok(items)
 }

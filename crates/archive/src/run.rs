@@ -10,11 +10,10 @@ use std::{
 };
 
 use async_trait::async_trait;
-use futures::future::BoxFuture;
 use strongroom_codec::seal::SealedChunk;
 use strongroom_custody::archive::{ArchiveJob, ArchiveRegister, ArchiveRow};
-use strongroom_engine::{Catalog, ClockAndRandom, Engine, last_source::FallbackChunkSource};
-use strongroom_machine::{Genesis, StoredChunk};
+use strongroom_engine::last_source::FallbackChunkSource;
+use strongroom_machine::StoredChunk;
 use strongroom_types::{ArchiveSettings, Message, NodeId, Reason, RecordSeq, Refusal, limits};
 use tokio::{
     sync::{Mutex, Semaphore},
@@ -27,13 +26,15 @@ use crate::{
     layout::Names,
     locks::Locker,
     metadata::Writer,
+    node::{ArchivingNode, ClusterMember},
     recover::Recoverer,
-    site::{IDLE, Job, Share, Site, Stop},
-    targets::Target,
-    targets::lazy::LazyTarget,
-    targets::silence::{Watch, unless_silent},
+    site::{IDLE, Job, Share, Site},
+    stop::Stop,
+    targets::{
+        lazy::LazyTarget,
+        silence::{Watch, with_stall_timeout},
+    },
     verify::Verifier,
-    voter::VoterAccess,
 };
 
 /// The limit of the exponential backoff after failures.
@@ -46,30 +47,6 @@ const NO_LEADER_MAX: Duration = Duration::from_secs(180);
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a read may queue behind other reads that stand still.
 const TURN_TIMEOUT: Duration = Duration::from_secs(5);
-
-type Open = dyn Fn(ArchiveSettings) -> BoxFuture<'static, Result<Arc<dyn Target>, Refusal>> + Send + Sync;
-
-/// The node that does the work.
-pub struct ArchivingNode {
-    pub node: NodeId,
-    pub genesis: Genesis,
-    /// The certificates of the client CAs, in PEM.
-    pub client_ca: String,
-    pub engine: Engine,
-    pub catalog: Arc<dyn Catalog>,
-    pub voter: Box<dyn VoterAccess>,
-    /// [`crate::targets::open`], outside tests.
-    pub open: Box<Open>,
-    pub system: ClockAndRandom,
-    /// The reachable nodes that keep the catalogue, by id. Empty until this node trusts its own metadata.
-    pub members: Box<dyn Fn() -> Vec<ClusterMember> + Send + Sync>,
-}
-
-#[derive(Clone, Copy, Debug)]
-pub struct ClusterMember {
-    pub node: NodeId,
-    pub votes: bool,
-}
 
 /// The archives that this node serves. They are opened on first use, so a read never waits for the jobs to start.
 struct Sites {
@@ -92,24 +69,25 @@ struct Any {
 }
 
 /// Runs the jobs until the future is dropped.
-pub async fn run(host: ArchivingNode) {
+pub async fn run_archive_jobs(host: ArchivingNode) {
     let sites = Arc::new(Sites { host: Arc::new(host), opened: Mutex::default() });
-    sites.host.engine.fall_back_on(Arc::new(Any {
+    sites.host.engine.set_fallback_source(Arc::new(Any {
         sites: Arc::downgrade(&sites),
         reads: Semaphore::new(limits::GATEWAY_CHUNKS_IN_FLIGHT / 2),
         watch: Watch::default(),
     }));
-    let (mut running, mut jobs) = (Arc::default(), JoinSet::new());
+    let mut running = Arc::default();
+    let mut jobs = JoinSet::new();
     loop {
-        let opened = sites.current().await;
+        let opened = sites.refresh_open_archives().await;
         if !Arc::ptr_eq(&opened, &running) {
             jobs.shutdown().await;
             for site in &opened.sites {
-                jobs.spawn(work(Arc::clone(site), ArchiveJob::Copy, Box::<Copier>::default()));
-                jobs.spawn(work(Arc::clone(site), ArchiveJob::Metadata, Box::<Writer>::default()));
-                jobs.spawn(work(Arc::clone(site), ArchiveJob::Lock, Box::<Locker>::default()));
-                jobs.spawn(work(Arc::clone(site), ArchiveJob::Verify, Box::<Verifier>::default()));
-                jobs.spawn(work(Arc::clone(site), ArchiveJob::Recover, Box::<Recoverer>::default()));
+                jobs.spawn(run_job_loop(Arc::clone(site), ArchiveJob::Copy, Box::<Copier>::default()));
+                jobs.spawn(run_job_loop(Arc::clone(site), ArchiveJob::Metadata, Box::<Writer>::default()));
+                jobs.spawn(run_job_loop(Arc::clone(site), ArchiveJob::Lock, Box::<Locker>::default()));
+                jobs.spawn(run_job_loop(Arc::clone(site), ArchiveJob::Verify, Box::<Verifier>::default()));
+                jobs.spawn(run_job_loop(Arc::clone(site), ArchiveJob::Recover, Box::<Recoverer>::default()));
             }
             running = opened;
         }
@@ -119,19 +97,21 @@ pub async fn run(host: ArchivingNode) {
 
 impl Sites {
     /// The archives that the local replica lists now, reopened if they have changed.
-    async fn current(&self) -> Arc<Opened> {
-        let (host, mut opened) = (&self.host, self.opened.lock().await);
+    async fn refresh_open_archives(&self) -> Arc<Opened> {
+        let host = &self.host;
+        let mut opened = self.opened.lock().await;
         let Some(register) = host.catalog.read_here().ok().and_then(|rows| ArchiveRegister::read(&*rows).ok()) else {
             return Arc::clone(&opened);
         };
-        let ours = register.archives.into_iter().filter(|row| row.settings.is_for(host.node));
+        let ours = register.archives.into_iter().filter(|row| row.settings.is_reachable_by_node(host.node));
         let wanted: Vec<_> = ours.map(|row| (row.id, row.settings)).collect();
         if wanted != opened.wanted {
             let mut sites = Vec::new();
             for (id, settings) in wanted.clone() {
                 let names = Names::new(host.genesis.create.cluster.cluster, id);
                 let lazy = Arc::new(LazyTarget::new(Arc::clone(host), settings.clone()));
-                let (host, damage) = (Arc::clone(host), std::sync::Mutex::default());
+                let host = Arc::clone(host);
+                let damage = std::sync::Mutex::default();
                 sites.push(Arc::new(Site { host, id, settings, names, target: Arc::clone(&lazy) as _, lazy, damage }));
             }
             *opened = Arc::new(Opened { wanted, sites });
@@ -140,33 +120,38 @@ impl Sites {
     }
 }
 
-async fn work(site: Arc<Site>, work: ArchiveJob, mut job: Box<dyn Job>) {
-    let (own, mut backoff, mut well_at) = (site.host.node, IDLE, Instant::now());
+async fn run_job_loop(site: Arc<Site>, work: ArchiveJob, mut job: Box<dyn Job>) {
+    let own = site.host.node;
+    let mut backoff = IDLE;
+    let mut well_at = Instant::now();
     loop {
-        let (members, row) = ((site.host.members)(), site.rows().ok().map(|(_, row)| row));
+        let members = (site.host.members)();
+        let row = site.snapshot_and_row().ok().map(|(_, row)| row);
         let Some(row) = row.filter(|_| !members.is_empty()) else {
             tokio::time::sleep(IDLE).await;
             continue;
         };
-        let outcome = match share(&row, work, own, &members) {
+        let outcome = match own_share(&row, work, own, &members) {
             // An idle step would succeed without the target, and the node would get its share back.
             Some(share) => match site.lazy.open().await {
                 Ok(_) => job.step(&site, share).await,
                 Err(refusal) => Err(refusal.into()),
             },
-            None if work == ArchiveJob::Metadata => site.report(ArchiveJob::Prune, None).await.map(|()| IDLE),
+            None if work == ArchiveJob::Metadata => {
+                site.report_or_clear_trouble(ArchiveJob::Prune, None).await.map(|()| IDLE)
+            }
             None => Ok(IDLE),
         };
         let pause = match outcome {
             Ok(pause) => {
                 (backoff, well_at) = (IDLE, Instant::now());
                 // If the report fails, the next step repeats it.
-                let _ = site.report(work, None).await;
+                let _ = site.report_or_clear_trouble(work, None).await;
                 pause
             }
             Err(Stop(refusal)) if refusal.reason == Reason::NoLeader && well_at.elapsed() < NO_LEADER_MAX => IDLE,
             Err(stop) => {
-                let _ = site.report(work, Some(stop)).await;
+                let _ = site.report_or_clear_trouble(work, Some(stop)).await;
                 backoff = BACKOFF_MAX.min(backoff * 2);
                 backoff / 2
             }
@@ -176,10 +161,10 @@ async fn work(site: Arc<Site>, work: ArchiveJob, mut job: Box<dyn Job>) {
 }
 
 /// This node's share of a job. A failing node keeps retrying a share, while the others cover its work too.
-fn share(row: &ArchiveRow, work: ArchiveJob, own: NodeId, members: &[ClusterMember]) -> Option<Share> {
+fn own_share(row: &ArchiveRow, work: ArchiveJob, own: NodeId, members: &[ClusterMember]) -> Option<Share> {
     let is_able = |member: &&ClusterMember| {
         let is_well = member.node == own || !row.troubles.contains_key(&(member.node, work));
-        row.settings.is_for(member.node) && is_well && (member.votes || work != ArchiveJob::Metadata)
+        row.settings.is_reachable_by_node(member.node) && is_well && (member.votes || work != ArchiveJob::Metadata)
     };
     let able: Vec<_> = members.iter().filter(is_able).map(|member| member.node).collect();
     let index = able.iter().position(|node| *node == own)? as u64;
@@ -198,14 +183,16 @@ fn share(row: &ArchiveRow, work: ArchiveJob, own: NodeId, members: &[ClusterMemb
 #[async_trait]
 impl FallbackChunkSource for Any {
     fn moved_at(&self) -> Option<Instant> {
-        self.watch.moved_at()
+        self.watch.last_progress_at()
     }
 
     async fn chunk(&self, chunk: &StoredChunk) -> Result<SealedChunk, Refusal> {
-        let turn = self.watch.while_moving(TURN_TIMEOUT, self.reads.acquire()).await;
+        let turn = self.watch.await_while_progressing(TURN_TIMEOUT, self.reads.acquire()).await;
         if let (Some(_turn), Some(sites)) = (turn, self.sites.upgrade()) {
-            for site in &sites.current().await.sites {
-                if let Some(Ok(sealed)) = unless_silent(READ_TIMEOUT, self.watch.follow(site.chunk(chunk))).await {
+            for site in &sites.refresh_open_archives().await.sites {
+                if let Some(Ok(sealed)) =
+                    with_stall_timeout(READ_TIMEOUT, self.watch.track_progress_of(site.chunk(chunk))).await
+                {
                     return Ok(sealed);
                 }
             }

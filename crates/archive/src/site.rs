@@ -20,7 +20,7 @@ use strongroom_custody::{
     retention::ReasonsToKeep,
 };
 use strongroom_engine::{Snapshot, background::Counted, last_source::FallbackChunkSource};
-use strongroom_machine::{StoredChunk, error::broken};
+use strongroom_machine::{StoredChunk, error::internal_refusal};
 use strongroom_types::{
     ArchiveSettings, ItemId, Joint, Reason, RecordSeq, Refusal, Rule, UnixMillis, limits, msg,
     rows::{RowError, Rows},
@@ -29,8 +29,9 @@ use tokio::time::Instant;
 
 use crate::{
     layout::Names,
-    run::ArchivingNode,
-    targets::{BUFFERED_BYTES_MAX, Object, Target, lazy::LazyTarget, trouble},
+    node::ArchivingNode,
+    stop::Stop,
+    targets::{BUFFERED_BYTES_MAX, Object, Target, lazy::LazyTarget, wrong_state_refusal},
 };
 
 pub(crate) use strongroom_types::time::DAY_MS;
@@ -62,9 +63,6 @@ pub(crate) struct Share {
     pub(crate) leads: bool,
 }
 
-/// The error that ended a step.
-pub(crate) struct Stop(pub(crate) Refusal);
-
 /// A job for one archive.
 #[async_trait]
 pub(crate) trait Job: Send {
@@ -77,100 +75,89 @@ pub(crate) const FAILURES_MAX: usize = 10;
 /// The polling interval of an idle job.
 pub(crate) const IDLE: Duration = Duration::from_secs(1);
 
-impl From<Refusal> for Stop {
-    fn from(refusal: Refusal) -> Self {
-        Self(refusal)
-    }
-}
-
-impl From<RowError> for Stop {
-    fn from(error: RowError) -> Self {
-        Self(broken(error))
-    }
-}
-
 impl Share {
     pub(crate) const ALL: Self = Self { index: 0, count: 1, leads: true };
 
-    pub(crate) const fn has(self, number: u64) -> bool {
+    pub(crate) const fn includes_work_number(self, number: u64) -> bool {
         number % self.count == self.index
     }
 }
 
 impl Site {
     /// A snapshot of the local replica, and this archive's row in it.
-    pub(crate) fn rows(&self) -> Result<(Snapshot, ArchiveRow), Stop> {
+    pub(crate) fn snapshot_and_row(&self) -> Result<(Snapshot, ArchiveRow), Stop> {
         let rows = self.host.catalog.read_here()?;
-        let row = ArchiveRegister::read(&*rows)?.by_id(self.id)?.clone();
+        let row = ArchiveRegister::read(&*rows)?.find_by_id(self.id)?.clone();
         Ok((rows, row))
     }
 
-    pub(crate) fn damage(&self) -> MutexGuard<'_, Option<Damage>> {
+    pub(crate) fn lock_damage(&self) -> MutexGuard<'_, Option<Damage>> {
         self.damage.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The time for locks. A bucket rejects a wrong clock, but a folder cannot: a clock that has jumped ahead would end
     /// all its locks and set new ones for years. After such a jump, a folder uses the time that the voters measured.
-    pub(crate) fn now(&self) -> UnixMillis {
+    pub(crate) fn now_for_locks(&self) -> UnixMillis {
         let wall = self.host.system.clock.wall();
         let clock = self.host.catalog.read_here().ok().and_then(|rows| clock::read(&*rows).ok());
-        let measured = clock.as_ref().map(measured_by);
-        let has_jumped = |measured: &UnixMillis| wall.since_ms(*measured) > limits::CLOCK_APART_MS_MAX;
+        let measured = clock.as_ref().map(implied_wall_time);
+        let has_jumped = |measured: &UnixMillis| wall.ms_since(*measured) > limits::CLOCK_APART_MS_MAX;
         measured.filter(|measured| !self.settings.is_bucket() && has_jumped(measured)).unwrap_or(wall)
     }
 
     /// The time beyond which a folder's lock on metadata must come from a start with wrong clocks. None until two
     /// offices have corrected that false outage and the clocks are right: clocks that are behind must shorten no lock.
-    pub(crate) fn key_lock_latest(&self) -> Result<Option<UnixMillis>, Stop> {
-        let (clock, now) = (clock::read(&*self.host.catalog.read_here()?)?, self.now());
-        let is_right = now.since_ms(measured_by(&clock)).saturating_abs() <= limits::CLOCK_APART_MS_MAX;
+    pub(crate) fn latest_plausible_key_lock(&self) -> Result<Option<UnixMillis>, Stop> {
+        let clock = clock::read(&*self.host.catalog.read_here()?)?;
+        let now = self.now_for_locks();
+        let is_right = now.ms_since(implied_wall_time(&clock)).saturating_abs() <= limits::CLOCK_APART_MS_MAX;
         let latest = now.plus_ms(self.settings.key_lock_ms / 4 * 5 + limits::CLOCK_APART_MS_MAX);
         Ok((!self.settings.is_bucket() && clock.corrected_ms < 0 && is_right).then_some(latest))
     }
 
     /// The time as the rows count it, which is ahead in a trial cluster.
     pub(crate) fn cluster_now(&self, rows: &dyn Rows) -> Result<UnixMillis, RowError> {
-        Ok(clock::read(rows)?.bounded_wall(self.now()))
+        Ok(clock::read(rows)?.clamp_wall_time(self.now_for_locks()))
     }
 
     /// Commits a note, and waits until the local replica has applied it.
-    pub(crate) async fn note(&self, note: ArchiveEvent) -> Result<(), Refusal> {
+    pub(crate) async fn commit_event(&self, note: ArchiveEvent) -> Result<(), Refusal> {
         let command = Command::from(Box::new(NoteArchive { archive: self.id, note }));
         self.host.catalog.submit(Actor::Node(self.host.node), command.into(), None).await?;
         self.host.catalog.read().await.map(drop)
     }
 
     /// Commits and logs this node's failure in a job, or clears it, unless the rows already say so.
-    pub(crate) async fn report(&self, work: ArchiveJob, trouble: Option<Stop>) -> Result<(), Stop> {
-        let told = trouble.map(|Stop(refusal)| Joint::Semicolon.of([refusal.message, refusal.remedy]).shortened(200));
-        let row = self.rows()?.1;
+    pub(crate) async fn report_or_clear_trouble(&self, work: ArchiveJob, trouble: Option<Stop>) -> Result<(), Stop> {
+        let told = trouble.map(|Stop(refusal)| Joint::Semicolon.join([refusal.message, refusal.remedy]).shortened(200));
+        let row = self.snapshot_and_row()?.1;
         if row.troubles.get(&(self.host.node, work)) == told.as_ref() {
             return Ok(());
         }
         if let Some(told) = &told {
-            tracing::warn!(archive = row.name, ?work, error = told.english(), "work for an archive waits");
+            tracing::warn!(archive = row.name, ?work, error = told.render_english(), "work for an archive waits");
         }
-        Ok(self.note(ArchiveEvent::Trouble(work, told)).await?)
+        Ok(self.commit_event(ArchiveEvent::Trouble(work, told)).await?)
     }
 
     /// Refuses a place without this archive's heads: an empty mount point, another disk, another bucket.
-    pub(crate) async fn confirm(&self) -> Result<(), Refusal> {
-        if self.target.has_any(&self.names.heads()).await? { Ok(()) } else { Err(self.not_here()) }
+    pub(crate) async fn require_archive_present(&self) -> Result<(), Refusal> {
+        if self.target.has_any(&self.names.heads_prefix()).await? { Ok(()) } else { Err(self.archive_absent_refusal()) }
     }
 
-    pub(crate) fn not_here(&self) -> Refusal {
-        trouble(msg!("archive-not-at-place", place = self.settings.place), msg!("hint-archive-bring-back"))
+    pub(crate) fn archive_absent_refusal(&self) -> Refusal {
+        wrong_state_refusal(msg!("archive-not-at-place", place = self.settings.place), msg!("hint-archive-bring-back"))
     }
 
     /// Counts the writing of one object in the node's memory budget, with the chunks that its writer holds.
-    pub(crate) fn count_memory(&self, chunks: usize) -> Counted {
+    pub(crate) fn charge_memory_budget(&self, chunks: usize) -> Counted {
         let buffered_bytes = if self.settings.is_bucket() { BUFFERED_BYTES_MAX } else { 0 };
-        self.host.engine.background_memory().count(chunks * limits::CHUNK_BYTES + buffered_bytes)
+        self.host.engine.background_memory().track_bytes(chunks * limits::CHUNK_BYTES + buffered_bytes)
     }
 
     /// Throttles after a transfer that started at `began`, to keep the configured rate. On a busy node it pauses at
     /// least as long as the transfer took, up to `IDLE`.
-    pub(crate) async fn pace(&self, share: Share, bytes: usize, began: Instant) {
+    pub(crate) async fn throttle(&self, share: Share, bytes: usize, began: Instant) {
         let due_us = (bytes as u64 * share.count * 1_000_000).checked_div(self.settings.bytes_per_second);
         let for_rate = Duration::from_micros(due_us.unwrap_or(0)).saturating_sub(began.elapsed());
         let for_others = if self.host.engine.is_busy() { began.elapsed().min(IDLE) } else { Duration::ZERO };
@@ -181,20 +168,24 @@ impl Site {
     }
 
     /// Reads a chunk from one extent, and verifies it against its name. None if it is missing or changed.
-    pub(crate) async fn read(&self, chunk: &StoredChunk, extent: PackExtent) -> Result<Option<SealedChunk>, Stop> {
+    pub(crate) async fn read_verified_chunk(
+        &self,
+        chunk: &StoredChunk,
+        extent: PackExtent,
+    ) -> Result<Option<SealedChunk>, Stop> {
         let Some(pack) = PACKS.read(&*self.host.catalog.read_here()?, &(self.id, extent.pack))? else {
             return Ok(None);
         };
-        Ok(self.names.read(&*self.target, chunk, (&pack, extent)).await?)
+        Ok(self.names.read_verified_chunk(&*self.target, chunk, (&pack, extent)).await?)
     }
 
     /// Whether the rules version in force supports forks and routine read-backs.
-    pub(crate) fn knows_histories(&self) -> Result<bool, Stop> {
-        Ok(Rules::read(&*self.host.catalog.read_here()?)?.knows_histories())
+    pub(crate) fn rules_support_forks(&self) -> Result<bool, Stop> {
+        Ok(Rules::read(&*self.host.catalog.read_here()?)?.knows_cluster_histories())
     }
 
     /// Where an item lies in a pack, unless that copy is known to be damaged.
-    pub(crate) fn extent_in(&self, pack: PackId, item: ItemId) -> Result<Option<PackExtent>, Stop> {
+    pub(crate) fn find_item_extent(&self, pack: PackId, item: ItemId) -> Result<Option<PackExtent>, Stop> {
         let row = COPIES.read(&*self.host.catalog.read_here()?, &(self.id, item))?;
         Ok(row.and_then(|row| row.extents.into_iter().find(|extent| extent.pack == pack)))
     }
@@ -203,18 +194,18 @@ impl Site {
 #[async_trait]
 impl FallbackChunkSource for Site {
     async fn chunk(&self, chunk: &StoredChunk) -> Result<SealedChunk, Refusal> {
-        let row = COPIES.read(&*self.host.catalog.read_here()?, &(self.id, chunk.item)).map_err(broken)?;
-        let places: Vec<_> = row.map(|row| row.places(chunk.index.0).copied().collect()).unwrap_or_default();
+        let row = COPIES.read(&*self.host.catalog.read_here()?, &(self.id, chunk.item)).map_err(internal_refusal)?;
+        let places: Vec<_> = row.map(|row| row.extents_of_chunk(chunk.index.0).copied().collect()).unwrap_or_default();
         for extent in places {
             // Read twice, in case the target was only briefly unavailable.
             for _ in 0..2 {
-                if let Some(sealed) = self.read(chunk, extent).await.map_err(|Stop(refusal)| refusal)? {
+                if let Some(sealed) = self.read_verified_chunk(chunk, extent).await.map_err(|Stop(refusal)| refusal)? {
                     return Ok(sealed);
                 }
-                self.confirm().await?;
+                self.require_archive_present().await?;
             }
-            if self.extent_in(extent.pack, chunk.item).map_err(|Stop(refusal)| refusal)?.is_some() {
-                self.note(ArchiveEvent::Damaged(extent.pack, vec![chunk.item])).await?;
+            if self.find_item_extent(extent.pack, chunk.item).map_err(|Stop(refusal)| refusal)?.is_some() {
+                self.commit_event(ArchiveEvent::Damaged(extent.pack, vec![chunk.item])).await?;
             }
         }
         let message = msg!("archive-chunk-damaged", item = chunk.item, chunk = chunk.index);
@@ -223,15 +214,15 @@ impl FallbackChunkSource for Site {
 }
 
 /// The wall time that follows from the compliance clock and its outages.
-fn measured_by(clock: &clock::ClockRow) -> UnixMillis {
-    clock.t.plus_ms(clock.explained_ms() - clock.trial_ms)
+fn implied_wall_time(clock: &clock::ClockRow) -> UnixMillis {
+    clock.t.plus_ms(clock.explained_drift_ms() - clock.trial_ms)
 }
 
-pub(crate) fn is_held(
+pub(crate) fn is_item_under_hold(
     rows: &dyn Rows,
     keepers: &ReasonsToKeep<'_, dyn Rows + '_>,
     id: ItemId,
 ) -> Result<bool, RowError> {
     let Some(item) = ITEMS.read(rows, &id)? else { return Ok(false) };
-    Ok(!keepers.holds(id, &item)?.is_empty())
+    Ok(!keepers.holds_over(id, &item)?.is_empty())
 }

@@ -93,27 +93,27 @@ pub async fn open(settings: &ArchiveSettings, clock: Arc<dyn Clock>) -> Result<A
     })
 }
 
-pub(crate) fn trouble(cause: Message, remedy: Message) -> Refusal {
+pub(crate) fn wrong_state_refusal(cause: Message, remedy: Message) -> Refusal {
     Refusal::new(Reason::WrongState, Cite::NONE, cause, remedy)
 }
 
 /// Whether retrying a read is useless: the object is in cold storage, or on a bad sector.
 #[must_use]
-pub fn is_lasting(refusal: &Refusal) -> bool {
-    refusal.reason == Reason::Corrupt || *refusal == cold()
+pub fn is_permanent_error(refusal: &Refusal) -> bool {
+    refusal.reason == Reason::Corrupt || *refusal == cold_storage_refusal()
 }
 
-fn cold() -> Refusal {
-    trouble(msg!("archive-object-cold"), msg!("hint-archive-thaw"))
+fn cold_storage_refusal() -> Refusal {
+    wrong_state_refusal(msg!("archive-object-cold"), msg!("hint-archive-thaw"))
 }
 
 /// Prefixes a failure with the step of the probe that met it.
-fn lacks(step: Message) -> impl FnOnce(Refusal) -> Refusal {
-    move |refusal| Refusal { message: msg!("archive-probe-failed", step).because(refusal.message), ..refusal }
+fn probe_step_error_mapper(step: Message) -> impl FnOnce(Refusal) -> Refusal {
+    move |refusal| Refusal { message: msg!("archive-probe-failed", step).with_cause(refusal.message), ..refusal }
 }
 
 /// The refusal of a listing that is too long.
 #[must_use]
-pub fn too_many() -> Refusal {
-    trouble(msg!("archive-listing-too-long", max = LISTED_MAX), msg!("hint-archive-own-place"))
+pub fn listing_too_long_refusal() -> Refusal {
+    wrong_state_refusal(msg!("archive-listing-too-long", max = LISTED_MAX), msg!("hint-archive-own-place"))
 }

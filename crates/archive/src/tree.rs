@@ -13,12 +13,12 @@ use async_trait::async_trait;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use serde::{Deserialize, Serialize};
 use strongroom_codec::backup::BackupKey;
-use strongroom_machine::error::broken;
+use strongroom_machine::error::internal_refusal;
 use strongroom_types::Refusal;
 
 use crate::{
     layout::{self, Head, MetadataPart, SPARE},
-    site::Stop,
+    stop::Stop,
     targets::{self, ArchiveReader, Object},
 };
 
@@ -76,31 +76,35 @@ pub(crate) trait Store: Send {
 ///
 /// Each part is left with the earliest lock of its list. So a list's locks are extended together, and a writer that
 /// starts from this head extends no more of them than this one would.
-pub(crate) async fn write(
+pub(crate) async fn write_lists(
     store: &mut dyn Store,
     parts: &mut [Pair],
     lists: &mut Vec<MetadataPart>,
 ) -> Result<Vec<Entry>, Stop> {
     let mut level = Vec::new();
-    for range in cut(parts, |[part, _]| &part.id) {
+    for range in cut_into_lists(parts, |[part, _]| &part.id) {
         let members = &mut parts[range];
-        let list = List::Parts(members.iter().map(|pair| Entry::of(pair, None)).collect());
-        level.push(put(store, &list, members, lists).await?);
+        let list = List::Parts(members.iter().map(|pair| Entry::from_pair(pair, None)).collect());
+        level.push(put_list(store, &list, members, lists).await?);
     }
     while level.len() > TOP_ENTRIES_MAX {
         let below = std::mem::take(&mut level);
-        for range in cut(&below, |entry| &entry.id) {
-            level.push(put(store, &List::Lists(below[range].to_vec()), &mut [], lists).await?);
+        for range in cut_into_lists(&below, |entry| &entry.id) {
+            level.push(put_list(store, &List::Lists(below[range].to_vec()), &mut [], lists).await?);
         }
     }
     Ok(level)
 }
 
 /// Fills in the parts of a head. A list without a good copy costs only the parts below it.
-pub(crate) async fn read(target: &dyn ArchiveReader, key: &BackupKey, head: &mut Head) -> Result<(), Refusal> {
+pub(crate) async fn load_parts_into_head(
+    target: &dyn ArchiveReader,
+    key: &BackupKey,
+    head: &mut Head,
+) -> Result<(), Refusal> {
     let Some(Tree { rewrites, tables, indexes }) = head.tree.clone() else { return Ok(()) };
-    let tables = walk(target, key, tables, rewrites).await?;
-    let indexes = walk(target, key, indexes, rewrites).await?;
+    let tables = read_lists_recursively(target, key, tables, rewrites).await?;
+    let indexes = read_lists_recursively(target, key, indexes, rewrites).await?;
     head.set_parts(tables.parts, indexes.parts);
     head.lists = [tables.lists, indexes.lists].concat();
     // A restore needs no index.
@@ -116,7 +120,7 @@ struct Walked {
     failure: Option<Refusal>,
 }
 
-async fn walk(
+async fn read_lists_recursively(
     target: &dyn ArchiveReader,
     key: &BackupKey,
     mut level: Vec<Entry>,
@@ -126,9 +130,12 @@ async fn walk(
     while !level.is_empty() {
         let one = |entry: Entry| async move {
             let until = entry.locked_until_unix_ms.unwrap_or_default();
-            let pair = entry.pair(rewrites, until);
-            match open(target, key, &pair).await {
-                Err(refusal) if refusal != layout::damaged(&pair[0].object.name) && !targets::is_lasting(&refusal) => {
+            let pair = entry.into_pair(rewrites, until);
+            match read_list(target, key, &pair).await {
+                Err(refusal)
+                    if refusal != layout::damaged_refusal(&pair[0].object.name)
+                        && !targets::is_permanent_error(&refusal) =>
+                {
                     Err(refusal)
                 }
                 list => Ok((pair, until, list)),
@@ -138,7 +145,9 @@ async fn walk(
         for (pair, until, list) in reads.try_collect::<Vec<_>>().await? {
             walked.lists.extend(pair);
             match list {
-                Ok(List::Parts(parts)) => walked.parts.extend(parts.into_iter().map(|part| part.pair(rewrites, until))),
+                Ok(List::Parts(parts)) => {
+                    walked.parts.extend(parts.into_iter().map(|part| part.into_pair(rewrites, until)))
+                }
                 Ok(List::Lists(lists)) => level.extend(lists),
                 Err(refusal) => walked.failure = Some(refusal),
             }
@@ -147,16 +156,19 @@ async fn walk(
     Ok(walked)
 }
 
-async fn open(target: &dyn ArchiveReader, key: &BackupKey, pair: &Pair) -> Result<List, Refusal> {
-    let mut failure = layout::damaged(&pair[0].object.name);
+async fn read_list(target: &dyn ArchiveReader, key: &BackupKey, pair: &Pair) -> Result<List, Refusal> {
+    let mut failure = layout::damaged_refusal(&pair[0].object.name);
     for copy in pair {
         let mut bytes = Vec::new();
         let keep = |range: bytes::BytesMut| {
             bytes.extend_from_slice(&range);
             Ok(())
         };
-        match layout::read_part(target, copy, keep).await {
-            Ok(true) => return serde_json::from_slice(key.open(&mut bytes).ok_or(failure)?).map_err(broken),
+        match layout::read_verified_part(target, copy, keep).await {
+            Ok(true) => {
+                return serde_json::from_slice(key.decrypt_in_place(&mut bytes).ok_or(failure)?)
+                    .map_err(internal_refusal);
+            }
             Ok(false) => {}
             Err(refusal) => failure = refusal,
         }
@@ -164,23 +176,24 @@ async fn open(target: &dyn ArchiveReader, key: &BackupKey, pair: &Pair) -> Resul
     Err(failure)
 }
 
-async fn put(
+async fn put_list(
     store: &mut dyn Store,
     list: &List,
     members: &mut [Pair],
     lists: &mut Vec<MetadataPart>,
 ) -> Result<Entry, Stop> {
-    let mut pair = store.list(serde_json::to_vec(list).map_err(broken)?).await?;
+    let mut pair = store.list(serde_json::to_vec(list).map_err(internal_refusal)?).await?;
     let until = members.iter().flatten().chain(&pair).map(|part| part.locked_until_unix_ms).fold(i64::MAX, i64::min);
     members.iter_mut().flatten().chain(&mut pair).for_each(|part| part.locked_until_unix_ms = until);
-    let entry = Entry::of(&pair, Some(until));
+    let entry = Entry::from_pair(&pair, Some(until));
     lists.extend(pair);
     Ok(entry)
 }
 
 /// Divides entries into lists. All but the last have at least two, so each level is smaller than the one below.
-fn cut<T>(entries: &[T], id: fn(&T) -> &String) -> Vec<std::ops::Range<usize>> {
-    let (mut ranges, mut start) = (Vec::new(), 0);
+fn cut_into_lists<T>(entries: &[T], id: fn(&T) -> &String) -> Vec<std::ops::Range<usize>> {
+    let mut ranges = Vec::new();
+    let mut start = 0;
     for (end, entry) in (1..).zip(entries) {
         let is_marked = blake3::hash(id(entry).as_bytes()).as_bytes()[0].is_multiple_of(LIST_ENTRIES);
         if (is_marked && end - start > 1) || end - start == LIST_ENTRIES_MAX || end == entries.len() {
@@ -192,7 +205,7 @@ fn cut<T>(entries: &[T], id: fn(&T) -> &String) -> Vec<std::ops::Range<usize>> {
 }
 
 impl Entry {
-    fn of(pair: &Pair, locked_until_unix_ms: Option<i64>) -> Self {
+    fn from_pair(pair: &Pair, locked_until_unix_ms: Option<i64>) -> Self {
         let stored = |MetadataPart { object: Object { name, version }, size_bytes, blake3, .. }| Stored {
             name,
             version,
@@ -202,7 +215,7 @@ impl Entry {
         Self { id: pair[0].id.clone(), copies: pair.clone().map(stored), locked_until_unix_ms }
     }
 
-    fn pair(self, rewrites: u64, locked_until_unix_ms: i64) -> Pair {
+    fn into_pair(self, rewrites: u64, locked_until_unix_ms: i64) -> Pair {
         let [first, spare] = self.copies;
         [(first, ""), (spare, SPARE)].map(|(Stored { name, version, size_bytes, blake3 }, suffix)| MetadataPart {
             id: format!("{}{suffix}", self.id),

@@ -24,7 +24,8 @@ use tokio::time::Instant;
 
 use crate::{
     layout, metadata,
-    site::{DAY_MS, Damage, FAILURES_MAX, IDLE, Job, Share, Site, Stop},
+    site::{DAY_MS, Damage, FAILURES_MAX, IDLE, Job, Share, Site},
+    stop::Stop,
     targets,
 };
 
@@ -52,12 +53,14 @@ pub(crate) struct Verifier {
 impl Job for Verifier {
     async fn step(&mut self, site: &Arc<Site>, share: Share) -> Result<Duration, Stop> {
         if share.leads {
-            self.watch_metadata(site).await?;
+            self.verify_metadata_if_due(site).await?;
         }
-        let (is_shared, row) = site.rows().and_then(|(rows, row)| Ok((Rules::read(&*rows)?.scales_archives(), row)))?;
-        let Some(open) = open_in(&row) else {
-            if share.leads && is_due(site)? {
-                site.note(ArchiveEvent::ReadBackDue).await?;
+        let (is_shared, row) = site
+            .snapshot_and_row()
+            .and_then(|(rows, row)| Ok((Rules::read(&*rows)?.uses_second_archive_format(), row)))?;
+        let Some(open) = unfinished_read_back(&row) else {
+            if share.leads && is_read_back_due(site)? {
+                site.commit_event(ArchiveEvent::ReadBackDue).await?;
             }
             return Ok(IDLE);
         };
@@ -65,22 +68,26 @@ impl Job for Verifier {
             return Ok(IDLE);
         }
         let own = (0..).zip(&row.lanes).find_map(|(lane, state)| match state {
-            ReadBackLane::After(after) if share.has(lane) => Some(stretch(&open, lane, *after)),
+            ReadBackLane::After(after) if share.includes_work_number(lane) => {
+                Some(empty_pack_range(&open, lane, *after))
+            }
             ReadBackLane::After(_) | ReadBackLane::Done => None,
         });
         match own {
             Some(before) => {
                 let mut read = before;
-                let outcome = self.read_on(site, share, &row, &mut read).await;
+                let outcome = self.verify_next_packs(site, share, &row, &mut read).await;
                 if read != before {
-                    site.note(ArchiveEvent::Read(read)).await?;
+                    site.commit_event(ArchiveEvent::Read(read)).await?;
                 }
                 outcome?;
             }
             None if !share.leads || row.lanes.iter().any(|lane| *lane != ReadBackLane::Done) => return Ok(IDLE),
-            None if !is_shared => self.read_alone(site, &row, open).await?,
-            None if row.lanes.is_empty() => site.note(ArchiveEvent::Divided(share.count.min(LANES_MAX))).await?,
-            None => finish(site, open).await?,
+            None if !is_shared => self.verify_step_without_lanes(site, &row, open).await?,
+            None if row.lanes.is_empty() => {
+                site.commit_event(ArchiveEvent::Divided(share.count.min(LANES_MAX))).await?
+            }
+            None => finish_read_back(site, open).await?,
         }
         Ok(Duration::ZERO)
     }
@@ -88,8 +95,8 @@ impl Job for Verifier {
 
 impl Verifier {
     /// Reads the metadata on its own when that is due, unless somebody waits for a read-back.
-    async fn watch_metadata(&mut self, site: &Site) -> Result<(), Stop> {
-        let open = open_in(&site.rows()?.1);
+    async fn verify_metadata_if_due(&mut self, site: &Site) -> Result<(), Stop> {
+        let open = unfinished_read_back(&site.snapshot_and_row()?.1);
         let pause = Duration::from_millis(site.settings.key_lock_ms.unsigned_abs() / 4);
         let pause = if self.has_read_metadata { pause } else { pause.min(FIRST_PAUSE_MAX) };
         if open.is_none_or(|open| open.is_routine)
@@ -97,7 +104,7 @@ impl Verifier {
         {
             let read = verify_metadata(site).await;
             // A running read-back continues, and counts the objects in cold storage.
-            if open.is_none() || !read.as_ref().is_err_and(|stop| targets::is_lasting(&stop.0)) {
+            if open.is_none() || !read.as_ref().is_err_and(|stop| targets::is_permanent_error(&stop.0)) {
                 read?;
             }
             (self.metadata_read_at, self.has_read_metadata) = (None, true);
@@ -106,20 +113,21 @@ impl Verifier {
     }
 
     /// A step under a rules version without lanes.
-    async fn read_alone(&mut self, site: &Site, row: &ArchiveRow, open: ReadBack) -> Result<(), Stop> {
-        let mut read = stretch(&open, 0, open.after);
-        let outcome = self.read_on(site, Share::ALL, row, &mut read).await;
-        let ReadBackLane::After(after) = read.reached else { return finish(site, open).await };
-        let (bytes, unread) = (open.bytes + read.bytes, open.unread + read.unread);
+    async fn verify_step_without_lanes(&mut self, site: &Site, row: &ArchiveRow, open: ReadBack) -> Result<(), Stop> {
+        let mut read = empty_pack_range(&open, 0, open.after);
+        let outcome = self.verify_next_packs(site, Share::ALL, row, &mut read).await;
+        let ReadBackLane::After(after) = read.reached else { return finish_read_back(site, open).await };
+        let bytes = open.bytes + read.bytes;
+        let unread = open.unread + read.unread;
         let damaged = open.damaged + outcome.as_ref().map_or(0, |damaged| *damaged);
         if after != open.after {
-            site.note(ArchiveEvent::Verified(ReadBack { after, bytes, unread, damaged, ..open })).await?;
+            site.commit_event(ArchiveEvent::Verified(ReadBack { after, bytes, unread, damaged, ..open })).await?;
         }
         outcome.map(drop)
     }
 
     /// Extends a stretch for one step, and returns the number of damaged items. Only an empty stretch ends its lane.
-    async fn read_on(
+    async fn verify_next_packs(
         &mut self,
         site: &Site,
         share: Share,
@@ -129,10 +137,12 @@ impl Verifier {
         let lane = Share { index: read.lane, count: row.lanes.len().max(1) as u64, ..share };
         let readers = Share { count: share.count.min(lane.count), ..share };
         let rate = ROUTINE_BYTES_PER_SECOND_MIN.max(row.counts.copied_bytes / (ROUTINE_MS / 1000).unsigned_abs());
-        let (began, mut after, mut damaged) = (Instant::now(), read.after, 0);
+        let began = Instant::now();
+        let mut after = read.after;
+        let mut damaged = 0;
         // Damage is committed at once: when its items are queued again, a repeated step would not find it.
         while began.elapsed() < STEP && damaged == 0 {
-            let Some(pack) = next_pack(site, lane, after)? else {
+            let Some(pack) = next_pack_in_lane(site, lane, after)? else {
                 if after == read.after {
                     read.reached = ReadBackLane::Done;
                 }
@@ -142,9 +152,11 @@ impl Verifier {
                 Ok((bytes, count)) => (read.bytes, damaged) = (read.bytes + bytes, count),
                 Err(stop) => {
                     // Skip a failing pack only while the rest of the archive is reachable.
-                    site.confirm().await?;
+                    site.require_archive_present().await?;
                     self.failures += 1;
-                    if !(targets::is_lasting(&stop.0) || self.failures >= FAILURES_MAX) || !site.knows_histories()? {
+                    if !(targets::is_permanent_error(&stop.0) || self.failures >= FAILURES_MAX)
+                        || !site.rules_support_forks()?
+                    {
                         return Err(stop);
                     }
                     read.unread += 1;
@@ -158,12 +170,12 @@ impl Verifier {
     }
 }
 
-fn open_in(row: &ArchiveRow) -> Option<ReadBack> {
+fn unfinished_read_back(row: &ArchiveRow) -> Option<ReadBack> {
     row.verification.filter(|known| known.finished_at.is_none())
 }
 
 /// A stretch of which nothing is read yet.
-const fn stretch(open: &ReadBack, lane: u64, after: Option<PackId>) -> ReadPacks {
+const fn empty_pack_range(open: &ReadBack, lane: u64, after: Option<PackId>) -> ReadPacks {
     ReadPacks {
         seq: open.seq,
         is_routine: open.is_routine,
@@ -175,30 +187,33 @@ const fn stretch(open: &ReadBack, lane: u64, after: Option<PackId>) -> ReadPacks
     }
 }
 
-fn next_pack(site: &Site, lane: Share, after: Option<PackId>) -> Result<Option<PackRow>, Stop> {
-    let (rows, mut after) = (site.rows()?.0, after.map(|pack| (site.id, pack).to_bytes()));
+fn next_pack_in_lane(site: &Site, lane: Share, after: Option<PackId>) -> Result<Option<PackRow>, Stop> {
+    let rows = site.snapshot_and_row()?.0;
+    let mut after = after.map(|pack| (site.id, pack).to_bytes());
     loop {
         let page = PACKS.scan(&*rows, &site.id, after.as_deref(), LOOKED_MAX)?;
         let Some((last, _)) = page.last() else { return Ok(None) };
         after = Some(last.clone());
-        if let Some((_, pack)) = page.into_iter().find(|(_, pack)| lane.has(pack.id.1)) {
+        if let Some((_, pack)) = page.into_iter().find(|(_, pack)| lane.includes_work_number(pack.id.1)) {
             return Ok(Some(pack));
         }
     }
 }
 
 /// Reads the metadata, and ends a read-back whose packs are all read.
-async fn finish(site: &Site, mut progress: ReadBack) -> Result<(), Stop> {
+async fn finish_read_back(site: &Site, mut progress: ReadBack) -> Result<(), Stop> {
     match verify_metadata(site).await {
-        Err(stop) if targets::is_lasting(&stop.0) && site.knows_histories()? => progress.unread += 1,
+        Err(stop) if targets::is_permanent_error(&stop.0) && site.rules_support_forks()? => progress.unread += 1,
         damaged => progress.damaged += damaged?,
     }
-    Ok(site.note(ArchiveEvent::Verified(ReadBack { finished_at: Some(site.now()), ..progress })).await?)
+    Ok(site
+        .commit_event(ArchiveEvent::Verified(ReadBack { finished_at: Some(site.now_for_locks()), ..progress }))
+        .await?)
 }
 
 /// Whether the last read-back, or else the oldest pack, is old enough.
-fn is_due(site: &Site) -> Result<bool, Stop> {
-    let (rows, row) = site.rows()?;
+fn is_read_back_due(site: &Site) -> Result<bool, Stop> {
+    let (rows, row) = site.snapshot_and_row()?;
     let oldest = PACKS.scan(&*rows, &site.id, None, 1)?.pop().and_then(|(_, pack)| i64::try_from(pack.id.0).ok());
     let since = row
         .verification
@@ -206,45 +221,55 @@ fn is_due(site: &Site) -> Result<bool, Stop> {
         .or_else(|| oldest.map(|day| UnixMillis(day.saturating_mul(DAY_MS))));
     let now = site.cluster_now(&*rows)?;
     // A date in the future came from wrong clocks.
-    Ok(since.is_some_and(|since| !(-DAY_MS..ROUTINE_MS).contains(&now.since_ms(since))) && site.knows_histories()?)
+    Ok(since.is_some_and(|since| !(-DAY_MS..ROUTINE_MS).contains(&now.ms_since(since)))
+        && site.rules_support_forks()?)
 }
 
 /// Returns the number of good bytes and the number of damaged items.
 async fn verify_pack(site: &Site, share: Share, pack: &PackRow) -> Result<(u64, u64), Stop> {
     // Lock the pack again, because a copied archive has lost its locks.
-    if pack.locked_until > site.now().plus_ms(DAY_MS) && !pack.items.is_empty() {
-        site.target.lock(&site.names.pack(pack.id, &pack.version), pack.locked_until).await?;
+    if pack.locked_until > site.now_for_locks().plus_ms(DAY_MS) && !pack.items.is_empty() {
+        site.target.lock(&site.names.pack_object(pack.id, &pack.version), pack.locked_until).await?;
     }
-    let (mut bytes, mut damaged) = (0, Vec::new());
+    let mut bytes = 0;
+    let mut damaged = Vec::new();
     for item in &pack.items {
-        let Some(extent) = site.extent_in(pack.id, *item)? else { continue };
-        let mut chunks = last_source::chunks_of(&*site.rows()?.0, *item)?;
+        let Some(extent) = site.find_item_extent(pack.id, *item)? else { continue };
+        let mut chunks = last_source::load_item_chunks(&*site.snapshot_and_row()?.0, *item)?;
         chunks.retain(|chunk| (extent.first..extent.first + extent.chunks).contains(&chunk.index.0));
         for chunk in &chunks {
             let began = Instant::now();
-            if !is_good(site, || async move { Ok(site.read(chunk, extent).await?.is_some()) }).await? {
+            if !verify_with_one_retry(
+                site,
+                || async move { Ok(site.read_verified_chunk(chunk, extent).await?.is_some()) },
+            )
+            .await?
+            {
                 // The item may have been disposed of meanwhile.
-                damaged.extend(site.extent_in(pack.id, *item)?.map(|_| *item));
+                damaged.extend(site.find_item_extent(pack.id, *item)?.map(|_| *item));
                 break;
             }
             bytes += chunk.plain_bytes as u64;
-            site.pace(share, chunk.plain_bytes, began).await;
+            site.throttle(share, chunk.plain_bytes, began).await;
         }
     }
     let count = damaged.len() as u64;
     if count > 0 {
-        site.note(ArchiveEvent::Damaged(pack.id, damaged)).await?;
+        site.commit_event(ArchiveEvent::Damaged(pack.id, damaged)).await?;
     }
     Ok((bytes, count))
 }
 
 /// An object is bad only if two reads find it missing, changed or on a bad sector while the archive is reachable.
-async fn is_good<F: Future<Output = Result<bool, Stop>>>(site: &Site, read: impl Fn() -> F) -> Result<bool, Stop> {
+async fn verify_with_one_retry<F: Future<Output = Result<bool, Stop>>>(
+    site: &Site,
+    read: impl Fn() -> F,
+) -> Result<bool, Stop> {
     for _ in 0..2 {
         match read().await {
             Ok(true) => return Ok(true),
             Err(stop) if stop.0.reason != Reason::Corrupt => return Err(stop),
-            Ok(false) | Err(_) => site.confirm().await?,
+            Ok(false) | Err(_) => site.require_archive_present().await?,
         }
     }
     Ok(false)
@@ -252,43 +277,50 @@ async fn is_good<F: Future<Output = Result<bool, Stop>>>(site: &Site, read: impl
 
 /// Returns the number of bad parts in the newest state.
 async fn verify_metadata(site: &Site) -> Result<u64, Stop> {
-    let (reported, rewrites, begun) = site.rows().and_then(|(rows, row)| {
-        let restored = strongroom_custody::organisation::restore::last(&*rows)?.map(|last| last.seq);
-        Ok((row.head.map_or(0, |head| head.records), row.rewrites, policies::last_rotation(&*rows)?.max(restored)))
+    let (reported, rewrites, begun) = site.snapshot_and_row().and_then(|(rows, row)| {
+        let restored = strongroom_custody::organisation::restore::last_restore(&*rows)?.map(|last| last.seq);
+        Ok((
+            row.head.map_or(0, |head| head.records),
+            row.rewrites,
+            policies::last_key_rotation_seq(&*rows)?.max(restored),
+        ))
     })?;
     // After a rotation or a restore, the first head of this key and history is still to come.
     if begun.is_some_and(|begun| reported <= begun.0) {
         return Ok(0);
     }
-    let is_there = || async { Ok(metadata::newest_head(site).await?.is_some_and(|head| head.records >= reported)) };
-    let (has_head, mut objects) = (is_good(site, is_there).await?, BTreeSet::new());
+    let is_there =
+        || async { Ok(metadata::read_newest_head(site).await?.is_some_and(|head| head.records >= reported)) };
+    let has_head = verify_with_one_retry(site, is_there).await?;
+    let mut objects = BTreeSet::new();
     let mut bad = Vec::new();
-    for part in newest_parts(site).await?.unwrap_or_default() {
-        let (began, size_bytes) = (Instant::now(), usize::try_from(part.size_bytes).unwrap_or_default());
-        let read = || async { Ok(layout::read_part(&*site.target, &part, |_| Ok(())).await?) };
-        if !is_good(site, read).await? {
+    for part in read_newest_parts(site).await?.unwrap_or_default() {
+        let began = Instant::now();
+        let size_bytes = usize::try_from(part.size_bytes).unwrap_or_default();
+        let read = || async { Ok(layout::read_verified_part(&*site.target, &part, |_| Ok(())).await?) };
+        if !verify_with_one_retry(site, read).await? {
             objects.insert(part.object.clone());
             bad.push(part);
         }
-        site.pace(Share::ALL, size_bytes, began).await;
+        site.throttle(Share::ALL, size_bytes, began).await;
     }
     // A part whose lock has ended may have been pruned meanwhile.
     if !bad.is_empty()
-        && let Some(now) = newest_parts(site).await?
+        && let Some(now) = read_newest_parts(site).await?
     {
         objects = now.into_iter().map(|part| part.object).filter(|object| objects.contains(object)).collect();
     }
     let count = objects.len() as u64 + u64::from(!has_head);
     let is_awaited = bad.iter().any(|part| part.rewrites < rewrites);
     let covers = |known: &Damage| known.rewrites != rewrites || known.objects.is_superset(&objects);
-    let is_known = is_awaited && site.damage().as_ref().is_none_or(covers);
+    let is_known = is_awaited && site.lock_damage().as_ref().is_none_or(covers);
     if count > 0 && !is_known {
-        *site.damage() = (has_head && !is_awaited).then_some(Damage { rewrites: rewrites + 1, objects });
-        site.note(ArchiveEvent::MetadataDamaged).await?;
+        *site.lock_damage() = (has_head && !is_awaited).then_some(Damage { rewrites: rewrites + 1, objects });
+        site.commit_event(ArchiveEvent::MetadataDamaged).await?;
     }
     Ok(count)
 }
 
-async fn newest_parts(site: &Site) -> Result<Option<Vec<layout::MetadataPart>>, Stop> {
-    Ok(metadata::newest_with_parts(site).await?.map(|head| head.parts().cloned().collect()))
+async fn read_newest_parts(site: &Site) -> Result<Option<Vec<layout::MetadataPart>>, Stop> {
+    Ok(metadata::read_newest_full_head(site).await?.map(|head| head.parts().cloned().collect()))
 }

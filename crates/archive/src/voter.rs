@@ -46,12 +46,12 @@ pub struct RaftVoter {
 #[async_trait]
 impl VoterAccess for RaftVoter {
     async fn tables(&self, records: u64) -> Result<Arc<dyn EncryptedMetadata>, Refusal> {
-        Ok(Arc::new(self.catalog.backup(records).await?))
+        Ok(Arc::new(self.catalog.make_backup(records).await?))
     }
 
     async fn compact(&self) -> bool {
-        let applied = *self.metastore.applied_watch().borrow();
-        self.metastore.forget_through(applied, COMPACTION_TIMEOUT).await.is_ok()
+        let applied = *self.metastore.watch_applied_index().borrow();
+        self.metastore.purge_deleted_rows_through(applied, COMPACTION_TIMEOUT).await.is_ok()
     }
 
     fn backup_key(&self) -> Result<BackupKey, Refusal> {
@@ -59,7 +59,7 @@ impl VoterAccess for RaftVoter {
     }
 
     fn item_key(&self, rows: &dyn Rows, item: ItemId, wrapped: &WrappedKey) -> Result<ItemKey, Refusal> {
-        self.catalog.secrets()?.ring.open(rows, item, wrapped)
+        self.catalog.secrets()?.ring.unwrap_item_key(rows, item, wrapped)
     }
 }
 
@@ -69,14 +69,14 @@ impl EncryptedMetadata for Backup {
     }
 
     fn contents(&self) -> Vec<u8> {
-        Self::contents(self)
+        Self::encrypted_contents_list(self)
     }
 
     fn names(&self) -> Vec<PartName> {
-        self.parts().map(|(name, _)| name).collect()
+        self.part_names_and_sizes().map(|(name, _)| name).collect()
     }
 
     fn send(&self, name: PartName, send: &mut dyn FnMut(Vec<u8>) -> io::Result<()>) -> io::Result<()> {
-        Self::send(self, |part| *part == name, send)
+        Self::send_encrypted_parts(self, |part| *part == name, send)
     }
 }

@@ -35,7 +35,7 @@ impl Clock for Set {
     }
 }
 
-async fn put(target: &dyn Target, name: &str, pieces: usize) -> Result<Object, Refusal> {
+async fn upload_test_object(target: &dyn Target, name: &str, pieces: usize) -> Result<Object, Refusal> {
     let mut upload = target.create(name, NOW.plus_ms(60_000)).await?;
     for _ in 0..pieces {
         upload.write(vec![7; 5 << 20].into()).await?;
@@ -44,11 +44,13 @@ async fn put(target: &dyn Target, name: &str, pieces: usize) -> Result<Object, R
 }
 
 /// A server on loopback that answers each request by its number.
-async fn bucket(answer: impl Fn(usize, &Request) -> Response + Send + Sync + 'static) -> (Arc<dyn Target>, TempDir) {
-    bucket_at("/b/city", None, answer).await
+async fn mock_bucket(
+    answer: impl Fn(usize, &Request) -> Response + Send + Sync + 'static,
+) -> (Arc<dyn Target>, TempDir) {
+    mock_bucket_at_path("/b/city", None, answer).await
 }
 
-async fn bucket_at(
+async fn mock_bucket_at_path(
     path: &str,
     bucket_retention_ms: Option<i64>,
     answer: impl Fn(usize, &Request) -> Response + Send + Sync + 'static,
@@ -74,13 +76,13 @@ async fn bucket_at(
     (targets::open(&settings, Arc::new(Set(NOW.0.into()))).await.unwrap(), folder)
 }
 
-fn xml(status: u16, elements: &str) -> Response {
+fn xml_response(status: u16, elements: &str) -> Response {
     (StatusCode::from_u16(status).unwrap(), format!("<?xml version=\"1.0\"?><Result>{elements}</Result>"))
         .into_response()
 }
 
-fn cause<T: std::fmt::Debug>(outcome: Result<T, Refusal>) -> String {
-    outcome.unwrap_err().message.english()
+fn refusal_text<T: std::fmt::Debug>(outcome: Result<T, Refusal>) -> String {
+    outcome.unwrap_err().message.render_english()
 }
 
 #[tokio::test]
@@ -88,7 +90,7 @@ async fn a_folder_deletes_nothing_before_its_lock_ends_and_shortens_no_lock() {
     let (folder, clock) = (tempfile::tempdir().unwrap(), Arc::new(Set(NOW.0.into())));
     let settings = ArchiveSettings { place: folder.path().display().to_string(), ..ArchiveSettings::default() };
     let target = targets::open(&settings, clock.clone()).await.unwrap();
-    let object = put(&*target, "meta/a-1", 1).await.unwrap();
+    let object = upload_test_object(&*target, "meta/a-1", 1).await.unwrap();
     assert_eq!(target.list("meta/a-").await.unwrap(), [(object.clone(), 5 << 20)]);
     assert_eq!(target.read(&object, (5 << 20) - 2, 2).await.unwrap().unwrap(), [7, 7][..]);
     assert_eq!(target.read(&object, (5 << 20) - 2, 3).await.unwrap(), None);
@@ -101,20 +103,24 @@ async fn a_folder_deletes_nothing_before_its_lock_ends_and_shortens_no_lock() {
     // A share that is not mounted is neither made nor taken for an empty archive.
     let path = folder.path().to_owned();
     drop(folder);
-    assert!(put(&*target, "meta/a-2", 1).await.is_err() && target.list("meta/").await.is_err() && !path.exists());
+    assert!(
+        upload_test_object(&*target, "meta/a-2", 1).await.is_err()
+            && target.list("meta/").await.is_err()
+            && !path.exists()
+    );
 }
 
 #[tokio::test]
 async fn a_listing_is_followed_through_throttling_pages_and_delete_markers() {
     let version = |key| format!("<Version><Key>city/meta/{key}</Key><VersionId>v</VersionId><Size>3</Size></Version>");
-    let (target, _keys) = bucket(move |number, request| match number {
+    let (target, _keys) = mock_bucket(move |number, request| match number {
         0 => {
             let next = "<IsTruncated>true</IsTruncated><NextKeyMarker>k</NextKeyMarker><NextVersionIdMarker>m</NextVersionIdMarker>";
-            xml(200, &format!("{}<DeleteMarker><Key>x</Key></DeleteMarker>{}{next}", version("a"), version("b")))
+            xml_response(200, &format!("{}<DeleteMarker><Key>x</Key></DeleteMarker>{}{next}", version("a"), version("b")))
         }
-        1 => xml(503, "<Code>SlowDown</Code>"),
-        _ if request.uri().query().unwrap().contains("key-marker=k") => xml(200, &version("c")),
-        _ => xml(400, ""),
+        1 => xml_response(503, "<Code>SlowDown</Code>"),
+        _ if request.uri().query().unwrap().contains("key-marker=k") => xml_response(200, &version("c")),
+        _ => xml_response(400, ""),
     })
     .await;
     let names: Vec<_> = target.list("meta/").await.unwrap().into_iter().map(|(object, _)| object.name).collect();
@@ -126,7 +132,7 @@ async fn a_listing_is_followed_through_throttling_pages_and_delete_markers() {
 async fn an_answer_needs_neither_a_declaration_nor_a_namespace() {
     let lock = "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>\
         <Mode>GOVERNANCE</Mode><Days>30</Days></DefaultRetention></Rule></ObjectLockConfiguration>";
-    let (target, _keys) = bucket(move |_, _| lock.into_response()).await;
+    let (target, _keys) = mock_bucket(move |_, _| lock.into_response()).await;
     assert_eq!(target.check().await, Ok(()));
 }
 
@@ -134,18 +140,21 @@ async fn an_answer_needs_neither_a_declaration_nor_a_namespace() {
 async fn faults_of_a_bucket_are_named() {
     type Answer = fn() -> Response;
     let cases: [(Answer, &str); 8] = [
-        (|| xml(403, "<Code>InvalidObjectState</Code>"), "cold storage"),
-        (|| xml(507, "<Code>XMinioStorageFull</Code>"), "is full"),
-        (|| xml(403, "<Code>QuotaExceeded</Code>"), "is full"),
-        (|| xml(503, "<Code>SlowDown</Code>"), "slow down"),
-        (|| ([("date", "Fri, 15 Jan 2027 09:00:00 GMT")], xml(403, "")).into_response(), "differ by 3600 seconds"),
+        (|| xml_response(403, "<Code>InvalidObjectState</Code>"), "cold storage"),
+        (|| xml_response(507, "<Code>XMinioStorageFull</Code>"), "is full"),
+        (|| xml_response(403, "<Code>QuotaExceeded</Code>"), "is full"),
+        (|| xml_response(503, "<Code>SlowDown</Code>"), "slow down"),
+        (
+            || ([("date", "Fri, 15 Jan 2027 09:00:00 GMT")], xml_response(403, "")).into_response(),
+            "differ by 3600 seconds",
+        ),
         (|| "<html><body>Please log in</body></html>".into_response(), "not that of an S3 bucket"),
         (|| "<?xml version=\"1.0\"?><html><body/></html>".into_response(), "not that of an S3 bucket"),
-        (|| xml(200, "<IsTruncated>true</IsTruncated>"), "not that of an S3 bucket"),
+        (|| xml_response(200, "<IsTruncated>true</IsTruncated>"), "not that of an S3 bucket"),
     ];
     for (answer, words) in cases {
-        let (target, _keys) = bucket(move |_, _| answer()).await;
-        let said = cause(target.list("meta/").await);
+        let (target, _keys) = mock_bucket(move |_, _| answer()).await;
+        let said = refusal_text(target.list("meta/").await);
         assert!(said.contains(words), "{said}");
     }
 }
@@ -154,31 +163,31 @@ async fn faults_of_a_bucket_are_named() {
 async fn a_write_that_the_bucket_does_not_confirm_does_not_count() {
     // It takes everything, and locks nothing.
     let (target, _keys) =
-        bucket(|_, _| ([("x-amz-version-id", "v"), ("content-length", "0")], "").into_response()).await;
-    assert!(cause(put(&*target, "packs/a", 0).await).contains("did not confirm"));
+        mock_bucket(|_, _| ([("x-amz-version-id", "v"), ("content-length", "0")], "").into_response()).await;
+    assert!(refusal_text(upload_test_object(&*target, "packs/a", 0).await).contains("did not confirm"));
 
     // The completion fails behind a status of 200.
     let (target, _keys) =
-        bucket(|_, request| match (request.method(), request.uri().query().unwrap().contains("uploadId")) {
-            (&Method::POST, false) => xml(200, "<UploadId>u</UploadId>"),
+        mock_bucket(|_, request| match (request.method(), request.uri().query().unwrap().contains("uploadId")) {
+            (&Method::POST, false) => xml_response(200, "<UploadId>u</UploadId>"),
             (&Method::POST, true) => {
-                ([("x-amz-version-id", "v")], xml(200, "<Code>InternalError</Code>")).into_response()
+                ([("x-amz-version-id", "v")], xml_response(200, "<Code>InternalError</Code>")).into_response()
             }
             _ => ([("etag", "\"e\"")], "").into_response(),
         })
         .await;
-    assert!(cause(put(&*target, "packs/a", 3).await).contains("InternalError"));
+    assert!(refusal_text(upload_test_object(&*target, "packs/a", 3).await).contains("InternalError"));
 }
 
 #[tokio::test]
 async fn a_delete_that_is_refused_long_after_the_lock_is_a_trouble() {
-    let (target, _keys) = bucket(|_, request| match *request.method() {
+    let (target, _keys) = mock_bucket(|_, request| match *request.method() {
         Method::HEAD => ([("content-length", "0")], "").into_response(),
-        _ => xml(403, "<Code>AccessDenied</Code>"),
+        _ => xml_response(403, "<Code>AccessDenied</Code>"),
     })
     .await;
     assert!(
-        cause(target.delete(&Object { name: "meta/a".to_owned(), version: "v".to_owned() }).await)
+        refusal_text(target.delete(&Object { name: "meta/a".to_owned(), version: "v".to_owned() }).await)
             .contains("does not delete")
     );
 }
@@ -193,7 +202,7 @@ async fn a_bucket_that_never_answers_is_given_up() {
     let settings = ArchiveSettings { place, credentials, ..ArchiveSettings::default() };
     let target = targets::open(&settings, Arc::new(Set(NOW.0.into()))).await.unwrap();
     tokio::time::pause();
-    let said = cause(target.check().await);
+    let said = refusal_text(target.check().await);
     assert!(said.contains("does not answer") && !said.contains("Signature"), "{said}");
 }
 
@@ -201,13 +210,13 @@ async fn a_bucket_that_never_answers_is_given_up() {
 #[tokio::test]
 async fn a_bucket_with_a_fixed_retention_is_tried_and_no_lock_is_claimed_beyond_it() {
     for deleted in [409, 204] {
-        let (target, _keys) = bucket_at("#city/a", Some(100_000), move |_, request| {
+        let (target, _keys) = mock_bucket_at_path("#city/a", Some(100_000), move |_, request| {
             let query = request.uri().query().unwrap();
             let is_plain = !query.contains("version") && !request.headers().contains_key("x-amz-object-lock-mode");
             match (request.method().as_str(), request.uri().path()) {
-                _ if !is_plain => xml(501, ""),
-                ("GET", "/") if query.contains("marker=city") => xml(200, ""),
-                ("GET", "/") => xml(
+                _ if !is_plain => xml_response(501, ""),
+                ("GET", "/") if query.contains("marker=city") => xml_response(200, ""),
+                ("GET", "/") => xml_response(
                     200,
                     "<Contents><Key>city/a/probes/r</Key><Size>5</Size></Contents><IsTruncated>true</IsTruncated>",
                 ),
@@ -215,14 +224,14 @@ async fn a_bucket_with_a_fixed_retention_is_tried_and_no_lock_is_claimed_beyond_
                 ("HEAD", "/city/a/probes/r") => ([("last-modified", DATE)], "probe").into_response(),
                 ("GET", "/city/a/probes/r") => (StatusCode::PARTIAL_CONTENT, "rob").into_response(),
                 ("DELETE", _) => StatusCode::from_u16(deleted).unwrap().into_response(),
-                _ => xml(404, ""),
+                _ => xml_response(404, ""),
             }
         })
         .await;
         target.check().await.unwrap();
         match deleted {
             409 => target.probe("r").await.unwrap(),
-            _ => assert!(cause(target.probe("r").await).contains("should protect")),
+            _ => assert!(refusal_text(target.probe("r").await).contains("should protect")),
         }
         let (object, _) = target.list("probes/").await.unwrap().remove(0);
         assert!(target.lock(&object, NOW.plus_ms(100_000)).await.unwrap());
@@ -239,27 +248,28 @@ async fn a_probe_names_what_the_credentials_may_not_do() {
         ("retention", "extend a lock"),
         ("DELETE", "delete an object"),
     ] {
-        let (target, _keys) = bucket(move |_, request| {
+        let (target, _keys) = mock_bucket(move |_, request| {
             let lock = [
                 ("x-amz-object-lock-mode", "COMPLIANCE"),
                 ("x-amz-object-lock-retain-until-date", "2027-01-15T08:10:01Z"),
             ];
             match (request.method().as_str(), request.uri().path()) {
                 (method, _) if format!("{method} {}", request.uri()).contains(denied) => {
-                    xml(403, "<Code>AccessDenied</Code>")
+                    xml_response(403, "<Code>AccessDenied</Code>")
                 }
                 ("PUT", _) => ([("x-amz-version-id", "v")], "").into_response(),
                 ("HEAD", "/b/city/probes/r") => (lock, "probe").into_response(),
                 ("HEAD", _) => "probe".into_response(),
-                ("GET", "/b") => {
-                    xml(200, "<Version><Key>city/probes/r</Key><VersionId>v</VersionId><Size>5</Size></Version>")
-                }
+                ("GET", "/b") => xml_response(
+                    200,
+                    "<Version><Key>city/probes/r</Key><VersionId>v</VersionId><Size>5</Size></Version>",
+                ),
                 ("GET", _) => (StatusCode::PARTIAL_CONTENT, "rob").into_response(),
-                _ => xml(403, ""),
+                _ => xml_response(403, ""),
             }
         })
         .await;
-        let said = cause(target.probe("r").await);
+        let said = refusal_text(target.probe("r").await);
         assert!(said.contains(words), "{denied}: {said}");
     }
 }

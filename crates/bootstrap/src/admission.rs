@@ -90,7 +90,7 @@ pub trait EncryptedLetter: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, (
 
     /// Writes it for the machine that made `request`.
     fn write(&self, path: &Path, request: &NodeRequest, told: &[String]) -> Result<(), Failure> {
-        Self::LETTER.write(path, told, &envelope(request, None, self)?)
+        Self::LETTER.write(path, told, &seal_envelope(request, None, self)?)
     }
 
     /// Reads it with the key of the machine that made `request`.
@@ -111,15 +111,18 @@ impl EncryptedLetter for RenewalKey {
     const LETTER: LetterKind = LetterKind::RenewalKey;
 }
 
-fn envelope(
+fn seal_envelope(
     request: &NodeRequest,
     keys: Option<NewKeys>,
     contents: &impl minicbor::Encode<()>,
 ) -> Result<Vec<u8>, Failure> {
     let open = encode(&Receiver { address: request.client_address.clone(), request: request.fingerprint(), keys });
     let text = Zeroizing::new(encode(contents));
-    let sealed = sealed::seal(&request.sealing_key, &text, &open).map_err(|error| {
-        Failure::caused_by(msg!("seal-for-recipient-failed", recipient = request.client_address), with_causes!(error))
+    let sealed = sealed::encrypt_for_receiver(&request.sealing_key, &text, &open).map_err(|error| {
+        Failure::from_operation_and_cause(
+            msg!("seal-for-recipient-failed", recipient = request.client_address),
+            with_causes!(error),
+        )
     })?;
     Ok(encode(&Envelope { open: open.into(), sealed: sealed.into() }))
 }
@@ -132,16 +135,16 @@ fn read_sealed<T: for<'b> minicbor::Decode<'b, ()>>(
     key: &ReceiverKey,
 ) -> Result<T, Failure> {
     let damaged =
-        || Failure::failed(msg!("file-damaged-in-transit", path = path.display())).hint(msg!("hint-resend-as-file"));
+        || Failure::failed(msg!("file-damaged-in-transit", path = path.display())).or_hint(msg!("hint-resend-as-file"));
     let envelope: Envelope = minicbor::decode(&letter.read(path)?).map_err(|_| damaged())?;
     let receiver: Receiver = minicbor::decode(&envelope.open).map_err(|_| damaged())?;
     if receiver.request != request.fingerprint() {
-        return Err(for_another(path, &receiver, request));
+        return Err(wrong_machine_failure(path, &receiver, request));
     }
-    let text = key.open(&envelope.sealed, &envelope.open).map_err(|_| damaged())?;
+    let text = key.decrypt_message(&envelope.sealed, &envelope.open).map_err(|_| damaged())?;
     minicbor::decode(&text).map_err(|error| {
-        Failure::caused_by(msg!("file-unusable", path = path.display()), with_causes!(error))
-            .hint(msg!("hint-install-cluster-version"))
+        Failure::from_operation_and_cause(msg!("file-unusable", path = path.display()), with_causes!(error))
+            .or_hint(msg!("hint-install-cluster-version"))
     })
 }
 
@@ -155,28 +158,33 @@ pub struct NodeAdmitter<'a> {
 
 impl NodeAdmitter<'_> {
     /// The admission of the machine that asks, as this node.
-    pub fn admit(
+    pub fn issue_admission(
         &self,
         request: &NodeRequest,
         node: NodeId,
         voter_keys: Option<VoterKeys>,
     ) -> Result<Admission, Failure> {
-        let origin = self.genesis.create.cluster.origin.parse().map_err(key_failure)?;
-        let registration = request.registration(node, &origin).map_err(key_failure)?;
+        let origin = self.genesis.create.cluster.origin.parse().map_err(ledger_key_failure)?;
+        let registration = request.to_registration(node, &origin).map_err(ledger_key_failure)?;
         let is_first = self.genesis.nodes.contains(&registration);
         Ok(Admission {
             node,
             genesis: self.genesis.to_bytes().into(),
             client_ca: self.clients.certificate_pem().to_owned(),
             peer_ca: self.peers.certificate_pem().to_owned(),
-            server_certificate: self.clients.certify(
+            server_certificate: self.clients.certify_key(
                 &request.server_key,
                 CertificateUse::Server,
                 &node.to_string(),
                 &request.hosts().0,
-                Validity::days_from(self.now, SERVER_DAYS),
+                Validity::for_days_from(self.now, SERVER_DAYS),
             )?,
-            peer_certificate: self.peers.certify_peer(&request.peer_key, node, &[], self.peers.whole_life(self.now))?,
+            peer_certificate: self.peers.certify_peer_key(
+                &request.peer_key,
+                node,
+                &[],
+                self.peers.validity_from_now_to_own_end(self.now),
+            )?,
             voter_keys,
             registration: (!is_first).then_some(registration),
         })
@@ -185,16 +193,16 @@ impl NodeAdmitter<'_> {
 
 impl Admission {
     /// People compare this before a machine joins.
-    pub fn fingerprint(&self, genesis: &Genesis) -> Result<String, Failure> {
-        let keys = |pem: &str| pki::keys_of_authorities(pem.as_bytes());
-        Ok(genesis.trusted(keys(&self.client_ca)?, keys(&self.peer_ca)?).fingerprint())
+    pub fn cluster_fingerprint(&self, genesis: &Genesis) -> Result<String, Failure> {
+        let keys = |pem: &str| pki::combined_authority_key_hash(pem.as_bytes());
+        Ok(genesis.trust_anchors(keys(&self.client_ca)?, keys(&self.peer_ca)?).fingerprint())
     }
 }
 
 impl NextKeys {
     /// Writes a key for one voter, from which the others get it.
     pub fn write(path: &Path, request: &NodeRequest, kek: &KeyEncryptionKey) -> Result<(), Failure> {
-        let contents = envelope(request, Some(key_ring::public(kek)), &Self(*kek.expose()))?;
+        let contents = seal_envelope(request, Some(key_ring::public_identifiers(kek)), &Self(*kek.expose()))?;
         LetterKind::NextKeys.write(path, std::slice::from_ref(&request.client_address), &contents)
     }
 
@@ -204,7 +212,7 @@ impl NextKeys {
     }
 
     /// Reads the part of the letter that is not encrypted.
-    pub fn public(path: &Path) -> Result<NewKeys, Failure> {
+    pub fn read_public_part(path: &Path) -> Result<NewKeys, Failure> {
         let envelope = minicbor::decode::<Envelope>(&LetterKind::NextKeys.read(path)?).ok();
         let keys = envelope.and_then(|envelope| minicbor::decode::<Receiver>(&envelope.open).ok()?.keys);
         keys.ok_or_else(|| Failure::failed(msg!("file-damaged-in-transit", path = path.display())))
@@ -212,19 +220,19 @@ impl NextKeys {
 }
 
 /// A file was carried to the wrong machine, or the machine asked anew after the request that it answers.
-fn for_another(path: &Path, receiver: &Receiver, request: &NodeRequest) -> Failure {
+fn wrong_machine_failure(path: &Path, receiver: &Receiver, request: &NodeRequest) -> Failure {
     let (path, address, own) = (path.display(), &receiver.address, &request.client_address);
     if address == own {
         return Failure::failed(msg!("admission-answers-older-request", path))
-            .hint(msg!("hint-revert-or-resend-request"));
+            .or_hint(msg!("hint-revert-or-resend-request"));
     }
-    Failure::failed(msg!("admission-wrong-machine", path, address, own_address = own)).hint(msg!(
+    Failure::failed(msg!("admission-wrong-machine", path, address, own_address = own)).or_hint(msg!(
         "hint-use-own-admission-file",
         own_address = own,
         address
     ))
 }
 
-pub(crate) fn key_failure(error: strongroom_ledger::key::KeyError) -> Failure {
-    Failure::caused_by(msg!("ledger-key-generation-failed"), with_causes!(error))
+pub(crate) fn ledger_key_failure(error: strongroom_ledger::key::KeyError) -> Failure {
+    Failure::from_operation_and_cause(msg!("ledger-key-generation-failed"), with_causes!(error))
 }

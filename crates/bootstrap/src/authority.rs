@@ -38,7 +38,7 @@ pub const fn file_stem(kind: AuthorityKind) -> &'static str {
 }
 
 /// Writes certificate and key, and never over a key that is there: it may be the only one.
-pub fn write_new(
+pub fn write_certificate_and_key(
     folder: &Path,
     name: &str,
     certificate_pem: &str,
@@ -47,12 +47,11 @@ pub fn write_new(
     check_name(name).map_err(Failure::usage)?;
     let (certificate, key) = (folder.join(format!("{name}.pem")), folder.join(format!("{name}.key")));
     if key.exists() {
-        return Err(
-            Failure::failed(msg!("path-already-exists", path = key.display())).hint(msg!("hint-other-folder-or-renew"))
-        );
+        return Err(Failure::failed(msg!("path-already-exists", path = key.display()))
+            .or_hint(msg!("hint-other-folder-or-renew")));
     }
-    pki::write_private(&key, key_pem)?;
-    pki::write_public(&certificate, certificate_pem)?;
+    pki::write_private_key(&key, key_pem)?;
+    pki::write_certificate(&certificate, certificate_pem)?;
     Ok(certificate)
 }
 
@@ -69,12 +68,17 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let authority =
             Authority::create(AuthorityKind::Client, ClusterId::new([1; 16]), now().expect("a clock")).expect("made");
-        let issued = authority.issue_client("legal", Validity::days_from(now().expect("a clock"), 1)).expect("issued");
-        let write = || write_new(folder.path(), "legal", &issued.certificate_pem, &issued.key_pem);
+        let issued = authority
+            .issue_client_certificate("legal", Validity::for_days_from(now().expect("a clock"), 1))
+            .expect("issued");
+        let write = || write_certificate_and_key(folder.path(), "legal", &issued.certificate_pem, &issued.key_pem);
         write().expect("writes");
         assert!(write().expect_err("a key is there").render(strongroom_i18n::Lang::En).contains("is there already"));
         for name in ["", "../x", ".hidden"] {
-            assert_eq!(write_new(folder.path(), name, "", &issued.key_pem).expect_err(name).exit_code(), 2);
+            assert_eq!(
+                write_certificate_and_key(folder.path(), name, "", &issued.key_pem).expect_err(name).exit_code(),
+                2
+            );
         }
     }
 }

@@ -5,12 +5,12 @@ use strongroom_engine::ClockAndRandom;
 use strongroom_types::{UnixMillis, msg, with_causes};
 
 /// The clocks and the random source.
-pub fn system() -> Result<ClockAndRandom, Failure> {
-    strongroom_node::clock::system()
-        .map_err(|error| Failure::caused_by(msg!("local-clock-unusable"), with_causes!(error)))
+pub fn clock_and_random() -> Result<ClockAndRandom, Failure> {
+    strongroom_node::clock::system_clock_and_random()
+        .map_err(|error| Failure::from_operation_and_cause(msg!("local-clock-unusable"), with_causes!(error)))
 }
 
 /// Now, by the wall clock.
 pub fn now() -> Result<UnixMillis, Failure> {
-    Ok(system()?.clock.wall())
+    Ok(clock_and_random()?.clock.wall())
 }

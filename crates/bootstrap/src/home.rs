@@ -33,7 +33,7 @@ use strongroom_types::rows::encode;
 use strongroom_types::{DiskId, DistrictName, NodeId, msg, with_causes};
 use zeroize::Zeroizing;
 
-use crate::admission::{Admission, EncryptedLetter as _, NextKeys, RenewalKey, VoterKeys, key_failure};
+use crate::admission::{Admission, EncryptedLetter as _, NextKeys, RenewalKey, VoterKeys, ledger_key_failure};
 use crate::letter::LetterKind;
 
 /// Where a node's folder is, if nobody says it: the home of the service's user.
@@ -79,152 +79,157 @@ impl NodeHome {
         &self.0
     }
 
-    pub fn config(&self) -> PathBuf {
+    pub fn config_path(&self) -> PathBuf {
         self.0.join("node.toml")
     }
 
-    pub fn request_file(&self) -> PathBuf {
+    pub fn request_path(&self) -> PathBuf {
         self.0.join(REQUEST)
     }
 
     /// Draws the keys that are missing, and writes the configuration and the request, which it answers.
-    pub fn prepare(
+    pub fn init_keys_and_request(
         &self,
         place: &NodeDescription,
         told: &[String],
         system: &ClockAndRandom,
     ) -> Result<NodeRequest, Failure> {
-        make_folder(&self.0)?;
-        self.refuse_joined()?;
+        create_private_folder(&self.0)?;
+        self.refuse_if_joined()?;
         for folder in ["tls", "keys", "data"] {
-            make_folder(&self.0.join(folder))?;
+            create_private_folder(&self.0.join(folder))?;
         }
-        let receiver = self.receiver_key()?;
-        let disks = place.disks.iter().map(|path| self.free_disk(path, receiver.public())).collect::<Result<_, _>>()?;
+        let receiver = self.ensure_receiver_key()?;
+        let disks = place
+            .disks
+            .iter()
+            .map(|path| self.check_disk_and_derive_id(path, receiver.public_key()))
+            .collect::<Result<_, _>>()?;
         let request = NodeRequest {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             district: place.district.clone(),
             client_address: place.client_address.clone(),
             peer_address: place.peer_address.clone(),
             disks,
-            peer_key: self.own_key("peer")?,
-            server_key: self.own_key("server")?,
-            cosigner_key: self.signing_key("cosigner", system)?,
-            clock_key: self.signing_key("clock", system)?,
-            sealing_key: *receiver.public(),
+            peer_key: self.ensure_tls_public_key("peer")?,
+            server_key: self.ensure_tls_public_key("server")?,
+            cosigner_key: self.ensure_signing_public_key("cosigner", system)?,
+            clock_key: self.ensure_signing_public_key("clock", system)?,
+            sealing_key: *receiver.public_key(),
             names: place.names.clone(),
             storage: place.storage,
         };
-        self.write_config(&configuration(place))?;
+        self.write_config(&initial_config(place))?;
         let fingerprint = format!("fingerprint {}", request.fingerprint());
         let told: Vec<_> = told.iter().cloned().chain([fingerprint]).collect();
-        LetterKind::NodeRequest.write(&self.request_file(), &told, &request.to_bytes())?;
+        LetterKind::NodeRequest.write(&self.request_path(), &told, &request.to_bytes())?;
         Ok(request)
     }
 
     /// Where the keys are that this node has drawn anew, until it takes them up.
-    fn next(&self) -> Self {
+    fn pending_keys_home(&self) -> Self {
         Self(self.0.join(NEXT))
     }
 
     /// Draws new keys beside the present ones, which stay in use, and writes a request for them. Said again, it is the same request.
-    pub fn draw_new_keys(&self, system: &ClockAndRandom) -> Result<(PathBuf, NodeRequest), Failure> {
-        let (next, present) = (self.next(), self.request()?);
+    pub fn generate_new_keys(&self, system: &ClockAndRandom) -> Result<(PathBuf, NodeRequest), Failure> {
+        let (next, present) = (self.pending_keys_home(), self.read_own_request()?);
         if !self.has_joined() {
             return Err(Failure::failed(msg!("node-not-joined", path = self.0.display()))
-                .hint(msg!("hint-node-keys-already-new")));
+                .or_hint(msg!("hint-node-keys-already-new")));
         }
         // An interruption left copies of keys that are in use, or keys that no request names.
-        if next.0.exists() && !next.request_file().exists() {
-            next.delete()?;
+        if next.0.exists() && !next.request_path().exists() {
+            next.delete_folder()?;
         }
         for folder in ["tls", "keys"] {
-            make_folder(&next.0.join(folder))?;
+            create_private_folder(&next.0.join(folder))?;
         }
         let request = NodeRequest {
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            peer_key: next.own_key("peer")?,
-            server_key: next.own_key("server")?,
-            cosigner_key: next.signing_key("cosigner", system)?,
-            clock_key: next.signing_key("clock", system)?,
-            sealing_key: *next.receiver_key()?.public(),
+            peer_key: next.ensure_tls_public_key("peer")?,
+            server_key: next.ensure_tls_public_key("server")?,
+            cosigner_key: next.ensure_signing_public_key("cosigner", system)?,
+            clock_key: next.ensure_signing_public_key("clock", system)?,
+            sealing_key: *next.ensure_receiver_key()?.public_key(),
             ..present
         };
         let told =
             [format!("new keys of {}", request.client_address), format!("fingerprint {}", request.fingerprint())];
-        LetterKind::NodeRequest.write(&next.request_file(), &told, &request.to_bytes())?;
-        Ok((next.request_file(), request))
+        LetterKind::NodeRequest.write(&next.request_path(), &told, &request.to_bytes())?;
+        Ok((next.request_path(), request))
     }
 
     /// The admission that a file holds: for the node's new keys where it has drawn any, and for its present ones otherwise.
-    pub fn admission(&self, file: &Path) -> Result<(Admission, bool), Failure> {
-        let next = self.next();
-        let renews = next.request_file().exists();
+    pub fn read_admission(&self, file: &Path) -> Result<(Admission, bool), Failure> {
+        let next = self.pending_keys_home();
+        let renews = next.request_path().exists();
         let of = if renews { &next } else { self };
-        Ok((Admission::read(file, &of.request()?, &of.receiver_key()?)?, renews))
+        Ok((Admission::read(file, &of.read_own_request()?, &of.ensure_receiver_key()?)?, renews))
     }
 
     /// Puts new keys in the place of the present ones, with what certifies them. Taken again after an interruption, it goes on.
-    pub fn take_new_keys(&self, admission: &Admission) -> Result<(), Failure> {
-        let mut config = self.raw_config()?;
-        let same = self.is_of_cluster(admission)?;
+    pub fn activate_new_keys(&self, admission: &Admission) -> Result<(), Failure> {
+        let mut config = self.read_raw_config()?;
+        let same = self.is_same_cluster(admission)?;
         let registration = admission.registration.as_ref().filter(|_| same && config.node_id == admission.node.0);
         let registration = registration.ok_or_else(|| {
             Failure::failed(msg!("admission-not-for-new-keys", node = NodeId(config.node_id)))
-                .hint(msg!("hint-admit-new-keys-request"))
+                .or_hint(msg!("hint-admit-new-keys-request"))
         })?;
-        let next = self.next();
+        let next = self.pending_keys_home();
         for name in NEW_KEYS {
             let new = next.0.join(name);
-            let bytes = Zeroizing::new(fs::read(&new).map_err(Failure::file("read", &new))?);
-            write_over(&self.0.join(name), &bytes)?;
+            let bytes = Zeroizing::new(fs::read(&new).map_err(Failure::file_error_mapper("read", &new))?);
+            write_private_atomically(&self.0.join(name), &bytes)?;
         }
-        pki::write_public(&self.0.join("tls/server.pem"), &admission.server_certificate)?;
-        pki::write_public(&self.0.join("tls/peer.pem"), &admission.peer_certificate)?;
-        write_over(&self.0.join(REGISTRATION), &encode(registration))?;
+        pki::write_certificate(&self.0.join("tls/server.pem"), &admission.server_certificate)?;
+        pki::write_certificate(&self.0.join("tls/peer.pem"), &admission.peer_certificate)?;
+        write_private_atomically(&self.0.join(REGISTRATION), &encode(registration))?;
         config.registration = Some(REGISTRATION.into());
         self.write_config(&config)?;
-        next.delete()
+        next.delete_folder()
     }
 
     /// Deletes keys that are not in use, or second copies of those that are.
-    fn delete(&self) -> Result<(), Failure> {
-        fs::remove_dir_all(&self.0).map_err(Failure::file("delete", &self.0))
+    fn delete_folder(&self) -> Result<(), Failure> {
+        fs::remove_dir_all(&self.0).map_err(Failure::file_error_mapper("delete", &self.0))
     }
 
     /// The configuration that this node runs with.
-    pub fn load(&self) -> Result<Config, Failure> {
+    pub fn load_config(&self) -> Result<Config, Failure> {
         self.refuse_other_user()?;
-        Config::load(&self.config())
-            .map_err(|error| Failure::caused_by(msg!("node-config-unreadable"), with_causes!(error)))
+        Config::load(&self.config_path())
+            .map_err(|error| Failure::from_operation_and_cause(msg!("node-config-unreadable"), with_causes!(error)))
     }
 
-    fn raw_config(&self) -> Result<RawConfig, Failure> {
-        RawConfig::read(&self.config())
-            .map_err(|error| Failure::caused_by(msg!("node-config-read-failed"), with_causes!(error)))
+    fn read_raw_config(&self) -> Result<RawConfig, Failure> {
+        RawConfig::read_unvalidated(&self.config_path())
+            .map_err(|error| Failure::from_operation_and_cause(msg!("node-config-read-failed"), with_causes!(error)))
     }
 
     fn write_config(&self, config: &RawConfig) -> Result<(), Failure> {
-        write_over(&self.config(), config.to_toml().as_bytes())
+        write_private_atomically(&self.config_path(), config.to_toml().as_bytes())
     }
 
     /// The request that this machine has written.
-    pub fn request(&self) -> Result<NodeRequest, Failure> {
-        let path = self.request_file();
+    pub fn read_own_request(&self) -> Result<NodeRequest, Failure> {
+        let path = self.request_path();
         if !path.exists() {
             return Err(Failure::failed(msg!("node-folder-uninitialized", path = self.0.display()))
-                .hint(msg!("hint-init-node-first")));
+                .or_hint(msg!("hint-init-node-first")));
         }
-        read_request(&path)
+        read_node_request(&path)
     }
 
     /// Puts in place what the admission brings, and formats the disks. Taken again, it changes nothing.
     pub fn join(&self, admission: &Admission) -> Result<(), Failure> {
-        let mut config = RawConfig::read(&self.config())
-            .map_err(|error| Failure::caused_by(msg!("node-init-files-unreadable"), with_causes!(error)))?;
+        let mut config = RawConfig::read_unvalidated(&self.config_path()).map_err(|error| {
+            Failure::from_operation_and_cause(msg!("node-init-files-unreadable"), with_causes!(error))
+        })?;
         let genesis = Genesis::from_bytes(&admission.genesis).map_err(Failure::failed)?;
         if config.node_id != 0 {
-            return self.is_joined_by(NodeId(config.node_id), admission);
+            return self.require_same_admission(NodeId(config.node_id), admission);
         }
         let tls = self.0.join("tls");
         for (name, text) in [
@@ -233,19 +238,19 @@ impl NodeHome {
             ("server.pem", &admission.server_certificate),
             ("peer.pem", &admission.peer_certificate),
         ] {
-            pki::write_public(&tls.join(name), text)?;
+            pki::write_certificate(&tls.join(name), text)?;
         }
-        write_over(&self.0.join("genesis.cbor"), &admission.genesis)?;
+        write_private_atomically(&self.0.join("genesis.cbor"), &admission.genesis)?;
         if let Some(registration) = &admission.registration {
-            write_over(&self.0.join(REGISTRATION), &encode(registration))?;
+            write_private_atomically(&self.0.join(REGISTRATION), &encode(registration))?;
             config.registration = Some(REGISTRATION.into());
         }
         if let Some(keys) = &admission.voter_keys {
-            self.keep_keys(keys, &mut config)?;
+            self.install_voter_keys(keys, &mut config)?;
         }
-        let ids = self.request()?.disks;
+        let ids = self.read_own_request()?.disks;
         for (disk, id) in config.disks.iter_mut().zip(ids) {
-            self.format(&disk.path, admission.node, id, &genesis)?;
+            self.format_disk(&disk.path, admission.node, id, &genesis)?;
             disk.id = Some(id.to_string());
         }
         config.node_id = admission.node.0;
@@ -254,36 +259,37 @@ impl NodeHome {
 
     /// Takes the keys that a file holds: a voter's, so that this node may take a voter's place once it was started again, or what voters
     /// renew certificates with.
-    pub fn take_keys(&self, file: &Path) -> Result<(), Failure> {
-        let mut config = self.raw_config()?;
-        let (request, key) = (self.request()?, self.receiver_key()?);
-        if LetterKind::RenewalKey.is_in(file) {
-            self.keep_renewal(&RenewalKey::read(file, &request, &key)?.0, &mut config)?;
+    pub fn import_keys(&self, file: &Path) -> Result<(), Failure> {
+        let mut config = self.read_raw_config()?;
+        let (request, key) = (self.read_own_request()?, self.ensure_receiver_key()?);
+        if LetterKind::RenewalKey.matches_file(file) {
+            self.write_renewal_key(&RenewalKey::read(file, &request, &key)?.0, &mut config)?;
         } else {
-            self.keep_keys(&VoterKeys::read(file, &request, &key)?, &mut config)?;
+            self.install_voter_keys(&VoterKeys::read(file, &request, &key)?, &mut config)?;
         }
         self.write_config(&config)
     }
 
     /// Takes the key of a rotation, beside those that this voter has.
-    pub fn take_next_keys(&self, file: &Path) -> Result<(), Failure> {
-        self.voter_keys()?;
-        let next = NextKeys::read(file, &self.request()?, &self.receiver_key()?)?;
-        key_files::put(&self.load()?.keys.guard, &next).map_err(of_node)
+    pub fn import_rotation_key(&self, file: &Path) -> Result<(), Failure> {
+        self.read_voter_keys()?;
+        let next = NextKeys::read(file, &self.read_own_request()?, &self.ensure_receiver_key()?)?;
+        key_files::store_rotated_key(&self.load_config()?.keys.guard, &next).map_err(offline_node_failure)
     }
 
     /// Has a device wrap this node's key-encryption keys, or none. It works before the node joins, so that no key ever lies
     /// here in the clear. Answers how many keys there are.
-    pub fn use_device(&self, uri: Option<&Uri>) -> Result<usize, Failure> {
+    pub fn set_key_device(&self, uri: Option<&Uri>) -> Result<usize, Failure> {
         self.refuse_other_user()?;
-        let keys = self.raw_config()?.keys;
+        let keys = self.read_raw_config()?.keys;
         let first = keys.key_encryption_key.map(|path| self.0.join(path));
-        key_files::use_device(&self.0.join(keys.guard).with_file_name(""), first.as_deref(), uri).map_err(of_node)
+        key_files::rewrap_keys_with_device(&self.0.join(keys.guard).with_file_name(""), first.as_deref(), uri)
+            .map_err(offline_node_failure)
     }
 
     /// Lets this node vote with keys that it was given, once it is started again.
-    pub fn keep_secrets(&self, kek: &[u8; 32], log_seed: &[u8; 32]) -> Result<(), Failure> {
-        let mut config = self.raw_config()?;
+    pub fn install_voter_secrets(&self, kek: &[u8; 32], log_seed: &[u8; 32]) -> Result<(), Failure> {
+        let mut config = self.read_raw_config()?;
         self.write_secrets(kek, log_seed, &mut config)?;
         self.write_config(&config)
     }
@@ -293,13 +299,15 @@ impl NodeHome {
         let path = self.0.join(KEK);
         // A key whose device is away is not damaged, and must not be overwritten.
         let before = match read_kek(&path) {
-            Err(failure) if key_files::is_wrapped(&path) => return Err(failure.hint(msg!("hint-replace-key-device"))),
+            Err(failure) if key_files::is_wrapped(&path) => {
+                return Err(failure.or_hint(msg!("hint-replace-key-device")));
+            }
             before => before.ok(),
         };
         if let Some(before) = before.filter(|before| before.expose() != kek) {
-            key_files::put(&self.0.join(&config.keys.guard), &before).map_err(of_node)?;
+            key_files::store_rotated_key(&self.0.join(&config.keys.guard), &before).map_err(offline_node_failure)?;
         }
-        key_files::write_key(&path, &KeyEncryptionKey::from_bytes(*kek)).map_err(of_node)?;
+        key_files::write_key(&path, &KeyEncryptionKey::from_bytes(*kek)).map_err(offline_node_failure)?;
         write_seed(&self.0.join(LOG_SEED), log_seed)?;
         (config.keys.key_encryption_key, config.keys.log) = (Some(KEK.into()), Some(LOG_SEED.into()));
         Ok(())
@@ -307,8 +315,8 @@ impl NodeHome {
 
     /// Puts the metadata of this node away, so that it begins without. Nothing is deleted. Broken off anywhere, the node does not start
     /// until it is said again: metadata without its guard does not open, nor a guard without what it stands for.
-    pub fn set_aside(&self, config: &Config, name: &str) -> Result<(), Failure> {
-        [&config.meta_dir, &config.keys.guard].into_iter().try_for_each(|path| put_away(path, name))
+    pub fn set_metadata_aside(&self, config: &Config, name: &str) -> Result<(), Failure> {
+        [&config.meta_dir, &config.keys.guard].into_iter().try_for_each(|path| rename_aside(path, name))
     }
 
     /// Refuses to work in the folder of another user: what root writes there, the service cannot read.
@@ -318,29 +326,30 @@ impl NodeHome {
             return Ok(());
         }
         Err(Failure::usage(msg!("node-folder-wrong-owner", path = self.0.display()))
-            .hint(msg!("hint-run-as-service-user")))
+            .or_hint(msg!("hint-run-as-service-user")))
     }
 
-    fn keep_keys(&self, keys: &VoterKeys, config: &mut RawConfig) -> Result<(), Failure> {
+    fn install_voter_keys(&self, keys: &VoterKeys, config: &mut RawConfig) -> Result<(), Failure> {
         for later in &keys.later {
-            key_files::put(&self.0.join(&config.keys.guard), &KeyEncryptionKey::from_bytes(*later)).map_err(of_node)?;
+            key_files::store_rotated_key(&self.0.join(&config.keys.guard), &KeyEncryptionKey::from_bytes(*later))
+                .map_err(offline_node_failure)?;
         }
         self.write_secrets(&keys.key_encryption_key, &keys.log_seed, config)?;
-        keys.renewal.iter().try_for_each(|renewal| self.keep_renewal(renewal, config))
+        keys.renewal.iter().try_for_each(|renewal| self.write_renewal_key(renewal, config))
     }
 
-    fn keep_renewal(&self, pem: &str, config: &mut RawConfig) -> Result<(), Failure> {
+    fn write_renewal_key(&self, pem: &str, config: &mut RawConfig) -> Result<(), Failure> {
         config.keys.renewal = Some(RENEWAL.into());
-        write_over(&self.0.join(RENEWAL), pem.as_bytes())
+        write_private_atomically(&self.0.join(RENEWAL), pem.as_bytes())
     }
 
     /// The keys that this node shares with the other voters.
-    pub fn voter_keys(&self) -> Result<VoterKeys, Failure> {
-        let config = Config::load(&self.config())
-            .map_err(|error| Failure::caused_by(msg!("node-config-read-failed"), with_causes!(error)))?;
-        let later = key_files::read(&config).map_err(of_node)?;
+    pub fn read_voter_keys(&self) -> Result<VoterKeys, Failure> {
+        let config = Config::load(&self.config_path())
+            .map_err(|error| Failure::from_operation_and_cause(msg!("node-config-read-failed"), with_causes!(error)))?;
+        let later = key_files::read_rotated_keys(&config).map_err(offline_node_failure)?;
         let paths = config.keys.voter.ok_or_else(|| {
-            Failure::failed(msg!("node-lacks-voter-keys", node = config.node)).hint(msg!("hint-run-on-voter"))
+            Failure::failed(msg!("node-lacks-voter-keys", node = config.node)).or_hint(msg!("hint-run-on-voter"))
         })?;
         Ok(VoterKeys {
             key_encryption_key: *read_kek(&paths.kek)?.expose(),
@@ -351,40 +360,40 @@ impl NodeHome {
     }
 
     /// The number is written last, so a node that has it has everything, and may have renewed some of it since.
-    fn is_joined_by(&self, node: NodeId, admission: &Admission) -> Result<(), Failure> {
-        if self.is_of_cluster(admission)? && node == admission.node {
+    fn require_same_admission(&self, node: NodeId, admission: &Admission) -> Result<(), Failure> {
+        if self.is_same_cluster(admission)? && node == admission.node {
             return Ok(());
         }
         Err(Failure::failed(msg!("admission-for-another-node", node, admitted_node = admission.node))
-            .hint(msg!("hint-node-identity-is-fixed")))
+            .or_hint(msg!("hint-node-identity-is-fixed")))
     }
 
     /// Compares digests and not files, because a storage node keeps its genesis file without the people in it.
-    fn is_of_cluster(&self, admission: &Admission) -> Result<bool, Failure> {
+    fn is_same_cluster(&self, admission: &Admission) -> Result<bool, Failure> {
         let brought = Genesis::from_bytes(&admission.genesis).map_err(Failure::failed)?;
         Ok(read_own_genesis(&self.0.join("genesis.cbor"))?.digest() == brought.digest())
     }
 
     /// Whether the node has its number.
     pub fn has_joined(&self) -> bool {
-        RawConfig::read(&self.config()).is_ok_and(|config| config.node_id != 0)
+        RawConfig::read_unvalidated(&self.config_path()).is_ok_and(|config| config.node_id != 0)
     }
 
-    fn refuse_joined(&self) -> Result<(), Failure> {
-        let number = if self.config().exists() { self.raw_config()?.node_id } else { 0 };
+    fn refuse_if_joined(&self) -> Result<(), Failure> {
+        let number = if self.config_path().exists() { self.read_raw_config()?.node_id } else { 0 };
         if number == 0 {
             return Ok(());
         }
         let (node, home) = (NodeId(number), self.0.display());
-        Err(Failure::failed(msg!("node-already-joined", path = home, node)).hint(msg!("hint-other-folder-for-node")))
+        Err(Failure::failed(msg!("node-already-joined", path = home, node)).or_hint(msg!("hint-other-folder-for-node")))
     }
 
     /// The disk that a folder will be. Asked again for the same folder, it is the same disk.
-    fn free_disk(&self, path: &Path, receiver: &[u8; 32]) -> Result<DiskId, Failure> {
+    fn check_disk_and_derive_id(&self, path: &Path, receiver: &[u8; 32]) -> Result<DiskId, Failure> {
         let digest = Sha256::new().chain_update(receiver).chain_update(path.as_os_str().as_encoded_bytes()).finalize();
         let disk = DiskId::new(*digest.first_chunk().expect("a digest has more than 16 bytes"));
         let whole = self.0.join(path);
-        match Disk::check_free(&whole) {
+        match Disk::check_formattable(&whole) {
             // By this node, which was interrupted when it joined.
             Err(MarkerError::AlreadyFormatted { .. })
                 if Disk::read_marker(&whole).is_ok_and(|found| found.disk == disk) => {}
@@ -393,15 +402,19 @@ impl NodeHome {
                     |_| msg!("hint-name-empty-disk-folder"),
                     |found| msg!("hint-keep-disk-of-node", node = found.node),
                 );
-                Failure::caused_by(msg!("disk-folder-unusable", path = whole.display()), with_causes!(error)).hint(hint)
+                Failure::from_operation_and_cause(
+                    msg!("disk-folder-unusable", path = whole.display()),
+                    with_causes!(error),
+                )
+                .or_hint(hint)
             })?,
         }
         Ok(disk)
     }
 
-    fn format(&self, path: &Path, node: NodeId, disk: DiskId, genesis: &Genesis) -> Result<(), Failure> {
+    fn format_disk(&self, path: &Path, node: NodeId, disk: DiskId, genesis: &Genesis) -> Result<(), Failure> {
         let path = self.0.join(path);
-        let marker = disk_marker(genesis, node, disk);
+        let marker = build_disk_marker(genesis, node, disk);
         match Disk::format(&path, &marker) {
             // By this node, before it was interrupted.
             Err(MarkerError::AlreadyFormatted { .. })
@@ -409,38 +422,46 @@ impl NodeHome {
             {
                 Ok(())
             }
+            Err(MarkerError::NotEmpty { entry, .. }) => {
+                let message = msg!("disk-folder-not-empty", path = path.display(), entry);
+                Err(Failure::failed(message).or_hint(msg!("hint-empty-disk-and-rerun")))
+            }
             outcome => outcome.map_err(|error| {
-                Failure::caused_by(msg!("disk-format-failed", path = path.display()), with_causes!(error))
-                    .hint(msg!("hint-empty-disk-and-rerun"))
+                Failure::from_operation_and_cause(
+                    msg!("disk-format-failed", path = path.display()),
+                    with_causes!(error),
+                )
+                .or_hint(msg!("hint-empty-disk-and-rerun"))
             }),
         }
     }
 
     /// The public half of a key for connections, drawn where there is none.
-    fn own_key(&self, name: &str) -> Result<Vec<u8>, Failure> {
-        Ok(own_key(&self.0.join("tls").join(format!("{name}.key")))?.public())
+    fn ensure_tls_public_key(&self, name: &str) -> Result<Vec<u8>, Failure> {
+        Ok(ensure_tls_key(&self.0.join("tls").join(format!("{name}.key")))?.public_key_der())
     }
 
     /// The public half of an Ed25519 key, drawn where there is none.
-    fn signing_key(&self, name: &str, system: &ClockAndRandom) -> Result<[u8; 32], Failure> {
+    fn ensure_signing_public_key(&self, name: &str, system: &ClockAndRandom) -> Result<[u8; 32], Failure> {
         let path = self.0.join("keys").join(format!("{name}.seed"));
         if !path.exists() {
-            write_seed(&path, &Zeroizing::new(system.draw()))?;
+            write_seed(&path, &Zeroizing::new(system.random_bytes()))?;
         }
         let seed = read_seed(&path)?;
         // Its name is that of the node, and comes with the admission.
-        let name = "unnamed".parse().map_err(key_failure)?;
-        let key = CosignerKey::from_seed(name, seed).map_err(key_failure)?;
-        Ok(*key.verifier().public())
+        let name = "unnamed".parse().map_err(ledger_key_failure)?;
+        let key = CosignerKey::from_seed(name, seed).map_err(ledger_key_failure)?;
+        Ok(*key.verifier().public_key_bytes())
     }
 
     /// The key that admissions are sealed for, drawn where there is none.
-    pub fn receiver_key(&self) -> Result<ReceiverKey, Failure> {
+    pub fn ensure_receiver_key(&self) -> Result<ReceiverKey, Failure> {
         let path = self.0.join("keys/sealing.key");
         if !path.exists() {
-            let key = ReceiverKey::create()
-                .map_err(|error| Failure::caused_by(msg!("node-key-generation-failed"), with_causes!(error)))?;
-            write_over(&path, key.to_text().as_bytes())?;
+            let key = ReceiverKey::create().map_err(|error| {
+                Failure::from_operation_and_cause(msg!("node-key-generation-failed"), with_causes!(error))
+            })?;
+            write_private_atomically(&path, key.to_text().as_bytes())?;
         }
         let text = Zeroizing::new(read_text(&path)?);
         ReceiverKey::from_text(&text)
@@ -449,7 +470,7 @@ impl NodeHome {
 }
 
 /// Gives a file or folder a name that nothing has, which says before what it was put away. One that is not there is fine.
-pub fn put_away(path: &Path, before: &str) -> Result<(), Failure> {
+pub fn rename_aside(path: &Path, before: &str) -> Result<(), Failure> {
     if !path.exists() {
         return Ok(());
     }
@@ -458,47 +479,49 @@ pub fn put_away(path: &Path, before: &str) -> Result<(), Failure> {
     while Path::new(&aside).exists() {
         aside.push("+");
     }
-    move_durably(path, Path::new(&aside)).map_err(of_node)
+    move_durably(path, Path::new(&aside)).map_err(offline_node_failure)
 }
 
 /// The marker of a node's disk in this cluster.
-pub fn disk_marker(genesis: &Genesis, node: NodeId, disk: DiskId) -> DiskMarker {
+pub fn build_disk_marker(genesis: &Genesis, node: NodeId, disk: DiskId) -> DiskMarker {
     let (cluster, trial) = (genesis.create.cluster.cluster, genesis.create.cluster.trial);
     DiskMarker { format_version: DiskMarker::FORMAT_VERSION, cluster, node, disk, genesis: genesis.digest(), trial }
 }
 
 /// The key for connections in this file, which is generated if there is none.
-pub(crate) fn own_key(path: &Path) -> Result<OwnKey, Failure> {
+pub(crate) fn ensure_tls_key(path: &Path) -> Result<OwnKey, Failure> {
     if path.exists() {
         return Ok(OwnKey::load(&Zeroizing::new(read_text(path)?))?);
     }
     let key = OwnKey::create()?;
-    pki::write_private(path, &key.private_pem())?;
+    pki::write_private_key(path, &key.private_pem())?;
     Ok(key)
 }
 
 pub fn read_text(path: &Path) -> Result<String, Failure> {
-    text_file::read(path).map_err(Failure::file("read", path))
+    text_file::read(path).map_err(Failure::file_error_mapper("read", path))
 }
 
 pub fn read_genesis(path: &Path) -> Result<Genesis, Failure> {
-    Genesis::from_bytes(&text_file::read_bytes(path).map_err(Failure::file("read", path))?).map_err(Failure::failed)
+    Genesis::from_bytes(&text_file::read_bytes(path).map_err(Failure::file_error_mapper("read", path))?)
+        .map_err(Failure::failed)
 }
 
 /// Reads the genesis file in a node's own folder. That of a storage node names no people.
 pub fn read_own_genesis(path: &Path) -> Result<Genesis, Failure> {
-    Genesis::from_own_bytes(&text_file::read_bytes(path).map_err(Failure::file("read", path))?).map_err(Failure::failed)
+    Genesis::from_bytes_maybe_nameless(&text_file::read_bytes(path).map_err(Failure::file_error_mapper("read", path))?)
+        .map_err(Failure::failed)
 }
 
 /// Reads the request of a node.
-pub fn read_request(path: &Path) -> Result<NodeRequest, Failure> {
+pub fn read_node_request(path: &Path) -> Result<NodeRequest, Failure> {
     let contents = LetterKind::NodeRequest.read(path)?;
     NodeRequest::from_bytes(&contents)
         .map_err(|error| Failure::failed(msg!("file-unusable-with-error", path = path.display(), error)))
 }
 
 /// The node's configuration without its number, which it gets when it joins.
-fn configuration(place: &NodeDescription) -> RawConfig {
+fn initial_config(place: &NodeDescription) -> RawConfig {
     RawConfig {
         node_id: 0,
         data_dir: "data".into(),
@@ -530,25 +553,28 @@ fn configuration(place: &NodeDescription) -> RawConfig {
 }
 
 /// Only its owner may look inside: there are keys below.
-pub fn make_folder(path: &Path) -> Result<(), Failure> {
-    fs::DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(Failure::file("create", path))
+pub fn create_private_folder(path: &Path) -> Result<(), Failure> {
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(Failure::file_error_mapper("create", path))
 }
 
 /// Writes a file that its owner alone may read, whole or not at all. The same again does not touch it.
-pub fn write_over(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
+pub fn write_private_atomically(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
     if fs::read(path).is_ok_and(|found| found == bytes) {
         return Ok(());
     }
     let folder = path.parent().unwrap_or_else(|| Path::new("."));
-    let mut draft = tempfile::NamedTempFile::new_in(folder).map_err(Failure::file("write", path))?;
-    draft.write_all(bytes).and_then(|()| draft.as_file().sync_all()).map_err(Failure::file("write", path))?;
-    draft.persist(path).map_err(|error| Failure::file("write", path)(error.error))?;
+    let mut draft = tempfile::NamedTempFile::new_in(folder).map_err(Failure::file_error_mapper("write", path))?;
+    draft
+        .write_all(bytes)
+        .and_then(|()| draft.as_file().sync_all())
+        .map_err(Failure::file_error_mapper("write", path))?;
+    draft.persist(path).map_err(|error| Failure::file_error_mapper("write", path)(error.error))?;
     Ok(())
 }
 
 /// Reads a key-encryption key, and asks the device if one wraps it.
 pub fn read_kek(path: &Path) -> Result<KeyEncryptionKey, Failure> {
-    key_files::read_key(path).map_err(of_node)
+    key_files::read_key(path).map_err(offline_node_failure)
 }
 
 /// Reads a secret of 32 bytes.
@@ -564,10 +590,10 @@ pub fn read_seed(path: &Path) -> Result<Zeroizing<[u8; 32]>, Failure> {
 pub(crate) fn write_seed(path: &Path, seed: &[u8; 32]) -> Result<(), Failure> {
     let mut text = Zeroizing::new(hex::encode(seed));
     text.push('\n');
-    write_over(path, text.as_bytes())
+    write_private_atomically(path, text.as_bytes())
 }
 
 /// An error of a node that does not run.
-pub fn of_node(error: impl Into<anyhow::Error>) -> Failure {
-    Failure::failed(strongroom_node::message_of(&error.into()))
+pub fn offline_node_failure(error: impl Into<anyhow::Error>) -> Failure {
+    Failure::failed(strongroom_node::error_to_message(&error.into()))
 }

@@ -51,7 +51,7 @@ impl LetterKind {
     ];
 
     /// The line above the contents, and the name of the kind for people.
-    fn names(self) -> (&'static str, Message) {
+    fn header_and_label(self) -> (&'static str, Message) {
         match self {
             Self::NodeRequest => ("STRONGROOM NODE REQUEST", msg!("the-node-request-file")),
             Self::Admission => ("STRONGROOM ADMISSION", msg!("the-node-admission-file")),
@@ -67,8 +67,8 @@ impl LetterKind {
     }
 
     /// Whether a file is one of this kind.
-    pub fn is_in(self, path: &Path) -> bool {
-        let (mark, _) = self.names();
+    pub fn matches_file(self, path: &Path) -> bool {
+        let (mark, _) = self.header_and_label();
         text_file::read(path).is_ok_and(|text| text.lines().any(|line| line.trim() == mark))
     }
 
@@ -78,42 +78,44 @@ impl LetterKind {
         for line in told.iter().flat_map(|line| line.lines()) {
             let _ = writeln!(text, "# {line}");
         }
-        let _ = writeln!(text, "{}", self.names().0);
-        let digits = hex::encode([contents, &check_sum(contents)].concat());
+        let _ = writeln!(text, "{}", self.header_and_label().0);
+        let digits = hex::encode([contents, &checksum(contents)].concat());
         for start in (0..digits.len()).step_by(LINE) {
             let _ = writeln!(text, "{}", &digits[start..digits.len().min(start + LINE)]);
         }
-        Ok(pki::write_public(path, &text)?)
+        Ok(pki::write_certificate(path, &text)?)
     }
 
     /// Reads one of this kind.
     pub fn read(self, path: &Path) -> Result<Vec<u8>, Failure> {
         let text = text_file::read(path).map_err(|error| {
             let is_denied = error.kind() == std::io::ErrorKind::PermissionDenied;
-            let failure = Failure::file("read", path)(error);
-            if is_denied { failure.hint(msg!("hint-copy-into-node-folder")) } else { failure }
+            let failure = Failure::file_error_mapper("read", path)(error);
+            if is_denied { failure.or_hint(msg!("hint-copy-into-node-folder")) } else { failure }
         })?;
         let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
         let mut lines = lines.peekable();
         let found = lines.next_if(|line| line.starts_with("STRONGROOM "));
-        let kind = found.and_then(|mark| Self::ALL.into_iter().find(|kind| kind.names().0 == mark));
+        let kind = found.and_then(|mark| Self::ALL.into_iter().find(|kind| kind.header_and_label().0 == mark));
         if kind != Some(self) {
-            let found = kind.map_or_else(|| msg!("the-unknown-file-kind"), |kind| kind.names().1);
+            let found = kind.map_or_else(|| msg!("the-unknown-file-kind"), |kind| kind.header_and_label().1);
             let message = msg!("file-kind-mismatch", path = path.display(), kind = found);
-            return Err(Failure::usage(message).hint(msg!("hint-file-kind-needed", kind = self.names().1)));
+            return Err(
+                Failure::usage(message).or_hint(msg!("hint-file-kind-needed", kind = self.header_and_label().1))
+            );
         }
         let whole = hex::decode(lines.collect::<String>()).ok().and_then(|mut bytes| {
             let sum = bytes.split_off(bytes.len().checked_sub(SUM_BYTES)?);
-            (sum == check_sum(&bytes)).then_some(bytes)
+            (sum == checksum(&bytes)).then_some(bytes)
         });
         whole.ok_or_else(|| {
-            Failure::failed(msg!("file-damaged-in-transit", path = path.display())).hint(msg!("hint-resend-as-file"))
+            Failure::failed(msg!("file-damaged-in-transit", path = path.display())).or_hint(msg!("hint-resend-as-file"))
         })
     }
 }
 
 /// By this a letter that was cut is known. It keeps nobody from changing one: people compare fingerprints for that.
-fn check_sum(contents: &[u8]) -> [u8; SUM_BYTES] {
+fn checksum(contents: &[u8]) -> [u8; SUM_BYTES] {
     *Sha256::digest(contents).first_chunk().expect("a digest is longer")
 }
 

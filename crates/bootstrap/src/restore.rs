@@ -46,8 +46,11 @@ impl RestoreFile {
     ) -> Result<Self, Failure> {
         let open = encode(&order.plan);
         let seal = |(node, key): &(NodeId, [u8; 32])| {
-            let sealed = sealed::seal(key, kek.expose(), &open).map_err(|error| {
-                Failure::caused_by(msg!("seal-for-recipient-failed", recipient = node), with_causes!(error))
+            let sealed = sealed::encrypt_for_receiver(key, kek.expose(), &open).map_err(|error| {
+                Failure::from_operation_and_cause(
+                    msg!("seal-for-recipient-failed", recipient = node),
+                    with_causes!(error),
+                )
             })?;
             Ok(SealedKey { node: *node, sealed: sealed.into() })
         };
@@ -58,8 +61,8 @@ impl RestoreFile {
     pub fn read(path: &Path) -> Result<Self, Failure> {
         let contents = LetterKind::RestoreOrder.read(path)?;
         minicbor::decode(&contents).map_err(|error| {
-            Failure::caused_by(msg!("file-unusable", path = path.display()), with_causes!(error))
-                .hint(msg!("hint-install-plan-version"))
+            Failure::from_operation_and_cause(msg!("file-unusable", path = path.display()), with_causes!(error))
+                .or_hint(msg!("hint-install-plan-version"))
         })
     }
 
@@ -71,30 +74,34 @@ impl RestoreFile {
     }
 
     /// The key for this machine, where it is to vote.
-    pub fn key_of(&self, node: NodeId, receiver: &ReceiverKey) -> Result<Option<KeyEncryptionKey>, Failure> {
+    pub fn unseal_key_for(&self, node: NodeId, receiver: &ReceiverKey) -> Result<Option<KeyEncryptionKey>, Failure> {
         let Some(key) = self.keys.iter().find(|key| key.node == node) else { return Ok(None) };
-        let text = receiver
-            .open(&key.sealed, &encode(&self.order.plan))
-            .map_err(|error| Failure::caused_by(msg!("restore-order-key-unreadable"), with_causes!(error)))?;
+        let text = receiver.decrypt_message(&key.sealed, &encode(&self.order.plan)).map_err(|error| {
+            Failure::from_operation_and_cause(msg!("restore-order-key-unreadable"), with_causes!(error))
+        })?;
         let bytes =
             Zeroizing::new(<[u8; 32]>::try_from(text.as_slice()).map_err(|error| Failure::failed(argument!(error)))?);
         Ok(Some(KeyEncryptionKey::from_bytes(*bytes)))
     }
 
     /// Who signed, where that is enough; or what is missing.
-    pub fn signers(&self) -> Result<Vec<PrincipalId>, Message> {
-        self.order.signers(self.cluster, &self.people().map_err(Message::prose)?)
+    pub fn verify_signers(&self) -> Result<Vec<PrincipalId>, Message> {
+        self.order.verify_signers(self.cluster, &self.parse_signer_records().map_err(Message::english_prose)?)
     }
 
     /// Takes a signature, in place of an earlier one by the same person; refuses that of somebody who may not decide it.
-    pub fn sign(&mut self, signature: Signature) -> Result<(), Message> {
-        self.order.check_signature(self.cluster, &self.people().map_err(Message::prose)?, &signature)?;
+    pub fn verify_and_add_signature(&mut self, signature: Signature) -> Result<(), Message> {
+        self.order.check_signature(
+            self.cluster,
+            &self.parse_signer_records().map_err(Message::english_prose)?,
+            &signature,
+        )?;
         self.order.signatures.retain(|signed| signed.public_key != signature.public_key);
         self.order.signatures.push(signature);
         Ok(())
     }
 
-    fn people(&self) -> Result<Vec<Record>, String> {
+    fn parse_signer_records(&self) -> Result<Vec<Record>, String> {
         let records = self.order.people.iter().map(|shown| Record::from_bytes(&shown.record));
         records.collect::<Result<_, _>>().map_err(|error| error.to_string())
     }

@@ -7,14 +7,14 @@ use strongroom_client::{Context, ContextFile, Failure, IdentityFiles};
 use strongroom_ledger::Policy;
 use strongroom_machine::Genesis;
 use strongroom_machine::genesis::TrustAnchors;
-use strongroom_net::pki::personal::{PersonalKey, is_protected};
+use strongroom_net::pki::personal::{PersonalKey, needs_passphrase_or_pin};
 use strongroom_net::pki::{self, OwnKey, PrivateKeyPem};
 use strongroom_net::token::Uri;
 use strongroom_types::rows::encode;
 use strongroom_types::{ClusterId, KeyHash, msg, spoken, with_causes};
 use zeroize::Zeroizing;
 
-use super::home::{make_folder, read_text, write_over};
+use super::home::{create_private_folder, read_text, write_private_atomically};
 use super::letter::LetterKind;
 
 /// Begins what fingerprints of people's keys are made of.
@@ -24,7 +24,7 @@ const AUTHORITY: &str = "client-ca.pem";
 const POLICY: &str = "policy.tlog-policy";
 const IDENTITIES: &str = "identities";
 
-pub fn fingerprint(key: &[u8]) -> String {
+pub fn public_key_fingerprint(key: &[u8]) -> String {
     spoken::fingerprint(DOMAIN, key)
 }
 
@@ -63,26 +63,27 @@ pub struct ClusterAccess {
 
 impl ClusterAccess {
     /// Where the nodes are as a context has it, and what the cluster began with.
-    pub fn of(context: &Context, genesis: &Genesis, peer_ca: &str) -> Result<Self, Failure> {
+    pub fn from_context(context: &Context, genesis: &Genesis, peer_ca: &str) -> Result<Self, Failure> {
         Ok(Self {
             cluster: context.cluster,
             endpoints: context.endpoints.clone(),
             client_ca: read_text(&context.authority)?,
             policy: genesis.create.cluster.policy.clone(),
             genesis: genesis.digest(),
-            peers: Some(pki::keys_of_authorities(peer_ca.as_bytes())?),
+            peers: Some(pki::combined_authority_key_hash(peer_ca.as_bytes())?),
         })
     }
 
     /// People compare this before they trust a welcome.
     pub fn fingerprint(&self) -> Result<String, Failure> {
-        let policy = Policy::parse_canonical(&self.policy)
-            .map_err(|error| Failure::caused_by(msg!("welcome-policy-unreadable"), with_causes!(error)))?;
+        let policy = Policy::parse_canonical(&self.policy).map_err(|error| {
+            Failure::from_operation_and_cause(msg!("welcome-policy-unreadable"), with_causes!(error))
+        })?;
         let trusted = TrustAnchors {
             cluster: self.cluster,
             genesis: self.genesis,
             policy: *policy.fingerprint().as_bytes(),
-            clients: pki::keys_of_authorities(self.client_ca.as_bytes())?,
+            clients: pki::combined_authority_key_hash(self.client_ca.as_bytes())?,
             peers: self.peers.unwrap_or(KeyHash::new([0; 32])),
         };
         Ok(trusted.fingerprint())
@@ -90,8 +91,8 @@ impl ClusterAccess {
 
     /// Writes a context into `folder`, with the identities that lie there.
     pub fn write_context(&self, folder: &Path, first: Option<&str>) -> Result<PathBuf, Failure> {
-        write_over(&folder.join(AUTHORITY), self.client_ca.as_bytes())?;
-        write_over(&folder.join(POLICY), self.policy.as_bytes())?;
+        write_private_atomically(&folder.join(AUTHORITY), self.client_ca.as_bytes())?;
+        write_private_atomically(&folder.join(POLICY), self.policy.as_bytes())?;
         let context = ContextFile {
             district: None,
             cluster: self.cluster.to_string(),
@@ -100,16 +101,19 @@ impl ClusterAccess {
             policy: Some(POLICY.into()),
             default_identity: first.map(str::to_owned),
             server_name: None,
-            identities: first.map(identity).into_iter().collect(),
+            identities: first.map(context_identity_entry).into_iter().collect(),
         };
         let path = folder.join(CONTEXT);
-        write_over(&path, toml::to_string(&context).expect("names and paths have a TOML form").as_bytes())?;
+        write_private_atomically(
+            &path,
+            toml::to_string(&context).expect("names and paths have a TOML form").as_bytes(),
+        )?;
         Ok(path)
     }
 }
 
 /// The entry of a context file for this identity.
-pub fn identity(name: &str) -> (String, IdentityFiles) {
+pub fn context_identity_entry(name: &str) -> (String, IdentityFiles) {
     let file = |ending| Path::new(IDENTITIES).join(format!("{name}.{ending}"));
     (name.to_owned(), IdentityFiles { certificate: file("pem"), key: file("key") })
 }
@@ -128,37 +132,42 @@ pub enum KeyStorage<'a> {
 }
 
 /// Draws a person's key, where there is none of this name, and writes the request for its certificate.
-pub fn begin(folder: &Path, name: &str, keeping: &KeyStorage<'_>) -> Result<NewPersonKey, Failure> {
-    make_folder(&folder.join(IDENTITIES))?;
-    let path = folder.join(identity(name).1.key);
+pub fn create_key_and_request(folder: &Path, name: &str, keeping: &KeyStorage<'_>) -> Result<NewPersonKey, Failure> {
+    create_private_folder(&folder.join(IDENTITIES))?;
+    let path = folder.join(context_identity_entry(name).1.key);
     let known = path.exists().then(|| read_text(&path).map(Zeroizing::new)).transpose()?;
     let key = match (known, keeping) {
         (Some(text), KeyStorage::Token(uri)) if text.trim() != uri.as_str() => {
-            return Err(Failure::failed(msg!("path-already-exists", path)).hint(msg!("hint-other-folder-for-identity")));
+            return Err(
+                Failure::failed(msg!("path-already-exists", path)).or_hint(msg!("hint-other-folder-for-identity"))
+            );
         }
         (Some(text), _) => PersonalKey::open(&path, &text)?,
         (None, KeyStorage::Token(uri)) => {
-            let key = PersonalKey::create_in(&path, uri)?;
+            let key = PersonalKey::create_in_token(&path, uri)?;
             pki::write_secret(&path, format!("{}\n", uri.as_str()).as_bytes())?;
             key
         }
         (None, KeyStorage::File(passphrase)) => {
             let plain = OwnKey::create()?.private_pem();
             match passphrase()? {
-                Some(passphrase) => protect(&path, &plain, &passphrase)?,
-                None => pki::write_private(&path, &plain)?,
+                Some(passphrase) => write_key_with_passphrase(&path, &plain, &passphrase)?,
+                None => pki::write_private_key(&path, &plain)?,
             }
             PersonalKey::InFile(plain)
         }
     };
     let request = folder.join(format!("{name}.request"));
-    pki::write_public(&request, &key.request(name)?)?;
-    Ok(NewPersonKey { request, fingerprint: fingerprint(&key.public()?) })
+    pki::write_certificate(&request, &key.signing_request(name)?)?;
+    Ok(NewPersonKey { request, fingerprint: public_key_fingerprint(&key.public_key_der()?) })
 }
 
 /// Writes a key under a passphrase, in place of the file that is there.
-pub fn protect(path: &Path, plain: &PrivateKeyPem, passphrase: &str) -> Result<(), Failure> {
-    Ok(pki::write_private(path, &plain.locked(passphrase, crate::clock::system()?.draw())?)?)
+pub fn write_key_with_passphrase(path: &Path, plain: &PrivateKeyPem, passphrase: &str) -> Result<(), Failure> {
+    Ok(pki::write_private_key(
+        path,
+        &plain.encrypt_with_passphrase(passphrase, crate::clock::clock_and_random()?.random_bytes())?,
+    )?)
 }
 
 impl Welcome {
@@ -168,25 +177,30 @@ impl Welcome {
 
     pub fn read(path: &Path) -> Result<Self, Failure> {
         let contents = LetterKind::Welcome.read(path)?;
-        minicbor::decode(&contents)
-            .map_err(|error| Failure::caused_by(msg!("file-unusable", path = path.display()), with_causes!(error)))
+        minicbor::decode(&contents).map_err(|error| {
+            Failure::from_operation_and_cause(msg!("file-unusable", path = path.display()), with_causes!(error))
+        })
     }
 
     /// Puts certificate and context beside the key, and answers the context file. Where the folder knows no cluster yet, `compare`
     /// is asked before anything is kept; one that it knows is not changed.
-    pub fn accept(&self, folder: &Path, compare: impl FnOnce(&str) -> Result<(), Failure>) -> Result<PathBuf, Failure> {
+    pub fn install_identity(
+        &self,
+        folder: &Path,
+        compare: impl FnOnce(&str) -> Result<(), Failure>,
+    ) -> Result<PathBuf, Failure> {
         let identities = folder.join(IDENTITIES);
-        let key = self.key_for(&identities)?;
+        let key = self.find_matching_key_file(&identities)?;
         let path = folder.join(CONTEXT);
         let known = if path.exists() { Some(Context::load(&path)?) } else { None };
         if let Some(other) = known.as_ref().filter(|context| context.cluster != self.place.cluster) {
             return Err(Failure::failed(msg!("welcome-wrong-cluster", path = path.display(), cluster = other.cluster))
-                .hint(msg!("hint-other-folder-for-identity")));
+                .or_hint(msg!("hint-other-folder-for-identity")));
         }
         if known.is_none() {
             compare(&self.place.fingerprint()?)?;
         }
-        pki::write_public(&key.with_extension("pem"), &self.certificate)?;
+        pki::write_certificate(&key.with_extension("pem"), &self.certificate)?;
         if known.is_none() {
             let name = key.file_stem().unwrap_or_default().to_string_lossy();
             self.place.write_context(folder, Some(&name))?;
@@ -195,7 +209,7 @@ impl Welcome {
     }
 
     /// The key that the certificate is for.
-    fn key_for(&self, identities: &Path) -> Result<PathBuf, Failure> {
+    fn find_matching_key_file(&self, identities: &Path) -> Result<PathBuf, Failure> {
         let wanted = pki::public_key_of_certificate(self.certificate.as_bytes())?;
         let mut keys = Vec::new();
         for path in std::fs::read_dir(identities).into_iter().flatten().flatten().map(|entry| entry.path()) {
@@ -204,14 +218,14 @@ impl Welcome {
             }
         }
         // A person is asked for as few passphrases as may be.
-        keys.sort_by_key(|(text, path)| (is_protected(text), path.file_stem() != Some(self.name.as_ref())));
+        keys.sort_by_key(|(text, path)| (needs_passphrase_or_pin(text), path.file_stem() != Some(self.name.as_ref())));
         for (text, path) in keys {
-            if PersonalKey::open(&path, &text)?.public().is_ok_and(|public| public == wanted) {
+            if PersonalKey::open(&path, &text)?.public_key_der().is_ok_and(|public| public == wanted) {
                 return Ok(path);
             }
         }
         Err(Failure::failed(msg!("welcome-key-not-found", person = self.name, path = identities.display()))
-            .hint(msg!("hint-accept-where-identity-created")))
+            .or_hint(msg!("hint-accept-where-identity-created")))
     }
 }
 
@@ -221,6 +235,6 @@ mod tests {
 
     #[test]
     fn the_fingerprint_of_a_key_is_fixed() {
-        assert_eq!(fingerprint(b"key"), "67722 66741 46022 72267 54984 08545", "people have it on paper");
+        assert_eq!(public_key_fingerprint(b"key"), "67722 66741 46022 72267 54984 08545", "people have it on paper");
     }
 }

@@ -53,7 +53,7 @@ pub enum SkipReason {
 impl SkipReason {
     /// Describes such files for people.
     #[must_use]
-    pub fn told(self) -> strongroom_types::Message {
+    pub fn describe(self) -> strongroom_types::Message {
         match self {
             Self::Ours => msg!("label-skipped-own-receipts"),
             Self::System => msg!("label-skipped-system-files"),
@@ -106,12 +106,12 @@ const OF_STORAGE: [&str; 25] = [
 ];
 
 /// Looks at everything that was named. `proofs` is how the names of files end that a device signed.
-pub fn look(paths: &[PathBuf], proofs: Option<&str>) -> FoundFiles {
-    look_at(paths, proofs, &mut |_, _| true)
+pub fn find_footage(paths: &[PathBuf], proofs: Option<&str>) -> FoundFiles {
+    find_footage_filtered(paths, proofs, &mut |_, _| true)
 }
 
-/// Like [`look`], but passes over each regular file that is not `wanted`, without opening it.
-pub fn look_at(
+/// Like [`find_footage`], but passes over each regular file that is not `wanted`, without opening it.
+pub fn find_footage_filtered(
     paths: &[PathBuf],
     proofs: Option<&str>,
     wanted: &mut dyn FnMut(&Path, &Metadata) -> bool,
@@ -124,7 +124,7 @@ pub fn look_at(
         if !seen.insert(path.clone()) {
             continue;
         }
-        let (is_named, name) = (named.contains(&path), file_name::of(&path).0);
+        let (is_named, name) = (named.contains(&path), file_name::display_name(&path).0);
         let within = format!("{}{name}", folder.as_deref().unwrap_or_default());
         // A path that was named may be a link; in a folder a link leads away from the card.
         let metadata = if is_named { fs::metadata(&path) } else { fs::symlink_metadata(&path) };
@@ -134,19 +134,19 @@ pub fn look_at(
             continue;
         };
         // A shell names the receipts and signatures in a folder too.
-        if let Some(why) = left_out(&path, proofs)
-            .filter(|why| !(is_named && *why == SkipReason::System && (metadata.is_file() || is_of_storage(&name))))
-        {
+        if let Some(why) = skip_reason(&path, proofs).filter(|why| {
+            !(is_named && *why == SkipReason::System && (metadata.is_file() || is_storage_system_folder(&name)))
+        }) {
             found.skipped.entry(why).or_default().push(path);
         } else if metadata.is_dir() {
-            let (mut inside, is_bin) = (Vec::new(), strongroom_media::is_bin(&name));
-            match list(&path, &mut inside) {
+            let (mut inside, is_bin) = (Vec::new(), strongroom_media::is_recycle_bin(&name));
+            match append_folder_entries(&path, &mut inside) {
                 Ok(()) => {}
                 // Only root may look into `lost+found`.
                 Err(error) if is_bin && error.kind() == io::ErrorKind::PermissionDenied => {
                     found.skipped.entry(SkipReason::System).or_default().push(path)
                 }
-                Err(error) => found.unread.push((path.clone(), unreadable(&path, &error))),
+                Err(error) => found.unread.push((path.clone(), unreadable_message(&path, &error))),
             }
             inside.sort_unstable_by(|a, b| b.cmp(a));
             let folder = if folder.is_some() || is_bin { within + "/" } else { String::new() };
@@ -154,7 +154,7 @@ pub fn look_at(
         } else if !metadata.is_file() {
             found.skipped.entry(SkipReason::Special).or_default().push(path);
         } else if wanted(&path, &metadata) {
-            let kind = kind(&path, &within, metadata.len());
+            let kind = classify_file(&path, &within, metadata.len());
             if kind == Kind::Other && !is_named {
                 found.skipped.entry(SkipReason::Other).or_default().push(path);
             } else {
@@ -167,56 +167,56 @@ pub fn look_at(
 }
 
 /// A file is left out only when its content has been seen.
-fn kind(path: &Path, within: &str, size_bytes: u64) -> Kind {
-    let by = |content: &Content| strongroom_media::kind(within, size_bytes, content);
+fn classify_file(path: &Path, within: &str, size_bytes: u64) -> Kind {
+    let by = |content: &Content| strongroom_media::classify_file(within, size_bytes, content);
     if by(&Content::default()) == Kind::Recording {
         return Kind::Recording;
     }
-    match File::open(path).map(|file| probe((&file, None), size_bytes)) {
+    match File::open(path).map(|file| probe_content((&file, None), size_bytes)) {
         Ok((content, true)) => by(&content),
         Ok((_, false)) | Err(_) => Kind::Recording,
     }
 }
 
 /// With whether every read succeeded.
-fn probe((file, key): (&File, Option<&Key>), size_bytes: u64) -> (Content, bool) {
+fn probe_content((file, key): (&File, Option<&Key>), size_bytes: u64) -> (Content, bool) {
     let mut is_read = true;
-    let content = strongroom_media::probe(size_bytes, &mut |offset, buffer| {
+    let content = strongroom_media::probe_content(size_bytes, &mut |offset, buffer| {
         file.read_exact_at(buffer, offset).inspect_err(|_| is_read = false)?;
-        key.iter().for_each(|key| key.apply(offset, buffer));
+        key.iter().for_each(|key| key.apply_keystream(offset, buffer));
         Ok(())
     });
     (content, is_read)
 }
 
-fn list(folder: &Path, inside: &mut Vec<PathBuf>) -> io::Result<()> {
+fn append_folder_entries(folder: &Path, inside: &mut Vec<PathBuf>) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
         inside.push(entry?.path());
     }
     Ok(())
 }
 
-fn left_out(path: &Path, proofs: Option<&str>) -> Option<SkipReason> {
+fn skip_reason(path: &Path, proofs: Option<&str>) -> Option<SkipReason> {
     let name = path.file_name()?.to_string_lossy().into_owned();
     let lower = name.to_lowercase();
     // `._MOV0001.MP4` holds what a Mac knows of MOV0001.MP4.
     let of_a_mac = name.strip_prefix("._").is_some_and(|other| path.with_file_name(other).exists());
-    if of_a_mac || SYSTEM.contains(&lower.as_str()) || is_of_storage(&name) {
+    if of_a_mac || SYSTEM.contains(&lower.as_str()) || is_storage_system_folder(&name) {
         return Some(SkipReason::System);
     }
-    if name.ends_with(".strongroom-upload") || (name.contains(".receipt") && is_receipt(path)) {
+    if name.ends_with(".strongroom-upload") || (name.contains(".receipt") && is_own_receipt(path)) {
         return Some(SkipReason::Ours);
     }
     let signed = name.strip_suffix(proofs?).filter(|signed| !signed.is_empty())?;
     path.with_file_name(signed).is_file().then_some(SkipReason::Proof)
 }
 
-fn is_of_storage(name: &str) -> bool {
+fn is_storage_system_folder(name: &str) -> bool {
     OF_STORAGE.iter().any(|known| name.eq_ignore_ascii_case(known))
 }
 
 /// A device may call its own files so: ours say what they are.
-fn is_receipt(path: &Path) -> bool {
+fn is_own_receipt(path: &Path) -> bool {
     let mut head = [0; 64];
     let read = File::open(path).and_then(|mut file| file.read(&mut head));
     read.is_ok_and(|count| String::from_utf8_lossy(&head[..count]).contains("\"strongroom-receipt/"))
@@ -224,26 +224,28 @@ fn is_receipt(path: &Path) -> bool {
 
 /// Reads the facts of a file. `within` is its path on its card, or its name. It blocks. A file that fails after it was
 /// opened has unknown facts.
-pub fn describe(path: &Path, within: &str, typed: &TypedValues) -> Result<FileDescription, Message> {
-    let read = |file: File| Ok(describe_copy((&file, None), &file.metadata()?, (path, within), None, typed));
-    File::open(path).and_then(read).map_err(|error| unreadable(path, &error))
+pub fn read_file_description(path: &Path, within: &str, typed: &TypedValues) -> Result<FileDescription, Message> {
+    let read =
+        |file: File| Ok(read_description_from_copy((&file, None), &file.metadata()?, (path, within), None, typed));
+    File::open(path).and_then(read).map_err(|error| unreadable_message(path, &error))
 }
 
-fn unreadable(path: &Path, error: &io::Error) -> Message {
+fn unreadable_message(path: &Path, error: &io::Error) -> Message {
     msg!("file-operation-failed", action = Message::term("read"), path = path.display(), error)
 }
 
 /// The facts of a file by its own `metadata` and the content of its `copy`. Earlier chapters are looked for beside `path`,
 /// and `named` is as [`Entry`] has it. It blocks.
 #[must_use]
-pub fn describe_copy(
+pub fn read_description_from_copy(
     copy: (&File, Option<&Key>),
     metadata: &Metadata,
     (path, within): (&Path, &str),
     named: Option<(UnixMillis, Option<i64>)>,
     typed: &TypedValues,
 ) -> FileDescription {
-    let zone = file::mount_of(metadata).and_then(|(kind, options)| card_zone(&kind, &options));
+    let zone = file::mount_kind_and_options(metadata)
+        .and_then(|(kind, options)| shift_to_beijing_time_for_mount(&kind, &options));
     let time = |time| unix_millis(time).plus_ms(zone.map_or(0, |(shift_minutes, _)| shift_minutes * 60_000));
     let entry = Entry {
         path: within,
@@ -253,23 +255,23 @@ pub fn describe_copy(
         is_on_card: zone.is_some(),
         is_zone_assumed: zone.is_some_and(|(_, is_stated)| !is_stated),
         named,
-        earlier_chapters: earlier_chapters(path),
+        earlier_chapters: probe_earlier_chapters(path),
     };
-    strongroom_media::describe(&entry, &probe(copy, metadata.len()).0, typed)
+    strongroom_media::decide_file_facts(&entry, &probe_content(copy, metadata.len()).0, typed)
 }
 
-fn earlier_chapters(path: &Path) -> Option<EarlierChapters> {
+fn probe_earlier_chapters(path: &Path) -> Option<EarlierChapters> {
     let content = |name: &String| {
         let file = File::open(Some(path.with_file_name(name)).filter(|path| path.is_file())?).ok()?;
-        Some(probe((&file, None), file.metadata().ok()?.len()).0)
+        Some(probe_content((&file, None), file.metadata().ok()?.len()).0)
     };
-    let names = strongroom_media::earlier_chapters(path.file_name()?.to_str()?);
-    EarlierChapters::of(&names.iter().map(content).collect::<Option<Vec<_>>>()?)
+    let names = strongroom_media::earlier_chapter_names(path.file_name()?.to_str()?);
+    EarlierChapters::from_contents(&names.iter().map(content).collect::<Option<Vec<_>>>()?)
 }
 
 /// A digest of the length and of samples from the first byte to the last. It is quick on a card, and different footage
 /// differs in the samples. A change made by hand may not, so callers must compare the file's times as well. It blocks.
-pub fn sample(file: &File, size_bytes: u64) -> io::Result<[u8; 32]> {
+pub fn sample_digest(file: &File, size_bytes: u64) -> io::Result<[u8; 32]> {
     let mut hash = blake3::Hasher::new();
     hash.update(&size_bytes.to_le_bytes());
     let (count, length) =
@@ -284,7 +286,7 @@ pub fn sample(file: &File, size_bytes: u64) -> io::Result<[u8; 32]> {
 
 /// For a camera's file system: the minutes that turn its times into those of Beijing, and whether the mount states how it
 /// reads them. FAT stores the camera's local time, and Linux takes that for UTC unless told otherwise.
-fn card_zone(kind: &str, options: &str) -> Option<(i64, bool)> {
+fn shift_to_beijing_time_for_mount(kind: &str, options: &str) -> Option<(i64, bool)> {
     const CHINA_MINUTES: i64 = 8 * 60;
     let stated =
         |option: &str| if option == "tz=UTC" { Some(0) } else { option.strip_prefix("time_offset=")?.parse().ok() };
@@ -335,7 +337,7 @@ mod tests {
             fs::write(at(name), content).expect("writes");
         }
         std::os::unix::fs::symlink(at("DCIM/100/b.mp4"), at("link")).expect("links");
-        let found = look(&[card.path().to_owned(), at("DCIM/100/b.mp4")], Some(".sig"));
+        let found = find_footage(&[card.path().to_owned(), at("DCIM/100/b.mp4")], Some(".sig"));
         let files: Vec<_> = found.files.iter().map(|file| (file.within.as_str(), file.is_companion)).collect();
         assert_eq!(
             files,
@@ -361,7 +363,7 @@ mod tests {
 
         // A named path is taken even if it is a link; a missing one is reported later.
         let named = ["link", "absent", "wifi.ini", "DCIM/100/Thumbs.db"].map(at);
-        assert!(look(&named, None).files.iter().map(|file| &file.path).eq(&named));
+        assert!(find_footage(&named, None).files.iter().map(|file| &file.path).eq(&named));
     }
 
     #[test]
@@ -373,7 +375,7 @@ mod tests {
             ("fuseblk", "ro", Some((0, false))),
             ("ext4", "rw", None),
         ] {
-            assert_eq!(card_zone(kind, options), expected, "{kind} {options}");
+            assert_eq!(shift_to_beijing_time_for_mount(kind, options), expected, "{kind} {options}");
         }
     }
 }

@@ -19,7 +19,7 @@ impl Act {
         self.to_possible_value().expect("every act has a name").get_name().to_owned()
     }
 
-    pub(crate) const fn wire(self) -> request::Act {
+    pub(crate) const fn to_wire(self) -> request::Act {
         match self {
             Self::View => request::Act::View,
             Self::Copy => request::Act::Copy,

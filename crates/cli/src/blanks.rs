@@ -16,19 +16,25 @@ use tokio::sync::Semaphore;
 static CHECKS: Semaphore = Semaphore::const_new(2);
 
 /// Fails only if the file cannot be opened. One that cannot be decoded stays "not checked".
-pub(crate) async fn detect(path: &Path, original: &mut OriginalDetails, output: Output) -> Result<(), Message> {
-    let (media_type, length_ms) = (original.media_type, original.recorded_end.since_ms(original.recorded_start));
-    let Some(facts) = original.facts.as_mut().filter(|facts| blanks::can_have(facts, media_type, length_ms)) else {
+pub(crate) async fn detect_dark_and_silent_spans(
+    path: &Path,
+    original: &mut OriginalDetails,
+    output: Output,
+) -> Result<(), Message> {
+    let (media_type, length_ms) = (original.media_type, original.recorded_end.ms_since(original.recorded_start));
+    let Some(facts) =
+        original.facts.as_mut().filter(|facts| blanks::may_have_blank_stretches(facts, media_type, length_ms))
+    else {
         return Ok(());
     };
     let _turn = CHECKS.acquire().await;
     let unread = |error| msg!("file-operation-failed", action = Message::term("read"), path = path.display(), error);
     let (size_bytes, file) = File::open(path).and_then(|file| Ok((file.metadata()?.len(), file))).map_err(unread)?;
-    if let Err(why) = Box::pin(blanks::detect(LocalFile { file, key: None, size_bytes }, facts)).await {
-        output.warn(msg!("blanks-not-checked", file = file_name::shown(path), why = why.message().clone()));
+    if let Err(why) = Box::pin(blanks::detect_blanks(LocalFile { file, key: None, size_bytes }, facts)).await {
+        output.warn(msg!("blanks-not-checked", file = file_name::display_path(path), why = why.message().clone()));
     }
-    for (finding, _) in facts.blanks().filter(|(_, found)| !found.is_empty()) {
-        let file = file_name::shown(path);
+    for (finding, _) in facts.dark_and_silent_stretches().filter(|(_, found)| !found.is_empty()) {
+        let file = file_name::display_path(path);
         output.warn(if finding == DARK_STRETCH { msg!("blanks-dark", file) } else { msg!("blanks-silent", file) });
     }
     Ok(())

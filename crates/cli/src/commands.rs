@@ -44,7 +44,7 @@ use std::convert::identity;
 
 use clap::Subcommand;
 use strongroom_client::Failure;
-use strongroom_terminal::runtime::{on_one_thread, on_threads};
+use strongroom_terminal::runtime::{block_on_multi_thread, block_on_single_thread};
 use strongroom_terminal::session::Globals;
 
 /// Declares each command once: its arguments, whether they are a further `subcommand`, and the runtime that it gets.
@@ -67,41 +67,41 @@ macro_rules! commands {
 }
 
 commands! {
-    Principal(principal::Principal) subcommand => on_one_thread;
-    Passkey(passkey::Passkey) subcommand => on_one_thread;
-    Sso(sso::Sso) subcommand => on_one_thread;
-    Unit(unit::Unit) subcommand => on_one_thread;
-    Device(device::Device) subcommand => on_one_thread;
-    Activity(activity::Activity) subcommand => on_one_thread;
-    Register(register::Register) subcommand => on_one_thread;
-    Form(form::Form) subcommand => on_one_thread;
-    Report(report::Report) subcommand => on_one_thread;
-    Trail(trail::Trail) subcommand => on_one_thread;
-    Profile(profile::Profile) subcommand => on_one_thread;
-    Ingest(ingest::Ingest) => on_threads;
-    Takeover(takeover::Takeover) subcommand => on_threads;
-    Matter(matter::Matter) subcommand => on_one_thread;
-    Event(event::Event) subcommand => on_one_thread;
-    Receipt(receipt::Receipt) subcommand => on_one_thread;
-    Inbox(inbox::Inbox) => on_one_thread;
-    Item(item::Item) subcommand => on_one_thread;
-    Case(case::Case) subcommand => on_one_thread;
-    Hold(hold::Hold) subcommand => on_one_thread;
-    Loss(loss::Loss) subcommand => on_one_thread;
-    Holder(holder::Holder) subcommand => on_one_thread;
-    Correction(correction::Correction) subcommand => on_one_thread;
-    Request(request::Request) subcommand => on_one_thread;
-    Mandate(mandate::Mandate) subcommand => on_one_thread;
-    ViewList(view_list::ViewList) subcommand => on_one_thread;
-    Disposal(disposal::Disposal) subcommand => on_one_thread;
-    Secret(secret::Secret) subcommand => on_one_thread;
-    Draw(draw::Draw) subcommand => on_one_thread;
-    Inspection(inspection::Inspection) subcommand => on_one_thread;
-    Package(package::Package) subcommand => on_threads;
-    CopyOut(copy_out::CopyOut) => on_threads;
-    Derive(derive::Derive) subcommand => on_threads;
-    View(view::View) => on_threads;
+    Principal(principal::Principal) subcommand => block_on_single_thread;
+    Passkey(passkey::Passkey) subcommand => block_on_single_thread;
+    Sso(sso::Sso) subcommand => block_on_single_thread;
+    Unit(unit::Unit) subcommand => block_on_single_thread;
+    Device(device::Device) subcommand => block_on_single_thread;
+    Activity(activity::Activity) subcommand => block_on_single_thread;
+    Register(register::Register) subcommand => block_on_single_thread;
+    Form(form::Form) subcommand => block_on_single_thread;
+    Report(report::Report) subcommand => block_on_single_thread;
+    Trail(trail::Trail) subcommand => block_on_single_thread;
+    Profile(profile::Profile) subcommand => block_on_single_thread;
+    Ingest(ingest::Ingest) => block_on_multi_thread;
+    Takeover(takeover::Takeover) subcommand => block_on_multi_thread;
+    Matter(matter::Matter) subcommand => block_on_single_thread;
+    Event(event::Event) subcommand => block_on_single_thread;
+    Receipt(receipt::Receipt) subcommand => block_on_single_thread;
+    Inbox(inbox::Inbox) => block_on_single_thread;
+    Item(item::Item) subcommand => block_on_single_thread;
+    Case(case::Case) subcommand => block_on_single_thread;
+    Hold(hold::Hold) subcommand => block_on_single_thread;
+    Loss(loss::Loss) subcommand => block_on_single_thread;
+    Holder(holder::Holder) subcommand => block_on_single_thread;
+    Correction(correction::Correction) subcommand => block_on_single_thread;
+    Request(request::Request) subcommand => block_on_single_thread;
+    Mandate(mandate::Mandate) subcommand => block_on_single_thread;
+    ViewList(view_list::ViewList) subcommand => block_on_single_thread;
+    Disposal(disposal::Disposal) subcommand => block_on_single_thread;
+    Secret(secret::Secret) subcommand => block_on_single_thread;
+    Draw(draw::Draw) subcommand => block_on_single_thread;
+    Inspection(inspection::Inspection) subcommand => block_on_single_thread;
+    Package(package::Package) subcommand => block_on_multi_thread;
+    CopyOut(copy_out::CopyOut) => block_on_multi_thread;
+    Derive(derive::Derive) subcommand => block_on_multi_thread;
+    View(view::View) => block_on_multi_thread;
     Verify(verify::Verify) => identity;
-    Stamp(stamp::StampPackage) => on_one_thread;
-    Ledger(ledger::Ledger) subcommand => on_one_thread;
+    Stamp(stamp::StampPackage) => block_on_single_thread;
+    Ledger(ledger::Ledger) subcommand => block_on_single_thread;
 }

@@ -17,7 +17,7 @@ pub(crate) struct Conditions {
     device: Option<DeviceId>,
     #[arg(long, value_name = "ACTIVITY")]
     activity: Option<ActivityId>,
-    #[arg(long = "label", value_parser = parse::pair, value_name = "NAME=VALUE")]
+    #[arg(long = "label", value_parser = parse::parse_name_and_value, value_name = "NAME=VALUE")]
     labels: Vec<(String, String)>,
 }
 
@@ -28,9 +28,9 @@ impl Conditions {
     }
 
     /// The conditions as a query that has no period yet.
-    pub(crate) fn wire(self) -> Result<Query, Failure> {
+    pub(crate) fn into_query(self) -> Result<Query, Failure> {
         let query = request!(Query { unit_id: self.unit, device_id: self.device, activity_id: self.activity });
-        Ok(Query { labels: parse::once(self.labels)?, ..query })
+        Ok(Query { labels: parse::collect_unique_pairs(self.labels)?, ..query })
     }
 }
 
@@ -50,7 +50,7 @@ mod tests {
 
     #[test]
     fn what_is_not_said_is_no_condition_and_a_label_has_one_value() {
-        let wire = |words: &[&str]| Asked::try_parse_from(words).expect("parses").conditions.wire();
+        let wire = |words: &[&str]| Asked::try_parse_from(words).expect("parses").conditions.into_query();
         assert_eq!(wire(&["x"]).expect("a query"), Query::default());
         let asked = wire(&["x", "--unit", "U1", "--label", "place=yard", "--label", "place=yard"]).expect("a query");
         assert_eq!((asked.unit_id.as_str(), asked.device_id.as_str()), ("U1", ""));

@@ -21,7 +21,7 @@ impl Bars {
         Self { output, current: None }
     }
 
-    pub(crate) fn tell(&mut self, progress: &CopyOutProgress) {
+    pub(crate) fn show_progress(&mut self, progress: &CopyOutProgress) {
         let bar = match self.current.take() {
             Some((index, bar)) if index == progress.index => bar,
             earlier => {
@@ -29,7 +29,7 @@ impl Bars {
                     bar.finish_and_clear();
                 }
                 let name = format!("{}/{} {}", progress.index + 1, progress.count, progress.name);
-                self.output.bar(&name, progress.total_bytes)
+                self.output.new_bytes_progress_bar(&name, progress.total_bytes)
             }
         };
         bar.set_position(progress.done_bytes);
@@ -44,6 +44,6 @@ impl Bars {
 }
 
 /// The files that were written, for JSON.
-pub(crate) fn files(items: &[CopiedItem]) -> Cell {
+pub(crate) fn written_files_cell(items: &[CopiedItem]) -> Cell {
     cell::list(items, |it| Cell::Named(keys![it; item, path, size_bytes, blake3, sha256, receipt]))
 }

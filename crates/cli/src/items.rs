@@ -21,32 +21,32 @@ pub(crate) struct Items {
 
 impl Items {
     #[cfg(test)]
-    pub(crate) const fn of(items: Vec<ItemId>) -> Self {
+    pub(crate) const fn from_ids(items: Vec<ItemId>) -> Self {
         Self { items, items_from: None }
     }
 
-    pub(crate) const fn with_file(items: Vec<ItemId>, items_from: Option<PathBuf>) -> Self {
+    pub(crate) const fn from_ids_and_file(items: Vec<ItemId>, items_from: Option<PathBuf>) -> Self {
         Self { items, items_from }
     }
 
     /// All of them, in order and each once; at least one.
-    pub(crate) fn read(self) -> Result<Vec<ItemId>, Failure> {
-        let items = self.read_if_any()?;
+    pub(crate) fn read_at_least_one(self) -> Result<Vec<ItemId>, Failure> {
+        let items = self.read_allowing_none()?;
         if items.is_empty() {
-            return Err(Failure::usage(msg!("item-not-given")).hint(msg!("hint-pass-item-flag")));
+            return Err(Failure::usage(msg!("item-not-given")).or_hint(msg!("hint-pass-item-flag")));
         }
         Ok(items)
     }
 
     /// All of them, in order and each once; there may be none.
-    pub(crate) fn read_if_any(self) -> Result<Vec<ItemId>, Failure> {
+    pub(crate) fn read_allowing_none(self) -> Result<Vec<ItemId>, Failure> {
         let mut items = self.items;
         if let Some(path) = self.items_from {
-            for (number, line) in lines(&path)? {
+            for (number, line) in read_numbered_lines(&path)? {
                 let item = line.parse();
                 items.push(item.map_err(|error| {
                     Failure::usage(msg!("item-list-line-invalid", path = path.display(), line = number, error))
-                        .hint(msg!("hint-item-list-ids-only"))
+                        .or_hint(msg!("hint-item-list-ids-only"))
                 })?);
             }
         }
@@ -57,22 +57,23 @@ impl Items {
 }
 
 /// Whether a list was refused because none of its items is left. The next part of a long list is still worth keeping.
-pub(crate) fn is_gone(error: &ClientError) -> bool {
-    error.is(Reason::Disposed) || error.is(Reason::Removed)
+pub(crate) fn is_gone_refusal(error: &ClientError) -> bool {
+    error.is_refused_for(Reason::Disposed) || error.is_refused_for(Reason::Removed)
 }
 
-pub(crate) fn tell_of_gone(globals: &Globals, items: &[Bytes]) {
+pub(crate) fn warn_of_gone_items(globals: &Globals, items: &[Bytes]) {
     for item in items {
         globals.output().warn(msg!("item-left-out-as-gone", item = hex::encode(item)));
     }
 }
 
 /// The lines of a file that say something, with their numbers; `-` is standard input.
-pub(crate) fn lines(path: &Path) -> Result<Vec<(usize, String)>, Failure> {
+pub(crate) fn read_numbered_lines(path: &Path) -> Result<Vec<(usize, String)>, Failure> {
     let max = limits::LIST_FILE_BYTES_MAX;
     let text = if path == "-" { text_file::read_from(io::stdin(), max) } else { text_file::read_up_to(path, max) };
-    let text = text.map_err(Failure::file("read", path))?;
-    if let Some(cells) = csv::column(&text, &[Lang::En, Lang::Zh].map(|lang| lang.head("item").to_string())) {
+    let text = text.map_err(Failure::file_error_mapper("read", path))?;
+    if let Some(cells) = csv::read_column(&text, &[Lang::En, Lang::Zh].map(|lang| lang.column_head("item").to_string()))
+    {
         return Ok(cells);
     }
     // A spreadsheet saves one column with quotes, or with the empty cells beside it.
@@ -93,15 +94,18 @@ mod tests {
         let item = |number| ItemId::new([number; 16]);
         std::fs::write(&path, format!("{}\n\n {} \n", item(2), item(1))).expect("writes");
         let named = Items { items: vec![item(1)], items_from: Some(path.clone()) };
-        assert_eq!(named.read().expect("items"), [item(1), item(2)]);
+        assert_eq!(named.read_at_least_one().expect("items"), [item(1), item(2)]);
         for heading in ["unit,item,file", "单位,音像资料,文件"] {
             let rows = [heading.to_owned(), format!("U1,{},\"a,\r\nb\"", item(3)), format!("U1,\"{}\t\",c", item(4))];
             std::fs::write(&path, format!("\u{feff}{}\r\n", rows.join("\r\n"))).expect("writes");
-            assert_eq!(Items::with_file(Vec::new(), Some(path.clone())).read().expect("items"), [item(3), item(4)]);
+            assert_eq!(
+                Items::from_ids_and_file(Vec::new(), Some(path.clone())).read_at_least_one().expect("items"),
+                [item(3), item(4)]
+            );
         }
         std::fs::write(&path, "not an item\n").expect("writes");
-        let failure = Items { items: Vec::new(), items_from: Some(path) }.read().expect_err("no item");
+        let failure = Items { items: Vec::new(), items_from: Some(path) }.read_at_least_one().expect_err("no item");
         assert_eq!(failure.exit_code(), 2);
-        assert_eq!(Items::default().read().expect_err("none").exit_code(), 2);
+        assert_eq!(Items::default().read_at_least_one().expect_err("none").exit_code(), 2);
     }
 }

@@ -8,43 +8,43 @@ use strongroom_types::{Joint, UnitId, msg};
 
 #[derive(Debug, Args)]
 pub(crate) struct Mapped {
-    #[arg(long = "column", value_name = "FIELD=HEADING", value_parser = parse::pair)]
+    #[arg(long = "column", value_name = "FIELD=HEADING", value_parser = parse::parse_name_and_value)]
     columns: Vec<(String, String)>,
-    #[arg(long = "label", value_name = "NAME=HEADING", value_parser = parse::pair)]
+    #[arg(long = "label", value_name = "NAME=HEADING", value_parser = parse::parse_name_and_value)]
     labels: Vec<(String, String)>,
     #[arg(long)]
     unit: Option<UnitId>,
-    #[arg(long = "map", value_name = "WORD=UNIT", value_parser = parse::pair)]
+    #[arg(long = "map", value_name = "WORD=UNIT", value_parser = parse::parse_name_and_value)]
     meanings: Vec<(String, String)>,
 }
 
 impl Mapped {
     /// Adds these options to what was said before. A label without a heading is dropped.
-    pub(crate) fn over(&self, mut before: ColumnChoices) -> Result<ColumnChoices, Failure> {
-        before.columns.extend(parse::once(self.columns.clone())?);
-        before.labels.extend(parse::once(self.labels.clone())?);
+    pub(crate) fn merge_over_earlier(&self, mut before: ColumnChoices) -> Result<ColumnChoices, Failure> {
+        before.columns.extend(parse::collect_unique_pairs(self.columns.clone())?);
+        before.labels.extend(parse::collect_unique_pairs(self.labels.clone())?);
         before.labels.retain(|_, heading| !heading.is_empty());
-        before.meanings.extend(parse::once(self.meanings.clone())?);
+        before.meanings.extend(parse::collect_unique_pairs(self.meanings.clone())?);
         Ok(ColumnChoices { unit: self.unit.as_ref().map_or_else(|| before.unit.clone(), UnitId::to_string), ..before })
     }
 }
 
 /// Says which column was read as what, and how to name the words that mean nothing yet.
-pub(crate) fn tell(output: Output, layout: &Layout, unknown: &UnknownWords) {
+pub(crate) fn print_mapping(output: Output, layout: &Layout, unknown: &UnknownWords) {
     let read = layout.read.iter().map(|(field, heading)| format!("{field}={heading}"));
-    output.warn(msg!("table-columns-read", columns = Joint::Comma.of(read)));
+    output.warn(msg!("table-columns-read", columns = Joint::Comma.join(read)));
     if !layout.unread.is_empty() {
-        output.warn(msg!("import-headings-unread", headings = Joint::Comma.of(&layout.unread)));
+        output.warn(msg!("import-headings-unread", headings = Joint::Comma.join(&layout.unread)));
     }
     if layout.has_wide_lines {
         output.warn(msg!("table-lines-wide"));
     }
-    tell_unknown(output, unknown);
+    warn_of_unknown_words(output, unknown);
 }
 
-pub(crate) fn tell_unknown(output: Output, unknown: &UnknownWords) {
+pub(crate) fn warn_of_unknown_words(output: Output, unknown: &UnknownWords) {
     if let Some((word, choices)) = unknown.first_key_value() {
-        let (code, words) = (choices.first().map_or("", |(code, _)| code), Joint::Comma.of(unknown.keys().take(20)));
+        let (code, words) = (choices.first().map_or("", |(code, _)| code), Joint::Comma.join(unknown.keys().take(20)));
         output.warn(msg!("hint-import-meanings", word, code, words));
     }
 }

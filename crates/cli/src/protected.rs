@@ -10,24 +10,28 @@ use strongroom_types::{RequestId, msg};
 pub(crate) fn columns() -> Columns<'static, ProtectedItem> {
     columns![it: ProtectedItem;
         item: it.item_id, restriction: cell::codes("restriction", &it.restrictions),
-        class: crate::cells::classes(&it.classes, &it.class),
+        class: crate::cells::item_classes(&it.classes, &it.class),
     ]
 }
 
-pub(crate) fn warn(globals: &Globals, request: &Request) {
+pub(crate) fn warn_of_protected_items(globals: &Globals, request: &Request) {
     if !request.protected_items.is_empty() {
-        globals.output().warn_page(|page| {
-            page.print(msg!("request-has-protected-items", request = &request.request_id));
-            page.list(&request.protected_items, &columns());
+        globals.output().print_page_to_stderr(|page| {
+            page.write_message(msg!("request-has-protected-items", request = &request.request_id));
+            page.write_table(&request.protected_items, &columns());
         });
     }
     request.withdrawn_twins.iter().for_each(|twin| globals.output().warn(twin.warning()));
 }
 
 /// Warns before a step. A refusal is left to that step, so that the ledger records what was attempted.
-pub(crate) async fn warn_before(globals: &Globals, client: &Client, request: RequestId) -> Result<(), Failure> {
+pub(crate) async fn warn_if_request_has_protected_items(
+    globals: &Globals,
+    client: &Client,
+    request: RequestId,
+) -> Result<(), Failure> {
     match client.show_request(request).await {
-        Ok(shown) => warn(globals, &shown),
+        Ok(shown) => warn_of_protected_items(globals, &shown),
         Err(error) if error.is_outage() => return Err(error.into()),
         Err(_) => {}
     }

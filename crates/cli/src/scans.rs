@@ -15,7 +15,7 @@ use strongroom_types::{DeviceId, ItemId, MediaType, RequestId, UnitId, UnixMilli
 use strongroom_verify::receipts;
 
 /// Brings in a paper that was scanned at a desk, and answers with its item.
-pub(crate) async fn paper(
+pub(crate) async fn ingest_paper(
     globals: &Globals,
     client: &Client,
     station: UploadStateFolder,
@@ -23,17 +23,26 @@ pub(crate) async fn paper(
     unit: UnitId,
     labels: BTreeMap<String, String>,
 ) -> Result<ItemId, Failure> {
-    let verify = receipts::verifier(CustodyRecordParser, receipts::policy_of(&globals.context()?)?);
+    let verify =
+        receipts::build_receipt_verifier(CustodyRecordParser, receipts::read_context_policy(&globals.load_context()?)?);
     let options = IngestOptions { receipt: ReceiptDestination::Nowhere, ..IngestOptions::new(Arc::new(station)) };
-    let at = std::fs::metadata(scan).and_then(|metadata| metadata.modified()).map_err(Failure::file("read", scan))?;
-    let (at, (file_name, file_name_bytes)) = (unix_millis(at), file_name::of(scan));
-    let original =
-        OriginalDetails { file_name, file_name_bytes, recorded_start: at, recorded_end: at, labels, ..at_desk(unit) };
+    let at = std::fs::metadata(scan)
+        .and_then(|metadata| metadata.modified())
+        .map_err(Failure::file_error_mapper("read", scan))?;
+    let (at, (file_name, file_name_bytes)) = (unix_millis(at), file_name::display_name(scan));
+    let original = OriginalDetails {
+        file_name,
+        file_name_bytes,
+        recorded_start: at,
+        recorded_end: at,
+        labels,
+        ..blank_paper_details(unit)
+    };
     Ok(client.ingest_file(scan, &original, &options, &verify, |_| {}).await?.item)
 }
 
 /// A paper at a desk of this unit, without a name or a time.
-pub(crate) fn at_desk(unit: UnitId) -> OriginalDetails {
+pub(crate) fn blank_paper_details(unit: UnitId) -> OriginalDetails {
     OriginalDetails {
         device: DeviceId::DESK.parse().expect("it is a name"),
         unit,
@@ -51,9 +60,11 @@ pub(crate) fn at_desk(unit: UnitId) -> OriginalDetails {
 }
 
 /// The unit whose footage is asked for: papers of the request are kept with it.
-pub(crate) async fn unit_of(client: &Client, request: RequestId) -> Result<UnitId, Failure> {
+pub(crate) async fn fetch_unit_of_request(client: &Client, request: RequestId) -> Result<UnitId, Failure> {
     let request = client.ask(ShowRequestRequest { request_id: request.to_string() }).await?.request;
     let item_id = request.and_then(|request| request.item_ids.into_iter().next()).unwrap_or_default();
     let item = client.ask(ShowItemRequest { item_id }).await?.item.unwrap_or_default();
-    item.unit_id.parse().map_err(|error| Failure::caused_by(msg!("request-unit-unreadable"), with_causes!(error)))
+    item.unit_id
+        .parse()
+        .map_err(|error| Failure::from_operation_and_cause(msg!("request-unit-unreadable"), with_causes!(error)))
 }

@@ -14,12 +14,13 @@ pub(crate) struct StationFolder {
 }
 
 impl StationFolder {
-    pub(crate) fn station(&self) -> Result<UploadStateFolder, Failure> {
-        self.folder().map(UploadStateFolder::new)
+    pub(crate) fn upload_state_folder(&self) -> Result<UploadStateFolder, Failure> {
+        self.path_or_default().map(UploadStateFolder::new)
     }
 
-    pub(crate) fn folder(&self) -> Result<PathBuf, Failure> {
-        let folder = self.state.clone().or_else(|| UploadStateFolder::usual_folder(|name| std::env::var_os(name)));
-        folder.ok_or_else(|| Failure::usage(msg!("station-state-folder-missing")).hint(msg!("hint-pass-state-folder")))
+    pub(crate) fn path_or_default(&self) -> Result<PathBuf, Failure> {
+        let folder = self.state.clone().or_else(|| UploadStateFolder::default_folder(|name| std::env::var_os(name)));
+        folder
+            .ok_or_else(|| Failure::usage(msg!("station-state-folder-missing")).or_hint(msg!("hint-pass-state-folder")))
     }
 }

@@ -22,7 +22,7 @@ use crate::broken;
 use crate::call::{Attempts, Client, Endpoint};
 use crate::error::ClientError;
 pub use folder::{BackupFolder, StoredBackup};
-use folder::{Draft, Kind, order_of};
+use folder::{Draft, Kind, sort_key};
 
 /// Without a complete part for this long, from any node, it ends.
 const TIMEOUT: Duration = Duration::from_secs(90);
@@ -78,33 +78,38 @@ impl Client {
     /// Writes a backup into `folder`, and deletes those there that are `keep_ms` older or more. `place` tells people
     /// where the folder is. `progress` gets the bytes that are there, and those of the whole. Files are read and
     /// written on this task. After an error, earlier backups are unchanged and another run resumes.
-    pub async fn write_backup(
+    pub async fn write_backup_and_prune_old(
         &self,
         folder: &Path,
         place: String,
         keep_ms: i64,
         progress: &(dyn Fn(u64, u64) + Sync),
     ) -> Result<BackupResult, BackupError> {
-        let (_lock, folder_id) = folder::claim(folder, self.cluster(), &place)?;
+        let (_lock, folder_id) = folder::claim_folder(folder, self.cluster(), &place)?;
         let before = BackupFolder::read(folder, 0)?;
         // Each voter has other files: the one of last time has the fewest that are new.
-        if let Some(newest) = before.all().last() {
-            self.prefer(&newest.head.endpoint);
+        if let Some(newest) = before.backups().last() {
+            self.prefer_node(&newest.head.endpoint);
         }
-        let request =
-            TakeBackupRequest { folder_id: folder_id.clone(), place, keep_ms, present_parts: before.of_use() };
+        let request = TakeBackupRequest {
+            folder_id: folder_id.clone(),
+            place,
+            keep_ms,
+            present_parts: before.reusable_part_names(),
+        };
         let mut run = Run { folder, request, attempts: Attempts::new(TIMEOUT, 1), fetched_bytes: 0, progress };
         let head = loop {
-            let endpoint = self.endpoint()?;
-            match run.fetch(self, &endpoint).await {
+            let endpoint = self.current_endpoint()?;
+            match run.fetch_and_store_parts(self, &endpoint).await {
                 Ok(head) => break head,
-                Err(Broken::Node(status)) => self.recover(&mut run.attempts, &endpoint, &status).await?,
+                Err(Broken::Node(status)) => self.prepare_retry_or_fail(&mut run.attempts, &endpoint, &status).await?,
                 Err(Broken::Here(error)) => return Err(error),
             }
         };
         folder::write_head(folder, &head)?;
-        // After a long pause the one before stays, too: the new one is not to be all that there is.
-        let previous = before.all().last().filter(|_| keep_ms > 0).map(|stored| order_of(&stored.head));
+        // Nothing is deleted before the new backup is whole and durable. After a long pause the one before stays, too:
+        // the new one is not to be all that there is.
+        let previous = if keep_ms > 0 { before.backups().last().map(|stored| sort_key(&stored.head)) } else { None };
         let by_age = (head.taken_at_unix_ms.saturating_sub(keep_ms), head.record_seq);
         let first_kept = previous.map_or(by_age, |previous| previous.min(by_age));
         let deleted = BackupFolder::read(folder, 0).and_then(|all| all.delete_before(first_kept));
@@ -116,12 +121,13 @@ impl Client {
 
 impl Run<'_> {
     /// Has one node take a backup, and stores its parts.
-    async fn fetch(&mut self, client: &Client, endpoint: &Endpoint) -> Result<BackupHead, Broken> {
+    async fn fetch_and_store_parts(&mut self, client: &Client, endpoint: &Endpoint) -> Result<BackupHead, Broken> {
         let wrong = || BackupError::from(ClientError::protocol(msg!("backup-differs-from-manifest")));
-        let early = broken::ended_early;
-        let call = rpc::listen(endpoint.channel.clone(), client.request(self.request.clone()));
-        let mut stream = in_time(call).await?.into_inner();
-        let head = in_time(stream.message()).await?.ok_or_else(early)?.head;
+        let early = broken::ended_early_status;
+        let call =
+            rpc::call_server_streaming(endpoint.channel.clone(), client.request_with_headers(self.request.clone()));
+        let mut stream = with_timeout(call).await?.into_inner();
+        let head = with_timeout(stream.message()).await?.ok_or_else(early)?.head;
         let head = head.filter(|head| head.cluster_id == client.cluster().as_bytes()[..]).ok_or_else(wrong)?;
         let present: BTreeSet<Bytes> = self.request.present_parts.iter().cloned().collect();
         let lacking: Vec<_> = head.parts.iter().filter(|part| !present.contains(&part.name)).collect();
@@ -129,21 +135,21 @@ impl Run<'_> {
         let mut done = lacking.iter().fold(total, |done, part| done.saturating_sub(part.size_bytes));
         for part in lacking {
             let name = part.name[..].try_into().map_err(|_| wrong())?;
-            let (mut draft, mut left) = (Draft::begin(self.folder, Kind::Part, name)?, part.size_bytes);
+            let (mut draft, mut left) = (Draft::create(self.folder, Kind::Part, name)?, part.size_bytes);
             while left > 0 {
-                let data = in_time(stream.message()).await?.ok_or_else(early)?.data;
+                let data = with_timeout(stream.message()).await?.ok_or_else(early)?.data;
                 let length = data.len() as u64;
                 left = left.checked_sub(length).filter(|_| length > 0).ok_or_else(wrong)?;
                 draft.write(&data)?;
                 done = done.saturating_add(length);
                 (self.progress)(done, total);
             }
-            draft.finish(&format!("{}.part", hex::encode(name)))?;
+            draft.verify_and_rename(&format!("{}.part", hex::encode(name)))?;
             self.request.present_parts.push(part.name.clone());
             self.fetched_bytes += part.size_bytes;
             // Small files are new in each snapshot, and would keep a run alive that never gets further.
             if part.size_bytes >= 1 << 20 {
-                self.attempts.refresh();
+                self.attempts.reset_patience();
             }
         }
         // The earlier of two clocks: a wrong one deletes nothing early, and makes no backup the newest for good.
@@ -158,7 +164,7 @@ pub fn size_bytes(head: &BackupHead) -> u64 {
     head.parts.iter().map(|part| part.size_bytes).fold(0, u64::saturating_add)
 }
 
-async fn in_time<T>(answer: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
+async fn with_timeout<T>(answer: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
     let answer = tokio::time::timeout(SILENCE_MAX, answer).await;
-    answer.unwrap_or_else(|_| Err(broken::fell_silent()))
+    answer.unwrap_or_else(|_| Err(broken::silence_timeout_status()))
 }

@@ -12,7 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
-use strongroom_net::channel::{Channels, split};
+use strongroom_net::channel::{Channels, split_host_and_port};
 use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
 use strongroom_net::tuning::NetTuning;
 use strongroom_proto::cluster::{ShowStatusRequest, ShowStatusResponse};
@@ -62,6 +62,8 @@ pub struct ClientSettings {
     pub confirm: Option<ConfirmSigning>,
     /// Shows a warning about the context. Without it, the warning is logged.
     pub warn: Option<Arc<dyn Fn(Message) + Send + Sync>>,
+    /// Tells a person who waits that no node answers.
+    pub tell_of_wait: Option<Arc<dyn Fn(Message) + Send + Sync>>,
     /// Where commands leave word for each other of nodes that do not answer.
     pub state_folder: Option<PathBuf>,
 }
@@ -91,6 +93,7 @@ impl Default for ClientSettings {
             nodes: None,
             confirm: None,
             warn: None,
+            tell_of_wait: None,
             state_folder: None,
         }
     }
@@ -99,10 +102,10 @@ impl Default for ClientSettings {
 impl ClientSettings {
     /// For a command, which shares with the commands before and after it which nodes do not answer.
     #[must_use]
-    pub fn of_command() -> Self {
+    pub fn for_command() -> Self {
         let named = std::env::var_os("STRONGROOM_STATE").map(PathBuf::from);
         Self {
-            state_folder: named.or_else(|| crate::UploadStateFolder::usual_folder(|name| std::env::var_os(name))),
+            state_folder: named.or_else(|| crate::UploadStateFolder::default_folder(|name| std::env::var_os(name))),
             ..Self::default()
         }
     }
@@ -165,11 +168,11 @@ impl Client {
         let (_, files) = context.identity(identity)?;
         let certificate = CertificateFiles::open(&files.certificate, &files.key)?;
         let authority = TrustedAuthority::from_file(&context.authority)?;
-        let tls = tls::client(Arc::clone(&certificate), &authority, settings.time.clone())?;
+        let tls = tls::client_config(Arc::clone(&certificate), &authority, settings.time.clone())?;
         let file = settings.state_folder.as_ref().map(|folder| folder.join(format!("silent/{}.json", context.cluster)));
         let gateways = Gateways::new(context.endpoints.len(), context.district.as_deref(), file);
         let client = Self {
-            preferred: Arc::new(gateways.first_heard(&context.endpoints, 0, settings.time.now()).into()),
+            preferred: Arc::new(gateways.first_responsive_index(&context.endpoints, 0, settings.time.now()).into()),
             inner: Arc::new(Inner {
                 cluster: context.cluster,
                 endpoints: RwLock::new(context.endpoints.clone()),
@@ -177,7 +180,7 @@ impl Client {
                 gateways: Mutex::new(gateways),
                 takes_batches: AtomicBool::new(false),
                 handshakes: Handshakes::default(),
-                channels: Channels::new(Arc::clone(&tls), settings.tuning.for_paused()),
+                channels: Channels::new(Arc::clone(&tls), settings.tuning.with_room_for_unread_streams()),
                 upload_channels: Channels::new(tls, settings.tuning),
                 certificate,
                 settings,
@@ -202,7 +205,7 @@ impl Client {
 
     /// Whether the cluster has answered that it is only a trial.
     #[must_use]
-    pub fn has_met_trial(&self) -> bool {
+    pub fn is_known_trial_cluster(&self) -> bool {
         self.inner.settings.met_trial.load(Ordering::Relaxed)
     }
 
@@ -213,7 +216,7 @@ impl Client {
     }
 
     /// This client for a call that is part of a longer wait, and ends with it.
-    pub(crate) fn within(&self, attempts: &Attempts) -> Self {
+    pub(crate) fn with_deadline(&self, attempts: &Attempts) -> Self {
         Self { patience_max: attempts.patience_left(), ..self.clone() }
     }
 
@@ -231,14 +234,14 @@ impl Client {
 
     /// For each known node a client that asks no other, and tries for `patience`. The node that answered last is first.
     #[must_use]
-    pub fn each_node(&self, patience: Duration) -> Vec<Self> {
+    pub fn per_node_clients(&self, patience: Duration) -> Vec<Self> {
         let (first, count) = (self.preferred.load(Ordering::Relaxed), self.endpoint_count());
         (0..count).map(|at| Self { only: Some((first + at) % count), patience_max: patience, ..self.clone() }).collect()
     }
 
     /// A client that asks only the node at this address, and tries for at most `patience`.
     #[must_use]
-    pub fn only_at(&self, address: &str, patience: Duration) -> Self {
+    pub fn pinned_to_node(&self, address: &str, patience: Duration) -> Self {
         let mut endpoints = self.inner.endpoints.write().unwrap_or_else(PoisonError::into_inner);
         let index = endpoints.iter().position(|known| known == address).unwrap_or_else(|| {
             endpoints.push(address.to_owned());
@@ -249,49 +252,49 @@ impl Client {
 
     /// This client, noting in `gaps` what its answers may lack during an upgrade.
     #[must_use]
-    pub fn noting(&self, gaps: AnswerGaps) -> Self {
+    pub fn with_incomplete_answer_log(&self, gaps: AnswerGaps) -> Self {
         Self { gaps, ..self.clone() }
     }
 
     #[must_use]
-    pub const fn gaps(&self) -> &AnswerGaps {
+    pub const fn incomplete_answer_log(&self) -> &AnswerGaps {
         &self.gaps
     }
 
     /// The address of the node that is asked next.
     #[must_use]
-    pub fn address(&self) -> String {
-        self.endpoint().map(|endpoint| endpoint.address).unwrap_or_default()
+    pub fn next_node_address(&self) -> String {
+        self.current_endpoint().map(|endpoint| endpoint.address).unwrap_or_default()
     }
 
     /// This client for one upload, which stays with the node whose turn it is.
     pub(crate) async fn for_upload(&self) -> Self {
-        if self.gateways().has_to_ask() {
+        if self.lock_gateways().needs_gateway_list() {
             // Every answer names the nodes. Without one, the upload goes where other calls go.
-            let _ = Self { patience_max: Duration::ZERO, ..self.clone() }.rules_in_force().await;
+            let _ = Self { patience_max: Duration::ZERO, ..self.clone() }.fetch_rules_version().await;
         }
         let endpoints = self.inner.endpoints.read().unwrap_or_else(PoisonError::into_inner);
-        let next = self.gateways().next_upload(&endpoints, self.now());
+        let next = self.lock_gateways().pick_upload_endpoint(&endpoints, self.now());
         next.map_or_else(|| self.clone(), |index| Self { preferred: Arc::new(index.into()), ..self.clone() })
     }
 
     /// Waits until a node answers at all, and gives the rules version that it names. Nodes before 0.4.0 name none. A health
     /// check asks, because it leaves no record.
-    pub(crate) async fn rules_in_force(&self) -> Result<Option<u32>, ClientError> {
-        let send = |to: Endpoint| async move { self.inner.handshakes.greet(&to).await }.boxed();
-        self.attempt(Duration::ZERO, &send).await
+    pub(crate) async fn fetch_rules_version(&self) -> Result<Option<u32>, ClientError> {
+        let send = |to: Endpoint| async move { self.inner.handshakes.fetch_rules_version(&to).await }.boxed();
+        self.send_with_retries(Duration::ZERO, &send).await
     }
 
-    pub(crate) fn takes_batches(&self) -> bool {
+    pub(crate) fn cluster_accepts_batches(&self) -> bool {
         self.inner.takes_batches.load(Ordering::Relaxed)
     }
 
-    fn gateways(&self) -> MutexGuard<'_, Gateways> {
+    fn lock_gateways(&self) -> MutexGuard<'_, Gateways> {
         self.inner.gateways.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// A message as it is sent: with this program's release, and the login where there is one.
-    pub(crate) fn request<T>(&self, message: T) -> Request<T> {
+    pub(crate) fn request_with_headers<T>(&self, message: T) -> Request<T> {
         let mut request = Request::new(message);
         request.metadata_mut().insert(RELEASE_HEADER, Release::OWN.to_string().parse().expect("it is ASCII"));
         if let Some(token) = &self.login {
@@ -306,12 +309,12 @@ impl Client {
     }
 
     /// The node to ask now.
-    pub(crate) fn endpoint(&self) -> Result<Endpoint, ClientError> {
+    pub(crate) fn current_endpoint(&self) -> Result<Endpoint, ClientError> {
         self.endpoint_at(self.only.unwrap_or_else(|| self.preferred.load(Ordering::Relaxed)))
     }
 
     /// Turns to the next node, unless somebody has already turned away from this one.
-    pub(crate) fn turn_from(&self, endpoint: &Endpoint) {
+    pub(crate) fn advance_past_endpoint(&self, endpoint: &Endpoint) {
         let next = (endpoint.index + 1) % self.endpoint_count();
         let preferred = &self.preferred;
         // Where it fails, another call has moved on already.
@@ -319,12 +322,12 @@ impl Client {
     }
 
     /// Turns back to a node that has something for the next call.
-    pub(crate) fn turn_to(&self, endpoint: &Endpoint) {
+    pub(crate) fn prefer_endpoint(&self, endpoint: &Endpoint) {
         self.preferred.store(endpoint.index, Ordering::Relaxed);
     }
 
     /// Asks the node at this address first, where it is known.
-    pub(crate) fn prefer(&self, address: &str) {
+    pub(crate) fn prefer_node(&self, address: &str) {
         let endpoints = self.inner.endpoints.read().unwrap_or_else(PoisonError::into_inner);
         if let Some(index) = endpoints.iter().position(|known| known == address) {
             self.preferred.store(index, Ordering::Relaxed);
@@ -353,31 +356,40 @@ impl Client {
 
     fn channel(&self, channels: &Channels, address: &str) -> Result<Channel, ClientError> {
         Ok(match &self.inner.server_name {
-            Some(name) => channels.channel_named(address, name)?,
-            None => channels.channel(address)?,
+            Some(name) => channels.channel_with_server_name(address, name)?,
+            None => channels.channel_to_address(address)?,
         })
     }
 
     /// Asks until there is an answer, a final refusal, or patience ends. It is sent again as it is: what changes something does so
     /// once. Its idempotency key is drawn here, unless the request brings one.
     pub async fn ask<Q: Call>(&self, mut request: Q) -> Result<Q::Answer, ClientError> {
-        if give_key(&mut request).is_some() { self.change(request, None).await } else { self.call(request, None).await }
+        if ensure_idempotency_key(&mut request).is_some() {
+            self.call_mutating(request, None).await
+        } else {
+            self.call(request, None).await
+        }
     }
 
     /// Like [`ask`](Self::ask), for a request that the person who decides must sign.
-    pub async fn decide<Q: SignedCall>(&self, request: Q) -> Result<Q::Answer, ClientError> {
+    pub async fn sign_and_ask<Q: SignedCall>(&self, request: Q) -> Result<Q::Answer, ClientError> {
         let assent = request.assent().map_err(ClientError::Refused)?;
-        self.agree(&assent, request).await
+        self.sign_text_and_ask(&assent, request).await
     }
 
-    /// Like [`decide`](Self::decide), for what cannot be said from the request alone.
-    pub async fn agree<Q: Call>(&self, assent: &DecisionText, mut request: Q) -> Result<Q::Answer, ClientError> {
-        let key = give_key(&mut request).expect("what is decided changes something");
-        let signature = self.sign(assent, &convert::parsed("idempotency_key", key).map_err(ClientError::Refused)?)?;
-        self.change(request, Some(signature)).await
+    /// Like [`sign_and_ask`](Self::sign_and_ask), for what cannot be said from the request alone.
+    pub async fn sign_text_and_ask<Q: Call>(
+        &self,
+        assent: &DecisionText,
+        mut request: Q,
+    ) -> Result<Q::Answer, ClientError> {
+        let key = ensure_idempotency_key(&mut request).expect("what is decided changes something");
+        let signature =
+            self.confirm_and_sign(assent, &convert::parse_text("idempotency_key", key).map_err(ClientError::Refused)?)?;
+        self.call_mutating(request, Some(signature)).await
     }
 
-    pub(crate) async fn change<Q: Call>(
+    pub(crate) async fn call_mutating<Q: Call>(
         &self,
         request: Q,
         signature: Option<Signature>,
@@ -436,29 +448,33 @@ impl Client {
         let (handshakes, request) = (&self.inner.handshakes, &request);
         let send = move |to: Endpoint| {
             async move {
-                let mut message = self.request(handshakes.fit(&to, method, request.clone(), &self.gaps).await?);
+                let mut message = self.request_with_headers(
+                    handshakes.adapt_request_to_node(&to, method, request.clone(), &self.gaps).await?,
+                );
                 message.set_timeout(deadline);
                 if let Some((name, signature)) = signature {
                     message.metadata_mut().insert_bin(*name, signature.clone());
                 }
-                let answer = rpc::ask_encoded(to.channel.clone(), method.path, message).await?;
-                handshakes.answered(&to, method, &answer).await;
+                let answer = rpc::call_unary_encoded(to.channel.clone(), method.path, message).await?;
+                handshakes.learn_state_names(&to, method, &answer).await;
                 Ok(answer)
             }
             .boxed()
         };
-        self.attempt(sending, &send).await.map_err(|error| match error {
+        self.send_with_retries(sending, &send).await.map_err(|error| match error {
             // A build between two releases can lack a call of its release, and takes it for an attempt to delete.
-            ClientError::Refused(refusal) if refusal.reason == Reason::NoSuchAct && !handshake::is_own(&refusal) => {
-                handshake::lacks_call(method).into()
+            ClientError::Refused(refusal)
+                if refusal.reason == Reason::NoSuchAct && !handshake::is_handshake_refusal(&refusal) =>
+            {
+                handshake::missing_call_refusal(method).into()
             }
             other => other,
         })
     }
 
-    fn sign(&self, assent: &DecisionText, key: &IdempotencyKey) -> Result<Signature, ClientError> {
+    fn confirm_and_sign(&self, assent: &DecisionText, key: &IdempotencyKey) -> Result<Signature, ClientError> {
         let time = self.inner.settings.time.now();
-        let text = assent.text(self.inner.cluster, key, time);
+        let text = assent.render_for_signing(self.inner.cluster, key, time);
         if let Some(confirm) = &self.inner.settings.confirm {
             confirm(&text).map_err(ClientError::Refused)?;
         }
@@ -466,69 +482,69 @@ impl Client {
         Ok((DECISION_HEADER, MetadataValue::from_bytes(&[&time.0.to_be_bytes(), &signature[..]].concat())))
     }
 
-    async fn attempt<A>(&self, sending: Duration, send: &Sending<'_, A>) -> Result<A, ClientError> {
+    async fn send_with_retries<A>(&self, sending: Duration, send: &Sending<'_, A>) -> Result<A, ClientError> {
         let patience = (self.inner.settings.patience + sending).min(self.patience_max);
         let mut attempts = Attempts::new(patience, self.endpoint_count());
         let longest = self.inner.settings.call_deadline + sending;
         let mut said: Option<(String, Status)> = None;
         loop {
-            let endpoint = self.endpoint()?;
-            let deadline = longest.min(attempts.time_left());
+            let endpoint = self.current_endpoint()?;
+            let deadline = longest.min(attempts.attempt_time_left());
             let said_before = said.take().filter(|(by, _)| deadline < longest && *by == endpoint.address);
             let status = match tokio::time::timeout(deadline, send(endpoint.clone())).await {
                 Ok(Ok(response)) => {
-                    self.notice(response.metadata());
+                    self.learn_from_headers(response.metadata());
                     self.inner.takes_batches.store(response.metadata().contains_key(BATCHES_HEADER), Ordering::Relaxed);
-                    self.gateways().note_answer(&endpoint.address);
+                    self.lock_gateways().mark_responsive(&endpoint.address);
                     if let Some(met) = &self.inner.settings.nodes {
                         met.lock().unwrap_or_else(PoisonError::into_inner).answered = Some(endpoint.address.clone());
                     }
                     return Ok(response.into_inner());
                 }
                 Ok(Err(status)) => {
-                    self.notice(status.metadata());
+                    self.learn_from_headers(status.metadata());
                     status
                 }
                 // An attempt that the end of patience breaks off says less than that node's answer before it.
                 Err(_) => said_before.map_or_else(
-                    || broken::timed_out(msg!("call-unanswered-within", deadline = format!("{deadline:.0?}"))),
+                    || broken::timeout_status(msg!("call-unanswered-within", deadline = format!("{deadline:.0?}"))),
                     |(_, said)| said,
                 ),
             };
             said = Some((endpoint.address.clone(), status.clone()));
-            self.recover(&mut attempts, &endpoint, &status).await?;
+            self.prepare_retry_or_fail(&mut attempts, &endpoint, &status).await?;
         }
     }
 
-    fn notice(&self, headers: &MetadataMap) {
-        self.gaps.note(headers);
+    fn learn_from_headers(&self, headers: &MetadataMap) {
+        self.gaps.add_from_headers(headers);
         if headers.contains_key(TRIAL_HEADER) {
             self.inner.settings.met_trial.store(true, Ordering::Relaxed);
         }
         if let Some(told) = headers.get(GATEWAYS_HEADER).and_then(|told| told.to_str().ok()) {
             let endpoints = self.inner.endpoints.read().unwrap_or_else(PoisonError::into_inner);
-            let mut gateways = self.gateways();
-            let is_first = gateways.has_to_ask();
-            match (gateways.note_told(told), &self.inner.settings.warn) {
+            let mut gateways = self.lock_gateways();
+            let is_first = gateways.needs_gateway_list();
+            match (gateways.update_gateway_list(told), &self.inner.settings.warn) {
                 (Some(warning), Some(warn)) => warn(warning),
-                (Some(warning), None) => tracing::warn!("{}", warning.english()),
+                (Some(warning), None) => tracing::warn!("{}", warning.render_english()),
                 (None, _) => {}
             }
             // Through another district's node, footage would cross the lines once more. Later turns have their reasons.
             let current = self.preferred.load(Ordering::Relaxed);
-            if is_first && let Some(nearer) = gateways.nearer_than(current, &endpoints, self.now()) {
+            if is_first && let Some(nearer) = gateways.find_nearer_endpoint(current, &endpoints, self.now()) {
                 self.preferred.store(nearer, Ordering::Relaxed);
             }
         }
         let told = headers.get(NODES_HEADER).and_then(|told| told.to_str().ok());
         if let (Some(met), Some(told)) = (&self.inner.settings.nodes, told.filter(|told| !told.is_empty())) {
-            self.learn(met, told);
+            self.learn_node_addresses(met, told);
         }
     }
 
     /// Takes in nodes that the cluster names. Invalid addresses are skipped.
-    fn learn(&self, met: &Mutex<LearnedAddresses>, told: &str) {
-        let told = told.split(',').take(limits::NODES_TOLD_MAX).filter(|address| split(address).is_ok());
+    fn learn_node_addresses(&self, met: &Mutex<LearnedAddresses>, told: &str) {
+        let told = told.split(',').take(limits::NODES_TOLD_MAX).filter(|address| split_host_and_port(address).is_ok());
         let told: Vec<_> = told.map(str::to_owned).collect();
         let mut met = met.lock().unwrap_or_else(PoisonError::into_inner);
         if met.named == told {
@@ -542,13 +558,13 @@ impl Client {
 
     /// Waits as long as makes sense before the next attempt, at the next node. Fails if a retry is useless or patience
     /// has ended.
-    pub(crate) async fn recover(
+    pub(crate) async fn prepare_retry_or_fail(
         &self,
         attempts: &mut Attempts,
         endpoint: &Endpoint,
         status: &Status,
     ) -> Result<(), ClientError> {
-        let verdict = Verdict::of(status);
+        let verdict = Verdict::from_status(status);
         tracing::debug!(endpoint = %endpoint.address, code = ?status.code(), error = status.message(), "call failed");
         match verdict {
             Verdict::Final => return Err(ClientError::Refused(status::to_refusal(status))),
@@ -559,14 +575,24 @@ impl Client {
                 return Err(ClientError::NotTrusted { endpoint: endpoint.address.clone(), detail });
             }
             Verdict::Elsewhere => {
-                self.inner.handshakes.forget(endpoint);
-                self.gateways().note_silence(&endpoint.address, self.now());
+                self.inner.handshakes.forget_endpoint(endpoint);
+                self.lock_gateways().mark_silent(&endpoint.address, self.now());
             }
             Verdict::Later => attempts.put_off = Some((Instant::now(), status.clone())),
             Verdict::NotTrusted(_) => {}
         }
-        self.turn_from(endpoint);
-        if attempts.pause(verdict != Verdict::Later).await {
+        self.advance_past_endpoint(endpoint);
+        if let Some(tell) = &self.inner.settings.tell_of_wait
+            && verdict == Verdict::Elsewhere
+            && attempts.take_long_wait_notice()
+        {
+            tell(msg!(
+                "cluster-still-trying",
+                endpoint = endpoint.address,
+                seconds = attempts.patience_left().as_secs()
+            ));
+        }
+        if attempts.pause_before_retry(verdict != Verdict::Later).await {
             return Ok(());
         }
         // A running node's answer explains more than another node's silence.
@@ -590,7 +616,7 @@ impl Client {
     }
 
     fn own_certificate_fault(&self) -> Option<Message> {
-        let (facts, now) = (self.certificate().facts(), self.now());
+        let (facts, now) = (self.certificate().certificate_facts(), self.now());
         let (subject, from, until) = (facts.subject, facts.not_before, facts.not_after);
         (!(from..=until).contains(&now))
             .then(|| strongroom_types::msg!("own-certificate-not-valid-now", subject, from, until, now))
@@ -624,16 +650,16 @@ pub(crate) struct Endpoint {
 }
 
 /// The idempotency key of a request that changes something; it is drawn where there is none.
-fn give_key<Q: Call>(request: &mut Q) -> Option<&str> {
+fn ensure_idempotency_key<Q: Call>(request: &mut Q) -> Option<&str> {
     let key = request.idempotency_key()?;
     if key.is_empty() {
-        *key = new_key().to_string();
+        *key = new_idempotency_key().to_string();
     }
     Some(key)
 }
 
 /// A new key for one logical operation.
-pub(crate) fn new_key() -> IdempotencyKey {
+pub(crate) fn new_idempotency_key() -> IdempotencyKey {
     hex::encode(rand::random::<[u8; 16]>()).parse().expect("32 hexadecimal digits are a name")
 }
 
@@ -643,7 +669,7 @@ mod tests {
 
     #[test]
     fn keys_differ() {
-        assert_ne!(new_key(), new_key());
+        assert_ne!(new_idempotency_key(), new_idempotency_key());
     }
 
     #[tokio::test]

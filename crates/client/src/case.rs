@@ -6,6 +6,7 @@ use bytes::Bytes;
 use strongroom_proto::case::ListCaseItemsRequest;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_proto::request;
+use strongroom_types::states::{Class, RestrictionKind};
 use strongroom_types::{Joint, Message, Refusal, msg};
 
 use crate::{Client, ClientError};
@@ -13,7 +14,7 @@ use crate::{Client, ClientError};
 impl Client {
     /// The items that are evidence of a case now: not those bound by mistake, and not those that are gone. Fails if
     /// there is none.
-    pub async fn evidence_of(&self, case: &str) -> Result<Vec<Bytes>, ClientError> {
+    pub async fn fetch_case_evidence(&self, case: &str) -> Result<Vec<Bytes>, ClientError> {
         let bound = self.list(request!(ListCaseItemsRequest { case_id: case }), usize::MAX).await?.rows;
         let items: Vec<_> = bound
             .into_iter()
@@ -27,11 +28,11 @@ impl Client {
         }
     }
 
-    /// [`Self::evidence_of`], each item followed by what was derived from it: transcripts, clips, stills and copies. Second, a
+    /// [`Self::fetch_case_evidence`], each item followed by what was derived from it: transcripts, clips, stills and copies. Second, a
     /// warning for each item that nobody should get unasked: secrets, and derived items that are withdrawn, lost or in quarantine,
     /// were taken out of the case, or have a restriction or class that their original lacks. One more names the items that
     /// are gone, and one the companions that are not bound themselves. Fails if nothing else is left.
-    pub async fn whole_case(&self, case: &str) -> Result<(Vec<Bytes>, Vec<Message>), ClientError> {
+    pub async fn fetch_evidence_with_derived(&self, case: &str) -> Result<(Vec<Bytes>, Vec<Message>), ClientError> {
         let bindings = self.list(request!(ListCaseItemsRequest { case_id: case }), usize::MAX).await?.rows;
         let ever: BTreeSet<_> = bindings.iter().map(|one| one.item_id.clone()).collect();
         let (bound, gone): (Vec<_>, Vec<_>) =
@@ -43,7 +44,7 @@ impl Client {
         let (mut all, mut left_out) = (Vec::new(), Vec::new());
         let mut sort = |one: &Item, goes_along: bool| {
             let item = hex::encode(&one.item_id);
-            if one.restriction == "suspected-secret" || one.class == "state-secret" {
+            if one.restriction() == Some(RestrictionKind::SuspectedSecret) || one.class() == Some(Class::StateSecret) {
                 left_out.push(msg!("secret-item-left-out", item));
             } else if goes_along {
                 all.push(one.item_id.clone());
@@ -75,15 +76,15 @@ impl Client {
             }
         }
         if !companions.is_empty() {
-            left_out.push(msg!("companions-left-out", items = Joint::Comma.of(companions)));
+            left_out.push(msg!("companions-left-out", items = Joint::Comma.join(companions)));
         }
         if !gone.is_empty() {
-            let items = Joint::Comma.of(gone.iter().map(|one| hex::encode(&one.item_id)));
+            let items = Joint::Comma.join(gone.iter().map(|one| hex::encode(&one.item_id)));
             left_out.push(msg!("gone-items-left-out", items));
         }
         if all.is_empty() {
             let refusal = Refusal::invalid(msg!("case-has-no-items", case));
-            return Err(ClientError::Refused(Refusal { remedy: Joint::Line.of(left_out), ..refusal }));
+            return Err(ClientError::Refused(Refusal { remedy: Joint::Line.join(left_out), ..refusal }));
         }
         Ok((all, left_out.into_iter().map(|why| msg!("left-out-warning", why)).collect()))
     }

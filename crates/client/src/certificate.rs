@@ -10,8 +10,8 @@ const PART_BYTES: u32 = u32::MAX;
 
 impl Client {
     /// The file of a closed batch.
-    pub async fn disposal_certificate(&self, batch: &str) -> Result<Vec<u8>, ClientError> {
-        self.joined(
+    pub async fn fetch_disposal_certificate(&self, batch: &str) -> Result<Vec<u8>, ClientError> {
+        self.fetch_all_parts(
             |part_token| FetchCertificateRequest { disposal_id: batch.to_owned(), part_bytes: PART_BYTES, part_token },
             |part| (part.offset_bytes, part.certificate, part.next_part_token),
         )
@@ -19,8 +19,8 @@ impl Client {
     }
 
     /// The file of a closed removal.
-    pub async fn removal_certificate(&self, removal: &str) -> Result<Vec<u8>, ClientError> {
-        self.joined(
+    pub async fn fetch_removal_certificate(&self, removal: &str) -> Result<Vec<u8>, ClientError> {
+        self.fetch_all_parts(
             |part_token| FetchRemovalCertificateRequest {
                 removal_id: removal.to_owned(),
                 part_bytes: PART_BYTES,
@@ -31,7 +31,7 @@ impl Client {
         .await
     }
 
-    async fn joined<Q: Call>(
+    async fn fetch_all_parts<Q: Call>(
         &self,
         request: impl Fn(Bytes) -> Q,
         part: impl Fn(Q::Answer) -> (u64, Bytes, Bytes),

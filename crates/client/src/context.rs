@@ -88,7 +88,7 @@ pub struct IdentityFiles {
 const ENDPOINTS_MAX: usize = 2 * limits::NODES_TOLD_MAX;
 
 /// The endpoint that answered, then those that were known, then as many new ones as there is room for.
-fn joined(known: &[String], answered: Option<&str>, named: &[String]) -> Vec<String> {
+fn merge_endpoints(known: &[String], answered: Option<&str>, named: &[String]) -> Vec<String> {
     let mut endpoints: Vec<String> = Vec::new();
     for endpoint in answered.into_iter().chain(known.iter().map(String::as_str)) {
         if !endpoints.iter().any(|other| other == endpoint) {
@@ -126,7 +126,8 @@ impl Context {
     /// Reads a context file. Certificates that lie with their keys in the folder `identities` beside it are identities too, by
     /// their file names.
     pub fn load(path: &Path) -> Result<Self, ContextError> {
-        let text = text_file::read_toml(path).map_err(|source| ContextError::Read { path: path.to_owned(), source })?;
+        let text = text_file::read_normalised_toml_text(path)
+            .map_err(|source| ContextError::Read { path: path.to_owned(), source })?;
         let mut context = Self::parse(&text, path)?;
         let beside = path.parent().unwrap_or_else(|| Path::new("")).join(IDENTITIES);
         for certificate in std::fs::read_dir(beside).into_iter().flatten().flatten().map(|entry| entry.path()) {
@@ -142,7 +143,7 @@ impl Context {
     }
 
     /// Adds an identity to a context file. Its other content is unchanged.
-    pub fn add(path: &Path, name: &str, files: IdentityFiles) -> Result<(), ContextError> {
+    pub fn add_identity(path: &Path, name: &str, files: IdentityFiles) -> Result<(), ContextError> {
         #[derive(Serialize)]
         struct Added {
             identities: BTreeMap<String, IdentityFiles>,
@@ -151,34 +152,35 @@ impl Context {
         let text = toml::to_string(&added).expect("paths that were read as text are text");
         // Appending would spoil a file in GBK or UTF-16.
         let before = text_file::read(path).map_err(|source| ContextError::Read { path: path.to_owned(), source })?;
-        strongroom_files::file::replace(path, format!("{before}\n{text}").as_bytes())
+        strongroom_files::file::replace_atomically(path, format!("{before}\n{text}").as_bytes())
             .map_err(|source| ContextError::Write { path: path.to_owned(), source })
     }
 
     /// Writes into a context file where further nodes are. Those that it has stay in it: one node that names few others, or wrong ones,
     /// must not be able to cut somebody off from the cluster. A file that has them all already is not touched.
     pub fn add_endpoints(path: &Path, answered: Option<&str>, named: &[String]) -> Result<(), ContextError> {
-        let text = text_file::read_toml(path).map_err(|source| ContextError::Read { path: path.to_owned(), source })?;
+        let text = text_file::read_normalised_toml_text(path)
+            .map_err(|source| ContextError::Read { path: path.to_owned(), source })?;
         let mut file: ContextFile = toml::from_str(&text)
             .map_err(|error| ContextError::Malformed { path: path.to_owned(), detail: argument!(error) })?;
-        let endpoints = joined(&file.endpoints, answered, named);
+        let endpoints = merge_endpoints(&file.endpoints, answered, named);
         if file.endpoints == endpoints {
             return Ok(());
         }
         file.endpoints = endpoints;
         let text = toml::to_string(&file).expect("what was read has a TOML form");
-        strongroom_files::file::replace(path, text.as_bytes())
+        strongroom_files::file::replace_atomically(path, text.as_bytes())
             .map_err(|source| ContextError::Write { path: path.to_owned(), source })
     }
 
     /// A context from the text of the file at `path`.
     pub fn parse(text: &str, path: &Path) -> Result<Self, ContextError> {
         let malformed = |detail: Message| ContextError::Malformed { path: path.to_owned(), detail };
-        let file: ContextFile = toml::from_str(text).map_err(|error| malformed(Message::prose(error)))?;
-        Self::resolve(file, path).map_err(malformed)
+        let file: ContextFile = toml::from_str(text).map_err(|error| malformed(Message::english_prose(error)))?;
+        Self::from_context_file(file, path).map_err(malformed)
     }
 
-    fn resolve(file: ContextFile, path: &Path) -> Result<Self, Message> {
+    fn from_context_file(file: ContextFile, path: &Path) -> Result<Self, Message> {
         let folder = path.parent().unwrap_or_else(|| Path::new(""));
         if file.endpoints.is_empty() {
             return Err(msg!("context-endpoints-empty"));
@@ -278,7 +280,7 @@ key = "/run/station.key"
             |path: &Path| Context::load(path).expect("good").identity_names().map(str::to_owned).collect::<Vec<_>>();
         assert_eq!(names(&path), ["legal", "station", "张三"], "李强 has no key here");
         let files = IdentityFiles { certificate: "/other/王芳.pem".into(), key: "/other/王芳.key".into() };
-        Context::add(&path, "王芳", files.clone()).expect("adds");
+        Context::add_identity(&path, "王芳", files.clone()).expect("adds");
         assert_eq!(Context::load(&path).expect("good").identity(Some("王芳")).expect("added"), ("王芳", &files));
         assert_eq!(names(&path), ["legal", "station", "张三", "王芳"]);
         Context::add_endpoints(&path, None, &["n1.example.org:7443".to_owned()]).expect("writes");
@@ -291,10 +293,10 @@ key = "/run/station.key"
     fn a_node_that_names_few_others_or_wrong_ones_cuts_nobody_off() {
         let list = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
         let known = list(&["a:1", "b:1", "c:1"]);
-        assert_eq!(joined(&known, None, &list(&["b:1"])), known);
-        assert_eq!(joined(&known, Some("c:1"), &list(&["d:1", "a:1"])), list(&["c:1", "a:1", "b:1", "d:1"]));
+        assert_eq!(merge_endpoints(&known, None, &list(&["b:1"])), known);
+        assert_eq!(merge_endpoints(&known, Some("c:1"), &list(&["d:1", "a:1"])), list(&["c:1", "a:1", "b:1", "d:1"]));
         let many: Vec<_> = (0..1000).map(|number| format!("x:{number}")).collect();
-        let flooded = joined(&known, None, &many);
+        let flooded = merge_endpoints(&known, None, &many);
         assert!(flooded.len() == ENDPOINTS_MAX && flooded.starts_with(&known));
     }
 

@@ -27,7 +27,7 @@ use bytes::Bytes;
 use futures::{FutureExt, StreamExt};
 use serde::{Deserialize, Serialize};
 use strongroom_proto::access::{BeginCopyOutRequest, BeginCopyOutResponse, EndSessionRequest, GrantedItem};
-use strongroom_proto::convert::fixed;
+use strongroom_proto::convert::parse_fixed_bytes;
 use strongroom_proto::request;
 use strongroom_proto::secret::ShowRemovalRequest;
 use strongroom_types::{
@@ -36,7 +36,7 @@ use strongroom_types::{
 };
 use tokio::sync::mpsc;
 
-use crate::call::{Client, new_key};
+use crate::call::{Client, new_idempotency_key};
 use crate::error::{ClientError, ExitKind};
 use part::{Part, Wanted};
 use strongroom_files::file;
@@ -179,7 +179,7 @@ impl CopyOutError {
         }
     }
 
-    fn file(doing: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
+    fn file_error_mapper(doing: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
         move |source| Self::File { doing, path: path.to_owned(), source }
     }
 }
@@ -196,14 +196,14 @@ impl Client {
         folder: &Path,
         mut progress: impl FnMut(CopyOutProgress) + Send,
     ) -> Result<CopyOutResult, CopyOutError> {
-        file::create_folder(folder).map_err(CopyOutError::file("create", folder))?;
-        let mut state = State::begin(self, &request.to_string(), folder)?;
+        file::create_folder_durably(folder).map_err(CopyOutError::file_error_mapper("create", folder))?;
+        let mut state = State::claim_folder(self, &request.to_string(), folder)?;
         let by = GrantedBy::Request(request, registered, compared);
-        let (begun, session, items) = self.fetch_in_session(&mut state, by, folder, &mut progress).await?;
+        let (begun, session, items) = self.download_all_renewing_session(&mut state, by, folder, &mut progress).await?;
         let shown = self.show_request(request).await?;
-        paper::write(folder, &shown, session, RecordSeq(begun.record_seq), &items)?;
-        let ended = self.end_session(&state.end_key(), session, true).await?;
-        state.finish()?;
+        paper::write_sums_and_request(folder, &shown, session, RecordSeq(begun.record_seq), &items)?;
+        let ended = self.end_session(&state.idempotency_key_to_end_session(), session, true).await?;
+        state.release_folder()?;
         Ok(CopyOutResult { request, session, begun: RecordSeq(begun.record_seq), ended, items })
     }
 
@@ -211,61 +211,67 @@ impl Client {
     /// statement that its receiver compares and signs. As [`Self::copy_out`] otherwise. After any error, another run
     /// with the same folder resumes. An original that lies in the folder `earlier` is taken from there: after a restore,
     /// the cluster may list a secret whose shards it has erased.
-    pub async fn hand_over(
+    pub async fn hand_over_removal(
         &self,
         removal: RemovalId,
         earlier: Option<&Path>,
         folder: &Path,
         mut progress: impl FnMut(CopyOutProgress) + Send,
     ) -> Result<RemovalHandOverResult, CopyOutError> {
-        file::create_folder(folder).map_err(CopyOutError::file("create", folder))?;
-        let mut state = State::begin(self, &removal.to_string(), folder)?;
+        file::create_folder_durably(folder).map_err(CopyOutError::file_error_mapper("create", folder))?;
+        let mut state = State::claim_folder(self, &removal.to_string(), folder)?;
         let by = GrantedBy::Removal(removal, earlier);
-        let (begun, session, items) = self.fetch_in_session(&mut state, by, folder, &mut progress).await?;
+        let (begun, session, items) = self.download_all_renewing_session(&mut state, by, folder, &mut progress).await?;
         let shown = self.ask(ShowRemovalRequest { removal_id: removal.to_string() }).await?;
-        let statement = paper::write_removal(folder, removal, &shown.statement, &items)?;
-        let ended = self.end_session(&state.end_key(), session, true).await?;
-        state.finish()?;
+        let statement = paper::write_statement_and_sums(folder, removal, &shown.statement, &items)?;
+        let ended = self.end_session(&state.idempotency_key_to_end_session(), session, true).await?;
+        state.release_folder()?;
         Ok(RemovalHandOverResult { removal, session, begun: RecordSeq(begun.record_seq), ended, items, statement })
     }
 
     /// Everything that is granted, in the folder's session or, where that has ended by itself, in another one. Where the
     /// grant has ended, no other one begins.
-    async fn fetch_in_session(
+    async fn download_all_renewing_session(
         &self,
         state: &mut State,
         by: GrantedBy<'_>,
         folder: &Path,
         progress: &mut (impl FnMut(CopyOutProgress) + Send),
     ) -> Result<(BeginCopyOutResponse, SessionId, Vec<CopiedItem>), CopyOutError> {
-        let mut begun = self.begin_in_folder(state, by).await?;
-        let names = state.names(&begun.items)?;
+        let mut begun = self.begin_session_for_folder(state, by).await?;
+        let names = state.plan_and_store_names(&begun.items)?;
         if let GrantedBy::Removal(_, Some(earlier)) = by {
             for (granted, name) in begun.items.iter().zip(&names) {
-                let (wanted, from, to) = (wanted(granted, by.compared())?, earlier.to_owned(), folder.join(name));
-                blocking(move || earlier::take(&from, &wanted, &to)).await??;
+                let (wanted, from, to) =
+                    (wanted_from_wire(granted, by.digest_kinds_to_compare())?, earlier.to_owned(), folder.join(name));
+                run_blocking(move || earlier::copy_matching_original(&from, &wanted, &to)).await??;
             }
         }
-        let fetched = match self.fetch_all(&begun, &names, by.compared(), folder, progress).await {
-            Err(CopyOutError::Client(error)) if error.is(Reason::GrantEnded) => {
-                let over = fixed("session_id", &begun.session_id).map_err(wrong_answer)?;
-                self.end_session(&state.end_key(), over, false).await?;
-                state.renew()?;
-                begun = self.begin_session(&state.key, by).await?;
-                self.fetch_all(&begun, &names, by.compared(), folder, progress).await
-            }
-            fetched => fetched,
-        };
+        let fetched =
+            match self.download_granted_items(&begun, &names, by.digest_kinds_to_compare(), folder, progress).await {
+                Err(CopyOutError::Client(error)) if error.is_refused_for(Reason::GrantEnded) => {
+                    let over = parse_fixed_bytes("session_id", &begun.session_id).map_err(protocol_error)?;
+                    self.end_session(&state.idempotency_key_to_end_session(), over, false).await?;
+                    state.renew_session_key()?;
+                    begun = self.begin_session(&state.key, by).await?;
+                    self.download_granted_items(&begun, &names, by.digest_kinds_to_compare(), folder, progress).await
+                }
+                fetched => fetched,
+            };
         let (session, items) = fetched?;
         Ok((begun, session, items))
     }
 
     /// A folder that was taken just now is let go if the rules refuse, since it has no session to resume.
-    async fn begin_in_folder(&self, state: &State, by: GrantedBy<'_>) -> Result<BeginCopyOutResponse, CopyOutError> {
+    async fn begin_session_for_folder(
+        &self,
+        state: &State,
+        by: GrantedBy<'_>,
+    ) -> Result<BeginCopyOutResponse, CopyOutError> {
         let begun = self.begin_session(&state.key, by).await;
         let refused = begun.as_ref().err().and_then(ClientError::refusal).map(|refusal| refusal.reason.kind());
         if state.is_new && matches!(refused, Some(ErrorKind::RefusedByPolicy | ErrorKind::FixYourRequest)) {
-            state.remove()?;
+            state.remove_state_file()?;
         }
         Ok(begun?)
     }
@@ -298,7 +304,7 @@ impl Client {
     }
 
     /// The receipts of the first of these items, as many as one call gives.
-    async fn receipts(&self, session_id: &Bytes, items: &[GrantedItem]) -> Result<Vec<Bytes>, ClientError> {
+    async fn fetch_next_receipts(&self, session_id: &Bytes, items: &[GrantedItem]) -> Result<Vec<Bytes>, ClientError> {
         let items = items.iter().take(strongroom_types::limits::RECEIPTS_PER_CALL_MAX);
         let item_ids = items.map(|item| item.item_id.clone()).collect();
         let page = self
@@ -312,7 +318,7 @@ impl Client {
     }
 
     /// Everything that a session may read, verified, into a folder.
-    async fn fetch_all(
+    async fn download_granted_items(
         &self,
         begun: &BeginCopyOutResponse,
         names: &[String],
@@ -320,14 +326,14 @@ impl Client {
         folder: &Path,
         progress: &mut (impl FnMut(CopyOutProgress) + Send),
     ) -> Result<(SessionId, Vec<CopiedItem>), CopyOutError> {
-        let session = fixed("session_id", &begun.session_id).map_err(wrong_answer)?;
+        let session = parse_fixed_bytes("session_id", &begun.session_id).map_err(protocol_error)?;
         let (count, mut unreadable) = (begun.items.len(), None);
         let (mut items, mut receipts) = (Vec::with_capacity(count), Vec::new().into_iter());
         let mut writer = small::Writer::new(folder)?;
         let mut first = 0;
         while first < count {
             if begun.receipts_left_out && receipts.len() == 0 {
-                receipts = self.receipts(&begun.session_id, &begun.items[first..]).await?.into_iter();
+                receipts = self.fetch_next_receipts(&begun.session_id, &begun.items[first..]).await?.into_iter();
             }
             // Small items wait for round trips and syncs, so they go side by side. A large one keeps the medium busy alone.
             let most = if begun.receipts_left_out { receipts.len() } else { count };
@@ -347,7 +353,8 @@ impl Client {
             };
             let (mut fetches, is_gathered) = (Vec::new(), small > 1 && writer.is_usable());
             for index in run.clone() {
-                let (wanted, path, tell) = (wanted(&begun.items[index], compared)?, folder.join(&names[index]), &tell);
+                let (wanted, path, tell) =
+                    (wanted_from_wire(&begun.items[index], compared)?, folder.join(&names[index]), &tell);
                 let receipt = receipts.next().unwrap_or_else(|| begun.items[index].receipt.clone());
                 fetches.push(
                     async move {
@@ -357,25 +364,32 @@ impl Client {
                             }
                         };
                         let fetch = Fetch { client: self, session, wanted, path: &path };
-                        let copied = match is_gathered && fetch.is_new() {
-                            true => fetch.in_memory(receipt).await,
-                            false => fetch.on_disk(receipt, &mut on_the_way).await.map(|copied| (copied, Vec::new())),
+                        let copied = match is_gathered && fetch.has_no_earlier_files() {
+                            true => fetch.fetch_into_memory(receipt).await,
+                            false => fetch
+                                .download_with_receipt(receipt, &mut on_the_way)
+                                .await
+                                .map(|copied| (copied, Vec::new())),
                         };
-                        copied.map(|copied| (index, wanted, copied))
+                        copied.map(|copied| (wanted, copied))
                     }
                     .boxed(),
                 );
             }
-            let mut fetched = futures::stream::iter(fetches).buffered(SMALL_AT_ONCE);
-            while let Some(outcome) = fetched.next().await {
+            let mut fetched =
+                futures::stream::iter(fetches).buffered(SMALL_AT_ONCE).zip(futures::stream::iter(run.clone()));
+            while let Some((outcome, index)) = fetched.next().await {
                 match outcome {
                     // A lost item does not keep the others back.
-                    Err(CopyOutError::Client(error)) if error.is(Reason::ShardsMissing) => {
-                        unreadable = unreadable.or(Some(error))
+                    Err(CopyOutError::Client(ClientError::Refused(refusal)))
+                        if refusal.reason == Reason::ShardsMissing =>
+                    {
+                        let message = msg!("copy-out-file-unreadable", file = names[index], cause = refusal.message);
+                        unreadable = unreadable.or(Some(ClientError::Refused(Refusal { message, ..refusal })));
                     }
                     // What has arrived is written, so that the next run need not fetch it.
                     Err(error) => return writer.finish().await.and(Err(error)),
-                    Ok((index, wanted, (copied, unwritten))) => {
+                    Ok((wanted, (copied, unwritten))) => {
                         writer.add(unwritten).await?;
                         if small > 1 {
                             tell(index, wanted, wanted.size_bytes);
@@ -384,7 +398,7 @@ impl Client {
                     }
                 }
             }
-            writer.hand_over().await?;
+            writer.start_group_write().await?;
             first = run.end;
         }
         writer.finish().await?;
@@ -402,7 +416,7 @@ enum GrantedBy<'a> {
 }
 
 impl GrantedBy<'_> {
-    const fn compared(self) -> DigestsToCompare {
+    const fn digest_kinds_to_compare(self) -> DigestsToCompare {
         match self {
             Self::Request(.., compared) => compared,
             // The originals are erased afterwards, so nobody can compare later.
@@ -436,20 +450,24 @@ struct Stored {
 }
 
 impl State {
-    fn begin(client: &Client, granted_by: &str, folder: &Path) -> Result<Self, CopyOutError> {
+    fn claim_folder(client: &Client, granted_by: &str, folder: &Path) -> Result<Self, CopyOutError> {
         let path = folder.join(STATE_FILE);
-        let locked = File::open(folder).map_err(CopyOutError::file("open", folder))?;
+        let locked = File::open(folder).map_err(CopyOutError::file_error_mapper("open", folder))?;
         // Some file systems know no locks; then the lock of each file and the digests have to do.
         if matches!(locked.try_lock(), Err(TryLockError::WouldBlock)) {
             return Err(CopyOutError::FolderBusy { folder: folder.to_owned() });
         }
         let taken = |found: Message| CopyOutError::FolderTaken { folder: folder.to_owned(), found };
         let (cluster, request) = (client.cluster().to_string(), granted_by.to_owned());
-        if let Some(bytes) = file::read_durable(&path).map_err(CopyOutError::file("read", &path))? {
+        if let Some(bytes) = file::read_and_sync(&path).map_err(CopyOutError::file_error_mapper("read", &path))? {
             let malformed = |detail: Message| {
-                CopyOutError::file("understand", &path)(io::Error::new(io::ErrorKind::InvalidData, detail.into_error()))
+                CopyOutError::file_error_mapper("understand", &path)(io::Error::new(
+                    io::ErrorKind::InvalidData,
+                    detail.into_error(),
+                ))
             };
-            let stored: Stored = serde_json::from_slice(&bytes).map_err(|error| malformed(Message::prose(error)))?;
+            let stored: Stored =
+                serde_json::from_slice(&bytes).map_err(|error| malformed(Message::english_prose(error)))?;
             if stored.cluster != cluster || stored.request != request {
                 return Err(taken(Message::text(stored.request)));
             }
@@ -459,44 +477,52 @@ impl State {
         if folder.join(paper::REQUEST_FILE).exists() || folder.join(paper::SUMS_FILE).exists() {
             return Err(taken(msg!("the-unspecified-request")));
         }
-        let state = Self { _folder: locked, path, cluster, request, key: new_key(), names: Vec::new(), is_new: true };
-        state.write()?;
+        let state = Self {
+            _folder: locked,
+            path,
+            cluster,
+            request,
+            key: new_idempotency_key(),
+            names: Vec::new(),
+            is_new: true,
+        };
+        state.save()?;
         Ok(state)
     }
 
     /// Goes on in another session.
-    fn renew(&mut self) -> Result<(), CopyOutError> {
-        (self.key, self.is_new) = (new_key(), false);
-        self.write()
+    fn renew_session_key(&mut self) -> Result<(), CopyOutError> {
+        (self.key, self.is_new) = (new_idempotency_key(), false);
+        self.save()
     }
 
     /// Names of the files, planned once: a label that is set meanwhile would give a file another one.
-    fn names(&mut self, items: &[GrantedItem]) -> Result<Vec<String>, CopyOutError> {
+    fn plan_and_store_names(&mut self, items: &[GrantedItem]) -> Result<Vec<String>, CopyOutError> {
         if self.names.len() != items.len() {
-            self.names = name::plan(items);
-            self.write()?;
+            self.names = name::plan_names(items);
+            self.save()?;
         }
         Ok(self.names.clone())
     }
 
-    fn write(&self) -> Result<(), CopyOutError> {
+    fn save(&self) -> Result<(), CopyOutError> {
         let Self { path, cluster, request, key, names, .. } = self;
         let (cluster, request, names) = (cluster.clone(), request.clone(), names.clone());
         let stored = Stored { cluster, request, key: key.to_string(), names };
         let bytes = serde_json::to_vec_pretty(&stored).expect("strings have a JSON form");
-        file::replace(path, &bytes).map_err(CopyOutError::file("write", path))
+        file::replace_atomically(path, &bytes).map_err(CopyOutError::file_error_mapper("write", path))
     }
 
-    fn end_key(&self) -> IdempotencyKey {
+    fn idempotency_key_to_end_session(&self) -> IdempotencyKey {
         format!("{}-end", self.key).parse().expect("a name and a suffix are a name")
     }
 
-    fn finish(self) -> Result<(), CopyOutError> {
-        self.remove()
+    fn release_folder(self) -> Result<(), CopyOutError> {
+        self.remove_state_file()
     }
 
-    fn remove(&self) -> Result<(), CopyOutError> {
-        file::remove(&self.path).map_err(CopyOutError::file("remove", &self.path))
+    fn remove_state_file(&self) -> Result<(), CopyOutError> {
+        file::remove_if_exists(&self.path).map_err(CopyOutError::file_error_mapper("remove", &self.path))
     }
 }
 
@@ -510,38 +536,38 @@ struct Fetch<'a> {
 
 impl Fetch<'_> {
     /// Makes the item and its receipt durable.
-    async fn on_disk(
+    async fn download_with_receipt(
         &self,
         receipt: Bytes,
         progress: &mut (impl FnMut(u64) + Send),
     ) -> Result<CopiedItem, CopyOutError> {
-        self.run(progress).await?;
+        self.download_or_verify_existing(progress).await?;
         let path = self.path.to_owned();
-        Ok(self.copied(blocking(move || keep_receipt(&path, &receipt)).await??))
+        Ok(self.copied_item(run_blocking(move || write_receipt(&path, &receipt)).await??))
     }
 
-    fn copied(&self, receipt: Option<PathBuf>) -> CopiedItem {
+    fn copied_item(&self, receipt: Option<PathBuf>) -> CopiedItem {
         let Wanted { item, size_bytes, blake3, sha256, .. } = self.wanted;
         CopiedItem { item, path: self.path.to_owned(), size_bytes, blake3, sha256, receipt }
     }
 
-    async fn run(&self, progress: &mut (impl FnMut(u64) + Send)) -> Result<(), CopyOutError> {
+    async fn download_or_verify_existing(&self, progress: &mut (impl FnMut(u64) + Send)) -> Result<(), CopyOutError> {
         if self.path.exists() {
-            return self.check_present(progress).await;
+            return self.verify_existing_file(progress).await;
         }
         // A partial file of an earlier run was not synced and may be damaged: then everything is fetched again.
-        match self.fetch(progress).await {
-            Err(CopyOutError::WrongBytes { .. }) => self.fetch(progress).await,
+        match self.download_and_verify(progress).await {
+            Err(CopyOutError::WrongBytes { .. }) => self.download_and_verify(progress).await,
             outcome => outcome,
         }
     }
 
     /// An earlier run finished this one.
-    async fn check_present(&self, progress: &mut (impl FnMut(u64) + Send)) -> Result<(), CopyOutError> {
+    async fn verify_existing_file(&self, progress: &mut (impl FnMut(u64) + Send)) -> Result<(), CopyOutError> {
         let (path, wanted) = (self.path.to_owned(), self.wanted);
-        let differs = blocking(move || part::compare_file(&path, &wanted))
+        let differs = run_blocking(move || part::describe_file_mismatch(&path, &wanted))
             .await?
-            .map_err(CopyOutError::file("read", self.path))?;
+            .map_err(CopyOutError::file_error_mapper("read", self.path))?;
         match differs {
             None => {
                 progress(self.wanted.size_bytes);
@@ -551,21 +577,21 @@ impl Fetch<'_> {
         }
     }
 
-    async fn fetch(&self, progress: &mut (impl FnMut(u64) + Send)) -> Result<(), CopyOutError> {
-        let part_path = file::beside(self.path, PART_ENDING);
-        let writing = || CopyOutError::file("write", &part_path);
+    async fn download_and_verify(&self, progress: &mut (impl FnMut(u64) + Send)) -> Result<(), CopyOutError> {
+        let part_path = file::with_suffix(self.path, PART_ENDING);
+        let writing = || CopyOutError::file_error_mapper("write", &part_path);
         let (open_path, wanted) = (part_path.clone(), self.wanted);
-        let part = blocking(move || Part::open(&open_path, &wanted)).await?.map_err(writing())?;
+        let part = run_blocking(move || Part::open(&open_path, &wanted)).await?.map_err(writing())?;
         let here = part.written_bytes();
         let (pieces, to_write) = mpsc::channel(PIECES_AHEAD);
-        let writer = tokio::task::spawn_blocking(move || part.write_all(to_write));
-        let received = self.receive(here, pieces, progress).await;
+        let writer = tokio::task::spawn_blocking(move || part.append_from_channel(to_write));
+        let received = self.stream_to_writer(here, pieces, progress).await;
         // Received bytes are written even if receiving failed, so that the next run resumes there.
         let part =
             writer.await.map_err(|_| ClientError::protocol(msg!("copy-out-writer-thread-died")))?.map_err(writing())?;
         received?;
         let path = self.path.to_owned();
-        let differs = blocking(move || part.finish(&wanted, &path)).await?.map_err(writing())?;
+        let differs = run_blocking(move || part.verify_and_rename(&wanted, &path)).await?.map_err(writing())?;
         match differs {
             None => Ok(()),
             Some(detail) => Err(CopyOutError::WrongBytes { item: self.wanted.item, detail }),
@@ -573,17 +599,19 @@ impl Fetch<'_> {
     }
 
     /// Hands over everything from `offset` to the end.
-    async fn receive(
+    async fn stream_to_writer(
         &self,
         offset: u64,
         pieces: mpsc::Sender<Bytes>,
         progress: &mut (impl FnMut(u64) + Send),
     ) -> Result<(), CopyOutError> {
         let Wanted { item, size_bytes, .. } = self.wanted;
-        let mut reading = self.client.read(self.session, item, offset..size_bytes);
+        let mut reading = self.client.range_reader(self.session, item, offset..size_bytes);
         let mut at = offset;
         progress(at);
-        while let Some(piece) = reading.next().await.map_err(|error| stalled(error, &self.wanted, at))? {
+        while let Some(piece) =
+            reading.next().await.map_err(|error| unreachable_as_stalled_error(error, &self.wanted, at))?
+        {
             at += piece.len() as u64;
             if pieces.send(piece).await.is_err() {
                 // The writing thread has ended; its own error says why.
@@ -595,7 +623,7 @@ impl Fetch<'_> {
     }
 }
 
-fn stalled(error: ClientError, wanted: &Wanted, done_bytes: u64) -> CopyOutError {
+fn unreachable_as_stalled_error(error: ClientError, wanted: &Wanted, done_bytes: u64) -> CopyOutError {
     match error {
         ClientError::Unreachable { waited, detail, .. } => {
             CopyOutError::Stalled { item: wanted.item, waited, done_bytes, total_bytes: wanted.size_bytes, detail }
@@ -604,30 +632,30 @@ fn stalled(error: ClientError, wanted: &Wanted, done_bytes: u64) -> CopyOutError
     }
 }
 
-fn wanted(granted: &GrantedItem, compared: DigestsToCompare) -> Result<Wanted, ClientError> {
+fn wanted_from_wire(granted: &GrantedItem, compared: DigestsToCompare) -> Result<Wanted, ClientError> {
     Ok(Wanted {
-        item: fixed("item_id", &granted.item_id).map_err(wrong_answer)?,
+        item: parse_fixed_bytes("item_id", &granted.item_id).map_err(protocol_error)?,
         size_bytes: granted.size_bytes,
-        blake3: fixed("blake3", &granted.blake3).map_err(wrong_answer)?,
-        sha256: fixed("sha256", &granted.sha256).map_err(wrong_answer)?,
+        blake3: parse_fixed_bytes("blake3", &granted.blake3).map_err(protocol_error)?,
+        sha256: parse_fixed_bytes("sha256", &granted.sha256).map_err(protocol_error)?,
         compared,
     })
 }
 
-fn keep_receipt(path: &Path, receipt: &Bytes) -> Result<Option<PathBuf>, CopyOutError> {
+fn write_receipt(path: &Path, receipt: &Bytes) -> Result<Option<PathBuf>, CopyOutError> {
     if receipt.is_empty() {
         return Ok(None);
     }
-    let path = file::beside(path, RECEIPT_ENDING);
-    file::replace(&path, receipt).map_err(CopyOutError::file("write", &path))?;
+    let path = file::with_suffix(path, RECEIPT_ENDING);
+    file::replace_atomically(&path, receipt).map_err(CopyOutError::file_error_mapper("write", &path))?;
     Ok(Some(path))
 }
 
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, ClientError> {
+async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, ClientError> {
     tokio::task::spawn_blocking(work).await.map_err(|_| ClientError::protocol(msg!("file-thread-died")))
 }
 
-fn wrong_answer(refusal: Refusal) -> ClientError {
+fn protocol_error(refusal: Refusal) -> ClientError {
     ClientError::protocol(refusal.message)
 }
 

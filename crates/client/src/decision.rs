@@ -6,8 +6,10 @@ use std::pin::Pin;
 
 use bytes::Bytes;
 use sha2::{Digest as _, Sha256};
-use strongroom_net::pki::{key_hash_of_certificate, key_hash_without_certificate};
-use strongroom_proto::convert::{FromWire as _, fixed, optional_parsed, parsed, required, stray_slots};
+use strongroom_net::pki::{hash_for_keyless_principal, key_hash_of_certificate};
+use strongroom_proto::convert::{
+    FromWire as _, orphan_slots_from_wire, parse_fixed_bytes, parse_optional_text, parse_text, require_field,
+};
 use strongroom_proto::correction::mistake::Kind;
 use strongroom_proto::rpc::Call;
 use strongroom_proto::{
@@ -48,31 +50,31 @@ macro_rules! looked_up {
 
 looked_up! {
     request::ApproveRequestRequest: |asked, client| {
-        let request = parsed("request_id", &asked.request_id).map_err(ClientError::Refused)?;
+        let request = parse_text("request_id", &asked.request_id).map_err(ClientError::Refused)?;
         let shown = client.show_request(request).await?;
-        let items = items(shown.item_ids.iter())?;
+        let items = parse_item_ids(shown.item_ids.iter())?;
         DecisionText::approve_request(request, &shown.requester, shown.act_word(), items, &shown.fields)
     };
     disposal::ApproveDisposalRequest: |asked, client| {
-        let batch = parsed("disposal_id", &asked.disposal_id).map_err(ClientError::Refused)?;
+        let batch = parse_text("disposal_id", &asked.disposal_id).map_err(ClientError::Refused)?;
         let shown = client.ask(disposal::ShowDisposalRequest { disposal_id: asked.disposal_id.clone() }).await?;
         if let Some(series) = shown.disposal.filter(|series| series.batch_count > 0) {
-            let list = fixed("list_sha256", &series.list_sha256).map_err(ClientError::Refused)?;
+            let list = parse_fixed_bytes("list_sha256", &series.list_sha256).map_err(ClientError::Refused)?;
             DecisionText::approve_series(batch, (shown.batches.len(), series.item_count), &series.units, &series.basis, list)
         } else {
-            let listed = items(shown.items.iter().map(|item| &item.item_id))?;
+            let listed = parse_item_ids(shown.items.iter().map(|item| &item.item_id))?;
             DecisionText::approve_disposal(batch, listed.into_iter().zip(shown.items.iter().map(|item| item.basis.as_str())))
         }
     };
     secret::ApproveRemovalRequest: |asked, client| {
-        let removal = parsed("removal_id", &asked.removal_id).map_err(ClientError::Refused)?;
-        let (statement, receiver_key) = client.removal_statement(removal).await?;
+        let removal = parse_text("removal_id", &asked.removal_id).map_err(ClientError::Refused)?;
+        let (statement, receiver_key) = client.fetch_statement_and_key(removal).await?;
         DecisionText::approve_removal(removal, &statement, &receiver_key)
     };
     secret::ExecuteRemovalRequest: |asked, client| {
-        let removal = parsed("removal_id", &asked.removal_id).map_err(ClientError::Refused)?;
-        let supervisors = people(&asked.supervisors).map_err(ClientError::Refused)?;
-        let (statement, receiver_key) = client.removal_statement(removal).await?;
+        let removal = parse_text("removal_id", &asked.removal_id).map_err(ClientError::Refused)?;
+        let supervisors = parse_supervisors(&asked.supervisors).map_err(ClientError::Refused)?;
+        let (statement, receiver_key) = client.fetch_statement_and_key(removal).await?;
         DecisionText::execute_removal(removal, &statement, &receiver_key, &supervisors)
     };
 }
@@ -101,7 +103,7 @@ macro_rules! declared_decisions {
         decisions! {$(
             strongroom_proto::$package::$request: |asked| {
                 use strongroom_types::*;
-                DecisionText::of($act)$(.lines_of($line, &<$type>::from_wire(stringify!($wire), asked.$wire.clone())?))*
+                DecisionText::new($act)$(.with_field_lines($line, &<$type>::from_wire(stringify!($wire), asked.$wire.clone())?))*
             };
         )*}
     };
@@ -111,27 +113,27 @@ strongroom_declarations::signed_calls!(declared_decisions);
 // The calls of commands that are `signed by own_text`.
 decisions! {
     admin::RegisterPrincipalRequest: |asked| DecisionText::register_principal(
-        &parsed("principal_id", &asked.principal_id)?,
-        &if asked.passkey_only && asked.certificate.is_empty() { key_hash_without_certificate(&asked.principal_id) } else { key_of(&asked.certificate)? },
-        &asked.roles.iter().map(|role| parsed("roles", role)).collect::<Result<Vec<_>, _>>()?,
-        optional_parsed("unit_id", &asked.unit_id)?.as_ref(),
+        &parse_text("principal_id", &asked.principal_id)?,
+        &if asked.passkey_only && asked.certificate.is_empty() { hash_for_keyless_principal(&asked.principal_id) } else { certificate_key_hash(&asked.certificate)? },
+        &asked.roles.iter().map(|role| parse_text("roles", role)).collect::<Result<Vec<_>, _>>()?,
+        parse_optional_text("unit_id", &asked.unit_id)?.as_ref(),
     );
     admin::RegisterPeopleRequest: |asked| {
         let mut people = Vec::new();
         for one in &asked.people {
             let text = DecisionText::register_principal(
-                &parsed("principal_id", &one.principal_id)?,
-                &key_hash_without_certificate(&one.principal_id),
-                &one.roles.iter().map(|role| parsed("roles", role)).collect::<Result<Vec<_>, _>>()?,
-                optional_parsed("unit_id", &one.unit_id)?.as_ref(),
+                &parse_text("principal_id", &one.principal_id)?,
+                &hash_for_keyless_principal(&one.principal_id),
+                &one.roles.iter().map(|role| parse_text("roles", role)).collect::<Result<Vec<_>, _>>()?,
+                parse_optional_text("unit_id", &one.unit_id)?.as_ref(),
             );
             people.push((text, one.officer_number.as_str()));
         }
         DecisionText::register_people(people)
     };
     admin::RotatePrincipalRequest: |asked| DecisionText::rotate_principal(
-        &parsed("principal_id", &asked.principal_id)?,
-        &key_of(&asked.certificate)?,
+        &parse_text("principal_id", &asked.principal_id)?,
+        &certificate_key_hash(&asked.certificate)?,
     );
     ledger::SetTimeAuthorityRequest: |asked| DecisionText::set_time_authority(
         &asked.address,
@@ -141,40 +143,40 @@ decisions! {
     strongroom_proto::loss::ResumeDisposalRequest: |asked| {
         DecisionText::resume_disposal(RecordSeq(asked.restore_record_seq), &asked.reason)
     };
-    backup::AdoptStraysRequest: |asked| DecisionText::adopt_strays(&stray_slots(&asked.slots)?, &asked.reason);
+    backup::AdoptStraysRequest: |asked| DecisionText::adopt_strays(&orphan_slots_from_wire(&asked.slots)?, &asked.reason);
     case::ArchiveCaseRequest: |asked| DecisionText::archive_case(
-        &parsed("case_id", &asked.case_id)?,
+        &parse_text("case_id", &asked.case_id)?,
         UnixMillis(asked.date_unix_ms),
         (!asked.permanent).then_some(asked.term_months),
     );
     correction::ProposeCorrectionRequest: |asked| {
-        let kind = required("mistake", asked.mistake.clone().and_then(|mistake| mistake.kind))?;
+        let kind = require_field("mistake", asked.mistake.clone().and_then(|mistake| mistake.kind))?;
         DecisionText::propose_correction(&mistake_terms(kind)?, &asked.reason)
     };
     disposal::CloseLostRequest: |asked| {
         use disposal::close_lost_request::Lost;
         let target = match &asked.lost {
-            Some(Lost::DiskId(disk)) => ("disk", fixed::<strongroom_types::DiskId>("disk_id", disk)?.to_string()),
+            Some(Lost::DiskId(disk)) => ("disk", parse_fixed_bytes::<strongroom_types::DiskId>("disk_id", disk)?.to_string()),
             Some(Lost::ReplicaNodeId(node)) => ("replica", NodeId(*node).to_string()),
             Some(Lost::RemovedNodeId(node)) => ("node", NodeId(*node).to_string()),
             None => return Err(Refusal::invalid(msg!("lost-target-not-given"))),
         };
-        DecisionText::close_lost(target, strongroom_types::MediumFate::asked(&asked.fate)?, &asked.reason)
+        DecisionText::close_lost_medium(target, strongroom_types::MediumFate::from_wire(&asked.fate)?, &asked.reason)
     };
     disposal::ReplacePersonRequest: |asked| DecisionText::replace_person(
         &match asked.matter_id.parse::<RemovalId>() {
             Ok(removal) => removal.to_string(),
-            Err(_) => parsed::<BatchId>("matter_id", &asked.matter_id)?.to_string(),
+            Err(_) => parse_text::<BatchId>("matter_id", &asked.matter_id)?.to_string(),
         },
-        &parsed("person", &asked.person)?,
-        &parsed("successor", &asked.successor)?,
+        &parse_text("person", &asked.person)?,
+        &parse_text("successor", &asked.successor)?,
         &asked.reason,
     );
     holder::ReleaseCopiesRequest: |asked| {
-        DecisionText::order_copies("holder.release", &asked.holder_id, &digests(&asked.copies)?, &asked.reason)
+        DecisionText::order_copy_release_or_erasure("holder.release", &asked.holder_id, &parse_digests(&asked.copies)?, &asked.reason)
     };
     holder::EraseCopiesRequest: |asked| {
-        DecisionText::order_copies("holder.erase", &asked.holder_id, &digests(&asked.copies)?, &asked.reason)
+        DecisionText::order_copy_release_or_erasure("holder.erase", &asked.holder_id, &parse_digests(&asked.copies)?, &asked.reason)
     };
     holder::CloseHolderRequest: |asked| DecisionText::close_holder(&asked.holder_id, &asked.reason);
     identity::SetConsolesRequest: |asked| DecisionText::set_consoles(
@@ -182,57 +184,61 @@ decisions! {
         asked.consoles.iter().map(|console| (console.origin.as_str(), console.principal_id.as_str())),
     );
     identity::InvitePasskeyRequest: |asked| DecisionText::invite_passkey(
-        &parsed("principal_id", &asked.principal_id)?,
+        &parse_text("principal_id", &asked.principal_id)?,
         &Sha256Digest::new(Sha256::digest(&asked.code).into()),
     );
     identity::OfferPasskeyRequest: |asked| {
-        DecisionText::offer_passkey(&parsed("principal_id", &asked.principal_id)?, &asked.public_key, &asked.credential_id)
+        DecisionText::offer_passkey(&parse_text("principal_id", &asked.principal_id)?, &asked.public_key, &asked.credential_id)
     };
-    mandate::AppointDeputyRequest: |asked| mandate_terms(
+    mandate::AppointDeputyRequest: |asked| mandate_decision_text(
         None,
         &asked.holder,
         asked.scope.as_ref(),
         (asked.from_unix_ms, asked.until_unix_ms),
         &asked.document,
     )?;
-    mandate::DelegateRightRequest: |asked| mandate_terms(
-        Some(parsed("role", &asked.role)?),
+    mandate::DelegateRightRequest: |asked| mandate_decision_text(
+        Some(parse_text("role", &asked.role)?),
         &asked.holder,
         asked.scope.as_ref(),
         (asked.from_unix_ms, asked.until_unix_ms),
         &asked.document,
     )?;
     profile::ProposeProfileRequest: |asked| DecisionText::propose_profile(&asked.toml);
-    secret::CloseRemovalRequest: |asked| DecisionText::close_removal(parsed("removal_id", &asked.removal_id)?);
+    secret::CloseRemovalRequest: |asked| DecisionText::close_removal(parse_text("removal_id", &asked.removal_id)?);
 }
 
-fn key_of(certificate: &[u8]) -> Result<KeyHash, Refusal> {
+fn certificate_key_hash(certificate: &[u8]) -> Result<KeyHash, Refusal> {
     key_hash_of_certificate(certificate).map_err(|error| Refusal::invalid(msg!("certificate-field-invalid", error)))
 }
 
-fn digests(copies: &[Bytes]) -> Result<Vec<strongroom_types::ItemDigest>, Refusal> {
-    copies.iter().map(|copy| fixed("copies", copy)).collect()
+fn parse_digests(copies: &[Bytes]) -> Result<Vec<strongroom_types::ItemDigest>, Refusal> {
+    copies.iter().map(|copy| parse_fixed_bytes("copies", copy)).collect()
 }
 
-fn people(names: &[String]) -> Result<Vec<PrincipalId>, Refusal> {
-    names.iter().map(|name| parsed("supervisors", name)).collect()
+fn parse_supervisors(names: &[String]) -> Result<Vec<PrincipalId>, Refusal> {
+    names.iter().map(|name| parse_text("supervisors", name)).collect()
 }
 
 fn mistake_terms(kind: Kind) -> Result<MistakeTerms, Refusal> {
     let named = |name| MistakeTerms { name, ..MistakeTerms::default() };
     let marked = |name, mark: correction::Mark| {
-        Ok(MistakeTerms { item: Some(fixed("item_id", &mark.item_id)?), record: Some(mark.record_seq), ..named(name) })
+        Ok(MistakeTerms {
+            item: Some(parse_fixed_bytes("item_id", &mark.item_id)?),
+            record: Some(mark.record_seq),
+            ..named(name)
+        })
     };
     match kind {
         Kind::Extension(mark) => marked("extension", mark),
         Kind::Trigger(mark) => marked("trigger", mark),
         Kind::Binding(binding) => Ok(MistakeTerms {
-            case: Some(parsed("case_id", &binding.case_id)?),
-            item: Some(fixed("item_id", &binding.item_id)?),
+            case: Some(parse_text("case_id", &binding.case_id)?),
+            item: Some(parse_fixed_bytes("item_id", &binding.item_id)?),
             ..named("binding")
         }),
         Kind::Archive(right) => Ok(MistakeTerms {
-            case: Some(parsed("case_id", &right.case_id)?),
+            case: Some(parse_text("case_id", &right.case_id)?),
             record: Some(right.record_seq),
             archive: Some((UnixMillis(right.date_unix_ms), (!right.permanent).then_some(right.term_months))),
             ..named("archive")
@@ -245,7 +251,7 @@ fn mistake_terms(kind: Kind) -> Result<MistakeTerms, Refusal> {
 }
 
 /// The mandate that a request would give; an appointment has no role of its own.
-fn mandate_terms(
+fn mandate_decision_text(
     role: Option<Role>,
     holder: &str,
     scope: Option<&mandate::Scope>,
@@ -255,11 +261,11 @@ fn mandate_terms(
     let scope = scope.cloned().unwrap_or_default();
     Ok(DecisionText::give_mandate(&MandateTerms {
         is_appointment: role.is_none(),
-        holder: &parsed("holder", holder)?,
+        holder: &parse_text("holder", holder)?,
         role: role.unwrap_or(Role::Head),
         acts: scope.acts.iter().map(String::as_str).collect(),
-        unit: optional_parsed("scope.unit_id", &scope.unit_id)?.as_ref(),
-        profile: optional_parsed("scope.profile", &scope.profile)?.as_ref(),
+        unit: parse_optional_text("scope.unit_id", &scope.unit_id)?.as_ref(),
+        profile: parse_optional_text("scope.profile", &scope.profile)?.as_ref(),
         from: from.map(UnixMillis),
         until: UnixMillis(until),
         document,
@@ -272,7 +278,7 @@ impl Client {
     /// Approves a request for footage, as one of the roles that its chain still asks for.
     pub async fn approve_request(&self, request: RequestId) -> Result<request::ApproveRequestResponse, ClientError> {
         let approve = request!(request::ApproveRequestRequest { request_id: request });
-        self.agree(&approve.assent_by(self).await?, approve).await
+        self.sign_text_and_ask(&approve.assent_by(self).await?, approve).await
     }
 
     /// A request as the cluster has it. Fails if the answer holds another request or none, because people sign what it
@@ -288,13 +294,13 @@ impl Client {
     /// Approves a batch of disposals: the items that it shows now, each with its basis. Another list is not what was approved.
     pub async fn approve_disposal(&self, batch: BatchId) -> Result<disposal::ApproveDisposalResponse, ClientError> {
         let approve = request!(disposal::ApproveDisposalRequest { disposal_id: batch });
-        self.agree(&approve.assent_by(self).await?, approve).await
+        self.sign_text_and_ask(&approve.assent_by(self).await?, approve).await
     }
 
     /// Approves a removal: the statement of what goes, and the key of who receives it.
     pub async fn approve_removal(&self, removal: RemovalId) -> Result<secret::ApproveRemovalResponse, ClientError> {
         let approve = request!(secret::ApproveRemovalRequest { removal_id: removal });
-        self.agree(&approve.assent_by(self).await?, approve).await
+        self.sign_text_and_ask(&approve.assent_by(self).await?, approve).await
     }
 
     /// Executes a removal that the receiver has signed for: the point of no return.
@@ -304,10 +310,10 @@ impl Client {
         supervisors: &[PrincipalId],
     ) -> Result<secret::ExecuteRemovalResponse, ClientError> {
         let execute = request!(secret::ExecuteRemovalRequest { removal_id: removal, supervisors });
-        self.agree(&execute.assent_by(self).await?, execute).await
+        self.sign_text_and_ask(&execute.assent_by(self).await?, execute).await
     }
 
-    async fn removal_statement(&self, removal: RemovalId) -> Result<(Bytes, Bytes), ClientError> {
+    async fn fetch_statement_and_key(&self, removal: RemovalId) -> Result<(Bytes, Bytes), ClientError> {
         let shown = self.ask(secret::ShowRemovalRequest { removal_id: removal.to_string() }).await?;
         let form = shown.removal.and_then(|removal| removal.form).unwrap_or_default();
         Ok((shown.statement, form.receiver_key))
@@ -319,10 +325,10 @@ impl Client {
         let found = listed.into_iter().find(|admission| admission.record_seq == proposal.0);
         let found = found
             .ok_or_else(|| ClientError::Refused(Refusal::not_found(msg!("the-proposed-node", record = proposal))))?;
-        let node = parsed("node", &found.node).map_err(ClientError::Refused)?;
+        let node = parse_text("node", &found.node).map_err(ClientError::Refused)?;
         let assent = DecisionText::approve_node(proposal, node, &found.request);
         let approve = request!(cluster::ApproveNodeRequest { proposal_record_seq: proposal });
-        self.agree(&assent, approve).await
+        self.sign_text_and_ask(&assent, approve).await
     }
 
     /// Approves that the keys which voters share are replaced, by the record of the proposal.
@@ -332,7 +338,7 @@ impl Client {
         fingerprint: &str,
     ) -> Result<cluster::ApproveKeysResponse, ClientError> {
         let approve = request!(cluster::ApproveKeysRequest { proposal_record_seq: proposal });
-        self.agree(&DecisionText::approve_keys(proposal, fingerprint), approve).await
+        self.sign_text_and_ask(&DecisionText::approve_key_rotation(proposal, fingerprint), approve).await
     }
 
     /// Approves that a voter is replaced, by the record of its proposal.
@@ -343,14 +349,18 @@ impl Client {
             .ok_or_else(|| ClientError::Refused(Refusal::not_found(msg!("the-replacement-proposal", proposal))))?;
         let wanted: Vec<_> = change.voter_node_ids.iter().copied().map(NodeId).collect();
         let assent = match wanted.is_empty() {
-            true => DecisionText::approve_voter(proposal, NodeId(change.old_node_id), NodeId(change.new_node_id)),
-            false => DecisionText::approve_voters(proposal, &wanted),
+            true => DecisionText::approve_voter_replacement(
+                proposal,
+                NodeId(change.old_node_id),
+                NodeId(change.new_node_id),
+            ),
+            false => DecisionText::approve_voter_set(proposal, &wanted),
         };
         let approve = request!(cluster::ApproveVoterRequest { proposal_record_seq: proposal });
-        self.agree(&assent, approve).await
+        self.sign_text_and_ask(&assent, approve).await
     }
 }
 
-fn items<'a>(ids: impl Iterator<Item = &'a Bytes>) -> Result<Vec<ItemId>, ClientError> {
-    ids.map(|id| fixed("item_id", id).map_err(ClientError::Refused)).collect()
+fn parse_item_ids<'a>(ids: impl Iterator<Item = &'a Bytes>) -> Result<Vec<ItemId>, ClientError> {
+    ids.map(|id| parse_fixed_bytes("item_id", id).map_err(ClientError::Refused)).collect()
 }

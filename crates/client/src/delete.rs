@@ -13,23 +13,28 @@ use crate::{Context, Failure};
 const DELETE_ITEM: &str = "/strongroom.catalog.v1.CatalogService/DeleteItem";
 
 /// The refusal that asking to delete an item is answered with. Fails only if the call could not be made.
-pub async fn attempt(context: &Context, identity: Option<&str>, item: ItemId) -> Result<Failure, Failure> {
+pub async fn request_delete_for_refusal(
+    context: &Context,
+    identity: Option<&str>,
+    item: ItemId,
+) -> Result<Failure, Failure> {
     let (_, files) = context.identity(identity)?;
     let unusable = |error: tls::TlsError| Failure::usage(with_causes!(error));
     let certificate = CertificateFiles::open(&files.certificate, &files.key).map_err(unusable)?;
     let authority = TrustedAuthority::from_file(&context.authority).map_err(unusable)?;
-    let config = tls::client(certificate, &authority, TlsTime::system()).map_err(unusable)?;
+    let config = tls::client_config(certificate, &authority, TlsTime::system()).map_err(unusable)?;
     let channels = Channels::new(config, NetTuning::LAN);
     let mut last = Failure::failed(msg!("delete-no-node-asked"));
     for endpoint in &context.endpoints {
         let channel = match &context.server_name {
-            Some(name) => channels.channel_named(endpoint, name),
-            None => channels.channel(endpoint),
+            Some(name) => channels.channel_with_server_name(endpoint, name),
+            None => channels.channel_to_address(endpoint),
         }
         .map_err(|error| Failure::usage(argument!(error)))?;
         let mut grpc = tonic::client::Grpc::new(channel);
         if let Err(error) = grpc.ready().await {
-            last = Failure::caused_by(msg!("delete-endpoint-unreachable", endpoint), with_causes!(error));
+            last =
+                Failure::from_operation_and_cause(msg!("delete-endpoint-unreachable", endpoint), with_causes!(error));
             continue;
         }
         let request = ShowItemRequest { item_id: item.into() };
@@ -38,7 +43,11 @@ pub async fn attempt(context: &Context, identity: Option<&str>, item: ItemId) ->
         match grpc.unary(tonic::Request::new(request), path, codec).await {
             Ok(_) => return Ok(Failure::failed(msg!("delete-call-answered"))),
             Err(status) if strongroom_net::channel::is_connection_failure(&status) => {
-                last = Failure::failed(msg!("delete-call-failed", endpoint, error = Message::prose(status.message())));
+                last = Failure::failed(msg!(
+                    "delete-call-failed",
+                    endpoint,
+                    error = Message::english_prose(status.message())
+                ));
             }
             Err(status) => return Ok(status::to_refusal(&status).into()),
         }

@@ -19,7 +19,11 @@ const PAUSE_MAX: Duration = Duration::from_secs(5);
 
 impl Client {
     /// Every item of the selection whose retention has ended, with what the rules say to its disposal. `found` is told their number so far.
-    pub async fn plan_due(&self, due: DueItems, found: impl Fn(usize) + Send) -> Result<Vec<PlannedItem>, ClientError> {
+    pub async fn fetch_due_items(
+        &self,
+        due: DueItems,
+        found: impl Fn(usize) + Send,
+    ) -> Result<Vec<PlannedItem>, ClientError> {
         let page_size = u32::try_from(limits::DISPOSAL_ITEMS_MAX).expect("small");
         let (mut planned, mut request) = (Vec::new(), request!(PlanDisposalRequest { due, page_size }));
         loop {
@@ -48,12 +52,12 @@ impl Client {
         if count <= BATCH {
             let is_added = !asked.series_id.is_empty();
             let answer = self.ask(asked).await?.disposal.unwrap_or_default();
-            return if is_added { as_series(answer) } else { Ok(answer) };
+            return if is_added { require_series(answer) } else { Ok(answer) };
         }
         let mut series = Disposal { disposal_id: asked.series_id, ..Disposal::default() };
         let (mut done, mut took) = (0, Duration::ZERO);
         while done < count {
-            let items = &asked.items[done..][..batch_size(count - done, series.batch_count as usize)];
+            let items = &asked.items[done..][..next_batch_size(count - done, series.batch_count as usize)];
             // Other commands get half of the time.
             sleep(took.min(PAUSE_MAX)).await;
             let size = items.len();
@@ -64,10 +68,10 @@ impl Client {
             series = match self.ask(request).await {
                 Err(ClientError::Refused(refusal)) if done > 0 => {
                     let remedy = Joint::Space
-                        .of([refusal.remedy.clone(), msg!("hint-series-add-rest", series = series.disposal_id)]);
+                        .join([refusal.remedy.clone(), msg!("hint-series-add-rest", series = series.disposal_id)]);
                     return Err(ClientError::Refused(Refusal { remedy, ..refusal }));
                 }
-                answer => as_series(answer?.disposal.unwrap_or_default())?,
+                answer => require_series(answer?.disposal.unwrap_or_default())?,
             };
             took = began.elapsed();
             done += size;
@@ -78,13 +82,13 @@ impl Client {
 }
 
 /// How many of the items that are left go into the next batch of a series that has so many batches.
-fn batch_size(left: usize, batch_count: usize) -> usize {
+fn next_batch_size(left: usize, batch_count: usize) -> usize {
     let room = limits::SERIES_BATCHES_MAX.saturating_sub(batch_count);
     left.div_ceil((room / 2).max(1)).clamp(SERIES_BATCH_ITEMS, limits::DISPOSAL_ITEMS_MAX).min(left)
 }
 
 /// A node of an earlier release overlooks the fields of a series, and makes a batch of its own.
-fn as_series(answer: Disposal) -> Result<Disposal, ClientError> {
+fn require_series(answer: Disposal) -> Result<Disposal, ClientError> {
     if answer.batch_count > 0 {
         return Ok(answer);
     }
@@ -93,7 +97,7 @@ fn as_series(answer: Disposal) -> Result<Disposal, ClientError> {
 }
 
 /// The planned items that may go. Fails if there is none.
-pub fn disposable(planned: &[PlannedItem]) -> Result<Vec<ProposedItem>, ClientError> {
+pub fn disposable_items(planned: &[PlannedItem]) -> Result<Vec<ProposedItem>, ClientError> {
     let free = planned.iter().filter(|one| one.verdict.as_ref().is_some_and(|verdict| verdict.reason.is_empty()));
     let items: Vec<_> = free.map(|one| ProposedItem { item_id: one.item_id.clone(), basis: String::new() }).collect();
     if items.is_empty() { Err(ClientError::Refused(Refusal::invalid(msg!("disposal-nothing-due")))) } else { Ok(items) }
@@ -108,11 +112,11 @@ mod tests {
         for (items, before) in [(100_000, 0), (2_000_000, 0), (1_500_000, 0), (250_000, 1250), (250_000, 1750)] {
             let (mut left, mut batch_count) = (items, before);
             while left > 0 {
-                left -= batch_size(left, batch_count);
+                left -= next_batch_size(left, batch_count);
                 batch_count += 1;
             }
             assert!(batch_count <= limits::SERIES_BATCHES_MAX, "{items} after {before} took {batch_count}");
         }
-        assert_eq!(batch_size(100_000, 0), SERIES_BATCH_ITEMS);
+        assert_eq!(next_batch_size(100_000, 0), SERIES_BATCH_ITEMS);
     }
 }

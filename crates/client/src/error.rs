@@ -66,7 +66,7 @@ impl ExitKind {
         }
     }
 
-    pub(crate) const fn of_reason(reason: Reason) -> Self {
+    pub(crate) const fn from_reason(reason: Reason) -> Self {
         match reason.kind() {
             _ if matches!(reason, Reason::QuotaExceeded) => Self::Refused,
             ErrorKind::RefusedByPolicy => Self::Refused,
@@ -84,7 +84,7 @@ impl ClientError {
     #[must_use]
     pub const fn exit_kind(&self) -> ExitKind {
         match self {
-            Self::Refused(refusal) => ExitKind::of_reason(refusal.reason),
+            Self::Refused(refusal) => ExitKind::from_reason(refusal.reason),
             Self::Unreachable { .. } | Self::NotTrusted { .. } | Self::Protocol { .. } => ExitKind::Failed,
             Self::Context(_) | Self::Tls(_) | Self::Address(_) => ExitKind::Usage,
         }
@@ -117,7 +117,7 @@ impl ClientError {
 
     /// Whether the cluster refused for this reason.
     #[must_use]
-    pub fn is(&self, reason: Reason) -> bool {
+    pub fn is_refused_for(&self, reason: Reason) -> bool {
         self.refusal().is_some_and(|refusal| refusal.reason == reason)
     }
 }
@@ -138,7 +138,8 @@ mod tests {
             (Reason::NoLeader, 1),
             (Reason::Corrupt, 1),
         ] {
-            let error = ClientError::Refused(Refusal::new(reason, Cite::NONE, Message::prose("x"), Message::none()));
+            let error =
+                ClientError::Refused(Refusal::new(reason, Cite::NONE, Message::english_prose("x"), Message::none()));
             assert_eq!(error.exit_kind().code(), code, "{reason}");
         }
     }

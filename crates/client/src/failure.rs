@@ -36,20 +36,20 @@ enum Kind {
 impl Failure {
     /// It could not be done: exit 1.
     pub fn failed(message: Message) -> Self {
-        Self::of(ExitKind::Failed, message)
+        Self::new(ExitKind::Failed, message)
     }
 
     /// It was asked for wrongly: exit 2.
     pub fn usage(message: Message) -> Self {
-        Self::of(ExitKind::Usage, message)
+        Self::new(ExitKind::Usage, message)
     }
 
     /// A check can say neither "valid" nor "forged", because a later release wrote the records: exit 4.
     pub fn too_old(message: Message) -> Self {
-        Self::of(ExitKind::TooOld, message).hint(msg!("hint-get-newer-verifier"))
+        Self::new(ExitKind::TooOld, message).or_hint(msg!("hint-get-newer-verifier"))
     }
 
-    fn of(kind: ExitKind, message: Message) -> Self {
+    fn new(kind: ExitKind, message: Message) -> Self {
         Self {
             kind: Kind::Ended(kind),
             message,
@@ -61,19 +61,19 @@ impl Failure {
     }
 
     /// A failed operation and its cause, which `with_causes!` makes of an error: exit 1.
-    pub fn caused_by(what: Message, cause: Message) -> Self {
-        Self::failed(Joint::Colon.of([what, cause]))
+    pub fn from_operation_and_cause(what: Message, cause: Message) -> Self {
+        Self::failed(Joint::Colon.join([what, cause]))
     }
 
     /// A file that could not be read or written.
-    pub fn file<'a>(doing: &'a str, path: &'a Path) -> impl FnOnce(io::Error) -> Self + use<'a> {
+    pub fn file_error_mapper<'a>(doing: &'a str, path: &'a Path) -> impl FnOnce(io::Error) -> Self + use<'a> {
         move |error| {
             Self::failed(msg!("file-operation-failed", action = Message::term(doing), path = path.display(), error))
         }
     }
 
     /// The output could not be written.
-    pub fn output(error: &io::Error) -> Self {
+    pub fn from_output_error(error: &io::Error) -> Self {
         let mut failure = Self::failed(msg!("output-write-failed", error));
         if error.kind() == io::ErrorKind::BrokenPipe {
             failure.kind = Kind::NobodyReads;
@@ -83,7 +83,7 @@ impl Failure {
 
     /// The same, saying what can mend it where nothing said so before.
     #[must_use]
-    pub fn hint(mut self, hint: Message) -> Self {
+    pub fn or_hint(mut self, hint: Message) -> Self {
         if self.hint.is_empty() {
             self.hint = hint;
         }
@@ -98,14 +98,14 @@ impl Failure {
 
     /// The first failure of several, which were told already.
     #[must_use]
-    pub fn of_several(mut self, failed: usize, of: usize) -> Self {
+    pub fn with_failure_count(mut self, failed: usize, of: usize) -> Self {
         self.message = msg!("operations-partly-failed", count = failed, total = of, error = self.message);
         self
     }
 
     /// The failure of a command that had done `done` of its `total` parts.
     #[must_use]
-    pub fn after(mut self, done: usize, total: usize) -> Self {
+    pub fn with_partial_progress(mut self, done: usize, total: usize) -> Self {
         if done > 0 {
             self.message = msg!("command-partly-done", done, total, error = self.message);
         }
@@ -116,12 +116,25 @@ impl Failure {
     #[must_use]
     pub fn is_outage(&self) -> bool {
         self.reason.is_some_and(|reason| reason.kind() == strongroom_types::ErrorKind::TryAgain)
-            || self.message.parts().iter().any(|part| part.id() == Some("cluster-unreachable"))
+            || self.message.self_and_nested_parts().iter().any(|part| part.id() == Some("cluster-unreachable"))
+    }
+
+    /// The same for a command that may also mean what exists. If its new name was refused as another spelling of a registered
+    /// one, the remedy is that spelling.
+    #[must_use]
+    pub fn with_registered_spelling_hint(self, given: &str) -> Self {
+        let hint = match (self.hint.id(), self.hint.self_and_nested_parts().as_slice()) {
+            (Some("hint-use-registered-name"), [_, Message::Text(name)]) => {
+                msg!("hint-name-registered-as", given = Message::quoted(given), name = name.to_string())
+            }
+            _ => self.hint.clone(),
+        };
+        self.with_hint(hint)
     }
 
     /// A name that the cluster does not have, and the spelling in which it has it.
-    pub fn registered_spelling(&self) -> Option<(&str, &str)> {
-        match (self.hint.id()?, self.hint.parts().as_slice()) {
+    pub fn given_and_registered_spelling(&self) -> Option<(&str, &str)> {
+        match (self.hint.id()?, self.hint.self_and_nested_parts().as_slice()) {
             ("hint-name-registered-as", [_, Message::Quoted(given), Message::Text(name)]) => Some((given, name)),
             _ => None,
         }
@@ -129,20 +142,20 @@ impl Failure {
 
     /// The same, with the first line of its message, at most `most` findings below it, and the count of the rest.
     #[must_use]
-    pub fn shortened(mut self, most: usize) -> Self {
+    pub fn truncate_findings(mut self, most: usize) -> Self {
         if let Message::List(Joint::Line, lines) = &self.message
             && lines.len() > most + 1
         {
             let rest = msg!("failure-findings-cut", count = lines.len() - most - 1);
-            self.message = Joint::Line.of(lines.iter().take(most + 1).chain([&rest]));
+            self.message = Joint::Line.join(lines.iter().take(most + 1).chain([&rest]));
         }
         self
     }
 
-    /// The same, with each part of its message and its remedy changed as by [`Message::map`].
+    /// The same, with each part of its message and its remedy changed as by [`Message::map_nested_parts`].
     #[must_use]
-    pub fn map(self, change: &impl Fn(Message) -> Message) -> Self {
-        Self { message: self.message.map(change), hint: self.hint.map(change), ..self }
+    pub fn map_messages(self, change: &impl Fn(Message) -> Message) -> Self {
+        Self { message: self.message.map_nested_parts(change), hint: self.hint.map_nested_parts(change), ..self }
     }
 
     /// The reason that the cluster gave.
@@ -155,8 +168,8 @@ impl Failure {
     }
 
     /// The rule that explains the refusal, or nothing.
-    pub fn rule(&self) -> &str {
-        self.reason.map_or("", |reason| rule::fitting(&self.rule, reason))
+    pub fn rule_id(&self) -> &str {
+        self.reason.map_or("", |reason| rule::id_to_cite(&self.rule, reason))
     }
 
     pub const fn exit_code(&self) -> u8 {
@@ -183,9 +196,14 @@ impl Failure {
         // Writing to a string does not fail.
         let _ = writeln!(text, "{label}{colon}{}", lang.render(&self.message).trim_start());
         if let Some(reason) = self.reason {
-            let _ = writeln!(text, "{}{colon}{}", lang.render(&msg!("label-failure-why")), self.why(lang, reason));
+            let _ = writeln!(
+                text,
+                "{}{colon}{}",
+                lang.render(&msg!("label-failure-why")),
+                self.render_reason_and_rule(lang, reason)
+            );
         }
-        if let Some(words) = self.words(lang) {
+        if let Some(words) = self.rule_text(lang) {
             let told = if self.article.is_empty() {
                 msg!("failure-general-rule-says", words)
             } else {
@@ -196,14 +214,14 @@ impl Failure {
         if !self.hint.is_empty() {
             let _ = writeln!(text, "{}{colon}{}", lang.render(&msg!("label-failure-hint")), lang.render(&self.hint));
         }
-        strongroom_i18n::visible(&text)
+        strongroom_i18n::escape_for_terminal(&text)
     }
 
     /// The reason's meaning, then its name and the rule. In English the name says what it means.
-    fn why(&self, lang: Lang, reason: Reason) -> String {
+    fn render_reason_and_rule(&self, lang: Lang, reason: Reason) -> String {
         let meaning = cell::code("result", reason.name()).render(lang);
         let name = (meaning != reason.name()).then(|| reason.name().to_owned());
-        let cited = match self.rule() {
+        let cited = match self.rule_id() {
             "" => None,
             // Say that the rule is ours, so that nobody looks for it in the agency's text.
             id if Rule::from_id(id).is_some() => Some(msg!("failure-cites-general-rule", rule = id)),
@@ -219,14 +237,14 @@ impl Failure {
     /// The words of the rule: the article of the agency's text, or else those of a general rule in the reader's
     /// language. None if the message says them already. A general rule is explained only if it refuses, and not if the
     /// request itself has a mistake. The `C` rules are whole chapters, whose words would not explain a single refusal.
-    fn words(&self, lang: Lang) -> Option<String> {
+    fn rule_text(&self, lang: Lang) -> Option<String> {
         let general = || {
             self.reason.filter(|reason| reason.kind() == ErrorKind::RefusedByPolicy)?;
-            let rule = Rule::from_id(self.rule()).filter(|rule| !rule.id().starts_with('C'))?;
+            let rule = Rule::from_id(self.rule_id()).filter(|rule| !rule.id().starts_with('C'))?;
             Some(lang.render(&rule.words()))
         };
         let words = Some(self.article.clone()).filter(|article| !article.is_empty()).or_else(general)?;
-        (!self.message.english().contains(&words)).then_some(words)
+        (!self.message.render_english().contains(&words)).then_some(words)
     }
 }
 
@@ -245,10 +263,10 @@ impl From<ClientError> for Failure {
             }
             ClientError::Context(error) => error.into(),
             ClientError::Unreachable { .. } => {
-                Self { kind, ..Self::failed(with_causes!(error)) }.hint(msg!("hint-check-node-running"))
+                Self { kind, ..Self::failed(with_causes!(error)) }.or_hint(msg!("hint-check-node-running"))
             }
             ClientError::NotTrusted { .. } => {
-                Self { kind, ..Self::failed(with_causes!(error)) }.hint(msg!("hint-check-context-certificates"))
+                Self { kind, ..Self::failed(with_causes!(error)) }.or_hint(msg!("hint-check-context-certificates"))
             }
             ClientError::Protocol { .. } | ClientError::Tls(_) | ClientError::Address(_) => {
                 Self { kind, ..Self::failed(with_causes!(error)) }
@@ -268,11 +286,11 @@ impl From<IngestError> for Failure {
         let kind = error.exit_kind();
         match error {
             IngestError::Client(error) => error.into(),
-            IngestError::Stalled { .. } => Self::of(kind, with_causes!(error)).hint(msg!("hint-rerun-to-resume")),
+            IngestError::Stalled { .. } => Self::new(kind, with_causes!(error)).or_hint(msg!("hint-rerun-to-resume")),
             IngestError::File { .. }
             | IngestError::FileChanged { .. }
             | IngestError::DigestMismatch { .. }
-            | IngestError::ReceiptRejected { .. } => Self::of(kind, with_causes!(error)),
+            | IngestError::ReceiptRejected { .. } => Self::new(kind, with_causes!(error)),
         }
     }
 }
@@ -282,12 +300,12 @@ impl From<CopyOutError> for Failure {
         let kind = error.exit_kind();
         match error {
             CopyOutError::Client(error) => error.into(),
-            CopyOutError::Stalled { .. } => Self::of(kind, with_causes!(error)).hint(msg!("hint-rerun-to-resume")),
+            CopyOutError::Stalled { .. } => Self::new(kind, with_causes!(error)).or_hint(msg!("hint-rerun-to-resume")),
             CopyOutError::File { .. }
             | CopyOutError::FolderTaken { .. }
             | CopyOutError::FolderBusy { .. }
             | CopyOutError::InTheWay { .. }
-            | CopyOutError::WrongBytes { .. } => Self::of(kind, with_causes!(error)),
+            | CopyOutError::WrongBytes { .. } => Self::new(kind, with_causes!(error)),
         }
     }
 }
@@ -317,7 +335,7 @@ mod tests {
     fn a_refusal_is_told_with_its_rule_and_its_remedy() {
         let mut refusal = Refusal::new(
             Reason::ApprovalMissing,
-            Cite::id("R-003-6c"),
+            Cite::from_rule_id("R-003-6c"),
             msg!("request-not-approved", request = "REQ-1"),
             msg!("hint-submit-another-request"),
         );
@@ -339,15 +357,15 @@ mod tests {
     #[test]
     fn a_general_rule_is_cited_only_where_its_words_explain_the_refusal() {
         let why = |reason, rule: Cite<'_>| {
-            let told =
-                Failure::from(Refusal::new(reason, rule, Message::prose("no"), Message::none())).render(Lang::En);
+            let told = Failure::from(Refusal::new(reason, rule, Message::english_prose("no"), Message::none()))
+                .render(Lang::En);
             told.lines().skip(1).collect::<Vec<_>>().join(" ")
         };
         assert_eq!(why(Reason::Restricted, Rule::C1.into()), "why: RESTRICTED");
         assert_eq!(why(Reason::RetentionActive, Rule::G8.into()), "why: RETENTION_ACTIVE");
         assert_eq!(why(Reason::FieldMissing, Rule::G9.into()), "why: FIELD_MISSING");
         assert_eq!(why(Reason::CoolingOff, Rule::C4.into()), "why: COOLING_OFF (general rule C4)");
-        assert_eq!(why(Reason::FieldMissing, Cite::id("R-002-7")), "why: FIELD_MISSING (rule R-002-7)");
+        assert_eq!(why(Reason::FieldMissing, Cite::from_rule_id("R-002-7")), "why: FIELD_MISSING (rule R-002-7)");
     }
 
     #[test]
@@ -355,24 +373,29 @@ mod tests {
         let failure = Failure::from(Refusal::new(
             Reason::HoldActive,
             Rule::G7,
-            Message::prose("I-1 is long-term"),
+            Message::english_prose("I-1 is long-term"),
             Message::none(),
         ));
-        assert!(failure.render(Lang::En).contains("(general rule G7)\nit says: long-term has no end\n"));
+        assert!(failure.render(Lang::En).contains("(general rule G7)\nit says: long-term has no end, "));
         assert!(failure.render(Lang::Zh).contains("，系统通用规则 G7）\n"));
-        assert!(failure.render(Lang::Zh).contains("系统通用规则（不是本机关制度的条文）：长期保存没有终止日期\n"));
-        let elsewhere =
-            Refusal::new(Reason::OutsideUnit, Rule::C5, Message::prose("this belongs to unit U9"), Message::none());
+        assert!(failure.render(Lang::Zh).contains("系统通用规则（不是本机关制度的条文）：长期保存没有终止日期；"));
+        let elsewhere = Refusal::new(
+            Reason::OutsideUnit,
+            Rule::C5,
+            Message::english_prose("this belongs to unit U9"),
+            Message::none(),
+        );
         assert!(!Failure::from(elsewhere).render(Lang::En).contains("it says"), "a chapter explains no refusal");
-        let unknown = Refusal::new(Reason::NotFound, Rule::G4, Message::prose("there is no unit U9"), Message::none());
+        let unknown =
+            Refusal::new(Reason::NotFound, Rule::G4, Message::english_prose("there is no unit U9"), Message::none());
         assert!(
             !Failure::from(unknown).render(Lang::En).contains("it says"),
             "what is not there is refused by no rule"
         );
         let mut refusal = Refusal::new(
             Reason::InvalidArgument,
-            Cite::id("R-X"),
-            Message::prose("no; the text says: 第一条"),
+            Cite::from_rule_id("R-X"),
+            Message::english_prose("no; the text says: 第一条"),
             Message::none(),
         );
         refusal.article = "第一条".to_owned();
@@ -389,17 +412,17 @@ mod tests {
 
     #[test]
     fn a_reader_that_went_away_is_no_failure() {
-        let failure = Failure::output(&io::ErrorKind::BrokenPipe.into());
+        let failure = Failure::from_output_error(&io::ErrorKind::BrokenPipe.into());
         assert_eq!((failure.exit_code(), failure.render(Lang::En)), (0, String::new()));
-        assert_eq!(Failure::output(&io::ErrorKind::StorageFull.into()).exit_code(), 1);
+        assert_eq!(Failure::from_output_error(&io::ErrorKind::StorageFull.into()).exit_code(), 1);
     }
 
     #[test]
     fn the_first_hint_stays() {
         assert!(
             Failure::failed(Message::text("x"))
-                .hint(Message::text("first"))
-                .hint(Message::text("second"))
+                .or_hint(Message::text("first"))
+                .or_hint(Message::text("second"))
                 .render(Lang::En)
                 .contains("hint: first\n")
         );

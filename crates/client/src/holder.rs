@@ -31,38 +31,42 @@ impl HeldCopiesReporter {
     /// Gives the folder its name, unless it has one. It blocks.
     pub fn open(folder: &Path) -> io::Result<Self> {
         let path = folder.join(STORE_FILE);
-        let store = match file::read_durable(&path)? {
+        let store = match file::read_and_sync(&path)? {
             Some(digits) => hex::decode(digits).map_err(io::Error::other)?,
             None => {
                 let store = rand::random::<[u8; 16]>().to_vec();
-                file::replace(&path, hex::encode(&store).as_bytes()).map(|()| store)?
+                file::replace_atomically(&path, hex::encode(&store).as_bytes()).map(|()| store)?
             }
         };
         Ok(Self { store: store.into(), told: None, again: Vec::new() })
     }
 
     /// Has the next round ask what the cluster has, which may have been restored.
-    pub fn doubt(&mut self) {
+    pub fn force_full_resync(&mut self) {
         self.told = None;
     }
 
     /// Whether the cluster is known to list no copy.
     #[must_use]
-    pub fn is_empty(&self) -> bool {
+    pub fn is_known_to_have_no_copies(&self) -> bool {
         self.told.as_ref().is_some_and(BTreeMap::is_empty)
     }
 
     /// Has the next round say that an order to send this copy again was followed.
-    pub fn note_resent(&mut self, blake3: Bytes) {
+    pub fn queue_resent_notice(&mut self, blake3: Bytes) {
         self.again.push(blake3);
     }
 
     /// Reports what has changed, and returns the copies that have orders. `held` must name every copy that is on the
     /// disk. A cluster refuses before rules version 5.
-    pub async fn round(&mut self, client: &Client, held: Vec<HeldCopy>) -> Result<Vec<RegisteredCopy>, ClientError> {
+    pub async fn report_changes(
+        &mut self,
+        client: &Client,
+        held: Vec<HeldCopy>,
+    ) -> Result<Vec<RegisteredCopy>, ClientError> {
         let mut told = match self.told.take() {
             Some(told) => told,
-            None => self.registered(client).await?,
+            None => self.register_and_fetch_copies(client).await?,
         };
         let mut by_digest = BTreeMap::<Bytes, HeldCopy>::new();
         for copy in held.into_iter().filter(|copy| copy.size_bytes > 0) {
@@ -77,36 +81,45 @@ impl HeldCopiesReporter {
         };
         let news: Vec<_> = by_digest.into_values().filter(is_news).collect();
         for erased in erased.chunks(limits::PAGE_ROWS_MAX) {
-            client.ask(ReportCopiesRequest { erased: erased.to_vec(), ..self.report() }).await?;
+            client.ask(ReportCopiesRequest { erased: erased.to_vec(), ..self.empty_report_request() }).await?;
         }
         for held in news.chunks(limits::PAGE_ROWS_MAX) {
-            client.ask(ReportCopiesRequest { held: held.to_vec(), ..self.report() }).await?;
+            client.ask(ReportCopiesRequest { held: held.to_vec(), ..self.empty_report_request() }).await?;
         }
         news.into_iter().for_each(|copy| *told.entry(copy.blake3).or_default() |= copy.suspect);
         self.again.clear();
-        let ordered = self.list(client, true).await?;
+        let ordered = self.fetch_registered_copies(client, true).await?;
         self.told = Some(told);
         Ok(ordered)
     }
 
     /// An empty report registers the folder, and opens it again if people have given it up.
-    async fn registered(&self, client: &Client) -> Result<BTreeMap<Bytes, bool>, ClientError> {
-        client.ask(self.report()).await?;
-        Ok(self.list(client, false).await?.into_iter().map(|copy| (copy.blake3, copy.suspect)).collect())
+    async fn register_and_fetch_copies(&self, client: &Client) -> Result<BTreeMap<Bytes, bool>, ClientError> {
+        client.ask(self.empty_report_request()).await?;
+        Ok(self
+            .fetch_registered_copies(client, false)
+            .await?
+            .into_iter()
+            .map(|copy| (copy.blake3, copy.suspect))
+            .collect())
     }
 
-    async fn list(&self, client: &Client, ordered_only: bool) -> Result<Vec<RegisteredCopy>, ClientError> {
+    async fn fetch_registered_copies(
+        &self,
+        client: &Client,
+        ordered_only: bool,
+    ) -> Result<Vec<RegisteredCopy>, ClientError> {
         let request = request!(ListOwnCopiesRequest { store: &self.store, ordered_only });
         Ok(client.list(request, usize::MAX).await?.rows)
     }
 
-    fn report(&self) -> ReportCopiesRequest {
+    fn empty_report_request(&self) -> ReportCopiesRequest {
         request!(ReportCopiesRequest { store: &self.store })
     }
 }
 
 /// Whether a round has failed because the cluster is not upgraded yet.
 #[must_use]
-pub fn is_unknown_to_cluster(error: &ClientError) -> bool {
-    error.is(Reason::WrongState) || error.is(Reason::NoSuchAct)
+pub fn is_unsupported_by_cluster(error: &ClientError) -> bool {
+    error.is_refused_for(Reason::WrongState) || error.is_refused_for(Reason::NoSuchAct)
 }

@@ -46,7 +46,7 @@ pub use batches::{BatchSlot, Batches};
 pub use error::IngestError;
 use reading::Reader;
 use receipt::Places;
-pub use receipt::{is_kept_apart, receipt_in};
+pub use receipt::{find_receipt_by_digest, has_digest_suffix};
 pub use station::UploadStateFolder;
 use station::{Entry, EntryName, SealedOriginal, UploadState};
 
@@ -79,7 +79,7 @@ pub struct OriginalDetails {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum ReceiptDestination {
-    /// `FILE.receipt`; where the original lies on a camera's card, or its folder takes none, [`UploadStateFolder::receipts`].
+    /// `FILE.receipt`; where the original lies on a camera's card, or its folder takes none, [`UploadStateFolder::receipts_folder`].
     #[default]
     Beside,
     /// This folder.
@@ -228,7 +228,7 @@ impl Client {
         verify: &ReceiptVerifier,
         mut progress: impl FnMut(IngestProgress) + Send,
     ) -> Result<IngestedItem, IngestError> {
-        let reader = Reader::open(path, options).map_err(IngestError::file("read", path))?;
+        let reader = Reader::open(path, options).map_err(IngestError::file_error_mapper("read", path))?;
         // A small original costs its node less than the calls that another node would add.
         let is_small = reader.size_bytes() <= limits::SMALL_ORIGINAL_BYTES_MAX as u64;
         // A single call shows no progress. If a slow link may need longer for it than the caller waits, send a stream
@@ -245,17 +245,17 @@ impl Client {
             lost_as: &OnceLock::new(),
             recovers: &options.recovers.map_or_else(OnceLock::new, OnceLock::from),
         };
-        let mut name = EntryName::new(self.cluster(), &job.content().await?);
-        let _in_hand = options.station.take(&name).await;
+        let mut name = EntryName::new(self.cluster(), &job.sampled_content_fingerprint().await?);
+        let _in_hand = options.station.lock_original(&name).await;
         if options.recovers.is_none()
-            && let Some(known) = job.known(&mut name, &mut progress).await?
-            && !job.has_news(&name, &known).await?
+            && let Some(known) = job.find_already_ingested(&mut name, &mut progress).await?
+            && !job.has_unreported_claims(&name, &known).await?
         {
             return Ok(known);
         }
         let done = match options.batches.as_ref().filter(|_| is_small) {
-            Some(batches) => Box::pin(job.among_others(batches, &name, &mut progress)).await?,
-            None => job.alone(&name, &mut progress).await?,
+            Some(batches) => Box::pin(job.ingest_batched_if_possible(batches, &name, &mut progress)).await?,
+            None => job.ingest_unbatched(&name, &mut progress).await?,
         };
         let recovered = job.recovers.get() == Some(&done.item);
         let already_ingested = done.already_ingested && !recovered;
@@ -280,31 +280,31 @@ struct Ingest<'a> {
 
 impl Ingest<'_> {
     /// By what the station knows the original again.
-    async fn content(&self) -> Result<[u8; 32], IngestError> {
+    async fn sampled_content_fingerprint(&self) -> Result<[u8; 32], IngestError> {
         if self.original.derived.is_some() {
             // The same bytes may be known as an original, or as made in another way.
-            let sample = self.on_reader(Reader::sample).await?;
-            return Ok(blake3::keyed_hash(&sample, station::fingerprint(self.original).as_bytes()).into());
+            let sample = self.run_on_reader_thread(Reader::sample_digest).await?;
+            return Ok(blake3::keyed_hash(&sample, station::description_digest(self.original).as_bytes()).into());
         }
         if self.reader.size_bytes() > 0 {
-            return self.on_reader(Reader::sample).await;
+            return self.run_on_reader_thread(Reader::sample_digest).await;
         }
         // Nothing but names and times tells empty recordings apart, and each says that one was begun.
         let name = self.path.file_name().unwrap_or_default().as_encoded_bytes();
-        Ok(blake3::Hasher::new().update(name).update(&self.reader.look().modified()).finalize().into())
+        Ok(blake3::Hasher::new().update(name).update(&self.reader.file_state().modified_time_bytes()).finalize().into())
     }
 
     /// The original may be in the cluster already: the station remembers it, or its receipt stands beside it.
-    async fn known(
+    async fn find_already_ingested(
         &self,
         name: &mut EntryName,
         progress: &mut (impl FnMut(IngestProgress) + Send),
     ) -> Result<Option<IngestedItem>, IngestError> {
-        while let Some(Entry::Sealed(sealed)) = self.recall(name).await? {
-            let Some((item, blake3)) = sealed.ids() else { break };
-            let looks_the_same = sealed.look == self.reader.look() && !self.options.reread;
+        while let Some(Entry::Sealed(sealed)) = self.read_state_entry(name).await? {
+            let Some((item, blake3)) = sealed.item_and_digest() else { break };
+            let looks_the_same = sealed.look == self.reader.file_state() && !self.options.reread;
             if !looks_the_same {
-                self.hash_to(self.reader.size_bytes(), progress).await?;
+                self.hash_up_to(self.reader.size_bytes(), progress).await?;
                 let digests = self.digests()?;
                 if digests.blake3 != blake3 {
                     let whole = EntryName::new(self.client.cluster(), digests.blake3.as_bytes());
@@ -317,46 +317,47 @@ impl Ingest<'_> {
                 }
             }
             // Not known there any more: it is sent again.
-            let Some(mut done) = self.sealed_before(item, blake3, progress).await? else { break };
+            let Some(mut done) = self.read_or_refetch_known_receipt(item, blake3, progress).await? else { break };
             done.is_read_whole = !looks_the_same || self.reader.is_sampled_whole();
             // One that is gone was moved here, or its card was mounted elsewhere.
-            done.copy_of = Some(sealed.path).filter(|path| *path != self.shown_path() && Path::new(path).exists());
+            done.copy_of =
+                Some(sealed.path).filter(|path| *path != self.absolute_path_text() && Path::new(path).exists());
             if !looks_the_same && done.copy_of.is_none() {
-                self.remember(name, &done, sealed.said).await?;
+                self.write_sealed_entry(name, &done, sealed.said).await?;
             }
             return Ok(Some(done));
         }
         // An item that was sealed without the old system's claims is not this one, and the old store is never written to.
-        if self.original.derived.is_some() || self.is_taken_over() {
+        if self.original.derived.is_some() || self.is_from_takeover() {
             return Ok(None);
         }
-        self.receipt_beside(name, progress).await
+        self.adopt_receipt_beside_file(name, progress).await
     }
 
     /// Whether a known original comes with a mark, label, activity or name that the cluster may not have heard of. A
     /// takeover compares with the old store by itself.
-    async fn has_news(&self, name: &EntryName, known: &IngestedItem) -> Result<bool, IngestError> {
-        let mut news = self.claims();
+    async fn has_unreported_claims(&self, name: &EntryName, known: &IngestedItem) -> Result<bool, IngestError> {
+        let mut news = self.claim_digests();
         if let Some(activity) = &known.sealed_as.activity {
-            news.remove(&station::activity_claim(activity));
+            news.remove(&station::activity_claim_digest(activity));
         }
-        if news.is_empty() || known.is_gone || self.is_taken_over() {
+        if news.is_empty() || known.is_gone || self.is_from_takeover() {
             return Ok(false);
         }
-        Ok(!matches!(self.recall(name).await?, Some(Entry::Sealed(sealed)) if sealed.said.is_superset(&news)))
+        Ok(!matches!(self.read_state_entry(name).await?, Some(Entry::Sealed(sealed)) if sealed.said.is_superset(&news)))
     }
 
-    fn claims(&self) -> BTreeSet<String> {
-        station::claims(self.original)
+    fn claim_digests(&self) -> BTreeSet<String> {
+        station::claim_digests(self.original)
     }
 
-    fn is_taken_over(&self) -> bool {
+    fn is_from_takeover(&self) -> bool {
         self.original.facts.as_ref().is_some_and(|facts| facts.findings.contains(&Finding::TakenOver))
     }
 
     /// For an original that is known to be sealed: only its receipt is needed, which may have to be fetched again. None
     /// if the cluster does not know the item.
-    async fn sealed_before(
+    async fn read_or_refetch_known_receipt(
         &self,
         item: ItemId,
         blake3: ItemDigest,
@@ -364,30 +365,34 @@ impl Ingest<'_> {
     ) -> Result<Option<IngestedItem>, IngestError> {
         let fits = |(path, receipt): (PathBuf, Vec<u8>)| {
             let facts = (self.verify)(&receipt).ok()?;
-            self.speaks_of(&facts, item, blake3).then(|| item_of(&facts, receipt.into(), Some(path)))
+            self.is_receipt_for(&facts, item, blake3).then(|| item_from_receipt(&facts, receipt.into(), Some(path)))
         };
-        let there = match self.aside(|places| Ok(places.find_wanted_beside())).await?.and_then(fits) {
-            None => self.aside(move |places| places.find(item, &blake3)).await?.and_then(fits),
-            beside => beside,
-        };
-        let mut done = match (self.fetch_known(item, blake3, progress).await, there) {
+        let there =
+            match self.run_on_file_thread(|places| Ok(places.read_beside_if_stored_there())).await?.and_then(fits) {
+                None => self
+                    .run_on_file_thread(move |places| places.read_from_receipt_folder(item, &blake3))
+                    .await?
+                    .and_then(fits),
+                beside => beside,
+            };
+        let mut done = match (self.fetch_known_receipt(item, blake3, progress).await, there) {
             (Ok(None), _) => return Ok(None),
             (Ok(Some(_)), Some(done)) => done,
             (Err(IngestError::Client(error)), Some(done))
-                if error.is(Reason::Disposed) || error.is(Reason::Removed) =>
+                if error.is_refused_for(Reason::Disposed) || error.is_refused_for(Reason::Removed) =>
             {
                 IngestedItem { is_gone: true, ..done }
             }
             // Only an item that is there is refused so.
             (Err(IngestError::Client(error)), Some(done))
-                if error.is(Reason::OutsideUnit) || error.is(Reason::Restricted) =>
+                if error.is_refused_for(Reason::OutsideUnit) || error.is_refused_for(Reason::Restricted) =>
             {
                 done
             }
             (Err(error), _) => return Err(error),
             (Ok(Some((facts, receipt))), None) => {
-                let path = self.put_receipt(&facts, receipt.clone()).await?;
-                item_of(&facts, receipt, path)
+                let path = self.store_receipt(&facts, receipt.clone()).await?;
+                item_from_receipt(&facts, receipt, path)
             }
         };
         done.already_ingested = true;
@@ -396,55 +401,63 @@ impl Ingest<'_> {
 
     /// The cluster's own receipt of an original that it should have; none where it cannot read the item or does
     /// not know it. The receipts of an unknown item are set aside at once, so that nobody clears a card on their word.
-    async fn fetch_known(
+    async fn fetch_known_receipt(
         &self,
         item: ItemId,
         blake3: ItemDigest,
         progress: &mut (impl FnMut(IngestProgress) + Send),
     ) -> Result<Option<(ReceiptFacts, Bytes)>, IngestError> {
-        let receipt = match self.ask(progress, FetchReceiptRequest { item_id: item.into(), check_stored: true }).await {
+        let receipt = match self
+            .ask_through_outages(progress, FetchReceiptRequest { item_id: item.into(), check_stored: true })
+            .await
+        {
             Ok(answer) if answer.lost => {
                 self.recovers.get_or_init(|| item);
                 return Ok(None);
             }
-            Err(IngestError::Client(error)) if error.is(Reason::NotFound) => {
+            Err(IngestError::Client(error)) if error.is_refused_for(Reason::NotFound) => {
                 self.lost_as.get_or_init(|| item);
-                return self.aside(move |places| places.set_aside(item, &blake3)).await.map(|()| None);
+                return self
+                    .run_on_file_thread(move |places| places.rename_receipts_as_lost(item, &blake3))
+                    .await
+                    .map(|()| None);
             }
             answer => answer?.receipt,
         };
         let rejected = |detail| IngestError::ReceiptRejected { path: self.path.to_owned(), item, detail };
         let facts = (self.verify)(&receipt).map_err(rejected)?;
-        if self.speaks_of(&facts, item, blake3) {
+        if self.is_receipt_for(&facts, item, blake3) {
             return Ok(Some((facts, receipt)));
         }
         let ReceiptFacts { cluster, item: other, blake3, .. } = facts;
         Err(rejected(msg!("receipt-for-other-content", item = other, cluster, digest = blake3)))
     }
 
-    fn speaks_of(&self, facts: &ReceiptFacts, item: ItemId, blake3: ItemDigest) -> bool {
+    fn is_receipt_for(&self, facts: &ReceiptFacts, item: ItemId, blake3: ItemDigest) -> bool {
         (facts.cluster, facts.item, facts.blake3) == (self.client.cluster(), item, blake3)
     }
 
     /// A receipt that stands beside the file says so itself, if it is this file's: another station may have put it there.
     /// Without a policy anybody can make one that verifies, and on its word a card is cleared: so the cluster is asked too.
-    async fn receipt_beside(
+    async fn adopt_receipt_beside_file(
         &self,
         name: &EntryName,
         progress: &mut (impl FnMut(IngestProgress) + Send),
     ) -> Result<Option<IngestedItem>, IngestError> {
-        let Some((path, receipt)) = self.aside(|places| Ok(places.find_beside())).await? else { return Ok(None) };
+        let Some((path, receipt)) = self.run_on_file_thread(|places| Ok(places.read_beside_original())).await? else {
+            return Ok(None);
+        };
         let size_bytes = self.reader.size_bytes();
         let ours = |facts: &ReceiptFacts| facts.cluster == self.client.cluster() && facts.size_bytes == size_bytes;
         let Some(facts) = (self.verify)(&receipt).ok().filter(ours) else { return Ok(None) };
-        self.hash_to(size_bytes, progress).await?;
-        if self.digests()?.agree_with(&facts).is_err() {
+        self.hash_up_to(size_bytes, progress).await?;
+        if self.digests()?.check_against_receipt(&facts).is_err() {
             return Ok(None);
         }
-        let known = match self.fetch_known(facts.item, facts.blake3, progress).await {
+        let known = match self.fetch_known_receipt(facts.item, facts.blake3, progress).await {
             // The item has other bytes, or is another unit's.
             Err(IngestError::ReceiptRejected { .. }) => None,
-            Err(IngestError::Client(error)) if error.is(Reason::OutsideUnit) => None,
+            Err(IngestError::Client(error)) if error.is_refused_for(Reason::OutsideUnit) => None,
             known => known?,
         };
         if known.is_none() {
@@ -455,55 +468,69 @@ impl Ingest<'_> {
         let path = if self.options.receipt == ReceiptDestination::Beside && !self.reader.is_on_card() {
             Some(path)
         } else {
-            self.put_receipt(&facts, receipt.clone()).await?
+            self.store_receipt(&facts, receipt.clone()).await?
         };
-        let done = IngestedItem { already_ingested: true, ..item_of(&facts, receipt, path) };
-        self.remember(name, &done, station::name_claim(self.original).into_iter().collect()).await?;
+        let done = IngestedItem { already_ingested: true, ..item_from_receipt(&facts, receipt, path) };
+        self.write_sealed_entry(name, &done, station::companion_name_claim_digest(self.original).into_iter().collect())
+            .await?;
         Ok(Some(done))
     }
 
-    async fn recall(&self, name: &EntryName) -> Result<Option<Entry>, IngestError> {
+    async fn read_state_entry(&self, name: &EntryName) -> Result<Option<Entry>, IngestError> {
         let name = name.clone();
-        self.aside(move |places| places.station.recall(&name)).await
+        self.run_on_file_thread(move |places| places.station.read_entry(&name)).await
     }
 
-    async fn remember(&self, name: &EntryName, done: &IngestedItem, said: BTreeSet<String>) -> Result<(), IngestError> {
-        let sealed = SealedOriginal::new(done.item, done.blake3, self.reader.look(), self.shown_path(), said);
+    async fn write_sealed_entry(
+        &self,
+        name: &EntryName,
+        done: &IngestedItem,
+        said: BTreeSet<String>,
+    ) -> Result<(), IngestError> {
+        let sealed =
+            SealedOriginal::new(done.item, done.blake3, self.reader.file_state(), self.absolute_path_text(), said);
         let name = name.clone();
-        self.aside(move |places| places.station.remember(&name, &Entry::Sealed(sealed))).await
+        self.run_on_file_thread(move |places| places.station.write_entry(&name, &Entry::Sealed(sealed))).await
     }
 
-    async fn put_receipt(&self, facts: &ReceiptFacts, receipt: Bytes) -> Result<Option<PathBuf>, IngestError> {
+    async fn store_receipt(&self, facts: &ReceiptFacts, receipt: Bytes) -> Result<Option<PathBuf>, IngestError> {
         let (item, blake3) = (facts.item, facts.blake3);
         // The receipt of a lost item may be in the way, where the station does not remember that item.
         let there = self
-            .aside(move |places| Ok([places.find_wanted_beside(), places.find(item, &blake3).unwrap_or_default()]))
+            .run_on_file_thread(move |places| {
+                Ok([
+                    places.read_beside_if_stored_there(),
+                    places.read_from_receipt_folder(item, &blake3).unwrap_or_default(),
+                ])
+            })
             .await?;
         for found in there {
             let other = found.and_then(|(_, receipt)| (self.verify)(&receipt).ok());
-            if let Some(other) = other.filter(|other| other.item != item && self.speaks_of(other, other.item, blake3)) {
+            if let Some(other) =
+                other.filter(|other| other.item != item && self.is_receipt_for(other, other.item, blake3))
+            {
                 // On any other answer the old receipt stays, and the new one gets another name.
-                let _ = Box::pin(self.fetch_known(other.item, blake3, &mut |_| {})).await;
+                let _ = Box::pin(self.fetch_known_receipt(other.item, blake3, &mut |_| {})).await;
             }
         }
-        self.aside(move |places| places.keep(item, &blake3, &receipt)).await
+        self.run_on_file_thread(move |places| places.write_receipt(item, &blake3, &receipt)).await
     }
 
-    fn shown_path(&self) -> String {
+    fn absolute_path_text(&self) -> String {
         std::path::absolute(self.path).unwrap_or_else(|_| self.path.to_owned()).display().to_string()
     }
 
     /// Reads and writes small files on a thread of their own, so that other originals in the same task need not wait.
-    async fn aside<T: Send + 'static>(
+    async fn run_on_file_thread<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Places) -> Result<T, IngestError> + Send + 'static,
     ) -> Result<T, IngestError> {
-        let places = self.places();
+        let places = self.receipt_locations();
         let done = tokio::task::spawn_blocking(move || work(&places));
         done.await.map_err(|_| ClientError::protocol(msg!("file-thread-died")))?
     }
 
-    fn places(&self) -> Places {
+    fn receipt_locations(&self) -> Places {
         Places {
             original: self.path.to_owned(),
             name: self.original.file_name.clone(),
@@ -514,26 +541,30 @@ impl Ingest<'_> {
     }
 
     /// Begins, sends and remembers the original, outside any batch.
-    async fn alone(
+    async fn ingest_unbatched(
         &self,
         name: &EntryName,
         progress: &mut (impl FnMut(IngestProgress) + Send),
     ) -> Result<IngestedItem, IngestError> {
-        let (known_as, description) = (name.clone(), station::fingerprint(self.original));
-        let begun = self.aside(move |places| places.station.begin(&known_as, description)).await?;
-        let done = match self.run(name, &begun, progress).await {
-            Err(error) if (begun.continued && error.is_of_an_earlier_upload()) || error.is_lost_upload() => {
-                let (known_as, description) = (name.clone(), station::fingerprint(self.original));
-                let anew = self.aside(move |places| places.station.begin_anew(&known_as, description)).await?;
-                self.run(name, &anew, progress).await
+        let (known_as, description) = (name.clone(), station::description_digest(self.original));
+        let begun = self
+            .run_on_file_thread(move |places| places.station.resume_or_begin_upload(&known_as, description))
+            .await?;
+        let done = match self.upload_and_store_receipt(name, &begun, progress).await {
+            Err(error) if (begun.continued && error.is_from_stale_upload()) || error.is_lost_upload() => {
+                let (known_as, description) = (name.clone(), station::description_digest(self.original));
+                let anew = self
+                    .run_on_file_thread(move |places| places.station.begin_new_upload(&known_as, description))
+                    .await?;
+                self.upload_and_store_receipt(name, &anew, progress).await
             }
             outcome => outcome,
         }?;
-        self.remember(name, &done, self.claims()).await?;
+        self.write_sealed_entry(name, &done, self.claim_digests()).await?;
         Ok(done)
     }
 
-    async fn run(
+    async fn upload_and_store_receipt(
         &self,
         name: &EntryName,
         state: &UploadState,
@@ -544,10 +575,10 @@ impl Ingest<'_> {
         } else {
             self.ingest_large(name, state, progress).await?
         };
-        self.keep_receipt(stored, progress).await
+        self.verify_and_store_receipt(stored, progress).await
     }
 
-    async fn keep_receipt(
+    async fn verify_and_store_receipt(
         &self,
         Stored { item, receipt, was_there }: Stored,
         progress: &mut (impl FnMut(IngestProgress) + Send),
@@ -557,8 +588,8 @@ impl Ingest<'_> {
             None => self.wait_for_receipt(item, progress).await?,
         };
         let facts = self.check_receipt(item, &receipt)?;
-        let path = self.put_receipt(&facts, receipt.clone()).await?;
-        Ok(IngestedItem { already_ingested: was_there, ..item_of(&facts, receipt, path) })
+        let path = self.store_receipt(&facts, receipt.clone()).await?;
+        Ok(IngestedItem { already_ingested: was_there, ..item_from_receipt(&facts, receipt, path) })
     }
 
     /// Only a receipt that verifies and speaks of these very bytes is kept.
@@ -568,11 +599,11 @@ impl Ingest<'_> {
         if (facts.cluster, facts.item) != (self.client.cluster(), item) {
             return Err(rejected(msg!("receipt-for-other-item", item = facts.item, cluster = facts.cluster)));
         }
-        self.digests()?.agree_with(&facts).map_err(rejected)?;
+        self.digests()?.check_against_receipt(&facts).map_err(rejected)?;
         Ok(facts)
     }
 
-    async fn on_reader<T: Send + 'static>(
+    async fn run_on_reader_thread<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Reader) -> io::Result<T> + Send + 'static,
     ) -> Result<T, IngestError> {
@@ -580,23 +611,23 @@ impl Ingest<'_> {
         tokio::task::spawn_blocking(move || work(&reader))
             .await
             .map_err(|_| ClientError::protocol(msg!("ingest-reader-thread-died")))?
-            .map_err(|error| self.read_error(error))
+            .map_err(|error| self.map_read_error(error))
     }
 
     /// The digests of the whole file, provided that it is still the file that was opened.
     fn digests(&self) -> Result<reading::Digests, IngestError> {
-        self.reader.finish().map_err(|error| self.read_error(error))
+        self.reader.final_digests().map_err(|error| self.map_read_error(error))
     }
 
-    fn read_error(&self, error: io::Error) -> IngestError {
-        if reading::is_change(&error) {
+    fn map_read_error(&self, error: io::Error) -> IngestError {
+        if reading::is_file_changed_error(&error) {
             IngestError::FileChanged { path: self.path.to_owned() }
         } else {
             IngestError::File { doing: "read", path: self.path.to_owned(), source: error }
         }
     }
 
-    fn compare<T: PartialEq + std::fmt::Display>(
+    fn require_same_digest<T: PartialEq + std::fmt::Display>(
         &self,
         what: Message,
         theirs: &T,
@@ -613,7 +644,7 @@ impl Ingest<'_> {
         })
     }
 
-    fn description(&self) -> OriginalDescription {
+    fn description_to_wire(&self) -> OriginalDescription {
         let recovers_item_id = self.recovers.get().copied().map(Into::into).unwrap_or_default();
         OriginalDescription { recovers_item_id, ..self.original.into() }
     }
@@ -650,7 +681,7 @@ struct Stored {
     was_there: bool,
 }
 
-fn item_of(facts: &ReceiptFacts, receipt: Bytes, receipt_path: Option<PathBuf>) -> IngestedItem {
+fn item_from_receipt(facts: &ReceiptFacts, receipt: Bytes, receipt_path: Option<PathBuf>) -> IngestedItem {
     IngestedItem {
         item: facts.item,
         size_bytes: facts.size_bytes,
@@ -670,7 +701,7 @@ fn item_of(facts: &ReceiptFacts, receipt: Bytes, receipt_path: Option<PathBuf>) 
     }
 }
 
-fn wrong_answer(refusal: Refusal) -> ClientError {
+fn protocol_error(refusal: Refusal) -> ClientError {
     ClientError::protocol(refusal.message)
 }
 

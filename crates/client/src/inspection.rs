@@ -6,7 +6,7 @@ use crate::{Client, ClientError};
 
 impl Client {
     /// Results may be entered between two answers. So the sheet is counted, and gets its headings, by what arrived.
-    pub async fn sheet(&self, inspection: InspectionRef) -> Result<ShowSheetResponse, ClientError> {
+    pub async fn fetch_sheet(&self, inspection: InspectionRef) -> Result<ShowSheetResponse, ClientError> {
         let mut lines = Vec::<SheetLine>::new();
         loop {
             let first_line_index = Some(u32::try_from(lines.len()).unwrap_or(u32::MAX));

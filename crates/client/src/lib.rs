@@ -17,12 +17,14 @@ mod call;
 mod case;
 mod certificate;
 mod decision;
+mod described;
 mod disposal;
 mod effect;
 mod gateways;
 mod inspection;
 mod login;
 mod replacing;
+mod twin_request;
 
 pub mod reading;
 
@@ -39,7 +41,7 @@ pub use call::{Client, ClientSettings, ConfirmSigning, FirstRows, LearnedAddress
 pub use context::{Context, ContextError, ContextFile, IdentityFiles};
 pub use copy_out::{CopiedItem, CopyOutError, CopyOutProgress, CopyOutResult, RemovalHandOverResult};
 pub use decision::{SignableCall, SignedCall};
-pub use disposal::disposable;
+pub use disposal::disposable_items;
 pub use effect::LooseningCall;
 pub use error::{ClientError, ExitKind};
 pub use failure::Failure;
@@ -47,5 +49,5 @@ pub use ingest::{
     Batches, IngestError, IngestOptions, IngestProgress, IngestedItem, OriginalDetails, ReceiptDestination,
     ReceiptFacts, ReceiptVerifier, SealedDescription, UploadStateFolder,
 };
-pub use login::{AgreedDecisionText, AskedNode, LoginToken, invitation_code};
+pub use login::{AgreedDecisionText, AskedNode, LoginToken, generate_invitation_code};
 pub use reading::RangeReader;

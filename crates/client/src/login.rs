@@ -26,7 +26,7 @@ pub struct LoginToken([u8; 32]);
 
 impl LoginToken {
     #[must_use]
-    pub fn draw() -> Self {
+    pub fn generate() -> Self {
         Self(rand::random())
     }
 
@@ -49,7 +49,7 @@ impl LoginToken {
 
     /// The decision that opens its login.
     #[must_use]
-    pub fn opening(&self) -> OpenLoginRequest {
+    pub fn open_login_request(&self) -> OpenLoginRequest {
         OpenLoginRequest { token_sha256: self.digest().into(), ..Default::default() }
     }
 }
@@ -62,7 +62,7 @@ impl std::fmt::Debug for LoginToken {
 
 /// Draws the twelve digits of an invitation.
 #[must_use]
-pub fn invitation_code() -> String {
+pub fn generate_invitation_code() -> String {
     format!("{:012}", rand::random_range(0..1_000_000_000_000_u64))
 }
 
@@ -87,19 +87,19 @@ type Asking<'a> = dyn Fn(Client) -> BoxFuture<'a, Result<DecisionText, ClientErr
 impl Client {
     /// The text that decides `request`, as two nodes tell it. Nothing is decided. Fails if nodes disagree, or only one
     /// of several answers.
-    pub async fn assent_of<Q: SignableCall>(&self, request: &Q) -> Result<AgreedDecisionText, ClientError> {
-        self.agreed(&|node| Box::pin(async move { request.assent_by(&node).await })).await
+    pub async fn fetch_decision_text<Q: SignableCall>(&self, request: &Q) -> Result<AgreedDecisionText, ClientError> {
+        self.fetch_cross_checked_text(&|node| Box::pin(async move { request.assent_by(&node).await })).await
     }
 
-    async fn agreed(&self, ask: &Asking<'_>) -> Result<AgreedDecisionText, ClientError> {
-        let mut nodes = self.each_node(NODE_TIMEOUT).into_iter();
+    async fn fetch_cross_checked_text(&self, ask: &Asking<'_>) -> Result<AgreedDecisionText, ClientError> {
+        let mut nodes = self.per_node_clients(NODE_TIMEOUT).into_iter();
         let mut asked = FuturesUnordered::new();
         let (mut agreed, mut failure) = (None::<AgreedDecisionText>, None);
         loop {
             while asked.len() < ASKED_AT_ONCE
                 && let Some(node) = nodes.next()
             {
-                asked.push(witnessed(node.clone(), ask(node)));
+                asked.push(await_text_and_identify_node(node.clone(), ask(node)));
             }
             let (assent, witness) = match asked.next().await {
                 None => break,
@@ -131,13 +131,13 @@ impl Client {
     }
 
     /// Whether the caller can sign `assent` where they are, and at which consoles it can be signed.
-    pub async fn plan_signing(&self, assent: &DecisionText) -> Result<PlanSigningResponse, ClientError> {
+    pub async fn fetch_signing_options(&self, assent: &DecisionText) -> Result<PlanSigningResponse, ClientError> {
         let (act, subject) = (assent.act().to_owned(), assent.subject().to_owned());
-        self.ask(PlanSigningRequest { act, subject, roles: assent.roles() }).await
+        self.ask(PlanSigningRequest { act, subject, roles: assent.role_line_values() }).await
     }
 
     /// Sends a decision that a passkey has signed. The signed text named `key` and the time in `assertion`.
-    pub async fn send_signed<Q: Call>(
+    pub async fn send_passkey_signed<Q: Call>(
         &self,
         mut request: Q,
         key: &IdempotencyKey,
@@ -150,7 +150,7 @@ impl Client {
     }
 }
 
-async fn witnessed(
+async fn await_text_and_identify_node(
     node: Client,
     assent: BoxFuture<'_, Result<DecisionText, ClientError>>,
 ) -> Result<(DecisionText, AskedNode), ClientError> {

@@ -34,7 +34,7 @@ pub struct RangeReader {
 impl Client {
     /// Reads a range of one item of a session. Nothing is asked for before the first piece is.
     #[must_use]
-    pub fn read(&self, session: SessionId, item: ItemId, range: Range<u64>) -> RangeReader {
+    pub fn range_reader(&self, session: SessionId, item: ItemId, range: Range<u64>) -> RangeReader {
         RangeReader { client: self.clone(), session, item, left: range, stream: None }
     }
 }
@@ -48,41 +48,43 @@ impl RangeReader {
             let (endpoint, mut stream) = match self.stream.take() {
                 Some(open) => open,
                 None => {
-                    let endpoint = self.client.endpoint()?;
-                    match within(attempts.time_left(), self.begin(&endpoint)).await {
+                    let endpoint = self.client.current_endpoint()?;
+                    match with_timeout(attempts.attempt_time_left(), self.open_stream(&endpoint)).await {
                         Ok(stream) => (endpoint, stream),
                         Err(status) => {
-                            self.client.recover(&mut attempts, &endpoint, &status).await?;
+                            self.client.prepare_retry_or_fail(&mut attempts, &endpoint, &status).await?;
                             continue;
                         }
                     }
                 }
             };
-            let answer = within(if is_reassured { SILENCE_MAX } else { attempts.time_left() }, stream.message()).await;
+            let answer =
+                with_timeout(if is_reassured { SILENCE_MAX } else { attempts.attempt_time_left() }, stream.message())
+                    .await;
             is_reassured = matches!(answer, Ok(Some(_)));
             has_failed |= !is_reassured;
             match answer {
                 Ok(Some(message)) => {
                     self.stream = Some((endpoint, stream));
                     if !message.data.is_empty() {
-                        return self.take(message).map(Some);
+                        return self.accept_piece(message).map(Some);
                     }
                     // Streams that each live for a while and bring nothing must still end the patience.
                     if !has_failed {
-                        attempts.refresh();
+                        attempts.reset_patience();
                     }
                 }
                 Ok(None) => {
-                    let early = broken::ended_early();
-                    self.client.recover(&mut attempts, &endpoint, &early).await?;
+                    let early = broken::ended_early_status();
+                    self.client.prepare_retry_or_fail(&mut attempts, &endpoint, &early).await?;
                 }
-                Err(status) => self.client.recover(&mut attempts, &endpoint, &status).await?,
+                Err(status) => self.client.prepare_retry_or_fail(&mut attempts, &endpoint, &status).await?,
             }
         }
         Ok(None)
     }
 
-    async fn begin(&self, endpoint: &Endpoint) -> Result<Streaming<ReadResponse>, Status> {
+    async fn open_stream(&self, endpoint: &Endpoint) -> Result<Streaming<ReadResponse>, Status> {
         let request = ReadRequest {
             session_id: self.session.into(),
             item_id: self.item.into(),
@@ -90,10 +92,10 @@ impl RangeReader {
             length_bytes: self.left.end - self.left.start,
             with_progress: true,
         };
-        rpc::footage::read(endpoint.channel.clone(), self.client.request(request)).await
+        rpc::footage::open_read_stream(endpoint.channel.clone(), self.client.request_with_headers(request)).await
     }
 
-    fn take(&mut self, message: ReadResponse) -> Result<Bytes, ClientError> {
+    fn accept_piece(&mut self, message: ReadResponse) -> Result<Bytes, ClientError> {
         let (at, length) = (self.left.start, message.data.len() as u64);
         if message.offset_bytes != at || length > self.left.end - at {
             let detail = msg!("read-offset-mismatch", length, offset = message.offset_bytes, expected_offset = at);
@@ -104,6 +106,6 @@ impl RangeReader {
     }
 }
 
-async fn within<T>(left: Duration, answer: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
-    tokio::time::timeout(SILENCE_MAX.min(left), answer).await.unwrap_or_else(|_| Err(broken::fell_silent()))
+async fn with_timeout<T>(left: Duration, answer: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
+    tokio::time::timeout(SILENCE_MAX.min(left), answer).await.unwrap_or_else(|_| Err(broken::silence_timeout_status()))
 }

@@ -47,7 +47,7 @@ impl Progress {
         (self.show)(position);
     }
 
-    pub fn inc(&self, more: u64) {
+    pub fn advance(&self, more: u64) {
         (self.show)(self.position.fetch_add(more, Ordering::Relaxed).saturating_add(more));
     }
 
@@ -65,6 +65,6 @@ pub struct ProgressReader<'a, R> {
 
 impl<R: Read> Read for ProgressReader<'_, R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.reader.read(buffer).inspect(|count| self.progress.inc(*count as u64))
+        self.reader.read(buffer).inspect(|count| self.progress.advance(*count as u64))
     }
 }

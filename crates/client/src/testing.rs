@@ -7,8 +7,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use sha2::{Digest, Sha256};
-use strongroom_net::listen::{AcceptLimits, incoming, serve};
-use strongroom_net::pki::{Authority, AuthorityKind, IssuedCertificate, Validity, write_private, write_public};
+use strongroom_net::listen::{AcceptLimits, serve, verified_connections};
+use strongroom_net::pki::{
+    Authority, AuthorityKind, IssuedCertificate, Validity, write_certificate, write_private_key,
+};
 use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
 use strongroom_net::tuning::NetTuning;
 use strongroom_proto::access::access_service_server::{AccessService, AccessServiceServer};
@@ -138,27 +140,27 @@ pub(crate) struct Upload {
 pub(crate) struct Fake(Arc<Mutex<State>>);
 
 impl Fake {
-    fn offering<T>(&self, answer: T) -> Response<T> {
+    fn response_with_batch_header<T>(&self, answer: T) -> Response<T> {
         let mut response = Response::new(answer);
-        if self.state().offers_batches {
+        if self.lock_state().offers_batches {
             response.metadata_mut().insert(strongroom_proto::BATCHES_HEADER, 1.into());
         }
         response
     }
 
-    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn lock_state(&self) -> MutexGuard<'_, State> {
         self.0.lock().expect("unpoisoned")
     }
 
-    async fn answers(&self, call: Silent) {
-        if self.state().silent == Some(call) {
+    async fn hang_if_silenced(&self, call: Silent) {
+        if self.lock_state().silent == Some(call) {
             std::future::pending().await
         }
     }
 
-    fn receipt(&self, bytes: &[u8], item: [u8; 16]) -> Bytes {
+    fn build_receipt(&self, bytes: &[u8], item: [u8; 16]) -> Bytes {
         let mut blake3 = *blake3::hash(bytes).as_bytes();
-        if self.state().wrong_receipts {
+        if self.lock_state().wrong_receipts {
             blake3[0] ^= 1;
         }
         let facts = serde_json::json!({
@@ -172,14 +174,14 @@ impl Fake {
     }
 
     /// None while it is pending.
-    fn issue(&self, bytes: &[u8], item: [u8; 16]) -> Bytes {
-        if self.state().pending > 0 { Bytes::new() } else { self.receipt(bytes, item) }
+    fn receipt_unless_pending(&self, bytes: &[u8], item: [u8; 16]) -> Bytes {
+        if self.lock_state().pending > 0 { Bytes::new() } else { self.build_receipt(bytes, item) }
     }
 }
 
 /// The fake's own notion of a good receipt.
-pub(crate) fn verify(receipt: &[u8]) -> Result<ReceiptFacts, Message> {
-    let facts: serde_json::Value = serde_json::from_slice(receipt).map_err(Message::prose)?;
+pub(crate) fn verify_fake_receipt(receipt: &[u8]) -> Result<ReceiptFacts, Message> {
+    let facts: serde_json::Value = serde_json::from_slice(receipt).map_err(Message::english_prose)?;
     let text = |name: &str| facts[name].as_str().unwrap_or_default();
     Ok(ReceiptFacts {
         cluster: text("cluster").parse().map_err(|_| Message::text("no cluster"))?,
@@ -202,8 +204,8 @@ pub(crate) fn verify(receipt: &[u8]) -> Result<ReceiptFacts, Message> {
     })
 }
 
-fn refuse(reason: Reason) -> Status {
-    from_refusal(&Refusal::new(reason, Cite::NONE, Message::prose("as the test asked"), Message::none()))
+fn refusal_status(reason: Reason) -> Status {
+    from_refusal(&Refusal::new(reason, Cite::NONE, Message::english_prose("as the test asked"), Message::none()))
 }
 
 type Answers<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
@@ -213,14 +215,14 @@ impl IngestService for Fake {
     type UploadStream = Answers<UploadResponse>;
 
     async fn open_upload(&self, request: Request<OpenUploadRequest>) -> Result<Response<OpenUploadResponse>, Status> {
-        self.answers(Silent::Open).await;
+        self.hang_if_silenced(Silent::Open).await;
         let key = request.into_inner().idempotency_key;
-        let mut state = self.state();
+        let mut state = self.lock_state();
         if let Some(reason) = state.refuse {
-            return Err(refuse(reason));
+            return Err(refusal_status(reason));
         }
         if state.expired.contains(&key) {
-            return Err(refuse(Reason::UploadExpired));
+            return Err(refusal_status(Reason::UploadExpired));
         }
         let number = u8::try_from(state.uploads.len() + 1).expect("few uploads");
         let upload = state.uploads.entry(key).or_insert_with(|| Upload { item: [number; 16], ..Upload::default() });
@@ -232,12 +234,12 @@ impl IngestService for Fake {
     }
 
     async fn upload(&self, request: Request<Streaming<UploadRequest>>) -> Result<Response<Self::UploadStream>, Status> {
-        self.answers(Silent::Upload).await;
+        self.hang_if_silenced(Silent::Upload).await;
         let (tell, answers) = mpsc::channel(16);
         let fake = self.clone();
         let messages = request.into_inner();
         tokio::spawn(async move {
-            if let Err(status) = fake.receive(messages, &tell).await {
+            if let Err(status) = fake.serve_upload_stream(messages, &tell).await {
                 let _ = tell.send(Err(status)).await;
             }
         });
@@ -245,23 +247,23 @@ impl IngestService for Fake {
     }
 
     async fn seal(&self, request: Request<SealRequest>) -> Result<Response<SealResponse>, Status> {
-        self.answers(Silent::Seal).await;
+        self.hang_if_silenced(Silent::Seal).await;
         let request = request.into_inner();
         let (bytes, item) = {
-            let mut state = self.state();
+            let mut state = self.lock_state();
             if let Some(reason) = state.refuse {
-                return Err(refuse(reason));
+                return Err(refusal_status(reason));
             }
-            let upload = upload_of(&mut state, &request.item_id)?;
+            let upload = find_upload(&mut state, &request.item_id)?;
             if blake3::hash(&upload.bytes).as_bytes() != request.blake3.as_ref()
                 || upload.bytes.len() as u64 != request.size_bytes
             {
-                return Err(refuse(Reason::DigestMismatch));
+                return Err(refusal_status(Reason::DigestMismatch));
             }
             upload.sealed = true;
             (upload.bytes.clone(), upload.item)
         };
-        let receipt = self.issue(&bytes, item);
+        let receipt = self.receipt_unless_pending(&bytes, item);
         Ok(Response::new(SealResponse {
             receipt,
             record_seq: 7,
@@ -274,22 +276,22 @@ impl IngestService for Fake {
         &self,
         request: Request<IngestOriginalRequest>,
     ) -> Result<Response<IngestOriginalResponse>, Status> {
-        self.answers(Silent::Original).await;
+        self.hang_if_silenced(Silent::Original).await;
         let request = request.into_inner();
-        if let Some(reason) = self.state().refuse {
-            return Err(refuse(reason));
+        if let Some(reason) = self.lock_state().refuse {
+            return Err(refusal_status(reason));
         }
         if request.data == "refused" {
-            return Err(refuse(Reason::OutsideUnit));
+            return Err(refusal_status(Reason::OutsideUnit));
         }
         let item = [99; 16];
         let upload = Upload { item, bytes: request.data.to_vec(), sealed: true };
-        self.state().uploads.insert(request.idempotency_key, upload);
-        Ok(self.offering(IngestOriginalResponse {
+        self.lock_state().uploads.insert(request.idempotency_key, upload);
+        Ok(self.response_with_batch_header(IngestOriginalResponse {
             item_id: Bytes::copy_from_slice(&item),
             blake3: Bytes::copy_from_slice(blake3::hash(&request.data).as_bytes()),
             sha256: Bytes::copy_from_slice(&Sha256::digest(&request.data)),
-            receipt: self.issue(&request.data, item),
+            receipt: self.receipt_unless_pending(&request.data, item),
             record_seq: 7,
             sealed_at_unix_ms: NOW.0,
             was_there: false,
@@ -308,69 +310,73 @@ impl IngestService for Fake {
             };
             outcomes.push(OriginalOutcome { outcome: Some(outcome) });
         }
-        self.state().batches.push(outcomes.len());
-        if self.state().loses_batch_answers {
-            return Err(refuse(Reason::Internal));
+        self.lock_state().batches.push(outcomes.len());
+        if self.lock_state().loses_batch_answers {
+            return Err(refusal_status(Reason::Internal));
         }
-        Ok(self.offering(IngestOriginalsResponse { outcomes }))
+        Ok(self.response_with_batch_header(IngestOriginalsResponse { outcomes }))
     }
 
     async fn fetch_receipt(
         &self,
         request: Request<FetchReceiptRequest>,
     ) -> Result<Response<FetchReceiptResponse>, Status> {
-        self.answers(Silent::Receipt).await;
+        self.hang_if_silenced(Silent::Receipt).await;
         let (bytes, item) = {
-            let mut state = self.state();
+            let mut state = self.lock_state();
             if state.pending > 0 {
                 state.pending -= 1;
-                return Err(refuse(Reason::ReceiptPending));
+                return Err(refusal_status(Reason::ReceiptPending));
             }
             if let Some(reason) = state.receipts_refused {
-                return Err(refuse(reason));
+                return Err(refusal_status(reason));
             }
-            let upload = upload_of(&mut state, &request.into_inner().item_id)?;
+            let upload = find_upload(&mut state, &request.into_inner().item_id)?;
             (upload.bytes.clone(), upload.item)
         };
-        Ok(Response::new(FetchReceiptResponse { lost: false, receipt: self.receipt(&bytes, item) }))
+        Ok(Response::new(FetchReceiptResponse { lost: false, receipt: self.build_receipt(&bytes, item) }))
     }
 }
 
-fn upload_of<'a>(state: &'a mut State, item: &Bytes) -> Result<&'a mut Upload, Status> {
-    state.uploads.values_mut().find(|upload| upload.item == item.as_ref()).ok_or_else(|| refuse(Reason::NotFound))
+fn find_upload<'a>(state: &'a mut State, item: &Bytes) -> Result<&'a mut Upload, Status> {
+    state
+        .uploads
+        .values_mut()
+        .find(|upload| upload.item == item.as_ref())
+        .ok_or_else(|| refusal_status(Reason::NotFound))
 }
 
 impl Fake {
-    async fn receive(
+    async fn serve_upload_stream(
         &self,
         mut messages: Streaming<UploadRequest>,
         tell: &mpsc::Sender<Result<UploadResponse, Status>>,
     ) -> Result<(), Status> {
         let Some(Sent::Header(header)) = messages.message().await?.and_then(|message| message.part) else {
-            return Err(refuse(Reason::InvalidArgument));
+            return Err(refusal_status(Reason::InvalidArgument));
         };
         let (mut bytes, cut) = {
-            let mut state = self.state();
+            let mut state = self.lock_state();
             let (cut, sealed) = (state.cut_uploads.pop_front(), state.sealed_meanwhile.take());
-            let upload = upload_of(&mut state, &header.item_id)?;
+            let upload = find_upload(&mut state, &header.item_id)?;
             if let Some(bytes) = sealed {
                 (upload.bytes, upload.sealed) = (bytes, true);
             }
             if upload.sealed {
-                return Err(refuse(Reason::NotFound));
+                return Err(refusal_status(Reason::NotFound));
             }
             (upload.bytes.clone(), cut)
         };
         let start = bytes.len() as u64;
         let say = |part| async { tell.send(Ok(UploadResponse { part: Some(part) })).await };
         let _ = say(Told::Accepted(UploadAccepted { offset_bytes: start })).await;
-        self.answers(Silent::Accepted).await;
+        self.hang_if_silenced(Silent::Accepted).await;
         let mut first = true;
         loop {
             let message = match messages.message().await {
                 Ok(message) => message,
                 Err(status) => {
-                    self.state().uploads_broken_off += 1;
+                    self.lock_state().uploads_broken_off += 1;
                     return Err(status);
                 }
             };
@@ -379,27 +385,27 @@ impl Fake {
                 Some(Sent::Data(data)) => data,
                 // As a node that cannot say at the end whether the upload is sealed.
                 Some(Sent::Seal(_)) => continue,
-                Some(Sent::Header(_)) | None => return Err(refuse(Reason::InvalidArgument)),
+                Some(Sent::Header(_)) | None => return Err(refusal_status(Reason::InvalidArgument)),
             };
             if std::mem::take(&mut first) {
-                self.state().upload_starts.push(data.offset_bytes);
+                self.lock_state().upload_starts.push(data.offset_bytes);
             }
             if data.offset_bytes != bytes.len() as u64 {
-                return Err(refuse(Reason::OutOfOrder));
+                return Err(refusal_status(Reason::OutOfOrder));
             }
             bytes.extend_from_slice(&data.data);
             if cut.is_some_and(|cut| bytes.len() as u64 >= start + cut) {
                 return Err(Status::unavailable("cut"));
             }
             if (bytes.len() as u64).is_multiple_of(COMMIT_BYTES) {
-                upload_of(&mut self.state(), &header.item_id)?.bytes.clone_from(&bytes);
+                find_upload(&mut self.lock_state(), &header.item_id)?.bytes.clone_from(&bytes);
                 let _ =
                     say(Told::Progress(UploadProgress { committed_bytes: bytes.len() as u64, arrived_bytes: 0 })).await;
             }
         }
-        upload_of(&mut self.state(), &header.item_id)?.bytes.clone_from(&bytes);
+        find_upload(&mut self.lock_state(), &header.item_id)?.bytes.clone_from(&bytes);
         let mut blake3 = *blake3::hash(&bytes).as_bytes();
-        if self.state().wrong_digests {
+        if self.lock_state().wrong_digests {
             blake3[31] ^= 1;
         }
         let received = UploadReceived {
@@ -421,7 +427,7 @@ impl AccessService for Fake {
         request: Request<BeginCopyOutRequest>,
     ) -> Result<Response<BeginCopyOutResponse>, Status> {
         let key = request.into_inner().idempotency_key;
-        let mut state = self.state();
+        let mut state = self.lock_state();
         if !state.sessions.contains(&key) {
             state.sessions.push(key);
         }
@@ -436,28 +442,28 @@ impl AccessService for Fake {
     }
 
     async fn begin_preview(&self, _: Request<BeginPreviewRequest>) -> Result<Response<BeginPreviewResponse>, Status> {
-        Err(refuse(Reason::NoSuchAct))
+        Err(refusal_status(Reason::NoSuchAct))
     }
 
     async fn check_previews(
         &self,
         _: Request<CheckPreviewsRequest>,
     ) -> Result<Response<CheckPreviewsResponse>, Status> {
-        Err(refuse(Reason::NoSuchAct))
+        Err(refusal_status(Reason::NoSuchAct))
     }
 
     async fn begin_view(&self, _: Request<BeginViewRequest>) -> Result<Response<BeginViewResponse>, Status> {
-        Err(refuse(Reason::NoSuchAct))
+        Err(refusal_status(Reason::NoSuchAct))
     }
 
     async fn read(&self, request: Request<ReadRequest>) -> Result<Response<Self::ReadStream>, Status> {
         let request = request.into_inner();
-        let mut state = self.state();
+        let mut state = self.lock_state();
         if usize::from(request.session_id[0]) <= state.sessions_over {
-            return Err(refuse(Reason::GrantEnded));
+            return Err(refusal_status(Reason::GrantEnded));
         }
         let found = state.granted.iter().find(|(item, _)| item.item_id == request.item_id);
-        let mut bytes = found.ok_or_else(|| refuse(Reason::OutsideGrant))?.1.clone();
+        let mut bytes = found.ok_or_else(|| refusal_status(Reason::OutsideGrant))?.1.clone();
         state.reads.push(request.offset_bytes);
         if state.corrupt_reads > 0 {
             state.corrupt_reads -= 1;
@@ -489,7 +495,7 @@ impl AccessService for Fake {
     }
 
     async fn end_session(&self, request: Request<EndSessionRequest>) -> Result<Response<EndSessionResponse>, Status> {
-        self.state().ended.push(request.into_inner().complete);
+        self.lock_state().ended.push(request.into_inner().complete);
         Ok(Response::new(EndSessionResponse { record_seq: 41 }))
     }
 }
@@ -500,21 +506,21 @@ impl RequestService for Fake {
         &self,
         _: Request<SubmitRequestRequest>,
     ) -> Result<Response<SubmitRequestResponse>, Status> {
-        Err(refuse(Reason::NoSuchAct))
+        Err(refusal_status(Reason::NoSuchAct))
     }
 
     async fn approve_request(
         &self,
         _: Request<ApproveRequestRequest>,
     ) -> Result<Response<ApproveRequestResponse>, Status> {
-        Err(refuse(Reason::SamePerson))
+        Err(refusal_status(Reason::SamePerson))
     }
 
     async fn reject_request(
         &self,
         _: Request<RejectRequestRequest>,
     ) -> Result<Response<RejectRequestResponse>, Status> {
-        Err(refuse(Reason::NoSuchAct))
+        Err(refusal_status(Reason::NoSuchAct))
     }
 
     async fn show_request(
@@ -533,63 +539,63 @@ impl RequestService for Fake {
     }
 
     async fn list_requests(&self, _: Request<ListRequestsRequest>) -> Result<Response<ListRequestsResponse>, Status> {
-        Err(refuse(Reason::NoSuchAct))
+        Err(refusal_status(Reason::NoSuchAct))
     }
 
     async fn withdraw_request(
         &self,
         _: Request<request::WithdrawRequestRequest>,
     ) -> Result<Response<request::WithdrawRequestResponse>, Status> {
-        Err(refuse(Reason::NoSuchAct))
+        Err(refusal_status(Reason::NoSuchAct))
     }
 
     async fn revoke_request(
         &self,
         _: Request<request::RevokeRequestRequest>,
     ) -> Result<Response<request::RevokeRequestResponse>, Status> {
-        Err(refuse(Reason::NoSuchAct))
+        Err(refusal_status(Reason::NoSuchAct))
     }
 
     async fn file_paper(
         &self,
         _: Request<request::FilePaperRequest>,
     ) -> Result<Response<request::FilePaperResponse>, Status> {
-        Err(refuse(Reason::NoSuchAct))
+        Err(refusal_status(Reason::NoSuchAct))
     }
 
     async fn attest_paper(
         &self,
         _: Request<request::AttestPaperRequest>,
     ) -> Result<Response<request::AttestPaperResponse>, Status> {
-        Err(refuse(Reason::NoSuchAct))
+        Err(refusal_status(Reason::NoSuchAct))
     }
 
     async fn enter_oral_approval(
         &self,
         _: Request<request::EnterOralApprovalRequest>,
     ) -> Result<Response<request::EnterOralApprovalResponse>, Status> {
-        Err(refuse(Reason::NoSuchAct))
+        Err(refusal_status(Reason::NoSuchAct))
     }
 
     async fn confirm_oral_approval(
         &self,
         _: Request<request::ConfirmOralApprovalRequest>,
     ) -> Result<Response<request::ConfirmOralApprovalResponse>, Status> {
-        Err(refuse(Reason::NoSuchAct))
+        Err(refusal_status(Reason::NoSuchAct))
     }
 
     async fn list_view_lists(
         &self,
         _: Request<request::ListViewListsRequest>,
     ) -> Result<Response<request::ListViewListsResponse>, Status> {
-        Err(refuse(Reason::NoSuchAct))
+        Err(refusal_status(Reason::NoSuchAct))
     }
 }
 
 #[tonic::async_trait]
 impl<Q: Call> ServesCall<Q> for Fake {
     async fn serve(&self, _: Request<Q>) -> Result<Response<Q::Answer>, Status> {
-        Err(refuse(Reason::NoSuchAct))
+        Err(refusal_status(Reason::NoSuchAct))
     }
 }
 
@@ -602,35 +608,35 @@ pub(crate) struct Running {
 
 impl Running {
     pub(crate) async fn start() -> Self {
-        Self::with_routes(|routes| of_release(routes, Some(Release::OWN))).await
+        Self::with_routes(|routes| add_health_and_release(routes, Some(Release::OWN))).await
     }
 
     /// With the fake's services as `change` leaves them.
     pub(crate) async fn with_routes(change: impl FnOnce(Routes) -> Routes) -> Self {
         let folder = tempfile::tempdir().expect("a folder");
         let authority = Authority::create(AuthorityKind::Client, CLUSTER, NOW).expect("an authority");
-        let year = Validity::days_from(NOW, 365);
+        let year = Validity::for_days_from(NOW, 365);
         let write = |name: &str, issued: &IssuedCertificate| {
             let files = IdentityFiles {
                 certificate: folder.path().join(format!("{name}.pem")),
                 key: folder.path().join(format!("{name}.key")),
             };
-            write_public(&files.certificate, &issued.certificate_pem).expect("writes");
-            write_private(&files.key, &issued.key_pem).expect("writes");
+            write_certificate(&files.certificate, &issued.certificate_pem).expect("writes");
+            write_private_key(&files.key, &issued.key_pem).expect("writes");
             files
         };
         let hosts = ["127.0.0.1".to_owned()];
-        let server = write("server", &authority.issue_server("n1", &hosts, year).expect("issued"));
-        let station = write("station", &authority.issue_client("station", year).expect("issued"));
+        let server = write("server", &authority.issue_server_certificate("n1", &hosts, year).expect("issued"));
+        let station = write("station", &authority.issue_client_certificate("station", year).expect("issued"));
         let ca = folder.path().join("ca.pem");
-        write_public(&ca, authority.certificate_pem()).expect("writes");
+        write_certificate(&ca, authority.certificate_pem()).expect("writes");
 
         let own = CertificateFiles::open(&server.certificate, &server.key).expect("opens");
         let trusted = TrustedAuthority::from_file(&ca).expect("an authority");
-        let tls = tls::server(own, &trusted, time()).expect("a server");
+        let tls = tls::server_config(own, &trusted, fixed_tls_time()).expect("a server");
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("binds");
         let address = listener.local_addr().expect("bound").to_string();
-        let connections = incoming(listener, tls, AcceptLimits::default(), |_| {});
+        let connections = verified_connections(listener, tls, AcceptLimits::default(), |_| {});
         let fake = Fake::default();
         let ingest = IngestServiceServer::new(fake.clone());
         let routes = Routes::new(ingest)
@@ -661,23 +667,23 @@ impl Running {
     }
 
     pub(crate) fn client(&self) -> Client {
-        self.client_with(TIMEOUT)
+        self.client_with_patience(TIMEOUT)
     }
 
-    pub(crate) fn client_with(&self, patience: Duration) -> Client {
-        self.client_of(ClientSettings { patience, ..ClientSettings::default() })
+    pub(crate) fn client_with_patience(&self, patience: Duration) -> Client {
+        self.client_with_settings(ClientSettings { patience, ..ClientSettings::default() })
     }
 
-    pub(crate) fn client_of(&self, settings: ClientSettings) -> Client {
+    pub(crate) fn client_with_settings(&self, settings: ClientSettings) -> Client {
         let text = toml::to_string(&self.context).expect("writes");
         let context = Context::parse(&text, &self.folder.path().join("context.toml")).expect("a context");
-        let settings = ClientSettings { time: time(), ..settings };
+        let settings = ClientSettings { time: fixed_tls_time(), ..settings };
         Client::connect_with(&context, None, settings).expect("a client")
     }
 }
 
 /// Adds the health check, and names the release in every answer if there is one.
-pub(crate) fn of_release(routes: Routes, release: Option<Release>) -> Routes {
+pub(crate) fn add_health_and_release(routes: Routes, release: Option<Release>) -> Routes {
     let name = move |mut answer: axum::response::Response| async move {
         let said = release.map(|release| release.to_string().parse().expect("it is ASCII"));
         answer.headers_mut().extend(said.map(|said| (http::HeaderName::from_static(RELEASE_HEADER), said)));
@@ -687,12 +693,12 @@ pub(crate) fn of_release(routes: Routes, release: Option<Release>) -> Routes {
     Routes::from(router.layer(axum::middleware::map_response(name)))
 }
 
-fn time() -> TlsTime {
-    TlsTime::of(Arc::new(FixedClock))
+fn fixed_tls_time() -> TlsTime {
+    TlsTime::from_clock(Arc::new(FixedClock))
 }
 
 /// Bytes without a pattern that a shifted or repeated piece could hide in.
-pub(crate) fn footage(size: u64) -> Vec<u8> {
+pub(crate) fn pseudorandom_footage(size: u64) -> Vec<u8> {
     let mut bytes = vec![0; usize::try_from(size).expect("small")];
     blake3::Hasher::new_derive_key("strongroom test footage").finalize_xof().fill(&mut bytes);
     bytes

@@ -19,7 +19,7 @@ pub const fn chunk_count(size_bytes: u64) -> u64 {
 
 /// How many plain bytes the chunk at `index` of an original of this size has; none if there is no such chunk.
 #[must_use]
-pub fn chunk_bytes(size_bytes: u64, index: ChunkIndex) -> Option<usize> {
+pub fn chunk_size_bytes(size_bytes: u64, index: ChunkIndex) -> Option<usize> {
     let start = index.0.checked_mul(CHUNK)?;
     let left = size_bytes.checked_sub(start).filter(|left| *left > 0)?;
     Some(usize::try_from(left).map_or(CHUNK_BYTES, |left| left.min(CHUNK_BYTES)))
@@ -36,9 +36,9 @@ pub struct PlainChunk {
 impl PlainChunk {
     /// The only chunk of an original of at most [`CHUNK_BYTES`], in a buffer sized to fit. `None` if it is empty.
     #[must_use]
-    pub fn only(original: &[u8]) -> Option<Self> {
+    pub fn single_chunk(original: &[u8]) -> Option<Self> {
         assert!(original.len() <= CHUNK_BYTES, "a chunk is at most {CHUNK_BYTES} bytes");
-        let mut bytes = buffer::aligned(original.len() + erasure::PADDING_BYTES_MAX);
+        let mut bytes = buffer::aligned_with_capacity(original.len() + erasure::PADDING_BYTES_MAX);
         bytes.extend_from_slice(original);
         (!bytes.is_empty()).then_some(Self { index: ChunkIndex(0), bytes })
     }
@@ -81,7 +81,7 @@ impl Chunker {
             self.filling.extend_from_slice(&piece[..taken]);
             piece.advance(taken);
             if self.filling.len() == CHUNK_BYTES {
-                full.push(self.cut());
+                full.push(self.take_current_chunk());
             }
         }
         full.into_iter()
@@ -90,10 +90,10 @@ impl Chunker {
     /// Ends the original and gives its last chunk, unless that was full and handed out already.
     #[must_use]
     pub fn finish(mut self) -> Option<PlainChunk> {
-        (!self.filling.is_empty()).then(|| self.cut())
+        (!self.filling.is_empty()).then(|| self.take_current_chunk())
     }
 
-    fn cut(&mut self) -> PlainChunk {
+    fn take_current_chunk(&mut self) -> PlainChunk {
         let index = self.next;
         self.next.0 += 1;
         PlainChunk { index, bytes: std::mem::take(&mut self.filling) }
@@ -105,7 +105,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::testing::pattern;
+    use crate::testing::pseudorandom_bytes;
 
     fn chunks_of(original: &Bytes, piece_sizes: impl Iterator<Item = usize>) -> Vec<PlainChunk> {
         let (mut chunker, mut chunks, mut at) = (Chunker::new(), Vec::new(), 0);
@@ -123,13 +123,13 @@ mod tests {
     }
 
     #[track_caller]
-    fn check(original: &Bytes, piece_sizes: impl Iterator<Item = usize>) {
+    fn assert_chunks_match_original(original: &Bytes, piece_sizes: impl Iterator<Item = usize>) {
         let chunks = chunks_of(original, piece_sizes);
         let size_bytes = original.len() as u64;
         assert_eq!(chunks.len() as u64, chunk_count(size_bytes));
         for (index, (chunk, expected)) in chunks.iter().zip(original.chunks(CHUNK_BYTES)).enumerate() {
             assert_eq!(chunk.index, ChunkIndex(index as u64));
-            assert_eq!(Some(chunk.bytes.len()), chunk_bytes(size_bytes, chunk.index));
+            assert_eq!(Some(chunk.bytes.len()), chunk_size_bytes(size_bytes, chunk.index));
             assert!(chunk.bytes == expected, "chunk {index} holds other bytes");
             assert!(chunk.bytes.capacity() >= chunk.bytes.len() + erasure::PADDING_BYTES_MAX);
         }
@@ -138,9 +138,9 @@ mod tests {
     #[test]
     fn sizes_around_a_chunk_are_cut_where_they_should_be() {
         for size in [0, 1, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1, 2 * CHUNK_BYTES] {
-            let original = pattern(size);
+            let original = pseudorandom_bytes(size);
             for piece in [1 << 20, CHUNK_BYTES, 3 * CHUNK_BYTES] {
-                check(&original, std::iter::repeat(piece));
+                assert_chunks_match_original(&original, std::iter::repeat(piece));
             }
         }
     }
@@ -166,7 +166,7 @@ mod tests {
             (u64::MAX, u64::MAX, None),
             (u64::MAX, 0, Some(CHUNK_BYTES)),
         ] {
-            assert_eq!(chunk_bytes(size_bytes, ChunkIndex(index)), expected, "chunk {index} of {size_bytes}");
+            assert_eq!(chunk_size_bytes(size_bytes, ChunkIndex(index)), expected, "chunk {index} of {size_bytes}");
         }
     }
 
@@ -178,7 +178,7 @@ mod tests {
             pieces in prop::collection::vec(0..2 * CHUNK_BYTES, 1..6),
         ) {
             prop_assume!(pieces.iter().any(|piece| *piece > 0));
-            check(&pattern(size), pieces.into_iter().cycle());
+            assert_chunks_match_original(&pseudorandom_bytes(size), pieces.into_iter().cycle());
         }
     }
 }

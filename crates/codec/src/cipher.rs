@@ -21,21 +21,21 @@ pub(crate) struct NotAuthentic;
 impl Cipher {
     /// With the faster library.
     pub(crate) fn new(secret: &[u8; 32]) -> Self {
-        if cpu::ring_is_faster() { Self::ring(secret) } else { Self::aws(secret) }
+        if cpu::is_ring_faster_for_aes_gcm() { Self::with_ring(secret) } else { Self::with_aws_lc(secret) }
     }
 
-    fn aws(secret: &[u8; 32]) -> Self {
+    fn with_aws_lc(secret: &[u8; 32]) -> Self {
         let key = aws::UnboundKey::new(&aws::AES_256_GCM, secret).expect("32 bytes are an AES-256 key");
         Self::Aws(aws::LessSafeKey::new(key))
     }
 
-    fn ring(secret: &[u8; 32]) -> Self {
+    fn with_ring(secret: &[u8; 32]) -> Self {
         let key = ring::UnboundKey::new(&ring::AES_256_GCM, secret).expect("32 bytes are an AES-256 key");
         Self::Ring(ring::LessSafeKey::new(key))
     }
 
     /// Encrypts in place and gives the tag. A nonce is never used twice with a key.
-    pub(crate) fn seal(&self, nonce: [u8; 12], data: &[u8; 32], bytes: &mut [u8]) -> [u8; 16] {
+    pub(crate) fn encrypt_in_place(&self, nonce: [u8; 12], data: &[u8; 32], bytes: &mut [u8]) -> [u8; 16] {
         let (sealed, aad) = ("a chunk is far below what GCM takes", data);
         let tag = match self {
             Self::Aws(key) => key
@@ -53,7 +53,7 @@ impl Cipher {
     }
 
     /// Decrypts in place.
-    pub(crate) fn open(
+    pub(crate) fn decrypt_in_place(
         &self,
         nonce: [u8; 12],
         data: &[u8; 32],
@@ -75,23 +75,23 @@ impl Cipher {
 }
 
 /// Decrypts consecutive pieces into one new buffer.
-pub(crate) fn open_pieces(
+pub(crate) fn decrypt_pieces(
     secret: &[u8; 32],
     nonce: [u8; 12],
     data: &[u8; 32],
     tag: [u8; 16],
     pieces: &[Bytes],
 ) -> Result<Vec<u8>, NotAuthentic> {
-    if !cpu::ring_is_faster() {
-        return open_streaming(secret, nonce, data, tag, pieces);
+    if !cpu::is_ring_faster_for_aes_gcm() {
+        return decrypt_pieces_streaming(secret, nonce, data, tag, pieces);
     }
     // ring decrypts only in place.
     let mut bytes = pieces.concat();
-    Cipher::ring(secret).open(nonce, data, tag, &mut bytes).map(|()| bytes)
+    Cipher::with_ring(secret).decrypt_in_place(nonce, data, tag, &mut bytes).map(|()| bytes)
 }
 
 #[allow(unsafe_code)] // aws-lc-rs takes a ciphertext only in one piece
-fn open_streaming(
+fn decrypt_pieces_streaming(
     secret: &[u8; 32],
     nonce: [u8; 12],
     data: &[u8; 32],
@@ -138,9 +138,10 @@ mod tests {
         let (secret, nonce, data) = ([5; 32], [6; 12], [7; 32]);
         let plain: Vec<u8> = (0..251).cycle().take(7001).collect();
         let mut sealed = plain.clone();
-        let tag = Cipher::ring(&secret).seal(nonce, &data, &mut sealed);
-        for (open, size) in
-            [open_pieces, open_streaming].iter().flat_map(|open| [1, 15, 16, 1751, 7001].map(|n| (open, n)))
+        let tag = Cipher::with_ring(&secret).encrypt_in_place(nonce, &data, &mut sealed);
+        for (open, size) in [decrypt_pieces, decrypt_pieces_streaming]
+            .iter()
+            .flat_map(|open| [1, 15, 16, 1751, 7001].map(|n| (open, n)))
         {
             let cut =
                 |all: &[u8]| all.chunks(size).map(Bytes::copy_from_slice).chain([Bytes::new()]).collect::<Vec<_>>();
@@ -159,16 +160,16 @@ mod tests {
     fn what_either_library_seals_the_other_opens() {
         let (secret, nonce, data) = ([5; 32], [6; 12], [7; 32]);
         let plain: Vec<u8> = (0..70_001_u32).map(|n| u8::try_from(n % 251).expect("small")).collect();
-        let (aws, ring) = (Cipher::aws(&secret), Cipher::ring(&secret));
+        let (aws, ring) = (Cipher::with_aws_lc(&secret), Cipher::with_ring(&secret));
         for (one, other) in [(&aws, &ring), (&ring, &aws)] {
             let mut bytes = plain.clone();
-            let tag = one.seal(nonce, &data, &mut bytes);
+            let tag = one.encrypt_in_place(nonce, &data, &mut bytes);
             assert_ne!(bytes, plain);
             let mut spoilt = bytes.clone();
             spoilt[70_000] ^= 1;
-            assert!(other.open(nonce, &data, tag, &mut spoilt).is_err());
-            assert!(other.open(nonce, &[8; 32], tag, &mut bytes.clone()).is_err());
-            assert!(other.open(nonce, &data, tag, &mut bytes).is_ok());
+            assert!(other.decrypt_in_place(nonce, &data, tag, &mut spoilt).is_err());
+            assert!(other.decrypt_in_place(nonce, &[8; 32], tag, &mut bytes.clone()).is_err());
+            assert!(other.decrypt_in_place(nonce, &data, tag, &mut bytes).is_ok());
             assert_eq!(bytes, plain);
         }
     }

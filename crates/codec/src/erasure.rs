@@ -4,7 +4,7 @@
 //! all. Encoding copies no full data shard, and none at all where the buffer has room for the zeros
 //! ([`chunk_buffer`] makes such buffers). Decoding writes the chunk at most once.
 //!
-//! [`decode_agreed`] is the quick way back, for a caller that opens the chunk with its key at once: that fails unless every
+//! [`decode_unverified_from_k_shards`] is the quick way back, for a caller that opens the chunk with its key at once: that fails unless every
 //! byte is right. [`decode_verified`] believes no shard: what it returns has the name that was asked for, and shards that
 //! are not those of that chunk are named as liars. [`reconstruct`] and [`reconstruct_shard`] only calculate; their callers
 //! compare names themselves.
@@ -19,7 +19,8 @@ mod code;
 mod verified;
 
 pub use verified::{
-    COMBINATIONS_MAX, DecodeError, VerifiedChunk, decode_agreed, decode_verified, decode_verified_within, remake_agreed,
+    COMBINATIONS_MAX, DecodeError, VerifiedChunk, decode_unverified_from_k_shards, decode_verified,
+    decode_verified_with_limit, rebuild_shard_and_verify,
 };
 
 use code::Code;
@@ -33,7 +34,7 @@ pub enum ReconstructError {
     /// One place for each shard of the scheme, or it is unclear which is which.
     #[error("could not reconstruct: {found} places for the {expected} shards of {scheme}")]
     WrongCount { scheme: ErasureScheme, expected: usize, found: usize },
-    #[error("could not reconstruct: {scheme} needs {} shards, found {found}", scheme.data())]
+    #[error("could not reconstruct: {scheme} needs {} shards, found {found}", scheme.data_shards())]
     TooFew { scheme: ErasureScheme, found: usize },
     /// A shard of another length than the others, or than the chunk's.
     #[error("could not reconstruct: shard {index} has {found} bytes instead of {expected}")]
@@ -47,7 +48,7 @@ pub enum ReconstructError {
 /// stand.
 #[must_use]
 pub fn chunk_buffer() -> BytesMut {
-    buffer::aligned(CHUNK_BYTES + PADDING_BYTES_MAX)
+    buffer::aligned_with_capacity(CHUNK_BYTES + PADDING_BYTES_MAX)
 }
 
 /// Cuts a sealed chunk (not empty) into k data shards and calculates m parity shards, in this order.
@@ -65,14 +66,14 @@ pub(crate) fn encode_padded(scheme: ErasureScheme, padded: &Bytes, sealed_bytes:
     assert!(padded[sealed_bytes..].iter().all(|byte| *byte == 0), "padding is zeros");
     let shard_bytes = scheme.shard_bytes(sealed_bytes);
     let mut shards: Vec<Bytes> =
-        (0..scheme.data()).map(|index| cut(padded, index * shard_bytes, shard_bytes)).collect();
-    let mut parity = buffer::aligned(scheme.parity() * shard_bytes);
-    parity.resize(scheme.parity() * shard_bytes, 0);
+        (0..scheme.data_shards()).map(|index| cut_shard(padded, index * shard_bytes, shard_bytes)).collect();
+    let mut parity = buffer::aligned_with_capacity(scheme.parity_shards() * shard_bytes);
+    parity.resize(scheme.parity_shards() * shard_bytes, 0);
     let inputs: Vec<&[u8]> = shards.iter().map(AsRef::as_ref).collect();
     let mut outputs: Vec<&mut [u8]> = parity.chunks_exact_mut(shard_bytes).collect();
-    code::combine(Code::of(scheme).parity_rows(), &inputs, &mut outputs);
+    code::multiply_into_shards(Code::for_scheme(scheme).parity_rows(), &inputs, &mut outputs);
     let mut parity = parity.freeze();
-    shards.extend((0..scheme.parity()).map(|_| parity.split_to(shard_bytes)));
+    shards.extend((0..scheme.parity_shards()).map(|_| parity.split_to(shard_bytes)));
     shards
 }
 
@@ -84,19 +85,20 @@ pub(crate) fn encode_padded(scheme: ErasureScheme, padded: &Bytes, sealed_bytes:
 pub fn encode_shard(scheme: ErasureScheme, sealed: &Bytes, index: ShardIndex) -> Bytes {
     assert!(!sealed.is_empty(), "no chunk is empty");
     let (index, shard_bytes) = (usize::from(index.0), scheme.shard_bytes(sealed.len()));
-    assert!(index < scheme.total(), "{scheme} has no shard {index}");
-    let Some(parity) = index.checked_sub(scheme.data()) else {
-        return cut(sealed, index * shard_bytes, shard_bytes);
+    assert!(index < scheme.total_shards(), "{scheme} has no shard {index}");
+    let Some(parity) = index.checked_sub(scheme.data_shards()) else {
+        return cut_shard(sealed, index * shard_bytes, shard_bytes);
     };
-    let data: Vec<Bytes> = (0..scheme.data()).map(|index| cut(sealed, index * shard_bytes, shard_bytes)).collect();
+    let data: Vec<Bytes> =
+        (0..scheme.data_shards()).map(|index| cut_shard(sealed, index * shard_bytes, shard_bytes)).collect();
     let inputs: Vec<&[u8]> = data.iter().map(AsRef::as_ref).collect();
-    let mut shard = buffer::aligned(shard_bytes);
+    let mut shard = buffer::aligned_with_capacity(shard_bytes);
     shard.resize(shard_bytes, 0);
-    code::combine(&Code::of(scheme).parity_rows()[parity..=parity], &inputs, &mut [&mut shard]);
+    code::multiply_into_shards(&Code::for_scheme(scheme).parity_rows()[parity..=parity], &inputs, &mut [&mut shard]);
     shard.freeze()
 }
 
-fn cut(padded: &Bytes, start: usize, len: usize) -> Bytes {
+fn cut_shard(padded: &Bytes, start: usize, len: usize) -> Bytes {
     if start + len <= padded.len() {
         return padded.slice(start..start + len);
     }
@@ -123,7 +125,7 @@ pub fn reconstruct(
     sealed_bytes: usize,
 ) -> Result<BytesMut, ReconstructError> {
     assert!(sealed_bytes > 0, "no chunk is empty");
-    let chosen = choose(scheme, shards, Some(scheme.shard_bytes(sealed_bytes)))?;
+    let chosen = first_k_shards(scheme, shards, Some(scheme.shard_bytes(sealed_bytes)))?;
     let mut sealed = BytesMut::new();
     decode_into(&mut sealed, scheme, &chosen);
     sealed.truncate(sealed_bytes);
@@ -137,39 +139,43 @@ pub fn reconstruct_shard(
     index: ShardIndex,
 ) -> Result<Bytes, ReconstructError> {
     let wanted = usize::from(index.0);
-    if wanted >= scheme.total() {
+    if wanted >= scheme.total_shards() {
         return Err(ReconstructError::NoSuchShard { scheme, index });
     }
-    let chosen = choose(scheme, shards, None)?;
+    let chosen = first_k_shards(scheme, shards, None)?;
     if let Some(shard) = &shards[wanted] {
         return Ok(shard.clone());
     }
     let (present, inputs): (Vec<usize>, Vec<&[u8]>) = chosen.into_iter().unzip();
     let mut shard = BytesMut::zeroed(inputs[0].len());
-    code::combine(&Code::of(scheme).rows_from(&present, &[wanted]), &inputs, &mut [&mut shard]);
+    code::multiply_into_shards(
+        &Code::for_scheme(scheme).reconstruction_rows(&present, &[wanted]),
+        &inputs,
+        &mut [&mut shard],
+    );
     Ok(shard.freeze())
 }
 
 /// The first k shards that are there, with their indexes: data before parity. All that are there are measured,
 /// against each other if no length is asked for.
-fn choose(
+fn first_k_shards(
     scheme: ErasureScheme,
     shards: &[Option<Bytes>],
     shard_bytes: Option<usize>,
 ) -> Result<Vec<(usize, &[u8])>, ReconstructError> {
-    if shards.len() != scheme.total() {
-        return Err(ReconstructError::WrongCount { scheme, expected: scheme.total(), found: shards.len() });
+    if shards.len() != scheme.total_shards() {
+        return Err(ReconstructError::WrongCount { scheme, expected: scheme.total_shards(), found: shards.len() });
     }
     let there = || (0_u8..).zip(shards).filter_map(|(index, shard)| shard.as_ref().map(|shard| (index, shard)));
     let found = there().count();
-    if found < scheme.data() {
+    if found < scheme.data_shards() {
         return Err(ReconstructError::TooFew { scheme, found });
     }
     let expected = shard_bytes.or_else(|| there().next().map(|(_, first)| first.len())).unwrap_or(0);
     if let Some((index, shard)) = there().find(|(_, shard)| shard.len() != expected) {
         return Err(ReconstructError::WrongLength { index: ShardIndex(index), expected, found: shard.len() });
     }
-    Ok(there().take(scheme.data()).map(|(index, shard)| (usize::from(index), shard.as_ref())).collect())
+    Ok(there().take(scheme.data_shards()).map(|(index, shard)| (usize::from(index), shard.as_ref())).collect())
 }
 
 /// Writes the data shards, one behind the other, from k shards of equal length (not empty) in the order of their
@@ -177,9 +183,9 @@ fn choose(
 fn decode_into(buffer: &mut BytesMut, scheme: ErasureScheme, chosen: &[(usize, &[u8])]) {
     let shard_bytes = chosen[0].1.len();
     buffer.clear();
-    buffer.reserve(scheme.data() * shard_bytes);
+    buffer.reserve(scheme.data_shards() * shard_bytes);
     let mut missing = Vec::new();
-    for index in 0..scheme.data() {
+    for index in 0..scheme.data_shards() {
         match chosen.iter().find(|(there, _)| *there == index) {
             Some((_, shard)) => buffer.extend_from_slice(shard),
             None => {
@@ -195,7 +201,11 @@ fn decode_into(buffer: &mut BytesMut, scheme: ErasureScheme, chosen: &[(usize, &
     let slots = buffer.chunks_exact_mut(shard_bytes).enumerate();
     let mut outputs: Vec<&mut [u8]> =
         slots.filter_map(|(index, slot)| missing.contains(&index).then_some(slot)).collect();
-    code::combine(&Code::of(scheme).rows_from(&present, &missing), &inputs, &mut outputs);
+    code::multiply_into_shards(
+        &Code::for_scheme(scheme).reconstruction_rows(&present, &missing),
+        &inputs,
+        &mut outputs,
+    );
 }
 
 #[cfg(test)]

@@ -16,16 +16,16 @@ use crate::seal::{GcmTag, TAG_BYTES};
 
 /// The excerpt of a shard of a chunk of `sealed_bytes`. A parity shard has an empty one.
 #[must_use]
-pub fn of_shard(slot: ShardIndex, shard: &[u8], sealed_bytes: usize) -> Vec<u8> {
-    let own = span(usize::from(slot.0), shard.len(), sealed_bytes);
+pub fn shard_excerpt(slot: ShardIndex, shard: &[u8], sealed_bytes: usize) -> Vec<u8> {
+    let own = slot_range(usize::from(slot.0), shard.len(), sealed_bytes);
     let (mut excerpt, mut open) = (Vec::new(), Vec::new());
     open.push(0..sealed_bytes.saturating_add(TAG_BYTES));
     while let Some(node) = open.pop() {
         let Some(part) = overlap(&node, &own) else { continue };
         let bytes = &shard[part.start - own.start..part.end - own.start];
         if part == node {
-            excerpt.extend(value_of(node.start, bytes));
-        } else if let Some([left, right]) = children(&node) {
+            excerpt.extend(chaining_value(node.start, bytes));
+        } else if let Some([left, right]) = child_ranges(&node) {
             open.extend([right, left]);
         } else {
             excerpt.extend(bytes);
@@ -36,13 +36,22 @@ pub fn of_shard(slot: ShardIndex, shard: &[u8], sealed_bytes: usize) -> Vec<u8> 
 
 /// The name that the excerpts of all data shards give, in slot order. None if one is missing or has a wrong length.
 #[must_use]
-pub fn name_of(scheme: ErasureScheme, sealed_bytes: usize, excerpts: &[&[u8]], tag: &GcmTag) -> Option<ChunkDigest> {
-    let spans = (0..).map(|slot| span(slot, scheme.shard_bytes(sealed_bytes), sealed_bytes));
-    let shards = spans.zip(excerpts.get(..scheme.data())?.iter().copied()).collect();
+pub fn chunk_digest_from_excerpts(
+    scheme: ErasureScheme,
+    sealed_bytes: usize,
+    excerpts: &[&[u8]],
+    tag: &GcmTag,
+) -> Option<ChunkDigest> {
+    let spans = (0..).map(|slot| slot_range(slot, scheme.shard_bytes(sealed_bytes), sealed_bytes));
+    let shards = spans.zip(excerpts.get(..scheme.data_shards())?.iter().copied()).collect();
     let (mut reader, root) = (Reader { shards, tag, sealed_bytes }, 0..sealed_bytes + TAG_BYTES);
-    let name = match children(&root) {
-        Some([left, right]) => hazmat::merge_subtrees_root(&reader.value(&left)?, &reader.value(&right)?, Mode::Hash),
-        None => blake3::hash(&reader.leaf(&root)?),
+    let name = match child_ranges(&root) {
+        Some([left, right]) => hazmat::merge_subtrees_root(
+            &reader.compute_node_chaining_value(&left)?,
+            &reader.compute_node_chaining_value(&right)?,
+            Mode::Hash,
+        ),
+        None => blake3::hash(&reader.read_leaf_bytes(&root)?),
     };
     reader.shards.iter().all(|(_, rest)| rest.is_empty()).then(|| ChunkDigest::new(*name.as_bytes()))
 }
@@ -55,19 +64,21 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    fn value(&mut self, node: &Range<usize>) -> Option<ChainingValue> {
+    fn compute_node_chaining_value(&mut self, node: &Range<usize>) -> Option<ChainingValue> {
         if let Some((_, rest)) = self.shards.iter_mut().find(|(own, _)| overlap(node, own).as_ref() == Some(node)) {
             return rest.split_off(..blake3::OUT_LEN)?.try_into().ok();
         }
-        Some(match children(node) {
-            Some([left, right]) => {
-                hazmat::merge_subtrees_non_root(&self.value(&left)?, &self.value(&right)?, Mode::Hash)
-            }
-            None => value_of(node.start, &self.leaf(node)?),
+        Some(match child_ranges(node) {
+            Some([left, right]) => hazmat::merge_subtrees_non_root(
+                &self.compute_node_chaining_value(&left)?,
+                &self.compute_node_chaining_value(&right)?,
+                Mode::Hash,
+            ),
+            None => chaining_value(node.start, &self.read_leaf_bytes(node)?),
         })
     }
 
-    fn leaf(&mut self, node: &Range<usize>) -> Option<Vec<u8>> {
+    fn read_leaf_bytes(&mut self, node: &Range<usize>) -> Option<Vec<u8>> {
         let mut bytes = Vec::new();
         for (own, rest) in &mut self.shards {
             bytes.extend(rest.split_off(..overlap(node, own).map_or(0, |part| part.len()))?);
@@ -79,7 +90,7 @@ impl Reader<'_> {
 }
 
 /// The ciphertext that a slot holds, without padding.
-fn span(slot: usize, shard_bytes: usize, sealed_bytes: usize) -> Range<usize> {
+fn slot_range(slot: usize, shard_bytes: usize, sealed_bytes: usize) -> Range<usize> {
     slot * shard_bytes..sealed_bytes.min((slot + 1) * shard_bytes)
 }
 
@@ -88,12 +99,12 @@ fn overlap(one: &Range<usize>, other: &Range<usize>) -> Option<Range<usize>> {
 }
 
 /// None for a leaf.
-fn children(node: &Range<usize>) -> Option<[Range<usize>; 2]> {
+fn child_ranges(node: &Range<usize>) -> Option<[Range<usize>; 2]> {
     let middle = node.start + node.len().div_ceil(2).next_power_of_two();
     (node.len() > LEAF_BYTES).then_some([node.start..middle, middle..node.end])
 }
 
-fn value_of(start: usize, bytes: &[u8]) -> ChainingValue {
+fn chaining_value(start: usize, bytes: &[u8]) -> ChainingValue {
     Hasher::new().set_input_offset(start as u64).update(bytes).finalize_non_root()
 }
 
@@ -107,31 +118,31 @@ mod tests {
 
     const TAG: GcmTag = GcmTag::new(*b"0123456789abcdef");
 
-    fn ciphertext(length: usize) -> Vec<u8> {
+    fn pseudorandom_ciphertext(length: usize) -> Vec<u8> {
         let mut bytes = vec![0; length];
         Hasher::new().finalize_xof().fill(&mut bytes);
         bytes
     }
 
-    fn excerpts(scheme: ErasureScheme, sealed: &[u8]) -> Vec<Vec<u8>> {
+    fn shard_excerpts(scheme: ErasureScheme, sealed: &[u8]) -> Vec<Vec<u8>> {
         let shards = erasure::encode(scheme, &Bytes::copy_from_slice(sealed));
-        (0..).zip(shards).map(|(slot, shard)| of_shard(ShardIndex(slot), &shard, sealed.len())).collect()
+        (0..).zip(shards).map(|(slot, shard)| shard_excerpt(ShardIndex(slot), &shard, sealed.len())).collect()
     }
 
-    fn named(scheme: ErasureScheme, length: usize, excerpts: &[Vec<u8>]) -> Option<ChunkDigest> {
-        name_of(scheme, length, &Vec::from_iter(excerpts.iter().map(Vec::as_slice)), &TAG)
+    fn digest_from_excerpts(scheme: ErasureScheme, length: usize, excerpts: &[Vec<u8>]) -> Option<ChunkDigest> {
+        chunk_digest_from_excerpts(scheme, length, &Vec::from_iter(excerpts.iter().map(Vec::as_slice)), &TAG)
     }
 
     #[test]
     fn short_excerpts_give_the_name_of_every_chunk_in_every_scheme() {
         for length in [1, 5, 1008, 1009, 1024, 1025, 2040, 16_385, 65_536, 1_000_003, CHUNK_BYTES - 7, CHUNK_BYTES] {
-            let sealed = ciphertext(length);
+            let sealed = pseudorandom_ciphertext(length);
             for data in [1, 2, 3, 4, 6, 7, 16] {
                 let scheme = ErasureScheme::new(data, 2).expect("a scheme");
-                let excerpts = excerpts(scheme, &sealed);
+                let excerpts = shard_excerpts(scheme, &sealed);
                 assert_eq!(
-                    named(scheme, length, &excerpts),
-                    Some(seal::name_of(&sealed, &TAG)),
+                    digest_from_excerpts(scheme, length, &excerpts),
+                    Some(seal::chunk_digest(&sealed, &TAG)),
                     "{length} at {scheme}"
                 );
                 assert!(excerpts.iter().all(|excerpt| excerpt.len() < 3 << 10), "{length} at {scheme}");
@@ -141,7 +152,7 @@ mod tests {
 
     #[test]
     fn an_excerpt_that_is_changed_cut_or_out_of_place_gives_no_such_name() {
-        let (scheme, sealed) = (ErasureScheme::new(3, 2).expect("a scheme"), ciphertext(100_000));
+        let (scheme, sealed) = (ErasureScheme::new(3, 2).expect("a scheme"), pseudorandom_ciphertext(100_000));
         let spoilers: [fn(&mut Vec<Vec<u8>>); 5] = [
             |all| all[0][0] ^= 1,
             |all| all[1].push(0),
@@ -150,9 +161,9 @@ mod tests {
             |all| all.truncate(2),
         ];
         for spoil in spoilers {
-            let mut excerpts = excerpts(scheme, &sealed);
+            let mut excerpts = shard_excerpts(scheme, &sealed);
             spoil(&mut excerpts);
-            assert_ne!(named(scheme, sealed.len(), &excerpts), Some(seal::name_of(&sealed, &TAG)));
+            assert_ne!(digest_from_excerpts(scheme, sealed.len(), &excerpts), Some(seal::chunk_digest(&sealed, &TAG)));
         }
     }
 }

@@ -9,7 +9,7 @@
 //!
 //! Everything here is pure: bytes and keys in, bytes out. It reads no file, clock or random source, holds no lock
 //! while it works and starts no thread; what must be random (keys, nonces, shares) comes from the caller. What comes
-//! back from [`erasure::decode_verified`] has the name that was asked for, what comes back from [`seal::open`]
+//! back from [`erasure::decode_verified`] has the name that was asked for, what comes back from [`seal::decrypt_chunk`]
 //! is authentic for its position, and neither ever returns bytes that are not.
 
 #![deny(unsafe_code)]

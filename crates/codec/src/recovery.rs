@@ -3,7 +3,7 @@
 //! A person who has typed a hundred digits does not want to compare them all, so a mistake is named by its place. The groups of a
 //! share are what stands between its dashes; `SRSHARE1` is the first.
 
-use strongroom_types::ToMessage;
+use strongroom_types::{ToMessage, text::to_half_width};
 use zeroize::Zeroizing;
 
 use crate::shares::Share;
@@ -37,35 +37,38 @@ pub enum PageError {
     Several,
 }
 
-/// The share on a page. Other words on it, upper case, spaces and line breaks do not matter.
-pub fn read_page(page: &str) -> Result<Share, PageError> {
-    let letters = letters(page).ok_or(PageError::NoShare)?;
-    refuse_torn(&letters)?;
+/// The share on a page. Other words on it, upper case, full width, spaces and line breaks do not matter.
+pub fn parse_share_page(page: &str) -> Result<Share, PageError> {
+    let letters = extract_share_text(page).ok_or(PageError::NoShare)?;
+    check_share_format(&letters)?;
     match letters.parse() {
         Ok(share) => Ok(share),
-        Err(_) => Err(slip(&letters).unwrap_or(PageError::Several)),
+        Err(_) => Err(find_typo(&letters).unwrap_or(PageError::Several)),
     }
 }
 
 /// The share's own letters, from its mark to the next empty line.
-fn letters(page: &str) -> Option<Zeroizing<String>> {
-    let page = Zeroizing::new(page.to_lowercase());
-    let share = &page[page.find(MARK)?..];
+fn extract_share_text(page: &str) -> Option<Zeroizing<String>> {
+    // Line breaks must stay, because an empty line ends the share.
+    let narrow = |letter: char| if letter.is_whitespace() { letter } else { to_half_width(letter) };
+    let mut plain = Zeroizing::new(String::with_capacity(page.len()));
+    plain.extend(page.chars().map(|letter| narrow(letter).to_ascii_lowercase()));
+    let share = &plain[plain.find(MARK)?..];
     let mut letters = Zeroizing::new(String::with_capacity(share.len()));
     let lines = share.lines().map(str::trim).take_while(|line| !line.is_empty());
-    letters.extend(lines.flat_map(str::chars).filter(|letter| !letter.is_whitespace()).map(as_dash));
+    letters.extend(lines.flat_map(str::chars).filter(|letter| !letter.is_whitespace()).map(normalise_dash));
     Some(letters)
 }
 
 /// Programs for texts make longer dashes of those that are typed.
-const fn as_dash(letter: char) -> char {
+const fn normalise_dash(letter: char) -> char {
     match letter {
-        '\u{2010}'..='\u{2015}' | '\u{2212}' | '\u{ff0d}' => '-',
+        '\u{2010}'..='\u{2015}' | '\u{2212}' => '-',
         other => other,
     }
 }
 
-fn refuse_torn(letters: &str) -> Result<(), PageError> {
+fn check_share_format(letters: &str) -> Result<(), PageError> {
     let found = letters.split('-').count();
     if found != GROUPS {
         return Err(PageError::Groups { found });
@@ -83,7 +86,7 @@ fn refuse_torn(letters: &str) -> Result<(), PageError> {
 }
 
 /// The one digit, or the two neighbours, without whose mistake the checksum fits.
-fn slip(letters: &str) -> Option<PageError> {
+fn find_typo(letters: &str) -> Option<PageError> {
     if !letters.is_ascii() {
         return None;
     }
@@ -119,12 +122,12 @@ mod tests {
     use super::*;
     use crate::{
         shares::{self, CombineError},
-        testing::seeded,
+        testing::seeded_bytes,
         wrap::KeyEncryptionKey,
     };
 
-    fn recover(pages: &[impl AsRef<str>]) -> Result<KeyEncryptionKey, CombineError> {
-        let shares: Vec<_> = pages.iter().map(|page| read_page(page.as_ref()).expect("a share")).collect();
+    fn recover_key_from_pages(pages: &[impl AsRef<str>]) -> Result<KeyEncryptionKey, CombineError> {
+        let shares: Vec<_> = pages.iter().map(|page| parse_share_page(page.as_ref()).expect("a share")).collect();
         shares::combine(&shares)
     }
 
@@ -133,11 +136,11 @@ mod tests {
     }
 
     /// Pages as they come from a printer.
-    fn pages() -> Vec<String> {
+    fn printed_share_pages() -> Vec<String> {
         let mut seed = 0;
         let random = |bytes: &mut [u8]| {
             seed += 1;
-            bytes.copy_from_slice(&seeded(bytes.len(), seed));
+            bytes.copy_from_slice(&seeded_bytes(bytes.len(), seed));
         };
         let shares = shares::split(&kek(), 2, 3, random).expect("possible numbers");
         let page = |share: &Share| {
@@ -147,7 +150,7 @@ mod tests {
     }
 
     /// Changes the share's text by its groups.
-    fn typed(page: &str, change: impl FnOnce(&mut Vec<String>)) -> String {
+    fn edit_share_groups(page: &str, change: impl FnOnce(&mut Vec<String>)) -> String {
         let mut groups = page.trim().rsplit('\n').next().expect("a share").split('-').map(str::to_owned).collect();
         change(&mut groups);
         groups.join("-")
@@ -155,26 +158,30 @@ mod tests {
 
     #[test]
     fn any_two_pages_give_the_key_however_they_were_typed() {
-        let pages = pages();
+        let pages = printed_share_pages();
         for two in [[0, 1], [2, 0], [1, 2]] {
             let two = two.map(|at| pages[at].as_str());
-            assert_eq!(recover(&two).expect("they fit").expose(), kek().expose());
+            assert_eq!(recover_key_from_pages(&two).expect("they fit").expose(), kek().expose());
         }
-        let typed = typed(&pages[1], |groups| groups[6].push('\n')).to_uppercase().replace('-', " \u{2013} ");
-        assert_eq!(recover(&[typed, pages[2].clone()]).expect("they fit").expose(), kek().expose());
-        assert!(matches!(recover(&pages[..1]), Err(CombineError::TooFew { .. })));
+        let typed =
+            edit_share_groups(&pages[1], |groups| groups[6].push('\n')).to_uppercase().replace('-', " \u{2013} ");
+        assert_eq!(recover_key_from_pages(&[typed, pages[2].clone()]).expect("they fit").expose(), kek().expose());
+        let wide =
+            pages[0].replace("SRSHARE1", "ＳＲＳＨＡＲＥ１").replace('-', "－").replace('3', "３") + "\nKept by 张三";
+        assert_eq!(recover_key_from_pages(&[wide, pages[2].clone()]).expect("they fit").expose(), kek().expose());
+        assert!(matches!(recover_key_from_pages(&pages[..1]), Err(CombineError::TooFew { .. })));
     }
 
     #[test]
     fn a_mistake_is_named_by_its_place() {
-        let page = &pages()[0];
+        let page = &printed_share_pages()[0];
         let other = |digit: u8| if digit == b'7' { "8" } else { "7" };
         for group in GROUPS_BEFORE_DIGITS..GROUPS {
-            let wrong = typed(page, |groups| {
+            let wrong = edit_share_groups(page, |groups| {
                 let digit = other(groups[group].as_bytes()[4]);
                 groups[group].replace_range(4..5, digit);
             });
-            assert_eq!(read_page(&wrong), Err(PageError::WrongDigit { group: group + 1, digit: 5 }));
+            assert_eq!(parse_share_page(&wrong), Err(PageError::WrongDigit { group: group + 1, digit: 5 }));
         }
         type Slip = fn(&mut Vec<String>);
         let cases: [(Slip, PageError); 5] = [
@@ -185,21 +192,21 @@ mod tests {
             (|groups| groups[9] = "00000000".to_owned(), PageError::Several),
         ];
         for (change, expected) in cases {
-            assert_eq!(read_page(&typed(page, change)), Err(expected));
+            assert_eq!(parse_share_page(&edit_share_groups(page, change)), Err(expected));
         }
-        assert_eq!(read_page("my shopping list"), Err(PageError::NoShare));
+        assert_eq!(parse_share_page("my shopping list"), Err(PageError::NoShare));
     }
 
     #[test]
     fn neighbours_that_changed_places_are_found() {
-        let page = &pages()[0];
-        let digits = typed(page, |_| ()).split('-').nth(8).expect("a group").to_owned();
+        let page = &printed_share_pages()[0];
+        let digits = edit_share_groups(page, |_| ()).split('-').nth(8).expect("a group").to_owned();
         let at = (0..7).find(|at| digits.as_bytes()[*at] != digits.as_bytes()[at + 1]).expect("not all are alike");
-        let swapped = typed(page, |groups| {
+        let swapped = edit_share_groups(page, |groups| {
             let mut bytes = groups[8].clone().into_bytes();
             bytes.swap(at, at + 1);
             groups[8] = String::from_utf8(bytes).expect("digits");
         });
-        assert_eq!(read_page(&swapped), Err(PageError::Swapped { group: 9, digit: at + 1 }));
+        assert_eq!(parse_share_page(&swapped), Err(PageError::Swapped { group: 9, digit: at + 1 }));
     }
 }

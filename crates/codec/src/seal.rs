@@ -93,13 +93,13 @@ pub struct SealedChunk {
 impl SealedChunk {
     /// Names bytes that were sealed before. Compare the name with the manifest's.
     #[must_use]
-    pub fn of(ciphertext: BytesMut, tag: GcmTag) -> Self {
-        Self::named(name_of(&ciphertext, &tag), ciphertext, tag)
+    pub fn from_sealed_bytes(ciphertext: BytesMut, tag: GcmTag) -> Self {
+        Self::with_known_name(chunk_digest(&ciphertext, &tag), ciphertext, tag)
     }
 
-    /// Like [`Self::of`], but skips the hashing. The caller must have verified the bytes against `name`.
+    /// Like [`Self::from_sealed_bytes`], but skips the hashing. The caller must have verified the bytes against `name`.
     #[must_use]
-    pub fn named(name: ChunkDigest, ciphertext: BytesMut, tag: GcmTag) -> Self {
+    pub fn with_known_name(name: ChunkDigest, ciphertext: BytesMut, tag: GcmTag) -> Self {
         let sealed_bytes = ciphertext.len();
         let padded = erasure::pad_in_place(ciphertext);
         Self { name, tag, bytes: padded.slice(..sealed_bytes), padded }
@@ -135,16 +135,16 @@ pub enum OpenError {
 
 /// Encrypts a chunk of 1 to [`CHUNK_BYTES`] bytes in place, and computes its name.
 #[must_use]
-pub fn seal(key: &ItemKey, at: ChunkPosition, mut plain: BytesMut) -> SealedChunk {
+pub fn encrypt_chunk(key: &ItemKey, at: ChunkPosition, mut plain: BytesMut) -> SealedChunk {
     assert!(!plain.is_empty(), "no chunk is empty");
     assert!(plain.len() <= CHUNK_BYTES, "a chunk is at most {CHUNK_BYTES} bytes");
     let sealed_bytes = plain.len();
-    let tag = GcmTag(Cipher::new(&key.0).seal(nonce(at), &associated_data(at, sealed_bytes), &mut plain));
-    SealedChunk::of(plain, tag)
+    let tag = GcmTag(Cipher::new(&key.0).encrypt_in_place(nonce(at), &associated_data(at, sealed_bytes), &mut plain));
+    SealedChunk::from_sealed_bytes(plain, tag)
 }
 
 /// Decrypts a chunk in place. Fails unless the chunk was sealed with this key, position and length.
-pub fn open(
+pub fn decrypt_chunk(
     key: &ItemKey,
     at: ChunkPosition,
     plain_len: usize,
@@ -155,13 +155,13 @@ pub fn open(
         return Err(OpenError::WrongLength { at, expected: plain_len, found: sealed.len() });
     }
     Cipher::new(&key.0)
-        .open(nonce(at), &associated_data(at, plain_len), tag.0, &mut sealed)
+        .decrypt_in_place(nonce(at), &associated_data(at, plain_len), tag.0, &mut sealed)
         .map_err(|NotAuthentic| OpenError::NotAuthentic { at })?;
     Ok(sealed.freeze())
 }
 
-/// As [`open`], for a chunk that lies in several buffers, such as its data shards.
-pub fn open_pieces(
+/// As [`decrypt_chunk`], for a chunk that lies in several buffers, such as its data shards.
+pub fn decrypt_chunk_pieces(
     key: &ItemKey,
     at: ChunkPosition,
     plain_len: usize,
@@ -172,14 +172,14 @@ pub fn open_pieces(
     if found != plain_len {
         return Err(OpenError::WrongLength { at, expected: plain_len, found });
     }
-    let plain = cipher::open_pieces(&key.0, nonce(at), &associated_data(at, plain_len), tag.0, sealed);
+    let plain = cipher::decrypt_pieces(&key.0, nonce(at), &associated_data(at, plain_len), tag.0, sealed);
     plain.map(Bytes::from).map_err(|NotAuthentic| OpenError::NotAuthentic { at })
 }
 
 /// The name of a sealed chunk: BLAKE3 of its ciphertext, then its tag.
 #[must_use]
-pub fn name_of(ciphertext: &[u8], tag: &GcmTag) -> ChunkDigest {
-    Namer::new(ciphertext).with(tag)
+pub fn chunk_digest(ciphertext: &[u8], tag: &GcmTag) -> ChunkDigest {
+    Namer::new(ciphertext).digest_with_tag(tag)
 }
 
 /// The hash state after a ciphertext, so that several tags can be tried without hashing the ciphertext again.
@@ -187,10 +187,10 @@ pub(crate) struct Namer(blake3::Hasher);
 
 impl Namer {
     pub(crate) fn new(ciphertext: &[u8]) -> Self {
-        Self::of_pieces([ciphertext])
+        Self::from_pieces([ciphertext])
     }
 
-    pub(crate) fn of_pieces<'a>(pieces: impl IntoIterator<Item = &'a [u8]>) -> Self {
+    pub(crate) fn from_pieces<'a>(pieces: impl IntoIterator<Item = &'a [u8]>) -> Self {
         let mut hasher = blake3::Hasher::new();
         for piece in pieces {
             hasher.update(piece);
@@ -198,7 +198,7 @@ impl Namer {
         Self(hasher)
     }
 
-    pub(crate) fn with(&self, tag: &GcmTag) -> ChunkDigest {
+    pub(crate) fn digest_with_tag(&self, tag: &GcmTag) -> ChunkDigest {
         ChunkDigest::new(*self.0.clone().update(&tag.0).finalize().as_bytes())
     }
 }
@@ -223,7 +223,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::testing::pattern;
+    use crate::testing::pseudorandom_bytes;
 
     const AT: ChunkPosition = ChunkPosition {
         item: ItemId::new([
@@ -238,7 +238,7 @@ mod tests {
     }
 
     fn seal_slice(plain: &[u8]) -> SealedChunk {
-        seal(&key(), AT, BytesMut::from(plain))
+        encrypt_chunk(&key(), AT, BytesMut::from(plain))
     }
 
     #[test]
@@ -249,14 +249,15 @@ mod tests {
         assert_eq!(format!("{:?}", sealed.tag), "GcmTag(74d6aac014b3d132ec82dd1bdec9e0d7)");
         let all = [&sealed.bytes[..], sealed.tag.as_bytes()].concat();
         assert_eq!(sealed.name.as_bytes(), blake3::hash(&all).as_bytes());
-        assert_eq!(sealed.name, name_of(&sealed.bytes, &sealed.tag));
+        assert_eq!(sealed.name, chunk_digest(&sealed.bytes, &sealed.tag));
     }
 
     #[test]
     fn a_chunk_opens_only_where_it_belongs() {
-        let plain = pattern(1000);
+        let plain = pseudorandom_bytes(1000);
         let sealed = seal_slice(&plain);
-        let open_at = |key: &ItemKey, at, len| open(key, at, len, BytesMut::from(&sealed.bytes[..]), &sealed.tag);
+        let open_at =
+            |key: &ItemKey, at, len| decrypt_chunk(key, at, len, BytesMut::from(&sealed.bytes[..]), &sealed.tag);
         assert_eq!(open_at(&key(), AT, 1000), Ok(plain));
         for elsewhere in [
             ChunkPosition { item: ItemId::new([1; 16]), ..AT },
@@ -276,33 +277,33 @@ mod tests {
 
     #[test]
     fn one_changed_bit_in_bytes_or_tag_is_not_authentic_and_changes_the_name() {
-        let sealed = seal_slice(&pattern(100));
+        let sealed = seal_slice(&pseudorandom_bytes(100));
         for at in [0, 50, 99] {
             let mut bytes = BytesMut::from(&sealed.bytes[..]);
             bytes[at] ^= 0x80;
-            assert_ne!(name_of(&bytes, &sealed.tag), sealed.name);
-            assert_eq!(open(&key(), AT, 100, bytes, &sealed.tag), Err(OpenError::NotAuthentic { at: AT }));
+            assert_ne!(chunk_digest(&bytes, &sealed.tag), sealed.name);
+            assert_eq!(decrypt_chunk(&key(), AT, 100, bytes, &sealed.tag), Err(OpenError::NotAuthentic { at: AT }));
         }
         let mut tag = *sealed.tag.as_bytes();
         tag[15] ^= 1;
         let tag = GcmTag::new(tag);
-        assert_ne!(name_of(&sealed.bytes, &tag), sealed.name);
+        assert_ne!(chunk_digest(&sealed.bytes, &tag), sealed.name);
         let bytes = BytesMut::from(&sealed.bytes[..]);
-        assert_eq!(open(&key(), AT, 100, bytes, &tag), Err(OpenError::NotAuthentic { at: AT }));
+        assert_eq!(decrypt_chunk(&key(), AT, 100, bytes, &tag), Err(OpenError::NotAuthentic { at: AT }));
     }
 
     #[test]
     fn sealing_and_opening_stay_in_the_same_buffer() {
         let mut plain = erasure::chunk_buffer();
-        plain.extend_from_slice(&pattern(CHUNK_BYTES));
+        plain.extend_from_slice(&pseudorandom_bytes(CHUNK_BYTES));
         let place = plain.as_ptr();
-        let SealedChunk { tag, bytes, padded, .. } = seal(&key(), AT, plain);
+        let SealedChunk { tag, bytes, padded, .. } = encrypt_chunk(&key(), AT, plain);
         assert_eq!((bytes.as_ptr(), bytes.len()), (place, CHUNK_BYTES));
         drop(padded);
         let sealed = bytes.try_into_mut().expect("nobody else holds it");
-        let opened = open(&key(), AT, CHUNK_BYTES, sealed, &tag).expect("authentic");
+        let opened = decrypt_chunk(&key(), AT, CHUNK_BYTES, sealed, &tag).expect("authentic");
         assert_eq!(opened.as_ptr(), place);
-        assert!(opened == pattern(CHUNK_BYTES));
+        assert!(opened == pseudorandom_bytes(CHUNK_BYTES));
     }
 
     #[test]
@@ -327,10 +328,10 @@ mod tests {
         fn what_is_sealed_opens_again(len in 1..70_000_usize, epoch: u32, index in 0..1_u64 << 40, secret: [u8; 32]) {
             let key = ItemKey::generate(secret);
             let at = ChunkPosition { upload_epoch: UploadEpoch(epoch), index: ChunkIndex(index), ..AT };
-            let plain = pattern(len);
-            let sealed = seal(&key, at, BytesMut::from(&plain[..]));
+            let plain = pseudorandom_bytes(len);
+            let sealed = encrypt_chunk(&key, at, BytesMut::from(&plain[..]));
             prop_assert_ne!(&sealed.bytes, &plain);
-            let opened = open(&key, at, len, BytesMut::from(&sealed.bytes[..]), &sealed.tag);
+            let opened = decrypt_chunk(&key, at, len, BytesMut::from(&sealed.bytes[..]), &sealed.tag);
             prop_assert_eq!(opened, Ok(plain));
         }
     }

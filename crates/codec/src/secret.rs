@@ -40,6 +40,6 @@ macro_rules! secret_key {
 pub(crate) use secret_key;
 
 /// The expanded AES-256-GCM key, which wipes itself too.
-pub(crate) fn aes_256_gcm(secret: &[u8; 32]) -> LessSafeKey {
+pub(crate) fn aes_256_gcm_key_schedule(secret: &[u8; 32]) -> LessSafeKey {
     LessSafeKey::new(UnboundKey::new(&AES_256_GCM, secret).expect("32 bytes are an AES-256 key"))
 }

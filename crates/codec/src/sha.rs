@@ -36,12 +36,12 @@ impl Sha256Midstate {
 
     /// The eight words.
     #[must_use]
-    pub const fn state(&self) -> [u32; 8] {
+    pub const fn state_words(&self) -> [u32; 8] {
         self.state
     }
 
     #[must_use]
-    pub const fn bytes(&self) -> u64 {
+    pub const fn hashed_bytes(&self) -> u64 {
         self.bytes
     }
 }
@@ -76,12 +76,12 @@ impl Sha256Stream {
 
     /// How many bytes went in, those before the midstate included.
     #[must_use]
-    pub const fn bytes(&self) -> u64 {
+    pub const fn hashed_bytes(&self) -> u64 {
         self.bytes
     }
 
     pub fn update(&mut self, mut bytes: &[u8]) {
-        let filled = self.filled();
+        let filled = self.partial_block_bytes();
         self.bytes += bytes.len() as u64;
         if filled > 0 {
             let taken = bytes.len().min(BLOCK_BYTES - filled);
@@ -105,7 +105,7 @@ impl Sha256Stream {
 
     #[must_use]
     pub fn finish(mut self) -> Sha256Digest {
-        let filled = self.filled();
+        let filled = self.partial_block_bytes();
         // A one bit, zeros, and the length in bits (modulo 2^64, as FIPS 180-4 bounds it) at the end of a block.
         self.partial[filled] = 0x80;
         self.partial[filled + 1..].fill(0);
@@ -115,10 +115,10 @@ impl Sha256Stream {
         }
         self.partial[LENGTH_AT..].copy_from_slice(&self.bytes.wrapping_mul(8).to_be_bytes());
         compress256(&mut self.state, &[self.partial]);
-        Sha256Digest::new(to_bytes(&self.state))
+        Sha256Digest::new(state_to_bytes(&self.state))
     }
 
-    fn filled(&self) -> usize {
+    fn partial_block_bytes(&self) -> usize {
         // Below 64, so nothing is cut off.
         self.bytes.to_le_bytes()[0] as usize % BLOCK_BYTES
     }
@@ -136,7 +136,7 @@ fn compress256(state: &mut [u32; 8], blocks: &[[u8; BLOCK_BYTES]]) {
     unsafe { aws_lc_sys::SHA256_TransformBlocks(state.as_mut_ptr(), blocks.as_ptr().cast(), blocks.len()) };
 }
 
-fn to_bytes(state: &[u32; 8]) -> [u8; 32] {
+fn state_to_bytes(state: &[u32; 8]) -> [u8; 32] {
     let mut bytes = [0; 32];
     for (four, word) in bytes.chunks_exact_mut(4).zip(state) {
         four.copy_from_slice(&word.to_be_bytes());
@@ -144,7 +144,7 @@ fn to_bytes(state: &[u32; 8]) -> [u8; 32] {
     bytes
 }
 
-fn from_bytes(bytes: &[u8; 32]) -> [u32; 8] {
+fn state_from_bytes(bytes: &[u8; 32]) -> [u32; 8] {
     let (words, _) = bytes.as_chunks::<4>();
     std::array::from_fn(|at| u32::from_be_bytes(words[at]))
 }
@@ -163,7 +163,7 @@ impl<C> minicbor::Encode<C> for Sha256Midstate {
         encoder: &mut minicbor::Encoder<W>,
         context: &mut C,
     ) -> Result<(), minicbor::encode::Error<W::Error>> {
-        StoredMidstate { state: to_bytes(&self.state), bytes: self.bytes }.encode(encoder, context)
+        StoredMidstate { state: state_to_bytes(&self.state), bytes: self.bytes }.encode(encoder, context)
     }
 }
 
@@ -171,7 +171,7 @@ impl<'b, C> minicbor::Decode<'b, C> for Sha256Midstate {
     fn decode(decoder: &mut minicbor::Decoder<'b>, context: &mut C) -> Result<Self, minicbor::decode::Error> {
         let position = decoder.position();
         let stored = StoredMidstate::decode(decoder, context)?;
-        Self::new(from_bytes(&stored.state), stored.bytes)
+        Self::new(state_from_bytes(&stored.state), stored.bytes)
             .ok_or_else(|| minicbor::decode::Error::message("a midstate is taken between blocks").at(position))
     }
 }
@@ -182,15 +182,15 @@ mod tests {
     use sha2::Digest;
 
     use super::*;
-    use crate::testing::pattern;
+    use crate::testing::pseudorandom_bytes;
 
-    fn digest_of(bytes: &[u8]) -> Sha256Digest {
+    fn streamed_digest(bytes: &[u8]) -> Sha256Digest {
         let mut stream = Sha256Stream::new();
         stream.update(bytes);
         stream.finish()
     }
 
-    fn plain(bytes: &[u8]) -> Sha256Digest {
+    fn reference_digest(bytes: &[u8]) -> Sha256Digest {
         Sha256Digest::new(sha2::Sha256::digest(bytes).into())
     }
 
@@ -204,15 +204,15 @@ mod tests {
                 "248d6a61d20638b8e5c026930c3e6039a33ce45964ff2167f6ecedd419db06c1",
             ),
         ] {
-            assert_eq!(digest_of(text.as_bytes()).to_string(), expected, "{text:?}");
+            assert_eq!(streamed_digest(text.as_bytes()).to_string(), expected, "{text:?}");
         }
     }
 
     #[test]
     fn every_length_around_the_padding_agrees_with_sha2() {
-        let bytes = pattern(200);
+        let bytes = pseudorandom_bytes(200);
         for len in 0..=bytes.len() {
-            assert_eq!(digest_of(&bytes[..len]), plain(&bytes[..len]), "{len} bytes");
+            assert_eq!(streamed_digest(&bytes[..len]), reference_digest(&bytes[..len]), "{len} bytes");
         }
     }
 
@@ -223,7 +223,7 @@ mod tests {
         stream.update(&[7; 63]);
         assert_eq!(stream.midstate(), None);
         stream.update(&[7]);
-        assert_eq!(stream.midstate().map(|midstate| midstate.bytes()), Some(64));
+        assert_eq!(stream.midstate().map(|midstate| midstate.hashed_bytes()), Some(64));
         assert_eq!(Sha256Midstate::new(START, 65), None);
     }
 
@@ -255,7 +255,7 @@ mod tests {
             pieces in prop::collection::vec(1..300_usize, 1..20),
             resume_block in 0..80_usize,
         ) {
-            let bytes = pattern(len);
+            let bytes = pseudorandom_bytes(len);
             let split = (resume_block * BLOCK_BYTES).min(len / BLOCK_BYTES * BLOCK_BYTES);
             let mut first = Sha256Stream::new();
             first.update(&bytes[..split]);
@@ -267,8 +267,8 @@ mod tests {
                 second.update(piece);
                 rest = later;
             }
-            prop_assert_eq!(second.bytes(), len as u64);
-            prop_assert_eq!(second.finish(), plain(&bytes));
+            prop_assert_eq!(second.hashed_bytes(), len as u64);
+            prop_assert_eq!(second.finish(), reference_digest(&bytes));
         }
     }
 }

@@ -134,7 +134,7 @@ impl Share {
 
     /// The key that it is a share of.
     #[must_use]
-    pub const fn kek(&self) -> KekId {
+    pub const fn kek_id(&self) -> KekId {
         self.kek
     }
 
@@ -174,12 +174,12 @@ impl FromStr for Share {
     fn from_str(text: &str) -> Result<Self, ShareTextError> {
         let mut letters = Zeroizing::new(String::with_capacity(text.len()));
         letters.extend(text.chars().filter(|letter| !letter.is_whitespace()).map(|letter| letter.to_ascii_lowercase()));
-        let (share, checksum) = parse(&letters).ok_or(ShareTextError::Form)?;
+        let (share, checksum) = parse_share_and_checksum(&letters).ok_or(ShareTextError::Form)?;
         if share.checksum() == checksum { Ok(share) } else { Err(ShareTextError::Checksum { index: share.index }) }
     }
 }
 
-fn parse(letters: &str) -> Option<(Share, [u8; 4])> {
+fn parse_share_and_checksum(letters: &str) -> Option<(Share, [u8; 4])> {
     let (form, rest) = letters.split_once('-')?;
     let (numbers, rest) = rest.split_once('-')?;
     let (threshold, count) = numbers.split_once("of")?;
@@ -187,9 +187,9 @@ fn parse(letters: &str) -> Option<(Share, [u8; 4])> {
     let (kek, rest) = rest.split_once('-')?;
     let (value, checksum) = rest.rsplit_once('-')?;
     let mut share = Share {
-        threshold: number(threshold)?,
-        count: number(count)?,
-        index: number(index)?,
+        threshold: parse_decimal_u8(threshold)?,
+        count: parse_decimal_u8(count)?,
+        index: parse_decimal_u8(index)?,
         kek: KekId::new([0; 8]),
         value: [0; KEY_BYTES],
     };
@@ -199,15 +199,15 @@ fn parse(letters: &str) -> Option<(Share, [u8; 4])> {
     hex::decode_to_slice(digits.as_bytes(), &mut share.value).ok()?;
     hex::decode_to_slice(checksum, &mut checksum_bytes).ok()?;
     share.kek = KekId::new(kek_bytes);
-    let in_bounds = are_possible(share.threshold, share.count) && (1..=share.count).contains(&share.index);
+    let in_bounds = is_valid_threshold(share.threshold, share.count) && (1..=share.count).contains(&share.index);
     (form.eq_ignore_ascii_case(FORM) && in_bounds).then_some((share, checksum_bytes))
 }
 
-fn number(text: &str) -> Option<u8> {
+fn parse_decimal_u8(text: &str) -> Option<u8> {
     text.bytes().all(|digit| digit.is_ascii_digit()).then(|| text.parse().ok()).flatten()
 }
 
-const fn are_possible(threshold: u8, count: u8) -> bool {
+const fn is_valid_threshold(threshold: u8, count: u8) -> bool {
     1 <= threshold && threshold <= count && count <= SHARES_MAX
 }
 
@@ -219,7 +219,7 @@ pub fn split(
     count: u8,
     mut random: impl FnMut(&mut [u8]),
 ) -> Result<Vec<Share>, SplitError> {
-    if !are_possible(threshold, count) {
+    if !is_valid_threshold(threshold, count) {
         return Err(SplitError::Numbers { threshold, count });
     }
     // Coefficients from the highest power down to the first; the one of power 0 is the key.
@@ -235,7 +235,7 @@ pub fn split(
         let mut share = Share { threshold, count, index, kek, value: [0; KEY_BYTES] };
         for coefficient in coefficients.iter().chain([secret.expose()]) {
             for (byte, next) in share.value.iter_mut().zip(coefficient) {
-                *byte = multiply(*byte, index) ^ next;
+                *byte = gf256_multiply(*byte, index) ^ next;
             }
         }
         share
@@ -272,18 +272,18 @@ fn interpolate(shares: &[Share], x: u8) -> Zeroizing<[u8; KEY_BYTES]> {
     let mut value = Zeroizing::new([0; KEY_BYTES]);
     for share in shares {
         let weight = shares.iter().filter(|other| other.index != share.index).fold(1, |weight, other| {
-            let step = multiply(x ^ other.index, inverse(share.index ^ other.index));
-            multiply(weight, step)
+            let step = gf256_multiply(x ^ other.index, gf256_inverse(share.index ^ other.index));
+            gf256_multiply(weight, step)
         });
         for (sum, byte) in value.iter_mut().zip(&share.value) {
-            *sum ^= multiply(*byte, weight);
+            *sum ^= gf256_multiply(*byte, weight);
         }
     }
     value
 }
 
 /// Product in GF(2⁸) modulo x⁸ + x⁴ + x³ + x + 1, by eight steps whatever the factors.
-const fn multiply(a: u8, b: u8) -> u8 {
+const fn gf256_multiply(a: u8, b: u8) -> u8 {
     let (mut product, mut shifted, mut rest) = (0, a, b);
     let mut step = 0;
     while step < 8 {
@@ -297,12 +297,12 @@ const fn multiply(a: u8, b: u8) -> u8 {
 }
 
 /// a²⁵⁴, which is 1/a (and 0 for 0).
-const fn inverse(a: u8) -> u8 {
+const fn gf256_inverse(a: u8) -> u8 {
     let (mut power, mut square) = (1, a);
     let mut step = 0;
     while step < 7 {
-        square = multiply(square, square);
-        power = multiply(power, square);
+        square = gf256_multiply(square, square);
+        power = gf256_multiply(power, square);
         step += 1;
     }
     power
@@ -313,40 +313,40 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::testing::seeded;
+    use crate::testing::seeded_bytes;
 
     fn kek() -> KeyEncryptionKey {
         KeyEncryptionKey::from_bytes(std::array::from_fn(|at| u8::try_from(at + 0x40).expect("below 256")))
     }
 
-    fn source(seed: u64) -> impl FnMut(&mut [u8]) {
+    fn seeded_random_source(seed: u64) -> impl FnMut(&mut [u8]) {
         let mut next = seed;
         move |bytes| {
             next += 2;
-            bytes.copy_from_slice(&seeded(bytes.len(), next));
+            bytes.copy_from_slice(&seeded_bytes(bytes.len(), next));
         }
     }
 
-    fn shares(threshold: u8, count: u8) -> Vec<Share> {
-        split(&kek(), threshold, count, source(1)).expect("possible numbers")
+    fn split_test_key(threshold: u8, count: u8) -> Vec<Share> {
+        split(&kek(), threshold, count, seeded_random_source(1)).expect("possible numbers")
     }
 
     #[test]
     fn the_field_is_that_of_aes() {
         // FIPS 197, 4.2 and 4.4.
-        assert_eq!(multiply(0x57, 0x83), 0xc1);
-        assert_eq!(multiply(0x57, 0x13), 0xfe);
-        assert_eq!(inverse(0x53), 0xca);
-        assert_eq!(inverse(0), 0);
+        assert_eq!(gf256_multiply(0x57, 0x83), 0xc1);
+        assert_eq!(gf256_multiply(0x57, 0x13), 0xfe);
+        assert_eq!(gf256_inverse(0x53), 0xca);
+        assert_eq!(gf256_inverse(0), 0);
         for a in 1..=255 {
-            assert_eq!(multiply(a, inverse(a)), 1, "{a}");
+            assert_eq!(gf256_multiply(a, gf256_inverse(a)), 1, "{a}");
         }
     }
 
     #[test]
     fn every_m_of_n_give_the_key() {
         for (threshold, count) in [(1, 1), (1, 3), (2, 2), (2, 3), (3, 5), (5, 7)] {
-            let all = shares(threshold, count);
+            let all = split_test_key(threshold, count);
             for set in 0_u32..1 << count {
                 let chosen: Vec<Share> =
                     all.iter().filter(|share| (set >> (share.index - 1)) & 1 == 1).rev().cloned().collect();
@@ -368,7 +368,7 @@ mod tests {
     #[test]
     fn fewer_shares_than_m_fit_every_key() {
         // Two of a 3-of-5, and any third value at index 5: there is a polynomial for it, and each gives another key.
-        let all = shares(3, 5);
+        let all = split_test_key(3, 5);
         let mut keys: Vec<[u8; KEY_BYTES]> = (0..=255)
             .map(|byte| {
                 let mut third = all[4].clone();
@@ -383,18 +383,18 @@ mod tests {
 
     #[test]
     fn shares_of_different_sets_are_not_mixed() {
-        let mut mixed = shares(2, 3);
+        let mut mixed = split_test_key(2, 3);
         let other_key = KeyEncryptionKey::from_bytes([5; 32]);
-        mixed[1] = split(&other_key, 2, 3, source(9)).expect("possible")[1].clone();
+        mixed[1] = split(&other_key, 2, 3, seeded_random_source(9)).expect("possible")[1].clone();
         assert_eq!(combine(&mixed).expect_err("mixed"), CombineError::Mixed { first: 1, index: 2 });
         // Another splitting of the same key cannot be told by its labels, only by the key that comes out.
-        mixed[1] = split(&kek(), 2, 3, source(9)).expect("possible")[1].clone();
+        mixed[1] = split(&kek(), 2, 3, seeded_random_source(9)).expect("possible")[1].clone();
         assert_eq!(combine(&mixed[..2]).expect_err("mixed"), CombineError::WrongKey { kek: kek().id() });
     }
 
     #[test]
     fn false_and_repeated_shares_are_found() {
-        let mut all = shares(2, 4);
+        let mut all = split_test_key(2, 4);
         assert_eq!(combine(&[all[2].clone(), all[2].clone()]).expect_err("twice"), CombineError::Repeated { index: 3 });
         all[2].value[31] ^= 1;
         assert_eq!(combine(&all).expect_err("false"), CombineError::Disagrees { index: 3 });
@@ -404,7 +404,7 @@ mod tests {
     #[test]
     fn impossible_numbers_and_a_dead_random_source_are_refused() {
         for (threshold, count) in [(0, 1), (2, 1), (1, SHARES_MAX + 1), (0, 0)] {
-            let error = split(&kek(), threshold, count, source(1)).expect_err("impossible");
+            let error = split(&kek(), threshold, count, seeded_random_source(1)).expect_err("impossible");
             assert_eq!(error, SplitError::Numbers { threshold, count });
         }
         let error = split(&kek(), 2, 3, |_: &mut [u8]| ()).expect_err("no randomness");
@@ -427,7 +427,7 @@ mod tests {
 
     #[test]
     fn a_slip_of_the_pen_anywhere_is_found() {
-        let text = shares(3, 5)[1].to_text();
+        let text = split_test_key(3, 5)[1].to_text();
         for at in 0..text.len() {
             for digit in ['0', '1', '7', 'e'] {
                 let mut slip = text.to_string();
@@ -451,7 +451,7 @@ mod tests {
         fn any_key_survives_paper(secret: [u8; 32], numbers in (1..=SHARES_MAX).prop_flat_map(|n| (1..=n, Just(n))), seed: u32) {
             let key = KeyEncryptionKey::from_bytes(secret);
             let (threshold, count) = numbers;
-            let all = split(&key, threshold, count, source(u64::from(seed))).expect("possible numbers");
+            let all = split(&key, threshold, count, seeded_random_source(u64::from(seed))).expect("possible numbers");
             let read: Vec<Share> = all.iter().map(|share| share.to_text().parse().expect("a share")).collect();
             let last = &read[usize::from(count - threshold)..];
             let combined = combine(last).expect("enough");

@@ -3,12 +3,12 @@
 use bytes::Bytes;
 
 /// `len` pseudo-random bytes, always the same.
-pub(crate) fn pattern(len: usize) -> Bytes {
-    seeded(len, 0x9e37_79b9_7f4a_7c15)
+pub(crate) fn pseudorandom_bytes(len: usize) -> Bytes {
+    seeded_bytes(len, 0x9e37_79b9_7f4a_7c15)
 }
 
 /// `len` pseudo-random bytes, the same for the same seed (xorshift64*).
-pub(crate) fn seeded(len: usize, seed: u64) -> Bytes {
+pub(crate) fn seeded_bytes(len: usize, seed: u64) -> Bytes {
     let mut state = seed | 1;
     let mut bytes = Vec::with_capacity(len + 8);
     while bytes.len() < len {

@@ -38,7 +38,7 @@ impl KeyEncryptionKey {
 
     /// A secret for something else, from which nothing about this key follows. Who has this key can make it again.
     #[must_use]
-    pub fn derive(&self, what_for: &str) -> Zeroizing<[u8; 32]> {
+    pub fn derive_secret(&self, what_for: &str) -> Zeroizing<[u8; 32]> {
         let material = Zeroizing::new([&self.0[..], what_for.as_bytes()].concat());
         Zeroizing::new(blake3::derive_key(SECRET_DOMAIN, &material))
     }
@@ -89,7 +89,7 @@ pub struct WrappedKey {
 impl WrappedKey {
     /// Which key wrapped it.
     #[must_use]
-    pub const fn kek(&self) -> KekId {
+    pub const fn kek_id(&self) -> KekId {
         self.kek
     }
 }
@@ -117,7 +117,7 @@ pub fn wrap(kek: &KeyEncryptionKey, item: ItemId, key: &ItemKey, nonce: [u8; NON
     let mut ciphertext = [0; WRAPPED_BYTES];
     let (secret, tag_bytes) = ciphertext.split_at_mut(32);
     secret.copy_from_slice(key.expose());
-    let tag = secret::aes_256_gcm(&kek.0)
+    let tag = secret::aes_256_gcm_key_schedule(&kek.0)
         .seal_in_place_separate_tag(Nonce::assume_unique_for_key(nonce), Aad::from(item.as_bytes()), secret)
         .expect("32 bytes are far below what GCM takes");
     tag_bytes.copy_from_slice(tag.as_ref());
@@ -132,7 +132,7 @@ pub fn unwrap(kek: &KeyEncryptionKey, item: ItemId, wrapped: &WrappedKey) -> Res
     }
     let mut buffer = Zeroizing::new(wrapped.ciphertext);
     let nonce = Nonce::assume_unique_for_key(wrapped.nonce);
-    let secret = secret::aes_256_gcm(&kek.0)
+    let secret = secret::aes_256_gcm_key_schedule(&kek.0)
         .open_in_place(nonce, Aad::from(item.as_bytes()), buffer.as_mut_slice())
         .map_err(|_| UnwrapError::NotAuthentic { item })?;
     Ok(ItemKey::from_bytes(*secret.first_chunk().expect("a wrapped key holds 32 bytes")))
@@ -140,28 +140,29 @@ pub fn unwrap(kek: &KeyEncryptionKey, item: ItemId, wrapped: &WrappedKey) -> Res
 
 /// As [`wrap`], with the same result on every voter, so that they can compare. The nonce follows from everything that is wrapped.
 #[must_use]
-pub fn wrap_alike(kek: &KeyEncryptionKey, item: ItemId, key: &ItemKey) -> WrappedKey {
-    let hash = blake3::Hasher::new_keyed(&kek.derive("nonces")).update(item.as_bytes()).update(key.expose()).finalize();
+pub fn wrap_deterministically(kek: &KeyEncryptionKey, item: ItemId, key: &ItemKey) -> WrappedKey {
+    let hash =
+        blake3::Hasher::new_keyed(&kek.derive_secret("nonces")).update(item.as_bytes()).update(key.expose()).finalize();
     wrap(kek, item, key, *hash.as_bytes().first_chunk().expect("a hash is longer than a nonce"))
 }
 
 /// Wraps another key-encryption key. A derived key does it, so that no voter can be made to open it as the key of an item.
 #[must_use]
 pub fn wrap_kek(kek: &KeyEncryptionKey, other: &KeyEncryptionKey) -> WrappedKey {
-    wrap_alike(&KeyEncryptionKey(*kek.derive(FOR_KEKS)), NO_ITEM, &ItemKey::from_bytes(other.0))
+    wrap_deterministically(&KeyEncryptionKey(*kek.derive_secret(FOR_KEKS)), NO_ITEM, &ItemKey::from_bytes(other.0))
 }
 
 /// Opens what [`wrap_kek`] made with the same key.
 #[must_use]
 pub fn unwrap_kek(kek: &KeyEncryptionKey, wrapped: &WrappedKey) -> Option<KeyEncryptionKey> {
-    let opened = unwrap(&KeyEncryptionKey(*kek.derive(FOR_KEKS)), NO_ITEM, wrapped).ok()?;
+    let opened = unwrap(&KeyEncryptionKey(*kek.derive_secret(FOR_KEKS)), NO_ITEM, wrapped).ok()?;
     Some(KeyEncryptionKey(*opened.expose()))
 }
 
 /// Hides the new row of an item key from whoever lacks its old row; done again, it gives the new row back. So a key that is wrapped
 /// anew while its item is disposed of leaves nothing in the log that could be opened.
 #[must_use]
-pub fn mask(row_before: &[u8], kek: KekId, row: &[u8]) -> Vec<u8> {
+pub fn xor_mask_row(row_before: &[u8], kek: KekId, row: &[u8]) -> Vec<u8> {
     let mut pad = vec![0; row.len()];
     blake3::Hasher::new_derive_key(MASK_DOMAIN).update(&kek.0).update(row_before).finalize_xof().fill(&mut pad);
     pad.iter().zip(row).map(|(pad, byte)| pad ^ byte).collect()
@@ -174,22 +175,22 @@ mod tests {
     const ITEM: ItemId =
         ItemId::new([0xa0, 0xa1, 0xa2, 0xa3, 0xa4, 0xa5, 0xa6, 0xa7, 0xa8, 0xa9, 0xaa, 0xab, 0xac, 0xad, 0xae, 0xaf]);
 
-    fn counting<const N: usize>(from: usize) -> [u8; N] {
+    fn counting_bytes<const N: usize>(from: usize) -> [u8; N] {
         std::array::from_fn(|at| u8::try_from(from + at).expect("below 256"))
     }
 
     fn kek() -> KeyEncryptionKey {
-        KeyEncryptionKey::from_bytes(counting(0x40))
+        KeyEncryptionKey::from_bytes(counting_bytes(0x40))
     }
 
-    fn wrapped() -> WrappedKey {
-        wrap(&kek(), ITEM, &ItemKey::from_bytes(counting(0)), counting(0x10))
+    fn sample_wrapped_key() -> WrappedKey {
+        wrap(&kek(), ITEM, &ItemKey::from_bytes(counting_bytes(0)), counting_bytes(0x10))
     }
 
     #[test]
     fn a_wrapped_key_has_these_stored_bytes() {
         // The ciphertext was computed with Python's `cryptography`; the id is BLAKE3's derive_key.
-        let stored = minicbor::to_vec(wrapped()).expect("encodes");
+        let stored = minicbor::to_vec(sample_wrapped_key()).expect("encodes");
         let expected = concat!(
             "83",
             "480213c57211f17427",
@@ -198,7 +199,7 @@ mod tests {
             "c664c65da24a732f4f9aba3318fc3221",
         );
         assert_eq!(hex::encode(&stored), expected);
-        assert_eq!(minicbor::decode::<WrappedKey>(&stored).expect("decodes"), wrapped());
+        assert_eq!(minicbor::decode::<WrappedKey>(&stored).expect("decodes"), sample_wrapped_key());
     }
 
     #[test]
@@ -211,20 +212,20 @@ mod tests {
 
     #[test]
     fn a_wrapped_key_unwraps_for_its_item_alone() {
-        let key = unwrap(&kek(), ITEM, &wrapped()).expect("the right key and item");
-        assert_eq!(key.expose(), &counting(0));
+        let key = unwrap(&kek(), ITEM, &sample_wrapped_key()).expect("the right key and item");
+        assert_eq!(key.expose(), &counting_bytes(0));
         let other = ItemId::new([1; 16]);
-        let error = unwrap(&kek(), other, &wrapped()).expect_err("another item");
+        let error = unwrap(&kek(), other, &sample_wrapped_key()).expect_err("another item");
         assert_eq!(error, UnwrapError::NotAuthentic { item: other });
     }
 
     #[test]
     fn the_wrong_key_is_told_from_a_damaged_row() {
         let wrong = KeyEncryptionKey::from_bytes([1; 32]);
-        let error = unwrap(&wrong, ITEM, &wrapped()).expect_err("another key");
+        let error = unwrap(&wrong, ITEM, &sample_wrapped_key()).expect_err("another key");
         assert_eq!(error, UnwrapError::OtherKek { item: ITEM, wrapped_by: kek().id(), given: wrong.id() });
         for at in 0..WRAPPED_BYTES {
-            let mut damaged = wrapped();
+            let mut damaged = sample_wrapped_key();
             damaged.ciphertext[at] ^= 1;
             let error = unwrap(&kek(), ITEM, &damaged).expect_err("damaged");
             assert_eq!(error, UnwrapError::NotAuthentic { item: ITEM });

@@ -10,6 +10,9 @@ for (const button of document.querySelectorAll("[data-print]")) {
 
 document.querySelector("form[data-send]")?.submit();
 
+// No page is stored, so going back to a refused form would ask to send it again. This makes the browser open the form anew.
+if ("refusedForm" in document.body.dataset) history.replaceState(history.state, "", location.href);
+
 // Going back from the review screen would show the counts from before its verdicts.
 addEventListener("pageshow", (event) => { if (event.persisted && document.querySelector(".title .watch")) location.reload(); });
 

@@ -19,6 +19,8 @@ export class Faces {
     /** @type {AbortController | null} */
     this.search = null;
     this.hasSearched = false;
+    /** @type {Set<string>} The boxes of earlier searches. Those that the clerk has deleted or moved must not come back. */
+    this.proposed = new Set();
     if (!byId("faces")) return;
     byId("find-faces").onclick = () => this.find();
     byId("cancel").onclick = () => this.search?.abort();
@@ -33,6 +35,7 @@ export class Faces {
   /** Another picture was chosen. */
   forget() {
     this.search?.abort();
+    this.proposed.clear();
     [byId("doubts").value, this.hasSearched] = ["", false];
   }
 
@@ -84,7 +87,9 @@ export class Faces {
     }
     if (!fits() || outcome === said.brokenOff) return say(fits() ? outcome : said.tooMany);
     boxes.sort((one, other) => one.from - other.from);
-    desk.mask.boxes.push(...boxes.filter((box) => !desk.mask.boxes.some((known) => `${known}` === `${box}`)));
+    const known = new Set([...this.proposed, ...desk.mask.boxes.map(String)]);
+    desk.mask.boxes.push(...boxes.filter((box) => !known.has(String(box))));
+    for (const box of boxes) this.proposed.add(String(box));
     [byId("doubts").value, this.hasSearched] = [doubtful.join(" "), true];
     desk.commit();
     say(outcome);

@@ -69,6 +69,9 @@ async function send(form, values) {
   const body = new URLSearchParams();
   new FormData(form).forEach((value, name) => { body.append(name, String(value)); });
   for (const [name, value] of Object.entries(values)) body.set(name, value);
+  // The next film begins with the cameras that are on the screen now.
+  const tiles = form.closest("#playlist, #verdict") ? all("#player figure") : [];
+  if (tiles.length > 1) for (const tile of tiles) body.append("kept", tile.dataset.camera ?? "");
   stage.wait(true);
   const answer = await post(form.action, body), page = answer.responseXML;
   stage.wait(false);

@@ -1,6 +1,6 @@
 // Draws the small pictures of a list, and wipes each as soon as the cluster no longer allows it.
 
-/** The console answers for so many items at once. Further ones get no picture. */
+/** The console answers for so many items at once. */
 const ITEMS_MAX = 200;
 const form = document.getElementById("watch");
 /** @type {Map<string, HTMLCanvasElement[]>} A page can show an item twice. */
@@ -10,9 +10,18 @@ for (const canvas of document.querySelectorAll("canvas")) {
   if (id) canvases.set(id, [...canvases.get(id) ?? [], canvas]);
 }
 
-/** @param {string} path */
-async function ask(path) {
-  const items = [...canvases.keys()].slice(0, ITEMS_MAX).map((id) => `&item=${id}`).join("");
+/** The ids of the pictures that are still on the page, as one query for each call. */
+function queries() {
+  const items = [...canvases.keys()].map((id) => `&item=${id}`), all = [];
+  while (items.length > 0) all.push(items.splice(0, ITEMS_MAX).join(""));
+  return all;
+}
+
+/**
+ * @param {string} path
+ * @param {string} items
+ */
+async function ask(path, items) {
   const headers = { "x-form-key": form?.querySelector("input")?.value ?? "" };
   const answer = await fetch(`${path}?unattended=yes${items}`, { method: "PUT", headers });
   if (!answer.ok) throw new Error(answer.statusText);
@@ -39,13 +48,34 @@ async function draw(line) {
   for (const canvas of canvases.get(id) ?? []) {
     [canvas.width, canvas.height] = [picture.width, picture.height];
     canvas.getContext("2d")?.drawImage(picture, 0, 0);
+    addWatermark(canvas);
     canvas.dataset.state = "shown";
   }
   picture.close();
 }
 
+/**
+ * Names the viewer and the time, as the player does. A dark edge keeps the words legible on a bright picture.
+ * @param {HTMLCanvasElement} canvas
+ */
+function addWatermark(canvas) {
+  const pen = canvas.getContext("2d"), words = form?.dataset.watermark ?? "", { width, height } = canvas;
+  if (!pen) return;
+  pen.font = `${Math.max(width, height) / 22}px sans-serif`;
+  pen.textAlign = "center";
+  pen.strokeStyle = "rgba(0, 0, 0, .3)";
+  pen.fillStyle = "rgba(255, 255, 255, .6)";
+  pen.strokeText(words, width / 2, height * 0.7, width * 0.9);
+  pen.fillText(words, width / 2, height * 0.7, width * 0.9);
+}
+
 async function load() {
-  const reader = (await ask("/previews")).body?.getReader();
+  for (const items of queries()) await loadSome(items);
+}
+
+/** @param {string} items */
+async function loadSome(items) {
+  const reader = (await ask("/previews", items)).body?.getReader();
   let rest = "";
   for (let piece = await reader?.read(); piece?.value; piece = await reader?.read()) {
     const lines = (rest + new TextDecoder().decode(piece.value)).split("\n");
@@ -56,7 +86,8 @@ async function load() {
 
 async function check() {
   if (document.hidden || canvases.size === 0) return;
-  const allowed = await ask("/previews/allowed").then((answer) => answer.text()).catch(() => null);
+  const answers = queries().map((items) => ask("/previews/allowed", items).then((answer) => answer.text()));
+  const allowed = await Promise.all(answers).then((lists) => lists.join("\n"), () => null);
   // Without an answer the pictures go, but the films may still be played.
   for (const [id, places] of allowed === null ? [] : canvases) {
     if (!allowed?.includes(id)) for (const canvas of places) canvas.closest("button")?.setAttribute("disabled", "");

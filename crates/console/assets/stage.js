@@ -94,6 +94,12 @@ export class Stage {
   end(note) {
     this.close();
     for (const part of all("#player, #said, .strip, #affirm")) part.remove();
+    // Without its view no form can be sent, and the marks may be those of a film that was restricted just now.
+    // What was typed stays, since the person may only have been called away.
+    if (note === "broken") {
+      for (const mark of all("#notes .mark")) mark.remove();
+      for (const button of all("#verdict button, #notes button")) button.setAttribute("disabled", "");
+    }
     control(note).hidden = false;
   }
 

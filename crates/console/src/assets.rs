@@ -29,14 +29,14 @@ assets! {
 
 /// One folder for all, so that a script can name another.
 static FOLDER: LazyLock<String> =
-    LazyLock::new(|| format!("/assets/{}/", &guard::digest(ASSETS.iter().map(|(_, bytes)| *bytes))[..12]));
+    LazyLock::new(|| format!("/assets/{}/", &guard::short_hex_digest(ASSETS.iter().map(|(_, bytes)| *bytes))[..12]));
 
-pub(crate) fn address(name: &str) -> String {
+pub(crate) fn asset_address(name: &str) -> String {
     format!("{}{name}", *FOLDER)
 }
 
 /// The asset at this path, if there is one.
-pub(crate) fn response(path: &str) -> Option<Response> {
+pub(crate) fn asset_response(path: &str) -> Option<Response> {
     let name = path.strip_prefix(FOLDER.as_str())?;
     let (_, bytes) = ASSETS.iter().find(|(known, _)| *known == name)?;
     let content_type = match name.rsplit('.').next() {

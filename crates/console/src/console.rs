@@ -34,16 +34,16 @@ pub(crate) struct Console {
 impl Console {
     /// Whether a GET of this path has a route.
     pub(crate) fn has_page(&self, path: &str) -> bool {
-        self.route(&Method::GET, path).is_some()
+        self.find_route(&Method::GET, path).is_some()
     }
 
     /// The route that a link or a button with this address leads to.
-    pub(crate) fn route_of(&self, address: &str) -> Option<&'static Route> {
+    pub(crate) fn find_route_for_address(&self, address: &str) -> Option<&'static Route> {
         let path = address.split(['?', '#']).next()?;
-        self.route(&Method::GET, path).or_else(|| self.route(&Method::POST, path))
+        self.find_route(&Method::GET, path).or_else(|| self.find_route(&Method::POST, path))
     }
 
-    fn route(&self, method: &Method, path: &str) -> Option<&'static Route> {
+    fn find_route(&self, method: &Method, path: &str) -> Option<&'static Route> {
         routing::find(self.routes.iter().copied(), method, path)
     }
 }

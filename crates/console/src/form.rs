@@ -1,4 +1,4 @@
-//! Forms. One function serves a form's page and its sending: it describes the form, calls [`Form::filled`], and then does
+//! Forms. One function serves a form's page and its sending: it describes the form, calls [`Form::show_until_filled`], and then does
 //! the work. If that is refused, the form is shown again with what was typed, under the refusal.
 
 use maud::{Markup, html};
@@ -54,54 +54,54 @@ impl Form {
     }
 
     /// Adds something to read above the fields: what it is about, and what will follow.
-    pub(crate) fn about(self, about: impl maud::Render) -> Self {
+    pub(crate) fn with_introduction(self, about: impl maud::Render) -> Self {
         let about = about.render();
         Self { about: html! { (self.about) @if !about.0.is_empty() { div { (about) } } }, ..self }
     }
 
-    pub(crate) fn field(mut self, field: Field) -> Self {
+    pub(crate) fn with_field(mut self, field: Field) -> Self {
         self.fields.push(field);
         self
     }
 
-    pub(crate) fn fields(mut self, fields: impl IntoIterator<Item = Field>) -> Self {
+    pub(crate) fn with_fields(mut self, fields: impl IntoIterator<Item = Field>) -> Self {
         self.fields.extend(fields);
         self
     }
 
     /// Other words for the button.
-    pub(crate) fn button(self, words: impl Into<String>) -> Self {
+    pub(crate) fn with_button_label(self, words: impl Into<String>) -> Self {
         Self { button: Some(words.into()), ..self }
     }
 
     /// Stops with the form's page until it was sent with every field that it requires.
-    pub(crate) fn filled(self, v: &PageRequest) -> Result<(), Stop> {
-        if !v.is_sent() {
-            return Err(Stop::Shown(self.reply(v)));
+    pub(crate) fn show_until_filled(self, v: &PageRequest) -> Result<(), Stop> {
+        if !v.is_submitted() {
+            return Err(Stop::Shown(self.into_reply(v)));
         }
-        let empty = self.fields.iter().find(|field| field.is_required && v.get(&field.name).is_empty());
-        let missing = empty.map(|Field { label, .. }| v.mistake(t!(v, "form-please-fill-in-label", label)));
+        let empty = self.fields.iter().find(|field| field.is_required && v.param(&field.name).is_empty());
+        let missing = empty.map(|Field { label, .. }| v.invalid_input_error(t!(v, "form-please-fill-in-label", label)));
         let labels = self.fields.iter().map(|field| (field.name.clone(), field.label.clone())).collect();
         // Made first, because its form key is drawn under the same lock.
-        let page = self.page(v);
-        v.notes().form = Some(SentForm { page, labels });
+        let page = self.into_page(v);
+        v.lock_notes().form = Some(SentForm { page, labels });
         missing.map_or(Ok(()), Err)
     }
 
     /// Its page, with what was sent.
-    pub(crate) fn reply(self, v: &PageRequest) -> Reply {
-        Reply::Page(Box::new(self.page(v)))
+    pub(crate) fn into_reply(self, v: &PageRequest) -> Reply {
+        Reply::Page(Box::new(self.into_page(v)))
     }
 
-    fn page(self, v: &PageRequest) -> Page {
+    fn into_page(self, v: &PageRequest) -> Page {
         let body = html! {
-            form.box.form method="post" action=(v.here()) {
-                (v.key_field())
+            form.box.form method="post" action=(v.current_address()) {
+                (v.form_key_input_html())
                 (self.about)
-                @for field in &self.fields { (field.show(v)) }
+                @for field in &self.fields { (field.to_html(v)) }
                 .buttons {
                     button.btn.go { (self.button.as_ref().unwrap_or(&self.page.title)) }
-                    a.btn href=(self.back) { (v.t("ui-back")) }
+                    a.btn href=(self.back) { (v.translate("ui-back")) }
                 }
             }
         };
@@ -110,11 +110,11 @@ impl Form {
 }
 
 /// A row of fields that narrow a list. It is sent by GET, so the result has an address; no field is required.
-pub(crate) fn filters(v: &PageRequest, fields: Vec<Field>) -> Markup {
+pub(crate) fn filter_row(v: &PageRequest, fields: Vec<Field>) -> Markup {
     html! {
         form.box.filters method="get" action=(v.path()) {
-            @for field in fields { (field.or_any(v).show(v)) }
-            button.btn.go { (v.t("ui-find")) }
+            @for field in fields { (field.into_filter(v).to_html(v)) }
+            button.btn.go { (v.translate("ui-find")) }
         }
     }
 }
@@ -138,32 +138,32 @@ impl Field {
         Self::new(name, label, Input::Line("text"))
     }
 
-    /// Several lines. [`PageRequest::get`] gives them as they are, [`PageRequest::text`] as one line.
-    pub(crate) fn area(name: &str, label: &str) -> Self {
+    /// Several lines. [`PageRequest::param`] gives them as they are, [`PageRequest::param_line`] as one line.
+    pub(crate) fn text_area(name: &str, label: &str) -> Self {
         Self::new(name, label, Input::Area)
     }
 
     /// The field `reason`, which most forms have.
-    pub(crate) fn reason(v: &PageRequest) -> Self {
-        Self::area("reason", v.t("ui-reason"))
+    pub(crate) fn reason_text_area(v: &PageRequest) -> Self {
+        Self::text_area("reason", v.translate("ui-reason"))
     }
 
     pub(crate) fn number(name: &str, label: &str) -> Self {
         Self::new(name, label, Input::Line("number"))
     }
 
-    /// A day; [`PageRequest::instant`] reads its beginning and [`PageRequest::day_end`] its end.
+    /// A day; [`PageRequest::parse_instant`] reads its beginning and [`PageRequest::parse_day_end`] its end.
     pub(crate) fn date(name: &str, label: &str) -> Self {
         Self::new(name, label, Input::Line("date"))
     }
 
-    /// A day and a time in Beijing; [`PageRequest::instant`] reads it.
-    pub(crate) fn time(name: &str, label: &str) -> Self {
+    /// A day and a time in Beijing; [`PageRequest::parse_instant`] reads it.
+    pub(crate) fn date_time(name: &str, label: &str) -> Self {
         Self::new(name, label, Input::Line("datetime-local"))
     }
 
     /// One of these.
-    pub(crate) fn choice(name: &str, label: &str, choices: Choices) -> Self {
+    pub(crate) fn dropdown(name: &str, label: &str, choices: Choices) -> Self {
         Self::new(name, label, Input::Choice(choices))
     }
 
@@ -173,23 +173,23 @@ impl Field {
     }
 
     /// One of these, or any other text.
-    pub(crate) fn suggest(name: &str, label: &str, choices: Choices) -> Self {
+    pub(crate) fn text_with_suggestions(name: &str, label: &str, choices: Choices) -> Self {
         Self::new(name, label, Input::Suggest(choices))
     }
 
-    /// Some of these; [`PageRequest::all`] reads them.
-    pub(crate) fn several(name: &str, label: &str, choices: Choices) -> Self {
+    /// Some of these; [`PageRequest::param_values`] reads them.
+    pub(crate) fn multi_select(name: &str, label: &str, choices: Choices) -> Self {
         Self::new(name, label, Input::Several(choices))
     }
 
-    /// Yes or no; [`PageRequest::has`] reads it.
-    pub(crate) fn check(name: &str, label: &str) -> Self {
+    /// Yes or no; [`PageRequest::has_param`] reads it.
+    pub(crate) fn checkbox(name: &str, label: &str) -> Self {
         Self::new(name, label, Input::Check).optional()
     }
 
     /// A value that travels with the form. What is in the query does so by itself.
     pub(crate) fn hidden(name: &str, value: impl Into<String>) -> Self {
-        Self::new(name, name, Input::Hidden).optional().preset(value)
+        Self::new(name, name, Input::Hidden).optional().with_initial_value(value)
     }
 
     pub(crate) fn optional(self) -> Self {
@@ -197,8 +197,8 @@ impl Field {
     }
 
     /// Required only where this hint says so. The screen checks that.
-    pub(crate) fn required_as(self, hint: &str) -> Self {
-        Self { is_required: false, ..self }.hint(hint)
+    pub(crate) fn conditionally_required(self, hint: &str) -> Self {
+        Self { is_required: false, ..self }.with_hint(hint)
     }
 
     /// Typing begins in this line or area without a click. Only for a field that is in sight when its page opens.
@@ -207,38 +207,38 @@ impl Field {
     }
 
     /// As a filter: what is left empty fits everything.
-    fn or_any(mut self, v: &PageRequest) -> Self {
+    fn into_filter(mut self, v: &PageRequest) -> Self {
         if let Input::Choice(choices) = &mut self.input
             && choices.iter().all(|(code, _)| !code.is_empty())
             && self.preset.iter().all(String::is_empty)
         {
-            choices.insert(0, (String::new(), v.t("ui-all").to_owned()));
+            choices.insert(0, (String::new(), v.translate("ui-all").to_owned()));
         }
         self.optional()
     }
 
     /// A sentence under the input.
-    pub(crate) fn hint(self, hint: impl Into<String>) -> Self {
+    pub(crate) fn with_hint(self, hint: impl Into<String>) -> Self {
         Self { hint: hint.into(), ..self }
     }
 
-    /// Its initial value. Call it again for each further box of [`several`](Self::several).
-    pub(crate) fn preset(mut self, value: impl Into<String>) -> Self {
+    /// Its initial value. Call it again for each further box of [`multi_select`](Self::multi_select).
+    pub(crate) fn with_initial_value(mut self, value: impl Into<String>) -> Self {
         self.preset.push(value.into());
         self
     }
 
     /// The field by itself, for a form that a screen lays out.
-    pub(crate) fn show(&self, v: &PageRequest) -> Markup {
+    pub(crate) fn to_html(&self, v: &PageRequest) -> Markup {
         let Self { name, label, is_required, .. } = self;
-        let values = if v.is_sent() || v.has(name) { v.all(name) } else { self.preset.clone() };
+        let values = if v.is_submitted() || v.has_param(name) { v.param_values(name) } else { self.preset.clone() };
         let value = values.first().map_or("", String::as_str);
         // A form that comes back begins with its refusal.
-        let has_focus = self.has_focus && !v.is_sent();
-        let id = format!("field-{}", url::segment(name));
+        let has_focus = self.has_focus && !v.is_submitted();
+        let id = format!("field-{}", url::encode_segment(name));
         let hint_id = (!self.hint.is_empty()).then(|| format!("{id}-hint"));
         let hint = html! { @if let Some(id) = &hint_id { small.dim id=(id) { (self.hint) } } };
-        let words = html! { (label) @if self.says_optional { span.optional { (v.t("form-optional")) } } };
+        let words = html! { (label) @if self.says_optional { span.optional { (v.translate("form-optional")) } } };
         let labelled = |input: Markup| html! { .field { label for=(id) { (words) } (input) (hint) } };
         let tick = |value: &str, words: &str, is_on: bool| {
             html! { label.tick { input type="checkbox" name=(name) value=(value) checked[is_on]; bdi { (words) } } }
@@ -260,7 +260,7 @@ impl Field {
             Input::Choice(choices) => labelled(html! {
                 select id=(id) name=(name) required[*is_required] aria-describedby=[&hint_id] {
                     @if !(*is_required && choices.len() == 1) && choices.iter().all(|(code, _)| !code.is_empty()) {
-                        option value="" { @if *is_required { (v.t("form-choose")) } @else { "—" } }
+                        option value="" { @if *is_required { (v.translate("form-choose")) } @else { "—" } }
                     }
                     @for (code, words) in choices { option value=(code) selected[code == value] { (words) } }
                 }

@@ -19,17 +19,18 @@ impl Gateways {
         self.0.is_empty()
     }
 
-    pub(crate) fn has(&self, address: IpAddr) -> bool {
+    pub(crate) fn contains(&self, address: IpAddr) -> bool {
         self.0.iter().any(|net| net.contains(&address.to_canonical()))
     }
 
     /// The browser behind `peer`. Each gateway appends to `X-Forwarded-For` whom it heard from. So the list is read from its
     /// end, up to the first address that is no gateway's: what stands before that is the browser's own word.
-    pub(crate) fn browser(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
+    pub(crate) fn browser_address(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
         let lines = headers.get_all("x-forwarded-for").into_iter();
-        let mut named = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b',')).rev().map(address_in);
+        let mut named =
+            lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b',')).rev().map(parse_forwarded_address);
         let mut address = peer;
-        while self.has(address)
+        while self.contains(address)
             && let Some(Some(before)) = named.next()
         {
             address = before;
@@ -39,7 +40,7 @@ impl Gateways {
 }
 
 /// Some gateways add the port.
-fn address_in(entry: &[u8]) -> Option<IpAddr> {
+fn parse_forwarded_address(entry: &[u8]) -> Option<IpAddr> {
     let entry = str::from_utf8(entry).ok()?.trim();
     entry.parse().or_else(|_| entry.parse().map(|both: SocketAddr| both.ip())).ok()
 }
@@ -62,7 +63,11 @@ mod tests {
         ] {
             let line = |text: &&str| ("x-forwarded-for".parse().expect("a name"), text.parse().expect("a value"));
             let headers: HeaderMap = lines.iter().map(line).collect();
-            assert_eq!(gateways.browser(peer.parse().expect("an address"), &headers).to_string(), browser, "{lines:?}");
+            assert_eq!(
+                gateways.browser_address(peer.parse().expect("an address"), &headers).to_string(),
+                browser,
+                "{lines:?}"
+            );
         }
         assert_eq!(Gateways::parse(&["gateway".to_owned()]).err(), Some("gateway"));
     }

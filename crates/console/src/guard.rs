@@ -51,7 +51,7 @@ pub(crate) struct Site {
 }
 
 impl Site {
-    pub(crate) fn of(origin: &str) -> Option<Self> {
+    pub(crate) fn from_origin(origin: &str) -> Option<Self> {
         let origin = origin.trim_end_matches('/').to_ascii_lowercase();
         let (scheme, host) = origin.split_once("://")?;
         let is_secure = scheme == "https";
@@ -79,23 +79,23 @@ impl Site {
 }
 
 /// Adds the security headers that an answer does not have yet.
-pub(crate) fn protect(headers: &mut HeaderMap) {
+pub(crate) fn add_security_headers(headers: &mut HeaderMap) {
     for (name, value) in HEADERS {
         headers.entry(name).or_insert_with(|| HeaderValue::from_static(value));
     }
 }
 
-pub(crate) fn header<'a>(request: &'a Parts, name: &str) -> &'a str {
+pub(crate) fn header_or_empty<'a>(request: &'a Parts, name: &str) -> &'a str {
     request.headers.get(name).and_then(|value| str::from_utf8(value.as_bytes()).ok()).unwrap_or_default()
 }
 
 /// 128 random bits in hexadecimal.
-pub(crate) fn random() -> String {
+pub(crate) fn random_token() -> String {
     hex::encode(rand::random::<[u8; 16]>())
 }
 
 /// The first half of the SHA-256 of these texts, each with its length, in hexadecimal.
-pub(crate) fn digest<T: AsRef<[u8]>>(texts: impl IntoIterator<Item = T>) -> String {
+pub(crate) fn short_hex_digest<T: AsRef<[u8]>>(texts: impl IntoIterator<Item = T>) -> String {
     let add = |hash: Sha256, text: T| hash.chain_update((text.as_ref().len() as u64).to_be_bytes()).chain_update(text);
     hex::encode(&texts.into_iter().fold(Sha256::new(), add).finalize()[..16])
 }
@@ -115,7 +115,7 @@ mod tests {
             ("https://jlzx.example@evil.example", None),
             ("javascript://localhost", None),
         ] {
-            let told = Site::of(given).map(|site| format!("{} {}", site.origin, site.cookie_name(SESSION)));
+            let told = Site::from_origin(given).map(|site| format!("{} {}", site.origin, site.cookie_name(SESSION)));
             assert_eq!(told.as_deref(), expected, "{given}");
         }
     }

@@ -46,33 +46,33 @@ struct Task {
 }
 
 /// The address of the page that explains a screen, or else of the first page.
-pub(crate) fn address_for(path: &str) -> String {
-    address(name_for(path).unwrap_or(FIRST))
+pub(crate) fn address_for_screen(path: &str) -> String {
+    page_address(page_name_for_screen(path).unwrap_or(FIRST))
 }
 
 /// The name of the page that explains a screen. The editor lies below a copy, so its own part counts first.
-pub(crate) fn name_for(path: &str) -> Option<&'static str> {
+pub(crate) fn page_name_for_screen(path: &str) -> Option<&'static str> {
     let parts: Vec<_> = path.split('/').collect();
     let own = if parts.get(1) == Some(&"copying") { parts.get(3) } else { None };
     let task = own.into_iter().chain(parts.get(1)).find_map(|part| TASKS.iter().find(|it| it.screens.contains(part)));
     task.map(|task| task.name)
 }
 
-pub(crate) fn address(name: &str) -> String {
+pub(crate) fn page_address(name: &str) -> String {
     if name == FIRST { "/guide".to_owned() } else { format!("/guide/{name}") }
 }
 
 /// The title and the rest of a page.
-pub(crate) fn page(name: &str) -> Option<(&'static str, Markup)> {
+pub(crate) fn render_page(name: &str) -> Option<(&'static str, Markup)> {
     let (title, rest) = TASKS.iter().find(|task| task.name == name)?.markdown.strip_prefix("# ")?.split_once('\n')?;
     let mut events: Vec<_> = Parser::new(rest).collect();
     for index in 0..events.len() {
         let (event, later) = events[index..].split_first_mut()?;
         match event {
-            Event::Start(Tag::Heading { id, .. }) => *id = Some(anchor(later).into()),
-            Event::Start(Tag::Link { dest_url, .. }) => *dest_url = linked(dest_url).into(),
+            Event::Start(Tag::Heading { id, .. }) => *id = Some(heading_anchor(later).into()),
+            Event::Start(Tag::Link { dest_url, .. }) => *dest_url = link_address(dest_url).into(),
             Event::Start(Tag::Image { dest_url, .. }) => {
-                *dest_url = assets::address(dest_url.trim_start_matches("../pictures/")).into();
+                *dest_url = assets::asset_address(dest_url.trim_start_matches("../pictures/")).into();
             }
             _ => {}
         }
@@ -83,27 +83,28 @@ pub(crate) fn page(name: &str) -> Option<(&'static str, Markup)> {
 }
 
 /// The letters and digits of the heading that these events begin with, as links between the files name it.
-fn anchor(events: &[Event<'_>]) -> String {
+fn heading_anchor(events: &[Event<'_>]) -> String {
     let inside = events.iter().take_while(|event| !matches!(event, Event::End(TagEnd::Heading(_))));
     let texts = inside.filter_map(|event| if let Event::Text(text) = event { Some(text.chars()) } else { None });
     texts.flatten().filter(|letter| letter.is_alphanumeric()).collect()
 }
 
 /// The address for a link such as `hold.md#解除`.
-fn linked(target: &str) -> String {
-    target.split_once(".md").map_or_else(|| target.to_owned(), |(name, anchor)| address(name) + anchor)
+fn link_address(target: &str) -> String {
+    target.split_once(".md").map_or_else(|| target.to_owned(), |(name, anchor)| page_address(name) + anchor)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn html_at(path: &str) -> String {
-        let task = TASKS.iter().find(|task| address(task.name) == path).unwrap_or_else(|| panic!("no page at {path}"));
-        page(task.name).expect("a title").1.0
+    fn page_html_at_path(path: &str) -> String {
+        let task =
+            TASKS.iter().find(|task| page_address(task.name) == path).unwrap_or_else(|| panic!("no page at {path}"));
+        render_page(task.name).expect("a title").1.0
     }
 
-    fn values<'a>(html: &'a str, opening: &'a str) -> impl Iterator<Item = &'a str> {
+    fn quoted_values_after_prefix<'a>(html: &'a str, opening: &'a str) -> impl Iterator<Item = &'a str> {
         html.split(opening).skip(1).filter_map(|rest| rest.split('"').next())
     }
 
@@ -112,15 +113,22 @@ mod tests {
         let folder = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/guide")).expect("the folder");
         assert_eq!(folder.count(), TASKS.len());
         for task in TASKS {
-            let html = html_at(&address(task.name));
-            for link in values(&html, "<a href=\"") {
+            let html = page_html_at_path(&page_address(task.name));
+            for link in quoted_values_after_prefix(&html, "<a href=\"") {
                 let (path, anchor) = link.split_once('#').unwrap_or((link, ""));
                 let (anchor, _) = form_urlencoded::parse(anchor.as_bytes()).next().unwrap_or_default();
-                let target = html_at(path);
-                assert!(anchor.is_empty() || values(&target, " id=\"").any(|id| id == anchor), "{link}");
+                let target = page_html_at_path(path);
+                assert!(
+                    anchor.is_empty() || quoted_values_after_prefix(&target, " id=\"").any(|id| id == anchor),
+                    "{link}"
+                );
             }
-            let pictures: Vec<_> = values(&html, "<img src=\"").collect();
-            assert!(!pictures.is_empty() && pictures.iter().all(|it| assets::response(it).is_some()), "{}", task.name);
+            let pictures: Vec<_> = quoted_values_after_prefix(&html, "<img src=\"").collect();
+            assert!(
+                !pictures.is_empty() && pictures.iter().all(|it| assets::asset_response(it).is_some()),
+                "{}",
+                task.name
+            );
         }
     }
 
@@ -154,7 +162,7 @@ mod tests {
             ("/case/a/edit", "/guide/court"),
             ("/", "/guide"),
         ] {
-            assert_eq!(address_for(path), expected);
+            assert_eq!(address_for_screen(path), expected);
         }
     }
 }

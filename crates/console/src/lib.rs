@@ -18,6 +18,8 @@ mod guard;
 
 mod gateway;
 
+mod subject;
+
 mod routing;
 
 mod reply;
@@ -165,16 +167,17 @@ fn run_boxed(
         if !is_loopback && (!settings.has_tls() || settings.trial_identities) {
             return Err(ConsoleError::NotLoopback);
         }
-        let console = Arc::new(console_of(&settings, &context)?);
-        let tls = settings.tls.clone().map(server::acceptor).transpose()?;
+        let console = Arc::new(build_console(&settings, &context)?);
+        let tls = settings.tls.clone().map(server::tls_acceptor).transpose()?;
         let certificates = settings.tls.iter().chain([console.client.certificate()]);
-        let watches: Vec<_> = certificates.map(|files| Arc::clone(files).watch(CERTIFICATES_PERIOD)).collect();
+        let watches: Vec<_> =
+            certificates.map(|files| Arc::clone(files).reload_periodically(CERTIFICATES_PERIOD)).collect();
         tokio::select! {
             () = server::serve(&console, listener, tls) => {}
-            () = console.sessions.close_silent(&console.client) => {}
-            () = console.viewings.watch(&console.client) => {}
-            () = console.previews.watch(&console.client, console.timing) => {}
-            () = console.workshop.watch(&console.client) => {}
+            () = console.sessions.run_idle_login_closer(&console.client) => {}
+            () = console.viewings.run_expiry_loop(&console.client) => {}
+            () = console.previews.run_expiry_loop(&console.client, console.timing) => {}
+            () = console.workshop.run_maintenance_loop(&console.client) => {}
             _ = futures::future::join_all(watches) => {}
             () = stop => {}
         }
@@ -182,8 +185,8 @@ fn run_boxed(
     })
 }
 
-fn console_of(settings: &Settings, context: &Context) -> Result<Console, ConsoleError> {
-    let site = guard::Site::of(&settings.origin).filter(|site| site.is_secure == settings.has_tls());
+fn build_console(settings: &Settings, context: &Context) -> Result<Console, ConsoleError> {
+    let site = guard::Site::from_origin(&settings.origin).filter(|site| site.is_secure == settings.has_tls());
     let site = site.ok_or_else(|| ConsoleError::Origin(settings.origin.clone()))?;
     let connect = |identity| {
         let calling = ClientSettings { patience: TIMEOUT, nodes: Some(Arc::default()), ..Default::default() };
@@ -196,9 +199,9 @@ fn console_of(settings: &Settings, context: &Context) -> Result<Console, Console
     let client = connect(settings.identity.as_deref())?;
     let speed = std::env::var_os(Timing::VARIABLE).filter(|_| settings.trial_identities);
     Ok(Console {
-        timing: Timing::of_trial(speed)?,
+        timing: Timing::for_trial(speed)?,
         site,
-        routes: route::all().collect(),
+        routes: route::all_routes().collect(),
         client,
         trial_clients,
         sso_secret: settings.sso_secret.clone(),

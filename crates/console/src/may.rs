@@ -1,60 +1,27 @@
 //! Asks the cluster what the person may do. Each address of a form stands for one action: the first act of its route, on
-//! the object and the items that the address names.
+//! the subject that the route declares.
 
 use bytes::Bytes;
-use strongroom_profile::{
-    act::Act,
-    words::{DISC, DISOWNED},
-};
+use strongroom_profile::act::Act;
 use strongroom_proto::permission::{Action, CheckActionsRequest, Verdict};
 use strongroom_proto::typed;
-use strongroom_types::{ItemId, Reason, Refusal, limits};
+use strongroom_types::{Reason, Refusal};
 
 use crate::form::Choices;
 use crate::page_request::PageRequest;
+use crate::previews::Sight;
 use crate::reply::Stop;
 use crate::routing::RouteMethod;
+use crate::subject::Work;
 use crate::viewings::Purpose;
 use crate::workshop::Stage;
 
 /// As many as one call takes.
 const ACTIONS_MAX: usize = 200;
-
-/// The names that an object has in a path.
-const OBJECTS: [&str; 4] = ["id", "request", "key", "viewer"];
-/// The names that the number of a record or an entry has in an address.
-const NUMBERS: [&str; 6] = ["number", "record", "offer", "entry", "copy", "corrects"];
-
-/// Routes whose object has another name, or whose act has several forms: the path, the object's name, and the action's
-/// detail. A word of the detail that begins with `?` is taken from the address.
-const SPECIAL: &[(&str, &str, &str)] = &[
-    ("/activities/attach", "activity", ""),
-    ("/activities/disown", "", DISOWNED),
-    ("/activity/{id}/detach", "id", "detach"),
-    ("/case/{id}/decline", "id", "decline"),
-    ("/case/{id}/review", "", ""),
-    ("/cases/bind", "case", ""),
-    ("/corrections/binding", "case", ""),
-    ("/corrections/term", "case", "term"),
-    ("/device/{id}/decline", "id", "decline"),
-    ("/holders/close", "holder", ""),
-    ("/holders/release", "holder", "?copy"),
-    ("/holders/resend", "holder", "?copy"),
-    ("/holds/new", "case", ""),
-    ("/inspections/consequence", "activity", ""),
-    ("/items/{item}/disc", "", DISC),
-    ("/keys/confirm", "person", ""),
-    ("/keys/invite", "person", ""),
-    ("/mandates/{number}/confirm", "holder", ""),
-    ("/mandates/{number}/revoke", "holder", ""),
-    ("/notices/{number}", "unit", ""),
-    ("/person/{id}/stay", "id", "stay"),
-    ("/profiles/new", "like", ""),
-    ("/replacements", "matter", "?person"),
-    ("/reports/issue", "month", ""),
-    ("/requests/new", "whole", "?act ?purpose"),
-    ("/unit/{id}/end", "id", "end"),
-];
+/// A longer list is offered whole, because each choice costs the cluster a dry run.
+const CHOICES_TRIED_MAX: usize = 2000;
+/// An open page asks again and again about each of its pictures, and under a request the cluster then reads all its items.
+const PICTURES_UNDER_REQUEST_MAX: usize = 48;
 
 /// The verdict on a view, or on any other action.
 #[derive(Clone)]
@@ -67,7 +34,7 @@ pub(crate) enum View {
 }
 
 impl View {
-    pub(crate) const fn is_free(&self) -> bool {
+    pub(crate) const fn is_allowed_without_request(&self) -> bool {
         matches!(self, Self::Free)
     }
 
@@ -75,15 +42,15 @@ impl View {
         !matches!(self, Self::Refused(_))
     }
 
-    fn of(verdict: Verdict) -> Self {
+    fn from_verdict(verdict: Verdict) -> Self {
         match (verdict.allowed, verdict.request_id.is_empty()) {
             (true, true) => Self::Free,
             (true, false) => Self::Under(verdict.request_id),
             (false, _) => Self::Refused(Box::new(Refusal {
                 reason: Reason::from_name(&verdict.reason).unwrap_or(Reason::WrongState),
                 rule: verdict.rule,
-                message: typed::read(&verdict.message, verdict.message_typed.as_ref()),
-                remedy: typed::read(&verdict.remedy, verdict.remedy_typed.as_ref()),
+                message: typed::message_from_wire(&verdict.message, verdict.message_typed.as_ref()),
+                remedy: typed::message_from_wire(&verdict.remedy, verdict.remedy_typed.as_ref()),
                 article: verdict.article,
                 record_seq: 0,
             })),
@@ -92,103 +59,127 @@ impl View {
 }
 
 /// Whether the person may view each of these items: under this request, or in any way if it is empty.
-pub(crate) async fn views(v: &PageRequest, item_ids: &[Bytes], request: &str) -> Result<Vec<View>, Stop> {
+pub(crate) async fn fetch_view_verdicts(v: &PageRequest, item_ids: &[Bytes], request: &str) -> Result<Vec<View>, Stop> {
     let view = |item: &Bytes| Action {
         act: Act::ViewBegin.name().to_owned(),
         object_id: request.to_owned(),
         item_ids: vec![item.clone()],
         ..Action::default()
     };
-    verdicts(v, item_ids.iter().map(view).collect()).await
+    fetch_verdicts(v, item_ids.iter().map(view).collect()).await
 }
 
-pub(crate) async fn verdict(v: &PageRequest, address: &str) -> Result<View, Stop> {
-    Ok(verdicts(v, Vec::from_iter(action(v, address))).await?.pop().unwrap_or(View::Free))
+/// What the cards of these items may show, beside those that the page has already.
+pub(crate) async fn fetch_card_visibility(v: &PageRequest, item_ids: &[Bytes]) -> Result<Vec<Sight>, Stop> {
+    if !v.has_role_for_act(Act::ViewBegin) {
+        return Ok(vec![Sight::Closed; item_ids.len()]);
+    }
+    let views = fetch_view_verdicts(v, item_ids, "").await?;
+    let preview = |item: &Bytes| Action {
+        act: Act::SessionRead.name().to_owned(),
+        item_ids: vec![item.clone()],
+        ..Action::default()
+    };
+    let requested = item_ids.iter().zip(&views).filter(|(_, view)| matches!(view, View::Under(_)));
+    let is_other_picture = |(item, sight): &(&Bytes, &Sight)| {
+        matches!(sight, Sight::Under { has_picture: true, .. }) && !item_ids.contains(item)
+    };
+    let room = PICTURES_UNDER_REQUEST_MAX.saturating_sub(v.lock_notes().sights.iter().filter(is_other_picture).count());
+    let previews: Vec<_> = requested.take(room).map(|(item, _)| preview(item)).collect();
+    // A node of an earlier release goes by roles alone, and would then refuse the picture in the person's name.
+    let mut pictures =
+        fetch_wire_verdicts(v, &previews).await?.into_iter().map(|verdict| verdict.allowed && !verdict.partial);
+    let sight = |view| match view {
+        View::Free => Sight::Free,
+        View::Under(request) => Sight::Under { request, has_picture: pictures.next() == Some(true) },
+        View::Refused(_) => Sight::Closed,
+    };
+    Ok(views.into_iter().map(sight).collect())
+}
+
+pub(crate) async fn fetch_verdict_for_address(v: &PageRequest, address: &str) -> Result<View, Stop> {
+    Ok(fetch_verdicts(v, Vec::from_iter(action_for_address(v, address))).await?.pop().unwrap_or(View::Free))
 }
 
 /// Those of these people whom the form of this page may name.
-pub(crate) async fn people(v: &PageRequest, people: Choices) -> Result<Choices, Stop> {
-    among(v, people, |action, principal_id| Action { principal_id, ..action }).await
+pub(crate) async fn filter_allowed_people(v: &PageRequest, people: Choices) -> Result<Choices, Stop> {
+    filter_allowed_choices(v, people, |action, principal_id| Action { principal_id, ..action }).await
 }
 
 /// Those of these details that the action of this page may have.
-pub(crate) async fn details(v: &PageRequest, details: Choices) -> Result<Choices, Stop> {
-    among(v, details, |action, detail| Action { detail, ..action }).await
+pub(crate) async fn filter_allowed_details(v: &PageRequest, details: Choices) -> Result<Choices, Stop> {
+    filter_allowed_choices(v, details, |action, detail| Action { detail, ..action }).await
 }
 
-/// A list that is too long for one call stays as it is.
-async fn among(v: &PageRequest, choices: Choices, with: fn(Action, String) -> Action) -> Result<Choices, Stop> {
-    let Some(action) = action(v, v.here()).filter(|_| choices.len() <= ACTIONS_MAX) else { return Ok(choices) };
+async fn filter_allowed_choices(
+    v: &PageRequest,
+    choices: Choices,
+    with: fn(Action, String) -> Action,
+) -> Result<Choices, Stop> {
+    let Some(action) = action_for_address(v, v.current_address()) else { return Ok(choices) };
+    if choices.len() > CHOICES_TRIED_MAX {
+        return Ok(choices);
+    }
     let actions = choices.iter().map(|(code, _)| with(action.clone(), code.clone())).collect();
-    let verdicts = verdicts(v, actions).await?;
+    let verdicts = fetch_verdicts(v, actions).await?;
     Ok(choices.into_iter().zip(verdicts).filter(|(_, verdict)| verdict.is_allowed()).map(|(one, _)| one).collect())
 }
 
-pub(crate) async fn verdicts(v: &PageRequest, actions: Vec<Action>) -> Result<Vec<View>, Stop> {
+pub(crate) async fn fetch_verdicts(v: &PageRequest, actions: Vec<Action>) -> Result<Vec<View>, Stop> {
+    Ok(fetch_wire_verdicts(v, &actions).await?.into_iter().map(View::from_verdict).collect())
+}
+
+async fn fetch_wire_verdicts(v: &PageRequest, actions: &[Action]) -> Result<Vec<Verdict>, Stop> {
     let mut verdicts = Vec::new();
     while let Some(actions) = actions.get(verdicts.len()..).and_then(|rest| rest.chunks(ACTIONS_MAX).next()) {
-        match v.ask(CheckActionsRequest { actions: actions.to_vec() }).await {
-            Ok(answer) if answer.verdicts.is_empty() => return Err(v.mistake(v.t("may-not-checked"))),
-            Ok(answer) => verdicts.extend(answer.verdicts.into_iter().map(View::of)),
+        match v.call_cluster(CheckActionsRequest { actions: actions.to_vec() }).await {
+            Ok(answer) if answer.verdicts.is_empty() => {
+                return Err(v.invalid_input_error(v.translate("may-not-checked")));
+            }
+            Ok(answer) => verdicts.extend(answer.verdicts),
             // A node of an earlier release cannot say. It still decides each action when that is taken.
-            Err(Stop::Failed(error)) if error.is(Reason::NoSuchAct) => verdicts.extend(actions.iter().map(untried)),
+            Err(Stop::Failed(error)) if error.is_refused_for(Reason::NoSuchAct) => {
+                verdicts.extend(actions.iter().map(assumed_allowed_verdict))
+            }
             Err(stop) => return Err(stop),
         }
     }
     Ok(verdicts)
 }
 
-fn untried(action: &Action) -> View {
-    match action.act == Act::ViewBegin.name() && !action.object_id.is_empty() {
-        true => View::Under(action.object_id.clone()),
-        false => View::Free,
-    }
+fn assumed_allowed_verdict(action: &Action) -> Verdict {
+    let request_id = if action.act == Act::ViewBegin.name() { action.object_id.clone() } else { String::new() };
+    Verdict { allowed: true, partial: true, request_id, ..Verdict::default() }
 }
 
 /// The action that an address stands for. None if it only shows something, or goes on with what the cluster has granted.
-pub(crate) fn action(v: &PageRequest, address: &str) -> Option<Action> {
-    let route =
-        v.console.route_of(address).filter(|route| matches!(route.kind, RouteMethod::Form | RouteMethod::Post))?;
-    let (act, address) = (*route.acts.first()?, address.split('#').next()?);
-    let (path, query) = address.split_once('?').unwrap_or((address, ""));
-    let mut input = route.named(path);
-    input.extend(form_urlencoded::parse(query.as_bytes()).into_owned());
-    let get = |name: &str| input.iter().find(|(known, _)| known == name).map_or("", |(_, value)| value.trim());
-    let first = |names: &[&str]| names.iter().map(|name| get(name)).find(|value| !value.is_empty()).unwrap_or_default();
-    let (mut object, mut detail) = match SPECIAL.iter().find(|(path, ..)| *path == route.path) {
-        Some((_, object, detail)) => (get(object), *detail),
-        None => (first(&OBJECTS), ""),
-    };
-    let mut items = "item";
-    match path.split('/').collect::<Vec<_>>()[1..] {
-        ["viewing" | "copying" | "transcripts" | "forms" | "help", ..] | ["package", _, "erase"] => return None,
-        ["copy", _] if is_copying(v, object) => return None,
-        ["package", _] if is_packing(v, object) => return None,
-        ["holds", "new"] if !get("authority").is_empty() && get("reason").is_empty() => {
-            (object, detail) = (get("hold"), "widen");
-        }
-        ["review", "item", _] => (object, items) = ("", "id"),
-        ["review", scope, _] if scope != "request" => object = "",
-        _ => {}
+pub(crate) fn action_for_address(v: &PageRequest, address: &str) -> Option<Action> {
+    let route = v.console.find_route_for_address(address)?;
+    if !matches!(route.kind, RouteMethod::Form | RouteMethod::Post) || !route.subject.is_checked {
+        return None;
     }
-    let items = input.iter().filter(|(name, _)| name == items).filter_map(|(_, id)| id.parse::<ItemId>().ok());
-    let detail: Vec<_> = detail.split(' ').map(|word| word.strip_prefix('?').map_or(word, get)).collect();
-    Some(Action {
-        act: act.name().to_owned(),
-        object_id: object.to_owned(),
-        // A longer choice is sent in several calls, of which this is the first.
-        item_ids: items.take(limits::REQUEST_ITEMS_MAX).map(Bytes::from).collect(),
-        detail: detail.join(" ").trim_end().to_owned(),
-        number: first(&NUMBERS).parse().ok(),
-        principal_id: String::new(),
-    })
+    let action = route.subject.to_action(*route.acts.first()?, &route.parse_address_params(address));
+    let is_resumed = route.subject.resumes.is_some_and(|work| has_copy_or_export_begun(v, work, &action.object_id));
+    (!is_resumed).then_some(action)
 }
 
-fn is_copying(v: &PageRequest, request: &str) -> bool {
-    v.console.viewings.of(&v.me.name).iter().any(|one| one.purpose == Purpose::Copy && one.request == request)
+/// The name under which this address must still be given the request that allows its act.
+pub(crate) fn missing_request_param_name(v: &PageRequest, address: &str) -> Option<&'static str> {
+    let route = v.console.find_route_for_address(address).filter(|route| route.subject.is_grant)?;
+    route.subject.object.filter(|name| route.parse_address_params(address).get(name).is_empty())
 }
 
-fn is_packing(v: &PageRequest, request: &str) -> bool {
-    let workshop = &v.console.workshop;
-    request.parse().is_ok_and(|id| !matches!(workshop.stage(&workshop.folder(&v.me.name, id)), Stage::NotBegun))
+fn has_copy_or_export_begun(v: &PageRequest, work: Work, request: &str) -> bool {
+    let (person, workshop) = (&v.me.name, &v.console.workshop);
+    match work {
+        Work::Copy => v
+            .console
+            .viewings
+            .for_person(person)
+            .iter()
+            .any(|one| one.purpose == Purpose::Copy && one.request == request),
+        Work::Package => request.parse().is_ok_and(|id| {
+            !matches!(workshop.package_stage(&workshop.package_folder_path(person, id)), Stage::NotBegun)
+        }),
+    }
 }

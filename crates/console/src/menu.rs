@@ -41,7 +41,7 @@ const MENU: [Entry; 16] = [
     Entry { paths: &["/keys"], words: "ui-keys", icon: Icon::KeyRound, daily: &[Security] },
 ];
 
-pub(crate) fn show(v: &PageRequest, inbox_count: usize) -> Markup {
+pub(crate) fn menu_html(v: &PageRequest, inbox_count: usize) -> Markup {
     let here = format!("/{}", v.path().split('/').nth(1).unwrap_or_default());
     let is_here = |entry: &Entry| entry.paths.contains(&here.as_str());
     let open = MENU.iter().filter(|entry| v.may_open(entry.paths[0]));
@@ -50,18 +50,18 @@ pub(crate) fn show(v: &PageRequest, inbox_count: usize) -> Markup {
     let links = |entries: &[&Entry]| {
         html! { div { @for entry in entries {
             a href=(entry.paths[0]) aria-current=[is_here(entry).then_some("true")] {
-                (entry.icon) span { (v.t(entry.words)) }
+                (entry.icon) span { (v.translate(entry.words)) }
                 @if entry.paths[0] == "/" && inbox_count > 0 { " " b { (inbox_count) } }
             }
         } } }
     };
     html! {
-        nav.menu aria-label=(v.t("layout-main-menu")) {
+        nav.menu aria-label=(v.translate("layout-main-menu")) {
             (links(&daily))
             @if others.len() <= UNFOLDED_MAX {
                 (links(&others))
             } @else {
-                details open[others.iter().copied().any(is_here)] { summary { (v.t("layout-everything-else")) } (links(&others)) }
+                details open[others.iter().copied().any(is_here)] { summary { (v.translate("layout-everything-else")) } (links(&others)) }
             }
         }
     }
@@ -77,10 +77,15 @@ mod tests {
     #[test]
     fn the_guide_covers_every_entry_of_the_menu() {
         for Entry { paths, words, .. } in &MENU {
-            let name = |path: &&str| guide::name_for(path).unwrap_or_else(|| panic!("no page explains {path}"));
+            let name =
+                |path: &&str| guide::page_name_for_screen(path).unwrap_or_else(|| panic!("no page explains {path}"));
             let names: Vec<_> = paths.iter().map(name).collect();
-            let entry = format!("“{}”", pages::text(Lang::Zh, words));
-            assert!(guide::page(names[0]).expect("a page").1.0.contains(&entry), "{}.md lacks {entry}", names[0]);
+            let entry = format!("“{}”", pages::console_text(Lang::Zh, words));
+            assert!(
+                guide::render_page(names[0]).expect("a page").1.0.contains(&entry),
+                "{}.md lacks {entry}",
+                names[0]
+            );
         }
     }
 

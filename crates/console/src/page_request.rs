@@ -1,6 +1,6 @@
 //! One request of a browser, as a screen sees it: who asks, what they sent, and the cluster in their name.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::str::FromStr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -24,6 +24,7 @@ use strongroom_types::{ToMessage as _, TypedTime, time::TimeError};
 
 use crate::console::Console;
 use crate::offer::Offer;
+use crate::previews::Sight;
 use crate::reply::{Answer, Page, Reply, Stop};
 use crate::routing::Route;
 use crate::session::{Directory, Me};
@@ -75,8 +76,8 @@ pub(crate) struct Notes {
     pub(crate) unsettled: Vec<Offer>,
     /// What the cards of the page say, by item.
     pub(crate) described: BTreeMap<Bytes, Hit>,
-    /// The items whose cards have a picture.
-    pub(crate) viewable: BTreeSet<Bytes>,
+    /// What those cards may show.
+    pub(crate) sights: BTreeMap<Bytes, Sight>,
     /// Whether the page needs the script and the form of pictures.
     pub(crate) has_pictures: bool,
     /// Where a refusal leads back to.
@@ -93,7 +94,7 @@ pub(crate) struct SentForm {
 }
 
 impl SentForm {
-    fn label(&self, name: &str) -> Option<&str> {
+    fn field_label(&self, name: &str) -> Option<&str> {
         self.labels.iter().find(|(known, _)| known == name).map(|(_, label)| label.as_str())
     }
 }
@@ -101,76 +102,81 @@ impl SentForm {
 /// The input.
 impl PageRequest {
     /// The value of a name in the path, the form or the query, without outer spaces; empty where there is none.
-    pub(crate) fn get(&self, name: &str) -> &str {
-        self.given(name).next().unwrap_or_default()
+    pub(crate) fn param(&self, name: &str) -> &str {
+        self.iter_param_values(name).next().unwrap_or_default()
     }
 
     /// The same on one line, as the cluster takes texts.
-    pub(crate) fn text(&self, name: &str) -> String {
-        self.get(name).replace("\r\n", " ").replace(['\n', '\t'], " ")
+    pub(crate) fn param_line(&self, name: &str) -> String {
+        self.param(name).replace("\r\n", " ").replace(['\n', '\t'], " ")
     }
 
-    pub(crate) fn has(&self, name: &str) -> bool {
-        !self.get(name).is_empty()
+    pub(crate) fn has_param(&self, name: &str) -> bool {
+        !self.param(name).is_empty()
     }
 
     /// Every value of a name that comes several times.
-    pub(crate) fn all(&self, name: &str) -> Vec<String> {
-        self.given(name).map(str::to_owned).collect()
+    pub(crate) fn param_values(&self, name: &str) -> Vec<String> {
+        self.iter_param_values(name).map(str::to_owned).collect()
     }
 
     /// A number or an id.
-    pub(crate) fn parse<T: FromStr>(&self, name: &str) -> Result<T, Stop> {
-        self.get(name).parse().map_err(|_| self.unreadable(name))
+    pub(crate) fn parse_param<T: FromStr>(&self, name: &str) -> Result<T, Stop> {
+        self.param(name).parse().map_err(|_| self.unreadable_field_error(name))
     }
 
-    /// Like [`parse`](Self::parse), where it may be empty.
-    pub(crate) fn optional<T: FromStr>(&self, name: &str) -> Result<Option<T>, Stop> {
-        self.has(name).then(|| self.parse(name)).transpose()
+    /// Like [`parse_param`](Self::parse_param), where it may be empty.
+    pub(crate) fn parse_optional_param<T: FromStr>(&self, name: &str) -> Result<Option<T>, Stop> {
+        self.has_param(name).then(|| self.parse_param(name)).transpose()
+    }
+
+    /// A share in percent, typed with or without its sign.
+    pub(crate) fn parse_percent(&self, name: &str) -> Result<u32, Stop> {
+        self.param(name).trim_end_matches(['%', '％', ' ']).parse().map_err(|_| self.unreadable_field_error(name))
     }
 
     /// A time, or the beginning of a day.
-    pub(crate) fn instant(&self, name: &str) -> Result<i64, Stop> {
-        match self.time(name)? {
-            TypedTime::Month(_) => Err(self.unreadable(name)),
+    pub(crate) fn parse_instant(&self, name: &str) -> Result<i64, Stop> {
+        match self.parse_typed_time(name)? {
+            TypedTime::Month(_) => Err(self.unreadable_field_error(name)),
             TypedTime::Day(at) | TypedTime::Instant(at) => Ok(at.0),
         }
     }
 
     /// A time, a day or a month, as it was typed.
-    pub(crate) fn time(&self, name: &str) -> Result<TypedTime, Stop> {
+    pub(crate) fn parse_typed_time(&self, name: &str) -> Result<TypedTime, Stop> {
         let refused = |error: TimeError| Refusal::invalid(error.to_message()).into();
-        if self.has(name) {
-            TypedTime::parse(self.get(name), Some(self.now())).map_err(refused)
+        if self.has_param(name) {
+            TypedTime::parse(self.param(name), Some(self.now())).map_err(refused)
         } else {
-            Err(self.unreadable(name))
+            Err(self.unreadable_field_error(name))
         }
     }
 
     /// An item's id as calls take it.
-    pub(crate) fn item_id(&self, name: &str) -> Result<Bytes, Stop> {
-        Ok(self.parse::<ItemId>(name)?.into())
+    pub(crate) fn parse_item_id(&self, name: &str) -> Result<Bytes, Stop> {
+        Ok(self.parse_param::<ItemId>(name)?.into())
     }
 
     /// The chosen items: every `item=`.
-    pub(crate) fn item_ids(&self) -> Result<Vec<Bytes>, Stop> {
-        self.given("item")
-            .map(|id| id.parse::<ItemId>().map(Bytes::from).map_err(|_| self.unreadable("item")))
+    pub(crate) fn parse_item_ids(&self) -> Result<Vec<Bytes>, Stop> {
+        self.iter_param_values("item")
+            .map(|id| id.parse::<ItemId>().map(Bytes::from).map_err(|_| self.unreadable_field_error("item")))
             .collect()
     }
 
     /// A header; empty where there is none.
     pub(crate) fn header(&self, name: &str) -> &str {
-        guard::header(&self.request, name)
+        guard::header_or_empty(&self.request, name)
     }
 
     /// The body of a PUT. Whoever takes it bounds its size and the wait for it.
-    pub(crate) fn body(&self) -> Body {
-        std::mem::take(&mut self.notes().body)
+    pub(crate) fn take_body(&self) -> Body {
+        std::mem::take(&mut self.lock_notes().body)
     }
 
     /// Whether this is a POST or a PUT. Its origin and its form key are checked before a screen runs.
-    pub(crate) fn is_sent(&self) -> bool {
+    pub(crate) fn is_submitted(&self) -> bool {
         self.request.method != Method::GET
     }
 
@@ -179,38 +185,38 @@ impl PageRequest {
     }
 
     /// Path and query.
-    pub(crate) fn here(&self) -> &str {
-        url::local(self.request.uri.path_and_query().map_or("/", |here| here.as_str()))
+    pub(crate) fn current_address(&self) -> &str {
+        url::local_address_or_home(self.request.uri.path_and_query().map_or("/", |here| here.as_str()))
     }
 
     /// This address with one value of the query changed, or left out where it is empty. A list begins again at its first page, with nothing ticked.
-    pub(crate) fn here_with(&self, name: &str, value: &str) -> String {
+    pub(crate) fn address_with_param(&self, name: &str, value: &str) -> String {
         let query: Vec<_> = form_urlencoded::parse(self.request.uri.query().unwrap_or_default().as_bytes()).collect();
         let kept = query
             .iter()
             .map(|(name, value)| (&**name, &**value))
             .filter(|(known, _)| ![name, "page", "all"].contains(known));
-        url::address(url::local(self.path()), &kept.chain([(name, value)]).collect::<Vec<_>>())
+        url::with_query(url::local_address_or_home(self.path()), &kept.chain([(name, value)]).collect::<Vec<_>>())
     }
 
     /// The address at which this page opens again, with what was sent already filled in where that is short enough.
-    pub(crate) fn here_filled(&self) -> String {
+    pub(crate) fn address_with_form_values(&self) -> String {
         if !self.console.has_page(self.path()) {
             return "/".to_owned();
         }
         let sent = self.input.iter().filter(|(name, _)| !name.starts_with('_'));
-        let filled = url::address(self.path(), &sent.map(|(name, value)| (&**name, &**value)).collect::<Vec<_>>());
-        if self.is_sent() && filled.len() <= FILLED_BYTES_MAX { filled } else { self.here().to_owned() }
+        let filled = url::with_query(self.path(), &sent.map(|(name, value)| (&**name, &**value)).collect::<Vec<_>>());
+        if self.is_submitted() && filled.len() <= FILLED_BYTES_MAX { filled } else { self.current_address().to_owned() }
     }
 
-    fn given<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a str> {
+    fn iter_param_values<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a str> {
         let named = self.input.iter().filter(move |(known, _)| known == name);
         named.map(|(_, value)| value.trim()).filter(|value| !value.is_empty())
     }
 
-    fn unreadable(&self, name: &str) -> Stop {
-        let label = self.notes().form.as_ref().and_then(|form| form.label(name)).unwrap_or(name).to_owned();
-        self.mistake(t!(self, "ui-field-unreadable", label))
+    fn unreadable_field_error(&self, name: &str) -> Stop {
+        let label = self.lock_notes().form.as_ref().and_then(|form| form.field_label(name)).unwrap_or(name).to_owned();
+        self.invalid_input_error(t!(self, "ui-field-unreadable", label))
     }
 }
 
@@ -234,43 +240,45 @@ impl PageRequest {
             _ => "",
         };
         let (name, secure) = (site.cookie_name(name), if site.is_secure { "; Secure" } else { "" });
-        self.notes().cookies.push(format!("{name}={value}; Path=/; HttpOnly; SameSite=Strict{secure}{age}"));
+        self.lock_notes().cookies.push(format!("{name}={value}; Path=/; HttpOnly; SameSite=Strict{secure}{age}"));
     }
 
     /// Whether the browser says that a page of this console sent it.
-    pub(crate) fn is_from_here(&self) -> bool {
+    pub(crate) fn is_same_origin(&self) -> bool {
         self.header("origin") == self.console.site.origin
             && ["", "same-origin"].contains(&self.header("sec-fetch-site"))
     }
 
     /// The key for the forms of this answer: a random part, and a proof that only the holder of the login's cookie can make.
     pub(crate) fn form_key(&self) -> String {
-        self.notes().form_key.get_or_insert_with(|| self.key_of(&guard::random())).clone()
+        self.lock_notes().form_key.get_or_insert_with(|| self.derive_form_key(&guard::random_token())).clone()
     }
 
     /// Whether what was sent has a key of this login. Digests are compared, so that the time tells nothing of the right key.
-    pub(crate) fn has_form_key(&self) -> bool {
-        let sent = if self.has(guard::KEY_FIELD) { self.get(guard::KEY_FIELD) } else { self.header("x-form-key") };
-        sent.split_once('-')
-            .is_some_and(|(drawn, _)| guard::digest([sent]) == guard::digest([self.key_of(drawn).as_str()]))
+    pub(crate) fn has_valid_form_key(&self) -> bool {
+        let sent =
+            if self.has_param(guard::KEY_FIELD) { self.param(guard::KEY_FIELD) } else { self.header("x-form-key") };
+        sent.split_once('-').is_some_and(|(drawn, _)| {
+            guard::short_hex_digest([sent]) == guard::short_hex_digest([self.derive_form_key(drawn).as_str()])
+        })
     }
 
     /// The next idempotency key. The same form with the same text gives the same keys.
-    pub(crate) fn call_key(&self) -> String {
-        let mut notes = self.notes();
+    pub(crate) fn next_idempotency_key(&self) -> String {
+        let mut notes = self.lock_notes();
         notes.key_count += 1;
         let mut input: Vec<_> = self.input.iter().collect();
         input.sort();
         let sent = input.into_iter().flat_map(|(name, value)| [name.as_str(), value]);
         format!(
             "{}-{}",
-            guard::digest([self.path(), self.header("x-form-key")].into_iter().chain(sent)),
+            guard::short_hex_digest([self.path(), self.header("x-form-key")].into_iter().chain(sent)),
             notes.key_count
         )
     }
 
-    fn key_of(&self, drawn: &str) -> String {
-        format!("{drawn}-{}", guard::digest(["strongroom form key", self.cookie(guard::SESSION), drawn]))
+    fn derive_form_key(&self, drawn: &str) -> String {
+        format!("{drawn}-{}", guard::short_hex_digest(["strongroom form key", self.cookie(guard::SESSION), drawn]))
     }
 }
 
@@ -282,56 +290,58 @@ impl PageRequest {
     }
 
     /// Whether one of the person's roles may ask for this act at all.
-    pub(crate) fn may(&self, act: Act) -> bool {
+    pub(crate) fn has_role_for_act(&self, act: Act) -> bool {
         self.me.roles.iter().any(|role| act.roles().contains(role))
     }
 
     /// Whether there is such an address, and the person's roles open it.
     pub(crate) fn may_open(&self, address: &str) -> bool {
-        self.console.route_of(address).is_some_and(|route| self.may_take(route))
+        self.console.find_route_for_address(address).is_some_and(|route| self.may_use_route(route))
     }
 
-    pub(crate) fn may_take(&self, route: &Route) -> bool {
-        route.acts.is_empty() || route.acts.iter().any(|act| self.may(*act))
+    pub(crate) fn may_use_route(&self, route: &Route) -> bool {
+        route.acts.is_empty() || route.acts.iter().any(|act| self.has_role_for_act(*act))
     }
 
     /// Makes a call. One that changes something gets its idempotency key from the form, so that a second click does nothing
     /// twice; it is never made for a GET.
-    pub(crate) async fn ask<Q: Call>(&self, mut request: Q) -> Result<Q::Answer, Stop> {
-        let changes = request.idempotency_key().map(|key| self.give_key(key)).transpose()?.is_some();
+    pub(crate) async fn call_cluster<Q: Call>(&self, mut request: Q) -> Result<Q::Answer, Stop> {
+        let changes =
+            request.idempotency_key().map(|key| self.ensure_post_and_idempotency_key(key)).transpose()?.is_some();
         let answer = Box::pin(self.client.ask(request)).await?;
-        self.notes().change_count += u32::from(changes);
+        self.lock_notes().change_count += u32::from(changes);
         Ok(answer)
     }
 
-    /// The page of a list that the query's `page` names, and the token for [`Table::next`](crate::parts::Table::next).
-    pub(crate) async fn page<Q: Paged>(&self, mut request: Q) -> Result<(Vec<Q::Row>, Bytes), Stop> {
-        request.turn_to(PAGE_ROWS, self.page_token()?);
-        Ok(Q::rows(self.ask(request).await?))
+    /// The page of a list that the query's `page` names, and the token for [`Table::with_page_links`](crate::parts::Table::with_page_links).
+    pub(crate) async fn fetch_list_page<Q: Paged>(&self, mut request: Q) -> Result<(Vec<Q::Row>, Bytes), Stop> {
+        request.turn_to(PAGE_ROWS, self.parse_page_token()?);
+        Ok(Q::rows(self.call_cluster(request).await?))
     }
 
-    pub(crate) fn page_token(&self) -> Result<Bytes, Stop> {
-        hex::decode(self.get("page")).map(Bytes::from).map_err(|_| self.unreadable("page"))
+    pub(crate) fn parse_page_token(&self) -> Result<Bytes, Stop> {
+        hex::decode(self.param("page")).map(Bytes::from).map_err(|_| self.unreadable_field_error("page"))
     }
 
     /// The entries of these items, to name them. One that the cluster does not tell has nothing but its id.
-    pub(crate) async fn entries_or_ids(&self, ids: &[Bytes]) -> Vec<Item> {
+    pub(crate) async fn fetch_items_best_effort(&self, ids: &[Bytes]) -> Vec<Item> {
         let (named, others) = ids.split_at(ids.len().min(ITEMS_NAMED_MAX));
-        let calls: Vec<_> = named.iter().map(|id| self.entry(id).unwrap_or_else(|_| bare(id))).collect();
+        let calls: Vec<_> =
+            named.iter().map(|id| self.fetch_item_or_bare(id).unwrap_or_else(|_| item_with_only_id(id))).collect();
         let items: Vec<_> = futures::stream::iter(calls).buffered(CALLS_AT_ONCE).collect().await;
-        items.into_iter().chain(others.iter().map(bare)).collect()
+        items.into_iter().chain(others.iter().map(item_with_only_id)).collect()
     }
 
     /// The entries of all these items, to act on them: an outage is an error. One that the person may not see, or that is
     /// gone, has nothing but its id.
-    pub(crate) async fn entries(&self, ids: &[Bytes]) -> Result<Vec<Item>, Stop> {
-        let calls: Vec<_> = ids.iter().map(|id| self.entry(id)).collect();
+    pub(crate) async fn fetch_items(&self, ids: &[Bytes]) -> Result<Vec<Item>, Stop> {
+        let calls: Vec<_> = ids.iter().map(|id| self.fetch_item_or_bare(id)).collect();
         futures::stream::iter(calls).buffered(CALLS_AT_ONCE).try_collect().await
     }
 
-    async fn entry(&self, id: &Bytes) -> Result<Item, Stop> {
-        if !self.may(Act::ItemShow) {
-            return Ok(bare(id));
+    async fn fetch_item_or_bare(&self, id: &Bytes) -> Result<Item, Stop> {
+        if !self.has_role_for_act(Act::ItemShow) {
+            return Ok(item_with_only_id(id));
         }
         match Box::pin(self.client.ask(ShowItemRequest { item_id: id.clone() })).await {
             Err(error) if error.is_outage() || error.refusal().is_none() => Err(error.into()),
@@ -339,13 +349,13 @@ impl PageRequest {
                 .ok()
                 .and_then(|shown| shown.item)
                 .filter(|item| item.item_id == *id)
-                .unwrap_or_else(|| bare(id))),
+                .unwrap_or_else(|| item_with_only_id(id))),
         }
     }
 
     /// Nobody where the cluster does not tell: a page is still of use without names.
-    pub(crate) async fn everybody(&self) -> Vec<Person> {
-        self.ask(ListPeopleRequest {}).await.map(|listed| listed.people).unwrap_or_default()
+    pub(crate) async fn fetch_people_or_none(&self) -> Vec<Person> {
+        self.call_cluster(ListPeopleRequest {}).await.map(|listed| listed.people).unwrap_or_default()
     }
 
     /// How many things wait for the person, for the menu.
@@ -353,53 +363,53 @@ impl PageRequest {
         if self.me.name.is_empty() {
             return 0;
         }
-        if let Some(count) = self.console.sessions.inbox_count(&self.me.name) {
+        if let Some(count) = self.console.sessions.cached_inbox_count(&self.me.name) {
             return count;
         }
         // What the inbox may lack is no gap of this page.
-        let client = self.client.noting(Default::default());
+        let client = self.client.with_incomplete_answer_log(Default::default());
         let inbox = tokio::time::timeout(COUNT_TIMEOUT, client.ask(ListInboxRequest {})).await;
         let count = inbox.ok().and_then(Result::ok).map_or(0, |inbox| inbox.entries.len());
-        self.note_inbox_count(count);
+        self.cache_inbox_count(count);
         count
     }
 
     /// How many draft transcripts have ended and wait for the person. Only this console knows of them.
-    pub(crate) fn drafts_to_check(&self) -> usize {
-        let all = self.console.viewings.drafting_of(&self.me.name);
+    pub(crate) fn finished_transcript_draft_count(&self) -> usize {
+        let all = self.console.viewings.transcript_drafts_of_person(&self.me.name);
         all.iter().filter(|(.., one)| one.outcome().is_some()).count()
     }
 
-    pub(crate) fn note_inbox_count(&self, count: usize) {
-        self.console.sessions.note_inbox_count(&self.me.name, count);
+    pub(crate) fn cache_inbox_count(&self, count: usize) {
+        self.console.sessions.cache_inbox_count(&self.me.name, count);
     }
 
     /// The profile in force for a unit. Where that is not known, the one of the person's own unit, or the first.
-    pub(crate) async fn profile(&self, unit: &str) -> Result<Profile, Stop> {
+    pub(crate) async fn fetch_unit_profile(&self, unit: &str) -> Result<Profile, Stop> {
         let of = |id: &str| self.known.units.iter().find(|unit| unit.unit_id == id);
         let unit = of(unit).or_else(|| of(&self.me.unit)).or_else(|| self.known.units.first());
-        self.profile_named(unit.map_or("", |unit| &unit.profile)).await
+        self.fetch_profile_by_name(unit.map_or("", |unit| &unit.profile)).await
     }
 
     /// The profile that sealed the first of these items, in the version that is in force.
-    pub(crate) async fn profile_of(&self, items: &[Item]) -> Result<Profile, Stop> {
+    pub(crate) async fn fetch_profile_of_items(&self, items: &[Item]) -> Result<Profile, Stop> {
         match items.iter().find_map(|item| item.profile.rsplit_once('@')) {
-            Some((name, _)) => self.profile_named(name).await,
-            None => self.profile("").await,
+            Some((name, _)) => self.fetch_profile_by_name(name).await,
+            None => self.fetch_unit_profile("").await,
         }
     }
 
-    async fn profile_named(&self, name: &str) -> Result<Profile, Stop> {
-        let shown = self.ask(ShowProfileRequest { name: name.to_owned() }).await?;
-        Profile::from_stored(&shown.toml).map_err(|mistakes| self.mistake(mistakes.to_string()))
+    async fn fetch_profile_by_name(&self, name: &str) -> Result<Profile, Stop> {
+        let shown = self.call_cluster(ShowProfileRequest { name: name.to_owned() }).await?;
+        Profile::from_stored_toml(&shown.toml).map_err(|mistakes| self.invalid_input_error(mistakes.to_string()))
     }
 
-    fn give_key(&self, key: &mut String) -> Result<(), Stop> {
-        if !self.is_sent() {
-            return Err(self.mistake(self.t("ui-needs-form")));
+    fn ensure_post_and_idempotency_key(&self, key: &mut String) -> Result<(), Stop> {
+        if !self.is_submitted() {
+            return Err(self.invalid_input_error(self.translate("ui-needs-form")));
         }
         if key.is_empty() {
-            *key = self.call_key();
+            *key = self.next_idempotency_key();
         }
         Ok(())
     }
@@ -408,43 +418,43 @@ impl PageRequest {
 /// The answer.
 impl PageRequest {
     /// An entry without arguments of `locales/console/`, in the reader's language.
-    pub(crate) fn t(&self, id: &'static str) -> &'static str {
-        pages::text(self.lang, id)
+    pub(crate) fn translate(&self, id: &'static str) -> &'static str {
+        pages::console_text(self.lang, id)
     }
 
     /// Goes on to a page, which says that it was done.
-    pub(crate) fn done(&self, address: &str) -> Answer {
-        self.console.sessions.changed(&self.me.name);
+    pub(crate) fn redirect_with_done_notice(&self, address: &str) -> Answer {
+        self.console.sessions.invalidate_caches(&self.me.name);
         self.set_cookie(guard::DONE, "yes");
         Ok(Reply::redirect(address))
     }
 
     /// Makes a change, and goes on to a page that says so.
-    pub(crate) async fn submit(&self, request: impl Call, address: &str) -> Answer {
-        self.ask(request).await?;
-        self.done(address)
+    pub(crate) async fn call_and_redirect(&self, request: impl Call, address: &str) -> Answer {
+        self.call_cluster(request).await?;
+        self.redirect_with_done_notice(address)
     }
 
     /// A mistake in what was sent, said in the reader's language.
-    pub(crate) fn mistake(&self, words: impl Into<String>) -> Stop {
+    pub(crate) fn invalid_input_error(&self, words: impl Into<String>) -> Stop {
         Refusal::invalid(Message::text(words.into())).into()
     }
 
     /// If the rules refuse what follows, the refusal offers this button: the way to ask for what is missing.
-    pub(crate) fn if_refused(&self, address: &str, words: &str) {
-        self.notes().offers.push((address.to_owned(), words.to_owned()));
+    pub(crate) fn set_button_for_later_refusal(&self, address: &str, words: &str) {
+        self.lock_notes().offers.push((address.to_owned(), words.to_owned()));
     }
 
     /// The field that every form sent by POST must hold.
-    pub(crate) fn key_field(&self) -> Markup {
+    pub(crate) fn form_key_input_html(&self) -> Markup {
         html! { input type="hidden" name=(guard::KEY_FIELD) value=(self.form_key()); }
     }
 
-    pub(crate) fn notes(&self) -> MutexGuard<'_, Notes> {
+    pub(crate) fn lock_notes(&self) -> MutexGuard<'_, Notes> {
         self.notes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-fn bare(id: &Bytes) -> Item {
+fn item_with_only_id(id: &Bytes) -> Item {
     Item { item_id: id.clone(), ..Item::default() }
 }

@@ -11,6 +11,7 @@ pub(crate) mod matter;
 mod offers;
 pub(crate) mod sheet;
 mod table;
+mod twins;
 
 use std::collections::BTreeSet;
 
@@ -20,20 +21,21 @@ use strongroom_profile::words::Of;
 use strongroom_proto::catalog::{Item, RetentionReason};
 use strongroom_proto::request::Request;
 use strongroom_types::Rule;
+use strongroom_types::states::Class;
 
 pub(crate) use blanks::Blank;
-pub(crate) use card::{item, item_link, item_name, item_with_id, items, with_names};
-pub(crate) use chain::{Progress, Step, chain};
-pub(crate) use detail::{article, detail};
+pub(crate) use card::{item_card, item_card_by_id, item_cards, item_link, item_name, replace_ids_with_names};
+pub(crate) use chain::{Progress, Step, steps_box};
+pub(crate) use detail::{article_html, contains_hex_id, detail_only_html, regulation_and_article_html};
 pub(crate) use offers::{
-    Actions, ask_to_view, button, if_allowed, link, main_button, own_button, post_button, settle_page, sign_button,
-    warn_of_refusal, why_not,
+    Actions, custom_button_if_allowed, html_if_allowed, link_if_allowed, main_button, post_button, refusal_small_print,
+    request_view_button, resolve_page_offers, secondary_button, sign_button, warn_if_form_would_be_refused,
 };
-pub(crate) use strongroom_i18n::is_unseen;
+pub(crate) use strongroom_i18n::is_hidden_character;
 pub(crate) use table::{Facts, Table, cells};
 
 use crate::page_request::PageRequest;
-use crate::words::{capital, t};
+use crate::words::{capitalise, t};
 
 /// The colour of a tag or a note. The words say the same without it.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -48,7 +50,7 @@ pub(crate) enum Tone {
 }
 
 impl Tone {
-    const fn class(self) -> &'static str {
+    const fn css_class(self) -> &'static str {
         match self {
             Self::Plain => "plain",
             Self::Blue => "blue",
@@ -60,44 +62,44 @@ impl Tone {
 }
 
 /// A white box with a heading.
-pub(crate) fn section(title: &str, body: impl Render) -> Markup {
+pub(crate) fn section_html(title: &str, body: impl Render) -> Markup {
     html! { section.box { h2 { (title) } (body) } }
 }
 
-pub(crate) fn tag(tone: Tone, words: impl Render) -> Markup {
-    html! { span.tag.(tone.class()) { (words) } " " }
+pub(crate) fn tag_html(tone: Tone, words: impl Render) -> Markup {
+    html! { span.tag.(tone.css_class()) { (words) } " " }
 }
 
 /// A sentence that stands out.
-pub(crate) fn note(tone: Tone, words: impl Render) -> Markup {
-    html! { .note.(tone.class()) { (words) } }
+pub(crate) fn callout(tone: Tone, words: impl Render) -> Markup {
+    html! { .note.(tone.css_class()) { (words) } }
 }
 
 /// Typed text, inside a sentence of ours: its direction of writing does not reach the words around it.
-pub(crate) fn typed(text: &str) -> Markup {
+pub(crate) fn user_text_html(text: &str) -> Markup {
     html! { bdi { (text) } }
 }
 
 /// The words of a rule with its id. Where `article` is empty, those of the general rule.
-pub(crate) fn law(v: &PageRequest, rule: &str, article: &str) -> Markup {
+pub(crate) fn rule_quote_html(v: &PageRequest, rule: &str, article: &str) -> Markup {
     html! {
         @if !article.is_empty() {
-            blockquote.law { p lang="zh-CN" { "“" (article) "”" } small { (detail::article(v, rule)) } }
+            blockquote.law { p lang="zh-CN" { "“" (article) "”" } small { (detail::regulation_and_article_html(v, rule)) } }
         } @else if let Some(general) = Rule::from_id(rule) {
-            blockquote.law { p { (v.lang.render(&general.words())) } small { (detail::article(v, rule)) } }
+            blockquote.law { p { (v.lang.render(&general.words())) } small { (detail::regulation_and_article_html(v, rule)) } }
         }
     }
 }
 
 /// Prints the page. Without JavaScript it is not shown, and the browser's own menu prints the same.
 pub(crate) fn print_button(v: &PageRequest) -> Markup {
-    html! { button.btn type="button" data-print hidden { (v.t("ui-print")) } }
+    html! { button.btn type="button" data-print hidden { (v.translate("ui-print")) } }
 }
 
 /// The record that a fact rests on; nothing for 0.
-pub(crate) fn record(v: &PageRequest, seq: u64) -> Markup {
-    let words = t!(v, "ui-record-number", record = count(seq));
-    html! { @if seq > 0 { (detail(html! { span.record { (link(v, &format!("/ledger/{seq}"), &words)) } })) } }
+pub(crate) fn ledger_record_link(v: &PageRequest, seq: u64) -> Markup {
+    let words = t!(v, "ui-record-number", record = format_count(seq));
+    html! { @if seq > 0 { (detail_only_html(html! { span.record { (link_if_allowed(v, &format!("/ledger/{seq}"), &words)) } })) } }
 }
 
 /// The address of an item's page.
@@ -105,48 +107,49 @@ pub(crate) fn item_address(id: &[u8]) -> String {
     format!("/items/{}", hex::encode(id))
 }
 
-pub(crate) fn loss_tag(v: &PageRequest, loss: &strongroom_proto::loss::Loss) -> Markup {
+pub(crate) fn lost_or_damaged_tag(v: &PageRequest, loss: &strongroom_proto::loss::Loss) -> Markup {
     let words = match (loss.lost_bytes == loss.size_bytes, loss.written_off) {
-        (true, false) => v.t("ui-lost"),
-        (true, true) => v.t("ui-lost-written-off"),
-        (false, false) => v.t("ui-damaged"),
-        (false, true) => v.t("ui-damaged-written-off"),
+        (true, false) => v.translate("ui-lost"),
+        (true, true) => v.translate("ui-lost-written-off"),
+        (false, false) => v.translate("ui-damaged"),
+        (false, true) => v.translate("ui-damaged-written-off"),
     };
-    tag(Tone::Amber, words)
+    tag_html(Tone::Amber, words)
 }
 
 /// A reason to keep an item, in one sentence.
-pub(crate) fn reason(v: &PageRequest, reason: &RetentionReason) -> Markup {
+pub(crate) fn retention_reason_html(v: &PageRequest, reason: &RetentionReason) -> Markup {
     html! {
-        @if reason.waits { (tag(Tone::Amber, v.t("ui-open-question"))) }
-        (typed(&with_names(v, &v.tell(&reason.text_en, reason.text_en_typed.as_ref()))))
+        @if reason.waits { (tag_html(Tone::Amber, v.translate("ui-open-question"))) }
+        bdi { (replace_ids_with_names(v, &v.render_wire_message(&reason.text_en, reason.text_en_typed.as_ref()))) }
     }
 }
 
 /// A tag for each kind of restriction, and for each class that is not open.
-pub(crate) fn protections<'a>(
+pub(crate) fn restriction_and_class_tags<'a>(
     v: &PageRequest,
     kinds: impl IntoIterator<Item = &'a String>,
     classes: impl IntoIterator<Item = &'a String>,
 ) -> Markup {
-    let classes: BTreeSet<_> = classes.into_iter().filter(|class| !["", "open"].contains(&class.as_str())).collect();
+    let classes: BTreeSet<_> =
+        classes.into_iter().filter(|class| !["", Class::Open.name()].contains(&class.as_str())).collect();
     let kinds: BTreeSet<_> = kinds.into_iter().filter(|kind| !kind.is_empty()).collect();
     html! {
-        @for kind in kinds { " " (tag(Tone::Amber, v.value("restriction", kind))) }
-        @for class in classes { " " (tag(Tone::Amber, v.value("class", class))) }
+        @for kind in kinds { " " (tag_html(Tone::Amber, v.translate_code("restriction", kind))) }
+        @for class in classes { " " (tag_html(Tone::Amber, v.translate_code("class", class))) }
     }
 }
 
 /// What everybody who takes a step at a request must know of its items. A long list of them shows only the first in full.
 pub(crate) fn request_warnings(v: &PageRequest, request: &Request) -> Markup {
     html! {
-        @if !request.ended.is_empty() { (note(Tone::Amber, with_names(v, &v.tell(&request.ended, request.ended_typed.as_ref())))) }
-        @for twin in &request.withdrawn_twins { (note(Tone::Amber, with_names(v, &v.render(&twin.warning())))) }
-        @if !request.protected_items.is_empty() { (note(Tone::Amber, html! { div {
-            (v.render(&strongroom_types::msg!("request-has-protected-items", request = &request.request_id)))
+        @if !request.ended.is_empty() { (callout(Tone::Amber, replace_ids_with_names(v, &v.render_wire_message(&request.ended, request.ended_typed.as_ref())))) }
+        @for twin in &request.withdrawn_twins { (callout(Tone::Amber, replace_ids_with_names(v, &v.render_message(&twin.warning())))) }
+        @if !request.protected_items.is_empty() { (callout(Tone::Amber, html! { div {
+            (v.render_message(&strongroom_types::msg!("request-has-protected-items", request = &request.request_id)))
             @for one in &request.protected_items { div {
-                (link(v, &item_address(&one.item_id), &card::name_or_tail(v, &one.item_id)))
-                (protections(v, &one.restrictions, one.classes.iter().chain([&one.class])))
+                (link_if_allowed(v, &item_address(&one.item_id), &card::item_name_by_id(v, &one.item_id)))
+                (restriction_and_class_tags(v, &one.restrictions, one.classes.iter().chain([&one.class])))
             } }
         } })) }
     }
@@ -154,51 +157,54 @@ pub(crate) fn request_warnings(v: &PageRequest, request: &Request) -> Markup {
 
 /// The requester's fields.
 pub(crate) fn request_facts(v: &PageRequest, request: &Request) -> Facts {
-    request.fields.iter().fold(Facts::new().fact(v.t("ui-requester"), &request.requester), |facts, (name, value)| {
-        let value = match name.as_str() {
-            PURPOSE => v.word(Of::Purpose, value),
-            RECIPIENT_KIND => v.word(Of::Recipient, value),
-            _ => value.clone(),
-        };
-        facts.fact(&capital(&v.word(Of::Field, name)), value)
-    })
+    request.fields.iter().fold(
+        Facts::new().with_fact(v.translate("ui-requester"), &request.requester),
+        |facts, (name, value)| {
+            let value = match name.as_str() {
+                PURPOSE => v.agency_word_for_code(Of::Purpose, value),
+                RECIPIENT_KIND => v.agency_word_for_code(Of::Recipient, value),
+                _ => value.clone(),
+            };
+            facts.with_fact(&capitalise(&v.agency_word_for_code(Of::Field, name)), value)
+        },
+    )
 }
 
-/// Names those of [`PageRequest::entries`] that the cluster did not show, and that a page therefore leaves out.
-pub(crate) fn left_out(v: &PageRequest, items: &[Item]) -> Markup {
+/// Names those of [`PageRequest::fetch_items`] that the cluster did not show, and that a page therefore leaves out.
+pub(crate) fn hidden_items_note(v: &PageRequest, items: &[Item]) -> Markup {
     let refused: Vec<_> = items.iter().filter(|one| one.size_bytes == 0).collect();
-    html! { @if !refused.is_empty() { (note(Tone::Amber, html! {
-        (v.t("ui-items-left-out"))
-        @for one in refused { " " (item_link(v, one)) (detail(hex::encode(&one.item_id))) }
+    html! { @if !refused.is_empty() { (callout(Tone::Amber, html! {
+        (v.translate("ui-items-left-out"))
+        @for one in refused { " " (item_link(v, one)) (detail_only_html(hex::encode(&one.item_id))) }
     })) } }
 }
 
 /// A number with commas between thousands.
-pub(crate) fn count(number: u64) -> String {
-    if number < 1000 { number.to_string() } else { format!("{},{:03}", count(number / 1000), number % 1000) }
+pub(crate) fn format_count(number: u64) -> String {
+    if number < 1000 { number.to_string() } else { format!("{},{:03}", format_count(number / 1000), number % 1000) }
 }
 
 /// A size such as `1.40 GiB`, as messages and papers write it.
-pub(crate) fn size(bytes: u64) -> String {
-    strongroom_i18n::units::short_size(bytes)
+pub(crate) fn format_size(bytes: u64) -> String {
+    strongroom_i18n::units::format_short_size(bytes)
 }
 
 /// A text that is signed. Every character stays in the page; one that is not seen stands alone in a marked box.
-pub(crate) fn exact(text: &str) -> Markup {
+pub(crate) fn text_with_unseen_marked_html(text: &str) -> Markup {
     html! {
         @for letter in text.chars() {
-            @if is_unseen(letter) { bdi.unseen { (maud::PreEscaped(format!("&#{};", u32::from(letter)))) } } @else { (letter) }
+            @if is_hidden_character(letter) { bdi.unseen { (maud::PreEscaped(format!("&#{};", u32::from(letter)))) } } @else { (letter) }
         }
     }
 }
 
 /// A whole page with U+FFFD for every unseen character of its text, so that no screen can forget it. Values of attributes
 /// stay, because forms send them back. maud has escaped every `<` and `>` that is not part of a tag.
-pub(crate) fn disarmed(page: &Markup) -> String {
+pub(crate) fn replace_unseen_characters(page: &Markup) -> String {
     let mut is_in_tag = false;
     let shown = |letter| {
         is_in_tag = letter == '<' || (is_in_tag && letter != '>');
-        if !is_in_tag && is_unseen(letter) { char::REPLACEMENT_CHARACTER } else { letter }
+        if !is_in_tag && is_hidden_character(letter) { char::REPLACEMENT_CHARACTER } else { letter }
     };
     page.0.chars().map(shown).collect()
 }
@@ -211,7 +217,9 @@ mod tests {
     fn marks_that_turn_text_round_are_made_visible_and_a_signed_text_keeps_them() {
         let hostile = "<b>\u{202e}4pm";
         assert_eq!(
-            disarmed(&html! { p { (hostile) } input value=(hostile); pre { (exact(hostile)) } }),
+            replace_unseen_characters(
+                &html! { p { (hostile) } input value=(hostile); pre { (text_with_unseen_marked_html(hostile)) } }
+            ),
             "<p>&lt;b&gt;\u{fffd}4pm</p><input value=\"&lt;b&gt;\u{202e}4pm\">\
              <pre>&lt;b&gt;<bdi class=\"unseen\">&#8238;</bdi>4pm</pre>"
         );

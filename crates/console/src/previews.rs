@@ -38,6 +38,19 @@ pub(crate) struct Previews {
     passes: Mutex<BTreeMap<(String, ItemId), (Pass, Instant)>>,
 }
 
+/// What a card may show of an item, as the cluster has just said.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) enum Sight {
+    Closed,
+    /// The person views it without a request.
+    Free,
+    /// The person views it under this request. Whoever is to decide on that gets the picture beforehand.
+    Under {
+        request: String,
+        has_picture: bool,
+    },
+}
+
 /// An item of a recorded preview.
 #[derive(Clone, Copy)]
 pub(crate) struct Pass {
@@ -47,7 +60,7 @@ pub(crate) struct Pass {
 }
 
 impl Previews {
-    pub(crate) fn pass(&self, login: &str, item: ItemId) -> Option<Pass> {
+    pub(crate) fn find_pass(&self, login: &str, item: ItemId) -> Option<Pass> {
         lock(&self.passes).get(&(login.to_owned(), item)).map(|(pass, _)| *pass)
     }
 
@@ -59,15 +72,15 @@ impl Previews {
         passes.insert((login.to_owned(), pass.item), (pass, Instant::now()));
     }
 
-    pub(crate) fn has(&self, item: ItemId) -> bool {
+    pub(crate) fn has_picture(&self, item: ItemId) -> bool {
         lock(&self.pictures).get(&item).is_some_and(|(picture, _)| picture.initialized())
     }
 
     /// The item's JPEG; empty if it gives none, or cannot be read now.
-    pub(crate) async fn picture(&self, client: &Client, pass: Pass) -> Bytes {
-        let picture = self.place_of(pass.item);
-        picture.get_or_try_init(|| Box::pin(make(client, pass))).await.cloned().unwrap_or_else(|failure| {
-            tracing::warn!(item_id = %pass.item, error = failure.message().english(), "an item was not read for its preview");
+    pub(crate) async fn cached_or_new_jpeg(&self, client: &Client, pass: Pass) -> Bytes {
+        let picture = self.ensure_picture_cache_slot(pass.item);
+        picture.get_or_try_init(|| Box::pin(make_picture(client, pass))).await.cloned().unwrap_or_else(|failure| {
+            tracing::warn!(item_id = %pass.item, error = failure.message().render_english(), "an item was not read for its preview");
             // The session may have ended, as with a restore.
             lock(&self.passes).retain(|_, (known, _)| (known.session, known.item) != (pass.session, pass.item));
             Bytes::new()
@@ -75,9 +88,9 @@ impl Previews {
     }
 
     /// Forgets what is old, and what the cluster no longer allows. It never returns.
-    pub(crate) async fn watch(&self, console: &Client, timing: Timing) {
+    pub(crate) async fn run_expiry_loop(&self, console: &Client, timing: Timing) {
         loop {
-            tokio::time::sleep(timing.of(CHECK_INTERVAL)).await;
+            tokio::time::sleep(timing.scale_duration(CHECK_INTERVAL)).await;
             lock(&self.passes).retain(|_, (_, since)| since.elapsed() < PASS_KEPT);
             lock(&self.pictures).retain(|_, (picture, since)| {
                 since.elapsed() < if picture.get().is_none_or(Bytes::is_empty) { FAILURE_KEPT } else { PICTURE_KEPT }
@@ -95,7 +108,7 @@ impl Previews {
         }
     }
 
-    fn place_of(&self, item: ItemId) -> Picture {
+    fn ensure_picture_cache_slot(&self, item: ItemId) -> Picture {
         let mut pictures = lock(&self.pictures);
         let picture = Arc::clone(&pictures.entry(item).or_insert_with(|| (Picture::default(), Instant::now())).0);
         if pictures.len() > PICTURES_MAX
@@ -107,10 +120,10 @@ impl Previews {
     }
 }
 
-async fn make(client: &Client, pass: Pass) -> Result<Bytes, Failure> {
+async fn make_picture(client: &Client, pass: Pass) -> Result<Bytes, Failure> {
     let _turn = MAKERS.acquire().await;
-    let excerpt = ThumbnailBytes::read(client, pass.session, pass.item, pass.size_bytes).await?;
-    Ok(excerpt.picture().await.ok().filter(|jpeg| jpeg.len() <= PICTURE_BYTES_MAX).unwrap_or_default().into())
+    let excerpt = ThumbnailBytes::fetch_from_cluster(client, pass.session, pass.item, pass.size_bytes).await?;
+    Ok(excerpt.render_jpeg().await.ok().filter(|jpeg| jpeg.len() <= PICTURE_BYTES_MAX).unwrap_or_default().into())
 }
 
 fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {

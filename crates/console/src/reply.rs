@@ -45,33 +45,33 @@ impl Page {
     }
 
     /// Adds a link to the line above the title.
-    pub(crate) fn crumb(mut self, address: impl Into<String>, words: impl Into<String>) -> Self {
+    pub(crate) fn with_breadcrumb(mut self, address: impl Into<String>, words: impl Into<String>) -> Self {
         self.crumbs.push((address.into(), words.into()));
         self
     }
 
     /// Tags or a few words beside the title.
-    pub(crate) fn beside(self, beside: Markup) -> Self {
+    pub(crate) fn with_html_beside_title(self, beside: Markup) -> Self {
         Self { beside, ..self }
     }
 
     /// Adds buttons at the right of the title.
-    pub(crate) fn action(self, action: Markup) -> Self {
+    pub(crate) fn with_actions(self, action: Markup) -> Self {
         Self { actions: html! { (self.actions) (action) }, ..self }
     }
 
     /// Adds a script or a style sheet, by its name in `assets.rs`.
-    pub(crate) fn asset(mut self, name: &'static str) -> Self {
+    pub(crate) fn with_asset(mut self, name: &'static str) -> Self {
         self.assets.push(name);
         self
     }
 
     /// The page with this body, whose elements stand one below another.
-    pub(crate) fn show(self, body: Markup) -> Answer {
-        Ok(self.reply(body))
+    pub(crate) fn into_answer(self, body: Markup) -> Answer {
+        Ok(self.into_reply(body))
     }
 
-    pub(crate) fn reply(self, body: Markup) -> Reply {
+    pub(crate) fn into_reply(self, body: Markup) -> Reply {
         Reply::Page(Box::new(Self { body, ..self }))
     }
 }
@@ -79,12 +79,12 @@ impl Page {
 impl Reply {
     /// Sends the browser to an address of this console, and never to another site.
     pub(crate) fn redirect(address: &str) -> Self {
-        Self::raw(StatusCode::SEE_OTHER, &[(header::LOCATION, url::local(address))], Body::empty())
+        Self::raw(StatusCode::SEE_OTHER, &[(header::LOCATION, url::local_address_or_home(address))], Body::empty())
     }
 
     /// A file to save under `name`.
     pub(crate) fn download(name: &str, content_type: &str, body: impl Into<Body>) -> Self {
-        let name = url::segment(name.replace(strongroom_i18n::is_unseen, "_"));
+        let name = url::encode_segment(name.replace(strongroom_i18n::is_hidden_character, "_"));
         let disposition = format!("attachment; filename*=UTF-8''{name}");
         let headers = [(header::CONTENT_TYPE, content_type), (header::CONTENT_DISPOSITION, &disposition)];
         Self::raw(StatusCode::OK, &headers, body.into())
@@ -105,7 +105,7 @@ pub(crate) fn response(status: StatusCode, headers: &[(HeaderName, &str)], body:
     response
 }
 
-pub(crate) fn plain(status: StatusCode, text: String) -> Response {
+pub(crate) fn plain_text(status: StatusCode, text: String) -> Response {
     response(status, &[(header::CONTENT_TYPE, "text/plain; charset=utf-8")], text.into())
 }
 

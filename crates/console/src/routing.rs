@@ -8,6 +8,8 @@ use http::Method;
 use strongroom_profile::act::Act;
 use strongroom_types::Role;
 
+use crate::subject::{Subject, Values};
+
 /// One address of the console.
 pub struct Route {
     pub kind: RouteMethod,
@@ -15,6 +17,8 @@ pub struct Route {
     pub path: &'static str,
     /// It is open to whoever may do one of these acts; where none is named, to everybody.
     pub acts: &'static [Act],
+    /// What a form does its first act to.
+    pub(crate) subject: Subject,
 }
 
 /// How an address is asked.
@@ -39,7 +43,7 @@ pub(crate) fn find<'a, T: Borrow<Route>>(
     path: &str,
 ) -> Option<&'a T> {
     let routes = table.map(|entry| (entry, T::borrow(entry)));
-    let fitting = routes.filter(|(_, route)| route.takes(method) && route.fits(path));
+    let fitting = routes.filter(|(_, route)| route.takes_method(method) && route.matches_path(path));
     fitting.min_by_key(|(_, route)| route.path.matches('{').count()).map(|(entry, _)| entry)
 }
 
@@ -49,7 +53,7 @@ impl Route {
         Role::ALL.into_iter().filter(|role| self.acts.iter().any(|act| act.roles().contains(role))).collect()
     }
 
-    pub(crate) fn takes(&self, method: &Method) -> bool {
+    pub(crate) fn takes_method(&self, method: &Method) -> bool {
         match self.kind {
             RouteMethod::Page => method == Method::GET,
             RouteMethod::Form | RouteMethod::Public => method == Method::GET || method == Method::POST,
@@ -58,13 +62,21 @@ impl Route {
         }
     }
 
-    fn fits(&self, path: &str) -> bool {
+    fn matches_path(&self, path: &str) -> bool {
         let fits = |(ours, given): (&str, &str)| ours == given || (ours.starts_with('{') && !given.is_empty());
         self.path.split('/').zip(path.split('/')).all(fits) && self.path.split('/').count() == path.split('/').count()
     }
 
+    /// What an address of this route says.
+    pub(crate) fn parse_address_params(&self, address: &str) -> Values {
+        let address = address.split_once('#').map_or(address, |(address, _)| address);
+        let (path, query) = address.split_once('?').unwrap_or((address, ""));
+        let query = form_urlencoded::parse(query.as_bytes()).into_owned();
+        Values(self.parse_path_params(path).into_iter().chain(query).collect())
+    }
+
     /// The values of `path` in the places of the names.
-    pub(crate) fn named(&self, path: &str) -> Vec<(String, String)> {
+    pub(crate) fn parse_path_params(&self, path: &str) -> Vec<(String, String)> {
         let named = |(ours, given): (&str, &str)| {
             let name = ours.strip_prefix('{')?.strip_suffix('}')?;
             let pair = format!("{name}={}", given.replace('+', "%2B").replace('&', "%26"));

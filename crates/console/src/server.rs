@@ -45,7 +45,7 @@ const SENDING_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause after a connection could not be taken, as when no more files can be opened.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-pub(crate) fn acceptor(certificate: Arc<CertificateFiles>) -> Result<TlsAcceptor, rustls::Error> {
+pub(crate) fn tls_acceptor(certificate: Arc<CertificateFiles>) -> Result<TlsAcceptor, rustls::Error> {
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
     let config = rustls::ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
     Ok(Arc::new(config.with_no_client_auth().with_cert_resolver(certificate)).into())
@@ -60,18 +60,18 @@ pub(crate) async fn serve(console: &Arc<Console>, listener: TcpListener, tls: Op
             Some(_) = connections.join_next() => {}
             accepted = listener.accept() => match accepted {
                 Ok((stream, from)) => {
-                    let seat = match console.gateways.has(from.ip()) {
-                        true => seats.take_any(from.ip()),
+                    let seat = match console.gateways.contains(from.ip()) {
+                        true => seats.take_ignoring_share(from.ip()),
                         // Without its own certificate, it would serve others in the clear.
                         false if console.site.is_secure && tls.is_none() => {
                             stranger.call_once(|| tracing::warn!(%from, "refused: not named by --gateway"));
                             None
                         }
-                        false => seats.take(from.ip()),
+                        false => seats.take_within_share(from.ip()),
                     };
                     if let Some(seat) = seat {
                         let router = router(Arc::clone(console), from.ip(), Arc::clone(&requests));
-                        connections.spawn(converse(router, stream, tls.clone(), seat));
+                        connections.spawn(serve_connection(router, stream, tls.clone(), seat));
                     }
                 }
                 Err(error) => {
@@ -86,16 +86,16 @@ pub(crate) async fn serve(console: &Arc<Console>, listener: TcpListener, tls: Op
 /// Serves one peer. A gateway's connections are shared, so there each browser has a share of the requests under way instead.
 fn router(console: Arc<Console>, peer: IpAddr, requests: Arc<Mutex<Seats>>) -> Router {
     Router::new().fallback(move |request: Request| async move {
-        let browser = console.gateways.browser(peer, request.headers());
-        let seat = || requests.lock().unwrap_or_else(PoisonError::into_inner).take(browser);
-        let mut response = match console.gateways.has(peer).then(seat) {
-            Some(None) => reply::plain(StatusCode::TOO_MANY_REQUESTS, "请求过多 Too many requests\n".to_owned()),
-            seat => Box::pin(respond(Arc::clone(&console), browser, request)).await.map(|body| {
+        let browser = console.gateways.browser_address(peer, request.headers());
+        let seat = || requests.lock().unwrap_or_else(PoisonError::into_inner).take_within_share(browser);
+        let mut response = match console.gateways.contains(peer).then(seat) {
+            Some(None) => reply::plain_text(StatusCode::TOO_MANY_REQUESTS, "请求过多 Too many requests\n".to_owned()),
+            seat => Box::pin(respond_to_request(Arc::clone(&console), browser, request)).await.map(|body| {
                 // The seat lasts until the body is sent.
                 Body::new(body.map_err(move |error| (error, &seat).0))
             }),
         };
-        guard::protect(response.headers_mut());
+        guard::add_security_headers(response.headers_mut());
         response
     })
 }
@@ -104,7 +104,7 @@ trait Connection: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<T: AsyncRead + AsyncWrite + Unpin + Send> Connection for T {}
 
 /// A connection that breaks is the browser's matter, and nothing is told of it.
-async fn converse(router: Router, stream: TcpStream, tls: Option<TlsAcceptor>, _seat: Seat) -> Option<()> {
+async fn serve_connection(router: Router, stream: TcpStream, tls: Option<TlsAcceptor>, _seat: Seat) -> Option<()> {
     stream.set_nodelay(true).ok()?;
     let stream = Impatient::new(stream);
     let stream: Box<dyn Connection> = match tls {
@@ -116,13 +116,16 @@ async fn converse(router: Router, stream: TcpStream, tls: Option<TlsAcceptor>, _
     http.serve_connection(TokioIo::new(stream), TowerToHyperService::new(router)).await.ok()
 }
 
-async fn respond(console: Arc<Console>, browser: IpAddr, request: Request) -> Response {
+async fn respond_to_request(console: Arc<Console>, browser: IpAddr, request: Request) -> Response {
     let (request, body) = request.into_parts();
     // A foreign name that points to this machine must not make a foreign page ours.
-    if !guard::header(&request, "host").eq_ignore_ascii_case(&console.site.host) {
-        return reply::plain(StatusCode::MISDIRECTED_REQUEST, format!("请访问 Please open {}\n", console.site.origin));
+    if !guard::header_or_empty(&request, "host").eq_ignore_ascii_case(&console.site.host) {
+        return reply::plain_text(
+            StatusCode::MISDIRECTED_REQUEST,
+            format!("请访问 Please open {}\n", console.site.origin),
+        );
     }
-    if let Some(asset) = assets::response(request.uri.path()) {
+    if let Some(asset) = assets::asset_response(request.uri.path()) {
         return asset;
     }
     let handler = routing::find(screens::handlers(), &request.method, request.uri.path());
@@ -139,61 +142,61 @@ async fn respond(console: Arc<Console>, browser: IpAddr, request: Request) -> Re
     if v.cookie(guard::LANG) == "en" {
         v.lang = Lang::En;
     }
-    let reply = match answer(&mut v, handler, body).await {
+    let reply = match check_and_run_handler(&mut v, handler, body).await {
         Ok(reply) | Err(Stop::Shown(reply)) => reply,
-        Err(Stop::Failed(error)) => refused::reply(&v, &error).await,
+        Err(Stop::Failed(error)) => refused::error_reply(&v, &error).await,
     };
     let mut response = match reply {
         Reply::Raw(response) => *response,
-        Reply::Page(page) if v.request.method == Method::PUT => reply::plain(page.status, page.title),
+        Reply::Page(page) if v.request.method == Method::PUT => reply::plain_text(page.status, page.title),
         Reply::Page(mut page) => {
-            parts::settle_page(&v, &mut page).await;
-            layout::response(&v, &page, v.inbox_count().await + v.drafts_to_check())
+            parts::resolve_page_offers(&v, &mut page).await;
+            layout::render_page_response(&v, &page, v.inbox_count().await + v.finished_transcript_draft_count())
         }
     };
-    for cookie in v.notes().cookies.iter().filter_map(|cookie| HeaderValue::from_str(cookie).ok()) {
+    for cookie in v.lock_notes().cookies.iter().filter_map(|cookie| HeaderValue::from_str(cookie).ok()) {
         response.headers_mut().append(header::SET_COOKIE, cookie);
     }
     response
 }
 
-async fn answer(v: &mut PageRequest, handler: Option<&Handler>, body: Body) -> Answer {
+async fn check_and_run_handler(v: &mut PageRequest, handler: Option<&Handler>, body: Body) -> Answer {
     let Some(Handler { route, answer }) = handler else { return refused::no_such_page(v) };
-    if v.is_sent() && !v.is_from_here() {
-        return refused::foreign(v);
+    if v.is_submitted() && !v.is_same_origin() {
+        return refused::cross_site_form_page(v);
     }
     let mut form = bytes::Bytes::new();
     if v.request.method == Method::POST {
         match timeout(SENDING_TIMEOUT, axum::body::to_bytes(body, FORM_BYTES_MAX)).await {
             Ok(Ok(sent)) if sent.split(|byte| *byte == b'&').count() <= FORM_FIELDS_MAX => form = sent,
-            Ok(_) | Err(_) => return refused::too_large(v),
+            Ok(_) | Err(_) => return refused::form_too_large_page(v),
         }
     } else {
-        v.notes().body = body;
+        v.lock_notes().body = body;
     }
-    v.input = input(route, &v.request, &form);
-    if v.is_sent() && !v.has_form_key() {
-        return refused::foreign(v);
+    v.input = parse_request_values(route, &v.request, &form);
+    if v.is_submitted() && !v.has_valid_form_key() {
+        return refused::cross_site_form_page(v);
     }
     if route.kind != RouteMethod::Public {
-        login::identify(v).await?;
+        login::authenticate_request(v).await?;
     }
-    if !v.may_take(route) {
-        return refused::other_roles(v, route).await;
+    if !v.may_use_route(route) {
+        return refused::wrong_role_page(v, route).await;
     }
     let mut answered = answer(v).await;
-    if let (Err(Stop::Shown(Reply::Page(form))), false) = (&mut answered, v.is_sent()) {
-        Box::pin(parts::warn_of_refusal(v, form)).await;
+    if let (Err(Stop::Shown(Reply::Page(form))), false) = (&mut answered, v.is_submitted()) {
+        Box::pin(parts::warn_if_form_would_be_refused(v, form)).await;
     }
     answered
 }
 
 /// Everything that was sent. Names that begin with `_` are the frame's own, and a link cannot give them. Nor can it skip a preview.
-fn input(route: &Route, request: &Parts, form: &[u8]) -> Vec<(String, String)> {
+fn parse_request_values(route: &Route, request: &Parts, form: &[u8]) -> Vec<(String, String)> {
     let pairs = |text: &[u8]| form_urlencoded::parse(text).into_owned().collect::<Vec<_>>();
     let mut query = pairs(request.uri.query().unwrap_or_default().as_bytes());
     query.retain(|(name, _)| !name.starts_with('_') && name != matter::CONFIRMED);
-    let mut input = route.named(request.uri.path());
+    let mut input = route.parse_path_params(request.uri.path());
     for later in [pairs(form), query] {
         let taken: BTreeSet<_> = input.iter().map(|(name, _)| name.clone()).collect();
         input.extend(later.into_iter().filter(|(name, _)| !taken.contains(name)));

@@ -48,127 +48,136 @@ impl Signing {
     }
 
     /// Adds something that helps to decide and is not signed.
-    pub(crate) fn about(self, about: impl Render) -> Self {
+    pub(crate) fn with_context(self, about: impl Render) -> Self {
         let about = about.render();
         Self { about: html! { (self.about) @if !about.0.is_empty() { div { (about) } } }, ..self }
     }
 
     /// Has the page say what this request will open or free.
-    pub(crate) fn effect_of(self, request: &impl LooseningCall) -> Self {
+    pub(crate) fn with_effect_preview(self, request: &impl LooseningCall) -> Self {
         Self { effect: Some(request.preview()), ..self }
     }
 
     /// A button for whoever does not agree.
-    pub(crate) fn otherwise(self, otherwise: Markup) -> Self {
+    pub(crate) fn with_decline_button(self, otherwise: Markup) -> Self {
         Self { otherwise, ..self }
     }
 
     /// Stops with the signing page until the person has signed, and then makes the call.
-    pub(crate) async fn decide<Q: SignableCall>(self, v: &PageRequest, mut request: Q) -> Result<Q::Answer, Stop> {
-        v.notes().back = Some(self.back.clone());
-        if v.has(MATTER) && v.token().is_some() {
-            let (key, assertion) = signed(v)?;
-            return Ok(Box::pin(v.client.send_signed(request, &key, &assertion)).await?);
+    pub(crate) async fn require_signature_and_call<Q: SignableCall>(
+        self,
+        v: &PageRequest,
+        mut request: Q,
+    ) -> Result<Q::Answer, Stop> {
+        v.lock_notes().back = Some(self.back.clone());
+        if v.has_param(MATTER) && v.login_token_from_cookie().is_some() {
+            let (key, assertion) = parse_signature_from_form(v)?;
+            return Ok(Box::pin(v.client.send_passkey_signed(request, &key, &assertion)).await?);
         }
-        let agreed = Box::pin(v.client.assent_of(&request)).await?;
-        if v.get(MATTER) != matter(&agreed.assent) {
-            return Err(Stop::Shown(Box::pin(self.page(v, &agreed)).await?));
+        let agreed = Box::pin(v.client.fetch_decision_text(&request)).await?;
+        if v.param(MATTER) != decision_digest(&agreed.assent) {
+            return Err(Stop::Shown(Box::pin(self.show_signing_page(v, &agreed)).await?));
         }
         // An identity of a trial signs with its certificate.
         if let Some(key) = request.idempotency_key() {
-            *key = v.text(ASSENT_KEY);
+            *key = v.param_line(ASSENT_KEY);
         }
-        Ok(Box::pin(v.client.agree(&agreed.assent, request)).await?)
+        Ok(Box::pin(v.client.sign_text_and_ask(&agreed.assent, request)).await?)
     }
 
-    /// Like [`Self::decide`], and then goes back to a page that says that it was done.
-    pub(crate) async fn submit(self, v: &PageRequest, request: impl SignableCall) -> Answer {
+    /// Like [`Self::require_signature_and_call`], and then goes back to a page that says that it was done.
+    pub(crate) async fn submit_and_redirect(self, v: &PageRequest, request: impl SignableCall) -> Answer {
         let back = self.back.clone();
-        self.decide(v, request).await?;
-        v.done(&back)
+        self.require_signature_and_call(v, request).await?;
+        v.redirect_with_done_notice(&back)
     }
 
-    async fn page(self, v: &PageRequest, AgreedDecisionText { assent, witnesses }: &AgreedDecisionText) -> Answer {
-        if v.token().is_some() {
-            let plan = v.client.plan_signing(assent).await?;
+    async fn show_signing_page(
+        self,
+        v: &PageRequest,
+        AgreedDecisionText { assent, witnesses }: &AgreedDecisionText,
+    ) -> Answer {
+        if v.login_token_from_cookie().is_some() {
+            let plan = v.client.fetch_signing_options(assent).await?;
             if !plan.is_here {
-                return self.elsewhere(v, &plan.consoles);
+                return self.show_signing_console_links(v, &plan.consoles);
             }
         }
         let effect = match self.effect {
-            Some(asked) => parts::effect::section(v, asked).await?,
+            Some(asked) => parts::effect::effect_section(v, asked).await?,
             None => html! {},
         };
-        let text = Text::of(v, assent);
-        let items = v.items(&items_of(assent)).await;
-        let cases = cases(v, &items).await;
-        let (matter, told) = (matter(assent), signing::told(&text.text));
+        let text = Text::from_assent(v, assent);
+        let items = v.fetch_items_for_cards(&signed_item_ids(assent)).await;
+        let cases = item_cases_html(v, &items).await;
+        let (matter, told) = (decision_digest(assent), signing::explain_effect(&text.text));
         let fields = html! {
             @for (name, value) in v.input.iter().filter(|(name, _)| !name.starts_with('_')) {
                 input type="hidden" name=(name) value=(value);
             }
             input type="hidden" name=(MATTER) value=(matter);
         };
-        let nodes = v.join(witnesses.iter().map(|one| format!("{}{}", one.node, v.lang.in_brackets(&one.district))));
-        Page::new(&self.title).asset("sign.js").show(html! { .split.wide {
+        let nodes =
+            v.join_words(witnesses.iter().map(|one| format!("{}{}", one.node, v.lang.in_brackets(&one.district))));
+        Page::new(&self.title).with_asset("sign.js").into_answer(html! { .split.wide {
             .stack {
                 section.box {
-                    h2 { (v.t("sign-what-you-sign")) }
+                    h2 { (v.translate("sign-what-you-sign")) }
                     ul.told { @for line in &told {
-                        li { (sentence(v, line, &items)) }
+                        li { (describe_signed_line(v, line, &items)) }
                     } }
-                    @if !items.is_empty() { (cases) (parts::items(v, &items)) }
+                    @if !items.is_empty() { (cases) (parts::item_cards(v, &items)) }
                 }
                 (effect)
-                @if !self.about.0.is_empty() { (parts::section(v.t("sign-for-your-information"), &self.about)) }
-                details.box { summary { (v.t("ui-very-text-key-signs")) } (text) }
+                @if !self.about.0.is_empty() { (parts::section_html(v.translate("sign-for-your-information"), &self.about)) }
+                details.box { summary { (v.translate("ui-very-text-key-signs")) } p.small.dim { (v.translate("sign-very-text-help")) } (text) }
             }
             .box.signing {
                 div {
-                    @if witnesses.len() > 1 { b { "✓ " (v.t("sign-nodes-agree")) } }
-                    @else { b.late { (v.t("sign-only-one-node-ask")) } }
+                    @if witnesses.len() > 1 { b { "✓ " (v.translate("sign-nodes-agree")) } }
+                    @else { b.late { (v.translate("sign-only-one-node-ask")) } }
                     p.small.dim.detail { (nodes) }
                 }
                 div {
-                    span.dim { (v.t("ui-check-code")) " " }
+                    span.dim { (v.translate("ui-check-code")) " " }
                     span.code { (matter[..4].to_uppercase()) " " (matter[4..8].to_uppercase()) }
-                    p.small.dim { (v.t("sign-code-help")) }
+                    p.small.dim { (v.translate("sign-code-help")) }
                 }
-                @if v.token().is_some() && v.me.credential_ids.is_empty() {
-                    (parts::note(parts::Tone::Amber, v.t("sign-needs-own-key")))
-                } @else if v.token().is_some() {
-                    (text.form(v, &v.me.rp_id, html! {
+                @if v.login_token_from_cookie().is_some() && v.me.credential_ids.is_empty() {
+                    (parts::callout(parts::Tone::Amber, v.translate("sign-needs-own-key")))
+                } @else if v.login_token_from_cookie().is_some() {
+                    (text.passkey_form_html(v, &v.me.rp_id, html! {
                         (fields)
-                        button.btn.sign.tall { (v.t("sign-sign-with-my-key")) }
-                        p.small.dim { (v.t("sign-key-help")) }
+                        button.btn.sign.tall { (v.translate("sign-sign-with-my-key")) }
+                        p.small.dim { (v.translate("sign-key-help")) }
                     }))
                 } @else {
-                    form.stack method="post" action=(v.here()) {
-                        (v.key_field()) (fields) (text.fields())
-                        button.btn.sign.tall { (v.t("sign-sign-as-trial-identity")) }
-                        p.small.dim { (v.t("sign-trial-help")) }
+                    form.stack method="post" action=(v.current_address()) {
+                        (v.form_key_input_html()) (fields) (text.hidden_fields_html())
+                        button.btn.sign.tall { (v.translate("sign-sign-as-trial-identity")) }
+                        p.small.dim { (v.translate("sign-trial-help")) }
                     }
                 }
-                .buttons { (self.otherwise) a.btn href=(self.back) { (v.t("sign-not-now")) } }
+                .buttons { (self.otherwise) a.btn href=(self.back) { (v.translate("sign-not-now")) } }
             }
         } })
     }
 
     /// Takes the person to the same page at a console where they can sign. A redirect would not do: the content policy lets no
     /// form lead to another origin.
-    fn elsewhere(self, v: &PageRequest, consoles: &[Console]) -> Answer {
-        let sites = consoles.iter().filter_map(|console| Site::of(&console.origin));
+    fn show_signing_console_links(self, v: &PageRequest, consoles: &[Console]) -> Answer {
+        let sites = consoles.iter().filter_map(|console| Site::from_origin(&console.origin));
         let others: Vec<_> = sites.filter(|site| site.origin != v.console.site.origin).collect();
-        let address = |site: &Site| format!("{}{}", site.origin, v.here_filled());
+        let address = |site: &Site| format!("{}{}", site.origin, v.address_with_form_values());
         let Some(first) = others.first() else {
-            return Page { status: StatusCode::FORBIDDEN, ..Page::new(self.title) }.show(html! { .box.refusal {
-                h2 { (v.t("sign-cannot-signed-at-console")) }
-                p { (v.t("sign-no-other-console")) }
-                .buttons { a.btn href=(self.back) { (v.t("ui-back")) } }
+            return Page { status: StatusCode::FORBIDDEN, ..Page::new(self.title) }.into_answer(html! { .box.refusal {
+                h2 { (v.translate("sign-cannot-signed-at-console")) }
+                p { (v.translate("sign-no-other-console")) }
+                .buttons { a.btn href=(self.back) { (v.translate("ui-back")) } }
             } });
         };
-        Page::new(self.title).asset("sign.js").show(html! { .box.form {
-            p { (v.t("sign-use-other-console")) }
+        Page::new(self.title).with_asset("sign.js").into_answer(html! { .box.form {
+            p { (v.translate("sign-use-other-console")) }
             .buttons {
                 a.btn.go #elsewhere href=(address(first)) { (first.host) }
                 @for site in &others[1..] { a.btn href=(address(site)) { (site.host) } }
@@ -177,7 +186,7 @@ impl Signing {
     }
 }
 
-/// The text of an assent, for one signature. A page shows it once, and has its [`form`](Self::form) and `sign.js`.
+/// The text of an assent, for one signature. A page shows it once, and has its [`passkey_form_html`](Self::passkey_form_html) and `sign.js`.
 pub(crate) struct Text {
     text: String,
     key: IdempotencyKey,
@@ -185,74 +194,89 @@ pub(crate) struct Text {
 }
 
 impl Text {
-    pub(crate) fn of(v: &PageRequest, assent: &DecisionText) -> Self {
-        let (key, time) = (guard::random().parse().expect("hexadecimal digits are a name"), v.client.now());
-        Self { text: assent.text(v.client.cluster(), &key, time), key, time }
+    pub(crate) fn from_assent(v: &PageRequest, assent: &DecisionText) -> Self {
+        let (key, time) = (guard::random_token().parse().expect("hexadecimal digits are a name"), v.client.now());
+        Self { text: assent.render_for_signing(v.client.cluster(), &key, time), key, time }
     }
 
     /// A form around a button, which a passkey signs before it is sent to this address.
-    pub(crate) fn form(&self, v: &PageRequest, rp_id: &str, inside: Markup) -> Markup {
-        self.form_for(v, rp_id, &v.me.credential_ids, inside)
+    pub(crate) fn passkey_form_html(&self, v: &PageRequest, rp_id: &str, inside: Markup) -> Markup {
+        self.passkey_form_for_credentials(v, rp_id, &v.me.credential_ids, inside)
     }
 
     /// The same for one of these passkeys; for any, where none is named.
-    pub(crate) fn form_for(&self, v: &PageRequest, rp_id: &str, credentials: &[Bytes], inside: Markup) -> Markup {
+    pub(crate) fn passkey_form_for_credentials(
+        &self,
+        v: &PageRequest,
+        rp_id: &str,
+        credentials: &[Bytes],
+        inside: Markup,
+    ) -> Markup {
         let credentials: Vec<_> = credentials.iter().map(hex::encode).collect();
         html! {
-            form.stack method="post" action=(v.here()) data-sign data-rp=(rp_id) data-credentials=(credentials.join(" ")) {
-                (v.key_field()) (self.fields())
+            form.stack method="post" action=(v.current_address()) data-sign data-rp=(rp_id) data-credentials=(credentials.join(" ")) {
+                (v.form_key_input_html()) (self.hidden_fields_html())
                 @for name in ASSERTION { input type="hidden" name=(name); }
                 (inside)
                 .note.amber role="alert" hidden {
-                    (v.t("sign-key-failed"))
-                    a href="/check" { (v.t("ui-check-computer-link")) }
+                    (v.translate("sign-key-failed"))
+                    a href="/check" { (v.translate("ui-check-computer-link")) }
                 }
-                .note.amber role="alert" data-no-passkeys hidden { (v.t("sign-browser-has-no-passkeys")) }
-                noscript { .note.amber { (v.t("ui-key-needs-javascript")) } }
+                .note.amber role="alert" data-no-passkeys hidden { (v.translate("sign-browser-has-no-passkeys")) }
+                noscript { .note.amber { (v.translate("ui-key-needs-javascript")) } }
             }
         }
     }
 
-    fn fields(&self) -> Markup {
+    fn hidden_fields_html(&self) -> Markup {
         html! { input type="hidden" name=(ASSENT_KEY) value=(self.key); input type="hidden" name="_time" value=(self.time.0); }
     }
 }
 
 impl Render for Text {
     fn render(&self) -> Markup {
-        html! { pre #assent translate="no" { (parts::exact(&self.text)) } }
+        html! { pre #assent translate="no" { (parts::text_with_unseen_marked_html(&self.text)) } }
     }
 }
 
 /// The fields that `sign.js` fills in, in hexadecimal.
 const ASSERTION: [&str; 4] = ["_credential_id", "_authenticator_data", "_client_data", "_signature"];
 
-/// The idempotency key and the assertion that a [`Text::form`] sent.
-pub(crate) fn signed(v: &PageRequest) -> Result<(IdempotencyKey, Assertion), Stop> {
-    let read = |name| hex::decode(v.get(name)).ok().filter(|bytes| (1..=1024).contains(&bytes.len())).map(Bytes::from);
+/// The idempotency key and the assertion that a [`Text::passkey_form_html`] sent.
+pub(crate) fn parse_signature_from_form(v: &PageRequest) -> Result<(IdempotencyKey, Assertion), Stop> {
+    let read =
+        |name| hex::decode(v.param(name)).ok().filter(|bytes| (1..=1024).contains(&bytes.len())).map(Bytes::from);
     let [Some(credential_id), Some(authenticator_data), Some(client_data), Some(signature)] = ASSERTION.map(read)
     else {
-        return Err(v.mistake(v.t("sign-signature-missing")));
+        return Err(v.invalid_input_error(v.translate("sign-signature-missing")));
     };
-    let signed_unix_ms = v.parse("_time")?;
-    Ok((v.parse(ASSENT_KEY)?, Assertion { signed_unix_ms, credential_id, authenticator_data, client_data, signature }))
+    let signed_unix_ms = v.parse_param("_time")?;
+    Ok((
+        v.parse_param(ASSENT_KEY)?,
+        Assertion { signed_unix_ms, credential_id, authenticator_data, client_data, signature },
+    ))
 }
 
 /// A sentence on what is signed, with an item's name where its id is an argument.
-fn sentence(v: &PageRequest, line: &Message, items: &[Item]) -> String {
-    let named = line.clone().map(&|part| match &part {
+fn describe_signed_line(v: &PageRequest, line: &Message, items: &[Item]) -> String {
+    let named = line.clone().map_nested_parts(&|part| match &part {
         Message::Text(text) if let Some(item) = items.iter().find(|item| hex::encode(&item.item_id) == **text) => {
             Message::quoted(parts::item_name(v, item))
         }
         _ => part,
     });
     // These sentences hold typed text: only our own advice loses its command.
-    words::capital(&if line.id() == Some("sign-approval-revocable") { v.render(&named) } else { v.lang.render(&named) })
+    words::capitalise(&if line.id() == Some("sign-approval-revocable") {
+        v.render_message(&named)
+    } else {
+        v.lang.render(&named)
+    })
 }
 
 /// The cases of the signed items. Like the items' names they come from the catalogue, so no requester can claim another case.
-async fn cases(v: &PageRequest, items: &[Item]) -> Markup {
-    let find = |item: &Item| v.ask(SearchItemsRequest { text: hex::encode(&item.item_id), ..Default::default() });
+async fn item_cases_html(v: &PageRequest, items: &[Item]) -> Markup {
+    let find =
+        |item: &Item| v.call_cluster(SearchItemsRequest { text: hex::encode(&item.item_id), ..Default::default() });
     let calls: Vec<_> = items.iter().filter(|item| item.size_bytes > 0).map(find).collect();
     let answers: Vec<_> = futures::stream::iter(calls).buffered(LOOKUPS_MAX).collect().await;
     let hits = answers.into_iter().flatten().flat_map(|answer| answer.hits);
@@ -264,8 +288,8 @@ async fn cases(v: &PageRequest, items: &[Item]) -> Markup {
     let mut lines = Vec::new();
     for (mut case, count) in counts {
         if lines.len() < LOOKUPS_MAX
-            && v.may(Act::CaseShow)
-            && let Ok(shown) = v.ask(ShowCaseRequest { case_id: case.clone() }).await
+            && v.has_role_for_act(Act::CaseShow)
+            && let Ok(shown) = v.call_cluster(ShowCaseRequest { case_id: case.clone() }).await
         {
             case = format!("{case} {}", shown.case.unwrap_or_default().title);
         }
@@ -273,17 +297,19 @@ async fn cases(v: &PageRequest, items: &[Item]) -> Markup {
     }
     let is_incomplete = !lines.is_empty() && items.iter().any(|item| !found.contains_key(&item.item_id));
     html! {
-        @for line in &lines { p { b { (parts::typed(line)) } } }
-        @if is_incomplete { p.small.dim { (v.t("sign-cases-incomplete")) } }
+        @for line in &lines { p { b { (parts::user_text_html(line)) } } }
+        @if is_incomplete { p.small.dim { (v.translate("sign-cases-incomplete")) } }
     }
 }
 
 /// The digest of what is decided, without key and time. Its first eight digits are the check code.
-fn matter(assent: &DecisionText) -> String {
-    guard::digest([assent.act()].into_iter().chain(assent.lines().iter().flat_map(|(name, value)| [*name, value])))
+fn decision_digest(assent: &DecisionText) -> String {
+    guard::short_hex_digest(
+        [assent.act()].into_iter().chain(assent.lines().iter().flat_map(|(name, value)| [*name, value])),
+    )
 }
 
-fn items_of(assent: &DecisionText) -> Vec<Bytes> {
+fn signed_item_ids(assent: &DecisionText) -> Vec<Bytes> {
     let lines = assent.lines().iter().filter(|(name, _)| *name == "item");
     lines.filter_map(|(_, line)| line.split(' ').next()?.parse::<ItemId>().ok()).map(Bytes::from).collect()
 }

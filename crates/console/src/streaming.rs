@@ -19,31 +19,35 @@ use crate::viewings::{Purpose, Viewing};
 const OPEN_MAX: usize = 32;
 
 /// Asked before a session begins, because that spends a use of the grant.
-pub(crate) fn check_room(v: &PageRequest) -> Result<(), Stop> {
-    if v.console.viewings.of(&v.me.name).len() < OPEN_MAX {
+pub(crate) fn check_open_session_limit(v: &PageRequest) -> Result<(), Stop> {
+    if v.console.viewings.for_person(&v.me.name).len() < OPEN_MAX {
         return Ok(());
     }
-    Err(v.mistake(v.t("streaming-too-many")))
+    Err(v.invalid_input_error(v.translate("streaming-too-many")))
 }
 
 /// The session that the path names, if it is open and this person's.
-pub(crate) fn viewing(v: &PageRequest, purpose: Purpose) -> Result<Arc<Viewing>, Stop> {
-    let session: SessionId = v.parse("session")?;
-    let found =
-        v.console.viewings.of(&v.me.name).into_iter().find(|one| one.session == session && one.purpose == purpose);
-    found.ok_or_else(|| v.mistake(v.t("streaming-ended")))
+pub(crate) fn require_open_viewing(v: &PageRequest, purpose: Purpose) -> Result<Arc<Viewing>, Stop> {
+    let session: SessionId = v.parse_param("session")?;
+    let found = v
+        .console
+        .viewings
+        .for_person(&v.me.name)
+        .into_iter()
+        .find(|one| one.session == session && one.purpose == purpose);
+    found.ok_or_else(|| v.invalid_input_error(v.translate("streaming-ended")))
 }
 
 /// A range of the item at `index`. A refusal is known before the answer begins. Where the range is the whole original, its
 /// last piece is sent only if SHA-256 of all is what was sealed: a browser never finishes such a file with wrong bytes.
-pub(crate) async fn read(
+pub(crate) async fn read_range_as_body(
     v: &PageRequest,
     viewing: Arc<Viewing>,
     index: usize,
     range: Range<u64>,
 ) -> Result<Body, Stop> {
-    let item = convert::fixed("item_id", &viewing.items[index].item_id)?;
-    let mut reading = Box::new(v.client.read(viewing.session, item, range.clone()));
+    let item = convert::parse_fixed_bytes("item_id", &viewing.items[index].item_id)?;
+    let mut reading = Box::new(v.client.range_reader(viewing.session, item, range.clone()));
     let first = reading.next().await?.unwrap_or_default();
     let rest = stream::try_unfold(reading, |mut reading| async move {
         Ok::<_, ClientError>(reading.next().await?.map(|piece| (piece, reading)))
@@ -60,7 +64,7 @@ pub(crate) async fn read(
                 tracing::error!(item_id = %item, "a node sent other bytes than were sealed");
                 return Err(ClientError::Protocol { detail: msg!("stream-digest-mismatch") });
             }
-            viewing.sent().extend(is_saved.then_some(index));
+            viewing.lock_sent_items().extend(is_saved.then_some(index));
         }
         Ok(piece)
     };
@@ -69,16 +73,16 @@ pub(crate) async fn read(
 }
 
 /// The bytes that the header `Range` asks for; all without it.
-pub(crate) fn asked_range(v: &PageRequest, size_bytes: u64) -> Result<Range<u64>, Stop> {
+pub(crate) fn parse_range_header(v: &PageRequest, size_bytes: u64) -> Result<Range<u64>, Stop> {
     let asked = Some(v.header("range")).filter(|asked| !asked.is_empty());
-    strongroom_net::web::range(asked, size_bytes).ok_or_else(|| {
+    strongroom_net::web::parse_range(asked, size_bytes).ok_or_else(|| {
         let all = format!("bytes */{size_bytes}");
         Stop::Shown(Reply::raw(StatusCode::RANGE_NOT_SATISFIABLE, &[(header::CONTENT_RANGE, &all)], Body::empty()))
     })
 }
 
 /// Makes `reply` say which bytes of the original it has. Who asked for a range gets 206: Chromium takes 200 for "cannot seek".
-pub(crate) fn ranged(
+pub(crate) fn with_content_range(
     v: &PageRequest,
     mut reply: Reply,
     (size_bytes, version): (u64, &str),

@@ -3,7 +3,7 @@
 use std::fmt::{Display, Write as _};
 
 /// A name as one segment of a path, or as one value of a query.
-pub(crate) fn segment(name: impl Display) -> String {
+pub(crate) fn encode_segment(name: impl Display) -> String {
     name.to_string().bytes().fold(String::new(), |mut text, byte| {
         if byte.is_ascii_alphanumeric() || b"-_.".contains(&byte) {
             text.push(byte.into());
@@ -15,14 +15,15 @@ pub(crate) fn segment(name: impl Display) -> String {
 }
 
 /// A path with a query. Empty values are left out.
-pub(crate) fn address(path: &str, query: &[(&str, &str)]) -> String {
+pub(crate) fn with_query(path: &str, query: &[(&str, &str)]) -> String {
     let given = query.iter().filter(|(_, value)| !value.is_empty());
-    let pairs: Vec<_> = given.map(|(name, value)| format!("{}={}", segment(name), segment(value))).collect();
+    let pairs: Vec<_> =
+        given.map(|(name, value)| format!("{}={}", encode_segment(name), encode_segment(value))).collect();
     if pairs.is_empty() { path.to_owned() } else { format!("{path}?{}", pairs.join("&")) }
 }
 
 /// `address` if it stays at this console, and else the home page.
-pub(crate) fn local(address: &str) -> &str {
+pub(crate) fn local_address_or_home(address: &str) -> &str {
     let is_plain = address.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\');
     if is_plain && address.starts_with('/') && !address.starts_with("//") { address } else { "/" }
 }
@@ -34,8 +35,8 @@ mod tests {
     #[test]
     fn nobody_is_sent_on_to_another_site() {
         for foreign in ["//evil.example", "/\\evil.example", "/\t/evil.example", "https://evil.example", ""] {
-            assert_eq!(local(foreign), "/");
+            assert_eq!(local_address_or_home(foreign), "/");
         }
-        assert_eq!(local("/items?q=a"), "/items?q=a");
+        assert_eq!(local_address_or_home("/items?q=a"), "/items?q=a");
     }
 }

@@ -108,60 +108,66 @@ impl Viewings {
         self.lock().entry(viewing.session).or_insert_with(|| (Arc::new(viewing), Instant::now() + lasts));
     }
 
-    pub(crate) fn of(&self, person: &str) -> Vec<Arc<Viewing>> {
+    pub(crate) fn for_person(&self, person: &str) -> Vec<Arc<Viewing>> {
         self.lock().values().filter(|(one, _)| one.person == person).map(|(one, _)| Arc::clone(one)).collect()
     }
 
     /// A person's draft transcripts, each with its session and its item's index.
-    pub(crate) fn drafting_of(&self, person: &str) -> Vec<(Arc<Viewing>, usize, Arc<Drafting>)> {
+    pub(crate) fn transcript_drafts_of_person(&self, person: &str) -> Vec<(Arc<Viewing>, usize, Arc<Drafting>)> {
         let of_one = |copy: Arc<Viewing>| {
-            let all = copy.desk().drafting.clone();
+            let all = copy.lock_editing_state().drafting.clone();
             all.into_iter().map(move |(index, one)| (Arc::clone(&copy), index, one))
         };
-        self.of(person).into_iter().flat_map(of_one).collect()
+        self.for_person(person).into_iter().flat_map(of_one).collect()
     }
 
     /// Lets a session last this long from now on.
-    pub(crate) fn keep_for(&self, session: SessionId, lasts: Duration) {
+    pub(crate) fn keep_open_for_duration(&self, session: SessionId, lasts: Duration) {
         self.lock().entry(session).and_modify(|(_, end)| *end = Instant::now() + lasts);
     }
 
-    pub(crate) fn forget(&self, session: SessionId) {
+    pub(crate) fn forget_session(&self, session: SessionId) {
         self.lock().remove(&session);
     }
 
     /// Ends the views of a person who logs out. A download can go on after the next login.
-    pub(crate) async fn end_of(&self, login: &str) {
+    pub(crate) async fn end_views_of_login(&self, login: &str) {
         let all: Vec<_> = self.lock().values().map(|(one, _)| Arc::clone(one)).collect();
         for viewing in all {
             if viewing.login == login && viewing.purpose == Purpose::View {
-                self.end(viewing).await;
+                self.end_session(viewing).await;
             }
         }
     }
 
     /// Ends sessions when their time has come, and drops drafts that may no longer be kept. It never returns.
-    pub(crate) async fn watch(&self, console: &Client) {
+    pub(crate) async fn run_expiry_loop(&self, console: &Client) {
         loop {
             tokio::time::sleep(POLL_INTERVAL).await;
             let now = Instant::now();
-            let over: Vec<_> =
-                self.lock().values().filter(|(_, end)| *end <= now).map(|(one, _)| self.end(Arc::clone(one))).collect();
+            let over: Vec<_> = self
+                .lock()
+                .values()
+                .filter(|(_, end)| *end <= now)
+                .map(|(one, _)| self.end_session(Arc::clone(one)))
+                .collect();
             join_all(over).await;
             let all: Vec<_> = self.lock().values().map(|(one, _)| Arc::clone(one)).collect();
-            let checks: Vec<_> = all.iter().map(|one| tokio::time::timeout(POLL_INTERVAL, one.check_draft())).collect();
+            let checks: Vec<_> =
+                all.iter().map(|one| tokio::time::timeout(POLL_INTERVAL, one.drop_draft_if_refused())).collect();
             join_all(checks).await;
-            let checks = all.iter().map(|one| tokio::time::timeout(POLL_INTERVAL, one.check_drafting(console)));
+            let checks =
+                all.iter().map(|one| tokio::time::timeout(POLL_INTERVAL, one.drop_forbidden_transcripts(console)));
             join_all(checks.collect::<Vec<_>>()).await;
         }
     }
 
     /// While the cluster does not answer, the session stays and is tried again.
-    pub(crate) async fn end(&self, viewing: Arc<Viewing>) {
+    pub(crate) async fn end_session(&self, viewing: Arc<Viewing>) {
         let (session_id, complete) = (viewing.session.into(), viewing.purpose == Purpose::View);
         match viewing.client.ask(EndSessionRequest { session_id, complete, ..Default::default() }).await {
             Err(error) if error.refusal().is_none_or(|refusal| refusal.reason.kind() == ErrorKind::TryAgain) => {}
-            Ok(_) | Err(_) => self.forget(viewing.session),
+            Ok(_) | Err(_) => self.forget_session(viewing.session),
         }
     }
 
@@ -171,41 +177,43 @@ impl Viewings {
 }
 
 impl Draft {
-    pub(crate) fn fetched(&self) -> MutexGuard<'_, BTreeSet<u64>> {
+    pub(crate) fn lock_fetched_chunk_indexes(&self) -> MutexGuard<'_, BTreeSet<u64>> {
         self.fetched.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Viewing {
     /// Drops the draft once the cluster no longer lets its maker read the original, as when that becomes a secret.
-    pub(crate) async fn check_draft(&self) -> Result<(), ClientError> {
-        let Some(draft) = self.desk().draft.clone() else { return Ok(()) };
-        let original = convert::fixed("item_id", &draft.original.item_id).map_err(ClientError::Refused)?;
-        let Err(error) = Box::pin(draft.client.read(self.session, original, 0..1).next()).await else { return Ok(()) };
-        self.desk().draft.take_if(|kept| kept.id == draft.id && drafting::is_final(&error));
+    pub(crate) async fn drop_draft_if_refused(&self) -> Result<(), ClientError> {
+        let Some(draft) = self.lock_editing_state().draft.clone() else { return Ok(()) };
+        let original = convert::parse_fixed_bytes("item_id", &draft.original.item_id).map_err(ClientError::Refused)?;
+        let Err(error) = Box::pin(draft.client.range_reader(self.session, original, 0..1).next()).await else {
+            return Ok(());
+        };
+        self.lock_editing_state().draft.take_if(|kept| kept.id == draft.id && drafting::is_final_refusal(&error));
         Err(error)
     }
 
-    async fn check_drafting(&self, console: &Client) {
-        let all = self.desk().drafting.clone();
+    async fn drop_forbidden_transcripts(&self, console: &Client) {
+        let all = self.lock_editing_state().drafting.clone();
         for one in all.into_values() {
-            if one.has_ended(console).await {
-                self.desk().drafting.retain(|_, kept| !Arc::ptr_eq(kept, &one));
+            if one.must_be_dropped(console).await {
+                self.lock_editing_state().drafting.retain(|_, kept| !Arc::ptr_eq(kept, &one));
             }
         }
     }
 
     /// How many items of a copy were neither downloaded nor worked on at the desk.
-    pub(crate) fn unused_count(&self) -> usize {
-        let worked_on = self.desk().worked_on.clone();
-        self.items.len() - self.sent().union(&worked_on).count()
+    pub(crate) fn unused_item_count(&self) -> usize {
+        let worked_on = self.lock_editing_state().worked_on.clone();
+        self.items.len() - self.lock_sent_items().union(&worked_on).count()
     }
 
-    pub(crate) fn desk(&self) -> MutexGuard<'_, Desk> {
+    pub(crate) fn lock_editing_state(&self) -> MutexGuard<'_, Desk> {
         self.desk.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn sent(&self) -> MutexGuard<'_, BTreeSet<usize>> {
+    pub(crate) fn lock_sent_items(&self) -> MutexGuard<'_, BTreeSet<usize>> {
         self.sent.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

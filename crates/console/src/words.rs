@@ -3,7 +3,7 @@
 /// `msg!` in the reader's language: `t!(v, "ui-record-number", record = seq)`.
 macro_rules! t {
     ($visit:expr, $($message:tt)*) => {
-        strongroom_i18n::pages::sentence($visit.lang, &strongroom_types::msg!($($message)*))
+        strongroom_i18n::pages::render_console_message($visit.lang, &strongroom_types::msg!($($message)*))
     };
 }
 pub(crate) use t;
@@ -17,7 +17,7 @@ pub(crate) struct Reader {
 pub(crate) const REGISTER: Reader = Reader { lang: strongroom_i18n::Lang::Zh };
 
 /// Words with a capital first letter, to begin a line.
-pub(crate) fn capital(words: &str) -> String {
+pub(crate) fn capitalise(words: &str) -> String {
     let mut letters = words.chars();
     letters.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(letters).collect()
 }

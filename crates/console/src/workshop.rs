@@ -86,11 +86,11 @@ impl Workshop {
         Self { top, make, jobs: Mutex::default(), register: tokio::sync::Mutex::default() }
     }
 
-    pub(crate) fn folder(&self, person: &str, request: RequestId) -> PathBuf {
-        self.top.join(format!("{PREFIX}{}", &guard::digest([person, &request.to_string()])[..32]))
+    pub(crate) fn package_folder_path(&self, person: &str, request: RequestId) -> PathBuf {
+        self.top.join(format!("{PREFIX}{}", &guard::short_hex_digest([person, &request.to_string()])[..32]))
     }
 
-    pub(crate) fn scratch(&self) -> Result<Scratch, Failure> {
+    pub(crate) fn create_scratch_folder(&self) -> Result<Scratch, Failure> {
         let make = || {
             fs::DirBuilder::new().recursive(true).mode(0o700).create(&self.top)?;
             let folder = tempfile::TempDir::with_prefix_in(SCRATCH_PREFIX, &self.top)?;
@@ -99,19 +99,19 @@ impl Workshop {
             let _ = lock.try_lock();
             Ok(Scratch { folder, _lock: lock })
         };
-        make().map_err(Failure::file("create", &self.top))
+        make().map_err(Failure::file_error_mapper("create", &self.top))
     }
 
-    pub(crate) fn told(&self, folder: &Path) -> Told {
-        lock(&self.jobs).get(folder).map(Job::told).unwrap_or_default()
+    pub(crate) fn job_progress(&self, folder: &Path) -> Told {
+        lock(&self.jobs).get(folder).map(Job::progress_snapshot).unwrap_or_default()
     }
 
-    pub(crate) fn stage(&self, folder: &Path) -> Stage {
-        if self.told(folder).is_running {
+    pub(crate) fn package_stage(&self, folder: &Path) -> Stage {
+        if self.job_progress(folder).is_running {
             return Stage::Running;
         }
-        let files = resting::finished(folder);
-        match (OutgoingFolder::is_under_way(folder), files.is_empty()) {
+        let files = resting::list_finished_files(folder);
+        match (OutgoingFolder::has_interrupted_run(folder), files.is_empty()) {
             (true, _) => Stage::BrokenOff,
             (false, true) => Stage::NotBegun,
             (false, false) => Stage::Ready(files),
@@ -119,18 +119,29 @@ impl Workshop {
     }
 
     /// Tells the cluster, in the console's own name, which items a package is about to hold.
-    pub(crate) async fn announce(&self, console: &Client, folder: &Path, copies: &[HeldCopy]) -> Result<(), Failure> {
+    pub(crate) async fn register_copies_with_cluster(
+        &self,
+        console: &Client,
+        folder: &Path,
+        copies: &[HeldCopy],
+    ) -> Result<(), Failure> {
         let noted = fs::DirBuilder::new()
             .recursive(true)
             .mode(0o700)
             .create(folder)
-            .and_then(|()| resting::note_copies(folder, copies));
-        noted.map_err(Failure::file("create", folder))?;
-        self.follow_orders(console).await
+            .and_then(|()| resting::write_copy_list(folder, copies));
+        noted.map_err(Failure::file_error_mapper("create", folder))?;
+        self.report_copies_and_obey_orders(console).await
     }
 
     /// Begins or goes on in the background, unless it runs already.
-    pub(crate) fn start(&self, package: PackageOrder, client: Client, lang: Lang, said: FieldValues) -> io::Result<()> {
+    pub(crate) fn start_package_job(
+        &self,
+        package: PackageOrder,
+        client: Client,
+        lang: Lang,
+        said: FieldValues,
+    ) -> io::Result<()> {
         // An order may have erased it since it was announced, and then the cluster does not know of it.
         package.to.metadata()?;
         let mut jobs = lock(&self.jobs);
@@ -145,11 +156,12 @@ impl Workshop {
             let _runtime = runtime.enter();
             let made = make(&package, &client, &job, said);
             // The archive or the image has all that the bag has.
-            let rested = resting::put_to_rest(&package.to).map_err(Failure::file("write", &package.to));
+            let rested = resting::encrypt_and_delete_plaintext(&package.to)
+                .map_err(Failure::file_error_mapper("write", &package.to));
             let is_plain = rested.is_err();
             let made = made.and(rested);
             if is_plain || made.as_ref().is_err_and(|failure| failure.reason() == Some(Reason::GrantEnded)) {
-                erase(&package.to);
+                erase_folder_or_log(&package.to);
             }
             let mut told = lock(&job.told);
             (told.is_running, told.failure) = (false, made.err());
@@ -158,17 +170,17 @@ impl Workshop {
     }
 
     /// Deletes a package, unless it is being made.
-    pub(crate) fn forget(&self, folder: &Path) {
-        if !self.told(folder).is_running {
+    pub(crate) fn delete_package(&self, folder: &Path) {
+        if !self.job_progress(folder).is_running {
             lock(&self.jobs).remove(folder);
-            erase(folder);
+            erase_folder_or_log(folder);
         }
     }
 
     /// Follows the cluster's orders, and deletes what nobody has fetched and what a crash has left. It never returns.
-    pub(crate) async fn watch(&self, console: &Client) {
-        for folder in self.packages().unwrap_or_default() {
-            let rested = tokio::task::spawn_blocking(move || resting::put_to_rest(&folder)).await;
+    pub(crate) async fn run_maintenance_loop(&self, console: &Client) {
+        for folder in self.list_package_folders().unwrap_or_default() {
+            let rested = tokio::task::spawn_blocking(move || resting::encrypt_and_delete_plaintext(&folder)).await;
             if let Ok(Err(error)) = rested {
                 tracing::error!(%error, "a package stays on the console's disk unencrypted");
             }
@@ -176,44 +188,44 @@ impl Workshop {
         let mut swept_at = None::<tokio::time::Instant>;
         loop {
             if swept_at.is_none_or(|at| at.elapsed() >= SWEEP_INTERVAL) {
-                self.sweep();
+                self.delete_stale_folders();
                 swept_at = Some(tokio::time::Instant::now());
                 // The cluster may have been restored.
-                self.register.lock().await.iter_mut().for_each(HeldCopiesReporter::doubt);
+                self.register.lock().await.iter_mut().for_each(HeldCopiesReporter::force_full_resync);
             }
             let has_held = self.top.join(holder::STORE_FILE).exists();
-            let failure = if has_held { self.follow_orders(console).await.err() } else { None };
+            let failure = if has_held { self.report_copies_and_obey_orders(console).await.err() } else { None };
             let refusal =
                 failure.filter(|failure| failure.reason().is_some_and(|reason| reason.kind() != ErrorKind::TryAgain));
             refusal.iter().for_each(|failure| {
-                tracing::warn!(error = failure.message().english(), "the packages were not registered")
+                tracing::warn!(error = failure.message().render_english(), "the packages were not registered")
             });
             tokio::time::sleep(if refusal.is_some() { AFTER_REFUSAL } else { ORDERS_INTERVAL }).await;
         }
     }
 
-    async fn follow_orders(&self, console: &Client) -> Result<(), Failure> {
-        let (mut register, failed) = (self.register.lock().await, || Failure::file("read", &self.top));
+    async fn report_copies_and_obey_orders(&self, console: &Client) -> Result<(), Failure> {
+        let (mut register, failed) = (self.register.lock().await, || Failure::file_error_mapper("read", &self.top));
         let register = match &mut *register {
             Some(register) => register,
             none => none.insert(HeldCopiesReporter::open(&self.top).map_err(failed())?),
         };
-        let with_copies = |folder: PathBuf| match resting::copies(&folder) {
+        let with_copies = |folder: PathBuf| match resting::read_copy_list(&folder) {
             // No order could reach it.
             Err(error) if error.kind() == io::ErrorKind::InvalidData => {
                 tracing::error!(%error, "a package is erased, because the list of its items is damaged");
-                resting::erase(&folder).map(|()| (Vec::new(), folder))
+                resting::erase_folder(&folder).map(|()| (Vec::new(), folder))
             }
             copies => Ok((copies?, folder)),
         };
         let packages: Vec<_> =
-            self.packages().and_then(|all| all.into_iter().map(with_copies).collect()).map_err(failed())?;
+            self.list_package_folders().and_then(|all| all.into_iter().map(with_copies).collect()).map_err(failed())?;
         let held: Vec<_> = packages.iter().flat_map(|(copies, _)| copies.clone()).collect();
-        if held.is_empty() && register.is_empty() {
+        if held.is_empty() && register.is_known_to_have_no_copies() {
             return Ok(());
         }
-        let ordered = match Box::pin(register.round(console, held)).await {
-            Err(error) if holder::is_unknown_to_cluster(&error) => Vec::new(),
+        let ordered = match Box::pin(register.report_changes(console, held)).await {
+            Err(error) if holder::is_unsupported_by_cluster(&error) => Vec::new(),
             ordered => ordered?,
         };
         for copy in ordered {
@@ -221,7 +233,7 @@ impl Workshop {
                 Order::Erase => {
                     let with_it =
                         packages.iter().filter(|(copies, _)| copies.iter().any(|own| own.blake3 == copy.blake3));
-                    with_it.for_each(|(_, folder)| self.forget(folder));
+                    with_it.for_each(|(_, folder)| self.delete_package(folder));
                 }
                 // A console sends nothing of its own accord.
                 Order::Unspecified | Order::Recover | Order::Withhold | Order::Resend => {}
@@ -230,19 +242,19 @@ impl Workshop {
         Ok(())
     }
 
-    fn packages(&self) -> io::Result<Vec<PathBuf>> {
+    fn list_package_folders(&self) -> io::Result<Vec<PathBuf>> {
         let mut folders: Vec<_> = fs::read_dir(&self.top)?.map(|entry| Ok(entry?.path())).collect::<io::Result<_>>()?;
         folders.retain(|path| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(PREFIX)));
         Ok(folders)
     }
 
-    fn sweep(&self) {
+    fn delete_stale_folders(&self) {
         for entry in fs::read_dir(&self.top).into_iter().flatten().flatten() {
             let age = entry.metadata().and_then(|found| found.modified()).ok().and_then(|at| at.elapsed().ok());
             let is_a = |prefix| entry.file_name().to_string_lossy().starts_with(prefix);
             let is_left = is_a(SCRATCH_PREFIX) && fs::File::open(entry.path()).is_ok_and(|it| it.try_lock().is_ok());
             if is_left || ((is_a(PREFIX) || is_a(SCRATCH_PREFIX)) && age > Some(KEPT)) {
-                self.forget(&entry.path());
+                self.delete_package(&entry.path());
             }
         }
     }
@@ -259,7 +271,7 @@ impl Job {
         Self { lang, told: Arc::new(Mutex::new(Told { is_running: true, ..Told::default() })) }
     }
 
-    pub(crate) fn told(&self) -> Told {
+    pub(crate) fn progress_snapshot(&self) -> Told {
         lock(&self.told).clone()
     }
 }
@@ -280,12 +292,12 @@ impl Reporter for Job {
     }
 
     fn count(&self, name: &'static str, total: u64) -> Progress {
-        self.bytes(&self.lang.head(name), total)
+        self.bytes(&self.lang.column_head(name), total)
     }
 }
 
-fn erase(folder: &Path) {
-    match resting::erase(folder) {
+fn erase_folder_or_log(folder: &Path) {
+    match resting::erase_folder(folder) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
             tracing::error!(%error, "a package stays on the console's disk")
         }
@@ -305,9 +317,11 @@ mod tests {
     fn a_sweep_erases_the_work_that_a_crash_left_and_no_other() {
         let top = tempfile::tempdir().expect("a folder");
         let workshop = Workshop::new(top.path().to_owned(), Arc::new(|_, _, _, _| Ok(Vec::new())));
-        let (at_work, left) =
-            (workshop.scratch().expect("a folder"), workshop.scratch().expect("a folder").folder.keep());
-        workshop.sweep();
+        let (at_work, left) = (
+            workshop.create_scratch_folder().expect("a folder"),
+            workshop.create_scratch_folder().expect("a folder").folder.keep(),
+        );
+        workshop.delete_stale_folders();
         assert!(at_work.path().exists() && !left.exists());
     }
 }

@@ -50,38 +50,51 @@ pub fn apply_with_ledger(
     // Work out what must be signed, and where, before the command changes the rows that say so.
     let signed = signed_decision::asked(&*decision.rows, command)?;
     let place = match &signed {
-        Some(assent) => place::of(&*decision.rows, assent.act(), assent.subject(), &assent.roles())?,
+        Some(assent) => {
+            place::signing_place(&*decision.rows, assent.act(), assent.subject(), &assent.role_line_values())?
+        }
         None => SigningPlace::Anywhere,
     };
     // Check the signature before aliases are replaced by codes: the caller signed the command as it was sent.
-    let decided = decision.check_assent(signed.as_ref()).and_then(|()| match aliases::in_codes(&decision, command)? {
-        Some(coded) => coded.decide(&mut decision),
-        None => command.decide(&mut decision),
+    let decided = decision.check_and_spend_signature(signed.as_ref()).and_then(|()| {
+        match aliases::replace_words_by_codes(&decision, command)? {
+            Some(coded) => coded.decide(&mut decision),
+            None => command.decide(&mut decision),
+        }
     });
     // Check the place of signing after the rule, so that nobody is sent to another console only to be refused there.
-    let decided = decided.and_then(|answer| place.check(&mut decision, command.act()).map(|()| answer));
+    let decided =
+        decided.and_then(|answer| place.check_and_note_console(&mut decision, command.act()).map(|()| answer));
     // The next five steps act on what the rule has recorded or removed. They share its overlay, so that the uploads
     // and package plans of a removed item go in the same log entry as the item.
-    let decided = decided.and_then(|answer| voiding::follow(&mut decision).map(|()| answer));
-    let decided = decided.and_then(|answer| crate::keeping::hold::unit::follow(&mut decision).map(|()| answer));
-    let decided = decided.and_then(|answer| tagging::follow(&mut decision).map(|()| answer));
-    let decided = decided.and_then(|answer| upload::expire_those_of_gone(&mut decision).map(|()| answer));
-    let decided = decided.and_then(|answer| request::package::erase_plans_of_gone(&mut decision).map(|()| answer));
+    let decided = decided.and_then(|answer| voiding::void_decisions_after_command(&mut decision).map(|()| answer));
+    let decided = decided
+        .and_then(|answer| crate::keeping::hold::unit::give_moved_holds_to_agency(&mut decision).map(|()| answer));
+    let decided = decided.and_then(|answer| tagging::match_recordings_after_command(&mut decision).map(|()| answer));
+    let decided = decided.and_then(|answer| upload::expire_copies_of_gone_items(&mut decision).map(|()| answer));
+    let decided =
+        decided.and_then(|answer| request::package::erase_plans_of_gone_items(&mut decision).map(|()| answer));
     match decided {
         Ok(answer) => {
-            let (records, wall, rules) = (decision.records, decision.wall, decision.rules);
+            let records = decision.records;
+            let wall = decision.wall;
+            let rules = decision.rules;
             let changes = overlay.into_changes();
-            // The audit digest needs the old rows, so it is computed before `indexes::write` overwrites them.
-            let sum = digest::changed(&*rows, &changes)?;
-            indexes::write(rows, changes, &Entry { rules, seq: context.next_seq, wall, records: &records })?;
+            // The audit digest needs the old rows, so it is computed before `indexes::write_changes_and_update_indexes` overwrites them.
+            let sum = digest::sum_after_changes(&*rows, &changes)?;
+            indexes::write_changes_and_update_indexes(
+                rows,
+                changes,
+                &Entry { rules, seq: context.next_seq, wall, records: &records },
+            )?;
             if let Some(sum) = sum {
                 // Write the sum last: the command's own changes may include the digest's row, with the old sum.
-                digest::write(rows, &sum)?;
+                digest::write_sum(rows, &sum)?;
             }
             Ok(Applied { outcome: Ok(answer), records })
         }
         Err(Stop::Refused(refusal)) => {
-            let record = decision.refusal_record(&refusal);
+            let record = decision.build_refusal_record(&refusal);
             Ok(Applied { outcome: Err(refusal), records: record.into_iter().collect() })
         }
         Err(Stop::Rows(error)) => Err(error),
@@ -90,22 +103,22 @@ pub fn apply_with_ledger(
 
 /// The record of a refusal that `strongroom_machine` decided before asking custody. `None` if the refusal only says to
 /// try again.
-pub fn refused(
+pub fn refusal_record(
     rows: &dyn Rows,
     context: &CommandContext,
     command: &Command,
     refusal: &Refusal,
 ) -> Result<Option<Record>, RowError> {
-    Ok(Decision::new(&mut Overlay::new(rows), context, command.act(), command.about())?.refusal_record(refusal))
+    Ok(Decision::new(&mut Overlay::new(rows), context, command.act(), command.about())?.build_refusal_record(refusal))
 }
 
-/// Like [`refused`], for an act that is no command of custody.
-pub fn refused_act(
+/// Like [`refusal_record`], for an act that is no command of custody.
+pub fn refusal_record_for_act(
     rows: &dyn Rows,
     context: &CommandContext,
     act: Act,
     refusal: &Refusal,
 ) -> Result<Option<Record>, RowError> {
     let mut overlay = Overlay::new(rows);
-    Ok(Decision::about_nothing(&mut overlay, context, act)?.refusal_record(refusal))
+    Ok(Decision::new_without_subject(&mut overlay, context, act)?.build_refusal_record(refusal))
 }

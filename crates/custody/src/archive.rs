@@ -23,7 +23,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::check_given,
+        check::check_required_field,
         record::{Fact, Facts},
         rules::Rules,
         step::Stop,
@@ -255,9 +255,9 @@ pub struct VerifyArchive {
 }
 
 impl ProposeArchive {
-    pub(crate) fn first_rules(&self) -> Rules {
+    pub(crate) fn min_rules_version(&self) -> Rules {
         let is_new =
-            |settings: &ArchiveSettings| settings.has_marked_prefix() || settings.bucket_retention_ms.is_some();
+            |settings: &ArchiveSettings| settings.has_hash_mark_prefix() || settings.bucket_retention_ms.is_some();
         Rules(if self.settings.as_ref().is_some_and(is_new) { 5 } else { 4 })
     }
 }
@@ -271,12 +271,12 @@ impl ArchiveRegister {
         REGISTER.write(rows, &(), self);
     }
 
-    pub fn named(&mut self, name: &str) -> Result<&mut ArchiveRow, Refusal> {
+    pub fn find_by_name(&mut self, name: &str) -> Result<&mut ArchiveRow, Refusal> {
         let found = self.archives.iter_mut().find(|row| row.name == name);
         found.ok_or_else(|| Refusal::not_found(msg!("the-archive", archive = Message::quoted(name).shortened(64))))
     }
 
-    pub fn by_id(&mut self, id: RecordSeq) -> Result<&mut ArchiveRow, Refusal> {
+    pub fn find_by_id(&mut self, id: RecordSeq) -> Result<&mut ArchiveRow, Refusal> {
         let found = self.archives.iter_mut().find(|row| row.id == id);
         found.ok_or_else(|| Refusal::not_found(msg!("the-archive", archive = id)))
     }
@@ -287,9 +287,13 @@ impl ArchiveRegister {
     }
 
     /// Refuses a change that cannot be made now.
-    fn check(&mut self, said: &ProposeArchive) -> Result<(), Refusal> {
+    fn check_proposal(&mut self, said: &ProposeArchive) -> Result<(), Refusal> {
         let Some(settings) = &said.settings else {
-            return if self.abandoned.contains_key(&said.name) { Ok(()) } else { self.named(&said.name).map(drop) };
+            return if self.abandoned.contains_key(&said.name) {
+                Ok(())
+            } else {
+                self.find_by_name(&said.name).map(drop)
+            };
         };
         if let Some((archive, place)) = self.abandoned.iter().nth(ABANDONED_MAX - 1) {
             refuse!(WrongState, Cite::NONE, msg!("archive-abandoned", archive, place), Message::none());
@@ -299,48 +303,48 @@ impl ArchiveRegister {
             let message = msg!("archive-place-taken", archive = same.name);
             refuse!(AlreadyExists, Cite::NONE, message, msg!("hint-see-archives"));
         }
-        check_count(others.len())
+        check_archive_limit(others.len())
     }
 }
 
 impl ArchiveRow {
     /// Whether all items are queued that were sealed before it.
     #[must_use]
-    pub fn is_listed(&self) -> bool {
+    pub fn is_backfill_complete(&self) -> bool {
         self.listed == Some(IndexCoverage::All)
     }
 
     /// Items whose chunks and key the archive has confirmed.
     #[must_use]
-    pub fn archived(&self) -> u64 {
-        self.counts.copied.saturating_sub(self.uncovered())
+    pub fn archived_count(&self) -> u64 {
+        self.counts.copied.saturating_sub(self.count_awaiting_key_archival())
     }
 
     /// Items that are not archived yet, and can be.
     #[must_use]
-    pub fn waiting(&self) -> u64 {
-        self.counts.queued + self.uncovered().min(self.counts.copied)
+    pub fn waiting_count(&self) -> u64 {
+        self.counts.queued + self.count_awaiting_key_archival().min(self.counts.copied)
     }
 
     /// How long the oldest of them has waited, at most.
     #[must_use]
-    pub fn lag_ms(&self, now: UnixMillis) -> i64 {
+    pub fn oldest_wait_ms(&self, now: UnixMillis) -> i64 {
         let since = self.waiting_since.max(self.head.map(|head| head.covers).unwrap_or_default());
-        if self.waiting() == 0 { 0 } else { now.since_ms(since).max(0) }
+        if self.waiting_count() == 0 { 0 } else { now.ms_since(since).max(0) }
     }
 
     /// Copies that no head holds the key of.
-    fn uncovered(&self) -> u64 {
+    fn count_awaiting_key_archival(&self) -> u64 {
         self.counts.last_copy - self.head.map_or(0, |head| head.last_copy)
     }
 }
 
 /// Facts for the record that closes an execution: which archives have erased its keys, and which still hold them.
-pub(crate) fn told(rows: &dyn Rows, order: RecordSeq) -> Result<Facts, RowError> {
+pub(crate) fn key_erasure_facts(rows: &dyn Rows, order: RecordSeq) -> Result<Facts, RowError> {
     let mut told = BTreeMap::<Fact, Vec<String>>::new();
     let register = ArchiveRegister::read(rows)?;
     register.abandoned.into_keys().for_each(|name| told.entry(Fact::ArchivesHolding).or_default().push(name));
-    let tells_lag = Rules::read(rows)?.knows_histories();
+    let tells_lag = Rules::read(rows)?.knows_cluster_histories();
     for row in register.archives.into_iter().filter(|row| row.id < order) {
         if tells_lag && row.head.is_some_and(|head| head.records <= order.0) {
             told.entry(Fact::ArchivesBehind).or_default().push(row.name.clone());
@@ -357,7 +361,7 @@ pub(crate) fn told(rows: &dyn Rows, order: RecordSeq) -> Result<Facts, RowError>
 }
 
 /// After a restore onto new machines, any node may work for any archive.
-pub(crate) fn forget_nodes(rows: &mut dyn Rows) -> Result<(), RowError> {
+pub(crate) fn reset_nodes_and_troubles(rows: &mut dyn Rows) -> Result<(), RowError> {
     let mut register = ArchiveRegister::read(rows)?;
     for row in &mut register.archives {
         row.settings.nodes.clear();
@@ -369,32 +373,32 @@ pub(crate) fn forget_nodes(rows: &mut dyn Rows) -> Result<(), RowError> {
 
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeArchive) -> Result<RecordSeq, Stop> {
     let by = decision.authorize_agency_wide(Act::ArchivePropose)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::C3)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::C3)?;
     if let Some(settings) = &command.settings {
         ArchiveSettings::check_name(&command.name)?;
-        if settings.has_marked_prefix() && !decision.rules.knows_histories() {
+        if settings.has_hash_mark_prefix() && !decision.rules.knows_cluster_histories() {
             return Err(Refusal::invalid(msg!("archive-place-invalid")).into());
         }
-        settings.check(decision.cluster()?.trial)?;
+        settings.validate(decision.read_cluster_row()?.trial)?;
     }
     let mut register = ArchiveRegister::read(&*decision.rows)?;
-    register.check(command)?;
-    refuse_needed(decision, &register, command)?;
+    register.check_proposal(command)?;
+    refuse_removing_needed_archive(decision, &register, command)?;
     register.proposals.retain(|proposal| proposal.said.name != command.name);
-    check_count(register.proposals.len())?;
+    check_archive_limit(register.proposals.len())?;
     register.proposals.push(Proposal { seq: decision.next_seq(), by: by.id, said: command.clone() });
     register.write(decision.rows);
-    Ok(decision.record(Act::ArchivePropose, Rule::C3, Vec::new(), facts(command)))
+    Ok(decision.append_record(Act::ArchivePropose, Rule::C3, Vec::new(), settings_facts(command)))
 }
 
 pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveArchive) -> Result<RecordSeq, Stop> {
     let by = decision.authorize_agency_wide(Act::ArchiveApprove)?;
     let mut register = ArchiveRegister::read(&*decision.rows)?;
     let Proposal { seq, by: proposer, said } = register.take_proposal(command.proposal)?;
-    access::different_person(&by.id, &proposer, msg!("archive-approve-same-person"))?;
-    validity::refuse_ended(&*decision.rows, Stage::Incomplete, [Step { by: &proposer, seq }])?;
-    register.check(&said)?;
-    refuse_needed(decision, &register, &said)?;
+    access::require_different_person(&by.id, &proposer, msg!("archive-approve-same-person"))?;
+    validity::refuse_ended_decision(&*decision.rows, Stage::Incomplete, [Step { by: &proposer, seq }])?;
+    register.check_proposal(&said)?;
+    refuse_removing_needed_archive(decision, &register, &said)?;
     let next = said.settings.as_ref().map(|settings| &settings.place);
     if let Some(left) = register.archives.iter().find(|row| row.name == said.name && Some(&row.settings.place) != next)
     {
@@ -403,12 +407,13 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveArchive) -> 
     match (register.archives.iter().position(|row| row.name == said.name), said.settings.clone()) {
         (Some(at), Some(settings)) => {
             // A copy may lack objects, and has lost its locks.
-            if decision.rules.knows_histories() && register.archives[at].settings.place != settings.place {
-                lanes::begin(&mut register.archives[at], decision.next_seq());
+            if decision.rules.knows_cluster_histories() && register.archives[at].settings.place != settings.place {
+                lanes::begin_read_back(&mut register.archives[at], decision.next_seq());
             }
             // An archive that goes back to a place takes care of it again.
-            if decision.rules.knows_histories() {
-                let (own, id) = (format!("{}@", said.name), register.archives[at].id.0);
+            if decision.rules.knows_cluster_histories() {
+                let own = format!("{}@", said.name);
+                let id = register.archives[at].id.0;
                 let is_own = |name: &str| name.strip_prefix(&own).and_then(|seq| seq.parse::<u64>().ok()) > Some(id);
                 register.abandoned.retain(|name, place| !is_own(name) || *place != settings.place);
             }
@@ -437,9 +442,9 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveArchive) -> 
         (None, None) => drop(register.abandoned.remove(&said.name)),
     }
     register.write(decision.rows);
-    copies::catch_up(decision)?;
-    let facts = facts!(..facts(&said), Proposal = seq.0);
-    Ok(decision.record(Act::ArchiveApprove, Rule::C3, Vec::new(), facts))
+    copies::backfill_and_sweep_next_page(decision)?;
+    let facts = facts!(..settings_facts(&said), Proposal = seq.0);
+    Ok(decision.append_record(Act::ArchiveApprove, Rule::C3, Vec::new(), facts))
 }
 
 pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawArchive) -> Result<RecordSeq, Stop> {
@@ -448,35 +453,40 @@ pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawArchive) -
     let Proposal { seq, said, .. } = register.take_proposal(command.proposal)?;
     register.write(decision.rows);
     let facts = [(Fact::Archive, said.name.into()), (Fact::Proposal, seq.0.into())];
-    Ok(decision.record(Act::ArchiveWithdraw, Rule::C3, Vec::new(), facts.into()))
+    Ok(decision.append_record(Act::ArchiveWithdraw, Rule::C3, Vec::new(), facts.into()))
 }
 
-pub(crate) fn verify(decision: &mut Decision<'_>, command: &VerifyArchive) -> Result<RecordSeq, Stop> {
+pub(crate) fn request_verification(decision: &mut Decision<'_>, command: &VerifyArchive) -> Result<RecordSeq, Stop> {
     decision.authorize_agency_wide(Act::ArchiveVerify)?;
     let mut register = ArchiveRegister::read(&*decision.rows)?;
-    let archive = register.named(&command.name)?;
+    let archive = register.find_by_name(&command.name)?;
     if archive.verification.is_none_or(|known| known.finished_at.is_some() || known.is_routine) {
-        lanes::begin(archive, decision.next_seq());
+        lanes::begin_read_back(archive, decision.next_seq());
     }
     register.write(decision.rows);
     let facts = [(Fact::Archive, command.name.as_str().into())];
-    Ok(decision.record(Act::ArchiveVerify, Rule::C3, Vec::new(), facts.into()))
+    Ok(decision.append_record(Act::ArchiveVerify, Rule::C3, Vec::new(), facts.into()))
 }
 
 /// Refuses to remove an archive that may have the only copy of anything.
-fn refuse_needed(decision: &Decision<'_>, register: &ArchiveRegister, said: &ProposeArchive) -> Result<(), Stop> {
+fn refuse_removing_needed_archive(
+    decision: &Decision<'_>,
+    register: &ArchiveRegister,
+    said: &ProposeArchive,
+) -> Result<(), Stop> {
     let removed = register.archives.iter().find(|row| row.name == said.name && said.settings.is_none());
-    let Some(removed) = removed.filter(|_| decision.rules.knows_histories()) else { return Ok(()) };
+    let Some(removed) = removed.filter(|_| decision.rules.knows_cluster_histories()) else { return Ok(()) };
     let rows = &*decision.rows;
     if !removed.forks.values().all(forks::Fork::is_discarded) {
         refuse!(WrongState, Rule::G1, msg!("archive-has-other-history"), msg!("hint-archive-discard-first"));
     }
-    let lost = loss::open(rows, LOSSES_MAX)?;
+    let lost = loss::list_not_written_off(rows, LOSSES_MAX)?;
     for item in &lost {
         // The other archives may turn out to be damaged, so they do not count.
         let copy = copies::COPIES.read(rows, &(removed.id, *item))?;
-        if lost.len() == LOSSES_MAX || copy.is_some_and(|copy| copy.places(0).next().is_some()) {
-            let (message, archive) = (msg!("archive-needed-by-losses", archive = removed.name), &removed.name);
+        if lost.len() == LOSSES_MAX || copy.is_some_and(|copy| copy.extents_of_chunk(0).next().is_some()) {
+            let message = msg!("archive-needed-by-losses", archive = removed.name);
+            let archive = &removed.name;
             refuse!(WrongState, Rule::G1, message, msg!("hint-archive-moved", archive));
         }
     }
@@ -484,14 +494,14 @@ fn refuse_needed(decision: &Decision<'_>, register: &ArchiveRegister, said: &Pro
     freeze::refuse_frozen(rows)
 }
 
-fn check_count(others: usize) -> Result<(), Refusal> {
+fn check_archive_limit(others: usize) -> Result<(), Refusal> {
     if others < ARCHIVES_MAX {
         return Ok(());
     }
     refuse!(WrongState, Cite::NONE, msg!("archive-too-many", max = ARCHIVES_MAX), msg!("hint-see-archives"))
 }
 
-fn facts(said: &ProposeArchive) -> Facts {
+fn settings_facts(said: &ProposeArchive) -> Facts {
     let place = match &said.settings {
         Some(settings) => (Fact::Address, settings.place.as_str().into()),
         None => (Fact::State, "removed".into()),

@@ -9,9 +9,9 @@ pub mod cluster;
 pub mod context;
 pub(crate) mod meter;
 pub mod names;
-pub mod reading;
-pub mod record;
 pub mod rules;
 pub(crate) mod scan;
 pub mod step;
 pub(crate) mod subtable;
+
+pub use strongroom_record::{reading, record};

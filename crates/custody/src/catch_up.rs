@@ -11,7 +11,7 @@ use strongroom_types::{
 use crate::{
     archive::copies,
     base::step::Stop,
-    disposal::erasure::last_item,
+    disposal::erasure::parse_trailing_item_id,
     field::strays,
     holders::{self, report},
     item::{
@@ -32,34 +32,36 @@ use crate::{
 const PLANS_PER_TICK: usize = 32;
 
 /// Tombstones come first, so that a removed secret is known again as early as possible.
-pub(crate) fn next_page(decision: &mut Decision<'_>) -> Result<(), Stop> {
+pub(crate) fn backfill_next_page(decision: &mut Decision<'_>) -> Result<(), Stop> {
     let mut at = CAUGHT_UP.read(&*decision.rows, &())?.unwrap_or(BackfillPosition::Tombstones(None));
     if at == BackfillPosition::All {
         return Ok(());
     }
     let mut items = BTreeSet::new();
     if let BackfillPosition::Tombstones(after) = &at {
-        let (page, last) = page(&*decision.rows, &TOMBSTONES, after.as_ref())?;
+        let (page, last) = read_page(&*decision.rows, &TOMBSTONES, after.as_ref())?;
         for (key, was) in page {
-            let (id, Some(original)) = (last_item(TOMBSTONES.name, &key)?, was.original()) else { continue };
-            bytes::add(decision.rows, id, &original);
+            let (id, Some(original)) = (parse_trailing_item_id(TOMBSTONES.name, &key)?, was.size_and_digests()) else {
+                continue;
+            };
+            bytes::index_by_digests(decision.rows, id, &original);
             items.insert(id);
         }
-        holders::follow(decision.rows, &std::mem::take(&mut items))?;
+        holders::update_copy_orders(decision.rows, &std::mem::take(&mut items))?;
         at = last.map_or(BackfillPosition::Requests(None), |last| BackfillPosition::Tombstones(Some(last)));
     }
     if let BackfillPosition::Requests(after) = &at {
-        let (page, last) = page(&*decision.rows, &REQUESTS_DUE, after.as_ref())?;
+        let (page, last) = read_page(&*decision.rows, &REQUESTS_DUE, after.as_ref())?;
         for (key, ()) in page {
-            let row = request::read(&*decision.rows, request::due_of(&key)?.1)?;
-            request::open::follow(decision.rows, &row, decision.wall)?;
+            let row = request::read(&*decision.rows, request::parse_due_key(&key)?.1)?;
+            request::open::update_requested_items_index(decision.rows, &row, decision.wall)?;
         }
         at = last.map_or(BackfillPosition::Lists(None), |last| BackfillPosition::Requests(Some(last)));
     }
     if let BackfillPosition::Lists(after) = &at {
-        let (page, last) = page(&*decision.rows, &VIEW_LISTS, after.as_ref())?;
+        let (page, last) = read_page(&*decision.rows, &VIEW_LISTS, after.as_ref())?;
         for (_, list) in page.iter().filter(|(_, list)| list.is_open(decision.wall)) {
-            asked::list(decision.rows, &list.items, list.seq, Some(list.until));
+            asked::update_viewing_list_index(decision.rows, &list.items, list.seq, Some(list.until));
         }
         at = last.map_or(BackfillPosition::Plans(None), |last| BackfillPosition::Lists(Some(last)));
     }
@@ -68,25 +70,28 @@ pub(crate) fn next_page(decision: &mut Decision<'_>) -> Result<(), Stop> {
             PACKAGE_PLANS.scan(&*decision.rows, &(), after.as_ref().map(|key| key.as_slice()), PLANS_PER_TICK)?;
         for (key, _) in &page {
             let corrupt = || RowError::Corrupt { table: PACKAGE_PLANS.name, detail: "a key is no request".to_owned() };
-            package::file_plan(decision.rows, RequestId(u64::from_be_bytes(*key.last_chunk().ok_or_else(corrupt)?)))?;
+            package::index_or_erase_plan(
+                decision.rows,
+                RequestId(u64::from_be_bytes(*key.last_chunk().ok_or_else(corrupt)?)),
+            )?;
         }
         at = page
             .get(PLANS_PER_TICK - 1)
             .map_or(BackfillPosition::Items(None), |(last, _)| BackfillPosition::Plans(Some(last.clone().into())));
     }
     if let BackfillPosition::Items(after) = &at {
-        let (page, last) = page(&*decision.rows, &ITEMS, after.as_ref())?;
+        let (page, last) = read_page(&*decision.rows, &ITEMS, after.as_ref())?;
         let mut held = BTreeSet::new();
         for (key, item) in page {
-            let id = last_item(ITEMS.name, &key)?;
-            take_in(decision, id, &item)?;
+            let id = parse_trailing_item_id(ITEMS.name, &key)?;
+            index_item_and_restrict_if_secret(decision, id, &item)?;
             items.insert(id);
             // Few items have a copy at a holder, and following one reads it again.
-            held.extend(holders::of_bytes(&*decision.rows, item.original.blake3)?.first().map(|_| id));
+            held.extend(holders::holders_of_bytes(&*decision.rows, item.original.blake3)?.first().map(|_| id));
         }
-        holders::follow(decision.rows, &held)?;
+        holders::update_copy_orders(decision.rows, &held)?;
         let now = (decision.next_seq(), decision.wall);
-        copies::follow(decision.rows, &items, now)?;
+        copies::update_archives_after_command(decision.rows, &items, now)?;
         at = last.map_or(BackfillPosition::All, |last| BackfillPosition::Items(Some(last)));
     }
     CAUGHT_UP.write(decision.rows, &(), &at);
@@ -94,23 +99,25 @@ pub(crate) fn next_page(decision: &mut Decision<'_>) -> Result<(), Stop> {
 }
 
 /// Earlier rules sealed a removed secret again as an ordinary item, and restricted no twin.
-fn take_in(decision: &mut Decision<'_>, id: ItemId, item: &ItemRow) -> Result<(), Stop> {
-    let is_telling = bytes::are_telling(item.original.size_bytes, item.description.is_companion());
-    if is_telling && let Some((removed, _)) = standing::removed_with(&*decision.rows, item.original.blake3)? {
-        report::sight(decision, id, &item.sent_by, Some(&item.description.device))?;
-        if decision.rules.protects_recordings() {
-            restriction::suspect(decision, id, &format!("= {removed}"), &item.sent_by)?;
+fn index_item_and_restrict_if_secret(decision: &mut Decision<'_>, id: ItemId, item: &ItemRow) -> Result<(), Stop> {
+    let is_telling = bytes::are_enough_to_identify(item.original.size_bytes, item.description.is_companion());
+    if is_telling
+        && let Some((removed, _)) = standing::find_removed_item_with_bytes(&*decision.rows, item.original.blake3)?
+    {
+        report::record_secret_sighting(decision, id, &item.sent_by, Some(&item.description.device))?;
+        if decision.rules.protects_whole_recordings() {
+            restriction::restrict_as_suspected_secret(decision, id, &format!("= {removed}"), &item.sent_by)?;
         }
     }
-    bytes::add_sealed(decision.rows, id, item);
-    twins::share_secret(decision, id, &item.sent_by)?;
-    Ok(strays::note(decision.rows, id, item)?)
+    bytes::index_digests_and_link_companion(decision.rows, id, item);
+    twins::spread_secret_to_twins(decision, id, &item.sent_by)?;
+    Ok(strays::index_if_camera_unregistered(decision.rows, id, item)?)
 }
 
 type Page<V> = (Vec<(Vec<u8>, V)>, Option<ByteVec>);
 
 /// With its last key, if more may follow.
-fn page<K: Key, V>(rows: &dyn Rows, table: &Table<K, V>, after: Option<&ByteVec>) -> Result<Page<V>, RowError>
+fn read_page<K: Key, V>(rows: &dyn Rows, table: &Table<K, V>, after: Option<&ByteVec>) -> Result<Page<V>, RowError>
 where
     V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
 {

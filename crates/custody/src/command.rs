@@ -114,12 +114,12 @@ macro_rules! commands {
 
 strongroom_declarations::commands!(commands);
 
-fn rules_of_upload(open: &OpenUpload) -> Rules {
-    if open.description.blanks().next().is_some() {
+fn min_rules_for_upload(open: &OpenUpload) -> Rules {
+    if open.description.dark_and_silent_spans().next().is_some() {
         Rules(6)
-    } else if open.description.findings().any(|finding| finding >= Finding::FirstChapterTime) {
+    } else if open.description.sender_reported_findings().any(|finding| finding >= Finding::FirstChapterTime) {
         Rules(5)
-    } else if open.description.findings().any(Finding::is_of_station) {
+    } else if open.description.sender_reported_findings().any(Finding::is_found_only_by_station) {
         Rules(4)
     } else if open.recovers.is_some() {
         Rules(3)
@@ -128,11 +128,11 @@ fn rules_of_upload(open: &OpenUpload) -> Rules {
     }
 }
 
-fn rules_of_hold(place: &PlaceHold) -> Rules {
-    place.scope.first_rules()
+fn min_rules_for_hold(place: &PlaceHold) -> Rules {
+    place.scope.min_rules_version()
 }
 
-fn rules_of_docking(DockDevice { docking, .. }: &DockDevice) -> Rules {
+fn min_rules_for_docking(DockDevice { docking, .. }: &DockDevice) -> Rules {
     match &docking.at_station {
         Some(at) if at.via_folder.is_some() => Rules(4),
         None if docking.offset_ms.is_some() => Rules(1),
@@ -141,7 +141,7 @@ fn rules_of_docking(DockDevice { docking, .. }: &DockDevice) -> Rules {
 }
 
 /// The beginning of a text: one that is too long is refused, and its record need not be as long.
-fn first(text: &str, chars_max: usize) -> String {
+fn truncate_text(text: &str, chars_max: usize) -> String {
     text.chars().take(chars_max).collect()
 }
 
@@ -207,46 +207,46 @@ pub enum Answer {
 
 /// An answer of what a rule gives.
 impl Answer {
-    pub(crate) fn request(row: RequestRow) -> Self {
+    pub(crate) fn from_request(row: RequestRow) -> Self {
         Self::Request(Box::new(row))
     }
 
-    pub(crate) fn disposal(row: BatchRow) -> Self {
+    pub(crate) fn from_disposal(row: BatchRow) -> Self {
         Self::Disposal(Box::new(row))
     }
 
-    pub(crate) fn removal(row: RemovalRow) -> Self {
+    pub(crate) fn from_removal(row: RemovalRow) -> Self {
         Self::Removal(Box::new(row))
     }
 
-    pub(crate) fn draw(row: DrawRow) -> Self {
+    pub(crate) fn from_draw(row: DrawRow) -> Self {
         Self::Draw(Box::new(row))
     }
 
-    pub(crate) fn recording(recording: DrawPreparation) -> Self {
+    pub(crate) fn from_draw_preparation(recording: DrawPreparation) -> Self {
         match recording {
             DrawPreparation::Counting(number) => Self::Counting(number),
             DrawPreparation::Recorded(row) => Self::Draw(row),
         }
     }
 
-    pub(crate) fn hold((row, seq): (HoldRow, RecordSeq)) -> Self {
+    pub(crate) fn from_hold((row, seq): (HoldRow, RecordSeq)) -> Self {
         Self::Hold(Box::new(row), seq)
     }
 
-    pub(crate) const fn correction((id, seq): (CorrectionId, RecordSeq)) -> Self {
+    pub(crate) const fn from_correction((id, seq): (CorrectionId, RecordSeq)) -> Self {
         Self::Correction(id, seq)
     }
 
-    pub(crate) const fn session((id, seq): (SessionId, RecordSeq)) -> Self {
+    pub(crate) const fn from_session((id, seq): (SessionId, RecordSeq)) -> Self {
         Self::SessionBegun(id, seq)
     }
 
-    pub(crate) const fn signed((seq, is_decided): (RecordSeq, bool)) -> Self {
+    pub(crate) const fn from_signed((seq, is_decided): (RecordSeq, bool)) -> Self {
         Self::Signed(seq, is_decided)
     }
 
-    pub(crate) fn sealed(sealing: upload::Sealing) -> Self {
+    pub(crate) fn from_sealing(sealing: upload::Sealing) -> Self {
         sealing
             .map_or_else(|refusal| Self::TurnedAway(Box::new(refusal)), |(item, seq, at)| Self::Sealed(item, seq, at))
     }

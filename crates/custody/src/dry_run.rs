@@ -16,12 +16,17 @@ use crate::{
 };
 
 /// The records that the command would leave. No signature is asked for, and no index is written.
-pub fn decide(rows: &dyn Rows, caller: KeyHash, wall: UnixMillis, command: &Command) -> Result<Vec<Record>, Stop> {
+pub fn simulate_command(
+    rows: &dyn Rows,
+    caller: KeyHash,
+    wall: UnixMillis,
+    command: &Command,
+) -> Result<Vec<Record>, Stop> {
     // Behind every record that there is.
     let next_seq = RecordSeq(u64::MAX / 2);
     let context = CommandContext { actor: Actor::Client(caller), wall, next_seq, signed: None };
     let mut overlay = Overlay::new(rows);
-    let mut decision = Decision::about_nothing(&mut overlay, &context, command.act())?;
+    let mut decision = Decision::new_without_subject(&mut overlay, &context, command.act())?;
     command.decide(&mut decision)?;
     Ok(decision.records)
 }

@@ -5,7 +5,7 @@
 //!  a holder reports a copy ─► the standing of its bytes, or two offices, give it an order ─► the holder asks, acts and reports
 //! ```
 //! A copy is known by its digest, because a station has it before any item does. No rule has to remember the orders:
-//! [`crate::apply()`] sees whose standing a command changes, and `follow` brings them in line.
+//! [`crate::apply_and_assert_invariants()`] sees whose standing a command changes, and `follow` brings them in line.
 
 pub mod decisions;
 pub mod parts;
@@ -21,7 +21,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::every,
+        check::all_rows,
         scan,
         step::{DisposalStepRow, RoleStepRow, Stop},
     },
@@ -125,13 +125,15 @@ pub enum CopyOrder {
 impl HolderRow {
     /// Whether two people have given it up. It is open again if it reports.
     #[must_use]
-    pub const fn is_closed(&self) -> bool {
+    pub const fn is_given_up(&self) -> bool {
         self.closed_by.len() >= 2
     }
 
     /// Refuses somebody whose rights do not reach its unit (`OUTSIDE_UNIT`).
-    pub fn check_reach(&self, who: &PrincipalRow) -> Result<(), Refusal> {
-        self.unit.as_ref().map_or_else(|| access::whole_agency(who), |unit| access::within_unit(who, unit))
+    pub fn check_within_unit(&self, who: &PrincipalRow) -> Result<(), Refusal> {
+        self.unit
+            .as_ref()
+            .map_or_else(|| access::require_agency_wide(who), |unit| access::require_within_unit(who, unit))
     }
 }
 
@@ -140,24 +142,24 @@ pub fn read(rows: &(impl Rows + ?Sized), id: &HolderId) -> Result<HolderRow, Sto
 }
 
 /// The folders that a station or console has had, the oldest first.
-pub fn of_principal(rows: &(impl Rows + ?Sized), principal: &PrincipalId) -> Result<Vec<HolderRow>, RowError> {
+pub fn holders_of_principal(rows: &(impl Rows + ?Sized), principal: &PrincipalId) -> Result<Vec<HolderRow>, RowError> {
     Ok(HOLDERS.scan(rows, principal, None, limits::PAGE_ROWS_MAX)?.into_iter().map(|(_, row)| row).collect())
 }
 
 /// Who keeps these bytes.
-pub fn of_bytes(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Vec<HolderId>, RowError> {
-    scan::values(&HOLDERS_BY_BYTES, rows, &blake3)
+pub fn holders_of_bytes(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Vec<HolderId>, RowError> {
+    scan::values_under_prefix(&HOLDERS_BY_BYTES, rows, &blake3)
 }
 
 /// The stations that people must know of: those in service, and revoked ones until two people have closed them.
-pub fn stations(rows: &(impl Rows + ?Sized), now: UnixMillis) -> Result<Vec<StationRow>, Stop> {
+pub fn list_unclosed_stations(rows: &(impl Rows + ?Sized), now: UnixMillis) -> Result<Vec<StationRow>, Stop> {
     let mut stations = Vec::new();
-    for mut row in every(&STATIONS, rows)? {
+    for mut row in all_rows(&STATIONS, rows)? {
         row.revoked_at = PRINCIPALS.read(rows, &row.station)?.and_then(|station| station.revoked_at);
-        let is_listed = match (row.revoked_at, &of_principal(rows, &row.station)?[..]) {
+        let is_listed = match (row.revoked_at, &holders_of_principal(rows, &row.station)?[..]) {
             (None, _) => true,
-            (Some(at), []) => now.since_ms(at) < REVOKED_LISTED_MS,
-            (Some(_), folders) => !folders.iter().all(HolderRow::is_closed),
+            (Some(at), []) => now.ms_since(at) < REVOKED_LISTED_MS,
+            (Some(_), folders) => !folders.iter().all(HolderRow::is_given_up),
         };
         stations.extend(is_listed.then_some(row));
     }
@@ -165,19 +167,19 @@ pub fn stations(rows: &(impl Rows + ?Sized), now: UnixMillis) -> Result<Vec<Stat
 }
 
 /// Gives the copies of these items the orders that follow from their standing.
-pub(crate) fn follow(rows: &mut dyn Rows, items: &BTreeSet<ItemId>) -> Result<(), RowError> {
+pub(crate) fn update_copy_orders(rows: &mut dyn Rows, items: &BTreeSet<ItemId>) -> Result<(), RowError> {
     let mut done = BTreeSet::new();
     for id in items {
         let original = match ITEMS.read(rows, id)? {
             Some(item) => Some(item.original),
-            None => tombstone::tombstone(rows, *id)?.and_then(|was| was.original()),
+            None => tombstone::read_tombstone(rows, *id)?.and_then(|was| was.size_and_digests()),
         };
         let Some(blake3) = original.map(|original| original.blake3).filter(|blake3| done.insert(*blake3)) else {
             continue;
         };
-        for holder in of_bytes(rows, blake3)? {
+        for holder in holders_of_bytes(rows, blake3)? {
             if let (Some(mut row), Some(copy)) = (HOLDERS.read(rows, &holder)?, COPIES.read(rows, &(holder, blake3))?) {
-                put(rows, &mut row, blake3, Some(copy))?;
+                write_or_remove_copy(rows, &mut row, blake3, Some(copy))?;
             }
         }
     }
@@ -185,7 +187,7 @@ pub(crate) fn follow(rows: &mut dyn Rows, items: &BTreeSet<ItemId>) -> Result<()
 }
 
 /// Writes or removes a copy, with the order that it should have and everything that is derived from it.
-fn put(
+fn write_or_remove_copy(
     rows: &mut dyn Rows,
     holder: &mut HolderRow,
     blake3: ItemDigest,
@@ -194,25 +196,27 @@ fn put(
     let key = (holder.id.clone(), blake3);
     let old = COPIES.read(rows, &key)?;
     if let Some(copy) = &mut new {
-        let standing = match standing::of_bytes(rows, blake3)? {
+        let standing = match standing::status_of_bytes(rows, blake3)? {
             // Nobody is asked to bring it back: the cluster would not take it.
             Some((ItemStatus::Lost(limit), item))
-                if crate::item::ITEMS.read(rows, &item)?.is_some_and(|row| row.was_erased()) =>
+                if crate::item::ITEMS.read(rows, &item)?.is_some_and(|row| row.was_erased_before_restore()) =>
             {
                 Some((ItemStatus::Stored(limit), item))
             }
             standing => standing,
         };
-        let mut due = due(holder, copy, standing);
+        let mut due = order_due_for_copy(holder, copy, standing);
         if holder.is_console && due.is_none() {
-            due = withdrawal::of_bytes(rows, blake3)?.filter(|record| *record >= copy.seq).map(CopyOrder::Discard);
+            due = withdrawal::withdrawal_of_bytes(rows, blake3)?
+                .filter(|record| *record >= copy.seq)
+                .map(CopyOrder::Discard);
         }
         if let Some(CopyOrder::Erase(order)) = due
             && !copy.executions.contains(&order)
         {
             copy.executions.push(order);
         }
-        copy.order = prevailing(copy.order, due);
+        copy.order = prevailing_order(copy.order, due);
     }
     if old == new {
         return Ok(());
@@ -223,7 +227,9 @@ fn put(
         if let Some(CopyOrder::Erase(_) | CopyOrder::Discard(_)) = copy.order {
             holder.to_erase = holder.to_erase.saturating_add_signed(sign);
         }
-        copy.executions.iter().try_for_each(|order| parts::count(rows, *order, &holder.id, sign))?;
+        copy.executions
+            .iter()
+            .try_for_each(|order| parts::adjust_copies_left_to_erase(rows, *order, &holder.id, sign))?;
     }
     HOLDERS.write(rows, &holder.id, holder);
     if new.as_ref().is_some_and(|copy| copy.order.is_some() || copy.erasure_begun.is_some()) {
@@ -241,12 +247,14 @@ fn put(
     Ok(())
 }
 
-fn due(holder: &HolderRow, copy: &CopyRow, standing: Option<(ItemStatus, ItemId)>) -> Option<CopyOrder> {
+fn order_due_for_copy(holder: &HolderRow, copy: &CopyRow, standing: Option<(ItemStatus, ItemId)>) -> Option<CopyOrder> {
     let withheld = |is_suspect: bool| (is_suspect && !copy.is_released).then_some(CopyOrder::Withhold);
     let asked = copy.order.filter(|order| *order == CopyOrder::Resend);
     let unsent = withheld(copy.said.is_suspect).or(asked);
     standing.map_or(unsent, |(standing, item)| match standing {
-        ItemStatus::Removed(order) if order >= copy.seq || copy.said.is_telling() => Some(CopyOrder::Erase(order)),
+        ItemStatus::Removed(order) if order >= copy.seq || copy.said.is_digest_enough_to_identify() => {
+            Some(CopyOrder::Erase(order))
+        }
         ItemStatus::Disposed(order) if order >= copy.seq => Some(CopyOrder::Erase(order)),
         // It has come after the erasure. The cluster takes it, and people decide.
         ItemStatus::Removed(_) | ItemStatus::Disposed(_) => unsent,
@@ -260,7 +268,7 @@ fn due(holder: &HolderRow, copy: &CopyRow, standing: Option<(ItemStatus, ItemId)
     })
 }
 
-const fn prevailing(given: Option<CopyOrder>, due: Option<CopyOrder>) -> Option<CopyOrder> {
+const fn prevailing_order(given: Option<CopyOrder>, due: Option<CopyOrder>) -> Option<CopyOrder> {
     match (given, due) {
         (Some(CopyOrder::Erase(_)), _) => given,
         // A certificate has to name the holder, and a lost item needs its copy more than any office needs it gone.

@@ -1,6 +1,6 @@
 //! Indexes: tables that follow from other tables. Each is declared once here.
 //!
-//! [`crate::apply()`] shows every index the rows that a command changes, so no rule has to remember it. Each tick has it fill
+//! [`crate::apply_and_assert_invariants()`] shows every index the rows that a command changes, so no rule has to remember it. Each tick has it fill
 //! a page from the rows that are older than the index. Between ticks the leader adds pages with [`FillIndex`]. Filling an
 //! index again gives the same rows.
 
@@ -85,16 +85,16 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
         since: Rules(1),
         rows: &[(index::ITEMS_BY_DEVICE.id, &[]), (index::ITEMS_BY_TIME.id, &[]), (index::INDEXED.id, &[])],
         follow: None,
-        fill: |decision| Ok(index::catch_up(decision.rows)?),
-        progress: |rows| index::INDEXED.read(rows, &()).map(progress::of_items),
+        fill: |decision| Ok(index::backfill_next_page(decision.rows)?),
+        progress: |rows| index::INDEXED.read(rows, &()).map(progress::items_progress),
     },
     Index {
         name: "quotas",
         since: Rules(4),
         rows: &[],
         follow: None,
-        fill: |decision| Ok(quota::catch_up(decision.rows)?),
-        progress: |rows| quota::COUNTED.read(rows, &()).map(progress::of_items),
+        fill: |decision| Ok(quota::backfill_next_page(decision.rows)?),
+        progress: |rows| quota::COUNTED.read(rows, &()).map(progress::items_progress),
     },
     Index {
         name: "search",
@@ -108,26 +108,26 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
             (filing::FILED.id, &[]),
         ],
         follow: Some(|before, changes, _| {
-            let touched = filing::touched(before, changes)?;
-            Ok(Box::new(|rows, _| filing::refile(rows, touched)))
+            let touched = filing::affected_items(before, changes)?;
+            Ok(Box::new(|rows, _| filing::update_index(rows, touched)))
         }),
-        fill: |decision| Ok(filing::catch_up(decision.rows)?),
-        progress: |rows| filing::FILED.read(rows, &()).map(progress::of_items),
+        fill: |decision| Ok(filing::backfill_next_page(decision.rows)?),
+        progress: |rows| filing::FILED.read(rows, &()).map(progress::items_progress),
     },
     Index {
         name: "names",
         since: Rules(4),
         rows: &[(names::SPELLINGS.id, &[]), (names::LOOK_ALIKES.id, &[]), (names::FILED.id, &[])],
         follow: None,
-        fill: fill_names,
-        progress: progress::of_names,
+        fill: backfill_name_index_pages,
+        progress: progress::names_progress,
     },
     Index {
         name: "copies",
         since: Rules(1),
         rows: &[],
-        follow: Some(follow_standings),
-        fill: |decision| Ok(copies::catch_up(decision)?),
+        follow: Some(plan_archive_and_copy_order_update),
+        fill: |decision| Ok(copies::backfill_and_sweep_next_page(decision)?),
         progress: |_| Ok(None),
     },
     Index {
@@ -135,13 +135,13 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
         since: Rules(5),
         rows: &[(bytes::ITEMS_BY_BYTES.id, &[]), (bytes::ITEMS_BY_SHA256.id, &[]), (bytes::CAUGHT_UP.id, &[])],
         follow: Some(|_, changes, _| {
-            let requests = request::open::touched(changes)?;
+            let requests = request::open::changed_requests(changes)?;
             Ok(Box::new(move |rows, entry| {
-                requests.iter().try_for_each(|row| request::open::follow(rows, row, entry.wall))
+                requests.iter().try_for_each(|row| request::open::update_requested_items_index(rows, row, entry.wall))
             }))
         }),
-        fill: catch_up::next_page,
-        progress: progress::of_bytes,
+        fill: catch_up::backfill_next_page,
+        progress: progress::bytes_progress,
     },
     Index {
         name: "recordings",
@@ -152,24 +152,24 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
             (SHARED.id, &[Number::RestrictionsToDecide as u8]),
             (SHARED.id, &[Number::Filled as u8]),
         ],
-        follow: Some(recordings::follow),
-        fill: recordings::fill,
-        progress: progress::of_recordings,
+        follow: Some(recordings::plan_update),
+        fill: recordings::fill_next_page,
+        progress: progress::recordings_progress,
     },
     Index {
         name: "namesakes",
         since: Rules(6),
         rows: &[(SHARED.id, &[Number::NamesakesFiled as u8])],
         follow: None,
-        fill: |decision| Ok(companion::earlier::catch_up(decision.rows)?),
-        progress: |rows| companion::FILED.read(rows, ()).map(progress::of_items),
+        fill: |decision| Ok(companion::earlier::backfill_next_page(decision.rows)?),
+        progress: |rows| companion::FILED.read(rows, ()).map(progress::items_progress),
     },
     Index {
         name: "mergers",
         since: Rules(6),
         rows: &[],
-        follow: Some(mergers::follow),
-        fill: |decision| Ok(mergers::fill(decision.rows)?),
+        follow: Some(mergers::plan_refiling_for_ended_units),
+        fill: |decision| Ok(mergers::reindex_next_page_of_ended_units(decision.rows)?),
         progress: |_| Ok(None),
     },
     Index {
@@ -177,8 +177,8 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
         since: Rules(7),
         rows: &[(SHARED.id, &[Number::DecisionsReviewed as u8])],
         follow: None,
-        fill: review::decisions,
-        progress: |rows| bytes::REVIEWED.read(rows, ()).map(progress::of_items),
+        fill: review::restore_protections_next_page,
+        progress: |rows| bytes::REVIEWED.read(rows, ()).map(progress::items_progress),
     },
     Index {
         name: "ties",
@@ -186,8 +186,8 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
         rows: &[(SHARED.id, &[Number::TiesFiled as u8])],
         // The index of recordings files a changed item again, because it must know of the new ties.
         follow: None,
-        fill: review::ties,
-        progress: |rows| bytes::TIES_FILED.read(rows, ()).map(progress::of_items),
+        fill: review::tie_next_page_of_items,
+        progress: |rows| bytes::TIES_FILED.read(rows, ()).map(progress::items_progress),
     },
 ];
 
@@ -198,36 +198,37 @@ pub(crate) const OF_WORK: &[Index] = &[
         since: Rules(5),
         rows: &[(starts::STARTS.id, &(starts::StartKind::Activities as u64).to_be_bytes()), (starts::FILED.id, &[])],
         follow: Some(|before, changes, _| {
-            let touched = starts::touched(before, changes)?;
-            Ok(Box::new(|rows, _| touched.file(rows)))
+            let touched = starts::affected_rows(before, changes)?;
+            Ok(Box::new(|rows, _| touched.update_index(rows)))
         }),
-        fill: |decision| Ok(starts::catch_up(decision.rows)?),
-        progress: progress::of_starts,
+        fill: |decision| Ok(starts::backfill_next_page(decision.rows)?),
+        progress: progress::starts_progress,
     },
     Index {
         name: "tasks",
         since: Rules(5),
         rows: &[(pending::PENDING.id, &[]), (pending::UNCHECKED.id, &[]), (pending::FILED.id, &[])],
         follow: Some(|before, changes, _| {
-            let touched = pending::touched(before, changes)?;
-            Ok(Box::new(|rows, _| touched.file(rows)))
+            let touched = pending::affected_rows(before, changes)?;
+            Ok(Box::new(|rows, _| touched.update_index(rows)))
         }),
-        fill: |decision| Ok(pending::catch_up(decision.rows)?),
-        progress: progress::of_tasks,
+        fill: |decision| Ok(pending::backfill_next_page(decision.rows)?),
+        progress: progress::pending_tasks_progress,
     },
 ];
 
-pub fn all() -> impl Iterator<Item = &'static Index> {
+pub fn all_indexes() -> impl Iterator<Item = &'static Index> {
     OF_CATALOGUE.iter().chain(OF_WORK)
 }
 
 /// The indexes of the rules in force that are not whole, in the order in which [`FillIndex`] takes them.
-pub fn unfilled(rows: &dyn Rows) -> Result<Vec<(&'static Index, Progress)>, RowError> {
-    let (rules, mut found) = (Rules::read(rows)?, Vec::new());
+pub fn list_unfilled(rows: &dyn Rows) -> Result<Vec<(&'static Index, Progress)>, RowError> {
+    let rules = Rules::read(rows)?;
+    let mut found = Vec::new();
     // An empty cluster learns only at its next tick that it has nothing to fill.
     let has_items = COUNTERS.read(rows, &())?.is_some_and(|counters| counters.items > 0);
     if has_items || !TOMBSTONES.scan(rows, &(), None, 1)?.is_empty() {
-        for index in all().filter(|index| index.since.0 <= rules.0) {
+        for index in all_indexes().filter(|index| index.since.0 <= rules.0) {
             found.extend((index.progress)(rows)?.map(|progress| (index, progress)));
         }
     }
@@ -241,9 +242,9 @@ pub fn filling_since(rows: &dyn Rows) -> Result<Option<UnixMillis>, RowError> {
 }
 
 /// Returns the number of pages that it has filled.
-pub(crate) fn fill_first(decision: &mut Decision<'_>, _: &FillIndex) -> Result<u32, Stop> {
-    decision.node()?;
-    let Some((index, _)) = unfilled(&*decision.rows)?.into_iter().next() else { return Ok(0) };
+pub(crate) fn fill_first_unfilled_index(decision: &mut Decision<'_>, _: &FillIndex) -> Result<u32, Stop> {
+    decision.require_calling_node()?;
+    let Some((index, _)) = list_unfilled(&*decision.rows)?.into_iter().next() else { return Ok(0) };
     if filling_since(&*decision.rows)?.is_none() {
         FILLING_SINCE.write(decision.rows, (), &(decision.rules.0, decision.wall));
     }
@@ -251,8 +252,12 @@ pub(crate) fn fill_first(decision: &mut Decision<'_>, _: &FillIndex) -> Result<u
 }
 
 /// Writes the changes of a command, and brings every index in line.
-pub(crate) fn write(rows: &mut dyn Rows, changes: Changes, entry: &Entry<'_>) -> Result<(), RowError> {
-    let following = all().filter(|index| index.since.0 <= entry.rules.0).filter_map(|index| index.follow);
+pub(crate) fn write_changes_and_update_indexes(
+    rows: &mut dyn Rows,
+    changes: Changes,
+    entry: &Entry<'_>,
+) -> Result<(), RowError> {
+    let following = all_indexes().filter(|index| index.since.0 <= entry.rules.0).filter_map(|index| index.follow);
     let updates = following.map(|follow| follow(rows, &changes, entry.rules)).collect::<Result<Vec<_>, _>>()?;
     for ((table, key), value) in changes {
         match value {
@@ -264,25 +269,26 @@ pub(crate) fn write(rows: &mut dyn Rows, changes: Changes, entry: &Entry<'_>) ->
 }
 
 /// Fills the next page of each.
-pub(crate) fn fill(decision: &mut Decision<'_>, indexes: &[Index]) -> Result<(), Stop> {
+pub(crate) fn fill_next_pages(decision: &mut Decision<'_>, indexes: &[Index]) -> Result<(), Stop> {
     let rules = decision.rules;
     indexes.iter().filter(|index| index.since.0 <= rules.0).try_for_each(|index| (index.fill)(decision))
 }
 
-fn follow_standings(before: &dyn Rows, changes: &Changes, rules: Rules) -> Result<Update, RowError> {
+fn plan_archive_and_copy_order_update(before: &dyn Rows, changes: &Changes, rules: Rules) -> Result<Update, RowError> {
     // From version 6 on, the index of recordings passes restrictions on.
-    let items = if rules == Rules(5) { standing::touched(before, changes)? } else { copies::touched(changes) };
+    let items =
+        if rules == Rules(5) { standing::affected_items(before, changes)? } else { copies::changed_items(changes) };
     Ok(Box::new(move |rows, entry| {
-        copies::follow(rows, &items, (entry.seq, entry.wall))?;
-        if rules.knows_standings() {
-            holders::follow(rows, &items)?;
-            lag::follow(rows, entry.seq, entry.records)?;
+        copies::update_archives_after_command(rows, &items, (entry.seq, entry.wall))?;
+        if rules.tracks_item_status_and_holder_copies() {
+            holders::update_copy_orders(rows, &items)?;
+            lag::count_unarchived_urgent_decision(rows, entry.seq, entry.records)?;
         }
         Ok(())
     }))
 }
 
-fn fill_names(decision: &mut Decision<'_>) -> Result<(), Stop> {
+fn backfill_name_index_pages(decision: &mut Decision<'_>) -> Result<(), Stop> {
     for register in Register::ALL {
         let table = match register {
             Register::Case => CASES.id,
@@ -292,7 +298,7 @@ fn fill_names(decision: &mut Decision<'_>) -> Result<(), Stop> {
             Register::Activity => ACTIVITIES.id,
             Register::Hold => HOLDS.id,
         };
-        names::catch_up(decision.rows, register, table)?;
+        names::backfill_next_page(decision.rows, register, table)?;
     }
     Ok(())
 }

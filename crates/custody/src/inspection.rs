@@ -12,6 +12,7 @@ pub mod draw;
 use std::collections::BTreeMap;
 
 use strongroom_profile::{Source, act::Act, parts::InspectionRule};
+use strongroom_types::states::RectificationState;
 use strongroom_types::{
     Cite, DrawId, ItemId, Joint, Message, PrincipalId, Reason, RecordSeq, Refusal, Role, Rule, UnitId, UnixMillis,
     limits, msg,
@@ -20,15 +21,16 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_given, check_text, form},
-        cluster::newest_first,
+        check::{check_required_field, check_text_length, render_form_fields},
+        cluster::newest_first_key,
         record::{Fact, Facts},
+        scan,
         step::Stop,
     },
     field::notice_list,
-    inspection::draw::{TARGETS, row::DrawState},
+    inspection::draw::{DRAWS_BY_ITEM, TARGETS, TARGETS_BY_ITEM, row::DrawState},
     item,
-    keeping::transfer::reaches_item,
+    keeping::transfer::check_rights_over_item_of_unit,
     registers::{access, decision::Decision},
 };
 
@@ -198,19 +200,19 @@ pub struct DueRectificationRow {
 }
 
 impl ItemResultRow {
-    fn cite(&self) -> Cite<'_> {
+    fn rule_to_cite(&self) -> Cite<'_> {
         Cite { rule: &self.rule, article: &self.article }
     }
 
     /// Where its rectification stands at wall time `now`, as one word; none where nothing is to be put right.
     #[must_use]
-    pub fn state(&self, now: UnixMillis) -> Option<&'static str> {
+    pub fn rectification_state(&self, now: UnixMillis) -> Option<&'static str> {
         let asked = self.rectification.as_ref()?;
         Some(match &self.answered {
-            Some(answered) if answered.at > asked.due => "answered-late",
-            Some(_) => "answered",
-            None if now > asked.due => "overdue",
-            None => "open",
+            Some(answered) if answered.at > asked.due => RectificationState::AnsweredLate.name(),
+            Some(_) => RectificationState::Answered.name(),
+            None if now > asked.due => RectificationState::Overdue.name(),
+            None => RectificationState::Open.name(),
         })
     }
 }
@@ -236,14 +238,14 @@ pub struct InspectionSheet {
 impl InspectionSheet {
     /// Items that have no result yet.
     #[must_use]
-    pub fn missing(&self) -> usize {
+    pub fn missing_result_count(&self) -> usize {
         self.lines.iter().filter(|(_, entries)| entries.is_empty()).count()
     }
 }
 
 /// The subject of an inspection. A draw has items once it is drawn.
 /// Refuses with `NOT_FOUND`, or `WRONG_STATE` where it is not drawn.
-pub fn subject(rows: &(impl Rows + ?Sized), of: InspectionId) -> Result<Subject, Stop> {
+pub fn read_subject(rows: &(impl Rows + ?Sized), of: InspectionId) -> Result<Subject, Stop> {
     match of {
         InspectionId::Draw(id) => {
             let row = draw::read(rows, id)?;
@@ -251,10 +253,10 @@ pub fn subject(rows: &(impl Rows + ?Sized), of: InspectionId) -> Result<Subject,
                 let message = msg!("inspection-sample-not-drawn", draw = id, state = Message::term(row.state.name()));
                 refuse!(WrongState, Rule::C7, message, msg!("hint-wait-for-sample"));
             };
-            Ok(Subject { items: draw::drawn(rows, &row)?, inspector: row.inspector, unit: row.query.unit })
+            Ok(Subject { items: draw::drawn_items(rows, &row)?, inspector: row.inspector, unit: row.query.unit })
         }
         InspectionId::Target(seq) => {
-            let row = TARGETS.read(rows, &newest_first(seq.0))?;
+            let row = TARGETS.read(rows, &newest_first_key(seq.0))?;
             let row = row.ok_or_else(|| Refusal::not_found(msg!("the-targeted-inspection", record = seq)))?;
             Ok(Subject { items: row.items, inspector: row.inspector, unit: row.unit })
         }
@@ -262,23 +264,40 @@ pub fn subject(rows: &(impl Rows + ?Sized), of: InspectionId) -> Result<Subject,
 }
 
 /// The sheet of an inspection.
-pub fn sheet(rows: &(impl Rows + ?Sized), of: InspectionId) -> Result<InspectionSheet, Stop> {
-    let subject = subject(rows, of)?;
-    let lines = subject.items.iter().map(|item| Ok((*item, entries(rows, of, *item)?)));
+pub fn build_sheet(rows: &(impl Rows + ?Sized), of: InspectionId) -> Result<InspectionSheet, Stop> {
+    let subject = read_subject(rows, of)?;
+    let lines = subject.items.iter().map(|item| Ok((*item, read_item_results(rows, of, *item)?)));
     let lines = lines.collect::<Result<Vec<_>, RowError>>()?;
     Ok(InspectionSheet { subject, lines })
 }
 
 /// The entries of one item, oldest first.
-pub fn entries(rows: &(impl Rows + ?Sized), of: InspectionId, item: ItemId) -> Result<Vec<ItemResultRow>, RowError> {
+pub fn read_item_results(
+    rows: &(impl Rows + ?Sized),
+    of: InspectionId,
+    item: ItemId,
+) -> Result<Vec<ItemResultRow>, RowError> {
     let found = INSPECTION_RESULTS.scan(rows, &(of, item), None, limits::INSPECTION_ENTRIES_MAX)?;
     Ok(found.into_iter().map(|(_, row)| row).collect())
 }
 
-pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordResult) -> Result<RecordSeq, Stop> {
+/// The earliest date of the rectifications about an item that nobody has answered. They do not keep the item, so whoever
+/// decides on its end must be told.
+pub fn earliest_rectification_due(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<UnixMillis>, RowError> {
+    let draws = scan::values_under_prefix(&DRAWS_BY_ITEM, rows, &item)?.into_iter().map(InspectionId::Draw);
+    let targets = TARGETS_BY_ITEM.values_under_prefix(rows, &item)?.into_iter().map(InspectionId::Target);
+    let mut dates = Vec::new();
+    for of in draws.chain(targets) {
+        let open = read_item_results(rows, of, item)?.into_iter().filter(|entry| entry.answered.is_none());
+        dates.extend(open.filter_map(|entry| entry.rectification).map(|asked| asked.due));
+    }
+    Ok(dates.into_iter().min())
+}
+
+pub(crate) fn record_item_result(decision: &mut Decision<'_>, command: &RecordResult) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::InspectionResult)?;
-    let subject = subject(&*decision.rows, command.of)?;
-    draw::reaches(&who, subject.unit.as_ref())?;
+    let subject = read_subject(&*decision.rows, command.of)?;
+    draw::check_unit_or_agency_rights(&who, subject.unit.as_ref())?;
     if !subject.items.contains(&command.item) {
         refuse!(
             NotFound,
@@ -287,13 +306,14 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordResult) -> Res
             msg!("hint-see-inspection-sheet", inspection = command.of)
         );
     }
-    let inspection = inspection(&*decision.rows, command.item)?;
-    let (role, rule) = draw::role_in(&who, &inspection, msg!("to-enter-inspection-results"))?;
-    check_heads(&inspection, rule, command)?;
+    let inspection = inspection_rule(&*decision.rows, command.item)?;
+    let (role, rule) =
+        draw::require_inspector_or_unit_head_role(&who, &inspection, msg!("to-enter-inspection-results"))?;
+    check_criteria_results(&inspection, rule, command)?;
     check_rectification(decision, command, rule)?;
     let corrects = check_correction(decision, command)?;
-    let mut told = facts(command.of);
-    told.insert(Fact::Form, heads_form(command).into());
+    let mut told = inspection_facts(command.of);
+    told.insert(Fact::Form, render_criteria_results(command).into());
     told.insert(Fact::Role, role.name().into());
     if !command.problem.trim().is_empty() {
         told.insert(Fact::Problem, command.problem.as_str().into());
@@ -307,7 +327,7 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordResult) -> Res
         told.insert(Fact::Corrects, seq.0.into());
         told.insert(Fact::ReasonGiven, why.as_str().into());
     }
-    let seq = decision.record(Act::InspectionResult, rule, vec![command.item], told);
+    let seq = decision.append_record(Act::InspectionResult, rule, vec![command.item], told);
     let row = ItemResultRow {
         heads: command.heads.clone(),
         problem: command.problem.clone(),
@@ -332,7 +352,7 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordResult) -> Res
 }
 
 /// The responsible person, or the head of a unit that the item belongs to, reports that the problem is put right.
-pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerRectification) -> Result<RecordSeq, Stop> {
+pub(crate) fn report_rectified(decision: &mut Decision<'_>, command: &AnswerRectification) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::InspectionRectify)?;
     let key = (command.of, command.item, command.entry);
     let unknown = || {
@@ -344,8 +364,8 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerRectification)
         ))
     };
     let mut row = INSPECTION_RESULTS.read(decision.rows, &key)?.ok_or_else(unknown)?;
-    let rule = row.cite();
-    check_given(msg!("the-rectification-action"), &command.done, rule)?;
+    let rule = row.rule_to_cite();
+    check_required_field(msg!("the-rectification-action"), &command.done, rule)?;
     let Some(asked) = &row.rectification else {
         let message = msg!("rectification-not-requested", entry = command.entry);
         refuse!(WrongState, rule, message, msg!("hint-no-action-needed"));
@@ -362,28 +382,28 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerRectification)
             refuse!(NotYourStep, rule, message, remedy);
         }
         if let Some(unit) = item::unit_of(&*decision.rows, command.item)? {
-            reaches_item(&*decision.rows, &who, command.item, &unit)?;
+            check_rights_over_item_of_unit(&*decision.rows, &who, command.item, &unit)?;
         }
     }
     let late = decision.wall > asked.due;
     RECTIFICATIONS_DUE.remove(decision.rows, &(asked.due, command.entry));
-    let mut told = facts(command.of);
+    let mut told = inspection_facts(command.of);
     told.insert(Fact::Order, command.entry.0.into());
     told.insert(Fact::ReasonGiven, command.done.as_str().into());
     if late {
         told.insert(Fact::Finding, "RECTIFIED_LATE".into());
     }
-    let seq = decision.record(Act::InspectionRectify, rule, vec![command.item], told);
+    let seq = decision.append_record(Act::InspectionRectify, rule, vec![command.item], told);
     row.answered = Some(RectificationAnswer { done: command.done.clone(), by: who.id, at: decision.wall, seq });
     INSPECTION_RESULTS.write(decision.rows, &key, &row);
     Ok(seq)
 }
 
 /// Records a finding for each rectification whose date has passed without an answer. Every tick of the clock does this.
-pub(crate) fn come_due(decision: &mut Decision<'_>) -> Result<(), Stop> {
+pub(crate) fn record_overdue_rectifications(decision: &mut Decision<'_>) -> Result<(), Stop> {
     let now = decision.wall;
     for (key, due) in RECTIFICATIONS_DUE.scan(decision.rows, &(), None, PER_TICK)? {
-        let (at, entry) = due_of(&key)?;
+        let (at, entry) = parse_due_key(&key)?;
         if at >= now {
             break;
         }
@@ -392,31 +412,31 @@ pub(crate) fn come_due(decision: &mut Decision<'_>) -> Result<(), Stop> {
         let Some(mut row) = INSPECTION_RESULTS.read(decision.rows, &of)? else { continue };
         row.overdue_since = Some(at);
         if let Some(unit) = item::unit_of(&*decision.rows, due.item)? {
-            notice_list::give(decision, &unit, "RECTIFICATION_OVERDUE", None, None)?;
+            notice_list::add_notice(decision, &unit, "RECTIFICATION_OVERDUE", None, None)?;
         }
-        let mut told = facts(due.of);
+        let mut told = inspection_facts(due.of);
         told.insert(Fact::Order, entry.0.into());
         told.insert(Fact::Finding, "RECTIFICATION_OVERDUE".into());
         if let Some(asked) = &row.rectification {
             told.insert(Fact::Receiver, asked.responsible.as_str().into());
         }
-        decision.record(Act::InspectionOverdue, &row.rule, vec![due.item], told);
+        decision.append_record(Act::InspectionOverdue, &row.rule, vec![due.item], told);
         INSPECTION_RESULTS.write(decision.rows, &of, &row);
     }
     Ok(())
 }
 
 /// The section on inspection of the profile that an item is under, also of one that is gone.
-fn inspection(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<InspectionRule, Stop> {
-    draw::inspection_of(rows, &item::sealed(rows, item)?.retention.profile)
+fn inspection_rule(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<InspectionRule, Stop> {
+    draw::require_inspection_rule(rows, &item::read_sealed(rows, item)?.retention.profile)
 }
 
 /// Each head of the text once, points that the inspector looked at besides, and nothing else.
-fn check_heads(inspection: &InspectionRule, rule: &Source, command: &RecordResult) -> Result<(), Refusal> {
+fn check_criteria_results(inspection: &InspectionRule, rule: &Source, command: &RecordResult) -> Result<(), Refusal> {
     let told = || {
         let heads = inspection.heads.iter().map(|head| format!("{} {}", head.code, head.words));
         let points = inspection.points.iter().map(|point| format!("{} {}", point.code, point.words));
-        Joint::Semicolon.terms(heads.chain(points))
+        Joint::Semicolon.join_terms(heads.chain(points))
     };
     let refuse = |reason, message: Message| {
         Err(Refusal::new(reason, rule, message, msg!("hint-inspection-criteria", criteria = told())))
@@ -438,10 +458,10 @@ fn check_heads(inspection: &InspectionRule, rule: &Source, command: &RecordResul
         );
     }
     for head in command.heads.values() {
-        check_text(msg!("the-inspection-note"), &head.note)?;
+        check_text_length(msg!("the-inspection-note"), &head.note)?;
     }
-    check_text(msg!("the-inspection-problem"), &command.problem)?;
-    check_text(msg!("the-inspection-report-period"), &command.report_period)?;
+    check_text_length(msg!("the-inspection-problem"), &command.problem)?;
+    check_text_length(msg!("the-inspection-report-period"), &command.report_period)?;
     let unmet = command.heads.values().any(|head| !head.met);
     if unmet && command.problem.trim().is_empty() {
         refuse!(FieldMissing, rule, msg!("inspection-problem-missing"), msg!("hint-describe-inspection-problem"));
@@ -454,11 +474,11 @@ fn check_heads(inspection: &InspectionRule, rule: &Source, command: &RecordResul
 
 fn check_rectification(decision: &Decision<'_>, command: &RecordResult, rule: &Source) -> Result<(), Stop> {
     let Some(asked) = &command.rectification else { return Ok(()) };
-    check_given(msg!("the-rectification-measure"), &asked.measure, rule)?;
+    check_required_field(msg!("the-rectification-measure"), &asked.measure, rule)?;
     if asked.due <= decision.wall {
         return Err(Refusal::invalid(msg!("rectification-deadline-in-past", deadline = asked.due)).into());
     }
-    let known = access::principal(&*decision.rows, &asked.responsible)?.filter(|known| known.revoked_at.is_none());
+    let known = access::read_principal(&*decision.rows, &asked.responsible)?.filter(|known| known.revoked_at.is_none());
     known
         .map(drop)
         .ok_or_else(|| Refusal::not_found(msg!("the-unrevoked-principal", principal = asked.responsible)).into())
@@ -466,7 +486,7 @@ fn check_rectification(decision: &Decision<'_>, command: &RecordResult, rule: &S
 
 /// A second entry names the newest one and says why: both stay.
 fn check_correction(decision: &Decision<'_>, command: &RecordResult) -> Result<Option<(RecordSeq, String)>, Stop> {
-    let before = entries(&*decision.rows, command.of, command.item)?;
+    let before = read_item_results(&*decision.rows, command.of, command.item)?;
     if before.len() >= limits::INSPECTION_ENTRIES_MAX {
         let max = limits::INSPECTION_ENTRIES_MAX;
         return Err(Refusal::invalid(msg!("inspection-too-many-entries", max)).into());
@@ -474,7 +494,7 @@ fn check_correction(decision: &Decision<'_>, command: &RecordResult) -> Result<O
     match (before.last(), command.corrects) {
         (None, None) => Ok(None),
         (Some(newest), Some(corrects)) if newest.seq == corrects => {
-            check_given(msg!("the-reason"), &command.reason, Rule::C7)?;
+            check_required_field(msg!("the-reason"), &command.reason, Rule::C7)?;
             Ok(Some((corrects, command.reason.clone())))
         }
         (Some(newest), _) => refuse!(
@@ -489,14 +509,14 @@ fn check_correction(decision: &Decision<'_>, command: &RecordResult) -> Result<O
     }
 }
 
-pub(crate) fn facts(of: InspectionId) -> Facts {
+pub(crate) fn inspection_facts(of: InspectionId) -> Facts {
     BTreeMap::from([match of {
         InspectionId::Draw(draw) => (Fact::Draw, draw.into()),
         InspectionId::Target(seq) => (Fact::Entry, seq.0.into()),
     }])
 }
 
-fn heads_form(command: &RecordResult) -> String {
+fn render_criteria_results(command: &RecordResult) -> String {
     let told = |(code, head): (&String, &CriterionResult)| {
         let met = if head.met { "met" } else { "not met" };
         let note = if head.note.is_empty() { met.to_owned() } else { format!("{met}: {}", head.note) };
@@ -506,11 +526,11 @@ fn heads_form(command: &RecordResult) -> String {
     if !command.report_period.is_empty() {
         fields.insert("report_period".to_owned(), command.report_period.clone());
     }
-    form(&fields).unwrap_or_default()
+    render_form_fields(&fields).unwrap_or_default()
 }
 
 /// The date and the entry of a key of [`RECTIFICATIONS_DUE`].
-fn due_of(key: &[u8]) -> Result<(UnixMillis, RecordSeq), RowError> {
+fn parse_due_key(key: &[u8]) -> Result<(UnixMillis, RecordSeq), RowError> {
     let number = |at: usize| key.get(at..at + 8).and_then(|bytes| <[u8; 8]>::try_from(bytes).ok());
     let (Some(due), Some(seq)) = (number(0), number(8)) else {
         return Err(RowError::Corrupt { table: RECTIFICATIONS_DUE.name, detail: "a key is too short".to_owned() });

@@ -39,7 +39,7 @@ pub const ITEMS: Table<ItemId, ItemRow> = Table::new(8, "items");
 /// Wrapped item keys. The metastore keeps this table in a column family of its own.
 pub const ITEM_KEYS: Table<ItemId, ByteVec> = Table::new(9, "item_keys");
 
-/// Items of a unit, newest first: the second part of the key is [`newest_first`](crate::base::cluster::newest_first) of the seal's sequence.
+/// Items of a unit, newest first: the second part of the key is [`newest_first_key`](crate::base::cluster::newest_first_key) of the seal's sequence.
 pub const ITEMS_BY_UNIT: Table<(UnitId, u64), ItemId> = Table::new(10, "items_by_unit");
 
 /// Records that speak of an item.
@@ -95,14 +95,14 @@ pub struct Description {
 
 impl Description {
     /// Takes the times, the type and the facts that a node has read in the file.
-    pub fn complete(&mut self, FileDescription { start, end, media_type, facts }: FileDescription) {
+    pub fn fill_from_file(&mut self, FileDescription { start, end, media_type, facts }: FileDescription) {
         (self.recorded_start, self.recorded_end) = (start, end);
         (self.media_type, self.facts) = (media_type, Some(Box::new(facts)));
     }
 
     /// Whether it is a paper, and no recording of a device: scanned at a desk, or sent by a station.
     #[must_use]
-    pub fn is_paper(&self) -> bool {
+    pub fn is_paper_document(&self) -> bool {
         self.media_type == Some(MediaType::Document)
     }
 
@@ -114,12 +114,12 @@ impl Description {
 
     /// Whether it came from an old store.
     #[must_use]
-    pub fn is_taken_over(&self) -> bool {
-        self.findings().any(|finding| finding == Finding::TakenOver)
+    pub fn is_from_old_store(&self) -> bool {
+        self.sender_reported_findings().any(|finding| finding == Finding::TakenOver)
     }
 
     /// The findings that its sender reported.
-    pub fn findings(&self) -> impl Iterator<Item = Finding> {
+    pub fn sender_reported_findings(&self) -> impl Iterator<Item = Finding> {
         self.facts.iter().flat_map(|facts| facts.findings.iter().copied())
     }
 
@@ -129,21 +129,21 @@ impl Description {
     }
 
     /// The dark and the silent stretches that its sender reported.
-    pub fn blanks(&self) -> impl Iterator<Item = (&'static str, &[Pause])> {
-        self.facts.iter().flat_map(|facts| facts.blanks())
+    pub fn dark_and_silent_spans(&self) -> impl Iterator<Item = (&'static str, &[Pause])> {
+        self.facts.iter().flat_map(|facts| facts.dark_and_silent_stretches())
     }
 
     /// Whether it is film or sound, and so counts as recorded time. Senders need not give a type.
     #[must_use]
-    pub fn has_length(&self) -> bool {
-        let media_type = self.media_type.or_else(|| MediaType::of_name(&self.file_name));
-        !self.is_companion() && media_type.is_some_and(MediaType::has_length)
+    pub fn is_video_or_audio(&self) -> bool {
+        let media_type = self.media_type.or_else(|| MediaType::from_file_name(&self.file_name));
+        !self.is_companion() && media_type.is_some_and(MediaType::has_duration)
     }
 
     /// None where it is unknown: a recording does not end when it starts, or before.
     #[must_use]
     pub fn length_ms(&self) -> Option<i64> {
-        Some(self.recorded_end.since_ms(self.recorded_start)).filter(|ms| *ms > 0)
+        Some(self.recorded_end.ms_since(self.recorded_start)).filter(|ms| *ms > 0)
     }
 }
 
@@ -228,48 +228,48 @@ pub struct Refiling {
 
 impl ItemRow {
     /// Every unit that it has been filed under, oldest first.
-    pub(crate) fn units(&self) -> impl Iterator<Item = &UnitId> {
+    pub(crate) fn past_and_present_units(&self) -> impl Iterator<Item = &UnitId> {
         self.refilings.iter().map(|one| &one.from).chain([&self.description.unit])
     }
 
     /// Whether its bytes had been disposed of before it came.
     #[must_use]
-    pub fn has_returned(&self) -> bool {
+    pub fn has_returned_after_disposal(&self) -> bool {
         self.findings.iter().any(|finding| finding == RETURNED || finding == ERASED)
     }
 
     /// Whether nobody here answers for it: it was taken over, or reports count the item that first had its bytes.
     #[must_use]
-    pub fn is_uncounted(&self) -> bool {
-        self.description.is_taken_over() || self.is_sealed_again()
+    pub fn is_left_out_of_reports(&self) -> bool {
+        self.description.is_from_old_store() || self.is_resealed_after_disposal()
     }
 
     /// Whether `other` is the same recording, and one that reports count. Where two cameras are named for the same
     /// bytes, nobody knows yet whose recording it is, so it counts for both.
-    pub(crate) fn repeats(&self, other: &Self) -> bool {
+    pub(crate) fn is_repeat_of(&self, other: &Self) -> bool {
         self.original.blake3 == other.original.blake3
-            && bytes::are_telling(self.original.size_bytes, false)
+            && bytes::are_enough_to_identify(self.original.size_bytes, false)
             && self.description.device == other.description.device
-            && !other.is_uncounted()
+            && !other.is_left_out_of_reports()
     }
 
     /// Whether another item had its bytes, and was disposed of.
-    pub(crate) fn is_sealed_again(&self) -> bool {
+    pub(crate) fn is_resealed_after_disposal(&self) -> bool {
         self.findings.iter().any(|finding| finding == RETURNED)
     }
 
     /// Whether it is here only because a restore has undone its erasure, and nobody has decided to keep it.
     #[must_use]
-    pub fn was_erased(&self) -> bool {
+    pub fn was_erased_before_restore(&self) -> bool {
         self.quarantined && self.findings.iter().any(|finding| finding == ERASED)
     }
 
     /// The description with the device, the unit, the times and the type that its receipt has.
     #[must_use]
-    pub fn as_sealed(&self) -> Description {
+    pub fn description_as_sealed(&self) -> Description {
         let mut now = self.description.clone();
         now.device = self.filed_before.first().cloned().unwrap_or(now.device);
-        now.unit = self.units().next().cloned().unwrap_or(now.unit);
+        now.unit = self.past_and_present_units().next().cloned().unwrap_or(now.unit);
         let Some(first) = self.statements.iter().find(|statement| statement.is_replaced) else { return now };
         Description { recorded_start: first.start, recorded_end: first.end, media_type: first.media_type, ..now }
     }
@@ -308,11 +308,11 @@ pub struct LabelValue {
 }
 
 /// The item, where it is sealed. Refuses with `NOT_FOUND`, or `DISPOSED` where it was.
-pub fn sealed(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<ItemRow, Stop> {
+pub fn read_sealed(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<ItemRow, Stop> {
     if let Some(row) = ITEMS.read(rows, &item)? {
         return Ok(row);
     }
-    Err(match tombstone::tombstone(rows, item)? {
+    Err(match tombstone::read_tombstone(rows, item)? {
         Some(tombstone) => tombstone.refusal(item),
         None => Refusal::not_found(msg!("the-sealed-item", item)),
     }
@@ -324,7 +324,7 @@ pub fn unit_of(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<UnitI
     if let Some(row) = ITEMS.read(rows, &item)? {
         return Ok(Some(row.description.unit));
     }
-    Ok(tombstone::tombstone(rows, item)?.map(|tombstone| tombstone.unit().clone()))
+    Ok(tombstone::read_tombstone(rows, item)?.map(|tombstone| tombstone.unit().clone()))
 }
 
 /// Refuses acts on an item that is still in quarantine (`QUARANTINED`).
@@ -333,22 +333,33 @@ pub fn refuse_quarantined(id: ItemId, item: &ItemRow) -> Result<(), Refusal> {
 }
 
 /// Whether nobody may read an item for its own quarantine, or for that of another member of its recording.
-pub fn is_quarantined(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<bool, RowError> {
-    Ok(item.quarantined || quarantine_beside(rows, id)?.is_some())
+pub fn is_item_or_recording_quarantined(
+    rows: &(impl Rows + ?Sized),
+    id: ItemId,
+    item: &ItemRow,
+) -> Result<bool, RowError> {
+    Ok(item.quarantined || recording_quarantine_refusal(rows, id)?.is_some())
 }
 
 /// The refusal for the quarantine of an item's film, or of a copy whose erasure a restore has undone. An unknown camera's
 /// copy of admitted footage does not count: any sender could shut evidence away with it.
-pub(crate) fn quarantine_beside(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Refusal>, RowError> {
-    if !Rules::read(rows)?.ties_by_every_name() {
-        return earlier::quarantine_beside(rows, id);
+pub(crate) fn recording_quarantine_refusal(
+    rows: &(impl Rows + ?Sized),
+    id: ItemId,
+) -> Result<Option<Refusal>, RowError> {
+    if !Rules::read(rows)?.ties_companions_by_every_name() {
+        return earlier::recording_quarantine_refusal(rows, id);
     }
-    let own = trace::read(rows, id)?.map(|own| derived::wholes(rows, id, &own)).transpose()?.unwrap_or_default();
-    let (mut waiting, mut admitted) = (Vec::new(), Vec::new());
-    for (other, member) in Recording::of(rows, id)?.iter() {
+    let own = trace::read_item_or_trace(rows, id)?
+        .map(|own| derived::films_or_original_of(rows, id, &own))
+        .transpose()?
+        .unwrap_or_default();
+    let mut waiting = Vec::new();
+    let mut admitted = Vec::new();
+    for (other, member) in Recording::load(rows, id)?.iter() {
         let is_above = other != id && member.kin != MemberRelation::Part;
         let Some(row) = is_above.then(|| ITEMS.read(rows, &other)).transpose()?.flatten() else { continue };
-        if row.was_erased() {
+        if row.was_erased_before_restore() {
             return Ok(Some(quarantine_refusal(other, &row)));
         }
         match (own.contains(&other), row.quarantined) {
@@ -362,8 +373,8 @@ pub(crate) fn quarantine_beside(rows: &(impl Rows + ?Sized), id: ItemId) -> Resu
 }
 
 pub(crate) fn quarantine_refusal(id: ItemId, item: &ItemRow) -> Refusal {
-    if item.has_returned() {
-        let message = match item.was_erased() {
+    if item.has_returned_after_disposal() {
+        let message = match item.was_erased_before_restore() {
             true => msg!("item-erased-before-restore", item = id),
             false => msg!("item-quarantined-disposed-before", item = id),
         };

@@ -25,25 +25,26 @@ pub mod withdrawal;
 use std::collections::BTreeSet;
 
 use strongroom_profile::{Profile, Source, act::Act, words::check_label_name};
+pub use strongroom_types::states::{Class, RestrictionKind};
 use strongroom_types::{
-    Cite, CorrectionId, ItemId, Joint, Message, PrincipalId, RecordSeq, Refusal, Rule, UnixMillis, limits, msg, named,
+    Cite, CorrectionId, ItemId, Joint, Message, PrincipalId, RecordSeq, Refusal, Rule, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
     base::{
-        check::check_given,
+        check::check_required_field,
         record::{Fact, Facts},
         step::Stop,
     },
-    item::{ItemRow, sealed},
-    keeping::transfer::within_item,
+    item::{ItemRow, read_sealed},
+    keeping::transfer::check_rights_over_item,
     registers::{access::PrincipalRow, decision::Decision},
     rulebook::in_force::newest_profile,
 };
 
 pub use class::ClassifyItem;
-pub use protection::{Given, RestrictionsAndClass, in_effect};
+pub use protection::{Given, RestrictionsAndClass, protection_in_effect};
 pub use restriction::{LiftRestriction, RestrictItem};
 
 /// The keeping of each item.
@@ -75,18 +76,18 @@ pub struct KeepingRow {
 }
 
 impl KeepingRow {
-    /// The item's own restrictions, whichever rules stored them. [`in_effect`] gives all that count for it.
+    /// The item's own restrictions, whichever rules stored them. [`protection_in_effect`] gives all that count for it.
     #[must_use]
-    pub fn restricted(&self) -> restriction::Restrictions {
+    pub fn own_restrictions(&self) -> restriction::Restrictions {
         let only =
             || restriction::Restrictions { own: self.last_restriction.iter().cloned().collect(), ..Default::default() };
         self.restrictions.clone().unwrap_or_else(only)
     }
 
-    /// The item's own classes, whichever rules stored them. [`in_effect`] gives all that count for it.
+    /// The item's own classes, whichever rules stored them. [`protection_in_effect`] gives all that count for it.
     #[must_use]
-    pub fn classed(&self) -> class::Classes {
-        let restricted = self.restricted();
+    pub fn own_confidentiality_classes(&self) -> class::Classes {
+        let restricted = self.own_restrictions();
         let lowered = restricted.class_lowered.iter().flat_map(|seq| Class::ALL.map(|class| (class, *seq)));
         restricted.classes.unwrap_or_else(|| class::Classes {
             own: self.class.iter().filter(|only| only.class != Class::Open).cloned().collect(),
@@ -146,18 +147,6 @@ pub struct RestrictionRow {
     pub seq: RecordSeq,
 }
 
-named! {
-    /// Kinds of restriction (requirements B10).
-    pub enum RestrictionKind {
-        /// 个人信息: somebody asked that it be restricted.
-        0 PersonalInformation = "personal-information",
-        /// 非执法内容: recorded off duty.
-        1 NonDuty = "non-duty",
-        /// 疑似国家秘密.
-        2 SuspectedSecret = "suspected-secret",
-    }
-}
-
 /// A class and what it rests on.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ConfidentialityRow {
@@ -170,20 +159,6 @@ pub struct ConfidentialityRow {
     pub by: PrincipalId,
     #[n(3)]
     pub seq: RecordSeq,
-}
-
-named! {
-    /// Confidentiality of an item (G11), least first.
-    pub enum Class {
-        /// 无.
-        0 Open = "open",
-        /// 个人隐私.
-        1 PersonalPrivacy = "personal-privacy",
-        /// 商业秘密.
-        2 TradeSecret = "trade-secret",
-        /// 国家秘密.
-        3 StateSecret = "state-secret",
-    }
 }
 
 /// Keeps an item until a later date.
@@ -219,37 +194,40 @@ pub fn read(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<KeepingRow, Row
 }
 
 /// Sets a long-term trigger. It has no end.
-pub(crate) fn trigger(decision: &mut Decision<'_>, command: &TriggerItem) -> Result<RecordSeq, Stop> {
-    let (by, item, mut row) = subject(decision, Act::ItemTrigger, command.item)?;
+pub(crate) fn set_trigger(decision: &mut Decision<'_>, command: &TriggerItem) -> Result<RecordSeq, Stop> {
+    let (by, item, mut row) = authorize_and_read_item(decision, Act::ItemTrigger, command.item)?;
     let (_, profile) = newest_profile(decision.rows, &item.retention.profile)?;
-    let rule = check_trigger(&profile.profile, &command.code, &command.basis)?;
-    let (code, basis) = (command.code.clone(), command.basis.clone());
+    let rule = check_trigger_and_find_rule(&profile.profile, &command.code, &command.basis)?;
+    let code = command.code.clone();
+    let basis = command.basis.clone();
     let trigger = TriggerRow { code, basis, by: by.id, seq: decision.next_seq(), corrected: None };
     let mut facts = trigger_facts(&trigger);
     let activities = match command.whole_activity {
-        true => shared::as_spelt(decision.rows, command.item, &item)?,
+        true => shared::activities_as_spelt(decision.rows, command.item, &item)?,
         false => BTreeSet::new(),
     };
     if activities.is_empty() {
-        if !command.whole_activity && decision.rules.reaches_later_activities() {
+        if !command.whole_activity && decision.rules.extends_holds_to_later_activities() {
             shared::ONLY_THIS.write(decision.rows, (command.item, trigger.seq), &());
         }
         // One that was meant for this item alone does not say the same as one that reaches later activities.
-        let may_widen = command.whole_activity && decision.rules.adds_protections_up();
+        let may_widen = command.whole_activity && decision.rules.accumulates_protections();
         let mut as_wide = Vec::new();
         for standing in &row.triggers {
             if !may_widen || shared::ONLY_THIS.read(&*decision.rows, (command.item, standing.seq))?.is_none() {
                 as_wide.push(standing.clone());
             }
         }
-        shared::refuse_repeat(decision.rules, &as_wide, &trigger, msg!("the-item", item = command.item))?;
-        room(row.triggers.len(), "triggers")?;
+        shared::refuse_repeated_trigger(decision.rules, &as_wide, &trigger, msg!("the-item", item = command.item))?;
+        check_item_mark_limit(row.triggers.len(), "triggers")?;
         row.triggers.push(trigger);
         KEEPING.write(decision.rows, &command.item, &row);
     } else {
         let set = shared::set_trigger(decision.rows, activities, &trigger)?;
-        facts.insert(Fact::Activity, shared::lines(&set).into());
-        if let Some(activity) = set.first().filter(|_| decision.rules.reaches_later_activities()) {
+        facts.insert(Fact::Activity, shared::join_activity_names(&set).into());
+        if let Some(activity) = set.first()
+            && decision.rules.extends_holds_to_later_activities()
+        {
             shared::TRIGGERED_THROUGH.write(
                 decision.rows,
                 (command.item, trigger.seq),
@@ -257,7 +235,7 @@ pub(crate) fn trigger(decision: &mut Decision<'_>, command: &TriggerItem) -> Res
             );
         }
     }
-    Ok(decision.record(Act::ItemTrigger, &rule, vec![command.item], facts))
+    Ok(decision.append_record(Act::ItemTrigger, &rule, vec![command.item], facts))
 }
 
 /// The facts of a trigger's record.
@@ -267,9 +245,9 @@ pub(crate) fn trigger_facts(trigger: &TriggerRow) -> Facts {
 
 /// The rule that a trigger rests on. Where a text names its circumstances, one of them is given; where it is known to name
 /// none, nobody keeps anything for good by a word of their own. A hold does it, and can be released.
-pub(crate) fn check_trigger(profile: &Profile, code: &str, basis: &str) -> Result<Source, Refusal> {
+pub(crate) fn check_trigger_and_find_rule(profile: &Profile, code: &str, basis: &str) -> Result<Source, Refusal> {
     check_label_name(code)?;
-    check_given(msg!("the-basis"), basis, Rule::G7)?;
+    check_required_field(msg!("the-basis"), basis, Rule::G7)?;
     if profile.open.contains_key("long-term") {
         refuse!(
             InvalidArgument,
@@ -287,14 +265,14 @@ pub(crate) fn check_trigger(profile: &Profile, code: &str, basis: &str) -> Resul
         InvalidArgument,
         &long_term.source,
         msg!("trigger-unknown", profile = profile.name, trigger = Message::quoted(code)),
-        msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known))
+        msg!("hint-choose-one-of", choices = Joint::Semicolon.join_terms(known))
     )
 }
 
 /// Refuses what no lawful chain asks for on an item that is restricted (`RESTRICTED`).
 pub fn refuse_restricted(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<(), Stop> {
-    let protection = in_effect(rows, item)?;
-    let Some(restriction) = protection.cited() else { return Ok(()) };
+    let protection = protection_in_effect(rows, item)?;
+    let Some(restriction) = protection.cited_restriction() else { return Ok(()) };
     refuse!(
         Restricted,
         Rule::C1,
@@ -305,30 +283,30 @@ pub fn refuse_restricted(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<()
 
 /// Whether somebody sees the words of a restricted item: only those who take part in the lawful chains.
 #[must_use]
-pub fn sees_restricted(principal: &PrincipalRow) -> bool {
+pub fn may_see_restricted_text(principal: &PrincipalRow) -> bool {
     use strongroom_types::Role::{Approver, Archivist, Custodian, Head, Legal, Secrecy};
     principal.roles.iter().any(|role| [Legal, Custodian, Archivist, Approver, Head, Secrecy].contains(role))
 }
 
 /// Extensions that are in force at `t`.
-pub(crate) fn extensions<'a>(
+pub(crate) fn extensions_in_force<'a>(
     rows: &(impl Rows + ?Sized),
     row: &'a KeepingRow,
     t: UnixMillis,
 ) -> Result<Vec<&'a ExtensionRow>, RowError> {
-    standing(rows, &row.extensions, t, |extension| extension.corrected)
+    without_corrected_entries(rows, &row.extensions, t, |extension| extension.corrected)
 }
 
 /// Triggers that are in force at `t`.
-pub(crate) fn triggers<'a>(
+pub(crate) fn triggers_in_force<'a>(
     rows: &(impl Rows + ?Sized),
     all: &'a [TriggerRow],
     t: UnixMillis,
 ) -> Result<Vec<&'a TriggerRow>, RowError> {
-    standing(rows, all, t, |trigger| trigger.corrected)
+    without_corrected_entries(rows, all, t, |trigger| trigger.corrected)
 }
 
-fn standing<'a, T>(
+fn without_corrected_entries<'a, T>(
     rows: &(impl Rows + ?Sized),
     all: &'a [T],
     t: UnixMillis,
@@ -336,7 +314,7 @@ fn standing<'a, T>(
 ) -> Result<Vec<&'a T>, RowError> {
     let mut standing = Vec::new();
     for one in all {
-        if !correction::in_force(rows, corrected(one), t)? {
+        if !correction::is_in_force(rows, corrected(one), t)? {
             standing.push(one);
         }
     }
@@ -344,19 +322,19 @@ fn standing<'a, T>(
 }
 
 /// The caller, the item, and its keeping so far.
-pub(crate) fn subject(
+pub(crate) fn authorize_and_read_item(
     decision: &mut Decision<'_>,
     act: Act,
     id: ItemId,
 ) -> Result<(PrincipalRow, ItemRow, KeepingRow), Stop> {
     let by = decision.authorize(act)?;
-    let item = sealed(decision.rows, id)?;
-    within_item(decision.rows, &by, id, &item)?;
+    let item = read_sealed(decision.rows, id)?;
+    check_rights_over_item(decision.rows, &by, id, &item)?;
     let row = read(decision.rows, id)?;
     Ok((by, item, row))
 }
 
-pub(crate) fn room(count: usize, what: &str) -> Result<(), Refusal> {
+pub(crate) fn check_item_mark_limit(count: usize, what: &str) -> Result<(), Refusal> {
     if count < limits::ITEM_MARKS_MAX {
         return Ok(());
     }

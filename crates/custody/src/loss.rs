@@ -16,7 +16,7 @@ use strongroom_types::{ChunkIndex, ItemId, RecordSeq, Refusal, Rule, limits, msg
 use crate::{
     archive::{ArchiveRegister, copies},
     base::{
-        check::{check_reason, names},
+        check::{check_reason, join_names},
         record::{Fact, Value},
         step::Stop,
     },
@@ -25,9 +25,9 @@ use crate::{
         ITEMS, ItemRow,
         loss::{self, ChunkRanges, LOSSES, LossRow, RECOVERED},
         manifest::CommittedChunks,
-        sealed,
+        read_sealed,
     },
-    keeping::transfer::within_item,
+    keeping::transfer::check_rights_over_item,
     registers::{decision::Decision, two_person, unanswered},
     relocation,
 };
@@ -79,16 +79,18 @@ pub struct WriteOff {
 }
 
 /// Answers how many items were marked or unmarked.
-pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteLoss) -> Result<u32, Stop> {
-    decision.node()?;
-    check_count(command.lost.len() + command.readable.len())?;
-    let (mut marked, mut recovered) = (Vec::new(), Vec::new());
+pub(crate) fn mark_lost_and_readable_chunks(decision: &mut Decision<'_>, command: &NoteLoss) -> Result<u32, Stop> {
+    decision.require_calling_node()?;
+    check_item_count(command.lost.len() + command.readable.len())?;
+    let mut marked = Vec::new();
+    let mut recovered = Vec::new();
     for (id, chunks) in &command.lost {
         let Some(item) = ITEMS.read(&*decision.rows, id)? else { continue };
-        unanswered::doubt(&*decision.rows, item.seq)?.map_or(Ok(()), Err)?;
-        let (size, known) = (item.original.size_bytes, LOSSES.read(&*decision.rows, id)?);
-        let before = known.as_ref().map(|row| row.chunks.within(size)).unwrap_or_default();
-        let after = &before | &chunks.within(size);
+        unanswered::possible_erasure_refusal(&*decision.rows, item.seq)?.map_or(Ok(()), Err)?;
+        let size = item.original.size_bytes;
+        let known = LOSSES.read(&*decision.rows, id)?;
+        let before = known.as_ref().map(|row| row.chunks.chunks_within_size(size)).unwrap_or_default();
+        let after = &before | &chunks.chunks_within_size(size);
         if after == before {
             continue;
         }
@@ -98,110 +100,118 @@ pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteLoss) -> Result<u3
             LossRow { chunks, ..row }
         } else {
             // The mark of an erased item only ends its repair.
-            marked.extend((!loss::is_erasure(&*decision.rows, &item)?).then_some(*id));
-            let (found_at, seq) = (decision.wall, decision.next_seq());
+            marked.extend((!loss::is_explained_by_erasure(&*decision.rows, &item)?).then_some(*id));
+            let found_at = decision.wall;
+            let seq = decision.next_seq();
             LossRow { item: *id, chunks, found_at, seq, signatures: Vec::new(), reason: String::new() }
         };
         loss::write(decision.rows, &row);
     }
     let mut count = marked.len();
     if !marked.is_empty() {
-        decision.record(Act::ItemLose, Rule::G1, marked, BTreeMap::new());
+        decision.append_record(Act::ItemLose, Rule::G1, marked, BTreeMap::new());
     }
     for (id, chunks) in &command.readable {
         let Some(item) = ITEMS.read(&*decision.rows, id)? else { continue };
-        if unmark(decision, *id, &item, &chunks.within(item.original.size_bytes))? {
+        if unmark_chunks(decision, *id, &item, &chunks.chunks_within_size(item.original.size_bytes))? {
             recovered.push(*id);
         }
     }
     count += recovered.len();
     if !recovered.is_empty() {
-        decision.record(Act::ItemRecover, Rule::G1, recovered, BTreeMap::new());
+        decision.append_record(Act::ItemRecover, Rule::G1, recovered, BTreeMap::new());
     }
     Ok(u32::try_from(count).expect("at most ITEMS_MAX"))
 }
 
 /// Answers how many chunks were taken back.
-pub(crate) fn recover(decision: &mut Decision<'_>, command: &RecoverChunks) -> Result<u32, Stop> {
-    decision.node()?;
-    let (id, runs) = (command.item, &command.step.runs);
-    let overtaken = if decision.rules.knows_histories() { relocation::overtaken } else { relocation::not_the_chunks };
-    if decision.rules.knows_histories() && ITEMS.read(&*decision.rows, &id)?.is_none() {
+pub(crate) fn recover_lost_chunks(decision: &mut Decision<'_>, command: &RecoverChunks) -> Result<u32, Stop> {
+    decision.require_calling_node()?;
+    let id = command.item;
+    let runs = &command.step.runs;
+    let overtaken = if decision.rules.knows_cluster_histories() {
+        relocation::overtaken_refusal
+    } else {
+        relocation::chunks_differ_refusal
+    };
+    if decision.rules.knows_cluster_histories() && ITEMS.read(&*decision.rows, &id)?.is_none() {
         return Err(overtaken(id).into());
     }
-    let item = sealed(&*decision.rows, id)?;
-    unanswered::doubt(&*decision.rows, item.seq)?.map_or(Ok(()), Err)?;
-    if loss::is_erasure(&*decision.rows, &item)? {
+    let item = read_sealed(&*decision.rows, id)?;
+    unanswered::possible_erasure_refusal(&*decision.rows, item.seq)?.map_or(Ok(()), Err)?;
+    if loss::is_explained_by_erasure(&*decision.rows, &item)? {
         return Err(crate::item::quarantine_refusal(id, &item).into());
     }
     let copy = UPLOADS.read(&*decision.rows, &command.upload)?.filter(|copy| copy.repeats == Some(id));
-    let chunks = relocation::chunks_of((id, &item), runs, command.bytes)?;
+    let chunks = relocation::check_and_list_step_chunks((id, &item), runs, command.bytes)?;
     let source = match (command.archive, &copy) {
         (Some(archive), _) => {
-            (Fact::Archive, ArchiveRegister::read(&*decision.rows)?.by_id(archive)?.name.as_str().into())
+            (Fact::Archive, ArchiveRegister::read(&*decision.rows)?.find_by_id(archive)?.name.as_str().into())
         }
         (None, Some(copy)) => (Fact::Principal, Value::from(&copy.opened_by)),
         (None, None) => return Err(overtaken(id).into()),
     };
     for run in runs {
-        relocation::volume_now(&*decision.rows, id, run)?;
-        if !loss::is_lost(&*decision.rows, id, run.first)? {
+        relocation::current_volume_of_chunk(&*decision.rows, id, run)?;
+        if !loss::is_chunk_lost(&*decision.rows, id, run.first)? {
             return Err(overtaken(id).into());
         }
     }
-    let count = relocation::relocate(decision.rows, id, runs)?;
-    if unmark(decision, id, &item, &chunks)? {
+    let count = relocation::move_chunks_in_manifest(decision.rows, id, runs)?;
+    if unmark_chunks(decision, id, &item, &chunks)? {
         let facts = BTreeMap::from([
             source,
             (Fact::SizeBytes, item.original.size_bytes.into()),
             (Fact::Blake3, item.original.blake3.as_bytes().as_slice().into()),
             (Fact::Sha256, item.original.sha256.as_bytes().as_slice().into()),
         ]);
-        decision.record(Act::ItemRecover, Rule::G1, vec![id], facts);
+        decision.append_record(Act::ItemRecover, Rule::G1, vec![id], facts);
         if let Some(copy) = copy {
-            upload::expire_copy(decision, command.upload, &copy)?;
+            upload::expire_duplicate_upload(decision, command.upload, &copy)?;
         }
     }
     Ok(count)
 }
 
 /// The first office to sign an item proposes its write-off, and the other one completes it.
-pub(crate) fn write_off(decision: &mut Decision<'_>, command: &WriteOff) -> Result<RecordSeq, Stop> {
+pub(crate) fn sign_write_off(decision: &mut Decision<'_>, command: &WriteOff) -> Result<RecordSeq, Stop> {
     let by = decision.authorize(Act::LossWriteOff)?;
     check_reason(&command.reason)?;
-    check_count(command.items.len())?;
-    let (seq, mut deciders) = (decision.next_seq(), BTreeSet::new());
-    let (mut completed, mut bytes) = (0_u64, 0_u64);
+    check_item_count(command.items.len())?;
+    let seq = decision.next_seq();
+    let mut deciders = BTreeSet::new();
+    let mut completed = 0_u64;
+    let mut bytes = 0_u64;
     for id in &command.items {
-        let item = sealed(&*decision.rows, *id)?;
-        within_item(&*decision.rows, &by, *id, &item)?;
+        let item = read_sealed(&*decision.rows, *id)?;
+        check_rights_over_item(&*decision.rows, &by, *id, &item)?;
         let Some(mut row) = LOSSES.read(&*decision.rows, id)?.filter(|row| !row.is_written_off()) else {
             let message = msg!("item-has-no-open-loss", item = id);
             refuse!(WrongState, Rule::G1, message, msg!("hint-list-losses"));
         };
-        if decision.rules.knows_histories()
+        if decision.rules.knows_cluster_histories()
             && !command.archived_too
-            && let Some(archive) = copies::complete_in(&*decision.rows, *id)?.first()
+            && let Some(archive) = copies::archives_with_all_chunks(&*decision.rows, *id)?.first()
         {
             let message = msg!("write-off-of-archived", item = id, archive);
             refuse!(WrongState, Rule::G1, message, msg!("hint-write-off-archived"));
         }
         if !command.archived_too
-            && let Some(archive) = crate::archive::forks::standing(&*decision.rows)?
+            && let Some(archive) = crate::archive::forks::find_archive_with_open_fork(&*decision.rows)?
         {
             let message = msg!("write-off-beside-other-history", item = id, archive);
             refuse!(WrongState, Rule::G1, message, msg!("hint-write-off-other-history"));
         }
-        two_person::drop_ended(&*decision.rows, &mut row.signatures)?;
+        two_person::drop_void_first_signature(&*decision.rows, &mut row.signatures)?;
         if row.signatures.is_empty() {
             row.reason.clone_from(&command.reason);
         }
-        two_person::sign(decision, &by, &mut row.signatures)?;
+        two_person::add_legal_or_head_signature(decision, &by, &mut row.signatures)?;
         if row.is_written_off() {
             completed += 1;
             deciders.extend(row.signatures.iter().map(|step| step.by.clone()));
         }
-        bytes += row.chunks.bytes(item.original.size_bytes);
+        bytes += row.chunks.byte_count(item.original.size_bytes);
         loss::write(decision.rows, &row);
     }
     // One record says one thing of all its items.
@@ -215,21 +225,21 @@ pub(crate) fn write_off(decision: &mut Decision<'_>, command: &WriteOff) -> Resu
         State = if completed == 0 { "proposed" } else { "written-off" }
     );
     if completed > 0 {
-        facts.insert(Fact::DecidedBy, names(&Vec::from_iter(deciders)).into());
+        facts.insert(Fact::DecidedBy, join_names(&Vec::from_iter(deciders)).into());
     }
-    decision.record(Act::LossWriteOff, Rule::G1, command.items.clone(), facts);
+    decision.append_record(Act::LossWriteOff, Rule::G1, command.items.clone(), facts);
     Ok(seq)
 }
 
 /// Takes chunks out of an item's loss. Answers whether that ends the loss; then the next record has to say so.
-fn unmark(
+fn unmark_chunks(
     decision: &mut Decision<'_>,
     id: ItemId,
     item: &ItemRow,
     readable: &BTreeSet<ChunkIndex>,
 ) -> Result<bool, Stop> {
     let Some(row) = LOSSES.read(&*decision.rows, &id)? else { return Ok(false) };
-    let left = &row.chunks.within(item.original.size_bytes) - readable;
+    let left = &row.chunks.chunks_within_size(item.original.size_bytes) - readable;
     if !left.is_empty() {
         loss::write(decision.rows, &LossRow { chunks: left.into_iter().collect(), ..row });
         return Ok(false);
@@ -240,7 +250,7 @@ fn unmark(
     Ok(true)
 }
 
-fn check_count(count: usize) -> Result<(), Refusal> {
+fn check_item_count(count: usize) -> Result<(), Refusal> {
     if (1..=ITEMS_MAX).contains(&count) {
         return Ok(());
     }

@@ -19,7 +19,7 @@ use crate::{
     item::{
         ITEMS,
         manifest::{CommittedChunks, MANIFEST, VOLUME_ITEMS},
-        recording::{RECORDINGS, recording},
+        recording::{RECORDINGS, content_and_description_digest},
     },
 };
 
@@ -31,12 +31,12 @@ const DELAYS: [(&str, &str, &str); 3] = [
 ];
 
 /// Puts the reason for delay that a record gave where it is read today. Nobody has confirmed it yet.
-pub fn carry_delay(rows: &mut dyn Rows, seq: RecordSeq, record: &Record) -> Result<(), RowError> {
+pub fn migrate_delay_reason(rows: &mut dyn Rows, seq: RecordSeq, record: &Record) -> Result<(), RowError> {
     if record.act != Act::ActivityMoment || record.refused.is_some() {
         return Ok(());
     }
-    let reason = DELAYS.into_iter().find(|(name, ..)| record.text(Fact::Cause) == Some(name));
-    let activity = record.text(Fact::Activity).and_then(|name| name.parse::<ActivityId>().ok());
+    let reason = DELAYS.into_iter().find(|(name, ..)| record.fact_as_text(Fact::Cause) == Some(name));
+    let activity = record.fact_as_text(Fact::Activity).and_then(|name| name.parse::<ActivityId>().ok());
     let (Some((_, code, words)), Some(activity)) = (reason, activity) else { return Ok(()) };
     let Some(mut row) = ACTIVITIES.read(rows, &activity)? else { return Ok(()) };
     for value in row.moments.get_mut(&Moment::ReturnedToUnit).into_iter().flatten().filter(|value| value.seq == seq) {
@@ -48,37 +48,41 @@ pub fn carry_delay(rows: &mut dyn Rows, seq: RecordSeq, record: &Record) -> Resu
 
 /// Adds the indexes that decide retention, as `replay` has them after all records. Answers whether every row that decides
 /// retention then is what the records come to.
-pub fn index_retention(rows: &mut dyn Rows, replay: &Replay) -> Result<bool, RowError> {
-    let mut sum = digest::sum(rows)?;
-    for (table, key, value) in replay.rows().iter().filter(|(table, ..)| version_1::lacks(*table)) {
-        sum.change(table, key, None, Some(value));
+pub fn add_retention_indexes_and_verify(rows: &mut dyn Rows, replay: &Replay) -> Result<bool, RowError> {
+    let mut sum = digest::read_or_recompute_sum(rows)?;
+    for (table, key, value) in replay.rows().iter().filter(|(table, ..)| version_1::is_table_omitted(*table)) {
+        sum.apply_row_change(table, key, None, Some(value));
         rows.write(table, key, value.to_vec());
     }
-    digest::write(rows, &sum)?;
-    Ok(digest::recompute(rows)? == *replay.sum())
+    digest::write_sum(rows, &sum)?;
+    Ok(digest::recompute_sum_from_all_rows(rows)? == *replay.row_hash_sum())
 }
 
 /// Adds the indexes of items by volume, by recording and by draw.
-pub fn index_items(rows: &mut dyn Rows) -> Result<(), RowError> {
-    for (item, step) in manifest_steps(rows)? {
+pub fn add_item_indexes(rows: &mut dyn Rows) -> Result<(), RowError> {
+    for (item, step) in read_all_manifest_steps(rows)? {
         step.runs.iter().for_each(|run| VOLUME_ITEMS.write(rows, &(run.volume, item), &()));
     }
     for (key, row) in ITEMS.scan(rows, &(), None, usize::MAX)? {
-        RECORDINGS.write(rows, &recording(&row.description, &row.original), &item_of(ITEMS.name, &key)?);
+        RECORDINGS.write(
+            rows,
+            &content_and_description_digest(&row.description, &row.original),
+            &parse_leading_item_id(ITEMS.name, &key)?,
+        );
     }
     for (_, row) in DRAWS.scan(rows, &(), None, usize::MAX)? {
-        draw::drawn(rows, &row)?.into_iter().for_each(|item| DRAWS_BY_ITEM.write(rows, &(item, row.id), &row.id));
+        draw::drawn_items(rows, &row)?.into_iter().for_each(|item| DRAWS_BY_ITEM.write(rows, &(item, row.id), &row.id));
     }
     Ok(())
 }
 
 /// Every step of every manifest.
-pub fn manifest_steps(rows: &dyn Rows) -> Result<Vec<(ItemId, CommittedChunks)>, RowError> {
+pub fn read_all_manifest_steps(rows: &dyn Rows) -> Result<Vec<(ItemId, CommittedChunks)>, RowError> {
     let steps = MANIFEST.scan(rows, &(), None, usize::MAX)?;
-    steps.into_iter().map(|(key, step)| Ok((item_of(MANIFEST.name, &key)?, step))).collect()
+    steps.into_iter().map(|(key, step)| Ok((parse_leading_item_id(MANIFEST.name, &key)?, step))).collect()
 }
 
-fn item_of(table: &'static str, key: &[u8]) -> Result<ItemId, RowError> {
+fn parse_leading_item_id(table: &'static str, key: &[u8]) -> Result<ItemId, RowError> {
     let id = key.first_chunk().copied().map(ItemId::new);
     id.ok_or_else(|| RowError::Corrupt { table, detail: "a key is too short".to_owned() })
 }

@@ -1,6 +1,6 @@
 //! An index of the rows that may be somebody's task, so that an inbox costs as much as is open, and not as much as was ever done.
 //!
-//! No rule has to remember it: [`crate::apply()`] sees which rows a command changes. A row that is listed is only a candidate, and
+//! No rule has to remember it: [`crate::apply_and_assert_invariants()`] sees which rows a command changes. A row that is listed is only a candidate, and
 //! the inbox still asks the rules. Most rows say by themselves whether they are open. An activity does not, so any change to it or
 //! to its items lists it, and a later tick removes it if its report lacks nothing. A change to a unit or a profile
 //! lists all recent activities again.
@@ -18,7 +18,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{clock, cluster::newest_first, rules::Rules, step::Stop},
+    base::{clock, cluster::newest_first_key, rules::Rules, step::Stop},
     disposal::{BatchState, DISPOSALS},
     field::{
         activity::{ACTIVITIES, ACTIVITIES_BY_UNIT, ITEM_TIMES, row::ActivityRow},
@@ -123,33 +123,33 @@ impl OpenTaskKey {
         Self([&[table.0], &group[..], key].concat())
     }
 
-    fn of_activity(row: &ActivityRow) -> (Self, Vec<u8>) {
-        let key = (&row.unit, newest_first(row.seq.0)).to_bytes();
+    fn for_activity(row: &ActivityRow) -> (Self, Vec<u8>) {
+        let key = (&row.unit, newest_first_key(row.seq.0)).to_bytes();
         (Self::new(ACTIVITIES_BY_UNIT.id, Some(&Group::All), &key), key)
     }
 }
 
 /// Whether every open row of a table is listed. If not, readers go through the table itself.
-pub(crate) fn is_whole(rows: &dyn Rows, table: TableId) -> Result<bool, RowError> {
+pub(crate) fn is_table_indexed(rows: &dyn Rows, table: TableId) -> Result<bool, RowError> {
     let done = FILED.read(rows, &())?.unwrap_or_default().tables;
     Ok(TABLES.iter().take(done.into()).any(|done| *done == table) && Rules::read(rows)?.indexes_tasks())
 }
 
 /// The requests that may be a task. None until all are listed, or if they are too many to be read at once.
-pub fn requests(rows: &dyn Rows) -> Result<Option<BTreeSet<RequestId>>, RowError> {
+pub fn open_request_ids(rows: &dyn Rows) -> Result<Option<BTreeSet<RequestId>>, RowError> {
     let listed = PENDING.scan(rows, &OpenTaskKey::new(REQUESTS.id, None, &[]), None, REQUESTS_MAX)?;
-    let ids = listed.iter().filter_map(|(_, key)| request_in(key));
-    Ok((listed.len() < REQUESTS_MAX && is_whole(rows, REQUESTS.id)?).then(|| ids.collect()))
+    let ids = listed.iter().filter_map(|(_, key)| request_id_from_key(key));
+    Ok((listed.len() < REQUESTS_MAX && is_table_indexed(rows, REQUESTS.id)?).then(|| ids.collect()))
 }
 
 /// The request at the end of a key of [`REQUESTS`] or of [`PENDING`].
-pub(crate) fn request_in(key: &[u8]) -> Option<RequestId> {
-    Some(RequestId(newest_first(u64::from_be_bytes(*key.last_chunk()?))))
+pub(crate) fn request_id_from_key(key: &[u8]) -> Option<RequestId> {
+    Some(RequestId(newest_first_key(u64::from_be_bytes(*key.last_chunk()?))))
 }
 
 /// Whether a request may be a task, however many are.
-pub(crate) fn lists_request(rows: &dyn Rows, id: RequestId) -> Result<bool, RowError> {
-    let key = OpenTaskKey::new(REQUESTS.id, Some(&Group::All), &newest_first(id.0).to_bytes());
+pub(crate) fn is_request_indexed(rows: &dyn Rows, id: RequestId) -> Result<bool, RowError> {
+    let key = OpenTaskKey::new(REQUESTS.id, Some(&Group::All), &newest_first_key(id.0).to_bytes());
     Ok(PENDING.read(rows, &key)?.is_some())
 }
 
@@ -158,8 +158,8 @@ pub struct OpenRequests<'a>(&'a dyn Rows);
 
 impl<'a> OpenRequests<'a> {
     /// None until all are listed.
-    pub fn of(rows: &'a dyn Rows) -> Result<Option<Self>, RowError> {
-        Ok(is_whole(rows, REQUESTS.id)?.then_some(Self(rows)))
+    pub fn load(rows: &'a dyn Rows) -> Result<Option<Self>, RowError> {
+        Ok(is_table_indexed(rows, REQUESTS.id)?.then_some(Self(rows)))
     }
 }
 
@@ -195,7 +195,7 @@ impl Rows for OpenRequests<'_> {
 }
 
 /// The group of a stored row; none if nothing of it is left to do.
-pub(crate) fn group_of(table: TableId, value: &[u8]) -> Result<Option<Group>, RowError> {
+pub(crate) fn open_task_group(table: TableId, value: &[u8]) -> Result<Option<Group>, RowError> {
     let is_open = if table == CASES.id {
         let row = CASES.decode(value)?;
         // A case that was opened by mistake is never archived.
@@ -216,14 +216,14 @@ pub(crate) fn group_of(table: TableId, value: &[u8]) -> Result<Option<Group>, Ro
         let row = INSPECTION_RESULTS.decode(value)?;
         row.rectification.is_some() && row.answered.is_none()
     } else if table == REQUESTS.id {
-        open::is_task(&REQUESTS.decode(value)?)
+        open::has_open_task(&REQUESTS.decode(value)?)
     } else {
         table == ACTIVITIES_BY_UNIT.id
     };
     Ok(is_open.then_some(Group::All))
 }
 
-pub(crate) fn touched(
+pub(crate) fn affected_rows(
     before: &dyn Rows,
     changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>,
 ) -> Result<Touched, RowError> {
@@ -238,17 +238,17 @@ pub(crate) fn touched(
         } else if [UNITS.id, PROFILE_VERSIONS.id].contains(table) {
             touched.changes_reports |= before.read(*table, key)?.is_some();
         } else if TABLES.contains(table) {
-            let was = before.read(*table, key)?.map(|was| group_of(*table, &was)).transpose()?.flatten();
+            let was = before.read(*table, key)?.map(|was| open_task_group(*table, &was)).transpose()?.flatten();
             touched.removed.extend(was.map(|group| OpenTaskKey::new(*table, Some(&group), key)));
         }
         if let Some(value) = value {
-            touched.note(*table, key, value)?;
+            touched.note_written_row(*table, key, value)?;
         }
     }
     for id in items.into_iter().map(ItemId::new) {
         // A new item has a new row of `ACTIVITY_ITEMS`, if it has an activity.
         if let Some(item) = ITEMS.read(before, &id)? {
-            touched.activities.extend(shared::activities_of(before, id, &item)?);
+            touched.activities.extend(shared::all_activities_of_item(before, id, &item)?);
         }
     }
     Ok(touched)
@@ -256,7 +256,7 @@ pub(crate) fn touched(
 
 impl Touched {
     /// Takes a row as it is stored from now on.
-    fn note(&mut self, table: TableId, key: &[u8], value: &[u8]) -> Result<(), RowError> {
+    fn note_written_row(&mut self, table: TableId, key: &[u8], value: &[u8]) -> Result<(), RowError> {
         if table == ACTIVITIES.id {
             self.activities.insert(ACTIVITIES.decode(value)?.id);
         } else if table == ACTIVITIES_BY_UNIT.id {
@@ -266,7 +266,7 @@ impl Touched {
         } else if table == EXEMPTIONS.id {
             self.activities.insert(EXEMPTIONS.decode(value)?.activity);
         } else if TABLES.contains(&table)
-            && let Some(group) = group_of(table, value)?
+            && let Some(group) = open_task_group(table, value)?
         {
             self.added.push((OpenTaskKey::new(table, Some(&group), key), key.to_vec()));
         }
@@ -274,10 +274,10 @@ impl Touched {
     }
 
     /// Done after the changes of the command are written.
-    pub(crate) fn file(mut self, rows: &mut dyn Rows) -> Result<(), RowError> {
+    pub(crate) fn update_index(mut self, rows: &mut dyn Rows) -> Result<(), RowError> {
         for id in &self.activities {
-            if let Some(row) = recent(rows, id)? {
-                self.added.push(OpenTaskKey::of_activity(&row));
+            if let Some(row) = read_activity_if_recent(rows, id)? {
+                self.added.push(OpenTaskKey::for_activity(&row));
                 UNCHECKED.write(rows, id, id);
             }
         }
@@ -293,13 +293,13 @@ impl Touched {
 }
 
 /// The activity, if an inbox may show it. None is shown at a time before the compliance clock's.
-fn recent(rows: &dyn Rows, id: &ActivityId) -> Result<Option<ActivityRow>, RowError> {
+fn read_activity_if_recent(rows: &dyn Rows, id: &ActivityId) -> Result<Option<ActivityRow>, RowError> {
     let Some(row) = ACTIVITIES.read(rows, id)? else { return Ok(None) };
-    Ok((clock::read(rows)?.t.since_ms(row.opened_at) < ACTIVITIES_MS).then_some(row))
+    Ok((clock::read(rows)?.t.ms_since(row.opened_at) < ACTIVITIES_MS).then_some(row))
 }
 
 /// Lists the next page of the rows that no command has listed. Every tick does.
-pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
+pub(crate) fn backfill_next_page(rows: &mut dyn Rows) -> Result<(), RowError> {
     let mut at = FILED.read(rows, &())?.unwrap_or_default();
     if at == BackfillProgress::ALL {
         return Ok(());
@@ -312,8 +312,10 @@ pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
             at.tables += 1;
             continue;
         };
-        touched.note(table, &key, &value)?;
-        if table == ACTIVITIES_BY_UNIT.id && recent(rows, &ACTIVITIES_BY_UNIT.decode(&value)?)?.is_none() {
+        touched.note_written_row(table, &key, &value)?;
+        if table == ACTIVITIES_BY_UNIT.id
+            && read_activity_if_recent(rows, &ACTIVITIES_BY_UNIT.decode(&value)?)?.is_none()
+        {
             // The unit's further activities are older still.
             key.iter_mut().rev().take(size_of::<u64>()).for_each(|byte| *byte = u8::MAX);
         }
@@ -321,11 +323,11 @@ pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
         at.from = Some(key.into());
     }
     FILED.write(rows, &(), &at);
-    touched.file(rows)
+    touched.update_index(rows)
 }
 
 /// Removes the activities that lack nothing. Every tick does some.
-pub(crate) fn check_activities(rows: &mut dyn Rows) -> Result<(), RowError> {
+pub(crate) fn unlist_complete_activities(rows: &mut dyn Rows) -> Result<(), RowError> {
     let mut checked = 0;
     for (_, id) in UNCHECKED.scan(rows, &(), None, CHECKED_PER_TICK)? {
         if checked >= CHECKED_PER_TICK {
@@ -333,7 +335,7 @@ pub(crate) fn check_activities(rows: &mut dyn Rows) -> Result<(), RowError> {
         }
         UNCHECKED.remove(rows, &id);
         let Some(row) = ACTIVITIES.read(rows, &id)? else { continue };
-        let report = match report::of(&*rows, &row, clock::read(rows)?.t) {
+        let report = match report::build_report(&*rows, &row, clock::read(rows)?.t) {
             Ok(report) => report,
             Err(Stop::Refused(_)) => continue,
             Err(Stop::Rows(error)) => return Err(error),
@@ -343,8 +345,8 @@ pub(crate) fn check_activities(rows: &mut dyn Rows) -> Result<(), RowError> {
         let has_footage = report.items.iter().any(|item| item.counts)
             || matches!(report.preservation, PreservationStatus::Exempt | PreservationStatus::Sealed);
         let has_gaps = matches!(report.preservation, PreservationStatus::Gaps(_));
-        if has_footage && !has_gaps && report.unlabelled().next().is_none() {
-            PENDING.remove(rows, &OpenTaskKey::of_activity(&row).0);
+        if has_footage && !has_gaps && report.unlabelled_items().next().is_none() {
+            PENDING.remove(rows, &OpenTaskKey::for_activity(&row).0);
         }
     }
     Ok(())

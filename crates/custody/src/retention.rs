@@ -1,7 +1,7 @@
 //! Why an item is kept and until when (rule C1): the longest of everything that applies (G3).
 //!
 //! The reasons to keep an item are looked up on demand, from the rows that decide them, because a stored copy could
-//! miss a new hold. Explanations, due lists and disposals all use [`ReasonsToKeep::of`], so that they cannot disagree.
+//! miss a new hold. Explanations, due lists and disposals all use [`ReasonsToKeep::for_item`], so that they cannot disagree.
 //! `retention/tables.txt` says of every table whether its rows keep footage.
 
 pub mod extension;
@@ -21,7 +21,7 @@ use crate::{
 };
 
 pub use keepers::ReasonsToKeep;
-pub use told::{ExplainedReasonToKeep, explain, refuse_kept};
+pub use told::{ExplainedReasonToKeep, explain_reasons, refuse_disposal_if_kept};
 pub use waiting::OpenQuestion;
 
 /// One thing that keeps an item.
@@ -61,21 +61,21 @@ pub enum ReasonToKeep {
 impl KeptUntil {
     /// Whether this reason is an open question, which blocks disposal but does not move the end of retention.
     #[must_use]
-    pub fn is_waiting(&self) -> bool {
-        matches!(self.by.root(), ReasonToKeep::Waiting(..))
+    pub fn is_open_question(&self) -> bool {
+        matches!(self.by.root_reason(), ReasonToKeep::Waiting(..))
     }
 }
 
 impl ReasonToKeep {
     /// The reason itself, whichever item it comes through.
     #[must_use]
-    pub fn root(&self) -> &Self {
-        if let Self::Footage(_, by) | Self::Recording(_, by) = self { by.root() } else { self }
+    pub fn root_reason(&self) -> &Self {
+        if let Self::Footage(_, by) | Self::Recording(_, by) = self { by.root_reason() } else { self }
     }
 
     #[must_use]
-    pub fn hold(&self) -> Option<&HoldId> {
-        if let Self::Hold(hold, _) = self.root() { Some(hold) } else { None }
+    pub fn hold_id(&self) -> Option<&HoldId> {
+        if let Self::Hold(hold, _) = self.root_reason() { Some(hold) } else { None }
     }
 }
 
@@ -90,9 +90,9 @@ pub enum ProfileChangeCause {
     Refiling,
 }
 
-/// The retention of an item sealed under `profile`. `start` comes from [`crate::base::clock::ClockRow::start`].
+/// The retention of an item sealed under `profile`. `start` comes from [`crate::base::clock::ClockRow::safe_term_start_time`].
 #[must_use]
-pub fn at_seal(profile: &ProfileRow, version: u64, start: UnixMillis) -> Retention {
+pub fn retention_at_seal(profile: &ProfileRow, version: u64, start: UnixMillis) -> Retention {
     Retention {
         start,
         profile: profile.profile.name.clone(),
@@ -102,8 +102,8 @@ pub fn at_seal(profile: &ProfileRow, version: u64, start: UnixMillis) -> Retenti
 }
 
 /// Everything that keeps an item.
-pub fn kept(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Vec<KeptUntil>, RowError> {
-    ReasonsToKeep::load(rows)?.of(id, item)
+pub fn reasons_to_keep(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Vec<KeptUntil>, RowError> {
+    ReasonsToKeep::load(rows)?.for_item(id, item)
 }
 
 /// The end of retention: the latest of all terms; none where one has no end. An open question can keep the item longer.
@@ -111,21 +111,21 @@ pub fn kept(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<V
 pub fn effective_until(kept: &[KeptUntil]) -> Option<UnixMillis> {
     // An empty list would give a time long past, but a stored item's list always includes the floor.
     kept.iter()
-        .filter(|one| !one.is_waiting())
+        .filter(|one| !one.is_open_question())
         .map(|one| one.until)
         .try_fold(UnixMillis(i64::MIN), |latest, until| Some(latest.max(until?)))
 }
 
 /// Whether every term and open question has ended at `by`. An item that somebody has requested is never due.
 #[must_use]
-pub fn is_due(kept: &[KeptUntil], by: UnixMillis) -> bool {
+pub fn is_due_for_disposal(kept: &[KeptUntil], by: UnixMillis) -> bool {
     let is_asked = |one: &KeptUntil| {
-        matches!(one.by.root(), ReasonToKeep::Waiting(_, OpenQuestion::Request(_) | OpenQuestion::List))
+        matches!(one.by.root_reason(), ReasonToKeep::Waiting(_, OpenQuestion::Request(_) | OpenQuestion::List))
     };
     kept.iter().all(|one| !is_asked(one) && one.until.is_some_and(|until| until <= by))
 }
 
 /// The sort key for the strongest reason: a hold beats a reason without an end, which beats the latest end.
-fn strength(one: &KeptUntil) -> (bool, bool, Option<UnixMillis>) {
-    (one.by.hold().is_some(), one.until.is_none(), one.until)
+fn strength_key(one: &KeptUntil) -> (bool, bool, Option<UnixMillis>) {
+    (one.by.hold_id().is_some(), one.until.is_none(), one.until)
 }

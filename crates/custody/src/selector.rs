@@ -25,7 +25,7 @@ use crate::{
     item::{
         ItemRow, LabelValue,
         query::{self, HoldQuery},
-        words::{self, Field, Letters, SearchText, Wanted, line},
+        words::{self, CharacterMask, Field, SearchText, Wanted, truncated_search_text},
     },
     keeping::case,
     registers::unit::{self, UNITS},
@@ -53,26 +53,27 @@ struct Shown {
     item: ItemRow,
     /// The normal forms of their values.
     values: BTreeSet<String>,
-    lines: Vec<(SearchText, Letters)>,
+    lines: Vec<(SearchText, CharacterMask)>,
 }
 
 impl QueryMatcher {
     pub fn new(rows: &(impl Rows + ?Sized), queries: impl IntoIterator<Item = HoldQuery>) -> Result<Self, RowError> {
-        let (mut prepared, mut related) = (Vec::new(), BTreeMap::new());
+        let mut prepared = Vec::new();
+        let mut related = BTreeMap::new();
         // A label's value that is no search is compared as a whole. The text was checked when the hold was placed.
-        let wanted = |text: &str, fields| match words::wanted(rows, &[(text, fields)]) {
+        let wanted = |text: &str, fields| match words::parse_search_words(rows, &[(text, fields)]) {
             Ok(words) => Ok(words),
             Err(Stop::Refused(_)) => Ok(Vec::new()),
             Err(Stop::Rows(error)) => Err(error),
         };
         for query in queries {
             if let Some(unit) = query.unit.as_ref().filter(|unit| !related.contains_key(*unit)) {
-                related.insert(unit.clone(), related_units(rows, unit)?);
+                related.insert(unit.clone(), predecessor_and_successor_units(rows, unit)?);
             }
             let mut labels = Vec::new();
             for (name, value) in &query.labels {
-                let words = Field::searched_as(name).map(|fields| wanted(value, fields)).transpose()?;
-                labels.push((text::folded(value), words.unwrap_or_default()));
+                let words = Field::search_fields_for_label(name).map(|fields| wanted(value, fields)).transpose()?;
+                labels.push((text::fold_lookalikes(value), words.unwrap_or_default()));
             }
             let units = query.unit.as_ref().map(|unit| related[unit].clone()).unwrap_or_default();
             prepared.push(Prepared { units, labels, words: wanted(&query.text, &Field::ALL)?, query });
@@ -81,52 +82,54 @@ impl QueryMatcher {
     }
 
     /// The units whose minimum an item has: those whose holds cover it, though not always their successors.
-    pub(crate) fn owners(
+    pub(crate) fn units_whose_minimum_applies(
         &self,
         rows: &(impl Rows + ?Sized),
         id: ItemId,
         item: &ItemRow,
     ) -> Result<BTreeSet<UnitId>, RowError> {
-        if self.owners.is_settled(rows, item)? {
-            return Ok(item.units().cloned().collect());
+        if self.owners.has_item_only_one_owning_unit(rows, item)? {
+            return Ok(item.past_and_present_units().cloned().collect());
         }
-        let starts: Vec<_> = corrected_spans(item, &activity::times(rows, id)?).map(|[start, _]| start).collect();
-        self.owners.ever(rows, item, &starts)
+        let starts: Vec<_> = corrected_spans(item, &activity::item_times(rows, id)?).map(|[start, _]| start).collect();
+        self.owners.all_owning_units(rows, item, &starts)
     }
 
     /// The indexes of the queries that select an item which was ever in these activities.
-    pub fn selecting(
+    pub fn matching_query_indexes(
         &self,
         rows: &(impl Rows + ?Sized),
         (id, item): (ItemId, &ItemRow),
         activities: &BTreeSet<ActivityId>,
     ) -> Result<Vec<usize>, RowError> {
         let mut found = Vec::new();
-        if self.queries.is_empty() || !self.rules.holds_all_that_was_shown() {
+        if self.queries.is_empty() || !self.rules.matches_holds_on_past_values() {
             for (index, one) in self.queries.iter().enumerate() {
-                found.extend(one.query.covers_within(rows, item, activities)?.then_some(index));
+                found.extend(one.query.covers_under_earlier_rules(rows, item, activities)?.then_some(index));
             }
             return Ok(found);
         }
-        let times = activity::times(rows, id)?;
-        let span = query::span(item, corrected_spans(item, &times).flatten());
+        let times = activity::item_times(rows, id)?;
+        let span = query::widest_time_span(item, corrected_spans(item, &times).flatten());
         let mut units = BTreeSet::new();
         if self.queries.iter().any(|one| one.query.unit.is_some()) {
             let starts: Vec<_> = corrected_spans(item, &times).map(|[start, _]| start).collect();
-            units = self.owners.ever(rows, item, &starts)?;
+            units = self.owners.all_owning_units(rows, item, &starts)?;
         }
         let mut shown = None;
         for (index, one) in self.queries.iter().enumerate() {
             let is_of_unit = units.iter().filter_map(|unit| one.units.get(unit)).any(|from| *from <= item.seq);
-            if !(one.query.unit.is_none() || is_of_unit) || !one.query.fits(item, span, activities, text::look_alike) {
+            if !(one.query.unit.is_none() || is_of_unit)
+                || !one.query.fits_device_and_time(item, span, activities, text::are_lookalikes)
+            {
                 continue;
             }
             let has_texts = (one.labels.is_empty() && one.words.is_empty())
                 || match &mut shown {
                     Some(shown) => shown,
-                    none => none.insert(Shown::of(rows, (id, item), &times, activities)?),
+                    none => none.insert(Shown::new(rows, (id, item), &times, activities)?),
                 }
-                .has(rows, id, one)?;
+                .matches_labels_and_words(rows, id, one)?;
             found.extend(has_texts.then_some(index));
         }
         Ok(found)
@@ -134,20 +137,21 @@ impl QueryMatcher {
 }
 
 impl Shown {
-    fn of(
+    fn new(
         rows: &(impl Rows + ?Sized),
         (id, item): (ItemId, &ItemRow),
         times: &ItemTimesRow,
         activities: &BTreeSet<ActivityId>,
     ) -> Result<Self, RowError> {
-        let (mut lines, mut labelled) = (own_lines(item, times), item.clone());
+        let mut lines = item_search_lines(item, times);
+        let mut labelled = item.clone();
         let mut label = |name: &str, value: String| {
             let value = LabelValue { value, by: item.sent_by.clone(), seq: item.seq };
             labelled.labels.entry(name.to_owned()).or_default().push(value);
         };
-        let earlier = corrected_spans(item, times).skip(1).flat_map(known::of_span);
-        known::of(rows, id, item)?.into_iter().chain(earlier).for_each(|(name, value)| label(name, value));
-        for unit in item.units() {
+        let earlier = corrected_spans(item, times).skip(1).flat_map(known::date_and_time_labels);
+        known::known_labels(rows, id, item)?.into_iter().chain(earlier).for_each(|(name, value)| label(name, value));
+        for unit in item.past_and_present_units() {
             unit::former_names(rows, unit)?.into_iter().for_each(|was| label("department", was.name));
         }
         for refiling in &item.refilings {
@@ -156,12 +160,18 @@ impl Shown {
         for device in &item.filed_before {
             label("device_no", device.to_string());
         }
-        lines.extend(times.earlier.iter().flat_map(|(user, _)| user).map(|user| line(Field::User, user.as_str())));
-        lines.extend(item.statements.iter().map(|statement| line(Field::File, &statement.file_name)));
+        lines.extend(
+            times
+                .earlier
+                .iter()
+                .flat_map(|(user, _)| user)
+                .map(|user| truncated_search_text(Field::User, user.as_str())),
+        );
+        lines.extend(item.statements.iter().map(|statement| truncated_search_text(Field::File, &statement.file_name)));
         for number in activities {
-            lines.insert(line(Field::Activity, number.as_str()));
+            lines.insert(truncated_search_text(Field::Activity, number.as_str()));
             let Some(row) = ACTIVITIES.read(rows, number)? else { continue };
-            lines.extend(lines_of(&row));
+            lines.extend(activity_search_lines(&row));
             for correction in row.corrections {
                 label(if correction.field == "matter" { "content" } else { &correction.field }, correction.before);
             }
@@ -170,31 +180,40 @@ impl Shown {
                 label(&name, value);
             }
         }
-        for (case, _) in case::ever_of_item(rows, id)? {
+        for (case, _) in case::all_bindings_of_item(rows, id)? {
             let numbers = case.formers.iter().map(|former| &former.number).chain([&case.id]);
-            lines.extend(numbers.map(|number| line(Field::Case, number.as_str())));
+            lines.extend(numbers.map(|number| truncated_search_text(Field::Case, number.as_str())));
         }
         let mut values = BTreeSet::new();
         for (name, all) in &labelled.labels {
-            values.extend(all.iter().map(|label| text::folded(&label.value)));
+            values.extend(all.iter().map(|label| text::fold_lookalikes(&label.value)));
             // Nobody searches times as words, and their digits would be in nearly every item.
             if item.labels.contains_key(name) || !known::OF_SPAN.contains(&name.as_str()) {
-                let field = Field::searched_as(name).map_or(Field::Label, |fields| fields[0]);
+                let field = Field::search_fields_for_label(name).map_or(Field::Label, |fields| fields[0]);
                 lines.extend(all.iter().map(|label| SearchText { field, text: label.value.clone() }));
             }
         }
-        let lines =
-            lines.into_iter().map(|line| (Letters::of(&line.text), line)).map(|(letters, line)| (line, letters));
+        let lines = lines
+            .into_iter()
+            .map(|line| (CharacterMask::from_text(&line.text), line))
+            .map(|(letters, line)| (line, letters));
         Ok(Self { item: labelled, values, lines: lines.collect() })
     }
 
-    fn has(&self, rows: &(impl Rows + ?Sized), id: ItemId, one: &Prepared) -> Result<bool, RowError> {
-        let has_word =
-            |word: &Wanted| word.names(id) || self.lines.iter().any(|(line, letters)| word.is_part_of(line, *letters));
+    fn matches_labels_and_words(
+        &self,
+        rows: &(impl Rows + ?Sized),
+        id: ItemId,
+        one: &Prepared,
+    ) -> Result<bool, RowError> {
+        let has_word = |word: &Wanted| {
+            word.matches_id_or_digest(id)
+                || self.lines.iter().any(|(line, letters)| word.matches_part_of_text(line, *letters))
+        };
         for ((name, value), (folded, words)) in one.query.labels.iter().zip(&one.labels) {
             let has_label = (!words.is_empty() && words.iter().all(has_word))
                 || (self.values.contains(folded)
-                    && query::is_labelled(rows, &self.item, (name, value), text::look_alike)?);
+                    && query::was_ever_labelled(rows, &self.item, (name, value), text::are_lookalikes)?);
             if !has_label {
                 return Ok(false);
             }
@@ -207,12 +226,16 @@ impl Shown {
 fn corrected_spans(item: &ItemRow, times: &ItemTimesRow) -> impl Iterator<Item = [UnixMillis; 2]> {
     let stated = item.statements.iter().map(|statement| [statement.start, statement.end]);
     let by_device = [[item.description.recorded_start, item.description.recorded_end]].into_iter().chain(stated);
-    by_device.map(|span| span.map(|at| times.corrected(at))).chain(times.earlier.iter().map(|(_, span)| *span))
+    by_device.map(|span| span.map(|at| times.corrected_time(at))).chain(times.earlier.iter().map(|(_, span)| *span))
 }
 
 /// A unit's predecessors count with all their items, and its successors with those since they took over.
-fn related_units(rows: &(impl Rows + ?Sized), unit: &UnitId) -> Result<BTreeMap<UnitId, RecordSeq>, RowError> {
-    let mut related: BTreeMap<_, _> = unit::formers(rows, unit)?.into_iter().map(|it| (it, RecordSeq(0))).collect();
+fn predecessor_and_successor_units(
+    rows: &(impl Rows + ?Sized),
+    unit: &UnitId,
+) -> Result<BTreeMap<UnitId, RecordSeq>, RowError> {
+    let mut related: BTreeMap<_, _> =
+        unit::former_units(rows, unit)?.into_iter().map(|it| (it, RecordSeq(0))).collect();
     let mut open = BTreeSet::from([(RecordSeq(0), unit.clone())]);
     while let Some((from, next)) = open.pop_first() {
         if let Some(end) = UNITS.read(rows, &next)?.and_then(|row| row.ended) {
@@ -224,20 +247,23 @@ fn related_units(rows: &(impl Rows + ?Sized), unit: &UnitId) -> Result<BTreeMap<
 }
 
 /// The lines that an item has by itself.
-pub(crate) fn own_lines(item: &ItemRow, times: &ItemTimesRow) -> BTreeSet<SearchText> {
+pub(crate) fn item_search_lines(item: &ItemRow, times: &ItemTimesRow) -> BTreeSet<SearchText> {
     let about = &item.description;
-    let mut lines = BTreeSet::from([line(Field::Device, about.device.as_str()), line(Field::File, &about.file_name)]);
-    lines.extend(times.user.iter().map(|user| line(Field::User, user.as_str())));
+    let mut lines = BTreeSet::from([
+        truncated_search_text(Field::Device, about.device.as_str()),
+        truncated_search_text(Field::File, &about.file_name),
+    ]);
+    lines.extend(times.user.iter().map(|user| truncated_search_text(Field::User, user.as_str())));
     for (name, values) in &item.labels {
-        lines.extend(values.last().map(|label| line(Field::of_label(name), &label.value)));
+        lines.extend(values.last().map(|label| truncated_search_text(Field::from_label(name), &label.value)));
     }
     lines
 }
 
 /// The lines that an activity adds to the cards of its items.
-pub(crate) fn lines_of(activity: &ActivityRow) -> Vec<SearchText> {
+pub(crate) fn activity_search_lines(activity: &ActivityRow) -> Vec<SearchText> {
     let said = [(Field::Party, &activity.party), (Field::Place, &activity.place), (Field::Matter, &activity.matter)];
     let officers = activity.officers.iter();
     let officers = officers.flat_map(|one| [(Field::Officer, &one.name), (Field::Certificate, &one.certificate)]);
-    said.into_iter().chain(officers).map(|(field, text)| line(field, text)).collect()
+    said.into_iter().chain(officers).map(|(field, text)| truncated_search_text(field, text)).collect()
 }

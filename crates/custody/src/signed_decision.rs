@@ -8,7 +8,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::cluster::{CLUSTER, newest_first},
+    base::cluster::{CLUSTER, newest_first_key},
     command::{self, Command},
     disposal::{
         self,
@@ -57,7 +57,7 @@ macro_rules! texts {
 
 macro_rules! declared_texts {
     ($($act:literal $name:ident $_package:tt $_request:tt {$($field:ident $_type:tt $_wire:tt [($line:expr) $($_line:tt)?])*};)*) => {
-        texts! { $($name: |says| DecisionText::of($act)$(.lines_of($line, &says.$field))*;)* }
+        texts! { $($name: |says| DecisionText::new($act)$(.with_field_lines($line, &says.$field))*;)* }
     };
 }
 strongroom_declarations::signed_calls!(declared_texts);
@@ -66,19 +66,19 @@ strongroom_declarations::signed_calls!(declared_texts);
 texts! {
     ApproveRequest: |approve, rows| {
         // No such request, so there is nothing to sign: the command is refused with `NOT_FOUND`.
-        let Some(row) = REQUESTS.read(rows, &newest_first(approve.request.0))? else { return Ok(None) };
+        let Some(row) = REQUESTS.read(rows, &newest_first_key(approve.request.0))? else { return Ok(None) };
         let requester = row.requester.as_str();
         DecisionText::approve_request(approve.request, requester, row.act.name(), row.items, &row.fields)
     };
     ProposeCorrection: |propose| {
-        DecisionText::propose_correction(&terms_of(&propose.mistake), &propose.reason)
+        DecisionText::propose_correction(&mistake_to_terms(&propose.mistake), &propose.reason)
     };
     ApproveDisposal: |approve, rows| {
-        let row = disposal::DISPOSALS.read(rows, &newest_first(approve.batch.0))?;
-        if let Some(assent) = row.as_ref().and_then(disposal::series::assent) {
+        let row = disposal::DISPOSALS.read(rows, &newest_first_key(approve.batch.0))?;
+        if let Some(assent) = row.as_ref().and_then(disposal::series::approval_text) {
             return Ok(Some(assent));
         }
-        let items = disposal::items(rows, approve.batch)?;
+        let items = disposal::batch_items(rows, approve.batch)?;
         DecisionText::approve_disposal(approve.batch, items.iter().map(|(item, row)| (*item, row.basis.as_str())))
     };
     ProposeProfile: |propose| DecisionText::propose_profile(&propose.toml);
@@ -109,46 +109,46 @@ texts! {
         document: &give.document,
     });
     ApproveVoter: |approve, rows| {
-        let row = VOTER_CHANGES.read(rows, &newest_first(approve.change.0))?;
+        let row = VOTER_CHANGES.read(rows, &newest_first_key(approve.change.0))?;
         let Some(VoterChangeRow { old, new, wanted, .. }) = row else { return Ok(None) };
         match wanted.is_empty() {
-            true => DecisionText::approve_voter(approve.change, old, new),
-            false => DecisionText::approve_voters(approve.change, &wanted),
+            true => DecisionText::approve_voter_replacement(approve.change, old, new),
+            false => DecisionText::approve_voter_set(approve.change, &wanted),
         }
     };
     ApproveKeys: |approve, rows| {
-        let Some(row) = ROTATIONS.read(rows, &newest_first(approve.rotation.0))? else { return Ok(None) };
-        DecisionText::approve_keys(row.seq, &row.keys.fingerprint())
+        let Some(row) = ROTATIONS.read(rows, &newest_first_key(approve.rotation.0))? else { return Ok(None) };
+        DecisionText::approve_key_rotation(row.seq, &row.keys.fingerprint())
     };
     ApproveNode: |approve, rows| {
-        let Some(row) = ADMISSIONS.read(rows, &newest_first(approve.admission.0))? else { return Ok(None) };
+        let Some(row) = ADMISSIONS.read(rows, &newest_first_key(approve.admission.0))? else { return Ok(None) };
         DecisionText::approve_node(approve.admission, row.node, &row.request)
     };
     StepRemoval: |step, rows| match step.step {
         RemovalStep::Approve => {
-            let Some(Receiver { statement, key }) = receiver_of(rows, step.removal)? else { return Ok(None) };
+            let Some(Receiver { statement, key }) = read_removal_receiver(rows, step.removal)? else { return Ok(None) };
             DecisionText::approve_removal(step.removal, &statement, &key)
         }
         RemovalStep::Close => DecisionText::close_removal(step.removal),
         RemovalStep::Withdraw(_) | RemovalStep::FileSignature(_) | RemovalStep::DestroyCopy(..) => return Ok(None),
     };
     ExecuteRemoval: |execute, rows| {
-        let Some(Receiver { statement, key }) = receiver_of(rows, execute.removal)? else { return Ok(None) };
+        let Some(Receiver { statement, key }) = read_removal_receiver(rows, execute.removal)? else { return Ok(None) };
         DecisionText::execute_removal(execute.removal, &statement, &key, &execute.supervisors)
     };
     CloseLost: |lost| match lost.keeper {
-        ErasureSite::Disk(disk) => DecisionText::close_lost(("disk", disk), lost.fate, &lost.reason),
+        ErasureSite::Disk(disk) => DecisionText::close_lost_medium(("disk", disk), lost.fate, &lost.reason),
         ErasureSite::Replica(node) => {
-            DecisionText::close_lost((if lost.is_whole_node { "node" } else { "replica" }, node), lost.fate, &lost.reason)
+            DecisionText::close_lost_medium((if lost.is_whole_node { "node" } else { "replica" }, node), lost.fate, &lost.reason)
         }
     };
     OrderCopies: |order| match order.verb {
         Verb::Resend => return Ok(None),
-        verb => DecisionText::order_copies(verb.act().name(), &order.holder.to_string(), &order.copies, &order.reason),
+        verb => DecisionText::order_copy_release_or_erasure(verb.act().name(), &order.holder.to_string(), &order.copies, &order.reason),
     };
     CloseHolder: |close| DecisionText::close_holder(&close.holder.to_string(), &close.reason);
     ReplacePerson: |said, rows| {
-        let removal = removal::numbered(rows, said.matter)?;
+        let removal = removal::find_by_number(rows, said.matter)?;
         let matter = removal.map_or_else(|| said.matter.to_string(), |row| row.id.to_string());
         DecisionText::replace_person(&matter, &said.person, &said.successor, &said.reason)
     };
@@ -168,16 +168,17 @@ texts! {
     ArchiveCase: |archive| {
         // Without a term it is refused, signed or not.
         let Some(term) = archive.term else { return Ok(None) };
-        DecisionText::archive_case(&archive.case, archive.date, months_of(term))
+        DecisionText::archive_case(&archive.case, archive.date, dossier_term_months(term))
     };
 }
 
-fn terms_of(mistake: &Mistake) -> MistakeTerms {
-    let (case, record) = (mistake.case().cloned(), mistake.record().map(|seq| seq.0));
+fn mistake_to_terms(mistake: &Mistake) -> MistakeTerms {
+    let case = mistake.case().cloned();
+    let record = mistake.mistaken_record_seq().map(|seq| seq.0);
     let mut terms =
         MistakeTerms { name: mistake.name(), case, item: mistake.item(), record, ..MistakeTerms::default() };
     match mistake {
-        Mistake::Archive(_, _, right) => terms.archive = Some((right.date, months_of(right.term))),
+        Mistake::Archive(_, _, right) => terms.archive = Some((right.date, dossier_term_months(right.term))),
         Mistake::Outages(all) => {
             terms.outages = all.iter().map(|one| (one.outage.map(|seq| seq.0), one.right_ms)).collect()
         }
@@ -186,7 +187,7 @@ fn terms_of(mistake: &Mistake) -> MistakeTerms {
     terms
 }
 
-const fn months_of(term: CaseFileTerm) -> Option<u32> {
+const fn dossier_term_months(term: CaseFileTerm) -> Option<u32> {
     match term {
         CaseFileTerm::Months(months) => Some(months),
         CaseFileTerm::Permanent => None,
@@ -199,10 +200,10 @@ struct Receiver {
     key: [u8; 32],
 }
 
-fn receiver_of(rows: &(impl Rows + ?Sized), id: RemovalId) -> Result<Option<Receiver>, RowError> {
-    let (Some(row), Some(cluster)) = (REMOVALS.read(rows, &newest_first(id.0))?, CLUSTER.read(rows, &())?) else {
+fn read_removal_receiver(rows: &(impl Rows + ?Sized), id: RemovalId) -> Result<Option<Receiver>, RowError> {
+    let (Some(row), Some(cluster)) = (REMOVALS.read(rows, &newest_first_key(id.0))?, CLUSTER.read(rows, &())?) else {
         return Ok(None);
     };
-    let statement = removal::statement_of(rows, cluster.cluster, &row)?.to_bytes();
+    let statement = removal::build_statement_from_rows(rows, cluster.cluster, &row)?.to_bytes();
     Ok(Some(Receiver { statement, key: row.form.receiver_key }))
 }

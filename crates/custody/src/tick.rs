@@ -6,7 +6,7 @@ use strongroom_types::{RecordSeq, Refusal, Rule, UnixMillis, limits, msg};
 use crate::{
     audit::digest,
     base::{
-        check::check_given,
+        check::check_required_field,
         clock::{self, ClockReading},
         step::Stop,
     },
@@ -40,46 +40,46 @@ pub struct AdvanceClock {
     pub reason: String,
 }
 
-pub(crate) fn tick(decision: &mut Decision<'_>, command: &Tick) -> Result<UnixMillis, Stop> {
-    decision.node()?;
+pub(crate) fn apply_clock_tick(decision: &mut Decision<'_>, command: &Tick) -> Result<UnixMillis, Stop> {
+    decision.require_calling_node()?;
     let voters = usize::try_from(command.voters).unwrap_or(usize::MAX);
     let before = clock::read(decision.rows)?;
     let outage_ms = clock::tick(decision.rows, &command.readings, voters)?;
     // The wall time of this record is near what the voters say now, not near what they said before the outage.
-    decision.rebound_wall()?;
-    digest::record_hourly(decision)?;
+    decision.refresh_wall_time()?;
+    digest::record_digest_if_hour_passed(decision)?;
     match outage_ms {
-        Some(outage_ms) => outage::found(decision, outage_ms)?,
-        None => jump::follow(decision, &before)?,
+        Some(outage_ms) => outage::record_outage(decision, outage_ms)?,
+        None => jump::record_clock_jump_if_any(decision, &before)?,
     }
-    outage::take_effect(decision)?;
-    proposal::take_effect(decision)?;
-    request::come_due(decision)?;
-    unit_change::take_effect(decision)?;
-    leave::take_effect(decision)?;
-    lapsed::sweep(decision.rows)?;
-    draw::pass(decision)?;
-    inspection::come_due(decision)?;
-    indexes::fill(decision, indexes::OF_CATALOGUE)?;
-    crate::field::strays::refile_page(decision)?;
-    crate::tagging::settle(decision)?;
-    indexes::fill(decision, indexes::OF_WORK)?;
-    pending::check_activities(decision.rows)?;
+    outage::apply_due_correction(decision)?;
+    proposal::activate_due_versions(decision)?;
+    request::record_lapsed_and_overdue(decision)?;
+    unit_change::apply_due_changes(decision)?;
+    leave::apply_due_leaves(decision)?;
+    lapsed::remove_expired_rows(decision.rows)?;
+    draw::advance_open_draws(decision)?;
+    inspection::record_overdue_rectifications(decision)?;
+    indexes::fill_next_pages(decision, indexes::OF_CATALOGUE)?;
+    crate::field::strays::refile_next_page(decision)?;
+    crate::tagging::bind_due_recordings(decision)?;
+    indexes::fill_next_pages(decision, indexes::OF_WORK)?;
+    pending::unlist_complete_activities(decision.rows)?;
     Ok(clock::read(decision.rows)?.t)
 }
 
 /// Lets time pass. Only a cluster that is a trial from its genesis on takes this: everything it ever proves says so.
-pub(crate) fn advance_clock(decision: &mut Decision<'_>, command: &AdvanceClock) -> Result<RecordSeq, Stop> {
+pub(crate) fn advance_trial_clock(decision: &mut Decision<'_>, command: &AdvanceClock) -> Result<RecordSeq, Stop> {
     decision.authorize(Act::ClockAdvance)?;
-    if !decision.cluster()?.trial {
+    if !decision.read_cluster_row()?.trial {
         refuse!(NotATrial, Rule::C2, msg!("clock-setting-forbidden"), msg!("hint-clock-needs-trial-cluster"));
     }
-    check_given(msg!("the-reason"), &command.reason, Rule::C2)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::C2)?;
     if !(1..=limits::CLOCK_ADVANCE_MS_MAX).contains(&command.by_ms) {
         return Err(Refusal::invalid(msg!("trial-clock-advance-invalid")).into());
     }
     let facts = facts!(AdvancedMs = command.by_ms.unsigned_abs(), ReasonGiven = &command.reason, Trial = true);
-    let seq = decision.record(Act::ClockAdvance, Rule::C2, Vec::new(), facts);
-    clock::advance(decision.rows, command.by_ms)?;
+    let seq = decision.append_record(Act::ClockAdvance, Rule::C2, Vec::new(), facts);
+    clock::advance_for_trial(decision.rows, command.by_ms)?;
     Ok(seq)
 }

@@ -9,8 +9,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use strongroom_bootstrap::authority::{AskPassphrase, load_authority, write_new};
-use strongroom_bootstrap::home::{make_folder, write_over};
+use strongroom_bootstrap::authority::{AskPassphrase, load_authority, write_certificate_and_key};
+use strongroom_bootstrap::home::{create_private_folder, write_private_atomically};
 use strongroom_bootstrap::{clock, welcome};
 use strongroom_client::{Client, Failure};
 
@@ -22,7 +22,7 @@ use strongroom_types::{Role, msg};
 use tokio::time::{sleep, timeout};
 
 use crate::folder::DevFolder;
-use crate::health::answers;
+use crate::health::probe_first_reply_byte;
 use crate::process::{self, Process};
 use crate::{node, ports};
 
@@ -39,70 +39,75 @@ pub struct ConsoleFolder {
 }
 
 /// The consoles that were made, whether they run or not.
-pub fn all(cluster: &DevFolder) -> impl Iterator<Item = ConsoleFolder> {
+pub fn all_consoles(cluster: &DevFolder) -> impl Iterator<Item = ConsoleFolder> {
     NAMES.into_iter().filter_map(|name| {
-        let path = folder(cluster, name);
+        let path = folder_path(cluster, name);
         let port = fs::read_to_string(path.join(PORT_FILE)).ok()?.trim().parse().ok()?;
         Some(ConsoleFolder { name, path, context: cluster.context_file(), port })
     })
 }
 
 /// The addresses of those that run.
-pub fn origins(cluster: &DevFolder) -> Vec<String> {
-    all(cluster).filter(|console| process::running(console).is_some()).map(|console| console.origin()).collect()
+pub fn running_origins(cluster: &DevFolder) -> Vec<String> {
+    all_consoles(cluster)
+        .filter(|console| process::running_pid(console).is_some())
+        .map(|console| console.origin())
+        .collect()
 }
 
 /// Makes and starts the consoles of a cluster that is in service, and returns when they answer.
-pub async fn bring_up(cluster: &DevFolder, passphrase: &AskPassphrase<'_>) -> Result<(), Failure> {
-    for (name, port) in NAMES.into_iter().zip(ports::free(NAMES.len(), &clock::system()?)?) {
-        let folder = folder(cluster, name);
+pub async fn start_consoles(cluster: &DevFolder, passphrase: &AskPassphrase<'_>) -> Result<(), Failure> {
+    for (name, port) in NAMES.into_iter().zip(ports::free_ports(NAMES.len(), &clock::clock_and_random()?)?) {
+        let folder = folder_path(cluster, name);
         if !folder.join(PORT_FILE).exists() {
-            register(cluster, name, passphrase).await?;
-            make_folder(&folder)?;
-            write_over(&folder.join(PORT_FILE), format!("{port}\n").as_bytes())?;
+            certify_and_register(cluster, name, passphrase).await?;
+            create_private_folder(&folder)?;
+            write_private_atomically(&folder.join(PORT_FILE), format!("{port}\n").as_bytes())?;
         }
     }
-    list(cluster).await?;
-    for console in all(cluster) {
+    set_console_list_if_empty(cluster).await?;
+    for console in all_consoles(cluster) {
         process::start(&console)?;
-        if !timeout(UP_TIMEOUT, console.comes_up()).await.unwrap_or(false) {
+        if !timeout(UP_TIMEOUT, console.wait_until_answering()).await.unwrap_or(false) {
             return Err(Failure::failed(msg!("dev-console-start-failed", origin = console.origin()))
-                .hint(msg!("hint-see-process-log", path = console.log().display())));
+                .or_hint(msg!("hint-see-process-log", path = console.log().display())));
         }
     }
     Ok(())
 }
 
-async fn register(cluster: &DevFolder, name: &str, passphrase: &AskPassphrase<'_>) -> Result<(), Failure> {
-    let (root, (entry, files)) = (cluster.root(), welcome::identity(name));
+async fn certify_and_register(cluster: &DevFolder, name: &str, passphrase: &AskPassphrase<'_>) -> Result<(), Failure> {
+    let (root, (entry, files)) = (cluster.root(), welcome::context_identity_entry(name));
     let certificate = root.join(&files.certificate);
     if !certificate.exists() {
         let authority = load_authority(&root.join("pki"), AuthorityKind::Client, passphrase)?;
-        let issued = authority.issue_client(name, authority.whole_life(clock::now()?))?;
-        write_new(&root.join("identities"), name, &issued.certificate_pem, &issued.key_pem)?;
+        let issued = authority.issue_client_certificate(name, authority.validity_from_now_to_own_end(clock::now()?))?;
+        write_certificate_and_key(&root.join("identities"), name, &issued.certificate_pem, &issued.key_pem)?;
     }
     let mut context = node::read_context(&cluster.context_file())?;
     context.identities.insert(entry, files);
     node::write_context(&cluster.context_file(), &context)?;
-    let security = Client::connect(&cluster.context()?, Some("security"))?;
+    let security = Client::connect(&cluster.load_context()?, Some("security"))?;
     if security.ask(ListPrincipalsRequest {}).await?.principals.iter().all(|known| known.principal_id != name) {
-        let certificate = fs::read(&certificate).map_err(Failure::file("read", &certificate))?.into();
+        let certificate = fs::read(&certificate).map_err(Failure::file_error_mapper("read", &certificate))?.into();
         let (principal_id, roles) = (name.to_owned(), vec![Role::Console.name().to_owned()]);
-        security.decide(RegisterPrincipalRequest { principal_id, certificate, roles, ..Default::default() }).await?;
+        security
+            .sign_and_ask(RegisterPrincipalRequest { principal_id, certificate, roles, ..Default::default() })
+            .await?;
     }
     Ok(())
 }
 
 /// Tells the cluster where its consoles are, unless it was told of any.
-async fn list(cluster: &DevFolder) -> Result<(), Failure> {
-    let context = cluster.context()?;
+async fn set_console_list_if_empty(cluster: &DevFolder) -> Result<(), Failure> {
+    let context = cluster.load_context()?;
     let listed = |console: ConsoleFolder| Console { principal_id: console.name.to_owned(), origin: console.origin() };
     for signer in ["security", "head"] {
         let client = Client::connect(&context, Some(signer))?;
         let known = client.ask(ShowConsolesRequest {}).await?;
         if known.consoles.is_empty() && known.proposed_by != signer {
-            let (rp_id, consoles) = ("localhost".to_owned(), all(cluster).map(listed).collect());
-            client.decide(SetConsolesRequest { rp_id, consoles, ..Default::default() }).await?;
+            let (rp_id, consoles) = ("localhost".to_owned(), all_consoles(cluster).map(listed).collect());
+            client.sign_and_ask(SetConsolesRequest { rp_id, consoles, ..Default::default() }).await?;
         }
     }
     Ok(())
@@ -114,12 +119,13 @@ impl ConsoleFolder {
     }
 
     /// Waits until it answers; false where its process ends first.
-    async fn comes_up(&self) -> bool {
+    async fn wait_until_answering(&self) -> bool {
         let address = format!("127.0.0.1:{}", self.port);
         let request = format!("GET / HTTP/1.0\r\nHost: localhost:{}\r\n\r\n", self.port);
         loop {
             sleep(POLL_INTERVAL).await;
-            let (has_answered, runs) = (answers(&address, &request).await.is_ok(), process::running(self).is_some());
+            let (has_answered, runs) =
+                (probe_first_reply_byte(&address, &request).await.is_ok(), process::running_pid(self).is_some());
             if has_answered || !runs {
                 return runs;
             }
@@ -152,6 +158,6 @@ impl Process for ConsoleFolder {
     }
 }
 
-fn folder(cluster: &DevFolder, name: &str) -> PathBuf {
+fn folder_path(cluster: &DevFolder, name: &str) -> PathBuf {
     cluster.root().join("consoles").join(name)
 }

@@ -6,9 +6,9 @@
 use std::fs;
 use std::path::Path;
 
-use strongroom_bootstrap::authority::{file_stem, write_new};
+use strongroom_bootstrap::authority::{file_stem, write_certificate_and_key};
 use strongroom_bootstrap::cluster::{ClusterChoices, NewClusterSecrets};
-use strongroom_bootstrap::home::{make_folder, write_over};
+use strongroom_bootstrap::home::{create_private_folder, write_private_atomically};
 use strongroom_bootstrap::{plan, welcome};
 use strongroom_client::{ContextFile, Failure};
 use strongroom_custody::organisation::register::{AddDevice, RegisterPrincipal};
@@ -60,7 +60,7 @@ impl Plan {
         }
         let district = |node| format!("d{}", node % districts + 1).parse().expect("a name");
         let districts: Vec<_> = (0..nodes).map(district).collect();
-        let promise = plan::promise_or_refuse(&districts, scheme)?;
+        let promise = plan::strongest_policy_or_refuse(&districts, scheme)?;
         Ok(Self { kinds: vec![NodeKind::Catalogue; districts.len()], districts, scheme, promise, profiles })
     }
 
@@ -74,15 +74,14 @@ impl Plan {
 
 /// Makes the cluster in `root`, which is absent or empty.
 pub fn create(root: &Path, plan: &Plan, system: &ClockAndRandom) -> Result<DevFolder, Failure> {
-    let voters = plan::first_voters(&plan.districts, &plan.kinds, None)?;
-    make_folder(root)?;
-    if fs::read_dir(root).map_err(Failure::file("read", root))?.next().is_some() {
-        return Err(
-            Failure::failed(msg!("dev-folder-not-empty", path = root.display())).hint(msg!("hint-choose-empty-folder"))
-        );
+    let voters = plan::choose_first_voters(&plan.districts, &plan.kinds, None)?;
+    create_private_folder(root)?;
+    if fs::read_dir(root).map_err(Failure::file_error_mapper("read", root))?.next().is_some() {
+        return Err(Failure::failed(msg!("dev-folder-not-empty", path = root.display()))
+            .or_hint(msg!("hint-choose-empty-folder")));
     }
-    let root = root.canonicalize().map_err(Failure::file("open", root))?;
-    let ports = ports::free(plan.districts.len() * PORTS, system)?;
+    let root = root.canonicalize().map_err(Failure::file_error_mapper("open", root))?;
+    let ports = ports::free_ports(plan.districts.len() * PORTS, system)?;
     let places = plan.districts.iter().zip(plan.kinds.iter().copied());
     let prepared = (1..).zip(places).zip(ports.chunks_exact(PORTS)).map(|((number, place), ports)| {
         let name = format!("n{number}");
@@ -91,21 +90,21 @@ pub fn create(root: &Path, plan: &Plan, system: &ClockAndRandom) -> Result<DevFo
     let mut machines = prepared.collect::<Result<Vec<_>, Failure>>()?;
     let requests: Vec<_> = machines.iter().map(|machine| machine.request.clone()).collect();
 
-    let founder = NewClusterSecrets::draw("strongroom.local", system)?;
-    let people = people(&plan.profiles);
+    let founder = NewClusterSecrets::generate("strongroom.local", system)?;
+    let people = identity_names_and_roles(&plan.profiles);
     let terms = ClusterChoices {
         trial: true,
         scheme: plan.scheme,
         promise: plan.promise,
         profiles: plan.profiles.clone(),
-        devices: vec![device()],
+        devices: vec![add_device_command()],
         people: write_identities(&root, &founder, &people)?,
         voters: voters.clone(),
     };
-    let founded = founder.found(terms, &requests)?;
-    write_over(&root.join("genesis.cbor"), &founded.genesis.to_bytes())?;
-    write_over(&root.join("policy.tlog-policy"), founded.policy.to_string().as_bytes())?;
-    write_shares(&root, &founder, system)?;
+    let founded = founder.found_cluster(terms, &requests)?;
+    write_private_atomically(&root.join("genesis.cbor"), &founded.genesis.to_bytes())?;
+    write_private_atomically(&root.join("policy.tlog-policy"), founded.policy.to_string().as_bytes())?;
+    write_recovery_shares(&root, &founder, system)?;
     for (machine, admission) in machines.iter().zip(&founded.admissions) {
         machine.home.join(admission)?;
     }
@@ -114,19 +113,19 @@ pub fn create(root: &Path, plan: &Plan, system: &ClockAndRandom) -> Result<DevFo
     let context = ContextFile {
         district: None,
         cluster: founder.cluster.to_string(),
-        endpoints: plan::endpoints(&requests),
+        endpoints: plan::client_endpoints(&requests),
         ca: "pki/client-ca.pem".into(),
         policy: Some("policy.tlog-policy".into()),
         default_identity: None,
         server_name: None,
-        identities: people.iter().map(|(name, _)| welcome::identity(name)).collect(),
+        identities: people.iter().map(|(name, _)| welcome::context_identity_entry(name)).collect(),
     };
     node::write_context(&root.join("context.toml"), &context)?;
     let (cluster, scheme) = (founder.cluster.to_string(), plan.scheme.to_string());
-    DevFolder::complete(&root, DevFile { cluster, scheme, nodes })
+    DevFolder::mark_complete(&root, DevFile { cluster, scheme, nodes })
 }
 
-fn device() -> AddDevice {
+fn add_device_command() -> AddDevice {
     AddDevice {
         device: DEVICE.parse().expect("a name"),
         unit: UNIT.parse().expect("a name"),
@@ -138,10 +137,10 @@ fn device() -> AddDevice {
 
 /// One identity for each role, named as the role; the unit's own custodian, where a profile lets no other hand out; and a second
 /// legal officer, where one must approve what another asks for.
-fn people(profiles: &[(Profile, String)]) -> Vec<(&'static str, Role)> {
+fn identity_names_and_roles(profiles: &[(Profile, String)]) -> Vec<(&'static str, Role)> {
     let rules = || profiles.iter().flat_map(|(profile, _)| profile.acts.values().flatten());
     let others: Vec<_> = Role::ALL.into_iter().filter(|role| *role != Role::Legal).collect();
-    let second = rules().any(|rule| !rule.approvers.satisfied_by(&others)).then_some(("u1-legal", Role::Legal));
+    let second = rules().any(|rule| !rule.approvers.is_satisfied_by(&others)).then_some(("u1-legal", Role::Legal));
     let of_unit = rules().any(|rule| rule.owning_unit).then_some(("u1-keeper", Role::Custodian));
     Role::ALL.into_iter().map(|role| (role.name(), role)).chain(of_unit).chain(second).collect()
 }
@@ -153,16 +152,23 @@ fn write_identities(
     people: &[(&str, Role)],
 ) -> Result<Vec<RegisterPrincipal>, Failure> {
     let folder = root.join("pki");
-    make_folder(&folder)?;
+    create_private_folder(&folder)?;
     for authority in [&founder.clients, &founder.peers] {
-        write_new(&folder, file_stem(authority.kind()), authority.certificate_pem(), authority.key_pem())?;
+        write_certificate_and_key(
+            &folder,
+            file_stem(authority.kind()),
+            authority.certificate_pem(),
+            authority.key_pem(),
+        )?;
     }
     let folder = root.join("identities");
-    make_folder(&folder)?;
+    create_private_folder(&folder)?;
     let unit: UnitId = UNIT.parse().expect("a name");
     let people = people.iter().map(|&(name, role)| {
-        let issued = founder.clients.issue_client(name, founder.clients.whole_life(founder.now))?;
-        write_new(&folder, name, &issued.certificate_pem, &issued.key_pem)?;
+        let issued = founder
+            .clients
+            .issue_client_certificate(name, founder.clients.validity_from_now_to_own_end(founder.now))?;
+        write_certificate_and_key(&folder, name, &issued.certificate_pem, &issued.key_pem)?;
         Ok(RegisterPrincipal {
             principal: name.parse().expect("a role's name is a name"),
             key: pki::key_hash_of_certificate(issued.certificate_pem.as_bytes())?,
@@ -174,11 +180,11 @@ fn write_identities(
     people.collect()
 }
 
-fn write_shares(root: &Path, founder: &NewClusterSecrets, system: &ClockAndRandom) -> Result<(), Failure> {
+fn write_recovery_shares(root: &Path, founder: &NewClusterSecrets, system: &ClockAndRandom) -> Result<(), Failure> {
     let folder = root.join("recovery-shares");
-    make_folder(&folder)?;
+    create_private_folder(&folder)?;
     for (index, text) in founder.recovery_shares(system)? {
-        write_over(&folder.join(format!("share-{index}.txt")), format!("{}\n", *text).as_bytes())?;
+        write_private_atomically(&folder.join(format!("share-{index}.txt")), format!("{}\n", *text).as_bytes())?;
     }
     Ok(())
 }
@@ -218,7 +224,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let root = folder.path().join("cluster");
         let plan = Plan::new(6, 3, scheme("4+2"), default_profiles()).expect("a plan");
-        let system = strongroom_bootstrap::clock::system().expect("a system");
+        let system = strongroom_bootstrap::clock::clock_and_random().expect("a system");
         create(&root, &plan, &system).expect("made");
 
         let cluster = DevFolder::open(&root).expect("complete");
@@ -228,9 +234,9 @@ mod tests {
         let genesis = Genesis::from_bytes(&genesis).expect("a genesis");
         assert_eq!(genesis.voters, [NodeId(1), NodeId(2), NodeId(3)]);
         for node in cluster.nodes() {
-            let config = Config::load(&node.config()).expect("a configuration");
+            let config = Config::load(&node.config_file()).expect("a configuration");
             assert_eq!(config.keys.voter.is_some(), node.node.voter);
-            assert_eq!(Disk::read_marker(&node.disk()).expect("formatted").genesis, genesis.digest());
+            assert_eq!(Disk::read_marker(&node.disk_folder()).expect("formatted").genesis, genesis.digest());
         }
         let policy = fs::read_to_string(cluster.policy_file()).expect("there");
         let policy = Policy::parse_canonical(&policy).expect("canonical");

@@ -60,17 +60,18 @@ impl DevFolder {
         let path = root.join(DEV_FILE);
         let hint = msg!("hint-create-dev-cluster");
         let text = std::fs::read_to_string(&path)
-            .map_err(|error| Failure::file("read", &path)(error).hint(hint.to_owned()))?;
+            .map_err(|error| Failure::file_error_mapper("read", &path)(error).or_hint(hint.to_owned()))?;
         let file = toml::from_str(&text)
             .map_err(|error| Failure::failed(msg!("dev-cluster-file-malformed", path = path.display(), error)))?;
-        let root = root.canonicalize().map_err(Failure::file("open", root))?;
+        let root = root.canonicalize().map_err(Failure::file_error_mapper("open", root))?;
         Ok(Self { root, file })
     }
 
     /// Writes `dev.toml`, in place of one that is there: the cluster is complete.
-    pub(crate) fn complete(root: &Path, file: DevFile) -> Result<Self, Failure> {
+    pub(crate) fn mark_complete(root: &Path, file: DevFile) -> Result<Self, Failure> {
         let (path, text) = (root.join(DEV_FILE), toml::to_string(&file).expect("names and addresses have a TOML form"));
-        strongroom_files::file::replace(&path, text.as_bytes()).map_err(Failure::file("write", &path))?;
+        strongroom_files::file::replace_atomically(&path, text.as_bytes())
+            .map_err(Failure::file_error_mapper("write", &path))?;
         Ok(Self { root: root.to_owned(), file })
     }
 
@@ -86,7 +87,7 @@ impl DevFolder {
         self.root.join("policy.tlog-policy")
     }
 
-    pub fn context(&self) -> Result<Context, Failure> {
+    pub fn load_context(&self) -> Result<Context, Failure> {
         Ok(Context::load(&self.context_file())?)
     }
 
@@ -97,7 +98,11 @@ impl DevFolder {
     pub fn node(&self, name: &str) -> Result<NodeFolder<'_>, Failure> {
         self.nodes().find(|node| node.node.name == name).ok_or_else(|| {
             let known: Vec<_> = self.file.nodes.iter().map(|node| node.name.as_str()).collect();
-            Failure::usage(msg!("dev-node-unknown", node = Message::quoted(name), nodes = Joint::Comma.terms(known)))
+            Failure::usage(msg!(
+                "dev-node-unknown",
+                node = Message::quoted(name),
+                nodes = Joint::Comma.join_terms(known)
+            ))
         })
     }
 }
@@ -109,28 +114,28 @@ pub struct NodeFolder<'a> {
 }
 
 impl NodeFolder<'_> {
-    pub fn config(&self) -> PathBuf {
+    pub fn config_file(&self) -> PathBuf {
         self.path.join("node.toml")
     }
 
     /// The file that takes its stdout and stderr.
-    pub fn log(&self) -> PathBuf {
+    pub fn log_file(&self) -> PathBuf {
         self.path.join("node.log")
     }
 
-    pub fn disk(&self) -> PathBuf {
+    pub fn disk_folder(&self) -> PathBuf {
         self.path.join("disk0")
     }
 
     /// The failure of a node whose process has ended, with the end of its log.
-    pub fn exited(&self) -> Failure {
-        let text = std::fs::read(self.log()).unwrap_or_default();
+    pub fn exit_failure(&self) -> Failure {
+        let text = std::fs::read(self.log_file()).unwrap_or_default();
         let text = String::from_utf8_lossy(&text);
         let lines: Vec<_> = text.lines().collect();
         let log_tail: String =
             lines[lines.len().saturating_sub(12)..].iter().map(|line| format!("\n  {line}")).collect();
         Failure::failed(msg!("node-exited-with-log", node = self.node.name, log_tail))
-            .hint(msg!("hint-see-full-node-log", path = self.log()))
+            .or_hint(msg!("hint-see-full-node-log", path = self.log_file()))
     }
 }
 
@@ -152,10 +157,10 @@ mod tests {
         let file = DevFile { cluster: "00".repeat(16), scheme: "4+2".to_owned(), nodes: vec![node] };
         assert!(!DevFolder::exists(folder.path()));
         assert_eq!(DevFolder::open(folder.path()).expect_err("nothing there").exit_code(), 1);
-        DevFolder::complete(folder.path(), file.clone()).expect("writes");
+        DevFolder::mark_complete(folder.path(), file.clone()).expect("writes");
         let opened = DevFolder::open(folder.path()).expect("opens");
         assert_eq!(opened.file, file);
-        assert!(opened.node("n1").expect("there").config().ends_with("nodes/n1/node.toml"));
+        assert!(opened.node("n1").expect("there").config_file().ends_with("nodes/n1/node.toml"));
         assert_eq!(opened.node("n2").expect_err("absent").exit_code(), 2);
     }
 }

@@ -47,8 +47,8 @@ impl Shot<'_> {
     }
 
     /// It blocks while ffmpeg encodes.
-    pub fn record(&self, system: &ClockAndRandom) -> Footage {
-        if let Some(bytes) = self.encode() {
+    pub fn render_footage(&self, system: &ClockAndRandom) -> Footage {
+        if let Some(bytes) = self.encode_with_ffmpeg() {
             return Footage { bytes, is_video: true };
         }
         let mut bytes = vec![0; RANDOM_BYTES];
@@ -57,7 +57,7 @@ impl Shot<'_> {
     }
 
     /// H.264 and AAC. The pictures are drawn here, so ffmpeg needs no font. The sound is the swelling hum of traffic.
-    fn encode(&self) -> Option<Vec<u8>> {
+    fn encode_with_ffmpeg(&self) -> Option<Vec<u8>> {
         let file = tempfile::NamedTempFile::new().ok()?;
         let words = format!(
             "-v error -y -f rawvideo -pix_fmt yuv420p -s {WIDTH}x{HEIGHT} -r {FRAMES_PER_SECOND} -i - \
@@ -66,38 +66,41 @@ impl Shot<'_> {
              -movflags +faststart -f mp4",
             self.seconds
         );
-        let mut command = Command::new(programs::path("ffmpeg"));
+        let mut command = Command::new(programs::find_or_bundled_path("ffmpeg"));
         command.args(words.split(' ')).arg(file.path());
         let mut ffmpeg = command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().ok()?;
-        let drawn = ffmpeg.stdin.take().map(|pipe| self.draw(pipe));
+        let drawn = ffmpeg.stdin.take().map(|pipe| self.write_raw_frames(pipe));
         let is_whole = ffmpeg.wait().ok()?.success() && drawn?.is_ok();
         fs::read(file.path()).ok().filter(|_| is_whole)
     }
 
-    fn draw(&self, mut to: impl Write) -> io::Result<()> {
+    fn write_raw_frames(&self, mut to: impl Write) -> io::Result<()> {
         let view = self.angle.view();
         let mut backdrop = Canvas::new(WIDTH + SWAY, HEIGHT + SWAY);
-        street::backdrop(&mut Pen::new(&mut backdrop, view), self.subject);
+        street::draw_backdrop(&mut Pen::new(&mut backdrop, view), self.subject);
         for frame in 0..i32::from(self.seconds) * FRAMES_PER_SECOND {
-            let (left, top) = (street::swing(frame + view.zoom_percent, 46, SWAY), street::swing(frame, 30, SWAY / 2));
+            let (left, top) = (
+                street::triangle_wave(frame + view.zoom_percent, 46, SWAY),
+                street::triangle_wave(frame, 30, SWAY / 2),
+            );
             // Two pixels share a colour, so a window begins at an even one.
             let (left, top) = (left & !1, top & !1);
-            let mut picture = backdrop.window((left, top), (WIDTH, HEIGHT));
+            let mut picture = backdrop.crop((left, top), (WIDTH, HEIGHT));
             let swayed = View { left: view.left + left, top: view.top + top, ..view };
-            street::life(&mut Pen::new(&mut picture, swayed), self.angle, frame);
-            self.caption(&mut Pen::new(&mut picture, View::PLAIN), frame);
-            picture.write(&mut to)?;
+            street::draw_moving_figures(&mut Pen::new(&mut picture, swayed), self.angle, frame);
+            self.draw_caption(&mut Pen::new(&mut picture, View::PLAIN), frame);
+            picture.write_planes(&mut to)?;
         }
         Ok(())
     }
 
     /// What a camera burns into its picture.
-    fn caption(&self, pen: &mut Pen<'_>, frame: i32) {
+    fn draw_caption(&self, pen: &mut Pen<'_>, frame: i32) {
         let now = self.start.plus_ms(i64::from(frame * 1000 / FRAMES_PER_SECOND)).to_string();
         let clock = now.split('.').next().unwrap_or_default().replace('T', " ");
-        pen.rect((0, HEIGHT - 26), (WIDTH, 26), 0x1c_2128);
-        letters::write(pen, (12, HEIGHT - 20), &format!("{}  {clock}", self.camera), 0xff_ffff);
-        letters::write(pen, (WIDTH - 82, HEIGHT - 20), "SAMPLE", 0xff_d24a);
+        pen.draw_rect((0, HEIGHT - 26), (WIDTH, 26), 0x1c_2128);
+        letters::draw_text(pen, (12, HEIGHT - 20), &format!("{}  {clock}", self.camera), 0xff_ffff);
+        letters::draw_text(pen, (WIDTH - 82, HEIGHT - 20), "SAMPLE", 0xff_d24a);
     }
 }
 
@@ -110,7 +113,7 @@ mod tests {
         let shot = Shot { camera: "D1", subject: Subject::Stall, angle: Angle::Wide, start: UnixMillis(0), seconds: 1 };
         let pictures = |shot: Shot<'_>| {
             let mut bytes = Vec::new();
-            shot.draw(&mut bytes).expect("a vector takes all");
+            shot.write_raw_frames(&mut bytes).expect("a vector takes all");
             bytes
         };
         let drawn = pictures(shot);

@@ -17,72 +17,77 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const LOOK_DEADLINE: Duration = Duration::from_secs(2);
 
 /// Waits until every catalogue node that runs answers, knows a leader, and sees the named ones healthy.
-pub async fn wait(cluster: &DevFolder, names: &[String], patience: Duration) -> Result<(), Failure> {
-    let context = cluster.context()?;
+pub async fn wait_until_healthy(cluster: &DevFolder, names: &[String], patience: Duration) -> Result<(), Failure> {
+    let context = cluster.load_context()?;
     let deadline = Instant::now() + patience;
     for observer in cluster.nodes() {
-        let client = look_at(&context, &observer.node.client)?;
-        while serves(&observer) {
+        let client = connect_to_one_node(&context, &observer.node.client)?;
+        while is_running_catalogue_node(&observer) {
             let why = match client.show_status().await {
-                Ok(status) => match fault(&status, names) {
+                Ok(status) => match first_fault(&status, names) {
                     None => break,
                     Some(why) => why,
                 },
                 Err(error) => with_causes!(error),
             };
-            ensure_running(cluster, names)?;
+            require_running(cluster, names)?;
             if Instant::now() > deadline {
                 let message = msg!("dev-service-timeout", node = observer.node.name, timeout = patience, reason = why);
-                return Err(Failure::failed(message).hint(msg!("hint-see-process-log", path = observer.log())));
+                return Err(Failure::failed(message).or_hint(msg!("hint-see-process-log", path = observer.log_file())));
             }
             sleep(POLL_INTERVAL).await;
         }
     }
-    ensure_running(cluster, names)
+    require_running(cluster, names)
 }
 
 /// Waits until the named nodes have opened their data.
-pub async fn wait_opened(cluster: &DevFolder, names: &[String], patience: Duration) -> Result<(), Failure> {
+pub async fn wait_until_node_data_opened(
+    cluster: &DevFolder,
+    names: &[String],
+    patience: Duration,
+) -> Result<(), Failure> {
     let deadline = Instant::now() + patience;
     for name in names {
         let node = cluster.node(name)?;
-        let ask = || timeout(LOOK_DEADLINE, answers(&node.node.metrics, "GET /health/ready HTTP/1.0\r\n\r\n"));
+        let ask =
+            || timeout(LOOK_DEADLINE, probe_first_reply_byte(&node.node.metrics, "GET /health/ready HTTP/1.0\r\n\r\n"));
         while Instant::now() < deadline && !ask().await.is_ok_and(|read| read.is_ok()) {
             sleep(POLL_INTERVAL).await;
-            ensure_running(cluster, names)?;
+            require_running(cluster, names)?;
         }
     }
-    ensure_running(cluster, names)
+    require_running(cluster, names)
 }
 
 /// A process binds its ports first of all. It answers there only when it has opened, if only that it is not ready.
-pub(crate) async fn answers(address: &str, request: &str) -> std::io::Result<u8> {
+pub(crate) async fn probe_first_reply_byte(address: &str, request: &str) -> std::io::Result<u8> {
     let mut stream = tokio::net::TcpStream::connect(address).await?;
     stream.write_all(request.as_bytes()).await?;
     stream.read_u8().await
 }
 
 /// Whether a node runs, and not as a storage node, which answers no client.
-fn serves(node: &NodeFolder<'_>) -> bool {
+fn is_running_catalogue_node(node: &NodeFolder<'_>) -> bool {
     let is_storage = |config| strongroom_node::is_storage_node(&config).unwrap_or(false);
-    process::running(node).is_some() && !strongroom_node::Config::load(&node.config()).is_ok_and(is_storage)
+    process::running_pid(node).is_some() && !strongroom_node::Config::load(&node.config_file()).is_ok_and(is_storage)
 }
 
-fn ensure_running(cluster: &DevFolder, names: &[String]) -> Result<(), Failure> {
+fn require_running(cluster: &DevFolder, names: &[String]) -> Result<(), Failure> {
     for name in names {
         let node = cluster.node(name)?;
-        if process::running(&node).is_none() {
-            return Err(node.exited());
+        if process::running_pid(&node).is_none() {
+            return Err(node.exit_failure());
         }
     }
     Ok(())
 }
 
 /// The cluster as any node that runs sees it; none where none answers.
-pub async fn status(cluster: &DevFolder) -> Result<Option<ShowStatusResponse>, Failure> {
-    let context = cluster.context()?;
-    for node in cluster.nodes().filter(serves) {
-        if let Ok(status) = look_at(&context, &node.node.client)?.show_status().await {
+pub async fn fetch_cluster_status(cluster: &DevFolder) -> Result<Option<ShowStatusResponse>, Failure> {
+    let context = cluster.load_context()?;
+    for node in cluster.nodes().filter(is_running_catalogue_node) {
+        if let Ok(status) = connect_to_one_node(&context, &node.node.client)?.show_status().await {
             return Ok(Some(status));
         }
     }
@@ -90,7 +95,7 @@ pub async fn status(cluster: &DevFolder) -> Result<Option<ShowStatusResponse>, F
 }
 
 /// The first fault of the cluster, as far as one node sees.
-fn fault(status: &ShowStatusResponse, healthy: &[String]) -> Option<Message> {
+fn first_fault(status: &ShowStatusResponse, healthy: &[String]) -> Option<Message> {
     if status.leader.is_empty() {
         return Some(msg!("cluster-has-no-leader"));
     }
@@ -108,7 +113,7 @@ fn fault(status: &ShowStatusResponse, healthy: &[String]) -> Option<Message> {
         return Some(msg!("health-no-steward", node = node.name));
     }
     // After an upgrade the rules rise when all nodes have said which they know.
-    let is_this_build = |node: &NodeStatus| node.commit == strongroom_node::version::commit();
+    let is_this_build = |node: &NodeStatus| node.commit == strongroom_node::version::build_commit();
     let known = status.nodes.iter().filter_map(|node| node.rules_version);
     let (version, needed) = (known.fold(status.rules_version?, u32::min), strongroom_machine::rules::NEWEST);
     let is_held = status.upgrade.as_ref().is_some_and(|upgrade| upgrade.held);
@@ -117,7 +122,7 @@ fn fault(status: &ShowStatusResponse, healthy: &[String]) -> Option<Message> {
 }
 
 /// A client of one node alone, with little patience.
-fn look_at(context: &Context, endpoint: &str) -> Result<Client, Failure> {
+fn connect_to_one_node(context: &Context, endpoint: &str) -> Result<Client, Failure> {
     let mut context = context.clone();
     context.endpoints = vec![endpoint.to_owned()];
     let settings =
@@ -138,12 +143,15 @@ mod tests {
         };
         let both = ["n1".to_owned(), "n2".to_owned()];
         let mut status = ShowStatusResponse { nodes: vec![node("n1", "healthy")], ..ShowStatusResponse::default() };
-        assert_eq!(fault(&status, &both).map(|why| why.english()).as_deref(), Some("there is no leader"));
+        assert_eq!(first_fault(&status, &both).map(|why| why.render_english()).as_deref(), Some("there is no leader"));
         status.leader = "n1".to_owned();
-        assert_eq!(fault(&status, &both).map(|why| why.english()).as_deref(), Some("1 of 2 nodes are registered"));
-        assert_eq!(fault(&status, &both[..1]), None, "n2 may have been removed");
+        assert_eq!(
+            first_fault(&status, &both).map(|why| why.render_english()).as_deref(),
+            Some("1 of 2 nodes are registered")
+        );
+        assert_eq!(first_fault(&status, &both[..1]), None, "n2 may have been removed");
         status.nodes.push(node("n2", "unreachable"));
-        assert_eq!(fault(&status, &both).map(|why| why.english()).as_deref(), Some("n2 is unreachable"));
-        assert_eq!(fault(&status, &both[..1]), None, "nobody asked for n2");
+        assert_eq!(first_fault(&status, &both).map(|why| why.render_english()).as_deref(), Some("n2 is unreachable"));
+        assert_eq!(first_fault(&status, &both[..1]), None, "nobody asked for n2");
     }
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use strongroom_bootstrap::admission::NodeAdmitter;
 use strongroom_bootstrap::authority::{AskPassphrase, load_authority};
-use strongroom_bootstrap::home::{NodeDescription, NodeHome, write_over};
+use strongroom_bootstrap::home::{NodeDescription, NodeHome, write_private_atomically};
 use strongroom_client::{Client, ClientSettings, Context, ContextFile, Failure};
 use strongroom_engine::ClockAndRandom;
 use strongroom_machine::{Genesis, NodeRequest};
@@ -62,10 +62,10 @@ impl Machine {
                 tiles: None,
             },
             disks: vec!["disk0".into()],
-            storage: !kind.serves(),
+            storage: !kind.serves_catalogue(),
         };
         let home = NodeHome::at(folder);
-        let request = home.prepare(&place, &[], system)?;
+        let request = home.init_keys_and_request(&place, &[], system)?;
         Ok(Self { dev, home, request })
     }
 }
@@ -79,22 +79,22 @@ pub struct NewNode {
 }
 
 /// Prepares one more machine. One that was prepared before and did not join keeps its keys.
-pub fn prepare(cluster: &DevFolder, new: &NewNode, system: &ClockAndRandom) -> Result<Machine, Failure> {
+pub fn prepare_machine(cluster: &DevFolder, new: &NewNode, system: &ClockAndRandom) -> Result<Machine, Failure> {
     let districts: Vec<_> = cluster.file.nodes.iter().map(|node| node.district.clone()).collect();
-    let district = new.district.clone().unwrap_or_else(|| fewest(&districts));
+    let district = new.district.clone().unwrap_or_else(|| smallest_district(&districts));
     let district = district
         .parse::<DistrictName>()
         .map_err(|error| Failure::usage(msg!("dev-district-invalid", district = Message::quoted(district), error)))?;
     let folder = cluster.root().join("nodes").join(JOINING);
     if NodeHome::at(&folder).has_joined() {
         // It was broken off before it had its place, so it was never started.
-        fs::remove_dir_all(&folder).map_err(Failure::file("delete", &folder))?;
+        fs::remove_dir_all(&folder).map_err(Failure::file_error_mapper("delete", &folder))?;
     }
-    Machine::prepare(folder, JOINING.to_owned(), (&district, new.kind), &ports::free(PORTS, system)?, system)
+    Machine::prepare(folder, JOINING.to_owned(), (&district, new.kind), &ports::free_ports(PORTS, system)?, system)
 }
 
 /// Has the machine proposed by ops and approved by security, as far as that is not done, and answers its number.
-pub async fn admit(context: &Context, machine: &Machine) -> Result<NodeId, Failure> {
+pub async fn admit_machine(context: &Context, machine: &Machine) -> Result<NodeId, Failure> {
     let client = |who| Client::connect_with(context, Some(who), ClientSettings::default());
     let (ops, security) = (client("ops")?, client("security")?);
     let request = machine.request.to_bytes();
@@ -113,12 +113,12 @@ pub async fn admit(context: &Context, machine: &Machine) -> Result<NodeId, Failu
     proposed
         .node
         .parse()
-        .map_err(|error| Failure::failed(Joint::Colon.of([argument!(proposed.node), argument!(error)])))
+        .map_err(|error| Failure::failed(Joint::Colon.join([argument!(proposed.node), argument!(error)])))
 }
 
 /// Joins the machine as this node, and notes it in the cluster's files. It does not vote. With the keys from a voter, a
 /// catalogue node could.
-pub fn join(
+pub fn join_cluster(
     cluster: &mut DevFolder,
     machine: Machine,
     node: NodeId,
@@ -127,13 +127,13 @@ pub fn join(
 ) -> Result<String, Failure> {
     let root = cluster.root().to_owned();
     let path = root.join("genesis.cbor");
-    let bytes = fs::read(&path).map_err(Failure::file("read", &path))?;
+    let bytes = fs::read(&path).map_err(Failure::file_error_mapper("read", &path))?;
     let genesis = Genesis::from_bytes(&bytes).map_err(Failure::failed)?;
     let authority = |kind| load_authority(&root.join("pki"), kind, passphrase);
     let (clients, peers) = (authority(AuthorityKind::Client)?, authority(AuthorityKind::Peer)?);
     let now = strongroom_bootstrap::clock::now()?;
-    let keys = keys_from.map(|voter| NodeHome::at(cluster.node(voter)?.path).voter_keys()).transpose()?;
-    let admission = NodeAdmitter { clients: &clients, peers: &peers, genesis: &genesis, now }.admit(
+    let keys = keys_from.map(|voter| NodeHome::at(cluster.node(voter)?.path).read_voter_keys()).transpose()?;
+    let admission = NodeAdmitter { clients: &clients, peers: &peers, genesis: &genesis, now }.issue_admission(
         &machine.request,
         node,
         keys,
@@ -142,29 +142,29 @@ pub fn join(
 
     let (name, folder) = (node.to_string(), machine.home.path());
     let place = root.join("nodes").join(&name);
-    fs::rename(folder, &place).map_err(Failure::file("write", &place))?;
+    fs::rename(folder, &place).map_err(Failure::file_error_mapper("write", &place))?;
     let path = cluster.context_file();
     let mut context = read_context(&path)?;
     context.endpoints.extend((!machine.request.storage).then(|| machine.dev.client.clone()));
     write_context(&path, &context)?;
     let mut file = cluster.file.clone();
     file.nodes.push(DevNode { name: name.clone(), ..machine.dev });
-    *cluster = DevFolder::complete(&root, file)?;
+    *cluster = DevFolder::mark_complete(&root, file)?;
     Ok(name)
 }
 
 pub(crate) fn read_context(path: &Path) -> Result<ContextFile, Failure> {
-    let text = fs::read_to_string(path).map_err(Failure::file("read", path))?;
+    let text = fs::read_to_string(path).map_err(Failure::file_error_mapper("read", path))?;
     toml::from_str(&text)
         .map_err(|error| Failure::failed(msg!("dev-cluster-file-malformed", path = path.display(), error)))
 }
 
 pub(crate) fn write_context(path: &Path, context: &ContextFile) -> Result<(), Failure> {
-    write_over(path, toml::to_string(context).expect("names and paths have a TOML form").as_bytes())
+    write_private_atomically(path, toml::to_string(context).expect("names and paths have a TOML form").as_bytes())
 }
 
 /// The district with the fewest nodes, the first of them where there are several.
-fn fewest(districts: &[String]) -> String {
+fn smallest_district(districts: &[String]) -> String {
     let mut counts = BTreeMap::<&str, usize>::new();
     for district in districts {
         *counts.entry(district).or_default() += 1;
@@ -184,7 +184,7 @@ mod tests {
     fn a_node_is_added_to_the_files_of_a_cluster() {
         let folder = tempfile::tempdir().expect("a folder");
         let root = folder.path().join("cluster");
-        let system = strongroom_bootstrap::clock::system().expect("a system");
+        let system = strongroom_bootstrap::clock::clock_and_random().expect("a system");
         let passphrase = || Err(Failure::failed(Message::text("the keys of a trial cluster are not locked")));
         let scheme = "2+1".parse().expect("a scheme");
         let plan = Plan::new(3, 3, scheme, create::default_profiles()).expect("a plan");
@@ -195,24 +195,24 @@ mod tests {
             can_vote,
             kind: NodeKind::Catalogue,
         };
-        let first = prepare(&cluster, &new(None, false), &system).expect("prepared").request;
-        let machine = prepare(&cluster, &new(None, false), &system).expect("prepared again");
+        let first = prepare_machine(&cluster, &new(None, false), &system).expect("prepared").request;
+        let machine = prepare_machine(&cluster, &new(None, false), &system).expect("prepared again");
         assert_eq!(machine.request.peer_key, first.peer_key, "an attempt that was broken off goes on");
-        assert_eq!(join(&mut cluster, machine, NodeId(4), None, &passphrase).expect("added"), "n4");
-        let machine = prepare(&cluster, &new(Some("d9"), true), &system).expect("prepared");
-        assert_eq!(join(&mut cluster, machine, NodeId(7), Some("n1"), &passphrase).expect("added"), "n7");
+        assert_eq!(join_cluster(&mut cluster, machine, NodeId(4), None, &passphrase).expect("added"), "n4");
+        let machine = prepare_machine(&cluster, &new(Some("d9"), true), &system).expect("prepared");
+        assert_eq!(join_cluster(&mut cluster, machine, NodeId(7), Some("n1"), &passphrase).expect("added"), "n7");
 
         let cluster = DevFolder::open(&root).expect("complete");
         let districts: Vec<_> = cluster.file.nodes.iter().map(|node| node.district.as_str()).collect();
         assert_eq!(districts, ["d1", "d2", "d3", "d1", "d9"]);
-        let config = Config::load(&cluster.node("n7").expect("there").config()).expect("a configuration");
+        let config = Config::load(&cluster.node("n7").expect("there").config_file()).expect("a configuration");
         assert!(config.registration.expect("joins").exists());
         let ready = config.keys.voter.expect("a voter's keys").kek;
         let of_voter = root.join("nodes/n1/keys/kek");
         assert_eq!(fs::read(ready).expect("reads"), fs::read(of_voter).expect("reads"));
-        let config = Config::load(&cluster.node("n4").expect("there").config()).expect("a configuration");
+        let config = Config::load(&cluster.node("n4").expect("there").config_file()).expect("a configuration");
         assert!(config.keys.voter.is_none());
         assert_eq!(Context::load(&cluster.context_file()).expect("a context").endpoints.len(), 5);
-        assert_eq!(prepare(&cluster, &new(Some(""), false), &system).err().expect("no name").exit_code(), 2);
+        assert_eq!(prepare_machine(&cluster, &new(Some(""), false), &system).err().expect("no name").exit_code(), 2);
     }
 }

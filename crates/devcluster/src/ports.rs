@@ -15,13 +15,14 @@ const LOWEST: u16 = 10_240;
 const RANGE_FILE: &str = "/proc/sys/net/ipv4/ip_local_port_range";
 
 /// This many different ports that are free now.
-pub fn free(count: usize, system: &ClockAndRandom) -> Result<Vec<u16>, Failure> {
-    let above = std::fs::read_to_string(RANGE_FILE).ok().and_then(|text| lowest_outgoing(&text)).unwrap_or(32_768);
+pub fn free_ports(count: usize, system: &ClockAndRandom) -> Result<Vec<u16>, Failure> {
+    let above =
+        std::fs::read_to_string(RANGE_FILE).ok().and_then(|text| parse_lowest_ephemeral_port(&text)).unwrap_or(32_768);
     let above = above.max(LOWEST + 1000);
     let span = above - LOWEST;
     let turns = std::env::temp_dir().join("strongroom-ports");
-    let drawn = u16::from_be_bytes(system.draw());
-    let start = take_turn(&turns, count, span, drawn).unwrap_or(drawn % span);
+    let drawn = u16::from_be_bytes(system.random_bytes());
+    let start = reserve_port_offset(&turns, count, span, drawn).unwrap_or(drawn % span);
     let mut listening = Vec::new();
     for step in 0..span {
         if listening.len() == count {
@@ -40,7 +41,7 @@ pub fn free(count: usize, system: &ClockAndRandom) -> Result<Vec<u16>, Failure> 
 
 /// Where to begin, of `span` places: behind the ports that were given last. The port of a node that is down looks free, so
 /// chance alone now and then gives it to another cluster. Without the file's word, it is `drawn`.
-fn take_turn(path: &Path, count: usize, span: u16, drawn: u16) -> io::Result<u16> {
+fn reserve_port_offset(path: &Path, count: usize, span: u16, drawn: u16) -> io::Result<u16> {
     let mut options = File::options();
     let file = options.read(true).write(true).create(true).custom_flags(libc::O_NOFOLLOW).open(path)?;
     file.lock()?;
@@ -50,7 +51,7 @@ fn take_turn(path: &Path, count: usize, span: u16, drawn: u16) -> io::Result<u16
     file.write_all_at(&next.to_be_bytes(), 0).map(|()| start)
 }
 
-fn lowest_outgoing(range: &str) -> Option<u16> {
+fn parse_lowest_ephemeral_port(range: &str) -> Option<u16> {
     range.split_whitespace().next()?.parse().ok()
 }
 
@@ -60,7 +61,8 @@ mod tests {
 
     #[test]
     fn ports_differ_and_can_be_listened_on() {
-        let ports = free(9, &strongroom_bootstrap::clock::system().expect("a system")).expect("nine ports");
+        let ports =
+            free_ports(9, &strongroom_bootstrap::clock::clock_and_random().expect("a system")).expect("nine ports");
         let mut distinct = ports.clone();
         distinct.sort_unstable();
         distinct.dedup();
@@ -70,13 +72,13 @@ mod tests {
     #[test]
     fn a_cluster_gets_the_ports_behind_those_of_the_one_before() {
         let folder = tempfile::tempdir().expect("a folder");
-        let turn = |drawn| take_turn(&folder.path().join("turns"), 18, 100, drawn).expect("a place");
+        let turn = |drawn| reserve_port_offset(&folder.path().join("turns"), 18, 100, drawn).expect("a place");
         assert_eq!([turn(170), turn(75), turn(75)], [70, 88, 6]);
     }
 
     #[test]
     fn the_range_of_outgoing_connections_is_read() {
-        assert_eq!(lowest_outgoing("32768\t60999\n"), Some(32_768));
-        assert_eq!(lowest_outgoing(""), None);
+        assert_eq!(parse_lowest_ephemeral_port("32768\t60999\n"), Some(32_768));
+        assert_eq!(parse_lowest_ephemeral_port(""), None);
     }
 }

@@ -41,51 +41,55 @@ impl Process for NodeFolder<'_> {
     }
 
     fn log(&self) -> PathBuf {
-        NodeFolder::log(self)
+        NodeFolder::log_file(self)
     }
 
     fn arguments(&self) -> Vec<OsString> {
-        vec!["node".into(), "run".into(), "--config".into(), self.config().into()]
+        vec!["node".into(), "run".into(), "--config".into(), self.config_file().into()]
     }
 }
 
 /// Its process id, if it runs.
-pub fn running(process: &dyn Process) -> Option<u32> {
+pub fn running_pid(process: &dyn Process) -> Option<u32> {
     let pid = fs::read_to_string(process.folder().join(PID_FILE)).ok()?.trim().parse().ok()?;
-    is_ours(pid, &process.arguments()).then_some(pid)
+    runs_with_arguments(pid, &process.arguments()).then_some(pid)
 }
 
 /// Starts it, unless it runs. It outlives this process.
 pub fn start(process: &dyn Process) -> Result<u32, Failure> {
-    if let Some(pid) = running(process) {
+    if let Some(pid) = running_pid(process) {
         return Ok(pid);
     }
-    let program = program()?;
+    let program = own_executable_path()?;
     let log_path = process.log();
-    let log = OpenOptions::new().create(true).append(true).open(&log_path).map_err(Failure::file("open", &log_path))?;
-    let same_log = log.try_clone().map_err(Failure::file("open", &log_path))?;
+    let log = OpenOptions::new()
+        .create(true)
+        .append(true)
+        .open(&log_path)
+        .map_err(Failure::file_error_mapper("open", &log_path))?;
+    let same_log = log.try_clone().map_err(Failure::file_error_mapper("open", &log_path))?;
     let mut command = Command::new(&program);
     command.args(process.arguments()).current_dir(process.folder());
     // The log is a file, whatever this terminal can show.
     command.env("NO_COLOR", "1");
     command.stdin(Stdio::null()).stdout(log).stderr(same_log);
-    sys::in_own_session(&mut command);
-    let child = command.spawn().map_err(Failure::file("start", &program))?;
+    sys::detach_into_own_session(&mut command);
+    let child = command.spawn().map_err(Failure::file_error_mapper("start", &program))?;
     let pid_path = process.folder().join(PID_FILE);
-    fs::write(&pid_path, format!("{}\n", child.id())).map_err(Failure::file("write", &pid_path))?;
+    fs::write(&pid_path, format!("{}\n", child.id())).map_err(Failure::file_error_mapper("write", &pid_path))?;
     Ok(child.id())
 }
 
 /// Signals it and waits until it is gone. Answers whether it ran.
-pub async fn end(process: &dyn Process, signal: Signal, patience: Duration) -> Result<bool, Failure> {
-    let Some(pid) = running(process) else { return Ok(false) };
-    self::signal(process, pid, signal)?;
+pub async fn stop_and_wait(process: &dyn Process, signal: Signal, patience: Duration) -> Result<bool, Failure> {
+    let Some(pid) = running_pid(process) else { return Ok(false) };
+    self::send_signal(process, pid, signal)?;
     let deadline = Instant::now() + patience;
     while !is_gone(pid) {
         if Instant::now() > deadline {
             let name = process.name();
             return Err(Failure::failed(msg!("dev-process-stop-timeout", process = name, pid, timeout = patience))
-                .hint(msg!("hint-kill-dev-process", process = name)));
+                .or_hint(msg!("hint-kill-dev-process", process = name)));
         }
         sleep(POLL_INTERVAL).await;
     }
@@ -93,11 +97,11 @@ pub async fn end(process: &dyn Process, signal: Signal, patience: Duration) -> R
 }
 
 /// Ends all of them at once, without waiting long: for cleaning up on the way out.
-pub fn kill_now(processes: impl Iterator<Item = impl Process>) {
+pub fn kill_all(processes: impl Iterator<Item = impl Process>) {
     let pids: Vec<u32> = processes
         .filter_map(|process| {
-            let pid = running(&process)?;
-            signal(&process, pid, Signal::Kill).ok().map(|()| pid)
+            let pid = running_pid(&process)?;
+            send_signal(&process, pid, Signal::Kill).ok().map(|()| pid)
         })
         .collect();
     for _ in 0..250 {
@@ -108,23 +112,27 @@ pub fn kill_now(processes: impl Iterator<Item = impl Process>) {
     }
 }
 
-pub fn signal(process: &dyn Process, pid: u32, which: Signal) -> Result<(), Failure> {
-    sys::send(pid, which).map_err(|error| {
-        Failure::caused_by(msg!("dev-process-signal-failed", process = process.name(), pid), with_causes!(error))
+pub fn send_signal(process: &dyn Process, pid: u32, which: Signal) -> Result<(), Failure> {
+    sys::send_signal(pid, which).map_err(|error| {
+        Failure::from_operation_and_cause(
+            msg!("dev-process-signal-failed", process = process.name(), pid),
+            with_causes!(error),
+        )
     })
 }
 
 /// This program. One that was rebuilt meanwhile is started as it is now.
-fn program() -> Result<PathBuf, Failure> {
-    let path = std::env::current_exe()
-        .map_err(|error| Failure::caused_by(msg!("dev-own-executable-not-found"), with_causes!(error)))?;
+fn own_executable_path() -> Result<PathBuf, Failure> {
+    let path = std::env::current_exe().map_err(|error| {
+        Failure::from_operation_and_cause(msg!("dev-own-executable-not-found"), with_causes!(error))
+    })?;
     let text = path.to_string_lossy();
     Ok(text.strip_suffix(" (deleted)").map_or_else(|| path.clone(), PathBuf::from))
 }
 
 /// Whether the process runs with these arguments: a pid alone may be somebody else's by now.
-fn is_ours(pid: u32, expected: &[OsString]) -> bool {
-    let Some(line) = command_line(pid) else { return false };
+fn runs_with_arguments(pid: u32, expected: &[OsString]) -> bool {
+    let Some(line) = read_command_line(pid) else { return false };
     let arguments: Vec<&[u8]> = line.split(|byte| *byte == 0).collect();
     let expected: Vec<&[u8]> = expected.iter().map(|word| word.as_encoded_bytes()).collect();
     // An emulator puts its own words first.
@@ -133,7 +141,7 @@ fn is_ours(pid: u32, expected: &[OsString]) -> bool {
 
 /// The command line of a process that runs. Linux shows an empty one while a process executes a program, as each of
 /// ours does twice when it starts, and while it exits. So an empty line says nothing yet, and is read again.
-fn command_line(pid: u32) -> Option<Vec<u8>> {
+fn read_command_line(pid: u32) -> Option<Vec<u8>> {
     let deadline = std::time::Instant::now() + EXEC_TIMEOUT;
     loop {
         let line = fs::read(format!("/proc/{pid}/cmdline")).ok()?;
@@ -158,13 +166,13 @@ fn is_kernel_thread(pid: u32) -> bool {
 /// Whether the process has ended and given back its files and ports. One that waits for its parent to ask has.
 fn is_gone(pid: u32) -> bool {
     let Ok(stat) = fs::read_to_string(format!("/proc/{pid}/stat")) else { return true };
-    let has_ended = matches!(state_of(&stat), None | Some('Z' | 'X'));
+    let has_ended = matches!(parse_stat_state(&stat), None | Some('Z' | 'X'));
     // Files stay open until the last thread has ended.
     has_ended && fs::read_dir(format!("/proc/{pid}/task")).map_or(true, |tasks| tasks.count() <= 1)
 }
 
 /// The state in `/proc/PID/stat`: after the name, which may hold anything.
-fn state_of(stat: &str) -> Option<char> {
+fn parse_stat_state(stat: &str) -> Option<char> {
     stat.rsplit_once(')')?.1.trim_start().chars().next()
 }
 
@@ -174,9 +182,9 @@ mod tests {
 
     #[test]
     fn the_state_stands_behind_the_name() {
-        assert_eq!(state_of("12 (a) b) S 1 2"), Some('S'));
-        assert_eq!(state_of("12 (strongroom) Z 1 2"), Some('Z'));
-        assert_eq!(state_of(""), None);
+        assert_eq!(parse_stat_state("12 (a) b) S 1 2"), Some('S'));
+        assert_eq!(parse_stat_state("12 (strongroom) Z 1 2"), Some('Z'));
+        assert_eq!(parse_stat_state(""), None);
     }
 
     #[test]
@@ -186,19 +194,19 @@ mod tests {
         fs::write(&script, "exec sh \"$0\"").expect("writes");
         let mut child = Command::new("sh").arg(&script).spawn().expect("runs");
         let arguments = [script.into_os_string()];
-        let missed = (0..2000).filter(|_| !is_ours(child.id(), &arguments)).count();
+        let missed = (0..2000).filter(|_| !runs_with_arguments(child.id(), &arguments)).count();
         child.kill().expect("ends");
         while !is_gone(child.id()) {
             std::thread::yield_now();
         }
-        assert!(!is_ours(child.id(), &arguments), "a process that has ended is nobody's");
+        assert!(!runs_with_arguments(child.id(), &arguments), "a process that has ended is nobody's");
         child.wait().expect("has ended");
         assert_eq!(missed, 0);
     }
 
     #[test]
     fn a_process_with_another_command_line_is_not_ours() {
-        assert!(!is_ours(std::process::id(), &["/nowhere/node.toml".into()]));
+        assert!(!runs_with_arguments(std::process::id(), &["/nowhere/node.toml".into()]));
         assert!(!is_gone(std::process::id()));
         assert!(is_gone(u32::MAX));
     }

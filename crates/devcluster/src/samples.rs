@@ -72,26 +72,32 @@ pub(crate) struct Agency {
 }
 
 /// Puts them into a cluster that has none yet. False if random bytes had to stand in for the films.
-pub async fn add(cluster: &DevFolder) -> Result<bool, Failure> {
-    let agency = Agency::of(cluster).await?;
+pub async fn add_to_cluster(cluster: &DevFolder) -> Result<bool, Failure> {
+    let agency = Agency::new(cluster).await?;
     agency.add_cameras(UNIT, &[HAN, MA, LU]).await?;
-    let handed_over = agency.issue_to_recorder(HAN).await?;
+    let handed_over = agency.issue_camera_to_recorder(HAN).await?;
     let mut items = Vec::new();
     for (number, visit) in (1..).zip(&WEEK) {
-        items.push(agency.visit(number, visit).await?);
+        items.push(agency.register_visit_and_ingest_films(number, visit).await?);
     }
-    agency.case(("城执罚〔示例〕147号", "鑫禾餐饮店占道经营案"), [&items[0][..], &items[3]].concat()).await?;
-    agency.case(("城执罚〔示例〕152号", "宏达公司渣土遗撒案"), items[1].clone()).await?;
+    agency
+        .open_case_and_bind_items(("城执罚〔示例〕147号", "鑫禾餐饮店占道经营案"), [&items[0][..], &items[3]].concat())
+        .await?;
+    agency.open_case_and_bind_items(("城执罚〔示例〕152号", "宏达公司渣土遗撒案"), items[1].clone()).await?;
     let [hold_id, authority, document, reason] =
         ["周建国行政复议", "市司法局", "复字〔示例〕31号", "复议期间保全证据"].map(str::to_owned);
     let scope = Some(Scope { item_ids: items[2].clone(), ..Default::default() });
-    agency.client(Role::Legal)?.ask(request!(PlaceHoldRequest { hold_id, authority, document, reason, scope })).await?;
-    if let Some((id, rule)) = agency.request(Role::Legal, "随案卷移送法制审核", &items[1]).await? {
-        agency.approve(id, rule).await?;
+    agency
+        .connect_as(Role::Legal)?
+        .ask(request!(PlaceHoldRequest { hold_id, authority, document, reason, scope }))
+        .await?;
+    if let Some((id, rule)) = agency.submit_sample_request(Role::Legal, "随案卷移送法制审核", &items[1]).await?
+    {
+        agency.approve_by_all_offices(id, rule).await?;
     }
-    agency.request(Role::Legal, "行政复议答复，需提交现场勘验录像", &items[2]).await?;
-    agency.request(Role::Inspector, "核查当事人对执法态度的投诉", &items[0]).await?;
-    agency.dock(&StationFolder::of(cluster), HAN, handed_over).await
+    agency.submit_sample_request(Role::Legal, "行政复议答复，需提交现场勘验录像", &items[2]).await?;
+    agency.submit_sample_request(Role::Inspector, "核查当事人对执法态度的投诉", &items[0]).await?;
+    agency.dock_camera_and_stick(&StationFolder::for_cluster(cluster), HAN, handed_over).await
 }
 
 impl Visit {
@@ -115,14 +121,14 @@ impl Visit {
 }
 
 impl Agency {
-    pub(crate) async fn of(cluster: &DevFolder) -> Result<Self, Failure> {
-        let context = cluster.context()?;
+    pub(crate) async fn new(cluster: &DevFolder) -> Result<Self, Failure> {
+        let context = cluster.load_context()?;
         let custodian = Client::connect(&context, Some(Role::Custodian.name()))?;
         let units = custodian.ask(ListUnitsRequest {}).await?.units;
         let name = units.into_iter().find(|unit| unit.unit_id == UNIT).unwrap_or_default().profile;
-        let profile = Profile::from_stored(&custodian.ask(ShowProfileRequest { name }).await?.toml)
+        let profile = Profile::from_stored_toml(&custodian.ask(ShowProfileRequest { name }).await?.toml)
             .map_err(|mistakes| Failure::failed(mistakes.to_message()))?;
-        Ok(Self { context, profile, system: clock::system()? })
+        Ok(Self { context, profile, system: clock::clock_and_random()? })
     }
 
     /// That of the first unit.
@@ -130,12 +136,12 @@ impl Agency {
         &self.profile
     }
 
-    pub(crate) fn client(&self, role: Role) -> Result<Client, Failure> {
+    pub(crate) fn connect_as(&self, role: Role) -> Result<Client, Failure> {
         Ok(Client::connect(&self.context, Some(role.name()))?)
     }
 
     pub(crate) async fn add_cameras(&self, unit: &str, officers: &[Wearer]) -> Result<(), Failure> {
-        let custodian = self.client(Role::Custodian)?;
+        let custodian = self.connect_as(Role::Custodian)?;
         for (.., camera) in officers {
             let [device_id, unit_id, device_type, brand_model] =
                 [*camera, unit, "bwc", "示例 A7 型"].map(str::to_owned);
@@ -146,11 +152,15 @@ impl Agency {
     }
 
     /// Registers the visit under this number, and answers with the items of its films.
-    pub(crate) async fn visit(&self, number: u32, visit: &Visit) -> Result<Vec<Bytes>, Failure> {
-        let (recorder, station) = (self.client(Role::Recorder)?, self.client(Role::Station)?);
+    pub(crate) async fn register_visit_and_ingest_films(
+        &self,
+        number: u32,
+        visit: &Visit,
+    ) -> Result<Vec<Bytes>, Failure> {
+        let (recorder, station) = (self.connect_as(Role::Recorder)?, self.connect_as(Role::Station)?);
         let ([place, party, matter], activity_id) = (visit.words, format!("HD-{number:04}"));
-        let start = whole_second(self.system.clock.wall()).plus_ms(-visit.hours_ago * HOUR_MS);
-        let kind = words::of(&self.profile).into_iter().find(|word| word.of == Of::Activity);
+        let start = truncate_to_second(self.system.clock.wall()).plus_ms(-visit.hours_ago * HOUR_MS);
+        let kind = words::profile_words(&self.profile).into_iter().find(|word| word.of == Of::Activity);
         let officer = |(name, card, _): Wearer| Officer { name: name.to_owned(), certificate: card.to_owned() };
         let activity = Activity {
             activity_id: activity_id.clone(),
@@ -173,11 +183,11 @@ impl Agency {
                 recorded_start_unix_ms: shot.start.0,
                 recorded_end_unix_ms: shot.end().0,
                 activity_id: activity_id.clone(),
-                labels: if visit.is_untidy { BTreeMap::new() } else { self.labels(officer, visit) },
+                labels: if visit.is_untidy { BTreeMap::new() } else { self.required_labels(officer, visit) },
                 media_type: "video".to_owned(),
                 ..Default::default()
             };
-            let data = shot.record(&self.system).bytes.into();
+            let data = shot.render_footage(&self.system).bytes.into();
             let asked = IngestOriginalRequest { original: Some(original), data, ..Default::default() };
             items.push(station.ask(asked).await?.item_id);
         }
@@ -186,15 +196,19 @@ impl Agency {
         Ok(items)
     }
 
-    pub(crate) async fn case(&self, (id, title): (&str, &str), item_ids: Vec<Bytes>) -> Result<(), Failure> {
-        let legal = self.client(Role::Legal)?;
+    pub(crate) async fn open_case_and_bind_items(
+        &self,
+        (id, title): (&str, &str),
+        item_ids: Vec<Bytes>,
+    ) -> Result<(), Failure> {
+        let legal = self.connect_as(Role::Legal)?;
         legal.ask(request!(OpenCaseRequest { case_id: id, unit_id: UNIT, title })).await?;
         legal.ask(request!(BindCaseRequest { case_id: id, item_ids })).await?;
         Ok(())
     }
 
     /// Those that the profile asks for.
-    fn labels(&self, officer: &str, visit: &Visit) -> BTreeMap<String, String> {
+    fn required_labels(&self, officer: &str, visit: &Visit) -> BTreeMap<String, String> {
         let [_, party, matter] = visit.words;
         let required = || self.profile.labels.iter().flat_map(|labels| &labels.required);
         [("officer", officer), ("party", party), ("content", matter), ("inspect_content", matter)]
@@ -205,7 +219,12 @@ impl Agency {
     }
 
     /// The legal office asks for a copy, and the inspector for a view, where the profile lets them.
-    async fn request(&self, by: Role, reason: &str, items: &[Bytes]) -> Result<Option<(RequestId, &ActRule)>, Failure> {
+    async fn submit_sample_request(
+        &self,
+        by: Role,
+        reason: &str,
+        items: &[Bytes],
+    ) -> Result<Option<(RequestId, &ActRule)>, Failure> {
         let (act, wire) = if by == Role::Legal { (RequestAct::Copy, Act::Copy) } else { (RequestAct::View, Act::View) };
         let mut rules = self.profile.acts.get(&act).into_iter().flatten();
         let Some(rule) = rules.find(|rule| rule.requesters.contains(&by)) else { return Ok(None) };
@@ -214,19 +233,20 @@ impl Agency {
         fields.extend(rule.purpose.as_ref().map(|purpose| (PURPOSE.to_owned(), purpose.code.clone())));
         fields.extend(rule.recipients.first().map(|kind| (RECIPIENT_KIND.to_owned(), kind.name().to_owned())));
         let asked = SubmitRequestRequest { act: wire.into(), item_ids: items.to_vec(), fields, ..Default::default() };
-        let id = self.client(by)?.ask(asked).await?.request.unwrap_or_default().request_id;
-        let id =
-            id.parse().map_err(|error| Failure::caused_by(msg!("request-number-unreadable"), with_causes!(error)))?;
+        let id = self.connect_as(by)?.ask(asked).await?.request.unwrap_or_default().request_id;
+        let id = id.parse().map_err(|error| {
+            Failure::from_operation_and_cause(msg!("request-number-unreadable"), with_causes!(error))
+        })?;
         Ok(Some((id, rule)))
     }
 
     /// Each office approves whose approval is still missing.
-    async fn approve(&self, request: RequestId, rule: &ActRule) -> Result<(), Failure> {
+    async fn approve_by_all_offices(&self, request: RequestId, rule: &ActRule) -> Result<(), Failure> {
         let mut given = Vec::new();
         for role in [Role::UnitHead, Role::Approver, Role::Head] {
-            let before = rule.approvers.missing(&given).len();
-            if rule.approvers.missing(&[&given[..], &[role]].concat()).len() < before {
-                self.client(role)?.approve_request(request).await?;
+            let before = rule.approvers.describe_missing_approvals(&given).len();
+            if rule.approvers.describe_missing_approvals(&[&given[..], &[role]].concat()).len() < before {
+                self.connect_as(role)?.approve_request(request).await?;
                 given.push(role);
             }
         }
@@ -234,29 +254,34 @@ impl Agency {
     }
 
     /// Answers when the recorder had the camera.
-    async fn issue_to_recorder(&self, (.., device_id): Wearer) -> Result<UnixMillis, Failure> {
+    async fn issue_camera_to_recorder(&self, (.., device_id): Wearer) -> Result<UnixMillis, Failure> {
         let issue = request!(IssueDeviceRequest { device_id, to: Role::Recorder.name() });
-        self.client(Role::Custodian)?.ask(issue).await?;
-        self.client(Role::Recorder)?.ask(request!(AnswerOfferRequest { device_id })).await?;
+        self.connect_as(Role::Custodian)?.ask(issue).await?;
+        self.connect_as(Role::Recorder)?.ask(request!(AnswerOfferRequest { device_id })).await?;
         Ok(self.system.clock.wall())
     }
 
     /// Docks the recorder's camera, with a visit that waits to be confirmed, and somebody's own stick. True if it is a film.
-    async fn dock(&self, station: &StationFolder, (.., camera): Wearer, since: UnixMillis) -> Result<bool, Failure> {
+    async fn dock_camera_and_stick(
+        &self,
+        station: &StationFolder,
+        (.., camera): Wearer,
+        since: UnixMillis,
+    ) -> Result<bool, Failure> {
         // The film is the recorder's only if it begins after the hand-over, and its name has whole seconds.
-        let start = whole_second(since).plus_ms(1000);
+        let start = truncate_to_second(since).plus_ms(1000);
         let shot = Shot { camera, subject: Subject::Stall, angle: Angle::Close, start, seconds: DOCKED_SECONDS };
-        let film = shot.record(&self.system);
-        station.bring_up().await?;
-        station.dock(9, &[("家/DCIM/IMG_0001.mp4".to_owned(), film.bytes.clone())]).await?;
+        let film = shot.render_footage(&self.system);
+        station.create_and_start().await?;
+        station.dock_card_and_wait(9, &[("家/DCIM/IMG_0001.mp4".to_owned(), film.bytes.clone())]).await?;
         // A film that ends after it was docked would tell of a wrong clock.
-        let left_ms = shot.end().since_ms(self.system.clock.wall());
+        let left_ms = shot.end().ms_since(self.system.clock.wall());
         tokio::time::sleep(Duration::from_millis(u64::try_from(left_ms).unwrap_or(0))).await;
-        station.dock(8, &[(station::film_name(camera, start, 1, true), film.bytes)]).await?;
+        station.dock_card_and_wait(8, &[(station::film_path_on_card(camera, start, 1, true), film.bytes)]).await?;
         Ok(film.is_video)
     }
 }
 
-const fn whole_second(time: UnixMillis) -> UnixMillis {
+const fn truncate_to_second(time: UnixMillis) -> UnixMillis {
     UnixMillis(time.0 / 1000 * 1000)
 }

@@ -54,45 +54,49 @@ pub fn profiles() -> Vec<(Profile, String)> {
 }
 
 /// Whether the cluster has the regulation that a showroom needs.
-pub async fn fits(cluster: &DevFolder) -> Result<bool, Failure> {
-    let agency = Agency::of(cluster).await?;
+pub async fn has_needed_profile(cluster: &DevFolder) -> Result<bool, Failure> {
+    let agency = Agency::new(cluster).await?;
     Ok(profiles().iter().any(|(profile, _)| profile.name == agency.profile().name))
 }
 
-/// Fills a cluster that [`fits`] and has no items yet. False if random bytes had to stand in for the films.
-pub async fn add(cluster: &DevFolder) -> Result<bool, Failure> {
-    let has_films = Box::pin(samples::add(cluster)).await?;
-    let agency = Agency::of(cluster).await?;
-    let story = agency.visit(100, &STORY).await?;
-    agency.case(CASE, story.clone()).await?;
+/// Fills a cluster that [`has_needed_profile`] and has no items yet. False if random bytes had to stand in for the films.
+pub async fn populate_cluster(cluster: &DevFolder) -> Result<bool, Failure> {
+    let has_films = Box::pin(samples::add_to_cluster(cluster)).await?;
+    let agency = Agency::new(cluster).await?;
+    let story = agency.register_visit_and_ingest_films(100, &STORY).await?;
+    agency.open_case_and_bind_items(CASE, story.clone()).await?;
     let (viewer, until_unix_ms) = (Role::Legal.name(), clock::now()?.plus_ms(30 * DAY_MS).0);
     let list = request!(GiveViewListRequest { viewer, item_ids: story, document: CASE.0, until_unix_ms });
-    agency.client(Role::Custodian)?.ask(list).await?;
+    agency.connect_as(Role::Custodian)?.ask(list).await?;
     let mut items = Vec::new();
     for (number, (full_name, visit)) in (101..).zip(&SQUADS) {
         let unit =
             request!(Unit { unit_id: visit.unit, full_name: *full_name, profile: agency.profile().name.to_string() });
-        agency.client(Role::Security)?.ask(request!(AddUnitRequest { unit })).await?;
+        agency.connect_as(Role::Security)?.ask(request!(AddUnitRequest { unit })).await?;
         agency.add_cameras(visit.unit, &visit.officers).await?;
-        items.push(agency.visit(number, visit).await?);
+        items.push(agency.register_visit_and_ingest_films(number, visit).await?);
     }
-    leave_work(&agency, &items[0], &items[1][1]).await?;
+    create_tasks_for_other_roles(&agency, &items[0], &items[1][1]).await?;
     Ok(has_films)
 }
 
 /// Gives work to the roles whom the visits and requests have given none.
-async fn leave_work(agency: &Agency, complained_of: &[Bytes], doubtful: &Bytes) -> Result<(), Failure> {
+async fn create_tasks_for_other_roles(
+    agency: &Agency,
+    complained_of: &[Bytes],
+    doubtful: &Bytes,
+) -> Result<(), Failure> {
     let (item_ids, complaint, reason) = (complained_of.to_vec(), "投诉〔示例〕7号", "当事人反映未出示执法证件");
-    agency.client(Role::Inspector)?.ask(request!(TargetItemsRequest { item_ids, complaint, reason })).await?;
+    agency.connect_as(Role::Inspector)?.ask(request!(TargetItemsRequest { item_ids, complaint, reason })).await?;
     let (item_id, kind, reason) = (doubtful.clone(), "suspected-secret", "画面可能拍到涉密图纸");
-    agency.client(Role::Legal)?.ask(request!(RestrictItemRequest { item_id, kind, reason })).await?;
+    agency.connect_as(Role::Legal)?.ask(request!(RestrictItemRequest { item_id, kind, reason })).await?;
     for (to, text) in [
         (Role::Security, "第三中队下周来一名新队员，请为其登记"),
         (Role::Ops, "下月增配二十台记录仪，请确认存储空间够用"),
     ] {
-        agency.client(Role::UnitHead)?.ask(request!(AskHelpRequest { to: to.name(), text })).await?;
+        agency.connect_as(Role::UnitHead)?.ask(request!(AskHelpRequest { to: to.name(), text })).await?;
     }
-    let curious = agency.client(Role::Ops)?;
+    let curious = agency.connect_as(Role::Ops)?;
     for _ in 0..REFUSALS {
         let view = request!(BeginViewRequest { item_id: complained_of[0].clone(), reason: "想看看" });
         match curious.ask(view).await.map_err(Failure::from) {

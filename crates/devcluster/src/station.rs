@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use strongroom_bootstrap::home::{make_folder, write_over};
+use strongroom_bootstrap::home::{create_private_folder, write_private_atomically};
 use strongroom_client::Failure;
 use strongroom_i18n::Lang;
 use strongroom_station::board::{Tile, TileColour};
@@ -30,74 +30,74 @@ pub struct StationFolder {
 }
 
 /// Where a camera of the model `dcim` puts a film.
-pub fn film_name(device: &str, start: UnixMillis, counter: u32, is_marked: bool) -> String {
+pub fn film_path_on_card(device: &str, start: UnixMillis, counter: u32, is_marked: bool) -> String {
     let time: String = start.to_string().chars().filter(char::is_ascii_digit).take(14).collect();
     format!("DCIM/{device}_000001{time}_{counter:04}{}.MP4", if is_marked { "_IMP" } else { "" })
 }
 
 impl StationFolder {
-    pub fn of(cluster: &DevFolder) -> Self {
+    pub fn for_cluster(cluster: &DevFolder) -> Self {
         Self { path: cluster.root().join("station"), context: cluster.context_file() }
     }
 
     pub fn exists(&self) -> bool {
-        self.config().exists()
+        self.config_file().exists()
     }
 
     /// Makes and starts it, and returns when it answers.
-    pub async fn bring_up(&self) -> Result<(), Failure> {
+    pub async fn create_and_start(&self) -> Result<(), Failure> {
         if !self.exists() {
-            make_folder(&self.path.join("bays"))?;
+            create_private_folder(&self.path.join("bays"))?;
             let head = format!(
                 "unit = \"{UNIT}\"\nstate = \"state\"\nmounts = \"bays\"\nwall = \"127.0.0.1:0\"\nclear = [\"dcim\"]\n"
             );
             let text = (1..=BAYS).fold(head, |text, bay| format!("{text}\n[[bay]]\nname = \"{bay}\"\n"));
-            write_over(&self.config(), text.as_bytes())?;
+            write_private_atomically(&self.config_file(), text.as_bytes())?;
         }
         process::start(self)?;
-        self.wait(1, |_| true).await.map(drop)
+        self.wait_for_bay(1, |_| true).await.map(drop)
     }
 
     /// The address of its wall screen, while it runs.
-    pub fn wall(&self) -> Option<String> {
-        process::running(self)?;
-        Some(format!("http://{}", wall::address(&Config::load(&self.config()).ok()?)))
+    pub fn wall_screen_url(&self) -> Option<String> {
+        process::running_pid(self)?;
+        Some(format!("http://{}", wall::find_listen_address(&Config::load(&self.config_file()).ok()?)))
     }
 
     /// Docks a card with these files, and waits until the bay is red, or green and cleared.
-    pub async fn dock(&self, bay: u32, files: &[(String, Vec<u8>)]) -> Result<Tile, Failure> {
+    pub async fn dock_card_and_wait(&self, bay: u32, files: &[(String, Vec<u8>)]) -> Result<Tile, Failure> {
         let (card, docked) = (self.path.join("card"), self.path.join(format!("bays/{bay}")));
         for (name, bytes) in files {
             let path = card.join(name);
             let written = path.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(&path, bytes));
-            written.map_err(Failure::file("write", &path))?;
+            written.map_err(Failure::file_error_mapper("write", &path))?;
         }
-        fs::rename(&card, &docked).map_err(Failure::file("create", &docked))?;
-        self.wait(bay, |tile| {
+        fs::rename(&card, &docked).map_err(Failure::file_error_mapper("create", &docked))?;
+        self.wait_for_bay(bay, |tile| {
             tile.state == TileColour::Trouble || (tile.state == TileColour::Sealed && tile.deleted > 0)
         })
         .await
     }
 
     /// Where it keeps the receipts that it has verified.
-    pub fn receipts(&self) -> PathBuf {
+    pub fn receipts_folder(&self) -> PathBuf {
         self.path.join("state/receipts")
     }
 
-    async fn wait(&self, bay: u32, is_reached: impl Fn(&Tile) -> bool) -> Result<Tile, Failure> {
-        let (config, began) = (Config::load(&self.config())?, Instant::now());
-        while began.elapsed() < TIMEOUT && process::running(self).is_some() {
-            let tiles = wall::status(&config, Lang::En).map(|status| status.bays).unwrap_or_default();
+    async fn wait_for_bay(&self, bay: u32, is_reached: impl Fn(&Tile) -> bool) -> Result<Tile, Failure> {
+        let (config, began) = (Config::load(&self.config_file())?, Instant::now());
+        while began.elapsed() < TIMEOUT && process::running_pid(self).is_some() {
+            let tiles = wall::fetch_station_status(&config, Lang::En).map(|status| status.bays).unwrap_or_default();
             if let Some(tile) = tiles.into_iter().find(|tile| tile.bay == bay.to_string() && is_reached(tile)) {
                 return Ok(tile);
             }
             sleep(POLL_INTERVAL).await;
         }
         Err(Failure::failed(msg!("dev-station-failed", bay))
-            .hint(msg!("hint-see-process-log", path = self.log().display())))
+            .or_hint(msg!("hint-see-process-log", path = self.log().display())))
     }
 
-    fn config(&self) -> PathBuf {
+    fn config_file(&self) -> PathBuf {
         self.path.join("station.toml")
     }
 }
@@ -116,7 +116,7 @@ impl Process for StationFolder {
     }
 
     fn arguments(&self) -> Vec<OsString> {
-        let files = ["--config".into(), self.config().into(), "--context".into(), self.context.clone().into()];
+        let files = ["--config".into(), self.config_file().into(), "--context".into(), self.context.clone().into()];
         ["station", "run"].map(OsString::from).into_iter().chain(files).collect()
     }
 }

@@ -14,7 +14,7 @@ pub enum Signal {
 }
 
 /// The command's process leads a session of its own: neither Ctrl-C nor the end of this terminal reaches it.
-pub(crate) fn in_own_session(command: &mut Command) {
+pub(crate) fn detach_into_own_session(command: &mut Command) {
     let begin_session = || {
         // SAFETY: setsid takes no arguments, touches no memory of ours and is async-signal-safe, which is what may be
         // called between fork and exec.
@@ -25,7 +25,7 @@ pub(crate) fn in_own_session(command: &mut Command) {
 }
 
 /// Sends a signal. That the process has ended meanwhile is no error.
-pub(crate) fn send(pid: u32, signal: Signal) -> io::Result<()> {
+pub(crate) fn send_signal(pid: u32, signal: Signal) -> io::Result<()> {
     let number = match signal {
         Signal::Terminate => libc::SIGTERM,
         Signal::Kill => libc::SIGKILL,

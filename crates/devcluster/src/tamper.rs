@@ -26,13 +26,13 @@ pub struct ChangedByte {
 }
 
 /// Flips one bit in the middle of the item's shard in `slot` on this disk, if the disk holds one.
-pub fn flip(disk: &Path, item: ItemId, slot: u8) -> io::Result<Option<ChangedByte>> {
+pub fn flip_shard_bit(disk: &Path, item: ItemId, slot: u8) -> io::Result<Option<ChangedByte>> {
     let entries = fs::read_dir(disk.join("segments"))?;
     let mut segments = entries.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
     segments.sort();
     for path in segments.into_iter().filter(|path| path.extension().is_some_and(|extension| extension == "seg")) {
         let file = OpenOptions::new().read(true).write(true).open(&path)?;
-        if let Some(offset) = find(&file, item, slot)? {
+        if let Some(offset) = find_payload_middle(&file, item, slot)? {
             let mut byte = [0];
             file.read_exact_at(&mut byte, offset)?;
             let (before, after) = (byte[0], byte[0] ^ 1);
@@ -45,7 +45,7 @@ pub fn flip(disk: &Path, item: ItemId, slot: u8) -> io::Result<Option<ChangedByt
 }
 
 /// Where the middle of the shard's payload is.
-fn find(file: &File, item: ItemId, slot: u8) -> io::Result<Option<u64>> {
+fn find_payload_middle(file: &File, item: ItemId, slot: u8) -> io::Result<Option<u64>> {
     let length = file.metadata()?.len();
     let mut at = BLOCK_BYTES;
     while at + HEADER_BYTES <= length {
@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     /// A segment of a name block and two shard records, by the format's words.
-    fn segment(item: ItemId) -> Vec<u8> {
+    fn segment_with_two_shards(item: ItemId) -> Vec<u8> {
         let mut bytes = vec![0; 4096];
         for (slot, payload) in [(0_u8, 5000_u32), (3, 100)] {
             let start = bytes.len();
@@ -92,12 +92,12 @@ mod tests {
         fs::create_dir(disk.path().join("segments")).expect("made");
         let path = disk.path().join("segments/00000001.seg");
         let item = ItemId::new([7; 16]);
-        let before = segment(item);
+        let before = segment_with_two_shards(item);
         fs::write(&path, &before).expect("writes");
 
-        assert_eq!(flip(disk.path(), ItemId::new([8; 16]), 0).expect("reads"), None);
-        assert_eq!(flip(disk.path(), item, 1).expect("reads"), None);
-        let tampered = flip(disk.path(), item, 3).expect("reads").expect("found");
+        assert_eq!(flip_shard_bit(disk.path(), ItemId::new([8; 16]), 0).expect("reads"), None);
+        assert_eq!(flip_shard_bit(disk.path(), item, 1).expect("reads"), None);
+        let tampered = flip_shard_bit(disk.path(), item, 3).expect("reads").expect("found");
         assert_eq!(tampered.offset, 4096 + 8192 + 4096 - 50);
 
         let after = fs::read(&path).expect("reads");

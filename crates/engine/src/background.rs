@@ -19,7 +19,7 @@ pub struct Counted {
 
 impl BackgroundMemory {
     #[must_use]
-    pub fn count(&self, bytes: usize) -> Counted {
+    pub fn track_bytes(&self, bytes: usize) -> Counted {
         self.0.fetch_add(bytes as u64, Ordering::Relaxed);
         Counted { of: self.clone(), bytes: bytes as u64 }
     }

@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use strongroom_codec::{seal::ItemKey, wrap::WrappedKey};
 use strongroom_custody::Actor;
 use strongroom_machine::{Answer, Command, Idempotency};
-use strongroom_types::{ItemId, Refusal, SessionId, UploadEpoch, rows::Rows};
+use strongroom_types::{Cite, ItemId, Message, Reason, Refusal, SessionId, UploadEpoch, msg, rows::Rows};
 
 /// A command with its caller and its idempotency key.
 #[derive(Clone, Debug)]
@@ -82,4 +82,14 @@ pub trait Catalog: Send + Sync {
 
     /// Waits up to `wait_ms` for a published checkpoint that covers `size` records. Returns false on timeout.
     async fn checkpoint_covers(&self, size: u64, wait_ms: u64) -> bool;
+}
+
+/// An answer of the wrong kind for its command is an internal fault.
+pub(crate) fn unexpected_answer_refusal(answer: &Answer) -> Refusal {
+    Refusal::new(
+        Reason::Internal,
+        Cite::NONE,
+        msg!("catalog-answer-unexpected", answer = format!("{answer:?}")),
+        Message::none(),
+    )
 }

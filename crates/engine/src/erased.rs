@@ -22,34 +22,33 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
-use crate::{
-    Engine,
-    gather::{ChunkAddress, GET_SILENCE},
-};
+use crate::{Engine, chunk_address::ChunkAddress, gather::GET_SILENCE};
 
 /// Why nobody knows yet whether an item was erased before a restore. None if the disks or people have said.
-pub(crate) fn doubt(rows: &dyn Rows, item: ItemId) -> Result<Option<Refusal>, RowError> {
-    ITEMS.read(rows, &item)?.map_or(Ok(None), |row| unanswered::doubt(rows, row.seq))
+pub(crate) fn maybe_erased_refusal(rows: &dyn Rows, item: ItemId) -> Result<Option<Refusal>, RowError> {
+    ITEMS.read(rows, &item)?.map_or(Ok(None), |row| unanswered::possible_erasure_refusal(rows, row.seq))
 }
 
 impl Engine {
     /// Asks the disks why a chunk is unreadable, and quarantines its item if they erased it. Returns the reason why it
     /// may have been erased, if that is not known. No copy may then take its place, and it is not lost either.
-    pub(crate) async fn inquire(&self, chunk: &StoredChunk) -> Result<Option<Refusal>, Refusal> {
-        if let Some(refusal) = self.read_rows(|rows| doubt(rows, chunk.item))? {
+    pub(crate) async fn probe_and_quarantine_erased(&self, chunk: &StoredChunk) -> Result<Option<Refusal>, Refusal> {
+        if let Some(refusal) = self.read_rows(|rows| maybe_erased_refusal(rows, chunk.item))? {
             return Ok(Some(refusal));
         }
         let slots = self.read_rows(|rows| {
-            let both = ITEMS.read(rows, &chunk.item)?.zip(restore::last(rows)?);
-            match both.is_some_and(|(item, restore)| item.seq < restore.seq && !item.was_erased())
-                && Rules::read(rows)?.knows_histories()
-            {
-                true => moves::alive_slots(rows, &chunk.volume),
-                false => Ok(Vec::new()),
+            let (Some(item), Some(restore)) = (ITEMS.read(rows, &chunk.item)?, restore::last_restore(rows)?) else {
+                return Ok(Vec::new());
+            };
+            let may_be_erased_unseen = item.seq < restore.seq && !item.was_erased_before_restore();
+            if may_be_erased_unseen && Rules::read(rows)?.knows_cluster_histories() {
+                moves::alive_slots(rows, &chunk.volume)
+            } else {
+                Ok(Vec::new())
             }
         })?;
         let alive = (0..).map(ShardIndex).zip(&chunk.volume.slots).filter(|(_, slot)| slots.contains(slot));
-        let asked: Vec<_> = alive.map(|(index, slot)| self.has_erased(*slot, chunk.address(index))).collect();
+        let asked: Vec<_> = alive.map(|(index, slot)| self.disk_has_tombstone(*slot, chunk.address(index))).collect();
         if !join_all(asked).await.contains(&true) {
             return Ok(None);
         }
@@ -60,20 +59,21 @@ impl Engine {
             return self.catalog.read().await.map(|_| None);
         }
         // The shards have moved, perhaps to machines that the restored metadata does not know and that erased them.
-        let is_frozen = self.read_rows(|rows| Ok(freeze::in_force(rows)?.is_some()))?;
-        let (message, remedy) = (msg!("item-moved-before-restore", item = chunk.item), msg!("hint-adopt-or-resume"));
+        let is_frozen = self.read_rows(|rows| Ok(freeze::current_freeze(rows)?.is_some()))?;
+        let message = msg!("item-moved-before-restore", item = chunk.item);
+        let remedy = msg!("hint-adopt-or-resume");
         Ok(is_frozen.then(|| Refusal::new(Reason::WrongState, Rule::C4, message, remedy)))
     }
 
     /// Refuses an item that was quarantined as erased.
-    pub(crate) fn refuse_erased(&self, id: ItemId) -> Result<(), Refusal> {
-        let item = self.read_rows(|rows| ITEMS.read(rows, &id))?.filter(item::ItemRow::was_erased);
+    pub(crate) fn refuse_if_erased(&self, id: ItemId) -> Result<(), Refusal> {
+        let item = self.read_rows(|rows| ITEMS.read(rows, &id))?.filter(item::ItemRow::was_erased_before_restore);
         item.map_or(Ok(()), |item| item::refuse_quarantined(id, &item))
     }
 
     /// Refuses an item of which the disks have yet to say whether they erased it.
-    pub(crate) fn refuse_doubted(&self, id: ItemId) -> Result<(), Refusal> {
-        self.read_rows(|rows| doubt(rows, id))?.map_or(Ok(()), Err)
+    pub(crate) fn refuse_if_maybe_erased(&self, id: ItemId) -> Result<(), Refusal> {
+        self.read_rows(|rows| maybe_erased_refusal(rows, id))?.map_or(Ok(()), Err)
     }
 
     /// The nodes that have a tombstone of the chunk's item. Only disks that held the item have one.
@@ -94,14 +94,14 @@ impl Engine {
     }
 
     async fn nodes_with_tombstone(&self, slots: &[Slot], address: ShardAddress) -> BTreeSet<NodeId> {
-        let asked: Vec<_> = slots.iter().map(|slot| self.has_erased(*slot, address)).collect();
+        let asked: Vec<_> = slots.iter().map(|slot| self.disk_has_tombstone(*slot, address)).collect();
         join_all(asked).await.into_iter().zip(slots).filter(|(has, _)| *has).map(|(_, slot)| slot.node).collect()
     }
 
-    async fn has_erased(&self, slot: Slot, address: ShardAddress) -> bool {
-        let Some(store) = self.shards.of(slot.node) else { return false };
+    async fn disk_has_tombstone(&self, slot: Slot, address: ShardAddress) -> bool {
+        let Some(store) = self.shards.for_node(slot.node) else { return false };
         let transfer = TransferProgress::begin(self.priority);
-        let got = transfer.unless_silent(GET_SILENCE, store.fetch(slot.disk, &address, &transfer)).await;
+        let got = transfer.run_with_idle_timeout(GET_SILENCE, store.fetch(slot.disk, &address, &transfer)).await;
         matches!(got, Some(Err(GetError::Erased { .. })))
     }
 }

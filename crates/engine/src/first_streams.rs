@@ -30,7 +30,7 @@ struct First {
 
 impl FirstStreams {
     /// Remembers an upload that `opener` has just opened.
-    pub(crate) fn expect(&self, item: ItemId, key: ItemKey, opener: Actor, now_ms: i64) {
+    pub(crate) fn remember_opened(&self, item: ItemId, key: ItemKey, opener: Actor, now_ms: i64) {
         let mut expected = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if expected.len() >= KEPT_MAX {
             expected.retain(|_, first| now_ms - first.at_ms < KEPT_MS);
@@ -41,7 +41,7 @@ impl FirstStreams {
     }
 
     /// Returns the key for the first stream: only once, and only to the caller that opened the upload.
-    pub(crate) fn begin(&self, item: ItemId, by: &Actor, now_ms: i64) -> Option<ItemKey> {
+    pub(crate) fn take_key(&self, item: ItemId, by: &Actor, now_ms: i64) -> Option<ItemKey> {
         let first = self.0.lock().unwrap_or_else(PoisonError::into_inner).remove(&item)?;
         (first.opener == *by && now_ms - first.at_ms < KEPT_MS).then_some(first.key)
     }
@@ -57,14 +57,14 @@ mod tests {
     fn the_first_stream_begins_once_soon_and_by_whoever_opened_the_upload() {
         let firsts = FirstStreams::default();
         let (item, opener) = (ItemId::new([1; 16]), Actor::Client(KeyHash::new([2; 32])));
-        let open = || firsts.expect(item, ItemKey::from_bytes([3; 32]), opener.clone(), 0);
+        let open = || firsts.remember_opened(item, ItemKey::from_bytes([3; 32]), opener.clone(), 0);
         open();
-        assert!(firsts.begin(item, &opener, 10).is_some());
-        assert!(firsts.begin(item, &opener, 10).is_none());
+        assert!(firsts.take_key(item, &opener, 10).is_some());
+        assert!(firsts.take_key(item, &opener, 10).is_none());
         open();
-        assert!(firsts.begin(item, &opener, KEPT_MS).is_none());
+        assert!(firsts.take_key(item, &opener, KEPT_MS).is_none());
         open();
-        assert!(firsts.begin(item, &Actor::Node(NodeId(1)), 10).is_none());
-        assert!(firsts.begin(item, &opener, 10).is_none());
+        assert!(firsts.take_key(item, &Actor::Node(NodeId(1)), 10).is_none());
+        assert!(firsts.take_key(item, &opener, 10).is_none());
     }
 }

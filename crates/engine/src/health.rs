@@ -62,43 +62,43 @@ pub struct PeerHealth {
 
 impl PeerHealth {
     /// Notes that a call to `node` failed or timed out. Like the next two methods, returns whether that is new.
-    pub fn failed(&self, node: NodeId, boottime_ms: i64) -> bool {
-        self.doubt(Suspicion::Silent(node), boottime_ms, AVOID_MS)
+    pub fn note_call_failed(&self, node: NodeId, boottime_ms: i64) -> bool {
+        self.add_suspicion(Suspicion::Silent(node), boottime_ms, AVOID_MS)
     }
 
     /// Notes that a disk takes no shards.
-    pub fn refused(&self, disk: DiskId, boottime_ms: i64) -> bool {
-        self.doubt(Suspicion::Refused(disk), boottime_ms, AVOID_MS)
+    pub fn note_disk_refused(&self, disk: DiskId, boottime_ms: i64) -> bool {
+        self.add_suspicion(Suspicion::Refused(disk), boottime_ms, AVOID_MS)
     }
 
     /// Notes that a put to `node` took far longer than the same chunk's puts to others.
-    pub fn lagged(&self, node: NodeId, boottime_ms: i64) -> bool {
-        self.doubt(Suspicion::Slow(node), boottime_ms, SLOW_MS)
+    pub fn note_slow_put(&self, node: NodeId, boottime_ms: i64) -> bool {
+        self.add_suspicion(Suspicion::Slow(node), boottime_ms, SLOW_MS)
     }
 
     /// Notes that a put to `node` still moved long after the same chunk's other puts had ended.
-    pub(crate) fn trickled(&self, node: NodeId, boottime_ms: i64, waited: Duration) -> bool {
+    pub(crate) fn note_trickling_put(&self, node: NodeId, boottime_ms: i64, waited: Duration) -> bool {
         let lasts_ms = i64::try_from((waited * TRICKLES_FACTOR).as_millis()).unwrap_or(SLOW_MS);
-        self.doubt(Suspicion::Slow(node), boottime_ms, lasts_ms)
+        self.add_suspicion(Suspicion::Slow(node), boottime_ms, lasts_ms)
     }
 
     /// Notes that a disk neither returned a shard nor said that it has none.
-    pub(crate) fn unread(&self, disk: DiskId, boottime_ms: i64) {
-        self.doubt(Suspicion::Unread(disk), boottime_ms, AVOID_MS);
+    pub(crate) fn note_read_unanswered(&self, disk: DiskId, boottime_ms: i64) {
+        self.add_suspicion(Suspicion::Unread(disk), boottime_ms, AVOID_MS);
     }
 
     /// Whether a disk recently failed to answer a read.
-    pub(crate) fn is_unread(&self, disk: DiskId, boottime_ms: i64) -> bool {
-        self.is_doubted(Suspicion::Unread(disk), boottime_ms)
+    pub(crate) fn has_unanswered_read(&self, disk: DiskId, boottime_ms: i64) -> bool {
+        self.has_suspicion(Suspicion::Unread(disk), boottime_ms)
     }
 
     /// Notes that `node` answered.
-    pub fn answered(&self, node: NodeId) {
+    pub fn note_node_answered(&self, node: NodeId) {
         self.lock().remove(&Suspicion::Silent(node));
     }
 
     /// Notes that a shard became durable in `slot`.
-    pub fn stored(&self, slot: Slot) {
+    pub fn note_shard_stored(&self, slot: Slot) {
         let mut doubts = self.lock();
         doubts.remove(&Suspicion::Silent(slot.node));
         doubts.remove(&Suspicion::Refused(slot.disk));
@@ -107,17 +107,17 @@ impl PeerHealth {
     /// Whether `node` seems to answer.
     #[must_use]
     pub fn is_up(&self, node: NodeId, boottime_ms: i64) -> bool {
-        !self.is_doubted(Suspicion::Silent(node), boottime_ms)
+        !self.has_suspicion(Suspicion::Silent(node), boottime_ms)
     }
 
     /// Whether puts to `node` were recently far slower than to others.
     #[must_use]
     pub fn is_slow(&self, node: NodeId, boottime_ms: i64) -> bool {
-        self.is_doubted(Suspicion::Slow(node), boottime_ms)
+        self.has_suspicion(Suspicion::Slow(node), boottime_ms)
     }
 
     #[must_use]
-    pub fn avoided(&self, boottime_ms: i64) -> AvoidedPlaces {
+    pub fn avoided_places(&self, boottime_ms: i64) -> AvoidedPlaces {
         let mut avoided = AvoidedPlaces::default();
         for (doubt, until) in &*self.lock() {
             if *until > boottime_ms {
@@ -132,12 +132,12 @@ impl PeerHealth {
         avoided
     }
 
-    fn doubt(&self, doubt: Suspicion, boottime_ms: i64, lasts_ms: i64) -> bool {
+    fn add_suspicion(&self, doubt: Suspicion, boottime_ms: i64, lasts_ms: i64) -> bool {
         let before = self.lock().insert(doubt, boottime_ms + lasts_ms);
         before.is_none_or(|until| until <= boottime_ms)
     }
 
-    fn is_doubted(&self, doubt: Suspicion, boottime_ms: i64) -> bool {
+    fn has_suspicion(&self, doubt: Suspicion, boottime_ms: i64) -> bool {
         self.lock().get(&doubt).is_some_and(|until| *until > boottime_ms)
     }
 
@@ -157,20 +157,20 @@ mod tests {
     #[test]
     fn each_doubt_ends_by_what_disproves_it_and_all_of_them_by_time() {
         type Note = fn(&PeerHealth) -> bool;
-        let silent: Note = |health| health.failed(NODE, 0);
-        let refused: Note = |health| health.refused(DISK, 0);
-        let slow: Note = |health| health.lagged(NODE, 0);
+        let silent: Note = |health| health.note_call_failed(NODE, 0);
+        let refused: Note = |health| health.note_disk_refused(DISK, 0);
+        let slow: Note = |health| health.note_slow_put(NODE, 0);
         for (note, ends_by_answer, ends_by_put, ends_at) in
             [(silent, true, true, AVOID_MS), (refused, false, true, AVOID_MS), (slow, false, false, SLOW_MS)]
         {
             let health = PeerHealth::default();
-            let avoids = |at| health.avoided(at) != AvoidedPlaces::default();
+            let avoids = |at| health.avoided_places(at) != AvoidedPlaces::default();
             assert!(note(&health), "news");
             assert!(avoids(0) && avoids(ends_at - 1) && !avoids(ends_at), "by time");
-            health.answered(NODE);
+            health.note_node_answered(NODE);
             assert_eq!(!avoids(0), ends_by_answer, "by an answer");
             note(&health);
-            health.stored(Slot { node: NODE, disk: DISK });
+            health.note_shard_stored(Slot { node: NODE, disk: DISK });
             assert_eq!(!avoids(0), ends_by_put, "by a put");
         }
     }
@@ -178,20 +178,20 @@ mod tests {
     #[test]
     fn a_slow_node_is_up_and_may_be_had_where_an_unable_one_may_not() {
         let health = PeerHealth::default();
-        assert!(health.lagged(NODE, 0) && !health.lagged(NODE, 1), "news once");
+        assert!(health.note_slow_put(NODE, 0) && !health.note_slow_put(NODE, 1), "news once");
         assert!(health.is_up(NODE, 2) && health.is_slow(NODE, 2));
-        assert!(health.avoided(2).unable.is_empty());
-        health.failed(NODE, 2);
+        assert!(health.avoided_places(2).unable.is_empty());
+        health.note_call_failed(NODE, 2);
         let both = AvoidedPlaces { unable: [NODE].into(), slow: [NODE].into(), disks: BTreeSet::new() };
-        assert_eq!(health.avoided(2), both);
-        assert!(health.lagged(NODE, 1 + SLOW_MS), "news again");
+        assert_eq!(health.avoided_places(2), both);
+        assert!(health.note_slow_put(NODE, 1 + SLOW_MS), "news again");
     }
 
     #[test]
     fn a_disk_that_refuses_says_nothing_against_its_node() {
         let health = PeerHealth::default();
-        health.refused(DISK, 0);
+        health.note_disk_refused(DISK, 0);
         assert!(health.is_up(NODE, 0), "a full disk is read from");
-        assert_eq!(health.avoided(0), AvoidedPlaces { disks: [DISK].into(), ..AvoidedPlaces::default() });
+        assert_eq!(health.avoided_places(0), AvoidedPlaces { disks: [DISK].into(), ..AvoidedPlaces::default() });
     }
 }

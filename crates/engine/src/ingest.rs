@@ -23,23 +23,22 @@ use strongroom_custody::{
     item::{
         Description, ITEMS,
         manifest::{ChunkEntry, ManifestRun},
-        tombstone::{Tombstone, tombstone},
+        tombstone::{Tombstone, read_tombstone},
     },
 };
 use strongroom_machine::{
     Answer, Command, Idempotency, Outcome,
-    error::{broken, refusal_of},
-    machine::remembered,
+    error::{internal_refusal, refusal_from_stop},
+    machine::stored_outcome_for_retry,
 };
 use strongroom_types::{
-    ChunkIndex, Cite, ItemDigest, ItemId, Message, Reason, RecordSeq, Refusal, Sha256Digest, UnixMillis, UploadEpoch,
-    msg,
+    ChunkIndex, Cite, ItemDigest, ItemId, Reason, RecordSeq, Refusal, Sha256Digest, UnixMillis, UploadEpoch, msg,
     rows::{RowError, encode},
 };
 use tokio::time::Instant;
 
 use crate::{
-    catalog::{CallerCommand, Snapshot},
+    catalog::{CallerCommand, Snapshot, unexpected_answer_refusal},
     loss,
     permits::Caller,
     place::{ChunkId, Placed},
@@ -108,34 +107,34 @@ impl Engine {
         let offered = offered.into();
         // A new call needs no read from the leader: if the local replica is stale, the state machine still detects the
         // retry. A remembered answer bypasses the state machine, so it is confirmed on current rows.
-        let before = match remembered_in(&self.catalog.read_here()?, &actor, &idempotency)? {
+        let before = match read_remembered_outcome(&self.catalog.read_here()?, &actor, &idempotency)? {
             None => None,
-            Some(_) => remembered_in(&self.catalog.read().await?, &actor, &idempotency)?,
+            Some(_) => read_remembered_outcome(&self.catalog.read().await?, &actor, &idempotency)?,
         };
         let (answer, drawn) = match before {
             Some(Outcome::Done(answer)) => (answer, None),
             // A reused idempotency key is left to `apply`, which records the refusal.
             Some(Outcome::Refused(_)) | None => {
-                let turn = tokio::time::timeout(TURN_WAIT_MAX, self.openings.take(caller_of(&actor))).await;
-                let (_turn, began) = (turn.map_err(|_| no_turn())?, Instant::now());
-                let (key, open) = self.new_item(offered).await?;
+                let turn = tokio::time::timeout(TURN_WAIT_MAX, self.openings.acquire(client_key_of(&actor))).await;
+                let (_turn, began) = (turn.map_err(|_| queue_full_refusal())?, Instant::now());
+                let (key, open) = self.draw_key_and_open_command(offered).await?;
                 let drawn = (open.item, key);
                 let command = custody::Command::OpenUpload(open).into();
                 let answer = self.catalog.submit(actor.clone(), command, Some(idempotency)).await?;
                 // The time may be that of a line to the leader, which fewer calls would not shorten.
                 let took = began.elapsed();
-                self.openings.pace_over_line(took, took);
+                self.openings.adjust_pace_over_line(took, took);
                 (answer, Some(drawn))
             }
         };
         match (answer, drawn) {
             // This very command opened the upload, so no bytes can have come yet.
             (Answer::Custody(custody::Answer::UploadOpened(item)), Some((drawn, key))) if drawn == item => {
-                self.first_streams.expect(item, key, actor, self.system.clock.boottime_ms());
+                self.first_streams.remember_opened(item, key, actor, self.system.clock.boottime_ms());
                 Ok(OpenedUpload { item, committed_bytes: 0, sealed: false })
             }
-            (Answer::Custody(custody::Answer::UploadOpened(item)), _) => self.find_upload(item).await,
-            (other, _) => Err(unexpected(&other)),
+            (Answer::Custody(custody::Answer::UploadOpened(item)), _) => self.fetch_upload_status(item).await,
+            (other, _) => Err(unexpected_answer_refusal(&other)),
         }
     }
 
@@ -149,30 +148,31 @@ impl Engine {
         idempotency: Idempotency,
     ) -> Result<SealedItem, Refusal> {
         // Ask before the seal, which removes the upload's row and with it the sign that the upload was resumed.
-        let is_fresh = self.is_fresh(item)?;
-        let CallerCommand { actor, command, idempotency } = seal_of(actor, item, size_bytes, announced, idempotency);
-        self.confirmed(item, is_fresh, self.catalog.submit(actor, command, idempotency).await).await
+        let is_fresh = self.may_skip_read_back(item)?;
+        let CallerCommand { actor, command, idempotency } =
+            build_seal_command(actor, item, size_bytes, announced, idempotency);
+        self.confirm_readable(item, is_fresh, self.catalog.submit(actor, command, idempotency).await).await
     }
 
     /// Whether an upload is open, came in one stream, and has no chunk in an unreadable volume. If so, its puts prove
     /// that it is stored, and it need not be read back.
-    fn is_fresh(&self, item: ItemId) -> Result<bool, Refusal> {
+    fn may_skip_read_back(&self, item: ItemId) -> Result<bool, Refusal> {
         let rows = self.catalog.read_here()?;
         let read = || -> Result<bool, RowError> {
             let is_resumed = upload::UPLOADS.read(&*rows, &item)?.is_some_and(|row| row.epoch > UploadEpoch(0));
             Ok(!is_resumed && ITEMS.read(&*rows, &item)?.is_none() && !loss::lies_in_unreadable_volume(&*rows, item)?)
         };
-        read().map_err(broken)
+        read().map_err(internal_refusal)
     }
 
     /// Returns the seal only once the item is known to be readable, because a camera's card is cleared on this answer.
-    async fn confirmed(
+    async fn confirm_readable(
         &self,
         upload: ItemId,
         is_fresh: bool,
         answer: Result<Answer, Refusal>,
     ) -> Result<SealedItem, Refusal> {
-        let sealed = sealed(answer?)?;
+        let sealed = sealed_item_from_answer(answer?)?;
         // Shards of an earlier stream, or of an existing item that this upload repeats, may have been lost since.
         if !is_fresh || sealed.item != upload {
             self.confirm_stored(sealed.item).await?;
@@ -180,33 +180,33 @@ impl Engine {
         Ok(sealed)
     }
 
-    async fn find_upload(&self, item: ItemId) -> Result<OpenedUpload, Refusal> {
+    async fn fetch_upload_status(&self, item: ItemId) -> Result<OpenedUpload, Refusal> {
         let rows = self.catalog.read().await?;
-        if ITEMS.read(&*rows, &item).map_err(broken)?.is_some() {
+        if ITEMS.read(&*rows, &item).map_err(internal_refusal)?.is_some() {
             drop(rows);
             self.confirm_stored(item).await?;
             return Ok(OpenedUpload { item, committed_bytes: 0, sealed: true });
         }
-        if let Some(Tombstone::Expired(..)) = tombstone(&*rows, item).map_err(broken)? {
+        if let Some(Tombstone::Expired(..)) = read_tombstone(&*rows, item).map_err(internal_refusal)? {
             let message = msg!("upload-expired", item);
             return Err(Refusal::new(Reason::UploadExpired, Cite::NONE, message, msg!("hint-resend-in-new-upload")));
         }
-        let row = upload::read_upload(&*rows, item).map_err(refusal_of)?;
+        let row = upload::read_upload(&*rows, item).map_err(refusal_from_stop)?;
         Ok(OpenedUpload { item, committed_bytes: row.committed_bytes, sealed: false })
     }
 
-    async fn new_item(&self, offered: OfferedOriginal) -> Result<(ItemKey, OpenUpload), Refusal> {
-        let item = ItemId::new(self.system.draw());
+    async fn draw_key_and_open_command(&self, offered: OfferedOriginal) -> Result<(ItemKey, OpenUpload), Refusal> {
+        let item = ItemId::new(self.system.random_bytes());
         let (key, wrapped) = self.catalog.new_item_key(item).await?;
-        Ok((key, self.opening(item, offered, &wrapped)))
+        Ok((key, self.build_open_command(item, offered, &wrapped)))
     }
 
     /// The current time as the rules would see it, for daily quotas.
-    fn now_in(&self, rows: &dyn strongroom_types::rows::Rows) -> Result<UnixMillis, Stop> {
-        Ok(custody::base::clock::read(rows)?.bounded_wall(self.system.clock.wall()))
+    fn bounded_wall_time(&self, rows: &dyn strongroom_types::rows::Rows) -> Result<UnixMillis, Stop> {
+        Ok(custody::base::clock::read(rows)?.clamp_wall_time(self.system.clock.wall()))
     }
 
-    fn opening(&self, item: ItemId, offered: OfferedOriginal, wrapped: &WrappedKey) -> OpenUpload {
+    fn build_open_command(&self, item: ItemId, offered: OfferedOriginal, wrapped: &WrappedKey) -> OpenUpload {
         let OfferedOriginal { description, recovers, size_bytes } = offered;
         let wrapped_key = ByteVec::from(encode(wrapped));
         OpenUpload { item, description, wrapped_key, gateway: self.node, recovers, size_bytes }
@@ -220,7 +220,7 @@ struct StreamId {
 }
 
 impl StreamId {
-    const fn chunk(self, index: ChunkIndex) -> ChunkId {
+    const fn chunk_id(self, index: ChunkIndex) -> ChunkId {
         ChunkId { item: self.item, epoch: self.epoch, index }
     }
 }
@@ -240,53 +240,62 @@ struct Done {
 impl Stage {
     /// Adds the chunk to the SHA-256, the only work that must be done in order. Returns BLAKE3 and encryption as a
     /// closure, so that the caller can first pass the stage to the next chunk.
-    fn hash(&mut self, plain: PlainChunk) -> impl FnOnce() -> Done + use<> {
+    fn hash_and_defer_encryption(&mut self, plain: PlainChunk) -> impl FnOnce() -> Done + use<> {
         self.sha256.update(&plain.bytes);
         let (key, at) = (self.key.clone(), self.at);
-        move || Done::of(&key, at, plain)
+        move || Done::hash_and_encrypt(&key, at, plain)
     }
 }
 
 impl Done {
-    fn of(key: &ItemKey, at: StreamId, plain: PlainChunk) -> Self {
+    fn hash_and_encrypt(key: &ItemKey, at: StreamId, plain: PlainChunk) -> Self {
         let value = if plain.index.0 == 0 {
-            tree::first_chunk_values(&plain.bytes)
+            tree::first_chunk_hashes(&plain.bytes)
         } else {
-            let subtree = tree::chunk_value(plain.index, false, &plain.bytes);
+            let subtree = tree::chunk_subtree_hash(plain.index, false, &plain.bytes);
             FirstChunkHashes { subtree, plain_hash: subtree }
         };
         let position = ChunkPosition { item: at.item, upload_epoch: at.epoch, index: plain.index };
-        Self { sealed: seal::seal(key, position, plain.bytes), value }
+        Self { sealed: seal::encrypt_chunk(key, position, plain.bytes), value }
     }
 }
 
-pub(crate) fn run_of(epoch: UploadEpoch, first: ChunkIndex, entry: ChunkEntry, placed: &Placed) -> ManifestRun {
+pub(crate) fn single_chunk_run(
+    epoch: UploadEpoch,
+    first: ChunkIndex,
+    entry: ChunkEntry,
+    placed: &Placed,
+) -> ManifestRun {
     ManifestRun {
         first,
         epoch,
         volume: placed.volume,
         placement_epoch: placed.placement_epoch,
         chunks: vec![entry],
-        absent: placed.shards.absent(first),
+        absent: placed.shards.absent_shards(first),
     }
 }
 
-fn remembered_in(rows: &Snapshot, actor: &Actor, idempotency: &Idempotency) -> Result<Option<Outcome>, Refusal> {
-    remembered(&**rows, actor, idempotency).map_err(broken)
+fn read_remembered_outcome(
+    rows: &Snapshot,
+    actor: &Actor,
+    idempotency: &Idempotency,
+) -> Result<Option<Outcome>, Refusal> {
+    stored_outcome_for_retry(&**rows, actor, idempotency).map_err(internal_refusal)
 }
 
-fn no_turn() -> Refusal {
+fn queue_full_refusal() -> Refusal {
     Refusal::new(Reason::Overloaded, Cite::NONE, msg!("command-queue-full"), msg!("hint-another-node-or-wait"))
 }
 
-const fn caller_of(actor: &Actor) -> Caller {
+const fn client_key_of(actor: &Actor) -> Caller {
     match actor {
         Actor::Client(key) => Some(*key),
         Actor::Node(_) => None,
     }
 }
 
-const fn seal_of(
+const fn build_seal_command(
     actor: Actor,
     item: ItemId,
     size_bytes: u64,
@@ -297,22 +306,12 @@ const fn seal_of(
     CallerCommand { actor, command: Command::Custody(custody::Command::Seal(seal)), idempotency: Some(idempotency) }
 }
 
-fn sealed(answer: Answer) -> Result<SealedItem, Refusal> {
+fn sealed_item_from_answer(answer: Answer) -> Result<SealedItem, Refusal> {
     match answer {
         Answer::Custody(custody::Answer::Sealed(item, seq, sealed_at)) => {
             Ok(SealedItem { item, seq, sealed_at, was_there: false })
         }
         Answer::Custody(custody::Answer::TurnedAway(refusal)) => Err(*refusal),
-        other => Err(unexpected(&other)),
+        other => Err(unexpected_answer_refusal(&other)),
     }
-}
-
-/// An answer of the wrong kind for its command is an internal fault.
-pub(crate) fn unexpected(answer: &Answer) -> Refusal {
-    Refusal::new(
-        Reason::Internal,
-        Cite::NONE,
-        msg!("catalog-answer-unexpected", answer = format!("{answer:?}")),
-        Message::none(),
-    )
 }

@@ -7,12 +7,15 @@
 //! The commands that it submits are applied by `strongroom_machine`.
 
 pub mod background;
+mod bad_shards;
 mod bag_records;
 pub mod cache;
 pub mod catalog;
+mod chunk_address;
 pub mod disposal;
 pub mod draw;
 mod erased;
+mod fallback;
 pub mod faults;
 mod first_streams;
 pub mod gather;
@@ -21,8 +24,10 @@ pub mod ingest;
 pub mod last_source;
 pub mod lines;
 pub mod loss;
+mod loss_checks;
 pub mod memory;
 pub mod moves;
+mod opening;
 mod orphans;
 pub mod packages;
 mod permits;
@@ -40,6 +45,7 @@ pub mod shards;
 pub mod succession;
 pub mod system;
 mod turns;
+mod unsealed;
 
 pub use catalog::{CallerCommand, Catalog, Snapshot};
 pub use shards::ShardStores;

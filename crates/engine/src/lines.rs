@@ -22,7 +22,7 @@ pub struct Lines {
     awaited: watch::Sender<Vec<NodeId>>,
 }
 
-/// Keeps its node among the [awaited](Lines::awaited) until it is dropped.
+/// Keeps its node among the [awaited](Lines::wait_for_cross_district_demand) until it is dropped.
 pub(crate) struct Awaited<'a>(&'a Lines, NodeId);
 
 #[derive(Default)]
@@ -46,60 +46,65 @@ impl Lines {
 
     /// This node's share of each limited line, in bytes per second. It also applies to what is still owed.
     pub fn set_limits(&self, limits: BTreeMap<DistrictName, u64>) {
-        let (state, now) = (&mut *self.lock(), Instant::now());
+        let state = &mut *self.lock();
+        let now = Instant::now();
         for (line, paid_at) in state.paid_at.iter_mut().filter(|(_, paid_at)| **paid_at > now) {
             let owed_bytes = (*paid_at - now).as_secs_f64() * state.limits.get(line).map_or(0.0, |rate| *rate as f64);
-            *paid_at = now + cost(owed_bytes, limits.get(line));
+            *paid_at = now + transfer_time(owed_bytes, limits.get(line));
         }
         state.limits = limits;
     }
 
     /// The lines on which this node has background work.
     #[must_use]
-    pub fn wanted(&self) -> BTreeSet<DistrictName> {
+    pub fn lines_with_work(&self) -> BTreeSet<DistrictName> {
         self.lock().paid_at.iter().filter(|(_, at)| at.elapsed() < WANTED_FOR).map(|(line, _)| line.clone()).collect()
     }
 
     /// Waits until a reader waits for nodes in other districts, and returns those.
-    pub async fn awaited(&self) -> Vec<NodeId> {
+    pub async fn wait_for_cross_district_demand(&self) -> Vec<NodeId> {
         self.awaited.subscribe().wait_for(|nodes| !nodes.is_empty()).await.expect("the sender is ours").clone()
     }
 
-    pub(crate) fn note_fetch(&self, node: NodeId, priority: Priority) -> Option<Awaited<'_>> {
-        (priority == Priority::FirstChunk && self.is_far(node)).then(|| {
+    pub(crate) fn track_cross_district_fetch(&self, node: NodeId, priority: Priority) -> Option<Awaited<'_>> {
+        (priority == Priority::FirstChunk && self.is_in_other_district(node)).then(|| {
             self.awaited.send_modify(|nodes| nodes.push(node));
             Awaited(self, node)
         })
     }
 
     /// Whether a node is known to be in another district.
-    pub(crate) fn is_far(&self, node: NodeId) -> bool {
-        self.crossed(node).is_some()
+    pub(crate) fn is_in_other_district(&self, node: NodeId) -> bool {
+        self.crossed_lines(node).is_some()
     }
 
     /// Waits until the limits allow a transfer with `node`.
-    pub(crate) async fn admit(&self, node: NodeId, bytes: usize, transfer: &TransferProgress) {
-        let Some(lines) = self.crossed(node).filter(|_| transfer.priority == Priority::Background) else { return };
-        while let Some(free_at) = self.charge(&lines, bytes) {
+    pub(crate) async fn wait_for_bandwidth(&self, node: NodeId, bytes: usize, transfer: &TransferProgress) {
+        let Some(lines) = self.crossed_lines(node).filter(|_| transfer.priority == Priority::Background) else {
+            return;
+        };
+        while let Some(free_at) = self.try_charge_transfer(&lines, bytes) {
             let until = free_at.min(Instant::now() + LOOK_EVERY);
-            transfer.moves_until(until);
+            transfer.mark_active_until(until);
             tokio::time::sleep_until(until).await;
         }
     }
 
     /// Charges both lines, or says until when one is taken.
-    fn charge(&self, lines: &[DistrictName; 2], bytes: usize) -> Option<Instant> {
-        let (state, now) = (&mut *self.lock(), Instant::now());
+    fn try_charge_transfer(&self, lines: &[DistrictName; 2], bytes: usize) -> Option<Instant> {
+        let state = &mut *self.lock();
+        let now = Instant::now();
         let free_at = lines.iter().filter_map(|line| state.paid_at.get(line).copied()).max().filter(|at| *at > now);
         for line in lines.iter().filter(|_| free_at.is_none()) {
-            state.paid_at.insert(line.clone(), now + cost(bytes as f64, state.limits.get(line)));
+            state.paid_at.insert(line.clone(), now + transfer_time(bytes as f64, state.limits.get(line)));
         }
         free_at
     }
 
-    fn crossed(&self, node: NodeId) -> Option<[DistrictName; 2]> {
+    fn crossed_lines(&self, node: NodeId) -> Option<[DistrictName; 2]> {
         let state = self.lock();
-        let (here, there) = (state.districts.get(&self.own)?, state.districts.get(&node)?);
+        let here = state.districts.get(&self.own)?;
+        let there = state.districts.get(&node)?;
         (here != there).then(|| [here.clone(), there.clone()])
     }
 
@@ -117,7 +122,7 @@ impl Drop for Awaited<'_> {
     }
 }
 
-fn cost(bytes: f64, bytes_per_second: Option<&u64>) -> Duration {
+fn transfer_time(bytes: f64, bytes_per_second: Option<&u64>) -> Duration {
     bytes_per_second.map_or(Duration::ZERO, |rate| Duration::from_secs_f64(bytes / (*rate).max(1) as f64))
 }
 
@@ -125,24 +130,27 @@ fn cost(bytes: f64, bytes_per_second: Option<&u64>) -> Duration {
 mod tests {
     use super::*;
 
-    fn name(text: &str) -> DistrictName {
+    fn district_name(text: &str) -> DistrictName {
         text.parse().expect("a name")
     }
 
     /// Nodes 1 and 2 are in the east. One line takes 1,000 bytes a second.
-    fn limited(line: &str) -> Lines {
+    fn lines_with_one_limit(line: &str) -> Lines {
         let lines = Lines::new(NodeId(1));
-        lines.set_districts((1..).map(NodeId).zip(["east", "east", "west", "north"].map(name)).collect());
-        lines.set_limits([(name(line), 1000)].into());
+        lines.set_districts((1..).map(NodeId).zip(["east", "east", "west", "north"].map(district_name)).collect());
+        lines.set_limits([(district_name(line), 1000)].into());
         lines
     }
 
     /// The seconds until the third transfer of 10,000 bytes may begin. None may time out meanwhile.
-    async fn wait(lines: &Lines, node: u64, priority: Priority) -> u64 {
+    async fn seconds_until_third_transfer(lines: &Lines, node: u64, priority: Priority) -> u64 {
         let began = Instant::now();
         for _ in 0..3 {
             let transfer = TransferProgress::begin(priority);
-            transfer.unless_silent(LOOK_EVERY, lines.admit(NodeId(node), 10_000, &transfer)).await.expect("moves");
+            transfer
+                .run_with_idle_timeout(LOOK_EVERY, lines.wait_for_bandwidth(NodeId(node), 10_000, &transfer))
+                .await
+                .expect("moves");
         }
         began.elapsed().as_secs()
     }
@@ -157,20 +165,24 @@ mod tests {
             ("west", 3, Priority::UrgentRepair, 0),
             ("west", 3, Priority::Foreground, 0),
         ] {
-            assert_eq!(wait(&limited(line), node, priority).await, seconds, "{line} {node} {priority:?}");
+            assert_eq!(
+                seconds_until_third_transfer(&lines_with_one_limit(line), node, priority).await,
+                seconds,
+                "{line} {node} {priority:?}"
+            );
         }
     }
 
     #[tokio::test(start_paused = true)]
     async fn lifting_a_limit_frees_what_waits() {
-        let lines = limited("west");
+        let lines = lines_with_one_limit("west");
         let lifting = async {
             tokio::time::sleep(Duration::from_secs(2)).await;
-            assert!(lines.wanted().contains(&name("west")));
+            assert!(lines.lines_with_work().contains(&district_name("west")));
             lines.set_limits(BTreeMap::new());
         };
-        assert_eq!(tokio::join!(wait(&lines, 3, Priority::Background), lifting).0, 2);
+        assert_eq!(tokio::join!(seconds_until_third_transfer(&lines, 3, Priority::Background), lifting).0, 2);
         tokio::time::sleep(WANTED_FOR).await;
-        assert!(lines.wanted().is_empty());
+        assert!(lines.lines_with_work().is_empty());
     }
 }

@@ -11,7 +11,7 @@ use strongroom_custody::{Actor, base::clock, ingest::upload, item::ITEM_KEYS, re
 use strongroom_ledger::{CosignerKey, LogKey, tree};
 use strongroom_machine::{
     Answer, Command, CommandEnvelope, Idempotency, Machine,
-    error::{broken, refusal_of},
+    error::{internal_refusal, refusal_from_stop},
     machine::CHECKPOINT,
 };
 use strongroom_types::{ItemId, NodeId, Refusal, SessionId, UploadEpoch, msg, rows::MemoryRows};
@@ -35,25 +35,25 @@ impl MemoryCatalog {
     /// An empty catalog whose checkpoints are signed and cosigned with these keys.
     #[must_use]
     pub fn new(node: NodeId, system: ClockAndRandom, log: LogKey, cosigners: Vec<CosignerKey>) -> Arc<Self> {
-        let kek = KeyEncryptionKey::generate(system.draw());
+        let kek = KeyEncryptionKey::generate(system.random_bytes());
         Arc::new(Self { rows: Mutex::default(), kek, log, cosigners, system, node })
     }
 
     /// The whole state.
     #[must_use]
-    pub fn state(&self) -> MemoryRows {
+    pub fn clone_rows(&self) -> MemoryRows {
         self.rows.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Switches to the newest rules version, as if every node had reported it.
-    pub fn raise_rules(&self) {
+    pub fn use_newest_rules(&self) {
         self.set_rules(strongroom_machine::rules::NEWEST);
     }
 
     /// Decides by this rules version from now on.
     pub fn set_rules(&self, version: u32) {
         let mut rows = self.rows.lock().unwrap_or_else(PoisonError::into_inner);
-        strongroom_machine::rules::set(&mut *rows, version).expect("rows in memory can be read");
+        strongroom_machine::rules::set_version(&mut *rows, version).expect("rows in memory can be read");
     }
 
     /// Changes the compliance clock, as ticks and corrections would.
@@ -65,35 +65,41 @@ impl MemoryCatalog {
     }
 
     /// The key of an item or upload, as a voter has it.
-    pub fn key(&self, item: ItemId) -> Result<ItemKey, Refusal> {
-        self.unwrapped(&self.state(), item)
+    pub fn item_key(&self, item: ItemId) -> Result<ItemKey, Refusal> {
+        self.unwrap_key(&self.clone_rows(), item)
     }
 
     fn apply(&self, actor: Actor, command: Command, idempotency: Option<Idempotency>) -> Result<Answer, Refusal> {
-        let envelope =
-            CommandEnvelope { command, actor, wall: self.system.clock.wall(), seed: self.system.draw(), idempotency };
+        let envelope = CommandEnvelope {
+            command,
+            actor,
+            wall: self.system.clock.wall(),
+            seed: self.system.random_bytes(),
+            idempotency,
+        };
         let mut rows = self.rows.lock().unwrap_or_else(PoisonError::into_inner);
-        Machine.apply(&mut *rows, &envelope).map_err(broken)?.into_result()
+        Machine.apply(&mut *rows, &envelope).map_err(internal_refusal)?.into_result()
     }
 
-    fn publish(&self) -> Result<(), Refusal> {
-        let rows = self.state();
-        let head = tree::head(&rows).map_err(broken)?;
-        let mut signed = self.log.sign(head).map_err(broken)?;
+    fn publish_checkpoint(&self) -> Result<(), Refusal> {
+        let rows = self.clone_rows();
+        let head = tree::head(&rows).map_err(internal_refusal)?;
+        let mut signed = self.log.sign(head).map_err(internal_refusal)?;
         for cosigner in &self.cosigners {
-            let cosignature = cosigner.cosign(signed.checkpoint(), self.system.clock.wall()).map_err(broken)?;
-            signed = signed.with_cosignature(cosignature).map_err(broken)?;
+            let cosignature =
+                cosigner.cosign(signed.checkpoint(), self.system.clock.wall()).map_err(internal_refusal)?;
+            signed = signed.with_cosignature(cosignature).map_err(internal_refusal)?;
         }
         self.apply(Actor::Node(self.node), Command::PublishCheckpoint(signed.to_bytes().into()), None).map(|_| ())
     }
 
-    fn unwrapped(&self, rows: &MemoryRows, item: ItemId) -> Result<ItemKey, Refusal> {
+    fn unwrap_key(&self, rows: &MemoryRows, item: ItemId) -> Result<ItemKey, Refusal> {
         let bytes = ITEM_KEYS
             .read(rows, &item)
-            .map_err(broken)?
+            .map_err(internal_refusal)?
             .ok_or_else(|| Refusal::not_found(msg!("the-item-key", item)))?;
-        let wrapped: WrappedKey = minicbor::decode(&bytes).map_err(broken)?;
-        wrap::unwrap(&self.kek, item, &wrapped).map_err(broken)
+        let wrapped: WrappedKey = minicbor::decode(&bytes).map_err(internal_refusal)?;
+        wrap::unwrap(&self.kek, item, &wrapped).map_err(internal_refusal)
     }
 }
 
@@ -113,29 +119,29 @@ impl Catalog for MemoryCatalog {
     }
 
     fn read_here(&self) -> Result<Snapshot, Refusal> {
-        Ok(Snapshot::new(self.state()))
+        Ok(Snapshot::new(self.clone_rows()))
     }
 
     async fn new_item_key(&self, item: ItemId) -> Result<(ItemKey, WrappedKey), Refusal> {
-        let key = ItemKey::generate(self.system.draw());
-        let wrapped = wrap::wrap(&self.kek, item, &key, self.system.draw());
+        let key = ItemKey::generate(self.system.random_bytes());
+        let wrapped = wrap::wrap(&self.kek, item, &key, self.system.random_bytes());
         Ok((key, wrapped))
     }
 
     async fn upload_key(&self, item: ItemId, epoch: UploadEpoch) -> Result<ItemKey, Refusal> {
-        let rows = self.state();
-        upload::check_owner(&rows, item, epoch, self.node).map_err(refusal_of)?;
-        self.unwrapped(&rows, item)
+        let rows = self.clone_rows();
+        upload::read_upload_if_stream_owns(&rows, item, epoch, self.node).map_err(refusal_from_stop)?;
+        self.unwrap_key(&rows, item)
     }
 
     async fn session_key(&self, session: SessionId, item: ItemId) -> Result<ItemKey, Refusal> {
-        let rows = self.state();
-        session::check_session(&rows, session, item).map_err(refusal_of)?;
-        self.unwrapped(&rows, item)
+        let rows = self.clone_rows();
+        session::authorize_read_for_node(&rows, session, item).map_err(refusal_from_stop)?;
+        self.unwrap_key(&rows, item)
     }
 
     async fn checkpoint_covers(&self, size: u64, _: u64) -> bool {
         let covered = |rows: &MemoryRows| CHECKPOINT.read(rows, &()).ok().flatten().is_some_and(|row| row.size >= size);
-        covered(&self.state()) || (self.publish().is_ok() && covered(&self.state()))
+        covered(&self.clone_rows()) || (self.publish_checkpoint().is_ok() && covered(&self.clone_rows()))
     }
 }

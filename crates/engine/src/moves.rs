@@ -26,7 +26,7 @@ use strongroom_custody::{
     item::{ITEMS, manifest},
     organisation::restore,
 };
-use strongroom_machine::{StoredChunk, error::broken, machine::machine_time};
+use strongroom_machine::{StoredChunk, error::internal_refusal, machine::time_without_trial_offset};
 use strongroom_shardstore::{DiskKeeper, GetError, ListError, PutError, PutShard, ShardAddress, TransferProgress};
 use strongroom_topology::{
     Command, FaultKind, MoveCause, MoveRow, Slot, SlotMove, VolumeRow, moves, read, rebalance, unreachable,
@@ -38,8 +38,8 @@ use strongroom_types::{
 use tokio::{sync::Semaphore, time::Instant};
 
 use crate::{
-    gather::ChunkAddress,
-    repair::{ForegroundLoad, give_way, until},
+    chunk_address::ChunkAddress,
+    repair::{ForegroundLoad, pause_if_busy, wait_until_urgent},
     system::Engine,
 };
 
@@ -85,7 +85,7 @@ impl MoveResources {
     }
 
     /// Runs a disk call with a timeout. Fails at once if the disk timed out recently.
-    async fn wait_for<T>(&self, disk: DiskId, call: impl Future<Output = T>) -> Result<T, MoveError> {
+    async fn call_disk_with_timeout<T>(&self, disk: DiskId, call: impl Future<Output = T>) -> Result<T, MoveError> {
         let hung = || self.hung.lock().unwrap_or_else(PoisonError::into_inner);
         if hung().get(&disk).is_some_and(|since| since.elapsed() < HUNG_DISK_REST) {
             return Err(MoveError::Hangs(disk));
@@ -108,23 +108,23 @@ pub struct Progress {
 impl Progress {
     /// Bytes of shards that the current pass has found at the new place or written there.
     #[must_use]
-    pub fn bytes_here(&self) -> u64 {
+    pub fn bytes_at_new_place(&self) -> u64 {
         self.here.load(Ordering::Relaxed)
     }
 
     /// Bytes that this process has written to the new place.
     #[must_use]
-    pub fn bytes_brought(&self) -> u64 {
+    pub fn bytes_written(&self) -> u64 {
         self.brought.load(Ordering::Relaxed)
     }
 
     /// Shards that the latest pass could not rebuild; at least one if the target disk hangs. A new shard resets it.
     #[must_use]
-    pub fn unmade(&self) -> u64 {
+    pub fn failed_rebuild_count(&self) -> u64 {
         self.unmade.load(Ordering::Relaxed)
     }
 
-    fn count(&self, bytes: usize) {
+    fn add_bytes_at_new_place(&self, bytes: usize) {
         self.here.fetch_add(bytes as u64, Ordering::Relaxed);
     }
 }
@@ -157,7 +157,7 @@ impl From<Refusal> for MoveError {
 
 impl From<RowError> for MoveError {
     fn from(error: RowError) -> Self {
-        Self::Later(broken(error))
+        Self::Later(internal_refusal(error))
     }
 }
 
@@ -192,7 +192,7 @@ struct Lacks {
 }
 
 impl Lacks {
-    fn add(&mut self, asked: Asked) {
+    fn count_missing_shard(&mut self, asked: Asked) {
         self.shards += 1;
         self.silent += u64::from(asked == Asked::Silent);
     }
@@ -201,18 +201,28 @@ impl Lacks {
 impl Engine {
     /// Runs or resumes this volume's moves to this node, and returns whether they are finished. They are not while a
     /// missing shard may still be at an old place, where a later pass may find it. A retry resumes the move.
-    pub async fn work_off(&self, at: &MoveResources, volume: VolumeId, progress: &Progress) -> Result<bool, MoveError> {
-        let outcome = self.work_off_all(at, volume, progress).await;
+    pub async fn run_moves_noting_hangs(
+        &self,
+        at: &MoveResources,
+        volume: VolumeId,
+        progress: &Progress,
+    ) -> Result<bool, MoveError> {
+        let outcome = self.run_volume_moves(at, volume, progress).await;
         if matches!(outcome, Err(MoveError::Hangs(_))) {
             progress.unmade.fetch_max(1, Ordering::Relaxed);
         }
         outcome
     }
 
-    async fn work_off_all(&self, at: &MoveResources, volume: VolumeId, progress: &Progress) -> Result<bool, MoveError> {
+    async fn run_volume_moves(
+        &self,
+        at: &MoveResources,
+        volume: VolumeId,
+        progress: &Progress,
+    ) -> Result<bool, MoveError> {
         let (planned, old) = {
             let rows = self.catalog.read().await?;
-            (moves::of_volume(&*rows, volume)?, moves::old_places(&*rows, volume)?)
+            (moves::move_of_volume(&*rows, volume)?, moves::moves_with_kept_old_place(&*rows, volume)?)
         };
         let planned = planned.filter(|row| row.to.node == self.node);
         let old: Vec<_> = old.into_iter().filter(|row| row.to.node == self.node).collect();
@@ -221,10 +231,10 @@ impl Engine {
         }
         let mut is_over = true;
         if let Some(row) = planned {
-            is_over = self.work_off_move(at, row, progress).await?;
+            is_over = self.run_move(at, row, progress).await?;
         }
         for row in old {
-            let is_asked = self.bring(at, &row, progress).await?.silent == 0;
+            let is_asked = self.copy_or_rebuild_shards(at, &row, progress).await?.silent == 0;
             if is_asked {
                 let command = Command::LeaveOldPlace(row.old_place());
                 self.catalog.submit(Actor::Node(self.node), command.into(), None).await?;
@@ -234,20 +244,18 @@ impl Engine {
         Ok(is_over)
     }
 
-    async fn work_off_move(
-        &self,
-        at: &MoveResources,
-        mut row: MoveRow,
-        progress: &Progress,
-    ) -> Result<bool, MoveError> {
+    async fn run_move(&self, at: &MoveResources, mut row: MoveRow, progress: &Progress) -> Result<bool, MoveError> {
         let volume = row.volume;
         if !row.moved {
-            let lacks = self.bring(at, &row, progress).await?;
-            if lacks.silent > 0 && (progress.bytes_here() == 0 || self.needs_old_place(&row, lacks).await?) {
+            let lacks = self.copy_or_rebuild_shards(at, &row, progress).await?;
+            if lacks.silent > 0 && (progress.bytes_at_new_place() == 0 || self.needs_old_place(&row, lacks).await?) {
                 return Ok(false);
             }
             // After a restore the shards may be orphans, which cannot be adopted once the volume names an empty place.
-            if lacks.shards > 0 && progress.bytes_here() == 0 && restore::last(&*self.catalog.read_here()?)?.is_some() {
+            if lacks.shards > 0
+                && progress.bytes_at_new_place() == 0
+                && restore::last_restore(&*self.catalog.read_here()?)?.is_some()
+            {
                 return Ok(false);
             }
             let MoveRow { slot, planned_epoch, to, .. } = row;
@@ -255,7 +263,7 @@ impl Engine {
             self.catalog.submit(Actor::Node(self.node), command.into(), None).await?;
             row.moved = true;
         }
-        if self.bring(at, &row, progress).await?.silent > 0 {
+        if self.copy_or_rebuild_shards(at, &row, progress).await?.silent > 0 {
             return Ok(false);
         }
         self.catalog.submit(Actor::Node(self.node), Command::EndMove { volume, whole: true }.into(), None).await?;
@@ -267,47 +275,60 @@ impl Engine {
     async fn needs_old_place(&self, row: &MoveRow, lacks: Lacks) -> Result<bool, MoveError> {
         let rows = self.catalog.read().await?;
         let volume = read::volume(&*rows, row.volume)?.ok_or(MoveError::Over)?;
-        let (alive, away) = (moves::alive_slots(&*rows, &volume)?, unreachable::away(&*rows)?);
+        let alive = moves::alive_slots(&*rows, &volume)?;
+        let away = unreachable::unreachable_nodes_and_disks(&*rows)?;
         // Another slot that still waits for its old place may be nearly empty. If most shards could not be rebuilt
         // here, such a slot does not count.
-        let lacking = if lacks.shards > lacks.here { moves::old_places(&*rows, row.volume)? } else { Vec::new() };
-        let is_there =
-            |slot: &&Slot| !away.iter().any(|one| one.part.has(slot)) && !lacking.iter().any(|one| one.to == **slot);
-        Ok(alive.contains(&row.from) || alive.iter().filter(is_there).count() < volume.scheme.data())
+        let lacking =
+            if lacks.shards > lacks.here { moves::moves_with_kept_old_place(&*rows, row.volume)? } else { Vec::new() };
+        let is_there = |slot: &&Slot| {
+            !away.iter().any(|one| one.part.contains_slot(slot)) && !lacking.iter().any(|one| one.to == **slot)
+        };
+        Ok(alive.contains(&row.from) || alive.iter().filter(is_there).count() < volume.scheme.data_shards())
     }
 
     /// Aborts a move, so that the slot can go to another disk.
-    pub async fn give_up(&self, volume: VolumeId) -> Result<(), Refusal> {
+    pub async fn abort_move(&self, volume: VolumeId) -> Result<(), Refusal> {
         let command = Command::EndMove { volume, whole: false };
         self.catalog.submit(Actor::Node(self.node), command.into(), None).await.map(|_| ())
     }
 
     /// Runs one pass: copies or rebuilds every shard of the slot that the target disk lacks. Returns counts of the
     /// shards that it could not get.
-    async fn bring(&self, at: &MoveResources, row: &MoveRow, progress: &Progress) -> Result<Lacks, MoveError> {
+    async fn copy_or_rebuild_shards(
+        &self,
+        at: &MoveResources,
+        row: &MoveRow,
+        progress: &Progress,
+    ) -> Result<Lacks, MoveError> {
         progress.here.store(0, Ordering::Relaxed);
-        let (mut after, mut lacks, mut later, mut unanswered) = (None, Lacks::default(), None, 0);
-        let (mut unread, mut why_unread) = (0, None);
+        let mut after = None;
+        let mut lacks = Lacks::default();
+        let mut later = None;
+        let mut unanswered = 0;
+        let mut unread = 0;
+        let mut why_unread = None;
         loop {
-            let page = self.page(row, after).await?;
+            let page = self.read_next_items_to_move(row, after).await?;
             let Page { items, chunks, others } = page;
             let Some(last) = items.last() else { break };
             after = Some(*last);
             let mut here = BTreeSet::new();
             for item in &items {
-                here.extend(at.wait_for(row.to.disk, held(at, row, *item)).await??);
+                here.extend(at.call_disk_with_timeout(row.to.disk, chunks_at_new_place(at, row, *item)).await??);
             }
             let is_here = |chunk: &StoredChunk| here.contains(&(chunk.item, chunk.index, chunk.upload_epoch));
             let (there, missing): (Vec<_>, Vec<_>) = chunks.into_iter().partition(is_here);
             lacks.here += there.len() as u64;
             for chunk in &there {
-                progress.count(chunk.volume.scheme.shard_bytes(chunk.plain_bytes));
+                progress.add_bytes_at_new_place(chunk.volume.scheme.shard_bytes(chunk.plain_bytes));
             }
-            let (mut missing, mut running) = (missing.into_iter(), FuturesUnordered::new());
+            let mut missing = missing.into_iter();
+            let mut running = FuturesUnordered::new();
             loop {
                 while running.len() < UNDER_WAY_MAX {
                     let Some(chunk) = missing.next() else { break };
-                    running.push(self.bring_one(at, row, chunk, &others));
+                    running.push(self.move_shard_by_urgency(at, row, chunk, &others));
                 }
                 let ended = match running.next().await.transpose() {
                     // A transient failure of one shard must not hold up the others.
@@ -322,15 +343,15 @@ impl Engine {
                     None => break,
                     Some(Shard::Here(bytes)) => {
                         lacks.here += 1;
-                        progress.count(bytes);
+                        progress.add_bytes_at_new_place(bytes);
                         progress.brought.fetch_add(bytes as u64, Ordering::Relaxed);
                         progress.unmade.store(0, Ordering::Relaxed);
                     }
                     Some(Shard::Gone) => {}
-                    Some(Shard::Unmade(asked)) => lacks.add(asked),
+                    Some(Shard::Unmade(asked)) => lacks.count_missing_shard(asked),
                     Some(Shard::Unread(refusal)) => {
                         // Like an unreachable old place, this keeps the move open: the next pass retries.
-                        lacks.add(Asked::Silent);
+                        lacks.count_missing_shard(Asked::Silent);
                         unread += 1;
                         why_unread = Some(refusal);
                     }
@@ -342,12 +363,15 @@ impl Engine {
         later.map_or(Ok(lacks), |refusal| Err(refusal.into()))
     }
 
-    async fn page(&self, row: &MoveRow, after: Option<ItemId>) -> Result<Page, MoveError> {
+    async fn read_next_items_to_move(&self, row: &MoveRow, after: Option<ItemId>) -> Result<Page, MoveError> {
         let rows = self.catalog.read().await?;
-        if !moves::stands(&*rows, row)? {
+        if !moves::is_move_as_planned(&*rows, row)? {
             return Err(MoveError::Over);
         }
-        if row.cause == MoveCause::Rebalance && !row.moved && rebalance::waits(&*rows, machine_time(&*rows)?)? {
+        if row.cause == MoveCause::Rebalance
+            && !row.moved
+            && rebalance::is_paused_or_yielding(&*rows, time_without_trial_offset(&*rows)?)?
+        {
             let refusal = Refusal::new(
                 Reason::Overloaded,
                 Cite::NONE,
@@ -357,16 +381,19 @@ impl Engine {
             return Err(refusal.into());
         }
         let volume: VolumeRow = read::volume(&*rows, row.volume)?.ok_or(MoveError::Over)?;
-        let items = manifest::in_volume(&*rows, row.volume, after, ITEMS_PER_LOOK)?;
+        let items = manifest::items_in_volume(&*rows, row.volume, after, ITEMS_PER_LOOK)?;
         let mut chunks = Vec::new();
         for item in &items {
-            chunks.extend(StoredChunk::all_of(&*rows, &volume, *item)?);
+            chunks.extend(StoredChunk::load_all_in_volume(&*rows, &volume, *item)?);
         }
-        let others = Others { alive: moves::alive_slots(&*rows, &volume)?, old: moves::may_return(&*rows, &row.from)? };
+        let others = Others {
+            alive: moves::alive_slots(&*rows, &volume)?,
+            old: moves::is_slot_disk_registered(&*rows, &row.from)?,
+        };
         Ok(Page { items, chunks, others })
     }
 
-    async fn bring_one(
+    async fn move_shard_by_urgency(
         &self,
         at: &MoveResources,
         row: &MoveRow,
@@ -375,21 +402,21 @@ impl Engine {
     ) -> Result<Shard, MoveError> {
         // Asked for each shard, because a page can take hours, and another slot may be lost meanwhile.
         let is_urgent = || {
-            let alive = moves::alive_slots(&*self.catalog.read_here()?, &chunk.volume).map_err(broken)?;
-            Ok::<_, Refusal>(alive.len() <= chunk.volume.scheme.data())
+            let alive = moves::alive_slots(&*self.catalog.read_here()?, &chunk.volume).map_err(internal_refusal)?;
+            Ok::<_, Refusal>(alive.len() <= chunk.volume.scheme.data_shards())
         };
         if !is_urgent()? {
-            let engine = self.at(Priority::Background);
+            let engine = self.with_priority(Priority::Background);
             tokio::select! {
                 biased;
-                brought = engine.bring_in_lane(at, row, &chunk, others) => return brought,
-                () = until(is_urgent) => {}
+                brought = engine.move_shard_in_lane(at, row, &chunk, others) => return brought,
+                () = wait_until_urgent(is_urgent) => {}
             }
         }
-        self.at(Priority::UrgentRepair).bring_in_lane(at, row, &chunk, others).await
+        self.with_priority(Priority::UrgentRepair).move_shard_in_lane(at, row, &chunk, others).await
     }
 
-    async fn bring_in_lane(
+    async fn move_shard_in_lane(
         &self,
         at: &MoveResources,
         row: &MoveRow,
@@ -399,26 +426,26 @@ impl Engine {
         let is_urgent = self.priority == Priority::UrgentRepair;
         let _under_way = at.under_way[usize::from(is_urgent)].acquire().await.expect("it is never closed");
         let lane = at.lanes[usize::from(is_urgent)].acquire().await.expect("the lanes are never closed");
-        let mut memory = self.repair_memory.for_copy(self.priority, chunk).await;
+        let mut memory = self.repair_memory.reserve_for_copy(self.priority, chunk).await;
         let mut begun = Instant::now();
         let is_doubted = chunk.bad.contains(&row.slot);
-        let copied = if is_doubted { Err(Asked::Silent) } else { self.copied(row, chunk, others).await };
+        let copied = if is_doubted { Err(Asked::Silent) } else { self.copy_from_old_place(row, chunk, others).await };
         if copied.is_err() {
             // Moves that each held a little and waited for more could block each other.
             drop(memory);
-            memory = self.repair_memory.for_rebuild(self.priority, chunk).await;
+            memory = self.repair_memory.reserve_for_rebuild(self.priority, chunk).await;
             begun = Instant::now();
         }
         let shard = match copied {
             Ok(shard) => shard,
-            Err(asked) => match self.rebuild(chunk, row.slot).await {
+            Err(asked) => match self.gather_and_rebuild_shard(chunk, row.slot).await {
                 Ok(shard) => shard,
-                Err(refusal) if refusal.reason == Reason::ShardsMissing && self.all_answer(&others.alive) => {
-                    let is_unread = self.has_unread_disk(&others.alive);
+                Err(refusal) if refusal.reason == Reason::ShardsMissing && self.are_all_nodes_up(&others.alive) => {
+                    let is_unread = self.has_unanswering_disk(&others.alive);
                     // A shard that was reported bad is better than none, unless a good one may still be rebuilt. After
                     // the move, such a report is about the new place, so the old place is always asked.
                     let copied = if is_doubted && (row.moved || !is_unread) {
-                        self.copied(row, chunk, others).await
+                        self.copy_from_old_place(row, chunk, others).await
                     } else {
                         Err(asked)
                     };
@@ -426,7 +453,7 @@ impl Engine {
                         Ok(shard) => shard,
                         Err(asked) => {
                             if row.moved {
-                                self.report(chunk, row.slot, FaultKind::Missing);
+                                self.report_bad_shard(chunk, row.slot, FaultKind::Missing);
                             }
                             return Ok(if is_unread { Shard::Unread(refusal) } else { Shard::Unmade(asked) });
                         }
@@ -439,24 +466,29 @@ impl Engine {
         let lane = (at.is_busy)().then_some(lane);
         let address = ShardAddress { placement_epoch: row.new_epoch(), ..shard.address };
         let bytes = shard.payload.len();
-        memory.keep(bytes);
+        memory.shrink_to_shard(bytes);
         let put = at.disks.put(PutShard { disk: row.to.disk, address, ..shard });
-        let put = at.wait_for(row.to.disk, put).await?;
+        let put = at.call_disk_with_timeout(row.to.disk, put).await?;
         drop(memory);
-        if matches!(put, Err(PutError::Erased { .. })) && self.is_gone(chunk).await? {
+        if matches!(put, Err(PutError::Erased { .. })) && self.is_chunk_gone(chunk).await? {
             return Ok(Shard::Gone);
         }
         put?;
         // A volume with no redundancy left is not throttled for uploads and reads.
         if lane.is_some() && !is_urgent {
-            give_way(&*at.is_busy, begun).await;
+            pause_if_busy(&*at.is_busy, begun).await;
         }
         Ok(Shard::Here(bytes))
     }
 
     /// Fetches the shard from the old place. A node that did not answer may have the only copy, so it is asked again
     /// later unless the shard can be rebuilt.
-    async fn copied(&self, row: &MoveRow, chunk: &StoredChunk, others: &Others) -> Result<PutShard, Asked> {
+    async fn copy_from_old_place(
+        &self,
+        row: &MoveRow,
+        chunk: &StoredChunk,
+        others: &Others,
+    ) -> Result<PutShard, Asked> {
         if !others.old {
             return Err(Asked::HasNot);
         }
@@ -467,10 +499,10 @@ impl Engine {
         let written: PlacementEpoch = chunk.placement_epoch;
         let address = ShardAddress { placement_epoch: written.max(row.since), ..chunk.address(row.slot) };
         let (header, payload) =
-            match self.fetch_at(chunk, (row.from, &address), &TransferProgress::begin(self.priority)).await {
+            match self.fetch_shard_from(chunk, (row.from, &address), &TransferProgress::begin(self.priority)).await {
                 Ok(shard) => shard.into_parts(),
                 Err(GetError::Unavailable { .. }) if row.cause != MoveCause::Lost => {
-                    self.health.failed(row.from.node, self.system.clock.boottime_ms());
+                    self.health.note_call_failed(row.from.node, self.system.clock.boottime_ms());
                     return Err(Asked::Silent);
                 }
                 Err(GetError::NotFound { .. } | GetError::Erased { .. } | GetError::Corrupt { .. }) => {
@@ -495,22 +527,22 @@ impl Engine {
     }
 
     /// Whether the node of every slot that is not lost answers.
-    fn all_answer(&self, alive: &[Slot]) -> bool {
+    fn are_all_nodes_up(&self, alive: &[Slot]) -> bool {
         let now = self.system.clock.boottime_ms();
         alive.iter().all(|slot| self.health.is_up(slot.node, now))
     }
 
     /// Whether a disk of these slots recently failed to answer a read.
-    fn has_unread_disk(&self, alive: &[Slot]) -> bool {
+    fn has_unanswering_disk(&self, alive: &[Slot]) -> bool {
         let now = self.system.clock.boottime_ms();
-        alive.iter().any(|slot| self.health.is_unread(slot.disk, now))
+        alive.iter().any(|slot| self.health.has_unanswered_read(slot.disk, now))
     }
 
-    async fn is_gone(&self, chunk: &StoredChunk) -> Result<bool, MoveError> {
+    async fn is_chunk_gone(&self, chunk: &StoredChunk) -> Result<bool, MoveError> {
         let rows = self.catalog.read().await?;
         // Only a restore has brought such an item back, and the disks that erased it never take it again.
-        let was_erased = ITEMS.read(&*rows, &chunk.item)?.is_some_and(|item| item.was_erased());
-        Ok(was_erased || StoredChunk::one_of(&*rows, &chunk.volume, chunk.item, chunk.index)?.is_none())
+        let was_erased = ITEMS.read(&*rows, &chunk.item)?.is_some_and(|item| item.was_erased_before_restore());
+        Ok(was_erased || StoredChunk::load_one(&*rows, &chunk.volume, chunk.item, chunk.index)?.is_none())
     }
 }
 
@@ -530,7 +562,7 @@ struct Others {
 }
 
 /// The chunks of an item whose shards are at the new place.
-async fn held(
+async fn chunks_at_new_place(
     at: &MoveResources,
     row: &MoveRow,
     item: ItemId,
@@ -545,7 +577,8 @@ async fn held(
         placement_epoch: PlacementEpoch(0),
         slot: ShardIndex(0),
     };
-    let (mut held, mut limit) = (Vec::new(), LISTED_AT_FIRST);
+    let mut held = Vec::new();
+    let mut limit = LISTED_AT_FIRST;
     loop {
         let page = at.disks.list(disk, Some(after), limit).await?;
         let is_last = page.len() < limit || page.last().is_some_and(|last| last.address.item != item);

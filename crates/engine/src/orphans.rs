@@ -8,7 +8,7 @@ use strongroom_custody::{
     item::manifest,
     organisation::orphans::{self, NoteOrphans, ORPHANS_MAX},
 };
-use strongroom_machine::{StoredChunk, error::broken};
+use strongroom_machine::{StoredChunk, error::internal_refusal};
 use strongroom_shardstore::{DiskKeeper, GetError, ShardAddress, TransferProgress};
 use strongroom_topology::{moves, read};
 use strongroom_types::{
@@ -16,7 +16,7 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
-use crate::{gather::ChunkAddress, system::Engine};
+use crate::{chunk_address::ChunkAddress, system::Engine};
 
 /// The items and slots on a disk that the metadata does not expect there.
 #[derive(Default)]
@@ -28,11 +28,12 @@ struct Found {
 
 impl Engine {
     /// Scans a disk of this node if a scan is due, and commits the findings. After an error the next call starts over.
-    pub async fn search_orphans(&self, keeper: &dyn DiskKeeper, disk: DiskId) -> Result<(), Refusal> {
-        if !orphans::is_due(&*self.catalog.read_here()?, self.node, disk).map_err(broken)? {
+    pub async fn scan_and_report_orphans(&self, keeper: &dyn DiskKeeper, disk: DiskId) -> Result<(), Refusal> {
+        if !orphans::is_disk_search_due(&*self.catalog.read_here()?, self.node, disk).map_err(internal_refusal)? {
             return Ok(());
         }
-        let (mut found, mut after) = (Found::default(), None);
+        let mut found = Found::default();
+        let mut after = None;
         loop {
             let page = keeper.list(disk, after, limits::PAGE_ROWS_MAX).await;
             let page = page.map_err(|error| {
@@ -44,12 +45,12 @@ impl Engine {
             for shard in page {
                 let ShardAddress { item, volume, placement_epoch: epoch, slot, .. } = shard.address;
                 let place = OrphanSlot { volume, slot, epoch, node: self.node, disk };
-                found.sort(&*rows, item, place).map_err(broken)?;
+                found.add_if_orphaned(&*rows, item, place).map_err(internal_refusal)?;
             }
         }
         let mut slots = Vec::new();
         for (slot, held) in found.slots {
-            if self.is_no_worse(slot, &held).await? {
+            if self.has_orphan_slot_all_shards(slot, &held).await? {
                 slots.push(slot);
             }
         }
@@ -69,16 +70,23 @@ impl Engine {
     /// Whether the orphaned slot has every shard that the place named by the volume can serve. False if its move was
     /// unfinished. An item that was disposed of after the restored state does not make it false. A named place that does
     /// not answer is an error, so that the search waits for it, unless it is lost.
-    async fn is_no_worse(&self, slot: OrphanSlot, held: &BTreeMap<ItemId, usize>) -> Result<bool, Refusal> {
+    async fn has_orphan_slot_all_shards(
+        &self,
+        slot: OrphanSlot,
+        held: &BTreeMap<ItemId, usize>,
+    ) -> Result<bool, Refusal> {
         let mut after = None;
         loop {
-            let next = next_item(&*self.catalog.read_here()?, slot, after).map_err(broken)?;
+            let next = next_item_with_chunks(&*self.catalog.read_here()?, slot, after).map_err(internal_refusal)?;
             let Some((item, chunks)) = next else { return Ok(true) };
             after = Some(item);
             if held.get(&item).copied().unwrap_or(0) < chunks.len() {
                 let Some(named) = chunks[0].volume.slots.get(usize::from(slot.slot.0)) else { return Ok(false) };
                 let address = chunks[0].address(slot.slot);
-                match self.fetch_at(&chunks[0], (*named, &address), &TransferProgress::begin(self.priority)).await {
+                match self
+                    .fetch_shard_from(&chunks[0], (*named, &address), &TransferProgress::begin(self.priority))
+                    .await
+                {
                     Ok(_) => return Ok(false),
                     Err(GetError::NotFound { .. } | GetError::Erased { .. } | GetError::Corrupt { .. }) => {}
                     Err(_) if !self.read_rows(|rows| moves::alive_slots(rows, &chunks[0].volume))?.contains(named) => {
@@ -88,7 +96,7 @@ impl Engine {
                         return Err(Refusal::new(
                             error.reason(),
                             Cite::NONE,
-                            Message::prose(error),
+                            Message::english_prose(error),
                             msg!("hint-inspect-disk"),
                         ));
                     }
@@ -99,10 +107,12 @@ impl Engine {
 }
 
 impl Found {
-    fn sort(&mut self, rows: &dyn Rows, item: ItemId, place: OrphanSlot) -> Result<(), RowError> {
-        if !orphans::is_known(rows, item)? {
+    fn add_if_orphaned(&mut self, rows: &dyn Rows, item: ItemId, place: OrphanSlot) -> Result<(), RowError> {
+        if !orphans::is_item_known(rows, item)? {
             self.items.insert(item);
-        } else if read::volume(rows, place.volume)?.is_some_and(|volume| place.epoch > volume.since(place.slot)) {
+        } else if read::volume(rows, place.volume)?
+            .is_some_and(|volume| place.epoch > volume.slot_placement_epoch(place.slot))
+        {
             *self.slots.entry(place).or_default().entry(item).or_default() += 1;
         }
         Ok(())
@@ -110,12 +120,12 @@ impl Found {
 }
 
 /// The next item of a slot's volume, with its chunks there.
-fn next_item(
+fn next_item_with_chunks(
     rows: &dyn Rows,
     slot: OrphanSlot,
     after: Option<ItemId>,
 ) -> Result<Option<(ItemId, Vec<StoredChunk>)>, RowError> {
-    let item = manifest::in_volume(rows, slot.volume, after, 1)?.pop();
+    let item = manifest::items_in_volume(rows, slot.volume, after, 1)?.pop();
     let (Some(item), Some(volume)) = (item, read::volume(rows, slot.volume)?) else { return Ok(None) };
-    Ok(Some((item, StoredChunk::all_of(rows, &volume, item)?)))
+    Ok(Some((item, StoredChunk::load_all_in_volume(rows, &volume, item)?)))
 }

@@ -12,9 +12,9 @@ use strongroom_custody::{
 use strongroom_ledger::tree;
 use strongroom_machine::{
     Command,
-    error::{broken, refusal_of},
+    error::{internal_refusal, refusal_from_stop},
     machine::CheckpointRow,
-    packages::{checkpoint, pending},
+    packages::{pending_refusal, read_kept_checkpoint},
     policies,
     witnesses::WITNESSED,
 };
@@ -48,12 +48,12 @@ pub struct ItemProofs {
 impl Engine {
     /// Ensures that a checkpoint covering a package's record is kept. Waits briefly for voters and witnesses.
     /// `RECEIPT_PENDING` if the voters have cosigned none yet.
-    pub async fn keep_checkpoint(&self, seq: RecordSeq) -> Result<(), Refusal> {
-        if checkpoint(&*self.catalog.read_here()?, seq).is_ok() {
+    pub async fn ensure_covering_checkpoint_kept(&self, seq: RecordSeq) -> Result<(), Refusal> {
+        if read_kept_checkpoint(&*self.catalog.read_here()?, seq).is_ok() {
             return Ok(());
         }
         if !self.catalog.checkpoint_covers(seq.0 + 1, RECEIPT_WAIT_MS).await {
-            return Err(pending(seq));
+            return Err(pending_refusal(seq));
         }
         self.wait_for_witnesses(seq.0 + 1).await;
         self.catalog.submit(Actor::Node(self.node), Command::KeepCheckpoint(seq), None).await.map(|_| ())
@@ -63,7 +63,7 @@ impl Engine {
     pub async fn wait_for_witnesses(&self, size: u64) {
         let is_expected = || {
             let rows = self.catalog.read_here().ok()?;
-            let listed = witnesses::all(&*rows).ok()?;
+            let listed = witnesses::read_all(&*rows).ok()?;
             let answers =
                 listed.values().any(|row| matches!(row.standing, WitnessStatus::New | WitnessStatus::Cosigns));
             Some(answers && WITNESSED.read(&*rows, &()).ok()?.is_none_or(|row| row.size < size))
@@ -76,32 +76,35 @@ impl Engine {
 }
 
 /// The proof of a package's record.
-pub fn proof(rows: &dyn Rows, seq: RecordSeq) -> Result<BagProof, Refusal> {
-    let CheckpointRow { size, note } = checkpoint(rows, seq)?;
-    Ok(BagProof { evidence: receipt::evidence(rows, seq, size, &note)?, voter_changes: policies::chain(rows, size)? })
+pub fn build_proof(rows: &dyn Rows, seq: RecordSeq) -> Result<BagProof, Refusal> {
+    let CheckpointRow { size, note } = read_kept_checkpoint(rows, seq)?;
+    Ok(BagProof {
+        evidence: receipt::proved_record(rows, seq, size, &note)?,
+        voter_changes: policies::change_proofs(rows, size)?,
+    })
 }
 
 /// The receipt and history of an item, as of the first assembly of the request's package. The `known` records are
 /// referenced instead of repeated.
-pub fn item_proofs(
+pub fn item_receipt_and_history(
     rows: &dyn Rows,
     request: RequestId,
     item: ItemId,
     from: RecordSeq,
     known: &[u64],
 ) -> Result<ItemProofs, Refusal> {
-    let opened = package::plan(rows, request).map_err(refusal_of)?.seq;
-    let checkpoint = checkpoint(rows, opened)?;
-    let sealed = strongroom_custody::item::sealed(rows, item).map_err(refusal_of)?.seq;
+    let opened = package::stored_plan(rows, request).map_err(refusal_from_stop)?.seq;
+    let checkpoint = read_kept_checkpoint(rows, opened)?;
+    let sealed = strongroom_custody::item::read_sealed(rows, item).map_err(refusal_from_stop)?.seq;
     let after = from.0.checked_sub(1).map(|before| (item, RecordSeq(before)).to_bytes());
-    let keys = RECORDS_BY_ITEM.scan(rows, &item, after.as_deref(), HISTORY_PAGE + 1).map_err(broken)?;
+    let keys = RECORDS_BY_ITEM.scan(rows, &item, after.as_deref(), HISTORY_PAGE + 1).map_err(internal_refusal)?;
     let all = keys.iter().filter_map(|(key, ())| Some(RecordSeq(u64::from_be_bytes(*key.last_chunk()?))));
     let mut seqs = all.filter(|seq| *seq <= opened);
     let page = seqs.by_ref().take(HISTORY_PAGE).map(|seq| history_record(rows, request, seq, checkpoint.size, known));
     let history = History { format: History::FORMAT.to_owned(), item, records: page.collect::<Result<_, _>>()? };
     Ok(ItemProofs {
-        receipt: receipt::under(rows, sealed, &checkpoint)?,
-        history: bag::json(&history),
+        receipt: receipt::build_under_checkpoint(rows, sealed, &checkpoint)?,
+        history: bag::to_pretty_json(&history),
         next: seqs.next(),
     })
 }
@@ -113,16 +116,19 @@ fn history_record(
     size: u64,
     known: &[u64],
 ) -> Result<HistoryRecord, Refusal> {
-    let leaf = tree::leaf(rows, seq).map_err(broken)?;
+    let leaf = tree::find_leaf(rows, seq).map_err(internal_refusal)?;
     let leaf = leaf.ok_or_else(|| Refusal::not_found(msg!("the-ledger-leaf", record = seq)))?;
-    let masked = HistoryRecord::masked(&leaf, &tree::inclusion_proof(rows, seq, size).map_err(broken)?);
+    let masked = HistoryRecord::masked_from_leaf_and_proof(
+        &leaf,
+        &tree::inclusion_proof(rows, seq, size).map_err(internal_refusal)?,
+    );
     if known.contains(&seq.0) {
-        return Ok(masked.as_shared());
+        return Ok(masked.into_shared_reference());
     }
-    let Some(stored) = tree::record(rows, seq).map_err(broken)? else { return Ok(masked) };
-    let record = Record::from_bytes(&stored.record).map_err(broken)?;
-    if !package::is_shown(&record, request) {
+    let Some(stored) = tree::read_verified_record(rows, seq).map_err(internal_refusal)? else { return Ok(masked) };
+    let record = Record::from_bytes(&stored.record).map_err(internal_refusal)?;
+    if !package::includes_history_record(&record, request) {
         return Ok(masked);
     }
-    Ok(masked.showing(&stored.record, &stored.salt, bag_records::says(&record.into())))
+    Ok(masked.with_record(&stored.record, &stored.salt, bag_records::record_fields_for_history(&record.into())))
 }

@@ -4,7 +4,7 @@
 //! keeps a little credit. A permit counts once for each node at which its caller uploads, so using more nodes gains
 //! nothing.
 //!
-//! Fairness applies only while chunks wait for a permit, so the number of [paced](Permits::paced) permits shrinks when
+//! Fairness applies only while chunks wait for a permit, so the number of [paced](Permits::adaptive) permits shrinks when
 //! chunks are slow. That also keeps puts within their timeout, after which a busy node counts as failed and chunks get
 //! less redundancy. A node with many permits expects quicker chunks than one with few. So nodes that share the same
 //! disks settle on the same number, and none has permits to spare for a greedy caller while stations wait at the others.
@@ -64,7 +64,7 @@ impl Permits {
     }
 
     /// Adaptive permits for upload streams. They start with enough for one upload.
-    pub(crate) fn paced(count_max: usize) -> Arc<Self> {
+    pub(crate) fn adaptive(count_max: usize) -> Arc<Self> {
         Self::new(limits::UPLOAD_CHUNKS_IN_FLIGHT, 1..=count_max)
     }
 
@@ -72,15 +72,15 @@ impl Permits {
         Arc::new(Self { counts, state: Mutex::new(State { count, ..State::default() }) })
     }
 
-    pub(crate) async fn take(self: &Arc<Self>, caller: Caller) -> Permit {
+    pub(crate) async fn acquire(self: &Arc<Self>, caller: Caller) -> Permit {
         let (give, given) = oneshot::channel();
         self.lock().waiting.push((caller, give));
-        self.give();
+        self.grant_to_waiters();
         given.await.expect("a caller that waits stays in the list")
     }
 
     /// Adjusts the number of permits by the time that a chunk took from its permit until it was stored.
-    pub(crate) fn pace(self: &Arc<Self>, took: Duration) {
+    pub(crate) fn adjust_pace(self: &Arc<Self>, took: Duration) {
         let mut state = self.lock();
         let allowed = usize::try_from(SLOW.as_millis().pow(2) / took.as_millis().max(1).pow(2)).unwrap_or(usize::MAX);
         let is_too_few = state.count < allowed && !state.waiting.is_empty();
@@ -90,12 +90,12 @@ impl Permits {
         let count = state.count + usize::from(is_too_few) - usize::from(state.count > allowed.max(kept));
         state.count = count.clamp(*self.counts.start(), *self.counts.end());
         drop(state);
-        self.give();
+        self.grant_to_waiters();
     }
 
-    /// Like [`Self::pace`], for a chunk that spent a part of that time moving over a line.
-    pub(crate) fn pace_over_line(self: &Arc<Self>, took: Duration, on_line: Duration) {
-        self.pace(took.saturating_sub(on_line).max(took.min(ON_LINE_MAX)));
+    /// Like [`Self::adjust_pace`], for a chunk that spent a part of that time moving over a line.
+    pub(crate) fn adjust_pace_over_line(self: &Arc<Self>, took: Duration, on_line: Duration) {
+        self.adjust_pace(took.saturating_sub(on_line).max(took.min(ON_LINE_MAX)));
     }
 
     pub(crate) fn is_busy(&self) -> bool {
@@ -103,19 +103,19 @@ impl Permits {
     }
 
     /// The tags of the clients that have a permit or wait for one.
-    pub(crate) fn callers(&self) -> Vec<u32> {
+    pub(crate) fn active_caller_tags(&self) -> Vec<u32> {
         let state = self.lock();
         let all = state.held.iter().chain(state.waiting.iter().map(|(caller, _)| caller));
-        all.flatten().map(tag).collect::<BTreeSet<_>>().into_iter().take(CALLERS_TOLD_MAX).collect()
+        all.flatten().map(caller_tag).collect::<BTreeSet<_>>().into_iter().take(CALLERS_TOLD_MAX).collect()
     }
 
-    pub(crate) fn set_elsewhere(&self, nodes: HashMap<u32, u64>) {
+    pub(crate) fn set_other_node_counts_by_caller(&self, nodes: HashMap<u32, u64>) {
         self.lock().elsewhere = nodes;
     }
 
-    fn give(self: &Arc<Self>) {
+    fn grant_to_waiters(self: &Arc<Self>) {
         // Send without the lock: if the caller has just gone, the permit is dropped here and passes to the next.
-        let next = || self.lock().next();
+        let next = || self.lock().grant_next_permit();
         while let Some((caller, give)) = next() {
             let _ = give.send(Permit { of: Arc::clone(self), caller });
         }
@@ -129,7 +129,7 @@ impl Permits {
 
 impl State {
     /// Takes a free permit, and returns the waiter that gets it.
-    fn next(&mut self) -> Option<(Caller, oneshot::Sender<Permit>)> {
+    fn grant_next_permit(&mut self) -> Option<(Caller, oneshot::Sender<Permit>)> {
         if self.held.len() >= self.count {
             return None;
         }
@@ -138,7 +138,7 @@ impl State {
         let (round, position) = rounds.zip(0..).min()?;
         let (caller, give) = self.waiting.remove(position);
         self.held.push(caller);
-        let elsewhere = caller.and_then(|key| self.elsewhere.get(&tag(&key)).copied()).unwrap_or(0);
+        let elsewhere = caller.and_then(|key| self.elsewhere.get(&caller_tag(&key)).copied()).unwrap_or(0);
         self.rounds.insert(caller, round + 1 + elsewhere);
         self.earliest = self.earliest.max((round + 1).saturating_sub(CREDIT));
         self.rounds.retain(|_, round| *round > self.earliest);
@@ -147,7 +147,7 @@ impl State {
 }
 
 /// Two of a thousand stations share a tag once in 8,000 cities, and then only their share.
-fn tag(key: &KeyHash) -> u32 {
+fn caller_tag(key: &KeyHash) -> u32 {
     u32::from_be_bytes(*key.as_bytes().first_chunk().expect("a hash has 32 bytes"))
 }
 
@@ -157,7 +157,7 @@ impl Drop for Permit {
         let position = state.held.iter().position(|caller| *caller == self.caller).expect("a permit is listed");
         state.held.swap_remove(position);
         drop(state);
-        self.of.give();
+        self.of.grant_to_waiters();
     }
 }
 
@@ -181,8 +181,8 @@ mod tests {
     #[tokio::test]
     async fn a_free_permit_goes_to_whoever_has_had_the_fewest_and_none_is_lost() {
         let (permits, [greedy, other]) = (Permits::fixed(2), [1, 2].map(caller));
-        let [first, second] = [permits.take(greedy).await, permits.take(greedy).await];
-        let mut waiting = [greedy, None, other].map(|caller| Box::pin(permits.take(caller)));
+        let [first, second] = [permits.acquire(greedy).await, permits.acquire(greedy).await];
+        let mut waiting = [greedy, None, other].map(|caller| Box::pin(permits.acquire(caller)));
         assert!(waiting.iter_mut().all(|one| one.now_or_never().is_none()));
         let [mut again, gone, late] = waiting;
         drop((gone, first));
@@ -195,12 +195,12 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn slow_chunks_leave_one_permit_and_quick_ones_bring_all_back() {
-        let permits = Permits::paced(16);
+        let permits = Permits::adaptive(16);
         for (took, count) in [(SLOW / 4, 16), (SLOW * 2, 1), (SLOW, 1), (SLOW / 4, 16), (SLOW, 4)] {
             let store = async || {
-                let _permit = permits.take(None).await;
+                let _permit = permits.acquire(None).await;
                 sleep(took).await;
-                permits.pace(took);
+                permits.adjust_pace(took);
             };
             futures::future::join_all((0..40).map(|_| store())).await;
             assert_eq!(permits.lock().count, count, "after chunks of {took:?}");
@@ -210,10 +210,10 @@ mod tests {
     #[tokio::test]
     async fn a_station_that_also_uploads_at_another_node_gets_half_as_much_here() {
         let (permits, order) = (Permits::fixed(1), Mutex::new(Vec::new()));
-        let first = permits.take(caller(1)).await;
-        permits.set_elsewhere(permits.callers().into_iter().map(|tag| (tag, 1)).collect());
+        let first = permits.acquire(caller(1)).await;
+        permits.set_other_node_counts_by_caller(permits.active_caller_tags().into_iter().map(|tag| (tag, 1)).collect());
         let store = async |station| {
-            let _permit = permits.take(caller(station)).await;
+            let _permit = permits.acquire(caller(station)).await;
             order.lock().expect("unpoisoned").push(station);
             tokio::task::yield_now().await;
         };
@@ -231,10 +231,10 @@ mod tests {
             let (stored, disks) = (Arc::clone(&stored), Arc::clone(&disks));
             uploads.spawn(async move {
                 loop {
-                    let (_permit, began) = (node.take(caller(station)).await, Instant::now());
+                    let (_permit, began) = (node.acquire(caller(station)).await, Instant::now());
                     let _disks = disks.acquire().await;
                     sleep(Duration::from_millis(62)).await;
-                    node.pace(began.elapsed());
+                    node.adjust_pace(began.elapsed());
                     stored[number].fetch_add(1, Ordering::Relaxed);
                 }
             });
@@ -247,17 +247,17 @@ mod tests {
     /// The nodes share disks that store ten chunks in a second. Each upload goes to the next node.
     #[tokio::test(start_paused = true)]
     async fn a_station_with_sixteen_times_the_uploads_gets_one_share_of_twelve_nodes() {
-        let nodes: Arc<[_]> = (0..12).map(|_| Permits::paced(16)).collect();
+        let nodes: Arc<[_]> = (0..12).map(|_| Permits::adaptive(16)).collect();
         let stored: Arc<[_]> = (0..100).map(|_| AtomicU32::new(0)).collect();
         let (disks, mut uploads) = (Arc::new(Semaphore::new(1)), JoinSet::new());
         for (first, station) in [0; 15].into_iter().chain(0..100).flat_map(|station| [station; 4]).enumerate() {
             let (nodes, stored, disks) = (Arc::clone(&nodes), Arc::clone(&stored), Arc::clone(&disks));
             uploads.spawn(async move {
                 for node in nodes.iter().cycle().skip(first) {
-                    let (_permit, began) = (node.take(caller(station)).await, Instant::now());
+                    let (_permit, began) = (node.acquire(caller(station)).await, Instant::now());
                     let _disks = disks.acquire().await;
                     sleep(Duration::from_millis(100)).await;
-                    node.pace(began.elapsed());
+                    node.adjust_pace(began.elapsed());
                     stored[station].fetch_add(1, Ordering::Relaxed);
                 }
             });

@@ -32,7 +32,7 @@ pub(crate) struct ChunkId {
 
 impl ChunkId {
     /// A number that selects one of the open volumes. The item's id spreads different uploads over the volumes.
-    pub(crate) fn spread(self) -> u64 {
+    pub(crate) fn volume_selector(self) -> u64 {
         (self.index.0 / CHUNKS_PER_VOLUME).wrapping_add(u64::from(self.item.as_bytes()[15]))
     }
 }
@@ -51,27 +51,27 @@ pub(crate) struct Placed {
 
 impl Engine {
     /// Whether enough nodes and disks of an open volume seem writable for a new chunk to meet the durability policy.
-    pub fn takes_chunks(&self, rows: &dyn Rows, volume: &VolumeRow) -> Result<bool, RowError> {
+    pub fn can_volume_take_chunks(&self, rows: &dyn Rows, volume: &VolumeRow) -> Result<bool, RowError> {
         let Some(class) = read::class(rows, &volume.class)? else { return Ok(false) };
-        let avoided = self.health.avoided(self.system.clock.boottime_ms());
+        let avoided = self.health.avoided_places(self.system.clock.boottime_ms());
         let takes = |slot: &Slot| !avoided.unable.contains(&slot.node) && !avoided.disks.contains(&slot.disk);
         let takes: Vec<_> = volume.slots.iter().map(takes).collect();
-        Ok(topology::meets(class.promise, volume.scheme, &read::slot_places(rows, volume)?, &takes))
+        Ok(topology::meets_policy(class.promise, volume.scheme, &read::slot_nodes_and_districts(rows, volume)?, &takes))
     }
 
     /// Makes the chunk durable in some open volume.
-    pub(crate) async fn place(&self, chunk: ChunkId, sealed: &SealedChunk) -> Result<Placed, Refusal> {
-        self.place_all(&[(chunk, sealed.clone())]).await
+    pub(crate) async fn place_chunk(&self, chunk: ChunkId, sealed: &SealedChunk) -> Result<Placed, Refusal> {
+        self.place_chunks_together(&[(chunk, sealed.clone())]).await
     }
 
     /// Makes chunks durable in one volume, with one put for each disk. They must all be small enough to be replicated
     /// whole, or none of them.
-    pub(crate) async fn place_all(&self, chunks: &[(ChunkId, SealedChunk)]) -> Result<Placed, Refusal> {
+    pub(crate) async fn place_chunks_together(&self, chunks: &[(ChunkId, SealedChunk)]) -> Result<Placed, Refusal> {
         let ((chunk, sealed), mut last) = (&chunks[0], None);
         for attempt in 0..ATTEMPTS_MAX {
-            let spread = chunk.spread().wrapping_add(attempt);
-            match self.volumes.open_volume(sealed.bytes.len(), spread, self.system.clock.boottime_ms()).await {
-                Ok(volume) => match self.place_in(chunks, &volume, attempt > 0).await {
+            let spread = chunk.volume_selector().wrapping_add(attempt);
+            match self.volumes.pick_open_volume(sealed.bytes.len(), spread, self.system.clock.boottime_ms()).await {
+                Ok(volume) => match self.place_in_volume(chunks, &volume, attempt > 0).await {
                     Ok(placed) => return Ok(placed),
                     Err(refusal) => last = Some(refusal),
                 },
@@ -87,7 +87,7 @@ impl Engine {
         }))
     }
 
-    pub(crate) async fn place_in(
+    pub(crate) async fn place_in_volume(
         &self,
         chunks: &[(ChunkId, SealedChunk)],
         volume: &Arc<OpenVolume>,
@@ -96,13 +96,15 @@ impl Engine {
         let (shards, on_line) = self.put_shards(chunks, volume).await;
         let durable = shards.flags();
         // A small chunk that lacks a copy tries another volume first, which costs less than a repair.
-        if volume.settles(&durable) || (volume.counts(&durable) && (again || !volume.row.scheme.keeps_whole_chunks())) {
+        if volume.has_enough_durable_shards(&durable)
+            || (volume.meets_policy(&durable) && (again || !volume.row.scheme.keeps_whole_chunks()))
+        {
             let (row, has_slow_node) = (&volume.row, self.has_slow_node(volume));
             return Ok(Placed { volume: row.id, placement_epoch: row.placement_epoch, shards, has_slow_node, on_line });
         }
         // The shards that did become durable stay on their disks until the item is erased. Clear the cache of
         // open volumes, so that the next attempt chooses from current ones.
-        self.volumes.forget();
+        self.volumes.clear();
         let count = durable.iter().filter(|durable| **durable).count();
         Err(Refusal::new(
             Reason::PromiseUnmet,

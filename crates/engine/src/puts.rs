@@ -39,7 +39,7 @@ use tracing::warn;
 use crate::{
     cache::OpenVolume,
     place::ChunkId,
-    system::{Engine, off_the_runtime},
+    system::{Engine, run_blocking_if_large},
 };
 
 /// A put may stand still for this long. The shard may still become durable afterwards.
@@ -67,11 +67,11 @@ const BEHIND_NEIGHBOUR_BY: Duration = Duration::from_secs(3);
 pub(crate) struct DurableShards(Arc<[AtomicBool]>);
 
 impl DurableShards {
-    fn none_of(total: usize) -> Self {
+    fn none_durable(total: usize) -> Self {
         Self((0..total).map(|_| AtomicBool::new(false)).collect())
     }
 
-    fn set(&self, index: usize) {
+    fn mark_durable(&self, index: usize) {
         self.0[index].store(true, Ordering::Release);
     }
 
@@ -81,7 +81,7 @@ impl DurableShards {
     }
 
     /// The shards that are not durable yet, which the manifest must list as absent.
-    pub(crate) fn absent(&self, chunk: ChunkIndex) -> Vec<AbsentShard> {
+    pub(crate) fn absent_shards(&self, chunk: ChunkIndex) -> Vec<AbsentShard> {
         let slots = self.flags().into_iter().zip(0_u8..);
         slots.filter(|(durable, _)| !durable).map(|(_, slot)| AbsentShard { chunk, slot: ShardIndex(slot) }).collect()
     }
@@ -108,46 +108,46 @@ impl Engine {
     ) -> (DurableShards, Duration) {
         let (bytes, chunks, to) =
             (chunks.iter().map(|(_, sealed)| sealed.bytes.len()).sum(), chunks.to_vec(), Arc::clone(volume));
-        let shards = off_the_runtime(bytes, move || by_slot(&chunks, &to)).await;
-        let mut race = Race::new(Arc::clone(volume), self.patience(volume), self.priority);
+        let shards = run_blocking_if_large(bytes, move || encode_shards_by_slot(&chunks, &to)).await;
+        let mut race = Race::new(Arc::clone(volume), self.choose_put_patience(volume), self.priority);
         let durable = race.durable.clone();
         let mut puts: Puts = shards
             .into_iter()
             .zip(&volume.row.slots)
             .zip(&race.transfers)
             .map(|((shards, slot), transfer)| {
-                self.clone().put_one(*slot, shards, transfer.clone(), durable.clone()).boxed()
+                self.clone().put_and_mark_durable(*slot, shards, transfer.clone(), durable.clone()).boxed()
             })
             .collect();
-        self.follow(&mut race, &mut puts, Race::waits_until).await;
-        self.note_unanswered(&race);
+        self.await_puts(&mut race, &mut puts, Race::wait_deadline).await;
+        self.mark_unanswered_nodes(&race);
         let moved = race.transfers.iter().map(TransferProgress::silent_from).max().unwrap_or(race.began);
         let on_line = moved.min(Instant::now()) - race.began;
         // Late shards of a chunk that misses the policy would be debris anyway, so their puts are cancelled here.
         if race.may_finish_late() && !puts.is_empty() {
-            tokio::spawn(self.clone().finish_late(race, puts));
+            tokio::spawn(self.clone().finish_late_puts(race, puts));
         }
         (durable, on_line)
     }
 
     /// Takes note of puts as they end.
-    async fn follow(&self, race: &mut Race, puts: &mut Puts, until: fn(&Race) -> Instant) {
-        while let Some(Some(ended)) = transfer::before(|| until(race), puts.next()).await {
-            race.note(&ended, &self.late_chunks);
-            if ended.durable && race.slow_after().is_some_and(|after| ended.took >= after) {
-                self.note_slow(ended.node);
+    async fn await_puts(&self, race: &mut Race, puts: &mut Puts, until: fn(&Race) -> Instant) {
+        while let Some(Some(ended)) = transfer::run_until_deadline(|| until(race), puts.next()).await {
+            race.note_finished(&ended, &self.late_chunks);
+            if ended.durable && race.slow_threshold().is_some_and(|after| ended.took >= after) {
+                self.mark_node_slow(ended.node);
             }
         }
     }
 
     /// Waits for the shards that are still under way after their chunk counts as stored.
-    async fn finish_late(self, mut race: Race, mut puts: Puts) {
-        self.follow(&mut race, &mut puts, Race::is_slow_from).await;
-        self.note_unanswered(&race);
-        self.follow(&mut race, &mut puts, Race::ends_at).await;
+    async fn finish_late_puts(self, mut race: Race, mut puts: Puts) {
+        self.await_puts(&mut race, &mut puts, Race::slow_deadline).await;
+        self.mark_unanswered_nodes(&race);
+        self.await_puts(&mut race, &mut puts, Race::final_deadline).await;
     }
 
-    fn patience(&self, volume: &OpenVolume) -> Deadline {
+    fn choose_put_patience(&self, volume: &OpenVolume) -> Deadline {
         if self.has_slow_node(volume) { Deadline::Long } else { Deadline::Short }
     }
 
@@ -156,7 +156,7 @@ impl Engine {
         volume.row.slots.iter().any(|slot| self.health.is_slow(slot.node, now))
     }
 
-    async fn put_one(
+    async fn put_and_mark_durable(
         self,
         slot: Slot,
         shards: Vec<PutShard>,
@@ -164,37 +164,37 @@ impl Engine {
         durable: DurableShards,
     ) -> Ended {
         let index = usize::from(shards[0].address.slot.0);
-        let stored = self.put(slot, shards, &transfer).await;
+        let stored = self.send_shards_to_slot(slot, shards, &transfer).await;
         if stored {
-            durable.set(index);
+            durable.mark_durable(index);
         }
         Ended { index, node: slot.node, took: transfer.silent_from().elapsed(), durable: stored }
     }
 
-    async fn put(&self, slot: Slot, shards: Vec<PutShard>, transfer: &TransferProgress) -> bool {
-        let Some(store) = self.shards.of(slot.node) else {
-            self.avoid(slot.node, "no address is known");
+    async fn send_shards_to_slot(&self, slot: Slot, shards: Vec<PutShard>, transfer: &TransferProgress) -> bool {
+        let Some(store) = self.shards.for_node(slot.node) else {
+            self.avoid_node(slot.node, "no address is known");
             return false;
         };
-        self.lines.admit(slot.node, shards.iter().map(|shard| shard.payload.len()).sum(), transfer).await;
+        self.lines.wait_for_bandwidth(slot.node, shards.iter().map(|shard| shard.payload.len()).sum(), transfer).await;
         match store.send_all(shards, transfer).await {
             Ok(()) => {
-                self.health.stored(slot);
+                self.health.note_shard_stored(slot);
                 true
             }
             Err(error) => {
-                self.put_failed(slot, &error);
+                self.note_put_failure(slot, &error);
                 false
             }
         }
     }
 
     /// Avoids a full or failed disk, or an unreachable node, for a while. A rejected shard says nothing about either.
-    fn put_failed(&self, slot: Slot, error: &PutError) {
+    fn note_put_failure(&self, slot: Slot, error: &PutError) {
         match error {
-            PutError::Unavailable { .. } => self.avoid(slot.node, &error.to_string()),
+            PutError::Unavailable { .. } => self.avoid_node(slot.node, &error.to_string()),
             PutError::DiskFull { .. } | PutError::DiskFailed { .. } | PutError::UnknownDisk { .. } => {
-                if self.health.refused(slot.disk, self.system.clock.boottime_ms()) {
+                if self.health.note_disk_refused(slot.disk, self.system.clock.boottime_ms()) {
                     warn!(node_id = %slot.node, %error, "disk is avoided for new chunks");
                 }
             }
@@ -205,44 +205,44 @@ impl Engine {
         }
     }
 
-    fn avoid(&self, node: NodeId, why: &str) {
-        if self.health.failed(node, self.system.clock.boottime_ms()) {
+    fn avoid_node(&self, node: NodeId, why: &str) {
+        if self.health.note_call_failed(node, self.system.clock.boottime_ms()) {
             warn!(node_id = %node, error = why, "node is avoided for new chunks");
         }
     }
 
     /// Marks the nodes that have not answered as unreachable or slow, if they have had enough time.
-    fn note_unanswered(&self, race: &Race) {
-        for (node, silent_from) in race.unanswered() {
+    fn mark_unanswered_nodes(&self, race: &Race) {
+        for (node, silent_from) in race.unanswered_puts() {
             let waited = silent_from.elapsed();
-            if waited >= race.patience.longest() {
-                self.avoid(node, "no answer in time");
-            } else if race.slow_after().is_some_and(|after| waited >= after) {
-                self.note_slow(node);
+            if waited >= race.patience.silence_timeout() {
+                self.avoid_node(node, "no answer in time");
+            } else if race.slow_threshold().is_some_and(|after| waited >= after) {
+                self.mark_node_slow(node);
             } else if race.trickles_from.is_some_and(|from| from <= Instant::now())
-                && self.health.trickled(node, self.system.clock.boottime_ms(), race.began.elapsed())
+                && self.health.note_trickling_put(node, self.system.clock.boottime_ms(), race.began.elapsed())
             {
                 warn!(node_id = %node, "node's line is far slower than the others and avoided for new chunks");
             }
         }
     }
 
-    fn note_slow(&self, node: NodeId) {
-        if self.health.lagged(node, self.system.clock.boottime_ms()) {
+    fn mark_node_slow(&self, node: NodeId) {
+        if self.health.note_slow_put(node, self.system.clock.boottime_ms()) {
             warn!(node_id = %node, "node is far slower than the others and avoided for new chunks");
         }
     }
 }
 
 /// Encodes the chunks, and sorts their shards by slot.
-fn by_slot(chunks: &[(ChunkId, SealedChunk)], volume: &OpenVolume) -> Vec<Vec<PutShard>> {
+fn encode_shards_by_slot(chunks: &[(ChunkId, SealedChunk)], volume: &OpenVolume) -> Vec<Vec<PutShard>> {
     let mut slots = vec![Vec::new(); volume.row.slots.len()];
     for (chunk, sealed) in chunks {
         for ((payload, slot), index) in sealed.shards(volume.row.scheme).into_iter().zip(&volume.row.slots).zip(0_u8..)
         {
             slots[usize::from(index)].push(PutShard {
                 disk: slot.disk,
-                address: address(*chunk, volume, ShardIndex(index)),
+                address: shard_address(*chunk, volume, ShardIndex(index)),
                 chunk: sealed.name,
                 tag: *sealed.tag.as_bytes(),
                 sealed_bytes: sealed.bytes.len() as u64,
@@ -254,7 +254,7 @@ fn by_slot(chunks: &[(ChunkId, SealedChunk)], volume: &OpenVolume) -> Vec<Vec<Pu
     slots
 }
 
-const fn address(chunk: ChunkId, volume: &OpenVolume, slot: ShardIndex) -> ShardAddress {
+const fn shard_address(chunk: ChunkId, volume: &OpenVolume, slot: ShardIndex) -> ShardAddress {
     ShardAddress {
         item: chunk.item,
         index: chunk.index,
@@ -275,7 +275,7 @@ enum Deadline {
 }
 
 impl Deadline {
-    const fn longest(self) -> Duration {
+    const fn silence_timeout(self) -> Duration {
         match self {
             Self::Short => PUT_SILENCE,
             Self::Long => SLOW_PUT_SILENCE,
@@ -308,12 +308,12 @@ struct Race {
 
 impl Race {
     fn new(volume: Arc<OpenVolume>, patience: Deadline, priority: Priority) -> Self {
-        let total = volume.row.scheme.total();
+        let total = volume.row.scheme.total_shards();
         Self {
             volume,
             patience,
             began: Instant::now(),
-            durable: DurableShards::none_of(total),
+            durable: DurableShards::none_durable(total),
             transfers: (0..total).map(|_| TransferProgress::begin(priority)).collect(),
             answered: vec![false; total],
             trickles_from: None,
@@ -324,26 +324,26 @@ impl Race {
 
     /// Records a finished put. Late puts keep their chunk in memory, so they need a permit from `late_chunks`. If no
     /// permit is free, the chunk keeps waiting for its puts.
-    fn note(&mut self, ended: &Ended, late_chunks: &Arc<Semaphore>) {
+    fn note_finished(&mut self, ended: &Ended, late_chunks: &Arc<Semaphore>) {
         self.answered[ended.index] = true;
         if ended.durable {
             self.took.push(ended.took);
             self.took.sort_unstable();
         }
         // Background work trickles by design.
-        if self.slow_after().is_some() && self.transfers[ended.index].priority <= Priority::Foreground {
+        if self.slow_threshold().is_some() && self.transfers[ended.index].priority <= Priority::Foreground {
             let (factor, by) = if self.has_reached_all_districts() {
                 (BEHIND_NEIGHBOUR_FACTOR, BEHIND_NEIGHBOUR_BY)
             } else {
                 (SLOW_FACTOR, TRICKLE_BY)
             };
-            self.trickles_from = Some(self.unless_trickling(self.began + self.began.elapsed() * factor + by));
+            self.trickles_from = Some(self.cap_at_trickle_deadline(self.began + self.began.elapsed() * factor + by));
         }
         if self.settled.is_none() {
-            let settled = if self.volume.settles(&self.durable.flags()) {
+            let settled = if self.volume.has_enough_durable_shards(&self.durable.flags()) {
                 Arc::clone(late_chunks).try_acquire_owned().ok().map(|held| Settled::Met { _held: held })
             } else {
-                (!self.volume.counts(&self.hoped_for())).then_some(Settled::OutOfReach)
+                (!self.volume.meets_policy(&self.best_case_durable_flags())).then_some(Settled::OutOfReach)
             };
             self.settled = settled.map(|settled| (settled, Instant::now()));
         }
@@ -361,17 +361,19 @@ impl Race {
     }
 
     /// The shards that will be durable if all puts that are under way succeed.
-    fn hoped_for(&self) -> Vec<bool> {
+    fn best_case_durable_flags(&self) -> Vec<bool> {
         self.durable.flags().iter().zip(&self.answered).map(|(durable, answered)| *durable || !answered).collect()
     }
 
-    fn waits_until(&self) -> Instant {
-        let longest = self.silent_from() + self.patience.longest();
+    fn wait_deadline(&self) -> Instant {
+        let longest = self.all_silent_since() + self.patience.silence_timeout();
         let until = match (&self.settled, self.patience) {
             (Some((Settled::OutOfReach, at)), _) => *at + GRACE,
             // Wait while bytes still move: rebuilding an absent shard takes more traffic than finishing its put.
-            (Some((Settled::Met { .. }, at)), _) => self.unless_trickling(self.silent_from().max(*at) + GRACE),
-            (None, Deadline::Short) => self.is_slow_from(),
+            (Some((Settled::Met { .. }, at)), _) => {
+                self.cap_at_trickle_deadline(self.all_silent_since().max(*at) + GRACE)
+            }
+            (None, Deadline::Short) => self.slow_deadline(),
             (None, Deadline::Long) => longest,
         };
         until.min(longest)
@@ -379,31 +381,34 @@ impl Race {
 
     /// The instant from which every unfinished put is silent. A put that stalls earlier than the others is left to the
     /// timeout of its own call.
-    fn silent_from(&self) -> Instant {
-        self.unanswered().map(|(_, silent_from)| silent_from).max().unwrap_or(self.began)
+    fn all_silent_since(&self) -> Instant {
+        self.unanswered_puts().map(|(_, silent_from)| silent_from).max().unwrap_or(self.began)
     }
 
-    fn unless_trickling(&self, until: Instant) -> Instant {
+    fn cap_at_trickle_deadline(&self, until: Instant) -> Instant {
         self.trickles_from.map_or(until, |from| from.min(until))
     }
 
     /// The instant from which an unfinished put counts as slow.
-    fn is_slow_from(&self) -> Instant {
-        self.slow_after().map_or_else(|| self.ends_at(), |after| self.unless_trickling(self.silent_from() + after))
+    fn slow_deadline(&self) -> Instant {
+        self.slow_threshold().map_or_else(
+            || self.final_deadline(),
+            |after| self.cap_at_trickle_deadline(self.all_silent_since() + after),
+        )
     }
 
-    fn ends_at(&self) -> Instant {
-        self.silent_from() + SLOW_PUT_SILENCE
+    fn final_deadline(&self) -> Instant {
+        self.all_silent_since() + SLOW_PUT_SILENCE
     }
 
     /// The duration from which a put of this chunk counts as slow. None until more than half are durable: if most puts
     /// take long, their nodes are not the cause.
-    fn slow_after(&self) -> Option<Duration> {
+    fn slow_threshold(&self) -> Option<Duration> {
         self.took.get(self.answered.len() / 2).map(|middle| *middle * SLOW_FACTOR + SLOW_BY)
     }
 
     /// For each unfinished put, its node and the instant from which the put is silent.
-    fn unanswered(&self) -> impl Iterator<Item = (NodeId, Instant)> {
+    fn unanswered_puts(&self) -> impl Iterator<Item = (NodeId, Instant)> {
         let puts = self.volume.row.slots.iter().zip(&self.transfers).zip(&self.answered);
         puts.filter(|(_, answered)| !**answered).map(|((slot, transfer), _)| (slot.node, transfer.silent_from()))
     }

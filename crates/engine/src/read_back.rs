@@ -13,39 +13,44 @@ use strongroom_shardstore::{GetError, ShardHeader, TransferProgress};
 use strongroom_topology::FaultKind;
 use strongroom_types::ShardIndex;
 
-use crate::{gather::ChunkAddress, system::Engine};
+use crate::{chunk_address::ChunkAddress, system::Engine};
 
 /// Shorter than the timeout of calls between nodes, so that a disk that hangs is noticed here, and skipped for the next chunks.
 const EXCERPT_SILENCE: Duration = Duration::from_secs(3);
 
 impl Engine {
     /// Whether the disks hold shards that make a chunk with the right name. If not, the caller asks for every shard.
-    pub(crate) async fn read_back(&self, chunk: &StoredChunk) -> bool {
+    pub(crate) async fn verify_chunk_by_excerpts(&self, chunk: &StoredChunk) -> bool {
         let scheme = chunk.volume.scheme;
         // Parity shards add nothing to the name. They are read so that a bad one is repaired now.
-        let read = join_all((0..).take(scheme.total()).map(|slot| self.excerpt(chunk, ShardIndex(slot)))).await;
-        let data: Vec<_> = read.iter().take(scheme.data()).flatten().collect();
+        let read =
+            join_all((0..).take(scheme.total_shards()).map(|slot| self.fetch_excerpt(chunk, ShardIndex(slot)))).await;
+        let data: Vec<_> = read.iter().take(scheme.data_shards()).flatten().collect();
         let excerpts: Vec<_> = data.iter().map(|(_, excerpt)| &excerpt[..]).collect();
         let tag = data.first().map(|(header, _)| header.tag).filter(|tag| data.iter().all(|(it, _)| it.tag == *tag));
-        let name = tag.and_then(|tag| excerpt::name_of(scheme, chunk.plain_bytes, &excerpts, &GcmTag::new(tag)));
+        let name = tag.and_then(|tag| {
+            excerpt::chunk_digest_from_excerpts(scheme, chunk.plain_bytes, &excerpts, &GcmTag::new(tag))
+        });
         // If all answered, one is wrong, and the nearest shards alone might decode without showing which.
-        name == Some(chunk.entry.name) || (data.len() < scheme.data() && self.sealed(chunk).await.is_ok())
+        name == Some(chunk.entry.name)
+            || (data.len() < scheme.data_shards() && self.read_sealed_chunk(chunk).await.is_ok())
     }
 
-    async fn excerpt(&self, chunk: &StoredChunk, slot: ShardIndex) -> Option<(ShardHeader, Bytes)> {
-        let (place, address) = (chunk.volume.slots[usize::from(slot.0)], chunk.address(slot));
+    async fn fetch_excerpt(&self, chunk: &StoredChunk, slot: ShardIndex) -> Option<(ShardHeader, Bytes)> {
+        let place = chunk.volume.slots[usize::from(slot.0)];
+        let address = chunk.address(slot);
         let now = self.system.clock.boottime_ms();
-        let answers = self.health.is_up(place.node, now) && !self.health.is_unread(place.disk, now);
-        let (store, transfer) =
-            (self.shards.of(place.node).filter(|_| answers)?, TransferProgress::begin(self.priority));
-        match transfer.unless_silent(EXCERPT_SILENCE, store.excerpt(place.disk, &address, &transfer)).await {
+        let answers = self.health.is_up(place.node, now) && !self.health.has_unanswered_read(place.disk, now);
+        let store = self.shards.for_node(place.node).filter(|_| answers)?;
+        let transfer = TransferProgress::begin(self.priority);
+        match transfer.run_with_idle_timeout(EXCERPT_SILENCE, store.excerpt(place.disk, &address, &transfer)).await {
             Some(Ok(read)) if chunk.is_claimed_by(&read.0) => return Some(read),
-            Some(Ok(_)) => self.report(chunk, slot, FaultKind::Lying),
+            Some(Ok(_)) => self.report_bad_shard(chunk, slot, FaultKind::Lying),
             // A healthy node of an earlier release says this too.
             Some(Err(GetError::Unavailable { .. })) => {}
             Some(Err(_)) if chunk.bad.contains(&slot) => {}
-            Some(Err(error)) => self.get_failed(chunk, slot, &error),
-            None => self.health.unread(place.disk, self.system.clock.boottime_ms()),
+            Some(Err(error)) => self.report_fault_from_fetch_error(chunk, slot, &error),
+            None => self.health.note_read_unanswered(place.disk, self.system.clock.boottime_ms()),
         }
         None
     }

@@ -38,7 +38,7 @@ impl<'a> ReadCache<'a> {
 }
 
 impl CachedReads {
-    fn has_room_for(&mut self, bytes: usize) -> bool {
+    fn charge_and_check_room(&mut self, bytes: usize) -> bool {
         self.bytes = self.bytes.saturating_add(PLACE_BYTES + bytes);
         self.bytes <= BYTES_MAX
     }
@@ -51,20 +51,21 @@ impl Rows for ReadCache<'_> {
             return Ok(value.clone());
         }
         let value = self.base.read(table, key)?;
-        if known.has_room_for(key.len() + value.as_ref().map_or(0, Vec::len)) {
+        if known.charge_and_check_room(key.len() + value.as_ref().map_or(0, Vec::len)) {
             known.rows.entry(table).or_default().insert(key.to_vec(), value.clone());
         }
         Ok(value)
     }
 
     fn scan(&self, table: TableId, from: &[u8], to: Bound<&[u8]>, limit: usize) -> Result<Vec<StoredRow>, RowError> {
-        let (mut known, asked) = (self.known.borrow_mut(), (table.0, from.to_vec(), to.map(<[u8]>::to_vec), limit));
+        let mut known = self.known.borrow_mut();
+        let asked = (table.0, from.to_vec(), to.map(<[u8]>::to_vec), limit);
         if let Some(rows) = known.scans.get(&asked) {
             return Ok(rows.clone());
         }
         let rows = self.base.scan(table, from, to, limit)?;
         let bytes: usize = rows.iter().map(|(key, value)| PLACE_BYTES + key.len() + value.len()).sum();
-        if known.has_room_for(2 * from.len() + bytes) {
+        if known.charge_and_check_room(2 * from.len() + bytes) {
             known.scans.insert(asked, rows.clone());
         }
         Ok(rows)

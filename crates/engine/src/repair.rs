@@ -19,7 +19,7 @@ use std::{
 
 use futures::{FutureExt, StreamExt, stream};
 use strongroom_custody::{Actor, item::ITEMS, loss::NoteLoss, retention::ReasonsToKeep};
-use strongroom_machine::{StoredChunk, error::broken};
+use strongroom_machine::{StoredChunk, error::internal_refusal};
 use strongroom_shardstore::{DiskKeeper, PutError, ShardHeader, crc32c};
 use strongroom_topology::{
     Command, FaultKind, Hindrance, RepairOutcome, RepairReport, RepairRow, TriedShard,
@@ -34,7 +34,7 @@ use tokio::time::Instant;
 use tracing::{info, warn};
 
 use crate::{
-    gather::ChunkAddress,
+    chunk_address::ChunkAddress,
     loss::{self, Probe},
     system::Engine,
 };
@@ -60,7 +60,7 @@ const REST_MAX: Duration = Duration::from_secs(5);
 pub type ForegroundLoad = dyn Fn() -> bool + Send + Sync;
 
 /// Throttles background work on a busy node, in proportion to the time since `began`.
-pub(crate) async fn give_way(busy: &ForegroundLoad, began: Instant) {
+pub(crate) async fn pause_if_busy(busy: &ForegroundLoad, began: Instant) {
     if busy() {
         tokio::time::sleep((began.elapsed() * RESTS).min(REST_MAX)).await;
     }
@@ -68,7 +68,7 @@ pub(crate) async fn give_way(busy: &ForegroundLoad, began: Instant) {
 
 /// Returns once `is_urgent` is true. Callers then cancel their background work, because one shard on a throttled or
 /// busy line could delay the urgent work for half an hour.
-pub(crate) async fn until(is_urgent: impl Fn() -> Result<bool, Refusal>) {
+pub(crate) async fn wait_until_urgent(is_urgent: impl Fn() -> Result<bool, Refusal>) {
     loop {
         tokio::time::sleep(URGENCY_EVERY).await;
         if is_urgent().unwrap_or(false) {
@@ -101,7 +101,7 @@ pub struct Repairer {
 /// A shard of a volume.
 type Shard = (VolumeId, ShardIndex, ItemId, ChunkIndex);
 
-const fn shard_of(row: &RepairRow) -> Shard {
+const fn shard_key(row: &RepairRow) -> Shard {
     (row.volume, row.slot, row.item, row.chunk)
 }
 
@@ -113,39 +113,43 @@ impl Repairer {
 
     /// Tries to repair the most urgent queued shards, and then commits the outcomes. In this order a crash cannot
     /// dequeue a shard that is still bad. If the commit fails, the next round finds the repaired shards good.
-    pub async fn round(&mut self, engine: &Engine, busy: &ForegroundLoad) -> Result<RepairRoundTotals, Refusal> {
+    pub async fn repair_round(&mut self, engine: &Engine, busy: &ForegroundLoad) -> Result<RepairRoundTotals, Refusal> {
         let now = engine.system.clock.boottime_ms();
         self.resting.retain(|_, until| *until > now);
-        let chosen = self.choose(&*engine.catalog.read_here()?).map_err(broken)?;
+        let chosen = self.choose_most_urgent(&*engine.catalog.read_here()?).map_err(internal_refusal)?;
         if chosen.is_empty() {
             self.hindered_since.take_if(|_| self.resting.is_empty());
             return Ok(RepairRoundTotals::default());
         }
-        let (keeper, disk) = (&*self.keeper, self.disk);
-        let urgent = chosen.iter().filter(|waiting| waiting.spares == 0).map(|waiting| shard_of(&waiting.shard));
+        let keeper = &*self.keeper;
+        let disk = self.disk;
+        let urgent = chosen.iter().filter(|waiting| waiting.spares == 0).map(|waiting| shard_key(&waiting.shard));
         let known: BTreeSet<_> = urgent.chain(self.resting.keys().copied()).collect();
         let has_new_urgent = || {
-            let first = faults::on_disk(&*engine.catalog.read_here()?, disk, None, CHOSEN_MAX).map_err(broken)?;
-            Ok(first.iter().any(|waiting| waiting.spares == 0 && !known.contains(&shard_of(&waiting.shard))))
+            let first = faults::queued_shards_on_disk(&*engine.catalog.read_here()?, disk, None, CHOSEN_MAX)
+                .map_err(internal_refusal)?;
+            Ok(first.iter().any(|waiting| waiting.spares == 0 && !known.contains(&shard_key(&waiting.shard))))
         };
-        let outranked = &until(has_new_urgent).shared();
+        let outranked = &wait_until_urgent(has_new_urgent).shared();
         let tries = stream::iter(chosen).take_until(tokio::time::sleep(ROUND_MAX)).map(
             |ShardToRepair { shard, spares, .. }| async move {
                 let began = Instant::now();
-                let engine = engine.at(if spares > 0 { Priority::Background } else { Priority::UrgentRepair });
+                let engine =
+                    engine.with_priority(if spares > 0 { Priority::Background } else { Priority::UrgentRepair });
                 let tried = tokio::select! {
                     biased;
                     () = outranked.clone(), if spares > 0 => return None,
-                    tried = engine.mend(keeper, disk, &shard) => tried,
+                    tried = engine.repair_shard(keeper, disk, &shard) => tried,
                 };
                 if spares > 0 {
-                    give_way(busy, began).await;
+                    pause_if_busy(busy, began).await;
                 }
                 Some((shard, tried))
             },
         );
         let tried: Vec<_> = tries.buffer_unordered(AT_ONCE).collect().await;
-        let (mut mended, mut report) = (RepairRoundTotals::default(), Vec::new());
+        let mut mended = RepairRoundTotals::default();
+        let mut report = Vec::new();
         let mut lost = BTreeMap::<ItemId, Vec<ChunkIndex>>::new();
         for (row, tried) in tried.into_iter().flatten() {
             // A catalog error ends the round. The next round retries its shards.
@@ -162,19 +166,19 @@ impl Repairer {
                 RepairOutcome::NotNeeded => {}
                 RepairOutcome::Hindered(hindrance) => {
                     let rest_ms = (now - *self.hindered_since.get_or_insert(now)).clamp(REST_MS_MIN, REST_MS);
-                    self.resting.insert(shard_of(&row), engine.system.clock.boottime_ms() + rest_ms);
+                    self.resting.insert(shard_key(&row), engine.system.clock.boottime_ms() + rest_ms);
                     if row.hindrance == Some(hindrance) {
                         continue;
                     }
                     warn!(%disk, item_id = %row.item, chunk = row.chunk.0, why = hindrance.name(), "shard cannot be repaired now");
                 }
             }
-            let (volume, slot, item, chunk) = shard_of(&row);
+            let (volume, slot, item, chunk) = shard_key(&row);
             report.push(TriedShard { volume, slot, item, chunk, outcome });
         }
         // Marking chunks as lost dequeues their shards, which would otherwise take up room in the queue.
         let lost = lost.into_iter().map(|(item, chunks)| (item, chunks.into_iter().collect())).collect();
-        engine.note_loss(NoteLoss { lost, readable: Vec::new() }).await?;
+        engine.commit_loss_note(NoteLoss { lost, readable: Vec::new() }).await?;
         if !report.is_empty() {
             let report = RepairReport { node: engine.node, disk, shards: report };
             engine.catalog.submit(Actor::Node(engine.node), Command::SettleRepairs(report).into(), None).await?;
@@ -189,13 +193,14 @@ impl Repairer {
 
     /// Picks the queued shards whose chunks have the least redundancy, and among equals puts items under a hold first.
     /// Skips shards in backoff, so that unrecoverable ones do not block the queue.
-    fn choose(&self, rows: &dyn Rows) -> Result<Vec<ShardToRepair>, RowError> {
-        let (mut chosen, mut after) = (Vec::new(), None::<Vec<u8>>);
+    fn choose_most_urgent(&self, rows: &dyn Rows) -> Result<Vec<ShardToRepair>, RowError> {
+        let mut chosen = Vec::new();
+        let mut after = None::<Vec<u8>>;
         while chosen.len() < CHOSEN_MAX {
-            let page = faults::on_disk(rows, self.disk, after.as_deref(), limits::PAGE_ROWS_MAX)?;
+            let page = faults::queued_shards_on_disk(rows, self.disk, after.as_deref(), limits::PAGE_ROWS_MAX)?;
             let is_last = page.len() < limits::PAGE_ROWS_MAX;
             after = page.last().map(|waiting| waiting.place.clone());
-            chosen.extend(page.into_iter().filter(|waiting| !self.resting.contains_key(&shard_of(&waiting.shard))));
+            chosen.extend(page.into_iter().filter(|waiting| !self.resting.contains_key(&shard_key(&waiting.shard))));
             if is_last {
                 break;
             }
@@ -204,11 +209,12 @@ impl Repairer {
         if chosen.is_empty() {
             return Ok(chosen);
         }
-        let (keepers, mut held) = (ReasonsToKeep::load(rows)?, BTreeMap::new());
+        let keepers = ReasonsToKeep::load(rows)?;
+        let mut held = BTreeMap::new();
         for ShardToRepair { shard, .. } in &chosen {
             if let Entry::Vacant(place) = held.entry(shard.item) {
                 let item = ITEMS.read(rows, &shard.item)?;
-                let holds = item.map(|item| keepers.holds(shard.item, &item)).transpose()?;
+                let holds = item.map(|item| keepers.holds_over(shard.item, &item)).transpose()?;
                 place.insert(holds.is_some_and(|holds| !holds.is_empty()));
             }
         }
@@ -227,12 +233,12 @@ struct Tried {
 
 impl Engine {
     /// Repairs one shard on a disk of this node.
-    async fn mend(&self, keeper: &dyn DiskKeeper, disk: DiskId, row: &RepairRow) -> Result<Tried, Refusal> {
+    async fn repair_shard(&self, keeper: &dyn DiskKeeper, disk: DiskId, row: &RepairRow) -> Result<Tried, Refusal> {
         let done = |outcome| Ok(Tried { outcome, bytes: 0, is_lost: false });
-        let needed = chunk_of(&*self.catalog.read_here()?, disk, row).map_err(broken)?;
+        let needed = chunk_of_queued_shard(&*self.catalog.read_here()?, disk, row).map_err(internal_refusal)?;
         let Some(chunk) = needed else { return done(RepairOutcome::NotNeeded) };
         // Shards that outlived an erasure must not give the item back to the disks that erased it.
-        if self.refuse_erased(chunk.item).is_err_and(|refusal| refusal.reason == Reason::Quarantined) {
+        if self.refuse_if_erased(chunk.item).is_err_and(|refusal| refusal.reason == Reason::Quarantined) {
             return done(RepairOutcome::NotNeeded);
         }
         let address = chunk.address(row.slot);
@@ -244,16 +250,17 @@ impl Engine {
                 return done(RepairOutcome::Repaired);
             }
         }
-        let mut memory = self.repair_memory.for_rebuild(self.priority, &chunk).await;
-        let Ok(shard) = self.rebuild(&chunk, row.slot).await else {
-            let are_tracked = loss::are_tracked(&*self.catalog.read_here()?).map_err(broken)?;
-            let is_lost = are_tracked && matches!(self.probe(&chunk).await?, Probe::Lost);
+        let mut memory = self.repair_memory.reserve_for_rebuild(self.priority, &chunk).await;
+        let Ok(shard) = self.gather_and_rebuild_shard(&chunk, row.slot).await else {
+            let are_tracked = loss::are_losses_tracked(&*self.catalog.read_here()?).map_err(internal_refusal)?;
+            let is_lost = are_tracked && matches!(self.probe_chunk_shards(&chunk).await?, Probe::Lost);
             return Ok(Tried { outcome: RepairOutcome::Hindered(Hindrance::TooFewShards), bytes: 0, is_lost });
         };
-        memory.keep(shard.payload.len());
-        let (checksum, bytes) = (crc32c(&shard.payload), shard.payload.len() as u64);
+        memory.shrink_to_shard(shard.payload.len());
+        let checksum = crc32c(&shard.payload);
+        let bytes = shard.payload.len() as u64;
         if let Err(error) = keeper.mend(shard).await {
-            return done(RepairOutcome::Hindered(hindrance(&error)));
+            return done(RepairOutcome::Hindered(hindrance_from_put_error(&error)));
         }
         // Read the shard back before it leaves the queue, or a corrupted write would count as a repair.
         let is_right = |header: ShardHeader| chunk.is_claimed_by(&header) && header.payload_crc32c == checksum;
@@ -265,15 +272,15 @@ impl Engine {
 }
 
 /// The chunk of a queued shard. None if the shard no longer belongs on the disk.
-fn chunk_of(rows: &dyn Rows, disk: DiskId, row: &RepairRow) -> Result<Option<StoredChunk>, RowError> {
+fn chunk_of_queued_shard(rows: &dyn Rows, disk: DiskId, row: &RepairRow) -> Result<Option<StoredChunk>, RowError> {
     let Some(volume) = read::volume(rows, row.volume)? else { return Ok(None) };
     if volume.slots.get(usize::from(row.slot.0)).is_none_or(|slot| slot.disk != disk) {
         return Ok(None);
     }
-    StoredChunk::one_of(rows, &Arc::new(volume), row.item, row.chunk)
+    StoredChunk::load_one(rows, &Arc::new(volume), row.item, row.chunk)
 }
 
-const fn hindrance(error: &PutError) -> Hindrance {
+const fn hindrance_from_put_error(error: &PutError) -> Hindrance {
     match error {
         PutError::DiskFull { .. } => Hindrance::DiskFull,
         PutError::Erased { .. } => Hindrance::Erased,
@@ -339,11 +346,11 @@ mod tests {
         let mut repairer = Repairer::new(Arc::new(MemoryShards::new([disk])), disk);
         let mut seen = BTreeSet::new();
         for expected in [CHOSEN_MAX, CHOSEN_MAX, 5, 0] {
-            let chosen = repairer.choose(&rows).expect("reads");
+            let chosen = repairer.choose_most_urgent(&rows).expect("reads");
             assert_eq!(chosen.len(), expected);
             for waiting in chosen {
                 assert!(seen.insert(waiting.shard.chunk), "what rests was tried again");
-                repairer.resting.insert(shard_of(&waiting.shard), 1);
+                repairer.resting.insert(shard_key(&waiting.shard), 1);
             }
         }
     }

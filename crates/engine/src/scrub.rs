@@ -27,7 +27,7 @@ use strongroom_custody::{
     },
     organisation::scrub::{self, ScrubOrders},
 };
-use strongroom_machine::{StoredChunk, error::broken};
+use strongroom_machine::{StoredChunk, error::internal_refusal};
 use strongroom_shardstore::{Corruption, DiskKeeper, DiskStat, GetError, ShardAddress};
 use strongroom_topology::{
     Command, FaultKind, ScrubCounts, ScrubPosition, ScrubReport, ScrubRow, VolumeRow, moves, read, scrubs,
@@ -41,9 +41,9 @@ use tokio::time::Instant;
 use tracing::warn;
 
 use crate::{
-    faults::BadShard,
-    gather::ChunkAddress,
-    repair::{ForegroundLoad, give_way},
+    bad_shards::BadShard,
+    chunk_address::ChunkAddress,
+    repair::{ForegroundLoad, pause_if_busy},
     system::Engine,
 };
 
@@ -96,15 +96,20 @@ impl Scrubber {
 
     /// Advances the pass by one step, if that is due. Returns how long to wait before the next step. An error skips no
     /// shard.
-    pub async fn step(&mut self, engine: &Engine, stat: &DiskStat, busy: &ForegroundLoad) -> Result<Duration, Refusal> {
+    pub async fn advance_if_due(
+        &mut self,
+        engine: &Engine,
+        stat: &DiskStat,
+        busy: &ForegroundLoad,
+    ) -> Result<Duration, Refusal> {
         let wall = engine.system.clock.wall();
         let (orders, now, committed) = {
             let rows = engine.catalog.read_here()?;
             let read = || -> Result<_, RowError> {
-                let now = clock::read(&*rows)?.bounded_wall(wall);
-                Ok((scrub::read(&*rows)?, now, scrubs::of_disk(&*rows, self.disk)?))
+                let now = clock::read(&*rows)?.clamp_wall_time(wall);
+                Ok((scrub::read_orders(&*rows)?, now, scrubs::progress_of_disk(&*rows, self.disk)?))
             };
-            read().map_err(broken)?
+            read().map_err(internal_refusal)?
         };
         // The local state is ahead of the committed one, unless another pass has begun.
         let ours = self.pass.map(|(row, _)| row.began);
@@ -113,12 +118,12 @@ impl Scrubber {
         }
         let pass = self.pass.map(|(row, _)| row);
         let hurries = pass.is_some_and(|pass| pass.asked_for && pass.place != ScrubPosition::Done);
-        let is_emptied = !self.is_sampled && !hurries && self.lacks_a_sample(engine).await?;
+        let is_emptied = !self.is_sampled && !hurries && self.sample_and_queue_missing(engine).await?;
         self.is_sampled |= !hurries && !is_emptied;
         let next = if is_emptied {
             Next::Begin { asked_for: true }
         } else {
-            next(pass.as_ref(), &orders, (now, wall), stat.shards)
+            decide_next_action(pass.as_ref(), &orders, (now, wall), stat.shards)
         };
         match next {
             Next::Rest(time) => return Ok(time.min(POLL_EVERY)),
@@ -127,9 +132,9 @@ impl Scrubber {
                     place: None,
                     asked_for,
                     order: orders.asked,
-                    ..report(engine, self.disk, stat, ScrubCounts::default())
+                    ..new_scrub_report(engine, self.disk, stat, ScrubCounts::default())
                 };
-                say(engine, report).await?;
+                commit_position(engine, report).await?;
                 (self.pass, self.is_sampled) = (None, true);
                 return Ok(Duration::ZERO);
             }
@@ -139,30 +144,36 @@ impl Scrubber {
         if self.has_queued {
             // The status warns of a pass that has found a shard missing, so that is committed at once.
             row.counts.missing += 1;
-            say(engine, ScrubReport { place: Some(row.place), ..report(engine, self.disk, stat, row.counts) }).await?;
+            commit_position(
+                engine,
+                ScrubReport { place: Some(row.place), ..new_scrub_report(engine, self.disk, stat, row.counts) },
+            )
+            .await?;
             (self.pass, self.has_queued) = (Some((row, Instant::now())), false);
         }
         let (place, counts) = match row.place {
             ScrubPosition::Named { volume, after } => {
-                self.read_named(engine, (volume, after), row.counts, busy).await?
+                self.scrub_next_expected_shards(engine, (volume, after), row.counts, busy).await?
             }
-            ScrubPosition::Listed { after } => self.look_up_listed(engine, after, row.counts, busy).await?,
+            ScrubPosition::Listed { after } => {
+                self.check_next_listed_for_strays(engine, after, row.counts, busy).await?
+            }
             ScrubPosition::Done => return Ok(POLL_EVERY),
         };
-        self.note(engine, stat, ScrubRow { place, counts, ..row }).await?;
+        self.save_position(engine, stat, ScrubRow { place, counts, ..row }).await?;
         Ok(Duration::ZERO)
     }
 
     /// Samples the shards that should be on the disk, and returns whether one is missing.
-    async fn lacks_a_sample(&mut self, engine: &Engine) -> Result<bool, Refusal> {
-        let sample = sample(&*engine.catalog.read_here()?, self.disk).map_err(broken)?;
+    async fn sample_and_queue_missing(&mut self, engine: &Engine) -> Result<bool, Refusal> {
+        let sample = sample_shards(&*engine.catalog.read_here()?, self.disk).map_err(internal_refusal)?;
         for (chunk, slot) in sample {
             let address = chunk.address(slot);
             if let Err(GetError::NotFound { .. } | GetError::Corrupt { what: Corruption::SegmentMissing { .. }, .. }) =
-                self.ask(&address).await?
+                self.check_shard(&address).await?
             {
                 warn!(disk = %self.disk, shard = %address, "the disk lacks what it held: all of it is looked through now");
-                self.has_queued = engine.queue_for_repair(BadShard::of(&chunk, slot, FaultKind::Missing)).await?;
+                self.has_queued = engine.queue_for_repair(BadShard::new(&chunk, slot, FaultKind::Missing)).await?;
                 return Ok(true);
             }
         }
@@ -170,7 +181,7 @@ impl Scrubber {
     }
 
     /// What the disk says of a shard. A call that did not reach a storage node says nothing, and fails the step.
-    async fn ask(&self, address: &ShardAddress) -> Result<Result<(), GetError>, Refusal> {
+    async fn check_shard(&self, address: &ShardAddress) -> Result<Result<(), GetError>, Refusal> {
         match self.keeper.scrub(self.disk, address).await {
             Err(error @ GetError::Unavailable { .. }) => {
                 Err(Refusal::new(error.reason(), Cite::NONE, argument!(error), msg!("hint-retry-shortly")))
@@ -180,7 +191,7 @@ impl Scrubber {
     }
 
     /// Updates the position of the pass, and commits it periodically.
-    async fn note(&mut self, engine: &Engine, stat: &DiskStat, row: ScrubRow) -> Result<(), Refusal> {
+    async fn save_position(&mut self, engine: &Engine, stat: &DiskStat, row: ScrubRow) -> Result<(), Refusal> {
         let said_at = self.pass.map_or_else(Instant::now, |(_, said_at)| said_at);
         let every = if row.asked_for { SAY_EVERY_WHEN_ASKED } else { SAY_EVERY };
         let is_done = row.place == ScrubPosition::Done;
@@ -188,15 +199,15 @@ impl Scrubber {
             self.pass = Some((row, said_at));
             return Ok(());
         }
-        let report = ScrubReport { place: Some(row.place), ..report(engine, self.disk, stat, row.counts) };
-        say(engine, report).await?;
+        let report = ScrubReport { place: Some(row.place), ..new_scrub_report(engine, self.disk, stat, row.counts) };
+        commit_position(engine, report).await?;
         // A finished pass is reloaded from the committed row, which decides when the next is due.
         self.pass = (!is_done).then(|| (row, Instant::now()));
         Ok(())
     }
 
     /// Reads the next shards that the metadata expects on the disk.
-    async fn read_named(
+    async fn scrub_next_expected_shards(
         &self,
         engine: &Engine,
         (volume, after): (VolumeId, Option<ItemId>),
@@ -205,13 +216,14 @@ impl Scrubber {
     ) -> Result<(ScrubPosition, ScrubCounts), Refusal> {
         let (place, shards) = {
             let rows = engine.catalog.read_here()?;
-            next_named(&*rows, self.disk, volume, after).map_err(broken)?
+            next_expected_shards(&*rows, self.disk, volume, after).map_err(internal_refusal)?
         };
-        let (keeper, disk) = (&*self.keeper, self.disk);
+        let keeper = &*self.keeper;
+        let disk = self.disk;
         let looks = stream::iter(shards).map(|(chunk, slot)| async move {
             let began = Instant::now();
-            let looked = engine.look(keeper, disk, &chunk, slot).await;
-            give_way(busy, began).await;
+            let looked = engine.scrub_shard(keeper, disk, &chunk, slot).await;
+            pause_if_busy(busy, began).await;
             looked
         });
         let looked: Vec<_> = looks.buffer_unordered(AT_ONCE).collect().await;
@@ -229,7 +241,7 @@ impl Scrubber {
     }
 
     /// Looks up the disk's next shards in the metadata.
-    async fn look_up_listed(
+    async fn check_next_listed_for_strays(
         &self,
         engine: &Engine,
         after: Option<ItemId>,
@@ -237,7 +249,8 @@ impl Scrubber {
         busy: &ForegroundLoad,
     ) -> Result<(ScrubPosition, ScrubCounts), Refusal> {
         let began = Instant::now();
-        let (mut listed, mut from) = (Vec::new(), after.map(last_address_of));
+        let mut listed = Vec::new();
+        let mut from = after.map(address_after_item_shards);
         loop {
             let page = self.keeper.list(self.disk, from, STEP_SHARDS).await;
             let page = page.map_err(|error| {
@@ -259,16 +272,16 @@ impl Scrubber {
             }
         }
         let after = listed.last().map(|address| address.item);
-        let mut strange = self.strange(&*engine.catalog.read_here()?, listed)?;
-        give_way(busy, began).await;
+        let mut strange = self.stray_shards(&*engine.catalog.read_here()?, listed)?;
+        pause_if_busy(busy, began).await;
         if !strange.is_empty() {
             // A small original is committed a moment after its shards are stored.
             tokio::time::sleep(COMMIT_TIMEOUT).await;
             let listed = strange.into_iter().map(|(address, _)| address).collect();
-            strange = self.strange(&*engine.catalog.read().await?, listed)?;
+            strange = self.stray_shards(&*engine.catalog.read().await?, listed)?;
         }
         for (address, standing) in strange {
-            if let Err(GetError::Erased { .. }) = self.ask(&address).await? {
+            if let Err(GetError::Erased { .. }) = self.check_shard(&address).await? {
                 // The shard was erased after it was listed.
                 continue;
             }
@@ -284,10 +297,14 @@ impl Scrubber {
     }
 
     /// The listed shards that do not belong on the disk.
-    fn strange(&self, rows: &dyn Rows, listed: Vec<ShardAddress>) -> Result<Vec<(ShardAddress, ShardStatus)>, Refusal> {
+    fn stray_shards(
+        &self,
+        rows: &dyn Rows,
+        listed: Vec<ShardAddress>,
+    ) -> Result<Vec<(ShardAddress, ShardStatus)>, Refusal> {
         let mut strange = Vec::new();
         for address in listed {
-            let standing = standing(rows, self.disk, &address).map_err(broken)?;
+            let standing = shard_status(rows, self.disk, &address).map_err(internal_refusal)?;
             if standing != ShardStatus::Named {
                 strange.push((address, standing));
             }
@@ -296,7 +313,7 @@ impl Scrubber {
     }
 }
 
-fn report(engine: &Engine, disk: DiskId, stat: &DiskStat, counts: ScrubCounts) -> ScrubReport {
+fn new_scrub_report(engine: &Engine, disk: DiskId, stat: &DiskStat, counts: ScrubCounts) -> ScrubReport {
     ScrubReport {
         node: engine.node,
         disk,
@@ -310,26 +327,31 @@ fn report(engine: &Engine, disk: DiskId, stat: &DiskStat, counts: ScrubCounts) -
 }
 
 /// Commits the position of a pass, and waits until the local replica has applied it.
-async fn say(engine: &Engine, report: ScrubReport) -> Result<(), Refusal> {
+async fn commit_position(engine: &Engine, report: ScrubReport) -> Result<(), Refusal> {
     engine.catalog.submit(Actor::Node(engine.node), Command::NoteScrub(report).into(), None).await?;
     engine.catalog.read().await.map(drop)
 }
 
 /// Decides the next action. `now` is the cluster's time, which operators' orders use. `wall` is this node's clock,
 /// which paces the pass.
-fn next(pass: Option<&ScrubRow>, orders: &ScrubOrders, (now, wall): (UnixMillis, UnixMillis), shards: u64) -> Next {
+fn decide_next_action(
+    pass: Option<&ScrubRow>,
+    orders: &ScrubOrders,
+    (now, wall): (UnixMillis, UnixMillis),
+    shards: u64,
+) -> Next {
     if let Some(until) = orders.rests_until.filter(|until| *until > now) {
-        return Next::Rest(time(until.since_ms(now)));
+        return Next::Rest(duration_from_ms(until.ms_since(now)));
     }
     let Some(pass) = pass else { return Next::Begin { asked_for: orders.asked.is_some() } };
     if orders.asked > pass.order {
         return Next::Begin { asked_for: true };
     }
     // A clock that was set back must not keep a pass waiting.
-    let elapsed = if wall < pass.began { limits::SCRUB_PASS_MS } else { wall.since_ms(pass.began) };
+    let elapsed = if wall < pass.began { limits::SCRUB_PASS_MS } else { wall.ms_since(pass.began) };
     if pass.place == ScrubPosition::Done {
         let left = limits::SCRUB_PASS_MS - elapsed;
-        return if left > 0 { Next::Rest(time(left)) } else { Next::Begin { asked_for: false } };
+        return if left > 0 { Next::Rest(duration_from_ms(left)) } else { Next::Begin { asked_for: false } };
     }
     if pass.asked_for {
         return Next::Go;
@@ -342,15 +364,15 @@ fn next(pass: Option<&ScrubRow>, orders: &ScrubOrders, (now, wall): (UnixMillis,
     };
     let part = i128::from(limits::SCRUB_PASS_MS) * i128::from(read) / i128::from(shards.max(1));
     let due = if shards == 0 { limits::SCRUB_PASS_MS } else { i64::try_from(part).expect("a part of the whole") };
-    if elapsed >= due { Next::Go } else { Next::Rest(time(due - elapsed)) }
+    if elapsed >= due { Next::Go } else { Next::Rest(duration_from_ms(due - elapsed)) }
 }
 
-fn time(ms: i64) -> Duration {
+fn duration_from_ms(ms: i64) -> Duration {
     Duration::from_millis(u64::try_from(ms).unwrap_or(0))
 }
 
 /// An address that sorts after every shard of an item.
-const fn last_address_of(item: ItemId) -> ShardAddress {
+const fn address_after_item_shards(item: ItemId) -> ShardAddress {
     ShardAddress {
         item,
         index: ChunkIndex(u64::MAX),
@@ -362,20 +384,21 @@ const fn last_address_of(item: ItemId) -> ShardAddress {
 }
 
 /// The next shards that should be on a disk, in whole items, and the position after them.
-fn next_named(
+fn next_expected_shards(
     rows: &dyn Rows,
     disk: DiskId,
     volume: VolumeId,
     after: Option<ItemId>,
 ) -> Result<(ScrubPosition, Vec<(StoredChunk, ShardIndex)>), RowError> {
-    let (mut shards, mut last) = (Vec::new(), after);
+    let mut shards = Vec::new();
+    let mut last = after;
     if let Some(row) = read::volume(rows, volume)?
-        && let Some(slot) = slot_on(&row, disk)
+        && let Some(slot) = slot_on_disk(&row, disk)
     {
         while shards.len() < STEP_SHARDS {
-            let Some(item) = manifest::in_volume(rows, volume, last, 1)?.pop() else { break };
+            let Some(item) = manifest::items_in_volume(rows, volume, last, 1)?.pop() else { break };
             last = Some(item);
-            let chunks = StoredChunk::all_of(rows, &row, item)?;
+            let chunks = StoredChunk::load_all_in_volume(rows, &row, item)?;
             // Skip shards that are already queued for repair.
             shards.extend(chunks.into_iter().filter(|chunk| !chunk.bad.contains(&slot)).map(|chunk| (chunk, slot)));
         }
@@ -385,8 +408,8 @@ fn next_named(
     }
     let mut before = volume;
     loop {
-        let page = read::volumes(rows, Some(before), limits::PAGE_ROWS_MAX)?;
-        if let Some(next) = page.iter().find(|volume| slot_on(volume, disk).is_some()) {
+        let page = read::volumes_page(rows, Some(before), limits::PAGE_ROWS_MAX)?;
+        if let Some(next) = page.iter().find(|volume| slot_on_disk(volume, disk).is_some()) {
             return Ok((ScrubPosition::Named { volume: next.id, after: None }, shards));
         }
         match page.last() {
@@ -397,18 +420,20 @@ fn next_named(
 }
 
 /// A few shards of each volume that has a slot on a disk.
-fn sample(rows: &dyn Rows, disk: DiskId) -> Result<Vec<(StoredChunk, ShardIndex)>, RowError> {
-    let (mut sample, mut after) = (Vec::new(), None);
+fn sample_shards(rows: &dyn Rows, disk: DiskId) -> Result<Vec<(StoredChunk, ShardIndex)>, RowError> {
+    let mut sample = Vec::new();
+    let mut after = None;
     // Skip slots that are still being filled by a move.
-    let coming: Vec<_> = moves::coming(rows)?.iter().filter(|row| row.to.disk == disk).map(|row| row.volume).collect();
+    let coming: Vec<_> =
+        moves::unfinished_moves(rows)?.iter().filter(|row| row.to.disk == disk).map(|row| row.volume).collect();
     loop {
-        let page = read::volumes(rows, after, limits::PAGE_ROWS_MAX)?;
+        let page = read::volumes_page(rows, after, limits::PAGE_ROWS_MAX)?;
         let Some(last) = page.last() else { return Ok(sample) };
         after = Some(last.id);
         for volume in page.iter().filter(|volume| !coming.contains(&volume.id)) {
-            let Some(slot) = slot_on(volume, disk) else { continue };
-            for item in manifest::in_volume(rows, volume.id, None, SAMPLED_ITEMS)? {
-                let chunks = StoredChunk::all_of(rows, volume, item)?;
+            let Some(slot) = slot_on_disk(volume, disk) else { continue };
+            for item in manifest::items_in_volume(rows, volume.id, None, SAMPLED_ITEMS)? {
+                let chunks = StoredChunk::load_all_in_volume(rows, volume, item)?;
                 sample.extend(chunks.into_iter().find(|chunk| !chunk.bad.contains(&slot)).map(|chunk| (chunk, slot)));
             }
         }
@@ -416,7 +441,7 @@ fn sample(rows: &dyn Rows, disk: DiskId) -> Result<Vec<(StoredChunk, ShardIndex)
 }
 
 /// The slot of a volume that is on this disk.
-fn slot_on(volume: &VolumeRow, disk: DiskId) -> Option<ShardIndex> {
+fn slot_on_disk(volume: &VolumeRow, disk: DiskId) -> Option<ShardIndex> {
     (0..).map(ShardIndex).zip(&volume.slots).find(|(_, slot)| slot.disk == disk).map(|(index, _)| index)
 }
 
@@ -431,10 +456,10 @@ enum ShardStatus {
     Extra,
 }
 
-fn standing(rows: &dyn Rows, disk: DiskId, address: &ShardAddress) -> Result<ShardStatus, RowError> {
+fn shard_status(rows: &dyn Rows, disk: DiskId, address: &ShardAddress) -> Result<ShardStatus, RowError> {
     let volume = read::volume(rows, address.volume)?.map(Arc::new);
     let chunk = match &volume {
-        Some(volume) => StoredChunk::one_of(rows, volume, address.item, address.index)?,
+        Some(volume) => StoredChunk::load_one(rows, volume, address.item, address.index)?,
         None => None,
     };
     if let Some(chunk) = chunk.filter(|chunk| chunk.upload_epoch == address.upload_epoch) {
@@ -442,11 +467,11 @@ fn standing(rows: &dyn Rows, disk: DiskId, address: &ShardAddress) -> Result<Sha
         let is_here = slot.is_some_and(|slot| slot.disk == disk) && chunk.address(address.slot) == *address;
         return Ok(if is_here { ShardStatus::Named } else { ShardStatus::Misplaced });
     }
-    let goes = match tombstone::tombstone(rows, address.item)? {
-        Some(gone) => erasure::followed(rows, disk)? < Some(gone.record()),
+    let goes = match tombstone::read_tombstone(rows, address.item)? {
+        Some(gone) => erasure::last_order_completed_by_disk(rows, disk)? < Some(gone.erasing_record_seq()),
         // The old shards of a recovered item are erased with the item, and re-encoded ones with their volume.
         None => {
-            strongroom_topology::narrow::of_volume(rows, address.volume)?.is_some()
+            strongroom_topology::narrow::reencoding_of_volume(rows, address.volume)?.is_some()
                 || RECOVERED.read(rows, &address.item)?.is_some()
                 || LOSSES.read(rows, &address.item)?.is_some()
         }
@@ -466,7 +491,7 @@ struct Looked {
 
 impl Engine {
     /// Reads one shard from the medium, and queues it for repair if it is bad.
-    async fn look(
+    async fn scrub_shard(
         &self,
         keeper: &dyn DiskKeeper,
         disk: DiskId,
@@ -488,7 +513,7 @@ impl Engine {
                 @ (GetError::UnknownDisk { .. } | GetError::DiskUnavailable { .. } | GetError::Unavailable { .. }),
             ) => return Err(Refusal::new(error.reason(), Cite::NONE, argument!(error), msg!("hint-inspect-disk"))),
         };
-        let is_queued = self.queue_for_repair(BadShard::of(chunk, slot, fault)).await?;
+        let is_queued = self.queue_for_repair(BadShard::new(chunk, slot, fault)).await?;
         if is_queued {
             warn!(%disk, shard = %address, fault = fault.name(), "scrub found a bad shard");
         }
@@ -499,7 +524,7 @@ impl Engine {
     /// step fails and the pass repeats it.
     async fn queue_for_repair(&self, bad: BadShard) -> Result<bool, Refusal> {
         for _ in 0..NO_ROOM_TRIES {
-            let volume = read::volume(&*self.catalog.read_here()?, bad.address.volume).map_err(broken)?;
+            let volume = read::volume(&*self.catalog.read_here()?, bad.address.volume).map_err(internal_refusal)?;
             let slot = volume.and_then(|volume| volume.slots.get(usize::from(bad.address.slot.0)).copied());
             if slot.is_none_or(|slot| slot.disk != bad.disk) {
                 return Ok(false);

@@ -8,11 +8,11 @@ use strongroom_ledger::{
     policy::PolicyError, tree,
 };
 use strongroom_machine::{
-    error::broken,
+    error::internal_refusal,
     policies::{self, PolicyChangeRow},
 };
 use strongroom_package::{EvidenceError, ProvedRecord, UnknownPartsFinder as _};
-use strongroom_shardstore::{VoterChangeProof, restore::restored};
+use strongroom_shardstore::{VoterChangeProof, restore::verify_restore_record};
 use strongroom_types::{RecordSeq, Refusal, Unexplained, Unknown, msg, rows::Rows};
 
 use crate::receipt::CustodyRecordParser;
@@ -65,15 +65,17 @@ pub enum SuccessionError {
 }
 
 /// Every policy change that has taken effect, oldest first.
-pub fn all(rows: &dyn Rows) -> Result<Vec<VoterSuccession>, Refusal> {
-    let steps = policies::changes(rows).map_err(broken)?;
-    steps.iter().filter(|step| step.counts()).map(|step| shown(rows, step)).collect()
+pub fn policy_changes(rows: &dyn Rows) -> Result<Vec<VoterSuccession>, Refusal> {
+    let steps = policies::read_changes(rows).map_err(internal_refusal)?;
+    steps.iter().filter(|step| step.has_taken_effect()).map(|step| policy_change_to_wire(rows, step)).collect()
 }
 
-fn shown(rows: &dyn Rows, step: &PolicyChangeRow) -> Result<VoterSuccession, Refusal> {
+fn policy_change_to_wire(rows: &dyn Rows, step: &PolicyChangeRow) -> Result<VoterSuccession, Refusal> {
     let next = step.after.clone();
-    if let Some(at) = step.settled.as_ref().filter(|_| step.restored != Some(true)) {
-        let ProvedRecord { record, salt, leaf, proof, policy: _ } = policies::evidence_of(rows, step, at)?;
+    if let Some(at) = step.settled.as_ref()
+        && step.restored != Some(true)
+    {
+        let ProvedRecord { record, salt, leaf, proof, policy: _ } = policies::prove_policy_change(rows, step, at)?;
         return Ok(VoterSuccession {
             record,
             salt: *salt.as_bytes(),
@@ -83,64 +85,73 @@ fn shown(rows: &dyn Rows, step: &PolicyChangeRow) -> Result<VoterSuccession, Ref
         });
     }
     // Two people's signatures prove a restore: the new voters cannot cosign anything until other nodes follow them.
-    let stored = tree::record(rows, step.seq).map_err(broken)?;
-    let leaf = tree::leaf(rows, step.seq).map_err(broken)?;
+    let stored = tree::read_verified_record(rows, step.seq).map_err(internal_refusal)?;
+    let leaf = tree::find_leaf(rows, step.seq).map_err(internal_refusal)?;
     let (Some(stored), Some(leaf)) = (stored, leaf) else {
         return Err(Refusal::not_found(msg!("the-ledger-record", record = step.seq)));
     };
-    let (salt, leaf) = (*stored.salt.as_bytes(), leaf.to_bytes());
+    let salt = *stored.salt.as_bytes();
+    let leaf = leaf.to_bytes();
     Ok(VoterSuccession { record: stored.record, salt, leaf, proof: String::new(), next })
 }
 
-/// Verifies the encoded steps of [`all`], and returns every policy from `first` on, oldest first.
-pub fn history(first: Policy, steps: &[u8]) -> Result<Vec<Policy>, SuccessionError> {
+/// Verifies the encoded steps of [`policy_changes`], and returns every policy from `first` on, oldest first.
+pub fn verify_history(first: Policy, steps: &[u8]) -> Result<Vec<Policy>, SuccessionError> {
     let steps: Vec<VoterSuccession> = minicbor::decode(steps)?;
-    follow(first.clone(), steps.clone())?;
+    verify_to_latest_policy(first.clone(), steps.clone())?;
     let later = steps.iter().map(|step| Ok(Policy::parse_canonical(&step.next)?));
     std::iter::once(Ok(first)).chain(later).collect()
 }
 
-/// The parts of those steps' records that [`history`] passes over. This proves nothing, so ask that first.
+/// The parts of those steps' records that [`verify_history`] passes over. This proves nothing, so ask that first.
 #[must_use]
-pub fn unexplained(steps: &[u8]) -> Unexplained {
+pub fn unknown_record_parts(steps: &[u8]) -> Unexplained {
     let mut unexplained = Unexplained::default();
     for step in minicbor::decode::<Vec<VoterSuccession>>(steps).unwrap_or_default() {
         if let Ok(leaf) = Leaf::parse_canonical(&step.leaf) {
-            unexplained.note(leaf.seq, CustodyRecordParser.unknown(&step.record));
+            unexplained.add_record(leaf.seq, CustodyRecordParser.unknown(&step.record));
         }
     }
     unexplained
 }
 
 /// The policy that these replacements lead to from `first`.
-pub fn follow(first: Policy, shown: Vec<VoterSuccession>) -> Result<Policy, SuccessionError> {
-    let (mut policy, mut before) = (first, None);
+pub fn verify_to_latest_policy(first: Policy, shown: Vec<VoterSuccession>) -> Result<Policy, SuccessionError> {
+    let mut policy = first;
+    let mut before = None;
     for VoterSuccession { record, salt, leaf, proof, next } in shown {
         let leaf = Leaf::parse_canonical(&leaf)?;
-        let (seq, next) = (leaf.seq, Policy::parse_canonical(&next)?);
+        let seq = leaf.seq;
+        let next = Policy::parse_canonical(&next)?;
         if before.replace(seq) >= Some(seq) {
             return Err(SuccessionError::Order(seq));
         }
         if CustodyRecordParser.unknown(&record).iter().any(Unknown::is_act) {
-            cosigned(record, salt, leaf, &proof, policy)?;
+            verify_cosigned_record(record, salt, leaf, &proof, policy)?;
             return Err(SuccessionError::UnknownAct(seq));
         }
-        if voters::next_policy(&record).map_err(|why| SuccessionError::Record(why.english()))?
+        if voters::read_next_policy_fingerprint(&record).map_err(|why| SuccessionError::Record(why.render_english()))?
             != *next.fingerprint().as_bytes()
         {
             return Err(SuccessionError::OtherNext(next.fingerprint()));
         }
-        match restored(&record, &policy).map_err(|why| SuccessionError::Record(why.english()))? {
+        match verify_restore_record(&record, &policy).map_err(|why| SuccessionError::Record(why.render_english()))? {
             Some(plan) if plan.size == seq.0 => {}
             Some(_) => return Err(SuccessionError::Order(seq)),
-            None => cosigned(record, salt, leaf, &proof, policy)?,
+            None => verify_cosigned_record(record, salt, leaf, &proof, policy)?,
         }
         policy = next;
     }
     Ok(policy)
 }
 
-fn cosigned(record: Vec<u8>, salt: [u8; 32], leaf: Leaf, proof: &str, policy: Policy) -> Result<(), SuccessionError> {
+fn verify_cosigned_record(
+    record: Vec<u8>,
+    salt: [u8; 32],
+    leaf: Leaf,
+    proof: &str,
+    policy: Policy,
+) -> Result<(), SuccessionError> {
     let evidence =
         ProvedRecord { record, salt: Salt::new(salt), leaf, proof: TlogProof::parse_canonical(proof)?, policy };
     evidence.verify().map(drop).map_err(|error| SuccessionError::NotProved(leaf.seq, error))
@@ -148,26 +159,27 @@ fn cosigned(record: Vec<u8>, salt: [u8; 32], leaf: Leaf, proof: &str, policy: Po
 
 /// The proof that leads a disk from the policy `pinned` to the next one. The disk has verified `newest` records. None
 /// if there is no later policy.
-pub fn next_for_disk(
+pub fn next_change_proof_for_disk(
     rows: &dyn Rows,
     pinned: PolicyFingerprint,
     newest: u64,
 ) -> Result<Option<VoterChangeProof>, Refusal> {
-    for step in policies::changes(rows).map_err(broken)? {
+    for step in policies::read_changes(rows).map_err(internal_refusal)? {
         let Some(settled) = &step.settled else { continue };
-        if policies::parsed(&step.before).map_err(broken)?.fingerprint() != pinned {
+        if policies::parse_stored_policy(&step.before).map_err(internal_refusal)?.fingerprint() != pinned {
             continue;
         }
         // The same policy can recur. A disk that has verified records beyond this step has already followed it.
         if step.restored != Some(true) && settled.size < newest {
             continue;
         }
-        let ProvedRecord { record, salt, leaf, proof, policy: _ } = policies::evidence_of(rows, &step, settled)?;
+        let ProvedRecord { record, salt, leaf, proof, policy: _ } =
+            policies::prove_policy_change(rows, &step, settled)?;
         let consistency = if step.restored == Some(true) && newest > step.seq.0 {
             // The disk has verified records that this ledger lacks, so no consistency proof exists.
             ConsistencyProof { old_size: newest, new_size: settled.size, hashes: Vec::new() }
         } else {
-            tree::consistency_proof(rows, newest, settled.size).map_err(broken)?
+            tree::consistency_proof(rows, newest, settled.size).map_err(internal_refusal)?
         };
         return Ok(Some(VoterChangeProof { record, salt, leaf, proof, next: step.after, consistency }));
     }

@@ -10,9 +10,9 @@ use tokio::sync::Semaphore;
 
 use crate::{
     background::BackgroundMemory,
+    bad_shards::BadShards,
     cache::OpenVolumeCache,
     catalog::Catalog,
-    faults::BadShards,
     first_streams::FirstStreams,
     health::PeerHealth,
     lines::Lines,
@@ -36,7 +36,7 @@ pub struct ClockAndRandom {
 impl ClockAndRandom {
     /// Random bytes.
     #[must_use]
-    pub fn draw<const N: usize>(&self) -> [u8; N] {
+    pub fn random_bytes<const N: usize>(&self) -> [u8; N] {
         let mut bytes = [0; N];
         (self.random)(&mut bytes);
         bytes
@@ -48,7 +48,10 @@ const INLINE_BYTES_MAX: usize = 64 << 10;
 
 /// Runs `work` on a blocking thread, or inline for a small chunk. Hashing, encrypting and encoding a full chunk take
 /// milliseconds of CPU, which must not block the threads that serve connections.
-pub(crate) async fn off_the_runtime<T: Send + 'static>(bytes: usize, work: impl FnOnce() -> T + Send + 'static) -> T {
+pub(crate) async fn run_blocking_if_large<T: Send + 'static>(
+    bytes: usize,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> T {
     if bytes <= INLINE_BYTES_MAX {
         return work();
     }
@@ -71,10 +74,10 @@ pub struct Engine {
     pub(crate) faults: Arc<BadShards>,
     pub(crate) volumes: Arc<OpenVolumeCache>,
     pub(crate) turns: Arc<Turns>,
-    pub(crate) checks: Arc<crate::loss::Checks>,
+    pub(crate) checks: Arc<crate::loss_checks::Checks>,
     pub(crate) first_streams: Arc<FirstStreams>,
-    pub(crate) unsealed: Arc<crate::ingest::unsealed::Unsealed>,
-    pub(crate) last_source: Arc<std::sync::OnceLock<Arc<dyn crate::last_source::FallbackChunkSource>>>,
+    pub(crate) unsealed: Arc<crate::unsealed::Unsealed>,
+    pub(crate) last_source: Arc<std::sync::OnceLock<Arc<dyn crate::fallback::FallbackChunkSource>>>,
     /// One permit for each chunk in memory for an upload, read, check or recovery.
     pub(crate) chunks: Arc<Permits>,
     /// A second permit for each chunk of an upload stream. Reads have timeouts, and skip these.
@@ -125,9 +128,9 @@ impl Engine {
             repair_memory: Arc::default(),
             background_memory: BackgroundMemory::default(),
             chunks: Permits::fixed(limits::GATEWAY_CHUNKS_IN_FLIGHT),
-            streamed_chunks: Permits::paced(limits::GATEWAY_CHUNKS_IN_FLIGHT),
-            small_chunks: Permits::paced(limits::GATEWAY_CHUNKS_IN_FLIGHT),
-            openings: Permits::paced(limits::GATEWAY_CHUNKS_IN_FLIGHT),
+            streamed_chunks: Permits::adaptive(limits::GATEWAY_CHUNKS_IN_FLIGHT),
+            small_chunks: Permits::adaptive(limits::GATEWAY_CHUNKS_IN_FLIGHT),
+            openings: Permits::adaptive(limits::GATEWAY_CHUNKS_IN_FLIGHT),
             late_chunks: Arc::new(Semaphore::new(limits::GATEWAY_LATE_CHUNKS)),
             spare_chunks: Arc::new(Semaphore::new(crate::read::ahead::SPARE_CHUNKS)),
         }
@@ -135,19 +138,19 @@ impl Engine {
 
     /// This engine for work of another priority.
     #[must_use]
-    pub fn at(&self, priority: Priority) -> Self {
+    pub fn with_priority(&self, priority: Priority) -> Self {
         Self { priority, ..self.clone() }
     }
 
     /// This engine for the disks of another node, in whose name `catalog` commits. Limits and lines stay shared.
     #[must_use]
-    pub fn for_node(&self, node: NodeId, catalog: Arc<dyn Catalog>) -> Self {
+    pub fn acting_for_node(&self, node: NodeId, catalog: Arc<dyn Catalog>) -> Self {
         Self { node, catalog, ..self.clone() }
     }
 
     /// This engine for the read-backs of one client.
     #[must_use]
-    pub fn for_client(&self, key: KeyHash) -> Self {
+    pub fn charged_to_client(&self, key: KeyHash) -> Self {
         Self { caller: Some(key), ..self.clone() }
     }
 
@@ -158,15 +161,16 @@ impl Engine {
 
     /// A short tag for each client whose uploads are being opened or stored here.
     #[must_use]
-    pub fn uploaders(&self) -> Vec<u32> {
-        let tags: BTreeSet<_> = self.streamed_chunks.callers().into_iter().chain(self.openings.callers()).collect();
+    pub fn uploader_tags(&self) -> Vec<u32> {
+        let tags: BTreeSet<_> =
+            self.streamed_chunks.active_caller_tags().into_iter().chain(self.openings.active_caller_tags()).collect();
         tags.into_iter().take(CALLERS_TOLD_MAX).collect()
     }
 
     /// At how many other nodes each of them uploads. It gets that much less here.
-    pub fn set_uploaders_elsewhere(&self, nodes: HashMap<u32, u64>) {
-        self.openings.set_elsewhere(nodes.clone());
-        self.streamed_chunks.set_elsewhere(nodes);
+    pub fn set_other_node_counts_by_uploader(&self, nodes: HashMap<u32, u64>) {
+        self.openings.set_other_node_counts_by_caller(nodes.clone());
+        self.streamed_chunks.set_other_node_counts_by_caller(nodes);
     }
 
     #[must_use]
@@ -181,7 +185,7 @@ impl Engine {
 
     /// Bad shards that reads have found.
     #[must_use]
-    pub fn faults(&self) -> &Arc<BadShards> {
+    pub fn bad_shards(&self) -> &Arc<BadShards> {
         &self.faults
     }
 

@@ -44,7 +44,7 @@ pub(crate) struct Turn {
 
 impl Turns {
     /// Takes over an upload from its active stream.
-    pub(crate) async fn take(self: &Arc<Self>, item: ItemId) -> Turn {
+    pub(crate) async fn take_over_upload(self: &Arc<Self>, item: ItemId) -> Turn {
         let (ask, asked) = watch::channel(false);
         let turn = Turn { of: Arc::clone(self), item, asked };
         let before = self.lock().open.insert(item, ask);
@@ -65,13 +65,13 @@ impl Turns {
 
 impl Turn {
     /// Returns when a newer stream waits for this one to leave.
-    pub(crate) async fn is_wanted(&self) {
+    pub(crate) async fn wait_for_newer_stream(&self) {
         // An error means that the sender is gone: a newer stream asked, and stopped waiting.
         let _ = self.asked.clone().wait_for(|asked| *asked).await;
     }
 
     /// Leaves a partial chunk for the next stream.
-    pub(crate) fn leave(&self, begun: PlainChunk, now_ms: i64) {
+    pub(crate) fn leave_partial_chunk(&self, begun: PlainChunk, now_ms: i64) {
         let mut state = self.of.lock();
         state.rests.retain(|_, rest| now_ms - rest.at_ms < limits::UPLOAD_REST_MS);
         if state.rests.len() >= limits::UPLOAD_RESTS_MAX {
@@ -82,7 +82,7 @@ impl Turn {
     }
 
     /// Takes the partial chunk that the previous stream left on this node, if any.
-    pub(crate) fn take_rest(&self) -> Option<PlainChunk> {
+    pub(crate) fn take_partial_chunk(&self) -> Option<PlainChunk> {
         Some(self.of.lock().rests.remove(&self.item)?.begun)
     }
 }
@@ -108,23 +108,23 @@ mod tests {
         ItemId::new(u128::try_from(number).expect("small").to_be_bytes())
     }
 
-    fn begun(text: &str) -> PlainChunk {
+    fn partial_chunk(text: &str) -> PlainChunk {
         PlainChunk { index: ChunkIndex(3), bytes: BytesMut::from(text) }
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_newer_stream_asks_the_older_one_to_leave_and_finds_what_it_left() {
         let turns = Arc::new(Turns::default());
-        let first = turns.take(item(1)).await;
-        let other = turns.take(item(2)).await;
+        let first = turns.take_over_upload(item(1)).await;
+        let other = turns.take_over_upload(item(2)).await;
         let leaving = async {
-            first.is_wanted().await;
-            first.leave(begun("rest"), 0);
+            first.wait_for_newer_stream().await;
+            first.leave_partial_chunk(partial_chunk("rest"), 0);
             drop(first);
         };
-        let (second, ()) = tokio::join!(turns.take(item(1)), leaving);
-        assert_eq!(second.take_rest(), Some(begun("rest")));
-        assert_eq!(second.take_rest(), None, "it is taken once");
+        let (second, ()) = tokio::join!(turns.take_over_upload(item(1)), leaving);
+        assert_eq!(second.take_partial_chunk(), Some(partial_chunk("rest")));
+        assert_eq!(second.take_partial_chunk(), None, "it is taken once");
         drop((second, other));
         assert!(turns.lock().open.is_empty());
     }
@@ -132,9 +132,9 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn one_that_hangs_is_waited_for_no_longer_than_it_takes_to_commit() {
         let turns = Arc::new(Turns::default());
-        let hangs = turns.take(item(1)).await;
-        let second = turns.take(item(1)).await;
-        hangs.is_wanted().await;
+        let hangs = turns.take_over_upload(item(1)).await;
+        let second = turns.take_over_upload(item(1)).await;
+        hangs.wait_for_newer_stream().await;
         drop(hangs);
         assert_eq!(turns.lock().open.len(), 1, "the turn is the newer one's");
         drop(second);
@@ -146,11 +146,11 @@ mod tests {
         let turns = Arc::new(Turns::default());
         for number in 0..=limits::UPLOAD_RESTS_MAX {
             let now = i64::try_from(number).expect("small");
-            turns.take(item(number)).await.leave(begun("rest"), now);
+            turns.take_over_upload(item(number)).await.leave_partial_chunk(partial_chunk("rest"), now);
         }
         assert_eq!(turns.lock().rests.len(), limits::UPLOAD_RESTS_MAX);
-        assert_eq!(turns.take(item(0)).await.take_rest(), None, "the oldest went");
-        turns.take(item(0)).await.leave(begun("rest"), limits::UPLOAD_REST_MS * 2);
+        assert_eq!(turns.take_over_upload(item(0)).await.take_partial_chunk(), None, "the oldest went");
+        turns.take_over_upload(item(0)).await.leave_partial_chunk(partial_chunk("rest"), limits::UPLOAD_REST_MS * 2);
         assert_eq!(turns.lock().rests.len(), 1);
     }
 }

@@ -22,35 +22,35 @@ fn every_char() -> impl Iterator<Item = char> {
     '\0'..=char::MAX
 }
 
-fn those(are: impl Fn(char) -> bool) -> String {
+fn chars_matching(are: impl Fn(char) -> bool) -> String {
     every_char().filter(|letter| are(*letter)).collect()
 }
 
 #[test]
 fn the_same_characters_are_white_space() {
-    let trimmed = those(|letter| letter.encode_utf8(&mut [0; 4]).trim().is_empty());
-    assert_unchanged("Unicode's white space", &(those(char::is_whitespace) + &trimmed), "90c1d71f0b5f81b4");
+    let trimmed = chars_matching(|letter| letter.encode_utf8(&mut [0; 4]).trim().is_empty());
+    assert_unchanged("Unicode's white space", &(chars_matching(char::is_whitespace) + &trimmed), "90c1d71f0b5f81b4");
 }
 
 #[test]
 fn the_same_characters_are_controls() {
-    assert_unchanged("Unicode's control characters", &those(char::is_control), "f15524a858e63aa1");
+    assert_unchanged("Unicode's control characters", &chars_matching(char::is_control), "f15524a858e63aa1");
 }
 
 #[test]
 fn the_same_characters_are_letters_or_digits() {
-    assert_unchanged("Unicode's letters and digits", &those(char::is_alphanumeric), "ec3576bc3f6cee91");
+    assert_unchanged("Unicode's letters and digits", &chars_matching(char::is_alphanumeric), "ec3576bc3f6cee91");
 }
 
 #[test]
 fn every_character_has_the_same_upper_case() {
-    assert_unchanged("Unicode's upper case", &those(|_| true).to_uppercase(), "0f6be5e707a2bdae");
+    assert_unchanged("Unicode's upper case", &chars_matching(|_| true).to_uppercase(), "0f6be5e707a2bdae");
 }
 
 /// Recorded refusals quote what was typed with `{:?}`, which escapes what Unicode has not assigned yet.
 #[test]
 fn every_character_is_quoted_the_same() {
-    assert_unchanged("the escapes of `{:?}`", &format!("{:?}", those(|_| true)), "4981c5f934ac0920");
+    assert_unchanged("the escapes of `{:?}`", &format!("{:?}", chars_matching(|_| true)), "4981c5f934ac0920");
 }
 
 #[test]
@@ -104,9 +104,9 @@ fn the_same_texts_are_toml_and_say_the_same() {
         let values = text.parse::<toml::Table>().ok().map(|table| serde_json::to_string(&table).expect("is JSON"));
         writeln!(answers, "{} {values:?}", is_toml(text)).expect("a string grows");
     }
-    answers += &those(|letter| is_toml(&format!("{letter} = 1")));
+    answers += &chars_matching(|letter| is_toml(&format!("{letter} = 1")));
     // Beyond ASCII, one text shows that every character may stand in a string or a comment.
-    let beyond = those(|letter| !letter.is_ascii());
+    let beyond = chars_matching(|letter| !letter.is_ascii());
     for content in ('\0'..='\x7f').map(String::from).chain([beyond]) {
         let texts = [format!("a = \"{content}\""), format!("a = '{content}'"), format!("#{content}")];
         writeln!(answers, "{:?}", texts.map(|text| is_toml(&text))).expect("a string grows");

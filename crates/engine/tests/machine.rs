@@ -13,7 +13,7 @@ mod witnessing;
 use std::{collections::BTreeMap, fmt::Debug, str::FromStr};
 
 use aws_lc_rs::signature::Ed25519KeyPair;
-use people::key;
+use people::key_hash_of_role;
 use proptest::prelude::*;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::{
@@ -48,12 +48,12 @@ use strongroom_custody::{
     rulebook::in_force::PROFILES,
     tick::{AdvanceClock, Tick},
 };
-use strongroom_engine::receipt::{CustodyRecordParser, evidence};
+use strongroom_engine::receipt::{CustodyRecordParser, proved_record};
 use strongroom_ledger::{CosignerKey, KeyName, LogKey, Policy, TreeHead, WitnessQuorum, tree};
 use strongroom_machine::{
     Answer, Command, CommandEnvelope, Genesis, Idempotency, Machine, NodeRequest, Outcome,
     genesis::LaterGenesisFields,
-    machine::{CHECKPOINT, remembered},
+    machine::{CHECKPOINT, stored_outcome_for_retry},
     readings, registrations, rules,
 };
 use strongroom_package::{DrawProof, ProvedRecord, draw::Draw};
@@ -69,12 +69,12 @@ use strongroom_types::{
 const START: UnixMillis = UnixMillis(1_772_328_600_000);
 const DAY: i64 = 24 * 3600 * 1000;
 
-fn id<T: FromStr<Err: Debug>>(text: &str) -> T {
+fn parse_id<T: FromStr<Err: Debug>>(text: &str) -> T {
     text.parse().expect("a name")
 }
 
-fn client(role: Role) -> Actor {
-    Actor::Client(key(role))
+fn actor_of_role(role: Role) -> Actor {
+    Actor::Client(key_hash_of_role(role))
 }
 
 fn item(number: u8) -> ItemId {
@@ -89,9 +89,9 @@ struct Keys {
 
 impl Keys {
     fn new(first_seed: u8) -> Self {
-        let origin = KeyName::of_cluster("test.local", ClusterId::new([9; 16])).expect("a name");
+        let origin = KeyName::for_cluster("test.local", ClusterId::new([9; 16])).expect("a name");
         let voter = |node: u8| {
-            let name = origin.of_voter(NodeId(node.into())).expect("a name");
+            let name = origin.for_voter(NodeId(node.into())).expect("a name");
             CosignerKey::from_seed(name, [first_seed + node; 32].into()).expect("a key")
         };
         let voters = (1..=3).map(voter).collect();
@@ -103,7 +103,7 @@ impl Keys {
         Policy::new(self.log.verifier().clone(), voters, Vec::new(), WitnessQuorum::Optional).expect("a policy")
     }
 
-    fn sign(&self, head: TreeHead, cosignatures: usize) -> Vec<u8> {
+    fn sign_checkpoint(&self, head: TreeHead, cosignatures: usize) -> Vec<u8> {
         let mut signed = self.log.sign(head).expect("signs");
         for voter in &self.voters[..cosignatures] {
             let cosignature = voter.cosign(signed.checkpoint(), START).expect("cosigns");
@@ -114,11 +114,15 @@ impl Keys {
 }
 
 fn genesis(keys: &Keys) -> Genesis {
-    let principal =
-        |role: Role| RegisterPrincipal { principal: id(role.name()), key: key(role), roles: vec![role], unit: None };
+    let principal = |role: Role| RegisterPrincipal {
+        principal: parse_id(role.name()),
+        key: key_hash_of_role(role),
+        roles: vec![role],
+        unit: None,
+    };
     let node = |number: u8| Registration {
         id: NodeId(number.into()),
-        district: id(&format!("d{number}")),
+        district: parse_id(&format!("d{number}")),
         client_address: format!("127.0.0.1:{}", 4000 + u16::from(number)),
         peer_address: format!("127.0.0.1:{}", 5000 + u16::from(number)),
         peer_key: KeyHash::new([number; 32]),
@@ -141,19 +145,23 @@ fn genesis(keys: &Keys) -> Genesis {
                 origin: policy.origin().as_str().to_owned(),
             },
             profiles: vec![include_str!("../../../profiles/dev.toml").to_owned()],
-            units: vec![AddUnit { unit: id("U1"), full_name: "一中队".to_owned(), profile: id("dev") }],
+            units: vec![AddUnit { unit: parse_id("U1"), full_name: "一中队".to_owned(), profile: parse_id("dev") }],
             devices: Vec::new(),
             principals: Role::ALL.into_iter().map(principal).collect(),
             genesis: [0; 32],
         },
-        class: ClassRow { name: id("standard"), promise: DurabilityPolicy::SurviveDistrict, widest: id("2+1") },
+        class: ClassRow {
+            name: parse_id("standard"),
+            promise: DurabilityPolicy::SurviveDistrict,
+            widest: parse_id("2+1"),
+        },
         nodes: (1..=3).map(node).collect(),
         voters: (1..=3).map(NodeId).collect(),
         extension: None,
     }
 }
 
-fn seal(number: u8) -> Command {
+fn seal_command(number: u8) -> Command {
     let entry = ChunkEntry { name: ChunkDigest::new([3; 32]), value: SubtreeValue::new([4; 32]) };
     let run = ManifestRun {
         first: ChunkIndex(0),
@@ -164,8 +172,8 @@ fn seal(number: u8) -> Command {
         absent: Vec::new(),
     };
     let description = Description {
-        device: id("D1"),
-        unit: id("U1"),
+        device: parse_id("D1"),
+        unit: parse_id("U1"),
         file_name: "MOV1.mp4".to_owned(),
         recorded_start: START,
         recorded_end: START,
@@ -196,8 +204,8 @@ fn label(number: u8, value: &str) -> Command {
     strongroom_custody::Command::LabelItem(label).into()
 }
 
-fn once(key: &str, request: u8) -> Idempotency {
-    Idempotency { key: id(key), request: CommandDigest::new([request; 32]), assent: None, source: None }
+fn idempotency_with_key(key: &str, request: u8) -> Idempotency {
+    Idempotency { key: parse_id(key), request: CommandDigest::new([request; 32]), assent: None, source: None }
 }
 
 struct Cluster {
@@ -213,15 +221,15 @@ impl Cluster {
     }
 
     fn new() -> Self {
-        Self::of(None)
+        Self::with_genesis_extension(None)
     }
 
-    fn of(extension: Option<&LaterGenesisFields>) -> Self {
+    fn with_genesis_extension(extension: Option<&LaterGenesisFields>) -> Self {
         let (mut cluster, extension) = (Self::empty(), extension.map(|it| encode(it).into()));
-        for (command, idempotency) in (Genesis { extension, ..genesis(&cluster.keys) }).commands() {
-            cluster.done(&Actor::Node(NodeId(1)), command, Some(idempotency));
+        for (command, idempotency) in (Genesis { extension, ..genesis(&cluster.keys) }).creation_commands() {
+            cluster.expect_success(&Actor::Node(NodeId(1)), command, Some(idempotency));
         }
-        cluster.pass(0);
+        cluster.pass_time(0);
         cluster
     }
 
@@ -232,15 +240,19 @@ impl Cluster {
 
     fn add_items(mut cluster: Self) -> Self {
         let device = AddDevice {
-            device: id("D1"),
-            unit: id("U1"),
+            device: parse_id("D1"),
+            unit: parse_id("U1"),
             device_type: strongroom_profile::equipment::DeviceType::Bwc,
             brand_model: "X1".to_owned(),
             asset: None,
         };
-        cluster.done(&client(Role::Custodian), strongroom_custody::Command::AddDevice(device).into(), None);
+        cluster.expect_success(
+            &actor_of_role(Role::Custodian),
+            strongroom_custody::Command::AddDevice(device).into(),
+            None,
+        );
         for number in 1..=2 {
-            cluster.done(&client(Role::Station), seal(number), None);
+            cluster.expect_success(&actor_of_role(Role::Station), seal_command(number), None);
         }
         cluster
     }
@@ -248,25 +260,25 @@ impl Cluster {
     fn envelope(&mut self, actor: &Actor, command: Command, idempotency: Option<Idempotency>) -> CommandEnvelope {
         self.draws = self.draws.wrapping_add(1);
         let fresh = format!("draw-{}-{}", self.wall.0, self.draws);
-        let idempotency = people::signing(&self.rows, actor, &command, idempotency, &fresh);
+        let idempotency = people::idempotency_with_signature(&self.rows, actor, &command, idempotency, &fresh);
         CommandEnvelope { command, actor: actor.clone(), wall: self.wall, seed: [self.draws; 32], idempotency }
     }
 
     /// Applies in the stored form, as a replica does.
     fn apply(&mut self, actor: &Actor, command: Command, idempotency: Option<Idempotency>) -> Outcome {
         let stored = encode(&self.envelope(actor, command, idempotency));
-        recording::note(&self.rows, recording::Rules::Machine, || stored.clone());
-        self.check_absurd_siblings(&stored);
+        recording::record_command(&self.rows, recording::Rules::Machine, || stored.clone());
+        self.assert_absurd_variants_handled(&stored);
         let outcome = Machine.apply_bytes(&mut self.rows, &stored).expect("reads");
         minicbor::decode(&outcome).expect("an outcome")
     }
 
     /// Whatever part of a command is absurd, every replica answers it, and the rules do not break off.
-    fn check_absurd_siblings(&self, stored: &[u8]) {
+    fn assert_absurd_variants_handled(&self, stored: &[u8]) {
         for turn in 0..8 {
             let absurd = absurd::with_absurd_part(stored, u64::from(self.draws) * 8 + turn);
             let Ok(envelope) = minicbor::decode::<CommandEnvelope>(&absurd) else { continue };
-            recording::note(&self.rows, recording::Rules::Machine, || absurd.clone());
+            recording::record_command(&self.rows, recording::Rules::Machine, || absurd.clone());
             let told = || format!("{envelope:?}").chars().take(2000).collect::<String>();
             let outcome = Machine.apply(&mut Overlay::new(&self.rows), &envelope);
             let outcome = outcome.unwrap_or_else(|error| panic!("{error} would stop every replica, by {}", told()));
@@ -276,13 +288,13 @@ impl Cluster {
     }
 
     #[track_caller]
-    fn done(&mut self, actor: &Actor, command: Command, idempotency: Option<Idempotency>) -> Answer {
+    fn expect_success(&mut self, actor: &Actor, command: Command, idempotency: Option<Idempotency>) -> Answer {
         let told = format!("{command:?}");
         self.apply(actor, command, idempotency).into_result().unwrap_or_else(|refusal| panic!("{told}: {refusal:?}"))
     }
 
     #[track_caller]
-    fn refused(
+    fn expect_refusal(
         &mut self,
         actor: &Actor,
         command: Command,
@@ -296,24 +308,24 @@ impl Cluster {
     }
 
     /// Lets this much time pass, and ticks. More than a tick credits is let pass at once, as a trial can.
-    fn pass(&mut self, ms: i64) {
+    fn pass_time(&mut self, ms: i64) {
         if ms > limits::CLOCK_GAP_MS_MAX {
             let advance = AdvanceClock { by_ms: ms, reason: "a test".to_owned() };
             let command = strongroom_custody::Command::AdvanceClock(advance);
-            self.done(&client(Role::Ops), command.into(), None);
+            self.expect_success(&actor_of_role(Role::Ops), command.into(), None);
         } else {
             self.wall = self.wall.plus_ms(ms);
         }
-        let signed = (1..=3).map(|node| self.signed(node, node)).collect();
-        self.done(&Actor::Node(NodeId(1)), Command::Tick(signed), None);
+        let signed = (1..=3).map(|node| self.signed_clock_reading(node, node)).collect();
+        self.expect_success(&Actor::Node(NodeId(1)), Command::Tick(signed), None);
     }
 
     /// What a voter reads now, signed with the key of `signer`.
-    fn signed(&self, voter: u8, signer: u8) -> minicbor::bytes::ByteVec {
+    fn signed_clock_reading(&self, voter: u8, signer: u8) -> minicbor::bytes::ByteVec {
         let reading = ClockReading {
             node: NodeId(voter.into()),
             boot_id: [1; 16],
-            boottime_ms: self.wall.since_ms(START),
+            boottime_ms: self.wall.ms_since(START),
             wall: self.wall,
             tick: clock::read(&self.rows).expect("reads").ticks,
         };
@@ -321,34 +333,34 @@ impl Cluster {
         readings::sign(&pair, &reading).into()
     }
 
-    fn t(&self) -> UnixMillis {
+    fn compliance_time(&self) -> UnixMillis {
         clock::read(&self.rows).expect("reads").t
     }
 
-    fn size(&self) -> u64 {
+    fn ledger_size(&self) -> u64 {
         tree::size(&self.rows).expect("reads")
     }
 
     fn record(&self, seq: RecordSeq) -> Record {
-        let stored = tree::record(&self.rows, seq).expect("reads").expect("a record");
+        let stored = tree::read_verified_record(&self.rows, seq).expect("reads").expect("a record");
         Record::from_bytes(&stored.record).expect("canonical")
     }
 
     fn last_record(&self) -> Record {
-        self.record(RecordSeq(self.size() - 1))
+        self.record(RecordSeq(self.ledger_size() - 1))
     }
 
-    fn publish(&mut self, note: Vec<u8>) -> Outcome {
+    fn apply_signed_checkpoint(&mut self, note: Vec<u8>) -> Outcome {
         self.apply(&Actor::Node(NodeId(1)), Command::PublishCheckpoint(note.into()), None)
     }
 
-    fn head(&self) -> TreeHead {
+    fn tree_head(&self) -> TreeHead {
         tree::head(&self.rows).expect("reads")
     }
 }
 
 /// Rows other than the ledger's and the index of its records.
-fn state(rows: &MemoryRows) -> Vec<(TableId, Vec<u8>, Vec<u8>)> {
+fn non_ledger_rows(rows: &MemoryRows) -> Vec<(TableId, Vec<u8>, Vec<u8>)> {
     rows.iter()
         .filter(|(table, ..)| !(150..170).contains(&table.0) && *table != RECORDS_BY_ITEM.id)
         .map(|(table, key, value)| (table, key.to_vec(), value.to_vec()))
@@ -362,14 +374,14 @@ fn what_the_rules_break_off_at_is_refused_and_recorded_on_every_replica_alike() 
     let counters = COUNTERS.read(&cluster.rows, &()).expect("reads").expect("there are items");
     // No cluster counts so far; the next item is one too many.
     COUNTERS.write(&mut cluster.rows, &(), &CountersRow { items: u64::MAX, ..counters });
-    let (before, size) = (state(&cluster.rows), cluster.size());
-    let envelope = cluster.envelope(&client(Role::Station), seal(3), None);
+    let (before, size) = (non_ledger_rows(&cluster.rows), cluster.ledger_size());
+    let envelope = cluster.envelope(&actor_of_role(Role::Station), seal_command(3), None);
     let mut replica = cluster.rows.clone();
     let outcome = Machine.apply(&mut cluster.rows, &envelope).expect("the node goes on");
     assert_eq!(Machine.apply(&mut replica, &envelope).expect("the node goes on"), outcome);
     assert_eq!(replica, cluster.rows);
     assert_eq!(outcome.into_result().expect_err("is refused").reason, Reason::Internal);
-    assert_eq!((state(&cluster.rows), cluster.size()), (before, size + 1), "nothing but its record");
+    assert_eq!((non_ledger_rows(&cluster.rows), cluster.ledger_size()), (before, size + 1), "nothing but its record");
     let record = cluster.last_record();
     assert_eq!((record.act, record.refused), (Act::ItemSeal, Some(Reason::Internal)));
 }
@@ -378,8 +390,8 @@ fn what_the_rules_break_off_at_is_refused_and_recorded_on_every_replica_alike() 
 fn genesis_said_twice_changes_nothing() {
     let mut cluster = Cluster::new();
     let before = cluster.rows.clone();
-    for (command, idempotency) in genesis(&cluster.keys).commands() {
-        cluster.done(&Actor::Node(NodeId(2)), command, Some(idempotency));
+    for (command, idempotency) in genesis(&cluster.keys).creation_commands() {
+        cluster.expect_success(&Actor::Node(NodeId(2)), command, Some(idempotency));
     }
     assert_eq!(cluster.rows, before);
 }
@@ -387,13 +399,13 @@ fn genesis_said_twice_changes_nothing() {
 #[test]
 fn genesis_said_again_after_its_keys_are_forgotten_changes_nothing_but_the_ledger() {
     let mut cluster = Cluster::new();
-    cluster.pass(8 * DAY);
-    let before = state(&cluster.rows);
-    for (step, (command, _)) in genesis(&cluster.keys).commands().into_iter().enumerate() {
+    cluster.pass_time(8 * DAY);
+    let before = non_ledger_rows(&cluster.rows);
+    for (step, (command, _)) in genesis(&cluster.keys).creation_commands().into_iter().enumerate() {
         let refused = cluster.apply(&Actor::Node(NodeId(1)), command, None).into_result().is_err();
         assert_eq!(refused, step == 0, "only the creation is an act that cannot be said twice; step {step}");
     }
-    assert_eq!(state(&cluster.rows), before);
+    assert_eq!(non_ledger_rows(&cluster.rows), before);
 }
 
 #[test]
@@ -402,40 +414,40 @@ fn a_new_cluster_decides_by_the_rules_of_its_genesis_from_its_first_command() {
     let extension = LaterGenesisFields { kek: KeyEncryptionKey::from_bytes([1; 32]).id(), rules: Some(rules::NEWEST) };
     let mut genesis = Genesis { extension: Some(encode(&extension).into()), ..genesis(&cluster.keys) };
     let device = |number: &str| AddDevice {
-        device: id(number),
-        unit: id("U1"),
+        device: parse_id(number),
+        unit: parse_id("U1"),
         device_type: strongroom_profile::equipment::DeviceType::Bwc,
         brand_model: "X1".to_owned(),
         asset: None,
     };
     genesis.create.devices = vec![device("D1"), device("Ｄ1")];
-    genesis.rehearse().expect_err("the file itself has numbers that look alike");
+    genesis.check_by_dry_run().expect_err("the file itself has numbers that look alike");
     genesis.create.devices.pop();
 
-    let (by, create) = (Actor::Node(NodeId(1)), genesis.commands().remove(0).0);
-    cluster.done(&by, create, None);
-    assert_eq!(rules::version(&cluster.rows).expect("reads"), rules::NEWEST);
-    let said = cluster.last_record().message(Fact::State).expect("a state").english();
+    let (by, create) = (Actor::Node(NodeId(1)), genesis.creation_commands().remove(0).0);
+    cluster.expect_success(&by, create, None);
+    assert_eq!(rules::version_in_force(&cluster.rows).expect("reads"), rules::NEWEST);
+    let said = cluster.last_record().fact_as_message(Fact::State).expect("a state").render_english();
     assert_eq!(said, format!("rules {} from the start", rules::NEWEST));
     let alike = strongroom_custody::Command::AddDevice(device("Ｄ1"));
-    cluster.refused(&client(Role::Custodian), alike.into(), None, Reason::AlreadyExists);
+    cluster.expect_refusal(&actor_of_role(Role::Custodian), alike.into(), None, Reason::AlreadyExists);
 
     let mut older = Cluster::new();
-    let before = state(&older.rows);
-    older.refused(&by, genesis.commands().remove(0).0, None, Reason::AlreadyExists);
-    assert_eq!(state(&older.rows), before, "a second creation raises no rules");
+    let before = non_ledger_rows(&older.rows);
+    older.expect_refusal(&by, genesis.creation_commands().remove(0).0, None, Reason::AlreadyExists);
+    assert_eq!(non_ledger_rows(&older.rows), before, "a second creation raises no rules");
 }
 
 #[test]
 fn another_genesis_cannot_take_the_place_of_the_first() {
     let mut cluster = Cluster::new();
-    let before = state(&cluster.rows);
+    let before = non_ledger_rows(&cluster.rows);
     let mut other = genesis(&Keys::new(7));
     other.create.principals.clear();
-    let (command, idempotency) = other.commands().remove(0);
-    cluster.refused(&Actor::Node(NodeId(1)), command.clone(), Some(idempotency), Reason::IdempotencyKeyReused);
-    cluster.refused(&Actor::Node(NodeId(1)), command, None, Reason::AlreadyExists);
-    assert_eq!(state(&cluster.rows), before);
+    let (command, idempotency) = other.creation_commands().remove(0);
+    cluster.expect_refusal(&Actor::Node(NodeId(1)), command.clone(), Some(idempotency), Reason::IdempotencyKeyReused);
+    cluster.expect_refusal(&Actor::Node(NodeId(1)), command, None, Reason::AlreadyExists);
+    assert_eq!(non_ledger_rows(&cluster.rows), before);
 }
 
 /// Under the released rules every replica has to record it again, because older programs do.
@@ -444,13 +456,13 @@ fn a_report_from_before_a_repair_is_dropped_from_version_5_on() {
     for (version, expected) in [(4, [1, 1]), (5, [0, 1])] {
         let (mut cluster, by) = (Cluster::new(), Actor::Node(NodeId(1)));
         VERSION.write(&mut cluster.rows, &(), &version);
-        let (class, avoid, avoid_disks) = (id("standard"), Vec::new(), Vec::new());
-        cluster.done(
+        let (class, avoid, avoid_disks) = (parse_id("standard"), Vec::new(), Vec::new());
+        cluster.expect_success(
             &by,
             topology::Command::EnsureVolume { class, avoid, avoid_disks, whole: false, mixes_districts: false }.into(),
             None,
         );
-        cluster.done(&client(Role::Station), seal(1), None);
+        cluster.expect_success(&actor_of_role(Role::Station), seal_command(1), None);
         let volume = topology::read::volume(&cluster.rows, VolumeId(1)).expect("reads").expect("is open");
         let (place, slot, chunk) = (volume.slots[0], ShardIndex(0), ChunkIndex(0));
         let mut report_and_repair = |repairs_before| {
@@ -467,12 +479,12 @@ fn a_report_from_before_a_repair_is_dropped_from_version_5_on() {
                 seen_at: START,
                 repairs_before: Some(repairs_before),
             };
-            let size = cluster.size();
-            cluster.done(&by, topology::Command::NoteShardFault(fault).into(), None);
-            let (recorded, outcome) = (cluster.size() - size, topology::RepairOutcome::Repaired);
+            let size = cluster.ledger_size();
+            cluster.expect_success(&by, topology::Command::NoteShardFault(fault).into(), None);
+            let (recorded, outcome) = (cluster.ledger_size() - size, topology::RepairOutcome::Repaired);
             let shards = vec![topology::TriedShard { volume: volume.id, slot, item: item(1), chunk, outcome }];
             let report = topology::RepairReport { node: place.node, disk: place.disk, shards };
-            cluster.done(&Actor::Node(place.node), topology::Command::SettleRepairs(report).into(), None);
+            cluster.expect_success(&Actor::Node(place.node), topology::Command::SettleRepairs(report).into(), None);
             recorded
         };
         assert_eq!(report_and_repair(0), 1);
@@ -489,9 +501,9 @@ fn sequences_in_rows_are_the_ledgers() {
         assert_eq!((record.act, record.items.as_slice()), (Act::ItemSeal, [item(number)].as_slice()));
         assert!(RECORDS_BY_ITEM.read(&cluster.rows, &(item(number), row.seq)).expect("reads").is_some());
     }
-    let profile = PROFILES.read(&cluster.rows, &(id("dev"), 1)).expect("reads").expect("is there");
+    let profile = PROFILES.read(&cluster.rows, &(parse_id("dev"), 1)).expect("reads").expect("is there");
     assert_eq!(cluster.record(profile.seq).act, Act::ProfileActivate);
-    cluster.done(&client(Role::Legal), label(1, "gate"), None);
+    cluster.expect_success(&actor_of_role(Role::Legal), label(1, "gate"), None);
     let values = ITEMS.read(&cluster.rows, &item(1)).expect("reads").expect("sealed").labels.remove("place");
     assert_eq!(cluster.record(values.expect("a label")[0].seq).act, Act::ItemLabel);
     let submit = SubmitRequest {
@@ -499,19 +511,32 @@ fn sequences_in_rows_are_the_ledgers() {
         items: vec![item(1), item(2)],
         fields: BTreeMap::from([("reason".to_owned(), "case 5".to_owned())]),
     };
-    cluster.done(&client(Role::Legal), strongroom_custody::Command::SubmitRequest(submit).into(), None);
-    let approve = ApproveRequest { request: id("REQ-1") };
-    let answer = cluster.done(&client(Role::Head), strongroom_custody::Command::ApproveRequest(approve).into(), None);
+    cluster.expect_success(
+        &actor_of_role(Role::Legal),
+        strongroom_custody::Command::SubmitRequest(submit).into(),
+        None,
+    );
+    let approve = ApproveRequest { request: parse_id("REQ-1") };
+    let answer = cluster.expect_success(
+        &actor_of_role(Role::Head),
+        strongroom_custody::Command::ApproveRequest(approve).into(),
+        None,
+    );
     let Answer::Custody(strongroom_custody::Answer::Request(row)) = answer else { panic!("{answer:?}") };
     assert_eq!(cluster.record(row.approvals[0].seq).act, Act::RequestApprove);
     let session = SessionId::new([1; 16]);
     let begin = BeginSession { session, under: SessionRight::CopyOut(row.id), registered: Default::default() };
-    cluster.done(&client(Role::Archivist), strongroom_custody::Command::BeginSession(begin).into(), None);
+    cluster.expect_success(
+        &actor_of_role(Role::Archivist),
+        strongroom_custody::Command::BeginSession(begin).into(),
+        None,
+    );
     let row = SESSIONS.read(&cluster.rows, &session).expect("reads").expect("begun");
     assert_eq!(cluster.record(row.seq).act, Act::CopyOutBegin);
     for number in 1..=2 {
         let indexed = RECORDS_BY_ITEM.scan(&cluster.rows, &item(number), None, 100).expect("reads");
-        let named = (0..cluster.size()).filter(|seq| cluster.record(RecordSeq(*seq)).items.contains(&item(number)));
+        let named =
+            (0..cluster.ledger_size()).filter(|seq| cluster.record(RecordSeq(*seq)).items.contains(&item(number)));
         assert_eq!(indexed.len(), named.count(), "the index of item {number} is whole");
     }
 }
@@ -519,81 +544,124 @@ fn sequences_in_rows_are_the_ledgers() {
 #[test]
 fn a_repeated_command_is_answered_the_same_and_done_once() {
     let mut cluster = Cluster::with_items();
-    let first = cluster.done(&client(Role::Legal), label(1, "gate"), Some(once("k", 1)));
+    let first =
+        cluster.expect_success(&actor_of_role(Role::Legal), label(1, "gate"), Some(idempotency_with_key("k", 1)));
     let after = cluster.rows.clone();
     for _ in 0..2 {
-        assert_eq!(cluster.done(&client(Role::Legal), label(1, "gate"), Some(once("k", 1))), first);
+        assert_eq!(
+            cluster.expect_success(&actor_of_role(Role::Legal), label(1, "gate"), Some(idempotency_with_key("k", 1))),
+            first
+        );
         assert_eq!(cluster.rows, after);
     }
-    let told = remembered(&cluster.rows, &client(Role::Legal), &once("k", 1)).expect("reads");
+    let told = stored_outcome_for_retry(&cluster.rows, &actor_of_role(Role::Legal), &idempotency_with_key("k", 1))
+        .expect("reads");
     assert_eq!(told, Some(Outcome::Done(first)));
-    assert_eq!(remembered(&cluster.rows, &client(Role::Legal), &once("other", 1)).expect("reads"), None);
+    assert_eq!(
+        stored_outcome_for_retry(&cluster.rows, &actor_of_role(Role::Legal), &idempotency_with_key("other", 1))
+            .expect("reads"),
+        None
+    );
 }
 
 #[test]
 fn a_key_used_for_another_request_is_refused_and_recorded() {
     let mut cluster = Cluster::with_items();
-    cluster.done(&client(Role::Legal), label(1, "gate"), Some(once("k", 1)));
-    let (before, size) = (state(&cluster.rows), cluster.size());
-    cluster.refused(&client(Role::Legal), label(2, "gate"), Some(once("k", 2)), Reason::IdempotencyKeyReused);
-    assert_eq!((state(&cluster.rows), cluster.size()), (before, size + 1));
+    cluster.expect_success(&actor_of_role(Role::Legal), label(1, "gate"), Some(idempotency_with_key("k", 1)));
+    let (before, size) = (non_ledger_rows(&cluster.rows), cluster.ledger_size());
+    cluster.expect_refusal(
+        &actor_of_role(Role::Legal),
+        label(2, "gate"),
+        Some(idempotency_with_key("k", 2)),
+        Reason::IdempotencyKeyReused,
+    );
+    assert_eq!((non_ledger_rows(&cluster.rows), cluster.ledger_size()), (before, size + 1));
     let record = cluster.last_record();
     assert_eq!((record.act, record.refused), (Act::ItemLabel, Some(Reason::IdempotencyKeyReused)));
-    assert_eq!((record.items, record.stamp.principal), (vec![item(2)], Some(id("legal"))));
-    let told = remembered(&cluster.rows, &client(Role::Legal), &once("k", 2)).expect("reads").expect("an outcome");
+    assert_eq!((record.items, record.stamp.principal), (vec![item(2)], Some(parse_id("legal"))));
+    let told = stored_outcome_for_retry(&cluster.rows, &actor_of_role(Role::Legal), &idempotency_with_key("k", 2))
+        .expect("reads")
+        .expect("an outcome");
     assert_eq!(told.into_result().expect_err("refused").reason, Reason::IdempotencyKeyReused);
 }
 
 #[test]
 fn two_people_may_use_the_same_key() {
     let mut cluster = Cluster::with_items();
-    let first = cluster.done(&client(Role::Legal), label(1, "gate"), Some(once("k", 1)));
-    let second = cluster.done(&client(Role::Recorder), label(1, "bridge"), Some(once("k", 2)));
+    let first =
+        cluster.expect_success(&actor_of_role(Role::Legal), label(1, "gate"), Some(idempotency_with_key("k", 1)));
+    let second =
+        cluster.expect_success(&actor_of_role(Role::Recorder), label(1, "bridge"), Some(idempotency_with_key("k", 2)));
     assert_ne!(first, second);
 }
 
 #[test]
 fn nothing_is_repeated_to_whoever_has_lost_their_access() {
     let mut cluster = Cluster::with_items();
-    let legal = client(Role::Legal);
-    cluster.done(&legal, label(1, "gate"), Some(once("k", 1)));
-    assert!(remembered(&cluster.rows, &legal, &once("k", 1)).expect("reads").is_some());
-    let revoke = RevokePrincipal { principal: id("legal"), reason: "left".to_owned() };
-    cluster.done(&client(Role::Security), strongroom_custody::Command::RevokePrincipal(revoke).into(), None);
+    let legal = actor_of_role(Role::Legal);
+    cluster.expect_success(&legal, label(1, "gate"), Some(idempotency_with_key("k", 1)));
+    assert!(stored_outcome_for_retry(&cluster.rows, &legal, &idempotency_with_key("k", 1)).expect("reads").is_some());
+    let revoke = RevokePrincipal { principal: parse_id("legal"), reason: "left".to_owned() };
+    cluster.expect_success(
+        &actor_of_role(Role::Security),
+        strongroom_custody::Command::RevokePrincipal(revoke).into(),
+        None,
+    );
     for request in [1, 2] {
-        let size = cluster.size();
-        cluster.refused(&legal, label(1, "gate"), Some(once("k", request)), Reason::PrincipalRevoked);
-        assert_eq!((cluster.size(), cluster.last_record().refused), (size + 1, Some(Reason::PrincipalRevoked)));
-        assert_eq!(remembered(&cluster.rows, &legal, &once("k", request)).expect("reads"), None);
+        let size = cluster.ledger_size();
+        cluster.expect_refusal(
+            &legal,
+            label(1, "gate"),
+            Some(idempotency_with_key("k", request)),
+            Reason::PrincipalRevoked,
+        );
+        assert_eq!((cluster.ledger_size(), cluster.last_record().refused), (size + 1, Some(Reason::PrincipalRevoked)));
+        assert_eq!(
+            stored_outcome_for_retry(&cluster.rows, &legal, &idempotency_with_key("k", request)).expect("reads"),
+            None
+        );
     }
 }
 
 #[test]
 fn a_refusal_is_not_remembered_so_that_it_can_be_mended() {
     let mut cluster = Cluster::with_items();
-    let size = cluster.size();
-    cluster.refused(&client(Role::Legal), label(3, "gate"), Some(once("k", 1)), Reason::NotFound);
-    cluster.refused(&client(Role::Legal), label(3, "gate"), Some(once("k", 1)), Reason::NotFound);
-    assert_eq!(cluster.size(), size + 2, "each attempt is an event");
-    cluster.done(&client(Role::Station), seal(3), None);
-    cluster.done(&client(Role::Legal), label(3, "gate"), Some(once("k", 1)));
+    let size = cluster.ledger_size();
+    cluster.expect_refusal(
+        &actor_of_role(Role::Legal),
+        label(3, "gate"),
+        Some(idempotency_with_key("k", 1)),
+        Reason::NotFound,
+    );
+    cluster.expect_refusal(
+        &actor_of_role(Role::Legal),
+        label(3, "gate"),
+        Some(idempotency_with_key("k", 1)),
+        Reason::NotFound,
+    );
+    assert_eq!(cluster.ledger_size(), size + 2, "each attempt is an event");
+    cluster.expect_success(&actor_of_role(Role::Station), seal_command(3), None);
+    cluster.expect_success(&actor_of_role(Role::Legal), label(3, "gate"), Some(idempotency_with_key("k", 1)));
 }
 
 #[test]
 fn an_outcome_is_forgotten_seven_days_of_t_later_and_not_before() {
     let mut cluster = Cluster::with_items();
-    let legal = client(Role::Legal);
-    let told = |cluster: &Cluster| remembered(&cluster.rows, &client(Role::Legal), &once("k", 1)).expect("reads");
-    let first = cluster.done(&legal, label(1, "gate"), Some(once("k", 1)));
-    cluster.pass(7 * DAY);
+    let legal = actor_of_role(Role::Legal);
+    let told = |cluster: &Cluster| {
+        stored_outcome_for_retry(&cluster.rows, &actor_of_role(Role::Legal), &idempotency_with_key("k", 1))
+            .expect("reads")
+    };
+    let first = cluster.expect_success(&legal, label(1, "gate"), Some(idempotency_with_key("k", 1)));
+    cluster.pass_time(7 * DAY);
     assert_eq!(told(&cluster), Some(Outcome::Done(first.clone())));
     // Wall clocks alone forget nothing.
     cluster.wall = cluster.wall.plus_ms(1000 * DAY);
-    assert_eq!(cluster.done(&legal, label(1, "gate"), Some(once("k", 1))), first);
+    assert_eq!(cluster.expect_success(&legal, label(1, "gate"), Some(idempotency_with_key("k", 1))), first);
     cluster.wall = START.plus_ms(7 * DAY);
-    cluster.pass(1);
+    cluster.pass_time(1);
     assert_eq!(told(&cluster), None);
-    let again = cluster.done(&legal, label(1, "gate"), Some(once("k", 1)));
+    let again = cluster.expect_success(&legal, label(1, "gate"), Some(idempotency_with_key("k", 1)));
     assert_ne!(again, first);
     assert_eq!(told(&cluster), Some(Outcome::Done(again)));
 }
@@ -602,36 +670,52 @@ fn an_outcome_is_forgotten_seven_days_of_t_later_and_not_before() {
 fn a_tick_forgets_what_is_due_and_nothing_else_even_when_much_is() {
     let mut cluster = Cluster::with_items();
     for number in 0..600 {
-        let command = Command::Topology(topology::Command::DefineClass(class("standard")));
-        cluster.done(&Actor::Node(NodeId(1)), command, Some(once(&format!("old {number}"), 1)));
+        let command = Command::Topology(topology::Command::DefineClass(sample_storage_class_row("standard")));
+        cluster.expect_success(
+            &Actor::Node(NodeId(1)),
+            command,
+            Some(idempotency_with_key(&format!("old {number}"), 1)),
+        );
     }
-    cluster.pass(DAY);
-    cluster.done(&client(Role::Legal), label(1, "gate"), Some(once("young", 1)));
-    cluster.pass(6 * DAY + 1);
+    cluster.pass_time(DAY);
+    cluster.expect_success(&actor_of_role(Role::Legal), label(1, "gate"), Some(idempotency_with_key("young", 1)));
+    cluster.pass_time(6 * DAY + 1);
     let kept = |cluster: &Cluster| cluster.rows.iter().filter(|(table, ..)| *table == TableId(170)).count();
     // 600 of this test, 6 of genesis, 1 young.
     assert_eq!(kept(&cluster), 107, "500 a tick");
-    cluster.pass(1);
+    cluster.pass_time(1);
     assert_eq!(kept(&cluster), 1);
-    assert!(remembered(&cluster.rows, &client(Role::Legal), &once("young", 1)).expect("reads").is_some());
+    assert!(
+        stored_outcome_for_retry(&cluster.rows, &actor_of_role(Role::Legal), &idempotency_with_key("young", 1))
+            .expect("reads")
+            .is_some()
+    );
 }
 
-fn class(name: &str) -> ClassRow {
-    ClassRow { name: id(name), promise: DurabilityPolicy::SurviveDistrict, widest: id("2+1") }
+fn sample_storage_class_row(name: &str) -> ClassRow {
+    ClassRow { name: parse_id(name), promise: DurabilityPolicy::SurviveDistrict, widest: parse_id("2+1") }
 }
 
 #[test]
 fn a_checkpoint_is_taken_where_it_verifies_and_never_goes_back() {
     let mut cluster = Cluster::with_items();
-    let old = cluster.keys.sign(cluster.head(), 3);
-    let old_size = cluster.size();
-    cluster.done(&client(Role::Legal), label(1, "gate"), None);
-    let note = cluster.keys.sign(cluster.head(), 2);
-    let size = cluster.size();
-    assert_eq!(cluster.publish(note.clone()), Outcome::Done(Answer::Checkpoint(size)), "a majority cosigned");
+    let old = cluster.keys.sign_checkpoint(cluster.tree_head(), 3);
+    let old_size = cluster.ledger_size();
+    cluster.expect_success(&actor_of_role(Role::Legal), label(1, "gate"), None);
+    let note = cluster.keys.sign_checkpoint(cluster.tree_head(), 2);
+    let size = cluster.ledger_size();
+    assert_eq!(
+        cluster.apply_signed_checkpoint(note.clone()),
+        Outcome::Done(Answer::Checkpoint(size)),
+        "a majority cosigned"
+    );
     let published = cluster.rows.clone();
-    assert_eq!(cluster.publish(old), Outcome::Done(Answer::Checkpoint(size)), "older than {size}: {old_size}");
-    assert_eq!(cluster.publish(note.clone()), Outcome::Done(Answer::Checkpoint(size)));
+    assert_eq!(
+        cluster.apply_signed_checkpoint(old),
+        Outcome::Done(Answer::Checkpoint(size)),
+        "older than {size}: {old_size}"
+    );
+    assert_eq!(cluster.apply_signed_checkpoint(note.clone()), Outcome::Done(Answer::Checkpoint(size)));
     assert_eq!(cluster.rows, published);
     let row = CHECKPOINT.read(&cluster.rows, &()).expect("reads").expect("published");
     assert_eq!((row.size, row.note.to_vec()), (size, note));
@@ -640,8 +724,8 @@ fn a_checkpoint_is_taken_where_it_verifies_and_never_goes_back() {
 #[test]
 fn a_checkpoint_that_does_not_verify_or_is_of_another_tree_is_refused() {
     let mut cluster = Cluster::with_items();
-    let head = cluster.head();
-    let mut flipped = cluster.keys.sign(head, 3);
+    let head = cluster.tree_head();
+    let mut flipped = cluster.keys.sign_checkpoint(head, 3);
     let last = flipped.len() - 3;
     flipped[last] ^= 1;
     let other_root = TreeHead { root: TreeHash::new([0; 32]), ..head };
@@ -650,35 +734,35 @@ fn a_checkpoint_that_does_not_verify_or_is_of_another_tree_is_refused() {
         ("nothing", Vec::new(), Reason::InvalidArgument),
         ("no text", vec![0xff; 40], Reason::InvalidArgument),
         ("a flipped bit", flipped, Reason::InvalidArgument),
-        ("one cosignature", cluster.keys.sign(head, 1), Reason::InvalidArgument),
-        ("other people's keys", Keys::new(7).sign(head, 3), Reason::InvalidArgument),
-        ("another root", cluster.keys.sign(other_root, 3), Reason::Corrupt),
-        ("a size beyond the tree", cluster.keys.sign(beyond, 3), Reason::Corrupt),
+        ("one cosignature", cluster.keys.sign_checkpoint(head, 1), Reason::InvalidArgument),
+        ("other people's keys", Keys::new(7).sign_checkpoint(head, 3), Reason::InvalidArgument),
+        ("another root", cluster.keys.sign_checkpoint(other_root, 3), Reason::Corrupt),
+        ("a size beyond the tree", cluster.keys.sign_checkpoint(beyond, 3), Reason::Corrupt),
     ] {
         let before = cluster.rows.clone();
-        let refusal = cluster.publish(note).into_result().expect_err(name);
+        let refusal = cluster.apply_signed_checkpoint(note).into_result().expect_err(name);
         assert_eq!(refusal.reason, reason, "{name}: {refusal:?}");
         assert_eq!(cluster.rows, before, "{name}");
     }
     let mut empty = Cluster::empty();
-    let note = empty.keys.sign(head, 3);
-    assert_eq!(empty.publish(note).into_result().expect_err("no cluster").reason, Reason::NotFound);
+    let note = empty.keys.sign_checkpoint(head, 3);
+    assert_eq!(empty.apply_signed_checkpoint(note).into_result().expect_err("no cluster").reason, Reason::NotFound);
 }
 
 #[test]
 fn people_neither_publish_checkpoints_nor_change_the_topology() {
     let mut cluster = Cluster::with_items();
-    let note = cluster.keys.sign(cluster.head(), 3);
+    let note = cluster.keys.sign_checkpoint(cluster.tree_head(), 3);
     for role in Role::ALL {
         for (command, act) in [
             (Command::PublishCheckpoint(note.clone().into()), Act::NoSuchCall),
-            (topology::Command::DefineClass(class("other")).into(), Act::NodeChange),
+            (topology::Command::DefineClass(sample_storage_class_row("other")).into(), Act::NodeChange),
         ] {
-            let (before, size) = (state(&cluster.rows), cluster.size());
-            cluster.refused(&client(role), command, None, Reason::RoleNotAllowed);
-            assert_eq!((state(&cluster.rows), cluster.size()), (before, size + 1));
+            let (before, size) = (non_ledger_rows(&cluster.rows), cluster.ledger_size());
+            cluster.expect_refusal(&actor_of_role(role), command, None, Reason::RoleNotAllowed);
+            assert_eq!((non_ledger_rows(&cluster.rows), cluster.ledger_size()), (before, size + 1));
             let record = cluster.last_record();
-            assert_eq!((record.act, record.stamp.principal), (act, Some(id(role.name()))));
+            assert_eq!((record.act, record.stamp.principal), (act, Some(parse_id(role.name()))));
         }
     }
 }
@@ -687,17 +771,17 @@ fn people_neither_publish_checkpoints_nor_change_the_topology() {
 fn changes_of_the_topology_are_recorded_and_so_are_their_refusals() {
     let mut cluster = Cluster::new();
     let node = Actor::Node(NodeId(2));
-    let size = cluster.size();
-    cluster.done(&node, topology::Command::DefineClass(class("other")).into(), None);
+    let size = cluster.ledger_size();
+    cluster.expect_success(&node, topology::Command::DefineClass(sample_storage_class_row("other")).into(), None);
     let record = cluster.last_record();
-    assert_eq!((cluster.size(), record.act, record.stamp.node), (size + 1, Act::NodeChange, Some(NodeId(2))));
-    assert!(record.text(Fact::State).expect("a state").contains("class other"), "{record:?}");
-    let before = state(&cluster.rows);
+    assert_eq!((cluster.ledger_size(), record.act, record.stamp.node), (size + 1, Act::NodeChange, Some(NodeId(2))));
+    assert!(record.fact_as_text(Fact::State).expect("a state").contains("class other"), "{record:?}");
+    let before = non_ledger_rows(&cluster.rows);
     let voters = topology::Command::SetVoters { voters: vec![NodeId(1), NodeId(2)] };
     let refusal = cluster.apply(&node, voters.into(), None).into_result().expect_err("two voters");
     let record = cluster.last_record();
-    assert_eq!((cluster.size(), record.refused), (size + 2, Some(refusal.reason)));
-    assert_eq!(state(&cluster.rows), before);
+    assert_eq!((cluster.ledger_size(), record.refused), (size + 2, Some(refusal.reason)));
+    assert_eq!(non_ledger_rows(&cluster.rows), before);
     // Who has a node's certificate changes neither who votes nor what other nodes are.
     for command in [
         topology::Command::SetVoters { voters: vec![NodeId(2)] },
@@ -711,16 +795,20 @@ fn changes_of_the_topology_are_recorded_and_so_are_their_refusals() {
             disks: Vec::new(),
         }),
     ] {
-        let (before, size) = (state(&cluster.rows), cluster.size());
-        cluster.refused(&node, command.into(), None, Reason::RoleNotAllowed);
-        assert_eq!((state(&cluster.rows), cluster.size()), (before, size + 1), "refused, and on the ledger");
+        let (before, size) = (non_ledger_rows(&cluster.rows), cluster.ledger_size());
+        cluster.expect_refusal(&node, command.into(), None, Reason::RoleNotAllowed);
+        assert_eq!(
+            (non_ledger_rows(&cluster.rows), cluster.ledger_size()),
+            (before, size + 1),
+            "refused, and on the ledger"
+        );
     }
-    let size = cluster.size() - 2;
+    let size = cluster.ledger_size() - 2;
     // Housekeeping of volumes is no event, granted or not.
     let ensure = topology::Command::CloseVolume { volume: VolumeId(99), why: topology::CloseReason::Full };
     let outcome = cluster.apply(&node, ensure.into(), None).into_result();
     assert!(outcome.is_err(), "{outcome:?}");
-    assert_eq!(cluster.size(), size + 2);
+    assert_eq!(cluster.ledger_size(), size + 2);
 }
 
 #[test]
@@ -742,19 +830,19 @@ fn a_slot_moves_on_the_word_of_its_new_node_and_operators_alone_say_what_is_lost
         topology::Command::ForgetLeft { places: Vec::new() },
         topology::Command::MoveSlot(unplanned),
     ] {
-        cluster.refused(&third, command.into(), None, Reason::RoleNotAllowed);
+        cluster.expect_refusal(&third, command.into(), None, Reason::RoleNotAllowed);
     }
 
     // Silence is counted by the cluster's own time, whatever a node says of it.
     let silent = topology::ReachabilityNote { says: topology::Reachability::Silent, at: UnixMillis(i64::MAX), ..lost };
     for _ in 0..2 {
-        cluster.done(&first, topology::Command::NoteReachability(silent).into(), None);
+        cluster.expect_success(&first, topology::Command::NoteReachability(silent).into(), None);
     }
-    assert!(!topology::unreachable::away(&cluster.rows).expect("reads")[0].lost);
+    assert!(!topology::unreachable::unreachable_nodes_and_disks(&cluster.rows).expect("reads")[0].lost);
     // Nor does time pass for it that a trial cluster lets pass at once.
-    cluster.pass(DAY);
-    cluster.done(&first, topology::Command::NoteReachability(silent).into(), None);
-    assert!(!topology::unreachable::away(&cluster.rows).expect("reads")[0].lost);
+    cluster.pass_time(DAY);
+    cluster.expect_success(&first, topology::Command::NoteReachability(silent).into(), None);
+    assert!(!topology::unreachable::unreachable_nodes_and_disks(&cluster.rows).expect("reads")[0].lost);
 
     let change = ChangeMachine {
         node: NodeId(2),
@@ -763,13 +851,17 @@ fn a_slot_moves_on_the_word_of_its_new_node_and_operators_alone_say_what_is_lost
         reason: "a test".to_owned(),
         impossible: None,
     };
-    cluster.done(&client(Role::Ops), strongroom_custody::Command::ChangeMachine(Box::new(change.clone())).into(), None);
-    assert!(topology::unreachable::away(&cluster.rows).expect("reads")[0].lost);
+    cluster.expect_success(
+        &actor_of_role(Role::Ops),
+        strongroom_custody::Command::ChangeMachine(Box::new(change.clone())).into(),
+        None,
+    );
+    assert!(topology::unreachable::unreachable_nodes_and_disks(&cluster.rows).expect("reads")[0].lost);
     assert_eq!(cluster.last_record().act, Act::NodeLost);
     // A voter stays until another has its vote.
     let remove = ChangeMachine { change: MachineChange::Remove, ..change };
     let command = strongroom_custody::Command::ChangeMachine(Box::new(remove));
-    cluster.refused(&client(Role::Ops), command.into(), None, Reason::WrongState);
+    cluster.expect_refusal(&actor_of_role(Role::Ops), command.into(), None, Reason::WrongState);
 }
 
 #[test]
@@ -789,34 +881,42 @@ fn silence_counts_only_outside_an_announced_maintenance() {
     let counts = |cluster: &mut Cluster, node| {
         let part = topology::NodeOrDisk { node: NodeId(node), disk: None };
         let note = topology::ReachabilityNote { part, says: topology::Reachability::Silent, at: START };
-        cluster.done(&Actor::Node(NodeId(1)), topology::Command::NoteReachability(note).into(), None);
-        topology::unreachable::away(&cluster.rows).expect("reads").iter().any(|row| row.part == part)
+        cluster.expect_success(&Actor::Node(NodeId(1)), topology::Command::NoteReachability(note).into(), None);
+        topology::unreachable::unreachable_nodes_and_disks(&cluster.rows)
+            .expect("reads")
+            .iter()
+            .any(|row| row.part == part)
     };
-    let (mut cluster, ops) = (Cluster::new(), client(Role::Ops));
-    cluster.refused(&ops, announce(99, None, Some(DAY)), None, Reason::NotFound);
+    let (mut cluster, ops) = (Cluster::new(), actor_of_role(Role::Ops));
+    cluster.expect_refusal(&ops, announce(99, None, Some(DAY)), None, Reason::NotFound);
     for (from, length_ms) in [(0, 0), (0, 8 * DAY), (-2 * DAY, DAY), (91 * DAY, DAY)] {
-        cluster.refused(&ops, announce(2, Some(START.plus_ms(from)), Some(length_ms)), None, Reason::InvalidArgument);
+        cluster.expect_refusal(
+            &ops,
+            announce(2, Some(START.plus_ms(from)), Some(length_ms)),
+            None,
+            Reason::InvalidArgument,
+        );
     }
     for (node, from) in [(1, Some(START.plus_ms(DAY))), (2, None), (3, None)] {
-        cluster.done(&ops, announce(node, from, Some(DAY)), None);
+        cluster.expect_success(&ops, announce(node, from, Some(DAY)), None);
     }
     assert_eq!([1, 2, 3].map(|node| counts(&mut cluster, node)), [true, false, false]);
-    cluster.done(&ops, announce(2, None, None), None);
+    cluster.expect_success(&ops, announce(2, None, None), None);
     assert!(counts(&mut cluster, 2), "it was ended");
-    cluster.done(&ops, announce(2, None, Some(DAY)), None);
+    cluster.expect_success(&ops, announce(2, None, Some(DAY)), None);
     assert!(!counts(&mut cluster, 2), "it went off before the announcement");
-    cluster.pass(2 * DAY);
+    cluster.pass_time(2 * DAY);
     assert!(counts(&mut cluster, 3), "it ends by itself");
 }
 
 #[test]
 fn a_plan_is_carried_out_as_a_whole_while_the_cluster_is_what_it_was_planned_for() {
     let mut cluster = Cluster::new();
-    let shape = |cluster: &Cluster| topology::read::shape(&cluster.rows).expect("reads");
+    let shape = |cluster: &Cluster| topology::read::summary_lines(&cluster.rows).expect("reads");
     let node =
         |cluster: &Cluster, node| topology::read::node(&cluster.rows, NodeId(node)).expect("reads").expect("a node");
     let class = topology::read::classes(&cluster.rows).expect("reads").remove(0);
-    let scheme = format!("9+{}", class.widest.parity());
+    let scheme = format!("9+{}", class.widest.parity_shards());
     let plan = |changes: &[(u64, MachineChange)], planned_for: Vec<String>| {
         let planned =
             |(node, change): &(u64, MachineChange)| PlannedChange { node: NodeId(*node), disk: None, change: *change };
@@ -825,21 +925,22 @@ fn a_plan_is_carried_out_as_a_whole_while_the_cluster_is_what_it_was_planned_for
         let plan = ApplyPlan { changes, classes, planned_for, reason: "a test".to_owned(), impossible: None };
         Command::from(strongroom_custody::Command::ApplyPlan(Box::new(plan)))
     };
-    let ops = client(Role::Ops);
+    let ops = actor_of_role(Role::Ops);
     let before = shape(&cluster);
     // The second change cannot be: nothing of the plan is done.
     let halfway = plan(&[(3, MachineChange::Drain), (99, MachineChange::Drain)], before.clone());
-    cluster.refused(&ops, halfway, None, Reason::NotFound);
+    cluster.expect_refusal(&ops, halfway, None, Reason::NotFound);
     assert_eq!(shape(&cluster), before);
 
     let good = plan(&[(3, MachineChange::Drain), (0, MachineChange::Rebalance)], before.clone());
-    cluster.done(&ops, good.clone(), None);
+    cluster.expect_success(&ops, good.clone(), None);
     assert_eq!(node(&cluster, 3).state, NodeState::Draining);
     assert_eq!(topology::read::classes(&cluster.rows).expect("reads")[0].widest.to_string(), scheme);
-    assert!(topology::rebalance::read(&cluster.rows).expect("reads").is_some());
-    let refusal = cluster.refused(&ops, good, None, Reason::WrongState);
+    assert!(topology::rebalance::read_current(&cluster.rows).expect("reads").is_some());
+    let refusal = cluster.expect_refusal(&ops, good, None, Reason::WrongState);
     assert!(
-        refusal.message.english().contains("no longer n3") && refusal.message.english().contains("now n3"),
+        refusal.message.render_english().contains("no longer n3")
+            && refusal.message.render_english().contains("now n3"),
         "{refusal:?}"
     );
 }
@@ -849,7 +950,7 @@ fn c3_a_node_is_taken_in_by_two_people_and_by_no_node() {
     let mut cluster = Cluster::new();
     let request = |machine: u8| NodeRequest {
         version: "1".to_owned(),
-        district: id("d2"),
+        district: parse_id("d2"),
         client_address: format!("n{machine}.example.org:7443"),
         peer_address: format!("n{machine}.example.org:7444"),
         disks: vec![DiskId::new([machine; 16])],
@@ -876,35 +977,39 @@ fn c3_a_node_is_taken_in_by_two_people_and_by_no_node() {
     };
     // A node's word is not enough, although it once was.
     let origin = cluster.keys.policy().origin().clone();
-    let registration = request(9).registration(NodeId(4), &origin).expect("a registration");
+    let registration = request(9).to_registration(NodeId(4), &origin).expect("a registration");
     let by_node = topology::Command::RegisterNode(registration.clone()).into();
-    let refusal = cluster.refused(&Actor::Node(NodeId(2)), by_node, None, Reason::RoleNotAllowed);
+    let refusal = cluster.expect_refusal(&Actor::Node(NodeId(2)), by_node, None, Reason::RoleNotAllowed);
     assert_eq!(refusal.rule, "C3");
 
-    let first = recorded(cluster.done(&client(Role::Ops), propose(request(9).to_bytes()), None));
-    let second = recorded(cluster.done(&client(Role::Ops), propose(request(8).to_bytes()), None));
+    let first = recorded(cluster.expect_success(&actor_of_role(Role::Ops), propose(request(9).to_bytes()), None));
+    let second = recorded(cluster.expect_success(&actor_of_role(Role::Ops), propose(request(8).to_bytes()), None));
     assert_eq!(nodes(&cluster), 3, "a proposal takes nobody in");
-    cluster.done(&client(Role::Security), approve(first), None);
+    cluster.expect_success(&actor_of_role(Role::Security), approve(first), None);
     let known = topology::read::node(&cluster.rows, NodeId(4)).expect("reads").expect("registered");
     assert_eq!((known.peer_key, &known.cosigner_vkey), (registration.peer_key, &registration.cosigner_vkey));
-    cluster.done(&client(Role::Security), approve(second), None);
+    cluster.expect_success(&actor_of_role(Role::Security), approve(second), None);
     assert!(topology::read::node(&cluster.rows, NodeId(5)).expect("reads").is_some(), "each has its own number");
 
-    cluster.refused(&client(Role::Ops), propose(request(9).to_bytes()), None, Reason::AlreadyExists);
-    cluster.refused(&client(Role::Ops), propose(b"hello".to_vec()), None, Reason::InvalidArgument);
+    cluster.expect_refusal(&actor_of_role(Role::Ops), propose(request(9).to_bytes()), None, Reason::AlreadyExists);
+    cluster.expect_refusal(&actor_of_role(Role::Ops), propose(b"hello".to_vec()), None, Reason::InvalidArgument);
     // The same machine with another key has the same disks.
     let copied = NodeRequest { peer_key: vec![7], ..request(9) };
-    cluster.refused(&client(Role::Ops), propose(copied.to_bytes()), None, Reason::AlreadyExists);
+    cluster.expect_refusal(&actor_of_role(Role::Ops), propose(copied.to_bytes()), None, Reason::AlreadyExists);
     assert_eq!(nodes(&cluster), 5);
 
     // Its certificate for clients carries its names, so none may be another's. The nodes of a trial are one machine.
     let greedy = NodeRequest { names: vec!["files.example.org".to_owned(), "N9.example.org".to_owned()], ..request(7) };
-    cluster.done(&client(Role::Ops), propose(greedy.to_bytes()), None);
+    cluster.expect_success(&actor_of_role(Role::Ops), propose(greedy.to_bytes()), None);
     let row = CLUSTER.read(&cluster.rows, &()).expect("reads").expect("a cluster");
     CLUSTER.write(&mut cluster.rows, &(), &ClusterRow { trial: false, ..row });
     let greedy = NodeRequest { version: "2".to_owned(), ..greedy };
-    let refusal = cluster.refused(&client(Role::Ops), propose(greedy.to_bytes()), None, Reason::AlreadyExists);
-    assert!(refusal.message.english().contains("clients reach n4 by the name N9.example.org"), "C3: {refusal:?}");
+    let refusal =
+        cluster.expect_refusal(&actor_of_role(Role::Ops), propose(greedy.to_bytes()), None, Reason::AlreadyExists);
+    assert!(
+        refusal.message.render_english().contains("clients reach n4 by the name N9.example.org"),
+        "C3: {refusal:?}"
+    );
 }
 
 #[test]
@@ -914,10 +1019,10 @@ fn c3_a_certificate_is_renewed_for_a_registered_node_alone() {
         let note = NoteCertificate { node: NodeId(node), key: KeyHash::new([7; 32]), until: START.plus_ms(90 * DAY) };
         Command::from(strongroom_custody::Command::from(note))
     };
-    cluster.done(&Actor::Node(NodeId(1)), renew(3), None);
+    cluster.expect_success(&Actor::Node(NodeId(1)), renew(3), None);
     assert_eq!(cluster.last_record().act, Act::CertificateRenew);
-    cluster.refused(&Actor::Node(NodeId(1)), renew(4), None, Reason::NotFound);
-    cluster.refused(&client(Role::Security), renew(3), None, Reason::RoleNotAllowed);
+    cluster.expect_refusal(&Actor::Node(NodeId(1)), renew(4), None, Reason::NotFound);
+    cluster.expect_refusal(&actor_of_role(Role::Security), renew(3), None, Reason::RoleNotAllowed);
 }
 
 #[test]
@@ -930,14 +1035,14 @@ fn only_a_node_itself_says_where_it_is_now() {
         let pair = Ed25519KeyPair::from_seed_unchecked(&[1 + signer; 32]).expect("a key");
         let sign = |word: &[u8]| pair.sign(word).as_ref().to_vec();
         Command::NodeSays(
-            registrations::signed(ClusterId::new([of; 16]), turn, &registration, rules::NEWEST, sign).into(),
+            registrations::sign_update(ClusterId::new([of; 16]), turn, &registration, rules::NEWEST, sign).into(),
         )
     };
     // Whoever passes it on, and whoever says it first, changes nothing about it.
     let by = Actor::Node(NodeId(3));
-    cluster.done(&by, says(2, 9, 7, "10.0.0.2:1"), None);
+    cluster.expect_success(&by, says(2, 9, 7, "10.0.0.2:1"), None);
     assert_eq!(known(&cluster).peer_address, "10.0.0.2:1");
-    let turn = registrations::turn(&cluster.rows, NodeId(2)).expect("reads");
+    let turn = registrations::last_update_number(&cluster.rows, NodeId(2)).expect("reads");
     assert_eq!((known(&cluster).disks.len(), turn), (1, 7));
     for (command, reason) in [
         (says(3, 9, 8, "10.0.0.3:1"), Reason::RoleNotAllowed),
@@ -946,13 +1051,17 @@ fn only_a_node_itself_says_where_it_is_now() {
         (says(2, 9, 8, "nowhere"), Reason::InvalidArgument),
         (Command::NodeSays(vec![1].into()), Reason::InvalidArgument),
     ] {
-        let (before, size) = (state(&cluster.rows), cluster.size());
-        cluster.refused(&by, command, None, reason);
-        assert_eq!((state(&cluster.rows), cluster.size()), (before, size + 1), "refused, and on the ledger");
+        let (before, size) = (non_ledger_rows(&cluster.rows), cluster.ledger_size());
+        cluster.expect_refusal(&by, command, None, reason);
+        assert_eq!(
+            (non_ledger_rows(&cluster.rows), cluster.ledger_size()),
+            (before, size + 1),
+            "refused, and on the ledger"
+        );
     }
-    cluster.done(&by, says(2, 9, 8, "10.0.0.2:2"), None);
+    cluster.expect_success(&by, says(2, 9, 8, "10.0.0.2:2"), None);
     assert_eq!(known(&cluster).peer_address, "10.0.0.2:2");
-    cluster.refused(&client(Role::Ops), says(2, 9, 9, "10.0.0.2:3"), None, Reason::RoleNotAllowed);
+    cluster.expect_refusal(&actor_of_role(Role::Ops), says(2, 9, 9, "10.0.0.2:3"), None, Reason::RoleNotAllowed);
 }
 
 /// A rolling upgrade: what counts changes once, for all, and no older program comes back after that.
@@ -963,7 +1072,7 @@ fn newer_rules_count_when_every_node_knows_them() {
         let registration = genesis(&cluster.keys).nodes[usize::from(node) - 1].clone();
         let pair = Ed25519KeyPair::from_seed_unchecked(&[1 + node; 32]).expect("a key");
         let sign = |word: &[u8]| pair.sign(word).as_ref().to_vec();
-        Command::NodeSays(registrations::signed(ClusterId::new([9; 16]), turn, &registration, known, sign).into())
+        Command::NodeSays(registrations::sign_update(ClusterId::new([9; 16]), turn, &registration, known, sign).into())
     };
     let (old, new) = (rules::NEWEST, rules::NEWEST + 1);
     let words = [
@@ -977,31 +1086,31 @@ fn newer_rules_count_when_every_node_knows_them() {
     ];
     let by = Actor::Node(NodeId(1));
     for (word, counts) in words.iter().zip([1, 1, 1, 1, old, new]) {
-        cluster.done(&by, word.clone(), None);
-        cluster.pass(1000);
-        assert_eq!(rules::version(&cluster.rows).expect("reads"), counts, "as much as all of them know");
+        cluster.expect_success(&by, word.clone(), None);
+        cluster.pass_time(1000);
+        assert_eq!(rules::version_in_force(&cluster.rows).expect("reads"), counts, "as much as all of them know");
     }
     // This program knows less than that itself.
-    let before = state(&cluster.rows);
+    let before = non_ledger_rows(&cluster.rows);
     let envelope = cluster.envelope(&by, words[6].clone(), None);
     let told = Machine.apply(&mut cluster.rows, &envelope).expect_err("it stops").to_string();
     assert!(told.contains(&format!("decides by version {new}")) && told.contains("install the release"), "{told}");
-    assert_eq!(state(&cluster.rows), before, "a newer program goes on from here");
+    assert_eq!(non_ledger_rows(&cluster.rows), before, "a newer program goes on from here");
 }
 
 #[test]
 fn a_refused_command_changes_the_ledger_alone_by_one_record() {
     let mut cluster = Cluster::with_items();
     for (actor, command, reason) in [
-        (client(Role::Ops), seal(5), Reason::RoleNotAllowed),
-        (client(Role::Station), seal(1), Reason::OriginalImmutable),
-        (client(Role::Legal), label(9, "x"), Reason::NotFound),
-        (Actor::Client(KeyHash::new([0x77; 32])), seal(5), Reason::UnknownPrincipal),
-        (Actor::Node(NodeId(1)), seal(5), Reason::RoleNotAllowed),
+        (actor_of_role(Role::Ops), seal_command(5), Reason::RoleNotAllowed),
+        (actor_of_role(Role::Station), seal_command(1), Reason::OriginalImmutable),
+        (actor_of_role(Role::Legal), label(9, "x"), Reason::NotFound),
+        (Actor::Client(KeyHash::new([0x77; 32])), seal_command(5), Reason::UnknownPrincipal),
+        (Actor::Node(NodeId(1)), seal_command(5), Reason::RoleNotAllowed),
     ] {
-        let (before, size) = (state(&cluster.rows), cluster.size());
-        cluster.refused(&actor, command, Some(once("k", 1)), reason);
-        assert_eq!((state(&cluster.rows), cluster.size()), (before, size + 1));
+        let (before, size) = (non_ledger_rows(&cluster.rows), cluster.ledger_size());
+        cluster.expect_refusal(&actor, command, Some(idempotency_with_key("k", 1)), reason);
+        assert_eq!((non_ledger_rows(&cluster.rows), cluster.ledger_size()), (before, size + 1));
         assert_eq!(cluster.last_record().refused, Some(reason));
     }
 }
@@ -1040,7 +1149,7 @@ impl Rows for Broken<'_> {
 #[test]
 fn rows_that_cannot_be_read_stop_the_node_instead_of_refusing() {
     let mut cluster = Cluster::with_items();
-    let note = cluster.keys.sign(cluster.head(), 3);
+    let note = cluster.keys.sign_checkpoint(cluster.tree_head(), 3);
     let publish = cluster.envelope(&Actor::Node(NodeId(1)), Command::PublishCheckpoint(note.into()), None);
     let hashes: Vec<_> = (150..170).map(TableId).filter(|id| cluster.rows.iter().any(|(t, ..)| t == *id)).collect();
     let stops = |table: TableId, cluster: &mut Cluster| {
@@ -1049,7 +1158,7 @@ fn rows_that_cannot_be_read_stop_the_node_instead_of_refusing() {
     };
     let stopped = hashes.iter().filter(|table| stops(**table, &mut cluster)).count();
     assert!(stopped >= 2, "size and hashes are both needed, {stopped} of {} tables stopped it", hashes.len());
-    let label = cluster.envelope(&client(Role::Legal), label(1, "x"), None);
+    let label = cluster.envelope(&actor_of_role(Role::Legal), label(1, "x"), None);
     let mut broken = Broken { rows: &mut cluster.rows, table: ITEMS.id };
     assert!(Machine.apply(&mut broken, &label).is_err());
     assert!(Machine.apply_bytes(&mut cluster.rows, &[0xff]).is_err(), "a command that does not decode stops it too");
@@ -1065,52 +1174,52 @@ proptest! {
         let (mut one, mut other) = (Cluster::new(), Cluster::new());
         for (who, what, number, key) in life {
             let command = match what {
-                0 | 1 => seal(number),
+                0 | 1 => seal_command(number),
                 2 => label(number, "x"),
-                3 => topology::Command::DefineClass(class(&format!("c{number}"))).into(),
-                _ => Command::PublishCheckpoint(one.keys.sign(one.head(), 3).into()),
+                3 => topology::Command::DefineClass(sample_storage_class_row(&format!("c{number}"))).into(),
+                _ => Command::PublishCheckpoint(one.keys.sign_checkpoint(one.tree_head(), 3).into()),
             };
-            let actor = if what >= 3 { Actor::Node(NodeId(1)) } else { client(Role::ALL[who]) };
-            let idempotency = (key > 0).then(|| once(&format!("k{key}"), number));
+            let actor = if what >= 3 { Actor::Node(NodeId(1)) } else { actor_of_role(Role::ALL[who]) };
+            let idempotency = (key > 0).then(|| idempotency_with_key(&format!("k{key}"), number));
             let told = one.apply(&actor, command.clone(), idempotency.clone());
             prop_assert_eq!(told, other.apply(&actor, command, idempotency));
         }
         prop_assert_eq!(&one.rows, &other.rows);
-        prop_assert_eq!(one.head(), other.head());
+        prop_assert_eq!(one.tree_head(), other.tree_head());
     }
 }
 
 #[test]
 fn c2_a_leader_makes_up_no_reading_and_a_tick_without_signatures_is_refused() {
     let mut cluster = Cluster::new();
-    let before = cluster.t();
+    let before = cluster.compliance_time();
     cluster.wall = cluster.wall.plus_ms(1000);
     let (node, unsigned) = (Actor::Node(NodeId(1)), Tick { readings: Vec::new(), voters: 1 });
     let command: Command = strongroom_custody::Command::Tick(unsigned).into();
-    cluster.refused(&node, command, None, Reason::RoleNotAllowed);
+    cluster.expect_refusal(&node, command, None, Reason::RoleNotAllowed);
     assert_eq!(cluster.last_record().act, Act::ClockTick);
-    let own: Vec<_> = (1..=3).map(|voter| cluster.signed(voter, 1)).collect();
-    cluster.refused(&client(Role::Ops), Command::Tick(own.clone()), None, Reason::RoleNotAllowed);
+    let own: Vec<_> = (1..=3).map(|voter| cluster.signed_clock_reading(voter, 1)).collect();
+    cluster.expect_refusal(&actor_of_role(Role::Ops), Command::Tick(own.clone()), None, Reason::RoleNotAllowed);
     for signed in [
         own,
-        vec![cluster.signed(1, 1); 3],
-        vec![cluster.signed(1, 1), cluster.signed(9, 1), vec![0xff].into()],
+        vec![cluster.signed_clock_reading(1, 1); 3],
+        vec![cluster.signed_clock_reading(1, 1), cluster.signed_clock_reading(9, 1), vec![0xff].into()],
         Vec::new(),
     ] {
-        cluster.done(&node, Command::Tick(signed), None);
-        assert_eq!(cluster.t(), before, "one voter is no majority, whatever it says of the others");
+        cluster.expect_success(&node, Command::Tick(signed), None);
+        assert_eq!(cluster.compliance_time(), before, "one voter is no majority, whatever it says of the others");
     }
-    let two = vec![cluster.signed(1, 1), cluster.signed(3, 3)];
-    cluster.done(&node, Command::Tick(two.clone()), None);
-    assert_eq!(cluster.t(), before.plus_ms(1000));
-    cluster.done(&node, Command::Tick(two), None);
-    assert_eq!(cluster.t(), before.plus_ms(1000), "what counted once counts no more");
+    let two = vec![cluster.signed_clock_reading(1, 1), cluster.signed_clock_reading(3, 3)];
+    cluster.expect_success(&node, Command::Tick(two.clone()), None);
+    assert_eq!(cluster.compliance_time(), before.plus_ms(1000));
+    cluster.expect_success(&node, Command::Tick(two), None);
+    assert_eq!(cluster.compliance_time(), before.plus_ms(1000), "what counted once counts no more");
 }
 
 /// A draw of half of the items of U1. What its proposer says of voters is not looked at.
-fn a_draw(cluster: &mut Cluster) -> DrawRow {
+fn start_sample_draw(cluster: &mut Cluster) -> DrawRow {
     let query = HoldQuery {
-        unit: Some(id("U1")),
+        unit: Some(parse_id("U1")),
         from: Some(START.plus_ms(-DAY)),
         to: Some(START.plus_ms(DAY)),
         ..HoldQuery::default()
@@ -1118,27 +1227,27 @@ fn a_draw(cluster: &mut Cluster) -> DrawRow {
     let record =
         RecordDraw { query, ratio_percent: Some(50), reason: String::new(), voters: vec![NodeId(9)], count: None };
     let command = strongroom_custody::Command::RecordDraw(Box::new(record));
-    drawn(cluster.done(&client(Role::Inspector), command.into(), None))
+    draw_row_from_answer(cluster.expect_success(&actor_of_role(Role::Inspector), command.into(), None))
 }
 
-fn drawn(answer: Answer) -> DrawRow {
+fn draw_row_from_answer(answer: Answer) -> DrawRow {
     match answer {
         Answer::Custody(strongroom_custody::Answer::Draw(row)) => *row,
         other => panic!("no draw but {other:?}"),
     }
 }
 
-const fn share(voter: u8) -> DrawShare {
+const fn draw_share_of(voter: u8) -> DrawShare {
     DrawShare::new([0x50 + voter; 32])
 }
 
 /// The commitment of a voter, signed with the key of `signer`.
-fn commitment(row: &DrawRow, voter: u8, signer: u8) -> Command {
+fn draw_commitment_command(row: &DrawRow, voter: u8, signer: u8) -> Command {
     let node = NodeId(voter.into());
-    let commitment = sample::commitment(row.digest, node, share(voter));
+    let commitment = sample::commitment(row.digest, node, draw_share_of(voter));
     let mut commit = CommitDraw { draw: row.id, commitment, signature: Vec::new().into(), vkey: "a lie".to_owned() };
     let pair = Ed25519KeyPair::from_seed_unchecked(&[1 + signer; 32]).expect("a key");
-    let message = draw::commit_message(ClusterId::new([9; 16]), node, &commit);
+    let message = draw::commitment_bytes_to_sign(ClusterId::new([9; 16]), node, &commit);
     commit.signature = pair.sign(&message).as_ref().to_vec().into();
     strongroom_custody::Command::CommitDraw(Box::new(commit)).into()
 }
@@ -1146,41 +1255,47 @@ fn commitment(row: &DrawRow, voter: u8, signer: u8) -> Command {
 #[test]
 fn a_commitment_counts_only_with_the_signature_of_its_own_voter() {
     let mut cluster = Cluster::with_items();
-    let row = a_draw(&mut cluster);
+    let row = start_sample_draw(&mut cluster);
     assert_eq!(row.voters().iter().map(|voter| voter.node).collect::<Vec<_>>(), [NodeId(1), NodeId(2), NodeId(3)]);
     let one = Actor::Node(NodeId(1));
     // A leader that speaks for another voter has no key of it.
-    cluster.refused(&one, commitment(&row, 1, 2), None, Reason::InvalidArgument);
-    cluster.refused(&Actor::Node(NodeId(2)), commitment(&row, 1, 1), None, Reason::InvalidArgument);
-    cluster.refused(&client(Role::Inspector), commitment(&row, 1, 1), None, Reason::RoleNotAllowed);
-    cluster.done(&one, commitment(&row, 1, 1), None);
+    cluster.expect_refusal(&one, draw_commitment_command(&row, 1, 2), None, Reason::InvalidArgument);
+    cluster.expect_refusal(&Actor::Node(NodeId(2)), draw_commitment_command(&row, 1, 1), None, Reason::InvalidArgument);
+    cluster.expect_refusal(
+        &actor_of_role(Role::Inspector),
+        draw_commitment_command(&row, 1, 1),
+        None,
+        Reason::RoleNotAllowed,
+    );
+    cluster.expect_success(&one, draw_commitment_command(&row, 1, 1), None);
     let record = cluster.last_record();
-    assert_eq!(record.text(Fact::SignerKey), Some(cluster.keys.voters[0].verifier().to_string().as_str()));
+    assert_eq!(record.fact_as_text(Fact::SignerKey), Some(cluster.keys.voters[0].verifier().to_string().as_str()));
 }
 
 /// R-000-27, C7: the proof is the records, and drawing again from them gives the same sample.
 #[test]
 fn a_draw_is_drawn_again_from_its_records_and_a_forged_proof_is_found_out() {
     let mut cluster = Cluster::with_items();
-    let row = a_draw(&mut cluster);
+    let row = start_sample_draw(&mut cluster);
     let node = |voter: u8| Actor::Node(NodeId(voter.into()));
-    let proof = |cluster: &Cluster| strongroom_engine::draw::proof(&cluster.rows, row.id);
+    let proof = |cluster: &Cluster| strongroom_engine::draw::build_proof(&cluster.rows, row.id);
     for voter in 1..=3 {
-        cluster.done(&node(voter), commitment(&row, voter, voter), None);
+        cluster.expect_success(&node(voter), draw_commitment_command(&row, voter, voter), None);
     }
     assert_eq!(proof(&cluster).expect_err("not drawn").reason, Reason::WrongState);
-    let reveal = |voter| strongroom_custody::Command::RevealDraw(RevealDraw { draw: row.id, share: share(voter) });
+    let reveal =
+        |voter| strongroom_custody::Command::RevealDraw(RevealDraw { draw: row.id, share: draw_share_of(voter) });
     for voter in 1..=3 {
-        cluster.done(&node(voter), reveal(voter).into(), None);
+        cluster.expect_success(&node(voter), reveal(voter).into(), None);
     }
     assert_eq!(proof(&cluster).expect_err("not cosigned").reason, Reason::ReceiptPending);
-    let note = cluster.keys.sign(cluster.head(), 2);
-    cluster.publish(note).into_result().expect("publishes");
+    let note = cluster.keys.sign_checkpoint(cluster.tree_head(), 2);
+    cluster.apply_signed_checkpoint(note).into_result().expect("publishes");
 
     let bytes = proof(&cluster).expect("a proof");
     let verdict = DrawProof::parse_canonical(&bytes).expect("reads").verify(&CustodyRecordParser).expect("holds");
     let stands = draw::read(&cluster.rows, row.id).expect("is there");
-    assert_eq!(verdict.sample, draw::drawn(&cluster.rows, &stands).expect("reads"));
+    assert_eq!(verdict.sample, draw::drawn_items(&cluster.rows, &stands).expect("reads"));
     assert_eq!((verdict.sample.len(), verdict.shares.len(), verdict.steps.len()), (1, 3, 9));
     assert_eq!((verdict.recorded.ratio_percent, verdict.recorded.items), (50, 2));
 
@@ -1194,8 +1309,8 @@ fn a_draw_is_drawn_again_from_its_records_and_a_forged_proof_is_found_out() {
         assert!(!taken(&flipped), "a flipped bit of byte {position} was taken");
     }
     let checkpoint = CHECKPOINT.read(&cluster.rows, &()).expect("reads").expect("published");
-    let evidence = |seq| evidence(&cluster.rows, seq, checkpoint.size, &checkpoint.note).expect("evidence");
-    let records: Vec<_> = stands.records().into_iter().map(evidence).collect();
+    let evidence = |seq| proved_record(&cluster.rows, seq, checkpoint.size, &checkpoint.note).expect("evidence");
+    let records: Vec<_> = stands.record_seqs().into_iter().map(evidence).collect();
     let items = [item(1), item(2)];
     let holds = |draw, items: &[ItemId], records: Vec<ProvedRecord>| {
         DrawProof::issue(Draw { draw, items: items.to_vec() }, records, &CustodyRecordParser).is_ok()

@@ -26,7 +26,7 @@ use strongroom_ledger::tree;
 use strongroom_machine::{CommandEnvelope, Machine, machine};
 use strongroom_types::{
     Message, RecordSeq, Refusal,
-    message::{english_renderings, version_1},
+    message::{english_rendering_count, version_1},
     rows::{MemoryRows, Overlay, Rows, TableId, encode},
 };
 
@@ -44,25 +44,25 @@ struct Decided {
 }
 
 impl Decided {
-    fn line(&self) -> String {
+    fn summary_line(&self) -> String {
         let result = self.refusal.as_ref().map_or("done", |refusal| refusal.reason.name());
         format!("{} {} {result}", self.digest, self.command)
     }
 }
 
 /// A line without the command's name, which is a Rust name and may change.
-fn unnamed(line: &str) -> (Option<&str>, Option<&str>) {
+fn line_without_command_name(line: &str) -> (Option<&str>, Option<&str>) {
     (line.split(' ').next(), line.rsplit(' ').next())
 }
 
 /// The name of an enum's variant, and of the one within it.
-fn name(command: &impl std::fmt::Debug, depth: usize) -> String {
+fn variant_name(command: &impl std::fmt::Debug, depth: usize) -> String {
     let debug = format!("{command:?}");
     debug.split(|letter: char| !letter.is_alphanumeric()).take(depth).collect::<Vec<_>>().join(".")
 }
 
-fn decide(rows: &MemoryRows, step: &Step, version: u32) -> Decided {
-    let renderings = english_renderings();
+fn decide_under_version(rows: &MemoryRows, step: &Step, version: u32) -> Decided {
+    let renderings = english_rendering_count();
     let mut before = Overlay::new(rows);
     if rules::Rules::read(rows).expect("reads").0 < version {
         rules::VERSION.write(&mut before, &(), &version);
@@ -73,11 +73,12 @@ fn decide(rows: &MemoryRows, step: &Step, version: u32) -> Decided {
             let envelope: CommandEnvelope = minicbor::decode(&step.command).expect("a command of a release decodes");
             let refusal = Machine.apply(&mut after, &envelope).expect("is decided").into_result().err();
             let new = tree::size(rows).expect("reads")..tree::size(&after).expect("reads");
-            let stored = new.map(|seq| tree::record(&after, RecordSeq(seq)).expect("reads").expect("is there"));
+            let stored =
+                new.map(|seq| tree::read_verified_record(&after, RecordSeq(seq)).expect("reads").expect("is there"));
             let records = stored.map(|stored| Record::from_bytes(&stored.record).expect("a record")).collect();
             let is_nested = matches!(envelope.command, machine::Command::Custody(_) | machine::Command::Topology(_));
-            let needs = envelope.command.rules_version();
-            (name(&envelope.command, 1 + usize::from(is_nested)), needs, refusal, records, Vec::new())
+            let needs = envelope.command.required_rules_version();
+            (variant_name(&envelope.command, 1 + usize::from(is_nested)), needs, refusal, records, Vec::new())
         }
         Rules::Custody => {
             let (actor, wall, next_seq, signed, command): (_, _, _, Option<(_, _)>, _) =
@@ -87,23 +88,29 @@ fn decide(rows: &MemoryRows, step: &Step, version: u32) -> Decided {
                 strongroom_custody::apply(&mut after, &CommandContext { actor, wall, next_seq, signed }, &command);
             let strongroom_custody::Applied { outcome, records } = applied.expect("is decided");
             let rest = encode(&(&records, outcome.as_ref().ok()));
-            (format!("Custody.{}", name(&command, 1)), command.first_rules().0, outcome.err(), records, rest)
+            (format!("Custody.{}", variant_name(&command, 1)), command.first_rules().0, outcome.err(), records, rest)
         }
         Rules::Topology => {
             let command = minicbor::decode(&step.command).expect("a command of a release decodes");
             let outcome = strongroom_topology::apply(&mut after, &command).expect("is decided");
             let rest = match &outcome {
                 Ok(applied) => encode(&applied.answer),
-                Err(refusal) => match rules::Rules(version).fact(&refusal.message) {
+                Err(refusal) => match rules::Rules(version).message_as_fact(&refusal.message) {
                     strongroom_custody::Value::Text(sentence) => encode(&(refusal.reason, &refusal.rule, sentence)),
                     typed => encode(&(refusal.reason, &refusal.rule, typed)),
                 },
             };
-            (format!("Topology.{}", name(&command, 1)), command.first_rules(), outcome.err(), Vec::new(), rest)
+            (
+                format!("Topology.{}", variant_name(&command, 1)),
+                command.min_rules_version(),
+                outcome.err(),
+                Vec::new(),
+                rest,
+            )
         }
     };
     assert_eq!(
-        english_renderings(),
+        english_rendering_count(),
         renderings,
         "{command} reads en.ftl, so rewording would split a cluster: {refusal:?}"
     );
@@ -113,7 +120,7 @@ fn decide(rows: &MemoryRows, step: &Step, version: u32) -> Decided {
 }
 
 /// Shows each step of a log with the rows that it meets.
-fn walk(log: &[u8], mut look: impl FnMut(&MemoryRows, &Step)) {
+fn for_each_logged_step(log: &[u8], mut look: impl FnMut(&MemoryRows, &Step)) {
     let (mut decoder, mut rows) = (minicbor::Decoder::new(log), MemoryRows::default());
     while decoder.position() < log.len() {
         let step: Step = decoder.decode().expect("a step");
@@ -127,13 +134,13 @@ fn walk(log: &[u8], mut look: impl FnMut(&MemoryRows, &Step)) {
     }
 }
 
-fn path(name: String) -> PathBuf {
+fn fixture_path(name: String) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/replay").join(name)
 }
 
 /// The log that was recorded at this version, if one was.
-fn log(recorded_at: u32) -> Option<Vec<u8>> {
-    let (file, mut log) = (fs::File::open(path(format!("commands-{recorded_at}.gz"))).ok()?, Vec::new());
+fn read_recorded_log(recorded_at: u32) -> Option<Vec<u8>> {
+    let (file, mut log) = (fs::File::open(fixture_path(format!("commands-{recorded_at}.gz"))).ok()?, Vec::new());
     GzDecoder::new(file).read_to_end(&mut log).expect("gzip");
     Some(log)
 }
@@ -141,7 +148,9 @@ fn log(recorded_at: u32) -> Option<Vec<u8>> {
 /// What the log that was recorded at one version comes to under another; none if there is no such log.
 fn replay(recorded_at: u32, version: u32) -> Option<Vec<Decided>> {
     let mut decided = Vec::new();
-    walk(&log(recorded_at)?, |rows, step| decided.push(decide(rows, step, version)));
+    for_each_logged_step(&read_recorded_log(recorded_at)?, |rows, step| {
+        decided.push(decide_under_version(rows, step, version))
+    });
     Some(decided)
 }
 
@@ -150,17 +159,17 @@ fn every_version_decides_the_recorded_logs_as_it_did() {
     for (recorded_at, version) in (1..=NEWEST).flat_map(|at| (at..=NEWEST).map(move |version| (at, version))) {
         let Some(decided) = replay(recorded_at, version) else { continue };
         let name = format!("commands-{recorded_at}.rules-{version}.txt");
-        let expected = fs::read_to_string(path(name.clone())).unwrap_or_default();
+        let expected = fs::read_to_string(fixture_path(name.clone())).unwrap_or_default();
         let differing: Vec<_> = (1..)
             .zip(expected.lines().zip(&decided))
-            .filter(|(_, (was, is))| unnamed(was) != unnamed(&is.line()))
+            .filter(|(_, (was, is))| line_without_command_name(was) != line_without_command_name(&is.summary_line()))
             .collect();
         if let Some((line, (was, is))) = differing.first() {
             panic!(
                 "{} commands come to something else under rules version {version}, which splits a cluster of mixed builds. \
                  Put the change behind a new version. The first is {name}:{line}\nwas: {was}\nis:  {}\n{:#?}",
                 differing.len(),
-                is.line(),
+                is.summary_line(),
                 is.records
             );
         }
@@ -174,9 +183,10 @@ fn from_version_2_on_records_hold_no_sentences() {
     let refused = decided.iter().flat_map(|decided| &decided.records).filter(|record| record.refused.is_some());
     let mut ids = BTreeSet::new();
     for record in refused {
-        let message = record.message(strongroom_custody::Fact::Message).expect("a refusal says why");
+        let message = record.fact_as_message(strongroom_custody::Fact::Message).expect("a refusal says why");
         assert!(
-            message.is_known() && !message.parts().iter().any(|part| matches!(part, Message::Prose(_))),
+            message.has_only_known_phrases()
+                && !message.self_and_nested_parts().iter().any(|part| matches!(part, Message::Prose(_))),
             "{record:?}"
         );
         ids.extend(message.id().map(str::to_owned));
@@ -227,33 +237,33 @@ fn the_wording_of_version_1_is_frozen() {
 fn record_the_newest_version() {
     if let Some(notes) = std::env::var_os("RECORD_COMMANDS_TO") {
         let mut log = GzEncoder::new(Vec::new(), Compression::best());
-        log.write_all(&chosen(Path::new(&notes))).expect("compresses");
-        fs::write(path(format!("commands-{NEWEST}.gz")), log.finish().expect("compresses")).expect("writes");
+        log.write_all(&pick_steps_of_new_kinds(Path::new(&notes))).expect("compresses");
+        fs::write(fixture_path(format!("commands-{NEWEST}.gz")), log.finish().expect("compresses")).expect("writes");
     }
     for recorded_at in 1..=NEWEST {
         let Some(decided) = replay(recorded_at, NEWEST) else { continue };
-        let lines: String = decided.iter().map(|decided| decided.line() + "\n").collect();
-        fs::write(path(format!("commands-{recorded_at}.rules-{NEWEST}.txt")), lines).expect("writes");
+        let lines: String = decided.iter().map(|decided| decided.summary_line() + "\n").collect();
+        fs::write(fixture_path(format!("commands-{recorded_at}.rules-{NEWEST}.txt")), lines).expect("writes");
     }
 }
 
 /// A command with a kind of result: its refusal, the facts of its records, and the tables that it changes.
-fn kind(Decided { command, refusal, records, tables, .. }: Decided) -> impl Ord {
-    let ids = refusal.iter().flat_map(|refusal| refusal.message.parts()).filter_map(Message::id);
+fn outcome_kind(Decided { command, refusal, records, tables, .. }: Decided) -> impl Ord {
+    let ids = refusal.iter().flat_map(|refusal| refusal.message.self_and_nested_parts()).filter_map(Message::id);
     let facts: BTreeSet<_> = records.iter().flat_map(|it| it.facts.keys().map(|fact| (it.act, *fact))).collect();
     (command, ids.map(str::to_owned).collect::<BTreeSet<_>>(), facts, tables)
 }
 
 /// One step for each kind that no earlier log has: the one that is smallest with its rows.
-fn chosen(notes: &Path) -> Vec<u8> {
+fn pick_steps_of_new_kinds(notes: &Path) -> Vec<u8> {
     let mut files: Vec<_> = fs::read_dir(notes).expect("a folder").map(|file| file.expect("a file").path()).collect();
     files.sort();
-    let logged: BTreeSet<_> = (1..NEWEST).filter_map(|at| replay(at, NEWEST)).flatten().map(kind).collect();
+    let logged: BTreeSet<_> = (1..NEWEST).filter_map(|at| replay(at, NEWEST)).flatten().map(outcome_kind).collect();
     let (mut best, mut position) = (BTreeMap::<_, (usize, usize, MemoryRows, Step)>::new(), 0);
     for file in files {
-        walk(&fs::read(file).expect("reads"), |rows, step| {
+        for_each_logged_step(&fs::read(file).expect("reads"), |rows, step| {
             position += 1;
-            let kind = kind(decide(rows, step, NEWEST));
+            let kind = outcome_kind(decide_under_version(rows, step, NEWEST));
             let size = step.command.len() + rows.iter().map(|(_, _, row)| row.len()).sum::<usize>();
             if !logged.contains(&kind) && best.get(&kind).is_none_or(|(smallest, ..)| size < *smallest) {
                 best.insert(kind, (size, position, rows.clone(), step.clone()));

@@ -10,19 +10,19 @@ use strongroom_files::file;
 use strongroom_i18n::text_file;
 use strongroom_package::bag;
 
-pub(crate) fn manifest(top: &Path) -> Result<Vec<u8>, Failure> {
+pub(crate) fn read_tag_manifest(top: &Path) -> Result<Vec<u8>, Failure> {
     let path = top.join(bag::TAG_MANIFEST);
-    text_file::read_bytes(&path).map_err(Failure::file("read", &path))
+    text_file::read_bytes(&path).map_err(Failure::file_error_mapper("read", &path))
 }
 
 /// The bytes of each readable file in a folder of the package.
-pub(crate) fn files(top: &Path, folder: &str) -> impl Iterator<Item = Vec<u8>> {
+pub(crate) fn read_files_in_folder(top: &Path, folder: &str) -> impl Iterator<Item = Vec<u8>> {
     let entries = fs::read_dir(top.join(folder)).into_iter().flatten().flatten();
     entries.filter_map(|entry| text_file::read_bytes(entry.path()).ok())
 }
 
 /// The draft lies beside the package: one that a crash left inside would make the package fail its check.
-pub(crate) fn put(top: &Path, path: &str, bytes: &[u8]) -> Result<(), Failure> {
+pub(crate) fn write_new_file(top: &Path, path: &str, bytes: &[u8]) -> Result<(), Failure> {
     let write = || -> io::Result<()> {
         let path = top.join(path);
         let folder = path.parent().unwrap_or(top);
@@ -30,8 +30,8 @@ pub(crate) fn put(top: &Path, path: &str, bytes: &[u8]) -> Result<(), Failure> {
         let mut draft =
             tempfile::Builder::new().permissions(fs::Permissions::from_mode(0o644)).tempfile_in(top.join(".."))?;
         draft.write_all(bytes)?;
-        file::put_new(draft, &path)?;
-        file::sync_folder(folder)
+        file::persist_without_overwrite(draft, &path)?;
+        file::sync_parent_folder(folder)
     };
-    write().map_err(Failure::file("write", top))
+    write().map_err(Failure::file_error_mapper("write", top))
 }

@@ -15,9 +15,9 @@ mod playable;
 mod signature;
 mod stamp;
 
-pub use carrier::{BagFile, read_back};
+pub use carrier::{BagFile, compare_disc_with_image};
 pub use make::PackageOrder;
 pub use part::FinishedBag;
-pub use plan::disc_bytes;
+pub use plan::parse_disc_size;
 pub use signature::{AgencySigner, SignatureSource};
-pub use stamp::stamp;
+pub use stamp::add_time_stamp;

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use strongroom_client::copy_out::outgoing::OutgoingFolder;
 use strongroom_client::report::Reporter;
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::units::short_size;
+use strongroom_i18n::units::format_short_size;
 use strongroom_package::check::BagRecordParser;
 use strongroom_proto::package::OpenPackageRequest;
 use strongroom_types::{Reason, RequestId, SessionId, msg};
@@ -45,7 +45,7 @@ pub struct PackageOrder {
 
 impl PackageOrder {
     /// One folder without forms, which needs no other program.
-    pub const fn plain(request: RequestId, to: PathBuf) -> Self {
+    pub const fn without_extras(request: RequestId, to: PathBuf) -> Self {
         Self {
             request,
             to,
@@ -59,7 +59,7 @@ impl PackageOrder {
     }
 
     /// Makes every bag of the package. `policy` is the one that this machine trusts, `said` the fields that no record fills.
-    pub async fn make(
+    pub async fn make_bags(
         &self,
         client: &Client,
         reporter: &dyn Reporter,
@@ -67,12 +67,12 @@ impl PackageOrder {
         policy: Option<&str>,
         said: BTreeMap<String, String>,
     ) -> Result<Vec<FinishedBag>, Failure> {
-        self.refuse_complete()?;
-        let preview = plan::preview(client, reporter, self.request).await?;
+        self.refuse_finished_package()?;
+        let preview = plan::fetch_preview(client, reporter, self.request).await?;
         let is_first = preview.plan.is_empty();
-        let mut plan = Plan::of(&preview, !self.no_playable)?;
+        let mut plan = Plan::stored_or_new(&preview, !self.no_playable)?;
         if is_first && !self.no_forms {
-            plan.papers = Some(Papers::read(client, self.request, said.clone()).await?);
+            plan.papers = Some(Papers::fetch_and_check(client, self.request, said.clone()).await?);
         } else if !is_first {
             reporter.note(&reporter.render(&msg!("package-keeps-first-contents")));
         }
@@ -80,81 +80,89 @@ impl PackageOrder {
             reporter.note(&reporter.render(&msg!("package-begun-without-forms")));
         }
         let registered = match &plan.papers {
-            Some(papers) => papers.registered(&said),
+            Some(papers) => papers.register_fields(&said),
             None => said.clone(),
         };
         plan.to_bytes()?;
         self.check_tools(&plan)?;
-        let parts = plan.cut(self.request, self.disc)?;
+        let parts = plan.cut_into_discs(self.request, self.disc)?;
         let mut outgoing = OutgoingFolder::open(client, self.request, &self.to)?;
         if let Err(failure) = self.check_space(&parts) {
-            outgoing.leave()?;
+            outgoing.release_if_unused()?;
             return Err(failure);
         }
 
         let mut may_begin_again = true;
         loop {
-            let session = outgoing.begin(&registered).await?;
+            let session = outgoing.begin_session(&registered).await?;
             let attempt = async {
                 if is_first && !self.no_forms {
                     // Only now does the register say who hands out, and when.
-                    let papers = Papers::read(client, self.request, said.clone()).await?;
-                    plan.cut(self.request, self.disc)?.iter().try_for_each(|part| papers.forms(part).map(drop))?;
+                    let papers = Papers::fetch_and_check(client, self.request, said.clone()).await?;
+                    plan.cut_into_discs(self.request, self.disc)?
+                        .iter()
+                        .try_for_each(|part| papers.final_forms(part).map(drop))?;
                     plan.papers = Some(papers);
                 }
-                let opened = client.ask(opening(session, &plan)?).await?;
+                let opened = client.ask(open_package_request(session, &plan)?).await?;
                 let mut plan = Plan::from_bytes(&opened.plan)?;
                 if let Some(papers) = &mut plan.papers {
-                    papers.complete(&said);
+                    papers.fill_new_fields(&said);
                 }
                 let (request, templates) = (self.request, self.templates.as_deref());
                 let outgoing = &outgoing;
                 let assembly =
                     Assembly { client, reporter, records, outgoing, request, session, opened, plan, templates, policy };
-                self.assemble(&assembly).await
+                self.write_bags_discs_and_archives(&assembly).await
             };
             let outcome = Box::pin(attempt).await;
             match outcome {
                 // A session lasts a day.
                 Err(failure) if may_begin_again && failure.reason() == Some(Reason::GrantEnded) => {
                     may_begin_again = false;
-                    outgoing.give_up(session).await?;
+                    outgoing.abandon_session(session).await?;
                 }
-                Err(failure) => return Err(failure.hint(msg!("hint-rerun-to-resume-export"))),
+                Err(failure) => return Err(failure.or_hint(msg!("hint-rerun-to-resume-export"))),
                 Ok(made) => {
-                    outgoing.finish(session).await?;
+                    outgoing.complete_session(session).await?;
                     return Ok(made);
                 }
             }
         }
     }
 
-    async fn assemble(&self, assembly: &Assembly<'_, impl BagRecordParser>) -> Result<Vec<FinishedBag>, Failure> {
+    async fn write_bags_discs_and_archives(
+        &self,
+        assembly: &Assembly<'_, impl BagRecordParser>,
+    ) -> Result<Vec<FinishedBag>, Failure> {
         let &Assembly { reporter, templates, ref opened, ref plan, .. } = assembly;
         let mut all = Vec::new();
-        for part in plan.cut(self.request, self.disc)? {
-            let mut made = assembly.write(&part, self.to.join(&part.name)).await?;
+        for part in plan.cut_into_discs(self.request, self.disc)? {
+            let mut made = assembly.write_bag(&part, self.to.join(&part.name)).await?;
             if let Some(signing) = &self.signing {
-                signing.sign(&made.folder).await?;
+                signing.sign_package(&made.folder).await?;
             }
             if !opened.time_authority_url.is_empty() {
                 let certificate = opened.time_authority_certificate.as_bytes();
-                if let Err(failure) = stamp::stamp(&made.folder, &opened.time_authority_url, certificate).await {
+                if let Err(failure) = stamp::add_time_stamp(&made.folder, &opened.time_authority_url, certificate).await
+                {
                     reporter.note(&reporter.render(&msg!("package-left-without-timestamp", error = failure.message())));
                 }
             }
             if let Some(papers) = &plan.papers {
-                for (name, pdf) in papers.beside(templates, &opened.receiver, &part, &made, self.disc).await? {
+                for (name, pdf) in
+                    papers.render_papers_beside_bag(templates, &opened.receiver, &part, &made, self.disc).await?
+                {
                     let path = self.to.join(name);
-                    OutgoingFolder::put(&path, &pdf)?;
+                    OutgoingFolder::put_file(&path, &pdf)?;
                     made.beside.push(path);
                 }
             }
             for archive in &self.archives {
-                made.beside.push(archive.write(reporter, &made.folder, assembly.made_at())?);
+                made.beside.push(archive.write_archive(reporter, &made.folder, assembly.made_at())?);
             }
             if let Some(disc_bytes) = self.disc {
-                made.beside.push(carrier::image(reporter, &made.folder, disc_bytes)?);
+                made.beside.push(carrier::write_disc_image(reporter, &made.folder, disc_bytes)?);
             }
             all.push(made);
         }
@@ -162,18 +170,18 @@ impl PackageOrder {
     }
 
     /// Typing the command once too often must not spend a use.
-    pub fn refuse_complete(&self) -> Result<(), Failure> {
+    pub fn refuse_finished_package(&self) -> Result<(), Failure> {
         let request = self.request.to_string();
-        let is_there = self.own_entries().next().is_some();
-        if is_there && !OutgoingFolder::is_under_way(&self.to) {
+        let is_there = self.request_paths_in_destination().next().is_some();
+        if is_there && !OutgoingFolder::has_interrupted_run(&self.to) {
             let message = msg!("package-already-in-folder", path = self.to.display(), request);
-            return Err(Failure::usage(message).hint(msg!("hint-choose-empty-folder")));
+            return Err(Failure::usage(message).or_hint(msg!("hint-choose-empty-folder")));
         }
         Ok(())
     }
 
     /// The folder's entries that belong to this request.
-    fn own_entries(&self) -> impl Iterator<Item = PathBuf> {
+    fn request_paths_in_destination(&self) -> impl Iterator<Item = PathBuf> {
         let request = self.request.to_string();
         let is_own = move |entry: &fs::DirEntry| {
             let name = entry.file_name().to_string_lossy().into_owned();
@@ -187,19 +195,19 @@ impl PackageOrder {
             strongroom_forms::Printer::find(self.templates.as_deref())?;
         }
         if self.archives.contains(&BagFile::ZipGbk) {
-            plan.items.iter().try_for_each(|item| carrier::gbk(&item.path).map(drop))?;
+            plan.items.iter().try_for_each(|item| carrier::encode_gbk(&item.path).map(drop))?;
         }
-        if self.disc.is_some() { carrier::find_imager() } else { Ok(()) }
+        if self.disc.is_some() { carrier::require_disc_imager() } else { Ok(()) }
     }
 
     /// The files of an earlier run are credited. A finished carrier is written again beside itself, so the largest needs room.
-    fn still_needed(&self, total_bytes: u64) -> Result<u64, Failure> {
+    fn bytes_still_needed(&self, total_bytes: u64) -> Result<u64, Failure> {
         let (mut written, mut largest) = (0_u64, 0_u64);
-        for path in self.own_entries() {
+        for path in self.request_paths_in_destination() {
             if path.is_dir() {
-                written += carrier::files(&path)?.values().sum::<u64>();
+                written += carrier::list_files(&path)?.values().sum::<u64>();
             } else {
-                let size_bytes = fs::metadata(&path).map_err(Failure::file("read", &path))?.len();
+                let size_bytes = fs::metadata(&path).map_err(Failure::file_error_mapper("read", &path))?.len();
                 written += size_bytes;
                 if path.extension().is_none_or(|ending| ending != "part") {
                     largest = largest.max(size_bytes);
@@ -211,33 +219,38 @@ impl PackageOrder {
 
     fn check_space(&self, parts: &[Part]) -> Result<(), Failure> {
         let carriers = self.archives.len() as u64 + u64::from(self.disc.is_some());
-        let needed = self.still_needed(parts.iter().map(|part| part.bytes_max).sum::<u64>() * (1 + carriers))?;
+        let needed = self.bytes_still_needed(parts.iter().map(|part| part.bytes_max).sum::<u64>() * (1 + carriers))?;
         let to = self.to.display();
-        let space = rustix::fs::statvfs(&self.to).map_err(|error| Failure::file("read", &self.to)(error.into()))?;
+        let space = rustix::fs::statvfs(&self.to)
+            .map_err(|error| Failure::file_error_mapper("read", &self.to)(error.into()))?;
         let free = space.f_bavail.saturating_mul(space.f_frsize);
         // Some network file systems say 0 of everything.
         if space.f_blocks > 0 && free < needed {
-            let message =
-                msg!("package-space-insufficient", needed = short_size(needed), path = to, free = short_size(free));
-            return Err(Failure::failed(message).hint(msg!("hint-free-space-for-package")));
+            let message = msg!(
+                "package-space-insufficient",
+                needed = format_short_size(needed),
+                path = to,
+                free = format_short_size(free)
+            );
+            return Err(Failure::failed(message).or_hint(msg!("hint-free-space-for-package")));
         }
         let is_large = |bytes: u64| bytes > u64::from(u32::MAX);
         let has_large = |part: &Part| {
             (carriers > 0 && is_large(part.bytes_max)) || part.items.iter().any(|item| is_large(item.size_bytes))
         };
-        if parts.iter().any(has_large) && is_fat(&self.to) {
+        if parts.iter().any(has_large) && is_fat_file_system(&self.to) {
             return Err(Failure::failed(msg!("package-exceeds-fat32-limit", path = to))
-                .hint(msg!("hint-free-space-for-package")));
+                .or_hint(msg!("hint-free-space-for-package")));
         }
         Ok(())
     }
 }
 
-fn opening(session: SessionId, plan: &Plan) -> Result<OpenPackageRequest, Failure> {
+fn open_package_request(session: SessionId, plan: &Plan) -> Result<OpenPackageRequest, Failure> {
     Ok(OpenPackageRequest { session_id: session.into(), plan: plan.to_bytes()?.into(), ..Default::default() })
 }
 
-fn is_fat(folder: &Path) -> bool {
+fn is_fat_file_system(folder: &Path) -> bool {
     rustix::fs::statfs(folder).is_ok_and(|found| found.f_type == libc::MSDOS_SUPER_MAGIC)
 }
 
@@ -251,8 +264,8 @@ mod tests {
         for name in ["REQ-1_1-3.iso", "REQ-1_2-3.iso", "REQ-1_3-3.iso.part", "REQ-10.iso"] {
             fs::write(to.path().join(name), [0_u8; 100]).unwrap();
         }
-        let make = PackageOrder::plain(RequestId(1), to.path().to_owned());
-        assert_eq!(make.still_needed(1000).ok(), Some(700));
-        assert_eq!(make.still_needed(310).ok(), Some(100));
+        let make = PackageOrder::without_extras(RequestId(1), to.path().to_owned());
+        assert_eq!(make.bytes_still_needed(1000).ok(), Some(700));
+        assert_eq!(make.bytes_still_needed(310).ok(), Some(100));
     }
 }

@@ -23,40 +23,44 @@ pub(crate) struct Papers {
 
 impl Papers {
     /// Reads the records, and refuses if a field would stay empty.
-    pub(crate) async fn read(client: &Client, request: RequestId, said: Said) -> Result<Self, Failure> {
-        let dossier = Box::pin(RequestDossier::of_request(client, request)).await?;
-        dossier.check(&said)?;
+    pub(crate) async fn fetch_and_check(client: &Client, request: RequestId, said: Said) -> Result<Self, Failure> {
+        let dossier = Box::pin(RequestDossier::fetch(client, request)).await?;
+        dossier.check_forms_fillable(&said)?;
         Ok(Self { dossier, said })
     }
 
     /// Fills what the forms of this release ask for and those of the first run did not.
-    pub(crate) fn complete(&mut self, said: &Said) {
-        let more = self.dossier.complete(&self.said, said);
+    pub(crate) fn fill_new_fields(&mut self, said: &Said) {
+        let more = self.dossier.values_for_newly_required_fields(&self.said, said);
         self.said.extend(more);
     }
 
     /// The fields for the register: those given now, or else those of the first run.
-    pub(crate) fn registered(&self, said: &Said) -> Said {
-        self.dossier.registered(&self.said.clone().into_iter().chain(said.clone()).collect())
+    pub(crate) fn register_fields(&self, said: &Said) -> Said {
+        self.dossier.register_fields(&self.said.clone().into_iter().chain(said.clone()).collect())
     }
 
     /// The forms of one bag, final.
-    pub(crate) fn forms(&self, part: &Part) -> Result<Vec<Form>, Failure> {
-        let (dossier, said) = self.of_part(part);
-        dossier.kinds().into_iter().map(|kind| Ok(dossier.form(kind, &said).finalise()?)).collect()
+    pub(crate) fn final_forms(&self, part: &Part) -> Result<Vec<Form>, Failure> {
+        let (dossier, said) = self.dossier_and_fields_for_part(part);
+        dossier.form_kinds().into_iter().map(|kind| Ok(dossier.form_draft(kind, &said).finalise()?)).collect()
     }
 
     /// Those forms as PDF, CSV and JSON.
-    pub(crate) async fn inside(&self, templates: Option<&Path>, part: &Part) -> Result<Files, Failure> {
+    pub(crate) async fn render_files_inside_bag(
+        &self,
+        templates: Option<&Path>,
+        part: &Part,
+    ) -> Result<Files, Failure> {
         let (printer, mut files) = (Printer::find(templates)?, Vec::new());
-        for form in self.forms(part)? {
-            files.extend(printer.files(&form).await?);
+        for form in self.final_forms(part)? {
+            files.extend(printer.render_files(&form).await?);
         }
         Ok(files)
     }
 
     /// The letter for what leaves the agency, and for a disc its label. With an empty field they are drafts, and say so.
-    pub(crate) async fn beside(
+    pub(crate) async fn render_papers_beside_bag(
         &self,
         templates: Option<&Path>,
         receiver: &str,
@@ -64,7 +68,7 @@ impl Papers {
         made: &FinishedBag,
         disc: Option<u64>,
     ) -> Result<Files, Failure> {
-        let (dossier, mut said) = self.of_part(part);
+        let (dossier, mut said) = self.dossier_and_fields_for_part(part);
         said.insert("digest".to_owned(), made.digest.to_string());
         said.insert("policy_fingerprint".to_owned(), made.policy.to_string());
         said.entry("receiving_org".to_owned()).or_insert_with(|| receiver.to_owned());
@@ -72,19 +76,23 @@ impl Papers {
         for kind in
             dossier.leaves_agency().then_some(Kind::TransferLetter).into_iter().chain(disc.map(|_| Kind::DiscLabel))
         {
-            let draft = dossier.form(kind, &said);
+            let draft = dossier.form_draft(kind, &said);
             let form = draft.clone().finalise().unwrap_or(draft);
-            files.push((format!("{}_{}.pdf", part.name, kind.title()), printer.pdf(&form).await?));
+            files.push((format!("{}_{}.pdf", part.name, kind.title()), printer.render_pdf(&form).await?));
         }
         Ok(files)
     }
 
-    fn of_part(&self, part: &Part) -> (RequestDossier, Said) {
+    fn dossier_and_fields_for_part(&self, part: &Part) -> (RequestDossier, Said) {
         let mut said = self.said.clone();
         said.insert("package_no".to_owned(), part.name.clone());
         said.insert("disc_no".to_owned(), format!("{}/{}", part.number, part.count));
         let copies: Vec<_> =
             part.items.iter().map(|item| (item.item, item.path.rsplit('/').next().unwrap_or_default())).collect();
-        (self.dossier.only(&copies, part.items.iter().any(|item| crate::playable::bytes_max(item) > 0)), said)
+        (
+            self.dossier
+                .for_some_items(&copies, part.items.iter().any(|item| crate::playable::copy_size_limit(item) > 0)),
+            said,
+        )
     }
 }

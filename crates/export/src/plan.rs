@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 use strongroom_client::copy_out::name;
 use strongroom_client::report::Reporter;
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::units::short_size;
+use strongroom_i18n::units::format_short_size;
 use strongroom_package::bag::ContentsItem;
-use strongroom_proto::convert::fixed;
+use strongroom_proto::convert::parse_fixed_bytes;
 use strongroom_proto::package::{PreviewPackageRequest, PreviewPackageResponse};
 use strongroom_types::{RequestId, limits, msg, with_causes};
 
@@ -41,7 +41,7 @@ pub(crate) struct Plan {
 }
 
 /// Asks for the package's contents. Waits a while for SM3 digests that are under way.
-pub(crate) async fn preview(
+pub(crate) async fn fetch_preview(
     client: &Client,
     reporter: &dyn Reporter,
     request: RequestId,
@@ -65,7 +65,7 @@ pub(crate) async fn preview(
 }
 
 /// The size of a disc, by its name or in decimal units, as discs are sold.
-pub fn disc_bytes(text: &str) -> Result<u64, strongroom_types::message::MessageError> {
+pub fn parse_disc_size(text: &str) -> Result<u64, strongroom_types::message::MessageError> {
     let text = text.to_ascii_lowercase();
     let named = DISCS.iter().find(|(name, _)| *name == text).map(|(_, bytes)| *bytes);
     let in_unit = |(unit, bytes): (&str, u64)| text.strip_suffix(unit)?.parse::<u64>().ok()?.checked_mul(bytes);
@@ -76,24 +76,24 @@ pub fn disc_bytes(text: &str) -> Result<u64, strongroom_types::message::MessageE
 
 impl Plan {
     /// The plan of the first assembly, or else a new one without papers.
-    pub(crate) fn of(preview: &PreviewPackageResponse, with_playable: bool) -> Result<Self, Failure> {
+    pub(crate) fn stored_or_new(preview: &PreviewPackageResponse, with_playable: bool) -> Result<Self, Failure> {
         if !preview.plan.is_empty() {
             return Self::from_bytes(&preview.plan);
         }
         let granted: Vec<_> = preview.items.iter().map(|one| one.item.clone().unwrap_or_default()).collect();
         let mut items = Vec::new();
-        for ((one, granted), name) in preview.items.iter().zip(&granted).zip(name::plan_for_package(&granted)) {
+        for ((one, granted), name) in preview.items.iter().zip(&granted).zip(name::plan_package_names(&granted)) {
             let folder = if one.about.contains_key("derived_from") { DERIVED } else { ORIGINALS };
             let mut item = ContentsItem {
-                item: fixed("item_id", &granted.item_id)?,
+                item: parse_fixed_bytes("item_id", &granted.item_id)?,
                 path: format!("{folder}{name}"),
                 size_bytes: granted.size_bytes,
-                sha256: fixed("sha256", &granted.sha256)?,
-                blake3: fixed("blake3", &granted.blake3)?,
+                sha256: parse_fixed_bytes("sha256", &granted.sha256)?,
+                blake3: parse_fixed_bytes("blake3", &granted.blake3)?,
                 about: one.about.clone(),
             };
             if with_playable {
-                playable::plan(&mut item);
+                playable::mark_for_copy_if_unplayable(&mut item);
             }
             items.push((
                 (granted.order, granted.device_id == strongroom_types::DeviceId::DESK, granted.recorded_start_unix_ms),
@@ -111,10 +111,10 @@ impl Plan {
     /// Deflated JSON.
     pub(crate) fn to_bytes(&self) -> Result<Vec<u8>, Failure> {
         let mut deflated = DeflateEncoder::new(Vec::new(), Compression::default());
-        let written = std::io::Write::write_all(&mut deflated, &strongroom_package::bag::json(self));
+        let written = std::io::Write::write_all(&mut deflated, &strongroom_package::bag::to_pretty_json(self));
         let bytes = written.and_then(|()| deflated.finish()).expect("writing into memory does not fail");
         if bytes.len() > limits::PACKAGE_PLAN_BYTES_MAX {
-            return Err(Failure::failed(msg!("package-forms-too-long")).hint(msg!("hint-request-fewer-items")));
+            return Err(Failure::failed(msg!("package-forms-too-long")).or_hint(msg!("hint-request-fewer-items")));
         }
         Ok(bytes)
     }
@@ -122,7 +122,7 @@ impl Plan {
     /// Somebody else may have written it, so no path in it may lead out of the package.
     pub(crate) fn from_bytes(bytes: &[u8]) -> Result<Self, Failure> {
         let plan: Self = serde_json::from_reader(BufReader::new(DeflateDecoder::new(bytes).take(JSON_BYTES_MAX)))
-            .map_err(|error| Failure::caused_by(msg!("package-plan-unreadable"), with_causes!(error)))?;
+            .map_err(|error| Failure::from_operation_and_cause(msg!("package-plan-unreadable"), with_causes!(error)))?;
         let is_plain = |name: &str| {
             !name.is_empty()
                 && !name.starts_with('.')
@@ -140,17 +140,17 @@ impl Plan {
     }
 
     /// Fills one disc after another, in the order of the case. No item is ever split.
-    pub(crate) fn cut(&self, request: RequestId, disc_bytes: Option<u64>) -> Result<Vec<Part>, Failure> {
+    pub(crate) fn cut_into_discs(&self, request: RequestId, disc_bytes: Option<u64>) -> Result<Vec<Part>, Failure> {
         let room = disc_bytes.unwrap_or(u64::MAX);
         let mut discs: Vec<(Vec<ContentsItem>, u64)> = Vec::new();
         for item in &self.items {
             let bytes = item.size_bytes + ITEM_RESERVE_BYTES;
             // An original that fits a disc only by itself goes without its copy.
-            let item = &match (BAG_RESERVE_BYTES + bytes).saturating_add(playable::bytes_max(item)) <= room {
+            let item = &match (BAG_RESERVE_BYTES + bytes).saturating_add(playable::copy_size_limit(item)) <= room {
                 true => item.clone(),
-                false => playable::without(item),
+                false => playable::without_copy_mark(item),
             };
-            let bytes = bytes + playable::bytes_max(item);
+            let bytes = bytes + playable::copy_size_limit(item);
             let alone = BAG_RESERVE_BYTES + bytes;
             match discs.last_mut() {
                 Some((items, used)) if *used + bytes <= room => {
@@ -159,8 +159,12 @@ impl Plan {
                 }
                 Some(_) | None if alone <= room => discs.push((vec![item.clone()], alone)),
                 Some(_) | None => {
-                    return Err(Failure::usage(msg!("item-exceeds-disc", item = item.item, size = short_size(alone)))
-                        .hint(msg!("hint-choose-larger-disc")));
+                    return Err(Failure::usage(msg!(
+                        "item-exceeds-disc",
+                        item = item.item,
+                        size = format_short_size(alone)
+                    ))
+                    .or_hint(msg!("hint-choose-larger-disc")));
                 }
             }
         }
@@ -179,7 +183,7 @@ mod tests {
 
     use super::*;
 
-    fn plan(path: &str, sizes: &[u64]) -> Plan {
+    fn plan_with_item_sizes(path: &str, sizes: &[u64]) -> Plan {
         let item = |size_bytes: &u64| ContentsItem {
             item: ItemId::new([1; 16]),
             path: path.to_owned(),
@@ -193,7 +197,7 @@ mod tests {
 
     #[test]
     fn no_path_of_a_plan_leads_out_of_the_package() {
-        let reads = |path| Plan::from_bytes(&plan(path, &[1]).to_bytes().unwrap()).is_ok();
+        let reads = |path| Plan::from_bytes(&plan_with_item_sizes(path, &[1]).to_bytes().unwrap()).is_ok();
         assert!(reads("data/originals/现场.mp4"));
         for path in
             ["/etc/passwd", "bagit.txt", "data/originals/..", "data/derived/a/../../../b", "data/originals/a\nb"]
@@ -204,8 +208,8 @@ mod tests {
 
     #[test]
     fn a_tebibyte_is_cut_into_discs_that_fit() {
-        let plan = plan("data/originals/a", &[11_000_000_000; 100]);
-        let cut = |disc| plan.cut(RequestId(1), Some(disc_bytes(disc).unwrap()));
+        let plan = plan_with_item_sizes("data/originals/a", &[11_000_000_000; 100]);
+        let cut = |disc| plan.cut_into_discs(RequestId(1), Some(parse_disc_size(disc).unwrap()));
         assert_eq!(cut("BD").unwrap().iter().map(|part| part.items.len()).collect::<Vec<_>>(), [2; 50]);
         assert_eq!(cut("22GB").unwrap().len(), 100, "proofs need room too");
         assert!(cut("dvd-dl").is_err());

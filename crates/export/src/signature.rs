@@ -36,15 +36,16 @@ pub enum SignatureSource {
 impl AgencySigner {
     /// Refuses a certificate with which nothing can be signed now.
     pub fn new(certificate: &Path, source: SignatureSource) -> Result<Self, Failure> {
-        let bytes = text_file::read_pem(certificate).map_err(Failure::file("read", certificate))?;
+        let bytes = text_file::read_pem_or_der(certificate).map_err(Failure::file_error_mapper("read", certificate))?;
+        let signer = Signer::from_der_or_pem(&bytes)
+            .and_then(|signer| signer.check_validity_period(TlsTime::system().now()).map(|()| signer));
         let signer =
-            Signer::read(&bytes).and_then(|signer| signer.check_valid(TlsTime::system().now()).map(|()| signer));
-        let signer = signer.map_err(|error| Failure::caused_by(certificate.to_message(), with_causes!(error)))?;
+            signer.map_err(|error| Failure::from_operation_and_cause(certificate.to_message(), with_causes!(error)))?;
         let source = match source {
             // A bare name would be looked for on `PATH`, and be missed only after the approval is spent.
             SignatureSource::Program(path) => {
                 let found = path.metadata().and_then(|_| std::path::absolute(&path));
-                SignatureSource::Program(found.map_err(Failure::file("read", &path))?)
+                SignatureSource::Program(found.map_err(Failure::file_error_mapper("read", &path))?)
             }
             file @ SignatureSource::File(_) => file,
         };
@@ -52,10 +53,11 @@ impl AgencySigner {
     }
 
     /// Puts a verified signature into a package, unless it has one by this key.
-    pub async fn sign(&self, top: &Path) -> Result<VerifiedSignature, Failure> {
-        let manifest = added::manifest(top)?;
-        let verify = |file: &[u8]| agency::verify(file, &manifest, Some(&self.signer));
-        let present = added::files(top, SIGNATURES).filter_map(|file| verify(&file).ok()).find(|it| it.is_trusted);
+    pub async fn sign_package(&self, top: &Path) -> Result<VerifiedSignature, Failure> {
+        let manifest = added::read_tag_manifest(top)?;
+        let verify = |file: &[u8]| agency::verify_signature_file(file, &manifest, Some(&self.signer));
+        let present =
+            added::read_files_in_folder(top, SIGNATURES).filter_map(|file| verify(&file).ok()).find(|it| it.is_trusted);
         if let (Some(signed), SignatureSource::Program(_)) = (&present, &self.source) {
             return Ok(signed.clone());
         }
@@ -64,23 +66,27 @@ impl AgencySigner {
             return Err(Failure::failed(msg!("package-too-old-for-signature")));
         }
         let given = match &self.source {
-            SignatureSource::File(path) => text_file::read_bytes(path).map_err(Failure::file("read", path))?,
+            SignatureSource::File(path) => {
+                text_file::read_bytes(path).map_err(Failure::file_error_mapper("read", path))?
+            }
             SignatureSource::Program(path) => {
-                let ran = tokio::time::timeout(TIMEOUT, run(path, &top.join(bag::TAG_MANIFEST))).await;
-                let failed = |error| Failure::failed(msg!("agency-signer-failed", path, error = Message::prose(error)));
+                let ran = tokio::time::timeout(TIMEOUT, run_signing_program(path, &top.join(bag::TAG_MANIFEST))).await;
+                let failed =
+                    |error| Failure::failed(msg!("agency-signer-failed", path, error = Message::english_prose(error)));
                 ran.unwrap_or_else(|late| Err(late.into())).map_err(failed)?
             }
         };
-        let wrong =
-            |error: agency::SignatureError| Failure::failed(error.to_message()).hint(msg!("hint-sm2-signature-form"));
+        let wrong = |error: agency::SignatureError| {
+            Failure::failed(error.to_message()).or_hint(msg!("hint-sm2-signature-form"))
+        };
         let given = text_file::decode(&given).ok().filter(|text| text.is_ascii()).map_or(given, String::into_bytes);
-        let file = self.signer.file(&manifest, &given).map_err(wrong)?;
+        let file = self.signer.wrap_signature_as_file(&manifest, &given).map_err(wrong)?;
         let signed = verify(&file).map_err(wrong)?;
-        present.map_or_else(|| added::put(top, &agency::path_of(&file), &file).map(|()| signed), Ok)
+        present.map_or_else(|| added::write_new_file(top, &agency::signature_path(&file), &file).map(|()| signed), Ok)
     }
 }
 
-async fn run(program: &Path, manifest: &Path) -> std::io::Result<Vec<u8>> {
+async fn run_signing_program(program: &Path, manifest: &Path) -> std::io::Result<Vec<u8>> {
     let mut command = tokio::process::Command::new(program);
     let mut child = command.stdin(File::open(manifest)?).stdout(Stdio::piped()).kill_on_drop(true).spawn()?;
     let mut signature = Vec::new();

@@ -25,24 +25,24 @@ impl Key {
     /// Draws a key and stores it durably, in the place of any other.
     pub fn create(path: &Path) -> io::Result<Self> {
         let key = Self(rand::random());
-        destroy(path)?;
-        file::replace(path, key.spelled().as_bytes()).map(|()| key)
+        destroy_key(path)?;
+        file::replace_atomically(path, key.to_hex_with_checksum().as_bytes()).map(|()| key)
     }
 
     pub fn load(path: &Path) -> io::Result<Self> {
         let (mut text, mut key) = (Vec::new(), Self([0; 32]));
         File::open(path)?.take(FILE_BYTES as u64 + 1).read_to_end(&mut text)?;
         let is_whole = hex::decode_to_slice(text.get(..64).unwrap_or_default(), &mut key.0).is_ok()
-            && key.spelled().as_bytes() == text;
+            && key.to_hex_with_checksum().as_bytes() == text;
         if is_whole { Ok(key) } else { Err(io::ErrorKind::InvalidData.into()) }
     }
 
-    fn spelled(&self) -> String {
+    fn to_hex_with_checksum(&self) -> String {
         format!("{} {}", hex::encode(self.0), &blake3::hash(&self.0).to_hex()[..8])
     }
 
     /// Encrypts or decrypts the bytes that stand at this offset of the copy.
-    pub fn apply(&self, offset_bytes: u64, bytes: &mut [u8]) {
+    pub fn apply_keystream(&self, offset_bytes: u64, bytes: &mut [u8]) {
         let key = UnboundCipherKey::new(&AES_256, &self.0).and_then(EncryptingKey::ctr).expect("the key has 256 bits");
         let from_block = |block: u64, bytes: &mut [u8]| {
             let counter = EncryptionContext::Iv128(u128::from(block).to_be_bytes().into());
@@ -58,22 +58,22 @@ impl Key {
     }
 
     /// Writes a plain file again as `to`, whole and durable, and removes it.
-    pub fn encrypt(&self, plain: &Path, to: &Path) -> io::Result<()> {
-        let (draft, mut source) = (file::beside(to, ".new"), File::open(plain)?);
+    pub fn encrypt_and_remove_plain(&self, plain: &Path, to: &Path) -> io::Result<()> {
+        let (draft, mut source) = (file::with_suffix(to, ".new"), File::open(plain)?);
         let written = File::create(&draft).and_then(|mut copy| {
             let (mut piece, mut offset_bytes) = (Vec::new(), 0);
             while (&mut source).take(PIECE_BYTES).read_to_end(&mut piece)? > 0 {
-                self.apply(offset_bytes, &mut piece);
+                self.apply_keystream(offset_bytes, &mut piece);
                 copy.write_all(&piece)?;
                 offset_bytes += piece.len() as u64;
                 piece.clear();
             }
             copy.sync_all()
         });
-        written.inspect_err(|_| drop(file::remove(&draft)))?;
+        written.inspect_err(|_| drop(file::remove_if_exists(&draft)))?;
         fs::rename(&draft, to)?;
-        file::sync_folder(to)?;
-        file::remove(plain)
+        file::sync_parent_folder(to)?;
+        file::remove_if_exists(plain)
     }
 }
 
@@ -84,12 +84,12 @@ impl std::fmt::Debug for Key {
 }
 
 /// Overwrites the file of a key, if there is one, and removes it.
-pub fn destroy(path: &Path) -> io::Result<()> {
+pub fn destroy_key(path: &Path) -> io::Result<()> {
     match File::options().write(true).open(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         opened => opened.and_then(|key| key.write_all_at(&[b'-'; FILE_BYTES], 0).and_then(|()| key.sync_data()))?,
     }
-    file::remove(path)
+    file::remove_if_exists(path)
 }
 
 #[cfg(test)]
@@ -100,11 +100,11 @@ mod tests {
     #[test]
     fn any_range_reads_as_it_does_within_the_whole() {
         let (key, mut whole) = (Key([0; 32]), [0; 100]);
-        key.apply(0, &mut whole);
+        key.apply_keystream(0, &mut whole);
         assert_eq!(hex::encode(&whole[..32]), "dc95c078a2408989ad48a21492842087530f8afbc74536b9a963b4f1c4cb738b");
         for (from, to) in [(0, 0), (1, 2), (15, 17), (16, 32), (7, 100), (33, 48)] {
             let mut part = vec![0; to - from];
-            key.apply(from as u64, &mut part);
+            key.apply_keystream(from as u64, &mut part);
             assert_eq!(part, whole[from..to]);
         }
     }
@@ -115,10 +115,10 @@ mod tests {
         let [plain, copy, path] = ["plain", "copy", "key"].map(|name| folder.path().join(name));
         let footage = b"footage ".repeat(300_000);
         fs::write(&plain, &footage).expect("writes");
-        Key::create(&path).and_then(|key| key.encrypt(&plain, &copy)).expect("encrypts");
+        Key::create(&path).and_then(|key| key.encrypt_and_remove_plain(&plain, &copy)).expect("encrypts");
         let mut stored = fs::read(&copy).expect("reads");
         assert!(!plain.exists() && !stored.windows(8).any(|bytes| bytes == b"footage "));
-        Key::load(&path).expect("a key").apply(0, &mut stored);
+        Key::load(&path).expect("a key").apply_keystream(0, &mut stored);
         assert_eq!(stored, footage);
         let (damaged, mut digits) = (folder.path().join("damaged"), fs::read(&path).expect("reads"));
         digits[5] = if digits[5] == b'0' { b'1' } else { b'0' };
@@ -126,7 +126,7 @@ mod tests {
         Key::load(&damaged).expect_err("one digit is wrong");
         let linked = folder.path().join("linked");
         fs::hard_link(&path, &linked).expect("links");
-        destroy(&path).expect("destroys");
+        destroy_key(&path).expect("destroys");
         assert!(!path.exists() && Key::load(&linked).is_err());
     }
 }

@@ -16,19 +16,19 @@ pub const DRAFT: &str = ".new";
 
 /// Writes a file beside its place, syncs it, and moves it there: after a crash the old one stands, or the new one. Where
 /// that fails, as on a full disk, nothing is left behind.
-pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let (draft, mut file) = draft_of(path)?;
+pub fn replace_atomically(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let (draft, mut file) = open_locked_draft(path)?;
     let written = file.write_all(bytes).and_then(|()| file.sync_all()).and_then(|()| fs::rename(&draft, path));
     if written.is_err() {
         // The first error is the one that says why.
         let _ = fs::remove_file(&draft);
     }
     written?;
-    sync_folder(path)
+    sync_parent_folder(path)
 }
 
 /// Syncs a draft and gives it its name, unless a file has that name.
-pub fn put_new(draft: tempfile::NamedTempFile, path: &Path) -> io::Result<()> {
+pub fn persist_without_overwrite(draft: tempfile::NamedTempFile, path: &Path) -> io::Result<()> {
     draft.as_file().sync_all()?;
     match draft.persist_noclobber(path) {
         Ok(_) => {}
@@ -38,12 +38,12 @@ pub fn put_new(draft: tempfile::NamedTempFile, path: &Path) -> io::Result<()> {
         }
         Err(_) => return Err(io::Error::from_raw_os_error(rustix::io::Errno::EXIST.raw_os_error())),
     }
-    sync_folder(path)
+    sync_parent_folder(path)
 }
 
 /// The draft of a file, empty. Two who write the same file take turns; one that a dead process left is used again.
-fn draft_of(path: &Path) -> io::Result<(PathBuf, File)> {
-    let draft = beside(path, DRAFT);
+fn open_locked_draft(path: &Path) -> io::Result<(PathBuf, File)> {
+    let draft = with_suffix(path, DRAFT);
     loop {
         let file = File::options().write(true).create(true).truncate(false).open(&draft)?;
         match file.lock() {
@@ -52,7 +52,7 @@ fn draft_of(path: &Path) -> io::Result<(PathBuf, File)> {
             Ok(()) | Err(_) => (),
         }
         // The process that held it before may have moved it to its place.
-        if is_at(&file, &draft) {
+        if is_file_at_path(&file, &draft) {
             file.set_len(0)?;
             return Ok((draft, file));
         }
@@ -60,7 +60,7 @@ fn draft_of(path: &Path) -> io::Result<(PathBuf, File)> {
 }
 
 /// Whether an open file still has this name.
-pub(crate) fn is_at(file: &File, path: &Path) -> bool {
+pub(crate) fn is_file_at_path(file: &File, path: &Path) -> bool {
     let id = |metadata: Metadata| (metadata.dev(), metadata.ino());
     fs::metadata(path).is_ok_and(|there| file.metadata().is_ok_and(|ours| id(ours) == id(there)))
 }
@@ -70,7 +70,7 @@ static LASTING: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
 /// Makes a folder, and those above it, and syncs them. Folders that are there already are synced too: the process that
 /// made them may have ended before its sync.
-pub fn create_folder(path: &Path) -> io::Result<()> {
+pub fn create_folder_durably(path: &Path) -> io::Result<()> {
     let lasting = || LASTING.lock().unwrap_or_else(PoisonError::into_inner);
     if path.is_dir() && lasting().contains(path) {
         return Ok(());
@@ -94,7 +94,7 @@ pub fn create_folder(path: &Path) -> io::Result<()> {
 }
 
 /// Makes a rename or removal in the file's folder last.
-pub fn sync_folder(path: &Path) -> io::Result<()> {
+pub fn sync_parent_folder(path: &Path) -> io::Result<()> {
     match path.parent() {
         Some(folder) if !folder.as_os_str().is_empty() => File::open(folder)?.sync_all(),
         Some(_) | None => File::open(".")?.sync_all(),
@@ -102,7 +102,7 @@ pub fn sync_folder(path: &Path) -> io::Result<()> {
 }
 
 /// Removes a file, if it is there.
-pub fn remove(path: &Path) -> io::Result<()> {
+pub fn remove_if_exists(path: &Path) -> io::Result<()> {
     match fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         Ok(()) | Err(_) => Ok(()),
@@ -111,7 +111,7 @@ pub fn remove(path: &Path) -> io::Result<()> {
 
 /// A file's bytes, or none if there is no such file. The file is synced first: the process that put it there may have
 /// ended between its rename and its sync. Anything done because of the file must not outlive it.
-pub fn read_durable(path: &Path) -> io::Result<Option<Vec<u8>>> {
+pub fn read_and_sync(path: &Path) -> io::Result<Option<Vec<u8>>> {
     let mut file = match File::open(path) {
         Ok(file) => file,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -121,12 +121,12 @@ pub fn read_durable(path: &Path) -> io::Result<Option<Vec<u8>>> {
     let mut bytes = Vec::new();
     (&mut file).take(strongroom_types::limits::TEXT_FILE_BYTES_MAX as u64).read_to_end(&mut bytes)?;
     file.sync_all()?;
-    sync_folder(path)?;
+    sync_parent_folder(path)?;
     Ok(Some(bytes))
 }
 
 /// `path` with something behind its name.
-pub fn beside(path: &Path, suffix: &str) -> PathBuf {
+pub fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut name = OsString::from(path);
     name.push(suffix);
     PathBuf::from(name)
@@ -146,7 +146,7 @@ pub struct FileState {
 }
 
 impl FileState {
-    pub fn of(metadata: &Metadata) -> Self {
+    pub fn from_metadata(metadata: &Metadata) -> Self {
         Self {
             size_bytes: metadata.len(),
             modified_s: metadata.mtime(),
@@ -157,29 +157,29 @@ impl FileState {
     }
 
     /// The time of the last writing, as bytes.
-    pub fn modified(&self) -> [u8; 16] {
+    pub fn modified_time_bytes(&self) -> [u8; 16] {
         ((i128::from(self.modified_s) << 64) | i128::from(self.modified_ns)).to_be_bytes()
     }
 }
 
 /// Whether a file lies on what a camera writes: a memory card, or a disc. Those are evidence, and are emptied afterwards.
-pub fn is_on_card(metadata: &Metadata) -> bool {
-    mount_of(metadata).is_some_and(|(kind, _)| CARDS.contains(&kind.as_str()))
+pub fn is_on_card_or_disc(metadata: &Metadata) -> bool {
+    mount_kind_and_options(metadata).is_some_and(|(kind, _)| CARDS.contains(&kind.as_str()))
 }
 
 /// The kind of a file's file system, and its options.
-pub fn mount_of(metadata: &Metadata) -> Option<(String, String)> {
+pub fn mount_kind_and_options(metadata: &Metadata) -> Option<(String, String)> {
     /// The kernel takes longer to print its table than a small file takes to read. No card is swapped within this time.
     const FRESH: Duration = Duration::from_millis(20);
     static MOUNTS: Mutex<Option<(Instant, String)>> = Mutex::new(None);
     let mut known = MOUNTS.lock().unwrap_or_else(PoisonError::into_inner);
     if !known
         .as_ref()
-        .is_some_and(|(at, mounts)| at.elapsed() < FRESH && kind_of_mount(mounts, metadata.dev()).is_some())
+        .is_some_and(|(at, mounts)| at.elapsed() < FRESH && find_mountinfo_entry(mounts, metadata.dev()).is_some())
     {
         *known = Some((Instant::now(), fs::read_to_string("/proc/self/mountinfo").ok()?));
     }
-    let mut words = kind_of_mount(&known.as_ref()?.1, metadata.dev())?.split(' ').map(str::to_owned);
+    let mut words = find_mountinfo_entry(&known.as_ref()?.1, metadata.dev())?.split(' ').map(str::to_owned);
     words.next().zip(words.nth(1))
 }
 
@@ -187,7 +187,7 @@ pub fn mount_of(metadata: &Metadata) -> Option<(String, String)> {
 const CARDS: [&str; 7] = ["vfat", "msdos", "exfat", "fuseblk", "ntfs3", "iso9660", "udf"];
 
 /// Kind, source and options of a device's file system, by the kernel's table of mounts: `36 35 98:0 / /mnt rw shared:1 - ext4 /dev/sda rw`.
-fn kind_of_mount(mounts: &str, device: u64) -> Option<&str> {
+fn find_mountinfo_entry(mounts: &str, device: u64) -> Option<&str> {
     let major = (device >> 8 & 0xfff) | (device >> 32 & 0xffff_f000);
     let minor = (device & 0xff) | (device >> 12 & 0xffff_ff00);
     let number = format!("{major}:{minor}");
@@ -208,7 +208,7 @@ mod tests {
             (7 << 8 | 0x10_002c, Some("vfat /dev/loop3 rw,utf8")),
             (9 << 8, None),
         ] {
-            assert_eq!(kind_of_mount(mounts, device), kind, "{device:#x}");
+            assert_eq!(find_mountinfo_entry(mounts, device), kind, "{device:#x}");
         }
     }
 
@@ -216,8 +216,8 @@ mod tests {
     fn a_file_that_cannot_be_written_leaves_no_draft() {
         let folder = tempfile::tempdir().expect("a folder");
         let taken = folder.path().join("taken");
-        create_folder(&taken.join("by a folder")).expect("makes both");
-        replace(&taken, b"x").expect_err("a folder is there");
+        create_folder_durably(&taken.join("by a folder")).expect("makes both");
+        replace_atomically(&taken, b"x").expect_err("a folder is there");
         assert_eq!(fs::read_dir(folder.path()).expect("lists").count(), 1);
     }
 
@@ -225,11 +225,13 @@ mod tests {
     fn those_who_write_the_same_file_take_turns_and_what_a_dead_process_left_is_used_again() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("state");
-        fs::write(beside(&path, DRAFT), [9; 50_000]).expect("left behind");
+        fs::write(with_suffix(&path, DRAFT), [9; 50_000]).expect("left behind");
         std::thread::scope(|scope| {
             for number in 1..=4_usize {
                 let path = &path;
-                scope.spawn(move || (0..20).for_each(|_| replace(path, &vec![0; number * 1000]).expect("writes")));
+                scope.spawn(move || {
+                    (0..20).for_each(|_| replace_atomically(path, &vec![0; number * 1000]).expect("writes"))
+                });
             }
         });
         assert!(matches!(fs::metadata(&path).expect("there").len(), 1000 | 2000 | 3000 | 4000));

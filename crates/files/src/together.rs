@@ -34,14 +34,14 @@ pub struct AtomicFile {
     pub bytes: Bytes,
 }
 
-/// Like [`file::replace`] for each file, but fails where that would wait for another writer. After an error some
+/// Like [`file::replace_atomically`] for each file, but fails where that would wait for another writer. After an error some
 /// files may have their names, and those are whole.
-pub fn replace(files: &[AtomicFile]) -> io::Result<()> {
-    let names: Vec<_> = files.iter().map(|whole| file::beside(&whole.path, whole.draft_ending)).collect();
+pub fn replace_all_atomically(files: &[AtomicFile]) -> io::Result<()> {
+    let names: Vec<_> = files.iter().map(|whole| file::with_suffix(&whole.path, whole.draft_ending)).collect();
     let mut drafts = Vec::new();
     let written = files.iter().zip(&names).try_for_each(|(whole, name)| {
-        let draft = locked(name)?;
-        let filled = fill(&draft, &whole.bytes);
+        let draft = try_open_locked_draft(name)?;
+        let filled = overwrite_contents(&draft, &whole.bytes);
         drafts.push(draft);
         filled
     });
@@ -49,31 +49,31 @@ pub fn replace(files: &[AtomicFile]) -> io::Result<()> {
         .and_then(|()| sync_contents(&drafts))
         .and_then(|_| files.iter().zip(&names).try_for_each(|(whole, name)| fs::rename(name, &whole.path)));
     if named.is_err() {
-        for (_, name) in drafts.iter().zip(&names).filter(|(draft, name)| file::is_at(draft, name)) {
+        for (_, name) in drafts.iter().zip(&names).filter(|(draft, name)| file::is_file_at_path(draft, name)) {
             // The first error is the one that says why.
-            let _ = file::remove(name);
+            let _ = file::remove_if_exists(name);
         }
     }
     named?;
-    sync_folders(files.iter().map(|whole| whole.path.as_path()))
+    sync_parent_folders(files.iter().map(|whole| whole.path.as_path()))
 }
 
 /// Writes files in place, which saves an inode and a rename for each. A crash may tear them, so their reader must be
 /// able to tell, and to do without them.
-pub fn overwrite(files: &[(PathBuf, Vec<u8>)]) -> io::Result<()> {
+pub fn overwrite_all_in_place(files: &[(PathBuf, Vec<u8>)]) -> io::Result<()> {
     let written = files.iter().map(|(path, bytes)| {
-        // Nothing else would use up the draft of a `file::replace` whose process has died.
-        let draft = file::beside(path, file::DRAFT);
+        // Nothing else would use up the draft of a `file::replace_atomically` whose process has died.
+        let draft = file::with_suffix(path, file::DRAFT);
         if draft.exists()
-            && let Ok(_held) = locked(&draft)
+            && let Ok(_held) = try_open_locked_draft(&draft)
         {
-            file::remove(&draft)?;
+            file::remove_if_exists(&draft)?;
         }
-        open(path).and_then(|file| fill(&file, bytes).map(|()| file))
+        open_for_writing(path).and_then(|file| overwrite_contents(&file, bytes).map(|()| file))
     });
     match sync_contents(&written.collect::<io::Result<Vec<_>>>()?)? {
         Synced::WithNames => Ok(()),
-        Synced::ContentsOnly => sync_folders(files.iter().map(|(path, _)| path.as_path())),
+        Synced::ContentsOnly => sync_parent_folders(files.iter().map(|(path, _)| path.as_path())),
     }
 }
 
@@ -84,27 +84,31 @@ enum Synced {
     WithNames,
 }
 
-fn open(path: &Path) -> io::Result<File> {
+fn open_for_writing(path: &Path) -> io::Result<File> {
     File::options().write(true).create(true).truncate(false).open(path)
 }
 
 /// Never waits: two writers that each hold many drafts could wait for one another.
-fn locked(draft: &Path) -> io::Result<File> {
-    let file = open(draft)?;
+fn try_open_locked_draft(draft: &Path) -> io::Result<File> {
+    let file = open_for_writing(draft)?;
     // Some network file systems know no locks, and give another error.
-    if matches!(file.try_lock(), Err(TryLockError::WouldBlock)) || !file::is_at(&file, draft) {
+    if matches!(file.try_lock(), Err(TryLockError::WouldBlock)) || !file::is_file_at_path(&file, draft) {
         return Err(io::ErrorKind::ResourceBusy.into());
     }
     Ok(file)
 }
 
-fn fill(mut file: &File, bytes: &[u8]) -> io::Result<()> {
+fn overwrite_contents(mut file: &File, bytes: &[u8]) -> io::Result<()> {
     file.write_all(bytes)?;
     if file.metadata()?.len() > bytes.len() as u64 { file.set_len(bytes.len() as u64) } else { Ok(()) }
 }
 
-fn sync_folders<'a>(paths: impl Iterator<Item = &'a Path>) -> io::Result<()> {
-    paths.map(|path| (path.parent(), path)).collect::<BTreeMap<_, _>>().into_values().try_for_each(file::sync_folder)
+fn sync_parent_folders<'a>(paths: impl Iterator<Item = &'a Path>) -> io::Result<()> {
+    paths
+        .map(|path| (path.parent(), path))
+        .collect::<BTreeMap<_, _>>()
+        .into_values()
+        .try_for_each(file::sync_parent_folder)
 }
 
 fn sync_contents(files: &[File]) -> io::Result<Synced> {
@@ -115,20 +119,20 @@ fn sync_contents(files: &[File]) -> io::Result<Synced> {
     by_device.values().try_fold(Synced::WithNames, |so_far, files| match files[..] {
         [only] => only.sync_all().map(|()| Synced::ContentsOnly),
         // `syncfs` reports the errors since its descriptor was opened, so it gets the oldest.
-        [first, ..] if files.len() >= FILES_MIN && may_sync_file_system(first) => {
-            sync_file_system(first).map(|()| so_far)
-        }
-        _ => sync_each(files).map(|()| Synced::ContentsOnly),
+        [first, ..] if files.len() >= FILES_MIN && may_use_syncfs(first) => sync_file_system(first).map(|()| so_far),
+        _ => sync_each_in_parallel(files).map(|()| Synced::ContentsOnly),
     })
 }
 
-fn may_sync_file_system(file: &File) -> bool {
+fn may_use_syncfs(file: &File) -> bool {
     let text = |path| fs::read_to_string(path).unwrap_or_default();
-    let mount = file.metadata().ok().and_then(|metadata| file::mount_of(&metadata));
-    mount.is_some_and(|(kind, _)| is_safe_and_quick(&kind, &text("/proc/sys/kernel/osrelease"), &text("/proc/meminfo")))
+    let mount = file.metadata().ok().and_then(|metadata| file::mount_kind_and_options(&metadata));
+    mount.is_some_and(|(kind, _)| {
+        is_syncfs_safe_and_quick(&kind, &text("/proc/sys/kernel/osrelease"), &text("/proc/meminfo"))
+    })
 }
 
-fn is_safe_and_quick(kind: &str, kernel: &str, meminfo: &str) -> bool {
+fn is_syncfs_safe_and_quick(kind: &str, kernel: &str, meminfo: &str) -> bool {
     let version = kernel.split(['.', '-']).take(2).map(|part| part.parse::<u32>().unwrap_or(0));
     let kib =
         |name| meminfo.lines().find_map(|line| line.strip_prefix(name))?.split_whitespace().next()?.parse::<u64>().ok();
@@ -147,7 +151,7 @@ fn sync_file_system(file: &File) -> io::Result<()> {
     file.sync_all()
 }
 
-fn sync_each(files: &[&File]) -> io::Result<()> {
+fn sync_each_in_parallel(files: &[&File]) -> io::Result<()> {
     std::thread::scope(|scope| {
         let shares = files.chunks(files.len().div_ceil(SYNCS_AT_ONCE));
         let threads: Vec<_> =
@@ -174,7 +178,7 @@ mod tests {
             ("fuseblk", "6.1.0", idle, false),
             ("cifs", "6.1.0", idle, false),
         ] {
-            assert_eq!(is_safe_and_quick(kind, kernel, meminfo), expected, "{kind} {kernel} {meminfo}");
+            assert_eq!(is_syncfs_safe_and_quick(kind, kernel, meminfo), expected, "{kind} {kernel} {meminfo}");
         }
     }
 
@@ -187,9 +191,9 @@ mod tests {
             bytes: name.into(),
         };
         fs::write(folder.path().join("b.new"), "left by a dead process").expect("writes");
-        replace(&["a", "b", "c", "d"].map(whole)).expect("writes");
+        replace_all_atomically(&["a", "b", "c", "d"].map(whole)).expect("writes");
         assert_eq!(fs::read(folder.path().join("b")).expect("reads"), b"b");
-        let twice = replace(&["e", "f", "e"].map(whole)).expect_err("one draft has two writers");
+        let twice = replace_all_atomically(&["e", "f", "e"].map(whole)).expect_err("one draft has two writers");
         assert_eq!(twice.kind(), io::ErrorKind::ResourceBusy);
         assert_eq!(fs::read_dir(folder.path()).expect("lists").count(), 4);
     }

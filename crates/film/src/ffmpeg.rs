@@ -34,7 +34,7 @@ use strongroom_proto::catalog::Item;
 use strongroom_types::{Joint, Message, msg};
 use tokio::sync::OnceCell;
 
-pub use confine::{Confinement, confinement};
+pub use confine::{Confinement, available_confinement};
 pub use installed::InstalledFfmpeg;
 pub use late::SearchDepth;
 pub use mask::{KEYS_MAX, Mask, MovingBox, PARTS_MAX, Stretch};
@@ -101,31 +101,32 @@ struct Plan<'a> {
 impl<'a> Film<'a> {
     /// Fails if no track plays, or not the chosen one.
     pub async fn open(path: &Path, item: &'a Item, choice: TrackChoice) -> Result<Self, Failure> {
-        let path = std::path::absolute(path).map_err(Failure::file("read", path))?;
-        let (ffmpeg, streams) = (InstalledFfmpeg::find().await?, Streams::of(&path, choice).await?);
-        if streams.tracks.chosen() == TrackChoice::default() {
-            let message = msg!("tracks-none-playable", tracks = Joint::Semicolon.of(streams.tracks.unplayable()));
-            return Err(Failure::failed(message).hint(msg!("hint-import-derived-file")));
+        let path = std::path::absolute(path).map_err(Failure::file_error_mapper("read", path))?;
+        let (ffmpeg, streams) = (InstalledFfmpeg::find().await?, Streams::probe(&path, choice).await?);
+        if streams.tracks.chosen_track_numbers() == TrackChoice::default() {
+            let message =
+                msg!("tracks-none-playable", tracks = Joint::Semicolon.join(streams.tracks.describe_unplayable()));
+            return Err(Failure::failed(message).or_hint(msg!("hint-import-derived-file")));
         }
         Ok(Self { path, item, streams, heard: OnceCell::new(), ffmpeg })
     }
 
     /// As a player needs it.
     #[must_use]
-    pub fn probed(&self) -> viewing::ProbedFile {
-        viewing::ProbedFile::of(self.streams.tracks.clone())
+    pub fn to_probed_file(&self) -> viewing::ProbedFile {
+        viewing::ProbedFile::from_tracks(self.streams.tracks.clone())
     }
 
     /// The second at which its last picture or sound begins, whatever its header says.
-    pub async fn last_second(&self) -> Result<f64, Failure> {
-        let plan = self.plan(Method::Masked).await?;
-        let pictures = plan.pictures.iter().map(|track| self.streams.positions_of(track));
+    pub async fn last_frame_start_seconds(&self) -> Result<f64, Failure> {
+        let plan = self.base_plan_of_playable_tracks(Method::Masked).await?;
+        let pictures = plan.pictures.iter().map(|track| self.streams.frame_positions(track));
         let all = pictures.chain(plan.sounds.iter().map(|(_, heard)| heard.positions.as_slice()));
         Ok(all.filter_map(|positions| positions.last().copied()).max().unwrap_or_default().seconds())
     }
 
     /// Refuses a position that is ambiguous or after the end: ffmpeg would give other pictures than the item is said to show.
-    pub fn check(&self, work: DerivationKind<'_>) -> Result<(), Failure> {
+    pub fn check_requested_positions(&self, work: DerivationKind<'_>) -> Result<(), Failure> {
         let last = match work {
             DerivationKind::Clip(start, end)
             | DerivationKind::Masked(&Mask { start: Some(start), end: Some(end), .. })
@@ -134,13 +135,15 @@ impl<'a> Film<'a> {
                 return Err(Failure::usage(msg!("clip-end-not-after-start")));
             }
             DerivationKind::Clip(_, last) | DerivationKind::Still(last) => last,
-            DerivationKind::Masked(mask) => mask.last_start(&self.streams.tracks)?,
+            DerivationKind::Masked(mask) => mask.validate_and_find_last_start(&self.streams.tracks)?,
             DerivationKind::Playable => return Ok(()),
         };
         if !self.streams.has_timeline {
-            return Err(Failure::failed(msg!("derive-timeline-unknown")).hint(msg!("hint-derive-playable-or-import")));
+            return Err(
+                Failure::failed(msg!("derive-timeline-unknown")).or_hint(msg!("hint-derive-playable-or-import"))
+            );
         }
-        match self.streams.tracks.length.map(Offset::of) {
+        match self.streams.tracks.length.map(Offset::from_micros) {
             Some(length) if last > length => {
                 Err(Failure::usage(msg!("recording-position-past-end", length, position = last)))
             }
@@ -149,27 +152,29 @@ impl<'a> Film<'a> {
         }
     }
 
-    pub async fn make(
+    pub async fn make_derived(
         &self,
         reporter: &dyn Reporter,
         work: DerivationKind<'_>,
         folder: &Path,
     ) -> Result<DerivedFile, Failure> {
         let plan = match work {
-            DerivationKind::Clip(start, end) => self.clip(start, end).await?,
-            DerivationKind::Masked(mask) => self.masked(mask).await?,
-            DerivationKind::Playable => self.playable().await?,
-            DerivationKind::Still(at) => self.still(at).await?,
+            DerivationKind::Clip(start, end) => self.plan_clip(start, end).await?,
+            DerivationKind::Masked(mask) => self.plan_masked_copy(mask).await?,
+            DerivationKind::Playable => self.plan_playable_copy().await?,
+            DerivationKind::Still(at) => self.plan_still(at).await?,
         };
         let draft = tempfile::Builder::new().suffix(&format!(".{}", plan.ending)).tempfile_in(folder);
-        let draft = draft.map_err(Failure::file("write", folder))?;
-        let scripts = tempfile::tempdir_in(folder).map_err(Failure::file("write", folder))?;
+        let draft = draft.map_err(Failure::file_error_mapper("write", folder))?;
+        let scripts = tempfile::tempdir_in(folder).map_err(Failure::file_error_mapper("write", folder))?;
         for (index, script) in plan.scripts.iter().enumerate() {
-            std::fs::write(scripts.path().join(index.to_string()), script).map_err(Failure::file("write", folder))?;
+            std::fs::write(scripts.path().join(index.to_string()), script)
+                .map_err(Failure::file_error_mapper("write", folder))?;
         }
 
         let Tracks { zero, length, .. } = self.streams.tracks;
-        let total = plan.end.or(length).map_or(0, |end| u64::from(Offset::of(end - (plan.first - zero)).0 / 1000));
+        let total =
+            plan.end.or(length).map_or(0, |end| u64::from(Offset::from_micros(end - (plan.first - zero)).0 / 1000));
         let bar = reporter.count("seconds", total);
         let (input, output) = (
             format!("-y -progress pipe:1 -abort_on empty_output {}", plan.input),
@@ -181,11 +186,12 @@ impl<'a> Film<'a> {
             }
         };
         // It passes over what it cannot read, as at the end of a file whose camera lost its power.
-        let job = Job { to: Some(draft.path()), scripts: Some(scripts.path()), ..self.job(&input, &output) };
-        let had_errors = self.make_steady(&plan, scripts.path()).await?;
-        let had_errors = job.run(follow).await? || had_errors;
-        let had_errors = self.decode(work, draft.path()).await? || had_errors;
-        let check::Checked { part, notes } = self.compare(work, &plan, draft.path(), had_errors).await?;
+        let job = Job { to: Some(draft.path()), scripts: Some(scripts.path()), ..self.new_ffmpeg_job(&input, &output) };
+        let had_errors = self.write_uniform_sound_files(&plan, scripts.path()).await?;
+        let had_errors = job.run_with_line_callback(follow).await? || had_errors;
+        let had_errors = self.decode_result_and_detect_errors(work, draft.path()).await? || had_errors;
+        let check::Checked { part, notes } =
+            self.compare_result_with_plan(work, &plan, draft.path(), had_errors).await?;
         drop(bar);
 
         let own_notes = [
@@ -195,27 +201,32 @@ impl<'a> Film<'a> {
         let notes: Vec<_> = own_notes.into_iter().flatten().chain(plan.notes.iter().cloned()).chain(notes).collect();
         notes.iter().for_each(|note| reporter.note(&reporter.render(note)));
 
-        let file = folder.join(self.name(work, &plan, part));
+        let file = folder.join(self.derived_file_name(work, &plan, part));
         // One that is there may be of a run whose upload broke off.
-        if !file.exists() || digest_of(reporter, &file)? != digest_of(reporter, draft.path())? {
-            strongroom_files::file::put_new(draft, &file).map_err(Failure::file("write", &file))?;
+        if !file.exists() || hash_file(reporter, &file)? != hash_file(reporter, draft.path())? {
+            strongroom_files::file::persist_without_overwrite(draft, &file)
+                .map_err(Failure::file_error_mapper("write", &file))?;
         }
         let (original, remark) = (hex::encode(&self.item.item_id), if had_errors { " (with errors)" } else { "" });
         // Filters can be longer than a record may be.
         let output = match work {
-            DerivationKind::Masked(mask) => format!("{} {}", plan.maps(), mask.summary(&self.streams.tracks)),
-            _ if output.len() > TOOL_BYTES_MAX => format!("{} (filters left out) {}", plan.maps(), plan.ending),
+            DerivationKind::Masked(mask) => {
+                format!("{} {}", plan.input_and_map_options(), mask.summary(&self.streams.tracks))
+            }
+            _ if output.len() > TOOL_BYTES_MAX => {
+                format!("{} (filters left out) {}", plan.input_and_map_options(), plan.ending)
+            }
             _ => output,
         };
-        let options = self.ffmpeg.spell(&format!("{} -i {original} {output}", plan.input))?;
+        let options = self.ffmpeg.translate_options(&format!("{} -i {original} {output}", plan.input))?;
         let tool = format!("ffmpeg {} {options}{remark}", self.ffmpeg.version);
         Ok(DerivedFile { file, method: plan.method.name().to_owned(), tool, part, notes })
     }
 
-    fn name(&self, work: DerivationKind<'_>, plan: &Plan<'_>, part: Option<(Offset, Offset)>) -> String {
+    fn derived_file_name(&self, work: DerivationKind<'_>, plan: &Plan<'_>, part: Option<(Offset, Offset)>) -> String {
         let holds = match (work, part) {
             (DerivationKind::Clip(..), Some((start, end))) => format!("{start}-{end}"),
-            (DerivationKind::Still(_), Some((at, _))) => match self.streams.tracks.chosen().picture {
+            (DerivationKind::Still(_), Some((at, _))) => match self.streams.tracks.chosen_track_numbers().picture {
                 Some(number @ 2..) => format!("{at}.{number}"),
                 Some(_) | None => at.to_string(),
             },
@@ -235,13 +246,13 @@ impl<'a> Film<'a> {
     }
 
     /// Every track that plays, with nothing to do yet.
-    async fn plan(&self, method: Method) -> Result<Plan<'_>, Failure> {
+    async fn base_plan_of_playable_tracks(&self, method: Method) -> Result<Plan<'_>, Failure> {
         let tracks = &self.streams.tracks;
         let sounds = || tracks.sounds.iter().filter(|track| track.is_playable);
         let listen = async || {
             let mut all = Vec::new();
             for track in sounds() {
-                all.push(Heard::of(self.job("", ""), tracks, track, "").await?);
+                all.push(Heard::measure(self.new_ffmpeg_job("", ""), tracks, track, "").await?);
             }
             Ok::<_, Failure>(all)
         };
@@ -249,11 +260,11 @@ impl<'a> Film<'a> {
         let others = (tracks.others > 0).then(|| msg!("derive-tracks-left-out", count = tracks.others));
         let timestamps = if self.streams.has_timeline { " -copyts" } else { "" };
         let pictures: Vec<_> = tracks.pictures.iter().filter(|track| track.is_playable).collect();
-        let probing = late::reaching(pictures.iter().copied().chain(sounds()));
+        let probing = late::probing_options_for_tracks(pictures.iter().copied().chain(sounds()));
         Ok(Plan {
             method,
             ending: "mp4",
-            input: tracks.input(heard.iter().any(Heard::changes_format)) + &probing + timestamps,
+            input: tracks.input_options(heard.iter().any(Heard::changes_format)) + &probing + timestamps,
             output: String::new(),
             scripts: Vec::new(),
             first: tracks.zero,
@@ -262,16 +273,17 @@ impl<'a> Film<'a> {
             sounds: sounds().zip(heard).collect(),
             fills_pauses: method == Method::Transcript || (method != Method::Clip && self.streams.has_timeline),
             zero: if self.streams.has_timeline { tracks.zero } else { Micros(0) },
-            notes: tracks.unplayable().into_iter().chain(others).collect(),
+            notes: tracks.describe_unplayable().into_iter().chain(others).collect(),
         })
     }
 
     /// Copies packets from the last key frame before the start. It reads from the beginning, because seeking is not exact
     /// in a file without an index.
-    async fn clip(&self, start: Offset, end: Offset) -> Result<Plan<'_>, Failure> {
-        let (mut plan, format) = (self.plan(Method::Clip).await?, self.streams.tracks.format.as_str());
-        let (from, to) = (self.timestamp(start), self.timestamp(end));
-        let (first, skip) = match self.streams.keys_up_to(from + HALF_A_MILLISECOND) {
+    async fn plan_clip(&self, start: Offset, end: Offset) -> Result<Plan<'_>, Failure> {
+        let (mut plan, format) =
+            (self.base_plan_of_playable_tracks(Method::Clip).await?, self.streams.tracks.format.as_str());
+        let (from, to) = (self.timestamp_of_position(start), self.timestamp_of_position(end));
+        let (first, skip) = match self.streams.key_frames_up_to(from + HALF_A_MILLISECOND) {
             [] => (from, format!("-ss {from} ")),
             [only] => (only.shown, String::new()),
             [.., key] => (key.shown, format!("-ss {} ", key.stored - HALF_A_MILLISECOND)),
@@ -303,39 +315,44 @@ impl<'a> Film<'a> {
         let times = if format == "avi" { " -bsf:v setts=pts=DTS" } else { "" };
         // Without `make_zero`, the pictures from the key frame to the start would be in the file and hidden.
         let copy = format!("-c copy{decoded} -map_chapters -1 -avoid_negative_ts make_zero{no_timecode}{times}");
-        let output = format!("{skip}-to {to} {} {copy}", plan.maps());
+        let output = format!("{skip}-to {to} {} {copy}", plan.input_and_map_options());
         Ok(Plan { ending, output, first, end: Some(end.micros()), ..plan })
     }
 
     /// Pictures keep their times, and pauses in the sound become silence.
-    async fn playable(&self) -> Result<Plan<'_>, Failure> {
-        let plan = self.plan(Method::Transcode).await?;
-        Ok(Plan { output: self.encoding(&plan, "", &sound::in_step("")), ..plan })
+    async fn plan_playable_copy(&self) -> Result<Plan<'_>, Failure> {
+        let plan = self.base_plan_of_playable_tracks(Method::Transcode).await?;
+        Ok(Plan { output: self.encoding_options(&plan, "", &sound::audio_sync_filters("")), ..plan })
     }
 
     /// The chosen picture and the chosen sound, encoded anew from what is left, with no other data of the original.
-    async fn masked(&self, mask: &Mask) -> Result<Plan<'_>, Failure> {
-        let (mut plan, tracks) = (self.plan(Method::Masked).await?, &self.streams.tracks);
-        plan.pictures = tracks.picture().into_iter().collect();
-        plan.sounds.retain(|(track, _)| Some(*track) == tracks.sound());
-        plan.notes.extend(tracks.not_chosen());
+    async fn plan_masked_copy(&self, mask: &Mask) -> Result<Plan<'_>, Failure> {
+        let (mut plan, tracks) = (self.base_plan_of_playable_tracks(Method::Masked).await?, &self.streams.tracks);
+        plan.pictures = tracks.chosen_picture().into_iter().collect();
+        plan.sounds.retain(|(track, _)| Some(*track) == tracks.chosen_sound());
+        plan.notes.extend(tracks.describe_not_chosen());
         let (pictures, scripts) = mask.picture_filters(&self.streams, &self.ffmpeg)?;
-        let output = format!("{} -map_metadata -1", self.encoding(&plan, &pictures, &mask.sound_filters()));
-        let first = self.timestamp(mask.start.unwrap_or_default());
+        let output = format!("{} -map_metadata -1", self.encoding_options(&plan, &pictures, &mask.sound_filters()));
+        let first = self.timestamp_of_position(mask.start.unwrap_or_default());
         Ok(Plan { output, scripts, first, end: mask.end.map(Offset::micros), ..plan })
     }
 
     /// The filters see the positions that a player shows. Those of pictures each begin with a comma.
-    fn encoding(&self, plan: &Plan<'_>, of_pictures: &str, of_sound: &str) -> String {
-        let (zero, is_timed, mut options) = (self.streams.tracks.zero, self.streams.has_timeline, plan.maps());
+    fn encoding_options(&self, plan: &Plan<'_>, of_pictures: &str, of_sound: &str) -> String {
+        let (zero, is_timed, mut options) =
+            (self.streams.tracks.zero, self.streams.has_timeline, plan.input_and_map_options());
         // Of two pictures with one time, the second would be dropped.
         let timed = format!("settb=1/90000,setpts=max(PREV_OUTPTS+1\\,PTS-({zero})/TB){of_pictures},");
         for (at, track) in plan.pictures.iter().enumerate() {
-            options +=
-                &format!(" -filter:v:{at} {}{}{EVEN_SIDES}", track.colours(), if is_timed { &timed } else { "" });
+            options += &format!(
+                " -filter:v:{at} {}{}{EVEN_SIDES}",
+                track.colour_filters(),
+                if is_timed { &timed } else { "" }
+            );
             if is_timed {
-                let (count, seconds) = track.rate().unwrap_or((25, 1));
-                options += &self.ffmpeg.keeping_last_picture(at, (90_000 * u64::from(seconds)).div_ceil(count.into()));
+                let (count, seconds) = track.frame_rate().unwrap_or((25, 1));
+                options +=
+                    &self.ffmpeg.keep_last_picture_option(at, (90_000 * u64::from(seconds)).div_ceil(count.into()));
             }
         }
         for at in (0..plan.sounds.len()).filter(|_| is_timed) {
@@ -345,27 +362,27 @@ impl<'a> Film<'a> {
         format!("{options}{timing} {PLAYABLE} -map_chapters -1 -write_tmcd 0")
     }
 
-    fn timestamp(&self, at: Offset) -> Micros {
+    fn timestamp_of_position(&self, at: Offset) -> Micros {
         self.streams.tracks.zero + at.micros()
     }
 
-    fn job<'b>(&'b self, input: &'b str, output: &'b str) -> Job<'b> {
+    fn new_ffmpeg_job<'b>(&'b self, input: &'b str, output: &'b str) -> Job<'b> {
         let Tracks { length, sounds, .. } = &self.streams.tracks;
         let has_misread_sound = sounds.iter().any(|sound| sound.is_misread);
-        Job { input, output, length: *length, has_misread_sound, ..Job::on(&self.path) }
+        Job { input, output, length: *length, has_misread_sound, ..Job::for_file(&self.path) }
     }
 }
 
 impl Plan<'_> {
-    /// The indexes of the sounds that are read from the files of [`Film::make_steady`].
-    fn unsteady(&self) -> Vec<u64> {
+    /// The indexes of the sounds that are read from the files of [`Film::write_uniform_sound_files`].
+    fn format_changing_sound_indexes(&self) -> Vec<u64> {
         let changing = self.sounds.iter().filter(|(_, heard)| self.fills_pauses && heard.changes_format());
         changing.map(|(track, _)| track.index).collect()
     }
 
     /// The further inputs, and the tracks.
-    fn maps(&self) -> String {
-        let unsteady = self.unsteady();
+    fn input_and_map_options(&self) -> String {
+        let unsteady = self.format_changing_sound_indexes();
         let inputs = unsteady.iter().map(|index| format!("-itsoffset {} -f nut -i {index}.nut", self.zero));
         let map = |track: &&Track| match unsteady.iter().position(|index| *index == track.index) {
             Some(at) => format!("-map {}:0", at + 1),
@@ -380,31 +397,37 @@ impl Plan<'_> {
 
 /// Converts a film or sound for browsers, at a bounded rate. The result is for viewing, and is not sealed. Answers what
 /// it leaves out. A failure, or a result over `bytes_max`, leaves no file.
-pub async fn copy_for_viewing(file: &Path, to: &Path, bytes_max: u64) -> Result<Vec<Message>, Failure> {
+pub async fn convert_for_viewing(file: &Path, to: &Path, bytes_max: u64) -> Result<Vec<Message>, Failure> {
     let item = Item::default();
-    let (film, folder) = (Film::open(file, &item, TrackChoice::default()).await?, to.parent().unwrap_or(to));
-    let plan = film.playable().await?;
+    let film = Film::open(file, &item, TrackChoice::default()).await?;
+    let folder = to.parent().unwrap_or(to);
+    let plan = film.plan_playable_copy().await?;
     // The same names each time, so that a run that was killed leaves nothing which the next one trips over.
-    let (draft, sounds) = (folder.with_extension("part"), folder.with_extension("sounds"));
-    let (input, output) = (
-        format!("-y -abort_on empty_output {}", plan.input),
-        format!("{} -maxrate 4M -bufsize 8M -bitexact -f mp4", plan.output),
-    );
+    let draft = folder.with_extension("part");
+    let sounds = folder.with_extension("sounds");
+    let input = format!("-y -abort_on empty_output {}", plan.input);
+    let output = format!("{} -maxrate 4M -bufsize 8M -bitexact -f mp4", plan.output);
     let made = async {
-        File::create(&draft).map_err(Failure::file("write", &draft))?;
-        std::fs::create_dir_all(&sounds).map_err(Failure::file("write", &sounds))?;
-        let had_errors = film.make_steady(&plan, &sounds).await?;
-        let job = Job { to: Some(&draft), scripts: Some(&sounds), ..film.job(&input, &output) };
-        let had_errors = job.run(|_| {}).await? || had_errors;
-        film.compare(DerivationKind::Playable, &plan, &draft, had_errors).await?;
-        if draft.metadata().map_err(Failure::file("read", &draft))?.len() > bytes_max {
+        File::create(&draft).map_err(Failure::file_error_mapper("write", &draft))?;
+        std::fs::create_dir_all(&sounds).map_err(Failure::file_error_mapper("write", &sounds))?;
+        let had_errors = film.write_uniform_sound_files(&plan, &sounds).await?;
+        let job = Job { to: Some(&draft), scripts: Some(&sounds), ..film.new_ffmpeg_job(&input, &output) };
+        let had_errors = job.run_with_line_callback(|_| {}).await? || had_errors;
+        film.compare_result_with_plan(DerivationKind::Playable, &plan, &draft, had_errors).await?;
+        let size_bytes = draft.metadata().map_err(Failure::file_error_mapper("read", &draft))?.len();
+        if size_bytes > bytes_max {
             return Err(Failure::failed(msg!("playable-copy-too-large")));
         }
+        // The name comes after the comparison and the sync, because a later run takes a file of that name as finished.
         let synced = std::fs::create_dir_all(folder).and_then(|()| std::fs::File::open(&draft)?.sync_all());
-        synced.and_then(|()| std::fs::rename(&draft, to)).map_err(Failure::file("write", to))?;
-        Ok(film.streams.tracks.unplayable())
+        synced.and_then(|()| std::fs::rename(&draft, to)).map_err(Failure::file_error_mapper("write", to))?;
+        Ok(film.streams.tracks.describe_unplayable())
     };
-    let made = made.await.inspect_err(|_| drop(std::fs::remove_file(&draft)));
+    let made = made.await;
+    // Both were made of the original, which is only read, and neither belongs into the package.
+    if made.is_err() {
+        drop(std::fs::remove_file(&draft));
+    }
     drop(std::fs::remove_dir_all(&sounds));
     made
 }
@@ -421,12 +444,12 @@ pub struct DerivedFile {
     pub notes: Vec<Message>,
 }
 
-pub fn digest_of(reporter: &dyn Reporter, path: &Path) -> Result<blake3::Hash, Failure> {
+pub fn hash_file(reporter: &dyn Reporter, path: &Path) -> Result<blake3::Hash, Failure> {
     let digest = File::open(path).and_then(|file| {
         let bar = reporter.bytes("", file.metadata()?.len());
         Ok(blake3::Hasher::new().update_reader(bar.wrap_read(file))?.finalize())
     });
-    digest.map_err(Failure::file("read", path))
+    digest.map_err(Failure::file_error_mapper("read", path))
 }
 
 #[cfg(test)]

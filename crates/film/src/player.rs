@@ -45,7 +45,7 @@ impl Server {
         reporter: Arc<dyn Reporter>,
     ) -> Result<Self, Failure> {
         let (size_bytes, media_type) = (granted.size_bytes, media::content_type(&granted.file_name));
-        Self::serving(Shown {
+        Self::bind_loopback(Shown {
             origin: Origin::Cluster(Box::new(client), session, item),
             size_bytes,
             media_type,
@@ -57,13 +57,13 @@ impl Server {
     /// The same for a file on this machine, which may be encrypted.
     pub(crate) async fn bind_local(file: Arc<LocalFile>, reporter: Arc<dyn Reporter>) -> Result<Self, Failure> {
         let (size_bytes, media_type) = (file.size_bytes, media::content_type(""));
-        Self::serving(Shown { origin: Origin::Local(file), size_bytes, media_type, reporter }).await
+        Self::bind_loopback(Shown { origin: Origin::Local(file), size_bytes, media_type, reporter }).await
     }
 
-    async fn serving(shown: Shown) -> Result<Self, Failure> {
+    async fn bind_loopback(shown: Shown) -> Result<Self, Failure> {
         let path = format!("/{}", hex::encode(rand::random::<[u8; 16]>()));
-        let app = axum::Router::new().route(&path, axum::routing::get(serve)).with_state(Arc::new(shown));
-        let bound = |error| Failure::caused_by(msg!("player-listen-failed"), with_causes!(error));
+        let app = axum::Router::new().route(&path, axum::routing::get(serve_range)).with_state(Arc::new(shown));
+        let bound = |error| Failure::from_operation_and_cause(msg!("player-listen-failed"), with_causes!(error));
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(bound)?;
         let local = listener.local_addr().map_err(bound)?;
         Ok(Self { address: format!("http://{local}{path}"), port: local.port(), listener, app })
@@ -71,7 +71,7 @@ impl Server {
 
     /// Makes it answer only as a proxy with a password, and returns the value of `http_proxy` for that. Other users of this
     /// machine can read a program's arguments, and not its environment.
-    pub(crate) fn lock(&mut self) -> String {
+    pub(crate) fn enable_proxy_password(&mut self) -> String {
         let secret = hex::encode(rand::random::<[u8; 16]>());
         let wanted = blake3::hash(format!("Basic {}", STANDARD.encode(format!("p:{secret}"))).as_bytes());
         let check = move |request: Request, next: Next| async move {
@@ -90,7 +90,7 @@ impl Server {
     }
 
     /// The URL to open in a player.
-    pub fn address(&self) -> &str {
+    pub fn url(&self) -> &str {
         &self.address
     }
 
@@ -101,7 +101,7 @@ impl Server {
     /// Serves until it is dropped.
     pub async fn run(self) -> Result<(), Failure> {
         let served = axum::serve(self.listener, self.app).await;
-        served.map_err(|error| Failure::caused_by(msg!("player-serve-failed"), with_causes!(error)))
+        served.map_err(|error| Failure::from_operation_and_cause(msg!("player-serve-failed"), with_causes!(error)))
     }
 }
 
@@ -115,12 +115,16 @@ pub struct LocalFile {
 
 impl LocalFile {
     /// Up to `length_max` plain bytes from this offset on.
-    pub(crate) async fn read(self: Arc<Self>, offset_bytes: u64, length_max: u64) -> std::io::Result<Vec<u8>> {
+    pub(crate) async fn read_plain_bytes(
+        self: Arc<Self>,
+        offset_bytes: u64,
+        length_max: u64,
+    ) -> std::io::Result<Vec<u8>> {
         let length = length_max.min(self.size_bytes.saturating_sub(offset_bytes));
         let mut piece = vec![0; usize::try_from(length).map_err(std::io::Error::other)?];
         let read = move || {
             self.file.read_exact_at(&mut piece, offset_bytes)?;
-            self.key.iter().for_each(|key| key.apply(offset_bytes, &mut piece));
+            self.key.iter().for_each(|key| key.apply_keystream(offset_bytes, &mut piece));
             Ok(piece)
         };
         tokio::task::spawn_blocking(read).await?
@@ -142,49 +146,50 @@ struct Shown {
 
 impl Shown {
     /// A range as the player takes it. Whether there is footage at all is known before it is answered.
-    async fn read(self: &Arc<Self>, range: Range<u64>) -> Result<Body, ClientError> {
+    async fn range_body(self: &Arc<Self>, range: Range<u64>) -> Result<Body, ClientError> {
         let mut reading = match &self.origin {
-            Origin::Cluster(client, session, item) => client.read(*session, *item, range),
-            Origin::Local(file) => return Ok(self.read_local(Arc::clone(file), range)),
+            Origin::Cluster(client, session, item) => client.range_reader(*session, *item, range),
+            Origin::Local(file) => return Ok(self.local_range_body(Arc::clone(file), range)),
         };
-        let first = reading.next().await.inspect_err(|error| self.tell(error))?;
+        let first = reading.next().await.inspect_err(|error| self.report_failure(error))?;
         let rest = stream::try_unfold(reading, |mut reading| async move {
             Ok::<_, ClientError>(reading.next().await?.map(|piece: Bytes| (piece, reading)))
         });
         let shown = Arc::clone(self);
-        let pieces = stream::iter(first.map(Ok)).chain(rest).inspect_err(move |error| shown.tell(error));
+        let pieces = stream::iter(first.map(Ok)).chain(rest).inspect_err(move |error| shown.report_failure(error));
         Ok(Body::from_stream(pieces))
     }
 
-    fn read_local(&self, file: Arc<LocalFile>, range: Range<u64>) -> Body {
+    fn local_range_body(&self, file: Arc<LocalFile>, range: Range<u64>) -> Body {
         let (end, reporter) = (range.end, Arc::clone(&self.reporter));
         let starts =
             stream::iter((0..).map(move |index| range.start + index * PIECE_BYTES).take_while(move |at| *at < end));
-        let pieces = starts.then(move |at| Arc::clone(&file).read(at, PIECE_BYTES.min(end - at)));
+        let pieces = starts.then(move |at| Arc::clone(&file).read_plain_bytes(at, PIECE_BYTES.min(end - at)));
         Body::from_stream(pieces.inspect_err(move |error| reporter.note(&error.to_string())))
     }
 
     /// A player only sees that it ended.
-    fn tell(&self, error: &ClientError) {
+    fn report_failure(&self, error: &ClientError) {
         let why = self.reporter.lang().render(&argument!(error));
-        self.reporter.note(&self.reporter.lang().pair(self.reporter.render(&msg!("playback-interrupted")), why));
+        self.reporter
+            .note(&self.reporter.lang().join_with_colon(self.reporter.render(&msg!("playback-interrupted")), why));
     }
 }
 
-async fn serve(State(shown): State<Arc<Shown>>, method: Method, headers: HeaderMap) -> Response<Body> {
+async fn serve_range(State(shown): State<Arc<Shown>>, method: Method, headers: HeaderMap) -> Response<Body> {
     let asked = headers.get(header::RANGE).and_then(|value| value.to_str().ok());
     // Other units than bytes are as if nothing had been asked.
     let asked = asked.filter(|asked| asked.starts_with("bytes="));
-    let Some(range) = strongroom_net::web::range(asked, shown.size_bytes) else {
-        return refuse(StatusCode::RANGE_NOT_SATISFIABLE, shown.size_bytes);
+    let Some(range) = strongroom_net::web::parse_range(asked, shown.size_bytes) else {
+        return range_error_response(StatusCode::RANGE_NOT_SATISFIABLE, shown.size_bytes);
     };
     let length = range.end - range.start;
     let body = if method == Method::HEAD {
         Body::empty()
     } else {
-        match shown.read(range.clone()).await {
+        match shown.range_body(range.clone()).await {
             Ok(body) => body,
-            Err(_) => return refuse(StatusCode::BAD_GATEWAY, shown.size_bytes),
+            Err(_) => return range_error_response(StatusCode::BAD_GATEWAY, shown.size_bytes),
         }
     };
     let mut response = Response::new(body);
@@ -201,7 +206,7 @@ async fn serve(State(shown): State<Arc<Shown>>, method: Method, headers: HeaderM
     response
 }
 
-fn refuse(code: StatusCode, size_bytes: u64) -> Response<Body> {
+fn range_error_response(code: StatusCode, size_bytes: u64) -> Response<Body> {
     let mut response = Response::new(Body::empty());
     *response.status_mut() = code;
     let text = format!("bytes */{size_bytes}");

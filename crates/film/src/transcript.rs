@@ -12,7 +12,7 @@ use strongroom_client::Failure;
 use strongroom_i18n::text_file;
 use strongroom_profile::derived::Method;
 use strongroom_types::message::MessageError;
-use strongroom_types::{msg, with_causes};
+use strongroom_types::{Message, UnixMillis, msg, with_causes};
 
 use crate::ffmpeg::{DerivedFile, Offset};
 
@@ -50,20 +50,20 @@ enum Block {
 
 impl Transcript {
     /// Reads any form in which a transcript can be sealed: WebVTT, SRT, or lines as people type them.
-    pub fn read(text: &str) -> Result<Self, MessageError> {
-        if Self::has_cues(text) { Self::from_vtt(text) } else { text.parse() }
+    pub fn parse_any_format(text: &str) -> Result<Self, MessageError> {
+        if Self::looks_like_vtt_or_srt(text) { Self::from_vtt(text) } else { text.parse() }
     }
 
     /// Refuses a file that could not be read back as a transcript once it is sealed. A PDF is shown as a paper.
     pub fn check_file(path: &Path) -> Result<(), Failure> {
         let mut head = Vec::new();
         let read = File::open(path).and_then(|file| file.take(PDF.len() as u64).read_to_end(&mut head));
-        read.map_err(Failure::file("read", path))?;
+        read.map_err(Failure::file_error_mapper("read", path))?;
         if head == PDF {
             return Ok(());
         }
         let checked = match text_file::read_up_to(path, usize::try_from(BYTES_MAX).expect("1 MiB")) {
-            Ok(text) => match Self::read(&text) {
+            Ok(text) => match Self::parse_any_format(&text) {
                 Ok(transcript) if transcript.lines.is_empty() => Err(msg!("transcript-empty")),
                 Ok(_) => Ok(()),
                 Err(error) => Err(error.0),
@@ -71,8 +71,8 @@ impl Transcript {
             Err(error) => Err(with_causes!(error)),
         };
         checked.map_err(|why| {
-            Failure::caused_by(msg!("transcript-not-sealed", path = path.display()), why)
-                .hint(msg!("hint-transcript-forms"))
+            Failure::from_operation_and_cause(msg!("transcript-not-sealed", path = path.display()), why)
+                .or_hint(msg!("hint-transcript-forms"))
         })
     }
 
@@ -96,11 +96,7 @@ impl Transcript {
                 Some(Block::Cue) => cues.last_mut().expect("one has begun").1.push(line),
                 Some(Block::Other) => {}
                 None if [HEAD, "NOTE", "STYLE", "REGION"].contains(&first_word) => block = Some(Block::Other),
-                None => {
-                    return Err(
-                        msg!("transcript-line-outside-cue", number = index + 1, line = shortened(line)).into_error()
-                    );
-                }
+                None => return Err(outside_cue_error(&all, index)),
             }
         }
         let mut lines = Vec::new();
@@ -109,9 +105,9 @@ impl Transcript {
             let at = |text: &str| text.split_whitespace().next()?.replace(',', ".").parse::<Offset>().ok();
             let span = times.split_once("-->").and_then(|(from, to)| at(from).zip(at(to)));
             let (from, to) = span.ok_or_else(|| {
-                msg!("transcript-times-unreadable", number = index + 1, line = shortened(times)).into_error()
+                msg!("transcript-times-unreadable", number = index + 1, line = truncate_line(times)).into_error()
             })?;
-            lines.extend(cue::voices(&said.join(" ")).into_iter().map(|(speaker, words)| Line {
+            lines.extend(cue::split_by_speaker(&said.join(" ")).into_iter().map(|(speaker, words)| Line {
                 from,
                 to,
                 speaker,
@@ -121,20 +117,37 @@ impl Transcript {
         Ok(Self { lines, is_draft: text.lines().any(|line| line == DRAFT) })
     }
 
+    /// A warning if lines end well after a recording of this length does, as they would in the transcript of another one.
+    /// The length is 0 where it is unknown.
+    #[must_use]
+    pub fn beyond_end_warning(&self, length_ms: i64) -> Option<Message> {
+        const LEEWAY_MS: i64 = 2000;
+        let mut late = self.lines.iter().filter(|line| line.to.to_wall_time(UnixMillis(0)).0 > length_ms + LEEWAY_MS);
+        let first = late.next().filter(|_| length_ms > 0)?;
+        Some(msg!(
+            "transcript-beyond-end",
+            count = 1 + late.count(),
+            position = first.to.to_string(),
+            seconds = length_ms / 1000
+        ))
+    }
+
     /// Whether a text begins as a transcript does, in any of its forms.
     #[must_use]
-    pub fn is_one(text: &str) -> bool {
-        Self::has_cues(text) || text.trim_start().lines().next().and_then(Line::typed).is_some()
+    pub fn looks_like_transcript(text: &str) -> bool {
+        Self::looks_like_vtt_or_srt(text) || text.trim_start().lines().next().and_then(Line::parse_typed).is_some()
     }
 
     /// Whether it begins as WebVTT or SRT does. An arrow among typed words makes no cue.
-    fn has_cues(text: &str) -> bool {
+    fn looks_like_vtt_or_srt(text: &str) -> bool {
         let text = text.trim_start_matches('\u{feff}').trim_start();
-        text.starts_with(HEAD) || text.lines().take(2).any(|line| line.contains("-->") && Line::typed(line).is_none())
+        let is_times =
+            |line: &str| (line.contains("-->") || has_wrong_arrow(line)) && Line::parse_typed(line).is_none();
+        text.starts_with(HEAD) || text.lines().take(2).any(is_times)
     }
 
     #[must_use]
-    pub fn vtt(&self) -> String {
+    pub fn to_vtt(&self) -> String {
         let mut text = format!("{HEAD}\n\n{}", if self.is_draft { format!("{DRAFT}\n\n") } else { String::new() });
         for Line { from, to, speaker, words } in &self.lines {
             let [speaker, words] =
@@ -146,12 +159,14 @@ impl Transcript {
     }
 
     /// Writes it into a folder, under a name that follows from the original's and from its text.
-    pub fn made(&self, original_name: &str, folder: &Path) -> Result<DerivedFile, Failure> {
+    pub fn write_to_folder(&self, original_name: &str, folder: &Path) -> Result<DerivedFile, Failure> {
         let stem: String =
             original_name.chars().take(40).map(|letter| if letter.is_alphanumeric() { letter } else { '_' }).collect();
-        let (text, tool) = (self.vtt(), if self.is_draft { BY_MACHINE } else { BY_PERSON });
-        let file = folder.join(format!("{stem}.{:.8}.vtt", blake3::hash(text.as_bytes()).to_hex().as_str()));
-        std::fs::write(&file, text).map_err(Failure::file("write", &file))?;
+        let text = self.to_vtt();
+        let (tool, mark) = if self.is_draft { (BY_MACHINE, "_草稿") } else { (BY_PERSON, "") };
+        // With the digest in its name, the file replaces only an earlier copy of the same text.
+        let file = folder.join(format!("{stem}{mark}.{:.8}.vtt", blake3::hash(text.as_bytes()).to_hex().as_str()));
+        std::fs::write(&file, text).map_err(Failure::file_error_mapper("write", &file))?;
         Ok(DerivedFile {
             file,
             method: Method::Transcript.name().to_owned(),
@@ -163,9 +178,9 @@ impl Transcript {
 }
 
 impl Line {
-    fn typed(line: &str) -> Option<Self> {
+    fn parse_typed(line: &str) -> Option<Self> {
         let (times, said) = line.trim().split_once(char::is_whitespace)?;
-        let ((from, to), (speaker, words)) = (Offset::span(times)?, said.split_once([':', '：'])?);
+        let ((from, to), (speaker, words)) = (Offset::parse_span(times)?, said.split_once([':', '：'])?);
         let [speaker, words] = [speaker, words].map(|text| text.trim().to_owned());
         Some(Self { from, to, speaker, words })
     }
@@ -176,8 +191,8 @@ impl FromStr for Transcript {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let line = |(text, number): (&str, usize)| {
-            Line::typed(text)
-                .ok_or_else(|| msg!("transcript-line-unreadable", number, line = shortened(text)).into_error())
+            Line::parse_typed(text)
+                .ok_or_else(|| msg!("transcript-line-unreadable", number, line = truncate_line(text)).into_error())
         };
         let lines = text.lines().zip(1..).filter(|(text, _)| !text.trim().is_empty());
         let mut lines = lines.map(line).collect::<Result<Vec<_>, _>>()?;
@@ -188,13 +203,30 @@ impl FromStr for Transcript {
 
 impl fmt::Display for Transcript {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.lines
-            .iter()
-            .try_for_each(|Line { from, to, speaker, words }| writeln!(f, "{from}-{to} {speaker}：{words}"))
+        for Line { from, to, speaker, words } in &self.lines {
+            writeln!(f, "{}-{} {speaker}：{words}", from.short_text(), to.short_text())?;
+        }
+        Ok(())
     }
 }
 
-fn shortened(line: &str) -> String {
+/// Why a line is in no cue. It may be, or name, a line of times whose arrow was mistyped.
+fn outside_cue_error(all: &[&str], index: usize) -> MessageError {
+    let mut near = all.iter().enumerate().skip(index).take(2);
+    match near.find(|(_, line)| has_wrong_arrow(line)) {
+        Some((index, line)) => msg!("transcript-times-unreadable", number = index + 1, line = truncate_line(line)),
+        None => msg!("transcript-line-outside-cue", number = index + 1, line = truncate_line(all[index])),
+    }
+    .into_error()
+}
+
+/// Whether a time is followed by an arrow other than `-->`. Word processors turn that one into these.
+fn has_wrong_arrow(line: &str) -> bool {
+    let before = ["->", "–>", "—>", "→"].into_iter().find_map(|arrow| Some(line.split_once(arrow)?.0.trim()));
+    before.is_some_and(|time| time.contains(':') && time.replace(',', ".").parse::<Offset>().is_ok())
+}
+
+fn truncate_line(line: &str) -> String {
     line.trim().chars().take(60).collect()
 }
 
@@ -206,21 +238,29 @@ mod tests {
     fn what_is_typed_comes_back_from_webvtt_and_cannot_forge_a_cue() {
         let typed: Transcript = "1:02-1:05.5 当事人: a --> <b> &lt; 9:30\r\n\n0:01-0:02　：喂".parse().expect("reads");
         assert_eq!(
-            typed.vtt(),
+            typed.to_vtt(),
             "WEBVTT\n\n00:00:01.000 --> 00:00:02.000\n喂\n\n00:01:02.000 --> 00:01:05.500\n<v 当事人>a --&gt; &lt;b&gt; &amp;lt; 9:30\n\n"
         );
         assert_eq!(typed.to_string().parse::<Transcript>().expect("reads"), typed);
         let draft = Transcript { is_draft: true, ..typed };
-        assert_eq!(Transcript::from_vtt(&draft.vtt()).expect("reads"), draft);
+        assert_eq!(Transcript::from_vtt(&draft.to_vtt()).expect("reads"), draft);
         assert!(["喂", "2-1 甲：喂", "1-2 喂"].iter().all(|text| text.parse::<Transcript>().is_err()));
         assert!(Transcript::from_vtt("WEBVTT\n\nno time").is_err());
+    }
+
+    #[test]
+    fn a_draft_is_shown_with_times_as_people_type_them_and_loses_no_millisecond() {
+        let cues = "WEBVTT\n\n00:00:00.000 --> 00:00:03.724\n一\n\n00:10:00.050 --> 01:15:10.000\n二\n";
+        let draft = Transcript::from_vtt(cues).expect("reads");
+        assert_eq!(draft.to_string(), "0:00-0:03.724 ：一\n10:00.05-75:10 ：二\n");
+        assert_eq!(draft.to_string().parse::<Transcript>().expect("reads"), draft);
     }
 
     #[test]
     fn times_may_be_typed_in_full_width_and_the_words_stay_as_they_are() {
         for times in ["0：03－0：05", "０：０３～０：０５．０", "0:03——0:05"] {
             let typed: Transcript = format!("{times}　当事人：１，２").parse().expect(times);
-            assert_eq!(typed.to_string(), "00:00:03.000-00:00:05.000 当事人：１，２\n");
+            assert_eq!(typed.to_string(), "0:03-0:05 当事人：１，２\n");
         }
     }
 
@@ -234,6 +274,8 @@ mod tests {
         for (text, words) in [
             ("1\n00:00:01,000 --> 00:00:02,000\n甲\n\n乙\n", "line 5 belongs to no cue"),
             ("WEBVTT\n\n00:01.000 --> soon\n甲", "times in line 3"),
+            ("1\n00:00:01,000 -> 00:00:02,000\n甲", "times in line 2"),
+            ("WEBVTT\n\n00:01.000 --> 00:02.000\n甲\n\n2\n00:03.000 → 00:04.000\n乙", "times in line 7"),
             ("0:01-0:02 甲：喂\n\n后来", "line 3"),
             ("WEBVTT\n", "no line"),
             ("PK\u{3}\u{4}\0", "not plain text"),
@@ -243,15 +285,36 @@ mod tests {
         }
         let typed = "0:01-0:02 甲：a --> b\n";
         assert_eq!([refusal(typed), refusal("%PDF-1.7")], [None, None]);
-        assert!(Transcript::is_one(typed) && Transcript::read(typed).expect("reads").lines[0].words == "a --> b");
+        assert!(
+            Transcript::looks_like_transcript(typed)
+                && Transcript::parse_any_format(typed).expect("reads").lines[0].words == "a --> b"
+        );
+    }
+
+    #[test]
+    fn lines_after_the_end_of_a_recording_of_known_length_get_a_warning() {
+        let transcript: Transcript = "0:01-0:11 甲：喂\n5:00-5:02 乙：好".parse().expect("reads");
+        let is_warned = [0, 10_000, 301_000].map(|length_ms| transcript.beyond_end_warning(length_ms).is_some());
+        assert_eq!(is_warned, [false, true, false]);
+    }
+
+    #[test]
+    fn the_file_of_a_draft_says_that_it_is_one() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let says_so = [false, true].map(|is_draft| {
+            let made =
+                Transcript { lines: Vec::new(), is_draft }.write_to_folder("a.mp4", folder.path()).expect("writes");
+            made.file.to_string_lossy().contains("草稿")
+        });
+        assert_eq!(says_so, [false, true]);
     }
 
     #[test]
     fn srt_is_read_too() {
         let text = "\u{feff}1\r\n00:00:01,000 --> 00:00:02,500 X1:1\r\n<i>喂</i>\r\n你好\r\n\r\n2\r\n00:00:03,000 --> 00:00:04,000\r\n7\r\n";
         let read = Transcript::from_vtt(text).expect("reads").to_string();
-        assert_eq!(read, "00:00:01.000-00:00:02.500 ：喂 你好\n00:00:03.000-00:00:04.000 ：7\n");
-        assert!(Transcript::is_one(text) && !Transcript::is_one("会议记录\n\n甲 --> 乙"));
+        assert_eq!(read, "0:01-0:02.5 ：喂 你好\n0:03-0:04 ：7\n");
+        assert!(Transcript::looks_like_transcript(text) && !Transcript::looks_like_transcript("会议记录\n\n甲 --> 乙"));
     }
 
     #[test]

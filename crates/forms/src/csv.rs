@@ -4,7 +4,7 @@ use crate::Form;
 
 impl Form {
     /// The title, a line for each field, then the table.
-    pub fn csv(&self) -> Vec<u8> {
+    pub fn to_csv(&self) -> Vec<u8> {
         let mut title = vec![self.title.as_str(), &self.agency, &self.subject];
         title.extend(self.draft.then_some("草稿"));
         title.extend(self.trial.then_some("试验集群，不作为证据"));
@@ -16,6 +16,6 @@ impl Form {
         for row in &self.rows {
             lines.push(self.columns.iter().map(|column| row[&column.name].text.as_str()).collect());
         }
-        strongroom_i18n::csv::write(lines).into_bytes()
+        strongroom_i18n::csv::render_rows(lines).into_bytes()
     }
 }

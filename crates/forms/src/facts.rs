@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use strongroom_profile::Profile;
-use strongroom_types::{Message, Refusal, UnixMillis, msg};
+pub(crate) use strongroom_i18n::units::format_beijing_time as time;
+use strongroom_profile::{Profile, acts::ActRule};
+use strongroom_types::{Message, Refusal, Role, msg};
 
 use crate::{
     Form, Kind, SubjectKind,
@@ -19,6 +20,11 @@ pub type FieldValues = BTreeMap<String, String>;
 pub const DISC_NO: &str = "disc_no";
 /// Before a column's name in a row: what its cell says when nothing is known and nothing is typed.
 pub(crate) const OR: &str = "or:";
+/// Before a column's name in a row: what was typed for it with the request or at the hand-out. It is empty in a row that
+/// the register's value is not about.
+pub(crate) const TYPED: &str = "typed:";
+/// Before the name of a field or column: what the paper says in place of its recorded text.
+pub(crate) const PRINTED: &str = "printed:";
 
 /// The recorded facts about the subject of a form.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,6 +52,9 @@ pub(crate) struct Agency {
     pub(crate) name: String,
     pub(crate) is_trial: bool,
     pub(crate) forms: BTreeMap<String, AgencyForm>,
+    /// The agency's offices for one request, each under the office that our blank of the slip names in its place.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) slip_offices: BTreeMap<String, String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,26 +69,31 @@ pub(crate) struct AgencyForm {
 impl Facts {
     /// The draft of a form. `said` fills what the records leave empty: a field by its name or its words, a whole column
     /// likewise, and one cell as `name.3`.
-    pub fn form(&self, kind: Kind, said: &FieldValues) -> Form {
-        if let Some(disc) = self.disc(kind, said) {
-            return disc.form(kind, said);
+    pub fn form_draft(&self, kind: Kind, said: &FieldValues) -> Form {
+        if let Some(disc) = self.chosen_disc_facts(kind, said) {
+            return disc.form_draft(kind, said);
         }
-        let blank = self.blank(kind);
+        let blank = self.agency_form_layout(kind);
         let field = |field: &BlankField| {
-            let mut cell = cell(field, &self.values, said, None);
+            let mut cell = fill_cell(field, &self.values, said, None);
             if let Some(claim) = self.claims.get(&field.name) {
                 cell.text = match cell.from {
                     Origin::Blank => claim.clone(),
                     Origin::Records | Origin::Hand => format!("{claim}\n经办人另填：{}", cell.text),
                 };
             }
-            Field { name: field.name.clone(), words: field.words.clone(), cell }
+            let printed = self.agency.reword_office(kind, &field.words);
+            Field { name: field.name.clone(), words: field.words.clone(), printed, cell }
         };
         let row = |(index, row): (usize, &FieldValues)| {
             let number = row.get("seq").cloned().unwrap_or_else(|| (index + 1).to_string());
             let mut row = row.clone();
             row.insert("seq".to_owned(), number.clone());
-            blank.columns.iter().map(|column| (column.name.clone(), cell(column, &row, said, Some(&number)))).collect()
+            blank
+                .columns
+                .iter()
+                .map(|column| (column.name.clone(), fill_cell(column, &row, said, Some(&number))))
+                .collect()
         };
         let column = |column: &BlankField| Column { name: column.name.clone(), words: column.words.clone() };
         let mut form = Form {
@@ -87,35 +101,40 @@ impl Facts {
             kind,
             draft: true,
             trial: self.agency.is_trial,
-            agency: visible(&self.agency.name),
-            subject: visible(&self.subject),
-            article: self.agency.form(kind).map(|own| own.article.clone()).unwrap_or_default(),
+            agency: mark_hidden_characters(&self.agency.name),
+            subject: mark_hidden_characters(&self.subject),
+            article: self.agency.agency_version_of_form(kind).map(|own| own.article.clone()).unwrap_or_default(),
             fields: blank.fields.iter().map(field).collect(),
             columns: blank.columns.iter().map(column).collect(),
             rows: self.rows.iter().filter(|_| !blank.columns.is_empty()).enumerate().map(row).collect(),
             notes: blank.notes.iter().chain(&self.notes).cloned().collect(),
             title: blank.title,
             rule: blank.rule,
-            signers: blank.signers,
+            signers: blank
+                .signers
+                .into_iter()
+                .map(|signer| self.agency.reword_office(kind, &signer).unwrap_or(signer))
+                .collect(),
             seal: blank.seal,
         };
         if kind == Kind::DiscRecord {
-            form.signers = with_each_officer(&form);
+            form.signers = signers_with_each_officer(&form);
         }
         form
     }
 
     /// Checks that everything in `said` comes onto the form. Refuses a field that the form lacks, or that records fill.
-    pub fn check_said(&self, kind: Kind, said: &FieldValues) -> Result<(), Refusal> {
-        if let Some(number) = self.disc_said(kind, said).filter(|_| self.disc(kind, said).is_none()) {
+    pub fn check_typed_fields(&self, kind: Kind, said: &FieldValues) -> Result<(), Refusal> {
+        if let Some(number) =
+            self.typed_disc_number(kind, said).filter(|_| self.chosen_disc_facts(kind, said).is_none())
+        {
             let (disc, discs) = (Message::quoted(number), self.disc_numbers().join(", "));
             return Err(Refusal::invalid(msg!("form-disc-unknown", disc, discs)));
         }
-        let is_taken = |name: &&String| {
-            let form = self.form(kind, &FieldValues::from([((*name).clone(), "?".to_owned())]));
-            form.cells().any(|(_, cell)| cell.from == Origin::Hand)
-        };
-        said.keys().find(|name| !is_taken(name)).map_or(Ok(()), |name| Err(not_typed(name)))
+        let untyped = self.form_draft(kind, &FieldValues::new());
+        let is_taken =
+            |name: &&String| self.form_draft(kind, &FieldValues::from([((*name).clone(), "?".to_owned())])) != untyped;
+        said.keys().find(|name| !is_taken(name)).map_or(Ok(()), |name| Err(not_editable_refusal(name)))
     }
 
     /// The values that [`DISC_NO`] can have, if the form is of one disc of a set.
@@ -123,27 +142,27 @@ impl Facts {
         self.discs.iter().map(|(number, _)| number.as_str()).collect()
     }
 
-    fn disc(&self, kind: Kind, said: &FieldValues) -> Option<&Self> {
-        let chosen = self.disc_said(kind, said)?;
+    fn chosen_disc_facts(&self, kind: Kind, said: &FieldValues) -> Option<&Self> {
+        let chosen = self.typed_disc_number(kind, said)?;
         self.discs.iter().find(|(number, _)| number == chosen).map(|(_, disc)| disc)
     }
 
-    fn disc_said<'a>(&self, kind: Kind, said: &'a FieldValues) -> Option<&'a str> {
+    fn typed_disc_number<'a>(&self, kind: Kind, said: &'a FieldValues) -> Option<&'a str> {
         self.discs.first()?;
-        let field = self.blank(kind).fields.into_iter().find(|field| field.name == DISC_NO)?;
-        Some(first(said, &[DISC_NO, &field.words]).trim()).filter(|number| !number.is_empty())
+        let field = self.agency_form_layout(kind).fields.into_iter().find(|field| field.name == DISC_NO)?;
+        Some(first_filled(said, &[DISC_NO, &field.words]).trim()).filter(|number| !number.is_empty())
     }
 
     /// Our blank, with the title, words, further fields and signers of the agency's own.
-    pub(crate) fn blank(&self, kind: Kind) -> Blank {
-        let mut blank = kind.blank().clone();
+    pub(crate) fn agency_form_layout(&self, kind: Kind) -> Blank {
+        let mut blank = kind.form_layout().clone();
         for field in &mut blank.fields {
-            field.or = or(first(&self.usual, &[&field.name]), &field.or).to_owned();
+            field.or = text_or(first_filled(&self.usual, &[&field.name]), &field.or).to_owned();
             if field.name == DISC_NO && !self.discs.is_empty() {
                 field.or.clear();
             }
         }
-        let Some(own) = self.agency.form(kind).cloned() else { return blank };
+        let Some(own) = self.agency.agency_version_of_form(kind).cloned() else { return blank };
         for Column { name, words } in own.fields {
             match blank.fields.iter_mut().chain(&mut blank.columns).find(|field| field.name == name) {
                 Some(field) => field.words = words,
@@ -161,7 +180,7 @@ impl Facts {
 }
 
 impl Agency {
-    pub(crate) fn of(profile: &Profile) -> Self {
+    pub(crate) fn from_profile(profile: &Profile) -> Self {
         let forms = profile.forms.iter().map(|(name, form)| {
             let fields =
                 form.fields.iter().map(|field| Column { name: field.name.clone(), words: field.words.clone() });
@@ -174,23 +193,56 @@ impl Agency {
             };
             (name.clone(), own)
         });
-        Self { name: profile.agency.clone(), is_trial: false, forms: forms.collect() }
+        Self { name: profile.agency.clone(), is_trial: false, forms: forms.collect(), slip_offices: BTreeMap::new() }
     }
 
-    pub(crate) fn form(&self, kind: Kind) -> Option<&AgencyForm> {
-        kind.blank().in_profile.iter().find_map(|name| self.forms.get(name))
+    /// Has the slip name those who approve and hand out under this rule, unless the agency has a slip of its own.
+    pub(crate) fn name_offices_on_slip(&mut self, profile: &Profile, rule: &ActRule) {
+        if self.agency_version_of_form(Kind::RetrievalSlip).is_some() {
+            return;
+        }
+        let approvers = rule.approvers.roles_still_needed(&[]);
+        for (ours, usual, roles, joint) in
+            [("主管领导", Role::Approver, &approvers, "、"), ("档案管理员", Role::Archivist, &rule.executors, "或")]
+        {
+            // Where the usual office takes part, its line stays its own.
+            let roles = if roles.contains(&usual) { vec![usual] } else { roles.clone() };
+            let words: Option<Vec<_>> =
+                roles.iter().map(|role| profile.roles.get(role).map(|office| office.words.as_str())).collect();
+            if let Some(words) = words.filter(|words| !words.is_empty()) {
+                self.slip_offices.insert(ours.to_owned(), words.join(joint));
+            }
+        }
+    }
+
+    /// Words of a blank that begin with an office, as this agency says them. None where they stay.
+    fn reword_office(&self, kind: Kind, words: &str) -> Option<String> {
+        if kind != Kind::RetrievalSlip {
+            return None;
+        }
+        let reword =
+            |(ours, theirs): (&String, &String)| Some(format!("{theirs}{}", words.strip_prefix(ours.as_str())?));
+        self.slip_offices.iter().find_map(reword).filter(|reworded| reworded != words)
+    }
+
+    pub(crate) fn agency_version_of_form(&self, kind: Kind) -> Option<&AgencyForm> {
+        kind.form_layout().in_profile.iter().find_map(|name| self.forms.get(name))
     }
 }
 
-pub(crate) fn not_typed(name: &str) -> Refusal {
+pub(crate) fn not_editable_refusal(name: &str) -> Refusal {
     Refusal::invalid(msg!("form-field-not-editable", field = Message::quoted(name)))
 }
 
-fn cell(field: &BlankField, known: &FieldValues, said: &FieldValues, row: Option<&str>) -> Cell {
-    let filled = |text: &String| Some(visible(text)).filter(|text| !text.is_empty());
+fn fill_cell(field: &BlankField, known: &FieldValues, said: &FieldValues, row: Option<&str>) -> Cell {
+    let filled = |text: &String| Some(mark_hidden_characters(text)).filter(|text| !text.is_empty());
     let names = [&field.name, &field.words];
-    let of_row = row.into_iter().flat_map(|row| names.map(|name| format!("{name}.{row}")));
-    let typed = of_row.chain(names.map(String::clone)).find_map(|name| filled(said.get(&name)?));
+    let mut of_row = row.into_iter().flat_map(|row| names.map(|name| format!("{name}.{row}")));
+    // A register takes one value for all the films that lack one, so a value for a single row goes before it.
+    let typed = of_row
+        .find_map(|name| filled(said.get(&name)?))
+        .or_else(|| filled(known.get(&format!("{TYPED}{}", field.name))?))
+        .or_else(|| names.into_iter().find_map(|name| filled(said.get(name)?)));
     let (text, from) = match (known.get(&field.name).and_then(filled), typed) {
         (Some(text), _) => (text, Origin::Records),
         (None, _) if field.recorded => (field.or.clone(), Origin::Records),
@@ -200,46 +252,55 @@ fn cell(field: &BlankField, known: &FieldValues, said: &FieldValues, row: Option
             (usual.unwrap_or_else(|| field.or.clone()), Origin::Blank)
         }
     };
-    Cell { text, from }
+    let printed = known.get(&format!("{PRINTED}{}", field.name)).and_then(filled);
+    let printed = printed.filter(|printed| from == Origin::Records && *printed != text);
+    Cell { text, from, printed }
 }
 
 /// A box for each officer, in place of one for all of them (R-000-23).
-fn with_each_officer(form: &Form) -> Vec<String> {
+fn signers_with_each_officer(form: &Form) -> Vec<String> {
     let officers = form.rows.iter().flat_map(|row| row["officers"].text.split(['、', '，', ',', '；', ';']));
-    let boxes = distinct(officers.map(str::trim)).into_iter().map(|officer| format!("执法人员 {officer}"));
+    let boxes = distinct_nonempty(officers.map(str::trim)).into_iter().map(|officer| format!("执法人员 {officer}"));
     boxes.chain(form.signers.iter().filter(|signer| !signer.ends_with("执法人员")).cloned()).collect()
 }
 
 /// With a mark in place of each character that hides text or turns it round.
-fn visible(text: &str) -> String {
-    let shown = |letter| if strongroom_i18n::is_unseen(letter) { char::REPLACEMENT_CHARACTER } else { letter };
+fn mark_hidden_characters(text: &str) -> String {
+    let shown =
+        |letter| if strongroom_i18n::is_hidden_character(letter) { char::REPLACEMENT_CHARACTER } else { letter };
     let lines = text.split(['\n', '\r', '\x0c']).map(str::trim).filter(|line| !line.is_empty());
     lines.collect::<Vec<_>>().join("\n").chars().map(shown).collect()
 }
 
+/// Has the paper say these words in a field or column.
+pub(crate) fn set_printed_text(values: &mut FieldValues, name: &str, words: String) {
+    values.insert(format!("{PRINTED}{name}"), words);
+}
+
 /// Each text once, in order, without the empty one.
-pub(crate) fn distinct<'a>(texts: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
+pub(crate) fn distinct_nonempty<'a>(texts: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
     let mut seen = std::collections::BTreeSet::from([""]);
     texts.filter(|text| seen.insert(text)).collect()
 }
 
 /// The first of these fields that has a text.
-pub(crate) fn first<'a>(values: &'a FieldValues, names: &[&str]) -> &'a str {
+pub(crate) fn first_filled<'a>(values: &'a FieldValues, names: &[&str]) -> &'a str {
     names.iter().filter_map(|name| values.get(*name)).find(|text| !text.trim().is_empty()).map_or("", String::as_str)
 }
 
 /// `text`, or `other` if it is empty.
-pub(crate) const fn or<'a>(text: &'a str, other: &'a str) -> &'a str {
+pub(crate) const fn text_or<'a>(text: &'a str, other: &'a str) -> &'a str {
     if text.is_empty() { other } else { text }
 }
 
-/// Beijing time, to the second.
-pub(crate) fn time(unix_ms: i64) -> String {
-    UnixMillis(unix_ms).to_string().replace('T', " ").chars().take("2026-03-01 09:30:00".len()).collect()
+/// The end of a period. At midnight the day before ends, and screens name that day.
+pub(crate) fn format_period_end(unix_ms: i64) -> String {
+    let exact = time(unix_ms);
+    if exact.ends_with(" 00:00:00") { format!("{:.10}", time(unix_ms - 1)) } else { exact }
 }
 
 /// Like [`time`]; empty for none.
-pub(crate) fn time_if(unix_ms: Option<i64>) -> String {
+pub(crate) fn format_optional_time(unix_ms: Option<i64>) -> String {
     unix_ms.map(time).unwrap_or_default()
 }
 

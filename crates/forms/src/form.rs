@@ -1,9 +1,9 @@
 //! A filled form. Its JSON is what a template reads (`docs/use/forms.md`).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use strongroom_types::{Reason, Refusal, msg};
+use strongroom_types::{Joint, Reason, Refusal, msg};
 
 use crate::{FormError, Kind};
 
@@ -35,6 +35,9 @@ pub struct Form {
 pub(crate) struct Field {
     pub(crate) name: String,
     pub(crate) words: String,
+    /// What the paper says in place of `words`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) printed: Option<String>,
     pub(crate) cell: Cell,
 }
 
@@ -48,13 +51,16 @@ pub(crate) struct Column {
 pub(crate) struct Cell {
     pub(crate) text: String,
     pub(crate) from: Origin,
+    /// The words on the paper, where they are clearer than `text`. Programs read `text`, which stays as it was released.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) printed: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Origin {
     Records,
-    /// Typed for this print.
+    /// Typed for this print, or for a film with its request or at its hand-out.
     Hand,
     /// As on the blank form: empty, or its usual words.
     Blank,
@@ -63,7 +69,7 @@ pub(crate) enum Origin {
 impl Form {
     /// The form that may be signed. `FIELD_MISSING` names every empty field.
     pub fn finalise(self) -> Result<Self, FormError> {
-        refuse_empty(std::slice::from_ref(&self))?;
+        refuse_empty_fields(std::slice::from_ref(&self))?;
         Ok(Self { draft: false, ..self })
     }
 
@@ -73,11 +79,11 @@ impl Form {
     }
 
     /// Name and words of each empty field or column that people can fill.
-    pub fn to_type(&self) -> Vec<(&str, &str)> {
+    pub fn fields_to_type(&self) -> Vec<(&str, &str)> {
         let is_open = |name: &str| {
             self.cells().any(|(of, cell)| of == name && cell.text.is_empty() && cell.from == Origin::Blank)
         };
-        self.heads().filter(|(name, _)| is_open(name)).collect()
+        self.field_names_and_titles().filter(|(name, _)| is_open(name)).collect()
     }
 
     /// A name for its file that Windows and discs take.
@@ -89,7 +95,7 @@ impl Form {
     }
 
     /// For programs and templates.
-    pub fn json(&self) -> Vec<u8> {
+    pub fn to_json(&self) -> Vec<u8> {
         let mut json = serde_json::to_vec_pretty(self).expect("all keys are texts");
         json.push(b'\n');
         json
@@ -100,13 +106,21 @@ impl Form {
         fields.chain(self.rows.iter().flatten()).map(|(name, cell)| (name.as_str(), cell))
     }
 
-    pub(crate) fn heads(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub(crate) fn field_names_and_titles(&self) -> impl Iterator<Item = (&str, &str)> {
         let fields = self.fields.iter().map(|field| (field.name.as_str(), field.words.as_str()));
         fields.chain(self.columns.iter().map(|column| (column.name.as_str(), column.words.as_str())))
     }
 
+    /// The form with nothing on it but this field or column, as an empty field. None if it has no such one.
+    pub(crate) fn reduced_to_one_empty_field(self, name: &str) -> Option<Self> {
+        let words = self.field_names_and_titles().find(|(known, _)| *known == name)?.1.to_owned();
+        let cell = Cell { text: String::new(), from: Origin::Blank, printed: None };
+        let fields = vec![Field { name: name.to_owned(), words, printed: None, cell }];
+        Some(Self { fields, columns: Vec::new(), rows: Vec::new(), ..self })
+    }
+
     /// Each empty field, and each column with the rows in which it is empty.
-    fn empty(&self) -> Vec<String> {
+    fn describe_empty_fields(&self) -> Vec<String> {
         let fields = self.fields.iter().filter(|field| field.cell.text.is_empty());
         let mut empty: Vec<_> = fields.map(|field| format!("{} {}", field.words, field.name)).collect();
         for Column { name, words } in &self.columns {
@@ -127,12 +141,21 @@ impl Form {
 }
 
 /// One refusal for all forms, so that people need to try only once more.
-pub(crate) fn refuse_empty(forms: &[Form]) -> Result<(), Refusal> {
-    let open: Vec<_> = forms.iter().filter(|form| !form.empty().is_empty()).collect();
+pub(crate) fn refuse_empty_fields(forms: &[Form]) -> Result<(), Refusal> {
+    let open: Vec<_> = forms.iter().filter(|form| !form.describe_empty_fields().is_empty()).collect();
     let Some(first) = open.first() else { return Ok(()) };
-    let named: Vec<_> = open.iter().map(|form| format!("《{}》{}", form.title, form.empty().join("、"))).collect();
-    let message = msg!("form-fields-unfilled", fields = named.join("；"));
-    let refusal = match open.iter().flat_map(|form| form.to_type()).next() {
+    // A value that is typed once fills the field on every form.
+    let (mut seen, mut named) = (BTreeSet::new(), Vec::new());
+    for form in &open {
+        // Each entry ends with the field's name. Its words differ from form to form.
+        let is_new = |field: &String| seen.insert(field.rsplit(' ').next().map(str::to_owned));
+        let new: Vec<_> = form.describe_empty_fields().into_iter().filter(is_new).collect();
+        if !new.is_empty() {
+            named.push(msg!("the-fields-of-form", form = form.title, fields = Joint::Comma.join(new)));
+        }
+    }
+    let message = msg!("form-fields-unfilled", fields = Joint::Semicolon.join(named));
+    let refusal = match open.iter().flat_map(|form| form.fields_to_type()).next() {
         Some((name, _)) => {
             let remedy = msg!("hint-fill-form-fields", field = name);
             Refusal::new(Reason::FieldMissing, &first.rule, message, remedy)

@@ -72,19 +72,19 @@ pub enum SubjectKind {
 impl Kind {
     /// Its title, unless a profile gives another.
     pub fn title(self) -> &'static str {
-        &self.blank().title
+        &self.form_layout().title
     }
 
-    pub fn source(self) -> SubjectKind {
-        self.blank().of
+    pub fn subject_kind(self) -> SubjectKind {
+        self.form_layout().of
     }
 
     /// The requirement that asks for it.
     pub fn rule(self) -> &'static str {
-        &self.blank().rule
+        &self.form_layout().rule
     }
 
-    pub(crate) fn blank(self) -> &'static Blank {
+    pub(crate) fn form_layout(self) -> &'static Blank {
         static BLANKS: LazyLock<BTreeMap<String, Blank>> =
             LazyLock::new(|| toml::from_str(include_str!("kinds.toml")).expect("a test reads it"));
         &BLANKS[self.name()]

@@ -36,4 +36,6 @@ pub use facts::{DISC_NO, Facts, FieldValues};
 pub use form::Form;
 pub use kind::{Kind, SubjectKind};
 pub use printer::{Printer, TEMPLATES};
-pub use records::{FormSubject, items::verdict_label, read, transcript::of_transcript};
+pub use records::{
+    FormSubject, fetch_form_facts, items::verdict_label_name_for_case, transcript::fetch_facts_of_sealed,
+};

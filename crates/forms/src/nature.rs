@@ -1,14 +1,16 @@
 //! The nature of each item of a form, and the sentences that hold for it. "Copied without editing" holds for an
 //! original, and never for a clip.
 
+use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::Item;
 use strongroom_types::DeviceId;
+use strongroom_types::MediaType;
 
 use crate::{
     FieldValues,
-    dossier::ranges,
-    facts::{distinct, first, values},
-    records::length,
+    dossier::format_number_ranges,
+    facts::{distinct_nonempty, first_filled, values},
+    records::format_duration,
 };
 
 /// Each method's name, and what it does to an original.
@@ -21,19 +23,19 @@ const METHODS: [(&str, &str, &str); 5] = [
 ];
 
 /// The name of what a method makes; none for an original.
-pub(crate) fn method_name(method: &str) -> Option<&'static str> {
+pub(crate) fn derived_product_name(method: &str) -> Option<&'static str> {
     let known = METHODS.iter().find(|(code, ..)| *code == method).map(|(_, name, _)| *name);
     known.or_else(|| (!method.is_empty()).then_some("派生资料"))
 }
 
 /// The cells `nature` and `made`. `original` is what it was derived from, where the reader may see that.
-pub(crate) fn of_item(item: &Item, original: Option<&Item>) -> FieldValues {
+pub(crate) fn nature_cells(item: &Item, original: Option<&Item>) -> FieldValues {
     let from = hex::encode(&item.derived_from_item_id);
-    let mut nature = match method_name(&item.derivation_method) {
+    let mut nature = match derived_product_name(&item.derivation_method) {
         Some(name) => format!("派生资料（{name}），源自 {from:.8}"),
         None if item.media.as_ref().is_some_and(|media| media.companion) => "设备附属文件".to_owned(),
         None if item.device_id != DeviceId::DESK => "原始记录".to_owned(),
-        None if item.media_type == "document" => "文书或扫描件".to_owned(),
+        None if item.media_type() == Some(MediaType::Document) => "文书或扫描件".to_owned(),
         None => "人工上传件".to_owned(),
     };
     let has = |finding: &str| item.findings.iter().any(|found| found == finding);
@@ -44,21 +46,25 @@ pub(crate) fn of_item(item: &Item, original: Option<&Item>) -> FieldValues {
     let made = METHODS.iter().find(|(code, ..)| *code == item.derivation_method).map(|(_, _, how)| {
         let digest = original.map(|original| format!("（SHA-256 {}）", hex::encode(&original.sha256)));
         let digest = digest.unwrap_or_default();
-        format!("由原始记录 {from}{digest}{how}制成{}{}", span(item, original), masks(&item.derivation_tool))
+        format!(
+            "由原始记录 {from}{digest}{how}制成{}{}",
+            describe_shown_span(item, original),
+            describe_masks(&item.derivation_tool)
+        )
     });
     values! { nature: nature, made: made.unwrap_or_default(), original: from, lost: if item.loss.is_some() { "yes" } else { "" } }
 }
 
 /// Which part of its original it shows. Only this program seals that; a file from elsewhere has the times of its original.
-fn span(item: &Item, original: Option<&Item>) -> String {
+fn describe_shown_span(item: &Item, original: Option<&Item>) -> String {
     let is_ours = item.derivation_tool.starts_with("ffmpeg ")
         && item.derivation_tool.contains(&hex::encode(&item.derived_from_item_id));
     let is_corrected = |item: &Item| item.other_statements.iter().any(|statement| statement.replaced);
     let at = |unix_ms: i64| {
         let original = original.filter(|original| !is_corrected(original) && !is_corrected(item))?;
-        u64::try_from(unix_ms.checked_sub(original.recorded_start_unix_ms)?).ok().map(length)
+        u64::try_from(unix_ms.checked_sub(original.recorded_start_unix_ms)?).ok().map(format_duration)
     };
-    let is_masked_part = item.derivation_method == "masked" && item.derivation_tool.contains(", a part");
+    let is_masked_part = item.derivation_method == Method::Masked.name() && item.derivation_tool.contains(", a part");
     match (
         if is_masked_part { "clip" } else { item.derivation_method.as_str() },
         at(item.recorded_start_unix_ms),
@@ -76,7 +82,7 @@ fn span(item: &Item, original: Option<&Item>) -> String {
 }
 
 /// From the words that `derive masked` seals.
-fn masks(tool: &str) -> String {
+fn describe_masks(tool: &str) -> String {
     let count = |after: &str| tool.split_once(after)?.1.split([',', ')']).next()?.parse::<u32>().ok();
     let counts = count("(black boxes: ").zip(count("muted stretches: "));
     let track = count("picture track: ").map(|number| format!("，仅含第 {number} 路画面")).unwrap_or_default();
@@ -84,14 +90,14 @@ fn masks(tool: &str) -> String {
 }
 
 /// Replacements for a form's usual words, which hold only for whole recordings.
-pub(crate) fn claims(rows: &[FieldValues]) -> FieldValues {
+pub(crate) fn wording_overrides_for_derived(rows: &[FieldValues]) -> FieldValues {
     let numbers = |is: &dyn Fn(&FieldValues) -> bool| {
-        let numbers: Vec<_> = rows.iter().filter(|row| is(row)).map(|row| first(row, &["seq"])).collect();
-        (!numbers.is_empty()).then(|| format!("第 {} 项", ranges(&numbers)))
+        let numbers: Vec<_> = rows.iter().filter(|row| is(row)).map(|row| first_filled(row, &["seq"])).collect();
+        (!numbers.is_empty()).then(|| format!("第 {} 项", format_number_ranges(&numbers)))
     };
-    let has = |row: &FieldValues, name| !first(row, &[name]).is_empty();
+    let has = |row: &FieldValues, name| !first_filled(row, &[name]).is_empty();
     let is_missing = |row: &FieldValues| has(row, "lost") || has(row, "gone");
-    let is_desk = |row: &FieldValues| first(row, &["device"]) == DeviceId::DESK;
+    let is_desk = |row: &FieldValues| first_filled(row, &["device"]) == DeviceId::DESK;
     let recorded = numbers(&|row| !is_desk(row) && !is_missing(row));
     let brought = numbers(&|row| is_desk(row) && !has(row, "method") && !is_missing(row));
     let (derived, missing) = (numbers(&|row| has(row, "method") && !is_missing(row)), numbers(&is_missing));
@@ -106,9 +112,9 @@ pub(crate) fn claims(rows: &[FieldValues]) -> FieldValues {
         say(&brought, "由经办人员上传，自系统逐字节复制；上传之前的制作过程系统没有记录。"),
     ];
     method.extend(rows.iter().filter(|row| has(row, "method")).map(|row| {
-        let name = method_name(first(row, &["method"])).unwrap_or_default();
-        let made = Some(first(row, &["made"])).filter(|made| !made.is_empty()).map(|made| format!("：{made}"));
-        Some(format!("第 {} 项系{name}，不是原始记录{}。", first(row, &["seq"]), made.unwrap_or_default()))
+        let name = derived_product_name(first_filled(row, &["method"])).unwrap_or_default();
+        let made = Some(first_filled(row, &["made"])).filter(|made| !made.is_empty()).map(|made| format!("：{made}"));
+        Some(format!("第 {} 项系{name}，不是原始记录{}。", first_filled(row, &["seq"]), made.unwrap_or_default()))
     }));
     method.push(unreadable.clone());
     values! {
@@ -139,22 +145,28 @@ pub(crate) fn claims(rows: &[FieldValues]) -> FieldValues {
 }
 
 /// Which items have a transcript among these rows. None where a sound recording has none, so that somebody has to say why.
-pub(crate) fn transcripts(rows: &[FieldValues]) -> Option<String> {
-    let written = || rows.iter().filter(|row| first(row, &["method"]) == "transcript");
-    let is_written = |row: &FieldValues| written().any(|words| first(words, &["original"]) == first(row, &["item"]));
-    let numbers: Vec<_> = written().map(|row| first(row, &["seq"])).collect();
-    let lacks = rows.iter().any(|row| first(row, &["media_type"]) == "audio" && !is_written(row));
+pub(crate) fn describe_transcript_coverage(rows: &[FieldValues]) -> Option<String> {
+    let written = || rows.iter().filter(|row| first_filled(row, &["method"]) == Method::Transcript.name());
+    let is_written =
+        |row: &FieldValues| written().any(|words| first_filled(words, &["original"]) == first_filled(row, &["item"]));
+    let numbers: Vec<_> = written().map(|row| first_filled(row, &["seq"])).collect();
+    let lacks =
+        rows.iter().any(|row| first_filled(row, &["media_type"]) == MediaType::Audio.name() && !is_written(row));
     (!lacks).then(|| match numbers[..] {
         [] => "未附声音内容的文字记录。".to_owned(),
-        _ => format!("见第 {} 项，其所据的原始记录见制作方法；其余资料未附文字记录。", ranges(&numbers)),
+        _ => format!("见第 {} 项，其所据的原始记录见制作方法；其余资料未附文字记录。", format_number_ranges(&numbers)),
     })
 }
 
 /// `（其中遮挡处理件 1 件）`; empty where nothing is derived.
-pub(crate) fn derived_among(rows: &[FieldValues]) -> String {
-    let methods = || rows.iter().map(|row| first(row, &["method"]));
-    let counted = distinct(methods()).into_iter().map(|method| {
-        format!("{} {} 件", method_name(method).unwrap_or_default(), methods().filter(|one| *one == method).count())
+pub(crate) fn describe_derived_counts(rows: &[FieldValues]) -> String {
+    let methods = || rows.iter().map(|row| first_filled(row, &["method"]));
+    let counted = distinct_nonempty(methods()).into_iter().map(|method| {
+        format!(
+            "{} {} 件",
+            derived_product_name(method).unwrap_or_default(),
+            methods().filter(|one| *one == method).count()
+        )
     });
     let counted = counted.collect::<Vec<_>>().join("、");
     if counted.is_empty() { counted } else { format!("（其中{counted}）") }
@@ -177,7 +189,7 @@ mod tests {
         };
         values! { seq: seq, device: device, method: method }
             .into_iter()
-            .chain(of_item(&item, Some(&original)))
+            .chain(nature_cells(&item, Some(&original)))
             .collect()
     }
 
@@ -186,7 +198,7 @@ mod tests {
         let ours = format!("ffmpeg 5.1 -i {} (black boxes: 2, muted stretches: 1)", "ab".repeat(16));
         let part = ours.replace(')', ", a part, picture track: 2)");
         let original = row(1, "D1", ("", ""));
-        assert!(claims(std::slice::from_ref(&original)).is_empty());
+        assert!(wording_overrides_for_derived(std::slice::from_ref(&original)).is_empty());
         for (made, expected) in [
             (("clip", ours.as_str()), "范围为原始记录的 00:00:02 至 00:00:05"),
             (("still", &ours), "取自原始记录 00:00:02 处"),
@@ -195,10 +207,10 @@ mod tests {
             (("masked", "剪映"), "未经系统核实"),
             (("", ""), "由经办人员上传"),
         ] {
-            let alone = claims(&[row(2, DeviceId::DESK, made)]);
+            let alone = wording_overrides_for_derived(&[row(2, DeviceId::DESK, made)]);
             assert!(alone["production_method"].contains(expected), "{alone:?}");
             assert!(!format!("{alone:?}").contains("未作剪接") && !alone["compared"].contains("与原始记录一致"));
-            let both = claims(&[original.clone(), row(2, DeviceId::DESK, made)]);
+            let both = wording_overrides_for_derived(&[original.clone(), row(2, DeviceId::DESK, made)]);
             assert!(both["production_method"].starts_with("第 1 项自执法音像资料存储系统逐字节复制"), "{both:?}");
         }
     }

@@ -59,7 +59,7 @@ pub struct Printer {
 
 impl Printer {
     #[must_use]
-    pub fn program(&self) -> &Path {
+    pub fn typst_path(&self) -> &Path {
         &self.typst
     }
 
@@ -73,15 +73,15 @@ impl Printer {
             places.extend(programs::find("typst"));
         }
         let typst = places.into_iter().find(|path| path.is_file()).ok_or(FormError::NoTypst)?;
-        let typst = std::path::absolute(&typst).map_err(failed(&typst))?;
+        let typst = std::path::absolute(&typst).map_err(file_error_mapper(&typst))?;
 
         let mut files = match templates.map(Path::to_owned).or_else(|| variable("STRONGROOM_TEMPLATES")) {
-            Some(folder) => files_in(&folder).map_err(failed(&folder))?,
+            Some(folder) => list_plain_files(&folder).map_err(file_error_mapper(&folder))?,
             None => Vec::new(),
         };
         let installed = |font| {
             let system = FONT_FOLDERS.map(|folder| Path::new("/usr/share/fonts").join(folder));
-            let folders = [programs::carried().join("fonts")].into_iter().chain(system);
+            let folders = [programs::bundled_folder().join("fonts")].into_iter().chain(system);
             folders.map(|folder| folder.join(font)).find(|path| path.is_file())
         };
         files.extend(FONTS.into_iter().filter_map(installed));
@@ -97,14 +97,14 @@ impl Printer {
     }
 
     /// The form as PDF, CSV and JSON, each with its file name.
-    pub async fn files(&self, form: &Form) -> Result<Vec<(String, Vec<u8>)>, FormError> {
-        let files = [("pdf", self.pdf(form).await?), ("csv", form.csv()), ("json", form.json())];
+    pub async fn render_files(&self, form: &Form) -> Result<Vec<(String, Vec<u8>)>, FormError> {
+        let files = [("pdf", self.render_pdf(form).await?), ("csv", form.to_csv()), ("json", form.to_json())];
         Ok(files.map(|(ending, bytes)| (form.file_name(ending), bytes)).into())
     }
 
     /// The form as PDF, with its fonts embedded.
-    pub async fn pdf(&self, form: &Form) -> Result<Vec<u8>, FormError> {
-        let root = self.root(form).map_err(failed(&env::temp_dir()))?;
+    pub async fn render_pdf(&self, form: &Form) -> Result<Vec<u8>, FormError> {
+        let root = self.prepare_template_folder(form).map_err(file_error_mapper(&env::temp_dir()))?;
         let own = format!("{}.typ", form.kind.name());
         let mut command = Command::new(&self.typst);
         command
@@ -119,7 +119,8 @@ impl Printer {
             .stdin(Stdio::null())
             .kill_on_drop(true);
         let ended = tokio::time::timeout(self.patience, command.output()).await;
-        let ended = ended.map_err(|_| FormError::TooSlow(self.patience.as_secs()))?.map_err(failed(&self.typst))?;
+        let ended =
+            ended.map_err(|_| FormError::TooSlow(self.patience.as_secs()))?.map_err(file_error_mapper(&self.typst))?;
         if ended.status.success() && ended.stdout.starts_with(b"%PDF") {
             return Ok(ended.stdout);
         }
@@ -129,11 +130,11 @@ impl Printer {
     }
 
     /// All that the template can read. Of two files with one name, the first counts.
-    fn root(&self, form: &Form) -> io::Result<tempfile::TempDir> {
+    fn prepare_template_folder(&self, form: &Form) -> io::Result<tempfile::TempDir> {
         let root = tempfile::Builder::new().permissions(fs::Permissions::from_mode(0o700)).tempdir()?;
         let free =
             |name: &Path| Some(root.path().join(name.file_name()?)).filter(|path| !path.is_symlink() && !path.exists());
-        fs::write(root.path().join("form.json"), form.json())?;
+        fs::write(root.path().join("form.json"), form.to_json())?;
         for file in &self.files {
             match free(file) {
                 // Typst starts at no link. Fonts are too large to copy.
@@ -152,7 +153,7 @@ impl Printer {
 }
 
 /// Plain files only: a link could lead a template to a key.
-fn files_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
+fn list_plain_files(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in fs::read_dir(std::path::absolute(folder)?)? {
         let entry = entry?;
@@ -161,6 +162,6 @@ fn files_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-fn failed(path: &Path) -> impl FnOnce(io::Error) -> FormError {
+fn file_error_mapper(path: &Path) -> impl FnOnce(io::Error) -> FormError {
     move |source| FormError::File { path: path.to_owned(), source }
 }

@@ -28,7 +28,7 @@ use strongroom_types::{Reason, Refusal, RequestId, ToMessage, UnixMillis, msg};
 
 use crate::{
     Facts, FormError, Kind, RequestDossier, SubjectKind,
-    facts::{Agency, distinct, or, time},
+    facts::{Agency, distinct_nonempty, text_or, time},
 };
 
 /// A longer form is refused. One that was cut would be taken for the whole.
@@ -37,7 +37,7 @@ const ROWS_MAX: usize = 5000;
 /// The subject of a requested form.
 #[derive(Clone, Debug, Default)]
 pub struct FormSubject {
-    /// Its number or name; [`Kind::source`] says of what.
+    /// Its number or name; [`Kind::subject_kind`] says of what.
     pub subject: String,
     /// For registers: from the first instant, until before the second.
     pub period: Option<(UnixMillis, UnixMillis)>,
@@ -48,49 +48,50 @@ pub struct FormSubject {
 type Reading<'a, T> = Pin<Box<dyn Future<Output = Result<T, FormError>> + Send + 'a>>;
 
 /// Reads the records of a form.
-pub fn read<'a>(client: &'a Client, kind: Kind, about: &'a FormSubject) -> Reading<'a, Facts> {
+pub fn fetch_form_facts<'a>(client: &'a Client, kind: Kind, about: &'a FormSubject) -> Reading<'a, Facts> {
     Box::pin(async move {
         let (reader, subject) = (&mut Reader::new(client).await?, about.subject.as_str());
-        let is_request =
-            kind.source() == SubjectKind::Case && subject.starts_with("REQ-") && subject.parse::<RequestId>().is_ok();
-        match if is_request { SubjectKind::Request } else { kind.source() } {
+        let is_request = kind.subject_kind() == SubjectKind::Case
+            && subject.starts_with("REQ-")
+            && subject.parse::<RequestId>().is_ok();
+        match if is_request { SubjectKind::Request } else { kind.subject_kind() } {
             SubjectKind::Request => {
-                let request = convert::parsed("request", subject)?;
-                let dossier = RequestDossier::read(reader, request).await?;
+                let request = convert::parse_text("request", subject)?;
+                let dossier = RequestDossier::fetch_with_reader(reader, request).await?;
                 // The approval of a copy must not be printed as one to publish.
-                if kind == Kind::PublishApproval && !dossier.kinds().contains(&kind) {
+                if kind == Kind::PublishApproval && !dossier.form_kinds().contains(&kind) {
                     return Err(Refusal::invalid(msg!("request-not-for-publication", request = subject)).into());
                 }
                 if matches!(kind, Kind::DiscLabel | Kind::DiscRecord) {
-                    return Ok(dossier.facts_of_discs(kind, &reader.packages(request).await?));
+                    return Ok(dossier.facts_of_discs(kind, &reader.fetch_packages(request).await?));
                 }
-                Ok(dossier.facts(kind))
+                Ok(dossier.facts_for_form(kind))
             }
-            SubjectKind::Case => items::of_case(reader, subject).await,
-            SubjectKind::Unit if kind == Kind::ArchiveEntry => items::of_unit(reader, about).await,
-            SubjectKind::Unit => uses::facts(reader, kind, about).await,
-            SubjectKind::Device => device::facts(reader, kind, about).await,
-            SubjectKind::Activity => activity::facts(reader, kind, subject).await,
-            SubjectKind::Inspection => inspection::facts(reader, subject).await,
-            SubjectKind::Disposal => keeping::of_disposal(reader, subject).await,
-            SubjectKind::Transcript => transcript::of_file(reader, about).await,
-            SubjectKind::Hold => keeping::of_hold(reader, about).await,
+            SubjectKind::Case => items::fetch_case_facts(reader, subject).await,
+            SubjectKind::Unit if kind == Kind::ArchiveEntry => items::fetch_unit_facts(reader, about).await,
+            SubjectKind::Unit => uses::fetch_form_facts(reader, kind, about).await,
+            SubjectKind::Device => device::fetch_form_facts(reader, kind, about).await,
+            SubjectKind::Activity => activity::fetch_form_facts(reader, kind, subject).await,
+            SubjectKind::Inspection => inspection::fetch_form_facts(reader, subject).await,
+            SubjectKind::Disposal => keeping::fetch_disposal_facts(reader, subject).await,
+            SubjectKind::Transcript => transcript::fetch_facts_of_copied_file(reader, about).await,
+            SubjectKind::Hold => keeping::fetch_hold_facts(reader, about).await,
         }
     })
 }
 
 impl FormSubject {
-    fn bounds(&self) -> (Option<i64>, Option<i64>) {
+    fn period_bounds_ms(&self) -> (Option<i64>, Option<i64>) {
         self.period.map(|(from, to)| (from.0, to.0)).unzip()
     }
 
-    fn period_words(&self) -> String {
+    fn describe_period(&self) -> String {
         let day = |unix_ms| time(unix_ms).split(' ').next().unwrap_or_default().to_owned();
         self.period.map_or_else(|| "全部".to_owned(), |(from, to)| format!("{} 至 {}", day(from.0), day(to.0 - 1)))
     }
 
     /// With the month, so that each month has a number and files of its own.
-    fn number(&self) -> String {
+    fn form_number(&self) -> String {
         match self.period {
             Some((from, _)) => format!("{}-{:.7}", self.subject, time(from.0)),
             None => self.subject.clone(),
@@ -112,13 +113,13 @@ impl<'a> Reader<'a> {
         Ok(Self { client, units, profiles: BTreeMap::new(), words: Vec::new() })
     }
 
-    pub(crate) async fn ask<Q: Call>(&self, request: Q) -> Result<Q::Answer, ClientError> {
+    pub(crate) async fn call<Q: Call>(&self, request: Q) -> Result<Q::Answer, ClientError> {
         Box::pin(self.client.ask(request)).await
     }
 
     /// None for what is gone, never was, or belongs to another unit: its fields stay empty.
-    async fn ask_if_there<Q: Call>(&self, request: Q) -> Result<Option<Q::Answer>, ClientError> {
-        match self.ask(request).await {
+    async fn call_if_visible<Q: Call>(&self, request: Q) -> Result<Option<Q::Answer>, ClientError> {
+        match self.call(request).await {
             Err(ClientError::Refused(Refusal {
                 reason: Reason::NotFound | Reason::OutsideUnit | Reason::Disposed | Reason::Removed,
                 ..
@@ -127,7 +128,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    pub(crate) async fn all<Q: Paged>(&self, request: Q) -> Result<Vec<Q::Row>, FormError> {
+    pub(crate) async fn list_all<Q: Paged>(&self, request: Q) -> Result<Vec<Q::Row>, FormError> {
         let rows = Box::pin(self.client.list(request, ROWS_MAX + 1)).await?.rows;
         if rows.len() > ROWS_MAX {
             return Err(Refusal::invalid(msg!("form-too-many-rows", max = ROWS_MAX)).into());
@@ -136,41 +137,41 @@ impl<'a> Reader<'a> {
     }
 
     /// The packages of a request, newest first. An officer may print its forms before the hand-out, and may list none.
-    async fn packages(&self, request: RequestId) -> Result<Vec<Package>, FormError> {
+    async fn fetch_packages(&self, request: RequestId) -> Result<Vec<Package>, FormError> {
         let request_id = request.to_string();
-        let shown = self.ask(ShowRequestRequest { request_id: request_id.clone() }).await?.request;
+        let shown = self.call(ShowRequestRequest { request_id: request_id.clone() }).await?.request;
         if shown.is_none_or(|request| request.uses == 0) {
             return Ok(Vec::new());
         }
         let mut packages =
-            self.all(ListPackagesRequest { request_id: request_id.clone(), ..Default::default() }).await?;
+            self.list_all(ListPackagesRequest { request_id: request_id.clone(), ..Default::default() }).await?;
         // A node of an earlier release lists all.
         packages.retain(|package| package.request_id == request_id);
         Ok(packages)
     }
 
-    pub(crate) async fn profile(&mut self, unit: &str) -> Result<Arc<Profile>, FormError> {
+    pub(crate) async fn load_unit_profile(&mut self, unit: &str) -> Result<Arc<Profile>, FormError> {
         let known = self.units.iter().find(|known| known.unit_id == unit);
         let name = known.ok_or_else(|| Refusal::not_found(msg!("the-unit", unit)))?.profile.clone();
         if !self.profiles.contains_key(&name) {
-            let toml = self.ask(ShowProfileRequest { name: name.clone() }).await?.toml;
-            let profile =
-                Profile::from_stored(&toml).map_err(|wrong| ClientError::Protocol { detail: wrong.to_message() })?;
-            self.words.extend(words::of(&profile));
+            let toml = self.call(ShowProfileRequest { name: name.clone() }).await?.toml;
+            let profile = Profile::from_stored_toml(&toml)
+                .map_err(|wrong| ClientError::Protocol { detail: wrong.to_message() })?;
+            self.words.extend(words::profile_words(&profile));
             self.profiles.insert(name.clone(), Arc::new(profile));
         }
         Ok(Arc::clone(&self.profiles[&name]))
     }
 
     /// Facts without values, under the name of the unit's agency. With one agency in the cluster, `unit` may be empty.
-    async fn begin(&mut self, unit: &str, subject: &str) -> Result<Facts, FormError> {
-        let unit = match distinct(self.units.iter().map(|unit| unit.profile.as_str())).len() {
+    async fn new_facts_for_unit(&mut self, unit: &str, subject: &str) -> Result<Facts, FormError> {
+        let unit = match distinct_nonempty(self.units.iter().map(|unit| unit.profile.as_str())).len() {
             _ if !unit.is_empty() => unit.to_owned(),
             1 => self.units[0].unit_id.clone(),
             _ => return Err(Refusal::invalid(msg!("form-issuing-unit-missing")).into()),
         };
-        let profile = self.profile(&unit).await?;
-        let agency = Agency { is_trial: self.client.has_met_trial(), ..Agency::of(&profile) };
+        let profile = self.load_unit_profile(&unit).await?;
+        let agency = Agency { is_trial: self.client.is_known_trial_cluster(), ..Agency::from_profile(&profile) };
         Ok(Facts { unit, agency, subject: subject.to_owned(), ..Facts::default() })
     }
 
@@ -178,18 +179,18 @@ impl<'a> Reader<'a> {
         self.units
             .iter()
             .find(|known| known.unit_id == unit)
-            .map_or(unit, |known| or(&known.full_name, unit))
+            .map_or(unit, |known| text_or(&known.full_name, unit))
             .to_owned()
     }
 
     /// The agency's word for a code, or else the glossary's.
-    pub(crate) fn word(&self, of: Of, code: &str) -> String {
+    pub(crate) fn word_for_code(&self, of: Of, code: &str) -> String {
         let word = self.words.iter().find(|word| word.of == of && word.code == code);
-        word.map_or_else(|| chinese::of_code(of.name(), code), |word| word.words.clone())
+        word.map_or_else(|| chinese::word_for_code(of.name(), code), |word| word.words.clone())
     }
 }
 
 /// Hours, minutes and seconds.
-pub(crate) fn length(ms: u64) -> String {
+pub(crate) fn format_duration(ms: u64) -> String {
     format!("{:02}:{:02}:{:02}", ms / 3_600_000, ms / 60_000 % 60, ms / 1000 % 60)
 }

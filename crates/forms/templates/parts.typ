@@ -33,9 +33,11 @@
   }
 }
 
-// What was typed for this print has a mark. It is no asterisk, which would read as a masked name.
+#let worded(cell) = cell.at("printed", default: cell.text)
+
+// What was typed has a mark. It is no asterisk, which would read as a masked name.
 #let filled(cell) = {
-  shown(cell.text)
+  shown(worded(cell))
   if cell.from == "hand" { super(typographic: false)[※] }
 }
 #let field(name) = form.fields.find(field => field.name == name)
@@ -82,7 +84,7 @@
 
 // Fields with their names. Short ones stand side by side.
 #let fields(list, across: 2) = {
-  let is-short(field) = field.cell.text.len() <= 33 and field.words.len() <= 27 and not field.cell.text.contains("\n")
+  let is-short(field) = worded(field.cell).len() <= 33 and field.words.len() <= 27 and not worded(field.cell).contains("\n")
   let lines = ()
   for field in list {
     let fits = lines != () and lines.last().len() < across and lines.last().all(is-short) and is-short(field)
@@ -91,7 +93,7 @@
   let cells = for line in lines {
     for (index, field) in line.enumerate() {
       let span = if index + 1 == line.len() { 2 * (across - index) - 1 } else { 1 }
-      (align(center, strong(field.words)), table.cell(colspan: span, filled(field.cell)))
+      (align(center, strong(field.at("printed", default: field.words))), table.cell(colspan: span, filled(field.cell)))
     }
   }
   block(below: 0.8em, table(columns: (8.1em, 1fr) * across, inset: (x: 0.5em, y: 0.7em), ..cells))
@@ -112,7 +114,7 @@
   let marked = form.fields.filter(field => (form.kind, field.name) != ("transfer-letter", "document_no"))
   let cells = marked.map(field => field.cell) + form.rows.map(dictionary.values).flatten()
   let lines = form.notes
-  if cells.any(cell => cell.from == "hand") { lines.push("标※的内容为制表时填写，并非取自系统记录。") }
+  if cells.any(cell => cell.from == "hand") { lines.push("标※的内容为人工填写，并非取自系统记录。") }
   if cells.any(cell => cell.text.contains("（推算）")) { lines.push("推算时间已按测得的设备时钟偏差校正。") }
   lines.push(if form.kind == "transcript" { "起止位置自来源文件开头算起（时:分:秒）。摄录开始时间为北京时间。" } else { "时间均为北京时间。" })
   block(above: 0.9em, text(8.5pt)[说明：#lines.join()])
@@ -123,7 +125,12 @@
   set text(9pt)
   set par(leading: 0.5em)
   let names = form.columns.map(column => column.name)
-  let is-long(row) = row.values().any(cell => cell.text.len() + 15 * cell.text.matches("\n").len() > 240)
+  // A wider column holds more text in as many lines.
+  let room(name) = {
+    let width = widths.at(name, default: 1fr)
+    240 * if type(width) == fraction { width / 1fr } else { 1 }
+  }
+  let is-long(row) = row.pairs().any(((name, cell)) => worded(cell).len() + 15 * worded(cell).matches("\n").len() > room(name))
   let line(row) = names.map(name => table.cell(
     breakable: is-long(row),
     align: horizon + if name in ("results", "details", "rectification") { left } else { center },

@@ -21,24 +21,24 @@ pub struct Platform {
 
 impl Platform {
     #[must_use]
-    pub fn of_this_machine() -> Self {
+    pub fn detect() -> Self {
         let read = |path| fs::read_to_string(path).unwrap_or_default();
         let systemd = || {
             let ran = Command::new("systemctl").arg("--version").output().ok()?;
-            numbers(&String::from_utf8_lossy(&ran.stdout)).next()
+            numbers_in_text(&String::from_utf8_lossy(&ran.stdout)).next()
         };
         Self {
             kernel: read("/proc/sys/kernel/osrelease").trim().to_owned(),
             systemd: Path::new("/run/systemd/system").is_dir().then(systemd).flatten(),
-            open_swaps: open_swaps(&read("/proc/swaps")),
+            open_swaps: unencrypted_swaps(&read("/proc/swaps")),
             can_deny_swap: Path::new("/sys/fs/cgroup/cgroup.controllers").exists(),
         }
     }
 
     /// What is too old, each with its remedy.
     #[must_use]
-    pub fn too_old(&self) -> Vec<Message> {
-        let kernel: Vec<_> = numbers(&self.kernel).take(2).collect();
+    pub fn too_old_warnings(&self) -> Vec<Message> {
+        let kernel: Vec<_> = numbers_in_text(&self.kernel).take(2).collect();
         let oldest = format!("{}.{}", KERNEL_MIN[0], KERNEL_MIN[1]);
         let kernel = (!kernel.is_empty() && kernel[..] < KERNEL_MIN[..])
             .then(|| msg!("platform-too-old", program = "Linux", version = self.kernel, oldest));
@@ -52,7 +52,7 @@ impl Platform {
     /// The warning about swap that is not encrypted, if there is any.
     #[must_use]
     pub fn swap_warning(&self) -> Option<Message> {
-        let places = Joint::Comma.of(&self.open_swaps);
+        let places = Joint::Comma.join(&self.open_swaps);
         match (self.open_swaps.is_empty(), self.can_deny_swap) {
             (true, _) => None,
             (false, true) => Some(msg!("doctor-swap-open", places)),
@@ -67,11 +67,11 @@ pub fn has_file_system(name: &str) -> bool {
     fs::read_to_string("/proc/filesystems").is_ok_and(|listed| listed.split_whitespace().any(|word| word == name))
 }
 
-fn numbers(text: &str) -> impl Iterator<Item = u32> {
+fn numbers_in_text(text: &str) -> impl Iterator<Item = u32> {
     text.split(|letter: char| !letter.is_ascii_digit()).filter_map(|digits| digits.parse().ok())
 }
 
-fn open_swaps(listed: &str) -> Vec<String> {
+fn unencrypted_swaps(listed: &str) -> Vec<String> {
     let is_safe = |device: &str| {
         device.starts_with("zram")
             || fs::read(Path::new("/sys/block").join(device).join("dm/uuid")).is_ok_and(|id| id.starts_with(b"CRYPT-"))
@@ -91,11 +91,11 @@ mod tests {
     #[test]
     fn swap_in_memory_is_safe_and_on_a_disk_is_not() {
         let listed = "Filename\tType\tSize\n/dev/zram0 partition 8\n/swapfile   file\t8\n/dev/sda2 partition 8\n";
-        assert_eq!(open_swaps(listed), ["/swapfile", "/dev/sda2"]);
+        assert_eq!(unencrypted_swaps(listed), ["/swapfile", "/dev/sda2"]);
         let mut platform = platform("6.1.0", None);
         assert!(platform.swap_warning().is_none());
-        platform.open_swaps = open_swaps(listed);
-        assert!(platform.swap_warning().is_some_and(|warning| warning.english().contains("cgroup v1")));
+        platform.open_swaps = unencrypted_swaps(listed);
+        assert!(platform.swap_warning().is_some_and(|warning| warning.render_english().contains("cgroup v1")));
     }
 
     #[test]
@@ -108,7 +108,7 @@ mod tests {
             ("4.9.337", Some(243), 1),
             ("3.10.0-1160.el7.x86_64", Some(219), 2),
         ] {
-            assert_eq!(platform(kernel, systemd).too_old().len(), count, "{kernel}");
+            assert_eq!(platform(kernel, systemd).too_old_warnings().len(), count, "{kernel}");
         }
     }
 }

@@ -1,18 +1,18 @@
 //! CSV for Excel and WPS: no text becomes a formula, a date or a rounded number.
 
-use crate::visible;
+use crate::escape_for_terminal;
 
 /// Excel shows a longer number as `3.5E+11`.
 const DIGITS_MAX: usize = 11;
 
 /// Rows as RFC 4180 has them, in UTF-8. Without the byte order mark, Excel takes it for GBK.
-pub fn write<Cell: AsRef<str>>(rows: impl IntoIterator<Item = impl IntoIterator<Item = Cell>>) -> String {
+pub fn render_rows<Cell: AsRef<str>>(rows: impl IntoIterator<Item = impl IntoIterator<Item = Cell>>) -> String {
     let mut form = csv::WriterBuilder::new();
     // A cell with the comment character is quoted. LibreOffice would split at a tab that is not.
     form.flexible(true).terminator(csv::Terminator::CRLF).comment(Some(b'\t'));
     let mut writer = form.from_writer(Vec::from("\u{feff}"));
     for row in rows {
-        writer.write_record(row.into_iter().map(|cell| guarded(cell.as_ref()))).expect("memory takes it");
+        writer.write_record(row.into_iter().map(|cell| escape_formula(cell.as_ref()))).expect("memory takes it");
     }
     String::from_utf8(writer.into_inner().expect("memory takes it")).expect("every cell is text")
 }
@@ -20,7 +20,7 @@ pub fn write<Cell: AsRef<str>>(rows: impl IntoIterator<Item = impl IntoIterator<
 /// The cells under one of these headings, each with its line. None if the first line has no such heading. A row that lacks the
 /// cell gives an empty one, so that nothing is left out in silence.
 #[must_use]
-pub fn column(text: &str, headings: &[String]) -> Option<Vec<(usize, String)>> {
+pub fn read_column(text: &str, headings: &[String]) -> Option<Vec<(usize, String)>> {
     // Excel saves "Unicode text" with tabs, and CSV with semicolons in some countries.
     [b',', b'\t', b';'].into_iter().find_map(|mark| {
         let mut reader = csv::ReaderBuilder::new().flexible(true).delimiter(mark).from_reader(text.as_bytes());
@@ -35,8 +35,8 @@ pub fn column(text: &str, headings: &[String]) -> Option<Vec<(usize, String)>> {
 }
 
 /// An apostrophe keeps a formula from running. A tab at the end, which is not seen, keeps `007` and disc `1/3` as they are.
-fn guarded(cell: &str) -> String {
-    let text = visible(&cell.replace("\r\n", "\n"));
+fn escape_formula(cell: &str) -> String {
+    let text = escape_for_terminal(&cell.replace("\r\n", "\n"));
     let has_shape =
         |shape: &str| text.chars().map(|letter| if letter.is_ascii_digit() { '0' } else { letter }).eq(shape.chars());
     if is_plain_number(&text) || has_shape("0000-00-00 00:00:00") {
@@ -76,10 +76,10 @@ mod tests {
             ("2026-01-05 08:30:00", "2026-01-05 08:30:00"),
             ("", ""),
         ] {
-            assert_eq!(write([["a", cell]]), format!("\u{feff}a,{written}\r\n"));
+            assert_eq!(render_rows([["a", cell]]), format!("\u{feff}a,{written}\r\n"));
         }
         for text in ["1/3", "007", "1.10", "12e5", "2026-1-5", "(17)", "1月5日", "350203199001011234"] {
-            assert_eq!(write([[text]]), format!("\u{feff}\"{text}\t\"\r\n"));
+            assert_eq!(render_rows([[text]]), format!("\u{feff}\"{text}\t\"\r\n"));
         }
     }
 }

@@ -44,23 +44,27 @@ pub(crate) enum Names {
 }
 
 /// The facts of a record, with the field `facts_typed` beside them.
-pub fn of_record(facts: &BTreeMap<String, String>, messages: &BTreeMap<String, WireMessage>) -> Cell {
-    cell(Names::Ours("facts"), facts, messages)
+pub fn record_facts_cell(facts: &BTreeMap<String, String>, messages: &BTreeMap<String, WireMessage>) -> Cell {
+    labelled_texts_cell(Names::Ours("facts"), facts, messages)
 }
 
 /// The details of a task, or of an entry in the register of devices.
-pub fn details(details: &BTreeMap<String, String>, messages: &BTreeMap<String, WireMessage>) -> Cell {
-    cell(Names::Ours("details"), details, messages)
+pub fn details_cell(details: &BTreeMap<String, String>, messages: &BTreeMap<String, WireMessage>) -> Cell {
+    labelled_texts_cell(Names::Ours("details"), details, messages)
 }
 
 /// Labels or the fields of a form, whose names are codes of the agency.
-pub fn given(of: Of, values: &BTreeMap<String, String>) -> Cell {
-    cell(Names::Agency(of), values, &BTreeMap::new())
+pub fn labels_or_fields_cell(of: Of, values: &BTreeMap<String, String>) -> Cell {
+    labelled_texts_cell(Names::Agency(of), values, &BTreeMap::new())
 }
 
-fn cell(names: Names, texts: &BTreeMap<String, String>, messages: &BTreeMap<String, WireMessage>) -> Cell {
+fn labelled_texts_cell(
+    names: Names,
+    texts: &BTreeMap<String, String>,
+    messages: &BTreeMap<String, WireMessage>,
+) -> Cell {
     let value = |(name, text): (&String, &String)| {
-        (name.clone(), (text.clone(), messages.get(name).map(|message| typed::read(text, Some(message)))))
+        (name.clone(), (text.clone(), messages.get(name).map(|message| typed::message_from_wire(text, Some(message)))))
     };
     Cell::Facts(Box::new(LabelledTexts {
         names,
@@ -73,29 +77,38 @@ impl LabelledTexts {
     pub(crate) fn render(&self, lang: Lang) -> String {
         let pair = |(name, (text, message)): (&String, &(String, Option<Message>))| match lang {
             Lang::En => format!("{name}={text}"),
-            Lang::Zh => self.in_chinese(name, &message.as_ref().map_or_else(|| text.clone(), |it| lang.render(it))),
+            Lang::Zh => {
+                self.render_pair_in_chinese(name, &message.as_ref().map_or_else(|| text.clone(), |it| lang.render(it)))
+            }
         };
-        self.values.iter().map(pair).collect::<Vec<_>>().join(lang.pick(" ", "；"))
+        self.values.iter().map(pair).collect::<Vec<_>>().join(lang.pick_english_or_chinese(" ", "；"))
     }
 
-    fn in_chinese(&self, name: &str, text: &str) -> String {
-        let word = |of: &[Of], code: &str| agency::word(of, code, &[&self.agency[0], &self.agency[1]]);
+    fn render_pair_in_chinese(&self, name: &str, text: &str) -> String {
+        let word = |of: &[Of], code: &str| agency::word_for_code(of, code, &[&self.agency[0], &self.agency[1]]);
         let coded = CODES.iter().find(|(known, _)| *known == name);
         let text = coded.and_then(|(_, of)| word(of, text)).unwrap_or(text);
         let (ours, english) = match self.names {
             Names::Agency(of) => {
-                let claim = || crate::chinese::term(name).filter(|_| name == "takeover" || name.starts_with("old_"));
+                let claim =
+                    || crate::chinese::translate_term(name).filter(|_| name == "takeover" || name.starts_with("old_"));
                 return format!("{}={text}", word(&[of], name).or_else(claim).unwrap_or(name));
             }
-            Names::Ours(prefix) => (Lang::Zh.name(prefix, name), name.replace('_', " ")),
+            Names::Ours(prefix) => (Lang::Zh.field_label(prefix, name), name.replace('_', " ")),
         };
         // The agency names the heads of an inspection and the fields of forms. A head may be called like a fact, such
         // as `devices`: its verdict tells them apart.
         let is_judged = text.trim_start_matches("not ").split(':').next() == Some("met");
         let theirs = |of: &[Of]| word(of, name).filter(|_| is_judged || ours == english);
         match theirs(&[Of::Head]) {
-            Some(head) => format!("{head}={}", Lang::Zh.fact("found", text)),
-            None => format!("{}={}", theirs(&[Of::Field, Of::Label]).unwrap_or(&ours), Lang::Zh.fact(&english, text)),
+            Some(head) => format!("{head}={}", Lang::Zh.translate_fact("found", text)),
+            None => {
+                format!(
+                    "{}={}",
+                    theirs(&[Of::Field, Of::Label]).unwrap_or(&ours),
+                    Lang::Zh.translate_fact(&english, text)
+                )
+            }
         }
     }
 }

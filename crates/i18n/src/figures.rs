@@ -17,22 +17,22 @@ pub struct FigureChange<'a> {
 }
 
 /// Asks for a month's sums. An empty unit stands for all that the caller's rights reach.
-pub fn request(month: Month, unit: &str) -> ListFiguresRequest {
+pub fn monthly_sums_request(month: Month, unit: &str) -> ListFiguresRequest {
     let (from_unix_ms, to_unix_ms) = (month.start().0, month.end().0);
     ListFiguresRequest { unit_id: unit.to_owned(), from_unix_ms, to_unix_ms, summed: true, ..Default::default() }
 }
 
 /// How many things an entry stands for. A node of an earlier release does not sum them.
-pub fn count(entry: &Counted) -> u64 {
+pub fn count_of_entry(entry: &Counted) -> u64 {
     entry.count.unwrap_or(1)
 }
 
-pub fn changes<'a>(before: &'a [Counted], after: &'a [Counted]) -> Vec<FigureChange<'a>> {
+pub fn changes_between<'a>(before: &'a [Counted], after: &'a [Counted]) -> Vec<FigureChange<'a>> {
     let mut counts = BTreeMap::<_, [u64; 2]>::new();
     for (index, entries) in [before, after].into_iter().enumerate() {
         for one in entries {
             let key = (one.unit_id.as_str(), one.person.as_str(), Figure::from_name(&one.figure), one.figure.as_str());
-            counts.entry(key).or_default()[index] += count(one);
+            counts.entry(key).or_default()[index] += count_of_entry(one);
         }
     }
     let changed = counts.into_iter().filter(|(_, [before, after])| before != after);
@@ -42,7 +42,7 @@ pub fn changes<'a>(before: &'a [Counted], after: &'a [Counted]) -> Vec<FigureCha
 }
 
 /// What a figure counts.
-pub fn meaning(figure: Figure) -> Message {
+pub fn describe_figure(figure: Figure) -> Message {
     match figure {
         Figure::Activities => msg!("figure-counts-activities"),
         Figure::Recorded => msg!("figure-counts-recorded"),
@@ -77,6 +77,6 @@ pub fn meaning(figure: Figure) -> Message {
 }
 
 /// In which month, and for whom, things count.
-pub fn rules() -> [Message; 2] {
+pub fn counting_rules() -> [Message; 2] {
     [msg!("figures-which-month"), msg!("figures-for-whom")]
 }

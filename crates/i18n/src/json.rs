@@ -113,12 +113,12 @@ const NAMES: &[(&str, &str)] = &[
 ];
 
 /// A message as JSON.
-pub fn of<M: Message + Name>(message: &M) -> Value {
-    let message = DynamicMessage::decode(descriptors::of::<M>(), message.encode_to_vec().as_slice());
-    object(&message.expect("it was encoded just now"))
+pub fn message_to_json<M: Message + Name>(message: &M) -> Value {
+    let message = DynamicMessage::decode(descriptors::message_descriptor::<M>(), message.encode_to_vec().as_slice());
+    message_to_object(&message.expect("it was encoded just now"))
 }
 
-fn object(message: &DynamicMessage) -> Value {
+fn message_to_object(message: &DynamicMessage) -> Value {
     let descriptor = message.descriptor();
     // Of a choice only what was chosen.
     let is_there = |field: &FieldDescriptor| {
@@ -127,8 +127,8 @@ fn object(message: &DynamicMessage) -> Value {
     let mut object = Value::Object(Map::new());
     for field in descriptor.fields().filter(is_there) {
         let is_absent = field.supports_presence() && !message.has_field(&field);
-        let value = if is_absent { Value::Null } else { value(&field, &message.get_field(&field)) };
-        match (name(&field).as_str(), value) {
+        let value = if is_absent { Value::Null } else { field_to_json(&field, &message.get_field(&field)) };
+        match (key_for_field(&field).as_str(), value) {
             ("", Value::Object(part)) => part.into_iter().for_each(|(name, value)| object[name] = value),
             ("", _) => {}
             (path, value) => match path.split_once('.') {
@@ -146,7 +146,7 @@ fn object(message: &DynamicMessage) -> Value {
     object
 }
 
-fn value(field: &FieldDescriptor, given: &Field) -> Value {
+fn field_to_json(field: &FieldDescriptor, given: &Field) -> Value {
     let text = |text: &str| if text.is_empty() { Value::Null } else { text.into() };
     let name = field.name();
     match given {
@@ -170,13 +170,13 @@ fn value(field: &FieldDescriptor, given: &Field) -> Value {
         Field::String(given) => text(given),
         Field::Bytes(given) => text(&hex::encode(given)),
         Field::EnumNumber(0) => Value::Null,
-        Field::EnumNumber(number) => word(field, *number).into(),
-        Field::Message(message) => object(message),
-        Field::List(list) => list.iter().map(|given| value(field, given)).collect(),
+        Field::EnumNumber(number) => enum_word(field, *number).into(),
+        Field::Message(message) => message_to_object(message),
+        Field::List(list) => list.iter().map(|given| field_to_json(field, given)).collect(),
         Field::Map(map) => {
             let entry = |(key, given): (&MapKey, &Field)| match key {
-                MapKey::String(key) => (key.clone(), plain(given)),
-                other => (format!("{other:?}"), plain(given)),
+                MapKey::String(key) => (key.clone(), map_value_to_json(given)),
+                other => (format!("{other:?}"), map_value_to_json(given)),
             };
             Value::Object(map.iter().map(entry).collect::<Map<_, _>>())
         }
@@ -184,28 +184,28 @@ fn value(field: &FieldDescriptor, given: &Field) -> Value {
 }
 
 /// A value of a map. Texts stay as they are, also empty ones.
-fn plain(given: &Field) -> Value {
+fn map_value_to_json(given: &Field) -> Value {
     match given {
         Field::String(given) => given.as_str().into(),
-        Field::Message(message) => object(message),
+        Field::Message(message) => message_to_object(message),
         _ => Value::Null,
     }
 }
 
 /// The value of an enumeration without what it shares with the others: `HOLD_STATE_STANDING` is `standing`.
-fn word(field: &FieldDescriptor, number: i32) -> &'static str {
-    let all = field.kind().as_enum().and_then(|all| Enumeration::named(all.full_name()));
-    all.expect("the tables and the descriptors come from one build").word(number)
+fn enum_word(field: &FieldDescriptor, number: i32) -> &'static str {
+    let all = field.kind().as_enum().and_then(|all| Enumeration::by_name(all.full_name()));
+    all.expect("the tables and the descriptors come from one build").value_name_or_unknown(number)
 }
 
 /// The words of all enumerations.
-pub fn words() -> impl Iterator<Item = String> {
+pub fn words_of_all_enums() -> impl Iterator<Item = String> {
     Enumeration::all().iter().flat_map(|enumeration| &enumeration.values[1..]).map(|(_, word)| (*word).to_owned())
 }
 
 /// The key of a field in JSON, with a point if it lies within a part. Empty if its fields stand in its place.
 #[must_use]
-pub fn name(field: &FieldDescriptor) -> String {
+pub fn key_for_field(field: &FieldDescriptor) -> String {
     let full = field.full_name().trim_start_matches("strongroom.");
     if let Some((_, name)) = NAMES.iter().find(|(wire, _)| *wire == full) {
         return (*name).to_owned();

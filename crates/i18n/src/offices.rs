@@ -30,8 +30,8 @@ pub const OFFICES: [(&str, &str); 20] = [
 
 /// The role of an office, by its own words or by those that an agency has for it, such as 城管执法人员: of the words that stand in
 /// them, the longest.
-pub fn office(said: &str) -> Option<&'static str> {
-    let ours = Role::ALL.map(|role| (chinese::word_for(role.name()), role.name()));
+pub fn guess_role_from_office_name(said: &str) -> Option<&'static str> {
+    let ours = Role::ALL.map(|role| (chinese::word_for_option_value(role.name()), role.name()));
     let named = ours.into_iter().chain(OFFICES).filter(|(words, _)| said.contains(words));
     named.max_by_key(|(words, _)| words.len()).map(|(_, role)| role)
 }

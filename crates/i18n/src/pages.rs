@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-use strongroom_types::message::{Catalogue, Language, source};
+use strongroom_types::message::{Catalogue, Language, read_locale_file};
 use strongroom_types::{Joint, Message, UnixMillis};
 
 use crate::{Lang, cell, chinese, version_1};
@@ -12,7 +12,7 @@ static OWN: LazyLock<[Own; 2]> = LazyLock::new(|| ["en", "zh"].map(Own::load));
 
 /// `en.ftl` and `zh.ftl` without the parts that only a terminal shows.
 static SHARED: LazyLock<[Catalogue; 2]> = LazyLock::new(|| {
-    ["en", "zh"].map(|language| Catalogue::for_pages(language, &[&source(&format!("{language}.ftl"))]))
+    ["en", "zh"].map(|language| Catalogue::for_web_console(language, &[&read_locale_file(&format!("{language}.ftl"))]))
 });
 
 /// The beginnings of a command and of an option in a sentence.
@@ -26,41 +26,45 @@ struct Own {
 }
 
 /// One of the console's own entries without arguments. An unknown id is shown as it is.
-pub fn text(lang: Lang, id: &'static str) -> &'static str {
-    of(&OWN, lang).texts.get(id).map_or(id, String::as_str)
+pub fn console_text(lang: Lang, id: &'static str) -> &'static str {
+    pick_for_language(&OWN, lang).texts.get(id).map_or(id, String::as_str)
 }
 
 /// One of the console's own entries with its arguments.
-pub fn sentence(lang: Lang, message: &Message) -> String {
-    of(&OWN, lang).render(message)
+pub fn render_console_message(lang: Lang, message: &Message) -> String {
+    pick_for_language(&OWN, lang).render(message)
 }
 
 /// The head of a typed column or field: the entry `SCREEN-NAME`, or else `ui-NAME`.
-pub fn head(lang: Lang, screen: &str, name: &'static str) -> &'static str {
-    let entry = |group: &str| of(&OWN, lang).texts.get(&format!("{group}-{}", name.replace('_', "-")));
+pub fn column_head(lang: Lang, screen: &str, name: &'static str) -> &'static str {
+    let entry = |group: &str| pick_for_language(&OWN, lang).texts.get(&format!("{group}-{}", name.replace('_', "-")));
     entry(screen).or_else(|| entry("ui")).map_or(name, String::as_str)
 }
 
 /// The step that an inbox entry of this kind asks for.
-pub fn inbox_step(lang: Lang, kind: &str) -> String {
+pub fn inbox_step_text(lang: Lang, kind: &str) -> String {
     match lang {
-        Lang::En => of(&OWN, lang).catalogue.word("inbox-steps", Some(kind)).unwrap_or_default().to_owned(),
+        Lang::En => pick_for_language(&OWN, lang)
+            .catalogue
+            .text_if_single_line("inbox-steps", Some(kind))
+            .unwrap_or_default()
+            .to_owned(),
         Lang::Zh => cell::code("inbox_task", kind).render(lang),
     }
 }
 
 /// A message without the parts that only a terminal shows, such as commands to type.
-pub fn render(lang: Lang, message: &Message) -> String {
-    render_by(of(&SHARED, lang), lang, message)
+pub fn render_for_browser(lang: Lang, message: &Message) -> String {
+    render_with_catalogue(pick_for_language(&SHARED, lang), lang, message)
 }
 
 /// A message of a record. Nothing is left out of it, but its times are those of a page.
-pub fn render_whole(lang: Lang, message: &Message) -> String {
-    render_by(lang.catalogue(), lang, message)
+pub fn render_unabridged(lang: Lang, message: &Message) -> String {
+    render_with_catalogue(lang.catalogue(), lang, message)
 }
 
 /// A text without types, such as a library's error or a stored fact, with its instants as `2026-12-15 09:05:00`.
-pub fn short_times(text: &str) -> String {
+pub fn shorten_instants(text: &str) -> String {
     let short = |piece: &str| {
         let (before, instant) =
             piece.split_at_checked(piece.len().checked_sub("2026-12-15T09:05:00.000+08:00".len())?)?;
@@ -70,21 +74,21 @@ pub fn short_times(text: &str) -> String {
     text.split_inclusive("+08:00").map(|piece| short(piece).unwrap_or_else(|| piece.to_owned())).collect()
 }
 
-fn render_by(catalogue: &Catalogue, lang: Lang, message: &Message) -> String {
+fn render_with_catalogue(catalogue: &Catalogue, lang: Lang, message: &Message) -> String {
     let render = |message: &Message| match lang {
         Lang::En => English(catalogue).render(message),
-        Lang::Zh => chinese::render_by(catalogue, message),
+        Lang::Zh => chinese::render_with_catalogue(catalogue, message),
     };
     // An old sentence loses its commands by way of its entry. Other English keeps its own wording.
-    let recognised = message.clone().map(&|part| match part {
+    let recognised = message.clone().map_nested_parts(&|part| match part {
         Message::Prose(english) if lang == Lang::Zh || COMMANDS.iter().any(|opening| english.contains(opening)) => {
-            Joint::Nothing.of([version_1::recognise(&english)])
+            Joint::Nothing.join([version_1::recognise_message(&english)])
         }
         other => other,
     });
     let is_shown = |part: &Message| part.is_empty() || !render(part).is_empty();
-    render(&recognised.map(&|part| match part {
-        Message::Text(text) => Message::text(short_times(&text)),
+    render(&recognised.map_nested_parts(&|part| match part {
+        Message::Text(text) => Message::text(shorten_instants(&text)),
         // A part that only a terminal shows takes its joint with it.
         Message::List(joint, parts) => Message::List(joint, parts.into_iter().filter(is_shown).collect()),
         other => other,
@@ -100,20 +104,20 @@ impl Language for English<'_> {
     }
 
     fn time(&self, time: UnixMillis) -> String {
-        short_times(&time.to_string())
+        shorten_instants(&time.to_string())
     }
 
     fn prose(&self, english: &str) -> String {
-        short_times(english)
+        shorten_instants(english)
     }
 }
 
 impl Own {
     fn load(language: &str) -> Self {
-        let source = source(&format!("console/{language}.ftl"));
+        let source = read_locale_file(&format!("console/{language}.ftl"));
         let catalogue = Catalogue::new(language, &[&source]);
         let ids = source.lines().filter_map(|line| Some(line.split_once(" = ")?.0));
-        let texts = ids.filter_map(|id| Some((id.to_owned(), catalogue.text(id, None)?.into_owned()))).collect();
+        let texts = ids.filter_map(|id| Some((id.to_owned(), catalogue.entry_text(id, None)?.into_owned()))).collect();
         Self { catalogue, texts }
     }
 }
@@ -124,7 +128,7 @@ impl Language for Own {
     }
 }
 
-fn of<T>([english, chinese]: &[T; 2], lang: Lang) -> &T {
+fn pick_for_language<T>([english, chinese]: &[T; 2], lang: Lang) -> &T {
     match lang {
         Lang::En => english,
         Lang::Zh => chinese,
@@ -145,25 +149,28 @@ mod tests {
             ("search-count-items", "1 item", "2 items"),
         ] {
             let of = |count| Message::phrase(id, vec![("count".into(), Message::Number(count))]);
-            assert_eq!([1, 2].map(|count| sentence(Lang::En, &of(count))), [one, two]);
+            assert_eq!([1, 2].map(|count| render_console_message(Lang::En, &of(count))), [one, two]);
         }
     }
 
     #[test]
     fn instants_in_a_sentence_are_short() {
-        assert_eq!(short_times("自 2026-12-25T15:11:54.317+08:00 起，+08:00"), "自 2026-12-25 15:11:54 起，+08:00");
+        assert_eq!(
+            shorten_instants("自 2026-12-25T15:11:54.317+08:00 起，+08:00"),
+            "自 2026-12-25 15:11:54 起，+08:00"
+        );
         let time = Message::Time("2026-12-25T15:11:54.317+08:00".parse().expect("a time"));
-        assert_eq!(render(Lang::En, &time), "2026-12-25 15:11:54");
+        assert_eq!(render_for_browser(Lang::En, &time), "2026-12-25 15:11:54");
     }
 
     #[test]
     fn no_remedy_names_a_command_or_an_option() {
         for (lang, file) in [(Lang::En, "en.ftl"), (Lang::Zh, "zh.ftl")] {
-            let source = source(file);
+            let source = read_locale_file(file);
             for (id, _) in
                 source.lines().filter(|line| line.starts_with("hint-")).filter_map(|line| line.split_once(" ="))
             {
-                let text = of(&SHARED, lang).text(id, None).expect("a sentence");
+                let text = pick_for_language(&SHARED, lang).entry_text(id, None).expect("a sentence");
                 assert!(!COMMANDS.iter().any(|opening| text.contains(opening)), "{file}: {id} = {text}");
             }
         }
@@ -173,18 +180,18 @@ mod tests {
     fn a_part_for_terminals_leaves_no_joint_and_typed_text_has_no_marks() {
         let command = msg!("hint-bare-command", command = "strongroom status");
         let typed = "<cli>a</cli>, `--b`";
-        let list = Joint::Semicolon.of([command.clone(), Message::text(typed), command.clone()]);
+        let list = Joint::Semicolon.join([command.clone(), Message::text(typed), command.clone()]);
         for lang in [Lang::En, Lang::Zh] {
-            assert_eq!(render(lang, &list), typed);
-            assert_eq!([render_whole(lang, &command), lang.render(&command)], ["`strongroom status`"; 2]);
+            assert_eq!(render_for_browser(lang, &list), typed);
+            assert_eq!([render_unabridged(lang, &command), lang.render(&command)], ["`strongroom status`"; 2]);
         }
     }
 
     #[test]
     fn only_a_terminal_names_the_profile() {
         let message = msg!("profile-inspectors-unspecified", profile = "p");
-        assert_eq!(render(Lang::En, &message), "the profile does not say who inspects");
-        assert_eq!(render(Lang::Zh, &message), "管理制度未规定抽查人员");
-        assert_eq!(message.english(), "profile p does not say who inspects");
+        assert_eq!(render_for_browser(Lang::En, &message), "the profile does not say who inspects");
+        assert_eq!(render_for_browser(Lang::Zh, &message), "管理制度未规定抽查人员");
+        assert_eq!(message.render_english(), "profile p does not say who inspects");
     }
 }

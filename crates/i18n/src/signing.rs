@@ -8,31 +8,33 @@ use strongroom_types::{ItemId, Joint, Message, ToMessage as _, UnixMillis, messa
 struct Lines<'a>(Vec<(&'a str, &'a str)>);
 
 impl<'a> Lines<'a> {
-    fn all(&self, name: &str) -> Vec<&'a str> {
+    fn all_values(&self, name: &str) -> Vec<&'a str> {
         self.0.iter().filter(|(known, _)| *known == name).map(|(_, value)| *value).collect()
     }
 
-    fn one(&self, name: &str) -> &'a str {
-        self.all(name).first().copied().unwrap_or_default()
+    fn first_value_or_empty(&self, name: &str) -> &'a str {
+        self.all_values(name).first().copied().unwrap_or_default()
     }
 
-    fn time(&self, name: &str) -> Message {
-        self.one(name).parse().map_or_else(|_| Message::text(self.one(name)), |ms| Message::Time(UnixMillis(ms)))
+    fn time_value(&self, name: &str) -> Message {
+        self.first_value_or_empty(name)
+            .parse()
+            .map_or_else(|_| Message::text(self.first_value_or_empty(name)), |ms| Message::Time(UnixMillis(ms)))
     }
 
     /// The entry `signs-ACT` of the catalogues with this suffix, if there is one. Its arguments are the lines.
-    fn entry(&self, act: &str, suffix: &str) -> Option<Message> {
+    fn catalogue_message_for_act(&self, act: &str, suffix: &str) -> Option<Message> {
         let id = format!("signs-{}{suffix}", act.replace('.', "-"));
-        let arguments = ENGLISH.arguments(&id)?.into_iter().map(|name| {
-            let count = name.strip_suffix("-count").map(|name| self.all(name).len().to_message());
-            (name.to_owned().into(), count.unwrap_or_else(|| Message::text(self.one(name))))
+        let arguments = ENGLISH.argument_names(&id)?.into_iter().map(|name| {
+            let count = name.strip_suffix("-count").map(|name| self.all_values(name).len().to_message());
+            (name.to_owned().into(), count.unwrap_or_else(|| Message::text(self.first_value_or_empty(name))))
         });
         let arguments = arguments.collect();
         Some(Message::phrase(id, arguments))
     }
 
-    fn items(&self) -> Message {
-        match self.all("item").len() {
+    fn describe_item_count(&self) -> Message {
+        match self.all_values("item").len() {
             1 => msg!("sign-one-item"),
             count => msg!("sign-item-count", count),
         }
@@ -40,25 +42,32 @@ impl<'a> Lines<'a> {
 }
 
 /// The items that the assent `text` is about.
-pub fn items(text: &str) -> Vec<ItemId> {
+pub fn signed_items(text: &str) -> Vec<ItemId> {
     text.lines().filter_map(|line| line.strip_prefix("item ")?.parse().ok()).collect()
 }
 
 /// The effect of signing `text` and its consequences, sentence by sentence.
-pub fn told(text: &str) -> Vec<Message> {
+pub fn explain_effect(text: &str) -> Vec<Message> {
     let mut told = Vec::new();
     let mut tell = |sentence: Message| told.push(sentence);
     let lines = Lines(text.lines().filter_map(|line| line.split_once(' ')).collect());
-    let one = |name| lines.one(name);
-    let reason = |tell: &mut dyn FnMut(Message)| tell(msg!("sign-reason", reason = lines.one("reason")));
+    let one = |name| lines.first_value_or_empty(name);
+    let reason =
+        |tell: &mut dyn FnMut(Message)| tell(msg!("sign-reason", reason = lines.first_value_or_empty("reason")));
     let supervisors = |tell: &mut dyn FnMut(Message)| {
-        lines.all("supervisor").iter().for_each(|name| tell(msg!("sign-supervisor", supervisor = name)));
+        lines.all_values("supervisor").iter().for_each(|name| tell(msg!("sign-supervisor", supervisor = name)));
     };
     match one("act") {
         "request.approve" => {
             let (request, requester, act) = (one("request"), one("requester"), one("asks-for"));
-            tell(msg!("sign-approve-request", request, requester, act = Message::term(act), items = lines.items()));
-            let fields = lines.all("field").into_iter().filter_map(|field| field.split_once(' '));
+            tell(msg!(
+                "sign-approve-request",
+                request,
+                requester,
+                act = Message::term(act),
+                items = lines.describe_item_count()
+            ));
+            let fields = lines.all_values("field").into_iter().filter_map(|field| field.split_once(' '));
             // These values may be codes, which are shown by their words. All others are shown as they were written.
             let is_code = |name: &str| ["purpose", "recipient_kind"].contains(&name);
             for (name, value) in fields {
@@ -71,13 +80,13 @@ pub fn told(text: &str) -> Vec<Message> {
             tell(msg!("sign-approval-revocable", request));
         }
         "request.enter-oral" => {
-            let (approver, witness, at) = (one("approver"), one("witness"), lines.time("said-at"));
+            let (approver, witness, at) = (one("approver"), one("witness"), lines.time_value("said-at"));
             tell(msg!("sign-enter-oral-approval", approver, request = one("request"), time = at, witness));
             reason(&mut tell);
             tell(msg!("sign-oral-approval-needs-confirmation"));
         }
         "correction.propose" => {
-            let (case, item, record, date) = (one("case"), one("item"), one("record"), lines.time("date"));
+            let (case, item, record, date) = (one("case"), one("item"), one("record"), lines.time_value("date"));
             tell(match (one("mistake"), one("months")) {
                 ("binding", _) => msg!("sign-propose-case-item-removal", item, case),
                 ("archive", "permanent") => msg!("sign-propose-permanent-case-archive", case, date),
@@ -90,14 +99,14 @@ pub fn told(text: &str) -> Vec<Message> {
             reason(&mut tell);
         }
         "disposal.approve" if !one("batches").is_empty() => {
-            let (batches, count, units) = (one("batches"), one("items"), lines.all("unit").join(" "));
+            let (batches, count, units) = (one("batches"), one("items"), lines.all_values("unit").join(" "));
             tell(msg!("sign-approve-series", series = one("batch"), batches, count, units));
             tell(msg!("sign-reason", reason = one("basis")));
             tell(msg!("sign-series-list", sha256 = one("sha256")));
             tell(msg!("sign-approved-disposal-irreversible"));
         }
         "disposal.approve" => {
-            tell(msg!("sign-approve-disposal", batch = one("batch"), items = lines.items()));
+            tell(msg!("sign-approve-disposal", batch = one("batch"), items = lines.describe_item_count()));
             tell(msg!("sign-approved-disposal-irreversible"));
         }
         "disposal.execute" => {
@@ -127,40 +136,41 @@ pub fn told(text: &str) -> Vec<Message> {
             tell(msg!("sign-declare-unerased-lost", disk, replica));
             reason(&mut tell);
         }
-        "principal.register" if lines.all("principal").len() > 1 || !one("card").is_empty() => {
-            tell(msg!("sign-register-people", count = lines.all("principal").len()));
+        "principal.register" if lines.all_values("principal").len() > 1 || !one("card").is_empty() => {
+            tell(msg!("sign-register-people", count = lines.all_values("principal").len()));
             for person in
                 lines.0.chunk_by(|_, (name, _)| *name != "principal").skip(1).map(|lines| Lines(lines.to_vec()))
             {
-                let (principal, roles) = (person.one("principal"), Joint::Comma.terms(person.all("role")));
-                let scope = match person.one("unit") {
+                let (principal, roles) =
+                    (person.first_value_or_empty("principal"), Joint::Comma.join_terms(person.all_values("role")));
+                let scope = match person.first_value_or_empty("unit") {
                     EVERY => msg!("sign-scope-whole-agency"),
                     unit => msg!("sign-scope-unit", unit),
                 };
-                let card = Some(person.one("card")).filter(|number| !number.is_empty());
+                let card = Some(person.first_value_or_empty("card")).filter(|number| !number.is_empty());
                 let card = card.map(|number| msg!("sign-officer-number", number));
                 tell(
                     Joint::Semicolon
-                        .of([msg!("sign-register-principal", principal, roles), scope].into_iter().chain(card)),
+                        .join([msg!("sign-register-principal", principal, roles), scope].into_iter().chain(card)),
                 );
             }
         }
         "principal.register" => {
-            let (who, roles, unit) = (one("principal"), Joint::Comma.terms(lines.all("role")), one("unit"));
+            let (who, roles, unit) = (one("principal"), Joint::Comma.join_terms(lines.all_values("role")), one("unit"));
             tell(msg!("sign-register-principal", principal = who, roles));
             tell(if unit == EVERY { msg!("sign-scope-whole-agency") } else { msg!("sign-scope-unit", unit) });
         }
         "console.set" => {
             tell(msg!("sign-set-passkey-domain", rp_id = one("rp-id")));
-            lines.all("console").iter().for_each(|console| tell(msg!("sign-allow-console", console)));
+            lines.all_values("console").iter().for_each(|console| tell(msg!("sign-allow-console", console)));
         }
         "sso.admit" if !one("without-auth-time").is_empty() => {
-            lines.entry("sso.admit", "").into_iter().for_each(&mut tell);
+            lines.catalogue_message_for_act("sso.admit", "").into_iter().for_each(&mut tell);
             tell(msg!("sign-without-auth-time"));
         }
         "sso.link" | "sso.confirm" => {
             tell(msg!("sign-link-accounts", issuer = one("issuer")));
-            for (person, account) in lines.all("principal").into_iter().zip(lines.all("account")) {
+            for (person, account) in lines.all_values("principal").into_iter().zip(lines.all_values("account")) {
                 tell(msg!("sign-link-account", account = Message::quoted(account), person));
             }
         }
@@ -180,13 +190,13 @@ pub fn told(text: &str) -> Vec<Message> {
             tell(msg!("sign-passkeys-end-with-key"));
         }
         "mandate.appoint" | "mandate.delegate" => {
-            let (holder, role, until) = (one("holder"), one("role"), lines.time("until"));
+            let (holder, role, until) = (one("holder"), one("role"), lines.time_value("until"));
             tell(msg!("sign-give-mandate", holder, role = Message::term(role), end = until));
             let acts = one("for");
             tell(if acts == EVERY {
                 msg!("sign-mandate-all-acts")
             } else {
-                msg!("sign-mandate-listed-acts", acts = Joint::Comma.terms(acts.split(' ')))
+                msg!("sign-mandate-listed-acts", acts = Joint::Comma.join_terms(acts.split(' ')))
             });
             let scope = [one("unit"), one("profile")].into_iter().filter(|scope| *scope != EVERY).collect::<Vec<_>>();
             if !scope.is_empty() {
@@ -196,7 +206,7 @@ pub fn told(text: &str) -> Vec<Message> {
                 tell(msg!("sign-mandate-document", document = one("document")));
             }
         }
-        "voter.approve" => tell(match lines.all("voter").join(" ") {
+        "voter.approve" => tell(match lines.all_values("voter").join(" ") {
             none if none.is_empty() => {
                 msg!("sign-approve-voter-replacement", new_voter = one("new"), old_voter = one("old"))
             }
@@ -207,7 +217,7 @@ pub fn told(text: &str) -> Vec<Message> {
             if one("missing") != "0" {
                 tell(msg!("sign-restore-abandons-records", count = one("missing")));
             }
-            tell(msg!("sign-restore-voters", voters = lines.all("voter").join(", ")));
+            tell(msg!("sign-restore-voters", voters = lines.all_values("voter").join(", ")));
             reason(&mut tell);
         }
         "witness.set" => {
@@ -222,7 +232,7 @@ pub fn told(text: &str) -> Vec<Message> {
             "" => msg!("sign-archive-remove", archive = one("archive")),
             address => {
                 let kept_ms = one("bucket-retention-ms").parse().or_else(|_| one("key-lock-ms").parse());
-                let lock = crate::units::length_text(kept_ms.unwrap_or_default());
+                let lock = crate::units::format_duration(kept_ms.unwrap_or_default());
                 msg!("sign-archive-add", archive = one("archive"), address, lock)
             }
         }),
@@ -234,7 +244,7 @@ pub fn told(text: &str) -> Vec<Message> {
             reason(&mut tell);
         }
         "loss.write-off" => {
-            tell(msg!("sign-loss-write-off", count = lines.all("lost").len()));
+            tell(msg!("sign-loss-write-off", count = lines.all_values("lost").len()));
             if !one("archived-too").is_empty() {
                 tell(msg!("sign-loss-archived-too"));
             }
@@ -246,7 +256,7 @@ pub fn told(text: &str) -> Vec<Message> {
             tell(msg!("sign-disposal-execution-irreversible"));
         }
         "case.archive" => {
-            let (case, date) = (one("case"), lines.time("date"));
+            let (case, date) = (one("case"), lines.time_value("date"));
             match one("months") {
                 "permanent" => tell(msg!("sign-case-archive-permanent", case, date)),
                 // It is refused, and says so.
@@ -255,12 +265,12 @@ pub fn told(text: &str) -> Vec<Message> {
             }
             tell(msg!("sign-case-archive-consequences"));
         }
-        act if let Some(sentence) = lines.entry(act, "") => {
+        act if let Some(sentence) = lines.catalogue_message_for_act(act, "") => {
             tell(sentence);
-            if !lines.all("reason").is_empty() {
+            if !lines.all_values("reason").is_empty() {
                 reason(&mut tell);
             }
-            lines.entry(act, "-follows").into_iter().for_each(&mut tell);
+            lines.catalogue_message_for_act(act, "-follows").into_iter().for_each(&mut tell);
         }
         // The text of a newer client is shown line by line.
         _ => lines.0.iter().for_each(|(name, value)| {
@@ -282,9 +292,9 @@ mod tests {
     use super::*;
     use crate::Lang;
 
-    fn zh(assent: &DecisionText) -> String {
-        let text = assent.text(ClusterId::new([1; 16]), &"k".parse().expect("a key"), UnixMillis(7));
-        told(&text).iter().map(|sentence| Lang::Zh.render(sentence)).collect::<Vec<_>>().join("；")
+    fn effect_in_chinese(assent: &DecisionText) -> String {
+        let text = assent.render_for_signing(ClusterId::new([1; 16]), &"k".parse().expect("a key"), UnixMillis(7));
+        explain_effect(&text).iter().map(|sentence| Lang::Zh.render(sentence)).collect::<Vec<_>>().join("；")
     }
 
     #[test]
@@ -292,15 +302,15 @@ mod tests {
         let fields = BTreeMap::from([("reason".to_owned(), "办理行政诉讼案件".to_owned())]);
         let assent = DecisionText::approve_request(RequestId(1), "张某", "view", [ItemId::new([1; 16])], &fields);
         assert_eq!(
-            zh(&assent),
-            "您将批准 张某 的申请 REQ-1：查阅 1 份资料；事由：办理行政诉讼案件；批准后可以撤销：`strongroom request revoke REQ-1`"
+            effect_in_chinese(&assent),
+            "您将批准 张某 的申请 REQ-1：查阅 1 件资料；事由：办理行政诉讼案件；批准后可以撤销：`strongroom request revoke REQ-1`"
         );
         let gone = ["李某", "王某"]
             .into_iter()
-            .fold(DecisionText::of("disposal.execute").lines_of("batch", &BatchId(7)), |text, name| {
-                text.lines_of("supervisor", &name.to_owned())
+            .fold(DecisionText::new("disposal.execute").with_field_lines("batch", &BatchId(7)), |text, name| {
+                text.with_field_lines("supervisor", &name.to_owned())
             });
-        assert_eq!(zh(&gone), "您将执行销毁 DSP-7；监销人：李某；监销人：王某；执行后资料不能恢复");
+        assert_eq!(effect_in_chinese(&gone), "您将执行销毁 DSP-7；监销人：李某；监销人：王某；执行后资料不能恢复");
     }
 
     #[test]
@@ -309,15 +319,19 @@ mod tests {
         for line in golden.lines() {
             let text = line.split_once(": ").expect("a name and a text").1.replace(" | ", "\n");
             let lines = Lines(text.lines().filter_map(|line| line.split_once(' ')).collect());
-            let act = lines.one("act");
-            for entry in ["", "-follows"].into_iter().filter_map(|suffix| lines.entry(act, suffix)) {
+            let act = lines.first_value_or_empty("act");
+            for entry in ["", "-follows"].into_iter().filter_map(|suffix| lines.catalogue_message_for_act(act, suffix))
+            {
                 let id = entry.id().expect("an entry");
-                let is_line = |name: &&str| name.ends_with("-count") || !lines.all(name).is_empty();
-                assert!(ENGLISH.arguments(id).expect("an entry").iter().all(is_line), "{id} names no line of {line}");
-                assert_eq!(Lang::Zh.catalogue().arguments(id), ENGLISH.arguments(id), "{id}");
+                let is_line = |name: &&str| name.ends_with("-count") || !lines.all_values(name).is_empty();
+                assert!(
+                    ENGLISH.argument_names(id).expect("an entry").iter().all(is_line),
+                    "{id} names no line of {line}"
+                );
+                assert_eq!(Lang::Zh.catalogue().argument_names(id), ENGLISH.argument_names(id), "{id}");
             }
             // A browser shows its own page for these two.
-            let is_raw = told(&text).iter().any(|it| it.id() == Some("sign-unrecognized-statement-field"));
+            let is_raw = explain_effect(&text).iter().any(|it| it.id() == Some("sign-unrecognized-statement-field"));
             assert_eq!(is_raw, ["login.open", "passkey.offer"].contains(&act), "add signs-… for {act}");
         }
     }

@@ -12,5 +12,5 @@ pub fn summary(staying: &Staying) -> Option<Message> {
         (staying.hidden_count > 0).then(|| msg!("staying-items-hidden", count = staying.hidden_count)),
         staying.cut.then(|| msg!("staying-items-cut")),
     ];
-    Some(Joint::Space.of(parts.into_iter().flatten())).filter(|summary| !summary.is_empty())
+    Some(Joint::Space.join(parts.into_iter().flatten())).filter(|summary| !summary.is_empty())
 }

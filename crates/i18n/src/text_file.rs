@@ -14,7 +14,7 @@ use strongroom_types::limits::TEXT_FILE_BYTES_MAX;
 use strongroom_types::{Message, msg};
 use zeroize::Zeroizing;
 
-use crate::units::short_size;
+use crate::units::format_short_size;
 
 /// The text of a file of at most [`TEXT_FILE_BYTES_MAX`].
 pub fn read(path: impl AsRef<Path>) -> io::Result<String> {
@@ -22,28 +22,28 @@ pub fn read(path: impl AsRef<Path>) -> io::Result<String> {
 }
 
 /// The text of a TOML file, also one that was pasted from a web page.
-pub fn read_toml(path: impl AsRef<Path>) -> io::Result<String> {
-    pasted::mended(&read(path)?).map_err(refused)
+pub fn read_normalised_toml_text(path: impl AsRef<Path>) -> io::Result<String> {
+    pasted::normalise_toml(&read(path)?).map_err(invalid_data_error)
 }
 
 /// The text of a kind of file that has a limit of its own.
 pub fn read_up_to(path: impl AsRef<Path>, bytes_max: usize) -> io::Result<String> {
-    decode(&bytes_of(path.as_ref(), bytes_max)?)
+    decode(&read_file_limited(path.as_ref(), bytes_max)?)
 }
 
 /// The text of a stream, such as standard input.
 pub fn read_from(stream: impl Read, bytes_max: usize) -> io::Result<String> {
-    decode(&take(stream, 0, bytes_max)?)
+    decode(&read_limited(stream, 0, bytes_max)?)
 }
 
 /// A small file that is no text, or may be none.
 pub fn read_bytes(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
-    Ok(std::mem::take(&mut *bytes_of(path.as_ref(), TEXT_FILE_BYTES_MAX)?))
+    Ok(std::mem::take(&mut *read_file_limited(path.as_ref(), TEXT_FILE_BYTES_MAX)?))
 }
 
 /// A key or a certificate: PEM as text, and DER as it is.
-pub fn read_pem(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
-    let mut bytes = bytes_of(path.as_ref(), TEXT_FILE_BYTES_MAX)?;
+pub fn read_pem_or_der(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
+    let mut bytes = read_file_limited(path.as_ref(), TEXT_FILE_BYTES_MAX)?;
     let pem = decode(&bytes).ok().filter(|text| text.contains("-----BEGIN"));
     Ok(pem.map_or_else(|| std::mem::take(&mut *bytes), String::into_bytes))
 }
@@ -62,7 +62,7 @@ pub fn decode(bytes: &[u8]) -> io::Result<String> {
         (None, _) => decode(UTF_8, 0).or_else(|| decode(GB18030, 0)),
     };
     let is_document = |text: &str| text.contains('\0') || text.starts_with("%PDF") || text.starts_with("{\\rtf");
-    let text = text.filter(|text| !is_document(text)).ok_or_else(|| refused(msg!("file-not-text")))?;
+    let text = text.filter(|text| !is_document(text)).ok_or_else(|| invalid_data_error(msg!("file-not-text")))?;
     let text = text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
     let mut lines = String::with_capacity(text.len() + 1);
     for line in text.split_terminator('\n').flat_map(|line| line.trim_end_matches('\r').split('\r')) {
@@ -71,24 +71,24 @@ pub fn decode(bytes: &[u8]) -> io::Result<String> {
     Ok(lines)
 }
 
-fn bytes_of(path: &Path, bytes_max: usize) -> io::Result<Zeroizing<Vec<u8>>> {
+fn read_file_limited(path: &Path, bytes_max: usize) -> io::Result<Zeroizing<Vec<u8>>> {
     let file = File::open(path)?;
     let size_bytes = usize::try_from(file.metadata()?.len()).unwrap_or(usize::MAX);
-    take(file, size_bytes, bytes_max)
+    read_limited(file, size_bytes, bytes_max)
 }
 
 /// A pipe has no size, so the limit is tested again afterwards.
-fn take(stream: impl Read, size_bytes: usize, bytes_max: usize) -> io::Result<Zeroizing<Vec<u8>>> {
+fn read_limited(stream: impl Read, size_bytes: usize, bytes_max: usize) -> io::Result<Zeroizing<Vec<u8>>> {
     if size_bytes <= bytes_max {
         let mut bytes = Zeroizing::new(Vec::with_capacity(size_bytes.max(4096) + 1));
         if stream.take(bytes_max as u64 + 1).read_to_end(&mut bytes)? <= bytes_max {
             return Ok(bytes);
         }
     }
-    Err(refused(msg!("file-too-large-for-kind", max = short_size(bytes_max as u64))))
+    Err(invalid_data_error(msg!("file-too-large-for-kind", max = format_short_size(bytes_max as u64))))
 }
 
-fn refused(why: Message) -> io::Error {
+fn invalid_data_error(why: Message) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, why.into_error())
 }
 

@@ -5,47 +5,50 @@ use strongroom_types::msg;
 
 use crate::{
     cell::{self, Cell},
-    units::{bit_rate_text, short_size},
+    units::{format_bit_rate, format_short_size},
 };
 
 /// One of a line's rates.
-pub fn rate(line: &LineStatus, bits_per_second: Option<u64>) -> Cell {
-    match bits_per_second.map(bit_rate_text) {
+pub fn line_rate_cell(line: &LineStatus, bits_per_second: Option<u64>) -> Cell {
+    match bits_per_second.map(format_bit_rate) {
         Some(rate) if line.partial => cell::text(format!("≥ {rate}")),
         Some(rate) => cell::text(rate),
-        None => unknown(),
+        None => unknown_cell(),
     }
 }
 
 /// A round trip or a remaining time.
-pub fn time(ms: Option<i64>) -> Cell {
-    ms.map_or_else(unknown, Cell::Span)
+pub fn duration_cell(ms: Option<i64>) -> Cell {
+    ms.map_or_else(unknown_cell, Cell::Span)
 }
 
 /// A line's limit with its hours.
-pub fn limit(line: &LineStatus) -> Cell {
+pub fn line_limit_cell(line: &LineStatus) -> Cell {
     let hours = &line.limit_hours;
-    match line.limit_bits_per_second.map(bit_rate_text) {
+    match line.limit_bits_per_second.map(format_bit_rate) {
         Some(rate) if hours.is_empty() => cell::text(rate),
         Some(rate) => Cell::Message(msg!("label-limit-in-hours", rate, hours)),
         None => Cell::Empty,
     }
 }
 
-pub fn work_name(work: &Work) -> Cell {
+pub fn work_name_cell(work: &Work) -> Cell {
     Cell::Parts(vec![cell::code("work_kind", &work.kind), cell::text(&work.archive)])
 }
 
-pub fn work_left(work: &Work) -> Cell {
+pub fn work_left_cell(work: &Work) -> Cell {
     let shards = work.left_shards.map(|count| Cell::Message(msg!("label-shards-left", count)));
-    work.left_bytes.map(Cell::Size).or(shards).unwrap_or_else(unknown)
+    work.left_bytes.map(Cell::Size).or(shards).unwrap_or_else(unknown_cell)
 }
 
-pub fn work_rate(work: &Work) -> Cell {
+pub fn work_rate_cell(work: &Work) -> Cell {
     let shards = work.shards_per_hour.map(|count| Cell::Message(msg!("label-shards-an-hour", count)));
-    work.bytes_per_second.map(|bytes| cell::text(short_size(bytes) + "/s")).or(shards).unwrap_or_else(unknown)
+    work.bytes_per_second
+        .map(|bytes| cell::text(format_short_size(bytes) + "/s"))
+        .or(shards)
+        .unwrap_or_else(unknown_cell)
 }
 
-fn unknown() -> Cell {
+fn unknown_cell() -> Cell {
     Cell::Message(msg!("label-view-unknown"))
 }

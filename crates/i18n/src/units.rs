@@ -3,15 +3,15 @@
 use strongroom_types::{message::MessageError, msg, quantity::ByteSize};
 
 /// A size as people read it, with the exact number of bytes.
-pub fn size(bytes: u64) -> String {
+pub fn format_size_with_bytes(bytes: u64) -> String {
     if bytes < 1024 {
         return format!("{bytes} B");
     }
-    format!("{} ({bytes} B)", short_size(bytes))
+    format!("{} ({bytes} B)", format_short_size(bytes))
 }
 
 /// A size as people read it.
-pub fn short_size(bytes: u64) -> String {
+pub fn format_short_size(bytes: u64) -> String {
     let (mut amount, mut unit) = (bytes as f64, None);
     for larger in ["KiB", "MiB", "GiB", "TiB", "PiB", "EiB"] {
         if amount >= 1024.0 {
@@ -22,15 +22,15 @@ pub fn short_size(bytes: u64) -> String {
 }
 
 /// Bits a second, from `20mbit` or `1.5 Gbit/s`. The prefixes are those of a size.
-pub fn bit_rate(text: &str) -> Result<u64, MessageError> {
+pub fn parse_bit_rate(text: &str) -> Result<u64, MessageError> {
     let text = text.to_ascii_lowercase();
     let size = text.strip_suffix("it").or_else(|| text.strip_suffix("it/s"));
     let bits = size.and_then(|size| size.parse::<ByteSize>().ok()).map(|size| size.0);
     bits.filter(|bits| (1000..=10_u64.pow(12)).contains(bits)).ok_or_else(|| msg!("hint-rate-format").into_error())
 }
 
-/// A rate as [`bit_rate`] reads it.
-pub fn bit_rate_text(bits_per_second: u64) -> String {
+/// A rate as [`parse_bit_rate`] reads it.
+pub fn format_bit_rate(bits_per_second: u64) -> String {
     match bits_per_second {
         ..1_000_000 => format!("{} kbit/s", bits_per_second.div_ceil(1000)),
         _ => format!("{:.1} Mbit/s", bits_per_second as f64 / 1e6),
@@ -41,7 +41,7 @@ pub fn bit_rate_text(bits_per_second: u64) -> String {
 const UNITS_MS: [(char, i64); 4] = [('d', 24 * 3_600_000), ('h', 3_600_000), ('m', 60_000), ('s', 1000)];
 
 /// A length of time in milliseconds, such as `3d4h`, `90m`, `0s` or `-2h`.
-pub fn length(text: &str) -> Result<i64, MessageError> {
+pub fn parse_duration_ms(text: &str) -> Result<i64, MessageError> {
     let told = || msg!("hint-duration-format").into_error();
     let (sign, mut rest) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
     let (mut sum_ms, mut units) = (0_i64, UNITS_MS.iter());
@@ -61,8 +61,8 @@ pub fn length(text: &str) -> Result<i64, MessageError> {
     Ok(sign * sum_ms)
 }
 
-/// A length of time as [`length`] reads it, in whole seconds.
-pub fn length_text(ms: i64) -> String {
+/// A length of time as [`parse_duration_ms`] reads it, in whole seconds.
+pub fn format_duration(ms: i64) -> String {
     let (mut left_ms, mut text) = (ms.unsigned_abs(), String::new());
     for (unit, unit_ms) in UNITS_MS {
         let count = left_ms / unit_ms.unsigned_abs();
@@ -78,6 +78,12 @@ pub fn length_text(ms: i64) -> String {
     }
 }
 
+/// Beijing time to the second: 2026-03-01 09:30:00.
+pub fn format_beijing_time(unix_ms: i64) -> String {
+    let exact = strongroom_types::UnixMillis(unix_ms).to_string();
+    exact.replace('T', " ").chars().take("2026-03-01 09:30:00".len()).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -85,15 +91,15 @@ mod tests {
     #[test]
     fn a_rate_is_in_bits_and_reads_back() {
         for (text, bits) in [("64kbit", 64_000), ("20mbit", 20_000_000), ("1.5 Gbit/s", 1_500_000_000)] {
-            assert_eq!([bit_rate(text), bit_rate(&bit_rate_text(bits))], [Ok(bits), Ok(bits)]);
+            assert_eq!([parse_bit_rate(text), parse_bit_rate(&format_bit_rate(bits))], [Ok(bits), Ok(bits)]);
         }
-        assert!(["20", "20MB", "20m", "0mbit", "-1mbit"].iter().all(|text| bit_rate(text).is_err()));
+        assert!(["20", "20MB", "20m", "0mbit", "-1mbit"].iter().all(|text| parse_bit_rate(text).is_err()));
     }
 
     #[test]
     fn sizes_name_their_bytes() {
-        assert_eq!(size(0), "0 B");
-        assert_eq!(size(1023), "1023 B");
-        assert_eq!(size(4 << 20), "4.00 MiB (4194304 B)");
+        assert_eq!(format_size_with_bytes(0), "0 B");
+        assert_eq!(format_size_with_bytes(1023), "1023 B");
+        assert_eq!(format_size_with_bytes(4 << 20), "4.00 MiB (4194304 B)");
     }
 }

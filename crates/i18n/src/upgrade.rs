@@ -1,24 +1,24 @@
 //! Where an upgrade stands, in the same words for the command line and the console.
 
 use strongroom_proto::cluster::{Filling, ShowStatusResponse};
-use strongroom_types::{Joint, Message, UnixMillis, msg};
+use strongroom_types::{Message, UnixMillis, msg};
 
 use crate::cell::{self, Columns};
-use crate::{columns, traffic};
+use crate::{columns, lists, traffic};
 
 /// What the cluster waits for. Empty if no upgrade is under way.
 #[must_use]
-pub fn remarks(status: &ShowStatusResponse) -> Vec<Message> {
+pub fn describe_what_upgrade_awaits(status: &ShowStatusResponse) -> Vec<Message> {
     let (upgrade, mut remarks) = (status.upgrade.clone().unwrap_or_default(), Vec::new());
     if upgrade.held {
         remarks.push(msg!("rules-held", version = status.rules_version.unwrap_or(1)));
     }
     if !status.rules_held_back_by.is_empty() {
-        remarks.push(msg!("rules-await-nodes", nodes = Joint::Comma.of(&status.rules_held_back_by)));
+        remarks.push(msg!("rules-await-nodes", nodes = lists::first_few_and_rest_count(&status.rules_held_back_by)));
     }
-    let stopped = commit_awaits(status);
+    let stopped = stopped_nodes_blocking_commit(status);
     if !stopped.is_empty() {
-        remarks.push(msg!("rules-await-stopped-nodes", nodes = Joint::Comma.of(stopped)));
+        remarks.push(msg!("rules-await-stopped-nodes", nodes = lists::first_few_and_rest_count(stopped)));
     }
     remarks.extend(upgrade.filling_since_unix_ms.map(|since| msg!("indexes-filling-since", time = UnixMillis(since))));
     remarks
@@ -27,24 +27,24 @@ pub fn remarks(status: &ShowStatusResponse) -> Vec<Message> {
 /// The stopped nodes that keep newer rules waiting, although all nodes know those and nobody holds them. Such a node
 /// has yet to report that its hold has ended.
 #[must_use]
-pub fn commit_awaits(status: &ShowStatusResponse) -> Vec<String> {
+pub fn stopped_nodes_blocking_commit(status: &ShowStatusResponse) -> Vec<String> {
     let is_committed = status.upgrade.as_ref().is_some_and(|upgrade| !upgrade.held)
         && status.nodes.iter().all(|node| node.rules_version > status.rules_version);
-    let stopped = status.nodes.iter().filter(|node| is_committed && node.state == "unreachable");
+    let stopped = status.nodes.iter().filter(|node| is_committed && node.is_unreachable());
     stopped.map(|node| node.name.clone()).collect()
 }
 
 /// The indexes that are not whole yet.
 #[must_use]
-pub fn fillings(status: &ShowStatusResponse) -> &[Filling] {
+pub fn incomplete_indexes(status: &ShowStatusResponse) -> &[Filling] {
     status.upgrade.as_ref().map_or(&[], |upgrade| &upgrade.fillings)
 }
 
 #[must_use]
-pub fn filling_columns() -> Columns<'static, Filling> {
+pub fn index_progress_columns() -> Columns<'static, Filling> {
     columns![it: Filling;
         index_to_fill: cell::code("index_name", &it.index), filling_step: format!("{}/{}", it.step, it.steps),
         progress: it.done_millionths.map(|done| format!("{}.{} %", done / 10_000, done / 1000 % 10)),
-        time_left: traffic::time(it.left_ms),
+        time_left: traffic::duration_cell(it.left_ms),
     ]
 }

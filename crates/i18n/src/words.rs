@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use strongroom_types::message::source;
+use strongroom_types::message::read_locale_file;
 
 use crate::Lang;
 use crate::chinese::CHINESE;
@@ -13,7 +13,7 @@ static SETS: LazyLock<Vec<CodeSet>> = LazyLock::new(|| {
         let (id, names) = line.split_once(" = ").filter(|(id, _)| id.starts_with("codes-"))?;
         Some(CodeSet { id: id.to_owned(), names: names.split(' ').map(str::to_owned).collect() })
     };
-    source("zh.ftl").lines().filter_map(set).collect()
+    read_locale_file("zh.ftl").lines().filter_map(set).collect()
 });
 
 /// Codes of one kind, such as the states of a case.
@@ -25,8 +25,8 @@ pub struct CodeSet {
 
 impl CodeSet {
     /// The sets with this name. `volume_state` and `volume.state` are the same name.
-    pub fn named(name: &str) -> Vec<&'static Self> {
-        let name = head_name(name);
+    pub fn all_with_name(name: &str) -> Vec<&'static Self> {
+        let name = normalise_head_name(name);
         SETS.iter().filter(|set| set.has_name(&name)).collect()
     }
 
@@ -35,42 +35,49 @@ impl CodeSet {
     }
 
     /// Whether a sentence may stand in place of a code.
-    pub(crate) fn has_sentences(&self) -> bool {
+    pub(crate) fn allows_sentence_for_code(&self) -> bool {
         self.has_name("…")
     }
 
     pub(crate) fn word(&self, code: &str) -> Option<&'static str> {
-        CHINESE.word(&self.id, Some(&attribute(code)?))
+        CHINESE.text_if_single_line(&self.id, Some(&fluent_identifier(code)?))
     }
 }
 
 /// The words that a code has in any set, in the order of the catalogue.
-pub fn of(code: &str) -> impl Iterator<Item = &'static str> {
-    let attribute = attribute(code);
-    SETS.iter().filter_map(move |set| CHINESE.word(&set.id, Some(attribute.as_ref()?)))
+pub fn chinese_words_for_code(code: &str) -> impl Iterator<Item = &'static str> {
+    let attribute = fluent_identifier(code);
+    SETS.iter().filter_map(move |set| CHINESE.text_if_single_line(&set.id, Some(attribute.as_ref()?)))
+}
+
+/// The words for a value of the command line. One that is a class has that word alone, because `open` typed as 打开 or 有效 would
+/// end every class of an item.
+pub(crate) fn chinese_words_for_choice(code: &str) -> impl Iterator<Item = &'static str> {
+    let as_class = CodeSet::all_with_name("class").into_iter().find_map(|set| set.word(code));
+    as_class.map_or_else(|| chinese_words_for_code(code).collect(), |word| vec![word]).into_iter()
 }
 
 /// The meaning of a refusal's reason, in Chinese.
-pub fn reason(name: &str) -> Option<&'static str> {
-    CHINESE.word("meanings-of-reasons", Some(name))
+pub fn reason_meaning(name: &str) -> Option<&'static str> {
+    CHINESE.text_if_single_line("meanings-of-reasons", Some(name))
 }
 
 /// The Chinese name of a detail of a device's entry, or of a request's field.
-pub(crate) fn detail(name: &str) -> Option<&'static str> {
-    CHINESE.word("names-of-details", Some(name))
+pub(crate) fn chinese_detail_name(name: &str) -> Option<&'static str> {
+    CHINESE.text_if_single_line("names-of-details", Some(name))
 }
 
 /// The catalogue's entry for a head.
-pub fn head(lang: Lang, name: &str) -> Option<&'static str> {
-    lang.catalogue().word(&format!("head-{}", head_name(name)), None)
+pub fn find_column_head(lang: Lang, name: &str) -> Option<&'static str> {
+    lang.catalogue().text_if_single_line(&format!("head-{}", normalise_head_name(name)), None)
 }
 
-fn head_name(name: &str) -> String {
+fn normalise_head_name(name: &str) -> String {
     name.replace(['\'', '(', ')'], "").replace([' ', '.', '-'], "_")
 }
 
 /// A code as a Fluent identifier. A text that is not ASCII is no code.
-fn attribute(code: &str) -> Option<String> {
+fn fluent_identifier(code: &str) -> Option<String> {
     code.is_ascii().then(|| code.replace(' ', "__").replace('.', "--").replace(['(', ')', ':', ','], ""))
 }
 
@@ -80,7 +87,10 @@ mod tests {
 
     #[test]
     fn a_space_and_a_hyphen_make_different_codes() {
-        assert_eq!((of("in force").next(), of("in-force").next()), (Some("有效"), Some("已生效")));
-        assert_eq!(of("已approved").next(), None);
+        assert_eq!(
+            (chinese_words_for_code("in force").next(), chinese_words_for_code("in-force").next()),
+            (Some("有效"), Some("已生效"))
+        );
+        assert_eq!(chinese_words_for_code("已approved").next(), None);
     }
 }

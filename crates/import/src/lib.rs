@@ -18,12 +18,12 @@ use strongroom_proto::admin::{AddDeviceRequest, ListedPerson, RegisterPeopleRequ
 use strongroom_proto::case::OpenCaseRequest;
 use strongroom_proto::device::IssueDeviceRequest;
 use strongroom_proto::plan::step::Call;
-use strongroom_types::{Joint, Message, Reason, Refusal, case_number, limits, msg, text::folded};
+use strongroom_types::{Joint, Message, Reason, Refusal, case_number, limits, msg, text::fold_lookalikes};
 use tokio::sync::Semaphore;
 
 use register::{Existing, Headings};
 pub use register::{Register, UnknownWords, WordMeanings};
-pub use sheet::is_reading;
+pub use sheet::is_panic_confined;
 pub use table::{ColumnChoices, Layout};
 
 const LOOKUPS_AT_ONCE: usize = 16;
@@ -68,46 +68,48 @@ pub enum Entry {
 }
 
 /// Predicts the outcome of each row. `unit` stands for an empty cell.
-pub async fn plan(
+pub async fn plan_rows(
     client: &Client,
     register: Register,
     file: Vec<u8>,
     (unit, meanings): (&str, &WordMeanings),
 ) -> Result<Plan, Failure> {
-    let known = Existing::read(client, register, unit, meanings).await?;
+    let known = Existing::fetch(client, register, unit, meanings).await?;
     let turn = READING.acquire().await.expect("it is never closed");
-    let reading = tokio::task::spawn_blocking(move || (read(&known, &file), known, drop(turn)));
+    let reading = tokio::task::spawn_blocking(move || (parse_file_to_plan(&known, &file), known, drop(turn)));
     let (plan, known, ()) =
         reading.await.map_err(|error| Failure::failed(msg!("import-unreadable", error = error.to_string())))?;
     let Plan { rows, note, unknown } = plan?;
-    let lookups: Vec<_> = rows.into_iter().map(|row| Box::pin(compared(client, &known, row))).collect();
+    let lookups: Vec<_> =
+        rows.into_iter().map(|row| Box::pin(classify_against_existing(client, &known, row))).collect();
     let mut rows: Vec<_> = futures::stream::iter(lookups).buffered(LOOKUPS_AT_ONCE).try_collect().await?;
-    let note = joined(note, converted_cases(&rows));
+    let note = join_messages(note, converted_cases_warning(&rows));
     for some in rows.chunks_mut(REHEARSED_AT_ONCE) {
-        if !Box::pin(rehearse(client, some)).await? {
-            return Ok(Plan { rows, note: joined(note, Some(msg!("plan-not-rehearsed"))), unknown });
+        if !Box::pin(rehearse_and_mark_bad_rows(client, some)).await? {
+            return Ok(Plan { rows, note: join_messages(note, Some(msg!("plan-not-rehearsed"))), unknown });
         }
     }
     Ok(Plan { rows, note, unknown })
 }
 
 /// Names the first new cases whose numbers need a look.
-fn converted_cases(rows: &[Row]) -> Option<Message> {
+fn converted_cases_warning(rows: &[Row]) -> Option<Message> {
     let new = rows.iter().filter(|row| matches!(row.state, State::New(Entry::Case(_))));
-    let cases: Vec<_> = new.map(|row| row.name.as_str()).filter(|name| case_number::may_be_converted(name)).collect();
+    let cases: Vec<_> =
+        new.map(|row| row.name.as_str()).filter(|name| case_number::may_be_spreadsheet_mangled(name)).collect();
     let cases = &cases[..cases.len().min(NOTED_MAX)];
-    (!cases.is_empty()).then(|| msg!("import-case-may-be-converted", cases = Joint::Comma.of(cases.iter().copied())))
+    (!cases.is_empty()).then(|| msg!("import-case-may-be-converted", cases = Joint::Comma.join(cases.iter().copied())))
 }
 
-fn joined(one: Option<Message>, other: Option<Message>) -> Option<Message> {
+fn join_messages(one: Option<Message>, other: Option<Message>) -> Option<Message> {
     match (one, other) {
-        (Some(one), Some(other)) => Some(Joint::Semicolon.of([one, other])),
+        (Some(one), Some(other)) => Some(Joint::Semicolon.join([one, other])),
         (one, other) => one.or(other),
     }
 }
 
 /// Gives each new row the refusal that its calls would meet. False if the cluster cannot tell.
-async fn rehearse(client: &Client, rows: &mut [Row]) -> Result<bool, ClientError> {
+async fn rehearse_and_mark_bad_rows(client: &Client, rows: &mut [Row]) -> Result<bool, ClientError> {
     let mut calls = Vec::new();
     for row in &*rows {
         let State::New(entry) = &row.state else { continue };
@@ -118,16 +120,16 @@ async fn rehearse(client: &Client, rows: &mut [Row]) -> Result<bool, ClientError
                 Call::RegisterPeople(RegisterPeopleRequest { people: vec![person], ..Default::default() })
             }
         });
-        calls.extend(entry.issue().map(Call::IssueDevice));
+        calls.extend(entry.issue_device_request().map(Call::IssueDevice));
     }
     if calls.is_empty() {
         return Ok(true);
     }
-    let Some(refusals) = rehearsal::refusals(client, calls).await? else { return Ok(false) };
-    let mut problems = refusals.iter().map(|refusal| refusal.as_ref().map(with_remedy));
+    let Some(refusals) = rehearsal::predict_refusals(client, calls).await? else { return Ok(false) };
+    let mut problems = refusals.iter().map(|refusal| refusal.as_ref().map(refusal_text_with_remedy));
     for row in rows {
         let State::New(entry) = &row.state else { continue };
-        let (problem, issue) = (problems.next().flatten(), entry.issue());
+        let (problem, issue) = (problems.next().flatten(), entry.issue_device_request());
         row.left_out =
             issue.and_then(|it| Some(msg!("import-device-not-issued", user = it.to, why = problems.next()??)));
         if let Some(problem) = problem {
@@ -138,7 +140,9 @@ async fn rehearse(client: &Client, rows: &mut [Row]) -> Result<bool, ClientError
 }
 
 /// The next new people that one signature registers; none where there are no more.
-pub fn next_list<'a>(rows: impl IntoIterator<Item = &'a mut Row>) -> Option<(RegisterPeopleRequest, Vec<&'a mut Row>)> {
+pub fn next_people_batch<'a>(
+    rows: impl IntoIterator<Item = &'a mut Row>,
+) -> Option<(RegisterPeopleRequest, Vec<&'a mut Row>)> {
     let person = |row: &'a mut Row| match &row.state {
         State::New(Entry::Person(person)) => Some((person.clone(), row)),
         _ => None,
@@ -147,27 +151,28 @@ pub fn next_list<'a>(rows: impl IntoIterator<Item = &'a mut Row>) -> Option<(Reg
     (!people.is_empty()).then(|| (RegisterPeopleRequest { people, ..Default::default() }, rows))
 }
 
-/// Registers the new people by the list. Those of a list that is refused stay new, for [`Row::enter`] to name the row.
+/// Registers the new people by the list. Those of a list that is refused stay new, for [`Row::submit_if_new`] to name the row.
 /// Fails only for a missing signature, or an error that would stop each row too.
-pub async fn enter_lists(client: &Client, rows: &mut [Row]) -> Result<(), ClientError> {
-    while let Some((request, listed)) = next_list(&mut *rows) {
-        match Box::pin(client.decide(request)).await {
+pub async fn register_people_in_batches(client: &Client, rows: &mut [Row]) -> Result<(), ClientError> {
+    while let Some((request, listed)) = next_people_batch(&mut *rows) {
+        match Box::pin(client.sign_and_ask(request)).await {
             Ok(_) => listed.into_iter().for_each(|row| row.state = State::Entered),
-            Err(error) if error.is(Reason::AssentMissing) => return Err(error),
-            Err(error) => return of_one_row(error).map(drop),
+            Err(error) if error.is_refused_for(Reason::AssentMissing) => return Err(error),
+            Err(error) => return row_problem_or_fatal(error).map(drop),
         }
     }
     Ok(())
 }
 
 /// The plan as if the register were empty.
-fn read(known: &Existing, file: &[u8]) -> Result<Plan, Failure> {
-    let (sheets, mut rows, mut first) = (sheet::read(file)?, Vec::new(), BTreeMap::new());
+fn parse_file_to_plan(known: &Existing, file: &[u8]) -> Result<Plan, Failure> {
+    let (sheets, mut rows, mut first) = (sheet::read_register_sheets(file)?, Vec::new(), BTreeMap::new());
     let (mut unknown, mut cards, mut has_wide_lines) = (UnknownWords::new(), BTreeMap::new(), false);
-    let found: Vec<_> = sheets.iter().map(|sheet| Headings::find(known.register, sheet)).collect::<Result<_, _>>()?;
+    let found: Vec<_> =
+        sheets.iter().map(|sheet| Headings::find_in_each_row(known.register, sheet)).collect::<Result<_, _>>()?;
     let no_headings = |found: Option<&Result<Headings, Message>>| {
         let lacks = found.and_then(|found| found.as_ref().err()).cloned();
-        lacks.unwrap_or_else(|| msg!("import-no-headings", headings = known.register.headings()))
+        lacks.unwrap_or_else(|| msg!("import-no-headings", headings = known.register.describe_usual_headings()))
     };
     let headless = |place, found| Row {
         place,
@@ -192,24 +197,25 @@ fn read(known: &Existing, file: &[u8]) -> Result<Plan, Failure> {
                 rows.push(headless(place, above.map(|(_, above)| above)));
                 continue;
             };
-            let (name, details) = headings.shown(cells, &known.usual_unit);
+            let (name, details) = headings.row_name_and_summary(cells, &known.usual_unit);
             let is_split = sheet.widths[number].exceeds(sheet.widths[heading_row]);
-            has_wide_lines |= sheet.widths[number].fits_by_habit(sheet.widths[heading_row]);
-            let values = if is_split { Err(msg!("table-row-too-wide")) } else { headings.values(cells) };
-            let state = values.and_then(|values| known.entry(&values, &mut unknown)).map_or_else(State::Bad, |entry| {
-                match first.entry(folded(&name)).or_insert_with(|| (place.clone(), entry.clone())) {
-                    (row, _) if *row == place => State::New(entry),
-                    // Two people can have one name, office and unit.
-                    (row, Entry::Person(_)) => {
-                        State::Bad(namesake(msg!("import-name-repeats", row = row.as_str()), &name))
+            has_wide_lines |= sheet.widths[number].fits_only_with_padding(sheet.widths[heading_row]);
+            let values = if is_split { Err(msg!("table-row-too-wide")) } else { headings.read_row_values(cells) };
+            let state =
+                values.and_then(|values| known.parse_entry(&values, &mut unknown)).map_or_else(State::Bad, |entry| {
+                    match first.entry(fold_lookalikes(&name)).or_insert_with(|| (place.clone(), entry.clone())) {
+                        (row, _) if *row == place => State::New(entry),
+                        // Two people can have one name, office and unit.
+                        (row, Entry::Person(_)) => {
+                            State::Bad(with_namesake_hint(msg!("import-name-repeats", row = row.as_str()), &name))
+                        }
+                        (_, earlier) if *earlier == entry => State::Present,
+                        (row, _) => State::Bad(msg!("import-row-repeats", row = row.as_str())),
                     }
-                    (_, earlier) if *earlier == entry => State::Present,
-                    (row, _) => State::Bad(msg!("import-row-repeats", row = row.as_str())),
-                }
-            });
+                });
             let earlier = match &state {
                 State::New(Entry::Person(person)) if !person.officer_number.is_empty() => {
-                    cards.insert(folded(&person.officer_number), place.clone())
+                    cards.insert(fold_lookalikes(&person.officer_number), place.clone())
                 }
                 _ => None,
             };
@@ -220,21 +226,23 @@ fn read(known: &Existing, file: &[u8]) -> Result<Plan, Failure> {
     let unread: BTreeSet<_> = all.iter().flat_map(|headings| &headings.unread).map(String::as_str).collect();
     let headings = Vec::from_iter(unread).join(", ");
     let note = (!headings.is_empty()).then(|| msg!("import-headings-unread", headings));
-    Ok(Plan { rows, unknown, note: joined(note, has_wide_lines.then(|| msg!("table-lines-wide"))) })
+    Ok(Plan { rows, unknown, note: join_messages(note, has_wide_lines.then(|| msg!("table-lines-wide"))) })
 }
 
 impl Row {
     /// Enters a new row. A refusal makes it a bad one. Fails only with an error that would stop the next row too.
-    pub async fn enter(&mut self, client: &Client) -> Result<(), ClientError> {
+    pub async fn submit_if_new(&mut self, client: &Client) -> Result<(), ClientError> {
         let State::New(entry) = &self.state else { return Ok(()) };
         let entered = match entry.clone() {
-            Entry::Device(request, _) => Box::pin(add_device(client, request, entry.issue())).await,
+            Entry::Device(request, _) => {
+                Box::pin(add_and_issue_device(client, request, entry.issue_device_request())).await
+            }
             Entry::Case(request) => Box::pin(client.ask(request)).await.map(|_| None),
-            Entry::Person(person) => Box::pin(register(client, person)).await,
+            Entry::Person(person) => Box::pin(register_person(client, person)).await,
         };
         (self.state, self.left_out) = match entered {
             Ok(left_out) => (State::Entered, left_out),
-            Err(error) => (State::Bad(of_one_row(error)?), None),
+            Err(error) => (State::Bad(row_problem_or_fatal(error)?), None),
         };
         Ok(())
     }
@@ -248,7 +256,7 @@ impl Row {
 
 impl Entry {
     /// The offer of a device to its user.
-    fn issue(&self) -> Option<IssueDeviceRequest> {
+    fn issue_device_request(&self) -> Option<IssueDeviceRequest> {
         let Self::Device(AddDeviceRequest { device: Some(device), .. }, user) = self else { return None };
         let (device_id, to) = (device.device_id.clone(), user.clone());
         (!to.is_empty()).then(|| IssueDeviceRequest { device_id, to, ..Default::default() })
@@ -256,7 +264,7 @@ impl Entry {
 }
 
 /// Issues it to its user, who still has to accept it. The device counts without that.
-async fn add_device(
+async fn add_and_issue_device(
     client: &Client,
     request: AddDeviceRequest,
     issue: Option<IssueDeviceRequest>,
@@ -266,28 +274,32 @@ async fn add_device(
     let user = issue.to.clone();
     match client.ask(issue).await {
         Ok(_) => Ok(None),
-        Err(error) => Ok(Some(msg!("import-device-not-issued", user, why = of_one_row(error)?))),
+        Err(error) => Ok(Some(msg!("import-device-not-issued", user, why = row_problem_or_fatal(error)?))),
     }
 }
 
 /// Without the number of the card where the cluster takes no list, as during an upgrade.
-async fn register(client: &Client, person: ListedPerson) -> Result<Option<Message>, ClientError> {
+async fn register_person(client: &Client, person: ListedPerson) -> Result<Option<Message>, ClientError> {
     let ListedPerson { principal_id, roles, unit_id, officer_number } = person.clone();
     let mut left_out = None;
     if !officer_number.is_empty() {
-        match client.decide(RegisterPeopleRequest { people: vec![person], ..Default::default() }).await {
+        match client.sign_and_ask(RegisterPeopleRequest { people: vec![person], ..Default::default() }).await {
             Ok(_) => return Ok(None),
-            Err(error) if error.is(Reason::AssentMissing) || error.is(Reason::AlreadyExists) => return Err(error),
-            Err(error) => left_out = Some(msg!("import-number-not-entered", why = of_one_row(error)?)),
+            Err(error)
+                if error.is_refused_for(Reason::AssentMissing) || error.is_refused_for(Reason::AlreadyExists) =>
+            {
+                return Err(error);
+            }
+            Err(error) => left_out = Some(msg!("import-number-not-entered", why = row_problem_or_fatal(error)?)),
         }
     }
     let request = RegisterPrincipalRequest { principal_id, roles, unit_id, passkey_only: true, ..Default::default() };
-    client.decide(request).await.map(|_| left_out)
+    client.sign_and_ask(request).await.map(|_| left_out)
 }
 
 impl From<sheet::Unread> for Failure {
     fn from(sheet::Unread(cause, remedy): sheet::Unread) -> Self {
-        remedy.into_iter().fold(Self::failed(cause), Self::hint)
+        remedy.into_iter().fold(Self::failed(cause), Self::or_hint)
     }
 }
 
@@ -303,37 +315,41 @@ impl State {
     }
 }
 
-async fn compared(client: &Client, known: &Existing, mut row: Row) -> Result<Row, ClientError> {
+async fn classify_against_existing(client: &Client, known: &Existing, mut row: Row) -> Result<Row, ClientError> {
     let State::New(entry) = &row.state else { return Ok(row) };
-    match known.has_same(client, entry).await {
+    match known.matches_existing_entry(client, entry).await {
         Ok(None) => {
-            let doubt = if let Entry::Case(new) = entry { table::numbers::case_doubt(&new.case_id) } else { None };
+            let doubt = if let Entry::Case(new) = entry {
+                table::numbers::why_case_number_doubtful(&new.case_id)
+            } else {
+                None
+            };
             if let Some(doubt) = doubt {
                 row.state = State::Bad(doubt);
             }
         }
         Ok(Some(true)) => {
-            row.left_out = known.lacks_card(entry).then(|| msg!("import-card-not-added"));
+            row.left_out = known.adds_card_to_cardless_person(entry).then(|| msg!("import-card-not-added"));
             row.state = State::Present;
         }
         Ok(Some(false)) if known.register == Register::People => {
-            row.state = State::Bad(namesake(msg!("import-row-differs"), &row.name));
+            row.state = State::Bad(with_namesake_hint(msg!("import-row-differs"), &row.name));
         }
         Ok(Some(false)) => row.state = State::Bad(msg!("import-row-differs")),
-        Err(error) => row.state = State::Bad(of_one_row(error)?),
+        Err(error) => row.state = State::Bad(row_problem_or_fatal(error)?),
     }
     Ok(row)
 }
 
-fn namesake(problem: Message, name: &str) -> Message {
-    Joint::Semicolon.of([problem, msg!("hint-import-namesake", name)])
+fn with_namesake_hint(problem: Message, name: &str) -> Message {
+    Joint::Semicolon.join([problem, msg!("hint-import-namesake", name)])
 }
 
-fn of_one_row(error: ClientError) -> Result<Message, ClientError> {
-    let is_of_all = error.is_outage() || error.is(Reason::RoleNotAllowed);
-    error.refusal().filter(|_| !is_of_all).map(with_remedy).ok_or(error)
+fn row_problem_or_fatal(error: ClientError) -> Result<Message, ClientError> {
+    let is_of_all = error.is_outage() || error.is_refused_for(Reason::RoleNotAllowed);
+    error.refusal().filter(|_| !is_of_all).map(refusal_text_with_remedy).ok_or(error)
 }
 
-fn with_remedy(refusal: &Refusal) -> Message {
-    Joint::Semicolon.of([&refusal.message, &refusal.remedy].into_iter().filter(|part| !part.is_empty()))
+fn refusal_text_with_remedy(refusal: &Refusal) -> Message {
+    Joint::Semicolon.join([&refusal.message, &refusal.remedy].into_iter().filter(|part| !part.is_empty()))
 }

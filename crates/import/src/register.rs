@@ -11,7 +11,7 @@ use strongroom_proto::admin::{
     Unit,
 };
 use strongroom_proto::case::{Case, OpenCaseRequest, ShowCaseRequest};
-use strongroom_types::text::folded;
+use strongroom_types::text::fold_lookalikes;
 use strongroom_types::{DeviceId, Joint, Message, PrincipalId, Reason, Role, ToMessage, msg};
 
 use crate::sheet::{Cells, Sheet};
@@ -48,7 +48,7 @@ const AGENCY: [&str; 2] = ["全机关", "agency"];
 
 impl Register {
     /// Each column's headings. The first two columns must be there.
-    const fn columns(self) -> [&'static str; COLUMN_COUNT] {
+    const fn column_headings(self) -> [&'static str; COLUMN_COUNT] {
         match self {
             Self::Devices => [
                 "设备编号|device|设备号|记录仪编号|编号",
@@ -67,9 +67,9 @@ impl Register {
 
     /// The usual headings, for people to read.
     #[must_use]
-    pub fn headings(self) -> String {
+    pub fn describe_usual_headings(self) -> String {
         let usual = |column: &str| column.split('|').take(2).collect::<Vec<_>>().join("/");
-        self.columns().into_iter().filter(|column| !column.is_empty()).map(usual).collect::<Vec<_>>().join(", ")
+        self.column_headings().into_iter().filter(|column| !column.is_empty()).map(usual).collect::<Vec<_>>().join(", ")
     }
 }
 
@@ -83,27 +83,32 @@ pub(crate) struct Headings {
 
 impl Headings {
     /// Those of each row that has one of the needed headings; or which other one it lacks.
-    pub(crate) fn find(register: Register, sheet: &Sheet) -> Result<BTreeMap<u32, Result<Self, Message>>, Failure> {
-        let words = register.columns().map(|words| words.split_terminator('|').map(folded).collect::<Vec<_>>());
+    pub(crate) fn find_in_each_row(
+        register: Register,
+        sheet: &Sheet,
+    ) -> Result<BTreeMap<u32, Result<Self, Message>>, Failure> {
+        let words = register
+            .column_headings()
+            .map(|words| words.split_terminator('|').map(fold_lookalikes).collect::<Vec<_>>());
         let mut all = BTreeMap::new();
         for (&row, cells) in sheet.rows.iter().filter(|(_, cells)| cells.len() > 1) {
             let (mut found, mut unread) = (<[Vec<u32>; COLUMN_COUNT]>::default(), Vec::new());
-            for (column, text) in cells.iter().filter_map(|(column, text)| Some((*column, text.text()?))) {
-                let bare = bare(text);
+            for (column, text) in cells.iter().filter_map(|(column, text)| Some((*column, text.as_text()?))) {
+                let bare = bare_heading(text);
                 match words.iter().position(|words| words.contains(&bare)) {
                     Some(index) => found[index].push(column),
                     None => unread.push(text.clone()),
                 }
             }
             if let Some(index) = found[..2].iter().position(Vec::is_empty) {
-                let heading = register.columns()[index].split('|').take(2).collect::<Vec<_>>().join("/");
+                let heading = register.column_headings()[index].split('|').take(2).collect::<Vec<_>>().join("/");
                 let lacks = msg!("import-heading-missing", row, heading);
                 all.extend((!found[1 - index].is_empty()).then_some((row, Err(lacks))));
                 continue;
             }
             if let Some(twice) = found.iter().find(|columns| columns.len() > 1) {
                 let headings =
-                    twice.iter().filter_map(|column| cells[column].text().cloned()).collect::<Vec<_>>().join(", ");
+                    twice.iter().filter_map(|column| cells[column].as_text().cloned()).collect::<Vec<_>>().join(", ");
                 return Err(Failure::failed(msg!("import-headings-ambiguous", headings)));
             }
             all.insert(row, Ok(Self { register, columns: found.map(|columns| columns.first().copied()), unread }));
@@ -112,18 +117,18 @@ impl Headings {
     }
 
     /// A row's name, and its other cells. `unit` stands for an empty one.
-    pub(crate) fn shown(&self, cells: &Cells, unit: &str) -> (String, String) {
-        let [name, mut others @ ..] = self.columns.map(|column| cells.get(&column?)?.text().cloned());
+    pub(crate) fn row_name_and_summary(&self, cells: &Cells, unit: &str) -> (String, String) {
+        let [name, mut others @ ..] = self.columns.map(|column| cells.get(&column?)?.as_text().cloned());
         others[1] = others[1].take().or_else(|| (!unit.is_empty()).then(|| unit.to_owned()));
         (name.unwrap_or_default(), others.into_iter().flatten().collect::<Vec<_>>().join(" · "))
     }
 
-    pub(crate) fn values(&self, cells: &Cells) -> Result<[String; COLUMN_COUNT], Message> {
+    pub(crate) fn read_row_values(&self, cells: &Cells) -> Result<[String; COLUMN_COUNT], Message> {
         let mut values = <[String; COLUMN_COUNT]>::default();
-        for (index, words) in self.register.columns().into_iter().enumerate() {
+        for (index, words) in self.register.column_headings().into_iter().enumerate() {
             let heading = words.split('|').next().unwrap_or(words);
             match self.columns[index].and_then(|column| cells.get(&column)) {
-                Some(cell) => values[index] = cell.typed(heading)?.replace(['\n', '\t'], " "),
+                Some(cell) => values[index] = cell.typed_text(heading)?.replace(['\n', '\t'], " "),
                 None if index < 2 => return Err(msg!("import-cell-empty", heading)),
                 None => {}
             }
@@ -148,7 +153,7 @@ pub type WordMeanings = BTreeMap<String, String>;
 pub type UnknownWords = BTreeMap<String, Vec<(String, String)>>;
 
 impl Existing {
-    pub(crate) async fn read(
+    pub(crate) async fn fetch(
         client: &Client,
         register: Register,
         unit: &str,
@@ -162,20 +167,24 @@ impl Existing {
             Register::People => people = Box::pin(client.ask(ListPrincipalsRequest {})).await?.principals,
             Register::Cases => {}
         }
-        let devices = devices.into_iter().map(|one| (folded(&one.device_id), one)).collect();
-        let people = people.into_iter().map(|one| (folded(&one.principal_id), one)).collect();
+        let devices = devices.into_iter().map(|one| (fold_lookalikes(&one.device_id), one)).collect();
+        let people = people.into_iter().map(|one| (fold_lookalikes(&one.principal_id), one)).collect();
         Ok(Self { register, usual_unit: unit.to_owned(), meanings: meanings.clone(), units, devices, people })
     }
 
-    pub(crate) fn entry(&self, values: &[String; COLUMN_COUNT], unknown: &mut UnknownWords) -> Result<Entry, Message> {
+    pub(crate) fn parse_entry(
+        &self,
+        values: &[String; COLUMN_COUNT],
+        unknown: &mut UnknownWords,
+    ) -> Result<Entry, Message> {
         let [name, what, unit, model, asset_no, accessories, brand, user] = values.clone();
         // A row may have an unknown unit and an unknown kind, and people are asked for both at once.
-        let unit_id = self.unit(if unit.is_empty() { &self.usual_unit } else { &unit }, unknown);
+        let unit_id = self.resolve_unit(if unit.is_empty() { &self.usual_unit } else { &unit }, unknown);
         Ok(match self.register {
             Register::Devices => {
                 let device = Device {
-                    device_type: self.code(&DeviceType::ALL.map(DeviceType::name), &what, unknown)?,
-                    device_id: id::<DeviceId>(name)?,
+                    device_type: self.resolve_code(&DeviceType::ALL.map(DeviceType::name), &what, unknown)?,
+                    device_id: validate_id::<DeviceId>(name)?,
                     unit_id: unit_id?,
                     brand_model: if model.contains(&brand) {
                         model
@@ -186,15 +195,15 @@ impl Existing {
                     accessories,
                     custodian: String::new(),
                 };
-                let user = Some(user).filter(|user| !table::is_nothing(user)).unwrap_or_default();
+                let user = Some(user).filter(|user| !table::means_nothing(user)).unwrap_or_default();
                 Entry::Device(AddDeviceRequest { device: Some(device), ..Default::default() }, user)
             }
-            Register::Cases if table::is_no_case(&name) => {
+            Register::Cases if table::means_no_case(&name) => {
                 let cause = msg!("matter-case-no-number", case = Message::quoted(&name));
-                return Err(Joint::Semicolon.of([cause, msg!("hint-import-case-needed")]));
+                return Err(Joint::Semicolon.join([cause, msg!("hint-import-case-needed")]));
             }
             Register::Cases => Entry::Case(OpenCaseRequest {
-                case_id: numbers::case_id(numbers::unguarded(&name))?,
+                case_id: numbers::validate_case_id(numbers::strip_export_guard(&name))?,
                 unit_id: unit_id?,
                 title: what,
                 ..Default::default()
@@ -202,38 +211,42 @@ impl Existing {
             Register::People => {
                 let of_people: Vec<_> = Role::ALL.into_iter().filter(|role| role.is_person()).map(Role::name).collect();
                 let said = what.split(['、', '，', ',', '；', ';', '/', ' ']).filter(|said| !said.is_empty());
-                let roles: Vec<_> = said.map(|said| self.code(&of_people, said, unknown)).collect();
+                let roles: Vec<_> = said.map(|said| self.resolve_code(&of_people, said, unknown)).collect();
                 let mut roles = roles.into_iter().collect::<Result<Vec<_>, _>>()?;
                 roles.sort();
                 roles.dedup();
-                let principal_id = id::<PrincipalId>(name)?;
+                let principal_id = validate_id::<PrincipalId>(name)?;
                 Entry::Person(ListedPerson {
                     principal_id,
                     roles,
                     unit_id: unit_id?,
-                    officer_number: numbers::card(&model)?,
+                    officer_number: numbers::parse_card(&model)?,
                 })
             }
         })
     }
 
     /// None if the register lacks its name; else whether it says the same.
-    pub(crate) async fn has_same(&self, client: &Client, entry: &Entry) -> Result<Option<bool>, ClientError> {
+    pub(crate) async fn matches_existing_entry(
+        &self,
+        client: &Client,
+        entry: &Entry,
+    ) -> Result<Option<bool>, ClientError> {
         Ok(match entry {
             Entry::Device(AddDeviceRequest { device, .. }, _) => {
                 let new = device.clone().unwrap_or_default();
-                let old = self.devices.get(&folded(&new.device_id));
+                let old = self.devices.get(&fold_lookalikes(&new.device_id));
                 old.map(|old| {
                     *old == Device { device_id: old.device_id.clone(), custodian: old.custodian.clone(), ..new }
                 })
             }
-            Entry::Case(new) => {
-                case(client, &new.case_id).await?.map(|old| (&old.title, &old.unit_id) == (&new.title, &new.unit_id))
-            }
-            Entry::Person(new) => self.people.get(&folded(&new.principal_id)).map(|old| {
+            Entry::Case(new) => find_case(client, &new.case_id)
+                .await?
+                .map(|old| (&old.title, &old.unit_id) == (&new.title, &new.unit_id)),
+            Entry::Person(new) => self.people.get(&fold_lookalikes(&new.principal_id)).map(|old| {
                 let has_roles =
                     old.roles.len() == new.roles.len() && old.roles.iter().all(|role| new.roles.contains(role));
-                let cards = [old.officer_number(), &new.officer_number].map(folded);
+                let cards = [old.officer_number(), &new.officer_number].map(fold_lookalikes);
                 let may_have_card = cards[0] == cards[1] || cards.iter().any(String::is_empty);
                 has_roles && may_have_card && !old.revoked && old.unit_id == new.unit_id
             }),
@@ -241,42 +254,43 @@ impl Existing {
     }
 
     /// Whether the entry has a card for somebody who is registered without one.
-    pub(crate) fn lacks_card(&self, entry: &Entry) -> bool {
+    pub(crate) fn adds_card_to_cardless_person(&self, entry: &Entry) -> bool {
         let Entry::Person(new) = entry else { return false };
-        let old = self.people.get(&folded(&new.principal_id)).and_then(|old| old.officer_number.as_deref());
+        let old = self.people.get(&fold_lookalikes(&new.principal_id)).and_then(|old| old.officer_number.as_deref());
         old == Some("") && !new.officer_number.is_empty()
     }
 
     /// The code that has just this word. A part of one is not enough: it would grant an office by a guess.
-    fn code(&self, known: &[&str], said: &str, unknown: &mut UnknownWords) -> Result<String, Message> {
+    fn resolve_code(&self, known: &[&str], said: &str, unknown: &mut UnknownWords) -> Result<String, Message> {
         let meant = &*self.meanings.get(said).map_or(said, String::as_str).replace(char::is_whitespace, "");
         let is_usual = |code: &str| {
             USUAL_WORDS.iter().any(|(of, words)| *of == code && words.split('|').any(|word| word == meant))
         };
         let is_it = |code: &&&str| {
             **code == meant
-                || chinese::word_for(code) == meant
+                || chinese::word_for_option_value(code) == meant
                 || offices::OFFICES.contains(&(meant, **code))
                 || is_usual(code)
         };
         known.iter().find(is_it).map(|code| (*code).to_owned()).ok_or_else(|| {
-            let choices: Vec<_> =
-                known.iter().map(|code| ((*code).to_owned(), chinese::word_for(code).to_owned())).collect();
+            let choices: Vec<_> = known
+                .iter()
+                .map(|code| ((*code).to_owned(), chinese::word_for_option_value(code).to_owned()))
+                .collect();
             let known = choices.iter().map(|(_, word)| word.as_str()).collect::<Vec<_>>().join("、");
             unknown.insert(said.to_owned(), choices);
             msg!("import-word-unknown", word = said, known)
         })
     }
 
-    pub(crate) fn unit(&self, word: &str, unknown: &mut UnknownWords) -> Result<String, Message> {
+    pub(crate) fn resolve_unit(&self, word: &str, unknown: &mut UnknownWords) -> Result<String, Message> {
         let said = self.meanings.get(word).map_or(word, String::as_str);
         if self.register == Register::People && AGENCY.contains(&said) {
             return Ok(String::new());
         }
-        let mut named = self
-            .units
-            .iter()
-            .filter(|unit| [&unit.unit_id, &unit.full_name].iter().any(|name| folded(name) == folded(said)));
+        let mut named = self.units.iter().filter(|unit| {
+            [&unit.unit_id, &unit.full_name].iter().any(|name| fold_lookalikes(name) == fold_lookalikes(said))
+        });
         match named.next().filter(|_| named.next().is_none()) {
             _ if said.is_empty() => Err(msg!("import-cell-empty", heading = "单位")),
             Some(unit) => Ok(unit.unit_id.clone()),
@@ -290,23 +304,25 @@ impl Existing {
 }
 
 /// A heading without its marks, as in `*设备编号（必填）`.
-pub(crate) fn bare(text: &str) -> String {
-    folded(text.split(['(', '（']).next().unwrap_or(text).trim_matches('*'))
+pub(crate) fn bare_heading(text: &str) -> String {
+    fold_lookalikes(text.split(['(', '（']).next().unwrap_or(text).trim_matches('*'))
 }
 
 /// The case with this number in any spelling. The cluster's refusal names the one that it has.
-pub(crate) async fn case(client: &Client, number: &str) -> Result<Option<Case>, ClientError> {
+pub(crate) async fn find_case(client: &Client, number: &str) -> Result<Option<Case>, ClientError> {
     let show = |number: &str| Box::pin(client.ask(ShowCaseRequest { case_id: number.to_owned() }));
     match show(number).await {
-        Err(error) if error.is(Reason::NotFound) => match Failure::from(error).registered_spelling() {
-            Some((_, registered)) => Ok(show(registered).await?.case),
-            None => Ok(None),
-        },
+        Err(error) if error.is_refused_for(Reason::NotFound) => {
+            match Failure::from(error).given_and_registered_spelling() {
+                Some((_, registered)) => Ok(show(registered).await?.case),
+                None => Ok(None),
+            }
+        }
         shown => Ok(shown?.case),
     }
 }
 
-pub(crate) fn id<T: FromStr<Err: ToMessage>>(name: String) -> Result<String, Message> {
+pub(crate) fn validate_id<T: FromStr<Err: ToMessage>>(name: String) -> Result<String, Message> {
     name.parse::<T>().map_err(|error| error.to_message())?;
     Ok(name)
 }
@@ -315,12 +331,12 @@ pub(crate) fn id<T: FromStr<Err: ToMessage>>(name: String) -> Result<String, Mes
 mod tests {
     use super::*;
 
-    fn read(register: Register, file: &str) -> Result<crate::Plan, Failure> {
+    fn plan_from_text(register: Register, file: &str) -> Result<crate::Plan, Failure> {
         let units = ["U1", "U2"].map(|id| Unit { unit_id: id.to_owned(), ..Unit::default() }).into();
         let (devices, people) = Default::default();
         let meanings =
             [("二中队", "U2"), ("协管", "recorder")].map(|(word, code)| (word.to_owned(), code.to_owned())).into();
-        crate::read(
+        crate::parse_file_to_plan(
             &Existing { register, usual_unit: "U1".to_owned(), meanings, units, devices, people },
             file.as_bytes(),
         )
@@ -328,10 +344,10 @@ mod tests {
 
     #[test]
     fn a_brand_joins_its_model_and_a_missing_heading_is_named() {
-        let plan = read(Register::Devices, "编号,种类,品牌,型号,所在中队\nD1,bwc,警翼,G7,U2").expect("reads");
+        let plan = plan_from_text(Register::Devices, "编号,种类,品牌,型号,所在中队\nD1,bwc,警翼,G7,U2").expect("reads");
         let crate::State::New(Entry::Device(added, _)) = &plan.rows[0].state else { panic!("it is new") };
         assert!(added.device.as_ref().is_some_and(|one| one.brand_model == "警翼 G7" && one.unit_id == "U2"));
-        let refused = read(Register::People, "姓名,职务,所属部门\n刘洋,队长,U1").err().expect("is refused");
+        let refused = plan_from_text(Register::People, "姓名,职务,所属部门\n刘洋,队长,U1").err().expect("is refused");
         assert!(refused.render(strongroom_i18n::Lang::Zh).contains("缺少“岗位/role”"));
     }
 
@@ -339,34 +355,37 @@ mod tests {
     fn usual_words_are_known_and_others_are_asked_for_once() {
         let kinds = "执法仪 采集站 数码相机 车载视频 无人机".split(' ').enumerate();
         let file: String = kinds.map(|(index, kind)| format!("\nD{index},{kind}")).collect();
-        let plan = read(Register::Devices, &format!("编号,种类{file}")).expect("reads");
+        let plan = plan_from_text(Register::Devices, &format!("编号,种类{file}")).expect("reads");
         assert!(plan.rows.iter().all(|row| row.state.name() == "new") && plan.rows.len() == 5);
-        let cards = read(Register::People, "姓名,岗位,执法证号\n甲,法制员,7\n乙,档案员,7\n丙,法制员,无\n丁,法制员,无")
-            .expect("reads");
+        let cards = plan_from_text(
+            Register::People,
+            "姓名,岗位,执法证号\n甲,法制员,7\n乙,档案员,7\n丙,法制员,无\n丁,法制员,无",
+        )
+        .expect("reads");
         assert_eq!(cards.rows.iter().map(|row| row.state.name()).collect::<Vec<_>>(), ["new", "bad", "new", "new"]);
         let file = "姓名,岗位,单位\n甲,城管执法人员,二中队\n乙,协管,\n丙,内勤,三中队\n丁,内勤、司机,";
-        let plan = read(Register::People, file).expect("reads");
+        let plan = plan_from_text(Register::People, file).expect("reads");
         assert_eq!(plan.rows.iter().map(|row| row.state.name()).collect::<Vec<_>>(), ["new", "new", "bad", "bad"]);
         assert_eq!(plan.unknown.keys().collect::<Vec<_>>(), ["三中队", "内勤", "司机"]);
     }
 
     #[test]
     fn a_title_that_a_comma_has_split_is_not_cut() {
-        let rows = read(Register::Cases, "案号,案由\nC1,占道,经营\nC2,占道").expect("reads").rows;
+        let rows = plan_from_text(Register::Cases, "案号,案由\nC1,占道,经营\nC2,占道").expect("reads").rows;
         assert_eq!(rows.iter().map(|row| row.state.name()).collect::<Vec<_>>(), ["bad", "new"]);
     }
 
     #[test]
     fn a_second_person_of_one_name_is_not_taken_for_the_first() {
         let file = "姓名,岗位,执法证号\n刘洋,recorder,1\n刘洋,recorder,2\n刘洋2,recorder,2";
-        let rows = read(Register::People, file).expect("reads").rows;
+        let rows = plan_from_text(Register::People, file).expect("reads").rows;
         assert_eq!(rows.iter().map(|row| row.state.name()).collect::<Vec<_>>(), ["new", "bad", "new"]);
     }
 
     #[test]
     fn each_row_is_read_by_the_headings_above_it_and_shows_its_unit() {
         let file = "案号,案由,归口\nC1,甲,U2\n所在单位,案由,案号\nU2,乙,C2\n案件号,案由\nC3,丙\n";
-        let plan = read(Register::Cases, file).expect("reads");
+        let plan = plan_from_text(Register::Cases, file).expect("reads");
         let rows =
             plan.rows.iter().map(|row| format!("{} {} {} {}", row.place, row.name, row.details, row.state.name()));
         assert_eq!(rows.collect::<Vec<_>>(), ["2 C1 甲 · U1 new", "4 C2 乙 · U2 new", "5   bad", "6   bad"]);

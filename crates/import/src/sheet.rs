@@ -95,14 +95,14 @@ pub(crate) type Each<'a> = &'a mut dyn FnMut(&str, u32, Row);
 /// Whether a panic on this thread only fails the reading of a file. If so, the panic hook must not end the process:
 /// the library for workbooks panics at some damaged records.
 #[must_use]
-pub fn is_reading() -> bool {
+pub fn is_panic_confined() -> bool {
     IS_READING.get()
 }
 
 /// The sheets of a register that are shown and not empty.
-pub(crate) fn read(file: &[u8]) -> Result<Vec<Sheet>, Unread> {
+pub(crate) fn read_register_sheets(file: &[u8]) -> Result<Vec<Sheet>, Unread> {
     let mut sheets = Vec::<Sheet>::new();
-    scan(file, Limits::REGISTER, &mut |name, number, row| {
+    for_each_row(file, Limits::REGISTER, &mut |name, number, row| {
         if sheets.last().is_none_or(|sheet| sheet.name != name) {
             sheets.push(Sheet { name: name.to_owned(), rows: BTreeMap::new(), widths: BTreeMap::new() });
         }
@@ -114,7 +114,7 @@ pub(crate) fn read(file: &[u8]) -> Result<Vec<Sheet>, Unread> {
 }
 
 /// Shows each row that is not empty, without keeping it. After an error, the rows so far must not be used.
-pub(crate) fn scan(file: &[u8], limits: Limits, each: Each<'_>) -> Result<(), Unread> {
+pub(crate) fn for_each_row(file: &[u8], limits: Limits, each: Each<'_>) -> Result<(), Unread> {
     // A panic of the caller is no fault of the file.
     let mut outside = |sheet: &str, number, row| {
         IS_READING.set(false);
@@ -123,7 +123,8 @@ pub(crate) fn scan(file: &[u8], limits: Limits, each: Each<'_>) -> Result<(), Un
     };
     let mut grid = Grid::new(limits, &mut outside);
     IS_READING.set(true);
-    let ended = catch_unwind(AssertUnwindSafe(|| by_content(file, &mut grid).and_then(|()| grid.end_row())));
+    let ended =
+        catch_unwind(AssertUnwindSafe(|| detect_format_and_read(file, &mut grid).and_then(|()| grid.end_row())));
     match (ended, IS_READING.replace(false)) {
         (Ok(read), _) => read,
         (Err(_), true) => Err(Unread::damaged()),
@@ -131,7 +132,7 @@ pub(crate) fn scan(file: &[u8], limits: Limits, each: Each<'_>) -> Result<(), Un
     }
 }
 
-fn by_content(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
+fn detect_format_and_read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
     if file.starts_with(b"PK\x03\x04") {
         return xlsx::read(file, grid);
     }
@@ -139,14 +140,14 @@ fn by_content(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
         return xls::read(file, grid);
     }
     let message = file.strip_prefix("\u{feff}".as_bytes()).unwrap_or(file).trim_ascii_start();
-    if mhtml::begins(&head(message)) {
+    if mhtml::is_mhtml(&lowercase_file_head(message)) {
         return mhtml::read(message, grid);
     }
-    let text = decoded(file)?;
-    let head = head(text.trim_start().as_bytes());
+    let text = decode_text(file)?;
+    let head = lowercase_file_head(text.trim_start().as_bytes());
     let has_tags =
         ["<html", "<!doctype", "<table", "<meta", "<style", "<?xml", "</"].iter().any(|tag| head.contains(tag));
-    if mhtml::begins(&head) {
+    if mhtml::is_mhtml(&head) {
         Err(Unread::other_format())
     } else if !(head.starts_with('<') && has_tags) {
         separated::read(&text, grid)
@@ -158,8 +159,8 @@ fn by_content(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
 }
 
 /// Templates often declare an encoding that their program does not write, so valid UTF-8 counts before a declaration.
-fn decoded(file: &[u8]) -> Result<String, Unread> {
-    let head = head(file);
+fn decode_text(file: &[u8]) -> Result<String, Unread> {
+    let head = lowercase_file_head(file);
     let label = ["charset=", "encoding="]
         .iter()
         .find_map(|word| head.split_once(word))
@@ -184,23 +185,23 @@ fn decoded(file: &[u8]) -> Result<String, Unread> {
     })
 }
 
-fn head(file: &[u8]) -> String {
+fn lowercase_file_head(file: &[u8]) -> String {
     String::from_utf8_lossy(&file[..file.len().min(HEAD_BYTES)]).to_ascii_lowercase()
 }
 
 impl Limits {
-    fn exceeded(self) -> Unread {
+    fn too_large_error(self) -> Unread {
         Unread(msg!("import-too-large", rows = self.rows, columns = COLUMNS_MAX), None)
     }
 
-    fn too_much_content(self) -> Unread {
+    fn too_much_content_error(self) -> Unread {
         Unread(msg!("import-too-much-content", sheets = SHEETS_MAX, mib = self.text_bytes >> 20), None)
     }
 }
 
 impl Width {
     /// Whether it fits only if its last separator is a habit. A comma that split a cell would look the same.
-    pub(crate) const fn fits_by_habit(self, headings: Self) -> bool {
+    pub(crate) const fn fits_only_with_padding(self, headings: Self) -> bool {
         self.count > headings.count && self.is_padded && self.may_be_split
     }
 
@@ -218,7 +219,7 @@ impl Unread {
         Self(msg!("import-other-format"), Some(msg!("hint-import-save-as")))
     }
 
-    fn locked() -> Self {
+    fn password_protected() -> Self {
         Self(msg!("import-has-password"), Some(msg!("hint-import-save-as")))
     }
 }

@@ -33,7 +33,7 @@ use crate::table::{ColumnChoices, Layout, Values, numbers};
 use index::Claims;
 pub use journal::Journal;
 use journal::{Key, Taken};
-pub use report::{Counts, Entry, Line, Paper};
+pub use report::{Counts, Entry, Line, Outcome, Paper};
 pub use take::Inspection;
 use tree::{Found, Kind, Tree};
 pub use unseen::UnseenPath;
@@ -79,7 +79,7 @@ struct Row {
     /// Whether its file has another size than the item that was made of it.
     has_changed: bool,
     opens_case: bool,
-    /// Known only after [`Plan::foresee`].
+    /// Known only after [`Plan::dry_run_and_mark_refused_rows`].
     start_source: Source,
     state: State,
 }
@@ -95,31 +95,38 @@ enum State {
 
 impl Plan {
     /// Reads the tree and the index, and remembers the settings and the files. It blocks the task that calls it.
-    pub async fn read(client: &Client, name: &str, settings: &Settings, journal: &Journal) -> Result<Self, Failure> {
+    pub async fn build_and_store_settings_and_files(
+        client: &Client,
+        name: &str,
+        settings: &Settings,
+        journal: &Journal,
+    ) -> Result<Self, Failure> {
         let Settings { folder, index, prefix, mapping } = settings;
-        let units = Existing::read(client, Register::Cases, &mapping.unit, &mapping.meanings).await?;
-        let (file, taken) = (index::bytes(index)?, journal.read()?);
+        let units = Existing::fetch(client, Register::Cases, &mapping.unit, &mapping.meanings).await?;
+        let (file, taken) = (index::read_file_bytes(index)?, journal.read_taken_rows()?);
         // Until a row is taken, another folder corrects a mistake. Later it is the same store, mounted elsewhere.
-        let begins_anew = taken.is_empty() && journal.settings()?.folder != *folder;
-        let mut tree = Tree::read(folder, index, if begins_anew { Vec::new() } else { journal.seen()? })?;
+        let begins_anew = taken.is_empty() && journal.read_settings()?.folder != *folder;
+        let mut tree = Tree::read(folder, index, if begins_anew { Vec::new() } else { journal.read_seen_files()? })?;
         let (mut rows, mut unknown, mut seen, mut likely_prefix) =
             (Vec::new(), UnknownWords::new(), HashSet::new(), None);
-        let layout = index::read(&file, mapping, &mut |place, values| {
+        let layout = index::for_each_row(&file, mapping, &mut |place, values| {
             // A bad row names its file all the same.
             let (path, found) =
-                values.as_ref().map_or_else(|_| (String::new(), Ok(None)), |it| locate(&tree, it, prefix));
+                values.as_ref().map_or_else(|_| (String::new(), Ok(None)), |it| locate_file(&tree, it, prefix));
             let (file, meant) =
                 found.as_ref().ok().and_then(Option::as_ref).map(|it| (it.position, it.name.clone())).unzip();
             file.into_iter().for_each(|position| tree.files[position].is_in_index = true);
             let kind = found.map(|_| file.map(|position| tree.files[position].kind));
-            let read = values.as_ref().map_err(Message::clone).and_then(|it| Claims::of(it, &units, &mut unknown));
-            let (problem, within) = (read.as_ref().err().cloned(), spelling::below(&path, prefix));
+            let read =
+                values.as_ref().map_err(Message::clone).and_then(|it| Claims::from_values(it, &units, &mut unknown));
+            let (problem, within) = (read.as_ref().err().cloned(), spelling::strip_path_prefix(&path, prefix));
             let claims = Claims { path, name: meant.flatten(), ..read.unwrap_or_default() };
             // 0.2.0 knew a row by cells such as -1 too, which now stand for nothing.
-            let cell = |field| values.as_ref().ok().filter(|_| problem.is_none()).and_then(|it| it.needed(field).ok());
+            let cell =
+                |field| values.as_ref().ok().filter(|_| problem.is_none()).and_then(|it| it.required_text(field).ok());
             let [numbers, cases] = [("number", takeover::NUMBER), ("case", takeover::CASE)]
-                .map(|(field, label)| [claims.label(label), cell(field).unwrap_or_default()]);
-            let key_of = |(number, case): (usize, usize)| Key::of(name, &within, [numbers[number], cases[case]]);
+                .map(|(field, label)| [claims.label_value(label), cell(field).unwrap_or_default()]);
+            let key_of = |(number, case): (usize, usize)| Key::new(name, &within, [numbers[number], cases[case]]);
             let known = [(0, 0), (0, 1), (1, 0), (1, 1)].into_iter().map(key_of).find(|key| taken.contains_key(key));
             let (key, is_absent) =
                 (known.unwrap_or_else(|| key_of((0, 0))), matches!(kind, Ok(None | Some(Kind::Gone))));
@@ -131,17 +138,17 @@ impl Plan {
                 (None, Err(problem)) => State::Bad(Box::new(problem)),
                 (None, Ok(Some(Kind::Gone))) => State::Missing,
                 (None, Ok(Some(kind))) => kind.problem().map_or(State::New, |problem| State::Bad(Box::new(problem))),
-                (None, Ok(None)) if case_number::is_footer(&claims.path) => {
+                (None, Ok(None)) if case_number::is_totals_footer(&claims.path) => {
                     State::Bad(Box::new(msg!("takeover-row-total")))
                 }
                 (None, Ok(None)) => {
-                    likely_prefix = likely_prefix.take().or_else(|| tree.prefix_of(&claims.path));
+                    likely_prefix = likely_prefix.take().or_else(|| tree.guess_prefix(&claims.path));
                     State::Missing
                 }
             };
             rows.push(Row {
                 place: place.into(),
-                claims: claims.packed(),
+                claims: claims.to_packed_json(),
                 key,
                 file,
                 is_absent,
@@ -151,16 +158,16 @@ impl Plan {
                 state,
             });
         })?;
-        Box::pin(refuse_doubtful_cases(client, &mut rows)).await?;
-        if !journal.has_seen()? {
+        Box::pin(mark_doubtful_cases_bad(client, &mut rows)).await?;
+        if !journal.has_seen_list()? {
             let takeovers = Box::pin(client.ask(ListTakeoversRequest {})).await?.takeovers;
             if takeovers.iter().any(|one| one.name == name && one.items > 0) {
-                journal.put_late()?;
+                journal.mark_seen_list_started_late()?;
             }
         }
-        let has_forgotten = journal.is_late()?;
-        journal.put_seen(tree.seen())?;
-        journal.remember(settings)?;
+        let has_forgotten = journal.is_seen_list_started_late()?;
+        journal.store_seen_files(tree.files_expected_next_run())?;
+        journal.store_settings(settings)?;
         let kept: HashSet<_> = taken.iter().filter(|(key, _)| seen.contains(*key)).map(|(_, it)| it.item).collect();
         let mut earlier: Vec<_> = taken.into_values().filter(|it| !kept.contains(&it.item)).collect();
         earlier.sort_unstable_by_key(|it| it.item);
@@ -180,15 +187,15 @@ impl Plan {
 }
 
 /// Makes bad the new rows that would open a case whose number is in doubt.
-async fn refuse_doubtful_cases(client: &Client, rows: &mut [Row]) -> Result<(), Failure> {
+async fn mark_doubtful_cases_bad(client: &Client, rows: &mut [Row]) -> Result<(), Failure> {
     let mut exists = HashMap::<String, bool>::new();
     for row in rows {
         let State::New = row.state else { continue };
         let Some(number) = row.claims().labels.remove(takeover::CASE) else { continue };
-        let Some(doubt) = numbers::case_doubt(&number) else { continue };
+        let Some(doubt) = numbers::why_case_number_doubtful(&number) else { continue };
         let is_known = match exists.get(&number).copied() {
             Some(is_known) => is_known,
-            None => match register::case(client, &number).await {
+            None => match register::find_case(client, &number).await {
                 Err(error) if error.is_outage() => return Err(error.into()),
                 found => matches!(found, Ok(Some(_))),
             },
@@ -202,17 +209,19 @@ async fn refuse_doubtful_cases(client: &Client, rows: &mut [Row]) -> Result<(), 
 }
 
 /// A row's path and file. A cell may show a bare name or 下载, and have the path in its hyperlink.
-fn locate(tree: &Tree, values: &Values<'_>, prefix: &str) -> (String, Result<Option<Found>, Message>) {
-    let text = index::path(values).unwrap_or_default();
-    let by_text = tree.find(&text, prefix);
-    let Some(link) = values.link("path") else { return (text, by_text) };
-    match (by_text, tree.find(link, prefix)) {
+fn locate_file(tree: &Tree, values: &Values<'_>, prefix: &str) -> (String, Result<Option<Found>, Message>) {
+    let text = index::file_path_of_row(values).unwrap_or_default();
+    let by_text = tree.find_file(&text, prefix);
+    let Some(link) = values.link_target("path") else { return (text, by_text) };
+    match (by_text, tree.find_file(link, prefix)) {
         // A cell that was copied and typed over keeps its old link. It must not pass for the row of either file.
         (Ok(Some(one)), Ok(Some(other))) if one.position != other.position => {
             (format!("{text} ({link})"), Err(msg!("takeover-link-differs", link)))
         }
         // Cameras repeat their names, so a file of that name in another folder is other footage.
-        (Ok(Some(one)), Ok(None)) if !text.contains(['/', '\\']) && tree.leads_elsewhere(link, prefix, &one) => {
+        (Ok(Some(one)), Ok(None))
+            if !text.contains(['/', '\\']) && tree.hyperlink_means_other_file(link, prefix, &one) =>
+        {
             (format!("{text} ({link})"), Err(msg!("takeover-link-missing", link)))
         }
         (found @ Ok(Some(_)), _) | (found @ Err(_), Ok(None)) => (text, found),
@@ -229,8 +238,8 @@ impl Row {
 
 impl Settings {
     /// Refuses a place for our own files that lies in the old store.
-    pub fn refuse_inside(&self, path: &Path) -> Result<(), Failure> {
-        let path = std::path::absolute(path).map_err(Failure::file("write", path))?;
+    pub fn refuse_path_in_old_store(&self, path: &Path) -> Result<(), Failure> {
+        let path = std::path::absolute(path).map_err(Failure::file_error_mapper("write", path))?;
         let real = path.ancestors().find_map(|known| known.canonicalize().ok());
         let mut old = [&self.folder, &self.index].into_iter().filter_map(|old| old.canonicalize().ok());
         if real.is_some_and(|real| old.any(|old| real.starts_with(old))) {

@@ -80,7 +80,7 @@ impl Checkpoint {
 impl fmt::Display for Checkpoint {
     /// The note text: three lines, each with its newline.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}\n{}\n{}\n", self.origin, self.head.size, text::hash_line(&self.head.root))
+        write!(f, "{}\n{}\n{}\n", self.origin, self.head.size, text::to_hash_line(&self.head.root))
     }
 }
 

@@ -23,7 +23,7 @@ pub struct Salt([u8; 32]);
 
 /// Commits to `record` under `salt`: SHA-256("strongroom record v1" ‖ salt ‖ length as u64 big-endian ‖ record).
 #[must_use]
-pub fn commit(salt: &Salt, record: &[u8]) -> Commitment {
+pub fn compute(salt: &Salt, record: &[u8]) -> Commitment {
     let size_bytes = u64::try_from(record.len()).expect("a slice's length fits 64 bits");
     let digest = Sha256::new()
         .chain_update(RECORD_DOMAIN)
@@ -36,7 +36,7 @@ pub fn commit(salt: &Salt, record: &[u8]) -> Commitment {
 
 /// The salt of record `seq`: HMAC-SHA-256 under `seed` of "strongroom salt v1" ‖ seq as u64 big-endian.
 #[must_use]
-pub fn salt(seed: &[u8; 32], seq: RecordSeq) -> Salt {
+pub fn derive_salt(seed: &[u8; 32], seq: RecordSeq) -> Salt {
     let key = hmac::Key::new(hmac::HMAC_SHA256, seed);
     let mut context = hmac::Context::with_key(&key);
     context.update(SALT_DOMAIN);
@@ -105,27 +105,27 @@ mod tests {
     // Expected values were computed with Python's hashlib and hmac from the definitions above.
     #[test]
     fn the_salt_and_the_commitment_have_fixed_values() {
-        let salt = salt(&[0x11; 32], RecordSeq(7));
+        let salt = derive_salt(&[0x11; 32], RecordSeq(7));
         assert_eq!(hex::encode(salt.as_bytes()), "5963ea7514758f34c9d96c5e6b78ea33ed412aea101c165d45291c8d2ef03809");
         assert_eq!(
-            hex::encode(commit(&salt, b"record").as_bytes()),
+            hex::encode(compute(&salt, b"record").as_bytes()),
             "c241cff801c452a550afbb7a22547b7664452d6d2548f5c5084f84f6b988785b"
         );
         assert_eq!(
-            hex::encode(commit(&Salt::new([0; 32]), b"").as_bytes()),
+            hex::encode(compute(&Salt::new([0; 32]), b"").as_bytes()),
             "10f990f25b84ab25d3b3288cce232c682b540eaa738007198c9b66e119b55282"
         );
     }
 
     #[test]
     fn another_seed_sequence_salt_or_record_commits_to_something_else() {
-        let base = salt(&[1; 32], RecordSeq(1));
-        assert_ne!(base, salt(&[2; 32], RecordSeq(1)));
-        assert_ne!(base, salt(&[1; 32], RecordSeq(2)));
-        let commitment = commit(&base, b"a");
-        assert_ne!(commitment, commit(&base, b"a\0"));
-        assert_ne!(commitment, commit(&base, b"b"));
-        assert_ne!(commitment, commit(&Salt::new([0; 32]), b"a"));
+        let base = derive_salt(&[1; 32], RecordSeq(1));
+        assert_ne!(base, derive_salt(&[2; 32], RecordSeq(1)));
+        assert_ne!(base, derive_salt(&[1; 32], RecordSeq(2)));
+        let commitment = compute(&base, b"a");
+        assert_ne!(commitment, compute(&base, b"a\0"));
+        assert_ne!(commitment, compute(&base, b"b"));
+        assert_ne!(commitment, compute(&Salt::new([0; 32]), b"a"));
     }
 
     #[test]

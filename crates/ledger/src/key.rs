@@ -7,16 +7,12 @@
 use std::{fmt, str::FromStr};
 
 use aws_lc_rs::signature::{ED25519, Ed25519KeyPair, KeyPair, UnparsedPublicKey};
-use strongroom_types::{ClusterId, NodeId, UnixMillis};
+use strongroom_types::UnixMillis;
 use zeroize::Zeroizing;
 
 use crate::{Checkpoint, Cosignature, SignedCheckpoint, TreeHead, checkpoint::CheckpointError, text};
 
-pub const KEY_NAME_BYTES_MAX: usize = 160;
-
-/// Name of a key or of a log: printable ASCII without spaces or plus, so that no two look alike.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct KeyName(Box<str>);
+pub use crate::key_name::{KEY_NAME_BYTES_MAX, KeyError, KeyName};
 
 /// The use of a key; the byte is the signed-note signature type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -35,85 +31,10 @@ pub struct VerifierKey {
     public: [u8; 32],
 }
 
-/// Why text is not a key or a name.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum KeyError {
-    #[error("{0:?} is not a key name: 1 to {KEY_NAME_BYTES_MAX} printable ASCII characters without space or plus")]
-    NotAName(String),
-    #[error("{0:?} is not a verifier key: name+id+base64")]
-    NotAVerifierKey(String),
-    /// A signature type that we do not verify.
-    #[error(
-        "could not use a key of signature type {0:#04x}: only Ed25519 (0x01) and its cosignatures (0x04) are known"
-    )]
-    UnknownKind(u8),
-    /// The id is not the digest of name, kind and key.
-    #[error("key {name} has id {found:08x}, but its bytes give {expected:08x}")]
-    WrongId {
-        name: KeyName,
-        /// Computed from name, kind and key.
-        expected: u32,
-        /// As in the text.
-        found: u32,
-    },
-    /// The library below refused the seed.
-    #[error("could not make a key pair from the seed")]
-    Seed,
-}
-
 /// Why a checkpoint was not cosigned.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("could not cosign at {0}: cosignatures count seconds from 1970")]
 pub struct CosignError(pub UnixMillis);
-
-impl KeyName {
-    /// A log's name: `host/CLUSTERID`.
-    pub fn of_cluster(host: &str, cluster: ClusterId) -> Result<Self, KeyError> {
-        format!("{host}/{cluster}").parse()
-    }
-
-    /// A voter's name under its log: `ORIGIN/n1`.
-    pub fn of_voter(&self, node: NodeId) -> Result<Self, KeyError> {
-        format!("{self}/{node}").parse()
-    }
-
-    /// The cluster whose log has this name, where the name is of that form.
-    #[must_use]
-    pub fn cluster(&self) -> Option<ClusterId> {
-        let (_, id) = self.0.rsplit_once('/')?;
-        id.parse::<ClusterId>().ok().filter(|cluster| cluster.to_string() == id)
-    }
-
-    #[must_use]
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
-}
-
-impl FromStr for KeyName {
-    type Err = KeyError;
-
-    fn from_str(text: &str) -> Result<Self, KeyError> {
-        let fits = (1..=KEY_NAME_BYTES_MAX).contains(&text.len());
-        if fits && text.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'+') {
-            Ok(Self(text.into()))
-        } else {
-            Err(KeyError::NotAName(text::excerpt(text)))
-        }
-    }
-}
-
-impl fmt::Display for KeyName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl fmt::Debug for KeyName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "KeyName({})", self.0)
-    }
-}
 
 impl KeyKind {
     const fn byte(self) -> u8 {
@@ -123,7 +44,7 @@ impl KeyKind {
         }
     }
 
-    const fn of_byte(byte: u8) -> Option<Self> {
+    const fn from_byte(byte: u8) -> Option<Self> {
         match byte {
             0x01 => Some(Self::Log),
             0x04 => Some(Self::Cosigner),
@@ -150,7 +71,7 @@ impl VerifierKey {
 
     /// The raw Ed25519 public key.
     #[must_use]
-    pub const fn public(&self) -> &[u8; 32] {
+    pub const fn public_key_bytes(&self) -> &[u8; 32] {
         &self.public
     }
 
@@ -161,7 +82,7 @@ impl VerifierKey {
     }
 
     /// Whether `signature` is this key's over `message`. The kind's message form is the caller's part.
-    pub(crate) fn signed(&self, message: &[u8], signature: &[u8; 64]) -> bool {
+    pub(crate) fn is_signature_valid(&self, message: &[u8], signature: &[u8; 64]) -> bool {
         UnparsedPublicKey::new(&ED25519, &self.public).verify(message, signature).is_ok()
     }
 
@@ -169,14 +90,17 @@ impl VerifierKey {
     /// its own, so that a signature for one purpose is taken for no other.
     #[must_use]
     pub fn verifies_statement(&self, statement: &[u8], signature: &[u8]) -> bool {
-        <&[u8; 64]>::try_from(signature).is_ok_and(|signature| self.signed(statement, signature))
+        <&[u8; 64]>::try_from(signature).is_ok_and(|signature| self.is_signature_valid(statement, signature))
     }
 
     /// Whether a cosignature of a checkpoint is this key's, under its name.
     #[must_use]
     pub fn verifies_cosignature(&self, checkpoint: &Checkpoint, cosignature: &Cosignature) -> bool {
         (cosignature.name(), cosignature.key_id()) == (self.name(), self.id())
-            && self.signed(cosigned_message(checkpoint, cosignature.time_s()).as_bytes(), cosignature.signature())
+            && self.is_signature_valid(
+                cosigned_message(checkpoint, cosignature.time_s()).as_bytes(),
+                cosignature.signature(),
+            )
     }
 
     fn kind_and_key(&self) -> [u8; 33] {
@@ -190,14 +114,14 @@ impl FromStr for VerifierKey {
     type Err = KeyError;
 
     fn from_str(text: &str) -> Result<Self, KeyError> {
-        let malformed = || KeyError::NotAVerifierKey(text::excerpt(text));
+        let malformed = || KeyError::NotAVerifierKey(text::truncate_for_error(text));
         let (name, rest) = text.split_once('+').ok_or_else(malformed)?;
         let (id, key) = rest.split_once('+').ok_or_else(malformed)?;
         let name: KeyName = name.parse()?;
         let found = u32::from_str_radix(id, 16).map_err(|_| malformed())?;
         let key = text::from_base64(key).ok_or_else(malformed)?;
         let (kind, public) = key.split_first().ok_or_else(malformed)?;
-        let kind = KeyKind::of_byte(*kind).ok_or(KeyError::UnknownKind(*kind))?;
+        let kind = KeyKind::from_byte(*kind).ok_or(KeyError::UnknownKind(*kind))?;
         let public = <[u8; 32]>::try_from(public).map_err(|_| malformed())?;
         let verifier = Self { name, kind, public };
         let expected = verifier.id();
@@ -210,7 +134,7 @@ impl FromStr for VerifierKey {
 
 impl fmt::Display for VerifierKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}+{:08x}+{}", self.name, self.id(), text::base64(&self.kind_and_key()))
+        write!(f, "{}+{:08x}+{}", self.name, self.id(), text::to_base64(&self.kind_and_key()))
     }
 }
 
@@ -229,7 +153,7 @@ pub struct LogKey {
 impl LogKey {
     /// The log key of a 32-byte seed; the seed is wiped.
     pub fn from_seed(origin: KeyName, seed: Zeroizing<[u8; 32]>) -> Result<Self, KeyError> {
-        let (verifier, pair) = key_pair(origin, KeyKind::Log, seed)?;
+        let (verifier, pair) = key_pair_from_seed(origin, KeyKind::Log, seed)?;
         Ok(Self { verifier, pair })
     }
 
@@ -263,7 +187,7 @@ pub struct CosignerKey {
 impl CosignerKey {
     /// The cosigner key of a 32-byte seed; the seed is wiped.
     pub fn from_seed(name: KeyName, seed: Zeroizing<[u8; 32]>) -> Result<Self, KeyError> {
-        let (verifier, pair) = key_pair(name, KeyKind::Cosigner, seed)?;
+        let (verifier, pair) = key_pair_from_seed(name, KeyKind::Cosigner, seed)?;
         Ok(Self { verifier, pair })
     }
 
@@ -300,7 +224,7 @@ pub(crate) fn cosigned_message(checkpoint: &Checkpoint, time_s: u64) -> String {
     format!("cosignature/v1\ntime {time_s}\n{checkpoint}")
 }
 
-fn key_pair(
+fn key_pair_from_seed(
     name: KeyName,
     kind: KeyKind,
     seed: Zeroizing<[u8; 32]>,
@@ -318,6 +242,7 @@ fn sign(pair: &Ed25519KeyPair, message: &[u8]) -> [u8; 64] {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use strongroom_types::{ClusterId, NodeId};
 
     // The sample key pair and note of Go's golang.org/x/mod/sumdb/note, which signed-note's documentation repeats.
     const SAMPLE_SKEY_DATA: &str = "AYEKFALVFGyNhPJEMzD1QIDr+Y7hfZx09iUvxdXHKDFz";
@@ -340,8 +265,8 @@ mod tests {
         assert_eq!(SAMPLE_VKEY.parse::<VerifierKey>().as_ref(), Ok(key.verifier()));
         let signature = sign(&key.pair, SAMPLE_TEXT.as_bytes());
         let with_id = [&key.verifier().id().to_be_bytes()[..], &signature].concat();
-        assert_eq!(text::base64(&with_id), SAMPLE_SIGNATURE);
-        assert!(key.verifier().signed(SAMPLE_TEXT.as_bytes(), &signature));
+        assert_eq!(text::to_base64(&with_id), SAMPLE_SIGNATURE);
+        assert!(key.verifier().is_signature_valid(SAMPLE_TEXT.as_bytes(), &signature));
     }
 
     #[test]
@@ -366,7 +291,7 @@ mod tests {
         ] {
             assert!(bad.parse::<VerifierKey>().is_err(), "{bad:?} was taken");
         }
-        crate::testing::each_flip(SAMPLE_VKEY.as_bytes(), |bytes| {
+        crate::testing::assert_for_each_bit_flip(SAMPLE_VKEY.as_bytes(), |bytes| {
             std::str::from_utf8(bytes).map_or(true, |text| text.parse::<VerifierKey>().is_err())
         });
         assert_eq!("a+00000000+BgAA".parse::<VerifierKey>(), Err(KeyError::UnknownKind(6)));
@@ -383,10 +308,10 @@ mod tests {
     #[test]
     fn names_carry_the_cluster_and_the_voter() {
         let cluster = ClusterId::new([0xab; 16]);
-        let origin = KeyName::of_cluster("strongroom.example", cluster).expect("a name");
+        let origin = KeyName::for_cluster("strongroom.example", cluster).expect("a name");
         assert_eq!(origin.as_str(), format!("strongroom.example/{}", "ab".repeat(16)));
         assert_eq!(origin.cluster(), Some(cluster));
-        let voter = origin.of_voter(NodeId(3)).expect("a name");
+        let voter = origin.for_voter(NodeId(3)).expect("a name");
         assert_eq!(voter.as_str(), format!("{origin}/n3"));
         assert_eq!(voter.cluster(), None);
         assert_eq!(format!("h/{}", "AB".repeat(16)).parse::<KeyName>().expect("a name").cluster(), None);

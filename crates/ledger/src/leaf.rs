@@ -54,7 +54,7 @@ mod tests {
 
     use super::*;
 
-    fn leaf() -> Leaf {
+    fn sample_leaf() -> Leaf {
         Leaf { seq: RecordSeq(300), clock: UnixMillis(1_767_225_600_123), commitment: Commitment::new([0xc0; 32]) }
     }
 
@@ -62,18 +62,18 @@ mod tests {
     fn the_bytes_and_the_hash_of_a_leaf_are_fixed() {
         // Array of three; 300; 1 767 225 600 123; byte string of 32.
         let bytes = format!("8319012c1b0000019b76daa87b5820{}", "c0".repeat(32));
-        assert_eq!(hex::encode(leaf().to_bytes()), bytes);
+        assert_eq!(hex::encode(sample_leaf().to_bytes()), bytes);
         assert_eq!(
-            leaf().hash().to_string(),
+            sample_leaf().hash().to_string(),
             "57f1d85fb5549bd0060d60b21ee3830b81d5b8a41ca35a41093089cceabb39d3",
             "SHA-256 of a zero byte and these bytes"
         );
-        assert!(leaf().to_bytes().len() <= LEAF_BYTES_MAX);
+        assert!(sample_leaf().to_bytes().len() <= LEAF_BYTES_MAX);
     }
 
     #[test]
     fn a_second_spelling_of_a_leaf_is_refused() {
-        let bytes = leaf().to_bytes();
+        let bytes = sample_leaf().to_bytes();
         let longer_integer = [&[0x83, 0x1a, 0, 0, 0x01, 0x2c], &bytes[4..]].concat();
         let indefinite = [&[0x9f], &bytes[1..], &[0xff]].concat();
         let trailing = [&bytes[..], &[0]].concat();
@@ -81,13 +81,13 @@ mod tests {
         for other in [longer_integer, indefinite, trailing, wider, bytes[..bytes.len() - 1].to_vec(), vec![]] {
             assert!(Leaf::parse_canonical(&other).is_err(), "{} was taken", hex::encode(&other));
         }
-        assert_eq!(Leaf::parse_canonical(&bytes), Ok(leaf()));
+        assert_eq!(Leaf::parse_canonical(&bytes), Ok(sample_leaf()));
     }
 
     #[test]
     fn every_flipped_bit_is_refused_or_gives_another_hash() {
-        crate::testing::each_flip(&leaf().to_bytes(), |bytes| {
-            Leaf::parse_canonical(bytes).map_or(true, |other| other.hash() != leaf().hash())
+        crate::testing::assert_for_each_bit_flip(&sample_leaf().to_bytes(), |bytes| {
+            Leaf::parse_canonical(bytes).map_or(true, |other| other.hash() != sample_leaf().hash())
         });
     }
 

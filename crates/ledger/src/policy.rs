@@ -25,7 +25,7 @@ use sha2::{Digest, Sha256};
 use strongroom_types::UnixMillis;
 
 use crate::{
-    Checkpoint, Cosignature, KeyKind, KeyName, SignedCheckpoint, TreeHead, VerifierKey, key::KeyError,
+    Checkpoint, Cosignature, KeyKind, KeyName, SignedCheckpoint, TreeHead, VerifierKey, key_name::KeyError,
     signed::NoteError,
 };
 
@@ -152,7 +152,7 @@ pub enum VerifyError {
 
 impl Policy {
     /// The texts in a file of one policy or of several, oldest first. An empty line stands between two.
-    fn texts_in(history: &str) -> Vec<&str> {
+    fn split_history(history: &str) -> Vec<&str> {
         let ends = history.match_indices("\n\n").map(|(at, _)| at + 1).chain([history.len()]);
         let mut start = 0;
         ends.map(|end| &history[std::mem::replace(&mut start, end + 1).min(end)..end]).collect()
@@ -160,7 +160,7 @@ impl Policy {
 
     /// Reads a file of one policy or of several, oldest first. There is at least one.
     pub fn parse_history(history: &str) -> Result<Vec<Self>, PolicyError> {
-        Self::texts_in(history).into_iter().map(Self::parse_canonical).collect()
+        Self::split_history(history).into_iter().map(Self::parse_canonical).collect()
     }
 
     /// A policy: one log, its voters, and outside witnesses under a rule. The order of keys does not matter.
@@ -173,17 +173,21 @@ impl Policy {
         let mut policy = Self { log, voters, outside, rule };
         policy.voters.sort_by(|a, b| a.name().cmp(b.name()));
         policy.outside.sort_by(|a, b| a.name().cmp(b.name()));
-        policy.check()?;
+        policy.validate()?;
         Ok(policy)
     }
 
     /// This policy with another voter's key in place of one of its own.
-    pub fn with_voter(&self, old: &VerifierKey, new: VerifierKey) -> Result<Self, PolicyError> {
-        self.with_voters(std::slice::from_ref(old), vec![new])
+    pub fn with_voter_replaced(&self, old: &VerifierKey, new: VerifierKey) -> Result<Self, PolicyError> {
+        self.with_voters_replaced(std::slice::from_ref(old), vec![new])
     }
 
     /// This policy without some voters' keys, and with those of others.
-    pub fn with_voters(&self, leaving: &[VerifierKey], joining: Vec<VerifierKey>) -> Result<Self, PolicyError> {
+    pub fn with_voters_replaced(
+        &self,
+        leaving: &[VerifierKey],
+        joining: Vec<VerifierKey>,
+    ) -> Result<Self, PolicyError> {
         if let Some(stranger) = leaving.iter().find(|key| !self.voters.contains(key)) {
             return Err(PolicyError::NoVoter(stranger.name().clone()));
         }
@@ -192,13 +196,13 @@ impl Policy {
     }
 
     /// This policy with another key of the same log.
-    pub fn with_log(&self, public: [u8; 32]) -> Result<Self, PolicyError> {
+    pub fn with_log_key(&self, public: [u8; 32]) -> Result<Self, PolicyError> {
         let log = VerifierKey::new(self.origin().clone(), self.log.kind(), public);
         Self::new(log, self.voters.clone(), self.outside.clone(), self.rule)
     }
 
     /// This policy with other outside witnesses.
-    pub fn with_outside(&self, outside: Vec<VerifierKey>) -> Result<Self, PolicyError> {
+    pub fn with_witnesses(&self, outside: Vec<VerifierKey>) -> Result<Self, PolicyError> {
         Self::new(self.log.clone(), self.voters.clone(), outside, self.rule)
     }
 
@@ -207,7 +211,7 @@ impl Policy {
         if text.len() > POLICY_BYTES_MAX {
             return Err(PolicyError::NotCanonical);
         }
-        let policy = read_lines(text)?;
+        let policy = parse_policy_lines(text)?;
         if policy.to_string() == text { Ok(policy) } else { Err(PolicyError::NotCanonical) }
     }
 
@@ -230,7 +234,7 @@ impl Policy {
 
     /// The outside witnesses' keys, by name.
     #[must_use]
-    pub fn outside(&self) -> &[VerifierKey] {
+    pub fn outside_witnesses(&self) -> &[VerifierKey] {
         &self.outside
     }
 
@@ -261,11 +265,11 @@ impl Policy {
     /// Whether a signed checkpoint counts: canonical, of this log, every signature line known and valid, and enough
     /// of them.
     pub fn verify(&self, note: &[u8]) -> Result<VerifiedCheckpoint, VerifyError> {
-        self.verify_signed(&SignedCheckpoint::parse_canonical(note)?)
+        self.verify_parsed(&SignedCheckpoint::parse_canonical(note)?)
     }
 
     /// [`Policy::verify`] for what is parsed already.
-    pub fn verify_signed(&self, signed: &SignedCheckpoint) -> Result<VerifiedCheckpoint, VerifyError> {
+    pub fn verify_parsed(&self, signed: &SignedCheckpoint) -> Result<VerifiedCheckpoint, VerifyError> {
         let passed = || PASSED.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((.., verified)) = passed().iter().find(|(policy, note, _)| note == signed && policy == self) {
             return Ok(verified.clone());
@@ -296,7 +300,7 @@ impl Policy {
             return Err(VerifyError::OtherLog { expected: self.origin().clone(), found: checkpoint.origin().clone() });
         }
         let is_ours = signed.log_key_id() == self.log.id();
-        if is_ours && self.log.signed(checkpoint.to_string().as_bytes(), signed.log_signature()) {
+        if is_ours && self.log.is_signature_valid(checkpoint.to_string().as_bytes(), signed.log_signature()) {
             Ok(())
         } else {
             Err(VerifyError::LogSignature(self.origin().clone()))
@@ -321,7 +325,7 @@ impl Policy {
         Ok(())
     }
 
-    fn check(&self) -> Result<(), PolicyError> {
+    fn validate(&self) -> Result<(), PolicyError> {
         check_kind(&self.log, KeyKind::Log)?;
         let count = self.voters.len() + self.outside.len();
         if self.voters.is_empty() || count > WITNESSES_MAX {
@@ -331,13 +335,13 @@ impl Policy {
             return Err(PolicyError::NoOutsideWitness);
         }
         let mut names = BTreeSet::from([VOTERS, WITNESSES, EVERYONE, NONE]);
-        let mut keys = BTreeSet::from([self.log.public()]);
+        let mut keys = BTreeSet::from([self.log.public_key_bytes()]);
         for key in self.voters.iter().chain(&self.outside) {
             check_kind(key, KeyKind::Cosigner)?;
             if !names.insert(key.name().as_str()) {
                 return Err(PolicyError::NameTaken(key.name().clone()));
             }
-            if !keys.insert(key.public()) {
+            if !keys.insert(key.public_key_bytes()) {
                 return Err(PolicyError::KeyTaken(key.name().clone()));
             }
         }
@@ -375,7 +379,7 @@ fn check_kind(key: &VerifierKey, kind: KeyKind) -> Result<(), PolicyError> {
 }
 
 /// Reads what matters of each line; the caller compares the whole with what would be written.
-fn read_lines(text: &str) -> Result<Policy, PolicyError> {
+fn parse_policy_lines(text: &str) -> Result<Policy, PolicyError> {
     let mut log = None;
     let mut witnesses: Vec<VerifierKey> = Vec::new();
     let mut voters: Option<BTreeSet<&str>> = None;
@@ -454,7 +458,7 @@ impl VerifiedCheckpoint {
 
     /// The fingerprint of the policy that it satisfied.
     #[must_use]
-    pub const fn policy(&self) -> PolicyFingerprint {
+    pub const fn policy_fingerprint(&self) -> PolicyFingerprint {
         self.policy
     }
 
@@ -470,7 +474,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::testing::{Cluster, cosigner, each_flip, golden};
+    use crate::testing::{Cluster, assert_for_each_bit_flip, cosigner, golden};
 
     #[test]
     fn a_policy_has_the_fixed_bytes_that_other_tools_read() {
@@ -486,7 +490,7 @@ mod tests {
         let policy = Policy::parse_canonical(golden::POLICY).expect("the policy");
         let verified = policy.verify(golden::SIGNED_CHECKPOINT.as_bytes()).expect("verifies");
         assert_eq!(verified.head(), golden::HEAD);
-        assert_eq!(verified.policy(), policy.fingerprint());
+        assert_eq!(verified.policy_fingerprint(), policy.fingerprint());
         let who: Vec<_> = verified.cosigned_by().iter().map(|by| (by.name.as_str(), by.time.0, by.is_voter)).collect();
         assert_eq!(
             who,
@@ -502,17 +506,17 @@ mod tests {
     #[test]
     fn every_flipped_bit_of_a_signed_checkpoint_is_refused() {
         let policy = Cluster::golden().policy();
-        each_flip(golden::SIGNED_CHECKPOINT.as_bytes(), |bytes| policy.verify(bytes).is_err());
+        assert_for_each_bit_flip(golden::SIGNED_CHECKPOINT.as_bytes(), |bytes| policy.verify(bytes).is_err());
     }
 
     #[test]
     fn every_flipped_bit_of_a_policy_is_refused() {
-        each_flip(golden::POLICY.as_bytes(), |bytes| {
+        assert_for_each_bit_flip(golden::POLICY.as_bytes(), |bytes| {
             std::str::from_utf8(bytes).map_or(true, |text| Policy::parse_canonical(text).is_err())
         });
         let witnessed =
-            Cluster::golden().policy_with(&[cosigner("archive.example", 90)], WitnessQuorum::Any).to_string();
-        each_flip(witnessed.as_bytes(), |bytes| {
+            Cluster::golden().policy_with_witnesses(&[cosigner("archive.example", 90)], WitnessQuorum::Any).to_string();
+        assert_for_each_bit_flip(witnessed.as_bytes(), |bytes| {
             std::str::from_utf8(bytes).map_or(true, |text| Policy::parse_canonical(text).is_err())
         });
     }
@@ -524,7 +528,7 @@ mod tests {
             let policy = cluster.policy();
             assert_eq!(policy.majority(), needed);
             for found in 0..=usize::from(voters) {
-                let result = policy.verify_signed(&cluster.cosigned_by_first(golden::HEAD, found));
+                let result = policy.verify_parsed(&cluster.cosigned_by_first_voters(golden::HEAD, found));
                 if found < needed {
                     assert_eq!(result, Err(VerifyError::VotersMissing { found, needed }));
                 } else {
@@ -539,7 +543,7 @@ mod tests {
         let cluster = Cluster::new("log.example/c", 3);
         let outside = [cosigner("archive.example", 90), cosigner("court.example", 91)];
         let by = |witnesses: usize, voters: usize| {
-            let signed = cluster.cosigned_by_first(golden::HEAD, voters);
+            let signed = cluster.cosigned_by_first_voters(golden::HEAD, voters);
             outside[..witnesses].iter().fold(signed, |signed, witness| {
                 let line = witness.cosign(signed.checkpoint(), UnixMillis(5000)).expect("cosigns");
                 signed.with_cosignature(line).expect("joins")
@@ -554,11 +558,11 @@ mod tests {
             (WitnessQuorum::All, 1, missing(1, 2)),
             (WitnessQuorum::All, 2, Ok(4)),
         ] {
-            let policy = cluster.policy_with(&outside, rule);
+            let policy = cluster.policy_with_witnesses(&outside, rule);
             assert_eq!(Policy::parse_canonical(&policy.to_string()).as_ref(), Ok(&policy), "{rule:?}");
-            let result = policy.verify_signed(&by(witnesses, 2)).map(|verified| verified.cosigned_by().len());
+            let result = policy.verify_parsed(&by(witnesses, 2)).map(|verified| verified.cosigned_by().len());
             assert_eq!(result, expected, "{rule:?} with {witnesses} witnesses");
-            let too_few = policy.verify_signed(&by(2, 1));
+            let too_few = policy.verify_parsed(&by(2, 1));
             assert_eq!(too_few, Err(VerifyError::VotersMissing { found: 1, needed: 2 }), "{rule:?}");
         }
     }
@@ -569,13 +573,13 @@ mod tests {
         let policy = ours.policy();
         let old = policy.voters()[1].clone();
         let new = cosigner("log.example/c/n9", 99).verifier().clone();
-        let next = policy.with_voter(&old, new.clone()).expect("a policy");
+        let next = policy.with_voter_replaced(&old, new.clone()).expect("a policy");
         let kept = [policy.voters()[0].clone(), policy.voters()[2].clone(), new.clone()];
         assert!(kept.iter().all(|key| next.voters().contains(key)) && next.voters().len() == 3);
         assert_eq!((next.majority(), next.origin()), (policy.majority(), policy.origin()));
         assert_ne!(next.fingerprint(), policy.fingerprint());
-        assert_eq!(policy.with_voter(&new, old.clone()), Err(PolicyError::NoVoter(new.name().clone())));
-        let twice = policy.with_voter(&old, policy.voters()[0].clone());
+        assert_eq!(policy.with_voter_replaced(&new, old.clone()), Err(PolicyError::NoVoter(new.name().clone())));
+        let twice = policy.with_voter_replaced(&old, policy.voters()[0].clone());
         assert!(matches!(twice, Err(PolicyError::NameTaken(_))), "{twice:?}");
     }
 
@@ -583,21 +587,21 @@ mod tests {
     fn another_log_another_key_or_an_unlisted_cosigner_is_refused() {
         let ours = Cluster::new("log.example/c", 3);
         let policy = ours.policy();
-        let other_origin = Cluster::new("log.example/d", 3).signed_checkpoint(golden::HEAD);
-        assert!(matches!(policy.verify_signed(&other_origin), Err(VerifyError::OtherLog { .. })));
+        let other_origin = Cluster::new("log.example/d", 3).cosigned_by_all_voters(golden::HEAD);
+        assert!(matches!(policy.verify_parsed(&other_origin), Err(VerifyError::OtherLog { .. })));
 
-        let other_key = Cluster::with_seeds("log.example/c", 3, 100).signed_checkpoint(golden::HEAD);
-        assert!(matches!(policy.verify_signed(&other_key), Err(VerifyError::LogSignature(_))));
+        let other_key = Cluster::with_seeds("log.example/c", 3, 100).cosigned_by_all_voters(golden::HEAD);
+        assert!(matches!(policy.verify_parsed(&other_key), Err(VerifyError::LogSignature(_))));
 
-        let signed = ours.signed_checkpoint(golden::HEAD);
+        let signed = ours.cosigned_by_all_voters(golden::HEAD);
         let stranger = cosigner("stranger.example", 99).cosign(signed.checkpoint(), UnixMillis(0)).expect("cosigns");
         let with_stranger = signed.clone().with_cosignature(stranger).expect("joins");
-        assert!(matches!(policy.verify_signed(&with_stranger), Err(VerifyError::UnknownCosigner { .. })));
+        assert!(matches!(policy.verify_parsed(&with_stranger), Err(VerifyError::UnknownCosigner { .. })));
 
-        let other_head = ours.signed_checkpoint(TreeHead { size: 4, ..golden::HEAD });
+        let other_head = ours.cosigned_by_all_voters(TreeHead { size: 4, ..golden::HEAD });
         let moved = ours.log.sign(golden::HEAD).expect("signs");
         let moved = moved.with_cosignature(other_head.cosignatures()[0].clone()).expect("joins");
-        assert!(matches!(policy.verify_signed(&moved), Err(VerifyError::Cosignature(_))));
+        assert!(matches!(policy.verify_parsed(&moved), Err(VerifyError::Cosignature(_))));
     }
 
     #[test]
@@ -610,7 +614,7 @@ mod tests {
         };
         let name = |text: &str| text.parse::<KeyName>().expect("a name");
         let optional = WitnessQuorum::Optional;
-        let same_as_log = VerifierKey::new(name("v"), KeyKind::Cosigner, *log.public());
+        let same_as_log = VerifierKey::new(name("v"), KeyKind::Cosigner, *log.public_key_bytes());
         for (result, error) in [
             (build(vec![], vec![], optional), PolicyError::Count(0)),
             (build(vec![key("a", 1), key("a", 2)], vec![], optional), PolicyError::NameTaken(name("a"))),

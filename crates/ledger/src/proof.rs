@@ -107,7 +107,7 @@ impl InclusionProof {
         let is_included = head.size <= TREE_SIZE_MAX
             && self.hashes.len() <= PROOF_HASHES_MAX
             && tlog_tiles::check_record(
-                &theirs(&self.hashes),
+                &to_tlog_hashes(&self.hashes),
                 head.size,
                 root,
                 self.seq.0,
@@ -132,19 +132,20 @@ impl ConsistencyProof {
         if old.size == 0 {
             return old == TreeHead::EMPTY && self.hashes.is_empty() && (new.size > 0 || new == TreeHead::EMPTY);
         }
-        let (old_root, new_root) = (Hash(*old.root.as_bytes()), Hash(*new.root.as_bytes()));
+        let old_root = Hash(*old.root.as_bytes());
+        let new_root = Hash(*new.root.as_bytes());
         new.size <= TREE_SIZE_MAX
             && self.hashes.len() <= PROOF_HASHES_MAX
-            && tlog_tiles::check_tree(&theirs(&self.hashes), new.size, new_root, old.size, old_root).is_ok()
+            && tlog_tiles::check_tree(&to_tlog_hashes(&self.hashes), new.size, new_root, old.size, old_root).is_ok()
     }
 
     /// Reads the text form; only the canonical one is taken.
     pub fn parse_canonical(text: &str) -> Result<Self, ProofError> {
         let mut lines = Lines::new(text)?;
-        lines.expect(CONSISTENCY_PROOF)?;
-        let old_size = lines.number("old ")?;
-        let new_size = lines.number("new ")?;
-        let proof = Self { old_size, new_size, hashes: lines.hashes()? };
+        lines.expect_line(CONSISTENCY_PROOF)?;
+        let old_size = lines.read_number("old ")?;
+        let new_size = lines.read_number("new ")?;
+        let proof = Self { old_size, new_size, hashes: lines.read_hashes()? };
         if proof.to_string() == text { Ok(proof) } else { Err(ProofError::NotCanonical) }
     }
 }
@@ -152,14 +153,14 @@ impl ConsistencyProof {
 impl fmt::Display for ConsistencyProof {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{CONSISTENCY_PROOF}\nold {}\nnew {}\n", self.old_size, self.new_size)?;
-        self.hashes.iter().try_for_each(|hash| writeln!(f, "{}", text::hash_line(hash)))
+        self.hashes.iter().try_for_each(|hash| writeln!(f, "{}", text::to_hash_line(hash)))
     }
 }
 
 impl TlogProof {
     /// The proof that carries its leaf, so that it can be checked with nothing but the policy.
     #[must_use]
-    pub fn with_leaf(leaf: &Leaf, inclusion: InclusionProof, checkpoint: SignedCheckpoint) -> Self {
+    pub fn from_leaf_and_inclusion(leaf: &Leaf, inclusion: InclusionProof, checkpoint: SignedCheckpoint) -> Self {
         Self { extra: Some(leaf.to_bytes()), inclusion, checkpoint }
     }
 
@@ -174,7 +175,7 @@ impl TlogProof {
         if self.extra.as_ref().is_some_and(|extra| *extra != leaf.to_bytes()) {
             return Err(ProofError::ExtraNotLeaf);
         }
-        let verified = policy.verify_signed(&self.checkpoint)?;
+        let verified = policy.verify_parsed(&self.checkpoint)?;
         self.inclusion.verify(leaf, verified.head())?;
         Ok(verified)
     }
@@ -183,10 +184,10 @@ impl TlogProof {
     pub fn parse_canonical(text: &str) -> Result<Self, ProofError> {
         let (proof, checkpoint) = text.split_once("\n\n").ok_or(ProofError::NotCanonical)?;
         let mut lines = Lines::new(proof)?;
-        lines.expect(TLOG_PROOF)?;
-        let extra = lines.extra()?;
-        let seq = RecordSeq(lines.number("index ")?);
-        let inclusion = InclusionProof { seq, hashes: lines.hashes()? };
+        lines.expect_line(TLOG_PROOF)?;
+        let extra = lines.read_extra()?;
+        let seq = RecordSeq(lines.read_number("index ")?);
+        let inclusion = InclusionProof { seq, hashes: lines.read_hashes()? };
         let checkpoint = SignedCheckpoint::parse_canonical(checkpoint.as_bytes()).map_err(ProofError::Checkpoint)?;
         let proof = Self { extra, inclusion, checkpoint };
         if proof.to_string() == text { Ok(proof) } else { Err(ProofError::NotCanonical) }
@@ -197,15 +198,15 @@ impl fmt::Display for TlogProof {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{TLOG_PROOF}")?;
         if let Some(extra) = &self.extra {
-            writeln!(f, "extra {}", text::base64(extra))?;
+            writeln!(f, "extra {}", text::to_base64(extra))?;
         }
         writeln!(f, "index {}", self.inclusion.seq.0)?;
-        self.inclusion.hashes.iter().try_for_each(|hash| writeln!(f, "{}", text::hash_line(hash)))?;
+        self.inclusion.hashes.iter().try_for_each(|hash| writeln!(f, "{}", text::to_hash_line(hash)))?;
         write!(f, "\n{}", self.checkpoint)
     }
 }
 
-fn theirs(hashes: &[TreeHash]) -> Vec<Hash> {
+fn to_tlog_hashes(hashes: &[TreeHash]) -> Vec<Hash> {
     hashes.iter().map(|hash| Hash(*hash.as_bytes())).collect()
 }
 
@@ -223,32 +224,32 @@ impl<'a> Lines<'a> {
         Ok(Self { lines: text.lines().peekable(), number: 0 })
     }
 
-    fn next(&mut self) -> Result<&'a str, ProofError> {
+    fn next_line(&mut self) -> Result<&'a str, ProofError> {
         self.number += 1;
         self.lines.next().ok_or(ProofError::Line(self.number))
     }
 
-    fn expect(&mut self, line: &str) -> Result<(), ProofError> {
-        if self.next()? == line { Ok(()) } else { Err(ProofError::Line(self.number)) }
+    fn expect_line(&mut self, line: &str) -> Result<(), ProofError> {
+        if self.next_line()? == line { Ok(()) } else { Err(ProofError::Line(self.number)) }
     }
 
-    fn extra(&mut self) -> Result<Option<Vec<u8>>, ProofError> {
+    fn read_extra(&mut self) -> Result<Option<Vec<u8>>, ProofError> {
         let Some(base64) = self.lines.peek().and_then(|line| line.strip_prefix("extra ")) else { return Ok(None) };
-        self.next()?;
+        self.next_line()?;
         text::from_base64(base64).map(Some).ok_or(ProofError::Line(self.number))
     }
 
-    fn number(&mut self, prefix: &str) -> Result<u64, ProofError> {
-        self.next()?.strip_prefix(prefix).and_then(text::from_decimal).ok_or(ProofError::Line(self.number))
+    fn read_number(&mut self, prefix: &str) -> Result<u64, ProofError> {
+        self.next_line()?.strip_prefix(prefix).and_then(text::from_decimal).ok_or(ProofError::Line(self.number))
     }
 
-    fn hashes(&mut self) -> Result<Vec<TreeHash>, ProofError> {
+    fn read_hashes(&mut self) -> Result<Vec<TreeHash>, ProofError> {
         let mut hashes = Vec::new();
         while self.lines.peek().is_some() {
             if hashes.len() == PROOF_HASHES_MAX {
                 return Err(ProofError::Line(self.number + 1));
             }
-            hashes.push(text::from_hash_line(self.next()?).ok_or(ProofError::Line(self.number))?);
+            hashes.push(text::from_hash_line(self.next_line()?).ok_or(ProofError::Line(self.number))?);
         }
         Ok(hashes)
     }
@@ -262,7 +263,7 @@ mod tests {
     use super::*;
     use crate::{
         commitment::Commitment,
-        testing::{Cluster, each_flip},
+        testing::{Cluster, assert_for_each_bit_flip},
         tree,
     };
 
@@ -271,37 +272,37 @@ mod tests {
         Leaf { seq: RecordSeq(seq), clock: UnixMillis(1_767_225_600_000), commitment }
     }
 
-    fn rows() -> MemoryRows {
+    fn tree_with_seven_leaves() -> MemoryRows {
         let mut rows = MemoryRows::default();
         for seq in 0..7 {
-            tree::append(&mut rows, &leaf(seq)).expect("appends");
+            tree::append_leaf(&mut rows, &leaf(seq)).expect("appends");
         }
         rows
     }
 
     fn head(size: u64) -> TreeHead {
-        TreeHead { size, root: tree::root(&rows(), size).expect("reads") }
+        TreeHead { size, root: tree::root_at_size(&tree_with_seven_leaves(), size).expect("reads") }
     }
 
-    fn sample() -> TlogProof {
-        let inclusion = tree::inclusion_proof(&rows(), RecordSeq(2), 7).expect("proves");
-        TlogProof { extra: None, inclusion, checkpoint: Cluster::golden().signed_checkpoint(head(7)) }
+    fn sample_proof() -> TlogProof {
+        let inclusion = tree::inclusion_proof(&tree_with_seven_leaves(), RecordSeq(2), 7).expect("proves");
+        TlogProof { extra: None, inclusion, checkpoint: Cluster::golden().cosigned_by_all_voters(head(7)) }
     }
 
-    fn sample_with_leaf() -> TlogProof {
-        let TlogProof { inclusion, checkpoint, .. } = sample();
-        TlogProof::with_leaf(&leaf(2), inclusion, checkpoint)
+    fn sample_proof_with_leaf() -> TlogProof {
+        let TlogProof { inclusion, checkpoint, .. } = sample_proof();
+        TlogProof::from_leaf_and_inclusion(&leaf(2), inclusion, checkpoint)
     }
 
     #[test]
     fn a_proof_file_has_the_form_of_the_specification() {
-        let proof = sample();
-        let hashes: String = proof.inclusion.hashes.iter().map(|hash| text::hash_line(hash) + "\n").collect();
+        let proof = sample_proof();
+        let hashes: String = proof.inclusion.hashes.iter().map(|hash| text::to_hash_line(hash) + "\n").collect();
         let expected = format!("c2sp.org/tlog-proof@v1\nindex 2\n{hashes}\n{}", proof.checkpoint);
         assert_eq!(proof.to_string(), expected);
         assert_eq!(TlogProof::parse_canonical(&expected), Ok(proof));
-        let with_leaf = sample_with_leaf().to_string();
-        let extra = format!("@v1\nextra {}\nindex 2", text::base64(&leaf(2).to_bytes()));
+        let with_leaf = sample_proof_with_leaf().to_string();
+        let extra = format!("@v1\nextra {}\nindex 2", text::to_base64(&leaf(2).to_bytes()));
         assert_eq!(with_leaf, expected.replacen("@v1\nindex 2", &extra, 1));
         assert_eq!(TlogProof::parse_canonical(&with_leaf).expect("reads").leaf(), Some(leaf(2)));
     }
@@ -309,24 +310,24 @@ mod tests {
     #[test]
     fn a_proof_holds_for_its_own_leaf_and_policy_only() {
         let policy = Cluster::golden().policy();
-        for proof in [sample(), sample_with_leaf()] {
+        for proof in [sample_proof(), sample_proof_with_leaf()] {
             let verified = proof.verify(&leaf(2), &policy).expect("verifies");
             assert_eq!(verified.head(), head(7));
             let others = Cluster::with_seeds("strongroom.example/golden", 3, 50).policy();
             assert!(matches!(proof.verify(&leaf(2), &others), Err(ProofError::Policy(_))));
         }
         let other = Leaf { clock: UnixMillis(0), ..leaf(2) };
-        assert_eq!(sample().verify(&other, &policy), Err(ProofError::NotIncluded { seq: RecordSeq(2), size: 7 }));
-        assert_eq!(sample_with_leaf().verify(&other, &policy), Err(ProofError::ExtraNotLeaf));
+        assert_eq!(sample_proof().verify(&other, &policy), Err(ProofError::NotIncluded { seq: RecordSeq(2), size: 7 }));
+        assert_eq!(sample_proof_with_leaf().verify(&other, &policy), Err(ProofError::ExtraNotLeaf));
         let other_leaf = ProofError::OtherLeaf { proved: RecordSeq(2), leaf: RecordSeq(3) };
-        assert_eq!(sample().verify(&leaf(3), &policy), Err(other_leaf));
+        assert_eq!(sample_proof().verify(&leaf(3), &policy), Err(other_leaf));
     }
 
     #[test]
     fn every_flipped_bit_of_a_proof_file_is_refused() {
         let policy = Cluster::golden().policy();
-        for proof in [sample(), sample_with_leaf()] {
-            each_flip(proof.to_string().as_bytes(), |bytes| {
+        for proof in [sample_proof(), sample_proof_with_leaf()] {
+            assert_for_each_bit_flip(proof.to_string().as_bytes(), |bytes| {
                 let Ok(text) = std::str::from_utf8(bytes) else { return true };
                 TlogProof::parse_canonical(text).map_or(true, |proof| proof.verify(&leaf(2), &policy).is_err())
             });
@@ -336,19 +337,19 @@ mod tests {
     #[test]
     fn every_flipped_bit_of_the_leaf_is_refused() {
         let policy = Cluster::golden().policy();
-        each_flip(&leaf(2).to_bytes(), |bytes| {
-            Leaf::parse_canonical(bytes).map_or(true, |leaf| sample().verify(&leaf, &policy).is_err())
+        assert_for_each_bit_flip(&leaf(2).to_bytes(), |bytes| {
+            Leaf::parse_canonical(bytes).map_or(true, |leaf| sample_proof().verify(&leaf, &policy).is_err())
         });
     }
 
     #[test]
     fn every_flipped_bit_of_a_consistency_proof_is_refused() {
-        let rows = rows();
+        let rows = tree_with_seven_leaves();
         for (old_size, new_size) in [(0, 0), (0, 7), (1, 7), (3, 7), (4, 7), (7, 7)] {
             let proof = tree::consistency_proof(&rows, old_size, new_size).expect("proves");
             let text = proof.to_string();
             assert_eq!(ConsistencyProof::parse_canonical(&text).as_ref(), Ok(&proof));
-            each_flip(text.as_bytes(), |bytes| {
+            assert_for_each_bit_flip(text.as_bytes(), |bytes| {
                 let Ok(text) = std::str::from_utf8(bytes) else { return true };
                 ConsistencyProof::parse_canonical(text)
                     .map_or(true, |proof| proof.verify(head(old_size), head(new_size)).is_err())
@@ -366,7 +367,7 @@ mod tests {
 
     #[test]
     fn a_fork_and_a_rollback_are_not_consistent() {
-        let proof = tree::consistency_proof(&rows(), 3, 7).expect("proves");
+        let proof = tree::consistency_proof(&tree_with_seven_leaves(), 3, 7).expect("proves");
         let forked = TreeHead { root: TreeHash::new([9; 32]), ..head(3) };
         let error = ProofError::NotConsistent { old_size: 3, new_size: 7 };
         assert_eq!(proof.verify(forked, head(7)), Err(error));
@@ -393,13 +394,13 @@ mod tests {
                 assert!(proof.verify(old, new).is_err(), "{seq} to {size} by {count}");
             }
         }
-        let many = format!("{CONSISTENCY_PROOF}\nold 1\nnew 2\n{}", (text::hash_line(&root) + "\n").repeat(50));
+        let many = format!("{CONSISTENCY_PROOF}\nold 1\nnew 2\n{}", (text::to_hash_line(&root) + "\n").repeat(50));
         assert_eq!(ConsistencyProof::parse_canonical(&many), Err(ProofError::Line(53)));
     }
 
     #[test]
     fn other_spellings_of_a_proof_file_are_refused() {
-        let text = sample().to_string();
+        let text = sample_proof().to_string();
         for bad in [
             String::new(),
             text.trim_end().to_owned(),
@@ -433,7 +434,7 @@ mod tests {
             len in 0usize..60,
             with in "[a-zA-Z0-9+/= \n—]{0,60}",
         ) {
-            let original = sample_with_leaf().to_string();
+            let original = sample_proof_with_leaf().to_string();
             let mut bytes = original.clone().into_bytes();
             let at = at.min(bytes.len());
             let end = (at + len).min(bytes.len());

@@ -84,7 +84,7 @@ impl Cosignature {
 
     /// Reads one signature line with its newline, as a voter or a witness answers it. It must be canonical.
     pub fn parse_canonical(line: &str) -> Result<Self, NoteError> {
-        let cosignature = Self::of_line(line.strip_suffix('\n').ok_or(NoteError::NotANote)?, 0)?;
+        let cosignature = Self::parse_line(line.strip_suffix('\n').ok_or(NoteError::NotANote)?, 0)?;
         if cosignature.to_string() == line { Ok(cosignature) } else { Err(NoteError::NotCanonical) }
     }
 
@@ -112,8 +112,8 @@ impl Cosignature {
         &self.signature
     }
 
-    fn of_line(line: &str, number: usize) -> Result<Self, NoteError> {
-        let (name, key_id, data) = signature_line(line, number)?;
+    fn parse_line(line: &str, number: usize) -> Result<Self, NoteError> {
+        let (name, key_id, data) = parse_signature_line(line, number)?;
         let (time, signature) = data.split_first_chunk::<8>().ok_or(NoteError::SignatureLine(number))?;
         let time_s = u64::from_be_bytes(*time);
         let signature = <[u8; 64]>::try_from(signature).map_err(|_| NoteError::SignatureLine(number))?;
@@ -123,7 +123,7 @@ impl Cosignature {
         Ok(Self { name, key_id, time_s, signature })
     }
 
-    fn place(&self) -> (&KeyName, u32) {
+    fn sort_key(&self) -> (&KeyName, u32) {
         (&self.name, self.key_id)
     }
 }
@@ -132,7 +132,7 @@ impl fmt::Display for Cosignature {
     /// The signature line with its newline.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let data = [&self.time_s.to_be_bytes()[..], &self.signature].concat();
-        write_line(f, &self.name, self.key_id, data)
+        write_signature_line(f, &self.name, self.key_id, data)
     }
 }
 
@@ -157,14 +157,14 @@ impl SignedCheckpoint {
         let checkpoint = Checkpoint::parse_canonical(&format!("{text}\n")).map_err(NoteError::Checkpoint)?;
         let mut lines = signatures.strip_suffix('\n').ok_or(NoteError::NotANote)?.split('\n');
 
-        let (name, log_key_id, signature) = signature_line(lines.next().ok_or(NoteError::NotANote)?, 0)?;
+        let (name, log_key_id, signature) = parse_signature_line(lines.next().ok_or(NoteError::NotANote)?, 0)?;
         if name != *checkpoint.origin() {
             return Err(NoteError::NotTheLog { origin: checkpoint.origin().clone(), found: name });
         }
         let signature = <[u8; 64]>::try_from(signature.as_slice()).map_err(|_| NoteError::SignatureLine(0))?;
         let mut signed = Self::new(checkpoint, log_key_id, signature);
         for (number, line) in (1..).zip(lines) {
-            signed.insert(Cosignature::of_line(line, number)?)?;
+            signed.insert_cosignature(Cosignature::parse_line(line, number)?)?;
         }
         if signed.to_string().as_bytes() == bytes { Ok(signed) } else { Err(NoteError::NotCanonical) }
     }
@@ -173,13 +173,13 @@ impl SignedCheckpoint {
     ///
     /// Whether the signature is good is asked of [`crate::Policy::check_cosignature`].
     pub fn with_cosignature(mut self, cosignature: Cosignature) -> Result<Self, NoteError> {
-        self.insert(cosignature)?;
+        self.insert_cosignature(cosignature)?;
         Ok(self)
     }
 
     /// The same checkpoint as the log signed it, without any cosignature.
     #[must_use]
-    pub fn by_log_alone(&self) -> Self {
+    pub fn without_cosignatures(&self) -> Self {
         Self::new(self.checkpoint.clone(), self.log_key_id, self.log_signature)
     }
 
@@ -208,8 +208,9 @@ impl SignedCheckpoint {
         &self.log_signature
     }
 
-    fn insert(&mut self, cosignature: Cosignature) -> Result<(), NoteError> {
-        let Err(position) = self.cosignatures.binary_search_by(|other| other.place().cmp(&cosignature.place())) else {
+    fn insert_cosignature(&mut self, cosignature: Cosignature) -> Result<(), NoteError> {
+        let Err(position) = self.cosignatures.binary_search_by(|other| other.sort_key().cmp(&cosignature.sort_key()))
+        else {
             return Err(NoteError::Duplicate(cosignature.name));
         };
         if self.cosignatures.len() == COSIGNATURES_MAX {
@@ -223,7 +224,7 @@ impl SignedCheckpoint {
 impl fmt::Display for SignedCheckpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", self.checkpoint)?;
-        write_line(f, self.checkpoint.origin(), self.log_key_id, self.log_signature.to_vec())?;
+        write_signature_line(f, self.checkpoint.origin(), self.log_key_id, self.log_signature.to_vec())?;
         self.cosignatures.iter().try_for_each(|cosignature| write!(f, "{cosignature}"))
     }
 }
@@ -234,14 +235,14 @@ impl fmt::Debug for SignedCheckpoint {
     }
 }
 
-fn signature_line(line: &str, number: usize) -> Result<(KeyName, u32, Vec<u8>), NoteError> {
+fn parse_signature_line(line: &str, number: usize) -> Result<(KeyName, u32, Vec<u8>), NoteError> {
     let signature =
         signed_note::Signature::from_bytes(line.as_bytes()).map_err(|_| NoteError::SignatureLine(number))?;
     let name = signature.name().parse().map_err(|_| NoteError::SignatureLine(number))?;
     Ok((name, signature.id(), signature.signature().to_vec()))
 }
 
-fn write_line(f: &mut fmt::Formatter<'_>, name: &KeyName, key_id: u32, data: Vec<u8>) -> fmt::Result {
+fn write_signature_line(f: &mut fmt::Formatter<'_>, name: &KeyName, key_id: u32, data: Vec<u8>) -> fmt::Result {
     let line = signed_note::Signature::new(name.to_string(), key_id, data).map_err(|_| fmt::Error)?.to_bytes();
     f.write_str(&String::from_utf8_lossy(&line))
 }
@@ -259,7 +260,7 @@ mod tests {
 
     #[test]
     fn a_signed_checkpoint_has_the_fixed_bytes_that_other_tools_write() {
-        let signed = Cluster::golden().signed_checkpoint(golden::HEAD);
+        let signed = Cluster::golden().cosigned_by_all_voters(golden::HEAD);
         assert_eq!(signed.to_string(), GOLDEN);
         assert_eq!(SignedCheckpoint::parse_canonical(GOLDEN.as_bytes()), Ok(signed));
     }
@@ -305,7 +306,7 @@ mod tests {
         let cluster = Cluster::golden();
         let bare = cluster.log.sign(golden::HEAD).expect("signs");
         let mut lines: Vec<String> =
-            cluster.signed_checkpoint(golden::HEAD).cosignatures().iter().map(ToString::to_string).collect();
+            cluster.cosigned_by_all_voters(golden::HEAD).cosignatures().iter().map(ToString::to_string).collect();
         lines.reverse();
         let joined = lines.iter().try_fold(bare, |signed, line| {
             signed.with_cosignature(Cosignature::parse_canonical(line).expect("a line"))

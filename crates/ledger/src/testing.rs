@@ -60,27 +60,27 @@ impl Cluster {
     pub(crate) fn with_seeds(origin: &str, voters: u8, first_seed: u8) -> Self {
         let origin: KeyName = origin.parse().expect("a name");
         let voters = (1..=voters)
-            .map(|n| cosigner(origin.of_voter(NodeId(n.into())).expect("a name").as_str(), first_seed + n))
+            .map(|n| cosigner(origin.for_voter(NodeId(n.into())).expect("a name").as_str(), first_seed + n))
             .collect();
         let log = LogKey::from_seed(origin, Zeroizing::new([first_seed; 32])).expect("a key");
         Self { log, voters }
     }
 
     pub(crate) fn policy(&self) -> Policy {
-        self.policy_with(&[], WitnessQuorum::Optional)
+        self.policy_with_witnesses(&[], WitnessQuorum::Optional)
     }
 
-    pub(crate) fn policy_with(&self, outside: &[CosignerKey], rule: WitnessQuorum) -> Policy {
+    pub(crate) fn policy_with_witnesses(&self, outside: &[CosignerKey], rule: WitnessQuorum) -> Policy {
         let keys = |keys: &[CosignerKey]| keys.iter().map(|key| key.verifier().clone()).collect();
         Policy::new(self.log.verifier().clone(), keys(&self.voters), keys(outside), rule).expect("a policy")
     }
 
     /// Signed by the log and cosigned by every voter, one second apart.
-    pub(crate) fn signed_checkpoint(&self, head: TreeHead) -> SignedCheckpoint {
-        self.cosigned_by_first(head, self.voters.len())
+    pub(crate) fn cosigned_by_all_voters(&self, head: TreeHead) -> SignedCheckpoint {
+        self.cosigned_by_first_voters(head, self.voters.len())
     }
 
-    pub(crate) fn cosigned_by_first(&self, head: TreeHead, count: usize) -> SignedCheckpoint {
+    pub(crate) fn cosigned_by_first_voters(&self, head: TreeHead, count: usize) -> SignedCheckpoint {
         let signed = self.log.sign(head).expect("signs");
         let times = (0..).map(|n| UnixMillis(1_767_225_600_000 + n * 1000));
         self.voters.iter().zip(times).take(count).fold(signed, |signed, (voter, time)| {
@@ -95,7 +95,7 @@ pub(crate) fn cosigner(name: &str, seed: u8) -> CosignerKey {
 }
 
 /// Hands `check` the bytes with each single bit flipped in turn, and fails where it does not answer true.
-pub(crate) fn each_flip(bytes: &[u8], check: impl Fn(&[u8]) -> bool) {
+pub(crate) fn assert_for_each_bit_flip(bytes: &[u8], check: impl Fn(&[u8]) -> bool) {
     let mut damaged = bytes.to_vec();
     for at in 0..bytes.len() {
         for bit in 0..8 {

@@ -3,7 +3,7 @@
 use base64::{Engine, prelude::BASE64_STANDARD};
 use strongroom_types::TreeHash;
 
-pub(crate) fn base64(bytes: &[u8]) -> String {
+pub(crate) fn to_base64(bytes: &[u8]) -> String {
     BASE64_STANDARD.encode(bytes)
 }
 
@@ -12,8 +12,8 @@ pub(crate) fn from_base64(text: &str) -> Option<Vec<u8>> {
     BASE64_STANDARD.decode(text).ok().filter(|bytes| BASE64_STANDARD.encode(bytes) == text)
 }
 
-pub(crate) fn hash_line(hash: &TreeHash) -> String {
-    base64(hash.as_bytes())
+pub(crate) fn to_hash_line(hash: &TreeHash) -> String {
+    to_base64(hash.as_bytes())
 }
 
 pub(crate) fn from_hash_line(line: &str) -> Option<TreeHash> {
@@ -26,7 +26,7 @@ pub(crate) fn from_decimal(text: &str) -> Option<u64> {
 }
 
 /// The first characters of foreign text, for an error message.
-pub(crate) fn excerpt(text: &str) -> String {
+pub(crate) fn truncate_for_error(text: &str) -> String {
     text.chars().take(80).collect()
 }
 
@@ -42,15 +42,15 @@ mod tests {
             assert_eq!(from_decimal(bad), None, "{bad:?} was taken");
         }
         let hash = TreeHash::new([7; 32]);
-        let line = hash_line(&hash);
+        let line = to_hash_line(&hash);
         assert_eq!(from_hash_line(&line), Some(hash));
         for bad in [
             line.trim_end_matches('=').to_owned(),
             format!("{line}="),
             format!("{}9=", &line[..42]),
             format!(" {line}"),
-            base64(&[7; 31]),
-            base64(&[7; 33]),
+            to_base64(&[7; 31]),
+            to_base64(&[7; 33]),
         ] {
             assert_eq!(from_hash_line(&bad), None, "{bad:?} was taken");
         }

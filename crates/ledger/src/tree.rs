@@ -89,15 +89,15 @@ pub fn append_record(
     record: Vec<u8>,
 ) -> Result<Leaf, AppendError> {
     let seq = RecordSeq(size(rows)?);
-    let salt = commitment::salt(seed, seq);
-    let leaf = Leaf { seq, clock, commitment: commitment::commit(&salt, &record) };
-    append(rows, &leaf)?;
+    let salt = commitment::derive_salt(seed, seq);
+    let leaf = Leaf { seq, clock, commitment: commitment::compute(&salt, &record) };
+    append_leaf(rows, &leaf)?;
     RECORDS.write(rows, &seq, &StoredRecord { salt, record });
     Ok(leaf)
 }
 
 /// Appends a leaf and the hashes that it completes; answers its hash. An error writes nothing.
-pub fn append(rows: &mut dyn Rows, leaf: &Leaf) -> Result<TreeHash, AppendError> {
+pub fn append_leaf(rows: &mut dyn Rows, leaf: &Leaf) -> Result<TreeHash, AppendError> {
     let size = size(rows)?;
     if leaf.seq.0 != size {
         return Err(AppendError::OutOfOrder { size, found: leaf.seq });
@@ -120,30 +120,30 @@ pub fn size(rows: &dyn Rows) -> Result<u64, RowError> {
 /// The head of the whole tree.
 pub fn head(rows: &dyn Rows) -> Result<TreeHead, RowError> {
     let size = size(rows)?;
-    let root = with_hashes(rows, |hashes| tlog_tiles::tree_hash(size, hashes))?;
+    let root = with_stored_hashes(rows, |hashes| tlog_tiles::tree_hash(size, hashes))?;
     Ok(TreeHead { size, root: TreeHash::new(root.0) })
 }
 
 /// The root of the first `size` leaves.
-pub fn root(rows: &dyn Rows, size: u64) -> Result<TreeHash, TreeError> {
-    check_size(rows, size)?;
-    let root = with_hashes(rows, |hashes| tlog_tiles::tree_hash(size, hashes))?;
+pub fn root_at_size(rows: &dyn Rows, size: u64) -> Result<TreeHash, TreeError> {
+    check_size_within_tree(rows, size)?;
+    let root = with_stored_hashes(rows, |hashes| tlog_tiles::tree_hash(size, hashes))?;
     Ok(TreeHash::new(root.0))
 }
 
 /// The proof that record `seq` is in the tree of the first `size` leaves.
 pub fn inclusion_proof(rows: &dyn Rows, seq: RecordSeq, size: u64) -> Result<InclusionProof, TreeError> {
-    check_size(rows, size)?;
+    check_size_within_tree(rows, size)?;
     if seq.0 >= size {
         return Err(TreeError::NotInTree { seq, size });
     }
-    let hashes = with_hashes(rows, |hashes| tlog_tiles::prove_record(size, seq.0, hashes))?;
-    Ok(InclusionProof { seq, hashes: ours(hashes) })
+    let hashes = with_stored_hashes(rows, |hashes| tlog_tiles::prove_record(size, seq.0, hashes))?;
+    Ok(InclusionProof { seq, hashes: from_tlog_hashes(hashes) })
 }
 
 /// The proof that the tree of `new_size` leaves begins with the tree of `old_size` leaves.
 pub fn consistency_proof(rows: &dyn Rows, old_size: u64, new_size: u64) -> Result<ConsistencyProof, TreeError> {
-    check_size(rows, new_size)?;
+    check_size_within_tree(rows, new_size)?;
     if old_size > new_size {
         return Err(TreeError::NotOlder { old_size, new_size });
     }
@@ -151,20 +151,20 @@ pub fn consistency_proof(rows: &dyn Rows, old_size: u64, new_size: u64) -> Resul
     if old_size == 0 {
         return Ok(ConsistencyProof { old_size, new_size, hashes: Vec::new() });
     }
-    let hashes = with_hashes(rows, |hashes| tlog_tiles::prove_tree(new_size, old_size, hashes))?;
-    Ok(ConsistencyProof { old_size, new_size, hashes: ours(hashes) })
+    let hashes = with_stored_hashes(rows, |hashes| tlog_tiles::prove_tree(new_size, old_size, hashes))?;
+    Ok(ConsistencyProof { old_size, new_size, hashes: from_tlog_hashes(hashes) })
 }
 
 /// The leaf of record `seq`.
-pub fn leaf(rows: &dyn Rows, seq: RecordSeq) -> Result<Option<Leaf>, RowError> {
+pub fn find_leaf(rows: &dyn Rows, seq: RecordSeq) -> Result<Option<Leaf>, RowError> {
     LEAVES.read(rows, &seq)
 }
 
 /// Record `seq` with its salt, if it is there and was not erased. Fails if it no longer opens the leaf's commitment.
-pub fn record(rows: &dyn Rows, seq: RecordSeq) -> Result<Option<StoredRecord>, RowError> {
+pub fn read_verified_record(rows: &dyn Rows, seq: RecordSeq) -> Result<Option<StoredRecord>, RowError> {
     let Some(stored) = RECORDS.read(rows, &seq)? else { return Ok(None) };
     let opens =
-        leaf(rows, seq)?.is_some_and(|leaf| leaf.commitment == commitment::commit(&stored.salt, &stored.record));
+        find_leaf(rows, seq)?.is_some_and(|leaf| leaf.commitment == commitment::compute(&stored.salt, &stored.record));
     if opens {
         Ok(Some(stored))
     } else {
@@ -178,12 +178,13 @@ pub fn erase_record(rows: &mut dyn Rows, seq: RecordSeq) {
 }
 
 /// The leaf of a record that is in the tree: its absence is corruption.
-pub(crate) fn stored_leaf(rows: &dyn Rows, seq: RecordSeq) -> Result<Leaf, RowError> {
-    leaf(rows, seq)?.ok_or_else(|| RowError::Corrupt { table: LEAVES.name, detail: format!("leaf {seq} is missing") })
+pub(crate) fn require_leaf(rows: &dyn Rows, seq: RecordSeq) -> Result<Leaf, RowError> {
+    find_leaf(rows, seq)?
+        .ok_or_else(|| RowError::Corrupt { table: LEAVES.name, detail: format!("leaf {seq} is missing") })
 }
 
 /// Runs one of `tlog_tiles`' functions over the stored hashes, and gives back the row error that stopped it.
-pub(crate) fn with_hashes<T>(
+pub(crate) fn with_stored_hashes<T>(
     rows: &dyn Rows,
     ask: impl FnOnce(&StoredHashes<'_>) -> Result<T, tlog_tiles::Error>,
 ) -> Result<T, RowError> {
@@ -196,7 +197,7 @@ pub(crate) fn with_hashes<T>(
     })
 }
 
-pub(crate) fn check_size(rows: &dyn Rows, asked: u64) -> Result<(), TreeError> {
+pub(crate) fn check_size_within_tree(rows: &dyn Rows, asked: u64) -> Result<(), TreeError> {
     let size = size(rows)?;
     if asked <= size { Ok(()) } else { Err(TreeError::BeyondSize { asked, size }) }
 }
@@ -229,8 +230,9 @@ fn append_hash(rows: &mut dyn Rows, size: u64, hash: TreeHash) -> Result<(), App
     if size == TREE_SIZE_MAX {
         return Err(AppendError::Full);
     }
-    let completed =
-        with_hashes(rows, |hashes| tlog_tiles::stored_hashes_for_record_hash(size, Hash(*hash.as_bytes()), hashes))?;
+    let completed = with_stored_hashes(rows, |hashes| {
+        tlog_tiles::stored_hashes_for_record_hash(size, Hash(*hash.as_bytes()), hashes)
+    })?;
     let first = tlog_tiles::stored_hash_index(0, size);
     for (index, hash) in (first..).zip(completed) {
         HASHES.write(rows, &index, &TreeHash::new(hash.0));
@@ -239,7 +241,7 @@ fn append_hash(rows: &mut dyn Rows, size: u64, hash: TreeHash) -> Result<(), App
     Ok(())
 }
 
-fn ours(hashes: Vec<Hash>) -> Vec<TreeHash> {
+fn from_tlog_hashes(hashes: Vec<Hash>) -> Vec<TreeHash> {
     hashes.into_iter().map(|hash| TreeHash::new(hash.0)).collect()
 }
 

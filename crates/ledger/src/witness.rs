@@ -53,7 +53,7 @@ pub enum WitnessRefusal {
 impl WitnessRefusal {
     /// The HTTP status that the standard gives it.
     #[must_use]
-    pub const fn status(self) -> u16 {
+    pub const fn http_status(self) -> u16 {
         match self {
             Self::Malformed => 400,
             Self::NotSigned => 403,
@@ -67,18 +67,18 @@ impl WitnessRefusal {
 impl fmt::Display for AddCheckpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "old {}", self.proof.old_size)?;
-        self.proof.hashes.iter().try_for_each(|hash| writeln!(f, "{}", text::hash_line(hash)))?;
+        self.proof.hashes.iter().try_for_each(|hash| writeln!(f, "{}", text::to_hash_line(hash)))?;
         write!(f, "\n{}", self.checkpoint)
     }
 }
 
 /// The checkpoint that a witness may cosign after `last`, with the signatures of log and voters. It must store it first.
-pub fn decide(policy: &Policy, last: TreeHead, request: &[u8]) -> Result<SignedCheckpoint, WitnessRefusal> {
-    let (proof, checkpoint, signatures) = parse(request).ok_or(WitnessRefusal::Malformed)?;
+pub fn verify_request(policy: &Policy, last: TreeHead, request: &[u8]) -> Result<SignedCheckpoint, WitnessRefusal> {
+    let (proof, checkpoint, signatures) = parse_request(request).ok_or(WitnessRefusal::Malformed)?;
     if checkpoint.origin() != policy.origin() {
         return Err(WitnessRefusal::OtherLog);
     }
-    let signed = known_signatures(policy, &checkpoint, &signatures).ok_or(WitnessRefusal::NotSigned)?;
+    let signed = verify_known_signatures(policy, &checkpoint, &signatures).ok_or(WitnessRefusal::NotSigned)?;
     let head = checkpoint.head();
     if proof.old_size > head.size {
         return Err(WitnessRefusal::Malformed);
@@ -96,7 +96,7 @@ pub fn decide(policy: &Policy, last: TreeHead, request: &[u8]) -> Result<SignedC
     Ok(signed)
 }
 
-fn parse(request: &[u8]) -> Option<(ConsistencyProof, Checkpoint, Vec<&str>)> {
+fn parse_request(request: &[u8]) -> Option<(ConsistencyProof, Checkpoint, Vec<&str>)> {
     let (proof, note) = std::str::from_utf8(request).ok()?.split_once("\n\n")?;
     let (checkpoint, signatures) = note.split_once("\n\n")?;
     let checkpoint = Checkpoint::parse_canonical(&format!("{checkpoint}\n")).ok()?;
@@ -109,7 +109,7 @@ fn parse(request: &[u8]) -> Option<(ConsistencyProof, Checkpoint, Vec<&str>)> {
 }
 
 /// The checkpoint with the signatures of log and voters, where they are enough. Other lines are ignored, as the standard asks.
-fn known_signatures(policy: &Policy, checkpoint: &Checkpoint, lines: &[&str]) -> Option<SignedCheckpoint> {
+fn verify_known_signatures(policy: &Policy, checkpoint: &Checkpoint, lines: &[&str]) -> Option<SignedCheckpoint> {
     let alone = |line: &&str| SignedCheckpoint::parse_canonical(format!("{checkpoint}\n{line}").as_bytes()).ok();
     let mut signed = lines.iter().filter_map(alone).find(|signed| policy.check_log_signature(signed).is_ok())?;
     for cosignature in lines.iter().filter_map(|line| Cosignature::parse_canonical(line).ok()) {
@@ -117,7 +117,7 @@ fn known_signatures(policy: &Policy, checkpoint: &Checkpoint, lines: &[&str]) ->
             signed = signed.with_cosignature(cosignature).ok()?;
         }
     }
-    matches!(policy.verify_signed(&signed), Ok(_) | Err(VerifyError::WitnessesMissing { .. })).then_some(signed)
+    matches!(policy.verify_parsed(&signed), Ok(_) | Err(VerifyError::WitnessesMissing { .. })).then_some(signed)
 }
 
 #[cfg(test)]
@@ -127,16 +127,16 @@ mod tests {
     use super::*;
     use crate::{CosignerKey, LogKey, WitnessQuorum, tree};
 
-    fn log(seed: u8) -> LogKey {
+    fn log_key(seed: u8) -> LogKey {
         LogKey::from_seed("log".parse().unwrap(), [seed; 32].into()).unwrap()
     }
 
-    fn voter(number: u8) -> CosignerKey {
+    fn voter_key(number: u8) -> CosignerKey {
         CosignerKey::from_seed(format!("n{number}").parse().unwrap(), [number; 32].into()).unwrap()
     }
 
     /// Each letter is a record.
-    fn request(records: &str, old_size: u64, log: &LogKey, voters: &[u8]) -> AddCheckpoint {
+    fn add_checkpoint_request(records: &str, old_size: u64, log: &LogKey, voters: &[u8]) -> AddCheckpoint {
         let mut rows = MemoryRows::default();
         for record in records.bytes() {
             tree::append_record(&mut rows, UnixMillis(0), &[0; 32], vec![record]).unwrap();
@@ -144,7 +144,7 @@ mod tests {
         let head = tree::head(&rows).unwrap();
         let mut checkpoint = log.sign(head).unwrap();
         for number in voters {
-            let cosignature = voter(*number).cosign(checkpoint.checkpoint(), UnixMillis(0)).unwrap();
+            let cosignature = voter_key(*number).cosign(checkpoint.checkpoint(), UnixMillis(0)).unwrap();
             checkpoint = checkpoint.with_cosignature(cosignature).unwrap();
         }
         AddCheckpoint { proof: tree::consistency_proof(&rows, old_size, head.size).unwrap(), checkpoint }
@@ -152,11 +152,12 @@ mod tests {
 
     #[test]
     fn a_witness_cosigns_only_what_most_voters_signed_and_what_continues_its_tree() {
-        let voters = [1, 2, 3].map(|number| voter(number).verifier().clone()).to_vec();
-        let policy = Policy::new(log(0).verifier().clone(), voters, Vec::new(), WitnessQuorum::Optional).unwrap();
-        let last = request("abcde", 0, &log(0), &[]).checkpoint.checkpoint().head();
-        let signed = |log_seed, voters: &[u8]| request("abcdefg", 5, &log(log_seed), voters).to_string();
-        let of = |records, old_size| request(records, old_size, &log(0), &[1, 2]).to_string();
+        let voters = [1, 2, 3].map(|number| voter_key(number).verifier().clone()).to_vec();
+        let policy = Policy::new(log_key(0).verifier().clone(), voters, Vec::new(), WitnessQuorum::Optional).unwrap();
+        let last = add_checkpoint_request("abcde", 0, &log_key(0), &[]).checkpoint.checkpoint().head();
+        let signed =
+            |log_seed, voters: &[u8]| add_checkpoint_request("abcdefg", 5, &log_key(log_seed), voters).to_string();
+        let of = |records, old_size| add_checkpoint_request(records, old_size, &log_key(0), &[1, 2]).to_string();
         let alone = signed(0, &[1]);
         let twice = format!("{alone}{}\n", alone.lines().next_back().unwrap());
         for (asked, expected) in [
@@ -176,9 +177,9 @@ mod tests {
             (of("abcdefg", 5).replace("old 5", "old 8"), Some(WitnessRefusal::Malformed)),
             (of("abcdefg", 5).replace("old 5", "old 05"), Some(WitnessRefusal::Malformed)),
         ] {
-            assert_eq!(decide(&policy, last, asked.as_bytes()).err(), expected, "{asked}");
+            assert_eq!(verify_request(&policy, last, asked.as_bytes()).err(), expected, "{asked}");
         }
         let good = of("abcdefg", 5).into_bytes();
-        assert!((0..good.len()).all(|length| decide(&policy, last, &good[..length]).is_err()));
+        assert!((0..good.len()).all(|length| verify_request(&policy, last, &good[..length]).is_err()));
     }
 }

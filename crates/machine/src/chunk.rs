@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use strongroom_codec::chunker::chunk_bytes;
+use strongroom_codec::chunker::chunk_size_bytes;
 use strongroom_custody::{
     ingest::upload,
     item::manifest::{ChunkEntry, ManifestRun},
@@ -24,9 +24,9 @@ pub struct VolumeWithRepairs {
 }
 
 impl VolumeWithRepairs {
-    pub fn read(rows: &dyn Rows, volume: VolumeRow, item: ItemId) -> Result<Self, RowError> {
-        let bad = read::bad_slots_of(rows, volume.id, item)?;
-        Ok(Self { volume: Arc::new(volume), bad, repairs_before: repaired::count(rows)? })
+    pub fn from_volume_with_bad_slots(rows: &dyn Rows, volume: VolumeRow, item: ItemId) -> Result<Self, RowError> {
+        let bad = read::bad_slots_by_chunk(rows, volume.id, item)?;
+        Ok(Self { volume: Arc::new(volume), bad, repairs_before: repaired::finished_repair_count(rows)? })
     }
 }
 
@@ -53,7 +53,7 @@ pub struct StoredChunk {
 
 impl StoredChunk {
     /// The chunk at `index`. None if it lies outside the run, or outside an original of `size_bytes`.
-    pub fn of(
+    pub fn from_run(
         item: ItemId,
         index: ChunkIndex,
         run: &ManifestRun,
@@ -67,7 +67,7 @@ impl StoredChunk {
             upload_epoch: run.epoch,
             placement_epoch: run.placement_epoch,
             entry: *run.chunks.get(position)?,
-            plain_bytes: chunk_bytes(size_bytes, index)?,
+            plain_bytes: chunk_size_bytes(size_bytes, index)?,
             bad: bad.get(&index).cloned().unwrap_or_default(),
             repairs_before: *repairs_before,
             volume: Arc::clone(volume),
@@ -75,30 +75,34 @@ impl StoredChunk {
     }
 
     /// One chunk of a sealed item or open upload. None if the item is gone or the chunk is in another volume.
-    pub fn one_of(
+    pub fn load_one(
         rows: &dyn Rows,
         volume: &Arc<VolumeRow>,
         item: ItemId,
         index: ChunkIndex,
     ) -> Result<Option<Self>, RowError> {
-        let Some(size_bytes) = upload::stored_bytes(rows, item)? else { return Ok(None) };
-        let Some(run) = upload::run_of(rows, item, index)?.filter(|run| run.volume == volume.id) else {
+        let Some(size_bytes) = upload::committed_size_bytes(rows, item)? else { return Ok(None) };
+        let Some(run) = upload::find_run_of_chunk(rows, item, index)?.filter(|run| run.volume == volume.id) else {
             return Ok(None);
         };
-        let bad = BTreeMap::from([(index, faults::bad_slots(rows, volume, item, index)?)]);
-        let holder = VolumeWithRepairs { volume: Arc::clone(volume), bad, repairs_before: repaired::count(rows)? };
-        Ok(Self::of(item, index, &run, &holder, size_bytes))
+        let bad = BTreeMap::from([(index, faults::bad_slots_of_chunk(rows, volume, item, index)?)]);
+        let holder = VolumeWithRepairs {
+            volume: Arc::clone(volume),
+            bad,
+            repairs_before: repaired::finished_repair_count(rows)?,
+        };
+        Ok(Self::from_run(item, index, &run, &holder, size_bytes))
     }
 
     /// The chunks that a sealed item or open upload has in a volume, in order. Empty if the item is gone.
-    pub fn all_of(rows: &dyn Rows, volume: &VolumeRow, item: ItemId) -> Result<Vec<Self>, RowError> {
-        let Some(size_bytes) = upload::stored_bytes(rows, item)? else { return Ok(Vec::new()) };
-        let holder = VolumeWithRepairs::read(rows, volume.clone(), item)?;
-        let steps = upload::manifest(rows, item)?;
+    pub fn load_all_in_volume(rows: &dyn Rows, volume: &VolumeRow, item: ItemId) -> Result<Vec<Self>, RowError> {
+        let Some(size_bytes) = upload::committed_size_bytes(rows, item)? else { return Ok(Vec::new()) };
+        let holder = VolumeWithRepairs::from_volume_with_bad_slots(rows, volume.clone(), item)?;
+        let steps = upload::read_manifest(rows, item)?;
         let runs = steps.iter().flat_map(|step| &step.runs).filter(|run| run.volume == volume.id);
         let chunks = runs.flat_map(|run| {
             let indices = (run.first.0..).take(run.chunks.len()).map(ChunkIndex);
-            indices.filter_map(|index| Self::of(item, index, run, &holder, size_bytes)).collect::<Vec<_>>()
+            indices.filter_map(|index| Self::from_run(item, index, run, &holder, size_bytes)).collect::<Vec<_>>()
         });
         Ok(chunks.collect())
     }

@@ -17,7 +17,7 @@ use strongroom_types::{
     rows::{Overlay, RowError, Rows, StoredRow, TableId},
 };
 
-use crate::error::broken;
+use crate::error::internal_refusal;
 
 thread_local! {
     static CONFINED: Cell<bool> = const { Cell::new(false) };
@@ -34,12 +34,12 @@ pub fn dry_run(
     rows: &dyn Rows,
     rules: impl FnOnce(&mut dyn Rows) -> Result<Option<Refusal>, RowError>,
 ) -> Result<Option<Refusal>, RowError> {
-    let ended = run(&mut Overlay::new(rows), rules)?;
-    Ok(ended.unwrap_or_else(|Panicked(error)| Some(broken(std::io::Error::other(error)))))
+    let ended = run_rules_atomically(&mut Overlay::new(rows), rules)?;
+    Ok(ended.unwrap_or_else(|Panicked(error)| Some(internal_refusal(std::io::Error::other(error)))))
 }
 
 /// Runs a parser of somebody's file. None if it panics: a sender would repeat that file at one node after another.
-pub fn parse<T>(parser: impl FnOnce() -> T) -> Option<T> {
+pub fn run_parser_catching_panic<T>(parser: impl FnOnce() -> T) -> Option<T> {
     CONFINED.set(true);
     let ended = catch_unwind(AssertUnwindSafe(parser));
     CONFINED.set(false);
@@ -50,7 +50,7 @@ pub fn parse<T>(parser: impl FnOnce() -> T) -> Option<T> {
 pub(crate) struct Panicked(pub(crate) String);
 
 /// Runs `rules` on an overlay, and copies their writes to `rows` only on success. A panic or an error discards them.
-pub(crate) fn run<T>(
+pub(crate) fn run_rules_atomically<T>(
     rows: &mut dyn Rows,
     rules: impl FnOnce(&mut dyn Rows) -> Result<T, RowError>,
 ) -> Result<Result<T, Panicked>, RowError> {
@@ -60,7 +60,7 @@ pub(crate) fn run<T>(
     let ended = catch_unwind(AssertUnwindSafe(|| rules(&mut overlay)));
     let answer = match (ended, CONFINED.replace(false)) {
         (Ok(answer), _) => answer?,
-        (Err(panic), true) => return Ok(Err(Panicked(text(&*panic)))),
+        (Err(panic), true) => return Ok(Err(Panicked(panic_message(&*panic)))),
         (Err(panic), false) => resume_unwind(panic),
     };
     for ((table, key), value) in overlay.into_changes() {
@@ -76,7 +76,7 @@ pub(crate) fn run<T>(
 struct Outside<'a>(&'a dyn Rows);
 
 impl Outside<'_> {
-    fn go<T>(&self, look: impl FnOnce(&dyn Rows) -> T) -> T {
+    fn read_with_panics_fatal<T>(&self, look: impl FnOnce(&dyn Rows) -> T) -> T {
         CONFINED.set(false);
         let found = look(self.0);
         CONFINED.set(true);
@@ -86,11 +86,11 @@ impl Outside<'_> {
 
 impl Rows for Outside<'_> {
     fn read(&self, table: TableId, key: &[u8]) -> Result<Option<Vec<u8>>, RowError> {
-        self.go(|rows| rows.read(table, key))
+        self.read_with_panics_fatal(|rows| rows.read(table, key))
     }
 
     fn scan(&self, table: TableId, from: &[u8], to: Bound<&[u8]>, limit: usize) -> Result<Vec<StoredRow>, RowError> {
-        self.go(|rows| rows.scan(table, from, to, limit))
+        self.read_with_panics_fatal(|rows| rows.scan(table, from, to, limit))
     }
 
     fn write(&mut self, _: TableId, _: &[u8], _: Vec<u8>) {
@@ -102,7 +102,7 @@ impl Rows for Outside<'_> {
     }
 }
 
-fn text(panic: &(dyn Any + Send)) -> String {
+fn panic_message(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<&str>().map(|text| (*text).to_owned());
     text.or_else(|| panic.downcast_ref::<String>().cloned()).unwrap_or_else(|| "a panic without words".to_owned())
 }
@@ -135,7 +135,7 @@ mod tests {
     #[test]
     fn what_panicked_wrote_nothing_and_what_ended_well_wrote_all() {
         let mut rows = MemoryRows::default();
-        let ended = run(&mut rows, |rows| {
+        let ended = run_rules_atomically(&mut rows, |rows| {
             rows.write(TABLE, b"half", vec![1]);
             assert!(is_confined() && rows.read(TABLE, b"other")?.is_none() && is_confined());
             let zero = rows.scan(TABLE, b"x", Bound::Unbounded, 9)?.len();
@@ -144,7 +144,7 @@ mod tests {
         assert!(ended.expect("reads").is_err_and(|Panicked(text)| text.contains("divide by zero")));
         assert!(!is_confined());
         assert_eq!(rows, MemoryRows::default());
-        let ended = run(&mut rows, |rows| {
+        let ended = run_rules_atomically(&mut rows, |rows| {
             rows.write(TABLE, b"whole", vec![1]);
             Ok(7)
         });
@@ -162,9 +162,11 @@ mod tests {
 
     #[test]
     fn a_database_that_panics_is_no_answer_of_the_rules() {
-        let ended = catch_unwind(|| run(&mut Broken, |rows| rows.read(TABLE, b"any")).map(|ended| ended.is_ok()));
+        let ended = catch_unwind(|| {
+            run_rules_atomically(&mut Broken, |rows| rows.read(TABLE, b"any")).map(|ended| ended.is_ok())
+        });
         let panic = ended.expect_err("the panic goes on");
-        assert_eq!(text(&*panic), "the disk is gone");
+        assert_eq!(panic_message(&*panic), "the disk is gone");
         assert!(!is_confined());
     }
 }

@@ -2,7 +2,7 @@
 //! node.
 //!
 //! Its digest is in the marker of every disk, so that a disk of another cluster, or of another incarnation of this one,
-//! is never mistaken for ours. The first voter proposes [`Genesis::commands`] in order. Each is idempotent, so it can
+//! is never mistaken for ours. The first voter proposes [`Genesis::creation_commands`] in order. Each is idempotent, so it can
 //! be proposed again after a crash.
 
 use minicbor::bytes::ByteVec;
@@ -78,55 +78,58 @@ impl Genesis {
 
     /// Reads a whole file. One without names only claims its digest, so no fingerprint may rest on it.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, Message> {
-        Some(Self::from_own_bytes(bytes)?).filter(Self::is_whole).ok_or_else(|| msg!("genesis-file-of-storage-node"))
+        Some(Self::from_bytes_maybe_nameless(bytes)?)
+            .filter(Self::has_names)
+            .ok_or_else(|| msg!("genesis-file-of-storage-node"))
     }
 
     /// What a storage node keeps of the file: no people, units, cameras or profiles, and the whole file's digest.
     #[must_use]
     pub fn without_names(self) -> Self {
         let (profiles, units, devices, principals) = Default::default();
-        let (genesis, cluster) = (self.digest(), self.create.cluster.clone());
+        let genesis = self.digest();
+        let cluster = self.create.cluster.clone();
         Self { create: CreateCluster { cluster, profiles, units, devices, principals, genesis }, ..self }
     }
 
     /// False for what [`Self::without_names`] leaves.
     #[must_use]
-    pub fn is_whole(&self) -> bool {
+    pub fn has_names(&self) -> bool {
         !self.create.principals.is_empty() || self.create.genesis == [0; 32]
     }
 
     /// Reads the file in a node's own folder, with or without names.
-    pub fn from_own_bytes(bytes: &[u8]) -> Result<Self, Message> {
+    pub fn from_bytes_maybe_nameless(bytes: &[u8]) -> Result<Self, Message> {
         minicbor::decode(bytes).map_err(|error| msg!("genesis-file-malformed", error))
     }
 
     /// SHA-256 of the whole file.
     #[must_use]
     pub fn digest(&self) -> [u8; 32] {
-        if self.is_whole() { Sha256::digest(self.to_bytes()).into() } else { self.create.genesis }
+        if self.has_names() { Sha256::digest(self.to_bytes()).into() } else { self.create.genesis }
     }
 
     /// The trust anchors for joining, given the key hashes of the client and peer CAs.
     #[must_use]
-    pub fn trusted(&self, clients: KeyHash, peers: KeyHash) -> TrustAnchors {
+    pub fn trust_anchors(&self, clients: KeyHash, peers: KeyHash) -> TrustAnchors {
         let row = &self.create.cluster;
         TrustAnchors { cluster: row.cluster, genesis: self.digest(), policy: row.policy_digest, clients, peers }
     }
 
     /// The cluster's first key-encryption key, if the file names it.
     #[must_use]
-    pub fn kek(&self) -> Option<KekId> {
-        self.extension().map(|extension| extension.kek)
+    pub fn first_kek_id(&self) -> Option<KekId> {
+        self.decode_extension().map(|extension| extension.kek)
     }
 
-    fn extension(&self) -> Option<LaterGenesisFields> {
+    fn decode_extension(&self) -> Option<LaterGenesisFields> {
         minicbor::decode(self.extension.as_ref()?).ok()
     }
 
     /// Dry-runs the creation of the cluster's people, units and devices in memory. Nodes could not start with a file
     /// that the rules refuse.
-    pub fn rehearse(&self) -> Result<(), strongroom_types::Refusal> {
-        let (command, _) = self.commands().swap_remove(0);
+    pub fn check_by_dry_run(&self) -> Result<(), strongroom_types::Refusal> {
+        let (command, _) = self.creation_commands().swap_remove(0);
         let actor = strongroom_custody::Actor::Node(NodeId(1));
         let envelope = crate::CommandEnvelope {
             command,
@@ -136,26 +139,26 @@ impl Genesis {
             idempotency: None,
         };
         let outcome = crate::Machine.apply(&mut strongroom_types::rows::MemoryRows::default(), &envelope);
-        outcome.map_err(crate::error::broken)?.into_result().map(drop)
+        outcome.map_err(crate::error::internal_refusal)?.into_result().map(drop)
     }
 
     /// The commands that create the cluster, in order, each with its own idempotency key.
     #[must_use]
-    pub fn commands(&self) -> Vec<(Command, Idempotency)> {
+    pub fn creation_commands(&self) -> Vec<(Command, Idempotency)> {
         let genesis = self.digest();
         let create = Box::new(CreateCluster { genesis, ..self.create.clone() });
-        let mut commands = vec![match self.extension().and_then(|extension| extension.rules) {
+        let mut commands = vec![match self.decode_extension().and_then(|extension| extension.rules) {
             Some(rules) => Command::Create(rules, create),
             None => strongroom_custody::Command::CreateCluster(create).into(),
         }];
         commands.push(topology::Command::DefineClass(self.class.clone()).into());
         commands.extend(self.nodes.iter().map(|node| topology::Command::RegisterNode(node.clone()).into()));
         commands.push(topology::Command::SetVoters { voters: self.voters.clone() }.into());
-        commands.into_iter().enumerate().map(|(step, command)| (command, idempotency(genesis, step))).collect()
+        commands.into_iter().enumerate().map(|(step, command)| (command, idempotency_for_step(genesis, step))).collect()
     }
 }
 
-fn idempotency(genesis: [u8; 32], step: usize) -> Idempotency {
+fn idempotency_for_step(genesis: [u8; 32], step: usize) -> Idempotency {
     let key = format!("genesis-{step}").parse().expect("a short name without control characters");
     Idempotency { key, request: CommandDigest::new(genesis), assent: None, source: None }
 }

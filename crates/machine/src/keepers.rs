@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 
 use strongroom_custody::{
-    base::{cluster::newest_first, rules::Rules},
+    base::{cluster::newest_first_key, rules::Rules},
     disposal::{
         self, BatchState, DISPOSALS, DiskOfNode,
         erasure::{
@@ -39,40 +39,43 @@ const STILL_REPLICATED_MS: i64 = 10 * 60 * 1000;
 /// The disks, which hold shards, and the replicas, which hold keys.
 type ErasureSites = (Vec<DiskOfNode>, Vec<NodeId>);
 
-pub(crate) fn of_batch(rows: &dyn Rows, batch: BatchId) -> Result<ErasureSites, RowError> {
+pub(crate) fn erasure_sites_of_batch(rows: &dyn Rows, batch: BatchId) -> Result<ErasureSites, RowError> {
     // Custody refuses any other batch, and a console asks for such a dry run with each page.
     let is_approved =
-        DISPOSALS.read(rows, &newest_first(batch.0))?.is_some_and(|row| row.state == BatchState::Approved);
-    let items = if is_approved { disposal::items(rows, batch)? } else { Vec::new() };
-    of_items(rows, items.into_iter().map(|(item, _)| item))
+        DISPOSALS.read(rows, &newest_first_key(batch.0))?.is_some_and(|row| row.state == BatchState::Approved);
+    let items = if is_approved { disposal::batch_items(rows, batch)? } else { Vec::new() };
+    erasure_sites_of_items(rows, items.into_iter().map(|(item, _)| item))
 }
 
 /// Those of the batch that a series takes next.
-pub(crate) fn of_series(rows: &dyn Rows, series: BatchId) -> Result<ErasureSites, RowError> {
-    let list = DISPOSALS.read(rows, &newest_first(series.0))?.and_then(|row| row.list);
+pub(crate) fn erasure_sites_of_next_batch(rows: &dyn Rows, series: BatchId) -> Result<ErasureSites, RowError> {
+    let list = DISPOSALS.read(rows, &newest_first_key(series.0))?.and_then(|row| row.list);
     let next = list.and_then(|list| list.batches.get(list.taken as usize).copied());
-    next.map_or_else(|| Ok(ErasureSites::default()), |batch| of_batch(rows, batch))
+    next.map_or_else(|| Ok(ErasureSites::default()), |batch| erasure_sites_of_batch(rows, batch))
 }
 
-pub(crate) fn of_removal(rows: &dyn Rows, id: RemovalId) -> Result<ErasureSites, RowError> {
-    of_items(rows, removal::items(rows, id)?.into_iter().map(|(item, _)| item))
+pub(crate) fn erasure_sites_of_removal(rows: &dyn Rows, id: RemovalId) -> Result<ErasureSites, RowError> {
+    erasure_sites_of_items(rows, removal::removal_items(rows, id)?.into_iter().map(|(item, _)| item))
 }
 
-fn of_items(rows: &dyn Rows, items: impl Iterator<Item = ItemId>) -> Result<ErasureSites, RowError> {
+fn erasure_sites_of_items(rows: &dyn Rows, items: impl Iterator<Item = ItemId>) -> Result<ErasureSites, RowError> {
     let items: Vec<_> = items.collect();
-    let placement =
-        if Rules::read(rows)?.erases_by_placement() { Placement::of(rows, items.iter().copied())? } else { None };
-    let reaches = |disk| placement.as_ref().map_or(Ok(true), |placement| placement.reaches(rows, disk));
+    let placement = if Rules::read(rows)?.awaits_only_placed_disks() {
+        Placement::load(rows, items.iter().copied())?
+    } else {
+        None
+    };
+    let reaches = |disk| placement.as_ref().map_or(Ok(true), |placement| placement.includes_disk(rows, disk));
     let (mut disks, mut replicas) = ErasureSites::default();
     for node in read::nodes(rows)?.into_iter().filter(|node| node.state != NodeState::Removed) {
-        replicas.extend(node.kind.holds_keys().then_some(node.id));
+        replicas.extend(node.kind.may_hold_item_keys().then_some(node.id));
         for disk in &node.disks {
             if reaches(disk.id)? {
                 disks.push(DiskOfNode { disk: disk.id, node: node.id });
             }
         }
     }
-    for RemovedMedium { site, node, .. } in removed_since(rows, &items)? {
+    for RemovedMedium { site, node, .. } in media_removed_since_arrival(rows, &items)? {
         match site {
             ErasureSite::Disk(disk) => disks.extend(reaches(disk)?.then_some(DiskOfNode { disk, node })),
             ErasureSite::Replica(node) => replicas.push(node),
@@ -82,8 +85,8 @@ fn of_items(rows: &dyn Rows, items: impl Iterator<Item = ItemId>) -> Result<Eras
 }
 
 /// The removed media that were still in the cluster when the first of these items began to arrive.
-fn removed_since(rows: &dyn Rows, items: &[ItemId]) -> Result<Vec<RemovedMedium>, RowError> {
-    let mut media = removed::all(rows)?;
+fn media_removed_since_arrival(rows: &dyn Rows, items: &[ItemId]) -> Result<Vec<RemovedMedium>, RowError> {
+    let mut media = removed::read_all_media(rows)?;
     if media.is_empty() || items.is_empty() {
         return Ok(Vec::new());
     }
@@ -93,7 +96,7 @@ fn removed_since(rows: &dyn Rows, items: &[ItemId]) -> Result<Vec<RemovedMedium>
         let key = RECORDS_BY_ITEM.scan(rows, item, None, 1)?.pop().map(|(key, ())| key).unwrap_or_default();
         first = first.min(RecordSeq(key.last_chunk().copied().map_or(0, u64::from_be_bytes)));
     }
-    let arrived = crate::removal::record(rows, first)?.map(|record| record.wall);
+    let arrived = crate::removal::read_record(rows, first)?.map(|record| record.wall);
     let still_replicated = |medium: &RemovedMedium| {
         matches!(medium.site, ErasureSite::Replica(_)) && arrived < Some(medium.at.plus_ms(STILL_REPLICATED_MS))
     };
@@ -102,17 +105,20 @@ fn removed_since(rows: &dyn Rows, items: &[ItemId]) -> Result<Vec<RemovedMedium>
 }
 
 /// Those of these disks on which the rows still place any shard, or whose erasure of moved shards is not confirmed.
-pub fn still_holding(rows: &dyn Rows, disks: &[DiskId]) -> Result<BTreeSet<DiskId>, RowError> {
-    let (mut holding, mut after) = (BTreeSet::new(), None);
+pub fn disks_still_holding_shards(rows: &dyn Rows, disks: &[DiskId]) -> Result<BTreeSet<DiskId>, RowError> {
+    let mut holding = BTreeSet::new();
+    let mut after = None;
     for disk in disks {
-        holding.extend(released::may_hold(rows, *disk, |_| true)?.then_some(*disk));
+        holding.extend(released::disk_may_hold_released_slot(rows, *disk, |_| true)?.then_some(*disk));
     }
     while holding.len() < disks.len() {
-        let page = read::volumes(rows, after, limits::PAGE_ROWS_MAX)?;
+        let page = read::volumes_page(rows, after, limits::PAGE_ROWS_MAX)?;
         let Some(last) = page.last() else { break };
         after = Some(last.id);
         for volume in &page {
-            holding.extend(moves::disks_of(rows, volume)?.into_iter().filter(|disk| disks.contains(disk)));
+            holding.extend(
+                moves::disks_that_may_hold_volume(rows, volume)?.into_iter().filter(|disk| disks.contains(disk)),
+            );
         }
     }
     Ok(holding)
@@ -126,9 +132,10 @@ struct Placement {
 
 impl Placement {
     /// None if the shards may be anywhere.
-    fn of(rows: &dyn Rows, items: impl Iterator<Item = ItemId>) -> Result<Option<Self>, RowError> {
-        let (mut volumes, mut steps_left) = (BTreeSet::new(), STEPS_MAX);
-        let restored = restore::last(rows)?.map(|row| row.seq);
+    fn load(rows: &dyn Rows, items: impl Iterator<Item = ItemId>) -> Result<Option<Self>, RowError> {
+        let mut volumes = BTreeSet::new();
+        let mut steps_left = STEPS_MAX;
+        let restored = restore::last_restore(rows)?.map(|row| row.seq);
         for item in items {
             // A history that a restore has lost may have moved or re-encoded an older item anywhere.
             if let Some(restored) = restored
@@ -145,16 +152,17 @@ impl Placement {
             volumes.extend(steps.iter().flat_map(|(_, step)| &step.runs).map(|run| run.volume));
         }
         // No row says which items were re-encoded out of a volume, so each such volume counts until it is erased.
-        volumes.extend(narrow::all(rows)?.iter().filter(|row| row.moved_bytes > 0).map(|row| row.volume));
+        volumes.extend(narrow::read_reencodings(rows)?.iter().filter(|row| row.moved_bytes > 0).map(|row| row.volume));
         let mut disks = BTreeSet::new();
         for id in &volumes {
             let Some(volume) = read::volume(rows, *id)? else { return Ok(None) };
-            disks.extend(moves::disks_of(rows, &volume)?);
+            disks.extend(moves::disks_that_may_hold_volume(rows, &volume)?);
         }
         Ok(Some(Self { volumes, disks }))
     }
 
-    fn reaches(&self, rows: &dyn Rows, disk: DiskId) -> Result<bool, RowError> {
-        Ok(self.disks.contains(&disk) || released::may_hold(rows, disk, |volume| self.volumes.contains(&volume))?)
+    fn includes_disk(&self, rows: &dyn Rows, disk: DiskId) -> Result<bool, RowError> {
+        Ok(self.disks.contains(&disk)
+            || released::disk_may_hold_released_slot(rows, disk, |volume| self.volumes.contains(&volume))?)
     }
 }

@@ -11,7 +11,7 @@ use strongroom_custody::organisation::rotation::{self, KEYS_IN_FORCE, NewKeys};
 use strongroom_types::{ItemId, Reason, Refusal, Rule, limits, msg, rows::Rows};
 use zeroize::Zeroizing;
 
-use crate::error::broken;
+use crate::error::internal_refusal;
 
 /// Keys that are durable on this machine.
 #[derive(Default)]
@@ -26,18 +26,18 @@ impl KeyRing {
     #[must_use]
     pub fn new(first: KeyEncryptionKey) -> Self {
         let ring = Self::default();
-        ring.add_first(first);
+        ring.add_configured_key(first);
         ring
     }
 
     /// Adds the key that the configuration names.
-    pub fn add_first(&self, kek: KeyEncryptionKey) {
+    pub fn add_configured_key(&self, kek: KeyEncryptionKey) {
         self.add(self.first.get_or_init(|| kek).clone());
     }
 
     /// Adds a key that is already durable on disk.
     pub fn add(&self, kek: KeyEncryptionKey) {
-        let keys = public(&kek);
+        let keys = public_identifiers(&kek);
         if self.find(&keys).is_none() {
             self.held.write().unwrap_or_else(PoisonError::into_inner).push((keys, kek));
         }
@@ -45,7 +45,7 @@ impl KeyRing {
 
     /// Every key here, in force or not.
     #[must_use]
-    pub fn held(&self) -> Vec<KeyEncryptionKey> {
+    pub fn held_keys(&self) -> Vec<KeyEncryptionKey> {
         self.held.read().unwrap_or_else(PoisonError::into_inner).iter().map(|(_, kek)| kek.clone()).collect()
     }
 
@@ -58,9 +58,9 @@ impl KeyRing {
 
     /// The key that wraps new item keys. It is enough to unwrap every key in these rows. `NO_LEADER` if this node lacks
     /// it, since another voter has it.
-    pub fn in_force(&self, rows: &dyn Rows) -> Result<KeyEncryptionKey, Refusal> {
-        match rotation::in_force(rows).map_err(broken)? {
-            Some(keys) => self.find(&keys).ok_or_else(|| not_here(&keys)),
+    pub fn key_in_force(&self, rows: &dyn Rows) -> Result<KeyEncryptionKey, Refusal> {
+        match rotation::keys_in_force(rows).map_err(internal_refusal)? {
+            Some(keys) => self.find(&keys).ok_or_else(|| missing_key_refusal(&keys)),
             None => self.first.get().cloned().ok_or_else(|| {
                 Refusal::new(Reason::NoLeader, Rule::C3, msg!("key-awaits-device"), msg!("hint-bring-key-device-back"))
             }),
@@ -68,33 +68,33 @@ impl KeyRing {
     }
 
     /// The key in force and all earlier ones, newest first.
-    pub fn history(&self, rows: &dyn Rows) -> Result<Vec<KeyEncryptionKey>, Refusal> {
-        let mut history = vec![self.in_force(rows)?];
-        for (_, row) in KEYS_IN_FORCE.scan(rows, &(), None, limits::PAGE_ROWS_MAX).map_err(broken)? {
-            let wrapped = minicbor::decode(&row.before).map_err(broken)?;
+    pub fn current_and_earlier_keys(&self, rows: &dyn Rows) -> Result<Vec<KeyEncryptionKey>, Refusal> {
+        let mut history = vec![self.key_in_force(rows)?];
+        for (_, row) in KEYS_IN_FORCE.scan(rows, &(), None, limits::PAGE_ROWS_MAX).map_err(internal_refusal)? {
+            let wrapped = minicbor::decode(&row.before).map_err(internal_refusal)?;
             history.extend(history.last().and_then(|kek| wrap::unwrap_kek(kek, &wrapped)));
         }
         Ok(history)
     }
 
     /// Unwraps an item key, whichever of the cluster's keys wrapped it.
-    pub fn open(&self, rows: &dyn Rows, item: ItemId, wrapped: &WrappedKey) -> Result<ItemKey, Refusal> {
-        let history = self.history(rows)?;
+    pub fn unwrap_item_key(&self, rows: &dyn Rows, item: ItemId, wrapped: &WrappedKey) -> Result<ItemKey, Refusal> {
+        let history = self.current_and_earlier_keys(rows)?;
         let kek =
-            history.iter().find(|kek| kek.id() == wrapped.kek()).or_else(|| self.first.get()).unwrap_or(&history[0]);
-        wrap::unwrap(kek, item, wrapped).map_err(broken)
+            history.iter().find(|kek| kek.id() == wrapped.kek_id()).or_else(|| self.first.get()).unwrap_or(&history[0]);
+        wrap::unwrap(kek, item, wrapped).map_err(internal_refusal)
     }
 }
 
 /// Seed of the log's key that comes into force with a key-encryption key.
 #[must_use]
 pub fn log_seed(kek: &KeyEncryptionKey) -> Zeroizing<[u8; 32]> {
-    kek.derive("log of the cluster after a rotation")
+    kek.derive_secret("log of the cluster after a rotation")
 }
 
 /// The public identifiers that a rotation to this key names: its id, and the log key derived from it.
 #[must_use]
-pub fn public(kek: &KeyEncryptionKey) -> NewKeys {
+pub fn public_identifiers(kek: &KeyEncryptionKey) -> NewKeys {
     let pair = Ed25519KeyPair::from_seed_unchecked(&*log_seed(kek)).expect("any 32 bytes are a seed");
     let log = pair.public_key().as_ref().try_into().expect("an Ed25519 key has 32 bytes");
     NewKeys { kek: *kek.id().as_bytes(), log }
@@ -102,7 +102,7 @@ pub fn public(kek: &KeyEncryptionKey) -> NewKeys {
 
 /// The refusal for a key that this node lacks.
 #[must_use]
-pub fn not_here(keys: &NewKeys) -> Refusal {
+pub fn missing_key_refusal(keys: &NewKeys) -> Refusal {
     let message = msg!("key-encryption-key-missing", key = KekId::new(keys.kek));
     let remedy = msg!("hint-recover-key-encryption-key");
     Refusal::new(Reason::NoLeader, Rule::C3, message, remedy)

@@ -15,6 +15,7 @@
 //! | compare manifests with volumes | [`chunk`], `late`, [`repaired`], [`loss`], [`reencoding`] |
 //! | find copies in the ledger | [`removal`] |
 
+mod checkpoint;
 pub mod chunk;
 pub mod confined;
 pub mod error;
@@ -27,6 +28,7 @@ pub mod machine;
 mod media;
 pub mod migration;
 pub mod node_request;
+mod outcome;
 pub mod packages;
 pub mod policies;
 pub mod readings;
@@ -37,9 +39,11 @@ pub mod repaired;
 pub mod restore;
 pub mod rotation;
 pub mod rules;
+mod time;
 pub mod witnesses;
 
 pub use chunk::StoredChunk;
 pub use genesis::Genesis;
-pub use machine::{Answer, Command, CommandEnvelope, Idempotency, Machine, Outcome};
+pub use machine::{Command, CommandEnvelope, Idempotency, Machine};
 pub use node_request::NodeRequest;
+pub use outcome::{Answer, Outcome};

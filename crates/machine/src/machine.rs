@@ -3,8 +3,10 @@
 //! A command is applied or refused atomically. Its records are appended to the ledger in the same step, so that nothing
 //! is done without its record and nothing is recorded that was not done.
 
+mod changes;
 mod facts;
 mod follow_up;
+mod joining;
 mod nodes;
 mod plans;
 mod rehearsal;
@@ -48,11 +50,17 @@ use crate::{
 };
 use strongroom_custody::organisation::{genesis::CreateCluster, restore::RestoreCluster};
 
-use facts::filled_in;
-pub use facts::voters_now;
-use follow_up::follow_up;
-pub use follow_up::{change_machine, machine_time, set_kind};
-use nodes::{decide_topology, is_recorded, node_says};
+pub use crate::time::time_without_trial_offset;
+pub use crate::{
+    checkpoint::{CHECKPOINT, CheckpointRow},
+    outcome::{Answer, Outcome},
+};
+pub use changes::apply_machine_change;
+use facts::add_cluster_facts_to_command;
+pub use facts::current_voter_facts;
+use follow_up::apply_side_effects;
+pub use follow_up::change_node_kinds;
+use nodes::{apply_signed_node_update, decide_topology, is_refusal_recorded};
 pub use plans::apply_plan;
 pub use rehearsal::DecisionDryRun;
 pub use sequence::DryRunSequence;
@@ -61,8 +69,6 @@ pub use sequence::DryRunSequence;
 const OUTCOMES: Table<(KeyHash, IdempotencyKey), OutcomeRow> = Table::new(170, "outcomes");
 /// An index of `OUTCOMES` by the compliance time at which they expire.
 const OUTCOMES_BY_END: Table<(UnixMillis, (KeyHash, IdempotencyKey)), ()> = Table::new(171, "outcomes_by_end");
-/// The newest cosigned checkpoint.
-pub const CHECKPOINT: Table<(), CheckpointRow> = Table::new(172, "checkpoint");
 /// The most outcomes that one tick expires.
 const FORGET_PER_TICK: usize = 500;
 
@@ -134,10 +140,10 @@ pub enum Command {
 impl Command {
     /// The rules version that must be in force before this is proposed, so that every replica can decode it.
     #[must_use]
-    pub fn rules_version(&self) -> u32 {
+    pub fn required_rules_version(&self) -> u32 {
         match self {
             Self::Custody(command) => command.first_rules().0,
-            Self::Topology(command) => command.first_rules(),
+            Self::Topology(command) => command.min_rules_version(),
             Self::PublishCheckpoint(_) | Self::KeepCheckpoint(_) | Self::Tick(_) | Self::NodeSays(_) => 1,
             // These set the version themselves. Their proposers make sure that the replicas know it.
             Self::RaiseRules | Self::Restore(..) | Self::Create(..) => 1,
@@ -157,39 +163,6 @@ impl From<topology::Command> for Command {
     }
 }
 
-/// The result of an accepted command.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub enum Answer {
-    #[n(0)]
-    Custody(#[n(0)] strongroom_custody::Answer),
-    #[n(1)]
-    Topology(#[n(0)] topology::Answer),
-    /// Size of the newest published checkpoint.
-    #[n(2)]
-    Checkpoint(#[n(0)] u64),
-    /// The version of the rules from now on.
-    #[n(3)]
-    Rules(#[n(0)] u32),
-}
-
-/// Answer or refusal, as it is stored and sent.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub enum Outcome {
-    #[n(0)]
-    Done(#[n(0)] Answer),
-    #[n(1)]
-    Refused(#[n(0)] Refusal),
-}
-
-impl Outcome {
-    pub fn into_result(self) -> Result<Answer, Refusal> {
-        match self {
-            Self::Done(answer) => Ok(answer),
-            Self::Refused(refusal) => Err(refusal),
-        }
-    }
-}
-
 /// A remembered outcome.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 struct OutcomeRow {
@@ -197,17 +170,6 @@ struct OutcomeRow {
     request: CommandDigest,
     #[n(1)]
     answer: Answer,
-}
-
-/// The newest cosigned checkpoint.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct CheckpointRow {
-    /// The number of records that it covers.
-    #[n(0)]
-    pub size: u64,
-    /// The signed note, byte for byte.
-    #[n(1)]
-    pub note: ByteVec,
 }
 
 /// Applies log entries. Holds no state of its own.
@@ -226,29 +188,29 @@ impl Machine {
     /// version newer than this release are an error, which stops the node.
     pub fn apply(self, rows: &mut dyn Rows, envelope: &CommandEnvelope) -> Result<Outcome, RowError> {
         // Check the version first: a release that lacks the rules in force would diverge from the other replicas.
-        rules::refuse_unknown(rows)?;
-        match confined::run(rows, |rows| answer(rows, envelope))? {
+        rules::check_version_in_force_known(rows)?;
+        match confined::run_rules_atomically(rows, |rows| decide_idempotently(rows, envelope))? {
             Ok(outcome) => Ok(outcome),
-            Err(Panicked(error)) => give_up(rows, envelope, &error),
+            Err(Panicked(error)) => refuse_after_panic(rows, envelope, &error),
         }
     }
 }
 
-fn answer(rows: &mut dyn Rows, envelope: &CommandEnvelope) -> Result<Outcome, RowError> {
-    let Some(idempotency) = &envelope.idempotency else { return decide(rows, envelope) };
-    let key = (scope(rows, &envelope.actor)?, idempotency.key.clone());
+fn decide_idempotently(rows: &mut dyn Rows, envelope: &CommandEnvelope) -> Result<Outcome, RowError> {
+    let Some(idempotency) = &envelope.idempotency else { return dispatch_command(rows, envelope) };
+    let key = (idempotency_scope(rows, &envelope.actor)?, idempotency.key.clone());
     if let Some(row) = OUTCOMES.read(rows, &key)? {
         // Check access first, or a revoked caller could still get stored answers by repeating old calls.
-        if let Some(refusal) = access_ended(rows, &envelope.actor)? {
-            return refuse(rows, envelope, refusal);
+        if let Some(refusal) = refusal_if_access_ended(rows, &envelope.actor)? {
+            return refuse_and_record_before_custody(rows, envelope, refusal);
         }
         return if row.request == idempotency.request {
             Ok(Outcome::Done(row.answer))
         } else {
-            refuse(rows, envelope, reused(&key.1))
+            refuse_and_record_before_custody(rows, envelope, reused_key_refusal(&key.1))
         };
     }
-    let outcome = decide(rows, envelope)?;
+    let outcome = dispatch_command(rows, envelope)?;
     // The answer is stored with the command's changes, so no crash lets a retry apply the command twice. A refusal is
     // not stored, so that a retry can succeed once the cause is gone.
     if let Outcome::Done(answer) = &outcome {
@@ -262,8 +224,8 @@ fn answer(rows: &mut dyn Rows, envelope: &CommandEnvelope) -> Result<Outcome, Ro
 /// Refuses a command at which the rules panicked. The record says only who asked for which act. The message of the
 /// panic differs between builds, so it is left out, and the rest of the command is not looked at, because that could
 /// fail again.
-fn give_up(rows: &mut dyn Rows, envelope: &CommandEnvelope, error: &str) -> Result<Outcome, RowError> {
-    let context = context_of(rows, envelope)?;
+fn refuse_after_panic(rows: &mut dyn Rows, envelope: &CommandEnvelope, error: &str) -> Result<Outcome, RowError> {
+    let context = command_context(rows, envelope)?;
     let act = match &envelope.command {
         Command::Custody(command) => command.act(),
         Command::Topology(_) | Command::NodeSays(_) | Command::PublishCheckpoint(_) | Command::RaiseRules => {
@@ -286,98 +248,114 @@ fn give_up(rows: &mut dyn Rows, envelope: &CommandEnvelope, error: &str) -> Resu
         msg!("rules-aborted", act = Message::term(act.name())),
         msg!("hint-report-software-fault"),
     );
-    let record = strongroom_custody::apply::refused_act(rows, &context, act, &refusal)?;
-    append(rows, &envelope.seed, record.as_slice())?;
-    Ok(refused(refusal, &context, record.as_slice()))
+    let record = strongroom_custody::apply::refusal_record_for_act(rows, &context, act, &refusal)?;
+    append_records(rows, &envelope.seed, record.as_slice())?;
+    Ok(refused_outcome(refusal, &context, record.as_slice()))
 }
 
 /// The stored outcome of a caller's earlier call under this key. None for a caller whose access has ended, so that the
 /// retry is refused and recorded like a new call.
-pub fn remembered(rows: &dyn Rows, actor: &Actor, idempotency: &Idempotency) -> Result<Option<Outcome>, RowError> {
-    let row = OUTCOMES.read(rows, &(scope(rows, actor)?, idempotency.key.clone()))?;
-    if row.is_some() && access_ended(rows, actor)?.is_some() {
+pub fn stored_outcome_for_retry(
+    rows: &dyn Rows,
+    actor: &Actor,
+    idempotency: &Idempotency,
+) -> Result<Option<Outcome>, RowError> {
+    let row = OUTCOMES.read(rows, &(idempotency_scope(rows, actor)?, idempotency.key.clone()))?;
+    if row.is_some() && refusal_if_access_ended(rows, actor)?.is_some() {
         return Ok(None);
     }
     Ok(row.map(|row| {
         if row.request == idempotency.request {
             Outcome::Done(row.answer)
         } else {
-            Outcome::Refused(reused(&idempotency.key))
+            Outcome::Refused(reused_key_refusal(&idempotency.key))
         }
     }))
 }
 
 /// The refusal for a caller whose access has ended, if it has.
-fn access_ended(rows: &dyn Rows, actor: &Actor) -> Result<Option<Refusal>, RowError> {
+fn refusal_if_access_ended(rows: &dyn Rows, actor: &Actor) -> Result<Option<Refusal>, RowError> {
     let Actor::Client(key) = actor else { return Ok(None) };
-    match access::identify(rows, key) {
+    match access::identify_principal(rows, key) {
         Ok(_) => Ok(None),
         Err(Stop::Refused(refusal)) => Ok(Some(refusal)),
         Err(Stop::Rows(error)) => Err(error),
     }
 }
 
-fn decide(rows: &mut dyn Rows, envelope: &CommandEnvelope) -> Result<Outcome, RowError> {
+fn dispatch_command(rows: &mut dyn Rows, envelope: &CommandEnvelope) -> Result<Outcome, RowError> {
     match &envelope.command {
         // The readings in this form of tick are unsigned, and could be forged.
         Command::Custody(strongroom_custody::Command::Tick(_)) => {
-            refuse(rows, envelope, only_nodes(msg!("to-tick-clock-with-readings")))
+            refuse_and_record_before_custody(rows, envelope, nodes_only_refusal(msg!("to-tick-clock-with-readings")))
         }
         Command::Custody(command) => decide_custody(rows, envelope, command),
         Command::Tick(signed) => match &envelope.actor {
             Actor::Node(_) => {
-                let tick = readings::counted(rows, signed)?;
+                let tick = readings::build_tick(rows, signed)?;
                 let outcome = decide_custody(rows, envelope, &strongroom_custody::Command::Tick(tick))?;
-                nodes::raise_rules(rows, envelope, AwaitedNodes::All)?;
+                nodes::raise_rules_version_if_supported(rows, envelope, AwaitedNodes::All)?;
                 Ok(outcome)
             }
-            Actor::Client(_) => refuse(rows, envelope, only_nodes(msg!("to-tick-clock"))),
+            Actor::Client(_) => {
+                refuse_and_record_before_custody(rows, envelope, nodes_only_refusal(msg!("to-tick-clock")))
+            }
         },
         Command::Topology(command) => decide_topology(rows, envelope, command),
         Command::NodeSays(signed) => match &envelope.actor {
-            Actor::Node(by) => node_says(rows, envelope, *by, signed),
-            Actor::Client(_) => refuse(rows, envelope, only_nodes(msg!("to-report-node-address"))),
+            Actor::Node(by) => apply_signed_node_update(rows, envelope, *by, signed),
+            Actor::Client(_) => {
+                refuse_and_record_before_custody(rows, envelope, nodes_only_refusal(msg!("to-report-node-address")))
+            }
         },
         Command::RaiseRules => match &envelope.actor {
             Actor::Node(_) => {
-                nodes::raise_rules(rows, envelope, AwaitedNodes::NotLost)?;
-                Ok(Outcome::Done(Answer::Rules(rules::version(rows)?)))
+                nodes::raise_rules_version_if_supported(rows, envelope, AwaitedNodes::NotLost)?;
+                Ok(Outcome::Done(Answer::Rules(rules::version_in_force(rows)?)))
             }
-            Actor::Client(_) => refuse(rows, envelope, only_nodes(msg!("to-change-topology"))),
+            Actor::Client(_) => {
+                refuse_and_record_before_custody(rows, envelope, nodes_only_refusal(msg!("to-change-topology")))
+            }
         },
-        Command::Restore(version, restore) => decide_under(rows, envelope, *version, &restore.clone().into()),
+        Command::Restore(version, restore) => {
+            decide_under_rules_version(rows, envelope, *version, &restore.clone().into())
+        }
         Command::Create(version, create) => {
             // Only the genesis file chooses the version. A later creation is refused by the rules in force.
             let version = if CLUSTER.read(rows, &())?.is_some() { 1 } else { *version };
-            let outcome = decide_under(rows, envelope, version, &create.clone().into())?;
+            let outcome = decide_under_rules_version(rows, envelope, version, &create.clone().into())?;
             if let Outcome::Done(_) = outcome {
-                nodes::record_first_rules(rows, envelope)?;
+                nodes::record_initial_rules_version(rows, envelope)?;
             }
             Ok(outcome)
         }
         Command::KeepCheckpoint(seq) => match &envelope.actor {
-            Actor::Node(_) => crate::packages::keep(rows, *seq),
-            Actor::Client(_) => refuse(rows, envelope, only_nodes(msg!("to-publish-checkpoint"))),
+            Actor::Node(_) => crate::packages::keep_checkpoint(rows, *seq),
+            Actor::Client(_) => {
+                refuse_and_record_before_custody(rows, envelope, nodes_only_refusal(msg!("to-publish-checkpoint")))
+            }
         },
         Command::PublishCheckpoint(note) => match &envelope.actor {
-            Actor::Node(_) => publish(rows, note),
-            Actor::Client(_) => refuse(rows, envelope, only_nodes(msg!("to-publish-checkpoint"))),
+            Actor::Node(_) => publish_checkpoint(rows, note),
+            Actor::Client(_) => {
+                refuse_and_record_before_custody(rows, envelope, nodes_only_refusal(msg!("to-publish-checkpoint")))
+            }
         },
     }
 }
 
 /// Decides a command under at least this version of the rules, which stays in force unless the command is refused.
-fn decide_under(
+fn decide_under_rules_version(
     rows: &mut dyn Rows,
     envelope: &CommandEnvelope,
     version: u32,
     command: &strongroom_custody::Command,
 ) -> Result<Outcome, RowError> {
-    let before = rules::version(rows)?;
-    rules::set(rows, before.max(version))?;
+    let before = rules::version_in_force(rows)?;
+    rules::set_version(rows, before.max(version))?;
     let outcome = decide_custody(rows, envelope, command)?;
     if matches!(outcome, Outcome::Refused(_)) {
-        rules::set(rows, before)?;
+        rules::set_version(rows, before)?;
     }
     Ok(outcome)
 }
@@ -389,59 +367,69 @@ fn decide_custody(
 ) -> Result<Outcome, RowError> {
     // Add the facts that custody cannot read, such as the disks that must confirm an erasure. They are read here
     // because they may have changed since the command was proposed.
-    let filled = match filled_in(rows, &envelope.actor, command)? {
+    let filled = match add_cluster_facts_to_command(rows, &envelope.actor, command)? {
         Ok(filled) => filled,
-        Err(refusal) => return refuse(rows, envelope, refusal),
+        Err(refusal) => return refuse_and_record_before_custody(rows, envelope, refusal),
     };
     let command = filled.as_ref().unwrap_or(command);
-    let context = CommandContext { signed: signed(rows, envelope, command)?, ..context_of(rows, envelope)? };
-    let mut applied = strongroom_custody::apply::apply_with_ledger(rows, &context, command, crate::removal::record)?;
+    let context =
+        CommandContext { signed: checked_signature(rows, envelope, command)?, ..command_context(rows, envelope)? };
+    let mut applied =
+        strongroom_custody::apply::apply_with_ledger(rows, &context, command, crate::removal::read_record)?;
     // Add the caller's address first: a record cannot change once it is hashed into the ledger.
-    sources::name(rows, envelope, &mut applied.records)?;
+    sources::add_caller_address(rows, envelope, &mut applied.records)?;
     // Append before anything else can add a record: custody has numbered these records from `context.next_seq`.
-    append(rows, &envelope.seed, &applied.records)?;
+    append_records(rows, &envelope.seed, &applied.records)?;
     if let Ok(answer) = &applied.outcome {
         // Effects outside custody, such as on topology, come last, so that a refused command has none.
-        follow_up(rows, envelope, command, answer)?;
+        apply_side_effects(rows, envelope, command, answer)?;
     }
     Ok(match applied.outcome {
         Ok(answer) => Outcome::Done(Answer::Custody(answer)),
-        Err(refusal) => refused(refusal, &context, &applied.records),
+        Err(refusal) => refused_outcome(refusal, &context, &applied.records),
     })
 }
 
 /// Refuses a command before custody has seen it. Records the refusal, except for the topology commands that
-/// `is_recorded` excludes.
-fn refuse(rows: &mut dyn Rows, envelope: &CommandEnvelope, refusal: Refusal) -> Result<Outcome, RowError> {
-    let context = context_of(rows, envelope)?;
+/// `is_refusal_recorded` excludes.
+fn refuse_and_record_before_custody(
+    rows: &mut dyn Rows,
+    envelope: &CommandEnvelope,
+    refusal: Refusal,
+) -> Result<Outcome, RowError> {
+    let context = command_context(rows, envelope)?;
     let mut record = match &envelope.command {
-        Command::Custody(command) => strongroom_custody::apply::refused(rows, &context, command, &refusal)?,
+        Command::Custody(command) => strongroom_custody::apply::refusal_record(rows, &context, command, &refusal)?,
         Command::NodeSays(_) | Command::RaiseRules | Command::Restore(..) => {
-            strongroom_custody::apply::refused_act(rows, &context, Act::NodeChange, &refusal)?
+            strongroom_custody::apply::refusal_record_for_act(rows, &context, Act::NodeChange, &refusal)?
         }
-        Command::Create(..) => strongroom_custody::apply::refused_act(rows, &context, Act::ClusterCreate, &refusal)?,
-        Command::Topology(command) if is_recorded(command) => {
-            strongroom_custody::apply::refused_act(rows, &context, Act::NodeChange, &refusal)?
+        Command::Create(..) => {
+            strongroom_custody::apply::refusal_record_for_act(rows, &context, Act::ClusterCreate, &refusal)?
+        }
+        Command::Topology(command) if is_refusal_recorded(command) => {
+            strongroom_custody::apply::refusal_record_for_act(rows, &context, Act::NodeChange, &refusal)?
         }
         // Only nodes publish checkpoints. For people, this call does not exist.
         Command::PublishCheckpoint(_) | Command::KeepCheckpoint(_) => {
-            strongroom_custody::apply::refused_act(rows, &context, Act::NoSuchCall, &refusal)?
+            strongroom_custody::apply::refusal_record_for_act(rows, &context, Act::NoSuchCall, &refusal)?
         }
-        Command::Tick(_) => strongroom_custody::apply::refused_act(rows, &context, Act::ClockTick, &refusal)?,
+        Command::Tick(_) => {
+            strongroom_custody::apply::refusal_record_for_act(rows, &context, Act::ClockTick, &refusal)?
+        }
         Command::Topology(_) => None,
     };
-    sources::name(rows, envelope, record.as_mut_slice())?;
-    append(rows, &envelope.seed, record.as_slice())?;
-    Ok(refused(refusal, &context, record.as_slice()))
+    sources::add_caller_address(rows, envelope, record.as_mut_slice())?;
+    append_records(rows, &envelope.seed, record.as_slice())?;
+    Ok(refused_outcome(refusal, &context, record.as_slice()))
 }
 
 /// A refusal that names its record, if it has one.
-fn refused(refusal: Refusal, context: &CommandContext, records: &[Record]) -> Outcome {
+fn refused_outcome(refusal: Refusal, context: &CommandContext, records: &[Record]) -> Outcome {
     let record_seq = if records.is_empty() { 0 } else { context.next_seq.0 };
     Outcome::Refused(Refusal { record_seq, ..refusal })
 }
 
-fn context_of(rows: &dyn Rows, envelope: &CommandEnvelope) -> Result<CommandContext, RowError> {
+fn command_context(rows: &dyn Rows, envelope: &CommandEnvelope) -> Result<CommandContext, RowError> {
     Ok(CommandContext {
         actor: envelope.actor.clone(),
         wall: envelope.wall,
@@ -452,7 +440,7 @@ fn context_of(rows: &dyn Rows, envelope: &CommandEnvelope) -> Result<CommandCont
 
 /// The caller's signature, if it is theirs and covers exactly this decision. A passkey's signature is passed on
 /// unchecked: custody checks it against its registers.
-fn signed(
+fn checked_signature(
     rows: &dyn Rows,
     envelope: &CommandEnvelope,
     command: &strongroom_custody::Command,
@@ -460,20 +448,20 @@ fn signed(
     let (Actor::Client(by), Some(idempotency)) = (&envelope.actor, &envelope.idempotency) else { return Ok(None) };
     let (Some(signature), Some(cluster)) = (&idempotency.assent, CLUSTER.read(rows, &())?) else { return Ok(None) };
     let Some(asked) = signed_decision::asked(rows, command)? else { return Ok(None) };
-    let text = asked.text(cluster.cluster, &idempotency.key, signature.at);
+    let text = asked.render_for_signing(cluster.cluster, &idempotency.key, signature.at);
     let signed = || CheckedSignature { key: idempotency.key.clone(), signature: signature.clone() };
-    Ok((signature.passkey.is_some() || signature::is_signed(by, &text, signature)).then(signed))
+    Ok((signature.passkey.is_some() || signature::is_signed_by_key(by, &text, signature)).then(signed))
 }
 
-fn only_nodes(what: Message) -> Refusal {
+fn nodes_only_refusal(what: Message) -> Refusal {
     Refusal::new(Reason::RoleNotAllowed, Rule::C5, msg!("act-reserved-for-nodes", action = what), Message::none())
 }
 
 /// Appends records to the tree and to the index of each item that they name.
-fn append(rows: &mut dyn Rows, seed: &[u8; 32], records: &[Record]) -> Result<(), RowError> {
+fn append_records(rows: &mut dyn Rows, seed: &[u8; 32], records: &[Record]) -> Result<(), RowError> {
     let t = clock::read(rows)?.t;
     for record in records {
-        let leaf = tree::append_record(rows, t, seed, record.to_bytes()).map_err(append_error)?;
+        let leaf = tree::append_record(rows, t, seed, record.to_bytes()).map_err(append_error_to_row_error)?;
         for item in &record.items {
             item::RECORDS_BY_ITEM.write(rows, &(*item, leaf.seq), &());
         }
@@ -481,7 +469,7 @@ fn append(rows: &mut dyn Rows, seed: &[u8; 32], records: &[Record]) -> Result<()
     Ok(())
 }
 
-fn append_error(error: AppendError) -> RowError {
+fn append_error_to_row_error(error: AppendError) -> RowError {
     match error {
         AppendError::Rows(error) => error,
         AppendError::OutOfOrder { .. } | AppendError::Full => {
@@ -491,9 +479,9 @@ fn append_error(error: AppendError) -> RowError {
 }
 
 /// Stores a checkpoint if it satisfies the policy, matches this tree, and is newer than the last one.
-fn publish(rows: &mut dyn Rows, note: &[u8]) -> Result<Outcome, RowError> {
+fn publish_checkpoint(rows: &mut dyn Rows, note: &[u8]) -> Result<Outcome, RowError> {
     let known = CHECKPOINT.read(rows, &())?.map_or(0, |row| row.size);
-    let Some(policy) = policies::current(rows)? else {
+    let Some(policy) = policies::current_policy_text(rows)? else {
         return Ok(Outcome::Refused(Refusal::not_found(Message::term("cluster"))));
     };
     let policy = Policy::parse_canonical(&policy)
@@ -506,7 +494,7 @@ fn publish(rows: &mut dyn Rows, note: &[u8]) -> Result<Outcome, RowError> {
     };
     let TreeHead { size, root } = verified.head();
     // Valid signatures do not show that the checkpoint is of this ledger. With another root, no receipt would verify.
-    let ours = match tree::root(rows, size) {
+    let ours = match tree::root_at_size(rows, size) {
         Ok(ours) => Some(ours),
         // A read error must stop this node: a refusal would make it diverge from the other replicas.
         Err(TreeError::Rows(error)) => return Err(error),
@@ -523,17 +511,17 @@ fn publish(rows: &mut dyn Rows, note: &[u8]) -> Result<Outcome, RowError> {
     // A checkpoint that arrives late must not replace a newer one, or covered records would become pending again.
     if size > known {
         let row = CheckpointRow { size, note: note.to_vec().into() };
-        if let Some(change) = policies::unsettled(rows)?.filter(|change| change.seq.0 < size) {
+        if let Some(change) = policies::unsettled_change(rows)?.filter(|change| change.seq.0 < size) {
             let settled = PolicyChangeRow { settled: Some(row.clone()), ..change };
             POLICY_CHANGES.write(rows, &settled.seq, &settled);
         }
         CHECKPOINT.write(rows, &(), &row);
     }
-    witnesses::keep(rows, &policy, &verified, note)?;
+    witnesses::keep_checkpoint_if_witnessed(rows, &policy, &verified, note)?;
     Ok(Outcome::Done(Answer::Checkpoint(size.max(known))))
 }
 
-fn forget_outcomes(rows: &mut dyn Rows) -> Result<(), RowError> {
+fn forget_expired_outcomes(rows: &mut dyn Rows) -> Result<(), RowError> {
     let now = clock::read(rows)?.t;
     let due = OUTCOMES_BY_END.scan(rows, &(), None, FORGET_PER_TICK)?;
     let end = strongroom_types::rows::Key::to_bytes(&now);
@@ -549,7 +537,7 @@ fn forget_outcomes(rows: &mut dyn Rows) -> Result<(), RowError> {
 
 /// The namespace of a caller's idempotency keys. Nodes share one, and draw their keys at random. All logins of a person
 /// share one too, so that an upload can be resumed after a new login.
-fn scope(rows: &dyn Rows, actor: &Actor) -> Result<KeyHash, RowError> {
+fn idempotency_scope(rows: &dyn Rows, actor: &Actor) -> Result<KeyHash, RowError> {
     let Actor::Client(key) = actor else { return Ok(KeyHash::new([0; 32])) };
     if LOGINS.read(rows, key)?.is_some()
         && let Some(id) = access::PRINCIPALS_BY_KEY.read(rows, key)?
@@ -560,7 +548,7 @@ fn scope(rows: &dyn Rows, actor: &Actor) -> Result<KeyHash, RowError> {
     Ok(*key)
 }
 
-fn reused(key: &IdempotencyKey) -> Refusal {
+fn reused_key_refusal(key: &IdempotencyKey) -> Refusal {
     Refusal::new(
         Reason::IdempotencyKeyReused,
         Cite::NONE,

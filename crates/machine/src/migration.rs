@@ -44,23 +44,30 @@ pub enum MigrationError {
 }
 
 /// Migrates the rows as they stood after the entry `log_index`, which `leader` wrote.
-pub fn migrate(rows: &mut dyn Rows, leader: NodeId, log_index: u64) -> Result<Migrated, MigrationError> {
-    let (head, clock, mut replay) = (tree::head(rows)?, clock::read(rows)?, Replay::default());
+pub fn migrate_rows_from_data_version_1(
+    rows: &mut dyn Rows,
+    leader: NodeId,
+    log_index: u64,
+) -> Result<Migrated, MigrationError> {
+    let head = tree::head(rows)?;
+    let clock = clock::read(rows)?;
+    let mut replay = Replay::default();
     // The seed is derived from the salts, which are known only to readers of the records.
     let mut seed = Sha256::new_with_prefix(b"strongroom migration\n");
     for seq in (0..head.size).map(RecordSeq) {
-        let (leaf, stored) =
-            tree::leaf(rows, seq)?.zip(tree::record(rows, seq)?).ok_or(MigrationError::Record(seq.0))?;
+        let (leaf, stored) = tree::find_leaf(rows, seq)?
+            .zip(tree::read_verified_record(rows, seq)?)
+            .ok_or(MigrationError::Record(seq.0))?;
         let record = Record::from_bytes(&stored.record).map_err(|_| MigrationError::Record(seq.0))?;
         seed.update(stored.salt.as_bytes());
-        replay.follow(seq, leaf.clock, &record)?;
-        migration::carry_delay(rows, seq, &record)?;
+        replay.apply_record(seq, leaf.clock, &record)?;
+        migration::migrate_delay_reason(rows, seq, &record)?;
     }
-    let recomputes = migration::index_retention(rows, &replay)?;
-    migration::index_items(rows)?;
-    topology::faults::index_queue(rows)?;
-    queue_absent(rows, leader, clock.now())?;
-    let record = version_1::record(leader, clock.now(), log_index);
+    let recomputes = migration::add_retention_indexes_and_verify(rows, &replay)?;
+    migration::add_item_indexes(rows)?;
+    topology::faults::build_urgency_index(rows)?;
+    queue_absent_shard_repairs(rows, leader, clock.wall_at_last_tick())?;
+    let record = version_1::build_migration_record(leader, clock.wall_at_last_tick(), log_index);
     let leaf = tree::append_record(rows, clock.t, &seed.finalize().into(), record.to_bytes())?;
     Ok(Migrated { record: leaf.seq, recomputes })
 }
@@ -73,9 +80,9 @@ pub fn is_housekeeping(command: &[u8]) -> bool {
 }
 
 /// Version 1 listed the absent shards of a chunk, but never repaired them.
-fn queue_absent(rows: &mut dyn Rows, reporter: NodeId, seen_at: UnixMillis) -> Result<(), RowError> {
-    for (item, step) in migration::manifest_steps(rows)? {
-        if upload::stored_bytes(rows, item)?.is_none() {
+fn queue_absent_shard_repairs(rows: &mut dyn Rows, reporter: NodeId, seen_at: UnixMillis) -> Result<(), RowError> {
+    for (item, step) in migration::read_all_manifest_steps(rows)? {
+        if upload::committed_size_bytes(rows, item)?.is_none() {
             continue;
         }
         for run in step.runs.iter().filter(|run| !run.absent.is_empty()) {

@@ -58,22 +58,22 @@ pub struct Hosts(pub Vec<String>);
 impl Hosts {
     /// The names of a node with this address and these labels.
     #[must_use]
-    pub fn of(client_address: &str, labels: &BTreeMap<String, String>) -> Self {
+    pub fn new(client_address: &str, labels: &BTreeMap<String, String>) -> Self {
         let host = client_address.rsplit_once(':').map_or(client_address, |(host, _)| host);
         let host = host.trim_start_matches('[').trim_end_matches(']').to_owned();
         let further = labels.get(NAMES).into_iter().flat_map(|names| names.split(' '));
-        let further = further.filter(|name| !is_same(name, &host)).map(str::to_owned).collect::<Vec<_>>();
+        let further = further.filter(|name| !is_same_host(name, &host)).map(str::to_owned).collect::<Vec<_>>();
         Self(std::iter::once(host).chain(further).collect())
     }
 
     /// A name that both have.
     #[must_use]
-    pub fn shared(&self, other: &Self) -> Option<&str> {
-        self.0.iter().map(String::as_str).find(|name| other.0.iter().any(|known| is_same(name, known)))
+    pub fn first_name_shared_with(&self, other: &Self) -> Option<&str> {
+        self.0.iter().map(String::as_str).find(|name| other.0.iter().any(|known| is_same_host(name, known)))
     }
 }
 
-fn is_same(one: &str, other: &str) -> bool {
+fn is_same_host(one: &str, other: &str) -> bool {
     match (one.parse::<IpAddr>(), other.parse::<IpAddr>()) {
         (Ok(one), Ok(other)) => one == other,
         _ => one.eq_ignore_ascii_case(other),
@@ -84,7 +84,7 @@ impl NodeRequest {
     /// Every name by which clients will reach it.
     #[must_use]
     pub fn hosts(&self) -> Hosts {
-        Hosts::of(&self.client_address, &self.labels())
+        Hosts::new(&self.client_address, &self.labels())
     }
 
     /// What it joins as.
@@ -117,8 +117,8 @@ impl NodeRequest {
     }
 
     /// The node's registration, once it has an id. Its keys are named after the cluster's log.
-    pub fn registration(&self, id: NodeId, origin: &KeyName) -> Result<Registration, KeyError> {
-        let name = origin.of_voter(id)?;
+    pub fn to_registration(&self, id: NodeId, origin: &KeyName) -> Result<Registration, KeyError> {
+        let name = origin.for_voter(id)?;
         let vkey = |public| VerifierKey::new(name.clone(), KeyKind::Cosigner, public).to_string();
         Ok(Registration {
             id,
@@ -143,7 +143,7 @@ mod tests {
     fn names_are_the_same_however_they_are_written() {
         let hosts = |address: &str, names: &str| {
             let labels = (!names.is_empty()).then(|| (NAMES.to_owned(), names.to_owned()));
-            Hosts::of(address, &labels.into_iter().collect())
+            Hosts::new(address, &labels.into_iter().collect())
         };
         assert_eq!(hosts("[2001:db8::4]:7443", "n4.example N4.example").0, ["2001:db8::4", "n4.example", "N4.example"]);
         assert_eq!(hosts("n4.example:7443", "N4.EXAMPLE files").0, ["n4.example", "files"]);
@@ -152,7 +152,7 @@ mod tests {
             (hosts("a:1", "2001:db8:0::4"), hosts("[2001:db8::4]:1", ""), Some("2001:db8:0::4")),
             (hosts("n1.example:1", "a"), hosts("n11.example:1", "b"), None),
         ] {
-            assert_eq!(one.shared(&other), shared);
+            assert_eq!(one.first_name_shared_with(&other), shared);
         }
     }
 }

@@ -17,7 +17,7 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
-use crate::{error::broken, machine::CheckpointRow};
+use crate::{checkpoint::CheckpointRow, error::internal_refusal};
 
 /// Steps from one policy to the next, by the record that decided.
 pub(crate) const POLICY_CHANGES: Table<RecordSeq, PolicyChangeRow> = Table::new(173, "policy_changes");
@@ -44,13 +44,13 @@ pub struct PolicyChangeRow {
 impl PolicyChangeRow {
     /// Whether the new policy has taken effect.
     #[must_use]
-    pub const fn counts(&self) -> bool {
+    pub const fn has_taken_effect(&self) -> bool {
         self.settled.is_some() || matches!(self.restored, Some(true))
     }
 
     /// Whether this step took effect before the checkpoint of `size` records. The checkpoint that settles a replacement
     /// is the old voters' last. The one that settles a restore is the new voters' first.
-    fn is_before(&self, size: u64) -> bool {
+    fn took_effect_before(&self, size: u64) -> bool {
         match (&self.settled, self.restored) {
             (_, Some(true)) => self.seq.0 < size,
             (settled, _) => settled.as_ref().is_some_and(|settled| settled.size < size),
@@ -59,27 +59,29 @@ impl PolicyChangeRow {
 }
 
 /// Every step, oldest first.
-pub fn changes(rows: &(impl Rows + ?Sized)) -> Result<Vec<PolicyChangeRow>, RowError> {
+pub fn read_changes(rows: &(impl Rows + ?Sized)) -> Result<Vec<PolicyChangeRow>, RowError> {
     Ok(POLICY_CHANGES.scan(rows, &(), None, limits::PAGE_ROWS_MAX)?.into_iter().map(|(_, row)| row).collect())
 }
 
 /// The number of steps that have taken effect.
-pub fn count(rows: &(impl Rows + ?Sized)) -> Result<usize, RowError> {
-    Ok(changes(rows)?.iter().filter(|change| change.counts()).count())
+pub fn effective_change_count(rows: &(impl Rows + ?Sized)) -> Result<usize, RowError> {
+    Ok(read_changes(rows)?.iter().filter(|change| change.has_taken_effect()).count())
 }
 
 /// The record that put the keys of the last rotation in force.
-pub fn last_rotation(rows: &(impl Rows + ?Sized)) -> Result<Option<RecordSeq>, RowError> {
-    fn log(policy: &str) -> Option<&str> {
+pub fn last_key_rotation_seq(rows: &(impl Rows + ?Sized)) -> Result<Option<RecordSeq>, RowError> {
+    fn log_key_line(policy: &str) -> Option<&str> {
         policy.lines().find(|line| line.starts_with("log "))
     }
-    let rotates = |change: &PolicyChangeRow| change.restored != Some(true) && log(&change.before) != log(&change.after);
-    Ok(changes(rows)?.into_iter().rfind(rotates).map(|change| change.seq))
+    let rotates = |change: &PolicyChangeRow| {
+        change.restored != Some(true) && log_key_line(&change.before) != log_key_line(&change.after)
+    };
+    Ok(read_changes(rows)?.into_iter().rfind(rotates).map(|change| change.seq))
 }
 
 /// Text of the policy that the next checkpoint must satisfy. None before the cluster is created.
-pub fn current(rows: &(impl Rows + ?Sized)) -> Result<Option<String>, RowError> {
-    let settled = changes(rows)?.into_iter().rfind(PolicyChangeRow::counts);
+pub fn current_policy_text(rows: &(impl Rows + ?Sized)) -> Result<Option<String>, RowError> {
+    let settled = read_changes(rows)?.into_iter().rfind(PolicyChangeRow::has_taken_effect);
     match settled {
         Some(change) => Ok(Some(change.after)),
         None => Ok(CLUSTER.read(rows, &())?.map(|cluster| cluster.policy)),
@@ -87,44 +89,50 @@ pub fn current(rows: &(impl Rows + ?Sized)) -> Result<Option<String>, RowError> 
 }
 
 /// The step that no published checkpoint covers yet.
-pub fn unsettled(rows: &(impl Rows + ?Sized)) -> Result<Option<PolicyChangeRow>, RowError> {
-    Ok(changes(rows)?.into_iter().rfind(|change| change.settled.is_none()))
+pub fn unsettled_change(rows: &(impl Rows + ?Sized)) -> Result<Option<PolicyChangeRow>, RowError> {
+    Ok(read_changes(rows)?.into_iter().rfind(|change| change.settled.is_none()))
 }
 
 /// The policy after the voters change from `before` to `after`. None if no valid policy results.
-pub fn with_voters(rows: &dyn Rows, before: &[NodeId], after: &[NodeId]) -> Result<Option<Policy>, RowError> {
-    let Some(policy) = current(rows)? else { return Ok(None) };
+pub fn policy_after_voter_change(
+    rows: &dyn Rows,
+    before: &[NodeId],
+    after: &[NodeId],
+) -> Result<Option<Policy>, RowError> {
+    let Some(policy) = current_policy_text(rows)? else { return Ok(None) };
     let keys = |nodes: &[NodeId], others: &[NodeId]| {
         let only = nodes.iter().filter(|node| !others.contains(node));
-        only.map(|node| cosigner_of(rows, *node)).collect::<Result<Option<Vec<_>>, _>>()
+        only.map(|node| cosigner_key(rows, *node)).collect::<Result<Option<Vec<_>>, _>>()
     };
     let (Some(leaving), Some(joining)) = (keys(before, after)?, keys(after, before)?) else { return Ok(None) };
-    Ok(parsed(&policy)?.with_voters(&leaving, joining).ok())
+    Ok(parse_stored_policy(&policy)?.with_voters_replaced(&leaving, joining).ok())
 }
 
 /// The policy that a published checkpoint satisfied, and the steps to it from the first one.
-pub fn of_checkpoint(
+pub fn changes_and_policy_of_checkpoint(
     rows: &(impl Rows + ?Sized),
     size: u64,
 ) -> Result<(Vec<PolicyChangeRow>, Option<Policy>), RowError> {
-    let mut steps = changes(rows)?;
-    steps.retain(|step| step.is_before(size));
+    let mut steps = read_changes(rows)?;
+    steps.retain(|step| step.took_effect_before(size));
     let text = match steps.last() {
         Some(step) => Some(step.after.clone()),
         None => CLUSTER.read(rows, &())?.map(|cluster| cluster.policy),
     };
-    Ok((steps, text.map(|text| parsed(&text)).transpose()?))
+    Ok((steps, text.map(|text| parse_stored_policy(&text)).transpose()?))
 }
 
 /// Whether the newest checkpoint is under another of the cluster's policies than `pinned`. That happens briefly while
 /// voters change: a disk would refuse the checkpoint although nothing is wrong.
-pub fn is_of_other_voters(rows: &dyn Rows, pinned: PolicyFingerprint) -> Result<bool, RowError> {
-    let Some(checkpoint) = crate::machine::CHECKPOINT.read(rows, &())? else { return Ok(false) };
-    if of_checkpoint(rows, checkpoint.size)?.1.is_none_or(|policy| policy.fingerprint() == pinned) {
+pub fn is_checkpoint_under_other_policy(rows: &dyn Rows, pinned: PolicyFingerprint) -> Result<bool, RowError> {
+    let Some(checkpoint) = crate::checkpoint::CHECKPOINT.read(rows, &())? else { return Ok(false) };
+    if changes_and_policy_of_checkpoint(rows, checkpoint.size)?.1.is_none_or(|policy| policy.fingerprint() == pinned) {
         return Ok(false);
     }
-    for step in changes(rows)? {
-        if parsed(&step.before)?.fingerprint() == pinned || parsed(&step.after)?.fingerprint() == pinned {
+    for step in read_changes(rows)? {
+        if parse_stored_policy(&step.before)?.fingerprint() == pinned
+            || parse_stored_policy(&step.after)?.fingerprint() == pinned
+        {
             return Ok(true);
         }
     }
@@ -132,59 +140,63 @@ pub fn is_of_other_voters(rows: &dyn Rows, pinned: PolicyFingerprint) -> Result<
 }
 
 /// A record with everything that proves it under the checkpoint of `size` records and its policy.
-pub fn evidence_under(
+pub fn prove_record(
     rows: &dyn Rows,
     seq: RecordSeq,
     size: u64,
     note: &[u8],
     policy: Policy,
 ) -> Result<ProvedRecord, Refusal> {
-    let stored = tree::record(rows, seq)
-        .map_err(broken)?
+    let stored = tree::read_verified_record(rows, seq)
+        .map_err(internal_refusal)?
         .ok_or_else(|| Refusal::not_found(msg!("the-ledger-record", record = seq)))?;
-    let leaf = tree::leaf(rows, seq)
-        .map_err(broken)?
+    let leaf = tree::find_leaf(rows, seq)
+        .map_err(internal_refusal)?
         .ok_or_else(|| Refusal::not_found(msg!("the-ledger-leaf", record = seq)))?;
-    let inclusion = tree::inclusion_proof(rows, seq, size).map_err(broken)?;
-    let signed = SignedCheckpoint::parse_canonical(note).map_err(broken)?;
+    let inclusion = tree::inclusion_proof(rows, seq, size).map_err(internal_refusal)?;
+    let signed = SignedCheckpoint::parse_canonical(note).map_err(internal_refusal)?;
     Ok(ProvedRecord {
         record: stored.record,
         salt: stored.salt,
-        proof: TlogProof::with_leaf(&leaf, inclusion, signed),
+        proof: TlogProof::from_leaf_and_inclusion(&leaf, inclusion, signed),
         leaf,
         policy,
     })
 }
 
 /// The proof of a step under its old policy.
-pub fn evidence_of(rows: &dyn Rows, step: &PolicyChangeRow, settled: &CheckpointRow) -> Result<ProvedRecord, Refusal> {
-    let policy = parsed(&step.before).map_err(broken)?;
-    evidence_under(rows, step.seq, settled.size, &settled.note, policy)
+pub fn prove_policy_change(
+    rows: &dyn Rows,
+    step: &PolicyChangeRow,
+    settled: &CheckpointRow,
+) -> Result<ProvedRecord, Refusal> {
+    let policy = parse_stored_policy(&step.before).map_err(internal_refusal)?;
+    prove_record(rows, step.seq, settled.size, &settled.note, policy)
 }
 
 /// The proofs of the steps that lead to a checkpoint's policy, oldest first.
-pub fn chain(rows: &dyn Rows, size: u64) -> Result<Vec<ProvedRecord>, Refusal> {
-    let (steps, _) = of_checkpoint(rows, size).map_err(broken)?;
+pub fn change_proofs(rows: &dyn Rows, size: u64) -> Result<Vec<ProvedRecord>, Refusal> {
+    let (steps, _) = changes_and_policy_of_checkpoint(rows, size).map_err(internal_refusal)?;
     steps
         .iter()
         .filter_map(|step| Some((step, step.settled.as_ref()?)))
-        .map(|(step, at)| evidence_of(rows, step, at))
+        .map(|(step, at)| prove_policy_change(rows, step, at))
         .collect()
 }
 
 /// The nodes that may cosign the next checkpoint, and its quorum. These are the policy's voters, one of which may be
 /// about to lose or gain its vote.
-pub fn cosigners(rows: &dyn Rows) -> Result<(Vec<NodeId>, usize), RowError> {
-    cosigners_expecting(rows, [])
+pub fn cosigners_and_quorum(rows: &dyn Rows) -> Result<(Vec<NodeId>, usize), RowError> {
+    cosigners_and_quorum_among_likely(rows, [])
 }
 
-/// As [`cosigners`], but reads no other node's row if all of them are among the `likely`.
-pub fn cosigners_expecting(
+/// As [`cosigners_and_quorum`], but reads no other node's row if all of them are among the `likely`.
+pub fn cosigners_and_quorum_among_likely(
     rows: &dyn Rows,
     likely: impl IntoIterator<Item = NodeId>,
 ) -> Result<(Vec<NodeId>, usize), RowError> {
-    let Some(policy) = current(rows)? else { return Ok((Vec::new(), 0)) };
-    let policy = parsed(&policy)?;
+    let Some(policy) = current_policy_text(rows)? else { return Ok((Vec::new(), 0)) };
+    let policy = parse_stored_policy(&policy)?;
     let is_listed = |vkey: &str| vkey.parse().is_ok_and(|key: VerifierKey| policy.voters().contains(&key));
     let mut nodes = Vec::new();
     for id in likely {
@@ -197,12 +209,12 @@ pub fn cosigners_expecting(
 }
 
 /// A node's cosigner key, if the node is registered.
-pub fn cosigner_of(rows: &dyn Rows, node: NodeId) -> Result<Option<VerifierKey>, RowError> {
+pub fn cosigner_key(rows: &dyn Rows, node: NodeId) -> Result<Option<VerifierKey>, RowError> {
     Ok(read::node(rows, node)?.and_then(|row| row.cosigner_vkey.parse().ok()))
 }
 
 /// Parses the stored text of a policy.
-pub fn parsed(text: &str) -> Result<Policy, RowError> {
+pub fn parse_stored_policy(text: &str) -> Result<Policy, RowError> {
     Policy::parse_canonical(text)
         .map_err(|error| RowError::Corrupt { table: POLICY_CHANGES.name, detail: error.to_string() })
 }

@@ -46,41 +46,41 @@ pub enum ReadingError {
 #[must_use]
 pub fn sign(pair: &Ed25519KeyPair, reading: &ClockReading) -> Vec<u8> {
     let reading = encode(reading);
-    let signature = pair.sign(&message(&reading));
+    let signature = pair.sign(&bytes_to_sign(&reading));
     encode(&SignedReading { reading: reading.into(), signature: signature.as_ref().to_vec().into() })
 }
 
 /// Decodes a reading, and checks that it is from `node` and signed by `vkey`.
 pub fn verify(node: NodeId, vkey: &VerifierKey, bytes: &[u8]) -> Result<ClockReading, ReadingError> {
-    let (signed, reading) = decode(bytes)?;
+    let (signed, reading) = decode_unverified(bytes)?;
     if reading.node != node {
         return Err(ReadingError::OtherNode { expected: node, found: reading.node });
     }
-    UnparsedPublicKey::new(&ED25519, vkey.public())
-        .verify(&message(&signed.reading), &signed.signature)
+    UnparsedPublicKey::new(&ED25519, vkey.public_key_bytes())
+        .verify(&bytes_to_sign(&signed.reading), &signed.signature)
         .map_err(|_| ReadingError::Signature)?;
     Ok(reading)
 }
 
 /// Builds a tick from the valid readings of registered voters, and the number of voters.
-pub(crate) fn counted(rows: &dyn Rows, signed: &[ByteVec]) -> Result<Tick, RowError> {
+pub(crate) fn build_tick(rows: &dyn Rows, signed: &[ByteVec]) -> Result<Tick, RowError> {
     let voters: Vec<_> = read::nodes(rows)?.into_iter().filter(|node| node.voter).collect();
     // Verify no more readings than there are voters, however many the leader sends.
     let readings = signed.iter().take(voters.len()).filter_map(|bytes| {
-        let (_, reading) = decode(bytes).ok()?;
+        let (_, reading) = decode_unverified(bytes).ok()?;
         let voter = voters.iter().find(|voter| voter.id == reading.node)?;
         verify(voter.id, &voter.clock_vkey.parse().ok()?, bytes).ok()
     });
     Ok(Tick { readings: readings.collect(), voters: u32::try_from(voters.len()).unwrap_or(u32::MAX) })
 }
 
-fn decode(bytes: &[u8]) -> Result<(SignedReading, ClockReading), ReadingError> {
+fn decode_unverified(bytes: &[u8]) -> Result<(SignedReading, ClockReading), ReadingError> {
     let told = |error: minicbor::decode::Error| ReadingError::NotAReading(error.to_string());
     let signed: SignedReading = minicbor::decode(bytes).map_err(told)?;
     let reading = minicbor::decode(&signed.reading).map_err(told)?;
     Ok((signed, reading))
 }
 
-fn message(reading: &[u8]) -> Vec<u8> {
+fn bytes_to_sign(reading: &[u8]) -> Vec<u8> {
     [DOMAIN, reading].concat()
 }

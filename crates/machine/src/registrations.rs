@@ -49,7 +49,7 @@ struct SignedWord {
 
 /// Encodes and signs an update: the node's current registration and the rules version that it supports.
 #[must_use]
-pub fn signed(
+pub fn sign_update(
     cluster: ClusterId,
     turn: u64,
     registration: &Registration,
@@ -57,28 +57,33 @@ pub fn signed(
     sign: impl FnOnce(&[u8]) -> Vec<u8>,
 ) -> Vec<u8> {
     let word = encode(&Word { cluster, turn, registration: registration.clone(), rules });
-    let signature = sign(&message(&word)).into();
+    let signature = sign(&bytes_to_sign(&word)).into();
     encode(&SignedWord { word: word.into(), signature })
 }
 
 /// The sequence number of a node's newest update; 0 before the first.
-pub fn turn(rows: &(impl Rows + ?Sized), node: NodeId) -> Result<u64, RowError> {
+pub fn last_update_number(rows: &(impl Rows + ?Sized), node: NodeId) -> Result<u64, RowError> {
     Ok(TURNS.read(rows, &node)?.unwrap_or(0))
 }
 
 /// The rules version that an update claims to support. The signature is not checked.
 #[must_use]
-pub fn rules_in(signed: &[u8]) -> Option<u32> {
+pub fn claimed_rules_version(signed: &[u8]) -> Option<u32> {
     let signed: SignedWord = minicbor::decode(signed).ok()?;
     Some(minicbor::decode::<Word>(&signed.word).ok()?.rules)
 }
 
 /// The kind that a node gets by reporting what it is now; none if its kind stays. A node stays `Shedding` while a
 /// disposal awaits its attestation, because nobody asks a storage node for one.
-pub fn new_kind(rows: &dyn Rows, node: &NodeRow, reported: NodeKind) -> Result<Option<NodeKind>, RowError> {
-    let kind = node.kind.after_report(reported);
+pub fn changed_node_kind_after_report(
+    rows: &dyn Rows,
+    node: &NodeRow,
+    reported: NodeKind,
+) -> Result<Option<NodeKind>, RowError> {
+    let kind = node.kind.kind_after_report(reported);
     let stays = kind == node.kind
-        || !kind.holds_keys() && !erasure::pending(rows, ErasureSite::Replica(node.id), 1)?.is_empty();
+        || !kind.may_hold_item_keys()
+            && !erasure::pending_orders_of_site(rows, ErasureSite::Replica(node.id), 1)?.is_empty();
     Ok((!stays).then_some(kind))
 }
 
@@ -92,7 +97,7 @@ pub(crate) struct Said {
 }
 
 /// Decodes and verifies a signed update.
-pub(crate) fn read(rows: &dyn Rows, signed: &[u8]) -> Result<Result<Said, Refusal>, RowError> {
+pub(crate) fn verify_update(rows: &dyn Rows, signed: &[u8]) -> Result<Result<Said, Refusal>, RowError> {
     let decoded =
         minicbor::decode::<SignedWord>(signed).and_then(|signed| Ok((minicbor::decode::<Word>(&signed.word)?, signed)));
     let (Word { cluster, turn: said, registration, rules }, signed) = match decoded {
@@ -105,19 +110,19 @@ pub(crate) fn read(rows: &dyn Rows, signed: &[u8]) -> Result<Result<Said, Refusa
     };
     let is_of = strongroom_custody::base::cluster::CLUSTER.read(rows, &())?.is_some_and(|row| row.cluster == cluster);
     let key = row.clock_vkey.parse::<VerifierKey>();
-    if !is_of || !key.is_ok_and(|key| key.verifies_statement(&message(&signed.word), &signed.signature)) {
+    if !is_of || !key.is_ok_and(|key| key.verifies_statement(&bytes_to_sign(&signed.word), &signed.signature)) {
         let what = msg!("node-update-signature-invalid", node = id);
         return Ok(Err(Refusal::new(Reason::RoleNotAllowed, Rule::C3, what, msg!("hint-start-node-to-register"))));
     }
-    let newest = turn(rows, id)?;
+    let newest = last_update_number(rows, id)?;
     if said <= newest {
         let what = msg!("node-update-outdated", node = id);
         return Ok(Err(Refusal::new(Reason::WrongState, Rule::C3, what, msg!("hint-restart-node-to-register"))));
     }
-    if let Err(refusal) = rules::refuse_older(rules::version(rows)?, rules) {
+    if let Err(refusal) = rules::check_release_supports(rules::version_in_force(rows)?, rules) {
         return Ok(Err(refusal));
     }
-    let kind = new_kind(rows, &row, registration.kind)?;
+    let kind = changed_node_kind_after_report(rows, &row, registration.kind)?;
     let mut disks = row.disks;
     for disk in registration.disks {
         // A removed disk may still be in the node's configuration.
@@ -125,11 +130,12 @@ pub(crate) fn read(rows: &dyn Rows, signed: &[u8]) -> Result<Result<Said, Refusa
             disks.push(DiskRow { id: disk, state: DiskState::InService });
         }
     }
-    let (client_address, peer_address) = (registration.client_address, registration.peer_address);
+    let client_address = registration.client_address;
+    let peer_address = registration.peer_address;
     let update = NodeUpdate { node: id, client_address, peer_address, labels: registration.labels, disks };
     Ok(Ok(Said { turn: said, update, rules, kind }))
 }
 
-fn message(word: &[u8]) -> Vec<u8> {
+fn bytes_to_sign(word: &[u8]) -> Vec<u8> {
     [DOMAIN, word].concat()
 }

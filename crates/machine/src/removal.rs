@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use strongroom_custody::{
     Fact, Record,
-    base::{cluster::newest_first, rules::Rules},
+    base::{cluster::newest_first_key, rules::Rules},
     disposal::removal::{self as removals, CopyLocation},
     item::{RECORDS_BY_ITEM, recording::Recording},
     keeping::standing::{self, AllowedReaders, ItemStatus},
@@ -14,24 +14,18 @@ use strongroom_custody::{
 use strongroom_ledger::tree;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ItemId, Message, RecordSeq, RemovalId, RequestId, limits, msg,
+    DeviceId, ItemId, Message, RecordSeq, RemovalId, RequestId, limits, msg,
     rows::{RowError, Rows},
 };
 
 /// The copies of a removal's items that the ledger shows, oldest first: the sending station's spool, copy-outs, and the
 /// carriers of other removals. Backups follow, because they hold labels and keys. People must report any other copy.
-pub fn copies(rows: &dyn Rows, id: RemovalId) -> Result<Vec<CopyLocation>, RowError> {
+pub fn find_copies_of_removal_items(rows: &dyn Rows, id: RemovalId) -> Result<Vec<CopyLocation>, RowError> {
     let rules = Rules::read(rows)?;
-    let mut items: BTreeSet<ItemId> = removals::items(rows, id)?.into_iter().map(|(item, _)| item).collect();
-    // What was handed out of a member that has been disposed of since shows the secret too.
-    for item in items.clone().into_iter().filter(|_| rules.protects_recordings()) {
-        for member in Recording::of(rows, item)?.members() {
-            if matches!(standing::of(rows, member)?, Some(ItemStatus::Disposed(_)))
-                && matches!(standing::limit(rows, member)?, AllowedReaders::Secret(_))
-            {
-                items.insert(member);
-            }
-        }
+    let mut items: BTreeSet<ItemId> = removals::removal_items(rows, id)?.into_iter().map(|(item, _)| item).collect();
+    if rules.protects_whole_recordings() {
+        let disposed = disposed_items_of_same_recordings(rows, &items)?;
+        items.extend(disposed);
     }
     let mut seqs = BTreeSet::new();
     for item in &items {
@@ -42,69 +36,99 @@ pub fn copies(rows: &dyn Rows, id: RemovalId) -> Result<Vec<CopyLocation>, RowEr
             after = Some(last.clone());
             for (key, ()) in &page {
                 let seq = key.last_chunk().map(|seq| RecordSeq(u64::from_be_bytes(*seq)));
-                seqs.insert(seq.ok_or_else(|| corrupt("a key is too short"))?);
+                seqs.insert(seq.ok_or_else(|| corrupt_row_error("a key is too short"))?);
             }
         }
     }
-    let (mut found, mut places) = (Vec::new(), BTreeSet::new());
+    let mut found = Vec::new();
+    let mut places = BTreeSet::new();
     for seq in seqs {
-        let Some(record) = record(rows, seq)? else { continue };
-        if let Some(copy) = told_by(rows, &record, seq, id)?
-            && places.insert((copy.place.clone(), rules.protects_recordings().then(|| copy.keeper.clone())))
+        let Some(record) = read_record(rows, seq)? else { continue };
+        if let Some(copy) = copy_shown_by_record(rows, &record, seq, id)?
+            && places.insert((copy.place.clone(), rules.protects_whole_recordings().then(|| copy.keeper.clone())))
         {
             found.push(copy);
         }
     }
-    for row in backups::folders(rows)? {
-        let place = msg!("the-backups-in-place", place = row.said.place).frozen();
+    for row in backups::list_folders(rows)? {
+        let place = msg!("the-backups-in-place", place = row.said.place).render_frozen_wording();
         found.push(CopyLocation { place, keeper: row.by.to_string(), seq: Some(row.begun.seq) });
     }
     Ok(found)
 }
 
+/// The members of these items' recordings that were disposed of. What was handed out of them shows the secret too.
+fn disposed_items_of_same_recordings(rows: &dyn Rows, items: &BTreeSet<ItemId>) -> Result<Vec<ItemId>, RowError> {
+    let mut found = Vec::new();
+    for item in items {
+        for member in Recording::load(rows, *item)?.members() {
+            let is_disposed = matches!(standing::item_status(rows, member)?, Some(ItemStatus::Disposed(_)));
+            if is_disposed && matches!(standing::reader_limit_of_item(rows, member)?, AllowedReaders::Secret(_)) {
+                found.push(member);
+            }
+        }
+    }
+    Ok(found)
+}
+
 /// A record of the ledger; none if it was erased.
-pub(crate) fn record(rows: &dyn Rows, seq: RecordSeq) -> Result<Option<Record>, RowError> {
-    let stored = tree::record(rows, seq).map_err(|error| corrupt(&error.to_string()))?;
-    stored.map(|stored| Record::from_bytes(&stored.record).map_err(|error| corrupt(&error.to_string()))).transpose()
+pub(crate) fn read_record(rows: &dyn Rows, seq: RecordSeq) -> Result<Option<Record>, RowError> {
+    let stored = tree::read_verified_record(rows, seq).map_err(|error| corrupt_row_error(&error.to_string()))?;
+    stored
+        .map(|stored| Record::from_bytes(&stored.record).map_err(|error| corrupt_row_error(&error.to_string())))
+        .transpose()
 }
 
 /// The copy that a record shows, if any.
-fn told_by(rows: &dyn Rows, record: &Record, seq: RecordSeq, own: RemovalId) -> Result<Option<CopyLocation>, RowError> {
+fn copy_shown_by_record(
+    rows: &dyn Rows,
+    record: &Record,
+    seq: RecordSeq,
+    own: RemovalId,
+) -> Result<Option<CopyLocation>, RowError> {
     if record.refused.is_some() {
         return Ok(None);
     }
     let who = record.stamp.principal.as_ref().map(ToString::to_string).unwrap_or_default();
-    let copy =
-        |place: Message, keeper: String| Ok(Some(CopyLocation { place: place.frozen(), keeper, seq: Some(seq) }));
+    let copy = |place: Message, keeper: String| {
+        Ok(Some(CopyLocation { place: place.render_frozen_wording(), keeper, seq: Some(seq) }))
+    };
     match record.act {
         Act::ItemSeal => {
-            let device = record.text(Fact::Device).unwrap_or_default();
+            let device = record.fact_as_text(Fact::Device).unwrap_or_default();
+            if device == DeviceId::DESK && Rules::read(rows)?.lists_desk_copies_as_files() {
+                return copy(Message::text(strongroom_types::message::FILE_WITHOUT_DEVICE), who);
+            }
             // The record does not tell a station's service from `ingest`, which has no spool and leaves its file.
-            let more =
-                if Rules::read(rows)?.protects_recordings() { strongroom_types::message::OR_UPLOADED_FILE } else { "" };
-            copy(Message::text(msg!("the-copy-at-station", station = who, device).frozen() + more), who)
+            let more = if Rules::read(rows)?.protects_whole_recordings() {
+                strongroom_types::message::OR_UPLOADED_FILE
+            } else {
+                ""
+            };
+            copy(Message::text(msg!("the-copy-at-station", station = who, device).render_frozen_wording() + more), who)
         }
         Act::CopyOutBegin => {
-            let removal = record.text(Fact::Removal).and_then(|id| id.parse::<RemovalId>().ok());
+            let removal = record.fact_as_text(Fact::Removal).and_then(|id| id.parse::<RemovalId>().ok());
             if let Some(other) = removal.filter(|id| *id != own) {
-                let text = |fact| record.text(fact).unwrap_or_default().to_owned();
+                let text = |fact| record.fact_as_text(fact).unwrap_or_default().to_owned();
                 return copy(
                     msg!("the-copy-on-carrier", carrier = text(Fact::Carrier), removal = other),
                     text(Fact::Authority),
                 );
             }
-            let Some(request) = record.text(Fact::Request).and_then(|id| id.parse::<RequestId>().ok()) else {
+            let Some(request) = record.fact_as_text(Fact::Request).and_then(|id| id.parse::<RequestId>().ok()) else {
                 return Ok(None);
             };
-            let Some(row) = REQUESTS.read(rows, &newest_first(request.0))? else { return Ok(None) };
+            let Some(row) = REQUESTS.read(rows, &newest_first_key(request.0))? else { return Ok(None) };
             let named = |names: &[&str]| {
                 names.iter().find_map(|name| row.fields.get(*name)).filter(|text| !text.trim().is_empty()).cloned()
             };
-            let (rules, lines) = (Rules::read(rows)?, record.text(Fact::Form).unwrap_or_default().lines());
+            let rules = Rules::read(rows)?;
+            let lines = record.fact_as_text(Fact::Form).unwrap_or_default().lines();
             let registered =
                 lines.filter_map(|line| line.split_once('=')).map(|(name, text)| (name.into(), text.into()));
-            let receiver = register::receiver(rules, &row, &registered.collect());
-            let receiver = receiver.filter(|text| rules.protects_recordings() && !text.trim().is_empty());
+            let receiver = register::receiver_name(rules, &row, &registered.collect());
+            let receiver = receiver.filter(|text| rules.protects_whole_recordings() && !text.trim().is_empty());
             let to = receiver.or_else(|| named(&["receiving_org", "viewer_org", "receiver"]));
             let act = Message::term(row.act.name());
             let place = match named(&["disc_no"]) {
@@ -117,6 +141,6 @@ fn told_by(rows: &dyn Rows, record: &Record, seq: RecordSeq, own: RemovalId) -> 
     }
 }
 
-fn corrupt(detail: &str) -> RowError {
+fn corrupt_row_error(detail: &str) -> RowError {
     RowError::Corrupt { table: RECORDS_BY_ITEM.name, detail: detail.to_owned() }
 }

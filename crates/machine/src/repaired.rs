@@ -25,23 +25,23 @@ const RING: Table<u64, ByteVec> = Table::new(177, "repaired_ring");
 const REMEMBERED: u64 = 65_536;
 
 /// How many repairs have ended.
-pub fn count(rows: &dyn Rows) -> Result<u64, RowError> {
+pub fn finished_repair_count(rows: &dyn Rows) -> Result<u64, RowError> {
     Ok(COUNT.read(rows, &())?.unwrap_or(0))
 }
 
 /// Whether the shard was repaired after its reporter read it.
-pub(crate) fn is_stale(rows: &dyn Rows, fault: &ShardFault) -> Result<bool, RowError> {
+pub(crate) fn is_fault_report_stale(rows: &dyn Rows, fault: &ShardFault) -> Result<bool, RowError> {
     let Some(before) = fault.repairs_before else { return Ok(false) };
-    let latest = BY_SHARD.read(rows, &key(fault.volume, fault.slot, fault.item, fault.chunk))?;
+    let latest = BY_SHARD.read(rows, &shard_row_key(fault.volume, fault.slot, fault.item, fault.chunk))?;
     Ok(latest.is_some_and(|index| index >= before))
 }
 
-/// The queued shards that a report settles. Call this before applying the report, and [`note`] afterwards.
-pub(crate) fn ending(rows: &dyn Rows, report: &RepairReport) -> Result<Vec<TriedShard>, RowError> {
+/// The queued shards that a report settles. Call this before applying the report, and [`remember_repaired_shards`] afterwards.
+pub(crate) fn shards_settled_by_report(rows: &dyn Rows, report: &RepairReport) -> Result<Vec<TriedShard>, RowError> {
     let mut ending = Vec::new();
-    if Rules::read(rows)?.remembers_repairs() {
+    if Rules::read(rows)?.drops_reports_older_than_repair() {
         for tried in &report.shards {
-            if !matches!(tried.outcome, RepairOutcome::Hindered(_)) && waits(rows, tried)? {
+            if !matches!(tried.outcome, RepairOutcome::Hindered(_)) && is_awaiting_repair(rows, tried)? {
                 ending.push(*tried);
             }
         }
@@ -50,17 +50,17 @@ pub(crate) fn ending(rows: &dyn Rows, report: &RepairReport) -> Result<Vec<Tried
 }
 
 /// Remembers the given shards that have left the queue.
-pub(crate) fn note(rows: &mut dyn Rows, shards: &[TriedShard]) -> Result<(), RowError> {
+pub(crate) fn remember_repaired_shards(rows: &mut dyn Rows, shards: &[TriedShard]) -> Result<(), RowError> {
     for tried in shards {
-        if !waits(rows, tried)? {
-            remember(rows, &key(tried.volume, tried.slot, tried.item, tried.chunk))?;
+        if !is_awaiting_repair(rows, tried)? {
+            remember_repaired_shard(rows, &shard_row_key(tried.volume, tried.slot, tried.item, tried.chunk))?;
         }
     }
     Ok(())
 }
 
-fn remember(rows: &mut dyn Rows, shard: &Shard) -> Result<(), RowError> {
-    let index = count(rows)?;
+fn remember_repaired_shard(rows: &mut dyn Rows, shard: &Shard) -> Result<(), RowError> {
+    let index = finished_repair_count(rows)?;
     if let Some(oldest) = RING.read(rows, &(index % REMEMBERED))?
         && let Some(latest) = rows.read(BY_SHARD.id, &oldest)?
         && BY_SHARD.decode(&latest)? + REMEMBERED == index
@@ -73,11 +73,11 @@ fn remember(rows: &mut dyn Rows, shard: &Shard) -> Result<(), RowError> {
     Ok(())
 }
 
-fn waits(rows: &dyn Rows, tried: &TriedShard) -> Result<bool, RowError> {
-    faults::waits(rows, tried.volume, tried.slot, tried.item, tried.chunk)
+fn is_awaiting_repair(rows: &dyn Rows, tried: &TriedShard) -> Result<bool, RowError> {
+    faults::awaits_repair(rows, tried.volume, tried.slot, tried.item, tried.chunk)
 }
 
-fn key(volume: VolumeId, slot: ShardIndex, item: ItemId, chunk: ChunkIndex) -> Shard {
+fn shard_row_key(volume: VolumeId, slot: ShardIndex, item: ItemId, chunk: ChunkIndex) -> Shard {
     (volume, slot.0.into(), item, chunk)
 }
 
@@ -90,10 +90,10 @@ mod tests {
     #[test]
     fn only_the_latest_repairs_are_remembered() {
         let mut rows = MemoryRows::default();
-        let shard = |chunk| key(VolumeId(1), ShardIndex(0), ItemId::new([1; 16]), ChunkIndex(chunk));
+        let shard = |chunk| shard_row_key(VolumeId(1), ShardIndex(0), ItemId::new([1; 16]), ChunkIndex(chunk));
         // The second shard is repaired twice, and its first repair is forgotten.
         for chunk in [0, 1, 1].into_iter().chain(2..=REMEMBERED) {
-            remember(&mut rows, &shard(chunk)).expect("reads");
+            remember_repaired_shard(&mut rows, &shard(chunk)).expect("reads");
         }
         let remembered = [0, 1, 2].map(|chunk| BY_SHARD.read(&rows, &shard(chunk)).expect("reads"));
         assert_eq!(remembered, [None, Some(2), Some(3)]);

@@ -15,7 +15,7 @@ use strongroom_custody::{
 };
 use strongroom_ledger::{KeyName, LogKey, Policy, VerifierKey, WitnessQuorum, tree};
 use strongroom_profile::act::Act;
-use strongroom_shardstore::restore::check_order;
+use strongroom_shardstore::restore::check_order_authorised;
 use strongroom_topology::{
     self as topology, KindChange, NodeKind, NodeOrDisk, NodeState, Reachability, ReachabilityNote, Registration,
 };
@@ -27,9 +27,10 @@ use zeroize::Zeroizing;
 
 use crate::{
     NodeRequest,
-    error::broken,
-    machine::{CHECKPOINT, CommandEnvelope, machine_time},
-    policies::{self, evidence_under},
+    checkpoint::CHECKPOINT,
+    error::internal_refusal,
+    machine::{CommandEnvelope, time_without_trial_offset},
+    policies::{self, prove_record},
 };
 
 /// The genesis registers the first people within this many records.
@@ -37,43 +38,45 @@ const FIRST_RECORDS: u64 = 10_000;
 
 /// The key that signs checkpoints after the restore. It is derived from the key-encryption key, so the new voters need
 /// no other secret. It differs from the key of the old voters, which may come back.
-pub fn log_key(origin: &KeyName, kek: &KeyEncryptionKey, plan_key: &str) -> Result<LogKey, Refusal> {
-    LogKey::from_seed(origin.clone(), log_seed(kek, plan_key)).map_err(broken)
+pub fn derive_log_key(origin: &KeyName, kek: &KeyEncryptionKey, plan_key: &str) -> Result<LogKey, Refusal> {
+    LogKey::from_seed(origin.clone(), derive_log_seed(kek, plan_key)).map_err(internal_refusal)
 }
 
-/// The seed of [`log_key`].
+/// The seed of [`derive_log_key`].
 #[must_use]
-pub fn log_seed(kek: &KeyEncryptionKey, plan_key: &str) -> Zeroizing<[u8; 32]> {
-    kek.derive(&format!("log of the cluster after restore {plan_key}"))
+pub fn derive_log_seed(kek: &KeyEncryptionKey, plan_key: &str) -> Zeroizing<[u8; 32]> {
+    kek.derive_secret(&format!("log of the cluster after restore {plan_key}"))
 }
 
 /// The policy with these nodes as voters. The witnesses stay, because they will reveal whether records were lost.
-pub fn policy_of(rows: &dyn Rows, log: VerifierKey, voters: &[NodeId]) -> Result<Policy, Refusal> {
+pub fn policy_for_voters(rows: &dyn Rows, log: VerifierKey, voters: &[NodeId]) -> Result<Policy, Refusal> {
     let mut keys = Vec::new();
     for voter in voters {
-        let key = policies::cosigner_of(rows, *voter).map_err(broken)?;
+        let key = policies::cosigner_key(rows, *voter).map_err(internal_refusal)?;
         keys.push(key.ok_or_else(|| Refusal::not_found(msg!("the-node", node = voter)))?);
     }
-    let (_, before) = policies::of_checkpoint(rows, u64::MAX).map_err(broken)?;
-    let witnesses = before.map(|policy| policy.outside().to_vec()).unwrap_or_default();
+    let (_, before) = policies::changes_and_policy_of_checkpoint(rows, u64::MAX).map_err(internal_refusal)?;
+    let witnesses = before.map(|policy| policy.outside_witnesses().to_vec()).unwrap_or_default();
     Policy::new(log, keys, witnesses, WitnessQuorum::Optional)
         .map_err(|error| Refusal::invalid(msg!("policy-invalid", error)))
 }
 
 /// The registrations of everybody who may sign a restore, proved under the current policy. `WRONG_STATE` until the
 /// current voters have cosigned a checkpoint.
-pub fn people(rows: &dyn Rows) -> Result<Vec<UnverifiedRecord>, Refusal> {
+pub fn prove_signer_registrations(rows: &dyn Rows) -> Result<Vec<UnverifiedRecord>, Refusal> {
     let wrong =
         || Refusal::new(Reason::WrongState, Rule::C3, msg!("current-voters-without-checkpoint"), Message::none());
-    let checkpoint = CHECKPOINT.read(rows, &()).map_err(broken)?.ok_or_else(wrong)?;
-    let (_, policy) = policies::of_checkpoint(rows, checkpoint.size).map_err(broken)?;
+    let checkpoint = CHECKPOINT.read(rows, &()).map_err(internal_refusal)?.ok_or_else(wrong)?;
+    let (_, policy) = policies::changes_and_policy_of_checkpoint(rows, checkpoint.size).map_err(internal_refusal)?;
     let policy = policy.ok_or_else(wrong)?;
-    if policies::current(rows).map_err(broken)? != Some(policy.to_string()) {
+    if policies::current_policy_text(rows).map_err(internal_refusal)? != Some(policy.to_string()) {
         return Err(wrong());
     }
     let mut proved = Vec::new();
-    for seq in registrations(rows).map_err(broken)?.into_iter().filter(|seq| seq.0 < checkpoint.size) {
-        let evidence = evidence_under(rows, seq, checkpoint.size, &checkpoint.note, policy.clone())?;
+    for seq in
+        signer_registration_seqs(rows).map_err(internal_refusal)?.into_iter().filter(|seq| seq.0 < checkpoint.size)
+    {
+        let evidence = prove_record(rows, seq, checkpoint.size, &checkpoint.note, policy.clone())?;
         proved.push(UnverifiedRecord {
             record: evidence.record.into(),
             salt: *evidence.salt.as_bytes(),
@@ -85,8 +88,9 @@ pub fn people(rows: &dyn Rows) -> Result<Vec<UnverifiedRecord>, Refusal> {
 }
 
 /// The records that registered the people who may sign a restore, or rotated their keys, oldest first.
-fn registrations(rows: &dyn Rows) -> Result<Vec<RecordSeq>, RowError> {
-    let (mut wanted, mut officers) = (Vec::new(), Vec::new());
+fn signer_registration_seqs(rows: &dyn Rows) -> Result<Vec<RecordSeq>, RowError> {
+    let mut wanted = Vec::new();
+    let mut officers = Vec::new();
     let mut after = None::<Vec<u8>>;
     loop {
         let page = PRINCIPALS.scan(rows, &(), after.as_deref(), limits::PAGE_ROWS_MAX)?;
@@ -103,10 +107,10 @@ fn registrations(rows: &dyn Rows) -> Result<Vec<RecordSeq>, RowError> {
         }
     }
     let is_of_them = |seq: RecordSeq| -> Result<bool, RowError> {
-        let Some(stored) = tree::record(rows, seq)? else { return Ok(false) };
+        let Some(stored) = tree::read_verified_record(rows, seq)? else { return Ok(false) };
         let Ok(record) = Record::from_bytes(&stored.record) else { return Ok(false) };
         let registers = matches!(record.act, Act::PrincipalRegister | Act::PrincipalRotate) && record.refused.is_none();
-        let of = record.text(Fact::Principal).and_then(|name| name.parse::<PrincipalId>().ok());
+        let of = record.fact_as_text(Fact::Principal).and_then(|name| name.parse::<PrincipalId>().ok());
         Ok(registers && of.is_some_and(|of| wanted.contains(&of)))
     };
     let mut found = Vec::new();
@@ -136,7 +140,7 @@ fn registrations(rows: &dyn Rows) -> Result<Vec<RecordSeq>, RowError> {
 
 /// Builds the command for a signed order, deterministically.
 #[must_use]
-pub fn command(order: &RestoreOrder) -> CommandEnvelope {
+pub fn restore_command(order: &RestoreOrder) -> CommandEnvelope {
     let wall = order.signatures.iter().map(|signature| signature.at).max().unwrap_or(UnixMillis(0));
     let seed = Sha256::new().chain_update(b"strongroom restore\n").chain_update(encode(order)).finalize().into();
     let restore = RestoreCluster { order: order.clone(), now: ClusterFactsAtRestore::default() };
@@ -150,13 +154,13 @@ pub fn command(order: &RestoreOrder) -> CommandEnvelope {
 }
 
 /// The facts that custody needs to decide a restore.
-pub(crate) fn now(rows: &dyn Rows, order: &RestoreOrder) -> Result<ClusterFactsAtRestore, RowError> {
+pub(crate) fn current_cluster_facts(rows: &dyn Rows, order: &RestoreOrder) -> Result<ClusterFactsAtRestore, RowError> {
     let voters = topology::read::voters(rows)?;
-    Ok(ClusterFactsAtRestore { impossible: impossible(rows, order)?, voters })
+    Ok(ClusterFactsAtRestore { impossible: refusal_if_impossible(rows, order)?, voters })
 }
 
 /// Refuses an order that was made for another state, or that does not validly lead to the voters that it names.
-fn impossible(rows: &dyn Rows, order: &RestoreOrder) -> Result<Option<Refusal>, RowError> {
+fn refusal_if_impossible(rows: &dyn Rows, order: &RestoreOrder) -> Result<Option<Refusal>, RowError> {
     let plan = &order.plan;
     let remedy = msg!("hint-redo-restore-plan");
     let wrong = |what: Message| Ok(Some(Refusal::new(Reason::WrongState, Rule::C3, what, remedy)));
@@ -164,9 +168,9 @@ fn impossible(rows: &dyn Rows, order: &RestoreOrder) -> Result<Option<Refusal>, 
     if (head.size, head.root) != (plan.size, plan.root) {
         return wrong(msg!("restore-plan-state-mismatch", ledger_size = head.size));
     }
-    let before = policies::current(rows)?.and_then(|text| Policy::parse_canonical(&text).ok());
+    let before = policies::current_policy_text(rows)?.and_then(|text| Policy::parse_canonical(&text).ok());
     let Some(before) = before else { return wrong(msg!("restore-cluster-absent")) };
-    if let Err(why) = check_order(order, &before) {
+    if let Err(why) = check_order_authorised(order, &before) {
         return wrong(why);
     }
     let next = match Policy::parse_canonical(&plan.policy) {
@@ -174,43 +178,50 @@ fn impossible(rows: &dyn Rows, order: &RestoreOrder) -> Result<Option<Refusal>, 
         Err(error) => return wrong(msg!("policy-invalid", error)),
     };
     let mut after = Overlay::new(rows);
-    let changed = change_nodes(&mut after, plan)?;
-    if next.origin() != before.origin() || next.outside() != before.outside() || !is_of(&after, &next, plan)? {
+    let changed = apply_plan_to_topology(&mut after, plan)?;
+    if next.origin() != before.origin()
+        || next.outside_witnesses() != before.outside_witnesses()
+        || !policy_has_planned_voters(&after, &next, plan)?
+    {
         return wrong(msg!("restore-policy-voters-mismatch"));
     }
-    if !plan.machines.is_empty() && plan.key != RestorePlan::key_of(&plan.machines, &plan.root) {
+    if !plan.machines.is_empty() && plan.key != RestorePlan::derive_idempotency_key(&plan.machines, &plan.root) {
         return wrong(msg!("restore-machines-not-signed"));
     }
     Ok(changed.err())
 }
 
 /// The registrations of a plan's new machines.
-pub fn registrations_of(origin: &str, machines: &[(NodeId, ByteVec)]) -> Result<Vec<Registration>, Refusal> {
+pub fn new_machine_registrations(origin: &str, machines: &[(NodeId, ByteVec)]) -> Result<Vec<Registration>, Refusal> {
     let unnamed = |error: strongroom_ledger::key::KeyError| Refusal::invalid(msg!("node-keys-unnamed", error));
     let origin: KeyName = origin.parse().map_err(unnamed)?;
     let registration = |(node, request): &(NodeId, ByteVec)| {
-        NodeRequest::from_bytes(request).map_err(Refusal::invalid)?.registration(*node, &origin).map_err(unnamed)
+        NodeRequest::from_bytes(request).map_err(Refusal::invalid)?.to_registration(*node, &origin).map_err(unnamed)
     };
     machines.iter().map(registration).collect()
 }
 
 /// Sets a plan's voters. If it has new machines, registers them and marks all old nodes as lost.
-pub(crate) fn change_nodes(rows: &mut dyn Rows, plan: &RestorePlan) -> Result<Result<(), Refusal>, RowError> {
+pub(crate) fn apply_plan_to_topology(rows: &mut dyn Rows, plan: &RestorePlan) -> Result<Result<(), Refusal>, RowError> {
     let origin = CLUSTER.read(rows, &())?.map(|cluster| cluster.origin).unwrap_or_default();
-    let (mut commands, mut lost) = (Vec::new(), Vec::new());
+    let mut commands = Vec::new();
+    let mut lost = Vec::new();
     if !plan.machines.is_empty() {
-        match registrations_of(&origin, &plan.machines) {
+        match new_machine_registrations(&origin, &plan.machines) {
             Ok(new) => commands.extend(new.into_iter().map(topology::Command::RegisterNode)),
             Err(refusal) => return Ok(Err(refusal)),
         }
-        let (says, at) = (Reachability::LostIn(0), machine_time(rows)?);
+        let says = Reachability::LostIn(0);
+        let at = time_without_trial_offset(rows)?;
         for old in topology::read::nodes(rows)?.into_iter().filter(|old| old.state != NodeState::Removed) {
             let part = NodeOrDisk { node: old.id, disk: None };
             lost.push(topology::Command::NoteReachability(ReachabilityNote { part, says, at }));
         }
     }
     // When the catalogue nodes are lost, a backup can be loaded on storage nodes. They vote with it.
-    for node in topology::read::nodes(rows)?.iter().filter(|node| !node.kind.serves() && plan.voters.contains(&node.id))
+    for node in topology::read::nodes(rows)?
+        .iter()
+        .filter(|node| !node.kind.serves_catalogue() && plan.voters.contains(&node.id))
     {
         let change = KindChange { nodes: vec![node.id], storage: false, last_in_district: false };
         commands
@@ -225,10 +236,10 @@ pub(crate) fn change_nodes(rows: &mut dyn Rows, plan: &RestorePlan) -> Result<Re
     Ok(Ok(()))
 }
 
-fn is_of(rows: &dyn Rows, policy: &Policy, plan: &RestorePlan) -> Result<bool, RowError> {
+fn policy_has_planned_voters(rows: &dyn Rows, policy: &Policy, plan: &RestorePlan) -> Result<bool, RowError> {
     let mut keys = Vec::new();
     for voter in &plan.voters {
-        keys.extend(policies::cosigner_of(rows, *voter)?);
+        keys.extend(policies::cosigner_key(rows, *voter)?);
     }
     Ok(keys.len() == policy.voters().len() && keys.iter().all(|key| policy.voters().contains(key)))
 }

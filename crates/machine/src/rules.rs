@@ -23,12 +23,12 @@ pub const RAISES_WITHOUT_LOST: u32 = 3;
 const KNOWN: Table<NodeId, u32> = Table::new(214, "known_rules");
 
 /// The version in force.
-pub fn version(rows: &(impl Rows + ?Sized)) -> Result<u32, RowError> {
+pub fn version_in_force(rows: &(impl Rows + ?Sized)) -> Result<u32, RowError> {
     Ok(Rules::read(rows)?.0)
 }
 
 /// Refuses a release that does not support the version in force: it would compute different rows.
-pub fn refuse_older(version: u32, known: u32) -> Result<(), Refusal> {
+pub fn check_release_supports(version: u32, known: u32) -> Result<(), Refusal> {
     if known >= version {
         return Ok(());
     }
@@ -37,19 +37,19 @@ pub fn refuse_older(version: u32, known: u32) -> Result<(), Refusal> {
 }
 
 /// Stops this release before it applies anything, if the version in force is too new. A newer release resumes there.
-pub fn refuse_unknown(rows: &(impl Rows + ?Sized)) -> Result<(), RowError> {
-    let refused = refuse_older(version(rows)?, NEWEST);
-    refused.map_err(|refusal| RowError::Store(format!("{refusal}: {}", refusal.remedy.english())))
+pub fn check_version_in_force_known(rows: &(impl Rows + ?Sized)) -> Result<(), RowError> {
+    let refused = check_release_supports(version_in_force(rows)?, NEWEST);
+    refused.map_err(|refusal| RowError::Store(format!("{refusal}: {}", refusal.remedy.render_english())))
 }
 
 /// The newest version that a node supports, by its last report.
-pub fn known(rows: &(impl Rows + ?Sized), node: NodeId) -> Result<u32, RowError> {
+pub fn reported_version(rows: &(impl Rows + ?Sized), node: NodeId) -> Result<u32, RowError> {
     Ok(KNOWN.read(rows, &node)?.unwrap_or(1))
 }
 
 /// Stores the newest version that a node supports.
-pub(crate) fn note(rows: &mut dyn Rows, node: NodeId, known: u32) -> Result<(), RowError> {
-    if self::known(rows, node)? != known {
+pub(crate) fn store_reported_version(rows: &mut dyn Rows, node: NodeId, known: u32) -> Result<(), RowError> {
+    if self::reported_version(rows, node)? != known {
         KNOWN.write(rows, &node, &known);
     }
     Ok(())
@@ -63,30 +63,31 @@ pub enum AwaitedNodes {
     NotLost,
 }
 
-pub fn awaited_nodes(rows: &dyn Rows, awaited: AwaitedNodes) -> Result<Vec<NodeRow>, RowError> {
-    let away = if awaited == AwaitedNodes::NotLost { unreachable::away(rows)? } else { Vec::new() };
+pub fn nodes_awaited_for_upgrade(rows: &dyn Rows, awaited: AwaitedNodes) -> Result<Vec<NodeRow>, RowError> {
+    let away =
+        if awaited == AwaitedNodes::NotLost { unreachable::unreachable_nodes_and_disks(rows)? } else { Vec::new() };
     let is_lost = |node| away.iter().any(|row| row.lost && row.part == NodeOrDisk { node, disk: None });
     Ok(read::nodes(rows)?.into_iter().filter(|node| node.state != NodeState::Removed && !is_lost(node.id)).collect())
 }
 
 /// A newer version that all awaited nodes support, if there is one.
-pub fn next(rows: &dyn Rows, awaited: AwaitedNodes) -> Result<Option<u32>, RowError> {
+pub fn next_supported_version(rows: &dyn Rows, awaited: AwaitedNodes) -> Result<Option<u32>, RowError> {
     let mut all_know = u32::MAX;
-    for node in awaited_nodes(rows, awaited)? {
-        all_know = all_know.min(known(rows, node.id)?);
+    for node in nodes_awaited_for_upgrade(rows, awaited)? {
+        all_know = all_know.min(reported_version(rows, node.id)?);
     }
-    Ok((all_know > version(rows)? && all_know != u32::MAX).then_some(all_know))
+    Ok((all_know > version_in_force(rows)? && all_know != u32::MAX).then_some(all_know))
 }
 
-pub fn set(rows: &mut dyn Rows, new: u32) -> Result<(), RowError> {
-    if version(rows)? != new {
+pub fn set_version(rows: &mut dyn Rows, new: u32) -> Result<(), RowError> {
+    if version_in_force(rows)? != new {
         VERSION.write(rows, &(), &new);
     }
     Ok(())
 }
 
 /// Refuses to propose a command that needs a newer version than the one in force.
-pub fn refuse_newer(version: u32, needed: u32) -> Result<(), Refusal> {
+pub fn require_version_in_force(version: u32, needed: u32) -> Result<(), Refusal> {
     if needed <= version {
         return Ok(());
     }

@@ -4,7 +4,7 @@
 use strongroom_types::MediaType;
 
 use crate::Content;
-use crate::reader::{Reader, big, ms, places};
+use crate::reader::{Reader, find_pattern_offsets, read_big_endian, units_to_ms};
 
 const PART_BYTES: u64 = 1 << 20;
 /// So many frames in a row are no accident.
@@ -22,20 +22,25 @@ struct Frame {
 /// Reads the header of a frame.
 type FrameOf = fn(&[u8]) -> Option<Frame>;
 
-pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
+pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
     let (container, mut at, frame_of): (_, u64, FrameOf) = if head.starts_with(b"#!AMR\n") {
-        ("amr", 6, |bytes| amr(bytes, "amr_nb", [12, 13, 15, 17, 19, 20, 26, 31, 5, 0]))
+        ("amr", 6, |bytes| parse_amr_frame(bytes, "amr_nb", [12, 13, 15, 17, 19, 20, 26, 31, 5, 0]))
     } else if head.starts_with(b"#!AMR-WB\n") {
-        ("amr", 9, |bytes| amr(bytes, "amr_wb", [17, 23, 32, 36, 40, 46, 50, 58, 60, 5]))
+        ("amr", 9, |bytes| parse_amr_frame(bytes, "amr_wb", [17, 23, 32, 36, 40, 46, 50, 58, 60, 5]))
     } else {
         let tag = head.strip_prefix(b"ID3").and_then(|tag| tag.get(3..7));
         let at = tag.map_or(0, |size| 10 + size.iter().fold(0, |sum, byte| sum << 7 | u64::from(byte & 0x7f)));
-        if adts(&reader.read(at, 8)?).is_some() { ("aac", at, adts) } else { ("mp3", at, mpeg) }
+        if parse_adts_frame(&reader.read(at, 8)?).is_some() {
+            ("aac", at, parse_adts_frame)
+        } else {
+            ("mp3", at, parse_mpeg_frame)
+        }
     };
     let first = reader.read(at, 64)?;
     let Frame { codec, samples_per_second, .. } = frame_of(&first)?;
     // An encoder's table of contents poses as a frame.
-    let is_table = container == "mp3" && [b"Xing", b"Info"].iter().any(|name| places(&first, *name).next().is_some());
+    let is_table = container == "mp3"
+        && [b"Xing", b"Info"].iter().any(|name| find_pattern_offsets(&first, *name).next().is_some());
     let (mut frames, mut samples) = (0, 0);
     while let Some(part) = reader.read(at, PART_BYTES) {
         let mut within = 0;
@@ -59,26 +64,27 @@ pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Conte
     }
     content.container = container;
     content.add_track(MediaType::Audio, codec, None);
-    content.length_ms = ms(samples, samples_per_second).filter(|_| reader.size_bytes - at <= TRAILER_BYTES_MAX);
+    content.length_ms =
+        units_to_ms(samples, samples_per_second).filter(|_| reader.size_bytes - at <= TRAILER_BYTES_MAX);
     Some(())
 }
 
-fn amr(bytes: &[u8], codec: &'static str, sizes: [usize; 10]) -> Option<Frame> {
+fn parse_amr_frame(bytes: &[u8], codec: &'static str, sizes: [usize; 10]) -> Option<Frame> {
     let head = bytes.first().filter(|head| *head & 0x83 == 0)?;
     let size = sizes.get(usize::from(head >> 3)).copied().or_else(|| (head >> 3 >= 14).then_some(0))?;
     Some(Frame { codec, bytes: 1 + size, samples: 1, samples_per_second: 50 })
 }
 
-fn adts(bytes: &[u8]) -> Option<Frame> {
+fn parse_adts_frame(bytes: &[u8]) -> Option<Frame> {
     const RATES: [u64; 13] =
         [96_000, 88_200, 64_000, 48_000, 44_100, 32_000, 24_000, 22_050, 16_000, 12_000, 11_025, 8000, 7350];
-    let head = big(bytes, 0, 7).filter(|head| head >> 40 & 0xfff6 == 0xfff0)?;
+    let head = read_big_endian(bytes, 0, 7).filter(|head| head >> 40 & 0xfff6 == 0xfff0)?;
     let samples_per_second = *RATES.get(usize::try_from(head >> 34 & 0xf).ok()?)?;
     let bytes = usize::try_from(head >> 13 & 0x1fff).ok().filter(|bytes| *bytes >= 7)?;
     Some(Frame { codec: "aac", bytes, samples: 1024 * ((head & 3) + 1), samples_per_second })
 }
 
-fn mpeg(bytes: &[u8]) -> Option<Frame> {
+fn parse_mpeg_frame(bytes: &[u8]) -> Option<Frame> {
     const LAYER_2: [u64; 14] = [32, 48, 56, 64, 80, 96, 112, 128, 160, 192, 224, 256, 320, 384];
     const LAYER_3: [u64; 14] = [32, 40, 48, 56, 64, 80, 96, 112, 128, 160, 192, 224, 256, 320];
     const LOW_RATES: [u64; 14] = [8, 16, 24, 32, 40, 48, 56, 64, 80, 96, 112, 128, 144, 160];

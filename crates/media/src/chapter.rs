@@ -21,9 +21,9 @@ pub struct EarlierChapters {
 }
 
 impl EarlierChapters {
-    /// From the contents of all files that [`earlier_chapters`] names, in its order. None if one cannot tell its part.
+    /// From the contents of all files that [`earlier_chapter_names`] names, in its order. None if one cannot tell its part.
     #[must_use]
-    pub fn of(contents: &[Content]) -> Option<Self> {
+    pub fn from_contents(contents: &[Content]) -> Option<Self> {
         let lengths = contents.iter().map(|content| content.length_ms.filter(|_| !content.is_unfinished));
         Some(Self { start: contents.first()?.start?.time(), length_ms: lengths.sum::<Option<u64>>()?.try_into().ok()? })
     }
@@ -31,8 +31,8 @@ impl EarlierChapters {
 
 /// The names of the chapters before a file in its folder, from the first. Most files have none.
 #[must_use]
-pub fn earlier_chapters(file_name: &str) -> Vec<String> {
-    let Some((letters, number, rest)) = parts(file_name) else { return Vec::new() };
+pub fn earlier_chapter_names(file_name: &str) -> Vec<String> {
+    let Some((letters, number, rest)) = parse_chapter_name(file_name) else { return Vec::new() };
     let mut names: Vec<_> = (1..number).map(|number| format!("{letters}{number:02}{rest}")).collect();
     match letters {
         "GP" => names.insert(0, format!("GOPR{rest}")),
@@ -43,12 +43,13 @@ pub fn earlier_chapters(file_name: &str) -> Vec<String> {
 }
 
 /// Whether a GoPro gave the name. Its time is that of a start, never of an end.
-pub(crate) fn is_chapter(file_name: &str) -> bool {
-    parts(file_name).is_some() || file_name.get(..4).is_some_and(|letters| letters.eq_ignore_ascii_case("GOPR"))
+pub(crate) fn is_gopro_name(file_name: &str) -> bool {
+    parse_chapter_name(file_name).is_some()
+        || file_name.get(..4).is_some_and(|letters| letters.eq_ignore_ascii_case("GOPR"))
 }
 
 /// `GH020123.MP4` is chapter 2 of recording 123.
-fn parts(file_name: &str) -> Option<(&str, u8, &str)> {
+fn parse_chapter_name(file_name: &str) -> Option<(&str, u8, &str)> {
     let (letters, digits, ending) = (file_name.get(..2)?, file_name.get(2..8)?, file_name.get(8..)?);
     let is_gopro = ["GH", "GL", "GP", "GS", "GX"].contains(&&*letters.to_ascii_uppercase())
         && digits.bytes().all(|byte| byte.is_ascii_digit())
@@ -58,12 +59,12 @@ fn parts(file_name: &str) -> Option<(&str, u8, &str)> {
 }
 
 /// The time of the file itself, and whether that may still be the time of its first chapter.
-pub(crate) fn stamp(
+pub(crate) fn corrected_chapter_time(
     file_name: &str,
     content: &Content,
     earlier: Option<EarlierChapters>,
 ) -> (Option<EmbeddedTime>, bool) {
-    let before = i64::try_from(earlier_chapters(file_name).len()).unwrap_or(0);
+    let before = i64::try_from(earlier_chapter_names(file_name).len()).unwrap_or(0);
     let Some(stamp) = content.start else { return (None, false) };
     let at = stamp.time();
     // A timecode is the local time of day, and goes on through the chapters. So it also shows a time to be in UTC.
@@ -77,7 +78,7 @@ pub(crate) fn stamp(
     let by_timecode = in_utc.or_else(|| ahead_of(0).filter(|_| is_nominal));
     // A time that is nearer to the end of the earlier chapters than to their start is the camera's word for this one.
     let by_earlier = earlier.map(|EarlierChapters { start, length_ms }| {
-        let since = at.since_ms(start);
+        let since = at.ms_since(start);
         if since.saturating_abs() < length_ms / 2 { length_ms - since } else { 0 }
     });
     let ahead = if before == 0 { Some(0) } else { by_earlier.or(by_timecode) };
@@ -107,7 +108,7 @@ mod tests {
             ("GH+20123.MP4", ""),
             ("G录像0123.MP4", ""),
         ] {
-            assert_eq!(super::earlier_chapters(name).join(" "), earlier, "{name}");
+            assert_eq!(super::earlier_chapter_names(name).join(" "), earlier, "{name}");
         }
     }
 }

@@ -1,23 +1,9 @@
-//! Facts from the content of a file, and the choice of its parser.
+//! Facts from the content of a file.
 
 use strongroom_types::MediaType;
 use strongroom_types::media_facts::{CODECS_MAX, Pause, Position};
 
-use crate::reader::{ReadAt, Reader};
-use crate::{EmbeddedTime, audio, dhav, matroska, mp4, mpeg, photo, riff};
-
-/// A longer length is a broken header.
-const LENGTH_MS_MAX: u64 = 7 * 24 * 3600 * 1000;
-const HEAD_BYTES: u64 = 4096;
-
-/// Formats that are recognised and not read further. Some hold film or sound alone, so that the name has to tell.
-const OTHERS: [(&[u8], &str, Option<MediaType>); 5] = [
-    (b"%PDF-", "pdf", Some(MediaType::Document)),
-    (b"FLV\x01", "flv", Some(MediaType::Video)),
-    (b"fLaC", "flac", Some(MediaType::Audio)),
-    (b"OggS", "ogg", None),
-    (b"\x30\x26\xb2\x75\x8e\x66\xcf\x11", "asf", None),
-];
+use crate::EmbeddedTime;
 
 /// Facts from the content of a file. Empty fields are unknown.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -54,41 +40,6 @@ pub struct Track {
     pub id: Option<u64>,
 }
 
-/// Reads what a file says of itself.
-pub fn probe(size_bytes: u64, read_at: &mut ReadAt<'_>) -> Content {
-    read(Reader::new(size_bytes, read_at))
-}
-
-/// The same where each read is dear: pauses are looked for only in a file that has an index of its samples.
-pub fn probe_ends(size_bytes: u64, read_at: &mut ReadAt<'_>) -> Content {
-    let mut reader = Reader::new(size_bytes, read_at);
-    reader.skips_middle = true;
-    read(reader)
-}
-
-fn read(mut reader: Reader<'_, '_>) -> Content {
-    let mut content = Content::default();
-    let head = reader.read(0, HEAD_BYTES).unwrap_or_default();
-    // Each parser leaves a file alone that is not its own, and keeps what it has read when it comes to a fault.
-    for parse in [photo::read, mp4::read, riff::read, matroska::read, mpeg::read, dhav::read, other, audio::read] {
-        if content.container.is_empty() {
-            parse(&head, &mut reader, &mut content);
-        }
-    }
-    content.length_ms = content.length_ms.filter(|ms| (1..=LENGTH_MS_MAX).contains(ms) && !reader.has_failed);
-    content.pauses.retain(|_| content.length_ms.is_some());
-    content.may_hide_pauses &= content.length_ms.is_some();
-    // A camera reserves room before it writes.
-    content.is_unfinished |= head.len() as u64 == HEAD_BYTES && head.iter().all(|byte| *byte == 0);
-    content.is_unfinished &= !reader.has_failed;
-    content
-}
-
-fn other(head: &[u8], _: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
-    (_, content.container, content.media_type) = OTHERS.into_iter().find(|(magic, ..)| head.starts_with(magic))?;
-    Some(())
-}
-
 impl Content {
     /// Notes a track of film or sound.
     pub(crate) fn add_track(&mut self, media_type: MediaType, codec: &str, id: Option<u64>) {
@@ -105,14 +56,14 @@ impl Content {
     }
 
     /// Notes the size of the first picture.
-    pub(crate) fn add_picture(&mut self, width: u64, height: u64) {
+    pub(crate) fn set_picture_size_once(&mut self, width: u64, height: u64) {
         let side = |pixels| u32::try_from(pixels).ok().filter(|pixels| (1..=1 << 17).contains(pixels));
         self.picture = self.picture.or_else(|| side(width).zip(side(height)));
     }
 }
 
 /// The usual name of a codec that MP4 or AVI gives in four letters.
-pub(crate) fn codec_of(letters: &[u8]) -> String {
+pub(crate) fn codec_name_from_fourcc(letters: &[u8]) -> String {
     let letters = String::from_utf8_lossy(letters).to_ascii_lowercase();
     let name = match letters.as_str() {
         "avc1" | "avc3" | "h264" | "x264" => "h264",

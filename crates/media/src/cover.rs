@@ -3,7 +3,7 @@
 use strongroom_types::media_facts::{PAUSES_MAX, Pause};
 
 use crate::Content;
-use crate::reader::ms;
+use crate::reader::units_to_ms;
 
 /// A shorter pause is no gap of an activity, and is not looked for.
 pub(crate) const PAUSE_MS_MIN: u64 = 10_000;
@@ -20,7 +20,7 @@ pub(crate) struct Cover {
 
 impl Cover {
     /// None when it is full.
-    pub(crate) fn add(&mut self, from: u64, to: u64) -> Option<()> {
+    pub(crate) fn add_span(&mut self, from: u64, to: u64) -> Option<()> {
         let is_full = self.spans.len() >= SPANS_MAX;
         match self.spans.last_mut() {
             Some(last) if from.saturating_sub(last.1).max(last.0.saturating_sub(to)) <= PAUSE_MS_MIN => {
@@ -35,26 +35,26 @@ impl Cover {
     /// Adds samples of one length at a track's time, and moves that on. A long sample is a moment and a pause.
     pub(crate) fn add_samples(&mut self, time: &mut u64, units_per_second: u64, count: u64, each: u64) -> Option<()> {
         let from = std::mem::replace(time, time.saturating_add(count.saturating_mul(each)));
-        let at = |units| ms(units, units_per_second);
+        let at = |units| units_to_ms(units, units_per_second);
         if at(each)? <= PAUSE_MS_MIN {
-            return if count == 0 { Some(()) } else { self.add(at(from)?, at(*time)?) };
+            return if count == 0 { Some(()) } else { self.add_span(at(from)?, at(*time)?) };
         }
         (0..count).try_for_each(|sample| {
             let moment = at(from.checked_add(sample.checked_mul(each)?)?)?;
-            self.add(moment, moment)
+            self.add_span(moment, moment)
         })
     }
 
     /// Where a file begins whose header counts from 0. A later segment of a recording may keep the times of the whole, and
     /// what lies before it is no part of its length.
-    pub(crate) fn drop_lead(&self, content: &mut Content) -> u64 {
+    pub(crate) fn subtract_lead_from_length(&self, content: &mut Content) -> u64 {
         let lead = self.spans.iter().map(|span| span.0).min().filter(|ms| *ms > LEAD_MS_MAX).unwrap_or(0);
         content.length_ms = content.length_ms.and_then(|ms| ms.checked_sub(lead));
         lead
     }
 
     /// States the pauses of a file that begins at `origin`. Time after the last span is a pause only if all was read.
-    pub(crate) fn state(mut self, content: &mut Content, origin: u64, is_all_read: bool) {
+    pub(crate) fn write_pauses_to_content(mut self, content: &mut Content, origin: u64, is_all_read: bool) {
         let Some(length) = content.length_ms.and_then(|ms| u32::try_from(ms).ok()) else { return };
         content.may_hide_pauses = !is_all_read || self.spans.is_empty();
         let end = (!content.may_hide_pauses).then_some((length, length));
@@ -84,7 +84,7 @@ mod tests {
         let mut cover = Cover::default();
         assert_eq!(cover.add_samples(&mut 0, 1, u64::from(u32::MAX), 60), None);
         let mut content = Content { length_ms: Some(86_400_000), ..Content::default() };
-        cover.state(&mut content, 0, true);
+        cover.write_pauses_to_content(&mut content, 0, true);
         let pauses = content.pauses;
         assert_eq!((pauses.len(), pauses[0]), (PAUSES_MAX, Pause { from_ms: 0, to_ms: 60_000 }));
         assert_eq!(pauses[PAUSES_MAX - 1].to_ms, 86_400_000);

@@ -5,7 +5,7 @@
 
 use strongroom_types::{MediaType, UnixMillis};
 
-use crate::reader::{Reader, little, places};
+use crate::reader::{Reader, find_pattern_offsets, read_little_endian};
 use crate::timeline::{self, Moment, TICKS_PER_SECOND};
 use crate::{Content, EmbeddedTime, stamp};
 
@@ -28,50 +28,50 @@ struct Frame<'a> {
     end: usize,
 }
 
-pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
+pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
     if !head.starts_with(MAGIC) && !head.starts_with(b"DAHUA") {
         return None;
     }
     (content.container, content.media_type) = ("dhav", Some(MediaType::Video));
     let mut last_offset = 0;
-    timeline::measure(reader, WRAP, &mut |offset, bytes| {
-        let mut frames = frames(bytes);
+    timeline::build_by_sampling_stream(reader, WRAP, &mut |offset, bytes| {
+        let mut frames = parse_frames(bytes);
         if offset >= last_offset {
             last_offset = offset;
-            content.is_unfinished = frames.last().is_none_or(|last| is_cut(last, bytes));
+            content.is_unfinished = frames.last().is_none_or(|last| is_last_frame_truncated(last, bytes));
         }
         frames.retain(|frame| frame.kind != NOTES);
         if offset == 0 {
             content.start = frames.first().map(|first| EmbeddedTime::Start(first.date));
         }
         frames.iter().for_each(|frame| add_track(frame, content));
-        moments(&frames)
+        frame_timestamps(&frames)
     })?
-    .state(content)
+    .write_length_and_pauses(content)
 }
 
 /// Whether the last frame lacks its end, or only the beginning of a header follows it.
-fn is_cut(last: &Frame<'_>, bytes: &[u8]) -> bool {
+fn is_last_frame_truncated(last: &Frame<'_>, bytes: &[u8]) -> bool {
     let Some((frame, rest)) = bytes.split_at_checked(last.end) else { return true };
     frame.ends_with(&[0; FOOTER_BYTES]) || (!rest.is_empty() && rest.iter().zip(MAGIC).all(|(one, other)| one == other))
 }
 
-fn frames(bytes: &[u8]) -> Vec<Frame<'_>> {
+fn parse_frames(bytes: &[u8]) -> Vec<Frame<'_>> {
     let (mut frames, mut at) = (Vec::new(), 0);
-    while let Some(found) = bytes.get(at..).and_then(|rest| places(rest, MAGIC).next()) {
-        let frame = frame_at(bytes, at + found);
+    while let Some(found) = bytes.get(at..).and_then(|rest| find_pattern_offsets(rest, MAGIC).next()) {
+        let frame = parse_frame_at(bytes, at + found);
         at = frame.as_ref().map_or(at + found + 1, |frame| frame.end);
         frames.extend(frame);
     }
     frames
 }
 
-fn frame_at(bytes: &[u8], at: usize) -> Option<Frame<'_>> {
+fn parse_frame_at(bytes: &[u8], at: usize) -> Option<Frame<'_>> {
     let (header, rest) = bytes[at..].split_first_chunk::<HEADER_BYTES>()?;
-    let size = usize::try_from(little(header, 12, 4)?).ok().filter(|size| *size >= HEADER_BYTES)?;
+    let size = usize::try_from(read_little_endian(header, 12, 4)?).ok().filter(|size| *size >= HEADER_BYTES)?;
     Some(Frame {
         kind: Some(header[4]).filter(|kind| matches!(*kind, SOUND | NOTES | 0xfb..=0xfd))?,
-        date: stamp::packed(little(header, 16, 4)?)?,
+        date: stamp::parse_bit_packed_time(read_little_endian(header, 16, 4)?)?,
         clock_ms: i64::from(u16::from_le_bytes([header[20], header[21]])),
         extensions: rest.get(..header[22].into()).unwrap_or_default(),
         end: at.checked_add(size)?,
@@ -79,7 +79,7 @@ fn frame_at(bytes: &[u8], at: usize) -> Option<Frame<'_>> {
 }
 
 /// Each stream follows its clock, and begins again at the date where that strays from it.
-fn moments(frames: &[Frame<'_>]) -> Vec<Moment> {
+fn frame_timestamps(frames: &[Frame<'_>]) -> Vec<Moment> {
     let mut last = [None::<(i64, i64)>; 2];
     let moment = |frame: &Frame<'_>| {
         let is_video = frame.kind != SOUND;
@@ -105,15 +105,15 @@ fn add_track(frame: &Frame<'_>, content: &mut Content) {
         let Some((extension, behind)) = rest.split_at_checked(width) else { break };
         match (media_type, extension) {
             (MediaType::Video, &[0x80, _, width, height]) => {
-                content.add_picture(8 * u64::from(width), 8 * u64::from(height));
+                content.set_picture_size_once(8 * u64::from(width), 8 * u64::from(height));
             }
             (MediaType::Video, [0x82, ..]) => {
-                let [width, height] = [4, 6].map(|at| little(extension, at, 2).unwrap_or(0));
+                let [width, height] = [4, 6].map(|at| read_little_endian(extension, at, 2).unwrap_or(0));
                 content.picture = None;
-                content.add_picture(width, height);
+                content.set_picture_size_once(width, height);
             }
-            (MediaType::Video, [0x81, _, number, _]) => codec = picture_codec(*number),
-            (MediaType::Audio, [0x83, _, number, _] | [0x8c, _, _, number, ..]) => codec = sound_codec(*number),
+            (MediaType::Video, [0x81, _, number, _]) => codec = video_codec_name(*number),
+            (MediaType::Audio, [0x83, _, number, _] | [0x8c, _, _, number, ..]) => codec = audio_codec_name(*number),
             _ => {}
         }
         rest = behind;
@@ -121,7 +121,7 @@ fn add_track(frame: &Frame<'_>, content: &mut Content) {
     content.add_track(media_type, codec, None);
 }
 
-fn picture_codec(number: u8) -> &'static str {
+fn video_codec_name(number: u8) -> &'static str {
     match number {
         1 => "mpeg4",
         2 | 4 | 8 => "h264",
@@ -131,7 +131,7 @@ fn picture_codec(number: u8) -> &'static str {
     }
 }
 
-fn sound_codec(number: u8) -> &'static str {
+fn audio_codec_name(number: u8) -> &'static str {
     match number {
         0x07 | 0x0c | 0x10 => "pcm",
         0x0a | 0x16 => "pcm_mulaw",

@@ -39,17 +39,17 @@ pub enum Kind {
 
 /// Whether a folder holds deleted or recovered files.
 #[must_use]
-pub fn is_bin(folder_name: &str) -> bool {
+pub fn is_recycle_bin(folder_name: &str) -> bool {
     BINS.iter().any(|bin| folder_name.to_lowercase().starts_with(bin))
 }
 
 /// Classifies the file at this path of a card.
 #[must_use]
-pub fn kind(path: &str, size_bytes: u64, content: &Content) -> Kind {
+pub fn classify_file(path: &str, size_bytes: u64, content: &Content) -> Kind {
     let name = path.rsplit('/').next().unwrap_or_default().to_lowercase();
     let ending = name.rsplit_once('.').map_or("", |(_, ending)| ending);
     let is_recognised = !content.container.is_empty();
-    if is_deleted(path) {
+    if is_in_recycle_bin(path) {
         // A bin's own notes have the endings of the files that they describe.
         let is_recording =
             is_recognised || (size_bytes > UNKNOWN_BYTES_MAX && !SETTINGS_AND_PROGRAMS.contains(&ending));
@@ -64,15 +64,15 @@ pub fn kind(path: &str, size_bytes: u64, content: &Content) -> Kind {
         Kind::Other
     } else if COMPANION_ENDINGS.contains(&ending) {
         Kind::Companion
-    } else if MediaType::of_name(&name).is_some() || size_bytes > UNKNOWN_BYTES_MAX {
+    } else if MediaType::from_file_name(&name).is_some() || size_bytes > UNKNOWN_BYTES_MAX {
         Kind::Recording
     } else {
         Kind::Other
     }
 }
 
-pub(crate) fn is_deleted(path: &str) -> bool {
-    path.rsplit('/').skip(1).any(is_bin)
+pub(crate) fn is_in_recycle_bin(path: &str) -> bool {
+    path.rsplit('/').skip(1).any(is_recycle_bin)
 }
 
 #[cfg(test)]
@@ -95,7 +95,11 @@ mod tests {
             ("Player.exe", 9 << 20, "", Kind::Other),
             ("index.dat", 100, "", Kind::Other),
         ] {
-            assert_eq!(kind(path, size_bytes, &Content { container, ..Content::default() }), expected, "{path}");
+            assert_eq!(
+                classify_file(path, size_bytes, &Content { container, ..Content::default() }),
+                expected,
+                "{path}"
+            );
         }
     }
 }

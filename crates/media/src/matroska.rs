@@ -6,7 +6,7 @@ use std::time::Duration;
 use strongroom_types::{MediaType, UnixMillis};
 
 use crate::cover::{Cover, PAUSE_MS_MIN};
-use crate::reader::{Reader, big};
+use crate::reader::{Reader, read_big_endian};
 use crate::{Content, EmbeddedTime};
 
 const SEGMENT: u64 = 0x1853_8067;
@@ -31,59 +31,67 @@ const EPOCH: UnixMillis = UnixMillis(978_307_200_000);
 /// Writers put `Info` and `Tracks` before the first picture.
 const HEADERS_BYTES: u64 = 256 << 10;
 
-pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
+pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
     if !head.starts_with(b"\x1a\x45\xdf\xa3") {
         return None;
     }
     (content.container, content.is_unfinished) = ("matroska", true);
     let headers = reader.read(0, HEADERS_BYTES)?;
-    let segment = elements(&headers).find(|element| element.id == SEGMENT)?;
+    let segment = parse_elements(&headers).find(|element| element.id == SEGMENT)?;
     content.is_unfinished = segment.end > reader.size_bytes;
-    for track in elements(find(segment.body, TRACKS)?) {
-        let media_type = match number(track.body, TRACK_TYPE) {
+    for track in parse_elements(find_element_body(segment.body, TRACKS)?) {
+        let media_type = match find_element_number(track.body, TRACK_TYPE) {
             Some(1) => MediaType::Video,
             Some(2) => MediaType::Audio,
             _ => continue,
         };
-        content.add_track(media_type, codec(&String::from_utf8_lossy(find(track.body, CODEC_ID)?)), None);
-        if let Some(video) = find(track.body, VIDEO) {
-            content.add_picture(number(video, PIXEL_WIDTH)?, number(video, PIXEL_HEIGHT)?);
+        content.add_track(
+            media_type,
+            codec_name(&String::from_utf8_lossy(find_element_body(track.body, CODEC_ID)?)),
+            None,
+        );
+        if let Some(video) = find_element_body(track.body, VIDEO) {
+            content.set_picture_size_once(
+                find_element_number(video, PIXEL_WIDTH)?,
+                find_element_number(video, PIXEL_HEIGHT)?,
+            );
         }
     }
-    let info = find(segment.body, INFO)?;
-    let made_ms = number(info, DATE_UTC).map(|ns| ns.cast_signed() / 1_000_000).filter(|ms| *ms > 0);
+    let info = find_element_body(segment.body, INFO)?;
+    let made_ms = find_element_number(info, DATE_UTC).map(|ns| ns.cast_signed() / 1_000_000).filter(|ms| *ms > 0);
     content.start = made_ms.map(|ms| EmbeddedTime::NominalUtc(EPOCH.plus_ms(ms)));
-    let units = match find(info, DURATION)? {
+    let units = match find_element_body(info, DURATION)? {
         short @ [_, _, _, _] => f64::from(f32::from_be_bytes(*short.first_chunk()?)),
         long => f64::from_be_bytes(*long.first_chunk()?),
     };
-    let unit_ns = u32::try_from(number(info, TIMESTAMP_SCALE).unwrap_or(1_000_000)).ok()?;
+    let unit_ns = u32::try_from(find_element_number(info, TIMESTAMP_SCALE).unwrap_or(1_000_000)).ok()?;
     let length = Duration::try_from_secs_f64(units * f64::from(unit_ns) / 1e9).ok()?;
     content.length_ms = u64::try_from(length.as_millis()).ok().filter(|_| !content.is_unfinished);
     if !content.is_unfinished {
         let mut cover = Cover::default();
-        let is_all_read = add_clusters(reader, segment.start..segment.end, unit_ns, &mut cover).is_some();
-        let origin = cover.drop_lead(content);
-        cover.state(content, origin, is_all_read);
+        let is_all_read = add_cluster_times(reader, segment.start..segment.end, unit_ns, &mut cover).is_some();
+        let origin = cover.subtract_lead_from_length(content);
+        cover.write_pauses_to_content(content, origin, is_all_read);
     }
     Some(())
 }
 
 /// Reads the blocks of a cluster only where the next one does not follow soon. None if it stops before the end.
-fn add_clusters(reader: &mut Reader<'_, '_>, segment: Range<u64>, unit_ns: u32, cover: &mut Cover) -> Option<()> {
+fn add_cluster_times(reader: &mut Reader<'_, '_>, segment: Range<u64>, unit_ns: u32, cover: &mut Cover) -> Option<()> {
     let ms = |units: u64| units.saturating_mul(unit_ns.into()) / 1_000_000;
-    let time_of = |element: &Element<'_>| number(element.body, TIMESTAMP).filter(|_| element.id == CLUSTER);
+    let time_of =
+        |element: &Element<'_>| find_element_number(element.body, TIMESTAMP).filter(|_| element.id == CLUSTER);
     let (mut at, mut cluster_time) = (segment.start, 0);
     while at < segment.end {
         let head = reader.read(at, 64)?;
-        let element = elements(&head).next()?;
+        let element = parse_elements(&head).next()?;
         let (inside, behind) = (at + element.start, at.saturating_add(element.end));
         at = behind;
         match element.id {
             CLUSTER => {
                 cluster_time = time_of(&element)?;
-                cover.add(ms(cluster_time), ms(cluster_time)).filter(|()| !reader.skips_middle)?;
-                let next = reader.read(behind, 64).and_then(|head| time_of(&elements(&head).next()?));
+                cover.add_span(ms(cluster_time), ms(cluster_time)).filter(|()| !reader.skips_middle)?;
+                let next = reader.read(behind, 64).and_then(|head| time_of(&parse_elements(&head).next()?));
                 if next.is_none_or(|next| ms(next.abs_diff(cluster_time)) > PAUSE_MS_MIN) {
                     at = inside;
                 }
@@ -92,7 +100,7 @@ fn add_clusters(reader: &mut Reader<'_, '_>, segment: Range<u64>, unit_ns: u32, 
             BLOCK | SIMPLE_BLOCK => {
                 let time = element.body.get(element.body.first()?.leading_zeros() as usize + 1..)?.first_chunk()?;
                 let moment = ms(cluster_time.saturating_add_signed(i16::from_be_bytes(*time).into()));
-                cover.add(moment, moment)?;
+                cover.add_span(moment, moment)?;
             }
             _ => {}
         }
@@ -100,7 +108,7 @@ fn add_clusters(reader: &mut Reader<'_, '_>, segment: Range<u64>, unit_ns: u32, 
     Some(())
 }
 
-fn codec(id: &str) -> &str {
+fn codec_name(id: &str) -> &str {
     match id.trim_end_matches('\0') {
         "V_MPEG4/ISO/AVC" => "h264",
         "V_MPEGH/ISO/HEVC" => "hevc",
@@ -122,15 +130,15 @@ struct Element<'a> {
     end: u64,
 }
 
-fn elements(bytes: &[u8]) -> impl Iterator<Item = Element<'_>> {
+fn parse_elements(bytes: &[u8]) -> impl Iterator<Item = Element<'_>> {
     let mut at = 0;
     std::iter::from_fn(move || {
         // The leading zeros of a number say how many more bytes it has.
         let width = |at: usize| Some(bytes.get(at)?.leading_zeros() as usize + 1).filter(|width| *width <= 8);
         let id_width = width(at)?;
-        let (id, size_width) = (big(bytes, at, id_width)?, width(at + id_width)?);
+        let (id, size_width) = (read_big_endian(bytes, at, id_width)?, width(at + id_width)?);
         let all_ones = (1 << (7 * size_width)) - 1;
-        let size = big(bytes, at + id_width, size_width)? & all_ones;
+        let size = read_big_endian(bytes, at + id_width, size_width)? & all_ones;
         let body = at + id_width + size_width;
         let end = if size == all_ones { u64::MAX } else { body as u64 + size };
         at = usize::try_from(end).unwrap_or(usize::MAX).min(bytes.len());
@@ -138,10 +146,10 @@ fn elements(bytes: &[u8]) -> impl Iterator<Item = Element<'_>> {
     })
 }
 
-fn find(bytes: &[u8], id: u64) -> Option<&[u8]> {
-    elements(bytes).find(|element| element.id == id).map(|element| element.body)
+fn find_element_body(bytes: &[u8], id: u64) -> Option<&[u8]> {
+    parse_elements(bytes).find(|element| element.id == id).map(|element| element.body)
 }
 
-fn number(bytes: &[u8], id: u64) -> Option<u64> {
-    find(bytes, id).and_then(|body| big(body, 0, body.len().min(8)))
+fn find_element_number(bytes: &[u8], id: u64) -> Option<u64> {
+    find_element_body(bytes, id).and_then(|body| read_big_endian(body, 0, body.len().min(8)))
 }

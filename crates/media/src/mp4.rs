@@ -13,9 +13,9 @@ use strongroom_types::MediaType;
 use strongroom_types::media_facts::Position;
 
 use crate::Content;
-use crate::content::codec_of;
+use crate::content::codec_name_from_fourcc;
 use crate::cover::Cover;
-use crate::reader::{Reader, big, ms, places};
+use crate::reader::{Reader, find_pattern_offsets, read_big_endian, units_to_ms};
 
 const CHILDREN_MAX: usize = 1024;
 /// Where the middle is skipped, the last fragments are looked for in so much of the end of a file.
@@ -41,14 +41,14 @@ struct Track {
     to: u64,
 }
 
-pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
+pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
     if !matches!(head.get(4..8)?, b"ftyp" | b"moov" | b"mdat" | b"wide") {
         return None;
     }
     let brand = head.get(8..12).filter(|_| head[4] == b'f');
     content.container = if brand.is_none_or(|brand| brand == b"qt  ") { "mov" } else { "mp4" };
     let (mut at, mut moov, mut meta, mut first_fragment) = (0, None, None, None);
-    while let Some(span) = span_at(reader, at) {
+    while let Some(span) = read_box_header(reader, at) {
         match &span.kind {
             b"moov" if moov.is_none() => moov = Some(span),
             b"meta" => meta = Some(span),
@@ -62,75 +62,87 @@ pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Conte
         at = span.end;
     }
     content.is_unfinished |= moov.is_none();
-    let inside = children(reader, moov?);
-    let header: Mvhd = leaf(reader, &inside)?;
-    content.start = time::start(reader, header.creation_time, &inside, meta);
-    content.position = position(reader, &inside);
+    let inside = child_boxes(reader, moov?);
+    let header: Mvhd = decode_leaf_box(reader, &inside)?;
+    content.start = time::read_recording_time(reader, header.creation_time, &inside, meta);
+    content.position = read_gps_position(reader, &inside);
 
     let (mut tracks, mut cover) = (BTreeMap::new(), Cover::default());
     for trak in inside.iter().filter(|span| &span.kind == b"trak") {
         content.timecode_ms = content.timecode_ms.or_else(|| time::timecode_ms(reader, *trak));
-        let Some((id, track)) = track(reader, *trak, content) else { continue };
-        add_samples(reader, *trak, [header.timescale.into(), track.units_per_second], &mut cover);
+        let Some((id, track)) = read_and_add_track(reader, *trak, content) else { continue };
+        add_sample_times(reader, *trak, [header.timescale.into(), track.units_per_second], &mut cover);
         tracks.insert(id, track);
     }
     if let Some(first) = first_fragment {
-        for span in inside_of(reader, &inside, &[b"mvex"]) {
-            if let Some(defaults) = leaf::<Trex>(reader, &[span]) {
+        for span in child_boxes_at_path(reader, &inside, &[b"mvex"]) {
+            if let Some(defaults) = decode_leaf_box::<Trex>(reader, &[span]) {
                 tracks
                     .entry(defaults.track_id)
                     .and_modify(|track| track.sample_units = defaults.default_sample_duration);
             }
         }
-        let rest = skip_middle(reader, first, &mut tracks);
-        content.is_unfinished |= add_fragments(reader, rest.unwrap_or(first)..u64::MAX, &mut tracks, &mut cover);
-        let from = tracks.values().filter_map(|track| ms(track.from?, track.units_per_second)).min()?;
-        let to = tracks.values().filter_map(|track| ms(track.to, track.units_per_second)).max()?;
+        let rest = skip_to_last_fragments(reader, first, &mut tracks);
+        content.is_unfinished |=
+            add_fragments_and_detect_cut(reader, rest.unwrap_or(first)..u64::MAX, &mut tracks, &mut cover);
+        let from = tracks.values().filter_map(|track| units_to_ms(track.from?, track.units_per_second)).min()?;
+        let to = tracks.values().filter_map(|track| units_to_ms(track.to, track.units_per_second)).max()?;
         content.length_ms = to.checked_sub(from);
         content.may_hide_pauses = rest.is_some();
         if rest.is_none() {
-            cover.state(content, from, true);
+            cover.write_pauses_to_content(content, from, true);
         }
     } else if !content.is_unfinished && header.duration != u64::from(u32::MAX) {
-        content.length_ms = ms(header.duration, header.timescale.into());
-        let origin = cover.drop_lead(content);
-        cover.state(content, origin, true);
+        content.length_ms = units_to_ms(header.duration, header.timescale.into());
+        let origin = cover.subtract_lead_from_length(content);
+        cover.write_pauses_to_content(content, origin, true);
     }
     Some(())
 }
 
 /// Notes a track of film or sound, and answers its id.
-fn track(reader: &mut Reader<'_, '_>, trak: Span, content: &mut Content) -> Option<(u32, Track)> {
-    let inside = children(reader, trak);
-    let media = inside_of(reader, &inside, &[b"mdia"]);
-    let media_type = match body(reader, &media, b"hdlr", 12)?.get(8..)? {
+fn read_and_add_track(reader: &mut Reader<'_, '_>, trak: Span, content: &mut Content) -> Option<(u32, Track)> {
+    let inside = child_boxes(reader, trak);
+    let media = child_boxes_at_path(reader, &inside, &[b"mdia"]);
+    let media_type = match read_box_body(reader, &media, b"hdlr", 12)?.get(8..)? {
         b"vide" => MediaType::Video,
         b"soun" => MediaType::Audio,
         _ => return None,
     };
-    let tables = inside_of(reader, &media, &[b"minf", b"stbl"]);
-    let entry = body(reader, &tables, b"stsd", 512).unwrap_or_default();
+    let tables = child_boxes_at_path(reader, &media, &[b"minf", b"stbl"]);
+    let entry = read_box_body(reader, &tables, b"stsd", 512).unwrap_or_default();
     // Both headers begin with a version, on which the width of their times depends.
     let after_times = |bytes: &[u8]| if bytes.first() == Some(&1) { (20, 8) } else { (12, 4) };
-    let id = body(reader, &inside, b"tkhd", 24).and_then(|header| big(&header, after_times(&header).0, 4));
-    content.add_track(media_type, &codec(&entry).unwrap_or_default(), id);
-    if let (MediaType::Video, Some(width), Some(height)) = (media_type, big(&entry, 40, 2), big(&entry, 42, 2)) {
-        content.add_picture(width, height);
+    let id = read_box_body(reader, &inside, b"tkhd", 24)
+        .and_then(|header| read_big_endian(&header, after_times(&header).0, 4));
+    content.add_track(media_type, &parse_codec_name(&entry).unwrap_or_default(), id);
+    if let (MediaType::Video, Some(width), Some(height)) =
+        (media_type, read_big_endian(&entry, 40, 2), read_big_endian(&entry, 42, 2))
+    {
+        content.set_picture_size_once(width, height);
     }
-    content.is_unfinished |= last_chunk(reader, &tables).is_some_and(|offset| offset >= reader.size_bytes);
+    content.is_unfinished |= last_chunk_offset(reader, &tables).is_some_and(|offset| offset >= reader.size_bytes);
 
     let id = u32::try_from(id?).ok()?;
-    let timing = body(reader, &media, b"mdhd", 32)?;
+    let timing = read_box_body(reader, &media, b"mdhd", 32)?;
     let (at, width) = after_times(&timing);
-    let has_samples = last_chunk(reader, &tables).is_some();
-    let to = big(&timing, at + 4, width).filter(|_| has_samples).unwrap_or(0);
-    Some((id, Track { units_per_second: big(&timing, at, 4)?, sample_units: 0, from: has_samples.then_some(0), to }))
+    let has_samples = last_chunk_offset(reader, &tables).is_some();
+    let to = read_big_endian(&timing, at + 4, width).filter(|_| has_samples).unwrap_or(0);
+    Some((
+        id,
+        Track {
+            units_per_second: read_big_endian(&timing, at, 4)?,
+            sample_units: 0,
+            from: has_samples.then_some(0),
+            to,
+        },
+    ))
 }
 
 /// `mp4a` and `mp4v` name their codec in a descriptor.
-fn codec(entry: &[u8]) -> Option<String> {
+fn parse_codec_name(entry: &[u8]) -> Option<String> {
     let letters = entry.get(12..16)?;
-    let Some(esds) = places(entry, b"esds").next() else { return Some(codec_of(letters)) };
+    let Some(esds) = find_pattern_offsets(entry, b"esds").next() else { return Some(codec_name_from_fourcc(letters)) };
     // Each descriptor is a tag and a length of up to four bytes. The second begins with the object type.
     let behind_length = |at: usize| Some(at + 2 + entry.get(at + 1..)?.iter().take(4).position(|byte| *byte < 0x80)?);
     let name = match entry.get(behind_length(behind_length(esds + 8)? + 3)?)? {
@@ -144,44 +156,44 @@ fn codec(entry: &[u8]) -> Option<String> {
 }
 
 /// The offset of a track's last chunk; none where the track has no samples outside fragments.
-fn last_chunk(reader: &mut Reader<'_, '_>, tables: &[Span]) -> Option<u64> {
+fn last_chunk_offset(reader: &mut Reader<'_, '_>, tables: &[Span]) -> Option<u64> {
     let span = tables.iter().find(|span| matches!(&span.kind, b"stco" | b"co64"))?;
     let width = if &span.kind == b"stco" { 4 } else { 8 };
-    let last = big(&reader.read(span.body, 8)?, 4, 4)?.checked_sub(1)?;
-    big(&reader.read(span.body + 8 + last * width as u64, 8)?, 0, width)
+    let last = read_big_endian(&reader.read(span.body, 8)?, 4, 4)?.checked_sub(1)?;
+    read_big_endian(&reader.read(span.body + 8 + last * width as u64, 8)?, 0, width)
 }
 
 /// Adds the samples that a track has outside fragments, at the times where its edit list shows them.
-fn add_samples(
+fn add_sample_times(
     reader: &mut Reader<'_, '_>,
     trak: Span,
     [of_film, of_track]: [u64; 2],
     cover: &mut Cover,
 ) -> Option<()> {
-    let inside = children(reader, trak);
-    let tables = inside_of(reader, &inside, &[b"mdia", b"minf", b"stbl"]);
+    let inside = child_boxes(reader, trak);
+    let tables = child_boxes_at_path(reader, &inside, &[b"mdia", b"minf", b"stbl"]);
     let (times, mut own, mut time) = (tables.iter().find(|span| &span.kind == b"stts")?, Cover::default(), 0);
-    let table_bytes = 8 * big(&reader.read(times.body, 8)?, 4, 4)?;
-    reader.entries(times.body + 8..times.end.min(times.body + 8 + table_bytes), 8, |entry| {
-        let [count, each] = [0, 4].map(|at| big(entry, at, 4).unwrap_or(0));
+    let table_bytes = 8 * read_big_endian(&reader.read(times.body, 8)?, 4, 4)?;
+    reader.for_each_entry(times.body + 8..times.end.min(times.body + 8 + table_bytes), 8, |entry| {
+        let [count, each] = [0, 4].map(|at| read_big_endian(entry, at, 4).unwrap_or(0));
         own.add_samples(&mut time, of_track, count, each);
     })?;
 
-    let edits = inside_of(reader, &inside, &[b"edts"]);
-    let list = body(reader, &edits, b"elst", 8 + 20 * EDITS_MAX).unwrap_or_default();
-    if !(1..=EDITS_MAX).contains(&big(&list, 4, 4).unwrap_or(0)) {
-        return own.spans.iter().try_for_each(|(from, to)| cover.add(*from, *to));
+    let edits = child_boxes_at_path(reader, &inside, &[b"edts"]);
+    let list = read_box_body(reader, &edits, b"elst", 8 + 20 * EDITS_MAX).unwrap_or_default();
+    if !(1..=EDITS_MAX).contains(&read_big_endian(&list, 4, 4).unwrap_or(0)) {
+        return own.spans.iter().try_for_each(|(from, to)| cover.add_span(*from, *to));
     }
     let (width, mut shown_at) = (if list[0] == 1 { 8 } else { 4 }, 0_u64);
     for edit in list[8..].chunks_exact(2 * width + 4) {
-        let lasts = ms(big(edit, 0, width)?, of_film)?;
+        let lasts = units_to_ms(read_big_endian(edit, 0, width)?, of_film)?;
         // An edit that begins at -1 shows nothing, and one without a length shows all the rest.
         if edit[width] < 0x80 {
-            let begins = ms(big(edit, width, width)?, of_track)?;
+            let begins = units_to_ms(read_big_endian(edit, width, width)?, of_track)?;
             let ends = if lasts == 0 { u64::MAX } else { begins.saturating_add(lasts) };
             let shown = |at: u64| shown_at.saturating_add(at.clamp(begins, ends) - begins);
             let mut spans = own.spans.iter().filter(|(from, to)| *from < ends && *to >= begins);
-            spans.try_for_each(|(from, to)| cover.add(shown(*from), shown(*to)))?;
+            spans.try_for_each(|(from, to)| cover.add_span(shown(*from), shown(*to)))?;
         }
         shown_at = shown_at.saturating_add(lasts);
     }
@@ -189,31 +201,31 @@ fn add_samples(
 }
 
 /// Adds the first fragment and answers where the last few begin, if the reader asks for that and they state their times.
-fn skip_middle(reader: &mut Reader<'_, '_>, first: u64, tracks: &mut BTreeMap<u32, Track>) -> Option<u64> {
-    let moof = span_at(reader, first).filter(|_| reader.skips_middle)?;
-    let inside = children(reader, moof);
-    let runs = inside_of(reader, &inside, &[b"traf"]);
-    leaf::<Tfdt>(reader, &runs)?;
+fn skip_to_last_fragments(reader: &mut Reader<'_, '_>, first: u64, tracks: &mut BTreeMap<u32, Track>) -> Option<u64> {
+    let moof = read_box_header(reader, first).filter(|_| reader.skips_middle)?;
+    let inside = child_boxes(reader, moof);
+    let runs = child_boxes_at_path(reader, &inside, &[b"traf"]);
+    decode_leaf_box::<Tfdt>(reader, &runs)?;
     let last = TAIL_BYTES.into_iter().find_map(|bytes| {
         let from = reader.size_bytes.checked_sub(bytes).filter(|from| *from > first)?;
         let tail = reader.read(from, bytes)?;
-        let found: Vec<_> = places(&tail, b"moof\0\0\0\x10mfhd").collect();
+        let found: Vec<_> = find_pattern_offsets(&tail, b"moof\0\0\0\x10mfhd").collect();
         // The last may be cut, and film and sound may have fragments of their own.
         (from + *found.iter().rev().nth(2)? as u64).checked_sub(4)
     })?;
-    add_fragments(reader, first..first + 1, tracks, &mut Cover::default());
+    add_fragments_and_detect_cut(reader, first..first + 1, tracks, &mut Cover::default());
     Some(last)
 }
 
 /// Adds each fragment to its tracks once its data is there. Answers whether the last one is cut or damaged.
-fn add_fragments(
+fn add_fragments_and_detect_cut(
     reader: &mut Reader<'_, '_>,
     within: Range<u64>,
     tracks: &mut BTreeMap<u32, Track>,
     cover: &mut Cover,
 ) -> bool {
     let (mut at, mut waiting, mut is_closed) = (within.start, None, false);
-    while let Some(span) = span_at(reader, at).filter(|_| at < within.end || waiting.is_some()) {
+    while let Some(span) = read_box_header(reader, at).filter(|_| at < within.end || waiting.is_some()) {
         if span.kind == [0; 4] {
             return !is_closed;
         }
@@ -225,8 +237,8 @@ fn add_fragments(
         if &span.kind == b"moof" {
             waiting = Some(span);
         } else if let Some(moof) = waiting.take_if(|_| &span.kind == b"mdat") {
-            for traf in children(reader, moof).into_iter().filter(|span| &span.kind == b"traf") {
-                add_runs(reader, traf, tracks, cover);
+            for traf in child_boxes(reader, moof).into_iter().filter(|span| &span.kind == b"traf") {
+                add_track_run_times(reader, traf, tracks, cover);
             }
         }
         at = span.end;
@@ -234,23 +246,23 @@ fn add_fragments(
     waiting.is_some()
 }
 
-fn add_runs(
+fn add_track_run_times(
     reader: &mut Reader<'_, '_>,
     traf: Span,
     tracks: &mut BTreeMap<u32, Track>,
     cover: &mut Cover,
 ) -> Option<()> {
-    let inside = children(reader, traf);
-    let header: Tfhd = leaf(reader, &inside)?;
+    let inside = child_boxes(reader, traf);
+    let header: Tfhd = decode_leaf_box(reader, &inside)?;
     let track = tracks.get_mut(&header.track_id)?;
     let usual = header.default_sample_duration.unwrap_or(track.sample_units);
-    track.to = leaf::<Tfdt>(reader, &inside).map_or(track.to, |time| time.base_media_decode_time);
+    track.to = decode_leaf_box::<Tfdt>(reader, &inside).map_or(track.to, |time| time.base_media_decode_time);
     track.from.get_or_insert(track.to);
     let mut add = |count: u32, each: u32| {
         cover.add_samples(&mut track.to, track.units_per_second, count.into(), each.into());
     };
     for span in inside {
-        match leaf::<Trun>(reader, &[span]).map(|run| run.samples) {
+        match decode_leaf_box::<Trun>(reader, &[span]).map(|run| run.samples) {
             Some(TrunSamples::Inherited { count, .. }) => add(count, usual),
             Some(TrunSamples::Explicit(samples)) => {
                 samples.iter().for_each(|one| add(1, one.duration.unwrap_or(usual)))
@@ -262,9 +274,9 @@ fn add_runs(
 }
 
 /// From `©xyz`, in ISO 6709 such as `+31.8081+121.6570/`, or from 3GPP's `loci`.
-fn position(reader: &mut Reader<'_, '_>, moov: &[Span]) -> Option<Position> {
-    let inside = inside_of(reader, moov, &[b"udta"]);
-    if let Some(bytes) = body(reader, &inside, b"\xa9xyz", 64) {
+fn read_gps_position(reader: &mut Reader<'_, '_>, moov: &[Span]) -> Option<Position> {
+    let inside = child_boxes_at_path(reader, moov, &[b"udta"]);
+    if let Some(bytes) = read_box_body(reader, &inside, b"\xa9xyz", 64) {
         let text = std::str::from_utf8(bytes.get(4..)?).ok()?;
         let signs: Vec<_> = text.match_indices(['+', '-', '/']).map(|(at, _)| at).collect();
         let degrees = |part: usize| {
@@ -273,27 +285,28 @@ fn position(reader: &mut Reader<'_, '_>, moov: &[Span]) -> Option<Position> {
         };
         return Position::new(degrees(0)?, degrees(1)?);
     }
-    let bytes = body(reader, &inside, b"loci", 256)?;
+    let bytes = read_box_body(reader, &inside, b"loci", 256)?;
     let at = 8 + bytes.get(6..)?.iter().position(|byte| *byte == 0)?;
-    let degrees = |at| Some(i64::from(u32::try_from(big(&bytes, at, 4)?).ok()?.cast_signed()) * 1_000_000 / 65_536);
+    let degrees =
+        |at| Some(i64::from(u32::try_from(read_big_endian(&bytes, at, 4)?).ok()?.cast_signed()) * 1_000_000 / 65_536);
     Position::new(degrees(at + 4)?, degrees(at)?)
 }
 
-fn span_at(reader: &mut Reader<'_, '_>, at: u64) -> Option<Span> {
+fn read_box_header(reader: &mut Reader<'_, '_>, at: u64) -> Option<Span> {
     let head = reader.read(at, 16)?;
-    let (head_bytes, size) = match big(&head, 0, 4)? {
+    let (head_bytes, size) = match read_big_endian(&head, 0, 4)? {
         0 => (8, reader.size_bytes - at),
-        1 => (16, big(&head, 8, 8)?),
+        1 => (16, read_big_endian(&head, 8, 8)?),
         size => (8, size),
     };
     let kind = *head.get(4..)?.first_chunk()?;
     (size >= head_bytes).then(|| Span { kind, body: at + head_bytes, end: at.saturating_add(size) })
 }
 
-fn children(reader: &mut Reader<'_, '_>, parent: Span) -> Vec<Span> {
+fn child_boxes(reader: &mut Reader<'_, '_>, parent: Span) -> Vec<Span> {
     let (mut at, mut found) = (parent.body, Vec::new());
     while at < parent.end && found.len() < CHILDREN_MAX {
-        let Some(span) = span_at(reader, at) else { break };
+        let Some(span) = read_box_header(reader, at) else { break };
         at = span.end;
         found.push(span);
     }
@@ -301,18 +314,18 @@ fn children(reader: &mut Reader<'_, '_>, parent: Span) -> Vec<Span> {
 }
 
 /// The boxes at the end of a path that starts among these.
-fn inside_of(reader: &mut Reader<'_, '_>, spans: &[Span], path: &[&[u8; 4]]) -> Vec<Span> {
+fn child_boxes_at_path(reader: &mut Reader<'_, '_>, spans: &[Span], path: &[&[u8; 4]]) -> Vec<Span> {
     path.iter().fold(spans.to_vec(), |spans, kind| {
-        spans.iter().find(|span| &span.kind == *kind).map(|span| children(reader, *span)).unwrap_or_default()
+        spans.iter().find(|span| &span.kind == *kind).map(|span| child_boxes(reader, *span)).unwrap_or_default()
     })
 }
 
 /// The beginning of the first box of a kind.
-fn body(reader: &mut Reader<'_, '_>, spans: &[Span], kind: &[u8; 4], bytes_max: u64) -> Option<Vec<u8>> {
+fn read_box_body(reader: &mut Reader<'_, '_>, spans: &[Span], kind: &[u8; 4], bytes_max: u64) -> Option<Vec<u8>> {
     let span = spans.iter().find(|span| &span.kind == kind)?;
     reader.read(span.body, (span.end - span.body).min(bytes_max))
 }
 
-fn leaf<T: Atom>(reader: &mut Reader<'_, '_>, spans: &[Span]) -> Option<T> {
-    T::decode_body(&mut body(reader, spans, &T::KIND.into(), 1 << 20)?.as_slice()).ok()
+fn decode_leaf_box<T: Atom>(reader: &mut Reader<'_, '_>, spans: &[Span]) -> Option<T> {
+    T::decode_body(&mut read_box_body(reader, spans, &T::KIND.into(), 1 << 20)?.as_slice()).ok()
 }

@@ -6,7 +6,7 @@ use h264_reader::nal::sps::SeqParameterSet;
 use h264_reader::rbsp::{self, BitReader};
 use strongroom_types::MediaType::{self, Audio, Video};
 
-use crate::reader::{Reader, big, places};
+use crate::reader::{Reader, find_pattern_offsets, read_big_endian};
 use crate::timeline::{self, Moment};
 use crate::{Content, EmbeddedTime, stamp};
 
@@ -64,27 +64,30 @@ struct Packet<'a> {
     payload: &'a [u8],
 }
 
-pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
-    let stride = stride(head);
+pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
+    let stride = transport_packet_size(head);
     // One make puts a header of its own before the stream.
     let is_program = [0, 40].iter().any(|at| head.get(*at..).is_some_and(|rest| rest.starts_with(b"\0\0\x01\xba")));
     content.container = if stride.is_some() { "mpegts" } else { is_program.then_some("mpeg")? };
-    content.is_unfinished = stride.and_then(|stride| ends_in_packet(reader, stride)).unwrap_or(false);
+    content.is_unfinished = stride.and_then(|stride| is_last_packet_truncated(reader, stride)).unwrap_or(false);
 
     let mut types = Types::new();
-    timeline::measure(reader, WRAP, &mut |offset, bytes| {
-        let (mut packets, listed) = packets_of(bytes, stride);
-        note_types(&mut types, listed);
+    timeline::build_by_sampling_stream(reader, WRAP, &mut |offset, bytes| {
+        let (mut packets, listed) = parse_packets(bytes, stride);
+        add_stream_types(&mut types, listed);
         if offset == 0 {
-            content.start = stride.map_or_else(|| hikvision_time(bytes), |stride| avchd_time(bytes, stride, &packets));
+            content.start = stride.map_or_else(
+                || hikvision_recording_time(bytes),
+                |stride| avchd_recording_time(bytes, stride, &packets),
+            );
         }
-        let moments = packets.iter().filter_map(Packet::moment).collect();
+        let moments = packets.iter().filter_map(Packet::timestamps).collect();
         // A later part may begin at bytes that only look like a packet.
         packets.retain(|packet| offset == 0 || types.iter().any(|(stream, _)| *stream == packet.stream));
-        tracks(&packets, &types, stride.is_some(), content);
+        add_new_tracks(&packets, &types, stride.is_some(), content);
         moments
     })?
-    .state(content)
+    .write_length_and_pauses(content)
 }
 
 impl Packet<'_> {
@@ -92,23 +95,23 @@ impl Packet<'_> {
         (0xe0..=0xef).contains(&self.id)
     }
 
-    fn moment(&self) -> Option<Moment> {
+    fn timestamps(&self) -> Option<Moment> {
         let (stream, is_video, ticks) = (self.stream, self.is_video(), self.ticks?);
         Some(Moment { stream, is_video, ticks, decode_ticks: self.decode_ticks.unwrap_or(ticks) })
     }
 }
 
 /// The size of the packets of a transport stream; None for another file. Camcorders put four bytes before each packet.
-fn stride(head: &[u8]) -> Option<usize> {
-    [PACKET_BYTES, PACKET_BYTES + 4].into_iter().find(|stride| is_aligned(head, stride - PACKET_BYTES, *stride))
+fn transport_packet_size(head: &[u8]) -> Option<usize> {
+    [PACKET_BYTES, PACKET_BYTES + 4].into_iter().find(|stride| has_sync_bytes_at(head, stride - PACKET_BYTES, *stride))
 }
 
-fn packets_of(bytes: &[u8], stride: Option<usize>) -> (Vec<Packet<'_>>, Types) {
-    stride.map_or_else(|| of_program(bytes), |stride| of_transport(bytes, stride))
+fn parse_packets(bytes: &[u8], stride: Option<usize>) -> (Vec<Packet<'_>>, Types) {
+    stride.map_or_else(|| parse_program_packets(bytes), |stride| parse_transport_packets(bytes, stride))
 }
 
 /// The first map that names a stream counts.
-fn note_types(types: &mut Types, listed: Types) {
+fn add_stream_types(types: &mut Types, listed: Types) {
     for (stream, stream_type) in listed {
         if types.len() < STREAMS_MAX && types.iter().all(|(other, _)| *other != stream) {
             types.push((stream, stream_type));
@@ -117,14 +120,14 @@ fn note_types(types: &mut Types, listed: Types) {
 }
 
 /// Whether the last packet is cut. Other bytes behind a whole one are a dashcam's positions, or reserved room.
-fn ends_in_packet(reader: &mut Reader<'_, '_>, stride: usize) -> Option<bool> {
+fn is_last_packet_truncated(reader: &mut Reader<'_, '_>, stride: usize) -> Option<bool> {
     let (rest, before) = (reader.size_bytes % stride as u64, 3 * stride as u64);
     let tail = reader.read(reader.size_bytes.checked_sub(before + rest)?, before + rest)?;
     Some(rest > 0 && tail.iter().skip(stride - PACKET_BYTES).step_by(stride).all(|byte| *byte == 0x47))
 }
 
 /// Notes the tracks that are new in a part. As in ffmpeg, the map of a transport stream makes a track even without packets.
-fn tracks(packets: &[Packet<'_>], types: &Types, is_transport: bool, content: &mut Content) {
+fn add_new_tracks(packets: &[Packet<'_>], types: &Types, is_transport: bool, content: &mut Content) {
     let mut streams: Vec<_> = types.iter().map(|(stream, _)| *stream).filter(|_| is_transport).collect();
     for packet in packets {
         if !streams.contains(&packet.stream) && streams.len() < STREAMS_MAX {
@@ -135,16 +138,19 @@ fn tracks(packets: &[Packet<'_>], types: &Types, is_transport: bool, content: &m
         let mut of_it = packets.iter().filter(|packet| packet.stream == stream).peekable();
         let stream_type = types.iter().find(|(other, _)| *other == stream).map(|(_, stream_type)| *stream_type);
         let is_new = content.tracks.iter().all(|track| track.id != Some(stream));
-        let Some((media_type, codec)) = track(stream_type, of_it.peek().copied()).filter(|_| is_new) else { continue };
+        let Some((media_type, codec)) = identify_type_and_codec(stream_type, of_it.peek().copied()).filter(|_| is_new)
+        else {
+            continue;
+        };
         content.add_track(media_type, codec, Some(stream));
-        if let Some((width, height)) = of_it.find_map(|packet| picture(packet.payload, codec)) {
-            content.add_picture(width, height);
+        if let Some((width, height)) = of_it.find_map(|packet| picture_size(packet.payload, codec)) {
+            content.set_picture_size_once(width, height);
         }
     }
 }
 
 /// By the stream's type in the program map, or else by how it begins.
-fn track(stream_type: Option<u16>, first: Option<&Packet<'_>>) -> Option<(MediaType, &'static str)> {
+fn identify_type_and_codec(stream_type: Option<u16>, first: Option<&Packet<'_>>) -> Option<(MediaType, &'static str)> {
     let (id, payload) = first.map_or((0, &[][..]), |packet| (packet.id, packet.payload));
     let is_video = first.is_some_and(Packet::is_video);
     // Remuxed Blu-ray keeps its types and loses its name, so the packets have to agree.
@@ -154,7 +160,7 @@ fn track(stream_type: Option<u16>, first: Option<&Packet<'_>>) -> Option<(MediaT
     if let Some((_, media_type, codec)) = named {
         return Some((*media_type, codec));
     }
-    let first_unit = places(payload, b"\0\0\x01").next().and_then(|at| payload.get(at + 3));
+    let first_unit = find_pattern_offsets(payload, b"\0\0\x01").next().and_then(|at| payload.get(at + 3));
     Some(match (id, first_unit, payload) {
         (_, Some(0xb3), _) if is_video => (Video, "mpeg2video"),
         (_, Some(0x09 | 0x27 | 0x67), _) if is_video => (Video, "h264"),
@@ -173,11 +179,11 @@ fn track(stream_type: Option<u16>, first: Option<&Packet<'_>>) -> Option<(MediaT
     })
 }
 
-fn picture(payload: &[u8], codec: &str) -> Option<(u64, u64)> {
-    places(payload, b"\0\0\x01").take(8).find_map(|at| match (codec, &payload[at + 3..]) {
-        ("mpeg2video", unit @ [0xb3, ..]) => big(unit, 1, 3).map(|size| (size >> 12, size & 0xfff)),
+fn picture_size(payload: &[u8], codec: &str) -> Option<(u64, u64)> {
+    find_pattern_offsets(payload, b"\0\0\x01").take(8).find_map(|at| match (codec, &payload[at + 3..]) {
+        ("mpeg2video", unit @ [0xb3, ..]) => read_big_endian(unit, 1, 3).map(|size| (size >> 12, size & 0xfff)),
         ("h264", unit @ [kind, ..]) if kind & 0x1f == 7 => {
-            let end = places(unit, b"\0\0\x01").next().unwrap_or(unit.len());
+            let end = find_pattern_offsets(unit, b"\0\0\x01").next().unwrap_or(unit.len());
             let unit = rbsp::decode_nal(&unit[..=unit[..end].iter().rposition(|byte| *byte != 0)?]).ok()?;
             let (width, height) = SeqParameterSet::from_bits(BitReader::new(&*unit)).ok()?.pixel_dimensions().ok()?;
             Some((width.into(), height.into()))
@@ -187,19 +193,19 @@ fn picture(payload: &[u8], codec: &str) -> Option<(u64, u64)> {
 }
 
 /// From a descriptor in the first map, if that comes before all pictures. It does not say in which zone it is.
-fn hikvision_time(bytes: &[u8]) -> Option<EmbeddedTime> {
-    let head = &bytes[..places(bytes, b"\0\0\x01\xe0").next()?];
-    let map = &head[places(head, b"\0\0\x01\xbc").next()?..];
-    let bits = big(map, places(map, b"\x40\x0eHK").next()? + 6, 6)?;
-    stamp::packed(bits >> 14).map(|at| EmbeddedTime::NominalUtc(at.plus_ms(stamp::CHINA_MS)))
+fn hikvision_recording_time(bytes: &[u8]) -> Option<EmbeddedTime> {
+    let head = &bytes[..find_pattern_offsets(bytes, b"\0\0\x01\xe0").next()?];
+    let map = &head[find_pattern_offsets(head, b"\0\0\x01\xbc").next()?..];
+    let bits = read_big_endian(map, find_pattern_offsets(map, b"\x40\x0eHK").next()? + 6, 6)?;
+    stamp::parse_bit_packed_time(bits >> 14).map(|at| EmbeddedTime::NominalUtc(at.plus_ms(stamp::CHINA_MS)))
 }
 
 /// From the camcorder's notes in the first picture: packs of a tag and four bytes, with a zone and decimal digits.
-fn avchd_time(bytes: &[u8], stride: usize, packets: &[Packet<'_>]) -> Option<EmbeddedTime> {
+fn avchd_recording_time(bytes: &[u8], stride: usize, packets: &[Packet<'_>]) -> Option<EmbeddedTime> {
     let pid = packets.iter().find(|packet| packet.is_video())?.stream;
-    let payloads = payloads(bytes, stride).filter(|(other, ..)| *other == pid).take(NOTES_PACKETS);
+    let payloads = transport_payloads(bytes, stride).filter(|(other, ..)| *other == pid).take(NOTES_PACKETS);
     let picture: Vec<u8> = payloads.flat_map(|(.., payload)| payload).copied().collect();
-    let notes = &picture[places(&picture, b"\x9a\x66MDPM").next()? + 6..];
+    let notes = &picture[find_pattern_offsets(&picture, b"\x9a\x66MDPM").next()? + 6..];
     // H.264 puts a 3 behind two zeros.
     let plain = (0..notes.len()).filter(|at| !notes[..=*at].ends_with(b"\0\0\x03")).map(|at| notes[at]);
     let notes: Vec<u8> = plain.collect();
@@ -209,78 +215,79 @@ fn avchd_time(bytes: &[u8], stride: usize, packets: &[Packet<'_>]) -> Option<Emb
     let time = format!("{century:02x}{year:02x}-{month:02x}-{day:02x}T{hour:02x}:{minute:02x}:{second:02x}");
     let offset = format!("{}{:02}:{}0", if zone & 0x20 == 0 { '+' } else { '-' }, zone >> 1 & 15, (zone & 1) * 3);
     // With summer time, it is open whether the offset includes it. An unknown zone has that bit too.
-    stamp::stated((if zone & 0x40 == 0 { time + &offset } else { time }).as_bytes())
+    stamp::parse_iso((if zone & 0x40 == 0 { time + &offset } else { time }).as_bytes())
 }
 
-fn is_aligned(bytes: &[u8], at: usize, stride: usize) -> bool {
+fn has_sync_bytes_at(bytes: &[u8], at: usize, stride: usize) -> bool {
     (0..5).all(|packet| bytes.get(at + packet * stride) == Some(&0x47))
 }
 
 /// The packets of a part of a transport stream, and the types that its program maps give the streams.
-fn of_transport(bytes: &[u8], stride: usize) -> (Vec<Packet<'_>>, Types) {
+fn parse_transport_packets(bytes: &[u8], stride: usize) -> (Vec<Packet<'_>>, Types) {
     let (mut packets, mut types) = (Vec::new(), Types::new());
-    for (pid, _, payload) in payloads(bytes, stride).filter(|(_, is_beginning, _)| *is_beginning) {
+    for (pid, _, payload) in transport_payloads(bytes, stride).filter(|(_, is_beginning, _)| *is_beginning) {
         if let [0, 2, ..] = payload {
-            types.extend(program_map(&payload[1..]).unwrap_or_default());
+            types.extend(parse_program_map(&payload[1..]).unwrap_or_default());
         }
-        packets.extend(pes(payload, Some(pid)));
+        packets.extend(parse_pes(payload, Some(pid)));
     }
     (packets, types)
 }
 
 /// Of each undamaged packet: its PID, whether a section or a frame begins in it, and what it carries.
-fn payloads(bytes: &[u8], stride: usize) -> impl Iterator<Item = (u64, bool, &[u8])> {
-    let first = (0..stride).find(|at| is_aligned(bytes, *at, stride)).unwrap_or(bytes.len());
+fn transport_payloads(bytes: &[u8], stride: usize) -> impl Iterator<Item = (u64, bool, &[u8])> {
+    let first = (0..stride).find(|at| has_sync_bytes_at(bytes, *at, stride)).unwrap_or(bytes.len());
     bytes[first..].chunks(stride).filter_map(<[u8]>::first_chunk::<PACKET_BYTES>).filter_map(|packet| {
         let skipped = if packet[3] & 0x20 == 0 { 4 } else { 5 + usize::from(packet[4]) };
         let payload = packet.get(skipped..).filter(|_| packet[0] == 0x47 && packet[1] & 0x80 == 0)?;
-        Some((big(packet, 1, 2)? & 0x1fff, packet[1] & 0x40 != 0, payload))
+        Some((read_big_endian(packet, 1, 2)? & 0x1fff, packet[1] & 0x40 != 0, payload))
     })
 }
 
-fn program_map(section: &[u8]) -> Option<Types> {
-    let length = |at| usize::try_from(big(section, at, 2)? & 0xfff).ok();
+fn parse_program_map(section: &[u8]) -> Option<Types> {
+    let length = |at| usize::try_from(read_big_endian(section, at, 2)? & 0xfff).ok();
     let (mut at, end, mut types) = (12 + length(10)?, length(1)?.checked_sub(1)?, Vec::new());
-    let is_blu_ray = places(section.get(12..at)?, b"HDMV").next().is_some();
+    let is_blu_ray = find_pattern_offsets(section.get(12..at)?, b"HDMV").next().is_some();
     while at < end {
         let stream_type = u16::from(*section.get(at)?);
         let added = if is_blu_ray && stream_type >= 0x80 { BLU_RAY } else { 0 };
-        types.push((big(section, at + 1, 2)? & 0x1fff, stream_type + added));
+        types.push((read_big_endian(section, at + 1, 2)? & 0x1fff, stream_type + added));
         at += 5 + length(at + 3)?;
     }
     Some(types)
 }
 
 /// The same of a program stream. Sound can look like the start of a packet, so each is passed over as a whole.
-fn of_program(bytes: &[u8]) -> (Vec<Packet<'_>>, Types) {
+fn parse_program_packets(bytes: &[u8]) -> (Vec<Packet<'_>>, Types) {
     let (mut packets, mut types) = (Vec::new(), Types::new());
-    let mut at = places(bytes, b"\0\0\x01\xba").next().unwrap_or(bytes.len());
-    while let Some(found) = bytes.get(at..).and_then(|rest| places(rest, b"\0\0\x01").next()) {
+    let mut at = find_pattern_offsets(bytes, b"\0\0\x01\xba").next().unwrap_or(bytes.len());
+    while let Some(found) = bytes.get(at..).and_then(|rest| find_pattern_offsets(rest, b"\0\0\x01").next()) {
         let rest = &bytes[at + found..];
-        let length = big(rest, 4, 2).filter(|_| rest[3] > 0xba).and_then(|length| usize::try_from(length + 6).ok());
+        let length =
+            read_big_endian(rest, 4, 2).filter(|_| rest[3] > 0xba).and_then(|length| usize::try_from(length + 6).ok());
         let packet = &rest[..length.unwrap_or(3).min(rest.len())];
         if packet.get(3) == Some(&0xbc) {
-            types.extend(stream_map(packet).unwrap_or_default());
+            types.extend(parse_stream_map(packet).unwrap_or_default());
         }
-        packets.extend(pes(packet, None));
+        packets.extend(parse_pes(packet, None));
         at += found + packet.len();
     }
     (packets, types)
 }
 
-fn stream_map(packet: &[u8]) -> Option<Types> {
-    let length = |at| usize::try_from(big(packet, at, 2)?).ok();
+fn parse_stream_map(packet: &[u8]) -> Option<Types> {
+    let length = |at| usize::try_from(read_big_endian(packet, at, 2)?).ok();
     let (mut at, mut types) = (12 + length(8)?, Vec::new());
     let end = at + length(at - 2)?;
     while at < end {
-        types.push((big(packet, at + 1, 1)?, u16::from(*packet.get(at)?)));
+        types.push((read_big_endian(packet, at + 1, 1)?, u16::from(*packet.get(at)?)));
         at += 4 + length(at + 2)?;
     }
     Some(types)
 }
 
 /// A packet of film or sound. In a transport stream, AC-3 comes as private data or with the id 0xfd.
-fn pes(bytes: &[u8], pid: Option<u64>) -> Option<Packet<'_>> {
+fn parse_pes(bytes: &[u8], pid: Option<u64>) -> Option<Packet<'_>> {
     let [0, 0, 1, id @ (PRIVATE | 0xc0..=0xef | 0xfd), _, _, header @ ..] = bytes else { return None };
     let (stamp, payload) = if header.first()? & 0xc0 == 0x80 {
         (header.get(3..).filter(|_| header[1] & 0x80 != 0), header.get(3 + usize::from(*header.get(2)?)..)?)
@@ -295,7 +302,7 @@ fn pes(bytes: &[u8], pid: Option<u64>) -> Option<Packet<'_>> {
         }
     };
     let ticks_at = |at| {
-        let bits = big(stamp?, at, 5)?;
+        let bits = read_big_endian(stamp?, at, 5)?;
         Some((bits >> 3 & 0x1_c000_0000) | (bits >> 2 & 0x3fff_8000) | (bits >> 1 & 0x7fff))
     };
     let (ticks, has_two) = (ticks_at(0), stamp.and_then(<[u8]>::first).is_some_and(|byte| byte >> 4 == 3));

@@ -9,9 +9,9 @@ const FILMED: [&str; 1] = ["wx_camera_"];
 const SAVED: [&str; 2] = ["mmexport", "microMsg."];
 
 /// Every time of recording in a name, in the order in which they stand. It is in Beijing unless the name says otherwise.
-pub(crate) fn times(name: &str) -> Vec<UnixMillis> {
+pub(crate) fn times_in_name(name: &str) -> Vec<UnixMillis> {
     let runs: Vec<&str> = name.split(|letter: char| !letter.is_ascii_digit()).filter(|run| !run.is_empty()).collect();
-    let mut times = Vec::from_iter(milliseconds(name, &FILMED));
+    let mut times = Vec::from_iter(unix_millis_after_prefix(name, &FILMED));
     let start_of = |run: &str| run.as_ptr().addr() - name.as_ptr().addr();
     for at in 0..runs.len() {
         let widths: Vec<_> = runs[at..].iter().take(6).map(|run| run.len()).collect();
@@ -28,42 +28,42 @@ pub(crate) fn times(name: &str) -> Vec<UnixMillis> {
         // A clock that was never set begins in 2000. No camera recorded in the years after, but serial numbers name them.
         if matches!(digits[..4].parse::<u16>(), Ok(2000 | 2010..=2099)) {
             let (before, rest) = name.split_at(start_of(runs[at]));
-            let shift_ms = CHINA_MS - offset_ms(before, rest).unwrap_or(CHINA_MS);
-            times.extend(stamp::in_beijing(&digits[..14]).map(|at| at.plus_ms(shift_ms)));
+            let shift_ms = CHINA_MS - utc_offset_ms(before, rest).unwrap_or(CHINA_MS);
+            times.extend(stamp::parse_beijing(&digits[..14]).map(|at| at.plus_ms(shift_ms)));
         }
     }
     times
 }
 
 /// When an app saved the file, which may be long after it was recorded.
-pub(crate) fn saved(name: &str) -> Option<UnixMillis> {
-    milliseconds(name, &SAVED)
+pub(crate) fn app_save_time(name: &str) -> Option<UnixMillis> {
+    unix_millis_after_prefix(name, &SAVED)
 }
 
 /// Whether a time in it ends in `Z`. Some recorders put that behind their local time too.
 pub(crate) fn claims_utc(name: &str) -> bool {
-    name.match_indices('Z').any(|(at, _)| is_iso(&name.as_bytes()[..at]))
+    name.match_indices('Z').any(|(at, _)| ends_with_iso_time(&name.as_bytes()[..at]))
 }
 
 /// Whether it ends like `20260105T083000`. Serial numbers also have letters behind digits, but not this form.
-fn is_iso(text: &[u8]) -> bool {
+fn ends_with_iso_time(text: &[u8]) -> bool {
     let digits = text.iter().rev().filter(|byte| !b"-_:.".contains(byte)).take_while(|byte| byte.is_ascii_digit());
     let is_time = matches!(digits.count(), 6 | 9) && text.last().is_some_and(u8::is_ascii_digit);
     is_time && text.iter().rfind(|byte| byte.is_ascii_alphabetic()) == Some(&b'T')
 }
 
 /// How far ahead of UTC the time is with which `rest` begins, where the name says so. Pixel phones name films in UTC.
-fn offset_ms(before: &str, rest: &str) -> Option<i64> {
+fn utc_offset_ms(before: &str, rest: &str) -> Option<i64> {
     if before.ends_with("PXL_") {
         return Some(0);
     }
     let (time, zone) = rest.split_at(rest.find(['Z', '+']).filter(|at| *at <= "2026-01-05T08-30-00.000".len())?);
     let digits = zone.strip_prefix('+').map_or(Some("0000"), |digits| digits.get(..4));
-    let number = digits?.parse::<u16>().ok().filter(|number| *number <= 1400 && is_iso(time.as_bytes()))?;
+    let number = digits?.parse::<u16>().ok().filter(|number| *number <= 1400 && ends_with_iso_time(time.as_bytes()))?;
     Some(i64::from(number / 100 * 60 + number % 100) * 60_000)
 }
 
-fn milliseconds(name: &str, prefixes: &[&str]) -> Option<UnixMillis> {
+fn unix_millis_after_prefix(name: &str, prefixes: &[&str]) -> Option<UnixMillis> {
     let (_, rest) = prefixes.iter().find_map(|prefix| name.split_once(prefix))?;
     let digits = rest.split(|letter: char| !letter.is_ascii_digit()).next().filter(|digits| digits.len() == 13)?;
     digits.parse().ok().map(UnixMillis)
@@ -91,7 +91,7 @@ mod tests {
             "录音 2026-01-05 08.30.00.m4a",
             "2026年01月05日08时30分00秒.amr",
         ] {
-            assert_eq!(super::times(name), [at], "{name}");
+            assert_eq!(super::times_in_name(name), [at], "{name}");
         }
         for name in [
             "MOV0001.MP4",
@@ -102,7 +102,7 @@ mod tests {
             "２０２６",
             "",
         ] {
-            assert_eq!(super::times(name), [], "{name}");
+            assert_eq!(super::times_in_name(name), [], "{name}");
         }
     }
 }

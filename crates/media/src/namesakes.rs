@@ -8,8 +8,8 @@ use strongroom_types::MediaType;
 ///
 /// A camera may give a photo the name of the film during which it was taken.
 #[must_use]
-pub fn film_rank(file_name: &str) -> u8 {
-    match MediaType::of_name(file_name) {
+pub fn companion_owner_rank(file_name: &str) -> u8 {
+    match MediaType::from_file_name(file_name) {
         Some(MediaType::Video) => 0,
         // It may be a film in a maker's own format.
         None => 1,
@@ -20,8 +20,12 @@ pub fn film_rank(file_name: &str) -> u8 {
 }
 
 /// The recording of the companion at this path: the first by rank in its folder, or else the only one of the best rank.
-pub fn film_among<'a, T>(companion: &Path, namesakes: &'a [T], path_of: impl Fn(&T) -> &Path) -> Option<&'a T> {
-    let rank = |one: &&T| film_rank(&path_of(one).to_string_lossy());
+pub fn find_companion_owner<'a, T>(
+    companion: &Path,
+    namesakes: &'a [T],
+    path_of: impl Fn(&T) -> &Path,
+) -> Option<&'a T> {
+    let rank = |one: &&T| companion_owner_rank(&path_of(one).to_string_lossy());
     let beside = namesakes.iter().filter(|one| path_of(one).parent() == companion.parent()).min_by_key(rank);
     beside.or_else(|| {
         let best = namesakes.iter().min_by_key(rank)?;
@@ -45,7 +49,7 @@ mod tests {
             (&["2/A.MP4", "3/A.MP4", "3/A.JPG"], None),
             (&[], None),
         ] {
-            let found = film_among(Path::new("1/A.gps"), namesakes, |path| Path::new(path));
+            let found = find_companion_owner(Path::new("1/A.gps"), namesakes, |path| Path::new(path));
             assert_eq!(found.copied(), expected, "{namesakes:?}");
         }
     }

@@ -13,7 +13,7 @@ use crate::{Content, EmbeddedTime, stamp};
 /// Cameras write size and EXIF before the picture.
 const HEADERS_BYTES: u64 = 1 << 20;
 
-pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
+pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
     let container = match imagesize::image_type(head).ok()? {
         ImageType::Jpeg => "jpeg",
         ImageType::Png => "png",
@@ -34,28 +34,28 @@ pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Conte
     }
     (content.container, content.media_type) = (container, Some(MediaType::Photo));
     if let Some(size) = size {
-        content.add_picture(size.width as u64, size.height as u64);
+        content.set_picture_size_once(size.width as u64, size.height as u64);
     }
     let exif = exif::Reader::new().read_from_container(&mut Cursor::new(headers)).ok()?;
-    content.position = degrees(&exif, Tag::GPSLatitude, Tag::GPSLatitudeRef)
-        .zip(degrees(&exif, Tag::GPSLongitude, Tag::GPSLongitudeRef))
+    content.position = gps_microdegrees(&exif, Tag::GPSLatitude, Tag::GPSLatitudeRef)
+        .zip(gps_microdegrees(&exif, Tag::GPSLongitude, Tag::GPSLongitudeRef))
         .and_then(|(latitude, longitude)| Position::new(latitude, longitude));
-    content.start = taken(&exif);
+    content.start = taken_at(&exif);
     Some(())
 }
 
 /// The time in a film's thumbnail.
-pub(crate) fn time_of(jpeg: &[u8]) -> Option<EmbeddedTime> {
-    taken(&exif::Reader::new().read_from_container(&mut Cursor::new(jpeg)).ok()?)
+pub(crate) fn jpeg_taken_at(jpeg: &[u8]) -> Option<EmbeddedTime> {
+    taken_at(&exif::Reader::new().read_from_container(&mut Cursor::new(jpeg)).ok()?)
 }
 
-fn taken(exif: &Exif) -> Option<EmbeddedTime> {
-    let taken = text(exif, Tag::DateTimeOriginal)?;
-    let zoned = text(exif, Tag::OffsetTimeOriginal).and_then(|zone| stamp::zoned(taken, zone));
-    zoned.or_else(|| stamp::local(taken)).map(EmbeddedTime::Certain)
+fn taken_at(exif: &Exif) -> Option<EmbeddedTime> {
+    let taken = exif_text(exif, Tag::DateTimeOriginal)?;
+    let zoned = exif_text(exif, Tag::OffsetTimeOriginal).and_then(|zone| stamp::parse_zoned(taken, zone));
+    zoned.or_else(|| stamp::parse_separated_beijing_time(taken)).map(EmbeddedTime::Certain)
 }
 
-fn text(exif: &Exif, tag: Tag) -> Option<&[u8]> {
+fn exif_text(exif: &Exif, tag: Tag) -> Option<&[u8]> {
     match &exif.get_field(tag, In::PRIMARY)?.value {
         Value::Ascii(texts) => texts.first().map(Vec::as_slice),
         _ => None,
@@ -63,11 +63,11 @@ fn text(exif: &Exif, tag: Tag) -> Option<&[u8]> {
 }
 
 /// Millionths of a degree, from degrees, minutes and seconds.
-fn degrees(exif: &Exif, tag: Tag, side: Tag) -> Option<i64> {
+fn gps_microdegrees(exif: &Exif, tag: Tag, side: Tag) -> Option<i64> {
     let Value::Rational(parts) = &exif.get_field(tag, In::PRIMARY)?.value else { return None };
     let mut sum = 0;
     for (part, per_degree) in parts.iter().zip([1, 60, 3600]) {
         sum += (i64::from(part.num) * 1_000_000).checked_div(i64::from(part.denom) * per_degree)?;
     }
-    Some(if matches!(text(exif, side)?, b"S" | b"W") { -sum } else { sum })
+    Some(if matches!(exif_text(exif, side)?, b"S" | b"W") { -sum } else { sum })
 }

@@ -49,17 +49,22 @@ impl<'a, 'b> Reader<'a, 'b> {
         self.calls = self.calls.saturating_add(1);
         self.has_failed |= self.calls > CALLS_MAX;
         if count > AHEAD_BYTES {
-            return self.fetch(offset, count);
+            return self.read_unbuffered(offset, count);
         }
         if offset < self.ahead.0 || offset + count > self.ahead.0 + self.ahead.1.len() as u64 {
-            self.ahead = (offset, self.fetch(offset, AHEAD_BYTES.min(rest))?);
+            self.ahead = (offset, self.read_unbuffered(offset, AHEAD_BYTES.min(rest))?);
         }
         let bytes = &self.ahead.1[usize::try_from(offset - self.ahead.0).ok()?..][..usize::try_from(count).ok()?];
         (!self.has_failed).then(|| bytes.to_vec())
     }
 
     /// Shows each entry of a table of any size.
-    pub(crate) fn entries(&mut self, table: Range<u64>, width: usize, mut show: impl FnMut(&[u8])) -> Option<()> {
+    pub(crate) fn for_each_entry(
+        &mut self,
+        table: Range<u64>,
+        width: usize,
+        mut show: impl FnMut(&[u8]),
+    ) -> Option<()> {
         let part_bytes = width << 16;
         for at in table.clone().step_by(part_bytes) {
             self.read(at, (table.end - at).min(part_bytes as u64))?.chunks_exact(width).for_each(&mut show);
@@ -67,7 +72,7 @@ impl<'a, 'b> Reader<'a, 'b> {
         Some(())
     }
 
-    fn fetch(&mut self, offset: u64, count: u64) -> Option<Vec<u8>> {
+    fn read_unbuffered(&mut self, offset: u64, count: u64) -> Option<Vec<u8>> {
         self.spent_bytes = self.spent_bytes.saturating_add(count);
         self.has_failed |= self.spent_bytes > BYTES_MAX;
         if self.has_failed {
@@ -80,22 +85,22 @@ impl<'a, 'b> Reader<'a, 'b> {
 }
 
 /// A big-endian number of `count` bytes, at most eight.
-pub(crate) fn big(bytes: &[u8], at: usize, count: usize) -> Option<u64> {
+pub(crate) fn read_big_endian(bytes: &[u8], at: usize, count: usize) -> Option<u64> {
     Some(bytes.get(at..)?.get(..count)?.iter().fold(0, |sum, byte| sum << 8 | u64::from(*byte)))
 }
 
 /// A little-endian number of `count` bytes, at most eight.
-pub(crate) fn little(bytes: &[u8], at: usize, count: usize) -> Option<u64> {
+pub(crate) fn read_little_endian(bytes: &[u8], at: usize, count: usize) -> Option<u64> {
     Some(bytes.get(at..)?.get(..count)?.iter().rfold(0, |sum, byte| sum << 8 | u64::from(*byte)))
 }
 
 /// Milliseconds of so many units.
-pub(crate) fn ms(units: u64, units_per_second: u64) -> Option<u64> {
+pub(crate) fn units_to_ms(units: u64, units_per_second: u64) -> Option<u64> {
     u64::try_from((u128::from(units) * 1000).checked_div(units_per_second.into())?).ok()
 }
 
 /// The places at which a pattern begins.
-pub(crate) fn places<'a>(bytes: &'a [u8], pattern: &'a [u8]) -> impl Iterator<Item = usize> + 'a {
+pub(crate) fn find_pattern_offsets<'a>(bytes: &'a [u8], pattern: &'a [u8]) -> impl Iterator<Item = usize> + 'a {
     bytes
         .windows(pattern.len())
         .enumerate()

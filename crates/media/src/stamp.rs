@@ -24,7 +24,7 @@ impl EmbeddedTime {
     }
 
     /// The starts that it can mean, the likeliest first. Most formats leave open whether it is the start or the end.
-    pub(crate) fn starts(self, length_ms: i64) -> Vec<UnixMillis> {
+    pub(crate) fn possible_starts(self, length_ms: i64) -> Vec<UnixMillis> {
         let either = |at: UnixMillis| [at, at.plus_ms(-length_ms)];
         match self {
             Self::Certain(at) => either(at).into(),
@@ -35,7 +35,7 @@ impl EmbeddedTime {
     }
 
     /// The same without the reading as UTC, where that is in doubt.
-    pub(crate) fn as_local(self) -> Self {
+    pub(crate) fn assume_beijing_time(self) -> Self {
         match self {
             Self::NominalUtc(at) => Self::Certain(at.plus_ms(-CHINA_MS)),
             Self::Certain(_) | Self::Start(_) | Self::End(_) => self,
@@ -44,10 +44,10 @@ impl EmbeddedTime {
 }
 
 /// A start such as `2026-01-05T08:30:00+0800`. Without an offset, it is no better than any time that is called UTC.
-pub(crate) fn stated(text: &[u8]) -> Option<EmbeddedTime> {
+pub(crate) fn parse_iso(text: &[u8]) -> Option<EmbeddedTime> {
     let text = std::str::from_utf8(text).ok()?.trim_matches(['\0', ' ']);
     let (time, rest) = text.split_at_checked(19)?;
-    let as_utc = local(time.as_bytes())?.plus_ms(CHINA_MS);
+    let as_utc = parse_separated_beijing_time(time.as_bytes())?.plus_ms(CHINA_MS);
     // Writers without a clock put the start of 1904 or of 1970.
     if as_utc.0 < DAY_MS {
         return None;
@@ -57,7 +57,7 @@ pub(crate) fn stated(text: &[u8]) -> Option<EmbeddedTime> {
 }
 
 /// A time in Beijing, from its 14 digits.
-pub(crate) fn in_beijing(digits: &str) -> Option<UnixMillis> {
+pub(crate) fn parse_beijing(digits: &str) -> Option<UnixMillis> {
     let part = |at: usize| digits.get(at..at + 2)?.parse::<i8>().ok();
     let year = digits.get(..4)?.parse().ok().filter(|_| digits.len() == 14)?;
     let time = DateTime::new(year, part(4)?, part(6)?, part(8)?, part(10)?, part(12)?, 0).ok()?;
@@ -65,7 +65,7 @@ pub(crate) fn in_beijing(digits: &str) -> Option<UnixMillis> {
 }
 
 /// A time in Beijing as recorders pack it: the years since 2000, then 4, 5, 5, 6 and 6 bits from the month to the second.
-pub(crate) fn packed(bits: u64) -> Option<UnixMillis> {
+pub(crate) fn parse_bit_packed_time(bits: u64) -> Option<UnixMillis> {
     let part = |shift: u32, width: u32| i8::try_from(bits >> shift & ((1 << width) - 1)).ok();
     let year = 2000 + i16::from(part(26, 8)?);
     let time = DateTime::new(year, part(22, 4)?, part(17, 5)?, part(12, 5)?, part(6, 6)?, part(0, 6)?, 0).ok()?;
@@ -73,16 +73,16 @@ pub(crate) fn packed(bits: u64) -> Option<UnixMillis> {
 }
 
 /// A local time such as `2026:01:05 08:30:00`, with any signs between its numbers.
-pub(crate) fn local(text: &[u8]) -> Option<UnixMillis> {
-    in_beijing(&text.iter().filter(|byte| byte.is_ascii_digit()).map(|digit| char::from(*digit)).collect::<String>())
+pub(crate) fn parse_separated_beijing_time(text: &[u8]) -> Option<UnixMillis> {
+    parse_beijing(&text.iter().filter(|byte| byte.is_ascii_digit()).map(|digit| char::from(*digit)).collect::<String>())
 }
 
 /// The same with its zone, such as `+09:00`.
-pub(crate) fn zoned(text: &[u8], zone: &[u8]) -> Option<UnixMillis> {
+pub(crate) fn parse_zoned(text: &[u8], zone: &[u8]) -> Option<UnixMillis> {
     let (hours, minutes) = std::str::from_utf8(zone).ok()?.split_once(':')?;
     let size = i64::from(hours.get(1..)?.parse::<u8>().ok()?) * 60 + i64::from(minutes.parse::<u8>().ok()?);
     let ahead_minutes = if hours.starts_with('-') { -size } else { size };
-    Some(local(text)?.plus_ms(CHINA_MS - ahead_minutes * 60_000))
+    Some(parse_separated_beijing_time(text)?.plus_ms(CHINA_MS - ahead_minutes * 60_000))
 }
 
 #[cfg(test)]
@@ -101,7 +101,7 @@ mod tests {
             ("2026-13-05T08:30:00+0800", None),
             ("2026", None),
         ] {
-            assert_eq!(stated(text.as_bytes()), expected, "{text}");
+            assert_eq!(parse_iso(text.as_bytes()), expected, "{text}");
         }
     }
 }

@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use crate::Content;
 use crate::cover::{Cover, PAUSE_MS_MIN};
-use crate::reader::{Reader, ms};
+use crate::reader::{Reader, units_to_ms};
 
 pub(crate) const TICKS_PER_SECOND: u64 = 90_000;
 /// Pictures are stored out of order, and sound beside them, by less than this.
@@ -49,8 +49,12 @@ pub(crate) struct Timeline {
 }
 
 /// Reads both ends of a stream, and samples in between.
-pub(crate) fn measure(reader: &mut Reader<'_, '_>, wrap: u64, moments_of: &mut Moments<'_>) -> Option<Timeline> {
-    let size = filled_bytes(reader)?;
+pub(crate) fn build_by_sampling_stream(
+    reader: &mut Reader<'_, '_>,
+    wrap: u64,
+    moments_of: &mut Moments<'_>,
+) -> Option<Timeline> {
+    let size = size_without_trailing_zeros(reader)?;
     let mut parts = vec![(0, if size <= 3 * END_BYTES { size } else { END_BYTES })];
     if size > 3 * END_BYTES {
         let step = (size - 2 * END_BYTES) / SAMPLES;
@@ -62,7 +66,7 @@ pub(crate) fn measure(reader: &mut Reader<'_, '_>, wrap: u64, moments_of: &mut M
         let moments = moments_of(offset, &reader.read(offset, count)?);
         // A sample inside one large picture says nothing, and an end without a time leaves the length unknown.
         if !moments.is_empty() {
-            timeline.add_part(reader, moments_of, offset..offset + count, &moments, None)?;
+            timeline.add_part_and_probe_for_pauses(reader, moments_of, offset..offset + count, &moments, None)?;
         } else if offset + count == size {
             return None;
         }
@@ -71,7 +75,7 @@ pub(crate) fn measure(reader: &mut Reader<'_, '_>, wrap: u64, moments_of: &mut M
 }
 
 /// Recorders reserve room. This is the size without most of the zeros at the end; no packet is as long as a sample.
-fn filled_bytes(reader: &mut Reader<'_, '_>) -> Option<u64> {
+fn size_without_trailing_zeros(reader: &mut Reader<'_, '_>) -> Option<u64> {
     let (mut filled, mut empty) = (0, reader.size_bytes);
     let mut at = empty.saturating_sub(SAMPLE_BYTES);
     while at > filled {
@@ -84,19 +88,19 @@ fn filled_bytes(reader: &mut Reader<'_, '_>) -> Option<u64> {
 }
 
 impl Timeline {
-    pub(crate) fn state(mut self, content: &mut Content) -> Option<()> {
-        let (from, to) = self.ends()?;
-        content.length_ms = ms(to.checked_sub(from)?, TICKS_PER_SECOND);
+    pub(crate) fn write_length_and_pauses(mut self, content: &mut Content) -> Option<()> {
+        let (from, to) = self.start_and_end_ticks()?;
+        content.length_ms = units_to_ms(to.checked_sub(from)?, TICKS_PER_SECOND);
         content.may_hide_pauses = self.skips_middle;
         if !self.skips_middle {
-            self.cover.state(content, ms(from, TICKS_PER_SECOND)?, true);
+            self.cover.write_pauses_to_content(content, units_to_ms(from, TICKS_PER_SECOND)?, true);
         }
         Some(())
     }
 
     /// Adds the packets of a part, after as many samples before it as it takes to find each pause. `later` is the first
     /// timestamp behind the part.
-    fn add_part(
+    fn add_part_and_probe_for_pauses(
         &mut self,
         reader: &mut Reader<'_, '_>,
         moments_of: &mut Moments<'_>,
@@ -112,25 +116,25 @@ impl Timeline {
             let count = if unread <= 2 * HALVING_BYTES { unread } else { HALVING_BYTES };
             let offset = self.read_to + (unread - count) / 2;
             let between = moments_of(offset, &reader.read(offset, count)?);
-            self.add_part(reader, moments_of, offset..offset + count, &between, next)?;
+            self.add_part_and_probe_for_pauses(reader, moments_of, offset..offset + count, &between, next)?;
         }
         self.read_to = part.end;
-        moments.iter().try_for_each(|moment| self.add(moment))
+        moments.iter().try_for_each(|moment| self.add_timestamp(moment))
     }
 
     /// None where the clock jumps back.
-    fn add(&mut self, &Moment { stream, is_video, ticks, decode_ticks }: &Moment) -> Option<()> {
+    fn add_timestamp(&mut self, &Moment { stream, is_video, ticks, decode_ticks }: &Moment) -> Option<()> {
         let (first, wrap) = (*self.first.get_or_insert(decode_ticks), self.wrap);
         let [shown, decoded] = [ticks, decode_ticks].map(|ticks| (ticks + wrap + DISORDER_TICKS - first) % wrap);
         self.ticks.entry((is_video, stream)).or_default().push(shown);
-        let shown_ms = ms(shown, TICKS_PER_SECOND)?;
-        self.cover.add(shown_ms, shown_ms);
+        let shown_ms = units_to_ms(shown, TICKS_PER_SECOND)?;
+        self.cover.add_span(shown_ms, shown_ms);
         self.last = ticks;
         let last = self.decoded.insert(stream, decoded).unwrap_or(0);
         (shown.max(decoded) < wrap / 2 && decoded + DISORDER_TICKS >= last).then_some(())
     }
 
-    fn ends(&mut self) -> Option<(u64, u64)> {
+    fn start_and_end_ticks(&mut self) -> Option<(u64, u64)> {
         let (mut from, mut to) = (u64::MAX, 0);
         for (&(is_video, _), ticks) in &mut self.ticks {
             ticks.sort_unstable();

@@ -9,11 +9,12 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use strongroom_media::{
-    Content, EarlierChapters, Entry, FileDescription, TypedValues, describe, earlier_chapters, probe_ends,
+    Content, EarlierChapters, Entry, FileDescription, TypedValues, decide_file_facts, earlier_chapter_names,
+    probe_skipping_middle,
 };
 use strongroom_types::{MediaType, UnixMillis};
 
-use crate::common::{mutate, read};
+use crate::common::{assert_survives_mutations, probe_bytes};
 
 /// Prints a line for each layout.
 const FLATTEN: &str = "import json, sys
@@ -54,20 +55,20 @@ static LAYOUTS: LazyLock<Vec<Layout>> = LazyLock::new(|| {
     lines.lines().map(layout).collect()
 });
 
-fn named(name: &str) -> Option<&'static Layout> {
+fn find_layout(name: &str) -> Option<&'static Layout> {
     LAYOUTS.iter().find(|layout| layout.name == name)
 }
 
 /// As a folder lists it, beside the others.
-fn entry(layout: &Layout) -> Entry<'_> {
+fn folder_entry_for(layout: &Layout) -> Entry<'_> {
     let modified = "2026-06-20T15:00:00+08:00".parse().expect("a time");
     let earlier: Option<Vec<_>> =
-        earlier_chapters(&layout.name).iter().map(|name| Some(read(&named(name)?.bytes))).collect();
-    let earlier_chapters = earlier.and_then(|contents| EarlierChapters::of(&contents));
+        earlier_chapter_names(&layout.name).iter().map(|name| Some(probe_bytes(&find_layout(name)?.bytes))).collect();
+    let earlier_chapters = earlier.and_then(|contents| EarlierChapters::from_contents(&contents));
     Entry { path: &layout.name, size_bytes: layout.bytes.len() as u64, modified, earlier_chapters, ..Entry::default() }
 }
 
-fn findings(described: &FileDescription) -> String {
+fn finding_names(described: &FileDescription) -> String {
     described.facts.findings.iter().map(|finding| finding.name()).collect::<Vec<_>>().join(" ")
 }
 
@@ -75,9 +76,10 @@ fn findings(described: &FileDescription) -> String {
 fn each_layout_is_sealed_with_its_time_length_and_tracks_or_names_the_doubt() {
     let mut wrong = Vec::new();
     for layout in LAYOUTS.iter() {
-        let described = describe(&entry(layout), &read(&layout.bytes), &TypedValues::default());
-        let (start, length_ms) = (described.start, described.end.since_ms(described.start));
-        let (codecs, findings) = (described.facts.codecs.join(" "), findings(&described));
+        let described =
+            decide_file_facts(&folder_entry_for(layout), &probe_bytes(&layout.bytes), &TypedValues::default());
+        let (start, length_ms) = (described.start, described.end.ms_since(described.start));
+        let (codecs, findings) = (described.facts.codecs.join(" "), finding_names(&described));
         if layout.start.map_or_else(|| findings.is_empty(), |true_start| true_start != start)
             || length_ms.abs_diff(layout.length_ms) > 100
             || described.media_type != Some(MediaType::Video)
@@ -93,12 +95,12 @@ fn each_layout_is_sealed_with_its_time_length_and_tracks_or_names_the_doubt() {
 fn the_ends_of_a_layout_tell_as_much_and_little_is_read() {
     for Layout { name, bytes, .. } in LAYOUTS.iter() {
         let mut read_bytes = 0;
-        let quick = probe_ends(bytes.len() as u64, &mut |offset, buffer| {
+        let quick = probe_skipping_middle(bytes.len() as u64, &mut |offset, buffer| {
             read_bytes += buffer.len();
             buffer.copy_from_slice(&bytes[usize::try_from(offset).expect("small")..][..buffer.len()]);
             Ok(())
         });
-        assert_eq!(Content { may_hide_pauses: false, ..quick }, read(bytes), "{name}");
+        assert_eq!(Content { may_hide_pauses: false, ..quick }, probe_bytes(bytes), "{name}");
         assert!(read_bytes < 2 << 20, "{name}: {read_bytes}");
     }
 }
@@ -107,7 +109,11 @@ fn the_ends_of_a_layout_tell_as_much_and_little_is_read() {
 fn no_damage_to_a_layout_makes_a_parser_panic() {
     // The headers of streams repeat, and their search is slow without optimisation.
     for Layout { bytes, .. } in LAYOUTS.iter() {
-        mutate(if read(bytes).container.starts_with("mpeg") { &bytes[..6000] } else { bytes });
+        assert_survives_mutations(if probe_bytes(bytes).container.starts_with("mpeg") {
+            &bytes[..6000]
+        } else {
+            bytes
+        });
     }
 }
 
@@ -119,7 +125,7 @@ fn a_track_has_the_id_of_its_container() {
         ("IMG_0001.MOV", [Some(1), Some(2)]),
         ("dahua-alaw.dav", [None, None]),
     ] {
-        let content = read(&named(name).expect("a layout").bytes);
+        let content = probe_bytes(&find_layout(name).expect("a layout").bytes);
         let tracks: Vec<_> = content.tracks.iter().map(|track| (track.media_type, track.id)).collect();
         assert_eq!(tracks, [(MediaType::Video, ids[0]), (MediaType::Audio, ids[1])], "{name}");
         assert_eq!(content.picture, Some((96, 64)), "{name}");
@@ -129,10 +135,10 @@ fn a_track_has_the_id_of_its_container() {
 #[test]
 fn a_stream_that_is_cut_anywhere_in_a_packet_is_unfinished() {
     for (name, packet_bytes) in [("2026_0105_083000_gps.TS", 188), ("00001.MTS", 192), ("dahua-silent.dav", 32)] {
-        let bytes = &named(name).expect("a layout").bytes;
+        let bytes = &find_layout(name).expect("a layout").bytes;
         let whole = if packet_bytes == 32 { bytes.len() } else { 40 * packet_bytes };
-        assert!(!read(&bytes[..whole]).is_unfinished, "{name}");
-        assert!((1..packet_bytes).all(|less| read(&bytes[..whole - less]).is_unfinished), "{name}");
+        assert!(!probe_bytes(&bytes[..whole]).is_unfinished, "{name}");
+        assert!((1..packet_bytes).all(|less| probe_bytes(&bytes[..whole - less]).is_unfinished), "{name}");
     }
 }
 
@@ -147,10 +153,10 @@ fn a_large_dav_has_its_pauses_and_no_length_where_its_dates_go_back() {
         };
         (5 * seconds.start..5 * seconds.end).map(frame).collect::<Vec<_>>().concat()
     };
-    let content = read(&[recorded(5, 0..40), recorded(5, 600..640), vec![0; 9 << 20]].concat());
+    let content = probe_bytes(&[recorded(5, 0..40), recorded(5, 600..640), vec![0; 9 << 20]].concat());
     let seconds: Vec<_> = content.pauses.iter().map(|pause| [pause.from_ms, pause.to_ms].map(|ms| ms / 1000)).collect();
     assert!(matches!(seconds[..], [[38..=40, 599..=600]]) && !content.is_unfinished, "{content:?}");
     assert!(content.length_ms.is_some_and(|ms| ms.abs_diff(640_000) < 1000), "{content:?}");
-    assert_eq!(read(&[recorded(5, 0..2), recorded(7, 0..2)].concat()).length_ms, Some(2 * 86_400_000 + 2000));
-    assert_eq!(read(&[recorded(5, 60..62), recorded(5, 0..2)].concat()).length_ms, None);
+    assert_eq!(probe_bytes(&[recorded(5, 0..2), recorded(7, 0..2)].concat()).length_ms, Some(2 * 86_400_000 + 2000));
+    assert_eq!(probe_bytes(&[recorded(5, 60..62), recorded(5, 0..2)].concat()).length_ms, None);
 }

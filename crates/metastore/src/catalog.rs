@@ -14,7 +14,8 @@ use strongroom_custody::{Actor, base::clock};
 use strongroom_engine::{CallerCommand, Catalog, ClockAndRandom, Snapshot};
 use strongroom_ledger::{CosignerKey, LogKey};
 use strongroom_machine::{
-    Answer, Command, CommandEnvelope, Idempotency, Machine, Outcome, error::broken, key_ring::KeyRing, policies,
+    Answer, Command, CommandEnvelope, Idempotency, Machine, Outcome, error::internal_refusal, key_ring::KeyRing,
+    policies,
 };
 use strongroom_proto::{
     peer::{
@@ -58,16 +59,16 @@ impl Applier for MachineApplier {
     }
 
     fn check_readable(&self, command: &Bytes) -> Result<(), String> {
-        read_envelope(command).map(|_| ())
+        decode_envelope(command).map(|_| ())
     }
 
     fn admit(&self, from: NodeId, command: &Bytes) -> Result<(), String> {
-        let envelope = read_envelope(command)?;
+        let envelope = decode_envelope(command)?;
         // A restore only begins a new group, whose first node writes it to the log before it starts.
         if let Command::Custody(strongroom_custody::Command::RestoreCluster(_)) | Command::Restore(..) =
             envelope.command
         {
-            return Err(msg!("restore-refused-cluster-running").english());
+            return Err(msg!("restore-refused-cluster-running").render_english());
         }
         match envelope.actor {
             Actor::Node(node) if node != from => Err(format!("it is in the name of {node}")),
@@ -76,7 +77,7 @@ impl Applier for MachineApplier {
     }
 }
 
-fn read_envelope(command: &[u8]) -> Result<CommandEnvelope, String> {
+fn decode_envelope(command: &[u8]) -> Result<CommandEnvelope, String> {
     minicbor::decode(command).map_err(|error| format!("it is no command: {error}"))
 }
 
@@ -112,28 +113,28 @@ impl RaftCatalog {
         channels: Arc<dyn PeerChannels>,
     ) -> Arc<Self> {
         let (sender, checkpoint) = watch::channel(0);
-        tokio::spawn(checkpoints::follow_checkpoints(Arc::clone(&metastore), sender));
+        tokio::spawn(checkpoints::announce_applied_checkpoints(Arc::clone(&metastore), sender));
         Arc::new(Self { node, metastore, system, secrets, channels, checkpoint })
     }
 
     /// Checks that a command from this node would be recorded with the correct time. `NO_LEADER` says what the node is
     /// waiting for.
-    pub fn check_time(&self) -> Result<(), Refusal> {
-        let clock = clock::read(&*self.read_here()?).map_err(broken)?;
-        if clock.is_current(self.confirmed_time()?) {
+    pub fn check_last_tick_recent(&self) -> Result<(), Refusal> {
+        let clock = clock::read(&*self.read_here()?).map_err(internal_refusal)?;
+        if clock.is_last_tick_near(self.wall_time_if_confirmed()?) {
             return Ok(());
         }
-        Err(no_leader(msg!("clock-awaits-tick", time = clock.wall)))
+        Err(no_leader_refusal(msg!("clock-awaits-tick", time = clock.wall)))
     }
 
-    fn confirmed_time(&self) -> Result<UnixMillis, Refusal> {
-        let unknown = || no_leader(msg!("node-time-unknown", node = self.node));
+    fn wall_time_if_confirmed(&self) -> Result<UnixMillis, Refusal> {
+        let unknown = || no_leader_refusal(msg!("node-time-unknown", node = self.node));
         self.system.clock.is_confirmed().then(|| self.system.clock.wall()).ok_or_else(unknown)
     }
 
-    async fn await_time(&self) -> Result<(), Refusal> {
+    async fn wait_for_recent_tick(&self) -> Result<(), Refusal> {
         let deadline = Instant::now() + TIME_TIMEOUT;
-        while let Err(refusal) = self.check_time() {
+        while let Err(refusal) = self.check_last_tick_recent() {
             if Instant::now() >= deadline {
                 return Err(refusal);
             }
@@ -144,21 +145,25 @@ impl RaftCatalog {
 
     /// Makes a backup that holds at least `records` ledger records and that a cluster can be restored from. Refused
     /// while the voters or keys are changing.
-    pub async fn backup(&self, records: u64) -> Result<Backup, Refusal> {
+    pub async fn make_backup(&self, records: u64) -> Result<Backup, Refusal> {
         let key = self.backup_key()?;
-        let kek = key.kek();
+        let kek = key.kek_id();
         // The backup must hold a checkpoint of the current voters: a restore uses it to prove who may sign the order.
         self.checkpoint_covers(records, BACKUP_CHECKPOINT_TIMEOUT_MS).await;
-        let count = |rows: &dyn Rows| policies::count(rows).map_err(broken);
+        let count = |rows: &dyn Rows| policies::effective_change_count(rows).map_err(internal_refusal);
         let changes = {
             let rows = self.read().await?;
-            strongroom_machine::restore::people(&*rows).map_err(|refusal| backup::not_given(refusal.message))?;
+            strongroom_machine::restore::prove_signer_registrations(&*rows)
+                .map_err(|refusal| backup::backup_unavailable_refusal(refusal.message))?;
             count(&*rows)?
         };
-        let taken =
-            self.metastore.backup(key, BACKUP_TIMEOUT).await.map_err(|error| backup::not_given(argument!(error)))?;
-        if count(&*self.read().await?)? != changes || self.backup_key()?.kek() != kek {
-            return Err(backup::not_given(msg!("current-voters-without-checkpoint")));
+        let taken = self
+            .metastore
+            .make_backup(key, BACKUP_TIMEOUT)
+            .await
+            .map_err(|error| backup::backup_unavailable_refusal(argument!(error)))?;
+        if count(&*self.read().await?)? != changes || self.backup_key()?.kek_id() != kek {
+            return Err(backup::backup_unavailable_refusal(msg!("current-voters-without-checkpoint")));
         }
         Ok(taken)
     }
@@ -172,15 +177,16 @@ impl RaftCatalog {
 
     /// The voter's keys that this node holds, whether or not it votes.
     pub fn secrets(&self) -> Result<&VoterSecrets, Refusal> {
-        self.secrets.as_deref().ok_or_else(|| no_leader(msg!("node-holds-no-voter-keys", node = self.node)))
+        self.secrets.as_deref().ok_or_else(|| no_leader_refusal(msg!("node-holds-no-voter-keys", node = self.node)))
     }
 
-    fn client(&self, node: NodeId, address: &str) -> Result<MetaServiceClient, Refusal> {
-        network::client(&*self.channels, node, address).map_err(|error| no_leader(argument!(error)))
+    fn peer_client(&self, node: NodeId, address: &str) -> Result<MetaServiceClient, Refusal> {
+        network::meta_service_client(&*self.channels, node, address)
+            .map_err(|error| no_leader_refusal(argument!(error)))
     }
 
     /// The voters that can be asked for keys, the leader first.
-    fn voters(&self) -> Vec<(NodeId, String)> {
+    fn other_voters_leader_first(&self) -> Vec<(NodeId, String)> {
         let metrics = self.metastore.metrics();
         let mut voters: Vec<_> = metrics
             .members
@@ -193,35 +199,42 @@ impl RaftCatalog {
         voters
     }
 
-    async fn ask_voters<T, F>(&self, ask: impl FnMut(MetaServiceClient) -> F) -> Result<T, Refusal>
+    async fn ask_voters_until_answered<T, F>(&self, ask: impl FnMut(MetaServiceClient) -> F) -> Result<T, Refusal>
     where
         F: Future<Output = Result<tonic::Response<T>, tonic::Status>>,
     {
-        let voters = self.voters().into_iter().map(|(voter, address)| self.client(voter, &address)).collect();
+        let voters = self
+            .other_voters_leader_first()
+            .into_iter()
+            .map(|(voter, address)| self.peer_client(voter, &address))
+            .collect();
         ask_in_turn(voters, ask).await
     }
 
     /// Commits commands in one entry, in order, and returns the answer to each.
-    async fn commit(&self, asked: Vec<CallerCommand>) -> Result<Vec<Result<Answer, Refusal>>, Refusal> {
-        if let Some(needed @ 2..) = asked.iter().map(|asked| asked.command.rules_version()).max() {
-            let version = strongroom_machine::rules::version(&*self.read().await?).map_err(broken)?;
-            strongroom_machine::rules::refuse_newer(version, needed)?;
+    async fn commit_commands(&self, asked: Vec<CallerCommand>) -> Result<Vec<Result<Answer, Refusal>>, Refusal> {
+        if let Some(needed @ 2..) = asked.iter().map(|asked| asked.command.required_rules_version()).max() {
+            let version =
+                strongroom_machine::rules::version_in_force(&*self.read().await?).map_err(internal_refusal)?;
+            strongroom_machine::rules::require_version_in_force(version, needed)?;
         }
         // Only clients' commands are refused when the wait times out. A tick may depend on a node's own commands, which
         // create the cluster and bring voters back.
         if asked.iter().any(|asked| !matches!(asked.command, Command::Tick(_) | Command::PublishCheckpoint(_)))
-            && let Err(refusal) = self.await_time().await
+            && let Err(refusal) = self.wait_for_recent_tick().await
             && asked.iter().any(|asked| matches!(asked.actor, Actor::Client(_)))
         {
             return Err(refusal);
         }
-        let envelopes: Vec<_> = asked.into_iter().map(|asked| self.envelope(asked)).collect();
+        let envelopes: Vec<_> = asked.into_iter().map(|asked| self.build_envelope(asked)).collect();
         let may_repeat = envelopes.iter().all(|envelope| envelope.idempotency.is_some());
         let envelopes: Vec<_> = envelopes.into_iter().map(|envelope| Bytes::from(encode(&envelope))).collect();
         let deadline = Instant::now() + SUBMIT_DEADLINE;
         loop {
-            let error = match self.metastore.propose_together(envelopes.clone()).await {
-                Ok(committed) => return Ok(committed.iter().map(|committed| answer_in(&committed.outcome)).collect()),
+            let error = match self.metastore.propose_in_one_entry(envelopes.clone()).await {
+                Ok(committed) => {
+                    return Ok(committed.iter().map(|committed| decode_answer(&committed.outcome)).collect());
+                }
                 Err(error) => error,
             };
             match &error {
@@ -230,7 +243,7 @@ impl RaftCatalog {
                 }
                 // This node may have stopped while another can still take the command, so the client should retry.
                 ProposeError::Unknown { .. } | ProposeError::NoLeader { .. } | ProposeError::Stopped { .. } => {
-                    return Err(no_leader(argument!(error)));
+                    return Err(no_leader_refusal(argument!(error)));
                 }
                 ProposeError::Overloaded => {
                     return Err(Refusal::new(
@@ -254,17 +267,17 @@ impl Catalog for RaftCatalog {
         command: Command,
         idempotency: Option<Idempotency>,
     ) -> Result<Answer, Refusal> {
-        self.commit(vec![CallerCommand { actor, command, idempotency }]).await?.remove(0)
+        self.commit_commands(vec![CallerCommand { actor, command, idempotency }]).await?.remove(0)
     }
 
     async fn submit_both(&self, first: CallerCommand, then: CallerCommand) -> [Result<Answer, Refusal>; 2] {
-        let answers = self.commit(vec![first, then]).await.unwrap_or_else(|refusal| vec![Err(refusal); 2]);
+        let answers = self.commit_commands(vec![first, then]).await.unwrap_or_else(|refusal| vec![Err(refusal); 2]);
         answers.try_into().expect("each command has an answer")
     }
 
     async fn submit_all(&self, all: Vec<CallerCommand>) -> Vec<Result<Answer, Refusal>> {
         if all.len() > 1 {
-            match self.commit(all.clone()).await {
+            match self.commit_commands(all.clone()).await {
                 Ok(answers) => return answers,
                 Err(refusal) if refusal.reason.kind() == ErrorKind::TryAgain => return vec![Err(refusal); all.len()],
                 // Nothing was proposed: the commands are too long for one entry, or one is too new for the rules.
@@ -276,13 +289,13 @@ impl Catalog for RaftCatalog {
 
     async fn read(&self) -> Result<Snapshot, Refusal> {
         match self.metastore.view_linearizable().await {
-            Ok(view) => Ok(snapshot(view)),
-            Err(error) => Err(no_leader(argument!(error))),
+            Ok(view) => Ok(snapshot_from_view(view)),
+            Err(error) => Err(no_leader_refusal(argument!(error))),
         }
     }
 
     fn read_here(&self) -> Result<Snapshot, Refusal> {
-        Ok(snapshot(self.metastore.view()))
+        Ok(snapshot_from_view(self.metastore.local_view()))
     }
 
     async fn new_item_key(&self, item: ItemId) -> Result<(ItemKey, WrappedKey), Refusal> {
@@ -291,7 +304,7 @@ impl Catalog for RaftCatalog {
 
     async fn new_item_keys(&self, items: &[ItemId]) -> Result<Vec<(ItemKey, WrappedKey)>, Refusal> {
         if self.has_key_in_force() {
-            return self.new_keys_here(items);
+            return self.generate_item_keys_locally(items);
         }
         let mut keys = Vec::new();
         // A voter of 0.2.0 answers for the first item only.
@@ -299,13 +312,16 @@ impl Catalog for RaftCatalog {
             let more_item_ids = more.iter().copied().map(Into::into).collect();
             let request = NewItemKeyRequest { item_id: (*first).into(), more_item_ids };
             let answer = self
-                .ask_voters(|mut client| {
-                    let request = timed(request.clone());
+                .ask_voters_until_answered(|mut client| {
+                    let request = request_with_timeout(request.clone());
                     async move { client.new_item_key(request).await }
                 })
                 .await?;
             for one in std::iter::once(&answer).chain(answer.more.iter().take(more.len())) {
-                keys.push((raw_key(&one.key)?, minicbor::decode(&one.wrapped_key).map_err(broken)?));
+                keys.push((
+                    item_key_from_bytes(&one.key)?,
+                    minicbor::decode(&one.wrapped_key).map_err(internal_refusal)?,
+                ));
             }
         }
         Ok(keys)
@@ -313,34 +329,34 @@ impl Catalog for RaftCatalog {
 
     async fn upload_key(&self, item: ItemId, epoch: UploadEpoch) -> Result<ItemKey, Refusal> {
         if self.has_key_in_force() {
-            return self.upload_key_here(self.node, item, epoch).await;
+            return self.unwrap_upload_key_locally(self.node, item, epoch).await;
         }
         let request =
             UnwrapUploadKeyRequest { item_id: Bytes::copy_from_slice(item.as_bytes()), upload_epoch: epoch.0 };
         let answer = self
-            .ask_voters(|mut client| {
-                let request = timed(request.clone());
+            .ask_voters_until_answered(|mut client| {
+                let request = request_with_timeout(request.clone());
                 async move { client.unwrap_upload_key(request).await }
             })
             .await?;
-        raw_key(&answer.key)
+        item_key_from_bytes(&answer.key)
     }
 
     async fn session_key(&self, session: SessionId, item: ItemId) -> Result<ItemKey, Refusal> {
         if self.has_key_in_force() {
-            return self.session_key_here(session, item).await;
+            return self.unwrap_session_key_locally(session, item).await;
         }
         let request = UnwrapSessionKeyRequest {
             session_id: Bytes::copy_from_slice(session.as_bytes()),
             item_id: Bytes::copy_from_slice(item.as_bytes()),
         };
         let answer = self
-            .ask_voters(|mut client| {
-                let request = timed(request.clone());
+            .ask_voters_until_answered(|mut client| {
+                let request = request_with_timeout(request.clone());
                 async move { client.unwrap_session_key(request).await }
             })
             .await?;
-        raw_key(&answer.key)
+        item_key_from_bytes(&answer.key)
     }
 
     async fn checkpoint_covers(&self, size: u64, wait_ms: u64) -> bool {
@@ -353,16 +369,22 @@ impl Catalog for RaftCatalog {
 impl RaftCatalog {
     /// A command as it goes into the log, with this node's time and randomness.
     #[must_use]
-    pub fn envelope(&self, CallerCommand { actor, command, idempotency }: CallerCommand) -> CommandEnvelope {
+    pub fn build_envelope(&self, CallerCommand { actor, command, idempotency }: CallerCommand) -> CommandEnvelope {
         // A command without an idempotency key gets a random one, so that it can be retried. Ticks and checkpoints get
         // none: they are not retried and need not be.
         let once = matches!(command, Command::Tick(_) | Command::PublishCheckpoint(_));
-        let idempotency = idempotency.or_else(|| (!once).then(|| self.own_key()));
-        CommandEnvelope { command, actor, wall: self.system.clock.wall(), seed: self.system.draw(), idempotency }
+        let idempotency = idempotency.or_else(|| (!once).then(|| self.random_idempotency()));
+        CommandEnvelope {
+            command,
+            actor,
+            wall: self.system.clock.wall(),
+            seed: self.system.random_bytes(),
+            idempotency,
+        }
     }
 
-    fn own_key(&self) -> Idempotency {
-        let drawn: [u8; 16] = self.system.draw();
+    fn random_idempotency(&self) -> Idempotency {
+        let drawn: [u8; 16] = self.system.random_bytes();
         let text: String = drawn.iter().map(|byte| format!("{byte:02x}")).collect();
         let key = text.parse().expect("hexadecimal digits are a name");
         Idempotency { key, request: CommandDigest::new([0; 32]), assent: None, source: None }
@@ -405,15 +427,15 @@ impl Rows for SnapshotRows {
     }
 }
 
-fn snapshot(view: StateView) -> Snapshot {
+fn snapshot_from_view(view: StateView) -> Snapshot {
     Snapshot::new(SnapshotRows(HeldRows::new(view, |view| view.rows())))
 }
 
-fn answer_in(outcome: &[u8]) -> Result<Answer, Refusal> {
-    minicbor::decode::<Outcome>(outcome).map_err(broken)?.into_result()
+fn decode_answer(outcome: &[u8]) -> Result<Answer, Refusal> {
+    minicbor::decode::<Outcome>(outcome).map_err(internal_refusal)?.into_result()
 }
 
-fn raw_key(bytes: &[u8]) -> Result<ItemKey, Refusal> {
+fn item_key_from_bytes(bytes: &[u8]) -> Result<ItemKey, Refusal> {
     <[u8; 32]>::try_from(bytes)
         .map(ItemKey::from_bytes)
         .map_err(|_| Refusal::new(Reason::Internal, Cite::NONE, msg!("voter-key-wrong-length"), Message::none()))
@@ -427,7 +449,7 @@ async fn ask_in_turn<T, F>(
 where
     F: Future<Output = Result<tonic::Response<T>, tonic::Status>>,
 {
-    let mut last = no_leader(msg!("voters-unknown"));
+    let mut last = no_leader_refusal(msg!("voters-unknown"));
     for voter in voters {
         last = match voter {
             Ok(client) => match ask(client).await {
@@ -441,13 +463,13 @@ where
     Err(last)
 }
 
-fn timed<T>(message: T) -> Request<T> {
+fn request_with_timeout<T>(message: T) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(CALL_DEADLINE);
     request
 }
 
-fn no_leader(why: Message) -> Refusal {
+fn no_leader_refusal(why: Message) -> Refusal {
     Refusal::new(Reason::NoLeader, Cite::NONE, why, msg!("hint-retry-after-election"))
 }
 
@@ -459,7 +481,7 @@ mod tests {
 
     use super::*;
 
-    fn admit(from: u64, actor: Actor) -> Result<(), String> {
+    fn check_peer_command_with_actor(from: u64, actor: Actor) -> Result<(), String> {
         let command = Command::PublishCheckpoint(Vec::new().into());
         let wall = strongroom_types::UnixMillis(0);
         let envelope = CommandEnvelope { command, actor, wall, seed: [0; 32], idempotency: None };
@@ -469,7 +491,7 @@ mod tests {
     const ITEM: &[u8] = b"the item's id...";
 
     /// A voter that reads a request and then closes the connection.
-    async fn dying() -> MetaServiceClient {
+    async fn client_of_disconnecting_voter() -> MetaServiceClient {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let endpoint = Endpoint::from_shared(format!("http://{}", listener.local_addr().unwrap())).unwrap();
         tokio::spawn(async move {
@@ -484,7 +506,11 @@ mod tests {
 
     #[tokio::test]
     async fn voters_that_die_in_the_middle_of_a_call_have_refused_nothing() {
-        let voters = vec![Ok(dying().await), Err(no_leader(Message::text("no channel"))), Ok(dying().await)];
+        let voters = vec![
+            Ok(client_of_disconnecting_voter().await),
+            Err(no_leader_refusal(Message::text("no channel"))),
+            Ok(client_of_disconnecting_voter().await),
+        ];
         let mut asked = 0;
         let answer = ask_in_turn(voters, |mut client| {
             asked += 1;
@@ -500,9 +526,9 @@ mod tests {
 
     #[test]
     fn a_node_brings_its_own_commands_and_those_of_its_clients() {
-        assert_eq!(admit(2, Actor::Node(NodeId(2))), Ok(()));
-        assert_eq!(admit(2, Actor::Client(KeyHash::new([7; 32]))), Ok(()));
-        let refused = admit(2, Actor::Node(NodeId(1))).expect_err("in another's name");
+        assert_eq!(check_peer_command_with_actor(2, Actor::Node(NodeId(2))), Ok(()));
+        assert_eq!(check_peer_command_with_actor(2, Actor::Client(KeyHash::new([7; 32]))), Ok(()));
+        let refused = check_peer_command_with_actor(2, Actor::Node(NodeId(1))).expect_err("in another's name");
         assert!(refused.contains("n1"), "{refused}");
         let nonsense = Bytes::from_static(b"nonsense");
         assert!(MachineApplier.admit(NodeId(2), &nonsense).is_err());

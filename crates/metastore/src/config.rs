@@ -80,13 +80,13 @@ impl MetastoreConfig {
         }
     }
 
-    pub(crate) fn raft(&self) -> Result<openraft::Config, String> {
+    pub(crate) fn to_raft_config(&self) -> Result<openraft::Config, String> {
         let later = self.snapshot_after / 50 * (self.node.0 % 8);
         let config = openraft::Config {
             cluster_name: "strongroom".to_owned(),
-            heartbeat_interval: millis(self.timing.heartbeat)?,
-            election_timeout_min: millis(self.timing.election_min)?,
-            election_timeout_max: millis(self.timing.election_max)?,
+            heartbeat_interval: duration_to_millis(self.timing.heartbeat)?,
+            election_timeout_min: duration_to_millis(self.timing.election_min)?,
+            election_timeout_max: duration_to_millis(self.timing.election_max)?,
             max_payload_entries: 64,
             snapshot_policy: SnapshotPolicy::LogsSinceLast(self.snapshot_after.saturating_add(later)),
             replication_lag_threshold: self.snapshot_after.saturating_mul(2),
@@ -104,6 +104,6 @@ pub fn abort_process(reason: &str) {
     std::process::abort();
 }
 
-fn millis(duration: Duration) -> Result<u64, String> {
+fn duration_to_millis(duration: Duration) -> Result<u64, String> {
     u64::try_from(duration.as_millis()).map_err(|_| format!("{duration:?} is too long for a Raft clock"))
 }

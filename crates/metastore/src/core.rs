@@ -26,13 +26,13 @@ use crate::{
     config::{FatalHook, FreeBytes},
     encoding::{self, OpaquesRow},
     guard::Guard,
+    led::Led,
     log_store::LogStore,
-    message_check::Led,
     network::{self, PeerChannels},
-    purges::Transfers,
     raft::{Batch, LoggedMark, Opaque, PeerNode, Raft, TypeConfig, Vote},
     signing::Signing,
     state_machine::StateMachine,
+    transfers::Transfers,
 };
 
 /// Longest wait between two attempts to reach the leader.
@@ -59,7 +59,7 @@ pub(crate) struct Core {
     pub(crate) lease: Duration,
     /// Set while this node is transferring leadership.
     pub(crate) hands_over: AtomicBool,
-    /// Until when this node starts no election; see `Core::abstain`.
+    /// Until when this node starts no election; see `Core::suspend_elections_after_refusal`.
     pub(crate) abstains_until: Arc<Mutex<Option<Instant>>>,
     pub(crate) stopping: AtomicBool,
     pub(crate) free_bytes: FreeBytes,
@@ -101,7 +101,7 @@ pub(crate) enum Leader {
 
 impl Core {
     /// The newest vote that this node has given or follows.
-    pub(crate) fn vote(&self) -> Vote {
+    pub(crate) fn current_vote(&self) -> Vote {
         self.raft.server_metrics().borrow().vote
     }
 
@@ -116,7 +116,7 @@ impl Core {
                     Leader::Nobody(msg!("leader-no-longer-voter"))
                 } else if self.hands_over.load(Ordering::Acquire) {
                     Leader::Nobody(msg!("leader-transferring-leadership"))
-                } else if self.since_majority() > self.lease {
+                } else if self.time_since_quorum_ack() > self.lease {
                     Leader::Nobody(msg!("previous-leader-without-quorum"))
                 } else {
                     Leader::Here
@@ -131,21 +131,21 @@ impl Core {
     }
 
     /// Time since a quorum last acknowledged this leader. Raft updates it at least with each heartbeat.
-    fn since_majority(&self) -> Duration {
+    fn time_since_quorum_ack(&self) -> Duration {
         let metrics = self.raft.data_metrics();
         let since = metrics.borrow().millis_since_quorum_ack;
         since.map_or(Duration::ZERO, Duration::from_millis)
     }
 
     /// Returns once this leader has been without a quorum for `leader_timeout`.
-    async fn deserted(&self) {
-        while self.since_majority() < self.leader_timeout {
+    async fn wait_until_without_quorum(&self) {
+        while self.time_since_quorum_ack() < self.leader_timeout {
             sleep(LOOK_AROUND_AFTER).await;
         }
     }
 
     /// Waits briefly for a possible change of leader.
-    pub(crate) async fn wait_for_news(&self, deadline: Instant) {
+    pub(crate) async fn wait_briefly_for_leader_change(&self, deadline: Instant) {
         let mut metrics = self.raft.server_metrics();
         metrics.borrow_and_update();
         let until = deadline.min(Instant::now() + ASK_AGAIN_AFTER);
@@ -154,36 +154,42 @@ impl Core {
     }
 
     /// Hands a batch to this node's Raft. Batches are appended in the order in which this is called.
-    pub(crate) async fn begin(&self, commands: Vec<Opaque>) -> Result<Pending, AttemptError> {
+    pub(crate) async fn submit_batch(&self, commands: Vec<Opaque>) -> Result<Pending, AttemptError> {
         if !matches!(self.leader(), Leader::Here) {
             return Err(AttemptError::NotTaken(msg!("node-not-leader")));
         }
-        if self.is_full() {
+        if self.is_sole_voter_out_of_space() {
             return Err(AttemptError::NotTaken(msg!("metadata-disk-full")));
         }
         let batch = Batch::new(commands);
         let mark = batch.logged.clone();
         let answer = self.raft.client_write_ff(batch).await;
-        answer.map(|answer| Pending { mark, answer }).map_err(|fatal| AttemptError::Stopped(Message::prose(fatal)))
+        answer
+            .map(|answer| Pending { mark, answer })
+            .map_err(|fatal| AttemptError::Stopped(Message::english_prose(fatal)))
     }
 
     /// Whether this is the only voter and it has no room for an entry. A sole voter waits for room. One of several
     /// stops when it cannot write, and the others go on without it.
-    fn is_full(&self) -> bool {
+    fn is_sole_voter_out_of_space(&self) -> bool {
         let metrics = self.raft.server_metrics();
         let is_alone = metrics.borrow().membership_config.voter_ids().count() == 1;
         is_alone && (self.free_bytes)() < limits::METADATA_ROOM_FOR_ENTRIES
     }
 
     /// Waits for a batch to be applied.
-    pub(crate) async fn finish(&self, pending: Pending, deadline: Instant) -> Result<Done, AttemptError> {
+    pub(crate) async fn wait_for_batch_applied(
+        &self,
+        pending: Pending,
+        deadline: Instant,
+    ) -> Result<Done, AttemptError> {
         let Pending { mark, answer } = pending;
         let unless_logged = |otherwise: fn(Message) -> AttemptError, detail: Message| {
-            if mark.is_raised() { AttemptError::Unknown(detail) } else { otherwise(detail) }
+            if mark.is_logged() { AttemptError::Unknown(detail) } else { otherwise(detail) }
         };
         let answer = tokio::select! {
             answer = timeout_at(deadline, answer) => answer,
-            () = self.deserted() => return Err(AttemptError::Unknown(msg!("leader-without-quorum"))),
+            () = self.wait_until_without_quorum() => return Err(AttemptError::Unknown(msg!("leader-without-quorum"))),
         };
         match answer {
             Ok(Ok(Ok(written))) => Ok(Done { log_index: written.log_id.index, outcomes: written.data.0 }),
@@ -191,7 +197,7 @@ impl Core {
                 Err(unless_logged(AttemptError::NotTaken, msg!("node-not-leader")))
             }
             Ok(Ok(Err(error @ ClientWriteError::ChangeMembershipError(_)))) => {
-                Err(unless_logged(AttemptError::Stopped, Message::prose(error)))
+                Err(unless_logged(AttemptError::Stopped, Message::english_prose(error)))
             }
             Ok(Err(_)) => Err(unless_logged(AttemptError::Stopped, msg!("raft-stopped"))),
             Err(_) => Err(AttemptError::Unknown(msg!("command-commit-timeout"))),
@@ -199,33 +205,33 @@ impl Core {
     }
 
     /// Sends a batch to the leader and waits for its outcomes.
-    pub(crate) async fn forward(
+    pub(crate) async fn forward_to_leader(
         &self,
         leader: NodeId,
         address: &str,
         commands: Vec<Opaque>,
         deadline: Instant,
     ) -> Result<Done, AttemptError> {
-        let mut client = network::client(&*self.channels, leader, address)
-            .map_err(|error| AttemptError::NotTaken(Message::prose(error)))?;
+        let mut client = network::meta_service_client(&*self.channels, leader, address)
+            .map_err(|error| AttemptError::NotTaken(Message::english_prose(error)))?;
         let count = commands.len();
         let batch_cbor = Bytes::from(encoding::to_bytes(&OpaquesRow { items: commands }));
         let mut request = Request::new(ProposeRequest { batch_cbor });
         request.set_timeout(deadline.saturating_duration_since(Instant::now()));
         let answer = match timeout_at(deadline, client.propose(request)).await {
             Err(_) => return Err(AttemptError::Unknown(msg!("leader-response-timeout", leader))),
-            Ok(Err(status)) if was_not_taken(&status) => {
+            Ok(Err(status)) if was_certainly_not_proposed(&status) => {
                 return Err(AttemptError::NotTaken(status::to_refusal(&status).message));
             }
             Ok(Err(status)) => {
                 return Err(AttemptError::Unknown(
-                    Joint::Colon.of([Message::text(leader), status::to_refusal(&status).message]),
+                    Joint::Colon.join([Message::text(leader), status::to_refusal(&status).message]),
                 ));
             }
             Ok(Ok(answer)) => answer.into_inner(),
         };
         let row = encoding::from_bytes::<OpaquesRow>("the outcomes of a batch", &answer.outcomes_cbor);
-        let outcomes = row.map_err(|error| AttemptError::Unknown(Message::prose(error)))?.items;
+        let outcomes = row.map_err(|error| AttemptError::Unknown(Message::english_prose(error)))?.items;
         if outcomes.len() == count {
             Ok(Done { log_index: answer.log_index, outcomes })
         } else {
@@ -239,7 +245,7 @@ impl Core {
     }
 
     /// The read index, if a quorum confirms that this node is the leader.
-    pub(crate) async fn read_index_here(&self) -> Result<u64, AttemptError> {
+    pub(crate) async fn read_index_as_leader(&self) -> Result<u64, AttemptError> {
         // The quorum check sends heartbeats, which would keep the others from electing a new leader.
         if self.hands_over.load(Ordering::Acquire) {
             return Err(AttemptError::NotTaken(msg!("leader-transferring-leadership")));
@@ -252,20 +258,20 @@ impl Core {
             Err(RaftError::APIError(CheckIsLeaderError::QuorumNotEnough(_))) => {
                 Err(AttemptError::NotTaken(msg!("leader-without-quorum")))
             }
-            Err(RaftError::Fatal(fatal)) => Err(AttemptError::Stopped(Message::prose(fatal))),
+            Err(RaftError::Fatal(fatal)) => Err(AttemptError::Stopped(Message::english_prose(fatal))),
         }
     }
 
     /// Asks the leader for the index that a read must wait for.
-    pub(crate) async fn read_index_there(
+    pub(crate) async fn fetch_read_index_from_leader(
         &self,
         leader: NodeId,
         address: &str,
         deadline: Instant,
     ) -> Result<u64, AttemptError> {
         // The request changes nothing, so every failure can be retried.
-        let mut client = network::client(&*self.channels, leader, address)
-            .map_err(|error| AttemptError::NotTaken(Message::prose(error)))?;
+        let mut client = network::meta_service_client(&*self.channels, leader, address)
+            .map_err(|error| AttemptError::NotTaken(Message::english_prose(error)))?;
         let mut request = Request::new(ReadIndexRequest {});
         request.set_timeout(deadline.saturating_duration_since(Instant::now()));
         match timeout_at(deadline, client.read_index(request)).await {
@@ -281,14 +287,14 @@ impl Core {
 }
 
 /// Whether a failed call certainly proposed nothing: it never reached the handler, or the peer says so.
-fn was_not_taken(failure: &Status) -> bool {
+fn was_certainly_not_proposed(failure: &Status) -> bool {
     let refused_before_the_handler =
         matches!(failure.code(), Code::Unauthenticated | Code::PermissionDenied | Code::Unimplemented);
     let said_so = !failure.details().is_empty() && status::to_refusal(failure).reason == Reason::NoLeader;
-    refused_before_the_handler || said_so || never_connected(failure)
+    refused_before_the_handler || said_so || is_connect_error(failure)
 }
 
-fn never_connected(failure: &Status) -> bool {
+fn is_connect_error(failure: &Status) -> bool {
     let mut cause: Option<&(dyn Error + 'static)> = failure.source();
     while let Some(error) = cause {
         if error.is::<tonic::ConnectError>() {

@@ -14,7 +14,7 @@ const REMEMBERED: usize = 4096;
 pub type StateDigest = [u8; 32];
 
 /// The digest of a state, from its encoded [`Applied`].
-pub(crate) fn of_applied(form: &[u8]) -> StateDigest {
+pub(crate) fn state_digest(form: &[u8]) -> StateDigest {
     blake3::derive_key("strongroom 2026 state digest", form)
 }
 
@@ -38,10 +38,19 @@ impl RecentDigests {
         self.digests.clear();
     }
 
-    pub(crate) fn at(&self, index: u64) -> Option<StateDigest> {
+    pub(crate) fn digest_at(&self, index: u64) -> Option<StateDigest> {
         let position = self.digests.binary_search_by_key(&index, |(index, _)| *index).ok()?;
         Some(self.digests[position].1)
     }
+}
+
+/// The state after one log entry, as voters sign it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SignedStateSummary {
+    /// Index of the last applied entry.
+    pub index: u64,
+    /// The state digest, which covers that entry's whole log id, the Raft membership and all rows.
+    pub digest: StateDigest,
 }
 
 #[cfg(test)]
@@ -55,14 +64,14 @@ mod tests {
     fn only_the_latest_digests_are_remembered_and_none_of_before_the_first_entry() {
         let mut recent = RecentDigests::default();
         recent.push(&Applied::default());
-        assert_eq!(recent.at(0), None);
+        assert_eq!(recent.digest_at(0), None);
         let after =
             |index| Applied { last: Some(LogId::new(CommittedLeaderId::new(1, 1), index)), ..Applied::default() };
         let last = u64::try_from(REMEMBERED).unwrap();
         (0..last).for_each(|index| recent.push(&after(index)));
-        assert_eq!(recent.at(0), Some(after(0).digest()));
+        assert_eq!(recent.digest_at(0), Some(after(0).digest()));
         recent.push(&after(last));
-        assert_eq!([recent.at(0), recent.at(1)], [None, Some(after(1).digest())]);
+        assert_eq!([recent.digest_at(0), recent.digest_at(1)], [None, Some(after(1).digest())]);
     }
 
     #[test]

@@ -50,20 +50,23 @@ pub const DATA_VERSION: u32 = 3;
 const FORMAT_FILE: &str = "FORMAT";
 
 /// Checks the header of a folder of `kind`, or writes it if the folder is new.
-pub(crate) fn claim_folder(folder: &Path, kind: &str) -> Result<(), FormatError> {
+pub(crate) fn check_or_write_folder_header(folder: &Path, kind: &str) -> Result<(), FormatError> {
     let expected = format!("strongroom {kind} {DATA_VERSION}");
     create_folder(folder)?;
     let header = folder.join(FORMAT_FILE);
     match fs::read_to_string(&header) {
         Ok(found) if found.trim_end() == expected => Ok(()),
-        Ok(_) if is_of_version_1(folder, kind) => Err(FormatError::Version1 { path: folder.to_owned() }),
+        Ok(_) if has_data_version_1(folder, kind) => Err(FormatError::Version1 { path: folder.to_owned() }),
         Ok(found) => Err(FormatError::Unknown {
             path: folder.to_owned(),
             found: found.trim_end().chars().take(80).collect(),
             expected,
         }),
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            if names_in(folder)?.iter().any(|name| !name.ends_with(".tmp")) {
+            // A crash may have left the header's draft. Anything else is data of an unknown version, which a new
+            // header would pass off as current.
+            let has_data = list_entry_names(folder)?.iter().any(|name| !name.ends_with(".tmp"));
+            if has_data {
                 return Err(FormatError::Missing { path: folder.to_owned() });
             }
             Ok(replace_file(&header, format!("{expected}\n").as_bytes())?)
@@ -73,7 +76,7 @@ pub(crate) fn claim_folder(folder: &Path, kind: &str) -> Result<(), FormatError>
 }
 
 /// Whether a folder of `kind` says that it has data version 1.
-pub(crate) fn is_of_version_1(folder: &Path, kind: &str) -> bool {
+pub(crate) fn has_data_version_1(folder: &Path, kind: &str) -> bool {
     fs::read_to_string(folder.join(FORMAT_FILE)).is_ok_and(|found| found.trim_end() == format!("strongroom {kind} 1"))
 }
 
@@ -85,6 +88,7 @@ pub(crate) fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), FileError> {
     let write = || {
         let mut file = File::create(&draft)?;
         file.write_all(bytes)?;
+        // Renamed before its sync, the file could be empty after a power cut, with the old bytes gone too.
         file.sync_all()?;
         fs::rename(&draft, path)
     };
@@ -113,7 +117,8 @@ pub(crate) fn rename_folder(from: &Path, to: &Path) -> Result<(), FileError> {
     sync_parent(to)
 }
 
-/// Removes a folder recursively. A missing folder is not an error.
+/// Removes a folder recursively. A missing folder is not an error. The removal is not synced, so after a crash the
+/// caller may find the folder again, whole or in part.
 pub(crate) fn remove_folder(folder: &Path) -> Result<(), FileError> {
     match fs::remove_dir_all(folder) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
@@ -133,7 +138,7 @@ pub(crate) fn read_file(path: &Path) -> Result<Option<Vec<u8>>, FileError> {
 }
 
 /// Names in a folder, ascending.
-pub(crate) fn names_in(folder: &Path) -> Result<Vec<String>, FileError> {
+pub(crate) fn list_entry_names(folder: &Path) -> Result<Vec<String>, FileError> {
     let list = || {
         let mut names = fs::read_dir(folder)?
             .map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned()))
@@ -149,11 +154,11 @@ pub(crate) fn link_or_copy(from: &Path, to: &Path) -> Result<(), FileError> {
     if fs::hard_link(from, to).is_ok() {
         return Ok(());
     }
-    copy(from, to)
+    copy_and_sync(from, to)
 }
 
 /// Copies and syncs a file.
-pub(crate) fn copy(from: &Path, to: &Path) -> Result<(), FileError> {
+pub(crate) fn copy_and_sync(from: &Path, to: &Path) -> Result<(), FileError> {
     fs::copy(from, to).map_err(|source| FileError { act: "copy", path: from.to_owned(), source })?;
     sync(to)
 }
@@ -180,19 +185,19 @@ mod tests {
     fn a_folder_of_another_version_or_without_a_header_is_refused() {
         let dir = tempfile::tempdir().unwrap();
         let folder = dir.path().join("state");
-        claim_folder(&folder, "state").unwrap();
-        claim_folder(&folder, "state").unwrap();
+        check_or_write_folder_header(&folder, "state").unwrap();
+        check_or_write_folder_header(&folder, "state").unwrap();
         // Earlier versions lack indexes that decisions rely on.
         for other in ["strongroom state 2", "strongroom state 4"] {
             fs::write(folder.join("FORMAT"), format!("{other}\n")).unwrap();
-            let refused = claim_folder(&folder, "state").unwrap_err();
+            let refused = check_or_write_folder_header(&folder, "state").unwrap_err();
             assert!(matches!(&refused, FormatError::Unknown { found, .. } if found == other), "{refused}");
         }
         fs::remove_file(folder.join("FORMAT")).unwrap();
-        claim_folder(&folder, "state").unwrap();
+        check_or_write_folder_header(&folder, "state").unwrap();
         fs::remove_file(folder.join("FORMAT")).unwrap();
         fs::write(folder.join("CURRENT"), "x").unwrap();
-        assert!(matches!(claim_folder(&folder, "state"), Err(FormatError::Missing { .. })));
+        assert!(matches!(check_or_write_folder_header(&folder, "state"), Err(FormatError::Missing { .. })));
     }
 
     #[test]
@@ -202,6 +207,6 @@ mod tests {
         replace_file(&path, b"one").unwrap();
         replace_file(&path, b"two").unwrap();
         assert_eq!(read_file(&path).unwrap().as_deref(), Some(b"two".as_slice()));
-        assert_eq!(names_in(dir.path()).unwrap(), ["a"]);
+        assert_eq!(list_entry_names(dir.path()).unwrap(), ["a"]);
     }
 }

@@ -15,11 +15,11 @@ use openraft::{
 };
 
 use crate::{
+    digest::SignedStateSummary,
     raft::{
         Batch, Entry, LogId, Opaque, Payload, PeerNode, RaftMembership, SnapshotMeta, StoredMembership, TypeConfig,
         Vote,
     },
-    signing::SignedStateSummary,
 };
 
 /// Bytes that do not decode as the expected type.
@@ -48,7 +48,7 @@ pub(crate) fn from_bytes<T: for<'b> Decode<'b, ()>>(what: &'static str, bytes: &
 }
 
 /// Encodes a value for a file of its own: magic, CBOR, BLAKE3 of both.
-pub(crate) fn seal<T: Encode<()>>(magic: &[u8; 8], value: &T) -> Vec<u8> {
+pub(crate) fn encode_with_checksum<T: Encode<()>>(magic: &[u8; 8], value: &T) -> Vec<u8> {
     let mut bytes = magic.to_vec();
     bytes.extend(to_bytes(value));
     let digest = blake3::hash(&bytes);
@@ -56,8 +56,8 @@ pub(crate) fn seal<T: Encode<()>>(magic: &[u8; 8], value: &T) -> Vec<u8> {
     bytes
 }
 
-/// The value of a file made by [`seal`].
-pub(crate) fn unseal<T: for<'b> Decode<'b, ()>>(
+/// The value of a file made by [`encode_with_checksum`].
+pub(crate) fn decode_with_checksum<T: for<'b> Decode<'b, ()>>(
     what: &'static str,
     magic: &[u8; 8],
     bytes: &[u8],
@@ -421,11 +421,11 @@ impl ManifestRow {
     }
 
     /// The snapshot's state, as voters sign it.
-    pub(crate) fn state(&self) -> Option<SignedStateSummary> {
+    pub(crate) fn state_to_sign(&self) -> Option<SignedStateSummary> {
         Some(SignedStateSummary { index: self.last?.index, digest: self.digest?.into() })
     }
 
-    pub(crate) fn meta(&self) -> SnapshotMeta {
+    pub(crate) fn to_snapshot_meta(&self) -> SnapshotMeta {
         SnapshotMeta {
             last_log_id: self.last_log_id(),
             last_membership: self.membership.clone().into(),

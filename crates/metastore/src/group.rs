@@ -28,7 +28,7 @@ pub struct KnownGroup {
 
 impl Metastore {
     /// The membership in this node's log.
-    pub async fn known_group(&self) -> Result<KnownGroup, ChangeError> {
+    pub async fn membership_in_log(&self) -> Result<KnownGroup, ChangeError> {
         // Metrics are empty right after a start, until Raft has answered a call.
         self.is_initialized().await?;
         let metrics = self.core().raft.metrics();
@@ -52,14 +52,14 @@ impl Metastore {
 
     /// Completes a change of voters that its leader left unfinished: the new set becomes the only one. Leader only;
     /// [`ChangeError::InProgress`] until the joint configuration is committed.
-    pub async fn finish_change(&self) -> Result<u64, ChangeError> {
+    pub async fn finish_voter_change(&self) -> Result<u64, ChangeError> {
         let to_come = self.metrics().members.sets.pop().unwrap_or_default();
         self.change_voters(to_come).await
     }
 
     /// Transfers leadership: this leader stops taking commands and sending heartbeats, so that the others elect a new
     /// one. Returns whether they did; otherwise this node goes on leading.
-    pub async fn hand_over(&self) -> bool {
+    pub async fn transfer_leadership(&self) -> bool {
         let core = self.core();
         let own = core.node.0;
         core.hands_over.store(true, Ordering::Release);
@@ -74,8 +74,8 @@ impl Metastore {
 
     /// Hands over, and starts no election for a while. Each node keeps its election timeout, so the two quickest would
     /// otherwise take turns for ever.
-    pub async fn stand_aside(&self) -> bool {
-        self.core().start_no_election(LEASES_ASIDE);
-        self.hand_over().await
+    pub async fn step_down_and_pause_elections(&self) -> bool {
+        self.core().suspend_elections_for_leases(LEASES_ASIDE);
+        self.transfer_leadership().await
     }
 }

@@ -25,8 +25,8 @@ use strongroom_types::{ErrorKind, NodeId};
 use crate::{
     durable::{self, FileError},
     encoding::{self, CosignedRow, EncodingError, GuardRow},
-    offline::RollbackGuard,
     raft::{LogId, Vote},
+    store_error::WHEN_LOST,
 };
 
 const MAGIC: &[u8; 8] = b"SRGUARD2";
@@ -40,12 +40,6 @@ const SLOT_COPIES: usize = 2;
 const SLOTS: usize = 2;
 
 const WHAT: &str = "the rollback guard";
-
-/// Advice for a node whose metadata is lost or behind. The node cannot know whether the others still have theirs.
-pub(crate) const WHEN_LOST: &str = "delete nothing yet. If the cluster serves without this node, first replace it if it votes (`strongroom cluster voter replace`). \
-    Once it has no vote, move its metadata and its guard file away and start it: it returns as a learner with its disks. \
-    If the other nodes have lost theirs too, keep keys and disks, and restore: `strongroom node load-backup`, \
-    as docs/operate/restore.md says under \"All metadata is gone\"";
 
 /// Why the guard refuses to let a node open.
 #[derive(Debug, thiserror::Error)]
@@ -137,13 +131,14 @@ impl Guard {
     /// Opens the guard at `path`, or creates it for a node whose databases are empty.
     pub(crate) fn open(path: &Path, node: NodeId, databases_are_empty: bool) -> Result<Self, GuardError> {
         let row = match durable::read_file(path)? {
-            Some(bytes) => newest(&bytes)?,
+            Some(bytes) => decode_newest_row(&bytes)?,
+            // Only a node without data has promised nothing. Beside data, a new guard would hide a rollback.
             None if databases_are_empty => {
                 let row = GuardRow { node: node.0, vote: None, log_id: None, cosigned: None, turn: 0 };
                 if let Some(parent) = path.parent() {
                     durable::create_folder(parent)?;
                 }
-                durable::replace_file(path, &slot(&row).repeat(SLOTS))?;
+                durable::replace_file(path, &encode_slot(&row).repeat(SLOTS))?;
                 row
             }
             None => return Err(GuardError::Missing { node, path: path.to_owned() }),
@@ -155,12 +150,12 @@ impl Guard {
         let file = file.map_err(|source| FileError { act: "open", path: path.to_owned(), source })?;
         let guard = Self { path: path.to_owned(), kept: Mutex::new(Kept { file, row, failed: false }) };
         // Write a fresh slot, so that the newest row has two good copies even if one was torn or corrupt.
-        guard.write(&mut guard.kept(), |_| ())?;
+        guard.update_row_durably(&mut guard.lock_state(), |_| ())?;
         Ok(guard)
     }
 
     /// Checks that the databases' vote and last entry are not behind the guard.
-    pub(crate) fn check(&self, vote: Option<Vote>, last: Option<LogId>) -> Result<(), GuardError> {
+    pub(crate) fn check_no_rollback(&self, vote: Option<Vote>, last: Option<LogId>) -> Result<(), GuardError> {
         let row = self.row();
         let promised_vote = row.vote.map(Vote::from);
         let promised_log = row.log_id.map(LogId::from);
@@ -183,16 +178,16 @@ impl Guard {
 
     /// Records a vote that the log store has saved. An older vote changes nothing.
     pub(crate) fn record_vote(&self, vote: Vote) -> Result<(), FileError> {
-        let mut kept = self.kept();
+        let mut kept = self.lock_state();
         if kept.row.vote.map(Vote::from) >= Some(vote) {
             return Ok(());
         }
-        self.write(&mut kept, |row| row.vote = Some(vote.into()))
+        self.update_row_durably(&mut kept, |row| row.vote = Some(vote.into()))
     }
 
     /// Records a checkpoint before its cosignature is sent, with the entry that this node has `applied`.
     pub(crate) fn record_cosigned(&self, size: u64, root: [u8; 32], applied: Option<LogId>) -> Result<(), CosignError> {
-        let mut kept = self.kept();
+        let mut kept = self.lock_state();
         if let Some(cosigned) = kept.row.cosigned {
             if size < cosigned.size {
                 return Err(CosignError::Smaller { cosigned: cosigned.size, asked: size });
@@ -203,18 +198,18 @@ impl Guard {
         }
         // Record the applied entry, not the last logged one: Raft may truncate the log's tail, but never an applied
         // entry.
-        Ok(self.write(&mut kept, |row| {
+        Ok(self.update_row_durably(&mut kept, |row| {
             row.cosigned = Some(CosignedRow { size, root });
             row.log_id = row.log_id.map(LogId::from).max(applied).map(Into::into);
         })?)
     }
 
     /// The checkpoint that was cosigned last.
-    pub(crate) fn cosigned(&self) -> Option<(u64, [u8; 32])> {
+    pub(crate) fn last_cosigned(&self) -> Option<(u64, [u8; 32])> {
         self.row().cosigned.map(|cosigned| (cosigned.size, cosigned.root))
     }
 
-    fn write(&self, kept: &mut Kept, change: impl FnOnce(&mut GuardRow)) -> Result<(), FileError> {
+    fn update_row_durably(&self, kept: &mut Kept, change: impl FnOnce(&mut GuardRow)) -> Result<(), FileError> {
         let failed = |source| FileError { act: "write", path: self.path.clone(), source };
         if kept.failed {
             return Err(failed(io::Error::other("an earlier write failed; end this node and look at its disk")));
@@ -222,27 +217,29 @@ impl Guard {
         let mut next = kept.row.clone();
         change(&mut next);
         next.turn += 1;
-        let slot = slot(&next);
+        let slot = encode_slot(&next);
+        // The other slot has the last acknowledged row, and stays whole if this write is torn.
         let offset = if next.turn.is_multiple_of(2) { 0 } else { slot.len() as u64 };
         let written = kept.file.write_all_at(&slot, offset).and_then(|()| kept.file.sync_data());
         kept.failed = written.is_err();
         written.map_err(failed)?;
+        // Only now, so that nobody answers for a row that is not on the disk.
         kept.row = next;
         Ok(())
     }
 
     fn row(&self) -> GuardRow {
-        self.kept().row.clone()
+        self.lock_state().row.clone()
     }
 
-    fn kept(&self) -> MutexGuard<'_, Kept> {
+    fn lock_state(&self) -> MutexGuard<'_, Kept> {
         self.kept.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// Encodes `row` as a slot.
-fn slot(row: &GuardRow) -> Vec<u8> {
-    let sealed = encoding::seal(MAGIC, row);
+fn encode_slot(row: &GuardRow) -> Vec<u8> {
+    let sealed = encoding::encode_with_checksum(MAGIC, row);
     let length = u32::try_from(sealed.len()).expect("a row is some hundred bytes");
     let mut copy = length.to_be_bytes().to_vec();
     copy.extend(sealed);
@@ -254,7 +251,7 @@ fn slot(row: &GuardRow) -> Vec<u8> {
 /// Reads the guard of a stopped node. Nothing is written, because a failing disk is often read-only by then.
 pub(crate) fn read(path: &Path, node: NodeId) -> Result<RollbackGuard, GuardError> {
     let bytes = durable::read_file(path)?.ok_or_else(|| GuardError::Missing { node, path: path.to_owned() })?;
-    let row = newest(&bytes)?;
+    let row = decode_newest_row(&bytes)?;
     if row.node != node.0 {
         return Err(GuardError::OtherNode { path: path.to_owned(), found: NodeId(row.node), expected: node });
     }
@@ -267,15 +264,15 @@ pub(crate) fn read(path: &Path, node: NodeId) -> Result<RollbackGuard, GuardErro
 /// Reads the checkpoint that a node cosigned last, without writing to its guard.
 pub(crate) fn read_cosigned(path: &Path, node: NodeId) -> Result<Option<(u64, [u8; 32])>, GuardError> {
     let bytes = durable::read_file(path)?.ok_or_else(|| GuardError::Missing { node, path: path.to_owned() })?;
-    Ok(newest(&bytes)?.cosigned.map(|cosigned| (cosigned.size, cosigned.root)))
+    Ok(decode_newest_row(&bytes)?.cosigned.map(|cosigned| (cosigned.size, cosigned.root)))
 }
 
 /// The newest row of all copies in `bytes` that decode.
-fn newest(bytes: &[u8]) -> Result<GuardRow, EncodingError> {
+fn decode_newest_row(bytes: &[u8]) -> Result<GuardRow, EncodingError> {
     let mut refused = EncodingError { what: WHAT, detail: "it is empty".to_owned() };
     let mut found: Option<GuardRow> = None;
     for copy in bytes.chunks(COPY_BYTES) {
-        match read_copy(copy) {
+        match decode_row_copy(copy) {
             Ok(row) if found.as_ref().is_none_or(|newest| newest.turn < row.turn) => found = Some(row),
             Ok(_) => {}
             Err(error) => refused = error,
@@ -284,11 +281,20 @@ fn newest(bytes: &[u8]) -> Result<GuardRow, EncodingError> {
     found.ok_or(refused)
 }
 
-fn read_copy(copy: &[u8]) -> Result<GuardRow, EncodingError> {
+fn decode_row_copy(copy: &[u8]) -> Result<GuardRow, EncodingError> {
     let short = || EncodingError { what: WHAT, detail: "too short".to_owned() };
     let (length, rest) = copy.split_first_chunk::<4>().ok_or_else(short)?;
     let length = usize::try_from(u32::from_be_bytes(*length)).map_err(|_| short())?;
-    encoding::unseal(WHAT, MAGIC, rest.get(..length).ok_or_else(short)?)
+    encoding::decode_with_checksum(WHAT, MAGIC, rest.get(..length).ok_or_else(short)?)
+}
+
+/// The contents of a node's rollback guard, which survive the loss of its metadata.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct RollbackGuard {
+    /// The newest term that the node has heard of.
+    pub term: u64,
+    /// Size and root of the checkpoint that the node cosigned last.
+    pub cosigned: Option<(u64, [u8; 32])>,
 }
 
 #[cfg(test)]
@@ -308,13 +314,13 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("keys/guard");
         let guard = Guard::open(&path, NODE, true).unwrap();
-        guard.check(None, None).unwrap();
+        guard.check_no_rollback(None, None).unwrap();
         guard.record_vote(Vote::new(4, 2)).unwrap();
         guard.record_cosigned(10, [1; 32], Some(log_id(4, 20))).unwrap();
         drop(guard);
         let guard = Guard::open(&path, NODE, false).unwrap();
-        guard.check(Some(Vote::new(4, 2)), Some(log_id(4, 20))).unwrap();
-        guard.check(Some(Vote::new_committed(5, 1)), Some(log_id(4, 21))).unwrap();
+        guard.check_no_rollback(Some(Vote::new(4, 2)), Some(log_id(4, 20))).unwrap();
+        guard.check_no_rollback(Some(Vote::new_committed(5, 1)), Some(log_id(4, 21))).unwrap();
         for (vote, last, what) in [
             (None, Some(log_id(4, 20)), "its vote"),
             (Some(Vote::new(3, 3)), Some(log_id(4, 20)), "its vote"),
@@ -323,7 +329,7 @@ mod tests {
             (Some(Vote::new(4, 2)), Some(log_id(3, 30)), "its log"),
             (Some(Vote::new(4, 2)), None, "its log"),
         ] {
-            let refused = guard.check(vote, last).unwrap_err();
+            let refused = guard.check_no_rollback(vote, last).unwrap_err();
             assert!(
                 matches!(&refused, GuardError::RollbackSuspected { what: found, .. } if *found == what),
                 "{refused}"
@@ -360,7 +366,7 @@ mod tests {
             Err(CosignError::Smaller { cosigned: 10, asked: 9 })
         ));
         guard.record_cosigned(11, [2; 32], None).unwrap();
-        assert_eq!(guard.cosigned(), Some((11, [2; 32])));
+        assert_eq!(guard.last_cosigned(), Some((11, [2; 32])));
     }
 
     #[test]
@@ -394,13 +400,13 @@ mod tests {
             for copy in 0..4 {
                 let mut rotten = after.clone();
                 rotten[copy * COPY_BYTES + 20] ^= 1;
-                assert_eq!(newest(&rotten).unwrap(), written, "copy {copy} of the file has rotted");
+                assert_eq!(decode_newest_row(&rotten).unwrap(), written, "copy {copy} of the file has rotted");
             }
             for cut in (0..after.len()).filter(|byte| before[*byte] != after[*byte]) {
                 let front = [&after[..=cut], &before[cut + 1..]].concat();
                 let back = [&before[..cut], &after[cut..]].concat();
                 for torn in [front, back] {
-                    let found = newest(&torn).unwrap();
+                    let found = decode_newest_row(&torn).unwrap();
                     assert!(found == answered || found == written, "torn at {cut}: {found:?}");
                 }
             }
@@ -410,11 +416,11 @@ mod tests {
         rotten.iter_mut().step_by(COPY_BYTES).step_by(SLOT_COPIES).for_each(|byte| *byte ^= 1);
         std::fs::write(&path, rotten).unwrap();
         let guard = Guard::open(&path, NODE, false).unwrap();
-        assert_eq!(guard.cosigned(), Some((4, [1; 32])));
+        assert_eq!(guard.last_cosigned(), Some((4, [1; 32])));
         let copies = std::fs::read(&path).unwrap();
         let (first, second) = copies.split_at(COPY_BYTES * SLOT_COPIES);
         let newest_slot = if guard.row().turn.is_multiple_of(2) { first } else { second };
-        assert_eq!(newest_slot, slot(&guard.row()), "opened again, there are two good copies");
+        assert_eq!(newest_slot, encode_slot(&guard.row()), "opened again, there are two good copies");
     }
 
     #[test]
@@ -423,11 +429,11 @@ mod tests {
         let path = dir.path().join("guard");
         let guard = Guard::open(&path, NODE, true).unwrap();
         guard.record_cosigned(1, [1; 32], None).unwrap();
-        let writable = std::mem::replace(&mut guard.kept().file, File::open(&path).unwrap());
+        let writable = std::mem::replace(&mut guard.lock_state().file, File::open(&path).unwrap());
         assert!(matches!(guard.record_cosigned(2, [2; 32], None), Err(CosignError::File(_))));
-        guard.kept().file = writable;
+        guard.lock_state().file = writable;
         assert!(matches!(guard.record_cosigned(2, [2; 32], None), Err(CosignError::File(_))));
-        assert_eq!(guard.cosigned(), Some((1, [1; 32])));
+        assert_eq!(guard.last_cosigned(), Some((1, [1; 32])));
         drop(guard);
         Guard::open(&path, NODE, false).unwrap().record_cosigned(2, [2; 32], None).unwrap();
     }
@@ -438,7 +444,7 @@ mod tests {
         let guard = Guard::open(&dir.path().join("guard"), NODE, true).unwrap();
         guard.record_vote(Vote::new_committed(7, 1)).unwrap();
         guard.record_vote(Vote::new(6, 1)).unwrap();
-        assert!(guard.check(Some(Vote::new(7, 1)), None).is_err(), "an uncommitted vote is older");
+        assert!(guard.check_no_rollback(Some(Vote::new(7, 1)), None).is_err(), "an uncommitted vote is older");
     }
 
     #[test]
@@ -452,7 +458,7 @@ mod tests {
         };
         let form = encoding::to_bytes(&row).iter().map(|byte| format!("{byte:02x}")).collect::<String>();
         assert_eq!(form, format!("8503830402f583040114820a5820{}07", "ab".repeat(32)));
-        let slot = slot(&row);
+        let slot = encode_slot(&row);
         assert_eq!(slot.len(), 8192);
         assert_eq!(slot[..12], *b"\0\0\0\x57SRGUARD2");
         assert_eq!(slot[..4096], slot[4096..]);

@@ -22,6 +22,7 @@
 
 mod applier;
 pub mod backup;
+mod bad_message;
 pub mod catalog;
 mod config;
 mod core;
@@ -30,6 +31,7 @@ mod durable;
 mod encoding;
 mod group;
 mod guard;
+mod led;
 mod live;
 pub mod load;
 mod log_store;
@@ -50,19 +52,20 @@ mod snapshot;
 mod state_machine;
 mod store_error;
 mod synced;
+mod transfers;
 
 #[cfg(test)]
 mod tests;
 
 pub use applier::{Applier, EntryPosition, Members};
+pub use bad_message::BadMessage;
 pub use config::{FatalHook, FreeBytes, MetastoreConfig, RaftTiming, abort_process};
-pub use digest::StateDigest;
+pub use digest::{SignedStateSummary, StateDigest};
 pub use durable::{DATA_VERSION, FileError, FormatError};
 pub use encoding::EncodingError;
 pub use group::KnownGroup;
 pub use guard::{CosignError, GuardError};
 pub use live::{KEY_TABLE, ReadRows, StateView};
-pub use message_check::BadMessage;
 pub use metastore::{
     ChangeError, ForgetError, HandleError, Metastore, MetastoreMetrics, OpenError, PurgeProof, RaftRole,
 };
@@ -70,5 +73,5 @@ pub use network::{ChannelError, PeerChannels};
 pub use proposer::{Committed, ProposeError};
 pub use reader::ReadError;
 pub use reception::ReceiveError;
-pub use signing::{NotSigned, SignedStateSummary, StateSigners};
+pub use signing::{NotSigned, StateSigners};
 pub use store_error::StoreError;

@@ -37,7 +37,7 @@ use crate::{
     encoding::{self, AppliedRow, LogIdRow, StoredMembershipRow},
     raft::{LogId, StoredMembership},
     rocks::base_options,
-    store_error::{StoreError, Tried, is_damage},
+    store_error::{StoreError, Tried, is_corruption},
 };
 
 /// The table of wrapped item keys, which has a column family of its own.
@@ -67,7 +67,7 @@ pub(crate) struct Applied {
 impl Applied {
     /// The digest that replicas compare and voters sign.
     pub(crate) fn digest(&self) -> StateDigest {
-        digest::of_applied(&encode_applied(self))
+        digest::state_digest(&encode_applied(self))
     }
 
     /// Index of the last applied entry; 0 before the first.
@@ -99,6 +99,7 @@ struct LiveFolder {
 
 impl Drop for LiveFolder {
     fn drop(&mut self) {
+        // A folder is marked only after the pointer durably names its successor, so no start will look for it.
         if self.replaced.load(Ordering::Acquire)
             && let Err(error) = durable::remove_folder(&self.path)
         {
@@ -110,12 +111,13 @@ impl Drop for LiveFolder {
 impl Live {
     /// Opens the database in `path`, or creates an empty one.
     pub(crate) fn open(path: &Path) -> Result<Self, StoreError> {
-        Self::open_with(path, &database_options(), column_families())
+        Self::open_with_options(path, &database_options(), column_family_options())
     }
 
     /// Like [`Self::open`], for a bulk load: nothing is compacted before [`Self::compact_all`].
-    pub(crate) fn open_for_load(path: &Path) -> Result<Self, StoreError> {
-        let (mut options, mut columns) = (database_options(), column_families());
+    pub(crate) fn open_for_bulk_load(path: &Path) -> Result<Self, StoreError> {
+        let mut options = database_options();
+        let mut columns = column_family_options();
         options.set_max_subcompactions(4);
         for (_, column) in &mut columns {
             column.set_disable_auto_compactions(true);
@@ -123,18 +125,22 @@ impl Live {
             // All rows end up in the lowest level.
             column.set_target_file_size_base(64 << 20);
         }
-        Self::open_with(path, &options, columns)
+        Self::open_with_options(path, &options, columns)
     }
 
-    fn open_with(path: &Path, options: &Options, columns: [(&'static str, Options); 4]) -> Result<Self, StoreError> {
+    fn open_with_options(
+        path: &Path,
+        options: &Options,
+        columns: [(&'static str, Options); 4],
+    ) -> Result<Self, StoreError> {
         let db = match DB::open_cf_with_opts(options, path, columns) {
-            Err(source) if is_damage(&source) => {
+            Err(source) if is_corruption(&source) => {
                 return Err(StoreError::StateDamaged { path: path.to_owned(), source });
             }
             opened => opened.tried("open the state")?,
         };
         let live = Self { db, folder: LiveFolder { path: path.to_owned(), replaced: AtomicBool::new(false) } };
-        live.check_version()?;
+        live.check_or_write_version()?;
         Ok(live)
     }
 
@@ -145,7 +151,7 @@ impl Live {
     }
 
     /// Opens a database of any version read-only. The sum is valid only if the current version wrote it.
-    pub(crate) fn open_to_read(path: &Path) -> Result<(Self, Applied), StoreError> {
+    pub(crate) fn open_read_only(path: &Path) -> Result<(Self, Applied), StoreError> {
         let db = open_checkpoint(path)?;
         let (applied, _) = read_applied(&db)?;
         Ok((Self { db, folder: LiveFolder { path: path.to_owned(), replaced: AtomicBool::new(false) } }, applied))
@@ -157,12 +163,12 @@ impl Live {
 
     /// Reads the [`Applied`] row. A database from an older release has no valid sum, so it is computed once from all
     /// rows and stored.
-    pub(crate) fn applied(&self) -> Result<Applied, StoreError> {
+    pub(crate) fn read_applied(&self) -> Result<Applied, StoreError> {
         let (mut applied, has_sum) = read_applied(&self.db)?;
         if !has_sum {
             tracing::info!("all rows are read once, for a digest that voters can sign");
-            applied.sum = self.sum()?.1;
-            self.write(&[], &applied)?;
+            applied.sum = self.recompute_row_sum()?.1;
+            self.write_entry_changes(&[], &applied)?;
         }
         Ok(applied)
     }
@@ -170,34 +176,36 @@ impl Live {
     /// Copies all rows of another node's RocksDB checkpoint into this empty database, and returns their sum. The
     /// checkpoint's files are not reused: an index or a filter in them could hide a row from lookups although the sum
     /// counts it.
-    pub(crate) fn copy_rows(&self, checkpoint: &Path) -> Result<SetHash, StoreError> {
+    pub(crate) fn copy_rows_from_checkpoint(&self, checkpoint: &Path) -> Result<SetHash, StoreError> {
         let from = open_checkpoint(checkpoint)?;
         let mut sum = SetHash::default();
         for name in [ROWS, KEYS] {
-            let (source, target) = (from.cf_handle(name).ok_or(StoreError::ColumnFamily(name))?, self.cf(name)?);
+            let source = from.cf_handle(name).ok_or(StoreError::ColumnFamily(name))?;
+            let target = self.column_family(name)?;
             let mut batch = WriteBatch::default();
             for row in from.iterator_cf(source, rocksdb::IteratorMode::Start) {
                 let (key, value) = row.tried("read the rows of a snapshot")?;
                 let (table, row_key) = key.split_first().ok_or(StoreError::Misplaced { column: name })?;
-                if column_of(TableId(*table)) != name {
+                if column_family_name(TableId(*table)) != name {
                     return Err(StoreError::Misplaced { column: name });
                 }
-                sum.add(TableId(*table), row_key, &value);
+                sum.add_row(TableId(*table), row_key, &value);
                 batch.put_cf(target, &key, &value);
                 if batch.size_in_bytes() >= BATCH_BYTES {
                     let full = std::mem::take(&mut batch);
-                    self.db.write_opt(full, &without_wal()).tried("write the rows of a snapshot")?;
+                    self.db.write_opt(full, &write_options_without_wal()).tried("write the rows of a snapshot")?;
                 }
             }
-            self.db.write_opt(batch, &without_wal()).tried("write the rows of a snapshot")?;
+            self.db.write_opt(batch, &write_options_without_wal()).tried("write the rows of a snapshot")?;
         }
         Ok(sum)
     }
 
     /// Writes the changes of one entry and the new [`Applied`] in one batch.
     ///
-    /// They stay in memory until a flush. The Raft log is synced, and is replayed after a crash.
-    pub(crate) fn write(&self, changes: &[Change], applied: &Applied) -> Result<(), StoreError> {
+    /// They stay in memory until a flush. The Raft log is synced, and is replayed after a crash. Rows and position share
+    /// the batch, so that a replay neither skips a removal nor applies an entry to its own result.
+    pub(crate) fn write_entry_changes(&self, changes: &[Change], applied: &Applied) -> Result<(), StoreError> {
         let mut batch = WriteBatch::default();
         for change in changes {
             let cf = self.table_cf(change.table)?;
@@ -207,13 +215,13 @@ impl Live {
                 None => batch.delete_cf(cf, key),
             }
         }
-        batch.put_cf(self.cf(META)?, KEY_APPLIED, encode_applied(applied));
-        self.db.write_opt(batch, &without_wal()).tried("write an entry's rows")
+        batch.put_cf(self.column_family(META)?, KEY_APPLIED, encode_applied(applied));
+        self.db.write_opt(batch, &write_options_without_wal()).tried("write an entry's rows")
     }
 
     /// Flushes the memtables to SST files. Entries can be applied meanwhile.
     pub(crate) fn flush(&self) -> Result<(), StoreError> {
-        let all = [self.cf(ROWS)?, self.cf(KEYS)?, self.cf(META)?];
+        let all = [self.column_family(ROWS)?, self.column_family(KEYS)?, self.column_family(META)?];
         self.db.flush_cfs_opt(&all, &FlushOptions::default()).tried("flush the state")
     }
 
@@ -221,26 +229,26 @@ impl Live {
     pub(crate) fn compact_all(&self) -> Result<(), StoreError> {
         self.flush()?;
         for name in [ROWS, KEYS, META] {
-            self.db.compact_range_cf(self.cf(name)?, None::<&[u8]>, None::<&[u8]>);
+            self.db.compact_range_cf(self.column_family(name)?, None::<&[u8]>, None::<&[u8]>);
         }
         Ok(())
     }
 
     /// Writes a checkpoint of the whole database into a new folder, by hard links.
-    pub(crate) fn checkpoint(&self, path: &Path) -> Result<(), StoreError> {
+    pub(crate) fn write_checkpoint(&self, path: &Path) -> Result<(), StoreError> {
         let checkpoint = Checkpoint::new(&self.db).tried("begin a checkpoint of the state")?;
         checkpoint.create_checkpoint(path).tried("write a checkpoint of the state")
     }
 
     /// Compacts the column family of wrapped keys to its bottom level, so that deleted keys leave the disk. Returns the
     /// files that it had before.
-    pub(crate) fn compact_keys(&self) -> Result<Vec<PathBuf>, StoreError> {
+    pub(crate) fn compact_wrapped_keys(&self) -> Result<Vec<PathBuf>, StoreError> {
         self.flush()?;
-        crate::rocks::rewrite(&self.db, KEYS, self.cf(KEYS)?)
+        crate::rocks::compact_fully(&self.db, KEYS, self.column_family(KEYS)?)
     }
 
     /// The sequence number of the newest write.
-    pub(crate) fn sequence(&self) -> u64 {
+    pub(crate) fn latest_sequence_number(&self) -> u64 {
         self.db.latest_sequence_number()
     }
 
@@ -253,21 +261,21 @@ impl Live {
 
     /// Recomputes the state digest from all rows. Returns it with the index of the last applied entry.
     pub(crate) fn recompute_digest(&self) -> Result<(u64, StateDigest), StoreError> {
-        let (applied, sum) = self.sum()?;
+        let (applied, sum) = self.recompute_row_sum()?;
         Ok((applied.index(), Applied { sum, ..applied }.digest()))
     }
 
     /// The stored [`Applied`] and the recomputed sum of all rows, both from one snapshot.
-    fn sum(&self) -> Result<(Applied, SetHash), StoreError> {
+    fn recompute_row_sum(&self) -> Result<(Applied, SetHash), StoreError> {
         let snapshot = self.db.snapshot();
-        let form = snapshot.get_cf(self.cf(META)?, KEY_APPLIED).tried("read the state's meta row")?;
+        let form = snapshot.get_cf(self.column_family(META)?, KEY_APPLIED).tried("read the state's meta row")?;
         let (applied, _) = decode_applied(form)?;
         let mut sum = SetHash::default();
         for name in [ROWS, KEYS] {
-            for row in snapshot.iterator_cf(self.cf(name)?, rocksdb::IteratorMode::Start) {
+            for row in snapshot.iterator_cf(self.column_family(name)?, rocksdb::IteratorMode::Start) {
                 let (key, value) = row.tried("read all rows")?;
                 if let Some((table, key)) = key.split_first() {
-                    sum.add(TableId(*table), key, &value);
+                    sum.add_row(TableId(*table), key, &value);
                 }
             }
         }
@@ -275,17 +283,17 @@ impl Live {
     }
 
     /// Marks the folder for removal when its last reader is done.
-    pub(crate) fn mark_replaced(&self) -> PathBuf {
+    pub(crate) fn mark_for_removal(&self) -> PathBuf {
         self.folder.replaced.store(true, Ordering::Release);
         self.folder.path.clone()
     }
 
-    fn check_version(&self) -> Result<(), StoreError> {
-        let cf = self.cf(META)?;
+    fn check_or_write_version(&self) -> Result<(), StoreError> {
+        let cf = self.column_family(META)?;
         match self.db.get_cf(cf, KEY_VERSION).tried("read the state's version")? {
             None => self
                 .db
-                .put_cf_opt(cf, KEY_VERSION, encoding::to_bytes(&durable::DATA_VERSION), &without_wal())
+                .put_cf_opt(cf, KEY_VERSION, encoding::to_bytes(&durable::DATA_VERSION), &write_options_without_wal())
                 .tried("write the state's version"),
             Some(bytes) => match encoding::from_bytes::<u32>("the state's version", &bytes)? {
                 durable::DATA_VERSION => Ok(()),
@@ -300,10 +308,10 @@ impl Live {
     }
 
     fn table_cf(&self, table: TableId) -> Result<&ColumnFamily, StoreError> {
-        self.cf(column_of(table))
+        self.column_family(column_family_name(table))
     }
 
-    fn cf(&self, name: &'static str) -> Result<&ColumnFamily, StoreError> {
+    fn column_family(&self, name: &'static str) -> Result<&ColumnFamily, StoreError> {
         self.db.cf_handle(name).ok_or(StoreError::ColumnFamily(name))
     }
 }
@@ -332,7 +340,7 @@ impl ReadRows<'_> {
     /// Index of the last entry applied to these rows; 0 before the first.
     pub fn applied_index(&self) -> Result<u64, RowError> {
         let read = || {
-            let cf = self.rows.live.cf(META)?;
+            let cf = self.rows.live.column_family(META)?;
             let row = self.rows.snapshot.get_cf(cf, KEY_APPLIED).tried("read the state's meta row")?;
             Ok(decode_applied(row)?.0.index())
         };
@@ -363,7 +371,7 @@ impl SnapshotRows<'_> {
 
     fn scan(&self, table: TableId, from: &[u8], to: Bound<&[u8]>, limit: usize) -> Result<Pairs, StoreError> {
         let mut options = ReadOptions::default();
-        if let Some(end) = scan_end(table, to) {
+        if let Some(end) = scan_upper_bound(table, to) {
             options.set_iterate_upper_bound(end);
         }
         let mut rows = Vec::new();
@@ -401,7 +409,7 @@ impl Rows for SnapshotRows<'_> {
 }
 
 /// The column family where the rows of a table are.
-fn column_of(table: TableId) -> &'static str {
+fn column_family_name(table: TableId) -> &'static str {
     if table == KEY_TABLE { KEYS } else { ROWS }
 }
 
@@ -413,7 +421,7 @@ fn stored_key(table: TableId, key: &[u8]) -> Vec<u8> {
 }
 
 /// First stored key past the scan; none if the scan ends with the column family.
-fn scan_end(table: TableId, to: Bound<&[u8]>) -> Option<Vec<u8>> {
+fn scan_upper_bound(table: TableId, to: Bound<&[u8]>) -> Option<Vec<u8>> {
     match to {
         Bound::Excluded(end) => Some(stored_key(table, end)),
         Bound::Included(last) => {
@@ -439,7 +447,8 @@ fn decode_applied(bytes: Option<Vec<u8>>) -> Result<(Applied, bool), StoreError>
     let row = encoding::from_bytes::<AppliedRow>("the state's meta row", &bytes)?;
     let sum = row.sum.as_ref().and_then(|sum| SetHash::from_bytes(sum));
     let has_sum = sum.is_some();
-    let (last, membership) = (row.last.map(Into::into), row.membership.into());
+    let last = row.last.map(Into::into);
+    let membership = row.membership.into();
     Ok((Applied { last, membership, sum: sum.unwrap_or_default() }, has_sum))
 }
 
@@ -449,11 +458,11 @@ fn read_applied(db: &DB) -> Result<(Applied, bool), StoreError> {
 }
 
 fn open_checkpoint(path: &Path) -> Result<DB, StoreError> {
-    DB::open_cf_with_opts_for_read_only(&base_options(), path, column_families(), false)
+    DB::open_cf_with_opts_for_read_only(&base_options(), path, column_family_options(), false)
         .tried("open a checkpoint of the state")
 }
 
-fn without_wal() -> WriteOptions {
+fn write_options_without_wal() -> WriteOptions {
     let mut options = WriteOptions::default();
     options.disable_wal(true);
     options
@@ -469,7 +478,7 @@ fn database_options() -> Options {
     options
 }
 
-fn column_families() -> [(&'static str, Options); 4] {
+fn column_family_options() -> [(&'static str, Options); 4] {
     let mut blocks = BlockBasedOptions::default();
     blocks.set_block_cache(&Cache::new_lru_cache(128 << 20));
     blocks.set_bloom_filter(10.0, false);
@@ -512,11 +521,11 @@ mod tests {
 
     use super::*;
 
-    fn view(live: Live) -> StateView {
+    fn state_view_of(live: Live) -> StateView {
         StateView { live: Arc::new(live) }
     }
 
-    fn put(table: u8, key: &[u8], value: &[u8]) -> Change {
+    fn insert_change(table: u8, key: &[u8], value: &[u8]) -> Change {
         Change { table: TableId(table), key: key.to_vec(), old: None, new: Some(value.to_vec()) }
     }
 
@@ -536,12 +545,12 @@ mod tests {
             (255, b"a"),
             (255, b"\xff"),
         ];
-        let changes = keys.map(|(table, key)| put(table, key, &[table, 1]));
+        let changes = keys.map(|(table, key)| insert_change(table, key, &[table, 1]));
         for change in &changes {
             memory.write(change.table, &change.key, change.new.clone().unwrap());
         }
-        live.write(&changes, &live.applied().unwrap()).unwrap();
-        let view = view(live);
+        live.write_entry_changes(&changes, &live.read_applied().unwrap()).unwrap();
+        let view = state_view_of(live);
         let rows = view.rows();
         for table in [0, 7, 8, 9, 10, 255] {
             for from in [b"".as_slice(), b"a", b"a\0", b"b", b"\xff"] {
@@ -569,9 +578,9 @@ mod tests {
     #[test]
     fn a_view_of_rows_stands_still_and_an_overlay_on_it_is_dropped() {
         let dir = tempfile::tempdir().unwrap();
-        let view = view(Live::open(dir.path()).unwrap());
+        let view = state_view_of(Live::open(dir.path()).unwrap());
         let before = view.rows();
-        view.live.write(&[put(7, b"a", b"1")], &view.live.applied().unwrap()).unwrap();
+        view.live.write_entry_changes(&[insert_change(7, b"a", b"1")], &view.live.read_applied().unwrap()).unwrap();
         assert_eq!(before.read(TableId(7), b"a").unwrap(), None);
         let after = view.rows();
         let mut overlay = Overlay::new(&*after);
@@ -581,7 +590,7 @@ mod tests {
     }
 
     /// Copies the files as they would be after a crash: a page in each log was never written.
-    fn crash_image(from: &Path, to: &Path) {
+    fn copy_as_after_crash(from: &Path, to: &Path) {
         for entry in std::fs::read_dir(from).unwrap() {
             let entry = entry.unwrap();
             let mut bytes = std::fs::read(entry.path()).unwrap();
@@ -596,41 +605,42 @@ mod tests {
     fn a_crash_leaves_the_state_after_some_entry_whatever_pages_got_to_the_disk() {
         let (dir, image) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let live = Live::open(dir.path()).unwrap();
-        let mut applied = live.applied().unwrap();
+        let mut applied = live.read_applied().unwrap();
         for index in 1..=1500_u64 {
             // Vary the length, so that page boundaries fall at every position within an entry.
             let value = vec![7; usize::try_from(index).unwrap() % 500];
-            let change = put(if index % 3 == 0 { KEY_TABLE.0 } else { 7 }, &index.to_be_bytes(), &value);
-            applied.sum.add(change.table, &change.key, &value);
+            let change = insert_change(if index % 3 == 0 { KEY_TABLE.0 } else { 7 }, &index.to_be_bytes(), &value);
+            applied.sum.add_row(change.table, &change.key, &value);
             applied.last = Some(LogId { leader_id: openraft::CommittedLeaderId::new(1, 1), index });
-            live.write(&[change], &applied).unwrap();
+            live.write_entry_changes(&[change], &applied).unwrap();
             if index == 700 {
-                live.checkpoint(&dir.path().join("snapshot")).unwrap();
+                live.write_checkpoint(&dir.path().join("snapshot")).unwrap();
                 std::fs::remove_dir_all(dir.path().join("snapshot")).unwrap();
             }
         }
-        crash_image(dir.path(), image.path());
+        copy_as_after_crash(dir.path(), image.path());
         let left = Live::open(image.path()).unwrap();
-        assert_eq!(left.recompute_digest().unwrap().1, left.applied().unwrap().digest());
-        assert!(left.applied().unwrap().index() >= 700, "what a snapshot holds is in tables");
+        assert_eq!(left.recompute_digest().unwrap().1, left.read_applied().unwrap().digest());
+        assert!(left.read_applied().unwrap().index() >= 700, "what a snapshot holds is in tables");
         drop(live);
-        assert_eq!(Live::open(dir.path()).unwrap().applied().unwrap().index(), 1500, "closing flushes");
+        assert_eq!(Live::open(dir.path()).unwrap().read_applied().unwrap().index(), 1500, "closing flushes");
     }
 
     #[test]
     fn a_state_of_an_older_release_gets_its_sum_when_it_is_opened() {
         let dir = tempfile::tempdir().unwrap();
         let live = Live::open(dir.path()).unwrap();
-        live.write(&[put(7, b"a", b"1"), put(9, b"k", b"2")], &Applied::default()).unwrap();
+        live.write_entry_changes(&[insert_change(7, b"a", b"1"), insert_change(9, b"k", b"2")], &Applied::default())
+            .unwrap();
         let membership = (&StoredMembership::default()).into();
         let older = AppliedRow { last: None, membership, sum: None };
-        live.db.put_cf(live.cf(META).unwrap(), KEY_APPLIED, encoding::to_bytes(&older)).unwrap();
+        live.db.put_cf(live.column_family(META).unwrap(), KEY_APPLIED, encoding::to_bytes(&older)).unwrap();
         drop(live);
         let live = Live::open(dir.path()).unwrap();
         let mut expected = SetHash::default();
-        expected.add(TableId(7), b"a", b"1");
-        expected.add(TableId(9), b"k", b"2");
-        assert_eq!(live.applied().unwrap().sum, expected);
+        expected.add_row(TableId(7), b"a", b"1");
+        expected.add_row(TableId(9), b"k", b"2");
+        assert_eq!(live.read_applied().unwrap().sum, expected);
         assert!(read_applied(&live.db).unwrap().1, "it is kept from then on");
     }
 
@@ -638,27 +648,30 @@ mod tests {
     fn a_row_among_those_of_another_column_is_refused() {
         let (dir, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let live = Live::open(dir.path()).unwrap();
-        live.write(&[put(7, b"a", b"1"), put(9, b"k", b"2")], &Applied::default()).unwrap();
-        live.checkpoint(&dir.path().join("good")).unwrap();
+        live.write_entry_changes(&[insert_change(7, b"a", b"1"), insert_change(9, b"k", b"2")], &Applied::default())
+            .unwrap();
+        live.write_checkpoint(&dir.path().join("good")).unwrap();
         // In this column, the row is counted, but no lookup finds it.
-        let (key, hidden) = (stored_key(TableId(7), b"a"), live.cf(KEYS).unwrap());
-        live.db.put_cf_opt(hidden, key, b"1", &without_wal()).unwrap();
-        live.checkpoint(&dir.path().join("bad")).unwrap();
+        let (key, hidden) = (stored_key(TableId(7), b"a"), live.column_family(KEYS).unwrap());
+        live.db.put_cf_opt(hidden, key, b"1", &write_options_without_wal()).unwrap();
+        live.write_checkpoint(&dir.path().join("bad")).unwrap();
         let target = Live::open(&to.path().join("live")).unwrap();
-        let refused = target.copy_rows(&dir.path().join("bad")).unwrap_err();
+        let refused = target.copy_rows_from_checkpoint(&dir.path().join("bad")).unwrap_err();
         assert!(matches!(refused, StoreError::Misplaced { column: KEYS }), "{refused}");
-        assert_eq!(target.copy_rows(&dir.path().join("good")).unwrap(), live_sum(&target));
+        assert_eq!(target.copy_rows_from_checkpoint(&dir.path().join("good")).unwrap(), recomputed_row_sum(&target));
     }
 
-    fn live_sum(live: &Live) -> SetHash {
-        live.sum().unwrap().1
+    fn recomputed_row_sum(live: &Live) -> SetHash {
+        live.recompute_row_sum().unwrap().1
     }
 
     #[test]
     fn a_state_of_a_newer_version_is_refused() {
         let dir = tempfile::tempdir().unwrap();
         let live = Live::open(dir.path()).unwrap();
-        live.db.put_cf(live.cf(META).unwrap(), KEY_VERSION, encoding::to_bytes(&(durable::DATA_VERSION + 1))).unwrap();
+        live.db
+            .put_cf(live.column_family(META).unwrap(), KEY_VERSION, encoding::to_bytes(&(durable::DATA_VERSION + 1)))
+            .unwrap();
         drop(live);
         assert!(matches!(Live::open(dir.path()), Err(StoreError::Format(_))));
     }
@@ -667,9 +680,9 @@ mod tests {
     fn a_replaced_folder_goes_with_its_last_view() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("live");
-        let view = view(Live::open(&path).unwrap());
+        let view = state_view_of(Live::open(&path).unwrap());
         let other = view.clone();
-        view.live.mark_replaced();
+        view.live.mark_for_removal();
         drop(view);
         assert_eq!(other.rows().read(TableId(1), b"").unwrap(), None, "still readable");
         drop(other);

@@ -35,7 +35,7 @@ use crate::{
     guard::Guard,
     raft::{Entry, LogId, Payload, StorageError, TypeConfig, Vote},
     rocks::base_options,
-    store_error::{StoreError, Tried, blocking, is_damage, reading_logs, writing_logs},
+    store_error::{StoreError, Tried, is_corruption, raft_log_read_error, raft_log_write_error, run_blocking},
     synced::Synced,
 };
 
@@ -88,20 +88,20 @@ impl LogStore {
         durable::create_folder(&db_folder)?;
         let db = open_database(&db_folder)?;
         // Opening has flushed everything that it recovered to synced SST files.
-        let synced = Mutex::new(Synced::begin(&db_folder, writes_in(&db)?)?);
+        let synced = Mutex::new(Synced::create_with_count(&db_folder, synced_write_count(&db)?)?);
         let tail = Mutex::new(Tail { purged: None, last: None, committed: None });
         let log = Log { db, guard, durable_snapshot, tail, synced, bytes: AtomicU64::new(0) };
         log.bytes.store(log.stored_bytes()?, Ordering::Relaxed);
-        log.claim(node)?;
+        log.check_or_write_owner(node)?;
         let purged = log.read_meta::<LogIdRow>(KEY_PURGED)?.map(LogId::from);
         let last = log.last_entry()?.map(|entry| entry.log_id).or(purged);
         let committed = log.read_meta::<LogIdRow>(KEY_COMMITTED)?.map(LogId::from);
-        *log.tail() = Tail { purged, last, committed };
+        *log.lock_tail() = Tail { purged, last, committed };
         Ok(Self { log: Arc::new(log) })
     }
 
     /// Checks that no other process has the log open.
-    pub(crate) fn check_free(folder: &Path) -> Result<(), StoreError> {
+    pub(crate) fn check_not_in_use(folder: &Path) -> Result<(), StoreError> {
         let path = folder.join("db");
         if !path.exists() {
             return Ok(());
@@ -110,7 +110,7 @@ impl LogStore {
         let mut options = base_options();
         options.set_error_if_exists(true);
         options.create_if_missing(false);
-        match DB::open_cf_with_opts(&options, &path, columns()) {
+        match DB::open_cf_with_opts(&options, &path, column_family_options()) {
             Err(error) if error.to_string().contains("lock file") => Err(StoreError::InUse),
             // Other problems are reported by the real open.
             Ok(_) | Err(_) => Ok(()),
@@ -121,21 +121,21 @@ impl LogStore {
         Ok(self.log.read_meta::<VoteRow>(KEY_VOTE)?.map(Into::into))
     }
 
-    pub(crate) fn last(&self) -> Option<LogId> {
-        self.log.tail().last
+    pub(crate) fn last_log_id(&self) -> Option<LogId> {
+        self.log.lock_tail().last
     }
 
-    pub(crate) fn purged(&self) -> Option<LogId> {
-        self.log.tail().purged
+    pub(crate) fn last_purged(&self) -> Option<LogId> {
+        self.log.lock_tail().purged
     }
 
     /// An id in `said` that conflicts with an entry committed here, if any. `applied` also counts as committed.
-    pub(crate) async fn contradicted(
+    pub(crate) async fn first_conflict_with_committed(
         &self,
         said: Vec<LogId>,
         applied: Option<LogId>,
     ) -> Result<Option<LogId>, StoreError> {
-        let Tail { purged, committed, .. } = *self.log.tail();
+        let Tail { purged, committed, .. } = *self.log.lock_tail();
         let committed = committed.max(applied);
         let is_known = |id: &LogId| [purged, committed].into_iter().flatten().any(|known| known.index == id.index);
         let is_inside = |id: &LogId| {
@@ -151,9 +151,9 @@ impl LogStore {
         if inside.is_empty() {
             return Ok(None);
         }
-        self.run(move |log| {
+        self.run_blocking_on_log(move |log| {
             for id in inside {
-                let here = log.entries(id.index, id.index + 1, usize::MAX)?;
+                let here = log.read_entries(id.index, id.index + 1, usize::MAX)?;
                 if here.first().is_some_and(|here| here.log_id != id) {
                     return Ok(Some(id));
                 }
@@ -164,15 +164,16 @@ impl LogStore {
     }
 
     /// Size of the log when it was opened, plus all bytes appended since.
-    pub(crate) fn bytes(&self) -> u64 {
+    pub(crate) fn opening_size_plus_appended_bytes(&self) -> u64 {
         self.log.bytes.load(Ordering::Relaxed)
     }
 
     /// Truncates entries that conflict with a snapshot installed outside openraft. No entry from the conflict on was
     /// ever committed.
-    pub(crate) fn cut_conflict(&self, installed: LogId) -> Result<(), StoreError> {
-        let there = self.log.entries(installed.index, installed.index.saturating_add(1), usize::MAX)?;
-        if there.first().is_some_and(|entry| entry.log_id != installed) {
+    pub(crate) fn truncate_conflicts_with_snapshot(&self, installed: LogId) -> Result<(), StoreError> {
+        let there = self.log.read_entries(installed.index, installed.index.saturating_add(1), usize::MAX)?;
+        let has_other_entry = there.first().is_some_and(|entry| entry.log_id != installed);
+        if has_other_entry {
             self.log.truncate(installed.index)?;
         }
         Ok(())
@@ -180,47 +181,54 @@ impl LogStore {
 
     /// Every entry from this index on.
     pub(crate) fn entries_from(&self, start: u64) -> Result<Vec<Entry>, StoreError> {
-        self.log.entries(start, u64::MAX, usize::MAX)
+        self.log.read_entries(start, u64::MAX, usize::MAX)
     }
 
     /// Makes an empty log continue from the last entry of a snapshot.
-    pub(crate) fn begin_after(&self, last: LogId) -> Result<(), StoreError> {
+    pub(crate) fn continue_after_snapshot(&self, last: LogId) -> Result<(), StoreError> {
         self.log.save_vote(Vote::new(last.leader_id.term, last.leader_id.node_id))?;
         self.log.purge(last)
     }
 
     /// Appends the first entries of a new group, with the vote of their term, in one write.
-    pub(crate) fn begin_anew(&self, vote: Vote, entries: &[Entry]) -> Result<(), StoreError> {
+    pub(crate) fn append_new_group_entries_and_vote(&self, vote: Vote, entries: &[Entry]) -> Result<(), StoreError> {
         self.log.write_synced("begin a new group", |batch| {
-            batch.put_cf(self.log.cf(META)?, KEY_VOTE, encoding::to_bytes(&VoteRow::from(vote)));
+            batch.put_cf(self.log.column_family(META)?, KEY_VOTE, encoding::to_bytes(&VoteRow::from(vote)));
             for entry in entries {
                 let form = encoding::to_bytes(&EntryRow::from(entry));
-                batch.put_cf(self.log.cf(LOG)?, entry.log_id.index.to_be_bytes(), form);
+                batch.put_cf(self.log.column_family(LOG)?, entry.log_id.index.to_be_bytes(), form);
                 // The only voter has the entry, so it is committed. The mark gets it applied at startup, before a
                 // snapshot is written for other nodes.
-                batch.put_cf(self.log.cf(META)?, KEY_COMMITTED, encoding::to_bytes(&LogIdRow::from(entry.log_id)));
+                batch.put_cf(
+                    self.log.column_family(META)?,
+                    KEY_COMMITTED,
+                    encoding::to_bytes(&LogIdRow::from(entry.log_id)),
+                );
             }
             Ok(())
         })?;
-        self.log.tail().last = entries.last().map(|entry| entry.log_id);
+        self.log.lock_tail().last = entries.last().map(|entry| entry.log_id);
         Ok(self.log.guard.record_vote(vote)?)
     }
 
     /// Compacts the log to drop purged entries, and returns the files that it had before.
     pub(crate) fn compact(&self) -> Result<Vec<std::path::PathBuf>, StoreError> {
-        let cf = self.log.cf(LOG)?;
+        let cf = self.log.column_family(LOG)?;
         // Flush both column families first: only then does RocksDB delete its write-ahead log, which also holds the
         // entries.
-        self.log.db.flush_cfs_opt(&[cf, self.log.cf(META)?], &FlushOptions::default()).tried("flush the log")?;
-        crate::rocks::rewrite(&self.log.db, LOG, cf)
+        self.log
+            .db
+            .flush_cfs_opt(&[cf, self.log.column_family(META)?], &FlushOptions::default())
+            .tried("flush the log")?;
+        crate::rocks::compact_fully(&self.log.db, LOG, cf)
     }
 
-    async fn run<T: Send + 'static>(
+    async fn run_blocking_on_log<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Log) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
         let log = Arc::clone(&self.log);
-        blocking(move || work(&log)).await
+        run_blocking(move || work(&log)).await
     }
 }
 
@@ -235,7 +243,7 @@ impl WholeLog {
     /// Reads the log of `node` with that version's recovery mode, without changing it.
     pub(crate) fn read(folder: &Path, node: NodeId) -> Result<Self, StoreError> {
         let options = database_options(DBRecoveryMode::TolerateCorruptedTailRecords);
-        let db = DB::open_cf_with_opts_for_read_only(&options, folder.join("db"), columns(), false);
+        let db = DB::open_cf_with_opts_for_read_only(&options, folder.join("db"), column_family_options(), false);
         let db = db.tried("open the log")?;
         if let Some(found) = read_meta::<u64>(&db, KEY_NODE)?.filter(|found| *found != node.0) {
             return Err(StoreError::OtherNode { found, expected: node.0 });
@@ -255,12 +263,14 @@ impl RaftLogReader<TypeConfig> for LogStore {
         &mut self,
         range: RB,
     ) -> Result<Vec<Entry>, StorageError> {
-        let (start, end) = half_open(&range);
-        self.run(move |log| log.entries(start, end, usize::MAX)).await.map_err(reading_logs)
+        let (start, end) = to_half_open_range(&range);
+        self.run_blocking_on_log(move |log| log.read_entries(start, end, usize::MAX)).await.map_err(raft_log_read_error)
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, StorageError> {
-        self.run(move |log| log.entries(start, end, REPLICATION_BYTES)).await.map_err(reading_logs)
+        self.run_blocking_on_log(move |log| log.read_entries(start, end, REPLICATION_BYTES))
+            .await
+            .map_err(raft_log_read_error)
     }
 }
 
@@ -268,7 +278,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>, StorageError> {
-        let tail = *self.log.tail();
+        let tail = *self.log.lock_tail();
         Ok(LogState { last_purged_log_id: tail.purged, last_log_id: tail.last })
     }
 
@@ -278,19 +288,19 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), StorageError> {
         let vote = *vote;
-        self.run(move |log| log.save_vote(vote)).await.map_err(writing_logs)
+        self.run_blocking_on_log(move |log| log.save_vote(vote)).await.map_err(raft_log_write_error)
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, StorageError> {
-        self.vote().map_err(reading_logs)
+        self.vote().map_err(raft_log_read_error)
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError> {
-        self.log.save_committed(committed).map_err(writing_logs)
+        self.log.save_committed(committed).map_err(raft_log_write_error)
     }
 
     async fn read_committed(&mut self) -> Result<Option<LogId>, StorageError> {
-        Ok(self.log.read_meta::<LogIdRow>(KEY_COMMITTED).map_err(reading_logs)?.map(Into::into))
+        Ok(self.log.read_meta::<LogIdRow>(KEY_COMMITTED).map_err(raft_log_read_error)?.map(Into::into))
     }
 
     async fn append<I>(&mut self, entries: I, callback: LogFlushed<TypeConfig>) -> Result<(), StorageError>
@@ -302,39 +312,39 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let mut last = None;
         for entry in entries {
             if let Payload::Normal(batch) = &entry.payload {
-                batch.logged.raise();
+                batch.logged.mark_logged();
             }
             last = Some(entry.log_id);
             forms.push((entry.log_id.index, encoding::to_bytes(&EntryRow::from(&entry))));
         }
-        match self.run(move |log| log.append(&forms, last)).await {
+        match self.run_blocking_on_log(move |log| log.append(&forms, last)).await {
             Ok(()) => {
                 callback.log_io_completed(Ok(()));
                 Ok(())
             }
             Err(error) => {
                 callback.log_io_completed(Err(std::io::Error::other(error.to_string())));
-                Err(writing_logs(error))
+                Err(raft_log_write_error(error))
             }
         }
     }
 
     async fn truncate(&mut self, log_id: LogId) -> Result<(), StorageError> {
-        self.run(move |log| log.truncate(log_id.index)).await.map_err(writing_logs)
+        self.run_blocking_on_log(move |log| log.truncate(log_id.index)).await.map_err(raft_log_write_error)
     }
 
     async fn purge(&mut self, log_id: LogId) -> Result<(), StorageError> {
-        self.run(move |log| log.purge(log_id)).await.map_err(writing_logs)
+        self.run_blocking_on_log(move |log| log.purge(log_id)).await.map_err(raft_log_write_error)
     }
 }
 
 impl Log {
-    fn claim(&self, node: NodeId) -> Result<(), StoreError> {
+    fn check_or_write_owner(&self, node: NodeId) -> Result<(), StoreError> {
         match self.read_meta::<u64>(KEY_NODE)? {
             Some(found) if found == node.0 => Ok(()),
             Some(found) => Err(StoreError::OtherNode { found, expected: node.0 }),
             None => self.write_synced("claim the log", |batch| {
-                batch.put_cf(self.cf(META)?, KEY_NODE, encoding::to_bytes(&node.0));
+                batch.put_cf(self.column_family(META)?, KEY_NODE, encoding::to_bytes(&node.0));
                 Ok(())
             }),
         }
@@ -342,33 +352,34 @@ impl Log {
 
     fn save_vote(&self, vote: Vote) -> Result<(), StoreError> {
         self.write_synced("save the vote", |batch| {
-            batch.put_cf(self.cf(META)?, KEY_VOTE, encoding::to_bytes(&VoteRow::from(vote)));
+            batch.put_cf(self.column_family(META)?, KEY_VOTE, encoding::to_bytes(&VoteRow::from(vote)));
             Ok(())
         })?;
         Ok(self.guard.record_vote(vote)?)
     }
 
+    /// The mark only spares a replay, so losing or deleting it loses no entry.
     fn save_committed(&self, committed: Option<LogId>) -> Result<(), StoreError> {
-        let cf = self.cf(META)?;
+        let cf = self.column_family(META)?;
         let written = match committed {
             Some(id) => self.db.put_cf(cf, KEY_COMMITTED, encoding::to_bytes(&LogIdRow::from(id))),
             None => self.db.delete_cf(cf, KEY_COMMITTED),
         };
         written.tried("save the committed mark")?;
-        self.tail().committed = committed;
+        self.lock_tail().committed = committed;
         Ok(())
     }
 
     fn append(&self, forms: &[(u64, Vec<u8>)], last: Option<LogId>) -> Result<(), StoreError> {
         let Some(last) = last else { return Ok(()) };
         self.write_synced("append to the log", |batch| {
-            let cf = self.cf(LOG)?;
+            let cf = self.column_family(LOG)?;
             for (index, form) in forms {
                 batch.put_cf(cf, index.to_be_bytes(), form);
             }
             Ok(())
         })?;
-        self.tail().last = Some(last);
+        self.lock_tail().last = Some(last);
         let bytes: usize = forms.iter().map(|(_, form)| form.len()).sum();
         self.bytes.fetch_add(u64::try_from(bytes).expect("a length in memory fits"), Ordering::Relaxed);
         Ok(())
@@ -376,30 +387,34 @@ impl Log {
 
     /// Estimated size of the entries.
     fn stored_bytes(&self) -> Result<u64, StoreError> {
-        let size = |name: &str| self.db.property_int_value_cf(self.cf(LOG)?, name).tried("measure the log");
+        let size = |name: &str| self.db.property_int_value_cf(self.column_family(LOG)?, name).tried("measure the log");
         let (tables, memory) = (size("rocksdb.estimate-live-data-size")?, size("rocksdb.cur-size-all-mem-tables")?);
         Ok(tables.unwrap_or(0) + memory.unwrap_or(0))
     }
 
+    /// Drops the entries that conflict with the leader's, which were therefore never committed. The write is synced
+    /// before the leader's entries are appended, so that a crash cannot leave old entries behind new ones.
     fn truncate(&self, from: u64) -> Result<(), StoreError> {
         self.write_synced("truncate the log", |batch| {
-            batch.delete_range_cf(self.cf(LOG)?, from.to_be_bytes(), u64::MAX.to_be_bytes());
+            batch.delete_range_cf(self.column_family(LOG)?, from.to_be_bytes(), u64::MAX.to_be_bytes());
             Ok(())
         })?;
         let last = self.last_entry()?.map(|entry| entry.log_id);
-        let mut tail = self.tail();
+        let mut tail = self.lock_tail();
         tail.last = last.or(tail.purged);
         Ok(())
     }
 
+    /// Drops the entries that a durable snapshot holds. The mark is in the same write: without it, a restarted node
+    /// would take the purged entries for a gap, or an emptied log for a new one.
     fn purge(&self, upto: LogId) -> Result<(), StoreError> {
         self.check_snapshot_covers(upto)?;
         self.write_synced("purge the log", |batch| {
-            batch.delete_range_cf(self.cf(LOG)?, 0_u64.to_be_bytes(), (upto.index + 1).to_be_bytes());
-            batch.put_cf(self.cf(META)?, KEY_PURGED, encoding::to_bytes(&LogIdRow::from(upto)));
+            batch.delete_range_cf(self.column_family(LOG)?, 0_u64.to_be_bytes(), (upto.index + 1).to_be_bytes());
+            batch.put_cf(self.column_family(META)?, KEY_PURGED, encoding::to_bytes(&LogIdRow::from(upto)));
             Ok(())
         })?;
-        let mut tail = self.tail();
+        let mut tail = self.lock_tail();
         tail.purged = Some(upto);
         tail.last = tail.last.max(Some(upto));
         Ok(())
@@ -417,7 +432,7 @@ impl Log {
     }
 
     /// Entries with index in `[start, end)`, as many as fit into `bytes_max`, but at least one if there is one.
-    fn entries(&self, start: u64, end: u64, bytes_max: usize) -> Result<Vec<Entry>, StoreError> {
+    fn read_entries(&self, start: u64, end: u64, bytes_max: usize) -> Result<Vec<Entry>, StoreError> {
         if start >= end {
             return Ok(Vec::new());
         }
@@ -427,7 +442,7 @@ impl Log {
         let mode = IteratorMode::From(&first, Direction::Forward);
         let mut entries: Vec<Entry> = Vec::new();
         let mut bytes_total = 0_usize;
-        for row in self.db.iterator_cf_opt(self.cf(LOG)?, options, mode) {
+        for row in self.db.iterator_cf_opt(self.column_family(LOG)?, options, mode) {
             let (key, form) = row.tried("read the log")?;
             bytes_total = bytes_total.saturating_add(form.len());
             if bytes_total > bytes_max && !entries.is_empty() {
@@ -443,7 +458,9 @@ impl Log {
     }
 
     fn last_entry(&self) -> Result<Option<Entry>, StoreError> {
-        let Some(row) = self.db.iterator_cf(self.cf(LOG)?, IteratorMode::End).next() else { return Ok(None) };
+        let Some(row) = self.db.iterator_cf(self.column_family(LOG)?, IteratorMode::End).next() else {
+            return Ok(None);
+        };
         let (key, form) = row.tried("read the log")?;
         decode_entry(&key, &form).map(Some)
     }
@@ -460,43 +477,48 @@ impl Log {
         let mut batch = WriteBatch::default();
         fill(&mut batch)?;
         let mut synced = self.synced.lock().unwrap_or_else(PoisonError::into_inner);
-        batch.put_cf(self.cf(META)?, KEY_WRITES, encoding::to_bytes(&synced.next_number()));
+        batch.put_cf(self.column_family(META)?, KEY_WRITES, encoding::to_bytes(&synced.next_write_number()));
         let mut options = WriteOptions::default();
         options.set_sync(true);
         self.db.write_opt(batch, &options).tried(act)?;
-        Ok(synced.raise()?)
+        Ok(synced.increment_write_count()?)
     }
 
-    fn cf(&self, name: &'static str) -> Result<&ColumnFamily, StoreError> {
+    fn column_family(&self, name: &'static str) -> Result<&ColumnFamily, StoreError> {
         self.db.cf_handle(name).ok_or(StoreError::ColumnFamily(name))
     }
 
-    fn tail(&self) -> std::sync::MutexGuard<'_, Tail> {
+    fn lock_tail(&self) -> std::sync::MutexGuard<'_, Tail> {
         self.tail.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 fn open_database(path: &Path) -> Result<DB, StoreError> {
     let checked = |opened: Result<DB, rocksdb::Error>| match opened {
-        Err(source) if is_damage(&source) => Err(StoreError::LogDamaged { path: path.to_owned(), source }),
+        Err(source) if is_corruption(&source) => Err(StoreError::LogDamaged { path: path.to_owned(), source }),
         opened => opened.tried("open the log"),
     };
-    let Some(synced) = Synced::read(path)? else {
+    let Some(synced) = Synced::read_write_count(path)? else {
         // Without the count of synced writes, any hole could be in an acknowledged write.
         let options = database_options(DBRecoveryMode::TolerateCorruptedTailRecords);
-        return checked(DB::open_cf_with_opts(&options, path, columns()));
+        return checked(DB::open_cf_with_opts(&options, path, column_family_options()));
     };
     let options = database_options(DBRecoveryMode::PointInTime);
     // Open read-only first: opening for writing permanently drops everything after the damage.
-    let found = writes_in(&checked(DB::open_cf_with_opts_for_read_only(&options, path, columns(), false))?)?;
+    let found = synced_write_count(&checked(DB::open_cf_with_opts_for_read_only(
+        &options,
+        path,
+        column_family_options(),
+        false,
+    ))?)?;
     if found < synced {
         return Err(StoreError::LogShort { path: path.to_owned(), found, synced });
     }
-    checked(DB::open_cf_with_opts(&options, path, columns()))
+    checked(DB::open_cf_with_opts(&options, path, column_family_options()))
 }
 
 /// The number of the last synced write that a database holds.
-fn writes_in(db: &DB) -> Result<u64, StoreError> {
+fn synced_write_count(db: &DB) -> Result<u64, StoreError> {
     Ok(read_meta(db, KEY_WRITES)?.unwrap_or(0))
 }
 
@@ -516,7 +538,7 @@ fn decode_entry(key: &[u8], form: &[u8]) -> Result<Entry, StoreError> {
     }
 }
 
-fn half_open(range: &impl RangeBounds<u64>) -> (u64, u64) {
+fn to_half_open_range(range: &impl RangeBounds<u64>) -> (u64, u64) {
     let start = match range.start_bound() {
         Bound::Included(start) => *start,
         Bound::Excluded(before) => before.saturating_add(1),
@@ -530,8 +552,8 @@ fn half_open(range: &impl RangeBounds<u64>) -> (u64, u64) {
     (start, end)
 }
 
-fn columns() -> [(&'static str, Options); 3] {
-    [("default", Options::default()), (META, Options::default()), (LOG, log_options())]
+fn column_family_options() -> [(&'static str, Options); 3] {
+    [("default", Options::default()), (META, Options::default()), (LOG, log_column_options())]
 }
 
 fn database_options(recovery: DBRecoveryMode) -> Options {
@@ -542,7 +564,7 @@ fn database_options(recovery: DBRecoveryMode) -> Options {
     options
 }
 
-fn log_options() -> Options {
+fn log_column_options() -> Options {
     let mut options = Options::default();
     options.set_compression_type(DBCompressionType::Lz4);
     options.set_write_buffer_size(32 << 20);

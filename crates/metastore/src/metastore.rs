@@ -32,17 +32,18 @@ use crate::{
     durable::{self, FormatError},
     encoding::{self, OpaquesRow},
     guard::{CosignError, Guard, GuardError},
+    led::Led,
     live::StateView,
     log_store::LogStore,
-    message_check::Led,
     network::{Network, PeerChannels},
     proposer::{Committed, ProposeError, Proposer},
-    purges::{self, Transfers},
+    purges,
     raft::{Opaque, PeerNode, Raft},
     reader::{Ask, ReadError, Reader},
     signing::{Signing, StateSigners},
     state_machine::StateMachine,
-    store_error::{StoreError, blocking},
+    store_error::{StoreError, run_blocking},
+    transfers::Transfers,
 };
 
 pub use forget::{ForgetError, PurgeProof};
@@ -164,7 +165,7 @@ impl Drop for Inner {
 
 impl Metastore {
     /// Opens or creates this node's metadata and starts Raft. A new node waits for a leader to add it, unless
-    /// [`Metastore::initialize`] starts a cluster on it. Fails if the rollback guard finds the databases behind what
+    /// [`Metastore::initialize_cluster`] starts a cluster on it. Fails if the rollback guard finds the databases behind what
     /// this node has acknowledged.
     pub fn open(
         config: MetastoreConfig,
@@ -173,29 +174,31 @@ impl Metastore {
         channels: Arc<dyn PeerChannels>,
     ) -> BoxFuture<'static, Result<Self, OpenError>> {
         // Boxed, so that Raft is compiled in this crate and not in the one that awaits it.
-        Box::pin(Self::start(config, applier, signers, channels))
+        Box::pin(Self::open_and_start_raft(config, applier, signers, channels))
     }
 
-    async fn start(
+    async fn open_and_start_raft(
         config: MetastoreConfig,
         applier: Arc<dyn Applier>,
         signers: Arc<dyn StateSigners>,
         channels: Arc<dyn PeerChannels>,
     ) -> Result<Self, OpenError> {
-        let mut raft_config = config.raft().map_err(OpenError::Config)?;
+        let mut raft_config = config.to_raft_config().map_err(OpenError::Config)?;
         let folders = Folders::new(&config);
         let node = config.node;
-        let opened = tokio::task::spawn_blocking(move || folders.open(node, applier)).await;
+        let opened = tokio::task::spawn_blocking(move || folders.open_guard_and_stores(node, applier)).await;
         let (guard, state, log) = opened.map_err(|error| StoreError::TaskDied(error.to_string()))??;
-        let (transfers, led) = (Transfers::default(), Led::since_now());
+        let transfers = Transfers::default();
+        let led = Led::starting_now();
         let network = Network::new(node, Arc::clone(&channels), transfers.clone(), led.clone());
-        let is_before = log.last().max(state.last_applied()).map_or(0, |last| last.leader_id.term) < config.first_term;
+        let is_before =
+            log.last_log_id().max(state.last_applied()).map_or(0, |last| last.leader_id.term) < config.first_term;
         raft_config.enable_elect &= !is_before;
         let raft = Raft::new(node.0, Arc::new(raft_config), network, log.clone(), state.clone()).await;
         let raft = raft.map_err(|fatal| OpenError::Raft(fatal.to_string()))?;
         let signing = Arc::new(Signing::new(node, signers, Arc::clone(&channels)));
-        state.sign_with(Arc::clone(&signing));
-        if state.snapshots().signed().is_none() && state.snapshots().newest().is_some() {
+        state.enable_snapshot_signing(Arc::clone(&signing));
+        if state.snapshots().newest_signed().is_none() && state.snapshots().newest().is_some() {
             // Raft knows of a snapshot that cannot be sent, because it has no signatures: an older release wrote it, or
             // no voter could be asked. So make another.
             raft.trigger().snapshot().await.map_err(|fatal| OpenError::Raft(fatal.to_string()))?;
@@ -221,10 +224,15 @@ impl Metastore {
             on_fatal: config.on_fatal,
         });
         if is_before {
-            tokio::spawn(elect_from(core.raft.clone(), config.first_term));
+            tokio::spawn(enable_elections_from_term(core.raft.clone(), config.first_term));
         }
-        tokio::spawn(watch_raft(Arc::clone(&core)));
-        tokio::spawn(purges::run(Arc::clone(&core), config.log_time_kept, config.log_bytes_kept, config.free_bytes));
+        tokio::spawn(watch_for_fatal_end_or_lost_vote(Arc::clone(&core)));
+        tokio::spawn(purges::run_log_purger(
+            Arc::clone(&core),
+            config.log_time_kept,
+            config.log_bytes_kept,
+            config.free_bytes,
+        ));
         let inner = Inner {
             proposer: Proposer::start(Arc::clone(&core)),
             reader: Reader::start(Arc::clone(&core), Ask::Leader),
@@ -255,7 +263,7 @@ impl Metastore {
     // --- Members ---
 
     /// Makes this node, with other empty ones, the first voters of a new cluster. Called on one of them, once.
-    pub async fn initialize(&self, voters: BTreeMap<NodeId, String>) -> Result<(), ChangeError> {
+    pub async fn initialize_cluster(&self, voters: BTreeMap<NodeId, String>) -> Result<(), ChangeError> {
         let voters = voters.into_iter().map(|(node, address)| (node.0, PeerNode { address }));
         match self.core().raft.initialize(voters.collect::<BTreeMap<_, _>>()).await {
             Ok(()) => Ok(()),
@@ -275,17 +283,17 @@ impl Metastore {
     /// Adds a learner, which catches up by log or snapshot. An existing member keeps its address. Leader only.
     pub async fn add_learner(&self, node: NodeId, address: &str) -> Result<u64, ChangeError> {
         let peer = PeerNode { address: address.to_owned() };
-        self.change(ChangeMembers::AddNodes(BTreeMap::from([(node.0, peer)]))).await
+        self.change_membership(ChangeMembers::AddNodes(BTreeMap::from([(node.0, peer)]))).await
     }
 
     /// Changes a member's address. Leader only.
-    pub async fn move_member(&self, node: NodeId, address: &str) -> Result<u64, ChangeError> {
+    pub async fn change_member_address(&self, node: NodeId, address: &str) -> Result<u64, ChangeError> {
         let members = self.metrics().members;
         if !members.addresses.contains_key(&node) {
             return Err(ChangeError::Refused(format!("{node} is no member")));
         }
         let peer = PeerNode { address: address.to_owned() };
-        self.change(ChangeMembers::SetNodes(BTreeMap::from([(node.0, peer)]))).await
+        self.change_membership(ChangeMembers::SetNodes(BTreeMap::from([(node.0, peer)]))).await
     }
 
     /// Replaces the voter set with current learners or voters; outgoing voters become learners. Takes two entries
@@ -298,17 +306,17 @@ impl Metastore {
         if voters.is_empty() {
             return Err(ChangeError::Refused("there must be voters".to_owned()));
         }
-        self.change(ChangeMembers::ReplaceAllVoters(voters.into_iter().map(|node| node.0).collect())).await
+        self.change_membership(ChangeMembers::ReplaceAllVoters(voters.into_iter().map(|node| node.0).collect())).await
     }
 
     /// Removes a learner. Its id is never used again. Leader only; a voter must lose its vote first.
     pub async fn remove_learner(&self, node: NodeId) -> Result<u64, ChangeError> {
-        self.change(ChangeMembers::RemoveNodes(BTreeSet::from([node.0]))).await
+        self.change_membership(ChangeMembers::RemoveNodes(BTreeSet::from([node.0]))).await
     }
 
-    async fn change(&self, change: ChangeMembers<u64, PeerNode>) -> Result<u64, ChangeError> {
+    async fn change_membership(&self, change: ChangeMembers<u64, PeerNode>) -> Result<u64, ChangeError> {
         let changed = timeout(self.core().propose_timeout, self.core().raft.change_membership(change, true)).await;
-        let changed = changed.map_err(|_| ChangeError::Unknown(msg!("command-commit-timeout").english()))?;
+        let changed = changed.map_err(|_| ChangeError::Unknown(msg!("command-commit-timeout").render_english()))?;
         let changed = changed.map(|ClientWriteResponse { log_id, .. }| log_id).map_err(|error| match error {
             RaftError::APIError(ClientWriteError::ForwardToLeader(forward)) => {
                 ChangeError::NotLeader { leader: forward.leader_id.map(NodeId) }
@@ -336,17 +344,17 @@ impl Metastore {
     /// Proposes a command, here or through the leader, and waits until it is applied by the node that took it. After
     /// [`ProposeError::Unknown`], retry with the same idempotency key.
     pub async fn propose(&self, command: impl Into<Bytes>) -> Result<Committed, ProposeError> {
-        Ok(self.propose_together(vec![command.into()]).await?.remove(0))
+        Ok(self.propose_in_one_entry(vec![command.into()]).await?.remove(0))
     }
 
     /// As [`Self::propose`], for commands that become one entry and are applied in their order. An error applies to all
     /// of them.
-    pub async fn propose_together(&self, commands: Vec<Bytes>) -> Result<Vec<Committed>, ProposeError> {
+    pub async fn propose_in_one_entry(&self, commands: Vec<Bytes>) -> Result<Vec<Committed>, ProposeError> {
         self.inner.proposer.propose(commands).await
     }
 
     /// Proposes a command as if `node` had sent it, and returns its outcome. Leader only; never forwarded.
-    pub async fn propose_as(&self, node: NodeId, command: Bytes) -> Result<Bytes, HandleError> {
+    pub async fn propose_as_peer(&self, node: NodeId, command: Bytes) -> Result<Bytes, HandleError> {
         let batch_cbor = encoding::to_bytes(&OpaquesRow { items: vec![Opaque(command)] }).into();
         let answer = self.handle_propose(node, ProposeRequest { batch_cbor }).await?;
         let mut outcomes = encoding::from_bytes::<OpaquesRow>("the outcomes of a batch", &answer.outcomes_cbor)?.items;
@@ -362,18 +370,18 @@ impl Metastore {
 
     /// Waits until this node has applied entry `index`.
     pub async fn wait_applied(&self, index: u64, within: Duration) -> Result<(), ReadError> {
-        let mut applied = self.applied_watch();
+        let mut applied = self.watch_applied_index();
         let reached = timeout(within, applied.wait_for(|applied| *applied >= index)).await;
         match reached {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(_)) => Err(ReadError::Stopped { detail: msg!("metastore-state-closed") }),
-            Err(_) => Err(ReadError::Behind { applied: *self.applied_watch().borrow(), wanted: index }),
+            Err(_) => Err(ReadError::Behind { applied: *self.watch_applied_index().borrow(), wanted: index }),
         }
     }
 
     /// This node's local state, which may be stale. Use [`StateView::rows`] for a consistent view.
     #[must_use]
-    pub fn view(&self) -> StateView {
+    pub fn local_view(&self) -> StateView {
         self.core().state.view()
     }
 
@@ -381,13 +389,13 @@ impl Metastore {
     pub async fn view_linearizable(&self) -> Result<StateView, ReadError> {
         let index = self.read_index().await?;
         self.wait_applied(index, self.core().propose_timeout).await?;
-        Ok(self.view())
+        Ok(self.local_view())
     }
 
     /// Index of the last applied entry, as it grows.
     #[must_use]
-    pub fn applied_watch(&self) -> watch::Receiver<u64> {
-        self.core().state.applied_index()
+    pub fn watch_applied_index(&self) -> watch::Receiver<u64> {
+        self.core().state.watch_applied_index()
     }
 
     // --- State of the replica ---
@@ -438,8 +446,8 @@ impl Metastore {
     /// Recomputes the state digest from all rows, and returns it with the last applied index. It differs from the
     /// stored digest only if the database is damaged.
     pub async fn recompute_digest(&self) -> Result<(u64, StateDigest), StoreError> {
-        let view = self.view();
-        blocking(move || view.live.recompute_digest()).await
+        let view = self.local_view();
+        run_blocking(move || view.live.recompute_digest()).await
     }
 
     /// Records a checkpoint in the rollback guard. Call it before the cosignature is sent. After an error it must not
@@ -454,7 +462,7 @@ impl Metastore {
     /// The checkpoint that this node cosigned last.
     #[must_use]
     pub fn last_cosigned(&self) -> Option<(u64, [u8; 32])> {
-        self.core().guard.cosigned()
+        self.core().guard.last_cosigned()
     }
 
     pub(crate) fn core(&self) -> &Arc<Core> {
@@ -481,23 +489,23 @@ impl Folders {
     }
 
     /// Checks the data versions, opens the guard, opens the databases, then checks them against the guard.
-    pub(crate) fn open(
+    pub(crate) fn open_guard_and_stores(
         &self,
         node: NodeId,
         applier: Arc<dyn Applier>,
     ) -> Result<(Arc<Guard>, StateMachine, LogStore), OpenError> {
-        durable::claim_folder(&self.log, "raft-log")?;
-        durable::claim_folder(&self.state, "state")?;
-        durable::claim_folder(&self.snapshots, "snapshots")?;
+        durable::check_or_write_folder_header(&self.log, "raft-log")?;
+        durable::check_or_write_folder_header(&self.state, "state")?;
+        durable::check_or_write_folder_header(&self.snapshots, "snapshots")?;
         let empty = !self.log.join("db").exists() && !self.state.join("CURRENT").exists();
         let guard = Arc::new(Guard::open(&self.guard, node, empty)?);
         let state = StateMachine::open(&self.state, &self.snapshots, applier)?;
-        let log = LogStore::open(&self.log, node, Arc::clone(&guard), Some(state.snapshots().durable()))?;
+        let log = LogStore::open(&self.log, node, Arc::clone(&guard), Some(state.snapshots().watch_durable_log_id()))?;
         // A snapshot may have been installed just before the log was purged to it: its entries count as logged.
-        let last = log.last().max(state.last_applied());
-        guard.check(log.vote()?, last)?;
-        if let Some(installed) = state.catch_up_with_snapshot(log.purged())? {
-            log.cut_conflict(installed)?;
+        let last = log.last_log_id().max(state.last_applied());
+        guard.check_no_rollback(log.vote()?, last)?;
+        if let Some(installed) = state.catch_up_with_snapshot(log.last_purged())? {
+            log.truncate_conflicts_with_snapshot(installed)?;
         }
         Ok((guard, state, log))
     }
@@ -505,7 +513,7 @@ impl Folders {
 
 /// Enables elections once the log has an entry of `term` or later. Until then the node knows only the voters from
 /// before the restore, and could revive their group.
-async fn elect_from(raft: Raft, term: u64) {
+async fn enable_elections_from_term(raft: Raft, term: u64) {
     let mut metrics = raft.data_metrics();
     if metrics.wait_for(|metrics| metrics.last_log.is_some_and(|last| last.leader_id.term >= term)).await.is_ok() {
         raft.runtime_config().elect(true);
@@ -514,7 +522,7 @@ async fn elect_from(raft: Raft, term: u64) {
 
 /// Calls the fatal hook when Raft ends other than by shutdown, and stops the heartbeats of a leader that has lost its
 /// vote.
-async fn watch_raft(core: Arc<Core>) {
+async fn watch_for_fatal_end_or_lost_vote(core: Arc<Core>) {
     let mut metrics = core.raft.metrics();
     let mut silent = false;
     let reason = loop {
@@ -526,7 +534,7 @@ async fn watch_raft(core: Arc<Core>) {
                 Ok(()) => {}
             }
             if metrics.millis_since_quorum_ack.is_some_and(|since| Duration::from_millis(since) < core.lease) {
-                core.led.note();
+                core.led.record_leader_contact();
             }
             let membership = &metrics.membership_config;
             let voteless = metrics.state == ServerState::Leader

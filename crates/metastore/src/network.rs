@@ -26,11 +26,11 @@ use crate::{
     encoding::{
         self, AppendAnswerRow, AppendRow, ManifestRow, SnapshotAnswerRow, SnapshotHeaderRow, VoteAnswerRow, VoteAskRow,
     },
-    message_check::Led,
-    purges::Transfers,
+    led::Led,
     raft::{LogId, Opaque, PeerNode, StorageIoError, TypeConfig, Vote},
     snapshot::SnapshotFolder,
-    store_error::blocking,
+    store_error::run_blocking,
+    transfers::Transfers,
 };
 
 /// A channel to a peer could not be created.
@@ -50,7 +50,7 @@ pub trait PeerChannels: Send + Sync + 'static {
 }
 
 /// The client of a peer's `MetaService`.
-pub(crate) fn client(
+pub(crate) fn meta_service_client(
     channels: &dyn PeerChannels,
     node: NodeId,
     address: &str,
@@ -131,26 +131,26 @@ impl RaftNetwork<TypeConfig> for Peer {
         mut request: AppendEntriesRequest<TypeConfig>,
         _: RPCOption,
     ) -> Result<AppendEntriesResponse<u64>, RaftRpcError> {
-        let left_out = self.leave_out_arrived(&mut request).await;
-        let answer = self.append(&request).await?;
+        let left_out = self.drop_delivered_entries(&mut request).await;
+        let answer = self.send_append(&request).await?;
         if left_out > 0 && matches!(answer, AppendEntriesResponse::Conflict) {
             // Raft would apply the conflict to its original request, which began at an earlier entry.
             self.arrived = None;
-            return Err(garbled(io::Error::other("the node lacks entries that it had taken")));
+            return Err(garbled_response_error(io::Error::other("the node lacks entries that it had taken")));
         }
         if let AppendEntriesResponse::HigherVote(higher) = &answer {
-            self.led.check_term(request.vote, *higher).map_err(unreachable)?;
+            self.led.check_term_not_far_ahead(request.vote, *higher).map_err(unreachable_error)?;
         }
         Ok(answer)
     }
 
     async fn vote(&mut self, request: VoteRequest<u64>, _: RPCOption) -> Result<VoteResponse<u64>, RaftRpcError> {
         let request_cbor = Bytes::from(encoding::to_bytes(&VoteAskRow::from(&request)));
-        let answer = self.client().map_err(unreachable)?.vote(peer::VoteRequest { request_cbor }).await;
-        let form = answer.map_err(unreachable)?.into_inner().response_cbor;
-        let row = encoding::from_bytes::<VoteAnswerRow>("an answer to vote", &form).map_err(garbled)?;
+        let answer = self.client().map_err(unreachable_error)?.vote(peer::VoteRequest { request_cbor }).await;
+        let form = answer.map_err(unreachable_error)?.into_inner().response_cbor;
+        let row = encoding::from_bytes::<VoteAnswerRow>("an answer to vote", &form).map_err(garbled_response_error)?;
         let answer = VoteResponse::from(row);
-        self.led.check_term(request.vote, answer.vote).map_err(unreachable)?;
+        self.led.check_term_not_far_ahead(request.vote, answer.vote).map_err(unreachable_error)?;
         Ok(answer)
     }
 
@@ -165,10 +165,10 @@ impl RaftNetwork<TypeConfig> for Peer {
             let absent = io::Error::other("the snapshot has no folder");
             return Err(StreamingError::StorageError(StorageIoError::read_snapshot(None, &absent).into()));
         };
-        let _under_way = self.transfers.begin(snapshot.meta.last_log_id.map_or(0, |id| id.index));
+        let _under_way = self.transfers.register_transfer(snapshot.meta.last_log_id.map_or(0, |id| id.index));
 
         let sent = async {
-            let Some(proof) = folder.proof().cloned() else {
+            let Some(proof) = folder.majority_proof().cloned() else {
                 tracing::warn!(peer_id = %self.target, "a node needs a snapshot, and most voters have not signed one yet");
                 tokio::time::sleep(UNSIGNED_PAUSE).await;
                 let unsigned = io::Error::other("most voters have not signed a snapshot yet");
@@ -189,28 +189,29 @@ impl RaftNetwork<TypeConfig> for Peer {
 
 impl Peer {
     fn client(&self) -> Result<MetaServiceClient, ChannelError> {
-        client(&*self.channels, self.target, &self.address)
+        meta_service_client(&*self.channels, self.target, &self.address)
     }
 
     /// Removes the entries that an earlier attempt has delivered from a request, and returns their count.
-    async fn leave_out_arrived(&mut self, request: &mut AppendEntriesRequest<TypeConfig>) -> usize {
+    async fn drop_delivered_entries(&mut self, request: &mut AppendEntriesRequest<TypeConfig>) -> usize {
         if !request.entries.is_empty() {
             // Discard the earlier attempt's response: Raft gets the response to this request.
-            self.end_of_large().await;
+            self.wait_for_large_append().await;
         }
         let Some(last) = request.entries.iter().position(|entry| Some(entry.log_id) == self.arrived) else { return 0 };
         request.prev_log_id = self.arrived;
         request.entries.drain(..=last).count()
     }
 
-    async fn append(&mut self, request: &AppendEntriesRequest<TypeConfig>) -> Appended {
+    async fn send_append(&mut self, request: &AppendEntriesRequest<TypeConfig>) -> Appended {
         let request_cbor = Bytes::from(encoding::to_bytes(&AppendRow::from(request)));
         let is_large = request_cbor.len() > LARGE_APPEND_BYTES;
-        let mut client = self.client().map_err(unreachable)?;
+        let mut client = self.client().map_err(unreachable_error)?;
         let sent = async move {
             let answer = client.append(peer::AppendRequest { request_cbor }).await;
-            let form = answer.map_err(unreachable)?.into_inner().response_cbor;
-            let row = encoding::from_bytes::<AppendAnswerRow>("an answer to append", &form).map_err(garbled)?;
+            let form = answer.map_err(unreachable_error)?.into_inner().response_cbor;
+            let row = encoding::from_bytes::<AppendAnswerRow>("an answer to append", &form)
+                .map_err(garbled_response_error)?;
             Ok(AppendEntriesResponse::from(row))
         };
         if !is_large {
@@ -220,14 +221,14 @@ impl Peer {
         self.large.spawn(async move {
             match tokio::time::timeout(LARGE_APPEND_DEADLINE, sent).await {
                 Ok(answer) => (last, answer),
-                Err(late) => (last, Err(unreachable(late))),
+                Err(late) => (last, Err(unreachable_error(late))),
             }
         });
-        self.end_of_large().await.ok_or_else(|| unreachable(io::Error::other("this node stops")))?
+        self.wait_for_large_append().await.ok_or_else(|| unreachable_error(io::Error::other("this node stops")))?
     }
 
     /// Waits for the large append in flight. The append continues if this wait is cancelled.
-    async fn end_of_large(&mut self) -> Option<Appended> {
+    async fn wait_for_large_append(&mut self) -> Option<Appended> {
         let (last, answer) = self.large.join_next().await?.ok()?;
         if matches!(answer, Ok(AppendEntriesResponse::Success)) {
             self.arrived = last;
@@ -246,7 +247,7 @@ impl Peer {
         let stream = futures::stream::poll_fn(move |context| queue.poll_recv(context));
         let feed = Feed { parts, client: client.clone(), piece_bytes: PIECE_BYTES_MIN };
         let failure = async {
-            let timeout = match read_parts(vote, &folder, proof, feed).await {
+            let timeout = match stream_snapshot_parts(vote, &folder, proof, feed).await {
                 Err(error) => return StreamingError::StorageError(StorageIoError::read_snapshot(None, &error).into()),
                 Ok(true) => install_timeout(folder.manifest()),
                 // If the call has ended early, its answer is about to come.
@@ -268,22 +269,24 @@ impl Peer {
             Ok(answer) => answer.into_inner().response_cbor,
             Err(status) => {
                 if status.code() == Code::DataLoss {
-                    own_files_are_good(folder).await?;
+                    verify_local_snapshot(folder).await?;
                 }
                 return Err(StreamingError::Unreachable(Unreachable::new(&status)));
             }
         };
         let row = encoding::from_bytes::<SnapshotAnswerRow>("an answer to a snapshot", &form);
         let said = row.map_err(|error| StreamingError::Network(NetworkError::new(&error)))?.vote.into();
-        self.led.check_term(vote, said).map_err(|doubt| StreamingError::Unreachable(Unreachable::new(&doubt)))?;
+        self.led
+            .check_term_not_far_ahead(vote, said)
+            .map_err(|doubt| StreamingError::Unreachable(Unreachable::new(&doubt)))?;
         Ok(SnapshotResponse::new(said))
     }
 }
 
 /// Verifies the local snapshot after a peer reported a mismatch with the manifest. If its files are damaged, so are the
 /// live SST files that they are hard links to: this node then stops instead of resending them for ever.
-async fn own_files_are_good(folder: Arc<SnapshotFolder>) -> Result<(), StreamingError<TypeConfig, Fatal<u64>>> {
-    let verified = blocking(move || folder.verify()).await;
+async fn verify_local_snapshot(folder: Arc<SnapshotFolder>) -> Result<(), StreamingError<TypeConfig, Fatal<u64>>> {
+    let verified = run_blocking(move || folder.verify()).await;
     verified.map_err(|error| StreamingError::StorageError(StorageIoError::read_snapshot(None, &error).into()))
 }
 
@@ -296,8 +299,9 @@ struct Feed {
 
 impl Feed {
     /// False if the call has ended or stands still.
-    async fn send(&mut self, part: Part) -> bool {
-        let (began, is_full) = (Instant::now(), matches!(&part, Part::Data(data) if data.len() == self.piece_bytes));
+    async fn send_snapshot_part(&mut self, part: Part) -> bool {
+        let began = Instant::now();
+        let is_full = matches!(&part, Part::Data(data) if data.len() == self.piece_bytes);
         let sent = async {
             self.parts.send(InstallSnapshotRequest { part: Some(part) }).await.ok()?;
             // A call on the same connection waits behind the piece, so any answer tells what that took.
@@ -315,11 +319,11 @@ impl Feed {
 }
 
 /// Puts a snapshot into the queue: header, then each file and its data. Returns whether all was taken.
-async fn read_parts(vote: Vote, folder: &SnapshotFolder, proof: Opaque, mut feed: Feed) -> io::Result<bool> {
-    let manifest = Opaque(folder.sealed_manifest().into());
+async fn stream_snapshot_parts(vote: Vote, folder: &SnapshotFolder, proof: Opaque, mut feed: Feed) -> io::Result<bool> {
+    let manifest = Opaque(folder.encoded_manifest().into());
     let header = SnapshotHeaderRow { vote: vote.into(), manifest, proof: Some(proof) };
 
-    if !feed.send(Part::HeaderCbor(encoding::to_bytes(&header).into())).await {
+    if !feed.send_snapshot_part(Part::HeaderCbor(encoding::to_bytes(&header).into())).await {
         return Ok(false);
     }
     for file in &folder.manifest().files {
@@ -328,17 +332,17 @@ async fn read_parts(vote: Vote, folder: &SnapshotFolder, proof: Opaque, mut feed
             size_bytes: file.size_bytes,
             blake3: Bytes::copy_from_slice(&file.blake3),
         };
-        if !feed.send(Part::File(begun)).await {
+        if !feed.send_snapshot_part(Part::File(begun)).await {
             return Ok(false);
         }
-        let mut source = tokio::fs::File::open(folder.file(&file.name)).await?;
+        let mut source = tokio::fs::File::open(folder.file_path(&file.name)).await?;
         loop {
             let mut data = Vec::with_capacity(feed.piece_bytes);
             let piece = u64::try_from(feed.piece_bytes).expect("a mebibyte fits 64 bits");
             if (&mut source).take(piece).read_to_end(&mut data).await? == 0 {
                 break;
             }
-            if !feed.send(Part::Data(data.into())).await {
+            if !feed.send_snapshot_part(Part::Data(data.into())).await {
                 return Ok(false);
             }
         }
@@ -351,10 +355,10 @@ fn install_timeout(manifest: &ManifestRow) -> Duration {
     SNAPSHOT_BASE.saturating_add(SNAPSHOT_PER_MEBIBYTE.saturating_mul(mebibytes))
 }
 
-fn unreachable<E: Error + 'static>(error: E) -> RaftRpcError {
+fn unreachable_error<E: Error + 'static>(error: E) -> RaftRpcError {
     RPCError::Unreachable(Unreachable::new(&error))
 }
 
-fn garbled<E: Error + 'static>(error: E) -> RaftRpcError {
+fn garbled_response_error<E: Error + 'static>(error: E) -> RaftRpcError {
     RPCError::Network(NetworkError::new(&error))
 }

@@ -23,6 +23,8 @@ use crate::{
     store_error::StoreError,
 };
 
+pub use crate::guard::RollbackGuard;
+
 /// The replica of a stopped node.
 pub struct Replica {
     node: NodeId,
@@ -41,7 +43,7 @@ pub struct LogEnd {
 }
 
 impl LogEnd {
-    pub(crate) const fn of(id: LogId) -> Self {
+    pub(crate) const fn from_log_id(id: LogId) -> Self {
         Self { term: id.leader_id.term, index: id.index }
     }
 }
@@ -61,19 +63,19 @@ pub struct NewGroup {
 impl Replica {
     /// Opens the metadata; `None` if the node has none. Fails if the node is running.
     pub fn open(config: &MetastoreConfig, applier: Arc<dyn Applier>) -> Result<Option<Self>, OpenError> {
-        if !is_there(&config.dir) {
+        if !has_metadata(&config.dir) {
             return Ok(None);
         }
         // Check before opening the guard, which writes to it.
-        LogStore::check_free(&config.dir.join("raft-log"))?;
-        let (_, state, log) = Folders::new(config).open(config.node, Arc::clone(&applier))?;
+        LogStore::check_not_in_use(&config.dir.join("raft-log"))?;
+        let (_, state, log) = Folders::new(config).open_guard_and_stores(config.node, Arc::clone(&applier))?;
         Ok(Some(Self { node: config.node, state, log, applier }))
     }
 
     /// The last entry of the log; `None` if the node never had one.
     #[must_use]
-    pub fn end(&self) -> Option<LogEnd> {
-        self.log.last().max(self.state.last_applied()).map(LogEnd::of)
+    pub fn log_end(&self) -> Option<LogEnd> {
+        self.log.last_log_id().max(self.state.last_applied()).map(LogEnd::from_log_id)
     }
 
     /// The newest term that the node has voted in or heard of.
@@ -84,16 +86,16 @@ impl Replica {
     /// Index of the last purged entry.
     #[must_use]
     pub fn purged_index(&self) -> u64 {
-        self.log.purged().map_or(0, |purged| purged.index)
+        self.log.last_purged().map_or(0, |purged| purged.index)
     }
 
     /// Whether the digest recomputed from all rows equals the stored one.
-    pub fn has_its_digest(&self) -> Result<bool, StoreError> {
+    pub fn matches_stored_digest(&self) -> Result<bool, StoreError> {
         Ok(self.state.view().live.recompute_digest()? == self.state.digest())
     }
 
     /// Runs `look` on the rows as they will be once the whole log is applied.
-    pub fn at_end<T>(&self, look: impl FnOnce(&mut dyn Rows) -> T) -> Result<T, StoreError> {
+    pub fn read_at_log_end<T>(&self, look: impl FnOnce(&mut dyn Rows) -> T) -> Result<T, StoreError> {
         let view = self.state.view();
         let rows = view.rows();
         let mut overlay = Overlay::new(&*rows);
@@ -118,8 +120,8 @@ impl Replica {
 
     /// Makes this node the only voter of a new group that continues its log, starting with the given command. Atomic
     /// and idempotent. The log must end at `group.after`.
-    pub fn begin_anew(&self, group: NewGroup) -> Result<(), StoreError> {
-        let end = self.end();
+    pub fn start_new_group(&self, group: NewGroup) -> Result<(), StoreError> {
+        let end = self.log_end();
         if end.is_some_and(|end| end.term >= group.term) {
             return Ok(());
         }
@@ -135,27 +137,18 @@ impl Replica {
             Entry { log_id: at(first), payload: Payload::Membership(members) },
             Entry { log_id: at(first + 1), payload: Payload::Normal(batch) },
         ];
-        self.log.begin_anew(Vote::new(group.term, self.node.0), &entries)
+        self.log.append_new_group_entries_and_vote(Vote::new(group.term, self.node.0), &entries)
     }
-}
-
-/// The contents of a node's rollback guard, which survive the loss of its metadata.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct RollbackGuard {
-    /// The newest term that the node has heard of.
-    pub term: u64,
-    /// Size and root of the checkpoint that the node cosigned last.
-    pub cosigned: Option<(u64, [u8; 32])>,
 }
 
 /// Reads the guard of a stopped node, also on a read-only disk. A missing or damaged guard gives the default.
 #[must_use]
-pub fn guarded(config: &MetastoreConfig) -> RollbackGuard {
+pub fn read_guard(config: &MetastoreConfig) -> RollbackGuard {
     guard::read(&config.guard_file, config.node).unwrap_or_default()
 }
 
 /// Whether a folder holds metadata, even incomplete.
 #[must_use]
-pub fn is_there(folder: &Path) -> bool {
+pub fn has_metadata(folder: &Path) -> bool {
     folder.join("raft-log/db").exists() || folder.join("state/CURRENT").exists()
 }

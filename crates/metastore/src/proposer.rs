@@ -93,7 +93,7 @@ enum Origin {
 }
 
 impl Waiting {
-    fn bytes(&self) -> usize {
+    fn size_bytes(&self) -> usize {
         self.commands.iter().map(|command| command.0.len()).sum()
     }
 }
@@ -109,17 +109,18 @@ impl Proposer {
     pub(crate) fn start(core: Arc<Core>) -> Self {
         let (queue, waiting) = mpsc::channel(limits::PROPOSER_QUEUE);
         let timeout = core.propose_timeout;
-        tokio::spawn(collect(core, waiting));
+        tokio::spawn(run_batching_loop(core, waiting));
         Self { queue, timeout }
     }
 
     /// Puts the commands into one entry, in this order.
     pub(crate) async fn propose(&self, commands: Vec<Bytes>) -> Result<Vec<Committed>, ProposeError> {
-        let (count, bytes) = (commands.len(), commands.iter().map(Bytes::len).sum());
+        let count = commands.len();
+        let bytes = commands.iter().map(Bytes::len).sum();
         if bytes > limits::BATCH_BYTES_MAX {
             return Err(ProposeError::TooLarge { bytes, max: limits::BATCH_BYTES_MAX });
         }
-        let done = self.enqueue(commands.into_iter().map(Opaque).collect(), Origin::Own).await?;
+        let done = self.enqueue_and_wait(commands.into_iter().map(Opaque).collect(), Origin::Own).await?;
         let committed = |outcome: Opaque| Committed { log_index: done.log_index, outcome: outcome.0 };
         let committed: Vec<_> = done.outcomes.into_iter().map(committed).collect();
         let lost = || ProposeError::Unknown { detail: msg!("raft-entry-outcome-missing") };
@@ -127,21 +128,21 @@ impl Proposer {
     }
 
     /// Proposes a peer's batch on this node, without forwarding it. The caller has checked its size.
-    pub(crate) async fn place_here(&self, commands: Vec<Opaque>) -> Result<Done, ProposeError> {
-        self.enqueue(commands, Origin::Peer).await
+    pub(crate) async fn propose_peer_batch(&self, commands: Vec<Opaque>) -> Result<Done, ProposeError> {
+        self.enqueue_and_wait(commands, Origin::Peer).await
     }
 
-    async fn enqueue(&self, commands: Vec<Opaque>, origin: Origin) -> Result<Done, ProposeError> {
+    async fn enqueue_and_wait(&self, commands: Vec<Opaque>, origin: Origin) -> Result<Done, ProposeError> {
         let deadline = Instant::now() + self.timeout;
         let (answer, outcome) = oneshot::channel();
         let waiting = Waiting { commands, deadline, origin, answer };
         // Try without waiting first, so that commands enter the queue in the order in which they were first polled.
         match self.queue.try_send(waiting) {
             Ok(()) => {}
-            Err(TrySendError::Closed(_)) => return Err(stopped()),
+            Err(TrySendError::Closed(_)) => return Err(stopped_error()),
             Err(TrySendError::Full(waiting)) => match timeout_at(deadline, self.queue.send(waiting)).await {
                 Ok(Ok(())) => {}
-                Ok(Err(_)) => return Err(stopped()),
+                Ok(Err(_)) => return Err(stopped_error()),
                 Err(_) => return Err(ProposeError::Overloaded),
             },
         }
@@ -151,7 +152,7 @@ impl Proposer {
 }
 
 /// Whenever another batch may be in flight, fills one from the queue and submits it.
-async fn collect(core: Arc<Core>, mut waiting: mpsc::Receiver<Waiting>) {
+async fn run_batching_loop(core: Arc<Core>, mut waiting: mpsc::Receiver<Waiting>) {
     let in_flight = Arc::new(Semaphore::new(usize::try_from(BATCHES_IN_FLIGHT).expect("a few")));
     let mut held_over = None;
     loop {
@@ -169,17 +170,17 @@ async fn collect(core: Arc<Core>, mut waiting: mpsc::Receiver<Waiting>) {
             let Ok(others) = Arc::clone(&in_flight).acquire_many_owned(BATCHES_IN_FLIGHT - 1).await else { return };
             permit.merge(others);
         }
-        let mut batch = fill(first, &mut waiting, &mut held_over);
+        let mut batch = fill_batch(first, &mut waiting, &mut held_over);
         let leads = matches!(core.leader(), Leader::Here);
         if !leads {
-            batch = without_peers(batch);
+            batch = refuse_peers_and_keep_own(batch);
         }
         let Some(earliest) = batch.iter().map(|waiting| waiting.deadline).min() else { continue };
         // Submit to Raft here and not in the spawned task, so that entries keep the order of the queue.
-        let begun = if leads { Some(core.begin(commands_of(&batch)).await) } else { None };
+        let begun = if leads { Some(core.submit_batch(commands_of(&batch)).await) } else { None };
         let core = Arc::clone(&core);
         tokio::spawn(async move {
-            settle(&core, batch, begun, earliest).await;
+            await_batch_and_answer_callers(&core, batch, begun, earliest).await;
             drop(permit);
         });
     }
@@ -187,13 +188,15 @@ async fn collect(core: Arc<Core>, mut waiting: mpsc::Receiver<Waiting>) {
 
 /// Builds a batch that begins with `first`. Commands past their deadline are refused; the first that do not fit go to
 /// `held_over`.
-fn fill(first: Waiting, waiting: &mut mpsc::Receiver<Waiting>, held_over: &mut Option<Waiting>) -> Vec<Waiting> {
+fn fill_batch(first: Waiting, waiting: &mut mpsc::Receiver<Waiting>, held_over: &mut Option<Waiting>) -> Vec<Waiting> {
     let now = Instant::now();
     let mut batch = Vec::new();
-    let (mut commands, mut bytes) = (0, 0);
+    let mut commands = 0;
+    let mut bytes = 0;
     let mut next = Some(first);
     while let Some(candidate) = next {
-        let (more_commands, more_bytes) = (candidate.commands.len(), candidate.bytes());
+        let more_commands = candidate.commands.len();
+        let more_bytes = candidate.size_bytes();
         let fits =
             commands + more_commands <= limits::BATCH_COMMANDS_MAX && bytes + more_bytes <= limits::BATCH_BYTES_MAX;
         if candidate.deadline <= now {
@@ -213,44 +216,49 @@ fn fill(first: Waiting, waiting: &mut mpsc::Receiver<Waiting>, held_over: &mut O
 }
 
 /// Completes a batch. If the local Raft did not accept it, this node's own commands are retried at the leader.
-async fn settle(core: &Core, mut batch: Vec<Waiting>, begun: Option<Result<Pending, AttemptError>>, deadline: Instant) {
+async fn await_batch_and_answer_callers(
+    core: &Core,
+    mut batch: Vec<Waiting>,
+    begun: Option<Result<Pending, AttemptError>>,
+    deadline: Instant,
+) {
     if let Some(begun) = begun {
         let attempt = match begun {
-            Ok(pending) => core.finish(pending, deadline).await,
+            Ok(pending) => core.wait_for_batch_applied(pending, deadline).await,
             Err(error) => Err(error),
         };
         match attempt {
-            Ok(done) => return answer(batch, Ok(done)),
-            Err(AttemptError::Unknown(detail)) => return answer(batch, Err(ProposeError::Unknown { detail })),
-            Err(AttemptError::Stopped(detail)) => return answer(batch, Err(ProposeError::Stopped { detail })),
-            Err(AttemptError::NotTaken(_)) => batch = without_peers(batch),
+            Ok(done) => return answer_callers(batch, Ok(done)),
+            Err(AttemptError::Unknown(detail)) => return answer_callers(batch, Err(ProposeError::Unknown { detail })),
+            Err(AttemptError::Stopped(detail)) => return answer_callers(batch, Err(ProposeError::Stopped { detail })),
+            Err(AttemptError::NotTaken(_)) => batch = refuse_peers_and_keep_own(batch),
         }
     }
     if !batch.is_empty() {
-        let placed = place(core, commands_of(&batch), deadline).await;
-        answer(batch, placed);
+        let placed = propose_at_leader(core, commands_of(&batch), deadline).await;
+        answer_callers(batch, placed);
     }
 }
 
 /// Refuses the peers' commands, which only a leader may propose. Returns this node's own commands.
-fn without_peers(batch: Vec<Waiting>) -> Vec<Waiting> {
+fn refuse_peers_and_keep_own(batch: Vec<Waiting>) -> Vec<Waiting> {
     let (peers, own) = batch.into_iter().partition(|waiting| waiting.origin == Origin::Peer);
     let detail = msg!("node-not-leader");
-    answer(peers, Err(ProposeError::NoLeader { waited: Duration::ZERO, detail }));
+    answer_callers(peers, Err(ProposeError::NoLeader { waited: Duration::ZERO, detail }));
     own
 }
 
 /// Proposes the batch at the current leader, retrying until `leader_timeout` or the deadline.
-async fn place(core: &Core, commands: Vec<Opaque>, deadline: Instant) -> Result<Done, ProposeError> {
+async fn propose_at_leader(core: &Core, commands: Vec<Opaque>, deadline: Instant) -> Result<Done, ProposeError> {
     let started = Instant::now();
     let patience = deadline.min(started + core.leader_timeout);
     loop {
         let attempt = match core.leader() {
-            Leader::Here => match core.begin(commands.clone()).await {
-                Ok(pending) => core.finish(pending, deadline).await,
+            Leader::Here => match core.submit_batch(commands.clone()).await {
+                Ok(pending) => core.wait_for_batch_applied(pending, deadline).await,
                 Err(error) => Err(error),
             },
-            Leader::There(node, address) => core.forward(node, &address, commands.clone(), deadline).await,
+            Leader::There(node, address) => core.forward_to_leader(node, &address, commands.clone(), deadline).await,
             Leader::Nobody(why) => Err(AttemptError::NotTaken(why)),
         };
         let detail = match attempt {
@@ -263,11 +271,11 @@ async fn place(core: &Core, commands: Vec<Opaque>, deadline: Instant) -> Result<
         if Instant::now() >= patience {
             return Err(ProposeError::NoLeader { waited: started.elapsed(), detail });
         }
-        core.wait_for_news(patience).await;
+        core.wait_briefly_for_leader_change(patience).await;
     }
 }
 
-fn answer(batch: Vec<Waiting>, placed: Result<Done, ProposeError>) {
+fn answer_callers(batch: Vec<Waiting>, placed: Result<Done, ProposeError>) {
     match placed {
         Ok(Done { log_index, outcomes }) => {
             let mut outcomes = outcomes.into_iter();
@@ -288,6 +296,6 @@ fn commands_of(batch: &[Waiting]) -> Vec<Opaque> {
     batch.iter().flat_map(|waiting| waiting.commands.iter().cloned()).collect()
 }
 
-fn stopped() -> ProposeError {
+fn stopped_error() -> ProposeError {
     ProposeError::Stopped { detail: msg!("node-shutting-down") }
 }

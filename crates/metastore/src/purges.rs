@@ -11,7 +11,7 @@
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
     time::Duration,
 };
 
@@ -30,37 +30,6 @@ const MEMBER_TIMEOUT: Duration = Duration::from_secs(60);
 /// Entries for a lagging member are kept up to this multiple of the size limit. A member that is slower than the log
 /// grows would never catch up.
 const HELD_TIMES: u64 = 8;
-
-/// The snapshots that this node is sending: the last entry of each, by transfer number. Clones share them.
-#[derive(Clone, Default)]
-pub(crate) struct Transfers(Arc<Mutex<BTreeMap<u64, u64>>>);
-
-/// Registers a snapshot transfer until it is dropped.
-pub(crate) struct Transfer {
-    of: Transfers,
-    number: u64,
-}
-
-impl Transfers {
-    pub(crate) fn begin(&self, last_index: u64) -> Transfer {
-        let mut under_way = self.lock();
-        // Keyed by number and not by member: a cancelled transfer may end after the next to that member has begun.
-        let number = under_way.last_key_value().map_or(0, |(last, _)| last + 1);
-        under_way.insert(number, last_index);
-        Transfer { of: self.clone(), number }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, u64>> {
-        // The map is consistent after every step, so poisoning can be ignored.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Drop for Transfer {
-    fn drop(&mut self) {
-        self.of.lock().remove(&self.number);
-    }
-}
 
 /// The log's last index and byte count at one moment.
 #[derive(Clone, Copy, Debug)]
@@ -98,14 +67,14 @@ impl Kept {
     }
 
     /// The index up to which the log may be purged now.
-    fn purge_through(&mut self, look: Look) -> u64 {
+    fn update_purgeable_index(&mut self, look: Look) -> u64 {
         let Look { mark: now, snapshot_index, members, transfers, free_bytes } = look;
         let newest = self.marks.back().expect("never empty");
         let is_time = now.at - newest.at >= self.time / MARKS || now.bytes - newest.bytes >= self.bytes_max / MARKS_U64;
         if is_time && now.last_index > newest.last_index {
             self.marks.push_back(now);
         }
-        let needed = transfers.into_iter().chain(self.catching_up(now.at, members)).min();
+        let needed = transfers.into_iter().chain(self.update_and_list_progressing_indexes(now.at, members)).min();
         let size = now.bytes - self.marks[0].bytes;
         // Do not fill this node's disk for one lagging member.
         let has_room = free_bytes >= limits::METADATA_ROOM_FOR_UPLOADS;
@@ -122,7 +91,7 @@ impl Kept {
     }
 
     /// The replicated indexes of the members that made progress recently.
-    fn catching_up(&mut self, now: Instant, members: BTreeMap<NodeId, u64>) -> Vec<u64> {
+    fn update_and_list_progressing_indexes(&mut self, now: Instant, members: BTreeMap<NodeId, u64>) -> Vec<u64> {
         let before = std::mem::take(&mut self.members);
         let moved_at = |node: &NodeId, has| match before.get(node) {
             Some((had, at)) if *had == has => *at,
@@ -134,13 +103,13 @@ impl Kept {
 }
 
 /// Purges the log of this node for as long as its Raft runs.
-pub(crate) async fn run(core: Arc<Core>, time: Duration, bytes_max: u64, free_bytes: FreeBytes) {
+pub(crate) async fn run_log_purger(core: Arc<Core>, time: Duration, bytes_max: u64, free_bytes: FreeBytes) {
     let mut metrics = core.raft.data_metrics();
-    let mut kept = Kept::new(time, bytes_max, mark(&core));
+    let mut kept = Kept::new(time, bytes_max, current_log_position(&core));
     let mut purged = 0;
     while core.raft.metrics().borrow().running_state.is_ok() {
         metrics.borrow_and_update();
-        let through = kept.purge_through(look(&core, free_bytes()));
+        let through = kept.update_purgeable_index(current_purge_inputs(&core, free_bytes()));
         if through > purged {
             if core.raft.trigger().purge_log(through).await.is_err() {
                 return;
@@ -153,17 +122,17 @@ pub(crate) async fn run(core: Arc<Core>, time: Duration, bytes_max: u64, free_by
     }
 }
 
-fn mark(core: &Core) -> Mark {
-    let last_index = core.log.last().map_or(0, |id| id.index);
-    Mark { at: Instant::now(), last_index, bytes: core.log.bytes() }
+fn current_log_position(core: &Core) -> Mark {
+    let last_index = core.log.last_log_id().map_or(0, |id| id.index);
+    Mark { at: Instant::now(), last_index, bytes: core.log.opening_size_plus_appended_bytes() }
 }
 
-fn look(core: &Core, free_bytes: u64) -> Look {
+fn current_purge_inputs(core: &Core, free_bytes: u64) -> Look {
     // Clone: Raft blocks while its metrics are borrowed, and the code below takes locks.
     let raft = core.raft.metrics().borrow().clone();
     let index = |id: &Option<openraft::LogId<u64>>| id.map_or(0, |id| id.index);
     Look {
-        mark: mark(core),
+        mark: current_log_position(core),
         snapshot_index: index(&raft.snapshot).min(core.state.snapshots().signed_index()),
         members: raft.replication.iter().flatten().map(|(node, id)| (NodeId(*node), index(id))).collect(),
         transfers: core.transfers.lock().values().copied().collect(),
@@ -174,11 +143,12 @@ fn look(core: &Core, free_bytes: u64) -> Look {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::transfers::Transfers;
 
     const HOUR: Duration = Duration::from_secs(3600);
 
     /// A log of one byte per entry, with a snapshot of all of it.
-    fn look(at: Instant, last_index: u64, members: &[(u64, u64)], transfers: &[u64]) -> Look {
+    fn purge_inputs(at: Instant, last_index: u64, members: &[(u64, u64)], transfers: &[u64]) -> Look {
         Look {
             mark: Mark { at, last_index, bytes: last_index },
             snapshot_index: last_index,
@@ -188,23 +158,27 @@ mod tests {
         }
     }
 
-    fn kept(start: Instant) -> Kept {
+    fn new_purge_tracker(start: Instant) -> Kept {
         Kept::new(HOUR * 10, 1000, Mark { at: start, last_index: 0, bytes: 0 })
     }
 
     #[test]
     fn what_is_young_and_little_is_kept_for_whoever_was_away() {
         let start = Instant::now();
-        let mut log = kept(start);
+        let mut log = new_purge_tracker(start);
         // 50 entries an hour: by age.
         let purged: Vec<_> = (1..=14)
-            .map(|hour: u32| log.purge_through(look(start + HOUR * hour, u64::from(hour) * 50, &[], &[])))
+            .map(|hour: u32| {
+                log.update_purgeable_index(purge_inputs(start + HOUR * hour, u64::from(hour) * 50, &[], &[]))
+            })
             .collect();
         assert_eq!(purged, [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 50, 100, 150, 200]);
         // 500 an hour: by size.
-        let mut log = kept(start);
+        let mut log = new_purge_tracker(start);
         let purged: Vec<_> = (1..=5)
-            .map(|hour: u32| log.purge_through(look(start + HOUR * hour, u64::from(hour) * 500, &[], &[])))
+            .map(|hour: u32| {
+                log.update_purgeable_index(purge_inputs(start + HOUR * hour, u64::from(hour) * 500, &[], &[]))
+            })
             .collect();
         assert_eq!(purged, [0, 0, 500, 1000, 1500]);
     }
@@ -212,18 +186,19 @@ mod tests {
     #[test]
     fn with_little_room_nothing_more_is_kept_for_a_member_that_is_behind() {
         let start = Instant::now();
-        let mut log = kept(start);
-        let behind = |hours: u32| look(start + HOUR * hours, u64::from(hours) * 1500, &[(3, u64::from(hours))], &[]);
-        assert_eq!([behind(1), behind(2)].map(|look| log.purge_through(look)), [0, 2]);
-        assert_eq!(log.purge_through(Look { free_bytes: 1 << 20, ..behind(3) }), 3000);
+        let mut log = new_purge_tracker(start);
+        let behind =
+            |hours: u32| purge_inputs(start + HOUR * hours, u64::from(hours) * 1500, &[(3, u64::from(hours))], &[]);
+        assert_eq!([behind(1), behind(2)].map(|look| log.update_purgeable_index(look)), [0, 2]);
+        assert_eq!(log.update_purgeable_index(Look { free_bytes: 1 << 20, ..behind(3) }), 3000);
     }
 
     #[test]
     fn a_transfer_that_is_given_up_ends_no_other() {
         let transfers = Transfers::default();
-        let (given_up, next) = (transfers.begin(5), transfers.begin(9));
+        let (given_up, next) = (transfers.register_transfer(5), transfers.register_transfer(9));
         drop(given_up);
-        let after = transfers.begin(12);
+        let after = transfers.register_transfer(12);
         assert_eq!(transfers.lock().values().copied().collect::<Vec<_>>(), [9, 12]);
         drop((next, after));
         assert!(transfers.lock().is_empty());
@@ -233,16 +208,28 @@ mod tests {
     fn nothing_is_purged_that_follows_a_snapshot_under_way_or_that_a_member_is_catching_up_with() {
         let start = Instant::now();
         let second = Duration::from_secs(1);
-        let mut log = kept(start);
-        assert_eq!(log.purge_through(look(start, 300, &[(2, 300), (3, 10)], &[300])), 0);
-        assert_eq!(log.purge_through(look(start + HOUR / 2, 1500, &[(2, 1500), (3, 10)], &[300])), 300);
-        assert_eq!(log.purge_through(look(start + HOUR, 4000, &[(2, 4000), (3, 10)], &[300])), 300);
+        let mut log = new_purge_tracker(start);
+        assert_eq!(log.update_purgeable_index(purge_inputs(start, 300, &[(2, 300), (3, 10)], &[300])), 0);
+        assert_eq!(
+            log.update_purgeable_index(purge_inputs(start + HOUR / 2, 1500, &[(2, 1500), (3, 10)], &[300])),
+            300
+        );
+        assert_eq!(log.update_purgeable_index(purge_inputs(start + HOUR, 4000, &[(2, 4000), (3, 10)], &[300])), 300);
         // The snapshot has arrived, and the rest comes by log.
-        assert_eq!(log.purge_through(look(start + HOUR + second, 5000, &[(2, 5000), (3, 300)], &[])), 300);
-        assert_eq!(log.purge_through(look(start + HOUR + second * 2, 6000, &[(2, 6000), (3, 2500)], &[])), 2500);
+        assert_eq!(
+            log.update_purgeable_index(purge_inputs(start + HOUR + second, 5000, &[(2, 5000), (3, 300)], &[])),
+            300
+        );
+        assert_eq!(
+            log.update_purgeable_index(purge_inputs(start + HOUR + second * 2, 6000, &[(2, 6000), (3, 2500)], &[])),
+            2500
+        );
         // The member is offline again, or too slow ever to catch up.
         let gone = start + HOUR * 2;
-        assert_eq!(log.purge_through(look(gone, 7000, &[(2, 7000), (3, 2500)], &[])), 6000);
-        assert_eq!(log.purge_through(look(gone + second, 30_000, &[(2, 30_000), (3, 2600)], &[])), 7000);
+        assert_eq!(log.update_purgeable_index(purge_inputs(gone, 7000, &[(2, 7000), (3, 2500)], &[])), 6000);
+        assert_eq!(
+            log.update_purgeable_index(purge_inputs(gone + second, 30_000, &[(2, 30_000), (3, 2600)], &[])),
+            7000
+        );
     }
 }

@@ -87,11 +87,11 @@ impl Batch {
 pub(crate) struct LoggedMark(Arc<AtomicBool>);
 
 impl LoggedMark {
-    pub(crate) fn raise(&self) {
+    pub(crate) fn mark_logged(&self) {
         self.0.store(true, Ordering::Release);
     }
 
-    pub(crate) fn is_raised(&self) -> bool {
+    pub(crate) fn is_logged(&self) -> bool {
         self.0.load(Ordering::Acquire)
     }
 }

@@ -69,7 +69,7 @@ impl Reader {
     /// Starts the task that runs the rounds; it ends when this handle is dropped.
     pub(crate) fn start(core: Arc<Core>, whom: Ask) -> Self {
         let (queue, questions) = mpsc::channel(limits::PROPOSER_QUEUE);
-        tokio::spawn(ask_in_rounds(core, whom, questions));
+        tokio::spawn(serve_read_index_rounds(core, whom, questions));
         Self { queue }
     }
 
@@ -77,21 +77,21 @@ impl Reader {
         let (question, answer) = oneshot::channel();
         self.queue.try_send(question).map_err(|error| match error {
             mpsc::error::TrySendError::Full(_) => ReadError::Overloaded,
-            mpsc::error::TrySendError::Closed(_) => stopped(),
+            mpsc::error::TrySendError::Closed(_) => stopped_error(),
         })?;
-        answer.await.unwrap_or_else(|_| Err(stopped()))
+        answer.await.unwrap_or_else(|_| Err(stopped_error()))
     }
 }
 
-async fn ask_in_rounds(core: Arc<Core>, whom: Ask, mut questions: mpsc::Receiver<Question>) {
+async fn serve_read_index_rounds(core: Arc<Core>, whom: Ask, mut questions: mpsc::Receiver<Question>) {
     while let Some(first) = questions.recv().await {
         let mut round = vec![first];
         while let Ok(another) = questions.try_recv() {
             round.push(another);
         }
         let answer = match whom {
-            Ask::Leader => ask(&core).await,
-            Ask::Here => ask_here(&core).await,
+            Ask::Leader => read_index_from_leader(&core).await,
+            Ask::Here => read_index_if_leader(&core).await,
         };
         for question in round {
             // The caller may have stopped waiting.
@@ -100,14 +100,14 @@ async fn ask_in_rounds(core: Arc<Core>, whom: Ask, mut questions: mpsc::Receiver
     }
 }
 
-async fn ask(core: &Core) -> Result<u64, ReadError> {
+async fn read_index_from_leader(core: &Core) -> Result<u64, ReadError> {
     let started = Instant::now();
     let deadline = started + core.leader_timeout;
     loop {
         let attempt = match core.leader() {
-            Leader::Here => core.read_index_here().await,
+            Leader::Here => core.read_index_as_leader().await,
             Leader::There(node, address) => {
-                core.read_index_there(node, &address, deadline.min(Instant::now() + ATTEMPT)).await
+                core.fetch_read_index_from_leader(node, &address, deadline.min(Instant::now() + ATTEMPT)).await
             }
             Leader::Nobody(why) => Err(AttemptError::NotTaken(why)),
         };
@@ -119,13 +119,13 @@ async fn ask(core: &Core) -> Result<u64, ReadError> {
         if Instant::now() >= deadline {
             return Err(ReadError::NoLeader { waited: started.elapsed(), detail });
         }
-        core.wait_for_news(deadline).await;
+        core.wait_briefly_for_leader_change(deadline).await;
     }
 }
 
-async fn ask_here(core: &Core) -> Result<u64, ReadError> {
+async fn read_index_if_leader(core: &Core) -> Result<u64, ReadError> {
     let no_leader = |detail| ReadError::NoLeader { waited: Duration::ZERO, detail };
-    match tokio::time::timeout(core.leader_timeout, core.read_index_here()).await {
+    match tokio::time::timeout(core.leader_timeout, core.read_index_as_leader()).await {
         Ok(Ok(index)) => Ok(index),
         Ok(Err(AttemptError::Stopped(detail))) => Err(ReadError::Stopped { detail }),
         Ok(Err(AttemptError::NotTaken(detail) | AttemptError::Unknown(detail))) => Err(no_leader(detail)),
@@ -133,6 +133,6 @@ async fn ask_here(core: &Core) -> Result<u64, ReadError> {
     }
 }
 
-fn stopped() -> ReadError {
+fn stopped_error() -> ReadError {
     ReadError::Stopped { detail: msg!("node-shutting-down") }
 }

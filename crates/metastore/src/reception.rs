@@ -62,13 +62,13 @@ where
     }
 
     /// Its size is 0 until the files begin.
-    pub(crate) fn progress(&self) -> watch::Receiver<ArrivingSnapshot> {
+    pub(crate) fn watch_progress(&self) -> watch::Receiver<ArrivingSnapshot> {
         self.progress.subscribe()
     }
 
     /// Receives the header, with the sender's vote and the sealed manifest.
-    pub(crate) async fn header(&mut self) -> Result<(Vote, SnapshotHeaderRow), ReceiveError> {
-        match self.next().await? {
+    pub(crate) async fn receive_header(&mut self) -> Result<(Vote, SnapshotHeaderRow), ReceiveError> {
+        match self.receive_next_part().await? {
             Some(Part::HeaderCbor(form)) => {
                 let header = encoding::from_bytes::<SnapshotHeaderRow>("a snapshot's header", &form)?;
                 Ok((header.vote.into(), header))
@@ -80,7 +80,7 @@ where
     }
 
     /// Receives all files and checks each against the manifest. Refuses anything after them.
-    pub(crate) async fn files(&mut self, reception: Reception, free: u64) -> Result<Reception, ReceiveError> {
+    pub(crate) async fn receive_files(&mut self, reception: Reception, free: u64) -> Result<Reception, ReceiveError> {
         // The data is stored twice: as the received files, and in the database that this node builds from them.
         let size = reception.manifest().size_bytes();
         let needed = size.saturating_mul(2).saturating_add(limits::METADATA_ROOM_FOR_ENTRIES);
@@ -88,13 +88,13 @@ where
             return Err(ReceiveError::NoRoom { needed, free });
         }
         self.progress.send_modify(|it| it.size_bytes = size);
-        let mut begun = self.next().await?;
+        let mut begun = self.receive_next_part().await?;
         for expected in &reception.manifest().files {
             let Some(Part::File(file)) = begun else {
                 return Err(ReceiveError::OutOfOrder("a file is missing"));
             };
-            check_announced(&file, expected)?;
-            begun = self.file(reception.file(&expected.name), expected).await?;
+            check_announced_file_is_expected(&file, expected)?;
+            begun = self.receive_file(reception.file_path(&expected.name), expected).await?;
         }
         match begun {
             None => Ok(reception),
@@ -103,13 +103,13 @@ where
     }
 
     /// Writes one file, and returns the message after its last piece.
-    async fn file(&mut self, path: PathBuf, expected: &FileRow) -> Result<Option<Part>, ReceiveError> {
+    async fn receive_file(&mut self, path: PathBuf, expected: &FileRow) -> Result<Option<Part>, ReceiveError> {
         let fail = |act, source| StoreError::from(FileError { act, path: path.clone(), source });
         let mut target = File::create_new(&path).await.map_err(|error| fail("create", error))?;
         let mut hasher = blake3::Hasher::new();
         let mut size_bytes = 0_u64;
         let next = loop {
-            let data = match self.next().await? {
+            let data = match self.receive_next_part().await? {
                 Some(Part::Data(data)) if data.is_empty() => {
                     return Err(ReceiveError::OutOfOrder("a message is empty"));
                 }
@@ -126,11 +126,11 @@ where
         };
         target.sync_all().await.map_err(|error| fail("sync", error))?;
         let found = FileRow { name: expected.name.clone(), size_bytes, blake3: *hasher.finalize().as_bytes() };
-        snapshot::compare(&path, expected, &found)?;
+        snapshot::check_size_and_digest(&path, expected, &found)?;
         Ok(next)
     }
 
-    async fn next(&mut self) -> Result<Option<Part>, ReceiveError> {
+    async fn receive_next_part(&mut self) -> Result<Option<Part>, ReceiveError> {
         let message = tokio::time::timeout(SILENCE_MAX, self.stream.next()).await.map_err(|_| ReceiveError::Silent)?;
         match message {
             None => Ok(None),
@@ -141,7 +141,7 @@ where
     }
 }
 
-fn check_announced(announced: &SnapshotFile, expected: &FileRow) -> Result<(), ReceiveError> {
+fn check_announced_file_is_expected(announced: &SnapshotFile, expected: &FileRow) -> Result<(), ReceiveError> {
     let same = announced.name == expected.name
         && announced.size_bytes == expected.size_bytes
         && announced.blake3 == expected.blake3.as_slice();

@@ -19,7 +19,7 @@ pub(crate) fn base_options() -> Options {
 
 /// Compacts a column family to its bottom level, and returns the files that it had before. RocksDB's binding drops
 /// compaction errors, so only the absence of those files shows that it worked.
-pub(crate) fn rewrite(
+pub(crate) fn compact_fully(
     db: &rocksdb::DB,
     name: &str,
     column: &rocksdb::ColumnFamily,

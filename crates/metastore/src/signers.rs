@@ -44,14 +44,20 @@ impl ClusterSigners {
     }
 
     /// The text that a voter signs.
-    fn statement(&self, state: &SignedStateSummary) -> String {
-        let (cluster, digest) = (ItemDigest::new(self.genesis), ItemDigest::new(state.digest));
+    fn statement_to_sign(&self, state: &SignedStateSummary) -> String {
+        let cluster = ItemDigest::new(self.genesis);
+        let digest = ItemDigest::new(state.digest);
         format!("{DOMAIN}\ngenesis {cluster}\nentry {}\nstate {digest}\n", state.index)
     }
 
     /// One valid signature for each voter of `policy` who signed; `None` if they are not a majority.
-    fn signed(&self, policy: &Policy, state: &SignedStateSummary, signatures: &[ByteVec]) -> Option<Vec<ByteVec>> {
-        let statement = self.statement(state);
+    fn majority_signatures(
+        &self,
+        policy: &Policy,
+        state: &SignedStateSummary,
+        signatures: &[ByteVec],
+    ) -> Option<Vec<ByteVec>> {
+        let statement = self.statement_to_sign(state);
         let by = |voter: &VerifierKey| {
             signatures.iter().find(|signature| voter.verifies_statement(statement.as_bytes(), signature)).cloned()
         };
@@ -59,8 +65,8 @@ impl ClusterSigners {
         (signed.len() >= policy.majority()).then_some(signed)
     }
 
-    fn policy_now(&self, rows: &dyn Rows) -> Result<Policy, String> {
-        match policies::current(rows).map_err(|error| error.to_string())? {
+    fn current_policy(&self, rows: &dyn Rows) -> Result<Policy, String> {
+        match policies::current_policy_text(rows).map_err(|error| error.to_string())? {
             Some(text) => Policy::parse_canonical(&text).map_err(|error| error.to_string()),
             None => Ok(self.first.clone()),
         }
@@ -69,12 +75,12 @@ impl ClusterSigners {
 
 impl StateSigners for ClusterSigners {
     fn voters(&self, rows: &dyn Rows) -> Result<(Vec<NodeId>, usize), String> {
-        policies::cosigners(rows).map_err(|error| error.to_string())
+        policies::cosigners_and_quorum(rows).map_err(|error| error.to_string())
     }
 
     fn sign(&self, state: &SignedStateSummary) -> Option<Vec<u8>> {
         let secrets = self.secrets.as_ref()?;
-        Some(secrets.cosigner.sign_statement(self.statement(state).as_bytes()).to_vec())
+        Some(secrets.cosigner.sign_statement(self.statement_to_sign(state).as_bytes()).to_vec())
     }
 
     fn proof(
@@ -86,26 +92,28 @@ impl StateSigners for ClusterSigners {
         // Include only valid signatures: a voter may have sent a bad one, and the verifier refuses more signatures than
         // there are voters.
         let signatures: Vec<ByteVec> = signatures.iter().cloned().map(Into::into).collect();
-        let Some(signatures) = self.signed(&self.policy_now(rows)?, state, &signatures) else { return Ok(None) };
-        let changes = succession::all(rows).map_err(|refusal| refusal.to_string())?;
+        let Some(signatures) = self.majority_signatures(&self.current_policy(rows)?, state, &signatures) else {
+            return Ok(None);
+        };
+        let changes = succession::policy_changes(rows).map_err(|refusal| refusal.to_string())?;
         Ok(Some(encode(&ProofRow { changes, signatures })))
     }
 
     fn check(&self, rows: &dyn Rows, state: &SignedStateSummary, proof: &[u8]) -> Result<(), String> {
         let ProofRow { changes, signatures } =
             minicbor::decode(proof).map_err(|error| format!("their signatures do not decode: {error}"))?;
-        if changes.len() < policies::count(rows).map_err(|error| error.to_string())? {
+        if changes.len() < policies::effective_change_count(rows).map_err(|error| error.to_string())? {
             return Err("its signatures are of voters that were replaced since".to_owned());
         }
-        let policy = succession::follow(self.first.clone(), changes)
+        let policy = succession::verify_to_latest_policy(self.first.clone(), changes)
             .map_err(|error| format!("it does not show who votes: {error}"))?;
-        if signatures.len() > policy.voters().len() || self.signed(&policy, state, &signatures).is_none() {
+        if signatures.len() > policy.voters().len() || self.majority_signatures(&policy, state, &signatures).is_none() {
             return Err(msg!(
                 "voter-signatures-below-majority",
                 majority = policy.majority(),
                 voters = policy.voters().len()
             )
-            .english());
+            .render_english());
         }
         Ok(())
     }
@@ -118,7 +126,7 @@ impl StateSigners for ClusterSigners {
             if there < size {
                 return Err(format!("it has {there} records, and this node knows {size}"));
             }
-            if tree::root(next, size).map_err(|error| error.to_string())? != root {
+            if tree::root_at_size(next, size).map_err(|error| error.to_string())? != root {
                 return Err(format!("its first {size} records are others"));
             }
         }
@@ -135,17 +143,17 @@ mod tests {
 
     const STATE: SignedStateSummary = SignedStateSummary { index: 7, digest: [0xab; 32] };
 
-    fn name(text: &str) -> KeyName {
+    fn key_name(text: &str) -> KeyName {
         text.parse().unwrap()
     }
 
-    fn voters() -> [CosignerKey; 3] {
-        [1, 2, 3].map(|voter| CosignerKey::from_seed(name(&format!("voter-{voter}")), [voter; 32].into()).unwrap())
+    fn voter_keys() -> [CosignerKey; 3] {
+        [1, 2, 3].map(|voter| CosignerKey::from_seed(key_name(&format!("voter-{voter}")), [voter; 32].into()).unwrap())
     }
 
-    fn signers(genesis: [u8; 32]) -> ClusterSigners {
-        let log = LogKey::from_seed(name("log"), [9; 32].into()).unwrap();
-        let keys = voters().iter().map(|key| key.verifier().clone()).collect();
+    fn cluster_signers(genesis: [u8; 32]) -> ClusterSigners {
+        let log = LogKey::from_seed(key_name("log"), [9; 32].into()).unwrap();
+        let keys = voter_keys().iter().map(|key| key.verifier().clone()).collect();
         let first = Policy::new(log.verifier().clone(), keys, Vec::new(), WitnessQuorum::Optional).unwrap();
         ClusterSigners { genesis, first, secrets: None }
     }
@@ -154,15 +162,15 @@ mod tests {
     fn what_is_signed_names_cluster_entry_and_state() {
         let [cluster, state] = ["cd", "ab"].map(|byte| byte.repeat(32));
         let expected = format!("strongroom state v1\ngenesis {cluster}\nentry 7\nstate {state}\n");
-        assert_eq!(signers([0xcd; 32]).statement(&STATE), expected);
+        assert_eq!(cluster_signers([0xcd; 32]).statement_to_sign(&STATE), expected);
     }
 
     #[test]
     fn only_a_majority_of_the_voters_shows_a_state() {
-        let (signers, rows) = (signers([1; 32]), MemoryRows::default());
-        let [first, second, _] = voters();
+        let (signers, rows) = (cluster_signers([1; 32]), MemoryRows::default());
+        let [first, second, _] = voter_keys();
         let by = |key: &CosignerKey, signers: &ClusterSigners, state: &SignedStateSummary| {
-            key.sign_statement(signers.statement(state).as_bytes()).to_vec()
+            key.sign_statement(signers.statement_to_sign(state).as_bytes()).to_vec()
         };
         let (one, two) = (by(&first, &signers, &STATE), by(&second, &signers, &STATE));
         let proof = signers.proof(&rows, &STATE, &[one.clone(), two.clone()]).unwrap().unwrap();
@@ -173,11 +181,11 @@ mod tests {
         for other in [SignedStateSummary { index: 8, ..STATE }, SignedStateSummary { digest: [0; 32], ..STATE }] {
             assert!(signers.check(&rows, &other, &proof).is_err(), "{other:?}");
         }
-        let stranger = CosignerKey::from_seed(name("voter-2"), [7; 32].into()).unwrap();
+        let stranger = CosignerKey::from_seed(key_name("voter-2"), [7; 32].into()).unwrap();
         for (what, second) in [
             ("the same twice", one.clone()),
             ("of another state", by(&second, &signers, &SignedStateSummary { index: 8, ..STATE })),
-            ("of another cluster", by(&second, &self::signers([2; 32]), &STATE)),
+            ("of another cluster", by(&second, &self::cluster_signers([2; 32]), &STATE)),
             ("by another key of that name", by(&stranger, &signers, &STATE)),
         ] {
             let given = [one.clone(), second];
@@ -210,7 +218,7 @@ mod tests {
         let own = ledger(&[1, 2, 3]);
         let head = tree::head(&own).unwrap();
         let cosigned = Some((head.size, *head.root.as_bytes()));
-        let signers = signers([1; 32]);
+        let signers = cluster_signers([1; 32]);
         for (next, own, cosigned, expected) in [
             (&[1, 2, 3, 4][..], &own, cosigned, Ok(())),
             (&[1, 2, 3], &own, None, Ok(())),

@@ -24,7 +24,7 @@ use tokio::{
 use tonic::{Code, Request, Status};
 
 use crate::{
-    digest::StateDigest,
+    digest::SignedStateSummary,
     network::{self, PeerChannels},
     state_machine::StateMachine,
 };
@@ -37,17 +37,8 @@ const CALL_DEADLINE: Duration = Duration::from_secs(5);
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Delay before writing a newer snapshot when this one cannot get a majority.
 const ANOTHER_AFTER: Duration = Duration::from_secs(5);
-/// How often a missing majority is logged; also the limit in [`Round::is_over`].
+/// How often a missing majority is logged; also the limit in [`Round::needs_newer_snapshot`].
 const TIMEOUT: Duration = Duration::from_secs(60);
-
-/// The state after one log entry, as voters sign it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct SignedStateSummary {
-    /// Index of the last applied entry.
-    pub index: u64,
-    /// The state digest, which covers that entry's whole log id, the Raft membership and all rows.
-    pub digest: StateDigest,
-}
 
 /// The parts of snapshot signing that depend on the meaning of rows: whose signatures count, and what the ledger is.
 pub trait StateSigners: Send + Sync + 'static {
@@ -135,7 +126,7 @@ struct Round {
 impl Round {
     /// Whether a newer snapshot must be written. A voter that no longer has this state's digest can sign only a newer
     /// one, so once there is such a voter, unreachable or faulty voters are awaited for at most [`TIMEOUT`].
-    fn is_over(&self, asked_for: Duration) -> bool {
+    fn needs_newer_snapshot(&self, asked_for: Duration) -> bool {
         self.lapsed || (!self.lost.is_empty() && asked_for >= TIMEOUT)
     }
 }
@@ -145,17 +136,22 @@ impl Signing {
         Self { node, signers, channels, stop: watch::Sender::new(false) }
     }
 
-    /// Cancels [`Self::collect`].
+    /// Cancels [`Self::collect_signatures`].
     pub(crate) fn stop(&self) {
         self.stop.send_replace(true);
     }
 
     /// Signs a state if this node had the same digest at that entry.
-    pub(crate) async fn sign(&self, own: &StateMachine, asked: &SignedStateSummary) -> Result<Vec<u8>, NotSigned> {
-        let mut applied = own.applied_index();
+    pub(crate) async fn sign_if_digest_matches(
+        &self,
+        own: &StateMachine,
+        asked: &SignedStateSummary,
+    ) -> Result<Vec<u8>, NotSigned> {
+        let mut applied = own.watch_applied_index();
         // A timeout is reported below, as `Behind`.
         let _ = timeout(BEHIND_MAX, applied.wait_for(|applied| *applied >= asked.index)).await;
-        let (applied, index) = (*applied.borrow(), asked.index);
+        let applied = *applied.borrow();
+        let index = asked.index;
         match own.digest_at(index) {
             Some(digest) if digest == asked.digest => self.signers.sign(asked).ok_or(NotSigned::NoKey),
             Some(_) => Err(NotSigned::Others(index)),
@@ -165,21 +161,22 @@ impl Signing {
     }
 
     /// Requests signatures until a majority has signed this node's state, or no longer can.
-    pub(crate) async fn collect(&self, own: &StateMachine, state: &SignedStateSummary) -> Collected {
+    pub(crate) async fn collect_signatures(&self, own: &StateMachine, state: &SignedStateSummary) -> Collected {
         let mut stop = self.stop.subscribe();
         tokio::select! {
-            collected = self.ask(own, state) => collected,
+            collected = self.ask_voters_until_decided(own, state) => collected,
             _ = stop.wait_for(|stop| *stop) => Collected::Stopped,
         }
     }
 
-    async fn ask(&self, own: &StateMachine, state: &SignedStateSummary) -> Collected {
-        let (mut round, began) = (Round::default(), Instant::now());
+    async fn ask_voters_until_decided(&self, own: &StateMachine, state: &SignedStateSummary) -> Collected {
+        let mut round = Round::default();
+        let began = Instant::now();
         let mut log_at = began + TIMEOUT;
         loop {
-            match self.ask_once(own, state, &mut round).await {
+            match self.ask_remaining_voters_once(own, state, &mut round).await {
                 Ok(Some(proof)) => return Collected::Proof(proof),
-                Ok(None) if round.is_over(began.elapsed()) => {
+                Ok(None) if round.needs_newer_snapshot(began.elapsed()) => {
                     tracing::info!(index = state.index, said = ?round.said, "another snapshot is written: most voters cannot sign this one");
                     sleep(ANOTHER_AFTER).await;
                     return Collected::Lapsed;
@@ -189,7 +186,8 @@ impl Signing {
             }
             if Instant::now() >= log_at {
                 log_at = Instant::now() + TIMEOUT;
-                let (index, said) = (state.index, &round.said);
+                let index = state.index;
+                let said = &round.said;
                 tracing::warn!(
                     index,
                     ?said,
@@ -201,7 +199,7 @@ impl Signing {
     }
 
     /// Sends one request to each voter that has not signed yet and still could.
-    async fn ask_once(
+    async fn ask_remaining_voters_once(
         &self,
         own: &StateMachine,
         state: &SignedStateSummary,
@@ -210,7 +208,7 @@ impl Signing {
         let (voters, majority) = self.signers.voters(&*own.view().rows())?;
         let left = voters.iter().filter(|voter| !round.signed.contains_key(voter) && !round.lost.contains(voter));
         let mut asked: FuturesUnordered<_> =
-            left.map(|voter| async move { (*voter, self.ask_voter(own, *voter, state).await) }).collect();
+            left.map(|voter| async move { (*voter, self.ask_voter_to_sign(own, *voter, state).await) }).collect();
         while let Some((voter, answer)) = asked.next().await {
             match answer {
                 Ok(signature) => drop(round.signed.insert(voter, signature)),
@@ -232,19 +230,19 @@ impl Signing {
         Ok(None)
     }
 
-    async fn ask_voter(
+    async fn ask_voter_to_sign(
         &self,
         own: &StateMachine,
         voter: NodeId,
         state: &SignedStateSummary,
     ) -> Result<Vec<u8>, Status> {
         if voter == self.node {
-            return Ok(self.sign(own, state).await?);
+            return Ok(self.sign_if_digest_matches(own, state).await?);
         }
         let members = own.members();
         let address = members.addresses.get(&voter).ok_or_else(|| Status::unavailable("it has no address"))?;
-        let mut client =
-            network::client(&*self.channels, voter, address).map_err(|error| Status::unavailable(error.to_string()))?;
+        let mut client = network::meta_service_client(&*self.channels, voter, address)
+            .map_err(|error| Status::unavailable(error.to_string()))?;
         let digest = state.digest.to_vec().into();
         let mut request = Request::new(SignStateRequest { log_index: state.index, digest });
         request.set_timeout(CALL_DEADLINE);
@@ -266,9 +264,9 @@ mod tests {
             lapsed,
             ..Round::default()
         };
-        assert!(!round(&[2], false).is_over(Duration::ZERO), "it may come back");
-        assert!(round(&[2], false).is_over(TIMEOUT));
-        assert!(!round(&[], false).is_over(TIMEOUT * 100), "nobody could sign another one either");
-        assert!(round(&[2, 3], true).is_over(Duration::ZERO));
+        assert!(!round(&[2], false).needs_newer_snapshot(Duration::ZERO), "it may come back");
+        assert!(round(&[2], false).needs_newer_snapshot(TIMEOUT));
+        assert!(!round(&[], false).needs_newer_snapshot(TIMEOUT * 100), "nobody could sign another one either");
+        assert!(round(&[2, 3], true).needs_newer_snapshot(Duration::ZERO));
     }
 }

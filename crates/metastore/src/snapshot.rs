@@ -69,25 +69,25 @@ impl SnapshotFolder {
     }
 
     /// The manifest as it is stored and sent.
-    pub(crate) fn sealed_manifest(&self) -> Vec<u8> {
-        encoding::seal(MAGIC, &self.manifest)
+    pub(crate) fn encoded_manifest(&self) -> Vec<u8> {
+        encoding::encode_with_checksum(MAGIC, &self.manifest)
     }
 
-    pub(crate) fn file(&self, name: &str) -> PathBuf {
+    pub(crate) fn file_path(&self, name: &str) -> PathBuf {
         self.path.join(DB_FOLDER).join(name)
     }
 
     /// Proof that a majority of voters signed the state.
-    pub(crate) fn proof(&self) -> Option<&Opaque> {
+    pub(crate) fn majority_proof(&self) -> Option<&Opaque> {
         self.proof.get()
     }
 
-    fn last(&self) -> Option<LogId> {
+    fn last_log_id(&self) -> Option<LogId> {
         self.manifest.last_log_id()
     }
 
     /// A sequence number, assigned when this node starts to build or receive the snapshot.
-    pub(crate) fn number(&self) -> u64 {
+    pub(crate) fn snapshot_number(&self) -> u64 {
         self.number
     }
 
@@ -99,25 +99,26 @@ impl SnapshotFolder {
     /// Reads every file and compares it with the manifest.
     pub(crate) fn verify(&self) -> Result<(), StoreError> {
         self.manifest.files.iter().try_for_each(|expected| {
-            let path = self.file(&expected.name);
-            let found = describe(&path, &expected.name)?;
-            compare(&path, expected, &found)
+            let path = self.file_path(&expected.name);
+            let found = hash_file(&path, &expected.name)?;
+            check_size_and_digest(&path, expected, &found)
         })
     }
 
-    /// Makes a state folder from this snapshot: SST files are hard-linked, the rest copied, all synced.
-    pub(crate) fn unpack(&self, to: &Path) -> Result<(), StoreError> {
+    /// Makes a state folder from this snapshot: SST files are hard-linked, the rest copied, all synced. Whatever is at
+    /// `to` is removed first, so it must be a folder that the pointer does not name.
+    pub(crate) fn unpack_to_state_folder(&self, to: &Path) -> Result<(), StoreError> {
         durable::remove_folder(to)?;
         durable::create_folder(to)?;
-        link_files(&self.path.join(DB_FOLDER), to, &self.manifest)?;
+        link_or_copy_files(&self.path.join(DB_FOLDER), to, &self.manifest)?;
         Ok(durable::sync(to)?)
     }
 
     /// Removes the folder file by file. After each file the thread sleeps for as long as the removal took.
     /// Freeing a large file can delay every sync on the disk by 100 ms; the pauses let the log sync in between.
-    fn remove(&self) -> Result<(), FileError> {
+    fn remove_throttled(&self) -> Result<(), FileError> {
         // The manifest goes first, so that a half-removed folder is not mistaken for a snapshot.
-        let files = self.manifest.files.iter().map(|file| self.file(&file.name));
+        let files = self.manifest.files.iter().map(|file| self.file_path(&file.name));
         for file in [self.path.join(MANIFEST_FILE)].into_iter().chain(files) {
             let began = Instant::now();
             // A removal that fails here fails again below, and is reported there.
@@ -131,7 +132,7 @@ impl SnapshotFolder {
 impl Drop for SnapshotFolder {
     fn drop(&mut self) {
         if self.obsolete.load(Ordering::Acquire)
-            && let Err(error) = self.remove()
+            && let Err(error) = self.remove_throttled()
         {
             tracing::warn!(%error, "an old snapshot stays until the next start");
         }
@@ -149,14 +150,15 @@ impl Kept {
     /// Keeps `snapshot` if it is the newest, or the newest signed. Any that is not kept is removed with its last
     /// reader. Returns the snapshots that were kept before.
     #[must_use = "dropping them may remove gigabytes: do it after the lock is released"]
-    fn take(&mut self, snapshot: &Arc<SnapshotFolder>) -> [Option<Arc<SnapshotFolder>>; 2] {
+    fn keep_if_newest(&mut self, snapshot: &Arc<SnapshotFolder>) -> [Option<Arc<SnapshotFolder>>; 2] {
         let before = [self.newest.clone(), self.signed.clone()];
-        let is_latest =
-            |kept: &Option<Arc<SnapshotFolder>>| kept.as_ref().is_none_or(|kept| kept.last() <= snapshot.last());
+        let is_latest = |kept: &Option<Arc<SnapshotFolder>>| {
+            kept.as_ref().is_none_or(|kept| kept.last_log_id() <= snapshot.last_log_id())
+        };
         if is_latest(&self.newest) {
             self.newest = Some(Arc::clone(snapshot));
         }
-        if snapshot.proof().is_some() && is_latest(&self.signed) {
+        if snapshot.majority_proof().is_some() && is_latest(&self.signed) {
             self.signed = Some(Arc::clone(snapshot));
         }
         for each in before.iter().flatten().chain([snapshot]) {
@@ -183,13 +185,14 @@ impl Snapshots {
         let mut found = Vec::new();
         let mut leftovers = Vec::new();
         let mut last_number = 0;
-        for name in durable::names_in(folder)?.iter().filter(|name| *name != "FORMAT") {
-            match snapshot_number(name).map(|number| load(&folder.join(name), number)) {
+        for name in durable::list_entry_names(folder)?.iter().filter(|name| *name != "FORMAT") {
+            match parse_snapshot_number(name).map(|number| load_snapshot_folder(&folder.join(name), number)) {
                 Some(Ok(snapshot)) => {
                     last_number = last_number.max(snapshot.number);
                     found.push(snapshot);
                 }
-                // A damaged snapshot is useless; the state and the log are still there.
+                // Nothing can be installed from it, and it may hold keys that are to be erased. If the state needed
+                // it, `catch_up_with_snapshot` finds the state behind the purged log and refuses to start.
                 Some(Err(error)) => {
                     tracing::warn!(%error, name, "a damaged snapshot is removed");
                     leftovers.push(folder.join(name));
@@ -200,12 +203,12 @@ impl Snapshots {
         found.sort_by_key(|snapshot| (snapshot.manifest.last_log_id(), snapshot.number));
         let mut kept = Kept::default();
         for snapshot in found {
-            drop(kept.take(&Arc::new(snapshot)));
+            drop(kept.keep_if_newest(&Arc::new(snapshot)));
         }
         for leftover in leftovers {
             durable::remove_folder(&leftover)?;
         }
-        let (durable, _) = watch::channel(kept.newest.as_ref().and_then(|snapshot| snapshot.last()));
+        let (durable, _) = watch::channel(kept.newest.as_ref().and_then(|snapshot| snapshot.last_log_id()));
         Ok(Self { folder: folder.to_owned(), next: AtomicU64::new(last_number + 1), kept: Mutex::new(kept), durable })
     }
 
@@ -214,54 +217,61 @@ impl Snapshots {
     }
 
     /// The newest snapshot that a majority of voters signed.
-    pub(crate) fn signed(&self) -> Option<Arc<SnapshotFolder>> {
+    pub(crate) fn newest_signed(&self) -> Option<Arc<SnapshotFolder>> {
         self.lock().signed.clone()
     }
 
     /// Last index of the newest signed snapshot; 0 without one.
     pub(crate) fn signed_index(&self) -> u64 {
-        self.signed().and_then(|signed| signed.last()).map_or(0, |last| last.index)
+        self.newest_signed().and_then(|signed| signed.last_log_id()).map_or(0, |last| last.index)
     }
 
     /// Last entry of the newest durable snapshot.
-    pub(crate) fn durable(&self) -> watch::Receiver<Option<LogId>> {
+    pub(crate) fn watch_durable_log_id(&self) -> watch::Receiver<Option<LogId>> {
         self.durable.subscribe()
     }
 
     /// Whether a folder of a snapshot that began before `number` is still on disk.
-    pub(crate) fn has_before(&self, number: u64) -> Result<bool, FileError> {
-        let names = durable::names_in(&self.folder)?;
-        Ok(names.iter().filter_map(|name| snapshot_number(name)).any(|older| older < number))
+    pub(crate) fn has_folder_numbered_below(&self, number: u64) -> Result<bool, FileError> {
+        let names = durable::list_entry_names(&self.folder)?;
+        Ok(names.iter().filter_map(|name| parse_snapshot_number(name)).any(|older| older < number))
     }
 
     /// Makes a snapshot of `live` as it is now.
-    pub(crate) fn build(&self, live: &Live) -> Result<Arc<SnapshotFolder>, StoreError> {
-        self.write(live, None)
+    pub(crate) fn build_from_live_state(&self, live: &Live) -> Result<Arc<SnapshotFolder>, StoreError> {
+        self.write_snapshot(live, None)
     }
 
     /// Stores the proof that a majority of voters signed `snapshot`, which may be sent from then on.
-    pub(crate) fn sign(&self, snapshot: &Arc<SnapshotFolder>, proof: Vec<u8>) -> Result<(), StoreError> {
+    pub(crate) fn store_majority_proof(
+        &self,
+        snapshot: &Arc<SnapshotFolder>,
+        proof: Vec<u8>,
+    ) -> Result<(), StoreError> {
         let proof = Opaque(proof.into());
-        let form = encoding::seal(MAGIC_SIGNATURES, &proof);
+        let form = encoding::encode_with_checksum(MAGIC_SIGNATURES, &proof);
+        // The proof is durable before the snapshot counts as signed, because that lets the last signed one go.
         durable::replace_file(&snapshot.path.join(SIGNATURES_FILE), &form)?;
         // A proof that is already set proves the same.
         let _ = snapshot.proof.set(proof);
-        let before = self.lock().take(snapshot);
+        let before = self.lock().keep_if_newest(snapshot);
         drop(before);
         Ok(())
     }
 
-    fn write(&self, live: &Live, came: Option<Came>) -> Result<Arc<SnapshotFolder>, StoreError> {
-        let number = self.take_number();
-        let draft = self.draft(number);
+    /// Writes a draft, gives it its name, and only then lets older snapshots and the log go. A crash before the rename
+    /// leaves a draft, which the next start removes. A crash after it leaves one snapshot too many.
+    fn write_snapshot(&self, live: &Live, came: Option<Came>) -> Result<Arc<SnapshotFolder>, StoreError> {
+        let number = self.allocate_number();
+        let draft = self.draft_path(number);
         let db = draft.join(DB_FOLDER);
         durable::remove_folder(&draft)?;
         durable::create_folder(&draft)?;
-        live.checkpoint(&db)?;
+        live.write_checkpoint(&db)?;
         // Read from the checkpoint itself: entries may have been applied to the live state meanwhile.
         let applied = Live::applied_in_checkpoint(&db)?;
-        let files = self.describe_files(&db)?;
-        let mut manifest = manifest_of(&applied, number, files);
+        let files = self.list_files_with_digests(&db)?;
+        let mut manifest = build_manifest(&applied, number, files);
         let (origin, proof) = match came {
             None => (Origin::Built, None),
             Some(Came { snapshot_id, proof }) => {
@@ -269,15 +279,7 @@ impl Snapshots {
                 (Origin::Received, proof)
             }
         };
-        for file in &manifest.files {
-            durable::sync(&db.join(&file.name))?;
-        }
-        durable::sync(&db)?;
-        if let Some(proof) = &proof {
-            durable::replace_file(&draft.join(SIGNATURES_FILE), &encoding::seal(MAGIC_SIGNATURES, proof))?;
-        }
-        durable::replace_file(&draft.join(MANIFEST_FILE), &encoding::seal(MAGIC, &manifest))?;
-        durable::sync(&draft)?;
+        sync_draft_and_write_manifest(&draft, &manifest, proof.as_ref())?;
         let path = self.folder.join(format!("s-{number:08}"));
         durable::rename_folder(&draft, &path)?;
         let snapshot = SnapshotFolder {
@@ -289,12 +291,18 @@ impl Snapshots {
             obsolete: AtomicBool::new(false),
         };
         let snapshot = Arc::new(snapshot);
+        self.keep_and_announce_durable(&snapshot);
+        Ok(snapshot)
+    }
+
+    /// Keeps a snapshot that is on the disk under its name, and lets the log be purged up to the newest.
+    fn keep_and_announce_durable(&self, snapshot: &Arc<SnapshotFolder>) {
         let mut kept = self.lock();
-        let before = kept.take(&snapshot);
-        self.durable.send_replace(kept.newest.as_ref().and_then(|newest| newest.last()));
+        let before = kept.keep_if_newest(snapshot);
+        self.durable.send_replace(kept.newest.as_ref().and_then(|newest| newest.last_log_id()));
+        // The lock goes first: dropping an old snapshot removes its files, and Raft would wait for that.
         drop(kept);
         drop(before);
-        Ok(snapshot)
     }
 
     /// The number of the next snapshot that begins.
@@ -303,11 +311,11 @@ impl Snapshots {
     }
 
     /// Begins to receive a snapshot whose sealed manifest came first.
-    pub(crate) fn receive(&self, sealed_manifest: &[u8]) -> Result<Reception, StoreError> {
-        let manifest = encoding::unseal::<ManifestRow>("a snapshot's manifest", MAGIC, sealed_manifest)?;
-        let number = self.take_number();
-        let draft = self.draft(number);
-        if let Some(bad) = manifest.files.iter().find(|file| !is_file_name(&file.name)) {
+    pub(crate) fn begin_reception(&self, sealed_manifest: &[u8]) -> Result<Reception, StoreError> {
+        let manifest = encoding::decode_with_checksum::<ManifestRow>("a snapshot's manifest", MAGIC, sealed_manifest)?;
+        let number = self.allocate_number();
+        let draft = self.draft_path(number);
+        if let Some(bad) = manifest.files.iter().find(|file| !is_safe_file_name(&file.name)) {
             return Err(StoreError::SnapshotFile { path: draft.join(&bad.name), detail: "not a file name".to_owned() });
         }
         if manifest.files.len() > FILES_MAX {
@@ -319,16 +327,20 @@ impl Snapshots {
     }
 
     /// Stores a received and verified snapshot durably as one of this node's own.
-    pub(crate) fn adopt(&self, received: &Received, proof: Option<Opaque>) -> Result<Arc<SnapshotFolder>, StoreError> {
+    pub(crate) fn store_received(
+        &self,
+        received: &Received,
+        proof: Option<Opaque>,
+    ) -> Result<Arc<SnapshotFolder>, StoreError> {
         let snapshot_id = received.files.manifest.snapshot_id.clone();
-        self.write(&received.rows.live, Some(Came { snapshot_id, proof }))
+        self.write_snapshot(&received.rows.live, Some(Came { snapshot_id, proof }))
     }
 
     /// Makes a snapshot of another folder this node's own.
     pub(crate) fn import(&self, foreign: &SnapshotFolder) -> Result<Arc<SnapshotFolder>, StoreError> {
-        let reception = self.receive(&foreign.sealed_manifest())?;
-        link_files(&foreign.path.join(DB_FOLDER), &reception.draft.join(DB_FOLDER), &reception.manifest)?;
-        self.adopt(&reception.read()?, None)
+        let reception = self.begin_reception(&foreign.encoded_manifest())?;
+        link_or_copy_files(&foreign.path.join(DB_FOLDER), &reception.draft.join(DB_FOLDER), &reception.manifest)?;
+        self.store_received(&reception.load_and_verify_rows()?, None)
     }
 
     /// Whether `snapshot` is one of this node's own.
@@ -338,16 +350,16 @@ impl Snapshots {
 
     /// Lists every file of a checkpoint with its digest. SST files are immutable, so one that the newest snapshot also
     /// links is not hashed again.
-    fn describe_files(&self, db: &Path) -> Result<Vec<FileRow>, StoreError> {
+    fn list_files_with_digests(&self, db: &Path) -> Result<Vec<FileRow>, StoreError> {
         let newest = self.newest();
         let known = newest.iter().flat_map(|newest| {
             newest.manifest.files.iter().filter_map(|file| {
-                let metadata = fs::metadata(newest.file(&file.name)).ok()?;
+                let metadata = fs::metadata(newest.file_path(&file.name)).ok()?;
                 file.name.ends_with(".sst").then_some(((metadata.dev(), metadata.ino()), file))
             })
         });
         let known = known.collect::<BTreeMap<_, _>>();
-        let names = durable::names_in(db)?;
+        let names = durable::list_entry_names(db)?;
         let wanted = names.iter().filter(|name| !name.starts_with("LOG"));
         wanted
             .map(|name| {
@@ -358,17 +370,18 @@ impl Snapshots {
                     Some(file) if file.size_bytes == metadata.len() => {
                         Ok(FileRow { name: name.clone(), ..(*file).clone() })
                     }
-                    Some(_) | None => describe(&path, name),
+                    Some(_) | None => hash_file(&path, name),
                 }
             })
             .collect()
     }
 
-    fn take_number(&self) -> u64 {
+    fn allocate_number(&self) -> u64 {
         self.next.fetch_add(1, Ordering::Relaxed)
     }
 
-    fn draft(&self, number: u64) -> PathBuf {
+    /// A run uses each number once, so whatever lies at this path was left by an earlier run.
+    fn draft_path(&self, number: u64) -> PathBuf {
         self.folder.join(format!("r-{number:08}.tmp"))
     }
 
@@ -410,20 +423,21 @@ impl Reception {
         &self.manifest
     }
 
-    pub(crate) fn file(&self, name: &str) -> PathBuf {
+    pub(crate) fn file_path(&self, name: &str) -> PathBuf {
         self.draft.join(DB_FOLDER).join(name)
     }
 
     /// Copies all rows into a new database, and checks their digest against the manifest.
-    pub(crate) fn read(self) -> Result<Received, StoreError> {
+    pub(crate) fn load_and_verify_rows(self) -> Result<Received, StoreError> {
         let live = Live::open(&self.draft.join(ROWS_FOLDER))?;
-        let sum = live.copy_rows(&self.draft.join(DB_FOLDER))?;
-        let (last, membership) = (self.manifest.last_log_id(), self.manifest.membership.clone().into());
+        let sum = live.copy_rows_from_checkpoint(&self.draft.join(DB_FOLDER))?;
+        let last = self.manifest.last_log_id();
+        let membership = self.manifest.membership.clone().into();
         let applied = Applied { last, membership, sum };
         if self.manifest.digest.is_none_or(|digest| *digest != applied.digest()) {
             return Err(StoreError::SnapshotState { snapshot_id: self.manifest.snapshot_id.clone() });
         }
-        live.write(&[], &applied)?;
+        live.write_entry_changes(&[], &applied)?;
         Ok(Received { rows: StateView { live: Arc::new(live) }, files: self })
     }
 }
@@ -437,7 +451,7 @@ impl Drop for Reception {
 }
 
 /// Checks a file's size and digest against the expected ones.
-pub(crate) fn compare(path: &Path, expected: &FileRow, found: &FileRow) -> Result<(), StoreError> {
+pub(crate) fn check_size_and_digest(path: &Path, expected: &FileRow, found: &FileRow) -> Result<(), StoreError> {
     let detail = if found.size_bytes != expected.size_bytes {
         format!("it has {} bytes, not {}", found.size_bytes, expected.size_bytes)
     } else if found.blake3 != expected.blake3 {
@@ -448,25 +462,44 @@ pub(crate) fn compare(path: &Path, expected: &FileRow, found: &FileRow) -> Resul
     Err(StoreError::SnapshotFile { path: path.to_owned(), detail })
 }
 
-fn load(path: &Path, number: u64) -> Result<SnapshotFolder, StoreError> {
+/// Syncs a draft's files, and adds its proof and its manifest. The manifest comes last, since it vouches for the rest.
+fn sync_draft_and_write_manifest(
+    draft: &Path,
+    manifest: &ManifestRow,
+    proof: Option<&Opaque>,
+) -> Result<(), FileError> {
+    let db = draft.join(DB_FOLDER);
+    for file in &manifest.files {
+        durable::sync(&db.join(&file.name))?;
+    }
+    durable::sync(&db)?;
+    if let Some(proof) = proof {
+        durable::replace_file(&draft.join(SIGNATURES_FILE), &encoding::encode_with_checksum(MAGIC_SIGNATURES, proof))?;
+    }
+    durable::replace_file(&draft.join(MANIFEST_FILE), &encoding::encode_with_checksum(MAGIC, manifest))?;
+    durable::sync(draft)
+}
+
+fn load_snapshot_folder(path: &Path, number: u64) -> Result<SnapshotFolder, StoreError> {
     let bytes = durable::read_file(&path.join(MANIFEST_FILE))?.unwrap_or_default();
-    let manifest = encoding::unseal::<ManifestRow>("a snapshot's manifest", MAGIC, &bytes)?;
+    let manifest = encoding::decode_with_checksum::<ManifestRow>("a snapshot's manifest", MAGIC, &bytes)?;
     let proof = OnceLock::new();
     if let Some(bytes) = durable::read_file(&path.join(SIGNATURES_FILE))? {
-        match encoding::unseal::<Opaque>("the signatures of a snapshot", MAGIC_SIGNATURES, &bytes) {
+        match encoding::decode_with_checksum::<Opaque>("the signatures of a snapshot", MAGIC_SIGNATURES, &bytes) {
             Ok(signatures) => drop(proof.set(signatures)),
             Err(error) => tracing::warn!(%error, number, "a snapshot counts as not signed"),
         }
     }
-    let (origin, obsolete) = (Origin::FoundAtOpen, AtomicBool::new(false));
+    let origin = Origin::FoundAtOpen;
+    let obsolete = AtomicBool::new(false);
     Ok(SnapshotFolder { path: path.to_owned(), number, origin, manifest, proof, obsolete })
 }
 
-fn snapshot_number(name: &str) -> Option<u64> {
+fn parse_snapshot_number(name: &str) -> Option<u64> {
     name.strip_prefix("s-")?.parse().ok()
 }
 
-fn manifest_of(applied: &Applied, number: u64, files: Vec<FileRow>) -> ManifestRow {
+fn build_manifest(applied: &Applied, number: u64, files: Vec<FileRow>) -> ManifestRow {
     let position = applied.last.map_or_else(|| "none".to_owned(), |id| id.to_string());
     ManifestRow {
         snapshot_id: format!("{position}-{number}"),
@@ -477,7 +510,7 @@ fn manifest_of(applied: &Applied, number: u64, files: Vec<FileRow>) -> ManifestR
     }
 }
 
-fn describe(path: &Path, name: &str) -> Result<FileRow, StoreError> {
+fn hash_file(path: &Path, name: &str) -> Result<FileRow, StoreError> {
     let read = || {
         let mut file = File::open(path)?;
         let mut hasher = blake3::Hasher::new();
@@ -496,20 +529,21 @@ fn describe(path: &Path, name: &str) -> Result<FileRow, StoreError> {
     Ok(FileRow { name: name.to_owned(), size_bytes, blake3 })
 }
 
-fn link_files(from: &Path, to: &Path, manifest: &ManifestRow) -> Result<(), FileError> {
+fn link_or_copy_files(from: &Path, to: &Path, manifest: &ManifestRow) -> Result<(), FileError> {
     for file in &manifest.files {
-        let (source, target) = (from.join(&file.name), to.join(&file.name));
+        let source = from.join(&file.name);
+        let target = to.join(&file.name);
         // SST files are immutable. RocksDB may append to its other files, so they are copied.
         if file.name.ends_with(".sst") {
             durable::link_or_copy(&source, &target)?;
         } else {
-            durable::copy(&source, &target)?;
+            durable::copy_and_sync(&source, &target)?;
         }
     }
     durable::sync(to)
 }
 
-fn is_file_name(name: &str) -> bool {
+fn is_safe_file_name(name: &str) -> bool {
     (1..=64).contains(&name.len())
         && !name.starts_with('.')
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.' | b'_'))
@@ -525,10 +559,10 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let snapshots = Snapshots::open(&folder.path().join("snapshots")).unwrap();
         let live = Live::open(&folder.path().join("state")).unwrap();
-        let [old, new] = [(); 2].map(|()| snapshots.build(&live).unwrap());
+        let [old, new] = [(); 2].map(|()| snapshots.build_from_live_state(&live).unwrap());
         let path = old.path.clone();
         let mut kept = Kept { newest: Some(old), signed: None };
-        let before = kept.take(&new);
+        let before = kept.keep_if_newest(&new);
         assert!(path.exists());
         drop(before);
         assert!(!path.exists());
@@ -540,9 +574,9 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let open = || Snapshots::open(&folder.path().join("snapshots")).unwrap();
         let (snapshots, live) = (open(), Live::open(&folder.path().join("state")).unwrap());
-        let [first, second] = [(); 2].map(|()| snapshots.build(&live).unwrap());
-        snapshots.sign(&first, vec![1]).unwrap();
+        let [first, second] = [(); 2].map(|()| snapshots.build_from_live_state(&live).unwrap());
+        snapshots.store_majority_proof(&first, vec![1]).unwrap();
         drop((first, second, snapshots));
-        assert!(open().signed().is_some());
+        assert!(open().newest_signed().is_some());
     }
 }

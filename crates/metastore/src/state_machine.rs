@@ -35,7 +35,7 @@ use crate::{
     },
     signing::{Collected, Signing},
     snapshot::{SnapshotFolder, Snapshots},
-    store_error::{StoreError, blocking, writing_snapshot, writing_state},
+    store_error::{StoreError, run_blocking, snapshot_write_error, state_write_error},
 };
 
 const POINTER_FILE: &str = "CURRENT";
@@ -71,8 +71,8 @@ impl StateMachine {
     /// Opens or creates the state in `folder` and its snapshots in `snapshot_folder`, which have been claimed.
     pub(crate) fn open(folder: &Path, snapshot_folder: &Path, applier: Arc<dyn Applier>) -> Result<Self, StoreError> {
         let snapshots = Snapshots::open(snapshot_folder)?;
-        let live = Live::open(&open_live_folder(folder)?)?;
-        let applied = live.applied()?;
+        let live = Live::open(&select_live_folder_and_remove_others(folder)?)?;
+        let applied = live.read_applied()?;
         let (applied_index, _) = watch::channel(applied.index());
         let mut recent = RecentDigests::default();
         recent.push(&applied);
@@ -92,18 +92,18 @@ impl StateMachine {
     }
 
     /// From here on each new snapshot is signed before Raft is told of it.
-    pub(crate) fn sign_with(&self, signing: Arc<Signing>) {
+    pub(crate) fn enable_snapshot_signing(&self, signing: Arc<Signing>) {
         // Called once, where the node is opened.
         let _ = self.state.signing.set(signing);
     }
 
     /// See [`Applier::admit`].
-    pub(crate) fn admit(&self, from: NodeId, command: &Bytes) -> Result<(), String> {
+    pub(crate) fn check_peer_command(&self, from: NodeId, command: &Bytes) -> Result<(), String> {
         self.state.applier.admit(from, command)
     }
 
     /// See [`Applier::check_readable`].
-    pub(crate) fn check_readable(&self, command: &Bytes) -> Result<(), String> {
+    pub(crate) fn check_command_decodable(&self, command: &Bytes) -> Result<(), String> {
         self.state.applier.check_readable(command)
     }
 
@@ -122,7 +122,7 @@ impl StateMachine {
         if let Some(snapshot) = snapshot {
             tracing::info!(applied = text(applied), snapshot = text(last), "the state catches up with its snapshot");
             snapshot.verify()?;
-            self.state.install(&snapshot)?;
+            self.state.install_snapshot(&snapshot)?;
         }
         Ok(last)
     }
@@ -139,7 +139,7 @@ impl StateMachine {
         Members::from(self.state.applied().membership.membership())
     }
 
-    pub(crate) fn applied_index(&self) -> watch::Receiver<u64> {
+    pub(crate) fn watch_applied_index(&self) -> watch::Receiver<u64> {
         self.state.applied_index.subscribe()
     }
 
@@ -149,11 +149,11 @@ impl StateMachine {
     }
 
     pub(crate) fn digest_at(&self, index: u64) -> Option<StateDigest> {
-        self.state.recent.lock().unwrap_or_else(PoisonError::into_inner).at(index)
+        self.state.recent.lock().unwrap_or_else(PoisonError::into_inner).digest_at(index)
     }
 
     /// Folders of replaced states that are still on the disk.
-    pub(crate) fn replaced(&self) -> Vec<std::path::PathBuf> {
+    pub(crate) fn replaced_folders(&self) -> Vec<std::path::PathBuf> {
         let mut replaced = self.state.replaced.lock().unwrap_or_else(PoisonError::into_inner);
         replaced.retain(|folder| folder.exists());
         replaced.clone()
@@ -179,8 +179,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     {
         let entries = entries.into_iter().collect::<Vec<_>>();
         let state = Arc::clone(&self.state);
-        let applied = blocking(move || entries.into_iter().map(|entry| state.apply(entry)).collect()).await;
-        applied.map_err(writing_state)
+        let applied = run_blocking(move || entries.into_iter().map(|entry| state.apply(entry)).collect()).await;
+        applied.map_err(state_write_error)
     }
 
     async fn get_snapshot_builder(&mut self) -> Self {
@@ -193,16 +193,16 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 
     async fn install_snapshot(&mut self, _: &SnapshotMeta, snapshot: Box<SnapshotData>) -> Result<(), StorageError> {
         let state = Arc::clone(&self.state);
-        let installed = blocking(move || {
+        let installed = run_blocking(move || {
             let received = snapshot.folder.ok_or(StoreError::SnapshotAbsent)?;
             let own = if state.snapshots.owns(&received) { received } else { state.snapshots.import(&received)? };
-            state.install(&own)
+            state.install_snapshot(&own)
         });
-        installed.await.map_err(writing_snapshot)
+        installed.await.map_err(snapshot_write_error)
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<TypeConfig>>, StorageError> {
-        Ok(self.state.to_send().map(as_snapshot))
+        Ok(self.state.snapshot_for_raft().map(to_raft_snapshot))
     }
 }
 
@@ -210,20 +210,25 @@ impl RaftSnapshotBuilder<TypeConfig> for StateMachine {
     async fn build_snapshot(&mut self) -> Result<Snapshot<TypeConfig>, StorageError> {
         loop {
             let state = Arc::clone(&self.state);
-            let built = blocking(move || state.snapshots.build(&state.live())).await.map_err(writing_snapshot)?;
+            let built = run_blocking(move || state.snapshots.build_from_live_state(&state.live()))
+                .await
+                .map_err(snapshot_write_error)?;
             tracing::info!(snapshot = built.manifest().snapshot_id, "snapshot written");
-            let (Some(signing), Some(signed)) = (self.state.signing.get(), built.manifest().state()) else {
-                return Ok(as_snapshot(built));
+            let (Some(signing), Some(signed)) = (self.state.signing.get(), built.manifest().state_to_sign()) else {
+                return Ok(to_raft_snapshot(built));
             };
-            match signing.collect(self, &signed).await {
+            match signing.collect_signatures(self, &signed).await {
                 Collected::Proof(proof) => {
-                    let (state, snapshot) = (Arc::clone(&self.state), Arc::clone(&built));
-                    blocking(move || state.snapshots.sign(&snapshot, proof)).await.map_err(writing_snapshot)?;
+                    let state = Arc::clone(&self.state);
+                    let snapshot = Arc::clone(&built);
+                    run_blocking(move || state.snapshots.store_majority_proof(&snapshot, proof))
+                        .await
+                        .map_err(snapshot_write_error)?;
                     tracing::info!(snapshot = built.manifest().snapshot_id, "snapshot signed by most voters");
-                    return Ok(as_snapshot(built));
+                    return Ok(to_raft_snapshot(built));
                 }
                 Collected::Lapsed => {}
-                Collected::Stopped => return Ok(as_snapshot(self.state.to_send().unwrap_or(built))),
+                Collected::Stopped => return Ok(to_raft_snapshot(self.state.snapshot_for_raft().unwrap_or(built))),
             }
         }
     }
@@ -267,20 +272,20 @@ impl State {
         }
         for change in &changes {
             if let Some(old) = &change.old {
-                applied.sum.subtract(change.table, &change.key, old);
+                applied.sum.subtract_row(change.table, &change.key, old);
             }
             if let Some(new) = &change.new {
-                applied.sum.add(change.table, &change.key, new);
+                applied.sum.add_row(change.table, &change.key, new);
             }
         }
         applied.last = Some(entry.log_id);
-        view.live.write(&changes, &applied)?;
-        self.stands_at(applied);
-        self.bound_replay(began.elapsed());
+        view.live.write_entry_changes(&changes, &applied)?;
+        self.publish_applied(applied);
+        self.flush_if_replay_too_long(began.elapsed());
         Ok(Outcomes(outcomes.into_iter().map(|outcome| Opaque(Bytes::from(outcome))).collect()))
     }
 
-    fn bound_replay(&self, took: Duration) {
+    fn flush_if_replay_too_long(&self, took: Duration) {
         let mut unflushed = self.unflushed.lock().unwrap_or_else(PoisonError::into_inner);
         *unflushed += took;
         if *unflushed < REPLAY_MAX {
@@ -298,46 +303,50 @@ impl State {
     }
 
     /// Replaces the live database with a snapshot. Readers of the old one keep it until they are done.
-    fn install(&self, snapshot: &SnapshotFolder) -> Result<(), StoreError> {
-        let name = self.next_live_name()?;
+    fn install_snapshot(&self, snapshot: &SnapshotFolder) -> Result<(), StoreError> {
+        let name = self.next_live_folder_name()?;
         let path = self.folder.join(&name);
-        snapshot.unpack(&path)?;
+        snapshot.unpack_to_state_folder(&path)?;
         let live = Live::open(&path)?;
-        let applied = live.applied()?;
+        let applied = live.read_applied()?;
         let manifest = snapshot.manifest();
+        let is_at_other_entry = applied.last != manifest.last_log_id();
         // An older release's manifest has no valid digest; its files were checked instead.
-        if applied.last != manifest.last_log_id() || manifest.digest.is_some_and(|digest| *digest != applied.digest()) {
+        let has_other_rows = manifest.digest.is_some_and(|digest| *digest != applied.digest());
+        if is_at_other_entry || has_other_rows {
             return Err(StoreError::SnapshotState { snapshot_id: manifest.snapshot_id.clone() });
         }
+        // The new folder is checked and durable before the pointer names it, and the old one is given up only after
+        // that. So a crash leaves the pointer at a whole state.
         durable::sync(&self.folder)?;
         durable::replace_file(&self.folder.join(POINTER_FILE), format!("{name}\n").as_bytes())?;
         let old = {
             let mut current = self.live.write().unwrap_or_else(PoisonError::into_inner);
             std::mem::replace(&mut *current, Arc::new(live))
         };
-        self.replaced.lock().unwrap_or_else(PoisonError::into_inner).push(old.mark_replaced());
+        self.replaced.lock().unwrap_or_else(PoisonError::into_inner).push(old.mark_for_removal());
         self.recent.lock().unwrap_or_else(PoisonError::into_inner).clear();
         tracing::info!(snapshot = manifest.snapshot_id, "snapshot installed");
-        self.stands_at(applied);
+        self.publish_applied(applied);
         Ok(())
     }
 
     /// The snapshot to report to Raft: the newest signed one, or else an unsigned one, which `network` does not send.
-    fn to_send(&self) -> Option<Arc<SnapshotFolder>> {
-        self.snapshots.signed().or_else(|| self.snapshots.newest())
+    fn snapshot_for_raft(&self) -> Option<Arc<SnapshotFolder>> {
+        self.snapshots.newest_signed().or_else(|| self.snapshots.newest())
     }
 
-    fn stands_at(&self, applied: Applied) {
+    fn publish_applied(&self, applied: Applied) {
         let index = applied.index();
         self.recent.lock().unwrap_or_else(PoisonError::into_inner).push(&applied);
         *self.applied.lock().unwrap_or_else(PoisonError::into_inner) = applied;
         self.applied_index.send_replace(index);
     }
 
-    fn next_live_name(&self) -> Result<String, StoreError> {
-        let names = durable::names_in(&self.folder)?;
-        let last = names.iter().filter_map(|name| live_number(name)).max().unwrap_or(0);
-        Ok(live_name(last + 1))
+    fn next_live_folder_name(&self) -> Result<String, StoreError> {
+        let names = durable::list_entry_names(&self.folder)?;
+        let last = names.iter().filter_map(|name| parse_live_folder_number(name)).max().unwrap_or(0);
+        Ok(live_folder_name(last + 1))
     }
 
     fn live(&self) -> Arc<Live> {
@@ -351,25 +360,27 @@ impl State {
 
 /// Returns the folder that the pointer names, and removes others left by a crash. A new state gets its pointer before
 /// its folder, so that a folder without a pointer is never taken for a new state.
-pub(crate) fn open_live_folder(folder: &Path) -> Result<PathBuf, StoreError> {
+pub(crate) fn select_live_folder_and_remove_others(folder: &Path) -> Result<PathBuf, StoreError> {
     let pointer = folder.join(POINTER_FILE);
-    let others = durable::names_in(folder)?.into_iter().filter(|name| live_number(name).is_some());
+    let others = durable::list_entry_names(folder)?.into_iter().filter(|name| parse_live_folder_number(name).is_some());
     let others = others.collect::<Vec<_>>();
     let current = match durable::read_file(&pointer)? {
         Some(bytes) => {
             let name = String::from_utf8_lossy(&bytes).trim_end().to_owned();
-            if live_number(&name).is_none() {
+            if parse_live_folder_number(&name).is_none() {
                 return Err(StoreError::Pointer { path: pointer });
             }
             name
         }
         None if others.is_empty() => {
-            let name = live_name(1);
+            let name = live_folder_name(1);
             durable::replace_file(&pointer, format!("{name}\n").as_bytes())?;
             name
         }
+        // Without the pointer, nothing tells the live state from one that was half installed.
         None => return Err(StoreError::Pointer { path: pointer }),
     };
+    // Each of the others was either never named or has been replaced.
     for leftover in others.iter().filter(|name| **name != current) {
         durable::remove_folder(&folder.join(leftover))?;
     }
@@ -379,20 +390,21 @@ pub(crate) fn open_live_folder(folder: &Path) -> Result<PathBuf, StoreError> {
 }
 
 /// The folder that the pointer names. Nothing is changed.
-pub(crate) fn live_folder(folder: &Path) -> Result<PathBuf, StoreError> {
+pub(crate) fn find_live_folder(folder: &Path) -> Result<PathBuf, StoreError> {
     let pointer = folder.join(POINTER_FILE);
-    let number = durable::read_file(&pointer)?.and_then(|name| live_number(String::from_utf8_lossy(&name).trim_end()));
-    Ok(folder.join(live_name(number.ok_or(StoreError::Pointer { path: pointer })?)))
+    let number = durable::read_file(&pointer)?
+        .and_then(|name| parse_live_folder_number(String::from_utf8_lossy(&name).trim_end()));
+    Ok(folder.join(live_folder_name(number.ok_or(StoreError::Pointer { path: pointer })?)))
 }
 
-fn live_name(number: u64) -> String {
+fn live_folder_name(number: u64) -> String {
     format!("live-{number:08}")
 }
 
-fn live_number(name: &str) -> Option<u64> {
+fn parse_live_folder_number(name: &str) -> Option<u64> {
     name.strip_prefix("live-")?.parse().ok()
 }
 
-fn as_snapshot(folder: Arc<SnapshotFolder>) -> Snapshot<TypeConfig> {
-    Snapshot { meta: folder.manifest().meta(), snapshot: Box::new(SnapshotData { folder: Some(folder) }) }
+fn to_raft_snapshot(folder: Arc<SnapshotFolder>) -> Snapshot<TypeConfig> {
+    Snapshot { meta: folder.manifest().to_snapshot_meta(), snapshot: Box::new(SnapshotData { folder: Some(folder) }) }
 }

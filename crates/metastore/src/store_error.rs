@@ -30,7 +30,7 @@ pub enum StoreError {
     #[error(
         "the log in {} is damaged: {source}; what this node has promised is not known any more; {}",
         path.display(),
-        crate::guard::WHEN_LOST
+        WHEN_LOST
     )]
     LogDamaged { path: PathBuf, source: rocksdb::Error },
     /// The log ends, or is damaged, before a write that was synced.
@@ -38,7 +38,7 @@ pub enum StoreError {
         "the log in {} is damaged: {found} of its {synced} synced writes can be read; what this node has promised is not \
          known any more; {}",
         path.display(),
-        crate::guard::WHEN_LOST
+        WHEN_LOST
     )]
     LogShort {
         path: PathBuf,
@@ -93,7 +93,7 @@ pub enum StoreError {
     #[error(
         "the state stands at {applied} and the log begins after {purged}, but no snapshot covers what is between; \
          {}",
-        crate::guard::WHEN_LOST
+        WHEN_LOST
     )]
     StateLost {
         /// Last entry in the state.
@@ -128,7 +128,7 @@ pub enum StoreError {
 }
 
 /// Whether the error is corruption, rather than a failure to access the files.
-pub(crate) fn is_damage(error: &rocksdb::Error) -> bool {
+pub(crate) fn is_corruption(error: &rocksdb::Error) -> bool {
     error.kind() == rocksdb::ErrorKind::Corruption
 }
 
@@ -144,7 +144,7 @@ impl<T> Tried<T> for Result<T, rocksdb::Error> {
 }
 
 /// Runs file and database work on a blocking thread.
-pub(crate) async fn blocking<T: Send + 'static>(
+pub(crate) async fn run_blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
 ) -> Result<T, StoreError> {
     match tokio::task::spawn_blocking(work).await {
@@ -153,18 +153,24 @@ pub(crate) async fn blocking<T: Send + 'static>(
     }
 }
 
-pub(crate) fn reading_logs(error: StoreError) -> StorageError {
+pub(crate) fn raft_log_read_error(error: StoreError) -> StorageError {
     StorageIoError::read_logs(&error).into()
 }
 
-pub(crate) fn writing_logs(error: StoreError) -> StorageError {
+pub(crate) fn raft_log_write_error(error: StoreError) -> StorageError {
     StorageIoError::write_logs(&error).into()
 }
 
-pub(crate) fn writing_state(error: StoreError) -> StorageError {
+pub(crate) fn state_write_error(error: StoreError) -> StorageError {
     StorageIoError::write_state_machine(&error).into()
 }
 
-pub(crate) fn writing_snapshot(error: StoreError) -> StorageError {
+pub(crate) fn snapshot_write_error(error: StoreError) -> StorageError {
     StorageIoError::write_snapshot(None, &error).into()
 }
+
+/// Advice for a node whose metadata is lost or behind. The node cannot know whether the others still have theirs.
+pub(crate) const WHEN_LOST: &str = "delete nothing yet. If the cluster serves without this node, first replace it if it votes (`strongroom cluster voter replace`). \
+    Once it has no vote, move its metadata and its guard file away and start it: it returns as a learner with its disks. \
+    If the other nodes have lost theirs too, keep keys and disks, and restore: `strongroom node load-backup`, \
+    as docs/operate/restore.md says under \"All metadata is gone\"";

@@ -17,11 +17,12 @@ use tokio_rustls::{TlsConnector, client::TlsStream};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status};
 
-use crate::listen::SEND_BYTES_MAX;
-use crate::pki::peer_name;
-use crate::shard_link::{ALPN_PACED, ALPN_SHARDS, ShardLinks};
+use crate::pki::peer_dns_name;
+use crate::shard_link::ShardLinks;
 use crate::socket::Socket;
-use crate::tuning::{NetTuning, UNACKNOWLEDGED_MAX, tune_endpoint, tune_socket};
+use crate::tuning::{
+    ALPN_PACED, ALPN_SHARDS, NetTuning, SEND_BYTES_MAX, UNACKNOWLEDGED_MAX, tune_endpoint, tune_socket,
+};
 
 /// An address or name that cannot be called.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, ToMessage)]
@@ -53,7 +54,7 @@ struct Inner {
 type Kept<T> = Mutex<HashMap<(String, String), T>>;
 
 /// The cached value for an address and a name, made on first use.
-fn kept<T: Clone>(
+fn cached_or_create<T: Clone>(
     all: &Kept<T>,
     address: &str,
     name: &str,
@@ -87,46 +88,46 @@ impl Channels {
     /// The same, with nodes that are called at these addresses, whatever the cluster says: a majority that moved has to find
     /// itself before it can say anything. Each must still prove to be that very node.
     #[must_use]
-    pub fn with_moved(self, moved: BTreeMap<NodeId, String>) -> Self {
+    pub fn with_address_overrides(self, moved: BTreeMap<NodeId, String>) -> Self {
         Self { moved: Arc::new(moved), ..self }
     }
 
     /// The channel to `HOST:PORT`, whose certificate must carry that host.
-    pub fn channel(&self, address: &str) -> Result<Channel, AddressError> {
-        let host = split(address)?.0.to_owned();
-        self.channel_named(address, &host)
+    pub fn channel_to_address(&self, address: &str) -> Result<Channel, AddressError> {
+        let host = split_host_and_port(address)?.0.to_owned();
+        self.channel_with_server_name(address, &host)
     }
 
     /// The channel to a node's peer port: whatever answers at the address must be that very node.
-    pub fn peer(&self, node: NodeId, address: &str) -> Result<Channel, AddressError> {
-        self.channel_named(self.address_of(node, address), &peer_name(node))
+    pub fn peer_channel(&self, node: NodeId, address: &str) -> Result<Channel, AddressError> {
+        self.channel_with_server_name(self.effective_address(node, address), &peer_dns_name(node))
     }
 
-    /// The connections that carry shards to and from a node, which must prove itself as for [`Self::peer`].
-    pub fn shards(&self, node: NodeId, address: &str) -> Result<ShardLinks, AddressError> {
-        let (address, name) = (self.address_of(node, address), peer_name(node));
-        kept(&self.inner.links, address, &name, || {
-            Ok(ShardLinks::new(self.connector(address, &name, &self.inner.tls_for_shards)?))
+    /// The connections that carry shards to and from a node, which must prove itself as for [`Self::peer_channel`].
+    pub fn shard_links(&self, node: NodeId, address: &str) -> Result<ShardLinks, AddressError> {
+        let (address, name) = (self.effective_address(node, address), peer_dns_name(node));
+        cached_or_create(&self.inner.links, address, &name, || {
+            Ok(ShardLinks::new(self.build_connector(address, &name, &self.inner.tls_for_shards)?))
         })
     }
 
-    fn address_of<'a>(&'a self, node: NodeId, address: &'a str) -> &'a str {
+    fn effective_address<'a>(&'a self, node: NodeId, address: &'a str) -> &'a str {
         self.moved.get(&node).map_or(address, String::as_str)
     }
 
     /// The channel to `HOST:PORT`, whose certificate must carry `name`.
-    pub fn channel_named(&self, address: &str, name: &str) -> Result<Channel, AddressError> {
-        kept(&self.inner.open, address, name, || self.connect_lazily(address, name))
+    pub fn channel_with_server_name(&self, address: &str, name: &str) -> Result<Channel, AddressError> {
+        cached_or_create(&self.inner.open, address, name, || self.connect_lazily(address, name))
     }
 
     /// Forgets the channels to an address, such as that of a node that was removed. Calls under way go on.
-    pub fn forget(&self, address: &str) {
+    pub fn forget_address(&self, address: &str) {
         self.inner.open.lock().unwrap_or_else(PoisonError::into_inner).retain(|(other, _), _| other != address);
         self.inner.links.lock().unwrap_or_else(PoisonError::into_inner).retain(|(other, _), _| other != address);
     }
 
     fn connect_lazily(&self, address: &str, name: &str) -> Result<Channel, AddressError> {
-        let connector = Arc::new(self.connector(address, name, &self.inner.tls)?);
+        let connector = Arc::new(self.build_connector(address, name, &self.inner.tls)?);
         let not_an_address = |_| AddressError::NotAnAddress { address: address.to_owned() };
         // TLS is ours and below tonic, which therefore sees plain `http`; the origin tells the server the truth.
         let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(not_an_address)?;
@@ -140,8 +141,8 @@ impl Channels {
         Ok(tune_endpoint(endpoint, &self.inner.tuning).origin(origin).connect_with_connector_lazy(connect))
     }
 
-    fn connector(&self, address: &str, name: &str, tls: &TlsConnector) -> Result<Connector, AddressError> {
-        split(address)?;
+    fn build_connector(&self, address: &str, name: &str, tls: &TlsConnector) -> Result<Connector, AddressError> {
+        split_host_and_port(address)?;
         Ok(Connector {
             address: address.to_owned(),
             name: ServerName::try_from(name.to_owned())
@@ -168,7 +169,7 @@ pub fn is_connection_failure(status: &Status) -> bool {
 
 /// The TLS error, if it made the call fail: a retry will not fix a certificate.
 #[must_use]
-pub fn tls_fault(status: &Status) -> Option<String> {
+pub fn tls_error_text(status: &Status) -> Option<String> {
     let mut cause = std::error::Error::source(status);
     while let Some(error) = cause {
         let tls = error.downcast_ref::<io::Error>().and_then(|io| io.get_ref()?.downcast_ref::<rustls::Error>());
@@ -211,7 +212,7 @@ impl Connector {
                 format!("{} did not answer within {:?}", self.address, self.tuning.connect_timeout),
             )),
         };
-        self.remember(outcome.as_ref().err());
+        self.set_last_failure(outcome.as_ref().err());
         outcome
     }
 
@@ -228,14 +229,14 @@ impl Connector {
         Some(io::Error::new(failure.kind, failure.text.clone()))
     }
 
-    fn remember(&self, error: Option<&io::Error>) {
+    fn set_last_failure(&self, error: Option<&io::Error>) {
         *self.failed.lock().unwrap_or_else(PoisonError::into_inner) =
             error.map(|error| Failure { at: Instant::now(), kind: error.kind(), text: error.to_string() });
     }
 }
 
 /// Host and port of `HOST:PORT`; an IPv6 address stands in brackets there, and without them here.
-pub fn split(address: &str) -> Result<(&str, u16), AddressError> {
+pub fn split_host_and_port(address: &str) -> Result<(&str, u16), AddressError> {
     let parts = || {
         let (host, port) = address.rsplit_once(':')?;
         let host = match host.strip_prefix('[') {
@@ -268,7 +269,7 @@ mod tests {
             ("node:+1", None),
             ("node:70000", None),
         ] {
-            assert_eq!(split(text).ok(), expected, "{text}");
+            assert_eq!(split_host_and_port(text).ok(), expected, "{text}");
         }
     }
 }

@@ -39,7 +39,7 @@ pub type TransferKeepAlive<'a> = &'a (dyn Fn(Instant) + Sync);
 
 /// Microseconds on a clock of this process, wrapping around. Two nodes' stamps differ by an unknown offset.
 #[must_use]
-pub fn stamp() -> u32 {
+pub fn clock_micros() -> u32 {
     static ZERO: LazyLock<Instant> = LazyLock::new(Instant::now);
     u32::try_from(ZERO.elapsed().as_micros() % (1 << 32)).expect("32 bits are left")
 }
@@ -108,22 +108,28 @@ impl Line {
         let [sent_bytes, received_bytes] = self.carried_bytes.each_ref().map(|bytes| bytes.load(Ordering::Relaxed));
         let seen = lock(&self.seen);
         let is_full = seen.full.is_some_and(|(first, last)| last - first >= FULL_AFTER && last.elapsed() < FULL_AFTER);
-        LineState { sent_bytes, received_bytes, round_trip: seen.round_trip, idle_round_trip: seen.idle(), is_full }
+        LineState {
+            sent_bytes,
+            received_bytes,
+            round_trip: seen.round_trip,
+            idle_round_trip: seen.idle_round_trip(),
+            is_full,
+        }
     }
 
     /// Pings also go over an idle line, so they tell what no queue looks like.
-    pub fn note_ping(&self, took: Duration, their_stamp: Option<u32>) {
+    pub fn record_ping_round_trip(&self, took: Duration, their_stamp: Option<u32>) {
         let mut seen = lock(&self.seen);
         seen.round_trip = Some(seen.round_trip.map_or(took, |before| (before * 3 + took) / 4));
-        let queue = took - seen.note_trip(took);
+        let queue = took - seen.update_idle_round_trip(took);
         if let Some(stamp) = their_stamp {
-            seen.queue_inward(queue, stamp);
+            seen.estimate_inbound_delay(queue, stamp);
         }
     }
 
     /// Whether the peer has taken or given bytes of a shard since then.
     #[must_use]
-    pub fn has_moved_since(&self, then: Instant) -> bool {
+    pub fn has_transferred_since(&self, then: Instant) -> bool {
         lock(&self.seen).moved_at > Some(then)
     }
 
@@ -135,29 +141,31 @@ impl Line {
 
     /// Whether the latest pings have waited on their way.
     #[must_use]
-    pub fn has_queue(&self) -> bool {
+    pub fn has_queueing_delay(&self) -> bool {
         let seen = lock(&self.seen);
-        seen.round_trip > seen.idle().map(|idle| idle + QUEUE_MIN)
+        seen.round_trip > seen.idle_round_trip().map(|idle| idle + QUEUE_MIN)
     }
 
     /// Leaves the line to the first chunks of reads for a while, whichever node fetches them.
-    pub fn give_way(&self, during: Duration) {
-        self.lanes.iter().flatten().for_each(|lane| lock(&lane.window).give_way(during));
+    pub fn yield_to_first_chunks(&self, during: Duration) {
+        self.lanes.iter().flatten().for_each(|lane| lock(&lane.window).yield_to_first_chunks(during));
     }
 
     /// Lets background work insist against other people's traffic for a while. All nodes must end the turn together: a lane
     /// that went on would keep a queue which the others take for foreign, and it would never get short again.
-    pub fn give_background_a_turn(&self, during: Duration) {
-        self.lanes.iter().for_each(|lanes| lock(&lanes[Priority::Background as usize].window).give_turn(during));
+    pub fn start_background_turn(&self, during: Duration) {
+        self.lanes
+            .iter()
+            .for_each(|lanes| lock(&lanes[Priority::Background as usize].window).start_background_turn(during));
     }
 
     /// For how long silence means nothing on this line.
     #[must_use]
-    pub fn usual_silence(&self) -> Duration {
+    pub fn tolerated_silence(&self) -> Duration {
         (lock(&self.seen).round_trip.unwrap_or_default() * QUIET_TRIPS).min(QUIET_MAX)
     }
 
-    pub(crate) fn flight<'a>(
+    pub(crate) fn begin_transfer<'a>(
         &'a self,
         direction: Direction,
         priority: Priority,
@@ -169,13 +177,13 @@ impl Line {
 }
 
 impl Seen {
-    fn idle(&self) -> Option<Duration> {
+    fn idle_round_trip(&self) -> Option<Duration> {
         self.shortest.map(|(trip, at)| trip + at.elapsed() / IDLE_AGEING)
     }
 
     /// Returns the idle round trip.
-    fn note_trip(&mut self, trip: Duration) -> Duration {
-        let idle = self.idle().map_or(trip, |idle| idle.min(trip));
+    fn update_idle_round_trip(&mut self, trip: Duration) -> Duration {
+        let idle = self.idle_round_trip().map_or(trip, |idle| idle.min(trip));
         self.shortest = Some((idle, Instant::now()));
         idle.min(IDLE_TRIP_MAX)
     }
@@ -183,15 +191,16 @@ impl Seen {
     /// The part of a round trip's `queue` that was on the way here. A queue in one direction must not slow the other.
     ///
     /// That part is between nothing and all. Keeping to these bounds also follows a clock that drifts or starts again.
-    fn queue_inward(&mut self, queue: Duration, their_stamp: u32) -> Duration {
-        let (lag, all) = (stamp().wrapping_sub(their_stamp), i32::try_from(queue.as_micros()).unwrap_or(i32::MAX));
+    fn estimate_inbound_delay(&mut self, queue: Duration, their_stamp: u32) -> Duration {
+        let (lag, all) =
+            (clock_micros().wrapping_sub(their_stamp), i32::try_from(queue.as_micros()).unwrap_or(i32::MAX));
         let inward =
             self.idle_lag.map_or(all / 2, |idle| lag.wrapping_sub(idle).cast_signed().clamp(0, all)).unsigned_abs();
         self.idle_lag = Some(lag.wrapping_sub(inward));
         Duration::from_micros(inward.into())
     }
 
-    fn note_full(&mut self) {
+    fn record_line_full(&mut self) {
         let (going_on, now) = (self.full.filter(|(_, last)| last.elapsed() < FULL_AFTER), Instant::now());
         self.full = Some((going_on.map_or(now, |(first, _)| first), now));
     }
@@ -209,80 +218,83 @@ pub(crate) struct Flight<'a> {
 
 impl<'a> Flight<'a> {
     /// Waits until the lane may have another call.
-    pub(crate) async fn admission(&self) -> SemaphorePermit<'a> {
-        let admission = self.behind_others(self.lane.calls.acquire()).await.expect("the semaphore is never closed");
-        (self.moving)(Instant::now() + self.line.usual_silence());
+    pub(crate) async fn acquire_call_permit(&self) -> SemaphorePermit<'a> {
+        let admission =
+            self.wait_with_keep_alive(self.lane.calls.acquire()).await.expect("the semaphore is never closed");
+        (self.moving)(Instant::now() + self.line.tolerated_silence());
         admission
     }
 
     /// Waits until all earlier transfers have their last piece under way.
-    pub(crate) async fn turn(&self) -> SemaphorePermit<'a> {
-        self.behind_others(self.lane.turn.acquire()).await.expect("the semaphore is never closed")
+    pub(crate) async fn wait_for_turn(&self) -> SemaphorePermit<'a> {
+        self.wait_with_keep_alive(self.lane.turn.acquire()).await.expect("the semaphore is never closed")
     }
 
     /// Waits until a piece may go, and returns its length. The caller has the turn.
-    pub(crate) async fn piece(&self, left_bytes: usize) -> usize {
+    pub(crate) async fn wait_to_send_next_piece(&self, left_bytes: usize) -> usize {
         let next = async {
             loop {
                 let rests_until = lock(&self.lane.window).rests_until();
                 if rests_until > Instant::now() {
                     sleep_until(rests_until).await;
                 }
-                if let Some(piece) = lock(&self.lane.window).take(left_bytes) {
+                if let Some(piece) = lock(&self.lane.window).reserve_next_piece(left_bytes) {
                     return piece;
                 }
                 self.lane.has_room.notified().await;
             }
         };
-        let piece = self.behind_others(next).await;
+        let piece = self.wait_with_keep_alive(next).await;
         lock(&self.pieces).push_back(piece);
         piece.bytes
     }
 
-    /// Notes that so many more bytes have reached their end of the line, with the peer's [`stamp`] of when it had them.
-    pub(crate) fn arrived(&self, mut bytes: usize, their_stamp: u32) {
+    /// Notes that so many more bytes have reached their end of the line, with the peer's [`clock_micros`] of when it had them.
+    pub(crate) fn record_arrived_bytes(&self, mut bytes: usize, their_stamp: u32) {
         self.line.carried_bytes[self.direction as usize].fetch_add(bytes as u64, Ordering::Relaxed);
         let (mut pieces, mut window, mut seen) = (lock(&self.pieces), lock(&self.lane.window), lock(&self.line.seen));
         seen.moved_at = Some(Instant::now());
-        window.note_moving();
+        window.record_progress();
         while let Some(piece) = pieces.front_mut() {
             let part = bytes.min(piece.missing_bytes);
             (piece.missing_bytes, bytes) = (piece.missing_bytes - part, bytes - part);
             let Some(piece) = pieces.pop_front_if(|piece| piece.missing_bytes == 0) else { break };
             let trip = piece.sent_at.elapsed();
-            let both = trip - seen.note_trip(trip);
-            let inward = seen.queue_inward(both, their_stamp);
-            if window.arrive(piece, if self.direction == Direction::In { inward } else { both - inward }) {
-                seen.note_full();
+            let both = trip - seen.update_idle_round_trip(trip);
+            let inward = seen.estimate_inbound_delay(both, their_stamp);
+            if window
+                .adjust_on_piece_arrival(piece, if self.direction == Direction::In { inward } else { both - inward })
+            {
+                seen.record_line_full();
             }
             self.lane.has_room.notify_one();
         }
         drop((pieces, window, seen));
-        self.tell();
+        self.extend_keep_alive();
     }
 
     /// A transfer that waits counts as moving for as long as its lane does.
-    async fn behind_others<T>(&self, waiting: impl Future<Output = T>) -> T {
+    async fn wait_with_keep_alive<T>(&self, waiting: impl Future<Output = T>) -> T {
         let mut waiting = std::pin::pin!(waiting);
         loop {
             let done = timeout(LOOK_EVERY, &mut waiting).await;
-            self.tell();
+            self.extend_keep_alive();
             if let Ok(done) = done {
                 return done;
             }
         }
     }
 
-    fn tell(&self) {
+    fn extend_keep_alive(&self) {
         let moves_until = lock(&self.lane.window).rests_until();
-        (self.moving)(moves_until + self.line.usual_silence());
+        (self.moving)(moves_until + self.line.tolerated_silence());
     }
 }
 
 impl Drop for Flight<'_> {
     fn drop(&mut self) {
         for piece in lock(&self.pieces).drain(..) {
-            lock(&self.lane.window).abandon(piece);
+            lock(&self.lane.window).abandon_piece(piece);
             self.lane.has_room.notify_one();
         }
     }

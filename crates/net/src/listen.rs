@@ -25,14 +25,13 @@ use tokio_rustls::{TlsAcceptor, server::TlsStream};
 use tonic::transport::{Server, server::Connected};
 use tonic::{Extensions, Status, service::Routes};
 
-use crate::pki::{PkiError, inspect, public_key_of_certificate};
-use crate::shard_link::{ALPN_PACED, ALPN_SHARDS};
+use crate::pki::{PkiError, parse_facts, public_key_of_certificate};
 use crate::socket::Socket;
-use crate::tuning::{NetTuning, UNACKNOWLEDGED_BY_CLIENT_MAX, UNACKNOWLEDGED_MAX, tune_server, tune_socket};
+use crate::tuning::{
+    ALPN_PACED, ALPN_SHARDS, NetTuning, SEND_BYTES_MAX, UNACKNOWLEDGED_BY_CLIENT_MAX, UNACKNOWLEDGED_MAX, tune_server,
+    tune_socket,
+};
 
-/// Bytes that a connection encrypts before sending, so that many records go out in one system call. With rustls' own
-/// limit of 64 KiB a GiB takes three times as many calls.
-pub(crate) const SEND_BYTES_MAX: usize = 2 << 20;
 /// After `accept` failed for want of descriptors or memory.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
@@ -55,7 +54,7 @@ pub struct AcceptLimits {
 impl AcceptLimits {
     /// For the peer port: a few nodes that exchange much.
     #[must_use]
-    pub fn of_peers() -> Self {
+    pub fn for_peers() -> Self {
         Self { unsent_bytes_max: SEND_BYTES_MAX, unacknowledged_max: UNACKNOWLEDGED_MAX, ..Self::default() }
     }
 }
@@ -123,8 +122,8 @@ pub struct PeerIdentity {
     pub certificate_not_after: UnixMillis,
 }
 
-/// Whose request this is. `UNAUTHENTICATED` if the request did not come through [`incoming`].
-pub fn identity_of(request: &Extensions) -> Result<PeerIdentity, Status> {
+/// Whose request this is. `UNAUTHENTICATED` if the request did not come through [`verified_connections`].
+pub fn caller_identity(request: &Extensions) -> Result<PeerIdentity, Status> {
     request.get::<PeerIdentity>().cloned().ok_or_else(|| {
         status::from_refusal(&Refusal::new(
             Reason::Unauthenticated,
@@ -149,7 +148,7 @@ pub fn serve(
 /// The verified connections of a listener, for [`serve`]. Ends only by being dropped, which
 /// closes the listener and aborts handshakes under way. `refused` is called for each caller who did not get in, on
 /// the acceptor's task: it must not block.
-pub fn incoming(
+pub fn verified_connections(
     listener: TcpListener,
     tls: Arc<ServerConfig>,
     limits: AcceptLimits,
@@ -165,7 +164,7 @@ pub fn incoming(
         refused: Box::new(refused),
     };
     futures::stream::unfold(acceptor, |mut acceptor| async move {
-        let connection = acceptor.next().await;
+        let connection = acceptor.next_verified_connection().await;
         Some((Ok(connection), acceptor))
     })
 }
@@ -181,15 +180,15 @@ struct Acceptor {
 }
 
 impl Acceptor {
-    async fn next(&mut self) -> TlsConnection {
+    async fn next_verified_connection(&mut self) -> TlsConnection {
         loop {
             tokio::select! {
                 accepted = self.listener.accept() => match accepted {
-                    Ok((stream, address)) => self.begin(stream, address),
-                    Err(error) => pause_after(&error).await,
+                    Ok((stream, address)) => self.start_handshake(stream, address),
+                    Err(error) => pause_after_accept_error(&error).await,
                 },
                 Some(done) = self.handshakes.join_next_with_id() => {
-                    if let Some(connection) = self.finish(done) {
+                    if let Some(connection) = self.finish_handshake(done) {
                         return connection;
                     }
                 }
@@ -197,23 +196,23 @@ impl Acceptor {
         }
     }
 
-    fn begin(&mut self, stream: TcpStream, address: SocketAddr) {
+    fn start_handshake(&mut self, stream: TcpStream, address: SocketAddr) {
         // A socket for both families shows a caller of IPv4 as `::ffff:192.0.2.4`.
         let address = SocketAddr::new(address.ip().to_canonical(), address.port());
         let source = address.ip();
         let full = self.handshakes.len() >= self.limits.handshakes_max
-            || self.sources.count(source) >= self.limits.handshakes_per_source_max;
+            || self.sources.handshake_count(source) >= self.limits.handshakes_per_source_max;
         let permit = Arc::clone(&self.connections).try_acquire_owned();
         let (false, Ok(permit)) = (full, permit) else {
-            self.refuse(source, HandshakeFault::Overloaded);
+            self.report_refused_handshake(source, HandshakeFault::Overloaded);
             return;
         };
         let handshake = shake_hands(self.tls.clone(), stream, address, self.limits, permit);
-        let task = self.handshakes.spawn(within(self.limits.handshake_timeout, handshake));
-        self.sources.begin(task.id(), source);
+        let task = self.handshakes.spawn(await_handshake_with_timeout(self.limits.handshake_timeout, handshake));
+        self.sources.add_handshake(task.id(), source);
     }
 
-    fn finish(
+    fn finish_handshake(
         &mut self,
         done: Result<(Id, Result<TlsConnection, HandshakeFault>), JoinError>,
     ) -> Option<TlsConnection> {
@@ -221,17 +220,17 @@ impl Acceptor {
             Ok(done) => done,
             Err(error) => (error.id(), Err(HandshakeFault::Other("the handshake was broken off".to_owned()))),
         };
-        let source = self.sources.end(task)?;
+        let source = self.sources.remove_handshake(task)?;
         match outcome {
             Ok(connection) => Some(connection),
             Err(why) => {
-                self.refuse(source, why);
+                self.report_refused_handshake(source, why);
                 None
             }
         }
     }
 
-    fn refuse(&self, source: IpAddr, why: HandshakeFault) {
+    fn report_refused_handshake(&self, source: IpAddr, why: HandshakeFault) {
         tracing::debug!(%source, %why, "connection refused");
         (self.refused)(RefusedHandshake { source, why });
     }
@@ -245,16 +244,16 @@ struct Sources {
 }
 
 impl Sources {
-    fn count(&self, source: IpAddr) -> usize {
+    fn handshake_count(&self, source: IpAddr) -> usize {
         self.counts.get(&source).copied().unwrap_or(0)
     }
 
-    fn begin(&mut self, task: Id, source: IpAddr) {
+    fn add_handshake(&mut self, task: Id, source: IpAddr) {
         self.by_task.insert(task, source);
         *self.counts.entry(source).or_insert(0) += 1;
     }
 
-    fn end(&mut self, task: Id) -> Option<IpAddr> {
+    fn remove_handshake(&mut self, task: Id) -> Option<IpAddr> {
         let source = self.by_task.remove(&task)?;
         if let Some(count) = self.counts.get_mut(&source) {
             *count -= 1;
@@ -266,7 +265,7 @@ impl Sources {
     }
 }
 
-async fn within(
+async fn await_handshake_with_timeout(
     timeout: Duration,
     handshake: impl Future<Output = Result<TlsConnection, HandshakeFault>>,
 ) -> Result<TlsConnection, HandshakeFault> {
@@ -283,15 +282,15 @@ async fn shake_hands(
     tune_socket(&stream, limits.unacknowledged_max).map_err(|error| HandshakeFault::Other(error.to_string()))?;
     let stream = Socket::new(stream);
     let limited = |session: &mut ServerConnection| session.set_buffer_limit(Some(limits.unsent_bytes_max));
-    let stream = tls.accept_with(stream, limited).await.map_err(|error| fault(&error))?;
-    let identity = identify(&stream, address)?;
+    let stream = tls.accept_with(stream, limited).await.map_err(|error| classify_handshake_error(&error))?;
+    let identity = identity_from_certificate(&stream, address)?;
     Ok(TlsConnection { stream, identity, _permit: permit })
 }
 
-fn identify(stream: &TlsStream<Socket>, address: SocketAddr) -> Result<PeerIdentity, HandshakeFault> {
+fn identity_from_certificate(stream: &TlsStream<Socket>, address: SocketAddr) -> Result<PeerIdentity, HandshakeFault> {
     let certificates = stream.get_ref().1.peer_certificates().unwrap_or_default();
     let certificate = certificates.first().ok_or(HandshakeFault::NoCertificate)?;
-    let facts = inspect(certificate).map_err(|error: PkiError| HandshakeFault::Other(error.to_string()))?;
+    let facts = parse_facts(certificate).map_err(|error: PkiError| HandshakeFault::Other(error.to_string()))?;
     let public_key =
         public_key_of_certificate(certificate).map_err(|error: PkiError| HandshakeFault::Other(error.to_string()))?;
     Ok(PeerIdentity {
@@ -303,7 +302,7 @@ fn identify(stream: &TlsStream<Socket>, address: SocketAddr) -> Result<PeerIdent
     })
 }
 
-fn fault(error: &io::Error) -> HandshakeFault {
+fn classify_handshake_error(error: &io::Error) -> HandshakeFault {
     use CertificateError as Certificate;
 
     let tls = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
@@ -328,7 +327,7 @@ fn fault(error: &io::Error) -> HandshakeFault {
 }
 
 /// A caller that hung up before it was accepted is nothing; a want of descriptors passes when connections end.
-async fn pause_after(error: &io::Error) {
+async fn pause_after_accept_error(error: &io::Error) {
     if matches!(error.kind(), io::ErrorKind::ConnectionAborted | io::ErrorKind::ConnectionReset) {
         return;
     }

@@ -14,7 +14,7 @@ use rustls::crypto::{self, WebPkiSupportedAlgorithms, aws_lc_rs::default_provide
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime, pem::PemObject};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
-use strongroom_types::{Message, msg};
+use strongroom_types::{Message, msg, text::to_half_width};
 
 use crate::tls::{self, CertificateFiles, TlsError};
 
@@ -42,7 +42,8 @@ pub struct Trust {
 impl Fingerprint {
     /// Reads one as the RFC, rsyslog, OpenSSL or a browser writes it.
     pub fn parse(text: &str) -> Result<Self, Message> {
-        let bare = text.to_lowercase().replace("fingerprint", "").replace([':', '-', '=', ' '], "");
+        let plain: String = text.chars().map(to_half_width).collect();
+        let bare = plain.to_lowercase().replace("fingerprint", "").replace([':', '-', '=', ' '], "");
         let read = |hash: &(&'static str, &'static Algorithm)| {
             let bytes = hex::decode(bare.strip_prefix(&hash.0.replace('-', "")).unwrap_or(&bare)).ok()?;
             (bytes.len() == hash.1.output_len()).then_some(Self { hash: *hash, bytes })
@@ -52,12 +53,15 @@ impl Fingerprint {
 
     /// Those of the certificate that we show, for the other end to trust.
     #[must_use]
-    pub fn all_of(own: &CertificateFiles) -> Vec<Self> {
+    pub fn all_from_own_certificate(own: &CertificateFiles) -> Vec<Self> {
         let certificate = CertificateDer::from_pem_slice(own.certificate_pem().as_bytes());
-        certificate.iter().flat_map(|certificate| HASHES.map(|hash| Self::of(hash, certificate))).collect()
+        certificate
+            .iter()
+            .flat_map(|certificate| HASHES.map(|hash| Self::from_certificate(hash, certificate)))
+            .collect()
     }
 
-    fn of(hash: (&'static str, &'static Algorithm), certificate: &[u8]) -> Self {
+    fn from_certificate(hash: (&'static str, &'static Algorithm), certificate: &[u8]) -> Self {
         Self { hash, bytes: digest::digest(hash.1, certificate).as_ref().to_vec() }
     }
 }
@@ -74,7 +78,7 @@ impl Trust {
     /// is the system's or `SSL_CERT_FILE`. It blocks.
     pub fn new(file: Option<&Path>, fingerprints: Vec<Fingerprint>) -> Result<Arc<Self>, TlsError> {
         let certificates = match file {
-            Some(path) => certificates_in(tls::read(path)?)?,
+            Some(path) => parse_certificates(tls::read_pem_file(path)?)?,
             None if fingerprints.is_empty() => rustls_native_certs::load_native_certs().certs,
             None => Vec::new(),
         };
@@ -88,9 +92,9 @@ impl Trust {
     }
 
     /// A client that shows `own` if it is asked to, and also speaks TLS 1.2.
-    pub fn client(self: &Arc<Self>, own: Option<Arc<CertificateFiles>>) -> Result<ClientConfig, TlsError> {
+    pub fn client_config(self: &Arc<Self>, own: Option<Arc<CertificateFiles>>) -> Result<ClientConfig, TlsError> {
         let config = ClientConfig::builder_with_provider(Arc::new(default_provider()));
-        let config = config.with_safe_default_protocol_versions().map_err(tls::setup)?;
+        let config = config.with_safe_default_protocol_versions().map_err(tls::setup_error)?;
         let config = config.dangerous().with_custom_certificate_verifier(Arc::<Self>::clone(self));
         let mut config = match own {
             Some(own) => config.with_client_cert_resolver(own),
@@ -101,26 +105,27 @@ impl Trust {
     }
 
     /// Why a certificate was refused since the last call, if one was.
-    pub fn take_refusal(&self) -> Option<Message> {
+    pub fn take_certificate_refusal(&self) -> Option<Message> {
         self.refused.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
 
-    fn check(
+    fn verify_server_certificate(
         &self,
         (shown, chain): (&CertificateDer<'_>, &[CertificateDer<'_>]),
         name: &ServerName<'_>,
         now: UnixTime,
     ) -> Result<(), Message> {
         let parsed = ParsedCertificate::try_from(shown);
-        let parsed = parsed.map_err(|error| msg!("receiver-certificate-unusable", error = Message::prose(error)))?;
-        if self.fingerprints.iter().any(|known| *known == Fingerprint::of(known.hash, shown)) {
+        let parsed =
+            parsed.map_err(|error| msg!("receiver-certificate-unusable", error = Message::english_prose(error)))?;
+        if self.fingerprints.iter().any(|known| *known == Fingerprint::from_certificate(known.hash, shown)) {
             return Ok(());
         }
         // `openssl req -x509` marks a certificate as an authority's, and path validation takes no such one from a server.
         let is_trusted = self.certificates.iter().any(|known| known.as_ref() == shown.as_ref())
             || verify_server_cert_signed_by_trust_anchor(&parsed, &self.roots, chain, now, self.algorithms.all).is_ok();
-        let fingerprint = Fingerprint::of(HASHES[0], shown).to_string();
-        if !self.certificates.is_empty() && !is_in_date(shown, now) {
+        let fingerprint = Fingerprint::from_certificate(HASHES[0], shown).to_string();
+        if !self.certificates.is_empty() && !is_within_validity(shown, now) {
             return Err(msg!("receiver-certificate-out-of-date", fingerprint));
         }
         if !is_trusted {
@@ -140,10 +145,12 @@ impl ServerCertVerifier for Trust {
         _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
-        self.check((certificate, chain), name, now).map(|()| ServerCertVerified::assertion()).map_err(|why| {
-            *self.refused.lock().unwrap_or_else(PoisonError::into_inner) = Some(why);
-            CertificateError::ApplicationVerificationFailure.into()
-        })
+        self.verify_server_certificate((certificate, chain), name, now)
+            .map(|()| ServerCertVerified::assertion())
+            .map_err(|why| {
+                *self.refused.lock().unwrap_or_else(PoisonError::into_inner) = Some(why);
+                CertificateError::ApplicationVerificationFailure.into()
+            })
     }
 
     fn verify_tls12_signature(
@@ -170,13 +177,13 @@ impl ServerCertVerifier for Trust {
 }
 
 /// PEM, or else one certificate in DER, as Windows and Java export it.
-fn certificates_in(file: Vec<u8>) -> Result<Vec<CertificateDer<'static>>, TlsError> {
+fn parse_certificates(file: Vec<u8>) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&file).collect();
     let found = found.map_err(|error| TlsError::Authority { detail: error.to_string() })?;
     Ok(if found.is_empty() { vec![file.into()] } else { found })
 }
 
-fn is_in_date(certificate: &[u8], now: UnixTime) -> bool {
+fn is_within_validity(certificate: &[u8], now: UnixTime) -> bool {
     x509_parser::parse_x509_certificate(certificate).is_ok_and(|(_, read)| {
         let dates = read.validity().not_before.timestamp()..=read.validity().not_after.timestamp();
         i64::try_from(now.as_secs()).is_ok_and(|now| dates.contains(&now))
@@ -196,6 +203,7 @@ mod tests {
         for label in ["sha-1:", "SHA1:", "SHA1 Fingerprint=", ""] {
             assert_eq!(read(&format!("{label}{digits}")).as_deref(), Some(of_the_rfc));
         }
+        assert_eq!(read(&digits.replace(':', "：").replace('2', "２")).as_deref(), Some(of_the_rfc));
         assert_eq!([read(&format!("sha-256:{digits}")), read(&digits[3..]), read("")], [None, None, None]);
     }
 
@@ -211,7 +219,7 @@ mod tests {
         assert!(Trust::new(Some(file.path()), Vec::new()).is_err(), "an empty file");
         std::fs::write(&file, &own).unwrap();
         let by_file = Trust::new(Some(file.path()), Vec::new()).unwrap();
-        let by_fingerprint = Trust::new(None, vec![Fingerprint::of(HASHES[1], &own)]).unwrap();
+        let by_fingerprint = Trust::new(None, vec![Fingerprint::from_certificate(HASHES[1], &own)]).unwrap();
         for (trust, shown, host, year, refusal) in [
             (&by_file, &own, "cases.example", 2027, None),
             (&by_file, &other, "cases.example", 2027, Some("receiver-certificate-unknown")),
@@ -223,7 +231,7 @@ mod tests {
             let now = UnixTime::since_unix_epoch(Duration::from_secs((year - 1970) * 365 * 86_400));
             let verified = trust.verify_server_cert(shown, &[], &host.try_into().unwrap(), &[], now);
             assert_eq!(verified.is_ok(), refusal.is_none());
-            assert_eq!(trust.take_refusal().as_ref().and_then(Message::id), refusal);
+            assert_eq!(trust.take_certificate_refusal().as_ref().and_then(Message::id), refusal);
         }
     }
 }

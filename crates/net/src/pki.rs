@@ -24,13 +24,13 @@ use strongroom_types::{ClusterId, KeyHash, Message, NodeId, ToMessage, UnixMilli
 use zeroize::Zeroizing;
 
 pub use certificate::{
-    CertificateFacts, CertificateUse, IssuedBy, inspect, issuers_among, key_hash_of_certificate,
-    key_hash_without_certificate, keys_of_authorities, public_key_of_certificate, usable_key_hash,
+    CertificateFacts, CertificateUse, IssuedBy, authority_keys_with_issuer_flag, combined_authority_key_hash,
+    hash_for_keyless_principal, key_hash_of_certificate, parse_facts, public_key_of_certificate, usable_key_hash,
 };
-pub use files::{write_private, write_public, write_secret};
-pub use own_key::{CertificateRequest, OwnKey, asked};
-pub use renewal::{RENEWED_BEFORE_MS, RenewalAuthority, SERVER_DAYS, check_renewed, is_misdated};
-pub use statement::{StatementKey, statement_key_of};
+pub use files::{write_certificate, write_private_key, write_secret};
+pub use own_key::{CertificateRequest, OwnKey, parse_signing_request};
+pub use renewal::{RENEWED_BEFORE_MS, RenewalAuthority, SERVER_DAYS, check_renewed_certificate, is_dated_ahead};
+pub use statement::{StatementKey, parse_public_key};
 
 /// How long an authority is good for, in days: twenty years, for what it signed must be explicable for as long as footage is kept.
 pub const AUTHORITY_DAYS: u32 = 20 * 365 + 5;
@@ -143,11 +143,11 @@ pub struct Validity {
 impl Validity {
     /// Good from a few minutes before `now`, for machines whose clocks are behind, to `days` after it.
     #[must_use]
-    pub fn days_from(now: UnixMillis, days: u32) -> Self {
+    pub fn for_days_from(now: UnixMillis, days: u32) -> Self {
         Self { not_before: now.plus_ms(-BACKDATED_MS), not_after: now.plus_ms(i64::from(days) * DAY_MS) }
     }
 
-    fn checked(self) -> Result<Self, PkiError> {
+    fn validate(self) -> Result<Self, PkiError> {
         let refuse = |why| PkiError::Validity { not_before: self.not_before, not_after: self.not_after, why };
         if self.not_before < UnixMillis(0) || self.not_after > CALENDAR_END {
             return Err(refuse("certificates know the years 1970 to 9999"));
@@ -197,9 +197,9 @@ pub struct Authority {
 impl Authority {
     /// A new authority of a cluster, good for [`AUTHORITY_DAYS`].
     pub fn create(kind: AuthorityKind, cluster: ClusterId, now: UnixMillis) -> Result<Self, PkiError> {
-        let validity = Validity::days_from(now, AUTHORITY_DAYS).checked()?;
+        let validity = Validity::for_days_from(now, AUTHORITY_DAYS).validate()?;
         let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
-        let mut params = params(kind.common_name(), validity, &key, &[])?;
+        let mut params = certificate_params(kind.common_name(), validity, &key, &[])?;
         params.distinguished_name.push(DnType::OrganizationName, cluster.to_string());
         // Below that of clients is what voters renew with.
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(u8::from(kind == AuthorityKind::Client)));
@@ -210,14 +210,14 @@ impl Authority {
 
     /// An authority from its certificate and key.
     pub fn load(certificate_pem: &str, key_pem: &str) -> Result<Self, PkiError> {
-        let facts = inspect(certificate_pem.as_bytes())?;
+        let facts = parse_facts(certificate_pem.as_bytes())?;
         let not_an_authority = || PkiError::NotAnAuthority { subject: facts.subject.clone() };
         let kind = AuthorityKind::from_common_name(&facts.subject).ok_or_else(not_an_authority)?;
         let IssuedBy::Authority { kind: issuer_kind, cluster } = facts.issuer else { return Err(not_an_authority()) };
         if issuer_kind != kind || facts.usage != CertificateUse::Authority {
             return Err(not_an_authority());
         }
-        let key = KeyPair::from_pem(key_pem).map_err(|error| PkiError::NotAKey(Message::prose(error)))?;
+        let key = KeyPair::from_pem(key_pem).map_err(|error| PkiError::NotAKey(Message::english_prose(error)))?;
         if certificate::key_hash_of_spki(&key.subject_public_key_info()) != facts.key_hash {
             return Err(PkiError::KeyMismatch { subject: facts.subject });
         }
@@ -255,38 +255,38 @@ impl Authority {
 
     /// From now to its own end.
     #[must_use]
-    pub fn whole_life(&self, now: UnixMillis) -> Validity {
-        Validity { not_after: self.not_after, ..Validity::days_from(now, 0) }
+    pub fn validity_from_now_to_own_end(&self, now: UnixMillis) -> Validity {
+        Validity { not_after: self.not_after, ..Validity::for_days_from(now, 0) }
     }
 
     /// A certificate for a person, station or service; good for calling nodes, never for answering.
-    pub fn issue_client(&self, name: &str, validity: Validity) -> Result<IssuedCertificate, PkiError> {
-        self.issue(name, CertificateUse::Client, &[], validity)
+    pub fn issue_client_certificate(&self, name: &str, validity: Validity) -> Result<IssuedCertificate, PkiError> {
+        self.issue_certificate(name, CertificateUse::Client, &[], validity)
     }
 
     /// The certificate that a node shows on its client port; good for answering, never for calling.
-    pub fn issue_server(
+    pub fn issue_server_certificate(
         &self,
         name: &str,
         hosts: &[String],
         validity: Validity,
     ) -> Result<IssuedCertificate, PkiError> {
-        self.issue(name, CertificateUse::Server, hosts, validity)
+        self.issue_certificate(name, CertificateUse::Server, hosts, validity)
     }
 
-    /// The certificate that a node shows other nodes, calling and answering. It always carries [`peer_name`], which
+    /// The certificate that a node shows other nodes, calling and answering. It always carries [`peer_dns_name`], which
     /// peers ask for whatever address they reach it at.
-    pub fn issue_peer(
+    pub fn issue_peer_certificate(
         &self,
         node: NodeId,
         hosts: &[String],
         validity: Validity,
     ) -> Result<IssuedCertificate, PkiError> {
-        self.issue(&node.to_string(), CertificateUse::Peer, &peer_names(node, hosts), validity)
+        self.issue_certificate(&node.to_string(), CertificateUse::Peer, &peer_certificate_names(node, hosts), validity)
     }
 
     /// A certificate for a key that stays with its owner, by its public half in DER (SubjectPublicKeyInfo).
-    pub fn certify(
+    pub fn certify_key(
         &self,
         key: &[u8],
         usage: CertificateUse,
@@ -294,31 +294,31 @@ impl Authority {
         hosts: &[String],
         validity: Validity,
     ) -> Result<String, PkiError> {
-        self.sign(name, usage, hosts, validity, &SubjectPublicKeyInfo::from_der(key)?)
+        self.sign_certificate(name, usage, hosts, validity, &SubjectPublicKeyInfo::from_der(key)?)
     }
 
-    /// As [`Self::issue_peer`], for a key that stays on the node.
-    pub fn certify_peer(
+    /// As [`Self::issue_peer_certificate`], for a key that stays on the node.
+    pub fn certify_peer_key(
         &self,
         key: &[u8],
         node: NodeId,
         hosts: &[String],
         validity: Validity,
     ) -> Result<String, PkiError> {
-        self.certify(key, CertificateUse::Peer, &node.to_string(), &peer_names(node, hosts), validity)
+        self.certify_key(key, CertificateUse::Peer, &node.to_string(), &peer_certificate_names(node, hosts), validity)
     }
 
     /// A new certificate for the key, name, hosts and use of one that this authority issued.
-    pub fn renew(&self, certificate_pem: &str, validity: Validity) -> Result<String, PkiError> {
+    pub fn renew_certificate(&self, certificate_pem: &str, validity: Validity) -> Result<String, PkiError> {
         let old = certificate::parse(certificate_pem.as_bytes())?;
-        if !certificate::is_proved_by(&old, certificate_pem, self.certificate_pem.as_bytes())? {
+        if !certificate::is_signed_by_authority(&old, certificate_pem, self.certificate_pem.as_bytes())? {
             return Err(PkiError::IssuedByAnother { subject: old.facts.subject });
         }
         let key = SubjectPublicKeyInfo::from_der(&old.spki)?;
-        self.sign(&old.facts.subject, old.facts.usage, &old.hosts, validity, &key)
+        self.sign_certificate(&old.facts.subject, old.facts.usage, &old.hosts, validity, &key)
     }
 
-    fn issue(
+    fn issue_certificate(
         &self,
         name: &str,
         usage: CertificateUse,
@@ -326,11 +326,11 @@ impl Authority {
         validity: Validity,
     ) -> Result<IssuedCertificate, PkiError> {
         let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
-        let certificate_pem = self.sign(name, usage, hosts, validity, &key)?;
+        let certificate_pem = self.sign_certificate(name, usage, hosts, validity, &key)?;
         Ok(IssuedCertificate { certificate_pem, key_pem: PrivateKeyPem(Zeroizing::new(key.serialize_pem())) })
     }
 
-    fn sign(
+    fn sign_certificate(
         &self,
         name: &str,
         usage: CertificateUse,
@@ -338,17 +338,17 @@ impl Authority {
         validity: Validity,
         key: &impl PublicKeyData,
     ) -> Result<String, PkiError> {
-        let Validity { not_before, not_after } = validity.checked()?;
+        let Validity { not_before, not_after } = validity.validate()?;
         if not_after > self.not_after {
             let why = "it would outlive its authority";
             return Err(PkiError::Validity { not_before, not_after, why });
         }
-        signed(&self.issuer, name, self.key_usages(usage)?, hosts, validity, key)
+        sign_leaf(&self.issuer, name, self.key_usages(usage)?, hosts, validity, key)
     }
 }
 
 /// A certificate that signs no others.
-fn signed(
+fn sign_leaf(
     issuer: &Issuer<'static, KeyPair>,
     name: &str,
     usages: Vec<ExtendedKeyUsagePurpose>,
@@ -356,7 +356,7 @@ fn signed(
     validity: Validity,
     key: &impl PublicKeyData,
 ) -> Result<String, PkiError> {
-    let mut params = params(name, validity.checked()?, key, hosts)?;
+    let mut params = certificate_params(name, validity.validate()?, key, hosts)?;
     params.is_ca = IsCa::ExplicitNoCa;
     params.use_authority_key_identifier_extension = true;
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
@@ -391,7 +391,7 @@ impl std::fmt::Debug for Authority {
 /// The DNS name in a node's peer certificate. It is looked up nowhere: it is how one node makes sure that the other end
 /// is the node it meant, whatever its address is today.
 #[must_use]
-pub fn peer_name(node: NodeId) -> String {
+pub fn peer_dns_name(node: NodeId) -> String {
     format!("{node}.peer.strongroom.internal")
 }
 
@@ -403,43 +403,43 @@ pub fn key_hash(key: &[u8]) -> KeyHash {
 
 /// Whether a certificate can carry it: a DNS name or an IP address.
 #[must_use]
-pub fn is_host(text: &str) -> bool {
+pub fn is_valid_host(text: &str) -> bool {
     rustls::pki_types::ServerName::try_from(text).is_ok()
 }
 
 /// That name first, then other hosts.
-fn peer_names(node: NodeId, hosts: &[String]) -> Vec<String> {
-    let own = peer_name(node);
+fn peer_certificate_names(node: NodeId, hosts: &[String]) -> Vec<String> {
+    let own = peer_dns_name(node);
     let others = hosts.iter().filter(|host| **host != own).cloned();
     std::iter::once(own.clone()).chain(others).collect()
 }
 
-fn params(
+fn certificate_params(
     name: &str,
     validity: Validity,
     key: &impl PublicKeyData,
     hosts: &[String],
 ) -> Result<CertificateParams, PkiError> {
-    if let Some(bad) = hosts.iter().find(|host| !is_host(host)) {
+    if let Some(bad) = hosts.iter().find(|host| !is_valid_host(host)) {
         return Err(PkiError::AlternativeName { name: bad.clone() });
     }
     let mut params = CertificateParams::new(hosts)?;
     params.distinguished_name = rcgen::DistinguishedName::new();
     params.distinguished_name.push(DnType::CommonName, name);
-    params.not_before = rcgen::date_time_ymd(1970, 1, 1) + since_1970(validity.not_before);
-    params.not_after = rcgen::date_time_ymd(1970, 1, 1) + since_1970(validity.not_after);
-    params.serial_number = Some(serial(name, validity, key));
+    params.not_before = rcgen::date_time_ymd(1970, 1, 1) + duration_since_epoch(validity.not_before);
+    params.not_after = rcgen::date_time_ymd(1970, 1, 1) + duration_since_epoch(validity.not_after);
+    params.serial_number = Some(derive_serial_number(name, validity, key));
     Ok(params)
 }
 
-/// Whole seconds, which is all that X.509 knows; never negative after [`Validity::checked`].
-const fn since_1970(instant: UnixMillis) -> Duration {
+/// Whole seconds, which is all that X.509 knows; never negative after [`Validity::validate`].
+const fn duration_since_epoch(instant: UnixMillis) -> Duration {
     Duration::from_secs((instant.0 / 1000).unsigned_abs())
 }
 
 /// Differs between certificates of one key: rcgen's own serial depends on the key alone, and an authority must not
 /// issue one serial twice.
-fn serial(name: &str, validity: Validity, key: &impl PublicKeyData) -> SerialNumber {
+fn derive_serial_number(name: &str, validity: Validity, key: &impl PublicKeyData) -> SerialNumber {
     let mut hash = Sha256::new();
     hash.update(key.subject_public_key_info());
     hash.update(validity.not_before.0.to_be_bytes());

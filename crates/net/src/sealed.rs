@@ -13,7 +13,7 @@ const KEY_BYTES: usize = 32;
 /// So that a key is good for these letters and nothing else.
 const PURPOSE: &[u8] = b"strongroom sealed letter v1";
 
-fn suite() -> &'static dyn Hpke {
+fn hpke_suite() -> &'static dyn Hpke {
     DH_KEM_X25519_HKDF_SHA256_AES_256
 }
 
@@ -36,7 +36,7 @@ pub struct ReceiverKey {
 impl ReceiverKey {
     /// Draws one.
     pub fn create() -> Result<Self, SealError> {
-        let (public, private) = suite().generate_key_pair().map_err(SealError::Key)?;
+        let (public, private) = hpke_suite().generate_key_pair().map_err(SealError::Key)?;
         let public = public.0.try_into().expect("an X25519 key has 32 bytes");
         Ok(Self { public, private })
     }
@@ -59,23 +59,23 @@ impl ReceiverKey {
 
     /// The public key that senders seal to.
     #[must_use]
-    pub const fn public(&self) -> &[u8; KEY_BYTES] {
+    pub const fn public_key(&self) -> &[u8; KEY_BYTES] {
         &self.public
     }
 
     /// Opens a letter that was sealed with the same open words.
-    pub fn open(&self, letter: &[u8], open_words: &[u8]) -> Result<Zeroizing<Vec<u8>>, SealError> {
+    pub fn decrypt_message(&self, letter: &[u8], open_words: &[u8]) -> Result<Zeroizing<Vec<u8>>, SealError> {
         let (secret, text) = letter.split_at_checked(KEY_BYTES).ok_or(SealError::NotForUs)?;
         let secret = EncapsulatedSecret(secret.to_vec());
-        let text = suite().open(&secret, PURPOSE, open_words, text, &self.private);
+        let text = hpke_suite().open(&secret, PURPOSE, open_words, text, &self.private);
         text.map(Zeroizing::new).map_err(|_| SealError::NotForUs)
     }
 }
 
 /// Seals a letter. The open words go beside it for all to read, and cannot be changed without its noticing.
-pub fn seal(receiver: &[u8; KEY_BYTES], text: &[u8], open_words: &[u8]) -> Result<Vec<u8>, SealError> {
+pub fn encrypt_for_receiver(receiver: &[u8; KEY_BYTES], text: &[u8], open_words: &[u8]) -> Result<Vec<u8>, SealError> {
     let receiver = HpkePublicKey(receiver.to_vec());
-    let (secret, text) = suite().seal(PURPOSE, open_words, text, &receiver).map_err(SealError::Key)?;
+    let (secret, text) = hpke_suite().seal(PURPOSE, open_words, text, &receiver).map_err(SealError::Key)?;
     Ok([secret.0, text].concat())
 }
 
@@ -86,16 +86,16 @@ mod tests {
     #[test]
     fn a_letter_is_read_by_its_receiver_alone_and_only_as_it_was_sealed() {
         let (ours, other) = (ReceiverKey::create().expect("a key"), ReceiverKey::create().expect("a key"));
-        let letter = seal(ours.public(), b"secret", b"for n1").expect("seals");
+        let letter = encrypt_for_receiver(ours.public_key(), b"secret", b"for n1").expect("seals");
         let ours = ReceiverKey::from_text(&ours.to_text()).expect("reads back");
-        assert_eq!(ours.open(&letter, b"for n1").expect("opens").as_slice(), b"secret");
-        assert!(other.open(&letter, b"for n1").is_err(), "another's key");
-        assert!(ours.open(&letter, b"for n2").is_err(), "other open words");
+        assert_eq!(ours.decrypt_message(&letter, b"for n1").expect("opens").as_slice(), b"secret");
+        assert!(other.decrypt_message(&letter, b"for n1").is_err(), "another's key");
+        assert!(ours.decrypt_message(&letter, b"for n2").is_err(), "other open words");
         for position in 0..letter.len() {
             let mut changed = letter.clone();
             changed[position] ^= 1;
-            assert!(ours.open(&changed, b"for n1").is_err(), "byte {position}");
+            assert!(ours.decrypt_message(&changed, b"for n1").is_err(), "byte {position}");
         }
-        assert!(ours.open(&letter[..20], b"for n1").is_err());
+        assert!(ours.decrypt_message(&letter[..20], b"for n1").is_err());
     }
 }

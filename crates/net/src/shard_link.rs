@@ -31,10 +31,7 @@ use tokio::time::{Instant, timeout};
 use crate::channel::{Connector, PeerStream};
 use crate::line::{self, Direction, Flight, Line, TransferKeepAlive};
 use crate::listen::TlsConnection;
-
-/// The ALPN ids of connections that carry shards.
-pub(crate) const ALPN_PACED: &[u8] = b"strongroom-shards/2";
-pub(crate) const ALPN_SHARDS: &[u8] = b"strongroom-shards/1";
+use crate::tuning::ALPN_PACED;
 
 /// No message is longer: an address, two digests, or a sentence about a fault.
 const MESSAGE_BYTES_MAX: usize = 16 << 10;
@@ -84,23 +81,26 @@ impl ShardLinks {
         (priority, moving): (Priority, TransferKeepAlive<'_>),
     ) -> io::Result<(A, Bytes)> {
         let direction = if payload.is_empty() { Direction::In } else { Direction::Out };
-        let (head, flight) = (head(message, payload)?, || self.0.line.flight(direction, priority, moving));
-        let _admission = flight().admission().await;
+        let (head, flight) =
+            (encode_frame_head(message, payload)?, || self.0.line.begin_transfer(direction, priority, moving));
+        let _admission = flight().acquire_call_permit().await;
         // A shard can wait for its turn longer than the other node keeps a silent connection.
-        let turn = || OptionFuture::from((direction == Direction::Out).then_some(async move { flight().turn().await }));
+        let turn = || {
+            OptionFuture::from((direction == Direction::Out).then_some(async move { flight().wait_for_turn().await }))
+        };
         let mut own_turn = turn().await;
         if let Some(link) = self.take_idle() {
-            match self.call_on(link, [head.clone(), payload.clone()], flight(), own_turn).await {
-                Err(error) if has_ended(&error) => own_turn = turn().await,
+            match self.call_on_link(link, [head.clone(), payload.clone()], flight(), own_turn).await {
+                Err(error) if is_connection_closed_error(&error) => own_turn = turn().await,
                 outcome => return outcome,
             }
         }
         let link = self.0.connector.connect().await?;
-        moving(Instant::now() + self.0.line.usual_silence());
-        self.call_on(link, [head, payload.clone()], flight(), own_turn).await
+        moving(Instant::now() + self.0.line.tolerated_silence());
+        self.call_on_link(link, [head, payload.clone()], flight(), own_turn).await
     }
 
-    async fn call_on<A: Message + Default>(
+    async fn call_on_link<A: Message + Default>(
         &self,
         mut link: PeerStream,
         [head, payload]: [Bytes; 2],
@@ -111,37 +111,37 @@ impl ShardLinks {
         if let Some(turn) = turn.filter(|_| is_paced) {
             send_paced(&mut link, [head, payload], &flight, turn).await?;
         } else {
-            write(&mut link, head.chain(payload)).await?;
+            write_and_flush(&mut link, head.chain(payload)).await?;
         }
-        let lengths = read_lengths(&mut link).await?;
+        let lengths = read_frame_lengths(&mut link).await?;
         let answer = read_message(&mut link, &lengths).await?;
         if !is_paced && sent_bytes > 0 {
-            flight.arrived(sent_bytes, 0);
+            flight.record_arrived_bytes(sent_bytes, 0);
         }
-        let payload = fetch(&mut link, lengths.payload, is_paced, &flight).await?;
-        self.idle().push(Idle { link, since: Instant::now() });
+        let payload = receive_payload(&mut link, lengths.payload, is_paced, &flight).await?;
+        self.lock_idle_links().push(Idle { link, since: Instant::now() });
         Ok((answer, payload))
     }
 
     /// Closes the connections that nobody needed for a while. Among many nodes, the next call may be hours away.
     pub fn close_idle(&self) {
-        self.idle().retain(|idle| idle.since.elapsed() < IDLE_MAX);
+        self.lock_idle_links().retain(|idle| idle.since.elapsed() < IDLE_MAX);
     }
 
     /// The connection that was used last, without those that nobody needed for a while.
     fn take_idle(&self) -> Option<PeerStream> {
         self.close_idle();
-        self.idle().pop().map(|idle| idle.link)
+        self.lock_idle_links().pop().map(|idle| idle.link)
     }
 
-    fn idle(&self) -> MutexGuard<'_, Vec<Idle>> {
+    fn lock_idle_links(&self) -> MutexGuard<'_, Vec<Idle>> {
         self.0.idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl std::fmt::Debug for ShardLinks {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("ShardLinks").field("idle", &self.idle().len()).finish_non_exhaustive()
+        f.debug_struct("ShardLinks").field("idle", &self.lock_idle_links().len()).finish_non_exhaustive()
     }
 }
 
@@ -156,16 +156,16 @@ async fn send_paced(
         let _turn = turn;
         while !payload.is_empty() {
             // The head waits for the first piece, because the other node sets memory aside when it sees it.
-            let piece = payload.split_to(flight.piece(payload.len()).await);
-            write(&mut to, std::mem::take(&mut head).chain(piece)).await?;
+            let piece = payload.split_to(flight.wait_to_send_next_piece(payload.len()).await);
+            write_and_flush(&mut to, std::mem::take(&mut head).chain(piece)).await?;
         }
         io::Result::Ok(())
     };
     let counting = async {
         while missing_bytes > 0 {
-            let (bytes, stamp) = read_count(&mut from, missing_bytes).await?;
+            let (bytes, stamp) = read_count_and_timestamp(&mut from, missing_bytes).await?;
             missing_bytes -= bytes;
-            flight.arrived(bytes, stamp);
+            flight.record_arrived_bytes(bytes, stamp);
         }
         Ok(())
     };
@@ -173,27 +173,34 @@ async fn send_paced(
 }
 
 /// The payload of an answer.
-async fn fetch(link: &mut PeerStream, length: usize, is_paced: bool, flight: &Flight<'_>) -> io::Result<Bytes> {
+async fn receive_payload(
+    link: &mut PeerStream,
+    length: usize,
+    is_paced: bool,
+    flight: &Flight<'_>,
+) -> io::Result<Bytes> {
     if length == 0 {
         return Ok(Bytes::new());
     }
-    let ((mut from, mut to), mut payload) = (tokio::io::split(link), buffer::aligned(length).limit(length));
+    let ((mut from, mut to), mut payload) =
+        (tokio::io::split(link), buffer::aligned_with_capacity(length).limit(length));
     let asking = async {
-        let (_turn, mut left_bytes) = (flight.turn().await, length);
+        let (_turn, mut left_bytes) = (flight.wait_for_turn().await, length);
         while is_paced && left_bytes > 0 {
-            let bytes = flight.piece(left_bytes).await;
+            let bytes = flight.wait_to_send_next_piece(left_bytes).await;
             left_bytes -= bytes;
-            write(&mut to, &count(bytes)?[..]).await?;
+            write_and_flush(&mut to, &encode_count_and_timestamp(bytes)?[..]).await?;
         }
         io::Result::Ok(())
     };
     let receiving = async {
         while payload.has_remaining_mut() {
             let left_bytes = payload.remaining_mut();
-            let (bytes, stamp) = if is_paced { read_count(&mut from, left_bytes).await? } else { (left_bytes, 0) };
+            let (bytes, stamp) =
+                if is_paced { read_count_and_timestamp(&mut from, left_bytes).await? } else { (left_bytes, 0) };
             let mut piece = (&mut payload).limit(bytes);
             while piece.has_remaining_mut() {
-                flight.arrived(read_some(&mut from, &mut piece).await?, stamp);
+                flight.record_arrived_bytes(wait_and_read_available_bytes(&mut from, &mut piece).await?, stamp);
             }
         }
         Ok(())
@@ -203,15 +210,15 @@ async fn fetch(link: &mut PeerStream, length: usize, is_paced: bool, flight: &Fl
 }
 
 /// Whether the other end had closed the connection, or its machine forgot it.
-fn has_ended(error: &io::Error) -> bool {
+fn is_connection_closed_error(error: &io::Error) -> bool {
     use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, NotConnected, UnexpectedEof};
     matches!(error.kind(), BrokenPipe | ConnectionAborted | ConnectionReset | NotConnected | UnexpectedEof)
 }
 
 /// How long the next call of a connection is; none where the caller has closed it, or has asked nothing for long.
-pub async fn next_call(link: &mut (impl AsyncRead + Unpin)) -> io::Result<Option<FrameLengths>> {
-    match timeout(IDLE_MAX_CALLED, read_lengths(link)).await {
-        Ok(Err(error)) if has_ended(&error) => Ok(None),
+pub async fn read_next_call_lengths(link: &mut (impl AsyncRead + Unpin)) -> io::Result<Option<FrameLengths>> {
+    match timeout(IDLE_MAX_CALLED, read_frame_lengths(link)).await {
+        Ok(Err(error)) if is_connection_closed_error(&error) => Ok(None),
         Ok(outcome) => outcome.map(Some),
         Err(_) => Ok(None),
     }
@@ -224,34 +231,37 @@ pub async fn receive_call<M: Message + Default>(
 ) -> io::Result<(M, Bytes)> {
     let message = timeout(SILENCE_MAX, read_message(link, &lengths)).await??;
     // From there a disk writes it without another copy.
-    let mut payload = buffer::aligned(lengths.payload).limit(lengths.payload);
+    let mut payload = buffer::aligned_with_capacity(lengths.payload).limit(lengths.payload);
     while payload.has_remaining_mut() {
-        let bytes = timeout(SILENCE_MAX, read_some(link, &mut payload)).await??;
+        let bytes = timeout(SILENCE_MAX, wait_and_read_available_bytes(link, &mut payload)).await??;
         if link.is_paced() {
-            timeout(SILENCE_MAX, write(link, &count(bytes)?[..])).await??;
+            timeout(SILENCE_MAX, write_and_flush(link, &encode_count_and_timestamp(bytes)?[..])).await??;
         }
     }
     Ok((message, payload.into_inner().freeze()))
 }
 
 /// Answers a call.
-pub async fn answer(link: &mut TlsConnection, message: &impl Message, mut payload: Bytes) -> io::Result<()> {
-    let head = head(message, &payload)?;
+pub async fn answer_call(link: &mut TlsConnection, message: &impl Message, mut payload: Bytes) -> io::Result<()> {
+    let head = encode_frame_head(message, &payload)?;
     let unasked = if link.is_paced() { Bytes::new() } else { std::mem::take(&mut payload) };
-    write(link, head.chain(unasked)).await?;
+    write_and_flush(link, head.chain(unasked)).await?;
     // A piece is stamped when it is asked for. Its wait for a full socket would otherwise count for the way here, and
     // the caller would ask for ever more.
     let ((mut from, mut to), (asked, mut pieces)) = (tokio::io::split(link), mpsc::channel(PIECES_ASKED_MAX));
     let listening = async move {
         while !payload.is_empty() {
-            let (bytes, _) = timeout(ASKED_WITHIN, read_count(&mut from, payload.len())).await??;
-            asked.send((count(bytes)?, payload.split_to(bytes))).await.map_err(io::Error::other)?;
+            let (bytes, _) = timeout(ASKED_WITHIN, read_count_and_timestamp(&mut from, payload.len())).await??;
+            asked
+                .send((encode_count_and_timestamp(bytes)?, payload.split_to(bytes)))
+                .await
+                .map_err(io::Error::other)?;
         }
         io::Result::Ok(())
     };
     let sending = async {
         while let Some((count, piece)) = pieces.recv().await {
-            write(&mut to, Buf::chain(&count[..], piece)).await?;
+            write_and_flush(&mut to, Buf::chain(&count[..], piece)).await?;
         }
         Ok(())
     };
@@ -259,30 +269,30 @@ pub async fn answer(link: &mut TlsConnection, message: &impl Message, mut payloa
 }
 
 /// A frame without its payload.
-fn head(message: &impl Message, payload: &Bytes) -> io::Result<Bytes> {
+fn encode_frame_head(message: &impl Message, payload: &Bytes) -> io::Result<Bytes> {
     let mut head = BytesMut::with_capacity(LENGTHS_BYTES + message.encoded_len());
-    head.put_u32(length(message.encoded_len())?);
-    head.put_u32(length(payload.len())?);
+    head.put_u32(frame_length_as_u32(message.encoded_len())?);
+    head.put_u32(frame_length_as_u32(payload.len())?);
     message.encode(&mut head).expect("the buffer has room for it");
     Ok(head.freeze())
 }
 
-fn length(bytes: usize) -> io::Result<u32> {
-    u32::try_from(bytes).map_err(|_| malformed("a frame is too long"))
+fn frame_length_as_u32(bytes: usize) -> io::Result<u32> {
+    u32::try_from(bytes).map_err(|_| malformed_error("a frame is too long"))
 }
 
-async fn write(link: &mut (impl AsyncWrite + Unpin), mut bytes: impl Buf) -> io::Result<()> {
+async fn write_and_flush(link: &mut (impl AsyncWrite + Unpin), mut bytes: impl Buf) -> io::Result<()> {
     link.write_all_buf(&mut bytes).await?;
     link.flush().await
 }
 
-fn count(bytes: usize) -> io::Result<[u8; 8]> {
-    Ok((u64::from(length(bytes)?) << 32 | u64::from(line::stamp())).to_be_bytes())
+fn encode_count_and_timestamp(bytes: usize) -> io::Result<[u8; 8]> {
+    Ok((u64::from(frame_length_as_u32(bytes)?) << 32 | u64::from(line::clock_micros())).to_be_bytes())
 }
 
-async fn read_count(link: &mut (impl AsyncRead + Unpin), left_bytes: usize) -> io::Result<(usize, u32)> {
+async fn read_count_and_timestamp(link: &mut (impl AsyncRead + Unpin), left_bytes: usize) -> io::Result<(usize, u32)> {
     let bytes = usize::try_from(link.read_u32().await?).ok().filter(|bytes| (1..=left_bytes).contains(bytes));
-    Ok((bytes.ok_or_else(|| malformed("a count does not fit its payload"))?, link.read_u32().await?))
+    Ok((bytes.ok_or_else(|| malformed_error("a count does not fit its payload"))?, link.read_u32().await?))
 }
 
 /// The lengths at the beginning of a frame, in bytes.
@@ -291,14 +301,14 @@ pub struct FrameLengths {
     pub payload: usize,
 }
 
-async fn read_lengths(link: &mut (impl AsyncRead + Unpin)) -> io::Result<FrameLengths> {
+async fn read_frame_lengths(link: &mut (impl AsyncRead + Unpin)) -> io::Result<FrameLengths> {
     let mut bytes = [0; LENGTHS_BYTES];
     link.read_exact(&mut bytes).await?;
     let mut bytes = &bytes[..];
     let mut length = || usize::try_from(bytes.get_u32()).expect("a word holds 32 bits");
     let lengths = FrameLengths { message: length(), payload: length() };
     if lengths.message > MESSAGE_BYTES_MAX || lengths.payload > limits::SHARD_BYTES_MAX {
-        return Err(malformed("a frame is longer than any"));
+        return Err(malformed_error("a frame is longer than any"));
     }
     Ok(lengths)
 }
@@ -313,7 +323,10 @@ async fn read_message<M: Message + Default>(
 }
 
 /// Waits for bytes, takes all that have come, and returns how many.
-async fn read_some(link: &mut (impl AsyncRead + Unpin), buffer: &mut impl BufMut) -> io::Result<usize> {
+async fn wait_and_read_available_bytes(
+    link: &mut (impl AsyncRead + Unpin),
+    buffer: &mut impl BufMut,
+) -> io::Result<usize> {
     let (room, mut read) = (buffer.remaining_mut(), Some(link.read_buf(buffer).await?));
     while read.is_some() && buffer.has_remaining_mut() {
         if read == Some(0) {
@@ -324,6 +337,6 @@ async fn read_some(link: &mut (impl AsyncRead + Unpin), buffer: &mut impl BufMut
     Ok(room - buffer.remaining_mut())
 }
 
-fn malformed(what: &'static str) -> io::Error {
+fn malformed_error(what: &'static str) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, what)
 }

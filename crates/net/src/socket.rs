@@ -43,11 +43,11 @@ struct Position {
 }
 
 impl Position {
-    fn read_bytes_max(&self) -> usize {
+    fn next_read_bytes_max(&self) -> usize {
         if self.left_bytes > 0 && self.alone_records > 0 { self.left_bytes + HEADER_BYTES } else { usize::MAX }
     }
 
-    fn pass(&mut self, mut read: &[u8]) {
+    fn advance_over_records(&mut self, mut read: &[u8]) {
         while let Some([byte, rest @ ..]) = read.get(self.left_bytes..) {
             self.length = self.length << 8 | u16::from(*byte);
             self.header_bytes = (self.header_bytes + 1) % HEADER_BYTES;
@@ -67,9 +67,9 @@ impl Position {
 
 impl AsyncRead for Socket {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let mut part = ReadBuf::new(buf.initialize_unfilled_to(buf.remaining().min(self.at.read_bytes_max())));
+        let mut part = ReadBuf::new(buf.initialize_unfilled_to(buf.remaining().min(self.at.next_read_bytes_max())));
         ready!(Pin::new(&mut self.stream).poll_read(cx, &mut part))?;
-        self.at.pass(part.filled());
+        self.at.advance_over_records(part.filled());
         let read_bytes = part.filled().len();
         buf.advance(read_bytes);
         Poll::Ready(Ok(()))
@@ -113,8 +113,8 @@ mod tests {
         for step in [1, 2, 5, 4096, wire.len()] {
             for (read, expected) in [(10, usize::MAX), (45, 16_406), (wire.len() - 1, 6), (wire.len(), usize::MAX)] {
                 let mut at = Position::default();
-                wire[..read].chunks(step).for_each(|bytes| at.pass(bytes));
-                assert_eq!(at.read_bytes_max(), expected, "{read} bytes in steps of {step}");
+                wire[..read].chunks(step).for_each(|bytes| at.advance_over_records(bytes));
+                assert_eq!(at.next_read_bytes_max(), expected, "{read} bytes in steps of {step}");
             }
         }
     }
@@ -123,9 +123,9 @@ mod tests {
     fn only_the_first_short_records_behind_a_long_one_are_read_alone() {
         let mut at = Position::default();
         let limits = [16_401_u16, 25, 25, 25, 25].map(|length| {
-            at.pass(&[&[23, 3, 3], &length.to_be_bytes()[..]].concat());
-            let limit = at.read_bytes_max();
-            at.pass(&vec![0xff; length.into()]);
+            at.advance_over_records(&[&[23, 3, 3], &length.to_be_bytes()[..]].concat());
+            let limit = at.next_read_bytes_max();
+            at.advance_over_records(&vec![0xff; length.into()]);
             limit
         });
         assert_eq!(limits, [16_406, 30, 30, 30, usize::MAX]);

@@ -23,9 +23,10 @@ use strongroom_types::{Clock, KeyHash, ToMessage, UnixMillis, cpu};
 
 use crate::pki::personal::PersonalKey;
 use crate::pki::{
-    CertificateFacts, PkiError, PrivateKeyPem, inspect, key_hash_of_certificate, write_private, write_public,
+    CertificateFacts, PkiError, PrivateKeyPem, key_hash_of_certificate, parse_facts, write_certificate,
+    write_private_key,
 };
-use crate::shard_link::{ALPN_PACED, ALPN_SHARDS};
+use crate::tuning::{ALPN_PACED, ALPN_SHARDS};
 
 /// The ALPN id of HTTP/2.
 const ALPN_HTTP2: &[u8] = b"h2";
@@ -107,7 +108,7 @@ impl TlsTime {
 
     /// An injected clock's wall time.
     #[must_use]
-    pub fn of(clock: Arc<dyn Clock>) -> Self {
+    pub fn from_clock(clock: Arc<dyn Clock>) -> Self {
         Self(Arc::new(ClockTime(clock)))
     }
 
@@ -154,7 +155,7 @@ impl TrustedAuthority {
 
     /// From a PEM file.
     pub fn from_file(path: &Path) -> Result<Self, TlsError> {
-        Self::from_pem(&read(path)?)
+        Self::from_pem(&read_pem_file(path)?)
     }
 }
 
@@ -186,7 +187,7 @@ pub enum Reloaded {
 impl CertificateFiles {
     /// Reads a certificate (with its chain, if any) and its key.
     pub fn open(certificate: &Path, key: &Path) -> Result<Arc<Self>, TlsError> {
-        let current = load(certificate, key)?;
+        let current = load_promoting_pending_key(certificate, key)?;
         Ok(Arc::new(Self {
             certificate: certificate.to_owned(),
             key: key.to_owned(),
@@ -198,11 +199,11 @@ impl CertificateFiles {
     /// Reads the files again. Where they cannot be used, or are half replaced, the old certificate goes on being shown.
     pub fn reload(&self) -> Result<Reloaded, TlsError> {
         let _turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
-        self.read_again()
+        self.reload_under_lock()
     }
 
-    fn read_again(&self) -> Result<Reloaded, TlsError> {
-        let new = load(&self.certificate, &self.key)?;
+    fn reload_under_lock(&self) -> Result<Reloaded, TlsError> {
+        let new = load_promoting_pending_key(&self.certificate, &self.key)?;
         let mut current = self.current.write().unwrap_or_else(PoisonError::into_inner);
         if current.certificate_pem == new.certificate_pem {
             return Ok(Reloaded::Unchanged);
@@ -213,7 +214,7 @@ impl CertificateFiles {
     }
 
     /// Looks at the files every `period`, for ever; the node runs this beside its other jobs.
-    pub async fn watch(self: Arc<Self>, period: Duration) {
+    pub async fn reload_periodically(self: Arc<Self>, period: Duration) {
         loop {
             tokio::time::sleep(period).await;
             let files = Arc::clone(&self);
@@ -240,17 +241,21 @@ impl CertificateFiles {
 
     /// Puts a new certificate with a new key in place, and shows them from now on. Broken off in between, the next look
     /// at the files goes on from there. After an error the old pair stays in use.
-    pub fn replace(&self, certificate_pem: &str, key: &PrivateKeyPem) -> Result<Reloaded, TlsError> {
+    pub fn replace_certificate_and_key(
+        &self,
+        certificate_pem: &str,
+        key: &PrivateKeyPem,
+    ) -> Result<Reloaded, TlsError> {
         let unwritten = |source| TlsError::Replace { path: self.certificate.clone(), source };
         let _turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
-        write_private(&next(&self.key), key).map_err(unwritten)?;
-        write_public(&self.certificate, certificate_pem).map_err(unwritten)?;
-        self.read_again()
+        write_private_key(&pending_key_path(&self.key), key).map_err(unwritten)?;
+        write_certificate(&self.certificate, certificate_pem).map_err(unwritten)?;
+        self.reload_under_lock()
     }
 
     /// The facts of the certificate in use.
     #[must_use]
-    pub fn facts(&self) -> CertificateFacts {
+    pub fn certificate_facts(&self) -> CertificateFacts {
         self.current.read().unwrap_or_else(PoisonError::into_inner).facts.clone()
     }
 
@@ -259,13 +264,13 @@ impl CertificateFiles {
         const SCHEMES: [SignatureScheme; 3] =
             [SignatureScheme::ECDSA_NISTP256_SHA256, SignatureScheme::ECDSA_NISTP384_SHA384, SignatureScheme::ED25519];
         let failed = |detail: String| TlsError::Sign { path: self.key.clone(), detail };
-        let signing = self.signing();
+        let signing = self.certified_key();
         let signer =
             signing.key.choose_scheme(&SCHEMES).ok_or_else(|| failed("its kind signs nothing here".to_owned()))?;
         signer.sign(message).map_err(|error| failed(error.to_string()))
     }
 
-    fn signing(&self) -> Arc<CertifiedKey> {
+    fn certified_key(&self) -> Arc<CertifiedKey> {
         Arc::clone(&self.current.read().unwrap_or_else(PoisonError::into_inner).signing)
     }
 }
@@ -278,13 +283,13 @@ impl fmt::Debug for CertificateFiles {
 
 impl ResolvesServerCert for CertificateFiles {
     fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        Some(self.signing())
+        Some(self.certified_key())
     }
 }
 
 impl ResolvesClientCert for CertificateFiles {
     fn resolve(&self, _: &[&[u8]], _: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
-        Some(self.signing())
+        Some(self.certified_key())
     }
 
     fn has_certs(&self) -> bool {
@@ -293,17 +298,17 @@ impl ResolvesClientCert for CertificateFiles {
 }
 
 /// A server that shows `own` and asks every caller for a certificate of `callers`.
-pub fn server(
+pub fn server_config(
     own: Arc<CertificateFiles>,
     callers: &TrustedAuthority,
     time: TlsTime,
 ) -> Result<Arc<ServerConfig>, TlsError> {
-    let verifier = WebPkiClientVerifier::builder_with_provider(Arc::clone(&callers.0), provider())
+    let verifier = WebPkiClientVerifier::builder_with_provider(Arc::clone(&callers.0), crypto_provider())
         .build()
         .map_err(|error| TlsError::Authority { detail: error.to_string() })?;
-    let mut config = ServerConfig::builder_with_details(provider(), time.0)
+    let mut config = ServerConfig::builder_with_details(crypto_provider(), time.0)
         .with_protocol_versions(&[&TLS13])
-        .map_err(setup)?
+        .map_err(setup_error)?
         .with_client_cert_verifier(verifier)
         .with_cert_resolver(own);
     config.alpn_protocols = vec![ALPN_HTTP2.to_vec(), ALPN_HTTP1.to_vec()];
@@ -313,26 +318,26 @@ pub fn server(
     Ok(Arc::new(config))
 }
 
-/// As [`server`], for the port of the other nodes, whose connections may carry shards.
-pub fn peer_server(
+/// As [`server_config`], for the port of the other nodes, whose connections may carry shards.
+pub fn peer_server_config(
     own: Arc<CertificateFiles>,
     callers: &TrustedAuthority,
     time: TlsTime,
 ) -> Result<Arc<ServerConfig>, TlsError> {
-    let mut config = Arc::unwrap_or_clone(server(own, callers, time)?);
+    let mut config = Arc::unwrap_or_clone(server_config(own, callers, time)?);
     config.alpn_protocols = vec![ALPN_HTTP2.to_vec(), ALPN_PACED.to_vec(), ALPN_SHARDS.to_vec()];
     Ok(Arc::new(config))
 }
 
 /// A client that shows `own` and takes only servers of `servers`.
-pub fn client(
+pub fn client_config(
     own: Arc<CertificateFiles>,
     servers: &TrustedAuthority,
     time: TlsTime,
 ) -> Result<Arc<ClientConfig>, TlsError> {
-    let mut config = ClientConfig::builder_with_details(provider(), time.0)
+    let mut config = ClientConfig::builder_with_details(crypto_provider(), time.0)
         .with_protocol_versions(&[&TLS13])
-        .map_err(setup)?
+        .map_err(setup_error)?
         .with_root_certificates(Arc::clone(&servers.0))
         .with_client_cert_resolver(own);
     config.alpn_protocols = vec![ALPN_HTTP2.to_vec()];
@@ -344,18 +349,18 @@ pub fn client(
 /// Says whether a node, by the name that its certificate carries, is registered with this key.
 pub type RegisteredKeys = Arc<dyn Fn(&str, &KeyHash) -> bool + Send + Sync>;
 
-/// As [`client`], for calls to other nodes: it takes a node only with the key that the node is registered with. An older one, or one that
+/// As [`client_config`], for calls to other nodes: it takes a node only with the key that the node is registered with. An older one, or one that
 /// somebody had certified since, is another's.
-pub fn peer_client(
+pub fn peer_client_config(
     own: Arc<CertificateFiles>,
     servers: &TrustedAuthority,
     time: TlsTime,
     registered: RegisteredKeys,
 ) -> Result<Arc<ClientConfig>, TlsError> {
-    let by_authority = WebPkiServerVerifier::builder_with_provider(Arc::clone(&servers.0), provider())
+    let by_authority = WebPkiServerVerifier::builder_with_provider(Arc::clone(&servers.0), crypto_provider())
         .build()
         .map_err(|error| TlsError::Authority { detail: error.to_string() })?;
-    let mut config = Arc::unwrap_or_clone(client(own, servers, time)?);
+    let mut config = Arc::unwrap_or_clone(client_config(own, servers, time)?);
     config.dangerous().set_certificate_verifier(Arc::new(RegisteredNodes { by_authority, registered }));
     Ok(Arc::new(config))
 }
@@ -413,49 +418,53 @@ impl ServerCertVerifier for RegisteredNodes {
 }
 
 /// aws-lc's, with the ciphers of ring where those are faster: most of what TLS costs is AES.
-fn provider() -> Arc<CryptoProvider> {
+fn crypto_provider() -> Arc<CryptoProvider> {
     let mut provider = aws_lc_rs::default_provider();
-    if cpu::ring_is_faster() {
+    if cpu::is_ring_faster_for_aes_gcm() {
         provider.cipher_suites = ring::default_provider().cipher_suites;
     }
     Arc::new(provider)
 }
 
-pub(crate) fn setup(error: rustls::Error) -> TlsError {
+pub(crate) fn setup_error(error: rustls::Error) -> TlsError {
     TlsError::Setup { detail: error.to_string() }
 }
 
 /// Where a new key waits until its certificate is in place.
-fn next(key: &Path) -> PathBuf {
+fn pending_key_path(key: &Path) -> PathBuf {
     key.with_extension("next")
 }
 
-fn load(certificate: &Path, key: &Path) -> Result<Current, TlsError> {
-    let next = next(key);
+fn load_promoting_pending_key(certificate: &Path, key: &Path) -> Result<Current, TlsError> {
+    let next = pending_key_path(key);
     if next.exists()
-        && let Ok(current) = load_pair(certificate, &next)
+        && let Ok(current) = load_certificate_and_key(certificate, &next)
     {
         // Where it cannot be moved, it is found again in the same way.
         let _ = std::fs::rename(&next, key);
         return Ok(current);
     }
-    load_pair(certificate, key)
+    load_certificate_and_key(certificate, key)
 }
 
-fn load_pair(certificate: &Path, key: &Path) -> Result<Current, TlsError> {
-    let certificate_pem = read(certificate)?;
-    let facts =
-        inspect(&certificate_pem).map_err(|source| TlsError::NoCertificate { path: certificate.to_owned(), source })?;
+fn load_certificate_and_key(certificate: &Path, key: &Path) -> Result<Current, TlsError> {
+    let certificate_pem = read_pem_file(certificate)?;
+    let facts = parse_facts(&certificate_pem)
+        .map_err(|source| TlsError::NoCertificate { path: certificate.to_owned(), source })?;
     let pair = |detail: String| TlsError::Pair { certificate: certificate.to_owned(), key: key.to_owned(), detail };
     let chain = CertificateDer::pem_slice_iter(&certificate_pem)
         .collect::<Result<Vec<_>, _>>()
         .map_err(|error| pair(error.to_string()))?;
-    let key_pem = zeroize::Zeroizing::new(read(key)?);
+    let key_pem = zeroize::Zeroizing::new(read_pem_file(key)?);
     let opened = PersonalKey::open(key, &String::from_utf8_lossy(&key_pem));
     let signing = match opened.map_err(|source| TlsError::Protected { path: key.to_owned(), source })? {
         PersonalKey::InFile(pem) => {
             let der = PrivateKeyDer::from_pem_slice(pem.expose().as_bytes());
-            CertifiedKey::from_der(chain, der.map_err(|_| TlsError::NoKey { path: key.to_owned() })?, &provider())
+            CertifiedKey::from_der(
+                chain,
+                der.map_err(|_| TlsError::NoKey { path: key.to_owned() })?,
+                &crypto_provider(),
+            )
         }
         PersonalKey::InToken(key) => {
             let signing = CertifiedKey::new(chain, key);
@@ -466,6 +475,6 @@ fn load_pair(certificate: &Path, key: &Path) -> Result<Current, TlsError> {
     Ok(Current { certificate_pem, facts, signing: Arc::new(signing) })
 }
 
-pub(crate) fn read(path: &Path) -> Result<Vec<u8>, TlsError> {
-    text_file::read_pem(path).map_err(|source| TlsError::Read { path: path.to_owned(), source })
+pub(crate) fn read_pem_file(path: &Path) -> Result<Vec<u8>, TlsError> {
+    text_file::read_pem_or_der(path).map_err(|source| TlsError::Read { path: path.to_owned(), source })
 }

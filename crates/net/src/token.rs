@@ -74,7 +74,7 @@ impl From<Error> for TokenError {
             Error::Pkcs11(RvError::PinLocked, _) => Self::Locked,
             Error::Pkcs11(RvError::MechanismInvalid | RvError::CurveNotSupported, _) => Self::NoMechanism,
             Error::Pkcs11(code, function) => Self::Call(Message::text(format!("{function:?}: {code:?}"))),
-            other => Self::Call(Message::prose(other)),
+            other => Self::Call(Message::english_prose(other)),
         }
     }
 }
@@ -104,11 +104,11 @@ impl Token {
     }
 
     /// With the PIN in the file that the URI names.
-    pub fn unattended(uri: Uri) -> Result<Self, TokenError> {
+    pub fn open_with_pin_file(uri: Uri) -> Result<Self, TokenError> {
         let path =
             uri.pin_source.clone().ok_or_else(|| TokenError::Uri(msg!("token-uri-lacks", name = "pin-source")))?;
-        let writing = Writing::of(&path);
-        let text = strongroom_i18n::text_file::read(&path).map(Zeroizing::new).map_err(Message::prose);
+        let writing = Writing::from_pin_file(&path);
+        let text = strongroom_i18n::text_file::read(&path).map(Zeroizing::new).map_err(Message::english_prose);
         let pin = text.and_then(|text| match text.lines().next() {
             None | Some("") => Err(msg!("token-pin-empty")),
             Some(pin) => Ok(Zeroizing::new(pin.to_owned())),
@@ -119,10 +119,11 @@ impl Token {
     /// Has the token generate an AES-256 key that never leaves it, unless it has one with this label.
     pub fn create_wrapping_key(&self) -> Result<(), TokenError> {
         self.in_session(|session| {
-            if session.find_objects(&self.named(ObjectClass::SECRET_KEY))?.is_empty() {
+            if session.find_objects(&self.key_attributes(ObjectClass::SECRET_KEY))?.is_empty() {
                 let uses = [Attribute::Encrypt(true), Attribute::Decrypt(true), Attribute::KeyType(KeyType::AES)];
                 let length = [Attribute::ValueLen(32.into())];
-                let template = [&self.kept_in(ObjectClass::SECRET_KEY)[..], &uses, &length].concat();
+                let template =
+                    [&self.unextractable_key_attributes(ObjectClass::SECRET_KEY)[..], &uses, &length].concat();
                 session.generate_key(&Mechanism::AesKeyGen, &template)?;
             }
             Ok(())
@@ -132,13 +133,13 @@ impl Token {
     /// Encrypts whole blocks with AES-CBC, which every token has. The caller checks what it decrypts.
     pub fn encrypt(&self, iv: [u8; 16], plain: &[u8]) -> Result<Vec<u8>, TokenError> {
         self.in_session(|session| {
-            Ok(session.encrypt(&Mechanism::AesCbc(iv), self.find(session, ObjectClass::SECRET_KEY)?, plain)?)
+            Ok(session.encrypt(&Mechanism::AesCbc(iv), self.find_key(session, ObjectClass::SECRET_KEY)?, plain)?)
         })
     }
 
     pub fn decrypt(&self, iv: [u8; 16], encrypted: &[u8]) -> Result<Zeroizing<Vec<u8>>, TokenError> {
         self.in_session(|session| {
-            let key = self.find(session, ObjectClass::SECRET_KEY)?;
+            let key = self.find_key(session, ObjectClass::SECRET_KEY)?;
             Ok(Zeroizing::new(session.decrypt(&Mechanism::AesCbc(iv), key, encrypted)?))
         })
     }
@@ -146,11 +147,13 @@ impl Token {
     /// Has the token generate a P-256 key that never leaves it, unless it has one with this label.
     pub fn create_signing_key(&self) -> Result<(), TokenError> {
         self.in_session(|session| {
-            if session.find_objects(&self.named(ObjectClass::PRIVATE_KEY))?.is_empty() {
+            if session.find_objects(&self.key_attributes(ObjectClass::PRIVATE_KEY))?.is_empty() {
                 let id = [Attribute::Id(rand::random::<[u8; 16]>().to_vec())];
                 let shown = [Attribute::Token(true), Attribute::Verify(true), Attribute::EcParams(P256.to_vec())];
-                let public = [&self.named(ObjectClass::PUBLIC_KEY)[..], &shown, &id].concat();
-                let private = [&self.kept_in(ObjectClass::PRIVATE_KEY)[..], &[Attribute::Sign(true)], &id].concat();
+                let public = [&self.key_attributes(ObjectClass::PUBLIC_KEY)[..], &shown, &id].concat();
+                let private =
+                    [&self.unextractable_key_attributes(ObjectClass::PRIVATE_KEY)[..], &[Attribute::Sign(true)], &id]
+                        .concat();
                 session.generate_key_pair(&Mechanism::EccKeyPairGen, &public, &private)?;
             }
             Ok(())
@@ -160,7 +163,7 @@ impl Token {
     /// The public half of the P-256 key, as an uncompressed point.
     pub fn public_point(&self) -> Result<Vec<u8>, TokenError> {
         self.in_session(|session| {
-            let key = self.find(session, ObjectClass::PUBLIC_KEY)?;
+            let key = self.find_key(session, ObjectClass::PUBLIC_KEY)?;
             match &session.get_attributes(key, &[AttributeType::EcParams, AttributeType::EcPoint])?[..] {
                 // The standard wraps the point in an OCTET STRING, and some tokens do not.
                 [Attribute::EcParams(curve), Attribute::EcPoint(point)] if curve == P256 => {
@@ -174,27 +177,27 @@ impl Token {
     /// ECDSA with SHA-256, in DER.
     pub fn sign(&self, message: &[u8]) -> Result<Vec<u8>, TokenError> {
         let signature = self.in_session(|session| {
-            let key = self.find(session, ObjectClass::PRIVATE_KEY)?;
+            let key = self.find_key(session, ObjectClass::PRIVATE_KEY)?;
             Ok(session.sign(&Mechanism::Ecdsa, key, &Sha256::digest(message))?)
         })?;
         if signature.len() != 64 {
             return Err(TokenError::Call(msg!("token-key-not-p256")));
         }
-        let integers: Vec<_> = signature.chunks(32).flat_map(integer).collect();
-        Ok(element(0x30, &integers))
+        let integers: Vec<_> = signature.chunks(32).flat_map(der_integer).collect();
+        Ok(der_element(0x30, &integers))
     }
 
-    fn named(&self, class: ObjectClass) -> [Attribute; 2] {
+    fn key_attributes(&self, class: ObjectClass) -> [Attribute; 2] {
         [Attribute::Class(class), Attribute::Label(self.uri.object.clone().into_bytes())]
     }
 
-    fn kept_in(&self, class: ObjectClass) -> Vec<Attribute> {
+    fn unextractable_key_attributes(&self, class: ObjectClass) -> Vec<Attribute> {
         let kept = [Attribute::Token, Attribute::Private, Attribute::Sensitive].map(|attribute| attribute(true));
-        [&self.named(class)[..], &kept, &[Attribute::Extractable(false)]].concat()
+        [&self.key_attributes(class)[..], &kept, &[Attribute::Extractable(false)]].concat()
     }
 
-    fn find(&self, session: &Session, class: ObjectClass) -> Result<ObjectHandle, TokenError> {
-        match session.find_objects(&self.named(class))?[..] {
+    fn find_key(&self, session: &Session, class: ObjectClass) -> Result<ObjectHandle, TokenError> {
+        match session.find_objects(&self.key_attributes(class))?[..] {
             [only] => Ok(only),
             _ => Err(TokenError::NoKey(self.uri.object.clone())),
         }
@@ -204,12 +207,12 @@ impl Token {
         let mut loaded = LOADED.lock().unwrap_or_else(PoisonError::into_inner);
         let (Loaded { modules, wrong_pins }, path) = (&mut *loaded, &self.uri.module);
         // A PIN file that was written anew gets another try.
-        let source = format!("{} {:?}", self.uri.as_str(), self.uri.pin_source.as_deref().map(Writing::of));
+        let source = format!("{} {:?}", self.uri.as_str(), self.uri.pin_source.as_deref().map(Writing::from_pin_file));
         let tried: [u8; 32] = Sha256::new().chain_update(source).chain_update(&*self.pin).finalize().into();
         if self.pin.is_empty() || wrong_pins.contains(&tried) {
             return Err(TokenError::WrongPin);
         }
-        let unusable = |error| TokenError::Module { path: path.clone(), error: Message::prose(error) };
+        let unusable = |error| TokenError::Module { path: path.clone(), error: Message::english_prose(error) };
         let (module, reader) = match modules.entry(path.clone()) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => {
@@ -227,25 +230,27 @@ impl Token {
     }
 
     fn log_in(&self, module: &Pkcs11, reader: &Reader) -> Result<Session, TokenError> {
-        let (slot, token) = self.select(module, reader)?;
+        let (slot, token) = self.find_matching_slot(module, reader)?;
         let session = module.open_rw_session(slot)?;
-        match self.uri.pin_source.as_deref().map(|path| (path, Writing::of(path))) {
+        match self.uri.pin_source.as_deref().map(|path| (path, Writing::from_pin_file(path))) {
             None => self.present_pin(&session)?,
             // A program that has run since before the PIN was changed must not try the old one.
             Some((path, now)) if now.is_known() && now != self.writing => {
-                Self::unattended(self.uri.clone())?.present_pin_once(&session, &token, path)?;
+                Self::open_with_pin_file(self.uri.clone())?.present_pin_with_try_limit(&session, &token, path)?;
             }
-            Some((path, _)) => self.present_pin_once(&session, &token, path)?,
+            Some((path, _)) => self.present_pin_with_try_limit(&session, &token, path)?,
         }
         Ok(session)
     }
 
     /// A broken token in another slot is no obstacle. It is told of only if no token fits.
-    fn select(&self, module: &Pkcs11, reader: &Reader) -> Result<(Slot, Info), TokenError> {
+    fn find_matching_slot(&self, module: &Pkcs11, reader: &Reader) -> Result<(Slot, Info), TokenError> {
         let (mut found, mut fault) = (Vec::new(), None);
         for slot in module.get_slots_with_token()? {
-            match reader.read(slot) {
-                Ok(token) if token.has(CKF_TOKEN_INITIALIZED) && self.uri.selects(&token) => found.push((slot, token)),
+            match reader.read_token_info(slot) {
+                Ok(token) if token.has_flag(CKF_TOKEN_INITIALIZED) && self.uri.selects_token(&token) => {
+                    found.push((slot, token))
+                }
                 Ok(_) => {}
                 Err(error) => fault = Some(error),
             }
@@ -257,18 +262,18 @@ impl Token {
         }
     }
 
-    fn present_pin_once(&self, session: &Session, token: &Info, pin_file: &Path) -> Result<(), TokenError> {
-        if token.has(CKF_USER_PIN_FINAL_TRY) {
+    fn present_pin_with_try_limit(&self, session: &Session, token: &Info, pin_file: &Path) -> Result<(), TokenError> {
+        if token.has_flag(CKF_USER_PIN_FINAL_TRY) {
             return Err(TokenError::LastTry);
         }
         // A read-only machine must not keep a program from its key. There, only the token remembers a wrong PIN.
-        let Some(tries) = Tries::open(&token.names, pin_file)? else {
-            if token.has(CKF_USER_PIN_COUNT_LOW) {
+        let Some(tries) = Tries::open_note_file(&token.names, pin_file)? else {
+            if token.has_flag(CKF_USER_PIN_COUNT_LOW) {
                 return Err(TokenError::WrongPinSeen { path: pin_file.to_owned() });
             }
             return Ok(self.present_pin(session)?);
         };
-        tries.begin(self.writing, token.has(CKF_USER_PIN_COUNT_LOW))?;
+        tries.record_or_refuse_try(self.writing, token.has_flag(CKF_USER_PIN_COUNT_LOW))?;
         let answer = self.present_pin(session);
         let is_away = matches!(answer, Err(Error::Pkcs11(RvError::DeviceRemoved | RvError::TokenNotPresent, _)));
         let answer = answer.map_err(TokenError::from);
@@ -278,7 +283,7 @@ impl Token {
             Err(error) if is_away || matches!(error, TokenError::Locked) => Verdict::NotTried,
             Err(_) => Verdict::Unclear,
         };
-        tries.end(self.writing, verdict).and(answer)
+        tries.record_verdict(self.writing, verdict).and(answer)
     }
 
     fn present_pin(&self, session: &Session) -> Result<(), Error> {
@@ -293,13 +298,13 @@ impl std::fmt::Debug for Token {
 }
 
 /// An unsigned number as an INTEGER: the fewest bytes that leave the sign bit clear.
-fn integer(number: &[u8]) -> Vec<u8> {
+fn der_integer(number: &[u8]) -> Vec<u8> {
     let padded = [&[0], number].concat();
     let unneeded = padded.windows(2).take_while(|pair| pair[0] == 0 && pair[1] < 0x80).count();
-    element(0x02, &padded[unneeded..])
+    der_element(0x02, &padded[unneeded..])
 }
 
-fn element(tag: u8, content: &[u8]) -> Vec<u8> {
+fn der_element(tag: u8, content: &[u8]) -> Vec<u8> {
     [&[tag, u8::try_from(content.len()).expect("a signature has at most 70 bytes")], content].concat()
 }
 
@@ -307,8 +312,8 @@ fn element(tag: u8, content: &[u8]) -> Vec<u8> {
 mod tests {
     #[test]
     fn a_number_loses_leading_zeros_and_stays_positive() {
-        assert_eq!(super::integer(&[0, 0, 0x7f]), [2, 1, 0x7f]);
-        assert_eq!(super::integer(&[0, 0x80, 1]), [2, 3, 0, 0x80, 1]);
-        assert_eq!(super::integer(&[0xff]), [2, 2, 0, 0xff]);
+        assert_eq!(super::der_integer(&[0, 0, 0x7f]), [2, 1, 0x7f]);
+        assert_eq!(super::der_integer(&[0, 0x80, 1]), [2, 3, 0, 0x80, 1]);
+        assert_eq!(super::der_integer(&[0xff]), [2, 2, 0, 0xff]);
     }
 }

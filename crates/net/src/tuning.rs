@@ -79,14 +79,14 @@ impl NetTuning {
 
     /// The same for a path that has room for `bytes` under way (bandwidth × round trip); windows only grow.
     #[must_use]
-    pub fn for_path(self, bytes: u32) -> Self {
+    pub fn with_window_for_in_flight_bytes(self, bytes: u32) -> Self {
         let stream = bytes.min(WINDOW_BYTES_MAX / 2).max(self.stream_window_bytes);
         Self { stream_window_bytes: stream, connection_window_bytes: stream * 2, ..self }
     }
 
     /// The same for a receiver that may leave streams unread. Each keeps its window full, and the rest must still arrive.
     #[must_use]
-    pub fn for_paused(self) -> Self {
+    pub fn with_room_for_unread_streams(self) -> Self {
         let unread = self.stream_window_bytes.saturating_mul(self.streams_max);
         Self {
             connection_window_bytes: self.connection_window_bytes.saturating_add(unread).min(WINDOW_BYTES_MAX),
@@ -136,15 +136,24 @@ pub(crate) fn tune_endpoint(endpoint: Endpoint, tuning: &NetTuning) -> Endpoint 
         .keep_alive_while_idle(tuning.pings_while_idle)
 }
 
+/// Bytes that a connection encrypts before sending, so that many records go out in one system call. With rustls' own
+/// limit of 64 KiB a GiB takes three times as many calls.
+pub(crate) const SEND_BYTES_MAX: usize = 2 << 20;
+
+/// The ALPN ids of connections that carry shards.
+pub(crate) const ALPN_PACED: &[u8] = b"strongroom-shards/2";
+
+pub(crate) const ALPN_SHARDS: &[u8] = b"strongroom-shards/1";
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn windows_of_a_long_path_cover_it_and_stay_within_http2() {
-        assert_eq!(NetTuning::CLIENTS.for_path(0).stream_window_bytes, 1 << 20);
-        assert_eq!(NetTuning::CLIENTS.for_path(16 << 20).stream_window_bytes, 16 << 20);
-        let widest = NetTuning::CLIENTS.for_path(u32::MAX);
+        assert_eq!(NetTuning::CLIENTS.with_window_for_in_flight_bytes(0).stream_window_bytes, 1 << 20);
+        assert_eq!(NetTuning::CLIENTS.with_window_for_in_flight_bytes(16 << 20).stream_window_bytes, 16 << 20);
+        let widest = NetTuning::CLIENTS.with_window_for_in_flight_bytes(u32::MAX);
         assert!(widest.connection_window_bytes <= WINDOW_BYTES_MAX);
         assert_eq!(widest.connection_window_bytes, widest.stream_window_bytes * 2);
     }

@@ -18,8 +18,8 @@ use tokio::{
     time::timeout,
 };
 
-pub use client::{WebError, client_for, get, post, send};
-pub use range::range;
+pub use client::{WebError, client_builder_for_url, fetch_body, post_following_redirects, send_without_redirects};
+pub use range::parse_range;
 
 pub const TEXT: &str = "text/plain; charset=utf-8";
 
@@ -43,7 +43,7 @@ pub struct Reply {
 }
 
 impl Reply {
-    pub fn text(status: u16, text: impl Into<Bytes>) -> Self {
+    pub fn plain_text(status: u16, text: impl Into<Bytes>) -> Self {
         Self { status, content_type: TEXT.to_owned(), body: text.into() }
     }
 }
@@ -72,7 +72,7 @@ pub async fn serve(listener: TcpListener, answerer: RequestHandler) {
                     shares.retain(|_, share| Arc::strong_count(share) > 1);
                     let share = shares.entry(from.ip()).or_default();
                     if Arc::strong_count(share) <= CONNECTIONS_PER_ADDRESS_MAX {
-                        connections.spawn(converse(stream, Arc::clone(&answerer), Arc::clone(&turns), Arc::clone(share)));
+                        connections.spawn(serve_connection(stream, Arc::clone(&answerer), Arc::clone(&turns), Arc::clone(share)));
                     }
                 }
                 Err(_) => tokio::time::sleep(ACCEPT_PAUSE).await,
@@ -81,7 +81,7 @@ pub async fn serve(listener: TcpListener, answerer: RequestHandler) {
     }
 }
 
-async fn converse(stream: TcpStream, answerer: RequestHandler, turns: Arc<Semaphore>, _share: Arc<()>) {
+async fn serve_connection(stream: TcpStream, answerer: RequestHandler, turns: Arc<Semaphore>, _share: Arc<()>) {
     let service = service_fn(move |request| respond(request, Arc::clone(&answerer), Arc::clone(&turns)));
     let mut http = server::conn::http1::Builder::new();
     http.timer(TokioTimer::new()).header_read_timeout(TIMEOUT).max_buf_size(BODY_BYTES_MAX);
@@ -95,18 +95,18 @@ async fn respond(
     turns: Arc<Semaphore>,
 ) -> Result<Response<Full<Bytes>>, http::Error> {
     let (head, body) = request.into_parts();
-    let body = timeout(TIMEOUT, whole(body)).await.ok().and_then(Result::ok);
+    let body = timeout(TIMEOUT, read_whole_body(body)).await.ok().and_then(Result::ok);
     let turn = turns.acquire_owned().await;
     let reply = tokio::task::spawn_blocking(move || {
         let _turn = turn;
         match (head.method, body) {
-            (_, None) => Reply::text(413, ""),
+            (_, None) => Reply::plain_text(413, ""),
             (Method::GET | Method::HEAD, _) => answerer(WebRequest::Get(head.uri.path())),
             (Method::POST, Some(body)) => answerer(WebRequest::Post(head.uri.path(), &body)),
-            _ => Reply::text(405, ""),
+            _ => Reply::plain_text(405, ""),
         }
     });
-    let reply = reply.await.unwrap_or_else(|_| Reply::text(500, ""));
+    let reply = reply.await.unwrap_or_else(|_| Reply::plain_text(500, ""));
     Response::builder()
         .status(reply.status)
         .header(header::CONTENT_TYPE, reply.content_type)
@@ -115,7 +115,7 @@ async fn respond(
         .body(Full::new(reply.body))
 }
 
-async fn whole(body: impl hyper::body::Body<Error: Into<AnyError>>) -> Result<Bytes, AnyError> {
+async fn read_whole_body(body: impl hyper::body::Body<Error: Into<AnyError>>) -> Result<Bytes, AnyError> {
     Ok(Limited::new(body, BODY_BYTES_MAX).collect().await?.to_bytes())
 }
 
@@ -130,8 +130,8 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let twice = |asked: WebRequest<'_>| match asked {
-            WebRequest::Post(_, body) => Reply::text(200, body.repeat(2)),
-            WebRequest::Get(_) => Reply::text(404, ""),
+            WebRequest::Post(_, body) => Reply::plain_text(200, body.repeat(2)),
+            WebRequest::Get(_) => Reply::plain_text(404, ""),
         };
         tokio::spawn(serve(listener, Arc::new(twice)));
         let mut idle = Vec::new();
@@ -141,7 +141,7 @@ mod tests {
             idle.push(socket.connect(address).await.unwrap());
         }
         let url = format!("http://{address}");
-        assert_eq!(post(&url, TEXT, b"a".into()).await.unwrap().body, "aa");
-        assert!(post(&url, TEXT, vec![0; BODY_BYTES_MAX]).await.is_err());
+        assert_eq!(post_following_redirects(&url, TEXT, b"a".into()).await.unwrap().body, "aa");
+        assert!(post_following_redirects(&url, TEXT, vec![0; BODY_BYTES_MAX]).await.is_err());
     }
 }

@@ -50,13 +50,18 @@ impl AgreedClock {
         Arc::new(Self { machine, state: Mutex::default() })
     }
 
-    pub(crate) fn machine_wall(&self) -> UnixMillis {
+    pub(crate) fn machine_wall_time(&self) -> UnixMillis {
         self.machine.wall()
     }
 
     /// Records a node's wall clock and its reported offset from the voters' time, from the answer to a ping sent at
     /// boot time `asked_at_ms`.
-    pub(crate) fn hear(&self, node: NodeId, (wall_unix_ms, offset_ms): (Option<i64>, Option<i64>), asked_at_ms: i64) {
+    pub(crate) fn record_peer_reading(
+        &self,
+        node: NodeId,
+        (wall_unix_ms, offset_ms): (Option<i64>, Option<i64>),
+        asked_at_ms: i64,
+    ) {
         let at_ms = self.boottime_ms();
         // After a slow round trip, such as when this process was paused, it is unknown when the peer read its clock.
         if let Some(wall) = wall_unix_ms.filter(|_| at_ms - asked_at_ms <= REACHABLE_MS) {
@@ -68,8 +73,8 @@ impl AgreedClock {
     }
 
     /// Updates the agreed time from the voters' recent readings.
-    pub(crate) fn follow(&self, voters: &[NodeId], passed: UnixMillis) {
-        let (now_ms, own, mut state) = (self.boottime_ms(), self.own_origin(), self.lock());
+    pub(crate) fn update_agreed_time(&self, voters: &[NodeId], passed: UnixMillis) {
+        let (now_ms, own, mut state) = (self.boottime_ms(), self.wall_time_at_boot_ms(), self.lock());
         let heard = voters.iter().filter_map(|voter| state.heard.get(voter));
         let heard = heard.filter(|heard| now_ms - heard.at_ms <= REACHABLE_MS);
         // A voter that kept running still knows the agreed time from before another voter went missing.
@@ -88,20 +93,20 @@ impl AgreedClock {
 
     /// How far this machine's clock is ahead of the voters' time; none while that is unknown.
     pub(crate) fn offset_ms(&self) -> Option<i64> {
-        self.lock().agreed.map(|agreed| self.own_origin().saturating_sub(agreed))
+        self.lock().agreed.map(|agreed| self.wall_time_at_boot_ms().saturating_sub(agreed))
     }
 
-    pub(crate) fn is_out(&self) -> bool {
+    pub(crate) fn is_offset_too_large(&self) -> bool {
         self.offset_ms().is_some_and(|offset_ms| offset_ms.unsigned_abs() > OFFSET_MS_MAX)
     }
 
     /// See [`ForCertificates`].
-    pub(crate) fn for_certificates(&self) -> UnixMillis {
+    pub(crate) fn time_for_certificates(&self) -> UnixMillis {
         let (agreed, state) = (self.wall(), self.lock());
         if state.hears_majority { agreed } else { self.machine.wall() }.max(state.passed)
     }
 
-    fn own_origin(&self) -> i64 {
+    fn wall_time_at_boot_ms(&self) -> i64 {
         self.machine.wall().0.saturating_sub(self.boottime_ms())
     }
 
@@ -132,7 +137,7 @@ impl Clock for AgreedClock {
 
 impl Clock for ForCertificates {
     fn wall(&self) -> UnixMillis {
-        self.0.for_certificates()
+        self.0.time_for_certificates()
     }
 
     fn boottime_ms(&self) -> i64 {
@@ -175,7 +180,7 @@ mod tests {
 
     /// Each round lists the clock errors of the voters that answer, the local one first. Returns the errors of the time
     /// for records and of the time for certificates.
-    fn after(voters: u64, rounds: &[&[i64]]) -> (Option<i64>, i64) {
+    fn clock_errors_after_rounds(voters: u64, rounds: &[&[i64]]) -> (Option<i64>, i64) {
         let machine = Arc::new(Machine::default());
         let (clock, voters) = (AgreedClock::new(Arc::clone(&machine) as _), Vec::from_iter((1..=voters).map(NodeId)));
         for errors in rounds {
@@ -185,25 +190,25 @@ mod tests {
             voters
                 .iter()
                 .zip(*errors)
-                .for_each(|(voter, off)| clock.hear(*voter, (Some(START + up_ms + off), None), up_ms));
-            clock.follow(&voters, UnixMillis(START + up_ms - 9));
+                .for_each(|(voter, off)| clock.record_peer_reading(*voter, (Some(START + up_ms + off), None), up_ms));
+            clock.update_agreed_time(&voters, UnixMillis(START + up_ms - 9));
         }
         let error = |time: UnixMillis| time.0 - START - machine.boottime_ms();
-        (clock.is_confirmed().then(|| error(clock.wall())), error(clock.for_certificates()))
+        (clock.is_confirmed().then(|| error(clock.wall())), error(clock.time_for_certificates()))
     }
 
     #[test]
     fn a_node_goes_by_most_voters_and_no_minority_moves_its_time() {
-        assert_eq!(after(3, &[&[900, 0, 0]]), (Some(900), 900), "its own clock is near enough");
-        assert_eq!(after(3, &[&[YEAR, 0, 0]]), (Some(0), 0));
-        assert_eq!(after(5, &[&[YEAR, YEAR, 0, 0, 0]]), (Some(0), 0));
-        assert_eq!(after(3, &[&[-YEAR, 0, YEAR]]), (Some(0), 0), "no two agree");
+        assert_eq!(clock_errors_after_rounds(3, &[&[900, 0, 0]]), (Some(900), 900), "its own clock is near enough");
+        assert_eq!(clock_errors_after_rounds(3, &[&[YEAR, 0, 0]]), (Some(0), 0));
+        assert_eq!(clock_errors_after_rounds(5, &[&[YEAR, YEAR, 0, 0, 0]]), (Some(0), 0));
+        assert_eq!(clock_errors_after_rounds(3, &[&[-YEAR, 0, YEAR]]), (Some(0), 0), "no two agree");
         for two in [[0, YEAR], [YEAR, 0], [0, -YEAR], [-YEAR, 0]] {
-            assert_eq!(after(3, &[&[0, 0, 0], &two]), (Some(0), 0), "it remembers the time");
-            assert_eq!(after(3, &[&two]).0, None, "it has just started");
+            assert_eq!(clock_errors_after_rounds(3, &[&[0, 0, 0], &two]), (Some(0), 0), "it remembers the time");
+            assert_eq!(clock_errors_after_rounds(3, &[&two]).0, None, "it has just started");
         }
-        assert_eq!(after(3, &[&[0, 0, 0], &[YEAR, YEAR]]), (Some(YEAR), YEAR));
-        assert_eq!(after(1, &[&[YEAR], &[0]]), (Some(0), 0));
+        assert_eq!(clock_errors_after_rounds(3, &[&[0, 0, 0], &[YEAR, YEAR]]), (Some(YEAR), YEAR));
+        assert_eq!(clock_errors_after_rounds(1, &[&[YEAR], &[0]]), (Some(0), 0));
     }
 
     #[test]
@@ -211,16 +216,16 @@ mod tests {
         for (own, other) in [(240_000, 0), (YEAR, 0), (0, YEAR)] {
             let machine = Arc::new(Machine { off_ms: own.into(), ..Machine::default() });
             let (clock, voters) = (AgreedClock::new(machine), [1, 2, 3].map(NodeId));
-            clock.hear(voters[0], (Some(START + own), None), 0);
-            clock.hear(voters[1], (Some(START + other), Some(other)), 0);
-            clock.follow(&voters, UnixMillis(0));
+            clock.record_peer_reading(voters[0], (Some(START + own), None), 0);
+            clock.record_peer_reading(voters[1], (Some(START + other), Some(other)), 0);
+            clock.update_agreed_time(&voters, UnixMillis(0));
             assert_eq!((clock.wall(), clock.offset_ms()), (UnixMillis(START), Some(own)));
         }
     }
 
     #[test]
     fn a_node_alone_can_connect_once_its_clock_is_right_or_only_behind() {
-        assert_eq!(after(3, &[&[YEAR, YEAR, YEAR], &[0]]), (Some(YEAR), 0));
-        assert_eq!(after(3, &[&[-30 * YEAR]]), (None, -9));
+        assert_eq!(clock_errors_after_rounds(3, &[&[YEAR, YEAR, YEAR], &[0]]), (Some(YEAR), 0));
+        assert_eq!(clock_errors_after_rounds(3, &[&[-30 * YEAR]]), (None, -9));
     }
 }

@@ -15,15 +15,7 @@ use std::{
 use strongroom_engine::background::BackgroundMemory;
 use strongroom_types::{Cite, KeyHash, Reason, Refusal, limits, msg};
 
-use crate::metrics::OpenStream;
-
-/// The part of `memory-budget` that clients cannot draw on: the program and the metadata's caches (550 MiB at ten
-/// million items), the chunks and shards in flight (208), the unfinished chunks of interrupted uploads (192), and
-/// repairs and moves (72).
-const OWN_BYTES: u64 = 1 << 30;
-pub(crate) const DEFAULT_BYTES: u64 = OWN_BYTES + (512 << 20);
-/// With less, the largest call or the widest window would not fit.
-pub(crate) const LEAST_BYTES: u64 = OWN_BYTES + (128 << 20);
+use crate::{config::OWN_BYTES, metrics::OpenStream};
 
 const CHUNK_BYTES: u64 = limits::CHUNK_BYTES as u64;
 /// The chunk being filled, and messages being decoded. The upload window is added to this.
@@ -57,30 +49,34 @@ pub(crate) struct Claim {
 
 impl Budget {
     pub(crate) fn new(budget_bytes: u64, upload_window_bytes: u32) -> Arc<Self> {
-        Self::beside(BackgroundMemory::default(), budget_bytes, upload_window_bytes)
+        Self::new_with_background_memory(BackgroundMemory::default(), budget_bytes, upload_window_bytes)
     }
 
-    pub(crate) fn beside(background: BackgroundMemory, budget_bytes: u64, upload_window_bytes: u32) -> Arc<Self> {
+    pub(crate) fn new_with_background_memory(
+        background: BackgroundMemory,
+        budget_bytes: u64,
+        upload_window_bytes: u32,
+    ) -> Arc<Self> {
         let upload_bytes = UPLOAD_BYTES + u64::from(upload_window_bytes);
         Arc::new(Self { shared_bytes: budget_bytes - OWN_BYTES, upload_bytes, background, held: Mutex::default() })
     }
 
-    pub(crate) fn upload(self: &Arc<Self>, caller: KeyHash) -> Result<(Claim, OpenStream), Refusal> {
-        let claim = self.claim(caller, Kind::Upload);
-        claim.add(self.upload_bytes).map(|()| (claim, OpenStream::begin("upload")))
+    pub(crate) fn claim_for_upload(self: &Arc<Self>, caller: KeyHash) -> Result<(Claim, OpenStream), Refusal> {
+        let claim = self.empty_claim(caller, Kind::Upload);
+        claim.reserve_bytes(self.upload_bytes).map(|()| (claim, OpenStream::begin("upload")))
     }
 
-    pub(crate) fn read(self: &Arc<Self>, caller: KeyHash) -> Result<(Claim, OpenStream), Refusal> {
-        let claim = self.claim(caller, Kind::Read);
-        claim.add(READ_BYTES).map(|()| (claim, OpenStream::begin("read")))
+    pub(crate) fn claim_for_read(self: &Arc<Self>, caller: KeyHash) -> Result<(Claim, OpenStream), Refusal> {
+        let claim = self.empty_claim(caller, Kind::Read);
+        claim.reserve_bytes(READ_BYTES).map(|()| (claim, OpenStream::begin("read")))
     }
 
-    /// A claim that grows with the bytes [received](Claim::received). Keep it until the call is answered.
-    pub(crate) fn call(self: &Arc<Self>, caller: KeyHash) -> Arc<Claim> {
-        Arc::new(self.claim(caller, Kind::Call))
+    /// A claim that grows with the bytes [received](Claim::reserve_for_received_bytes). Keep it until the call is answered.
+    pub(crate) fn empty_claim_for_call(self: &Arc<Self>, caller: KeyHash) -> Arc<Claim> {
+        Arc::new(self.empty_claim(caller, Kind::Call))
     }
 
-    fn claim(self: &Arc<Self>, caller: KeyHash, kind: Kind) -> Claim {
+    fn empty_claim(self: &Arc<Self>, caller: KeyHash, kind: Kind) -> Claim {
         Claim { of: Arc::clone(self), holder: (caller, kind), bytes: AtomicU64::new(0) }
     }
 
@@ -91,21 +87,21 @@ impl Budget {
 }
 
 impl Claim {
-    pub(crate) fn received(&self, bytes: usize) -> Result<(), Refusal> {
-        self.add(CALL_COPIES * bytes as u64)
+    pub(crate) fn reserve_for_received_bytes(&self, bytes: usize) -> Result<(), Refusal> {
+        self.reserve_bytes(CALL_COPIES * bytes as u64)
     }
 
     /// An empty claim of the same holder, for memory that is given back sooner.
-    pub(crate) fn another(&self) -> Self {
-        self.of.claim(self.holder.0, self.holder.1)
+    pub(crate) fn empty_for_same_holder(&self) -> Self {
+        self.of.empty_claim(self.holder.0, self.holder.1)
     }
 
     /// Adds what the entries of a request will [weigh](crate::bodies::weight) once it is decoded.
-    pub(crate) fn decodes(&self, weight_bytes: u64) -> Result<(), Refusal> {
-        if weight_bytes == 0 { Ok(()) } else { self.add(weight_bytes) }
+    pub(crate) fn add_decoding_weight(&self, weight_bytes: u64) -> Result<(), Refusal> {
+        if weight_bytes == 0 { Ok(()) } else { self.reserve_bytes(weight_bytes) }
     }
 
-    fn add(&self, more: u64) -> Result<(), Refusal> {
+    fn reserve_bytes(&self, more: u64) -> Result<(), Refusal> {
         let (mut held, kind, eighth) = (self.of.lock(), self.holder.1, self.of.shared_bytes / 8);
         let of_kind = || held.iter().filter(|((_, other), _)| *other == kind).map(|(_, bytes)| *bytes);
         let (all, alike, own) =
@@ -153,62 +149,87 @@ mod tests {
     use std::iter;
 
     use super::*;
+    use crate::config::{MEMORY_BUDGET_BYTES_DEFAULT, MEMORY_BUDGET_BYTES_MIN};
 
-    fn key(number: u8) -> KeyHash {
+    fn caller_key(number: u8) -> KeyHash {
         KeyHash::new([number; 32])
     }
 
-    fn uploads(budget: &Arc<Budget>, caller: u8) -> Vec<(Claim, OpenStream)> {
-        iter::from_fn(|| budget.upload(key(caller)).ok()).collect()
+    fn claim_uploads_until_refused(budget: &Arc<Budget>, caller: u8) -> Vec<(Claim, OpenStream)> {
+        iter::from_fn(|| budget.claim_for_upload(caller_key(caller)).ok()).collect()
     }
 
-    fn reads(budget: &Arc<Budget>, caller: u8) -> Vec<(Claim, OpenStream)> {
-        iter::from_fn(|| budget.read(key(caller)).ok()).collect()
+    fn claim_reads_until_refused(budget: &Arc<Budget>, caller: u8) -> Vec<(Claim, OpenStream)> {
+        iter::from_fn(|| budget.claim_for_read(caller_key(caller)).ok()).collect()
     }
 
     #[test]
     fn full_uploads_leave_room_for_reads_and_full_streams_for_calls() {
-        let budget = Budget::new(DEFAULT_BYTES, 1 << 20);
-        let held = [uploads(&budget, 1), uploads(&budget, 2), uploads(&budget, 3), reads(&budget, 4)];
+        let budget = Budget::new(MEMORY_BUDGET_BYTES_DEFAULT, 1 << 20);
+        let held = [
+            claim_uploads_until_refused(&budget, 1),
+            claim_uploads_until_refused(&budget, 2),
+            claim_uploads_until_refused(&budget, 3),
+            claim_reads_until_refused(&budget, 4),
+        ];
         assert_eq!(held.each_ref().map(Vec::len), [32, 16, 0, 4]);
-        let call = budget.call(key(1));
-        assert!(call.received(16 << 20).is_ok());
-        assert_eq!(call.received(1).expect_err("all is taken").reason, Reason::Overloaded);
+        let call = budget.empty_claim_for_call(caller_key(1));
+        assert!(call.reserve_for_received_bytes(16 << 20).is_ok());
+        assert_eq!(call.reserve_for_received_bytes(1).expect_err("all is taken").reason, Reason::Overloaded);
         drop((held, call));
         assert!(budget.lock().is_empty(), "nothing is remembered of callers that have gone");
-        assert_eq!([reads(&budget, 1), reads(&budget, 2)].each_ref().map(Vec::len), [16, 8]);
+        assert_eq!(
+            [claim_reads_until_refused(&budget, 1), claim_reads_until_refused(&budget, 2)].each_ref().map(Vec::len),
+            [16, 8]
+        );
     }
 
     #[test]
     fn the_second_half_is_for_callers_below_an_equal_share() {
-        let budget = Budget::new(DEFAULT_BYTES, 1 << 20);
-        let others: Vec<_> = (1..=23).flat_map(|caller| budget.upload(key(caller))).collect();
-        assert_eq!((others.len(), uploads(&budget, 24).len()), (23, 2));
-        let more: Vec<_> = (25..=30).flat_map(|caller| budget.upload(key(caller))).collect();
-        assert_eq!((more.len(), uploads(&budget, 31).len()), (6, 1), "two would be over a thirtieth of 48");
+        let budget = Budget::new(MEMORY_BUDGET_BYTES_DEFAULT, 1 << 20);
+        let others: Vec<_> = (1..=23).flat_map(|caller| budget.claim_for_upload(caller_key(caller))).collect();
+        assert_eq!((others.len(), claim_uploads_until_refused(&budget, 24).len()), (23, 2));
+        let more: Vec<_> = (25..=30).flat_map(|caller| budget.claim_for_upload(caller_key(caller))).collect();
+        assert_eq!(
+            (more.len(), claim_uploads_until_refused(&budget, 31).len()),
+            (6, 1),
+            "two would be over a thirtieth of 48"
+        );
     }
 
     #[test]
     fn archive_copies_displace_uploads_and_leave_room_for_reads_and_calls() {
         let background = BackgroundMemory::default();
-        let budget = Budget::beside(background.clone(), DEFAULT_BYTES, 1 << 20);
-        let streams = || [uploads(&budget, 1), uploads(&budget, 2), reads(&budget, 3)];
+        let budget = Budget::new_with_background_memory(background.clone(), MEMORY_BUDGET_BYTES_DEFAULT, 1 << 20);
+        let streams = || {
+            [
+                claim_uploads_until_refused(&budget, 1),
+                claim_uploads_until_refused(&budget, 2),
+                claim_reads_until_refused(&budget, 3),
+            ]
+        };
         for (copies_mib, admitted) in [(128, [32, 0, 4]), (1000, [16, 0, 4]), (0, [32, 16, 4])] {
-            let _copies = background.count(copies_mib << 20);
+            let _copies = background.track_bytes(copies_mib << 20);
             assert_eq!(streams().each_ref().map(Vec::len), admitted);
         }
-        let backlog = [uploads(&budget, 1), uploads(&budget, 2)];
-        let copies = background.count(128 << 20);
-        assert_eq!(reads(&budget, 3).len(), 4, "copies that begin during a backlog block no viewing");
+        let backlog = [claim_uploads_until_refused(&budget, 1), claim_uploads_until_refused(&budget, 2)];
+        let copies = background.track_bytes(128 << 20);
+        assert_eq!(
+            claim_reads_until_refused(&budget, 3).len(),
+            4,
+            "copies that begin during a backlog block no viewing"
+        );
         drop((backlog, copies));
-        let _full = (streams(), background.count(128 << 20));
-        assert!(budget.call(key(1)).received(16 << 20).is_ok());
+        let _full = (streams(), background.track_bytes(128 << 20));
+        assert!(budget.empty_claim_for_call(caller_key(1)).reserve_for_received_bytes(16 << 20).is_ok());
     }
 
     #[test]
     fn the_least_budget_takes_the_widest_window_and_the_largest_call() {
-        let budget = Budget::new(LEAST_BYTES, 16 << 20);
-        assert_eq!(uploads(&budget, 1).len(), 2);
-        assert!(budget.call(key(1)).received(limits::MESSAGE_BYTES_MAX).is_ok());
+        let budget = Budget::new(MEMORY_BUDGET_BYTES_MIN, 16 << 20);
+        assert_eq!(claim_uploads_until_refused(&budget, 1).len(), 2);
+        assert!(
+            budget.empty_claim_for_call(caller_key(1)).reserve_for_received_bytes(limits::MESSAGE_BYTES_MAX).is_ok()
+        );
     }
 }

@@ -13,7 +13,7 @@ use strongroom_types::{Clock, Joint, Message, UnixMillis, argument, msg, rows::M
 use crate::{
     clock::SystemClock,
     config::{Config, ConfigError},
-    key_files, run,
+    home, key_files, run,
 };
 
 /// A certificate that expires sooner than this gets a warning.
@@ -30,22 +30,22 @@ pub struct CheckResult {
 
 /// Checks a configuration file and everything that it refers to. If the file itself is invalid, nothing else is
 /// checked.
-pub fn check(path: &Path) -> Result<CheckResult, ConfigError> {
+pub fn check_config(path: &Path) -> Result<CheckResult, ConfigError> {
     let config = Config::load(path)?;
     let mut checked = CheckResult::default();
     let clock = SystemClock::new();
     match &clock {
-        Ok(clock) => certificates(&config, clock.wall(), &mut checked),
+        Ok(clock) => check_certificates(&config, clock.wall(), &mut checked),
         Err(error) => checked.problems.push(msg!("machine-clocks-unreadable", error)),
     }
-    authorities(&config, &mut checked);
-    match run::read_genesis(&config.genesis) {
-        Ok(genesis) => identity(&config, &genesis, &mut checked),
-        Err(error) => checked.problems.push(crate::message_of(&error)),
+    check_authorities(&config, &mut checked);
+    match home::read_genesis(&config.genesis) {
+        Ok(genesis) => check_key_and_disk_ownership(&config, &genesis, &mut checked),
+        Err(error) => checked.problems.push(crate::error_to_message(&error)),
     }
     // The node starts without its device, and waits for it.
     if let Some(keys) = config.keys.voter.as_ref().filter(|keys| key_files::is_wrapped(&keys.kek)) {
-        checked.warnings.extend(key_files::read_key(&keys.kek).err().map(|error| crate::message_of(&error)));
+        checked.warnings.extend(key_files::read_key(&keys.kek).err().map(|error| crate::error_to_message(&error)));
     }
     if config.disks.is_empty() {
         checked.warnings.push(msg!("node-metadata-only"));
@@ -53,15 +53,15 @@ pub fn check(path: &Path) -> Result<CheckResult, ConfigError> {
     Ok(checked)
 }
 
-fn authorities(config: &Config, checked: &mut CheckResult) {
+fn check_authorities(config: &Config, checked: &mut CheckResult) {
     for file in [&config.tls.client_ca, &config.tls.peer_ca] {
         if let Err(error) = TrustedAuthority::from_file(file) {
-            checked.problems.push(Joint::Colon.of([argument!(file.display()), argument!(error)]));
+            checked.problems.push(Joint::Colon.join([argument!(file.display()), argument!(error)]));
         }
     }
 }
 
-fn certificates(config: &Config, now: UnixMillis, checked: &mut CheckResult) {
+fn check_certificates(config: &Config, now: UnixMillis, checked: &mut CheckResult) {
     let tls = &config.tls;
     for (certificate, key, usage) in [
         (&tls.server_certificate, &tls.server_key, CertificateUse::Server),
@@ -69,7 +69,7 @@ fn certificates(config: &Config, now: UnixMillis, checked: &mut CheckResult) {
     ] {
         let name = certificate.display();
         let facts = match CertificateFiles::open(certificate, key) {
-            Ok(files) => files.facts(),
+            Ok(files) => files.certificate_facts(),
             Err(error) => {
                 checked.problems.push(msg!("as-given", message = error));
                 continue;
@@ -90,38 +90,38 @@ fn certificates(config: &Config, now: UnixMillis, checked: &mut CheckResult) {
                 not_before = facts.not_before,
                 not_after = facts.not_after
             ));
-        } else if facts.not_after.since_ms(now) < SOON_MS {
+        } else if facts.not_after.ms_since(now) < SOON_MS {
             checked.warnings.push(msg!("certificate-expires-at", name, not_after = facts.not_after));
         }
     }
 }
 
 /// Checks that the keys and disks belong to this node in this cluster.
-fn identity(config: &Config, genesis: &strongroom_machine::Genesis, checked: &mut CheckResult) {
+fn check_key_and_disk_ownership(config: &Config, genesis: &strongroom_machine::Genesis, checked: &mut CheckResult) {
     let mut note = |outcome: anyhow::Result<()>| {
         if let Err(error) = outcome {
-            checked.problems.push(msg!("as-given", message = Message::prose(format_args!("{error:#}"))));
+            checked.problems.push(msg!("as-given", message = Message::english_prose(format_args!("{error:#}"))));
         }
     };
-    let registration = config.registration.as_deref().map(run::read_registration).transpose();
-    let own = registration.and_then(|registration| run::own_row(config, genesis, registration.as_ref()));
+    let registration = config.registration.as_deref().map(home::read_registration).transpose();
+    let own = registration.and_then(|registration| home::own_node_row(config, genesis, registration.as_ref()));
     match own {
         Ok(own) => {
-            note(run::open_clock_key(config, &own).map(|_| ()));
+            note(home::open_clock_key(config, &own).map(|_| ()));
             let no_rows = MemoryRows::default();
             let log_key = |secrets: VoterSecrets| run::check_log_key(config, genesis, &no_rows, secrets.log.verifier());
-            note(run::open_secrets(config, genesis, &own).and_then(|secrets| secrets.map_or(Ok(()), log_key)));
-            note(run::open_renewing(config).map(|_| ()));
+            note(run::load_secrets_if_voter(config, genesis, &own).and_then(|secrets| secrets.map_or(Ok(()), log_key)));
+            note(home::load_renewal_authorities(config).map(|_| ()));
         }
         Err(error) => note(Err(error)),
     }
-    let expected = run::expected_marker(config, genesis);
+    let expected = home::expected_disk_marker(config, genesis);
     for disk in &config.disks {
-        note(disk_is_ours(&disk.path, &expected));
+        note(check_disk_marker(&disk.path, &expected));
     }
 }
 
-fn disk_is_ours(path: &Path, expected: &strongroom_shardstore::ExpectedMarker) -> anyhow::Result<()> {
+fn check_disk_marker(path: &Path, expected: &strongroom_shardstore::ExpectedMarker) -> anyhow::Result<()> {
     let marker = Disk::read_marker(path)?;
     let same = (marker.cluster, marker.node, marker.genesis) == (expected.cluster, expected.node, expected.genesis);
     anyhow::ensure!(

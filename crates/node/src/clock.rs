@@ -32,7 +32,7 @@ impl Clock for SystemClock {
     }
 
     fn boottime_ms(&self) -> i64 {
-        boottime::now_ms()
+        boottime::boottime_now_ms()
     }
 
     fn boot_id(&self) -> [u8; 16] {
@@ -41,11 +41,11 @@ impl Clock for SystemClock {
 }
 
 /// This machine's clocks, and cryptographically secure randomness.
-pub fn system() -> std::io::Result<ClockAndRandom> {
-    Ok(ClockAndRandom { clock: Arc::new(SystemClock::new()?), random: Arc::new(fill) })
+pub fn system_clock_and_random() -> std::io::Result<ClockAndRandom> {
+    Ok(ClockAndRandom { clock: Arc::new(SystemClock::new()?), random: Arc::new(fill_random) })
 }
 
-fn fill(bytes: &mut [u8]) {
+fn fill_random(bytes: &mut [u8]) {
     aws_lc_rs::rand::fill(bytes).expect("the system gives random bytes once it has booted");
 }
 
@@ -53,7 +53,7 @@ fn fill(bytes: &mut [u8]) {
 mod boottime {
     //! One libc call.
 
-    pub(super) fn now_ms() -> i64 {
+    pub(super) fn boottime_now_ms() -> i64 {
         let mut now = libc::timespec { tv_sec: 0, tv_nsec: 0 };
         // SAFETY: the pointer is to a local timespec that outlives the call, and the call does not keep it. Every Linux
         // since 2.6.39 has CLOCK_BOOTTIME.
@@ -79,7 +79,7 @@ mod tests {
 
     #[test]
     fn two_draws_differ() {
-        let system = system().expect("a system");
-        assert_ne!(system.draw::<32>(), system.draw::<32>());
+        let system = system_clock_and_random().expect("a system");
+        assert_ne!(system.random_bytes::<32>(), system.random_bytes::<32>());
     }
 }

@@ -17,9 +17,15 @@ use strongroom_net::tuning::NetTuning;
 use strongroom_shardstore::DiskConfig;
 use strongroom_types::{DiskId, Message, NodeId, ToMessage, argument, msg};
 
-use crate::budget;
-
 pub use strongroom_types::quantity::{ByteSize, QuantityError, TypedDuration};
+
+/// The part of `memory-budget` that clients cannot draw on: the program and the metadata's caches (550 MiB at ten
+/// million items), the chunks and shards in flight (208), the unfinished chunks of interrupted uploads (192), and
+/// repairs and moves (72).
+pub(crate) const OWN_BYTES: u64 = 1 << 30;
+pub(crate) const MEMORY_BUDGET_BYTES_DEFAULT: u64 = OWN_BYTES + (512 << 20);
+/// With less, the largest call or the widest window would not fit.
+pub(crate) const MEMORY_BUDGET_BYTES_MIN: u64 = OWN_BYTES + (128 << 20);
 
 /// `node.toml` as written, before validation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -238,11 +244,12 @@ pub struct VoterKeyPaths {
 
 impl RawConfig {
     /// Reads and parses the file without validating its values.
-    pub fn read(file: &Path) -> Result<Self, ConfigError> {
-        let text = text_file::read_toml(file).map_err(|source| ConfigError::Read { file: file.to_owned(), source })?;
+    pub fn read_unvalidated(file: &Path) -> Result<Self, ConfigError> {
+        let text = text_file::read_normalised_toml_text(file)
+            .map_err(|source| ConfigError::Read { file: file.to_owned(), source })?;
         toml::from_str(&text).map_err(|error| ConfigError::Syntax {
             file: file.to_owned(),
-            detail: Message::prose(error.to_string().trim()),
+            detail: Message::english_prose(error.to_string().trim()),
         })
     }
 
@@ -256,30 +263,30 @@ impl RawConfig {
     }
 
     /// Validates every value, and fails at the first invalid one. Relative paths are resolved against `file`'s folder.
-    pub fn check(self, file: &Path) -> Result<Config, ConfigError> {
+    pub fn into_validated_config(self, file: &Path) -> Result<Config, ConfigError> {
         let check = Check { file };
-        check.that(self.node_id > 0, "node-id", || msg!("config-node-number-zero"))?;
+        check.require_condition(self.node_id > 0, "node-id", || msg!("config-node-number-zero"))?;
         let raft = self.raft.unwrap_or_default();
         Ok(Config {
             file: file.to_owned(),
             node: NodeId(self.node_id),
-            meta_dir: check.path(&self.data_dir).join("meta"),
-            draws_dir: check.path(&self.data_dir).join("draws"),
-            restore_order: check.path(&self.data_dir).join("restore.cbor"),
-            genesis: check.path(&self.genesis),
-            registration: self.registration.as_deref().map(|path| check.path(path)),
-            upload_window_bytes: check.upload_window(self.upload_window.as_ref())?,
-            memory_budget_bytes: check.memory_budget(self.memory_budget.as_ref())?,
-            listen: check.listen(&self.listen)?,
-            tls: check.tls(&self.tls),
-            keys: check.keys(&self.keys)?,
-            disks: check.disks(&self.disks)?,
-            named_disks: check.named_disks(&self.disks)?,
-            raft: check.timing(&raft)?,
-            snapshot_after: check.snapshot_after(&raft)?,
-            log_time_kept: check.span("raft.log-time-kept", raft.log_time_kept.as_ref())?,
-            log_bytes_kept: check.size("raft.log-bytes-kept", raft.log_bytes_kept.as_ref())?,
-            peer_addresses: check.peer_addresses(&self.peer_addresses)?,
+            meta_dir: check.resolve_path(&self.data_dir).join("meta"),
+            draws_dir: check.resolve_path(&self.data_dir).join("draws"),
+            restore_order: check.resolve_path(&self.data_dir).join("restore.cbor"),
+            genesis: check.resolve_path(&self.genesis),
+            registration: self.registration.as_deref().map(|path| check.resolve_path(path)),
+            upload_window_bytes: check.parse_upload_window(self.upload_window.as_ref())?,
+            memory_budget_bytes: check.parse_memory_budget(self.memory_budget.as_ref())?,
+            listen: check.parse_listen_addresses(&self.listen)?,
+            tls: check.resolve_tls_paths(&self.tls),
+            keys: check.parse_key_paths(&self.keys)?,
+            disks: check.parse_disks(&self.disks)?,
+            named_disks: check.parse_disk_ids(&self.disks)?,
+            raft: check.parse_raft_timing(&raft)?,
+            snapshot_after: check.parse_snapshot_interval(&raft)?,
+            log_time_kept: check.parse_duration("raft.log-time-kept", raft.log_time_kept.as_ref())?,
+            log_bytes_kept: check.parse_byte_size("raft.log-bytes-kept", raft.log_bytes_kept.as_ref())?,
+            peer_addresses: check.parse_peer_addresses(&self.peer_addresses)?,
         })
     }
 }
@@ -287,7 +294,7 @@ impl RawConfig {
 impl Config {
     /// Reads and checks a configuration file.
     pub fn load(file: &Path) -> Result<Self, ConfigError> {
-        RawConfig::read(file)?.check(file)
+        RawConfig::read_unvalidated(file)?.into_validated_config(file)
     }
 }
 
@@ -297,23 +304,24 @@ struct Check<'a> {
 }
 
 impl Check<'_> {
-    fn wrong(&self, key: impl Into<String>, what: Message) -> ConfigError {
+    fn error_at_key(&self, key: impl Into<String>, what: Message) -> ConfigError {
         ConfigError::Value { file: self.file.to_owned(), key: key.into(), what }
     }
 
-    fn that(&self, right: bool, key: &str, what: impl FnOnce() -> Message) -> Result<(), ConfigError> {
-        if right { Ok(()) } else { Err(self.wrong(key, what())) }
+    fn require_condition(&self, right: bool, key: &str, what: impl FnOnce() -> Message) -> Result<(), ConfigError> {
+        if right { Ok(()) } else { Err(self.error_at_key(key, what())) }
     }
 
     /// Relative paths are relative to the file.
-    fn path(&self, path: &Path) -> PathBuf {
+    fn resolve_path(&self, path: &Path) -> PathBuf {
         self.file.parent().unwrap_or_else(|| Path::new("")).join(path)
     }
 
-    fn listen(&self, raw: &RawListen) -> Result<Listen, ConfigError> {
+    fn parse_listen_addresses(&self, raw: &RawListen) -> Result<Listen, ConfigError> {
         let address = |key: &str, text: &str| {
-            text.parse::<SocketAddr>()
-                .map_err(|_| self.wrong(key, msg!("config-listen-address-invalid", address = Message::quoted(text))))
+            text.parse::<SocketAddr>().map_err(|_| {
+                self.error_at_key(key, msg!("config-listen-address-invalid", address = Message::quoted(text)))
+            })
         };
         let listen = Listen {
             client: address("listen.client", &raw.client)?,
@@ -325,82 +333,84 @@ impl Check<'_> {
             [Some(listen.client), Some(listen.peer), listen.metrics, listen.tiles].into_iter().flatten().collect();
         let fixed: Vec<_> = used.iter().filter(|address| address.port() != 0).collect();
         let distinct: BTreeSet<_> = fixed.iter().collect();
-        self.that(distinct.len() == fixed.len(), "listen", || msg!("config-listen-address-duplicate"))?;
+        self.require_condition(distinct.len() == fixed.len(), "listen", || msg!("config-listen-address-duplicate"))?;
         Ok(listen)
     }
 
-    fn upload_window(&self, raw: Option<&String>) -> Result<u32, ConfigError> {
+    fn parse_upload_window(&self, raw: Option<&String>) -> Result<u32, ConfigError> {
         let least = NetTuning::CLIENTS.stream_window_bytes;
-        let Some(bytes) = self.size("upload-window", raw)? else { return Ok(least) };
+        let Some(bytes) = self.parse_byte_size("upload-window", raw)? else { return Ok(least) };
         // A window larger than a gateway forwards at once would only buffer data in its memory.
         let bytes = u32::try_from(bytes).ok().filter(|bytes| (least..=16 << 20).contains(bytes));
-        bytes.ok_or_else(|| self.wrong("upload-window", msg!("hint-config-size-range")))
+        bytes.ok_or_else(|| self.error_at_key("upload-window", msg!("hint-config-size-range")))
     }
 
-    fn memory_budget(&self, raw: Option<&String>) -> Result<u64, ConfigError> {
-        let bytes = self.size("memory-budget", raw)?.unwrap_or(budget::DEFAULT_BYTES);
-        let too_small = || msg!("hint-config-size-least", least_mib = budget::LEAST_BYTES >> 20);
-        self.that(bytes >= budget::LEAST_BYTES, "memory-budget", too_small).map(|()| bytes)
+    fn parse_memory_budget(&self, raw: Option<&String>) -> Result<u64, ConfigError> {
+        let bytes = self.parse_byte_size("memory-budget", raw)?.unwrap_or(MEMORY_BUDGET_BYTES_DEFAULT);
+        let too_small = || msg!("hint-config-size-least", least_mib = MEMORY_BUDGET_BYTES_MIN >> 20);
+        self.require_condition(bytes >= MEMORY_BUDGET_BYTES_MIN, "memory-budget", too_small).map(|()| bytes)
     }
 
-    fn tls(&self, raw: &RawTls) -> RawTls {
+    fn resolve_tls_paths(&self, raw: &RawTls) -> RawTls {
         RawTls {
-            client_ca: self.path(&raw.client_ca),
-            server_certificate: self.path(&raw.server_certificate),
-            server_key: self.path(&raw.server_key),
-            peer_ca: self.path(&raw.peer_ca),
-            peer_certificate: self.path(&raw.peer_certificate),
-            peer_key: self.path(&raw.peer_key),
+            client_ca: self.resolve_path(&raw.client_ca),
+            server_certificate: self.resolve_path(&raw.server_certificate),
+            server_key: self.resolve_path(&raw.server_key),
+            peer_ca: self.resolve_path(&raw.peer_ca),
+            peer_certificate: self.resolve_path(&raw.peer_certificate),
+            peer_key: self.resolve_path(&raw.peer_key),
         }
     }
 
-    fn keys(&self, raw: &RawKeys) -> Result<KeyPaths, ConfigError> {
+    fn parse_key_paths(&self, raw: &RawKeys) -> Result<KeyPaths, ConfigError> {
         let voter = match (&raw.key_encryption_key, &raw.log) {
             (Some(kek), Some(log)) => {
-                let renewal = raw.renewal.as_ref().map(|path| self.path(path));
-                Some(VoterKeyPaths { kek: self.path(kek), log: self.path(log), renewal })
+                let renewal = raw.renewal.as_ref().map(|path| self.resolve_path(path));
+                Some(VoterKeyPaths { kek: self.resolve_path(kek), log: self.resolve_path(log), renewal })
             }
             (None, None) => None,
-            (Some(_), None) => return Err(self.wrong("keys.log", msg!("config-voter-keys-incomplete"))),
+            (Some(_), None) => return Err(self.error_at_key("keys.log", msg!("config-voter-keys-incomplete"))),
             (None, Some(_)) => {
-                return Err(self.wrong("keys.key-encryption-key", msg!("config-voter-keys-incomplete")));
+                return Err(self.error_at_key("keys.key-encryption-key", msg!("config-voter-keys-incomplete")));
             }
         };
         Ok(KeyPaths {
-            cosigner: self.path(&raw.cosigner),
-            clock: self.path(&raw.clock),
+            cosigner: self.resolve_path(&raw.cosigner),
+            clock: self.resolve_path(&raw.clock),
             voter,
-            guard: self.path(&raw.guard),
+            guard: self.resolve_path(&raw.guard),
         })
     }
 
-    fn disks(&self, raw: &[RawDisk]) -> Result<Vec<DiskConfig>, ConfigError> {
+    fn parse_disks(&self, raw: &[RawDisk]) -> Result<Vec<DiskConfig>, ConfigError> {
         let mut seen = BTreeSet::new();
         raw.iter()
             .enumerate()
             .map(|(position, disk)| {
                 let key = |name: &str| format!("disk[{position}].{name}");
-                let path = self.path(&disk.path);
+                let path = self.resolve_path(&disk.path);
                 if !seen.insert(path.clone()) {
-                    return Err(self.wrong(key("path"), msg!("config-folder-duplicate")));
+                    return Err(self.error_at_key(key("path"), msg!("config-folder-duplicate")));
                 }
-                Ok(DiskConfig { path, capacity_bytes: self.size(&key("capacity"), disk.capacity.as_ref())? })
+                Ok(DiskConfig { path, capacity_bytes: self.parse_byte_size(&key("capacity"), disk.capacity.as_ref())? })
             })
             .collect()
     }
 
-    fn named_disks(&self, raw: &[RawDisk]) -> Result<Vec<(PathBuf, DiskId)>, ConfigError> {
+    fn parse_disk_ids(&self, raw: &[RawDisk]) -> Result<Vec<(PathBuf, DiskId)>, ConfigError> {
         let named = raw.iter().enumerate().filter_map(|(position, disk)| Some((position, disk.id.as_ref()?)));
         let read = |(position, id): (usize, &String)| {
-            let id = id.parse::<DiskId>().map_err(|error| self.wrong(format!("disk[{position}].id"), argument!(error)));
-            Ok((self.path(&raw[position].path), id?))
+            let id = id
+                .parse::<DiskId>()
+                .map_err(|error| self.error_at_key(format!("disk[{position}].id"), argument!(error)));
+            Ok((self.resolve_path(&raw[position].path), id?))
         };
         named.map(read).collect()
     }
 
-    fn timing(&self, raw: &RawRaft) -> Result<RaftTiming, ConfigError> {
+    fn parse_raft_timing(&self, raw: &RawRaft) -> Result<RaftTiming, ConfigError> {
         let default = RaftTiming::default();
-        let span = |key, text: &Option<String>| self.span(key, text.as_ref());
+        let span = |key, text: &Option<String>| self.parse_duration(key, text.as_ref());
         let election_min = span("raft.election-min", &raw.election_min)?.unwrap_or(default.election_min);
         // Files that were written for the heartbeat of 0.2.0, which was half as long, stay valid.
         let usual_heartbeat = (election_min / 2).clamp(default.heartbeat / 2, default.heartbeat);
@@ -409,43 +419,46 @@ impl Check<'_> {
             election_min,
             election_max: span("raft.election-max", &raw.election_max)?.unwrap_or(default.election_max),
         };
-        self.that(timing.election_min >= timing.heartbeat * 2, "raft.election-min", || {
+        self.require_condition(timing.election_min >= timing.heartbeat * 2, "raft.election-min", || {
             msg!("config-election-min-too-short")
         })?;
-        self.that(timing.election_max > timing.election_min, "raft.election-max", || {
+        self.require_condition(timing.election_max > timing.election_min, "raft.election-max", || {
             msg!("config-election-max-too-short")
         })?;
         Ok(timing)
     }
 
-    fn span(&self, key: &str, text: Option<&String>) -> Result<Option<Duration>, ConfigError> {
+    fn parse_duration(&self, key: &str, text: Option<&String>) -> Result<Option<Duration>, ConfigError> {
         let Some(text) = text else { return Ok(None) };
-        let TypedDuration(span) = text.parse().map_err(|error: QuantityError| self.wrong(key, argument!(error)))?;
-        self.that(!span.is_zero(), key, || msg!("config-value-not-positive"))?;
+        let TypedDuration(span) =
+            text.parse().map_err(|error: QuantityError| self.error_at_key(key, argument!(error)))?;
+        self.require_condition(!span.is_zero(), key, || msg!("config-value-not-positive"))?;
         Ok(Some(span))
     }
 
-    fn size(&self, key: &str, text: Option<&String>) -> Result<Option<u64>, ConfigError> {
+    fn parse_byte_size(&self, key: &str, text: Option<&String>) -> Result<Option<u64>, ConfigError> {
         let size = text.map(|text| text.parse::<ByteSize>()).transpose();
-        Ok(size.map_err(|error| self.wrong(key, argument!(error)))?.map(|size| size.0))
+        Ok(size.map_err(|error| self.error_at_key(key, argument!(error)))?.map(|size| size.0))
     }
 
-    fn snapshot_after(&self, raw: &RawRaft) -> Result<u64, ConfigError> {
+    fn parse_snapshot_interval(&self, raw: &RawRaft) -> Result<u64, ConfigError> {
         let entries = raw.snapshot_after_entries.unwrap_or(5000);
-        self.that((100..=1_000_000).contains(&entries), "raft.snapshot-after-entries", || {
+        self.require_condition((100..=1_000_000).contains(&entries), "raft.snapshot-after-entries", || {
             msg!("config-entries-out-of-range", entries)
         })?;
         Ok(entries)
     }
 
-    fn peer_addresses(&self, raw: &BTreeMap<String, String>) -> Result<BTreeMap<NodeId, String>, ConfigError> {
+    fn parse_peer_addresses(&self, raw: &BTreeMap<String, String>) -> Result<BTreeMap<NodeId, String>, ConfigError> {
         let checked = raw.iter().map(|(name, address)| {
             let key = format!("peer-addresses.{name}");
-            let node = name.parse().map_err(|_| self.wrong(key.clone(), msg!("config-node-name-invalid")))?;
+            let node = name.parse().map_err(|_| self.error_at_key(key.clone(), msg!("config-node-name-invalid")))?;
             let has_port = address
                 .rsplit_once(':')
                 .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port != 0));
-            self.that(has_port, &key, || msg!("config-peer-address-invalid", address = Message::quoted(address)))?;
+            self.require_condition(has_port, &key, || {
+                msg!("config-peer-address-invalid", address = Message::quoted(address))
+            })?;
             Ok((node, address.clone()))
         });
         checked.collect()

@@ -7,9 +7,10 @@ use std::{
     sync::{Arc, Mutex, PoisonError, RwLock},
 };
 
+use strongroom_custody::organisation::restore::RestorePlan;
 use strongroom_machine::Genesis;
 use strongroom_metastore::{ChannelError, PeerChannels};
-use strongroom_net::{channel::Channels, pki::peer_name};
+use strongroom_net::{channel::Channels, pki::peer_dns_name};
 use strongroom_topology::{DiskRow, DiskState, NodeRow, NodeState, Registration};
 use strongroom_types::{
     KeyHash, NodeId,
@@ -17,7 +18,7 @@ use strongroom_types::{
 };
 use tonic::transport::Channel;
 
-use crate::{introduction::Introduced, roster::Roster};
+use crate::roster::Roster;
 
 /// This node's cache of the cluster's nodes.
 pub(crate) struct Directory {
@@ -32,7 +33,7 @@ pub(crate) struct Directory {
 impl Directory {
     /// `later` are the new machines of a restore, which have to find each other before any rows name them.
     pub(crate) fn new(genesis: &Genesis, later: Vec<NodeRow>) -> Self {
-        let first = genesis.nodes.iter().map(|node| row_of(node, genesis.voters.contains(&node.id)));
+        let first = genesis.nodes.iter().map(|node| row_from_registration(node, genesis.voters.contains(&node.id)));
         let genesis: Vec<_> = first.chain(later).collect();
         Self {
             known: RwLock::new(Arc::new(genesis.clone())),
@@ -43,7 +44,7 @@ impl Directory {
     }
 
     /// Remembers a voter until the local rows have caught up with its introduction; see [`Self::refresh`].
-    pub(crate) fn introduce(&self, voter: Introduced) {
+    pub(crate) fn remember_introduced_voter(&self, voter: Introduced) {
         self.introduced.lock().unwrap_or_else(PoisonError::into_inner).insert(voter.row.id, voter);
     }
 
@@ -51,11 +52,14 @@ impl Directory {
     /// yet is taken from that file. The last genesis command sets the voters; until it is applied, the file says who
     /// votes.
     pub(crate) fn refresh(&self, rows: &dyn Rows) -> Result<bool, RowError> {
-        Ok(self.follow(Roster::read(rows)?))
+        Ok(self.refresh_from_roster(Roster::read(rows)?))
     }
 
     /// Like [`Self::refresh`], from a roster.
-    pub(crate) fn follow(&self, Roster { nodes: mut registered, aside, changes: settled }: Roster) -> bool {
+    pub(crate) fn refresh_from_roster(
+        &self,
+        Roster { nodes: mut registered, aside, changes: settled }: Roster,
+    ) -> bool {
         let mut nodes: BTreeMap<_, _> = self.genesis.iter().map(|node| (node.id, node.clone())).collect();
         if !registered.iter().any(|node| node.voter) {
             for node in &mut registered {
@@ -83,7 +87,7 @@ impl Directory {
     }
 
     /// Every node that has not been removed, except `own`.
-    pub(crate) fn others(&self, own: NodeId) -> Vec<NodeRow> {
+    pub(crate) fn other_nodes_not_removed(&self, own: NodeId) -> Vec<NodeRow> {
         let live = |node: &&NodeRow| node.id != own && node.state != NodeState::Removed;
         self.nodes().iter().filter(live).cloned().collect()
     }
@@ -94,25 +98,25 @@ impl Directory {
 
     /// Whether the node with this certificate name is registered with this key. For a node that is not known here yet
     /// the answer is true: the CA vouches for it.
-    pub(crate) fn is_key_of(&self, name: &str, key: &KeyHash) -> bool {
-        self.nodes().iter().find(|node| peer_name(node.id) == name).is_none_or(|node| node.peer_key == *key)
+    pub(crate) fn accepts_key_for_name(&self, name: &str, key: &KeyHash) -> bool {
+        self.nodes().iter().find(|node| peer_dns_name(node.id) == name).is_none_or(|node| node.peer_key == *key)
     }
 
     /// Whether a node was a voter before a restore and still has its old metadata.
-    pub(crate) fn is_aside(&self, node: NodeId) -> bool {
+    pub(crate) fn is_stale_voter_after_restore(&self, node: NodeId) -> bool {
         self.aside.read().unwrap_or_else(PoisonError::into_inner).contains(&node)
     }
 
     /// The node whose peer certificate has this key, unless it is removed or set aside.
-    pub(crate) fn by_key(&self, key: &KeyHash) -> Option<NodeId> {
+    pub(crate) fn find_by_key(&self, key: &KeyHash) -> Option<NodeId> {
         let nodes = self.nodes();
         let known = nodes.iter().find(|node| node.peer_key == *key && node.state != NodeState::Removed)?;
-        (!self.is_aside(known.id)).then_some(known.id)
+        (!self.is_stale_voter_after_restore(known.id)).then_some(known.id)
     }
 }
 
 /// The row that a node's registration will create.
-pub(crate) fn row_of(node: &Registration, voter: bool) -> NodeRow {
+pub(crate) fn row_from_registration(node: &Registration, voter: bool) -> NodeRow {
     NodeRow {
         id: node.id,
         district: node.district.clone(),
@@ -139,8 +143,17 @@ impl PeerChannels for RaftChannels {
             address: address.to_owned(),
             detail: error.to_string(),
         };
-        self.0.peer(node, address).map_err(failed)
+        self.0.peer_channel(node, address).map_err(failed)
     }
+}
+
+/// A voter that proved its vote, and the number of voter changes in its proof. Rows with as many changes supersede it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Introduced {
+    pub(crate) row: NodeRow,
+    pub(crate) changes: usize,
+    /// The plans of the restores, oldest first.
+    pub(crate) restored: Vec<RestorePlan>,
 }
 
 #[cfg(test)]
@@ -148,13 +161,13 @@ mod tests {
     use strongroom_types::rows::MemoryRows;
 
     use super::*;
-    use crate::jobs::testing::{genesis, registration};
+    use crate::jobs::testing::{sample_genesis, sample_registration};
 
     #[test]
     fn the_voters_are_those_of_the_genesis_after_each_of_its_commands() {
-        let directory = Directory::new(&genesis(3), Vec::new());
+        let directory = Directory::new(&sample_genesis(3), Vec::new());
         let mut rows = MemoryRows::default();
-        for (command, _) in genesis(3).commands() {
+        for (command, _) in sample_genesis(3).creation_commands() {
             if let strongroom_machine::Command::Topology(command) = command {
                 strongroom_topology::apply(&mut rows, &command).expect("reads").expect("applied");
             }
@@ -168,29 +181,32 @@ mod tests {
 
     #[test]
     fn a_peer_is_known_by_its_key_until_it_is_removed() {
-        let directory = Directory::new(&genesis(3), Vec::new());
-        let key = registration(2).peer_key;
-        assert_eq!(directory.by_key(&key), Some(NodeId(2)));
-        let name = peer_name(NodeId(2));
-        assert!(directory.is_key_of(&name, &key) && !directory.is_key_of(&name, &registration(3).peer_key));
-        assert!(directory.is_key_of(&peer_name(NodeId(9)), &key), "not known here yet");
-        assert_eq!(directory.by_key(&KeyHash::new([0xff; 32])), None);
+        let directory = Directory::new(&sample_genesis(3), Vec::new());
+        let key = sample_registration(2).peer_key;
+        assert_eq!(directory.find_by_key(&key), Some(NodeId(2)));
+        let name = peer_dns_name(NodeId(2));
+        assert!(
+            directory.accepts_key_for_name(&name, &key)
+                && !directory.accepts_key_for_name(&name, &sample_registration(3).peer_key)
+        );
+        assert!(directory.accepts_key_for_name(&peer_dns_name(NodeId(9)), &key), "not known here yet");
+        assert_eq!(directory.find_by_key(&KeyHash::new([0xff; 32])), None);
 
         let mut rows = MemoryRows::default();
         assert!(!directory.refresh(&rows).expect("reads"), "no rows change nothing");
-        for command in genesis(3).commands().into_iter().map(|(command, _)| command) {
+        for command in sample_genesis(3).creation_commands().into_iter().map(|(command, _)| command) {
             if let strongroom_machine::Command::Topology(command) = command {
                 strongroom_topology::apply(&mut rows, &command).expect("reads").expect("applied");
             }
         }
         for state in [NodeState::Draining, NodeState::Drained, NodeState::Removed] {
             let command = strongroom_topology::Command::SetNodeState { node: NodeId(4), state };
-            let joined = strongroom_topology::Command::RegisterNode(registration(4));
+            let joined = strongroom_topology::Command::RegisterNode(sample_registration(4));
             strongroom_topology::apply(&mut rows, &joined).expect("reads").expect("applied");
             strongroom_topology::apply(&mut rows, &command).expect("reads").expect("applied");
         }
         assert!(directory.refresh(&rows).expect("reads"));
-        assert_eq!(directory.by_key(&registration(4).peer_key), None, "removed");
-        assert_eq!(directory.others(NodeId(1)).len(), 2);
+        assert_eq!(directory.find_by_key(&sample_registration(4).peer_key), None, "removed");
+        assert_eq!(directory.other_nodes_not_removed(NodeId(1)).len(), 2);
     }
 }

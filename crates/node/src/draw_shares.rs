@@ -30,82 +30,84 @@ impl DrawShares {
     /// Opens the folder, creating it if needed.
     pub(crate) fn open(folder: &Path) -> Result<Self, ShareError> {
         if !folder.is_dir() {
-            DirBuilder::new().mode(0o700).recursive(true).create(folder).map_err(failed("create", folder))?;
+            DirBuilder::new()
+                .mode(0o700)
+                .recursive(true)
+                .create(folder)
+                .map_err(share_error_mapper("create", folder))?;
             let parent = folder.parent().unwrap_or(folder);
-            sync(parent).map_err(failed("sync", parent))?;
+            sync_folder(parent).map_err(share_error_mapper("sync", parent))?;
         }
         Ok(Self { folder: folder.to_owned() })
     }
 
     /// The stored share of a draw, if any.
-    pub(crate) fn share(&self, draw: DrawId, digest: DrawRecordDigest) -> Result<Option<DrawShare>, ShareError> {
-        let path = self.path(draw, digest);
+    pub(crate) fn read_share(&self, draw: DrawId, digest: DrawRecordDigest) -> Result<Option<DrawShare>, ShareError> {
+        let path = self.share_path(draw, digest);
         match fs::read_to_string(&path) {
-            Ok(text) => {
-                text.trim().parse().map(Some).map_err(|error| {
-                    failed("read", &path)(io::Error::new(io::ErrorKind::InvalidData, format!("{error}")))
-                })
-            }
+            Ok(text) => text.trim().parse().map(Some).map_err(|error| {
+                share_error_mapper("read", &path)(io::Error::new(io::ErrorKind::InvalidData, format!("{error}")))
+            }),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(failed("read", &path)(error)),
+            Err(error) => Err(share_error_mapper("read", &path)(error)),
         }
     }
 
     /// Stores a new share and fsyncs it. If the draw already has a share, returns that one instead.
-    pub(crate) fn keep(
+    pub(crate) fn store_share(
         &self,
         draw: DrawId,
         digest: DrawRecordDigest,
         fresh: DrawShare,
     ) -> Result<DrawShare, ShareError> {
-        if let Some(kept) = self.share(draw, digest)? {
+        if let Some(kept) = self.read_share(draw, digest)? {
             return Ok(kept);
         }
-        let path = self.path(draw, digest);
+        let path = self.share_path(draw, digest);
         let draft = path.with_extension("tmp");
         let write = || {
             let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&draft)?;
             file.write_all(format!("{fresh}\n").as_bytes())?;
             file.sync_all()?;
             fs::rename(&draft, &path)?;
-            sync(&self.folder)
+            sync_folder(&self.folder)
         };
-        write().map_err(failed("write", &path))?;
+        write().map_err(share_error_mapper("write", &path))?;
         Ok(fresh)
     }
 
     /// The draws that have a stored share.
-    pub(crate) fn kept(&self) -> Result<Vec<(DrawId, DrawRecordDigest)>, ShareError> {
+    pub(crate) fn list_draws_with_shares(&self) -> Result<Vec<(DrawId, DrawRecordDigest)>, ShareError> {
         let mut kept = Vec::new();
-        for entry in fs::read_dir(&self.folder).map_err(failed("read", &self.folder))? {
-            let name = entry.map_err(failed("read", &self.folder))?.file_name();
-            kept.extend(name.to_str().and_then(named));
+        for entry in fs::read_dir(&self.folder).map_err(share_error_mapper("read", &self.folder))? {
+            let name = entry.map_err(share_error_mapper("read", &self.folder))?.file_name();
+            kept.extend(name.to_str().and_then(parse_file_name));
         }
         Ok(kept)
     }
 
     /// Deletes the share of a draw that has ended.
-    pub(crate) fn forget(&self, draw: DrawId, digest: DrawRecordDigest) -> Result<(), ShareError> {
-        let path = self.path(draw, digest);
-        fs::remove_file(&path).map_err(failed("remove", &path))
+    pub(crate) fn delete_share(&self, draw: DrawId, digest: DrawRecordDigest) -> Result<(), ShareError> {
+        let path = self.share_path(draw, digest);
+        fs::remove_file(&path).map_err(share_error_mapper("remove", &path))
     }
 
     /// The name includes the digest because another history of the cluster may use the same id for a different draw.
-    fn path(&self, draw: DrawId, digest: DrawRecordDigest) -> PathBuf {
+    fn share_path(&self, draw: DrawId, digest: DrawRecordDigest) -> PathBuf {
         self.folder.join(format!("{draw}_{digest}"))
     }
 }
 
-fn named(name: &str) -> Option<(DrawId, DrawRecordDigest)> {
+fn parse_file_name(name: &str) -> Option<(DrawId, DrawRecordDigest)> {
     let (draw, digest) = name.split_once('_')?;
     Some((draw.parse().ok()?, digest.parse().ok()?))
 }
 
-fn sync(folder: &Path) -> io::Result<()> {
+fn sync_folder(folder: &Path) -> io::Result<()> {
     File::open(folder)?.sync_all()
 }
 
-fn failed(act: &'static str, path: &Path) -> impl Fn(io::Error) -> ShareError {
+fn share_error_mapper(act: &'static str, path: &Path) -> impl Fn(io::Error) -> ShareError {
     let path = path.to_owned();
     move |source| ShareError { act, path: path.clone(), source }
 }
@@ -125,16 +127,19 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let at = folder.path().join("data/draws");
         let shares = DrawShares::open(&at).expect("opens");
-        assert_eq!(shares.share(DRAW, DIGEST).expect("reads"), None);
-        assert_eq!(shares.keep(DRAW, DIGEST, SHARE).expect("keeps"), SHARE);
+        assert_eq!(shares.read_share(DRAW, DIGEST).expect("reads"), None);
+        assert_eq!(shares.store_share(DRAW, DIGEST, SHARE).expect("keeps"), SHARE);
         drop(shares);
         let shares = DrawShares::open(&at).expect("opens again");
-        assert_eq!(shares.keep(DRAW, DIGEST, DrawShare::new([6; 32])).expect("keeps"), SHARE);
-        assert_eq!(shares.kept().expect("reads"), [(DRAW, DIGEST)]);
+        assert_eq!(shares.store_share(DRAW, DIGEST, DrawShare::new([6; 32])).expect("keeps"), SHARE);
+        assert_eq!(shares.list_draws_with_shares().expect("reads"), [(DRAW, DIGEST)]);
         let other = DrawRecordDigest::new([0xd8; 32]);
-        assert_eq!(shares.share(DRAW, other).expect("reads"), None, "of another history");
-        shares.forget(DRAW, DIGEST).expect("forgets");
-        assert_eq!((shares.kept().expect("reads"), shares.share(DRAW, DIGEST).expect("reads")), (vec![], None));
+        assert_eq!(shares.read_share(DRAW, other).expect("reads"), None, "of another history");
+        shares.delete_share(DRAW, DIGEST).expect("forgets");
+        assert_eq!(
+            (shares.list_draws_with_shares().expect("reads"), shares.read_share(DRAW, DIGEST).expect("reads")),
+            (vec![], None)
+        );
     }
 
     #[test]
@@ -142,12 +147,12 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let at = folder.path().join("draws");
         let shares = DrawShares::open(&at).expect("opens");
-        shares.keep(DRAW, DIGEST, SHARE).expect("keeps");
-        let path = shares.path(DRAW, DIGEST);
+        shares.store_share(DRAW, DIGEST, SHARE).expect("keeps");
+        let path = shares.share_path(DRAW, DIGEST);
         let mode = |path: &Path| fs::metadata(path).expect("is there").permissions().mode() & 0o777;
         assert_eq!((mode(&at), mode(&path)), (0o700, 0o600));
         fs::write(&path, "0505").expect("writes");
-        assert!(shares.share(DRAW, DIGEST).is_err(), "a share that does not read is not drawn anew");
-        assert!(shares.keep(DRAW, DIGEST, SHARE).is_err());
+        assert!(shares.read_share(DRAW, DIGEST).is_err(), "a share that does not read is not drawn anew");
+        assert!(shares.store_share(DRAW, DIGEST, SHARE).is_err());
     }
 }

@@ -43,6 +43,7 @@ mod quota;
 mod record;
 mod recording;
 mod refiling;
+mod rehearsal;
 mod remedies;
 mod report;
 mod request;
@@ -72,7 +73,8 @@ use strongroom_types::limits;
 use tonic::service::Routes;
 use tonic_health::pb::health_server::{Health, HealthServer};
 
-pub(crate) use samples::{checkpoint_lag_ms, sample};
+pub(crate) use machines::checkpoint_lag_ms;
+pub(crate) use samples::take_cluster_metrics_sample;
 
 use crate::{
     edge::Edge,
@@ -81,34 +83,36 @@ use crate::{
     unknown,
 };
 
-pub(crate) fn routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::Result<Routes> {
+pub(crate) fn build_client_routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::Result<Routes> {
     let reflection = tonic_reflection::server::Builder::configure()
         .register_encoded_file_descriptor_set(COMMENTED_DESCRIPTORS)
         .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
         .build_v1()?;
     let router: Router = add_client_services(Routes::new(health).add_service(reflection), &edge).into_axum_router();
     let node = Arc::clone(&edge.node);
-    let router = router.layer(middleware::from_fn_with_state(edge.clone(), unknown::guard));
+    let router = router.layer(middleware::from_fn_with_state(edge.clone(), unknown::refuse_unknown_call_or_caller));
     let json = JsonApi { edge, grpc: router.clone() };
-    let router =
-        router.layer(middleware::from_fn_with_state(json.clone(), json_api::serve)).layer(axum::Extension(json));
-    let router = router.layer(middleware::from_fn_with_state(Arc::clone(&node), crate::incomplete::mark));
+    let router = router
+        .layer(middleware::from_fn_with_state(json.clone(), json_api::serve_or_pass_to_grpc))
+        .layer(axum::Extension(json));
+    let router = router
+        .layer(middleware::from_fn_with_state(Arc::clone(&node), crate::incomplete::add_incomplete_answer_header));
     let router = router.layer(middleware::map_response(move |response| {
-        let answer = marked(&node, response);
+        let answer = with_cluster_headers(&node, response);
         async move { answer }
     }));
     Ok(Routes::from(router).prepare())
 }
 
 /// Adds the headers that list the nodes' addresses, mark a trial cluster, offer batches, and name the release and the rules.
-fn marked(node: &Node, mut response: Response) -> Response {
+fn with_cluster_headers(node: &Node, mut response: Response) -> Response {
     let headers = response.headers_mut();
     if node.genesis.create.cluster.trial {
         headers.insert(TRIAL_HEADER, HeaderValue::from_static("1"));
     }
-    let view = node.metastore.view();
+    let view = node.metastore.local_view();
     let rows = view.rows();
-    if ingest::all_know_batches(&*rows) {
+    if ingest::all_nodes_support_batches(&*rows) {
         headers.insert(BATCHES_HEADER, HeaderValue::from_static("1"));
     }
     headers.insert(RELEASE_HEADER, HeaderValue::from_str(&Release::OWN.to_string()).expect("it is ASCII"));
@@ -116,13 +120,13 @@ fn marked(node: &Node, mut response: Response) -> Response {
         headers.insert(RULES_HEADER, rules.0.into());
     }
     let nodes = node.directory.nodes();
-    let serves = |row: &&NodeRow| row.state == NodeState::InService && row.kind.serves();
+    let serves = |row: &&NodeRow| row.state == NodeState::InService && row.kind.serves_catalogue();
     let serving = nodes.iter().filter(serves).take(limits::NODES_TOLD_MAX);
     let addresses: Vec<_> = serving.map(|row| row.client_address.as_str()).collect();
     if let Ok(addresses) = HeaderValue::from_str(&addresses.join(",")) {
         headers.insert(NODES_HEADER, addresses);
     }
-    let answers = |row: &&NodeRow| serves(row) && node.beats.answers(row.id, node.boottime_ms());
+    let answers = |row: &&NodeRow| serves(row) && node.beats.is_reachable(row.id, node.boottime_ms());
     let gateway = |row: &NodeRow| format!("{} {}", row.client_address, hex::encode(row.district.as_str()));
     let gateways: Vec<_> = nodes.iter().filter(answers).take(limits::NODES_TOLD_MAX).map(gateway).collect();
     if let Ok(gateways) = HeaderValue::from_str(&gateways.join(",")) {

@@ -52,11 +52,15 @@ const GAPS: [(Cause, AnswerGap, &str); 15] = [
 ];
 
 /// Looks before the call runs, because a gap may close while an incomplete answer is made.
-pub(crate) async fn mark(State(node): State<Arc<Node>>, request: Request, next: Next) -> Response {
+pub(crate) async fn add_incomplete_answer_header(
+    State(node): State<Arc<Node>>,
+    request: Request,
+    next: Next,
+) -> Response {
     let call = request.uri().path().rsplit('/').next().unwrap_or_default();
-    let gaps = match causes(call).next() {
+    let gaps = match possible_gaps_of_call(call).next() {
         // Rows that cannot be read fail the call itself.
-        Some(_) => gaps(&*node.metastore.view().rows(), call).unwrap_or_default(),
+        Some(_) => current_gaps_of_call(&*node.metastore.local_view().rows(), call).unwrap_or_default(),
         None => BTreeSet::new(),
     };
     let mut response = next.run(request).await;
@@ -67,14 +71,14 @@ pub(crate) async fn mark(State(node): State<Arc<Node>>, request: Request, next: 
     response
 }
 
-fn causes(call: &str) -> impl Iterator<Item = (Cause, AnswerGap)> {
+fn possible_gaps_of_call(call: &str) -> impl Iterator<Item = (Cause, AnswerGap)> {
     let lines = GAPS.into_iter().filter(move |(.., calls)| calls.split(' ').any(|listed| listed == call));
     lines.map(|(cause, gap, _)| (cause, gap))
 }
 
-fn gaps(rows: &dyn Rows, call: &str) -> Result<BTreeSet<AnswerGap>, RowError> {
-    let (rules, unfilled) = (Rules::read(rows)?, indexes::unfilled(rows)?);
-    let open = causes(call).filter(|(cause, _)| match cause {
+fn current_gaps_of_call(rows: &dyn Rows, call: &str) -> Result<BTreeSet<AnswerGap>, RowError> {
+    let (rules, unfilled) = (Rules::read(rows)?, indexes::list_unfilled(rows)?);
+    let open = possible_gaps_of_call(call).filter(|(cause, _)| match cause {
         Cause::RulesBefore(version) => rules.0 < *version,
         Cause::Unfilled(name) => unfilled.iter().any(|(index, _)| index.name == *name),
     });
@@ -92,10 +96,10 @@ mod tests {
     fn every_line_names_calls_and_an_index_that_exist() {
         for (cause, _, calls) in GAPS {
             if let Cause::Unfilled(name) = cause {
-                assert!(indexes::all().any(|index| index.name == name), "{name}");
+                assert!(indexes::all_indexes().any(|index| index.name == name), "{name}");
             }
             for call in calls.split(' ') {
-                let services = crate::json_api::DESCRIPTORS.services();
+                let services = crate::descriptors::DESCRIPTORS.services();
                 assert_eq!(services.filter(|it| it.methods().any(|it| it.name() == call)).count(), 1, "{call}");
             }
         }
@@ -114,8 +118,12 @@ mod tests {
             counters.items = items;
             COUNTERS.write(&mut rows, &(), &counters);
             VERSION.write(&mut rows, &(), &version);
-            assert_eq!(Vec::from_iter(gaps(&rows, "RestrictItem").expect("reads")), expected, "{version}");
-            assert!(gaps(&rows, "Seal").expect("reads").is_empty());
+            assert_eq!(
+                Vec::from_iter(current_gaps_of_call(&rows, "RestrictItem").expect("reads")),
+                expected,
+                "{version}"
+            );
+            assert!(current_gaps_of_call(&rows, "Seal").expect("reads").is_empty());
         }
     }
 }

@@ -10,10 +10,7 @@ mod hex_ids;
 mod openapi;
 mod page;
 
-use std::{
-    sync::{Arc, LazyLock},
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
 use axum::{
     Router,
@@ -26,19 +23,16 @@ use axum::{
 use bytes::Bytes;
 use futures::{Stream, StreamExt as _, stream};
 use http_body::Body as _;
-use prost_reflect::{DescriptorPool, ServiceDescriptor};
-use strongroom_net::listen::identity_of;
-use strongroom_proto::{COMMENTED_DESCRIPTORS, rpc};
+use prost_reflect::ServiceDescriptor;
+use strongroom_net::listen::caller_identity;
+use strongroom_proto::rpc;
 use strongroom_types::msg;
 use tokio::sync::{Mutex, Semaphore};
 use tonic::{Code, Status, Streaming};
 use tower::ServiceExt as _;
 
-use crate::{budget::Claim, edge::Edge};
+use crate::{budget::Claim, descriptors::DESCRIPTORS, edge::Edge};
 use error::Error;
-
-pub(crate) static DESCRIPTORS: LazyLock<DescriptorPool> =
-    LazyLock::new(|| DescriptorPool::decode(COMMENTED_DESCRIPTORS).expect("the build wrote them"));
 
 const JSON: &str = "application/json";
 /// After an early answer, the rest of a body is discarded until it is silent for this long.
@@ -56,47 +50,53 @@ pub(crate) struct JsonApi {
 }
 
 /// Passes gRPC on, and answers everything else.
-pub(crate) async fn serve(State(api): State<JsonApi>, request: Request, next: Next) -> Response {
-    let kind = text(request.headers(), header::CONTENT_TYPE);
+pub(crate) async fn serve_or_pass_to_grpc(State(api): State<JsonApi>, request: Request, next: Next) -> Response {
+    let kind = header_text(request.headers(), header::CONTENT_TYPE);
     if request.version() == Version::HTTP_2 && kind.starts_with("application/grpc") && !kind.contains("grpc-web") {
         return next.run(request).await;
     }
     // A stream's refusal comes inside a successful answer.
     let is_stream = kind.starts_with("application/connect+") || request.method() == Method::PUT;
     let (head, body) = request.into_parts();
-    let rest = Arc::new(Mutex::new(pieces(&head, body).fuse()));
+    let rest = Arc::new(Mutex::new(body_stream_detecting_cutoff(&head, body).fuse()));
     let mut lent = Arc::clone(&rest).lock_owned().await;
     let answer =
-        Box::pin(api.route(&head, stream::poll_fn(move |context| lent.poll_next_unpin(context)).boxed())).await;
+        Box::pin(api.dispatch_request(&head, stream::poll_fn(move |context| lent.poll_next_unpin(context)).boxed()))
+            .await;
     // Java reads no answer before it has sent everything, and hangs if the stream is reset. So the rest is read away,
     // once the handler has let go of the body.
     if answer.is_err() || is_stream {
         let streams = Arc::clone(&api.edge.streams);
-        tokio::spawn(async move {
+        let discarding = tokio::spawn(async move {
             let discard = async {
                 let mut rest = rest.lock().await;
                 let Ok(_permit) = DISCARDS.try_acquire() else { return };
                 while let Ok(Some(Ok(_))) = tokio::time::timeout(DISCARD_SILENCE_MAX, rest.next()).await {}
             };
-            tokio::select! { () = discard => {}, () = streams.stopped() => {} }
+            tokio::select! { () = discard => {}, () = streams.wait_for_stop_signal() => {} }
         });
+        // Over HTTP/2, curl stops sending when a success arrives, and then waits for the stream to end.
+        if answer.is_ok() && head.method == Method::PUT {
+            let _ = discarding.await;
+        }
     }
-    let mut response = answer.unwrap_or_else(|error| error.response(&head.headers));
+    let mut response = answer.unwrap_or_else(|error| error.into_localized_response(&head.headers));
     response.headers_mut().insert(header::X_CONTENT_TYPE_OPTIONS, "nosniff".parse().expect("a header's value"));
     response
 }
 
 impl JsonApi {
-    async fn route(&self, head: &Parts, body: Pieces) -> Result<Response, Error> {
-        if !["", "identity"].contains(&text(&head.headers, header::CONTENT_ENCODING)) {
-            return Err(Error::invalid(StatusCode::UNSUPPORTED_MEDIA_TYPE, msg!("http-body-compressed")));
+    async fn dispatch_request(&self, head: &Parts, body: Pieces) -> Result<Response, Error> {
+        if !["", "identity"].contains(&header_text(&head.headers, header::CONTENT_ENCODING)) {
+            return Err(Error::invalid_request(StatusCode::UNSUPPORTED_MEDIA_TYPE, msg!("http-body-compressed")));
         }
         let only = |method: Method| match head.method == method {
             true => Ok(()),
-            false => {
-                Err(Error::invalid(StatusCode::METHOD_NOT_ALLOWED, msg!("http-method-wrong", method = method.as_str()))
-                    .with(header::ALLOW, method.as_str()))
-            }
+            false => Err(Error::invalid_request(
+                StatusCode::METHOD_NOT_ALLOWED,
+                msg!("http-method-wrong", method = method.as_str()),
+            )
+            .with_header(header::ALLOW, method.as_str())),
         };
         let page = |kind: &'static str, text: &'static str| ([(header::CONTENT_TYPE, kind)], text).into_response();
         match head.uri.path().split('/').skip(1).collect::<Vec<_>>()[..] {
@@ -104,53 +104,56 @@ impl JsonApi {
             ["openapi.json"] => only(Method::GET).map(|()| page(JSON, &openapi::DOCUMENT)),
             ["uploads", item] => {
                 only(Method::PUT)?;
-                footage::upload(self, head, item, body).await
+                footage::handle_upload_put(self, head, item, body).await
             }
             ["sessions", session, "items", item] => {
                 only(Method::GET)?;
-                footage::read(self, head, session, item).await
+                footage::handle_footage_get(self, head, session, item).await
             }
             [service, method] if service.starts_with("strongroom.") => {
                 only(Method::POST)?;
-                calls::call(self, head, (service, method), body).await
+                calls::handle_call(self, head, (service, method), body).await
             }
-            _ => Err(Error::invalid(StatusCode::NOT_FOUND, msg!("http-path-unknown"))),
+            _ => Err(Error::invalid_request(StatusCode::NOT_FOUND, msg!("http-path-unknown"))),
         }
     }
 
     /// Checks the caller as the guard does, before anything of the body is read.
-    async fn admit(&self, head: &Parts) -> Result<Arc<Claim>, Status> {
-        let caller = identity_of(&head.extensions)?;
-        self.edge.admit(&caller).await?;
-        Ok(self.edge.budget.call(caller.key))
+    async fn admit_caller(&self, head: &Parts) -> Result<Arc<Claim>, Status> {
+        let caller = caller_identity(&head.extensions)?;
+        self.edge.admit_caller(&caller).await?;
+        Ok(self.edge.budget.empty_claim_for_call(caller.key))
     }
 
     /// Makes the gRPC call of this path with these encoded messages, as the caller of `head`.
-    async fn call(
+    async fn call_grpc(
         &self,
         head: &Parts,
         path: &str,
         messages: impl Stream<Item = Result<Bytes, Status>> + Send + 'static,
     ) -> Result<Streaming<Bytes>, Status> {
-        let mut request = rpc::local_request(path, messages)?;
+        let mut request = rpc::build_in_process_request(path, messages)?;
         *request.extensions_mut() = head.extensions.clone();
         let ours = head.headers.iter().filter(|(name, _)| name.as_str().starts_with("strongroom-"));
         request.headers_mut().extend(ours.map(|(name, value)| (name.clone(), value.clone())));
         let Ok(response) = self.grpc.clone().oneshot(request).await;
-        rpc::local_answers(response)
+        rpc::in_process_answer_stream(response)
     }
 }
 
 /// The services of the client port.
-fn services() -> impl Iterator<Item = ServiceDescriptor> {
+fn client_service_descriptors() -> impl Iterator<Item = ServiceDescriptor> {
     DESCRIPTORS.services().filter(|service| !service.full_name().starts_with("strongroom.peer."))
 }
 
 /// The pieces of a body. HTTP/2 can break one off without an error, and that must not look like its end.
-fn pieces(head: &Parts, body: Body) -> Pieces {
+fn body_stream_detecting_cutoff(head: &Parts, body: Body) -> Pieces {
     let can_end_silently = head.version == Version::HTTP_2;
     let broken = |error: &dyn std::fmt::Display| {
-        strongroom_proto::status::failure(Code::Aborted, &msg!("call-body-interrupted", error = error.to_string()))
+        strongroom_proto::status::non_refusal_status(
+            Code::Aborted,
+            &msg!("call-body-interrupted", error = error.to_string()),
+        )
     };
     let next = move |mut body: axum::body::BodyDataStream| async move {
         match body.next().await {
@@ -164,6 +167,6 @@ fn pieces(head: &Parts, body: Body) -> Pieces {
 }
 
 /// A header's value; empty if it is absent or no text.
-fn text(headers: &HeaderMap, name: header::HeaderName) -> &str {
+fn header_text(headers: &HeaderMap, name: header::HeaderName) -> &str {
     headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }

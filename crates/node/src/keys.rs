@@ -50,8 +50,8 @@ impl ClockKey {
     }
 
     /// Whether this is the key that `vkey` verifies.
-    pub(crate) fn is_of(&self, vkey: &VerifierKey) -> bool {
-        self.pair.public_key().as_ref() == vkey.public()
+    pub(crate) fn matches_verifier_key(&self, vkey: &VerifierKey) -> bool {
+        self.pair.public_key().as_ref() == vkey.public_key_bytes()
     }
 
     /// Signs a statement of this node. The statement must begin with its own domain separator, so that the signature is
@@ -61,9 +61,11 @@ impl ClockKey {
     }
 
     /// A signed reading of the clocks, for the tick after the first `tick` ticks.
-    pub(crate) fn read(&self, node: NodeId, system: &ClockAndRandom, tick: u64) -> Vec<u8> {
+    pub(crate) fn sign_clock_reading(&self, node: NodeId, system: &ClockAndRandom, tick: u64) -> Vec<u8> {
         let clock = &system.clock;
-        let (boot_id, boottime_ms, wall) = (clock.boot_id(), clock.boottime_ms(), clock.wall());
+        let boot_id = clock.boot_id();
+        let boottime_ms = clock.boottime_ms();
+        let wall = clock.wall();
         readings::sign(&self.pair, &ClockReading { node, boot_id, boottime_ms, wall, tick })
     }
 }
@@ -77,7 +79,7 @@ mod tests {
 
     const SEED: [u8; 32] = [7; 32];
 
-    fn vkey() -> VerifierKey {
+    fn sample_verifier_key() -> VerifierKey {
         let name = "strongroom.local/test/n1".parse().expect("a name");
         CosignerKey::from_seed(name, Zeroizing::new(SEED)).expect("a key").verifier().clone()
     }
@@ -85,15 +87,15 @@ mod tests {
     #[test]
     fn a_reading_counts_only_as_it_was_signed_and_for_its_own_node() {
         let key = ClockKey::from_seed(&SEED).expect("a key");
-        assert!(key.is_of(&vkey()));
-        assert!(!ClockKey::from_seed(&[8; 32]).expect("a key").is_of(&vkey()));
-        let bytes = key.read(NodeId(1), &crate::clock::system().expect("a system"), 7);
-        assert_eq!(verify(NodeId(1), &vkey(), &bytes).expect("verifies").node, NodeId(1));
-        assert!(matches!(verify(NodeId(2), &vkey(), &bytes), Err(ReadingError::OtherNode { .. })));
+        assert!(key.matches_verifier_key(&sample_verifier_key()));
+        assert!(!ClockKey::from_seed(&[8; 32]).expect("a key").matches_verifier_key(&sample_verifier_key()));
+        let bytes = key.sign_clock_reading(NodeId(1), &crate::clock::system_clock_and_random().expect("a system"), 7);
+        assert_eq!(verify(NodeId(1), &sample_verifier_key(), &bytes).expect("verifies").node, NodeId(1));
+        assert!(matches!(verify(NodeId(2), &sample_verifier_key(), &bytes), Err(ReadingError::OtherNode { .. })));
         for position in 0..bytes.len() {
             let mut bad = bytes.clone();
             bad[position] ^= 1;
-            assert!(verify(NodeId(1), &vkey(), &bad).is_err(), "byte {position}");
+            assert!(verify(NodeId(1), &sample_verifier_key(), &bad).is_err(), "byte {position}");
         }
     }
 

@@ -13,6 +13,10 @@
 
 use strongroom_types::Message;
 
+mod arrivals;
+mod home;
+mod ports;
+mod proof_turns;
 mod run;
 
 pub mod check;
@@ -28,6 +32,7 @@ mod incomplete;
 mod streams;
 mod unknown;
 
+mod disk_states;
 mod jobs;
 mod member;
 mod node;
@@ -46,6 +51,7 @@ mod draw_shares;
 mod heartbeats;
 mod introduction;
 mod keys;
+mod line_states;
 mod lines;
 mod measured;
 mod metadata_space;
@@ -55,12 +61,14 @@ mod progress;
 mod ready;
 mod refusals;
 mod renewal;
+mod renewal_keys;
 mod rotation;
 mod samples;
 mod views;
 mod voter_history;
 
 pub mod clock;
+mod descriptors;
 mod json_api;
 pub mod key_files;
 pub mod offline;
@@ -68,18 +76,19 @@ pub mod remote_shards;
 pub mod version;
 
 pub use agreed_clock::OFFSET_MS_MAX;
-pub use check::check;
+pub use check::check_config;
 pub use config::{Config, ConfigError, RawConfig};
 pub use kind::is_storage_node;
-pub use run::{Listeners, run, run_on};
+pub use ports::Listeners;
+pub use run::{run, run_on_listeners};
 
 /// The message of an error of this crate, with its causes.
 #[must_use]
-pub fn message_of(error: &anyhow::Error) -> Message {
+pub fn error_to_message(error: &anyhow::Error) -> Message {
     // A context cannot be downcast as a link of the chain, only through the whole error.
     let context = error.downcast_ref::<strongroom_types::message::MessageError>();
     let is_context = |english: &str| context.filter(|context| context.to_string() == english);
-    Message::of_error(error.as_ref()).map(&|part| match &part {
+    Message::from_error(error.as_ref()).map_nested_parts(&|part| match &part {
         Message::Prose(english) if let Some(context) = is_context(english) => context.0.clone(),
         _ => part,
     })

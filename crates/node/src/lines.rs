@@ -11,7 +11,7 @@ use std::{
 };
 
 use strongroom_custody::organisation::lines::{self, BandwidthLimit};
-use strongroom_i18n::units::length_text;
+use strongroom_i18n::units::format_duration;
 use strongroom_net::shard_link::ShardLinks;
 use strongroom_proto::{cluster::LineStatus, peer::PingLines};
 use strongroom_topology::NodeState;
@@ -21,13 +21,9 @@ use strongroom_types::{
     time::MINUTE_MS,
 };
 
-use crate::{metrics, node::Node};
+use crate::{line_states::FULL, metrics, node::Node};
 use measure::Meters;
 use sum::Reports;
-
-pub(crate) const FULL: &str = "full";
-pub(crate) const UNKNOWN: &str = "unknown";
-const FREE: &str = "free";
 
 /// A line is a concern once it has been full for this long.
 const CONCERN_MS: i64 = 10 * MINUTE_MS;
@@ -36,7 +32,7 @@ const BREAK_MS: i64 = 30_000;
 /// For this long after each full minute, background work claims a share of a line that other people's traffic fills.
 const BACKGROUND_TURN_MS: i64 = 20_000;
 
-/// What [`follow`] found last.
+/// What [`measure_and_apply_limits`] found last.
 #[derive(Default)]
 pub(crate) struct Lines(Mutex<Seen>);
 
@@ -53,25 +49,25 @@ struct Seen {
 
 impl Lines {
     /// This node's report.
-    pub(crate) fn told(&self) -> PingLines {
+    pub(crate) fn own_report(&self) -> PingLines {
         self.lock().own.clone()
     }
 
     /// What a line can carry in each direction. It is unknown until this node has seen the line full.
-    pub(crate) fn bits_per_second(&self, district: &DistrictName) -> Option<u64> {
+    pub(crate) fn capacity_bits_per_second(&self, district: &DistrictName) -> Option<u64> {
         self.lock().full_bits_per_second.get(district.as_str()).copied().filter(|rate| *rate > 0)
     }
 
-    pub(crate) fn concerns(&self) -> Vec<Message> {
+    pub(crate) fn full_line_concerns(&self) -> Vec<Message> {
         let concern = |line: &LineStatus| {
             let ms = line.full_for_ms.filter(|ms| *ms >= CONCERN_MS)?;
-            Some(msg!("health-line-full", district = line.district, length = length_text(ms - ms % MINUTE_MS)))
+            Some(msg!("health-line-full", district = line.district, length = format_duration(ms - ms % MINUTE_MS)))
         };
         self.lock().lines.iter().filter_map(concern).collect()
     }
 
     /// Keeps the lines, each with how long it has been full, and returns those of districts that are gone.
-    fn note(&self, mut lines: Vec<LineStatus>, now_ms: i64) -> Vec<LineStatus> {
+    fn store_lines_and_return_removed(&self, mut lines: Vec<LineStatus>, now_ms: i64) -> Vec<LineStatus> {
         let mut seen = self.lock();
         seen.full_ms.retain(|_, (_, last_ms)| now_ms - *last_ms <= BREAK_MS);
         for line in lines.iter_mut().filter(|line| line.state == FULL) {
@@ -92,72 +88,74 @@ impl Lines {
 }
 
 /// Measures, sums up the reports, and tells the engine its shares. It runs once a second.
-pub(crate) fn follow(node: &Node) {
-    let own = measure::report(node, &mut node.lines.lock().meters);
+pub(crate) fn measure_and_apply_limits(node: &Node) {
+    let own = measure::measure_own_report(node, &mut node.lines.lock().meters);
     node.lines.lock().own = own;
-    let reports = reports(node);
-    node.engine.set_uploaders_elsewhere(uploaders_elsewhere(&reports, node.id));
-    for gone in node.lines.note(reports.lines(), node.boottime_ms()) {
-        metrics::line(&sum::unknown(&gone.district));
+    let reports = collect_reports(node);
+    node.engine.set_other_node_counts_by_uploader(other_node_counts_by_uploader(&reports, node.id));
+    for gone in node.lines.store_lines_and_return_removed(reports.line_statuses(), node.boottime_ms()) {
+        metrics::set_line_gauges(&sum::unknown_status(&gone.district));
     }
     let turn_left_ms = BACKGROUND_TURN_MS - node.system.clock.wall().0.rem_euclid(MINUTE_MS);
     let turn_left = Duration::from_millis(turn_left_ms.try_into().unwrap_or(0));
     for links in links_to_peers(node) {
-        links.line().give_background_a_turn(turn_left);
+        links.line().start_background_turn(turn_left);
     }
-    if let Err(error) = follow_limits(node, &reports) {
+    if let Err(error) = apply_bandwidth_limits(node, &reports) {
         tracing::error!(%error, "the limits of the lines could not be read");
     }
 }
 
 /// Each line, with the limit that these rows give it.
-pub(crate) fn status(node: &Node, rows: &dyn Rows) -> Result<Vec<LineStatus>, RowError> {
-    let now = node.known_wall(rows)?;
+pub(crate) fn line_statuses(node: &Node, rows: &dyn Rows) -> Result<Vec<LineStatus>, RowError> {
+    let now = node.best_known_wall_time(rows)?;
     let mut shown = node.lines.lock().lines.clone();
-    for (district, limit) in lines::limits(rows)? {
+    for (district, limit) in lines::read_bandwidth_limits(rows)? {
         if let Some(line) = shown.iter_mut().find(|line| line.district == district.as_str()) {
             line.limit_bits_per_second = Some(limit.bits_per_second);
             line.limit_hours = limit.hours.map(|hours| hours.to_string()).unwrap_or_default();
-            line.limited = limit.applies(now);
+            line.limited = limit.applies_at(now);
         }
     }
     Ok(shown)
 }
 
-fn reports(node: &Node) -> Reports {
+fn collect_reports(node: &Node) -> Reports {
     let mut reports = Reports::default();
     for row in node.directory.nodes().iter().filter(|row| row.state != NodeState::Removed) {
         reports.districts.insert(row.id, row.district.clone());
         // A storage node calls nobody for shards, so its silence leaves no gap in the sums.
-        let nothing = (!row.kind.serves()).then(PingLines::default);
-        let answer = node.beats.fresh(row.id, node.boottime_ms());
+        let nothing = (!row.kind.serves_catalogue()).then(PingLines::default);
+        let answer = node.beats.fresh_answer(row.id, node.boottime_ms());
         reports.told.extend(answer.map(|answer| (row.id, answer.lines.or(nothing))));
     }
-    reports.told.insert(node.id, Some(node.lines.told()));
+    reports.told.insert(node.id, Some(node.lines.own_report()));
     reports
 }
 
-fn follow_limits(node: &Node, reports: &Reports) -> Result<(), RowError> {
-    let view = node.metastore.view();
+fn apply_bandwidth_limits(node: &Node, reports: &Reports) -> Result<(), RowError> {
+    let view = node.metastore.local_view();
     let rows = view.rows();
-    let now = node.known_wall(&*rows)?;
-    let in_force = lines::limits(&*rows)?.into_iter().filter(|(_, limit)| limit.applies(now));
-    let shares = in_force.map(|(district, limit)| (district.clone(), share(reports, node.id, &district, limit)));
+    let now = node.best_known_wall_time(&*rows)?;
+    let in_force = lines::read_bandwidth_limits(&*rows)?.into_iter().filter(|(_, limit)| limit.applies_at(now));
+    let shares =
+        in_force.map(|(district, limit)| (district.clone(), share_of_limit(reports, node.id, &district, limit)));
     node.engine.lines().set_limits(shares.collect());
-    status(node, &*rows)?.iter().for_each(metrics::line);
+    line_statuses(node, &*rows)?.iter().for_each(metrics::set_line_gauges);
     Ok(())
 }
 
 /// A node's share of a limit, in bytes per second. The nodes that use a line share it equally.
-fn share(reports: &Reports, own: NodeId, district: &DistrictName, limit: BandwidthLimit) -> u64 {
-    let wants = |told: &&PingLines| told.wanted_node_ids.iter().any(|id| reports.district(*id) == Some(district));
-    limit.bits_per_second / 8 / (reports.of_others(own).filter(wants).count() as u64 + 1)
+fn share_of_limit(reports: &Reports, own: NodeId, district: &DistrictName, limit: BandwidthLimit) -> u64 {
+    let wants =
+        |told: &&PingLines| told.wanted_node_ids.iter().any(|id| reports.district_of_node(*id) == Some(district));
+    limit.bits_per_second / 8 / (reports.reports_of_others(own).filter(wants).count() as u64 + 1)
 }
 
 /// At how many other nodes each station uploads.
-fn uploaders_elsewhere(reports: &Reports, own: NodeId) -> HashMap<u32, u64> {
+fn other_node_counts_by_uploader(reports: &Reports, own: NodeId) -> HashMap<u32, u64> {
     let mut counts = HashMap::new();
-    for tag in reports.of_others(own).flat_map(|told| &told.uploaders) {
+    for tag in reports.reports_of_others(own).flat_map(|told| &told.uploaders) {
         *counts.entry(*tag).or_default() += 1;
     }
     counts
@@ -167,14 +165,14 @@ fn uploaders_elsewhere(reports: &Reports, own: NodeId) -> HashMap<u32, u64> {
 pub(crate) const REASSURE_EVERY: Duration = Duration::from_secs(2);
 
 /// Whether something is true of the way to any peer.
-pub(crate) fn any(node: &Node, is_so: impl Fn(&strongroom_net::line::Line) -> bool) -> bool {
+pub(crate) fn any_peer_line_matches(node: &Node, is_so: impl Fn(&strongroom_net::line::Line) -> bool) -> bool {
     links_to_peers(node).iter().any(|links| is_so(links.line()))
 }
 
 fn links_to_peers(node: &Node) -> Vec<ShardLinks> {
     let nodes = node.directory.nodes();
     let peers = nodes.iter().filter(|row| row.id != node.id && row.state != NodeState::Removed);
-    peers.flat_map(|peer| node.channels.shards(peer.id, &peer.peer_address)).collect()
+    peers.flat_map(|peer| node.channels.shard_links(peer.id, &peer.peer_address)).collect()
 }
 
 #[cfg(test)]

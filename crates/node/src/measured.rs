@@ -26,7 +26,7 @@ pub(crate) struct MeasuredShards(pub(crate) Arc<LocalShards>, LastPut);
 struct LastPut(Instant, AtomicU64);
 
 impl LastPut {
-    fn now_ms(&self) -> u64 {
+    fn ms_since_start(&self) -> u64 {
         u64::try_from(self.0.elapsed().as_millis()).unwrap_or(u64::MAX)
     }
 }
@@ -37,12 +37,12 @@ impl MeasuredShards {
     }
 
     /// Whether uploads are writing to these disks now. Repairs and moves bypass this wrapper and do not count.
-    pub(crate) fn is_written(&self) -> bool {
+    pub(crate) fn has_recent_puts(&self) -> bool {
         let last = self.1.1.load(Ordering::Relaxed);
-        last > 0 && u128::from(self.1.now_ms().saturating_sub(last)) < WRITTEN.as_millis()
+        last > 0 && u128::from(self.1.ms_since_start().saturating_sub(last)) < WRITTEN.as_millis()
     }
 
-    pub(crate) fn stat(&self) -> Vec<DiskStat> {
+    pub(crate) fn disk_stats(&self) -> Vec<DiskStat> {
         self.0.stat()
     }
 }
@@ -56,23 +56,23 @@ impl ShardStore for MeasuredShards {
     ) -> Result<(), PutError> {
         let (begun, sizes) = (Instant::now(), shards.iter().map(|shard| shard.payload.len()).collect::<Vec<_>>());
         let outcome = self.0.send_all(shards, transfer).await;
-        self.1.1.store(self.1.now_ms().max(1), Ordering::Relaxed);
-        sizes.into_iter().for_each(|bytes| metrics::shard_put(begun.elapsed(), bytes, outcome.is_ok()));
+        self.1.1.store(self.1.ms_since_start().max(1), Ordering::Relaxed);
+        sizes.into_iter().for_each(|bytes| metrics::observe_shard_put(begun.elapsed(), bytes, outcome.is_ok()));
         outcome
     }
 
     async fn put(&self, shard: PutShard) -> Result<(), PutError> {
         let (begun, bytes) = (Instant::now(), shard.payload.len());
         let outcome = self.0.put(shard).await;
-        self.1.1.store(self.1.now_ms().max(1), Ordering::Relaxed);
-        metrics::shard_put(begun.elapsed(), bytes, outcome.is_ok());
+        self.1.1.store(self.1.ms_since_start().max(1), Ordering::Relaxed);
+        metrics::observe_shard_put(begun.elapsed(), bytes, outcome.is_ok());
         outcome
     }
 
     async fn get(&self, disk: DiskId, address: &ShardAddress) -> Result<VerifiedShard, GetError> {
         let begun = Instant::now();
         let outcome = self.0.get(disk, address).await;
-        metrics::shard_get(begun.elapsed(), outcome.is_ok());
+        metrics::observe_shard_get(begun.elapsed(), outcome.is_ok());
         outcome
     }
 }

@@ -24,7 +24,7 @@ use strongroom_codec::{seal::ItemKey, wrap::WrappedKey};
 use strongroom_custody::{Actor, Command as Act};
 use strongroom_engine::{CallerCommand, Catalog, Snapshot};
 use strongroom_machine::{Answer, Command, Idempotency};
-use strongroom_shardstore::{allocate, space};
+use strongroom_shardstore::{allocate_file_space, file_system_space};
 use strongroom_types::{Cite, ItemId, NodeId, Reason, Refusal, SessionId, UploadEpoch, limits, msg};
 
 const RESERVE_FILE: &str = "reserve";
@@ -42,7 +42,7 @@ impl MetadataSpace {
     }
 
     /// Checks that there is space to start, and deletes the reserve if needed.
-    pub(crate) fn open(folder: &Path) -> anyhow::Result<Self> {
+    pub(crate) fn ensure_space_for_start(folder: &Path) -> anyhow::Result<Self> {
         let room = Self::at(folder);
         let failed = || format!("could not look for room in {}", folder.display());
         if !folder.is_dir() {
@@ -50,7 +50,7 @@ impl MetadataSpace {
             return Ok(room);
         }
         if room.free_bytes().with_context(failed)? < limits::METADATA_RESERVE_BYTES
-            && room.release().with_context(failed)?
+            && room.delete_reserve_file().with_context(failed)?
         {
             tracing::error!(path = %folder.display(), "the metadata disk is full: the node starts out of its reserve");
         }
@@ -62,13 +62,13 @@ impl MetadataSpace {
                 folder.display()
             );
         }
-        room.keep_reserve();
+        room.ensure_reserve_file();
         Ok(room)
     }
 
     /// Free bytes for the metadata, not counting the reserve.
     pub(crate) fn free_bytes(&self) -> io::Result<u64> {
-        Ok(space(&self.folder)?.available_bytes)
+        Ok(file_system_space(&self.folder)?.available_bytes)
     }
 
     /// What the metadata takes, with its log and snapshots. Files that go meanwhile are left out.
@@ -81,7 +81,7 @@ impl MetadataSpace {
     }
 
     /// Old metadata folders that a restore or a migration left. They hold item keys, and no disposal reaches them.
-    pub(crate) fn old_folders(&self) -> io::Result<Vec<String>> {
+    pub(crate) fn list_old_metadata_folders(&self) -> io::Result<Vec<String>> {
         let (Some(parent), Some(name)) = (self.folder.parent(), self.folder.file_name()) else { return Ok(Vec::new()) };
         let (beginning, mut found) = (format!("{}-", name.to_string_lossy()), Vec::new());
         for entry in fs::read_dir(parent)? {
@@ -94,14 +94,14 @@ impl MetadataSpace {
     }
 
     /// Recreates the reserve once twice its size is free.
-    pub(crate) fn keep_reserve(&self) {
+    pub(crate) fn ensure_reserve_file(&self) {
         let path = self.folder.join(RESERVE_FILE);
         let is_whole = fs::metadata(&path).is_ok_and(|file| file.len() == limits::METADATA_RESERVE_BYTES);
         if is_whole || !self.free_bytes().is_ok_and(|free| free >= 2 * limits::METADATA_RESERVE_BYTES) {
             return;
         }
         let kept = File::create(&path).and_then(|file| {
-            allocate(&file, limits::METADATA_RESERVE_BYTES)?;
+            allocate_file_space(&file, limits::METADATA_RESERVE_BYTES)?;
             file.sync_all()
         });
         if let Err(error) = kept {
@@ -112,7 +112,7 @@ impl MetadataSpace {
     }
 
     /// Deletes the reserve, and returns whether there was one.
-    fn release(&self) -> io::Result<bool> {
+    fn delete_reserve_file(&self) -> io::Result<bool> {
         match fs::remove_file(self.folder.join(RESERVE_FILE)) {
             Ok(()) => Ok(true),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
@@ -135,7 +135,7 @@ struct Shortage {
 
 impl VotersSpace {
     /// Records each voter's free bytes; `None` for a voter that is unreachable or does not report them.
-    pub(crate) fn note(&self, free_bytes: &[(NodeId, Option<u64>)]) {
+    pub(crate) fn note_free_bytes(&self, free_bytes: &[(NodeId, Option<u64>)]) {
         let majority = free_bytes.len() / 2 + 1;
         let is_short = |free: &u64| *free < limits::METADATA_ROOM_FOR_UPLOADS;
         let short = free_bytes.iter().filter(|(_, free)| free.as_ref().is_some_and(is_short)).map(|(node, _)| *node);
@@ -156,7 +156,7 @@ impl VotersSpace {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn refuse_beyond(&self, needed: u64) -> Result<(), Refusal> {
+    fn require_free_bytes(&self, needed: u64) -> Result<(), Refusal> {
         let known = self.lock();
         let Some(room) = known.short_bytes.filter(|room| *room < needed) else { return Ok(()) };
         let names: Vec<_> = known.short.iter().map(ToString::to_string).collect();
@@ -175,7 +175,7 @@ impl VotersSpace {
 }
 
 /// The bytes that must be free on a majority of the voters for a command to be accepted.
-fn needed(actor: &Actor, command: &Command) -> u64 {
+fn free_bytes_needed_for_command(actor: &Actor, command: &Command) -> u64 {
     let Command::Custody(act) = command else { return 0 };
     if matches!(act, Act::OpenUpload(_) | Act::SealOriginal(_)) {
         return limits::METADATA_ROOM_FOR_UPLOADS;
@@ -202,20 +202,23 @@ impl Catalog for Door {
         command: Command,
         idempotency: Option<Idempotency>,
     ) -> Result<Answer, Refusal> {
-        self.room.refuse_beyond(needed(&actor, &command))?;
+        self.room.require_free_bytes(free_bytes_needed_for_command(&actor, &command))?;
         self.catalog.submit(actor, command, idempotency).await
     }
 
     async fn submit_both(&self, first: CallerCommand, then: CallerCommand) -> [Result<Answer, Refusal>; 2] {
-        let needed = needed(&first.actor, &first.command).max(needed(&then.actor, &then.command));
-        match self.room.refuse_beyond(needed) {
+        let needed = free_bytes_needed_for_command(&first.actor, &first.command)
+            .max(free_bytes_needed_for_command(&then.actor, &then.command));
+        match self.room.require_free_bytes(needed) {
             Ok(()) => self.catalog.submit_both(first, then).await,
             Err(refusal) => [Err(refusal.clone()), Err(refusal)],
         }
     }
 
     async fn submit_all(&self, all: Vec<CallerCommand>) -> Vec<Result<Answer, Refusal>> {
-        match self.room.refuse_beyond(all.iter().map(|one| needed(&one.actor, &one.command)).max().unwrap_or(0)) {
+        match self.room.require_free_bytes(
+            all.iter().map(|one| free_bytes_needed_for_command(&one.actor, &one.command)).max().unwrap_or(0),
+        ) {
             Ok(()) => self.catalog.submit_all(all).await,
             Err(refusal) => vec![Err(refusal); all.len()],
         }
@@ -235,7 +238,7 @@ impl Catalog for Door {
 
     async fn new_item_keys(&self, items: &[ItemId]) -> Result<Vec<(ItemKey, WrappedKey)>, Refusal> {
         // The seals would be refused later, and each retry would leave its shards behind.
-        self.room.refuse_beyond(limits::METADATA_ROOM_FOR_UPLOADS)?;
+        self.room.require_free_bytes(limits::METADATA_ROOM_FOR_UPLOADS)?;
         self.catalog.new_item_keys(items).await
     }
 
@@ -283,11 +286,11 @@ mod tests {
             (&[], true),
         ] {
             let room = VotersSpace::default();
-            room.note(&(1..).map(NodeId).zip(said.iter().copied()).collect::<Vec<_>>());
-            let refused = room.refuse_beyond(GIB).err();
+            room.note_free_bytes(&(1..).map(NodeId).zip(said.iter().copied()).collect::<Vec<_>>());
+            let refused = room.require_free_bytes(GIB).err();
             assert_eq!(refused.is_none(), fits, "{said:?}");
             assert!(
-                refused.is_none_or(|refused| !refused.message.english().contains("n1") || said[0] == full),
+                refused.is_none_or(|refused| !refused.message.render_english().contains("n1") || said[0] == full),
                 "{said:?}"
             );
         }
@@ -331,19 +334,19 @@ mod tests {
             (&client, end.clone(), 0),
             (&node, end, 0),
         ] {
-            assert_eq!(needed(actor, &act.clone().into()), expected, "{actor:?} {act:?}");
+            assert_eq!(free_bytes_needed_for_command(actor, &act.clone().into()), expected, "{actor:?} {act:?}");
         }
-        assert_eq!(needed(&node, &Command::Tick(Vec::new())), 0);
+        assert_eq!(free_bytes_needed_for_command(&node, &Command::Tick(Vec::new())), 0);
     }
 
     #[test]
     fn a_start_without_room_takes_the_reserve_and_lays_it_aside_later() {
         let folder = tempfile::tempdir().expect("a folder");
-        let room = MetadataSpace::open(folder.path()).expect("there is room");
+        let room = MetadataSpace::ensure_space_for_start(folder.path()).expect("there is room");
         let reserve = folder.path().join(RESERVE_FILE);
         assert_eq!(fs::metadata(&reserve).expect("is kept").len(), limits::METADATA_RESERVE_BYTES);
-        assert!(room.release().expect("goes") && !reserve.exists());
-        room.keep_reserve();
+        assert!(room.delete_reserve_file().expect("goes") && !reserve.exists());
+        room.ensure_reserve_file();
         assert!(reserve.exists());
     }
 }

@@ -20,7 +20,7 @@ use strongroom_topology::{FaultKind, ScrubRow};
 use strongroom_types::{NodeId, Reason, UnixMillis};
 use tokio::{net::TcpListener, sync::watch};
 
-use crate::{lines, ready::Ready};
+use crate::{line_states, ready::Ready};
 
 /// Each line has a name without its prefix, and what the metric means.
 const HELP: &str = include_str!("metrics.txt");
@@ -29,7 +29,7 @@ const HELP: &str = include_str!("metrics.txt");
 const SECONDS: [f64; 10] = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1.0, 3.0, 10.0, 30.0];
 
 /// The recorder of this process, installed by the first node in it.
-pub(crate) fn install() -> Option<PrometheusHandle> {
+pub(crate) fn install_recorder() -> Option<PrometheusHandle> {
     static HANDLE: OnceLock<Option<PrometheusHandle>> = OnceLock::new();
     HANDLE
         .get_or_init(|| {
@@ -37,15 +37,15 @@ pub(crate) fn install() -> Option<PrometheusHandle> {
                 .set_buckets_for_metric(Matcher::Suffix("_seconds".to_owned()), &SECONDS)
                 .ok()?;
             builder.install_recorder().ok().inspect(|_| {
-                describe();
-                start_counters();
+                register_help_texts();
+                init_counters_at_zero();
             })
         })
         .clone()
 }
 
 /// Gives each metric its HELP line.
-fn describe() {
+fn register_help_texts() {
     for (name, help) in HELP.lines().filter_map(|line| line.split_once(' ')) {
         // The exporter keeps descriptions by name alone, whatever the type.
         metrics::describe_gauge!(format!("strongroom_{name}"), help);
@@ -53,7 +53,7 @@ fn describe() {
 }
 
 /// Counters that alerts watch begin at 0: Prometheus sees no increase in one that first appears with its first event.
-fn start_counters() {
+fn init_counters_at_zero() {
     use Reason::{Corrupt, DiskUnavailable, Internal, PromiseUnmet, RollbackSuspected, ShardsMissing};
     for reason in [Internal, Corrupt, ShardsMissing, PromiseUnmet, DiskUnavailable, RollbackSuspected] {
         counter!("strongroom_refusals_total", "reason" => reason.name()).increment(0);
@@ -63,14 +63,14 @@ fn start_counters() {
 }
 
 /// Drains histogram samples, which otherwise pile up while the metrics are not scraped.
-pub(crate) fn upkeep() {
-    if let Some(handle) = install() {
+pub(crate) fn drain_histograms() {
+    if let Some(handle) = install_recorder() {
         handle.run_upkeep();
     }
 }
 
 /// Answers `/metrics` and `/health/ready` until the node stops.
-pub(crate) async fn serve(
+pub(crate) async fn serve_metrics_and_readiness(
     listener: TcpListener,
     handle: PrometheusHandle,
     ready: Arc<Ready>,
@@ -79,7 +79,7 @@ pub(crate) async fn serve(
     let page = handle.clone();
     let router = Router::new()
         .route("/metrics", routing::get(move || std::future::ready(page.render())))
-        .route("/health/ready", routing::get(move || std::future::ready(ready.answer())));
+        .route("/health/ready", routing::get(move || std::future::ready(ready.probe_response())));
     let stopped = async move {
         let _ = stop.wait_for(|stop| *stop).await;
     };
@@ -88,27 +88,27 @@ pub(crate) async fn serve(
     }
 }
 
-pub(crate) fn refused(reason: Reason) {
+pub(crate) fn count_refusal(reason: Reason) {
     counter!("strongroom_refusals_total", "reason" => reason.name()).increment(1);
 }
 
-pub(crate) fn bytes_in(bytes: usize) {
+pub(crate) fn count_bytes_in(bytes: usize) {
     counter!("strongroom_original_bytes_in_total").increment(bytes as u64);
 }
 
-pub(crate) fn bytes_out(bytes: usize) {
+pub(crate) fn count_bytes_out(bytes: usize) {
     counter!("strongroom_original_bytes_out_total").increment(bytes as u64);
 }
 
-pub(crate) fn permit_refused() {
+pub(crate) fn count_refused_permit() {
     counter!("strongroom_erase_permits_refused_total").increment(1);
 }
 
-pub(crate) fn sealed() {
+pub(crate) fn count_seal() {
     counter!("strongroom_seals_total").increment(1);
 }
 
-pub(crate) fn shard_put(took: Duration, bytes: usize, stored: bool) {
+pub(crate) fn observe_shard_put(took: Duration, bytes: usize, stored: bool) {
     histogram!("strongroom_shard_put_seconds").record(took.as_secs_f64());
     if stored {
         counter!("strongroom_shards_put_total").increment(1);
@@ -118,7 +118,7 @@ pub(crate) fn shard_put(took: Duration, bytes: usize, stored: bool) {
     }
 }
 
-pub(crate) fn shard_get(took: Duration, found: bool) {
+pub(crate) fn observe_shard_get(took: Duration, found: bool) {
     histogram!("strongroom_shard_get_seconds").record(took.as_secs_f64());
     if !found {
         counter!("strongroom_shard_get_failures_total").increment(1);
@@ -126,36 +126,36 @@ pub(crate) fn shard_get(took: Duration, found: bool) {
 }
 
 /// Bad shards that reads on this node found, by kind.
-pub(crate) fn shard_faults(counts: &BTreeMap<FaultKind, u64>) {
+pub(crate) fn set_shard_fault_counts(counts: &BTreeMap<FaultKind, u64>) {
     for (kind, count) in counts {
         counter!("strongroom_shard_faults_total", "kind" => kind.name()).absolute(*count);
     }
 }
 
-pub(crate) fn metadata_free(bytes: u64) {
+pub(crate) fn set_metadata_free_bytes(bytes: u64) {
     gauge!("strongroom_metadata_free_bytes").set(bytes as f64);
 }
 
 /// Shards that this node repaired on its disks, and the bytes written for them.
-pub(crate) fn mended(shards: u64, bytes: u64) {
+pub(crate) fn count_repairs(shards: u64, bytes: u64) {
     counter!("strongroom_shards_mended_total").increment(shards);
     counter!("strongroom_shard_bytes_mended_total").increment(bytes);
 }
 
 /// The time since a disk's last full scrub, or since its first scrub began.
-pub(crate) fn scrubbed(scrub: &ScrubRow, ago_ms: i64) {
+pub(crate) fn set_scrub_age(scrub: &ScrubRow, ago_ms: i64) {
     let disk = scrub.disk.to_string();
     gauge!("strongroom_scrub_age_seconds", "disk" => disk.clone()).set(ago_ms as f64 / 1000.0);
     gauge!("strongroom_scrub_shards", "disk" => disk).set(scrub.counts.shards as f64);
 }
 
 /// When a certificate of this node expires.
-pub(crate) fn certificate_end(certificate: &'static str, not_after: UnixMillis) {
+pub(crate) fn set_certificate_expiry(certificate: &'static str, not_after: UnixMillis) {
     gauge!("strongroom_certificate_end_timestamp_seconds", "certificate" => certificate)
         .set((not_after.0 / 1000) as f64);
 }
 
-pub(crate) fn archive(name: &str, [waiting, lag_seconds, metadata_age_seconds, concerns]: [u64; 4]) {
+pub(crate) fn set_archive_gauges(name: &str, [waiting, lag_seconds, metadata_age_seconds, concerns]: [u64; 4]) {
     let archive = [("archive", name.to_owned())];
     gauge!("strongroom_archive_waiting_items", &archive).set(waiting as f64);
     gauge!("strongroom_archive_lag_seconds", &archive).set(lag_seconds as f64);
@@ -163,27 +163,27 @@ pub(crate) fn archive(name: &str, [waiting, lag_seconds, metadata_age_seconds, c
     gauge!("strongroom_archive_concerns", &archive).set(concerns as f64);
 }
 
-pub(crate) fn newest_backup(at: UnixMillis) {
+pub(crate) fn set_newest_backup_time(at: UnixMillis) {
     gauge!("strongroom_backup_timestamp_seconds").set(at.0 as f64 / 1000.0);
 }
 
 /// Shards of the cluster that wait for repair.
-pub(crate) fn repair_queue(queued: u64) {
+pub(crate) fn set_repair_queue_length(queued: u64) {
     gauge!("strongroom_repair_queue_shards").set(queued as f64);
 }
 
-pub(crate) fn losses(lost_items: usize, is_frozen: bool) {
+pub(crate) fn set_lost_items_and_frozen(lost_items: usize, is_frozen: bool) {
     gauge!("strongroom_lost_items").set(lost_items as f64);
     gauge!("strongroom_disposal_frozen").set(f64::from(u8::from(is_frozen)));
 }
 
-pub(crate) fn erasures(stuck: usize, awaited_after_restore: usize) {
+pub(crate) fn set_stuck_erasure_gauges(stuck: usize, awaited_after_restore: usize) {
     gauge!("strongroom_erasure_stuck_media").set(stuck as f64);
     gauge!("strongroom_restore_awaited_disks").set(awaited_after_restore as f64);
 }
 
 /// Exports a station's last report, and whether each concern holds.
-pub(crate) fn station(row: &StationRow, holds: impl Fn(Concern) -> bool) {
+pub(crate) fn set_station_gauges(row: &StationRow, holds: impl Fn(Concern) -> bool) {
     let station = row.station.to_string();
     let set = |name: &'static str, value: f64| gauge!(name, "station" => station.clone()).set(value);
     set("strongroom_station_heard_timestamp_seconds", row.heard_at.0 as f64 / 1000.0);
@@ -197,20 +197,20 @@ pub(crate) fn station(row: &StationRow, holds: impl Fn(Concern) -> bool) {
     }
 }
 
-pub(crate) fn undocked_cameras(count: u32) {
+pub(crate) fn set_undocked_cameras(count: u32) {
     gauge!("strongroom_undocked_cameras").set(count);
 }
 
 /// Names a storage node to alerts, as the metrics of Raft name the others.
-pub(crate) fn storage_node(node: strongroom_types::NodeId) {
+pub(crate) fn set_storage_node_flag(node: strongroom_types::NodeId) {
     gauge!("strongroom_storage_node", "node" => node.to_string()).set(1);
 }
 
-pub(crate) fn upgrade(rules_version: u32, upgrade: &Upgrade) {
+pub(crate) fn set_upgrade_gauges(rules_version: u32, upgrade: &Upgrade) {
     gauge!("strongroom_rules_version").set(rules_version);
     gauge!("strongroom_rules_version_supported").set(strongroom_machine::rules::NEWEST);
     gauge!("strongroom_rules_held").set(u8::from(upgrade.held));
-    for index in indexes::all() {
+    for index in indexes::all_indexes() {
         let filling = upgrade.fillings.iter().find(|it| it.index == index.name);
         gauge!("strongroom_index_steps_left", "index" => index.name).set(filling.map_or(0.0, |it| {
             f64::from(it.steps + 1 - it.step) - f64::from(it.done_millionths.unwrap_or(0)) / f64::from(Progress::WHOLE)
@@ -220,31 +220,31 @@ pub(crate) fn upgrade(rules_version: u32, upgrade: &Upgrade) {
     gauge!("strongroom_index_step_left_seconds").set(left_ms.unwrap_or(0) as f64 / 1000.0);
 }
 
-pub(crate) fn snapshot_left(bytes: u64) {
+pub(crate) fn set_snapshot_left_bytes(bytes: u64) {
     gauge!("strongroom_snapshot_left_bytes").set(bytes as f64);
 }
 
-pub(crate) fn ready(is_ready: bool) {
+pub(crate) fn set_ready(is_ready: bool) {
     gauge!("strongroom_ready").set(u8::from(is_ready));
 }
 
-pub(crate) fn clocks(offset_ms: Option<i64>, unexplained_ms: i64, is_jump_undone: bool) {
+pub(crate) fn set_clock_gauges(offset_ms: Option<i64>, unexplained_ms: i64, is_jump_undone: bool) {
     gauge!("strongroom_clock_jump_undone").set(u8::from(is_jump_undone));
     gauge!("strongroom_clock_offset_seconds").set(offset_ms.map_or(f64::NAN, |ms| ms as f64 / 1000.0));
     gauge!("strongroom_clock_unexplained_seconds").set(unexplained_ms as f64 / 1000.0);
 }
 
-pub(crate) fn checkpoint_lag(lag_ms: i64) {
+pub(crate) fn set_checkpoint_lag(lag_ms: i64) {
     gauge!("strongroom_checkpoint_lag_seconds").set(lag_ms as f64 / 1000.0);
 }
 
 /// `answers` is `None` for a removed node.
-pub(crate) fn peer(peer: NodeId, answers: Option<bool>) {
+pub(crate) fn set_peer_reachable(peer: NodeId, answers: Option<bool>) {
     gauge!("strongroom_peer_reachable", "peer" => peer.to_string()).set(answers.map_or(f64::NAN, f64::from));
 }
 
 /// What is unknown is NaN.
-pub(crate) fn line(line: &LineStatus) {
+pub(crate) fn set_line_gauges(line: &LineStatus) {
     let set = |name: &'static str, value: Option<f64>| {
         gauge!(name, "district" => line.district.clone()).set(value.unwrap_or(f64::NAN));
     };
@@ -254,14 +254,17 @@ pub(crate) fn line(line: &LineStatus) {
     set("strongroom_line_in_bytes_per_second", line.in_bits_per_second.map(bytes));
     set("strongroom_line_limit_bytes_per_second", Some(limit.map_or(f64::INFINITY, bytes)));
     set("strongroom_line_round_trip_seconds", line.round_trip_ms.map(|ms| ms as f64 / 1000.0));
-    set("strongroom_line_full", (line.state != lines::UNKNOWN).then(|| f64::from(line.state == lines::FULL)));
+    set(
+        "strongroom_line_full",
+        (line.state != line_states::UNKNOWN).then(|| f64::from(line.state == line_states::FULL)),
+    );
 }
 
-pub(crate) fn maintenance(node: NodeId, is_in: bool) {
+pub(crate) fn set_maintenance_gauge(node: NodeId, is_in: bool) {
     gauge!("strongroom_node_maintenance", "node" => node.to_string()).set(u8::from(is_in));
 }
 
-pub(crate) fn quota(QuotaUsage { account, today_bytes, quota }: &QuotaUsage) {
+pub(crate) fn set_quota_gauges(QuotaUsage { account, today_bytes, quota }: &QuotaUsage) {
     let (kind, holder) = account.holder.kind_and_name();
     for (limit, used, max) in
         [("stored", account.stored_bytes, quota.stored_bytes), ("daily", *today_bytes, quota.daily_bytes)]
@@ -289,7 +292,7 @@ impl Drop for OpenStream {
     }
 }
 
-pub(crate) fn raft(node: NodeId, raft: &MetastoreMetrics) {
+pub(crate) fn set_raft_gauges(node: NodeId, raft: &MetastoreMetrics) {
     let node = node.to_string();
     let set = |name: &'static str, value: u64| gauge!(name, "node" => node.clone()).set(value as f64);
     set("strongroom_raft_applied_index", raft.last_applied);
@@ -299,7 +302,7 @@ pub(crate) fn raft(node: NodeId, raft: &MetastoreMetrics) {
     set("strongroom_raft_leader", raft.leader.map_or(0, |leader| leader.0));
 }
 
-pub(crate) fn disk(stat: &DiskStat) {
+pub(crate) fn set_disk_gauges(stat: &DiskStat) {
     let disk = stat.disk.to_string();
     let set = |name: &'static str, value: u64| gauge!(name, "disk" => disk.clone()).set(value as f64);
     set("strongroom_disk_used_bytes", stat.used_bytes);
@@ -312,7 +315,7 @@ pub(crate) fn disk(stat: &DiskStat) {
 }
 
 /// A disk that was removed keeps its gauges until the node starts again. They raise no alarm, and add nothing to sums.
-pub(crate) fn disk_removed(disk: strongroom_types::DiskId) {
+pub(crate) fn clear_removed_disk_gauges(disk: strongroom_types::DiskId) {
     let set = |name: &'static str, value: f64| gauge!(name, "disk" => disk.to_string()).set(value);
     set("strongroom_disk_used_bytes", 0.0);
     set("strongroom_disk_free_bytes", 0.0);

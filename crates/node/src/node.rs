@@ -24,9 +24,9 @@ use strongroom_types::{
 use tonic::Status;
 
 use crate::{
+    arrivals::IncomingMoves,
     draw_shares::DrawShares,
     heartbeats::Heartbeats,
-    jobs::IncomingMoves,
     lines::Lines,
     member::Member,
     metadata_space::{MetadataSpace, VotersSpace},
@@ -91,11 +91,11 @@ impl std::ops::Deref for NodeParts {
 pub(crate) struct History(AtomicBool);
 
 impl History {
-    pub(crate) fn is_known(&self) -> bool {
+    pub(crate) fn is_raft_state_known_intact(&self) -> bool {
         self.0.load(Ordering::Acquire)
     }
 
-    pub(crate) fn becomes_known(&self) {
+    pub(crate) fn mark_raft_state_intact(&self) {
         self.0.store(true, Ordering::Release);
     }
 }
@@ -106,11 +106,11 @@ impl History {
 pub(crate) struct Settled(AtomicBool);
 
 impl Settled {
-    pub(crate) fn is_known(&self) -> bool {
+    pub(crate) fn is_rollback_ruled_out(&self) -> bool {
         self.0.load(Ordering::Acquire)
     }
 
-    pub(crate) fn becomes_known(&self) {
+    pub(crate) fn mark_rollback_ruled_out(&self) {
         self.0.store(true, Ordering::Release);
     }
 }
@@ -120,16 +120,16 @@ impl Node {
         Self(ThreadSafe::new(parts))
     }
 
-    pub(crate) fn leads(&self) -> bool {
+    pub(crate) fn is_leader(&self) -> bool {
         self.metastore.metrics().role == RaftRole::Leader
     }
 
     /// The time for alarms, without a trial's time skips. A node that does not know the time uses the newest tick.
-    pub(crate) fn known_wall(&self, rows: &dyn Rows) -> Result<UnixMillis, RowError> {
+    pub(crate) fn best_known_wall_time(&self, rows: &dyn Rows) -> Result<UnixMillis, RowError> {
         if self.system.clock.is_confirmed() {
             return Ok(self.system.clock.wall());
         }
-        clock::read(rows).map(|clock| clock.now().plus_ms(-clock.trial_ms))
+        clock::read(rows).map(|clock| clock.wall_at_last_tick().plus_ms(-clock.trial_ms))
     }
 
     /// This node's metadata as the `Catalog` trait, which the layers above use.
@@ -138,11 +138,11 @@ impl Node {
     }
 
     /// Connects to the shard store of every other node at its current address.
-    pub(crate) fn connect_shards(&self) {
+    pub(crate) fn connect_peer_shard_stores(&self) {
         let nodes = self.directory.nodes();
         self.engine.lines().set_districts(nodes.iter().map(|row| (row.id, row.district.clone())).collect());
-        for node in self.directory.others(self.id) {
-            match self.channels.shards(node.id, &node.peer_address) {
+        for node in self.directory.other_nodes_not_removed(self.id) {
+            match self.channels.shard_links(node.id, &node.peer_address) {
                 Ok(links) => {
                     let store = RemoteShards::new(links, ShardDeadlines::default());
                     self.shards.set(node.id, Arc::new(store));
@@ -153,24 +153,24 @@ impl Node {
     }
 
     /// The voters that have a clock reading in this replica.
-    pub(crate) fn clocks_read(&self) -> Result<Vec<u64>, RowError> {
-        let clock = clock::read(&*self.metastore.view().rows())?;
+    pub(crate) fn voter_ids_having_clock_reading(&self) -> Result<Vec<u64>, RowError> {
+        let clock = clock::read(&*self.metastore.local_view().rows())?;
         Ok(clock.readings.iter().map(|reading| reading.node.0).collect())
     }
 
     /// Nodes that were given a vote or took part as voters, as far as this node knows. An approved voter change counts,
     /// because the Raft group may have made it already.
-    pub(crate) fn have_voted(&self) -> Result<Vec<u64>, RowError> {
-        let mut voted = self.clocks_read()?;
-        let view = self.metastore.view();
+    pub(crate) fn past_and_present_voters(&self) -> Result<Vec<u64>, RowError> {
+        let mut voted = self.voter_ids_having_clock_reading()?;
+        let view = self.metastore.local_view();
         let rows = view.rows();
         // Votes from before a restore no longer bind anybody.
-        let restored = restore::last(&*rows)?;
+        let restored = restore::last_restore(&*rows)?;
         let counts = |row: &&VoterChangeRow| {
             let since = restored.as_ref().map(|restored| restored.seq);
             row.end.as_ref().is_some_and(|end| since.is_none_or(|since| end.seq > since))
         };
-        let approved = voters::approved(&*rows)?;
+        let approved = voters::approved_changes(&*rows)?;
         for row in approved.iter().filter(counts) {
             voted.extend(row.wanted.iter().chain([&row.old, &row.new]).map(|node| node.0).filter(|node| *node > 0));
         }
@@ -185,18 +185,19 @@ impl Node {
 
     /// The voters according to this node's log.
     pub(crate) async fn known_voters(&self) -> Result<KnownVoters, Status> {
-        let group = self.metastore.known_group().await.map_err(|error| Status::unavailable(error.to_string()))?;
+        let group = self.metastore.membership_in_log().await.map_err(|error| Status::unavailable(error.to_string()))?;
         let addresses = &group.members.addresses;
         let voter =
             |node: &NodeId| Voter { node_id: node.0, peer_address: addresses.get(node).cloned().unwrap_or_default() };
-        let voted = self.have_voted().map_err(|error| Status::internal(error.to_string()))?;
+        let voted = self.past_and_present_voters().map_err(|error| Status::internal(error.to_string()))?;
         // An unreachable node still has the entries that it had applied.
         let applied = |id: NodeId| match id == self.id {
-            true => Some(*self.metastore.applied_watch().borrow()),
+            true => Some(*self.metastore.watch_applied_index().borrow()),
             false => self.beats.applied_index(id),
         };
         // A former voter that has become a storage node has left the group as well.
-        let has_left = |row: NodeRow| row.state == strongroom_topology::NodeState::Removed || !row.kind.holds_keys();
+        let has_left =
+            |row: NodeRow| row.state == strongroom_topology::NodeState::Removed || !row.kind.may_hold_item_keys();
         let is_removed = |id| self.directory.node(id).is_some_and(has_left);
         let voters: std::collections::BTreeSet<_> =
             voted.into_iter().map(NodeId).chain(group.members.sets.iter().flatten().copied()).collect();
@@ -214,29 +215,30 @@ impl Node {
     }
 
     /// The other nodes that have not answered a recent ping.
-    pub(crate) fn unreached(&self) -> Vec<NodeId> {
-        let others = self.directory.others(self.id).into_iter().map(|row| row.id);
-        others.filter(|id| !self.beats.answers(*id, self.boottime_ms())).collect()
+    pub(crate) fn silent_peers(&self) -> Vec<NodeId> {
+        let others = self.directory.other_nodes_not_removed(self.id).into_iter().map(|row| row.id);
+        others.filter(|id| !self.beats.is_reachable(*id, self.boottime_ms())).collect()
     }
 
     /// Updates this node's agreed time from the voters' recent readings.
-    pub(crate) fn follow_clocks(&self) {
+    pub(crate) fn update_agreed_time(&self) {
         let voters: Vec<_> = self.directory.nodes().iter().filter(|row| row.voter).map(|row| row.id).collect();
-        let passed = strongroom_machine::machine::machine_time(&*self.metastore.view().rows()).unwrap_or_default();
-        self.clock.hear(self.id, (Some(self.clock.machine_wall().0), None), self.boottime_ms());
-        self.clock.follow(&voters, passed);
+        let passed = strongroom_machine::machine::time_without_trial_offset(&*self.metastore.local_view().rows())
+            .unwrap_or_default();
+        self.clock.record_peer_reading(self.id, (Some(self.clock.machine_wall_time().0), None), self.boottime_ms());
+        self.clock.update_agreed_time(&voters, passed);
     }
 
     /// Ticks of the compliance clock, as far as this node knows.
-    pub(crate) fn ticks(&self) -> Result<u64, RowError> {
-        Ok(clock::read(&*self.metastore.view().rows())?.ticks)
+    pub(crate) fn tick_count(&self) -> Result<u64, RowError> {
+        Ok(clock::read(&*self.metastore.local_view().rows())?.ticks)
     }
 
     /// This node's signed clock reading for the next tick; empty if either the tick's number or the time is unknown.
-    pub(crate) fn reading(&self) -> Bytes {
-        match self.ticks() {
+    pub(crate) fn signed_clock_reading(&self) -> Bytes {
+        match self.tick_count() {
             Ok(_) if !self.system.clock.is_confirmed() => Bytes::new(),
-            Ok(tick) => self.clock_key.read(self.id, &self.system, tick).into(),
+            Ok(tick) => self.clock_key.sign_clock_reading(self.id, &self.system, tick).into(),
             Err(error) => {
                 tracing::error!(%error, "could not read the clock's row");
                 Bytes::new()
@@ -245,48 +247,39 @@ impl Node {
     }
 
     /// Whether a disk of this node was removed from the cluster. Such a disk is not used, even if it is configured.
-    pub(crate) fn is_removed(&self, disk: DiskId) -> bool {
-        read::is_removed_disk(&*self.metastore.view().rows(), self.id, disk).unwrap_or_else(|error| {
+    pub(crate) fn is_disk_removed(&self, disk: DiskId) -> bool {
+        read::is_removed_disk(&*self.metastore.local_view().rows(), self.id, disk).unwrap_or_else(|error| {
             tracing::error!(%error, "rows could not be read");
             false
         })
     }
 
     /// This node's status, as a ping response.
-    pub(crate) fn ping(&self) -> PingResponse {
+    pub(crate) fn ping_response(&self) -> PingResponse {
         let (digest_index, _) = self.metastore.state_digest();
         // There is no digest before the first entry: other nodes would mistake it for the digest after that entry.
         let digest = self.metastore.digest_at(digest_index);
         // Other nodes remember a voter by its readings, so a voter that may have lost its state sends none.
-        let votes = self.history.is_known() && self.directory.node(self.id).is_some_and(|node| node.voter);
+        let votes =
+            self.history.is_raft_state_known_intact() && self.directory.node(self.id).is_some_and(|node| node.voter);
         PingResponse {
             applied_index: self.metastore.metrics().last_applied,
-            reading_cbor: if votes { self.reading() } else { Bytes::new() },
+            reading_cbor: if votes { self.signed_clock_reading() } else { Bytes::new() },
             state_digest: digest.map_or_else(Bytes::new, |digest| Bytes::copy_from_slice(&digest)),
             digest_index,
             snapshot: self.metastore.arriving_snapshot(),
-            unreached_node_ids: self.unreached().iter().map(|id| id.0).collect(),
+            unreached_node_ids: self.silent_peers().iter().map(|id| id.0).collect(),
             key_place: (*self.key_place.borrow()).to_owned(),
             lacks_key: votes && !self.catalog.has_key_in_force(),
             metadata_encrypted: self.is_volume_encrypted,
-            lines: Some(self.lines.told()),
+            lines: Some(self.lines.own_report()),
             // 0 would mean "not reported".
             metadata_free_bytes: self.room.free_bytes().map_or(0, |free| free.max(1)),
-            old_metadata: self.room.old_folders().unwrap_or_default(),
-            rollback_seen_by_node_ids: self.wards.seeing_rollback().iter().map(|id| id.0).collect(),
-            moves: self.arrivals.told(),
+            old_metadata: self.room.list_old_metadata_folders().unwrap_or_default(),
+            rollback_seen_by_node_ids: self.wards.wards_seeing_rollback().iter().map(|id| id.0).collect(),
+            moves: self.arrivals.progress_for_ping(),
             moved_bytes_per_second: self.arrivals.bytes_per_second(),
-            ..self.status(&|disk| self.is_removed(disk))
+            ..self.base_ping_response(&|disk| self.is_disk_removed(disk))
         }
     }
 }
-
-/// The state name of a disk that accepts shards.
-pub(crate) const IN_SERVICE: &str = "in-service";
-pub(crate) const FULL: &str = "full";
-/// The state name of a disk that did not open, or on which a write failed.
-pub(crate) const FAILED: &str = "failed";
-/// The state name of a disk that was removed from the cluster but is still in its node's configuration.
-pub(crate) const REMOVED: &str = "removed";
-/// The state name of a disk whose index is being rebuilt. It serves no reads meanwhile.
-pub(crate) const REBUILDING: &str = "rebuilding";

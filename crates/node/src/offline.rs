@@ -4,7 +4,7 @@
 //!  survey of each node ─▶ plan, on the node with the newest metadata ─▶ two people sign ─▶ it starts the new group
 //! ```
 //!
-//! Of the functions in this file, only [`begin`], [`take_catalogue`] and [`forget_peers`] change a node's state.
+//! Of the functions in this file, only [`begin_restored_raft_group`], [`become_catalogue_node`] and [`forget_peers`] change a node's state.
 
 pub mod archive;
 pub mod backup;
@@ -40,7 +40,7 @@ use strongroom_types::{
     rows::{Rows, encode},
 };
 
-use crate::{Config, kind, run};
+use crate::{Config, home, kind};
 
 /// Domain separator for the clock key's signature, so that it is valid for nothing else.
 const DOMAIN: &[u8] = b"strongroom survey v1\n";
@@ -113,17 +113,18 @@ struct Signed {
 }
 
 /// Surveys a stopped node, and signs the survey with its clock key.
-pub fn survey(config: &Config, sealing_key: [u8; 32]) -> anyhow::Result<(Survey, Vec<u8>)> {
-    refuse_running(config)?;
-    let genesis = run::read_genesis(&config.genesis)?;
-    let registration = config.registration.as_deref().map(run::read_registration).transpose()?;
-    let own = run::own_row(config, &genesis, registration.as_ref())?;
-    let (mut known, mut disks) = (Vec::new(), Vec::new());
+pub fn build_signed_survey(config: &Config, sealing_key: [u8; 32]) -> anyhow::Result<(Survey, Vec<u8>)> {
+    require_node_stopped(config)?;
+    let genesis = home::read_genesis(&config.genesis)?;
+    let registration = config.registration.as_deref().map(home::read_registration).transpose()?;
+    let own = home::own_node_row(config, &genesis, registration.as_ref())?;
+    let mut known = Vec::new();
+    let mut disks = Vec::new();
     for disk in &config.disks {
         match Disk::read_trust(&disk.path) {
             Ok(Some(trust)) => {
                 disks.push(trust.disk);
-                known.push(ledger(format!("disk {}", trust.disk), trust.newest));
+                known.push(known_ledger_from_head(format!("disk {}", trust.disk), trust.newest));
             }
             Ok(None) => {}
             Err(error) => {
@@ -131,69 +132,70 @@ pub fn survey(config: &Config, sealing_key: [u8; 32]) -> anyhow::Result<(Survey,
             }
         }
     }
-    let (metadata, trouble) = match open(config) {
-        Ok(Some(replica)) => (held(&replica)?, String::new()),
-        Ok(None) => (None, msg!("node-metadata-absent").frozen()),
+    let (metadata, trouble) = match open_newest_replica(config) {
+        Ok(Some(replica)) => (metadata_extent(&replica)?, String::new()),
+        Ok(None) => (None, msg!("node-metadata-absent").render_frozen_wording()),
         Err(OpenError::Store(StoreError::InUse)) => {
             bail!(msg!("node-must-be-stopped", node = config.node).into_error())
         }
         Err(error) => (None, error.to_string()),
     };
-    let offline::RollbackGuard { term, cosigned } = offline::guarded(&settings(config));
+    let offline::RollbackGuard { term, cosigned } = offline::read_guard(&metastore_config(config));
     if let Some((size, root)) = cosigned {
-        known.push(ledger(config.node.to_string(), TreeHead { size, root: TreeHash::new(root) }));
+        known.push(known_ledger_from_head(config.node.to_string(), TreeHead { size, root: TreeHash::new(root) }));
     }
     let cluster = genesis.create.cluster.cluster;
     let survey = Survey { cluster, node: config.node, metadata, trouble, known, sealing_key, term, disks };
     let form = encode(&survey);
-    let signature = run::open_clock_key(config, &own)?.sign(&message(&form));
+    let signature = home::open_clock_key(config, &own)?.sign(&survey_bytes_to_sign(&form));
     Ok((survey, encode(&Signed { survey: form.into(), signature: signature.into() })))
 }
 
 /// Refuses a node that runs. A storage node has no metadata whose lock would show that, so its disks are asked.
-pub fn refuse_running(config: &Config) -> anyhow::Result<()> {
+pub fn require_node_stopped(config: &Config) -> anyhow::Result<()> {
     let is_running = config.disks.iter().any(|disk| Disk::is_in_use(&disk.path));
     ensure!(!is_running, msg!("node-must-be-stopped", node = config.node).into_error());
     Ok(())
 }
 
-fn message(survey: &[u8]) -> Vec<u8> {
+fn survey_bytes_to_sign(survey: &[u8]) -> Vec<u8> {
     [DOMAIN, survey].concat()
 }
 
-fn ledger(by: String, head: TreeHead) -> KnownLedger {
+fn known_ledger_from_head(by: String, head: TreeHead) -> KnownLedger {
     KnownLedger { by, size: head.size, root: head.root }
 }
 
 /// The node's own metadata, or a backup that was loaded there, whichever is newer.
-pub(crate) fn open(config: &Config) -> Result<Option<Replica>, OpenError> {
+pub(crate) fn open_newest_replica(config: &Config) -> Result<Option<Replica>, OpenError> {
     if has_newer_backup(config)? {
-        Replica::open(&backup::settings(config), Arc::new(MachineApplier))
+        Replica::open(&backup::loaded_metastore_config(config), Arc::new(MachineApplier))
     } else {
-        open_own(config)
+        open_own_replica(config)
     }
 }
 
 /// Whether the node has a loaded backup that is newer than its own metadata.
 pub fn has_newer_backup(config: &Config) -> Result<bool, OpenError> {
-    let own = match open_own(config) {
+    let own = match open_own_replica(config) {
         Err(error @ OpenError::Store(StoreError::InUse)) => return Err(error),
-        own => own.ok().flatten().and_then(|own| own.end()),
+        own => own.ok().flatten().and_then(|own| own.log_end()),
     };
-    Ok(Replica::open(&backup::settings(config), Arc::new(MachineApplier))?.is_some_and(|loaded| loaded.end() > own))
+    Ok(Replica::open(&backup::loaded_metastore_config(config), Arc::new(MachineApplier))?
+        .is_some_and(|loaded| loaded.log_end() > own))
 }
 
-fn open_own(config: &Config) -> Result<Option<Replica>, OpenError> {
-    Replica::open(&settings(config), Arc::new(MachineApplier))
+fn open_own_replica(config: &Config) -> Result<Option<Replica>, OpenError> {
+    Replica::open(&metastore_config(config), Arc::new(MachineApplier))
 }
 
-fn settings(config: &Config) -> MetastoreConfig {
+fn metastore_config(config: &Config) -> MetastoreConfig {
     MetastoreConfig::new(&config.meta_dir, config.node, &config.keys.guard)
 }
 
-fn held(replica: &Replica) -> anyhow::Result<Option<MetadataExtent>> {
-    let Some(end) = replica.end() else { return Ok(None) };
-    let records = replica.at_end(|rows| tree::size(&*rows))??;
+fn metadata_extent(replica: &Replica) -> anyhow::Result<Option<MetadataExtent>> {
+    let Some(end) = replica.log_end() else { return Ok(None) };
+    let records = replica.read_at_log_end(|rows| tree::size(&*rows))??;
     Ok(Some(MetadataExtent { end, term: replica.term()?, purged: replica.purged_index(), records }))
 }
 
@@ -201,7 +203,7 @@ fn held(replica: &Replica) -> anyhow::Result<Option<MetadataExtent>> {
 pub struct RestoreInputs {
     /// Signed surveys of other nodes, not yet verified.
     pub surveys: Vec<Vec<u8>>,
-    /// The new voters; if empty, [`plan`] chooses them.
+    /// The new voters; if empty, [`plan_restore`] chooses them.
     pub voters: Vec<NodeId>,
     /// Checkpoints that were kept elsewhere.
     pub checkpoints: Vec<(String, Vec<u8>)>,
@@ -236,18 +238,19 @@ pub enum PlanOrReferral {
 
 /// Plans a restore from this node's metadata, or names the node that has newer metadata. Changes nothing. Fails if a
 /// node, disk or checkpoint has a forked ledger, or the keys do not fit.
-pub fn plan(config: &Config, sealing_key: [u8; 32], wanted: RestoreInputs) -> anyhow::Result<PlanOrReferral> {
-    let (own, signed) = survey(config, sealing_key)?;
+pub fn plan_restore(config: &Config, sealing_key: [u8; 32], wanted: RestoreInputs) -> anyhow::Result<PlanOrReferral> {
+    let (own, signed) = build_signed_survey(config, sealing_key)?;
     let Some(newest) = own.metadata else {
         bail!(
-            msg!("restore-node-without-metadata", node = own.node, trouble = Message::prose(&own.trouble)).into_error()
+            msg!("restore-node-without-metadata", node = own.node, trouble = Message::english_prose(&own.trouble))
+                .into_error()
         )
     };
-    let replica = open(config)?.context(msg!("node-metadata-absent").into_error())?;
-    replica.at_end(|rows| planned(&*rows, (&own, newest), signed, wanted))?
+    let replica = open_newest_replica(config)?.context(msg!("node-metadata-absent").into_error())?;
+    replica.read_at_log_end(|rows| plan_from_surveys(&*rows, (&own, newest), signed, wanted))?
 }
 
-fn planned(
+fn plan_from_surveys(
     rows: &dyn Rows,
     (own, newest): (&Survey, MetadataExtent),
     signed: Vec<u8>,
@@ -255,25 +258,25 @@ fn planned(
 ) -> anyhow::Result<PlanOrReferral> {
     let mut surveys = BTreeMap::new();
     for form in wanted.surveys.iter().chain([&signed]) {
-        let survey = verified(rows, own, form)?;
+        let survey = verify_survey(rows, own, form)?;
         surveys.insert(survey.node, survey);
     }
     let surveys: Vec<_> = surveys.into_values().collect();
     let held = surveys.iter().filter_map(|survey| Some((survey, survey.metadata?)));
     let newer = held.clone().filter(|(_, held)| held.end > newest.end).max_by_key(|(_, held)| held.end);
     if let Some((other, _)) = newer {
-        opens_items(rows, &wanted.kek)?;
+        check_key_unwraps_items(rows, &wanted.kek)?;
         return Ok(PlanOrReferral::There(other.node, other.sealing_key));
     }
     let head = tree::head(rows)?;
-    let (known, missed_by) = longest(rows, head, &surveys, &wanted.checkpoints)?;
-    opens_items(rows, &wanted.kek)?;
+    let (known, missed_by) = longest_known_ledger(rows, head, &surveys, &wanted.checkpoints)?;
+    check_key_unwraps_items(rows, &wanted.kek)?;
 
-    let voters = choose(rows, own.node, newest, &surveys, &wanted.voters)?;
-    let before = policies::current(rows)?.context(msg!("metadata-without-cluster").into_error())?;
+    let voters = choose_voters(rows, own.node, newest, &surveys, &wanted.voters)?;
+    let before = policies::current_policy_text(rows)?.context(msg!("metadata-without-cluster").into_error())?;
     let before = Policy::parse_canonical(&before)?;
-    let log = restore::log_key(before.origin(), &wanted.kek, wanted.key.as_str()).map_err(refused)?;
-    let policy = restore::policy_of(rows, log.verifier().clone(), &voters).map_err(refused)?;
+    let log = restore::derive_log_key(before.origin(), &wanted.kek, wanted.key.as_str()).map_err(refusal_to_error)?;
+    let policy = restore::policy_for_voters(rows, log.verifier().clone(), &voters).map_err(refusal_to_error)?;
     let latest = held
         .map(|(_, held)| held.term.max(held.end.term))
         .chain(surveys.iter().map(|survey| survey.term))
@@ -297,11 +300,12 @@ fn planned(
         machines: Vec::new(),
         later_nodes: later.map(|survey| (survey.node, survey.disks.clone())).collect(),
     };
-    let people = restore::people(rows).map_err(refused)?;
+    let people = restore::prove_signer_registrations(rows).map_err(refusal_to_error)?;
     let sealing = |voter: &NodeId| surveys.iter().find(|survey| survey.node == *voter).map(|survey| survey.sealing_key);
     let voters = voters.iter().filter_map(|voter| Some((*voter, sealing(voter)?))).collect();
     let order = RestoreOrder { plan, signatures: Vec::new(), people };
-    let (archives, lineage) = (ArchiveRegister::read(rows)?.archives, Lineage::read(rows)?);
+    let archives = ArchiveRegister::read(rows)?.archives;
+    let lineage = Lineage::read(rows)?;
     Ok(PlanOrReferral::Here(Box::new(PlannedRestore {
         cluster: own.cluster,
         order,
@@ -314,7 +318,7 @@ fn planned(
 }
 
 /// Decodes a survey, and verifies that the surveyed node signed it.
-fn verified(rows: &dyn Rows, own: &Survey, form: &[u8]) -> anyhow::Result<Survey> {
+fn verify_survey(rows: &dyn Rows, own: &Survey, form: &[u8]) -> anyhow::Result<Survey> {
     let signed: Signed = minicbor::decode(form).context(msg!("restore-survey-unreadable").into_error())?;
     let survey: Survey = minicbor::decode(&signed.survey).context(msg!("restore-survey-unreadable").into_error())?;
     ensure!(survey.cluster == own.cluster, msg!("restore-survey-of-other-cluster", node = survey.node).into_error());
@@ -326,19 +330,19 @@ fn verified(rows: &dyn Rows, own: &Survey, form: &[u8]) -> anyhow::Result<Survey
         return Ok(Survey {
             metadata: None,
             term: 0,
-            trouble: msg!("restore-node-needs-readmission").frozen(),
+            trouble: msg!("restore-node-needs-readmission").render_frozen_wording(),
             ..survey
         });
     };
     let key: VerifierKey = row.clock_vkey.parse().context(msg!("restore-registered-key-unreadable").into_error())?;
-    let is_signed = key.verifies_statement(&message(&signed.survey), &signed.signature);
+    let is_signed = key.verifies_statement(&survey_bytes_to_sign(&signed.survey), &signed.signature);
     ensure!(is_signed, msg!("restore-survey-not-signed", node = survey.node).into_error());
     Ok(survey)
 }
 
 /// The size of the longest known ledger, and its source if it is longer than the local one. Fails if a known ledger
 /// that is no longer than the local one is not a prefix of it.
-fn longest(
+fn longest_known_ledger(
     rows: &dyn Rows,
     head: TreeHead,
     surveys: &[Survey],
@@ -349,14 +353,15 @@ fn longest(
     for (name, note) in checkpoints.iter().cloned().chain(published) {
         let signed = SignedCheckpoint::parse_canonical(&note)
             .with_context(|| msg!("path-unreadable", path = name).into_error())?;
-        known.push(ledger(name, signed.checkpoint().head()));
+        known.push(known_ledger_from_head(name, signed.checkpoint().head()));
     }
-    let (mut longest, mut by) = (head.size, None);
+    let mut longest = head.size;
+    let mut by = None;
     for ledger in known {
         if ledger.size > longest {
             (longest, by) = (ledger.size, Some(ledger.by));
         } else if ledger.size > 0 && ledger.size <= head.size {
-            let root = tree::root(rows, ledger.size)?;
+            let root = tree::root_at_size(rows, ledger.size)?;
             ensure!(
                 root == ledger.root,
                 msg!("restore-ledgers-differ", node = ledger.by, count = ledger.size).into_error()
@@ -367,22 +372,22 @@ fn longest(
 }
 
 /// Checks that this key unwraps the stored item keys: a restore with another key would lose all footage.
-fn opens_items(rows: &dyn Rows, kek: &KeyEncryptionKey) -> anyhow::Result<()> {
+fn check_key_unwraps_items(rows: &dyn Rows, kek: &KeyEncryptionKey) -> anyhow::Result<()> {
     let ring = KeyRing::new(kek.clone());
-    if let Err(refusal) = ring.in_force(rows) {
+    if let Err(refusal) = ring.key_in_force(rows) {
         bail!(msg!("restore-needs-rotated-key", error = refusal.message).into_error());
     }
     for (key, wrapped) in ITEM_KEYS.scan(rows, &(), None, 1)? {
         let item = ItemId::try_from(key.as_slice()).ok().context(msg!("restore-item-key-unreadable").into_error())?;
         let wrapped: WrappedKey = minicbor::decode(&wrapped)?;
-        ensure!(ring.open(rows, item, &wrapped).is_ok(), msg!("restore-key-of-other-cluster").into_error());
+        ensure!(ring.unwrap_item_key(rows, item, &wrapped).is_ok(), msg!("restore-key-of-other-cluster").into_error());
     }
     Ok(())
 }
 
 /// Chooses the voters: the node with the newest metadata, and nodes that can catch up from its log, in other districts
 /// if possible.
-fn choose(
+fn choose_voters(
     rows: &dyn Rows,
     first: NodeId,
     newest: MetadataExtent,
@@ -395,7 +400,7 @@ fn choose(
     let follows = |survey: &&Survey| {
         let end = survey.metadata.map(|held| held.end);
         // One that has missed a restore may hold entries of the history that was lost.
-        end.is_some_and(|end| end.index >= newest.purged && !is_restored_between(end.term, newest.end.term))
+        end.is_some_and(|end| end.index >= newest.purged && !is_term_gap_from_restore(end.term, newest.end.term))
     };
     let mut able: Vec<&NodeRow> = surveys.iter().filter(follows).filter_map(|survey| row(survey.node)).collect();
     if !wanted.is_empty() {
@@ -422,20 +427,20 @@ fn choose(
 }
 
 /// Starts the new Raft group from this node's state. Idempotent. The order must be valid for this node's metadata.
-pub fn begin(config: &Config, order: &RestoreOrder) -> anyhow::Result<()> {
+pub fn begin_restored_raft_group(config: &Config, order: &RestoreOrder) -> anyhow::Result<()> {
     let plan = &order.plan;
-    let replica = open(config)?.context(msg!("node-metadata-absent").into_error())?;
-    let end = replica.end().context(msg!("node-metadata-absent").into_error())?;
+    let replica = open_newest_replica(config)?.context(msg!("node-metadata-absent").into_error())?;
+    let end = replica.log_end().context(msg!("node-metadata-absent").into_error())?;
     if end.term >= plan.next_term {
         return Ok(());
     }
-    let command = restore::command(order);
-    let (tried, address) = replica.at_end(|rows| {
+    let command = restore::restore_command(order);
+    let (tried, address) = replica.read_at_log_end(|rows| {
         let tried = Machine.apply(rows, &command);
         (tried, read::node(&*rows, config.node).map(|row| row.map(|row| row.peer_address)))
     })?;
     if let Outcome::Refused(refusal) = tried? {
-        return Err(refused(refusal));
+        return Err(refusal_to_error(refusal));
     }
     let address = config
         .peer_addresses
@@ -444,19 +449,20 @@ pub fn begin(config: &Config, order: &RestoreOrder) -> anyhow::Result<()> {
         .or(address?)
         .context(msg!("restore-own-node-unregistered").into_error())?;
     let after = LogEnd { term: plan.term, index: plan.index };
-    replica.begin_anew(NewGroup { address, term: plan.next_term, after, command: encode(&command).into() })?;
+    replica.start_new_group(NewGroup { address, term: plan.next_term, after, command: encode(&command).into() })?;
     Ok(())
 }
 
 /// Makes a storage node that is to vote a catalogue node. `genesis` is the cluster's whole genesis file, because the
 /// node's own lacks the people.
-pub fn take_catalogue(config: &Config, genesis: &Path) -> anyhow::Result<()> {
-    let (own, given) = (run::read_genesis(&config.genesis)?, run::read_genesis(genesis)?);
+pub fn become_catalogue_node(config: &Config, genesis: &Path) -> anyhow::Result<()> {
+    let own = home::read_genesis(&config.genesis)?;
+    let given = home::read_genesis(genesis)?;
     ensure!(
-        given.is_whole() && given.digest() == own.digest(),
+        given.has_names() && given.digest() == own.digest(),
         msg!("restore-needs-whole-genesis", node = config.node, path = genesis).into_error()
     );
-    kind::take_catalogue(config, &given.to_bytes())
+    kind::become_catalogue_node(config, &given.to_bytes())
 }
 
 /// Has a storage node forget its roster, which may be newer than the restored metadata. With it the node would take the
@@ -489,40 +495,44 @@ pub enum PlanComparison {
 }
 
 /// Compares a node's metadata with a restore plan.
-pub fn standing(config: &Config, plan: &RestorePlan) -> anyhow::Result<PlanComparison> {
-    let Some(replica) = open(config)? else { return Ok(PlanComparison::Empty) };
-    let Some(end) = replica.end() else { return Ok(PlanComparison::Empty) };
-    let (known, voters) = replica.at_end(|rows| (rules::last(&*rows), read::voters(&*rows)))?;
+pub fn compare_with_plan(config: &Config, plan: &RestorePlan) -> anyhow::Result<PlanComparison> {
+    let Some(replica) = open_newest_replica(config)? else { return Ok(PlanComparison::Empty) };
+    let Some(end) = replica.log_end() else { return Ok(PlanComparison::Empty) };
+    let (known, voters) = replica.read_at_log_end(|rows| (rules::last_restore(&*rows), read::voters(&*rows)))?;
     // The last restore is this one or a later one.
     if known?.is_some_and(|row| row.plan.key == plan.key || row.plan.next_term > plan.next_term) {
         return Ok(PlanComparison::Knows);
     }
     let planned = LogEnd { term: plan.term, index: plan.index };
     let voted = voters?.contains(&config.node);
-    if is_restored_between(end.term, plan.term) {
+    if is_term_gap_from_restore(end.term, plan.term) {
         let covers = |taken: &RestorePlan| {
             let kept = end <= LogEnd { term: taken.term, index: taken.index };
-            taken.key == plan.key || kept && !is_restored_between(taken.next_term, plan.term)
+            taken.key == plan.key || kept && !is_term_gap_from_restore(taken.next_term, plan.term)
         };
-        let is_checked = run::read_restore_order(config)?.is_some_and(|taken| covers(&taken.plan));
+        let is_checked = home::read_restore_order(config)?.is_some_and(|taken| covers(&taken.plan));
         return Ok(PlanComparison::MissedRestore { voted, is_checked });
     }
     Ok(if end > planned { PlanComparison::Ahead } else { PlanComparison::Behind { voted } })
 }
 
 /// Only a restore leaves so many terms out. Voters that are cut off would need days to count through them.
-const fn is_restored_between(earlier_term: u64, later_term: u64) -> bool {
+const fn is_term_gap_from_restore(earlier_term: u64, later_term: u64) -> bool {
     later_term.saturating_sub(earlier_term) >= rules::TERMS_LEFT_OUT / 2
 }
 
 /// The disks of a node that cannot follow a plan: they trust voters that were appointed after the plan's state, or have
 /// verified a longer ledger than the plan's signers knew of. That may be so of any disk whose node has missed a restore.
-pub fn disks_ahead(config: &Config, plan: &RestorePlan, standing: PlanComparison) -> anyhow::Result<Vec<PathBuf>> {
+pub fn find_disks_ahead_of_plan(
+    config: &Config,
+    plan: &RestorePlan,
+    standing: PlanComparison,
+) -> anyhow::Result<Vec<PathBuf>> {
     let mut followed = vec![plan.policy.clone()];
     if standing == PlanComparison::Knows {
-        let steps = open(config)?
+        let steps = open_newest_replica(config)?
             .context(msg!("node-metadata-absent").into_error())?
-            .at_end(|rows| policies::changes(&*rows))??;
+            .read_at_log_end(|rows| policies::read_changes(&*rows))??;
         followed.extend(steps.into_iter().map(|step| step.after));
     }
     let has_missed = matches!(standing, PlanComparison::MissedRestore { .. });
@@ -534,8 +544,8 @@ pub fn disks_ahead(config: &Config, plan: &RestorePlan, standing: PlanComparison
     Ok(paths.filter(|path| Disk::read_trust(path).ok().flatten().is_some_and(is_ahead)).collect())
 }
 
-fn refused(refusal: Refusal) -> anyhow::Error {
-    Joint::Colon.of([refusal.message, refusal.remedy]).into_error().into()
+fn refusal_to_error(refusal: Refusal) -> anyhow::Error {
+    Joint::Colon.join([refusal.message, refusal.remedy]).into_error().into()
 }
 
 #[cfg(test)]
@@ -556,6 +566,9 @@ mod tests {
         };
         let (cluster, root, key) = ("c1".repeat(16), "aa".repeat(32), "22".repeat(32));
         let cbor = hex::decode(format!("8750{cluster}0284820304050607608183626e32085820{root}5820{key}09"));
-        assert_eq!(message(&encode(&survey)), [b"strongroom survey v1\n".to_vec(), cbor.expect("hex")].concat());
+        assert_eq!(
+            survey_bytes_to_sign(&encode(&survey)),
+            [b"strongroom survey v1\n".to_vec(), cbor.expect("hex")].concat()
+        );
     }
 }

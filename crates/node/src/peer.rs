@@ -13,7 +13,7 @@ use axum::{
     response::Response,
 };
 use strongroom_engine::Catalog;
-use strongroom_machine::error::broken;
+use strongroom_machine::error::internal_refusal;
 use strongroom_net::listen::{PeerIdentity, TlsConnection};
 use strongroom_proto::{
     peer::{
@@ -45,7 +45,7 @@ const BY_STRANGERS: [&str; 2] = ["/strongroom.peer.v1.MetaService/Join", "/stron
 const BY_STORAGE_NODES: [&str; 3] = [CheckInRequest::PATH, PingRequest::PATH, RenewCertificateRequest::PATH];
 
 /// The services of a catalogue node.
-pub(crate) fn services(node: &Arc<Node>, refusals: &Arc<Refusals>) -> Router {
+pub(crate) fn catalogue_node_router(node: &Arc<Node>, refusals: &Arc<Refusals>) -> Router {
     let meta = meta::Meta { node: Arc::clone(node), refusals: Arc::clone(refusals) };
     let steward = StewardServiceServer::new(Steward(Arc::clone(node)));
     Routes::new(MetaServiceServer::new(meta)).add_service(steward).into_axum_router()
@@ -61,30 +61,30 @@ pub(crate) struct Gate {
 }
 
 impl Gate {
-    pub(crate) fn before(&self, services: Router) -> Routes {
-        Routes::from(services.layer(middleware::from_fn_with_state(self.clone(), who_is_it))).prepare()
+    pub(crate) fn wrap_with_peer_authentication(&self, services: Router) -> Routes {
+        Routes::from(services.layer(middleware::from_fn_with_state(self.clone(), authenticate_peer_call))).prepare()
     }
 
     /// The node that has this key, unless its certificate has expired: a connection may outlive its certificate.
-    fn node_of(&self, identity: &PeerIdentity) -> Option<NodeId> {
-        if identity.certificate_not_after < self.member.clock.for_certificates() {
+    fn identify_node(&self, identity: &PeerIdentity) -> Option<NodeId> {
+        if identity.certificate_not_after < self.member.clock.time_for_certificates() {
             tracing::warn!(subject = identity.subject, ended = %identity.certificate_not_after, "a peer's certificate has ended");
             return None;
         }
-        self.look_up(|directory| directory.by_key(&identity.key))
+        self.look_up_with_directory_refresh(|directory| directory.find_by_key(&identity.key))
     }
 
-    fn keeps_catalogue(&self, node: NodeId) -> bool {
-        let is_it = |row: &NodeRow| row.id == node && row.kind.serves();
-        self.look_up(|directory| directory.nodes().iter().position(is_it)).is_some()
+    fn is_catalogue_node(&self, node: NodeId) -> bool {
+        let is_it = |row: &NodeRow| row.id == node && row.kind.serves_catalogue();
+        self.look_up_with_directory_refresh(|directory| directory.nodes().iter().position(is_it)).is_some()
     }
 
     /// A node whose row changed a moment ago may call before this node's cache has seen that.
-    fn look_up<T>(&self, find: impl Fn(&Directory) -> Option<T>) -> Option<T> {
+    fn look_up_with_directory_refresh<T>(&self, find: impl Fn(&Directory) -> Option<T>) -> Option<T> {
         let directory = &self.member.directory;
         find(directory).or_else(|| {
             let rows = self.replica.as_ref()?.read_here();
-            if let Err(error) = rows.and_then(|rows| directory.refresh(&*rows).map_err(broken)) {
+            if let Err(error) = rows.and_then(|rows| directory.refresh(&*rows).map_err(internal_refusal)) {
                 tracing::error!(%error, "rows of nodes could not be read");
             }
             find(directory)
@@ -110,11 +110,11 @@ impl Shards {
         let identity = connection.identity().clone();
         let address = identity.address;
         let admits = || {
-            let caller = self.gate.node_of(&identity);
+            let caller = self.gate.identify_node(&identity);
             if caller.is_none() {
-                self.gate.refusals.peer(address.ip(), PeerFault::Stranger);
+                self.gate.refusals.count_peer_refusal(address.ip(), PeerFault::Stranger);
             }
-            caller.is_some_and(|caller| self.gate.keeps_catalogue(caller))
+            caller.is_some_and(|caller| self.gate.is_catalogue_node(caller))
         };
         let stopped = async {
             let _ = self.stopped.wait_for(|stopped| *stopped).await;
@@ -129,14 +129,14 @@ impl Shards {
 #[derive(Clone, Copy, Debug)]
 struct CallingNode(NodeId);
 
-async fn who_is_it(State(gate): State<Gate>, mut request: HttpRequest, next: Next) -> Response {
+async fn authenticate_peer_call(State(gate): State<Gate>, mut request: HttpRequest, next: Next) -> Response {
     let identity = request.extensions().get::<PeerIdentity>();
     let shown = identity.map(|identity| (identity.key, identity.address.ip()));
-    let caller = identity.and_then(|identity| gate.node_of(identity));
-    let held = shown.map(|(key, _)| gate.member.joining.call(key));
+    let caller = identity.and_then(|identity| gate.identify_node(identity));
+    let held = shown.map(|(key, _)| gate.member.joining.empty_claim_for_call(key));
     let is_open = BY_STORAGE_NODES.iter().chain(&BY_STRANGERS).any(|path| *path == request.uri().path());
     match caller {
-        Some(caller) if !is_open && !gate.keeps_catalogue(caller) => {
+        Some(caller) if !is_open && !gate.is_catalogue_node(caller) => {
             // A node that has just been told to give up the catalogue passes this on, and its clients try another.
             let what = msg!("storage-node-serves-no-clients", node = caller);
             let refusal = Refusal::new(Reason::NoLeader, Cite::NONE, what, msg!("hint-call-catalogue-node"));
@@ -148,27 +148,27 @@ async fn who_is_it(State(gate): State<Gate>, mut request: HttpRequest, next: Nex
         None if BY_STRANGERS.contains(&request.uri().path()) => {
             // The caller is not a registered node yet, so its message has stricter bounds.
             if let Some(held) = &held {
-                request = bodies::bounded(held, request);
+                request = bodies::with_time_and_memory_limits(held, request);
             }
         }
         None => {
             if let Some((_, source)) = shown {
-                gate.refusals.peer(source, PeerFault::Stranger);
+                gate.refusals.count_peer_refusal(source, PeerFault::Stranger);
             }
-            return stranger().into_http();
+            return unknown_caller_status().into_http();
         }
     }
     let span = tracing::debug_span!("peer rpc", method = request.uri().path(), peer_id = caller.map(|caller| caller.0));
     next.run(request).instrument(span).await
 }
 
-fn stranger() -> Status {
+fn unknown_caller_status() -> Status {
     let refusal =
         Refusal::new(Reason::RoleNotAllowed, Cite::NONE, msg!("peer-key-unknown"), msg!("hint-two-people-admit-node"));
     tracing::warn!(error = %refusal, "peer turned away");
     status::from_refusal(&refusal)
 }
 
-pub(crate) fn caller<T>(request: &Request<T>) -> Result<NodeId, Status> {
-    request.extensions().get::<CallingNode>().map(|caller| caller.0).ok_or_else(stranger)
+pub(crate) fn require_calling_node<T>(request: &Request<T>) -> Result<NodeId, Status> {
+    request.extensions().get::<CallingNode>().map(|caller| caller.0).ok_or_else(unknown_caller_status)
 }

@@ -32,27 +32,29 @@ pub(crate) struct Progress(Mutex<BTreeMap<Total, Meter<31>>>);
 
 impl Progress {
     /// Reads the totals. It runs every ten seconds.
-    pub(crate) fn note(&self, rows: &dyn Rows, now_ms: i64) -> Result<(), RowError> {
-        let reencoded = narrow::all(rows)?.iter().map(|row| row.moved_bytes).fold(0, u64::saturating_add);
-        let mut totals =
-            BTreeMap::from([(Total::RepairedShards, repaired::count(rows)?), (Total::ReencodedBytes, reencoded)]);
+    pub(crate) fn update_meters_from_rows(&self, rows: &dyn Rows, now_ms: i64) -> Result<(), RowError> {
+        let reencoded = narrow::read_reencodings(rows)?.iter().map(|row| row.moved_bytes).fold(0, u64::saturating_add);
+        let mut totals = BTreeMap::from([
+            (Total::RepairedShards, repaired::finished_repair_count(rows)?),
+            (Total::ReencodedBytes, reencoded),
+        ]);
         for row in ArchiveRegister::read(rows)?.archives {
             totals.insert(Total::ArchivedBytes(row.id), row.counts.copied_bytes);
             totals.insert(Total::VerifiedBytes(row.id), row.verification.map_or(0, |pass| pass.bytes));
         }
         // The others wait for their turn, so their rate says nothing.
-        if let Some((index, at)) = indexes::unfilled(rows)?.first() {
+        if let Some((index, at)) = indexes::list_unfilled(rows)?.first() {
             totals.extend(at.millionths.map(|done| (Total::Filled(index.name, at.step), done.into())));
         }
         let mut meters = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         meters.retain(|of, _| totals.contains_key(of));
-        totals.into_iter().for_each(|(of, total)| meters.entry(of).or_default().note(now_ms, total));
+        totals.into_iter().for_each(|(of, total)| meters.entry(of).or_default().note_total(now_ms, total));
         Ok(())
     }
 
     /// None where no step was seen: the work may stand still, or be in the middle of a long one.
-    pub(crate) fn per_hour(&self, of: Total) -> Option<u64> {
+    pub(crate) fn rate_per_hour(&self, of: Total) -> Option<u64> {
         let meters = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        meters.get(&of)?.per(HOUR_MS.unsigned_abs()).filter(|rate| *rate > 0)
+        meters.get(&of)?.growth_per_period(HOUR_MS.unsigned_abs()).filter(|rate| *rate > 0)
     }
 }

@@ -19,32 +19,32 @@ struct State {
 
 impl Default for Ready {
     fn default() -> Self {
-        Self(Mutex::new(State { waits_for: Some(msg!("node-starting").frozen()), turned_away: None }))
+        Self(Mutex::new(State { waits_for: Some(msg!("node-starting").render_frozen_wording()), turned_away: None }))
     }
 }
 
 impl Ready {
     /// Sets the reason why the node is not ready; `None` when it serves.
-    pub(crate) fn waits_for(&self, what: Option<String>) {
+    pub(crate) fn set_unready_reason(&self, what: Option<String>) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).waits_for = what;
     }
 
     /// Sets the refusal of this node's request to join; `None` once it has joined.
-    pub(crate) fn turned_away(&self, said: Option<String>) {
+    pub(crate) fn set_join_refusal(&self, said: Option<String>) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).turned_away = said;
     }
 
     /// Whether the cluster refused to let this node join. No other node answers it then.
-    pub(crate) fn is_turned_away(&self) -> bool {
+    pub(crate) fn is_join_refused(&self) -> bool {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).turned_away.is_some()
     }
 
-    pub(crate) fn serves(&self) -> bool {
+    pub(crate) fn is_serving(&self) -> bool {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).waits_for.is_none()
     }
 
     /// The probe's HTTP status and body.
-    pub(crate) fn answer(&self) -> (StatusCode, String) {
+    pub(crate) fn probe_response(&self) -> (StatusCode, String) {
         let state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         match (&state.waits_for, &state.turned_away) {
             (None, _) => (StatusCode::OK, "ready\n".to_owned()),
@@ -61,11 +61,11 @@ mod tests {
     #[test]
     fn a_node_says_what_it_waits_for_until_it_serves() {
         let ready = Ready::default();
-        assert_eq!(ready.answer(), (StatusCode::SERVICE_UNAVAILABLE, "it starts\n".to_owned()));
-        ready.turned_away(Some("not approved".to_owned()));
-        ready.waits_for(Some("no leader".to_owned()));
-        assert_eq!(ready.answer().1, "not approved\n", "what people can mend comes first");
-        ready.waits_for(None);
-        assert_eq!(ready.answer(), (StatusCode::OK, "ready\n".to_owned()));
+        assert_eq!(ready.probe_response(), (StatusCode::SERVICE_UNAVAILABLE, "it starts\n".to_owned()));
+        ready.set_join_refusal(Some("not approved".to_owned()));
+        ready.set_unready_reason(Some("no leader".to_owned()));
+        assert_eq!(ready.probe_response().1, "not approved\n", "what people can mend comes first");
+        ready.set_unready_reason(None);
+        assert_eq!(ready.probe_response(), (StatusCode::OK, "ready\n".to_owned()));
     }
 }

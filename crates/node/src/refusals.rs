@@ -28,7 +28,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(2);
 /// Longest name of a call in a record.
 const CALL_CHARS_MAX: usize = 200;
 
-/// Collects refusals for [`record`].
+/// Collects refusals for [`keep_committing_refusals`].
 pub(crate) struct Refusals {
     queue: mpsc::Sender<NoteRefusal>,
     counted: Mutex<Counted>,
@@ -71,7 +71,7 @@ impl PeerFault {
 }
 
 impl Refusals {
-    /// An empty queue, and its other end for [`record`].
+    /// An empty queue, and its other end for [`keep_committing_refusals`].
     pub(crate) fn new() -> (Arc<Self>, mpsc::Receiver<NoteRefusal>) {
         let (queue, waiting) = mpsc::channel(QUEUE);
         (Arc::new(Self { queue, counted: Mutex::default() }), waiting)
@@ -80,7 +80,7 @@ impl Refusals {
     /// Queues the refusal of an authenticated caller, and waits if the queue is full. Only refusals by a rule are
     /// custody events, not those that ask for a retry or a corrected request. Nor is showing a disposed item: any old
     /// list names some.
-    pub(crate) async fn note(&self, at: AtEdge<'_>, refusal: &Refusal) {
+    pub(crate) async fn queue_for_ledger(&self, at: AtEdge<'_>, refusal: &Refusal) {
         let only_tells = (at.act, refusal.reason) == (Act::ItemShow, Reason::Disposed);
         if only_tells || refusal.reason.kind() != ErrorKind::RefusedByPolicy {
             return;
@@ -100,7 +100,7 @@ impl Refusals {
     }
 
     /// Counts a failed TLS handshake.
-    pub(crate) fn handshake(&self, refused: &RefusedHandshake) {
+    pub(crate) fn count_failed_handshake(&self, refused: &RefusedHandshake) {
         let fault = match &refused.why {
             HandshakeFault::NoCertificate
             | HandshakeFault::Expired
@@ -110,25 +110,25 @@ impl Refusals {
             // The error's own text is dropped, because its variety is unbounded.
             HandshakeFault::Other(_) => "the handshake failed".to_owned(),
         };
-        self.count(&refused.source.to_string(), &fault);
+        self.count_fault_from_source(&refused.source.to_string(), &fault);
     }
 
     /// Counts a call with a key that was never registered.
-    pub(crate) fn unknown_key(&self, source: IpAddr) {
-        self.count(&source.to_string(), "a call by an unknown key");
+    pub(crate) fn count_unknown_key(&self, source: IpAddr) {
+        self.count_fault_from_source(&source.to_string(), "a call by an unknown key");
     }
 
     /// Counts a rejected call on the peer port.
-    pub(crate) fn peer(&self, source: IpAddr, fault: PeerFault) {
-        self.count(&source.to_string(), fault.text());
+    pub(crate) fn count_peer_refusal(&self, source: IpAddr, fault: PeerFault) {
+        self.count_fault_from_source(&source.to_string(), fault.text());
     }
 
     /// Counts a call whose certificate, login or passkey is not valid.
-    pub(crate) fn unauthenticated(&self, source: IpAddr, fault: &str) {
-        self.count(&source.to_string(), fault);
+    pub(crate) fn count_unauthenticated(&self, source: IpAddr, fault: &str) {
+        self.count_fault_from_source(&source.to_string(), fault);
     }
 
-    fn count(&self, source: &str, fault: &str) {
+    fn count_fault_from_source(&self, source: &str, fault: &str) {
         let mut counted = self.lock();
         let known = counted.sources.contains_key(source) || counted.sources.len() < SOURCES_MAX;
         let source = if known { source } else { "further addresses" };
@@ -136,9 +136,9 @@ impl Refusals {
     }
 
     /// Takes the counts since the last call, as one note per address.
-    pub(crate) fn take_counted(&self) -> Vec<NoteRefusal> {
+    pub(crate) fn drain_counts_as_notes(&self) -> Vec<NoteRefusal> {
         let sources = std::mem::take(&mut self.lock().sources);
-        sources.into_iter().map(|(source, faults)| counted_note(source, &faults)).collect()
+        sources.into_iter().map(|(source, faults)| fault_counts_to_note(source, &faults)).collect()
     }
 
     fn lock(&self) -> MutexGuard<'_, Counted> {
@@ -146,7 +146,7 @@ impl Refusals {
     }
 }
 
-fn counted_note(source: String, faults: &BTreeMap<String, u64>) -> NoteRefusal {
+fn fault_counts_to_note(source: String, faults: &BTreeMap<String, u64>) -> NoteRefusal {
     let words: Vec<_> = faults.iter().map(|(fault, count)| format!("{fault} ×{count}")).collect();
     NoteRefusal {
         key: None,
@@ -165,7 +165,7 @@ fn counted_note(source: String, faults: &BTreeMap<String, u64>) -> NoteRefusal {
 }
 
 /// Commits refusals as records. When the node stops, the queue is drained before this returns.
-pub(crate) async fn record(
+pub(crate) async fn keep_committing_refusals(
     catalog: Arc<dyn Catalog>,
     node: NodeId,
     refusals: Arc<Refusals>,
@@ -175,10 +175,10 @@ pub(crate) async fn record(
     let mut minute = tokio::time::interval(MINUTE);
     loop {
         tokio::select! {
-            Some(note) = waiting.recv() => commit(&*catalog, node, note).await,
+            Some(note) = waiting.recv() => commit_refusal_with_retry(&*catalog, node, note).await,
             _ = minute.tick() => {
-                for note in refusals.take_counted() {
-                    commit(&*catalog, node, note).await;
+                for note in refusals.drain_counts_as_notes() {
+                    commit_refusal_with_retry(&*catalog, node, note).await;
                 }
             }
             () = async { drop(stop.wait_for(|stop| *stop).await) } => break,
@@ -186,17 +186,17 @@ pub(crate) async fn record(
     }
     waiting.close();
     while let Some(note) = waiting.recv().await {
-        commit(&*catalog, node, note).await;
+        commit_refusal_with_retry(&*catalog, node, note).await;
     }
-    for note in refusals.take_counted() {
-        commit(&*catalog, node, note).await;
+    for note in refusals.drain_counts_as_notes() {
+        commit_refusal_with_retry(&*catalog, node, note).await;
     }
 }
 
-pub(crate) async fn commit(catalog: &dyn Catalog, node: NodeId, mut note: NoteRefusal) {
+pub(crate) async fn commit_refusal_with_retry(catalog: &dyn Catalog, node: NodeId, mut note: NoteRefusal) {
     // Under older rules the act does not exist yet. The record still names it, as the call.
     let in_force = catalog.read_here().ok().and_then(|rows| Rules::read(&*rows).ok());
-    if in_force.map_or(1, |rules| rules.0) < note.first_rules().0 {
+    if in_force.map_or(1, |rules| rules.0) < note.min_rules_version().0 {
         note.act = Act::NoSuchCall;
     }
     let command = strongroom_machine::Command::from(strongroom_custody::Command::NoteRefusal(note));
@@ -213,20 +213,20 @@ pub(crate) async fn commit(catalog: &dyn Catalog, node: NodeId, mut note: NoteRe
 mod tests {
     use super::*;
 
-    fn at(act: Act) -> AtEdge<'static> {
+    fn sample_call_context(act: Act) -> AtEdge<'static> {
         AtEdge { key: KeyHash::new([1; 32]), source: [10, 0, 0, 1].into(), act, call: "ShowItem", item: None }
     }
 
-    fn refusal(reason: Reason) -> Refusal {
-        Refusal::new(reason, Rule::C5, strongroom_types::Message::prose("no"), Default::default())
+    fn sample_refusal(reason: Reason) -> Refusal {
+        Refusal::new(reason, Rule::C5, strongroom_types::Message::english_prose("no"), Default::default())
     }
 
     #[tokio::test]
     async fn a_refusal_by_the_rules_is_queued_and_a_mistake_is_not() {
         let (refusals, mut waiting) = Refusals::new();
-        refusals.note(at(Act::ItemShow), &refusal(Reason::NotFound)).await;
-        refusals.note(at(Act::ItemShow), &refusal(Reason::NoLeader)).await;
-        refusals.note(at(Act::ItemShow), &refusal(Reason::OutsideUnit)).await;
+        refusals.queue_for_ledger(sample_call_context(Act::ItemShow), &sample_refusal(Reason::NotFound)).await;
+        refusals.queue_for_ledger(sample_call_context(Act::ItemShow), &sample_refusal(Reason::NoLeader)).await;
+        refusals.queue_for_ledger(sample_call_context(Act::ItemShow), &sample_refusal(Reason::OutsideUnit)).await;
         let note = waiting.try_recv().expect("one");
         assert_eq!((note.act, note.count, note.refusal.reason), (Act::ItemShow, 1, Reason::OutsideUnit));
         assert!(waiting.try_recv().is_err());
@@ -237,16 +237,19 @@ mod tests {
         let (refusals, mut waiting) = Refusals::new();
         for last in [1, 1, 2] {
             let source = IpAddr::from([10, 0, 0, last]);
-            refusals.handshake(&RefusedHandshake { source, why: HandshakeFault::NoCertificate });
-            refusals.handshake(&RefusedHandshake { source, why: HandshakeFault::Other(format!("noise {last}")) });
+            refusals.count_failed_handshake(&RefusedHandshake { source, why: HandshakeFault::NoCertificate });
+            refusals.count_failed_handshake(&RefusedHandshake {
+                source,
+                why: HandshakeFault::Other(format!("noise {last}")),
+            });
         }
-        refusals.unknown_key([10, 0, 0, 1].into());
+        refusals.count_unknown_key([10, 0, 0, 1].into());
         assert!(waiting.try_recv().is_err(), "not one by one");
-        let notes = refusals.take_counted();
+        let notes = refusals.drain_counts_as_notes();
         let seen: Vec<_> = notes.iter().map(|note| (note.source.as_str(), note.count)).collect();
         assert_eq!(seen, [("10.0.0.1", 5), ("10.0.0.2", 2)]);
         assert!(notes[0].call.contains("no certificate was shown ×2"), "{}", notes[0].call);
-        assert!(refusals.take_counted().is_empty());
+        assert!(refusals.drain_counts_as_notes().is_empty());
     }
 
     #[test]
@@ -254,9 +257,9 @@ mod tests {
         let (refusals, _waiting) = Refusals::new();
         for number in 0..u32::try_from(SOURCES_MAX).expect("small") + 10 {
             let source = IpAddr::from(number.to_be_bytes());
-            refusals.handshake(&RefusedHandshake { source, why: HandshakeFault::Expired });
+            refusals.count_failed_handshake(&RefusedHandshake { source, why: HandshakeFault::Expired });
         }
-        let notes = refusals.take_counted();
+        let notes = refusals.drain_counts_as_notes();
         assert_eq!(notes.len(), SOURCES_MAX + 1);
         assert_eq!(notes.iter().find(|note| note.source == "further addresses").expect("there").count, 10);
     }

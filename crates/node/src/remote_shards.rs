@@ -20,7 +20,7 @@ use strongroom_net::{
     listen::TlsConnection,
     shard_link::{self, ShardLinks},
 };
-use strongroom_proto::convert::{fixed, required};
+use strongroom_proto::convert::{parse_fixed_bytes, require_field};
 use strongroom_proto::peer::{
     GetShard, PutShard as WirePut, ShardAddress as WireAddress, ShardAnswer, ShardCall, ShardExcerpt, ShardFault,
     ShardFound, ShardStored, shard_answer::Answer, shard_call::Call,
@@ -66,12 +66,17 @@ impl RemoteShards {
     }
 
     /// The answer of the other node, or why there is none.
-    async fn ask(&self, call: Call, payload: Bytes, transfer: &TransferProgress) -> Result<(Answer, Bytes), String> {
+    async fn call_node(
+        &self,
+        call: Call,
+        payload: Bytes,
+        transfer: &TransferProgress,
+    ) -> Result<(Answer, Bytes), String> {
         let silence =
             if matches!(call, Call::Put(_) | Call::PutAll(_)) { self.deadlines.put } else { self.deadlines.get };
-        let (call, moving) = (ShardCall { call: Some(call) }, |until| transfer.moves_until(until));
+        let (call, moving) = (ShardCall { call: Some(call) }, |until| transfer.mark_active_until(until));
         let asked = Box::pin(self.links.call::<_, ShardAnswer>(&call, &payload, (transfer.priority, &moving)));
-        match transfer.unless_silent(silence, asked).await {
+        match transfer.run_with_idle_timeout(silence, asked).await {
             Some(Ok((ShardAnswer { answer: Some(answer) }, payload))) => Ok((answer, payload)),
             Some(Ok((ShardAnswer { answer: None }, _))) => {
                 Err("it gave an answer that this version does not know".into())
@@ -94,11 +99,13 @@ impl ShardStore for RemoteShards {
 
     async fn send(&self, shard: PutShard, transfer: &TransferProgress) -> Result<(), PutError> {
         let (disk, address) = (shard.disk, shard.address);
-        let (message, payload) = put_message(shard);
-        match self.ask(Call::Put(message), payload, transfer).await {
+        let (message, payload) = put_request_to_wire(shard);
+        match self.call_node(Call::Put(message), payload, transfer).await {
             Ok((Answer::Stored(ShardStored {}), _)) => Ok(()),
-            Ok((Answer::Fault(fault), _)) => Err(put_error(disk, address, &fault)),
-            Ok((Answer::Found(_) | Answer::Excerpt(_), _)) => Err(PutError::Unavailable { why: strange() }),
+            Ok((Answer::Fault(fault), _)) => Err(put_error_from_fault(disk, address, &fault)),
+            Ok((Answer::Found(_) | Answer::Excerpt(_), _)) => {
+                Err(PutError::Unavailable { why: describe_unexpected_answer() })
+            }
             Err(why) => Err(PutError::Unavailable { why }),
         }
     }
@@ -113,10 +120,12 @@ impl ShardStore for RemoteShards {
         address: &ShardAddress,
         transfer: &TransferProgress,
     ) -> Result<VerifiedShard, GetError> {
-        match self.ask(Call::Get(get_message(disk, address)), Bytes::new(), transfer).await {
-            Ok((Answer::Found(found), payload)) => verified(disk, address, &found, payload),
-            Ok((Answer::Fault(fault), _)) => Err(get_error(disk, *address, &fault)),
-            Ok((Answer::Stored(_) | Answer::Excerpt(_), _)) => Err(GetError::Unavailable { why: strange() }),
+        match self.call_node(Call::Get(read_request_to_wire(disk, address)), Bytes::new(), transfer).await {
+            Ok((Answer::Found(found), payload)) => verify_shard(disk, address, &found, payload),
+            Ok((Answer::Fault(fault), _)) => Err(read_error_from_fault(disk, *address, &fault)),
+            Ok((Answer::Stored(_) | Answer::Excerpt(_), _)) => {
+                Err(GetError::Unavailable { why: describe_unexpected_answer() })
+            }
             Err(why) => Err(GetError::Unavailable { why }),
         }
     }
@@ -127,18 +136,20 @@ impl ShardStore for RemoteShards {
         address: &ShardAddress,
         transfer: &TransferProgress,
     ) -> Result<(ShardHeader, Bytes), GetError> {
-        match self.ask(Call::Excerpt(get_message(disk, address)), Bytes::new(), transfer).await {
+        match self.call_node(Call::Excerpt(read_request_to_wire(disk, address)), Bytes::new(), transfer).await {
             Ok((Answer::Excerpt(ShardExcerpt { found, payload_bytes, excerpt }), _)) => {
-                Ok((header(address, &found.unwrap_or_default(), payload_bytes)?, excerpt))
+                Ok((header_from_wire(address, &found.unwrap_or_default(), payload_bytes)?, excerpt))
             }
-            Ok((Answer::Fault(fault), _)) => Err(get_error(disk, *address, &fault)),
-            Ok((Answer::Stored(_) | Answer::Found(_), _)) => Err(GetError::Unavailable { why: strange() }),
+            Ok((Answer::Fault(fault), _)) => Err(read_error_from_fault(disk, *address, &fault)),
+            Ok((Answer::Stored(_) | Answer::Found(_), _)) => {
+                Err(GetError::Unavailable { why: describe_unexpected_answer() })
+            }
             Err(why) => Err(GetError::Unavailable { why }),
         }
     }
 }
 
-fn strange() -> String {
+fn describe_unexpected_answer() -> String {
     "it answered with something that was not asked for".to_owned()
 }
 
@@ -171,50 +182,52 @@ impl ShardPort {
         loop {
             let next = tokio::select! {
                 () = &mut stopped => None,
-                next = shard_link::next_call(&mut connection) => next?,
+                next = shard_link::read_next_call_lengths(&mut connection) => next?,
             };
             let Some(lengths) = next.filter(|_| admits()) else { return Ok(()) };
-            let room = self.room.take(connection.identity().key, lengths.payload);
+            let room = self.room.reserve_payload_bytes(connection.identity().key, lengths.payload);
             let Ok(_room) = timeout(ROOM_TIMEOUT, room).await else { return Ok(()) };
             let (call, payload) = shard_link::receive_call(&mut connection, lengths).await?;
             let (answer, payload) = tokio::select! {
-                answer = self.answer(connection.identity().key, call, payload) => answer,
+                answer = self.answer_call(connection.identity().key, call, payload) => answer,
                 // A caller sends nothing before its answer, so it has hung up. Returning frees its buffer space even if
                 // the disk hangs.
                 _ = connection.read_u8() => return Ok(()),
             };
-            shard_link::answer(&mut connection, &ShardAnswer { answer: Some(answer) }, payload).await?;
+            shard_link::answer_call(&mut connection, &ShardAnswer { answer: Some(answer) }, payload).await?;
         }
     }
 
-    async fn answer(&self, caller: KeyHash, ShardCall { call }: ShardCall, payload: Bytes) -> (Answer, Bytes) {
+    async fn answer_call(&self, caller: KeyHash, ShardCall { call }: ShardCall, payload: Bytes) -> (Answer, Bytes) {
         let answered = match call {
-            Some(Call::Put(message)) => self.put(message, payload).await,
-            Some(Call::PutAll(message)) => self.put_all(message, payload).await,
-            Some(Call::Get(message)) => self.get(message).await,
-            Some(Call::Excerpt(message)) => self.excerpt(message).await,
-            Some(Call::Keep(message)) => self.keep(&caller, message, payload).await,
-            None => Err(Fault::new("unavailable").with("why", "this version of the node does not know the call")),
+            Some(Call::Put(message)) => self.answer_put(message, payload).await,
+            Some(Call::PutAll(message)) => self.answer_put_all(message, payload).await,
+            Some(Call::Get(message)) => self.answer_get(message).await,
+            Some(Call::Excerpt(message)) => self.answer_excerpt(message).await,
+            Some(Call::Keep(message)) => self.answer_steward_call(&caller, message, payload).await,
+            None => Err(Fault::new("unavailable").with_fact("why", "this version of the node does not know the call")),
         };
         answered.unwrap_or_else(|fault| (Answer::Fault(fault.0), Bytes::new()))
     }
 
-    async fn put(&self, message: WirePut, payload: Bytes) -> Result<(Answer, Bytes), Fault> {
-        let shard = put_shard(message, payload)?;
-        self.store.put(shard).await.map_err(|error| put_fault(&error))?;
+    async fn answer_put(&self, message: WirePut, payload: Bytes) -> Result<(Answer, Bytes), Fault> {
+        let shard = put_request_from_wire(message, payload)?;
+        self.store.put(shard).await.map_err(|error| put_error_to_fault(&error))?;
         Ok((Answer::Stored(ShardStored {}), Bytes::new()))
     }
 
-    async fn get(&self, message: GetShard) -> Result<(Answer, Bytes), Fault> {
-        let (disk, address) = asked_shard(message)?;
-        let (header, payload) = self.store.get(disk, &address).await.map_err(|error| get_fault(&error))?.into_parts();
-        Ok((Answer::Found(found(&header)), payload))
+    async fn answer_get(&self, message: GetShard) -> Result<(Answer, Bytes), Fault> {
+        let (disk, address) = read_request_from_wire(message)?;
+        let (header, payload) =
+            self.store.get(disk, &address).await.map_err(|error| read_error_to_fault(&error))?.into_parts();
+        Ok((Answer::Found(header_to_wire(&header)), payload))
     }
 
-    async fn excerpt(&self, message: GetShard) -> Result<(Answer, Bytes), Fault> {
-        let ((disk, address), here) = (asked_shard(message)?, TransferProgress::begin(Priority::Foreground));
-        let (header, excerpt) = self.store.excerpt(disk, &address, &here).await.map_err(|error| get_fault(&error))?;
-        let read = ShardExcerpt { found: Some(found(&header)), payload_bytes: header.payload_bytes, excerpt };
+    async fn answer_excerpt(&self, message: GetShard) -> Result<(Answer, Bytes), Fault> {
+        let ((disk, address), here) = (read_request_from_wire(message)?, TransferProgress::begin(Priority::Foreground));
+        let (header, excerpt) =
+            self.store.excerpt(disk, &address, &here).await.map_err(|error| read_error_to_fault(&error))?;
+        let read = ShardExcerpt { found: Some(header_to_wire(&header)), payload_bytes: header.payload_bytes, excerpt };
         Ok((Answer::Excerpt(read), Bytes::new()))
     }
 }
@@ -226,10 +239,10 @@ impl std::fmt::Debug for ShardPort {
 }
 
 /// A shard as a message and its payload. Computes the checksum if the sender has not.
-fn put_message(shard: PutShard) -> (WirePut, Bytes) {
+fn put_request_to_wire(shard: PutShard) -> (WirePut, Bytes) {
     let message = WirePut {
         disk_id: Bytes::copy_from_slice(shard.disk.as_bytes()),
-        address: Some(wire_address(&shard.address)),
+        address: Some(address_to_wire(&shard.address)),
         chunk_digest: Bytes::copy_from_slice(shard.chunk.as_bytes()),
         tag: Bytes::copy_from_slice(&shard.tag),
         sealed_bytes: shard.sealed_bytes,
@@ -239,11 +252,11 @@ fn put_message(shard: PutShard) -> (WirePut, Bytes) {
 }
 
 /// The shard that a message asks to store. Its checksum is not compared here: the store does it, once.
-fn put_shard(message: WirePut, payload: Bytes) -> Result<PutShard, Refusal> {
+fn put_request_from_wire(message: WirePut, payload: Bytes) -> Result<PutShard, Refusal> {
     Ok(PutShard {
-        disk: fixed("disk_id", &message.disk_id)?,
-        address: address_from_wire(&required("address", message.address)?)?,
-        chunk: fixed("chunk_digest", &message.chunk_digest)?,
+        disk: parse_fixed_bytes("disk_id", &message.disk_id)?,
+        address: address_from_wire(&require_field("address", message.address)?)?,
+        chunk: parse_fixed_bytes("chunk_digest", &message.chunk_digest)?,
         tag: tag_from_wire(&message.tag)?,
         sealed_bytes: message.sealed_bytes,
         payload,
@@ -251,15 +264,18 @@ fn put_shard(message: WirePut, payload: Bytes) -> Result<PutShard, Refusal> {
     })
 }
 
-fn get_message(disk: DiskId, address: &ShardAddress) -> GetShard {
-    GetShard { disk_id: Bytes::copy_from_slice(disk.as_bytes()), address: Some(wire_address(address)) }
+fn read_request_to_wire(disk: DiskId, address: &ShardAddress) -> GetShard {
+    GetShard { disk_id: Bytes::copy_from_slice(disk.as_bytes()), address: Some(address_to_wire(address)) }
 }
 
-fn asked_shard(message: GetShard) -> Result<(DiskId, ShardAddress), Refusal> {
-    Ok((fixed("disk_id", &message.disk_id)?, address_from_wire(&required("address", message.address)?)?))
+fn read_request_from_wire(message: GetShard) -> Result<(DiskId, ShardAddress), Refusal> {
+    Ok((
+        parse_fixed_bytes("disk_id", &message.disk_id)?,
+        address_from_wire(&require_field("address", message.address)?)?,
+    ))
 }
 
-fn found(header: &ShardHeader) -> ShardFound {
+fn header_to_wire(header: &ShardHeader) -> ShardFound {
     ShardFound {
         chunk_digest: Bytes::copy_from_slice(header.chunk.as_bytes()),
         tag: Bytes::copy_from_slice(&header.tag),
@@ -268,11 +284,11 @@ fn found(header: &ShardHeader) -> ShardFound {
     }
 }
 
-fn header(asked: &ShardAddress, found: &ShardFound, payload_bytes: u32) -> Result<ShardHeader, GetError> {
+fn header_from_wire(asked: &ShardAddress, found: &ShardFound, payload_bytes: u32) -> Result<ShardHeader, GetError> {
     let unavailable = |refusal: Refusal| GetError::Unavailable { why: refusal.to_string() };
     Ok(ShardHeader {
         address: *asked,
-        chunk: fixed("chunk_digest", &found.chunk_digest).map_err(unavailable)?,
+        chunk: parse_fixed_bytes("chunk_digest", &found.chunk_digest).map_err(unavailable)?,
         tag: tag_from_wire(&found.tag).map_err(unavailable)?,
         sealed_bytes: found.sealed_bytes,
         payload_bytes,
@@ -280,12 +296,18 @@ fn header(asked: &ShardAddress, found: &ShardFound, payload_bytes: u32) -> Resul
     })
 }
 
-fn verified(disk: DiskId, asked: &ShardAddress, found: &ShardFound, payload: Bytes) -> Result<VerifiedShard, GetError> {
-    let header = header(asked, found, u32::try_from(payload.len()).expect("no frame is longer than a shard"))?;
+fn verify_shard(
+    disk: DiskId,
+    asked: &ShardAddress,
+    found: &ShardFound,
+    payload: Bytes,
+) -> Result<VerifiedShard, GetError> {
+    let header =
+        header_from_wire(asked, found, u32::try_from(payload.len()).expect("no frame is longer than a shard"))?;
     VerifiedShard::verify(asked, header, payload).map_err(|what| GetError::Corrupt { disk, address: *asked, what })
 }
 
-fn wire_address(address: &ShardAddress) -> WireAddress {
+fn address_to_wire(address: &ShardAddress) -> WireAddress {
     WireAddress {
         item_id: Bytes::copy_from_slice(address.item.as_bytes()),
         chunk_index: address.index.0,
@@ -298,7 +320,7 @@ fn wire_address(address: &ShardAddress) -> WireAddress {
 
 fn address_from_wire(address: &WireAddress) -> Result<ShardAddress, Refusal> {
     Ok(ShardAddress {
-        item: fixed("address.item_id", &address.item_id)?,
+        item: parse_fixed_bytes("address.item_id", &address.item_id)?,
         index: ChunkIndex(address.chunk_index),
         upload_epoch: UploadEpoch(address.upload_epoch),
         volume: VolumeId(address.volume_id),
@@ -313,84 +335,90 @@ fn tag_from_wire(tag: &Bytes) -> Result<[u8; 16], Refusal> {
     <[u8; 16]>::try_from(tag.as_ref()).map_err(|_| Refusal::invalid(msg!("shard-tag-wrong-length", bytes = tag.len())))
 }
 
-fn put_fault(error: &PutError) -> Fault {
+fn put_error_to_fault(error: &PutError) -> Fault {
     match error {
         PutError::UnknownDisk { disk: _ } => Fault::new("unknown-disk"),
-        PutError::PayloadSize { found, max } => Fault::new("payload-size").with("found", found).with("max", max),
+        PutError::PayloadSize { found, max } => {
+            Fault::new("payload-size").with_fact("found", found).with_fact("max", max)
+        }
         PutError::ChecksumMismatch { address: _, announced, found } => {
-            Fault::new("checksum-mismatch").with("announced", announced).with("found", found)
+            Fault::new("checksum-mismatch").with_fact("announced", announced).with_fact("found", found)
         }
         PutError::Conflict { address: _ } => Fault::new("conflict"),
         PutError::Erased { address: _ } => Fault::new("erased"),
         PutError::DiskFull { disk: _, needed_bytes, free_bytes } => {
-            Fault::new("disk-full").with("needed_bytes", needed_bytes).with("free_bytes", free_bytes)
+            Fault::new("disk-full").with_fact("needed_bytes", needed_bytes).with_fact("free_bytes", free_bytes)
         }
-        PutError::DiskFailed { disk: _, why } => Fault::new("disk-failed").with("why", why),
-        PutError::Unavailable { why } => Fault::new("unavailable").with("why", why),
+        PutError::DiskFailed { disk: _, why } => Fault::new("disk-failed").with_fact("why", why),
+        PutError::Unavailable { why } => Fault::new("unavailable").with_fact("why", why),
     }
 }
 
-fn get_fault(error: &GetError) -> Fault {
+fn read_error_to_fault(error: &GetError) -> Fault {
     match error {
         GetError::UnknownDisk { disk: _ } => Fault::new("unknown-disk"),
         GetError::NotFound { disk: _, address: _ } => Fault::new("not-found"),
         GetError::Erased { disk: _, address: _ } => Fault::new("erased"),
-        GetError::Corrupt { disk: _, address: _, what } => Fault::new("corrupt").with("what", what),
-        GetError::DiskUnavailable { disk: _, why } => Fault::new("disk-unavailable").with("why", why),
-        GetError::Unavailable { why } => Fault::new("unavailable").with("why", why),
+        GetError::Corrupt { disk: _, address: _, what } => Fault::new("corrupt").with_fact("what", what),
+        GetError::DiskUnavailable { disk: _, why } => Fault::new("disk-unavailable").with_fact("why", why),
+        GetError::Unavailable { why } => Fault::new("unavailable").with_fact("why", why),
     }
 }
 
 /// Converts a fault to a put error. A fault that this version does not know counts as an unreachable node.
-fn put_error(disk: DiskId, address: ShardAddress, fault: &ShardFault) -> PutError {
+fn put_error_from_fault(disk: DiskId, address: ShardAddress, fault: &ShardFault) -> PutError {
     let known = || {
         Some(match fault.name.as_str() {
             "unknown-disk" => PutError::UnknownDisk { disk },
-            "payload-size" => PutError::PayloadSize { found: fact(fault, "found")?, max: fact(fault, "max")? },
+            "payload-size" => {
+                PutError::PayloadSize { found: parse_fault_fact(fault, "found")?, max: parse_fault_fact(fault, "max")? }
+            }
             "checksum-mismatch" => PutError::ChecksumMismatch {
                 address,
-                announced: fact(fault, "announced")?,
-                found: fact(fault, "found")?,
+                announced: parse_fault_fact(fault, "announced")?,
+                found: parse_fault_fact(fault, "found")?,
             },
             "conflict" => PutError::Conflict { address },
             "erased" => PutError::Erased { address },
             "disk-full" => PutError::DiskFull {
                 disk,
-                needed_bytes: fact(fault, "needed_bytes")?,
-                free_bytes: fact(fault, "free_bytes")?,
+                needed_bytes: parse_fault_fact(fault, "needed_bytes")?,
+                free_bytes: parse_fault_fact(fault, "free_bytes")?,
             },
-            "disk-failed" => PutError::DiskFailed { disk, why: fact(fault, "why")? },
-            "unavailable" => PutError::Unavailable { why: fact(fault, "why")? },
+            "disk-failed" => PutError::DiskFailed { disk, why: parse_fault_fact(fault, "why")? },
+            "unavailable" => PutError::Unavailable { why: parse_fault_fact(fault, "why")? },
             _ => return None,
         })
     };
-    known().unwrap_or_else(|| PutError::Unavailable { why: unknown(fault) })
+    known().unwrap_or_else(|| PutError::Unavailable { why: describe_unknown_fault(fault) })
 }
 
 /// Converts a fault to a get error. Corruption arrives as text: only the node that holds the bytes can tell more. A
 /// fault that this version does not know counts as an unreachable node.
-fn get_error(disk: DiskId, address: ShardAddress, fault: &ShardFault) -> GetError {
+fn read_error_from_fault(disk: DiskId, address: ShardAddress, fault: &ShardFault) -> GetError {
     let known = || {
         Some(match fault.name.as_str() {
             "unknown-disk" => GetError::UnknownDisk { disk },
             "not-found" => GetError::NotFound { disk, address },
             "erased" => GetError::Erased { disk, address },
-            "corrupt" => {
-                GetError::Corrupt { disk, address, what: Corruption::Unreadable { why: fact(fault, "what")? } }
-            }
-            "disk-unavailable" => GetError::DiskUnavailable { disk, why: fact(fault, "why")? },
-            "unavailable" => GetError::Unavailable { why: fact(fault, "why")? },
+            "corrupt" => GetError::Corrupt {
+                disk,
+                address,
+                what: Corruption::Unreadable { why: parse_fault_fact(fault, "what")? },
+            },
+            "disk-unavailable" => GetError::DiskUnavailable { disk, why: parse_fault_fact(fault, "why")? },
+            "unavailable" => GetError::Unavailable { why: parse_fault_fact(fault, "why")? },
             _ => return None,
         })
     };
-    known().unwrap_or_else(|| GetError::Unavailable { why: unknown(fault) })
+    known().unwrap_or_else(|| GetError::Unavailable { why: describe_unknown_fault(fault) })
 }
 
-fn fact<T: std::str::FromStr>(fault: &ShardFault, fact: &str) -> Option<T> {
+fn parse_fault_fact<T: std::str::FromStr>(fault: &ShardFault, fact: &str) -> Option<T> {
     fault.facts.get(fact)?.parse().ok()
 }
 
-fn unknown(fault: &ShardFault) -> String {
+fn describe_unknown_fault(fault: &ShardFault) -> String {
     format!("it answered {:?} with {:?}", fault.name, fault.facts)
 }
 
@@ -402,7 +430,7 @@ impl Fault {
         Self(ShardFault { name: name.to_owned(), facts: BTreeMap::new() })
     }
 
-    fn with(mut self, fact: &str, value: impl ToString) -> Self {
+    fn with_fact(mut self, fact: &str, value: impl ToString) -> Self {
         self.0.facts.insert(fact.to_owned(), value.to_string());
         self
     }
@@ -411,7 +439,7 @@ impl Fault {
 /// A message with a wrong field: the two nodes do not understand each other.
 impl From<Refusal> for Fault {
     fn from(refusal: Refusal) -> Self {
-        Self::new("unavailable").with("why", refusal)
+        Self::new("unavailable").with_fact("why", refusal)
     }
 }
 
@@ -423,7 +451,7 @@ mod tests {
 
     const DISK: DiskId = DiskId::new([9; 16]);
 
-    fn address() -> ShardAddress {
+    fn sample_shard_address() -> ShardAddress {
         ShardAddress {
             item: ItemId::new([1; 16]),
             index: ChunkIndex(u64::MAX),
@@ -434,10 +462,10 @@ mod tests {
         }
     }
 
-    fn shard() -> PutShard {
+    fn sample_put_request() -> PutShard {
         PutShard {
             disk: DISK,
-            address: address(),
+            address: sample_shard_address(),
             chunk: ChunkDigest::new([2; 32]),
             tag: [3; 16],
             sealed_bytes: 8,
@@ -448,7 +476,7 @@ mod tests {
 
     #[test]
     fn every_put_error_survives_the_wire() {
-        let (disk, address) = (DISK, address());
+        let (disk, address) = (DISK, sample_shard_address());
         for error in [
             PutError::UnknownDisk { disk },
             PutError::PayloadSize { found: 0, max: PAYLOAD_BYTES_MAX },
@@ -459,13 +487,13 @@ mod tests {
             PutError::DiskFailed { disk, why: "fdatasync: 输入/输出错误".to_owned() },
             PutError::Unavailable { why: "shutting down".to_owned() },
         ] {
-            assert_eq!(put_error(disk, address, &put_fault(&error).0), error);
+            assert_eq!(put_error_from_fault(disk, address, &put_error_to_fault(&error).0), error);
         }
     }
 
     #[test]
     fn every_get_error_survives_the_wire() {
-        let (disk, address) = (DISK, address());
+        let (disk, address) = (DISK, sample_shard_address());
         for error in [
             GetError::UnknownDisk { disk },
             GetError::NotFound { disk, address },
@@ -473,11 +501,11 @@ mod tests {
             GetError::DiskUnavailable { disk, why: "gone".to_owned() },
             GetError::Unavailable { why: "shutting down".to_owned() },
         ] {
-            assert_eq!(get_error(disk, address, &get_fault(&error).0), error);
+            assert_eq!(read_error_from_fault(disk, address, &read_error_to_fault(&error).0), error);
         }
         let unreadable = Corruption::Unreadable { why: "the segment ends inside the record".to_owned() };
         let corrupt = GetError::Corrupt { disk, address, what: unreadable };
-        let back = get_error(disk, address, &get_fault(&corrupt).0);
+        let back = read_error_from_fault(disk, address, &read_error_to_fault(&corrupt).0);
         assert!(matches!(back, GetError::Corrupt { .. }), "{back:?}");
         assert!(back.to_string().contains("the segment ends inside the record"), "{back}");
     }
@@ -486,8 +514,11 @@ mod tests {
     fn a_strange_fault_means_that_the_node_cannot_be_reached() {
         let lacks_its_facts = Fault::new("disk-full");
         for Fault(fault) in [Fault::new("of-a-later-version"), lacks_its_facts] {
-            assert!(matches!(put_error(DISK, address(), &fault), PutError::Unavailable { .. }));
-            assert!(matches!(get_error(DISK, address(), &fault), GetError::Unavailable { .. }));
+            assert!(matches!(put_error_from_fault(DISK, sample_shard_address(), &fault), PutError::Unavailable { .. }));
+            assert!(matches!(
+                read_error_from_fault(DISK, sample_shard_address(), &fault),
+                GetError::Unavailable { .. }
+            ));
         }
     }
 
@@ -502,24 +533,28 @@ mod tests {
             ("address.slot", |message| message.address.as_mut().expect("there").slot = 256),
         ];
         for (field, spoil) in spoilt {
-            let (mut message, payload) = put_message(shard());
+            let (mut message, payload) = put_request_to_wire(sample_put_request());
             spoil(&mut message);
-            let refusal = put_shard(message, payload).expect_err(field);
-            assert!(refusal.message.english().starts_with(field), "{field}: {}", refusal.message.english());
+            let refusal = put_request_from_wire(message, payload).expect_err(field);
+            assert!(
+                refusal.message.render_english().starts_with(field),
+                "{field}: {}",
+                refusal.message.render_english()
+            );
         }
     }
 
     #[test]
     fn bytes_that_changed_on_the_way_are_corrupt() {
-        let sent = shard();
+        let sent = sample_put_request();
         let found = ShardFound {
             chunk_digest: Bytes::copy_from_slice(sent.chunk.as_bytes()),
             tag: Bytes::copy_from_slice(&sent.tag),
             sealed_bytes: sent.sealed_bytes,
             payload_crc32c: crc32c(&sent.payload),
         };
-        verified(DISK, &address(), &found, sent.payload).expect("good");
-        let other = verified(DISK, &address(), &found, Bytes::from_static(b"pazload"));
+        verify_shard(DISK, &sample_shard_address(), &found, sent.payload).expect("good");
+        let other = verify_shard(DISK, &sample_shard_address(), &found, Bytes::from_static(b"pazload"));
         assert!(matches!(other, Err(GetError::Corrupt { .. })), "{other:?}");
     }
 }

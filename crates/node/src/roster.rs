@@ -25,7 +25,11 @@ pub(crate) struct Roster {
 
 impl Roster {
     pub(crate) fn read(rows: &dyn Rows) -> Result<Self, RowError> {
-        Ok(Self { nodes: read::nodes(rows)?, aside: restore::set_aside(rows)?, changes: policies::count(rows)? })
+        Ok(Self {
+            nodes: read::nodes(rows)?,
+            aside: restore::list_set_aside_nodes(rows)?,
+            changes: policies::effective_change_count(rows)?,
+        })
     }
 
     pub(crate) fn node(&self, id: NodeId) -> Option<&NodeRow> {

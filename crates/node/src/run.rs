@@ -4,19 +4,14 @@
 //! start takes the same idempotent steps. At shutdown the node stops accepting calls, drains those in progress for a
 //! bounded time, and closes its metadata and disks.
 
-use std::{
-    future::Future, net::SocketAddr, os::unix::process::CommandExt, path::Path, process::Command, sync::Arc,
-    time::Duration,
-};
+use std::{future::Future, os::unix::process::CommandExt, process::Command, sync::Arc, time::Duration};
 
 use anyhow::{Context, bail, ensure};
 use futures::{
-    FutureExt, StreamExt,
+    FutureExt,
     future::{BoxFuture, LocalBoxFuture},
 };
-use strongroom_custody::organisation::restore::RestoreOrder;
 use strongroom_engine::{Catalog, Engine, ShardStores};
-use strongroom_i18n::text_file;
 use strongroom_ledger::{CosignerKey, KeyName, LogKey, VerifierKey};
 use strongroom_machine::{Genesis, policies, rules};
 use strongroom_metastore::{
@@ -24,29 +19,24 @@ use strongroom_metastore::{
     catalog::{MachineApplier, RaftCatalog, VoterSecrets},
     signers::ClusterSigners,
 };
-use strongroom_net::{
-    listen::{self, AcceptLimits, incoming},
-    pki,
-    tuning::NetTuning,
-};
-use strongroom_shardstore::{ExpectedMarker, space};
-use strongroom_topology::{NodeKind, NodeRow, Registration};
+use strongroom_net::{listen::AcceptLimits, pki, tuning::NetTuning};
+use strongroom_shardstore::file_system_space;
+use strongroom_topology::{NodeKind, NodeRow};
 use strongroom_types::{ToMessage, msg, rows::Rows};
-use tokio::{net::TcpListener, sync::watch};
-use tokio_util::task::TaskTracker;
-use tonic::service::Routes;
+use tokio::sync::watch;
 
 use crate::{
     budget::Budget,
     config::{Config, VoterKeyPaths},
-    directory::{RaftChannels, row_of},
+    directory::RaftChannels,
     draw_shares::DrawShares,
     edge::Edge,
     handlers,
     heartbeats::Heartbeats,
+    home::read_restore_order,
     jobs::{self, Jobs},
     key_files,
-    keys::{ClockKey, read_secret},
+    keys::read_secret,
     kind,
     lines::Lines,
     member::{self, Member},
@@ -55,10 +45,10 @@ use crate::{
     node::{History, Node, NodeParts},
     offline,
     peer::{self, Gate},
+    ports::{Ended, Listeners, PEER_DRAIN, Port},
     progress::Progress,
     refusals::{self, Refusals},
     remote_shards::ShardPort,
-    renewal::Renewing,
     samples::Samples,
     steward::Wards,
     storage,
@@ -68,50 +58,12 @@ use crate::{
 const DRAIN: Duration = Duration::from_secs(10);
 /// The timeout for recording queued refusals at shutdown.
 const RECORD_DRAIN: Duration = Duration::from_secs(3);
-/// The timeout for draining peers' calls at shutdown.
-pub(crate) const PEER_DRAIN: Duration = Duration::from_secs(2);
-
-/// Sockets that are bound already, so that a port may be chosen by the system.
-pub struct Listeners {
-    pub client: TcpListener,
-    pub peer: TcpListener,
-    /// For Prometheus.
-    pub metrics: Option<TcpListener>,
-    /// For monitors of the ledger.
-    pub tiles: Option<TcpListener>,
-}
-
-impl Listeners {
-    /// Binds the configured addresses.
-    pub async fn bind(config: &Config) -> anyhow::Result<Self> {
-        let metrics = match config.listen.metrics {
-            Some(address) => Some(bind(address).await?),
-            None => None,
-        };
-        let tiles = match config.listen.tiles {
-            Some(address) => Some(bind(address).await?),
-            None => None,
-        };
-        Ok(Self { client: bind(config.listen.client).await?, peer: bind(config.listen.peer).await?, metrics, tiles })
-    }
-}
-
-async fn bind(address: SocketAddr) -> anyhow::Result<TcpListener> {
-    TcpListener::bind(address).await.with_context(|| format!("could not listen on {address}"))
-}
-
-/// Why a node has stopped.
-pub(crate) enum Ended {
-    Stopped,
-    /// It must start again, as its other kind.
-    KindChanged,
-}
 
 /// Runs a node until `shutdown` is ready. A node that changes its kind executes this process anew, so that neither
 /// memory nor open files keep anything of the catalogue.
 pub async fn run(config: Config, shutdown: impl Future<Output = ()> + Send) -> anyhow::Result<()> {
     let listeners = Listeners::bind(&config).await?;
-    match compiled_here(config, listeners, Box::pin(shutdown)).await? {
+    match run_either_kind_boxed(config, listeners, Box::pin(shutdown)).await? {
         Ended::Stopped => Ok(()),
         Ended::KindChanged => {
             let mut arguments = std::env::args_os();
@@ -123,18 +75,18 @@ pub async fn run(config: Config, shutdown: impl Future<Output = ()> + Send) -> a
 }
 
 /// Like [`run`], on sockets that are already bound. It also returns when the node has changed its kind.
-pub async fn run_on(
+pub async fn run_on_listeners(
     config: Config,
     listeners: Listeners,
     shutdown: impl Future<Output = ()> + Send,
 ) -> anyhow::Result<()> {
-    compiled_here(config, listeners, Box::pin(shutdown)).await.map(drop)
+    run_either_kind_boxed(config, listeners, Box::pin(shutdown)).await.map(drop)
 }
 
 /// An `async fn` is compiled into whichever crate awaits it. Behind this box the node is compiled once, and not again
 /// into the binary and into each test.
 #[inline(never)]
-fn compiled_here(
+fn run_either_kind_boxed(
     config: Config,
     listeners: Listeners,
     mut shutdown: BoxFuture<'_, ()>,
@@ -144,7 +96,7 @@ fn compiled_here(
         let ended = if kind::is_storage_node(&config)? {
             Box::pin(storage::run(config, listeners, &mut shutdown)).await?
         } else {
-            Box::pin(run_until(config, listeners, &mut shutdown)).await?
+            Box::pin(run_catalogue_node(config, listeners, &mut shutdown)).await?
         };
         // A new process would not know of a signal that came while this one was stopping.
         Ok(if matches!(ended, Ended::KindChanged) && shutdown.now_or_never().is_some() {
@@ -155,16 +107,21 @@ fn compiled_here(
     })
 }
 
-async fn run_until(config: Config, listeners: Listeners, shutdown: &mut BoxFuture<'_, ()>) -> anyhow::Result<Ended> {
+async fn run_catalogue_node(
+    config: Config,
+    listeners: Listeners,
+    shutdown: &mut BoxFuture<'_, ()>,
+) -> anyhow::Result<Ended> {
     let (stop, stopped) = watch::channel(false);
     let on_fatal: strongroom_metastore::FatalHook = Arc::new(strongroom_metastore::abort_process);
-    let metrics_handle = metrics::install();
+    let metrics_handle = metrics::install_recorder();
     let (refusals, waiting) = Refusals::new();
-    let opened = Box::pin(open(&config)).await?;
+    let opened = Box::pin(open_catalogue_node(&config)).await?;
     let Opened { node, client_tls, peer_tls } = opened;
 
     let jobs = Jobs::new(stopped.clone(), on_fatal);
-    let recorder = refusals::record(node.catalog(), node.id, Arc::clone(&refusals), waiting, stopped.clone());
+    let recorder =
+        refusals::keep_committing_refusals(node.catalog(), node.id, Arc::clone(&refusals), waiting, stopped.clone());
     let mut recorder = tokio::spawn(recorder);
     let (health, health_service) = tonic_health::server::health_reporter();
     health.set_service_status("", tonic_health::ServingStatus::NotServing).await;
@@ -173,11 +130,17 @@ async fn run_until(config: Config, listeners: Listeners, shutdown: &mut BoxFutur
         jobs.spawn("tiles", crate::tiles::serve(listener, Arc::clone(&node)));
     }
     if let (Some(listener), Some(handle)) = (listeners.metrics, metrics_handle) {
-        jobs.once("metrics", metrics::serve(listener, handle, Arc::clone(&node.ready), stopped.clone()));
+        jobs.spawn_finite(
+            "metrics",
+            metrics::serve_metrics_and_readiness(listener, handle, Arc::clone(&node.ready), stopped.clone()),
+        );
     }
 
-    let budget =
-        Budget::beside(node.engine.background_memory().clone(), config.memory_budget_bytes, config.upload_window_bytes);
+    let budget = Budget::new_with_background_memory(
+        node.engine.background_memory().clone(),
+        config.memory_budget_bytes,
+        config.upload_window_bytes,
+    );
     let edge = Edge::new(Arc::clone(&node), Arc::clone(&refusals), budget);
     let gate =
         Gate { member: Arc::clone(&node.member), refusals: Arc::clone(&refusals), replica: Some(node.catalog()) };
@@ -189,35 +152,35 @@ async fn run_until(config: Config, listeners: Listeners, shutdown: &mut BoxFutur
         listener: listeners.client,
         tls: client_tls,
         limits: AcceptLimits::default(),
-        tuning: NetTuning::CLIENTS.for_path(config.upload_window_bytes),
-        routes: handlers::routes(edge, health_service)?,
+        tuning: NetTuning::CLIENTS.with_window_for_in_flight_bytes(config.upload_window_bytes),
+        routes: handlers::build_client_routes(edge, health_service)?,
         shards: None,
         refusals: Arc::clone(&refusals),
     };
     let peer_port = Port {
         listener: listeners.peer,
         tls: peer_tls,
-        limits: AcceptLimits::of_peers(),
+        limits: AcceptLimits::for_peers(),
         tuning: NetTuning::LAN,
-        routes: gate.before(peer::services(&node, &refusals)),
+        routes: gate.wrap_with_peer_authentication(peer::catalogue_node_router(&node, &refusals)),
         shards: Some(peer::Shards::new(ShardPort::new(Arc::clone(&node.local) as _), gate, peers_stopped.clone())),
         refusals,
     };
     let mut clients = tokio::spawn(client_port.serve(clients_stopped));
     let mut peers = tokio::spawn(peer_port.serve(peers_stopped));
-    jobs::start(&node, &config, &jobs, health.clone());
+    jobs::start_all(&node, &config, &jobs, health.clone());
     tracing::info!(node_id = %node.id, client = %config.listen.client, peer = %config.listen.peer, "node runs");
 
     let ended = tokio::select! {
         () = shutdown => Ok(Ended::Stopped),
-        () = Box::pin(jobs::shedding::ordered(&node, &config)) => Ok(Ended::KindChanged),
+        () = Box::pin(jobs::shedding::await_order_and_mark_as_storage_node(&node, &config)) => Ok(Ended::KindChanged),
         ended = &mut clients => Err(anyhow::anyhow!("the client port is no longer served: {ended:?}")),
         ended = &mut peers => Err(anyhow::anyhow!("the peer port is no longer served: {ended:?}")),
     };
     tracing::info!(node_id = %node.id, "node stops");
     health.set_service_status("", tonic_health::ServingStatus::NotServing).await;
     stop_clients.send_replace(true);
-    streams.stop();
+    streams.signal_stop();
     if ended.is_ok() && tokio::time::timeout(DRAIN, &mut clients).await.is_err() {
         tracing::warn!("streams were still open when the time to finish them was over");
     }
@@ -235,45 +198,6 @@ async fn run_until(config: Config, listeners: Listeners, shutdown: &mut BoxFutur
     ended
 }
 
-/// A listener and its services.
-pub(crate) struct Port {
-    pub(crate) listener: TcpListener,
-    pub(crate) tls: Arc<rustls::ServerConfig>,
-    pub(crate) limits: AcceptLimits,
-    pub(crate) tuning: NetTuning,
-    pub(crate) routes: Routes,
-    /// Serves shard connections; `None` on the client port.
-    pub(crate) shards: Option<peer::Shards>,
-    pub(crate) refusals: Arc<Refusals>,
-}
-
-impl Port {
-    pub(crate) async fn serve(self, mut stop: watch::Receiver<bool>) -> Result<(), tonic::transport::Error> {
-        let refusals = self.refusals;
-        let connections = incoming(self.listener, self.tls, self.limits, move |refused| refusals.handshake(&refused));
-        let carrying = TaskTracker::new();
-        let tasks = carrying.clone();
-        let with_calls = connections.filter_map(move |connection| {
-            let calls = match (connection, &self.shards) {
-                (Ok(connection), Some(shards)) if connection.carries_shards() => {
-                    tasks.spawn(shards.clone().serve(connection));
-                    None
-                }
-                (connection, _) => Some(connection),
-            };
-            std::future::ready(calls)
-        });
-        let stopped = async move {
-            let _ = stop.wait_for(|stop| *stop).await;
-        };
-        let served = listen::serve(self.routes, &self.tuning, with_calls.boxed(), Box::pin(stopped)).await;
-        // Shard calls in progress are drained like gRPC calls.
-        carrying.close();
-        carrying.wait().await;
-        served
-    }
-}
-
 /// A node that is opened but does not serve yet.
 struct Opened {
     node: Arc<Node>,
@@ -281,29 +205,29 @@ struct Opened {
     peer_tls: Arc<rustls::ServerConfig>,
 }
 
-async fn open(config: &Config) -> anyhow::Result<Opened> {
+async fn open_catalogue_node(config: &Config) -> anyhow::Result<Opened> {
     // Check before anything is written: the old release must find its data unchanged.
     ensure!(
-        !offline::migration::is_due(config),
+        !offline::migration::is_needed(config),
         FormatError::Version1 { path: config.meta_dir.clone() }.to_message().into_error()
     );
     let member::Opened { member, own, client_tls, peer_tls, spare_channels } =
-        member::open(config, NodeKind::Catalogue).await?;
+        member::check_identity_and_open_disks(config, NodeKind::Catalogue).await?;
     let Member { genesis, system, local, renewing, peers_pem, .. } = &*member;
-    ensure!(genesis.is_whole(), msg!("catalogue-needs-whole-genesis", path = config.genesis).into_error());
-    let keys = pki::keys_of_authorities;
-    let fingerprint = genesis.trusted(keys(&renewing.clients_pem)?, keys(peers_pem.as_bytes())?).fingerprint();
-    let secrets = open_secrets(config, genesis, &own)?.map(Arc::new);
+    ensure!(genesis.has_names(), msg!("catalogue-needs-whole-genesis", path = config.genesis).into_error());
+    let keys = pki::combined_authority_key_hash;
+    let fingerprint = genesis.trust_anchors(keys(&renewing.clients_pem)?, keys(peers_pem.as_bytes())?).fingerprint();
+    let secrets = load_secrets_if_voter(config, genesis, &own)?.map(Arc::new);
     let signers =
         ClusterSigners::new(genesis, secrets.clone()).context("could not read the policy in the genesis file")?;
 
     // Raft gives a peer a quarter of a second to answer, so its messages do not queue behind shards: they have their
     // own connections.
     let raft_channels = Arc::new(RaftChannels(spare_channels));
-    let room = MetadataSpace::open(&config.meta_dir)?;
+    let room = MetadataSpace::ensure_space_for_start(&config.meta_dir)?;
     let metastore = open_metastore(config, signers, Arc::clone(&raft_channels)).await?;
     if let Some(secrets) = &secrets {
-        check_log_key(config, genesis, &*metastore.view().rows(), secrets.log.verifier())?;
+        check_log_key(config, genesis, &*metastore.local_view().rows(), secrets.log.verifier())?;
     }
     let was_told_of_restore = config.restore_order.exists();
     let is_empty = !metastore.is_initialized().await.context("could not ask whether there is metadata")?;
@@ -313,7 +237,7 @@ async fn open(config: &Config) -> anyhow::Result<Opened> {
     let voters_room = VotersSpace::default();
     let door = Door { catalog: Arc::clone(&catalog) as Arc<dyn Catalog>, room: voters_room.clone() };
     let engine = Engine::new(config.node, Arc::new(door), Arc::clone(&shards), system.clone(), Arc::default());
-    rules::refuse_unknown(&*metastore.view().rows())?;
+    rules::check_version_in_force_known(&*metastore.local_view().rows())?;
     let node = Arc::new(Node::new(NodeParts {
         member: Arc::clone(&member),
         begins_anew: was_told_of_restore && is_empty,
@@ -337,53 +261,19 @@ async fn open(config: &Config) -> anyhow::Result<Opened> {
         key_place: watch::Sender::new(""),
         is_volume_encrypted: strongroom_host::volume::is_encrypted(&config.meta_dir),
     }));
-    node.directory.refresh(&*node.metastore.view().rows()).context("could not read the rows of nodes")?;
-    node.connect_shards();
-    node.follow_clocks();
+    node.directory.refresh(&*node.metastore.local_view().rows()).context("could not read the rows of nodes")?;
+    node.connect_peer_shard_stores();
+    node.update_agreed_time();
     Ok(Opened { node, client_tls, peer_tls })
-}
-
-pub(crate) fn read_genesis(path: &Path) -> anyhow::Result<Genesis> {
-    let bytes =
-        text_file::read_bytes(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())?;
-    Genesis::from_own_bytes(&bytes)
-        .map_err(|error| anyhow::anyhow!(msg!("file-unusable-with-error", path = path.display(), error).into_error()))
-}
-
-pub(crate) fn read_registration(path: &Path) -> anyhow::Result<Registration> {
-    let bytes =
-        text_file::read_bytes(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())?;
-    minicbor::decode(&bytes)
-        .map_err(|error| anyhow::anyhow!("could not use {}: it is no registration: {error}", path.display()))
-}
-
-/// This node's row, from the registration that it joins with or else from the genesis file.
-pub(crate) fn own_row(
-    config: &Config,
-    genesis: &Genesis,
-    registration: Option<&Registration>,
-) -> anyhow::Result<NodeRow> {
-    let own = registration.or_else(|| genesis.nodes.iter().find(|node| node.id == config.node));
-    let Some(own) = own else {
-        bail!("{} is not in the genesis file, and the configuration names no registration to join with", config.node)
-    };
-    ensure!(own.id == config.node, "the registration is that of {}, not of {}", own.id, config.node);
-    // A founding voter that was a storage node since has lost its vote and a voter's keys.
-    Ok(row_of(own, genesis.voters.contains(&config.node) && !kind::was_ever_storage(config)))
-}
-
-pub(crate) fn open_clock_key(config: &Config, own: &NodeRow) -> anyhow::Result<ClockKey> {
-    let path = &config.keys.clock;
-    let key = ClockKey::from_seed(&*read_secret(path)?)
-        .with_context(|| format!("could not make a key of {}", path.display()))?;
-    let vkey: VerifierKey = own.clock_vkey.parse().context("could not read the clock key that is registered")?;
-    ensure!(key.is_of(&vkey), "{} is not the clock key that {} is registered with", path.display(), own.id);
-    Ok(key)
 }
 
 /// Every node has a cosigner key. A voter has the other keys too, and so has a node that is to replace a voter. Until
 /// it votes, that node keeps them ready and does not use them for footage.
-pub(crate) fn open_secrets(config: &Config, genesis: &Genesis, own: &NodeRow) -> anyhow::Result<Option<VoterSecrets>> {
+pub(crate) fn load_secrets_if_voter(
+    config: &Config,
+    genesis: &Genesis,
+    own: &NodeRow,
+) -> anyhow::Result<Option<VoterSecrets>> {
     let registered: VerifierKey =
         own.cosigner_vkey.parse().context("could not read the cosigner key that is registered")?;
     let cosigner = CosignerKey::from_seed(registered.name().clone(), read_secret(&config.keys.cosigner)?)?;
@@ -394,13 +284,13 @@ pub(crate) fn open_secrets(config: &Config, genesis: &Genesis, own: &NodeRow) ->
         own.id
     );
     match (&config.keys.voter, own.voter) {
-        (Some(paths), _) => Ok(Some(open_voter_secrets(config, paths, genesis, cosigner)?)),
+        (Some(paths), _) => Ok(Some(load_voter_secrets(config, paths, genesis, cosigner)?)),
         (None, false) => Ok(None),
         (None, true) => bail!("{} is a voter: the configuration must name key-encryption-key and log", own.id),
     }
 }
 
-fn open_voter_secrets(
+fn load_voter_secrets(
     config: &Config,
     paths: &VoterKeyPaths,
     genesis: &Genesis,
@@ -409,12 +299,7 @@ fn open_voter_secrets(
     let cluster = &genesis.create.cluster;
     let origin: KeyName = cluster.origin.parse().context("could not read the log's name in the genesis file")?;
     let log = LogKey::from_seed(origin, read_secret(&paths.log)?)?;
-    Ok(VoterSecrets { ring: key_files::ring(config, &paths.kek)?, log, cosigner })
-}
-
-pub(crate) fn open_renewing(config: &Config) -> anyhow::Result<Renewing> {
-    let voter = config.keys.voter.as_ref().and_then(|voter| voter.renewal.as_deref());
-    Renewing::open(&config.tls.client_ca, voter)
+    Ok(VoterSecrets { ring: key_files::load_keys_needing_no_device(config, &paths.kek)?, log, cosigner })
 }
 
 /// Refuses a log key that no policy of the cluster names. The genesis file names the first key; a restore brings a new
@@ -427,10 +312,10 @@ pub(crate) fn check_log_key(
 ) -> anyhow::Result<()> {
     let named = format!("log {key}");
     let names = |policy: &str| policy.lines().any(|line| line == named);
-    let steps = policies::changes(rows).context("could not read the policies")?;
+    let steps = policies::read_changes(rows).context("could not read the policies")?;
     let restored = read_restore_order(config)?;
     // A node that joined later and has no metadata yet cannot check this.
-    let is_empty = policies::current(rows).context("could not read the policies")?.is_none();
+    let is_empty = policies::current_policy_text(rows).context("could not read the policies")?.is_none();
     ensure!(
         names(&genesis.create.cluster.policy)
             || steps.iter().any(|step| names(&step.after))
@@ -441,24 +326,6 @@ pub(crate) fn check_log_key(
         config.node
     );
     Ok(())
-}
-
-/// The restore order, if one was applied on this machine.
-pub(crate) fn read_restore_order(config: &Config) -> anyhow::Result<Option<RestoreOrder>> {
-    let path = &config.restore_order;
-    if !path.exists() {
-        return Ok(None);
-    }
-    let bytes =
-        text_file::read_bytes(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())?;
-    let order = minicbor::decode(&bytes);
-    order
-        .map(Some)
-        .map_err(|error| anyhow::anyhow!(msg!("file-unusable-with-error", path = path.display(), error).into_error()))
-}
-
-pub(crate) fn expected_marker(config: &Config, genesis: &Genesis) -> ExpectedMarker {
-    ExpectedMarker { cluster: genesis.create.cluster.cluster, node: config.node, genesis: genesis.digest() }
 }
 
 async fn open_metastore(
@@ -473,7 +340,7 @@ async fn open_metastore(
     settings.log_time_kept = config.log_time_kept.unwrap_or(settings.log_time_kept);
     settings.log_bytes_kept = config.log_bytes_kept.unwrap_or(settings.log_bytes_kept);
     let folder = config.meta_dir.clone();
-    settings.free_bytes = Arc::new(move || space(&folder).map_or(u64::MAX, |space| space.available_bytes));
+    settings.free_bytes = Arc::new(move || file_system_space(&folder).map_or(u64::MAX, |space| space.available_bytes));
     let opened = Metastore::open(settings, Arc::new(MachineApplier), Arc::new(signers), channels).await;
     Ok(Arc::new(opened.context("could not open the metadata")?))
 }

@@ -39,34 +39,35 @@ impl Samples {
         Self { path, days_until_full: Mutex::new(None) }
     }
 
-    /// The last result of [`Self::forecast`].
+    /// The last result of [`Self::update_forecast`].
     pub(crate) fn days_until_full(&self) -> Option<u64> {
         *self.days_until_full.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Recomputes the days until the disks are full.
-    pub(crate) fn forecast(&self, now: Sample) {
-        let mut samples = self.before(UnixMillis(now.at_unix_ms), i64::MAX);
+    pub(crate) fn update_forecast(&self, now: Sample) {
+        let mut samples = self.recent_samples(UnixMillis(now.at_unix_ms), i64::MAX);
         samples.push(now);
         *self.days_until_full.lock().unwrap_or_else(PoisonError::into_inner) = growth::days_until_full(&samples);
     }
 
     /// Writes a sample to the slots of its minute and its hour.
-    pub(crate) fn note(&self, sample: &Sample) -> io::Result<()> {
+    pub(crate) fn write_sample(&self, sample: &Sample) -> io::Result<()> {
         let mut contents = sample.encode_length_delimited_to_vec();
         contents.resize(SLOT_BYTES - CHECK_BYTES, 0);
         let slot = [&Sha256::digest(&contents)[..CHECK_BYTES], &contents[..]].concat();
         let file = OpenOptions::new().write(true).create(true).truncate(false).open(&self.path)?;
-        [MINUTES, HOURS].iter().try_for_each(|ring| file.write_all_at(&slot, ring.offset(sample.at_unix_ms)))
+        [MINUTES, HOURS].iter().try_for_each(|ring| file.write_all_at(&slot, ring.slot_offset_at(sample.at_unix_ms)))
     }
 
     /// Samples of the `span_ms` before `now`, oldest first. A file that cannot be read has none.
-    pub(crate) fn before(&self, now: UnixMillis, span_ms: i64) -> Vec<Sample> {
+    pub(crate) fn recent_samples(&self, now: UnixMillis, span_ms: i64) -> Vec<Sample> {
         let ring = if span_ms <= MINUTES.step_ms * i64::from(MINUTES.slots) { MINUTES } else { HOURS };
         let file = fs::read(&self.path).unwrap_or_default();
         let slots = file.chunks_exact(SLOT_BYTES).skip(ring.first_slot.into()).take(ring.slots.into());
         let span = now.0.saturating_sub(span_ms)..now.0;
-        let mut samples: Vec<_> = slots.filter_map(read).filter(|sample| span.contains(&sample.at_unix_ms)).collect();
+        let mut samples: Vec<_> =
+            slots.filter_map(decode_slot).filter(|sample| span.contains(&sample.at_unix_ms)).collect();
         samples.sort_by_key(|sample| sample.at_unix_ms);
         let step = samples.len().div_ceil(LISTED_MAX).max(1);
         samples.into_iter().step_by(step).collect()
@@ -80,13 +81,13 @@ struct Ring {
 }
 
 impl Ring {
-    fn offset(&self, at_unix_ms: i64) -> u64 {
+    fn slot_offset_at(&self, at_unix_ms: i64) -> u64 {
         let index = at_unix_ms.div_euclid(self.step_ms).rem_euclid(self.slots.into()).unsigned_abs();
         (u64::from(self.first_slot) + index) * SLOT_BYTES as u64
     }
 }
 
-fn read(slot: &[u8]) -> Option<Sample> {
+fn decode_slot(slot: &[u8]) -> Option<Sample> {
     let (check, contents) = slot.split_at(CHECK_BYTES);
     let is_good = contents[0] != 0 && Sha256::digest(contents)[..CHECK_BYTES] == *check;
     if is_good { Sample::decode_length_delimited(contents).ok() } else { None }
@@ -101,18 +102,18 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let samples = Samples::at(folder.path().join("samples"));
         let minutes = |span: i64| -> Vec<i64> {
-            let listed = samples.before(UnixMillis(3000 * 60_000), span * 60_000);
+            let listed = samples.recent_samples(UnixMillis(3000 * 60_000), span * 60_000);
             listed.iter().map(|sample| sample.at_unix_ms / 60_000).collect()
         };
         assert!(minutes(60).is_empty());
         for minute in [1, 2, 2881, 2990, 2991, 3005] {
-            samples.note(&Sample { at_unix_ms: minute * 60_000, ..Sample::default() }).expect("writes");
+            samples.write_sample(&Sample { at_unix_ms: minute * 60_000, ..Sample::default() }).expect("writes");
         }
         assert_eq!(minutes(60), [2990, 2991]);
         assert_eq!(minutes(2880), [2881, 2990, 2991]);
         assert_eq!(minutes(9000), [2, 2881, 2991]);
         let file = OpenOptions::new().write(true).open(&samples.path).expect("opens");
-        file.write_all_at(&[1], MINUTES.offset(2990 * 60_000) + 100).expect("damages");
+        file.write_all_at(&[1], MINUTES.slot_offset_at(2990 * 60_000) + 100).expect("damages");
         assert_eq!(minutes(60), [2991]);
     }
 

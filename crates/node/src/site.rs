@@ -17,8 +17,9 @@ use strongroom_shardstore::{
 use strongroom_types::{DiskId, NodeId, Refusal};
 
 use crate::{
-    jobs::{IncomingMoves, ProofTurns},
+    arrivals::IncomingMoves,
     node::{Node, Settled},
+    proof_turns::ProofTurns,
 };
 
 pub(crate) use own::OwnDisks;
@@ -38,7 +39,7 @@ pub(crate) struct Site {
 }
 
 impl Site {
-    pub(crate) fn own(node: &Arc<Node>) -> Arc<Self> {
+    pub(crate) fn for_own_disks(node: &Arc<Node>) -> Arc<Self> {
         Arc::new(Self {
             id: node.id,
             node: Arc::clone(node),
@@ -51,12 +52,12 @@ impl Site {
         })
     }
 
-    pub(crate) fn keeper(&self) -> Arc<dyn DiskKeeper> {
+    pub(crate) fn keeper_of_all_disks(&self) -> Arc<dyn DiskKeeper> {
         Arc::clone(&self.disks) as _
     }
 
     /// Whether uploads or reads are running, so that background work must yield.
-    pub(crate) fn is_busy(&self) -> bool {
+    pub(crate) fn is_busy_with_uploads_or_reads(&self) -> bool {
         self.engine.is_busy() || self.disks.is_written()
     }
 }
@@ -79,7 +80,7 @@ pub(crate) trait Disks: DiskKeeper {
     /// Has a disk verify a permit, and erase what it names.
     async fn erase_proved(&self, disk: DiskId, proof: PermitProof) -> Result<EraseResult, NotErased>;
 
-    /// See [`strongroom_shardstore::LocalShards::tend`].
+    /// See [`strongroom_shardstore::LocalShards::run_erase_chore`].
     async fn tend(&self, disk: DiskId, chore: Chore) -> Result<ChoreResult, EraseError>;
 
     /// Has the disks' node sign a statement about an erasure.

@@ -15,7 +15,7 @@ use std::{
 
 use strongroom_custody::base::clock;
 use strongroom_engine::Catalog;
-use strongroom_machine::{error::broken, registrations};
+use strongroom_machine::{error::internal_refusal, registrations};
 use strongroom_proto::{
     convert,
     peer::{
@@ -33,11 +33,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status};
 
 use crate::{
-    jobs::{IncomingMoves, ProofTurns},
-    node::Node,
-    peer,
-    roster::Roster,
-    site::Site,
+    arrivals::IncomingMoves, node::Node, peer, proof_turns::ProofTurns, roster::Roster, site::Site,
     storage::calls::Briefing,
 };
 
@@ -68,7 +64,7 @@ pub(crate) struct Ward {
 
 impl Wards {
     /// Waits for a ward whose jobs have not begun.
-    pub(crate) async fn next(&self) -> Arc<Ward> {
+    pub(crate) async fn wait_for_new_ward(&self) -> Arc<Ward> {
         loop {
             if let Some((_, ward)) = lock(&self.new).pop_first() {
                 return ward;
@@ -77,15 +73,16 @@ impl Wards {
         }
     }
 
-    pub(crate) fn seeing_rollback(&self) -> Vec<NodeId> {
+    pub(crate) fn wards_seeing_rollback(&self) -> Vec<NodeId> {
         let sees = |ward: &&Arc<Ward>| !ward.over.is_cancelled() && ward.sees_rollback.load(Ordering::Relaxed);
         lock(&self.all).values().filter(sees).map(|ward| ward.id).collect()
     }
 
     /// A node's first check-in after a start never obeys. So jobs never outlive a start, after which a disk may be an
     /// older image.
-    fn note(&self, id: NodeId, report: &CheckInRequest) -> Option<Arc<Ward>> {
-        let (mut all, heard) = (lock(&self.all), (Instant::now(), report.clone()));
+    fn note_check_in(&self, id: NodeId, report: &CheckInRequest) -> Option<Arc<Ward>> {
+        let mut all = lock(&self.all);
+        let heard = (Instant::now(), report.clone());
         if !report.obeys {
             all.remove(&id)?.over.cancel();
             return None;
@@ -109,13 +106,13 @@ impl Wards {
 }
 
 impl Ward {
-    pub(crate) fn site(self: &Arc<Self>, node: &Arc<Node>) -> (Arc<Site>, Arc<WardDisks>) {
+    pub(crate) fn build_site(self: &Arc<Self>, node: &Arc<Node>) -> (Arc<Site>, Arc<WardDisks>) {
         let catalog: Arc<dyn Catalog> = Arc::new(commits::InNameOf { node: Arc::clone(node), ward: self.id });
         let disks = Arc::new(WardDisks { steward: Arc::clone(&node.member), ward: Arc::clone(self) });
         let site = Site {
             id: self.id,
             node: Arc::clone(node),
-            engine: node.engine.for_node(self.id, Arc::clone(&catalog)),
+            engine: node.engine.acting_for_node(self.id, Arc::clone(&catalog)),
             catalog,
             disks: Arc::clone(&disks) as _,
             proving: ProofTurns::default(),
@@ -126,12 +123,12 @@ impl Ward {
     }
 
     /// Looks at its last check-in.
-    pub(crate) fn reported<T>(&self, look: impl FnOnce(&CheckInRequest) -> T) -> T {
+    pub(crate) fn with_last_report<T>(&self, look: impl FnOnce(&CheckInRequest) -> T) -> T {
         look(&lock(&self.report).1)
     }
 
     /// Returns when this node is its steward no more.
-    pub(crate) async fn left(&self) {
+    pub(crate) async fn wait_until_gone(&self) {
         let deadline = || lock(&self.report).0 + SILENCE_MAX;
         while Instant::now() < deadline() && tokio::time::timeout_at(deadline(), self.over.cancelled()).await.is_err() {
         }
@@ -144,67 +141,78 @@ pub(crate) struct Steward(pub(crate) Arc<Node>);
 #[tonic::async_trait]
 impl StewardService for Steward {
     async fn check_in(&self, request: Request<CheckInRequest>) -> Result<Response<CheckInResponse>, Status> {
-        let answer = check_in(&self.0, peer::caller(&request)?, request.get_ref()).await;
+        let answer = answer_check_in(&self.0, peer::require_calling_node(&request)?, request.get_ref()).await;
         answer.map(Response::new).map_err(|refusal| status::from_refusal(&refusal))
     }
 
     async fn commit_for(&self, request: Request<CommitForRequest>) -> Result<Response<CommitForResponse>, Status> {
-        commits::lead(&self.0, peer::caller(&request)?, request.into_inner()).await.map(Response::new)
+        commits::commit_as_leader(&self.0, peer::require_calling_node(&request)?, request.into_inner())
+            .await
+            .map(Response::new)
     }
 }
 
-async fn check_in(node: &Node, caller: NodeId, report: &CheckInRequest) -> Result<CheckInResponse, Refusal> {
+async fn answer_check_in(node: &Node, caller: NodeId, report: &CheckInRequest) -> Result<CheckInResponse, Refusal> {
     let kind = |id| node.directory.node(id).map(|row| row.kind);
-    if !node.ready.serves() || kind(node.id) != Some(NodeKind::Catalogue) {
+    if !node.ready.is_serving() || kind(node.id) != Some(NodeKind::Catalogue) {
         let what = msg!("steward-not-ready", node = node.id);
         return Err(Refusal::new(Reason::NoLeader, Cite::NONE, what, msg!("hint-retry-shortly")));
     }
     if report.disks.len() > limits::PAGE_ROWS_MAX {
         return Err(Refusal::invalid(msg!("check-in-too-many-disks", max = limits::PAGE_ROWS_MAX)));
     }
-    let disks = report.disks.iter().map(|disk| convert::fixed("disk_id", &disk.disk_id));
+    let disks = report.disks.iter().map(|disk| convert::parse_fixed_bytes("disk_id", &disk.disk_id));
     let disks: Vec<DiskId> = disks.collect::<Result<_, _>>()?;
     let mut answer = CheckInResponse::default();
     // A stale roster would bring a removed node back, or undo a change of kind. So news comes only from a
     // linearizable read, and a check-in without news costs the leader nothing.
-    if roster_digest(node).map_err(broken)?.as_bytes()[..] != report.roster_digest {
-        let roster = Roster::read(&*node.catalog.read().await?).map_err(broken)?;
-        if roster.node(caller).is_some_and(|row| row.kind.serves()) {
+    if roster_digest(node).map_err(internal_refusal)?.as_bytes()[..] != report.roster_digest {
+        let roster = Roster::read(&*node.catalog.read().await?).map_err(internal_refusal)?;
+        if roster.node(caller).is_some_and(|row| row.kind.serves_catalogue()) {
             answer.genesis = node.genesis.to_bytes().into();
         }
         answer.roster_cbor = encode(&roster).into();
     }
-    if let Some(ward) = node.wards.note(caller, report) {
-        (answer.moves, answer.moved_bytes_per_second) = (ward.arrivals.told(), ward.arrivals.bytes_per_second());
+    if let Some(ward) = node.wards.note_check_in(caller, report) {
+        (answer.moves, answer.moved_bytes_per_second) =
+            (ward.arrivals.progress_for_ping(), ward.arrivals.bytes_per_second());
     }
     Ok(CheckInResponse {
-        reaches_caller: node.beats.answers(caller, node.boottime_ms()),
-        briefing_cbor: encode(&briefing(&*node.catalog.read_here()?, caller, &disks).map_err(broken)?).into(),
+        reaches_caller: node.beats.is_reachable(caller, node.boottime_ms()),
+        briefing_cbor: encode(&build_briefing(&*node.catalog.read_here()?, caller, &disks).map_err(internal_refusal)?)
+            .into(),
         wall_unix_ms: node.system.clock.wall().0,
         ..answer
     })
 }
 
 fn roster_digest(node: &Node) -> Result<blake3::Hash, RowError> {
-    let (applied, mut cached) = (*node.metastore.applied_watch().borrow(), lock(&node.wards.roster));
+    let applied = *node.metastore.watch_applied_index().borrow();
+    let mut cached = lock(&node.wards.roster);
     if let Some((_, digest)) = cached.filter(|(at, _)| *at == applied) {
         return Ok(digest);
     }
-    let digest = blake3::hash(&encode(&Roster::read(&*node.metastore.view().rows())?));
+    let digest = blake3::hash(&encode(&Roster::read(&*node.metastore.local_view().rows())?));
     *cached = Some((applied, digest));
     Ok(digest)
 }
 
-fn briefing(rows: &dyn Rows, ward: NodeId, disks: &[DiskId]) -> Result<Briefing, RowError> {
-    let (mut removed_disks, mut passes) = (Vec::new(), Vec::new());
+fn build_briefing(rows: &dyn Rows, ward: NodeId, disks: &[DiskId]) -> Result<Briefing, RowError> {
+    let mut removed_disks = Vec::new();
+    let mut passes = Vec::new();
     for disk in disks {
         if read::is_removed_disk(rows, ward, *disk)? {
             removed_disks.push(*disk);
         } else {
-            passes.extend(scrubs::of_disk(rows, *disk)?);
+            passes.extend(scrubs::progress_of_disk(rows, *disk)?);
         }
     }
-    Ok(Briefing { clock: clock::read(rows)?, turn: registrations::turn(rows, ward)?, removed_disks, scrubs: passes })
+    Ok(Briefing {
+        clock: clock::read(rows)?,
+        turn: registrations::last_update_number(rows, ward)?,
+        removed_disks,
+        scrubs: passes,
+    })
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -221,16 +229,16 @@ mod tests {
     async fn the_jobs_of_a_ward_begin_anew_after_its_restart_and_after_its_silence() {
         let wards = Wards::default();
         let checks_in = |obeys| {
-            wards.note(NodeId(4), &CheckInRequest { obeys, ..CheckInRequest::default() });
-            wards.next().now_or_never()
+            wards.note_check_in(NodeId(4), &CheckInRequest { obeys, ..CheckInRequest::default() });
+            wards.wait_for_new_ward().now_or_never()
         };
         assert!(checks_in(false).is_none(), "it only asks");
         let first = checks_in(true).expect("a ward");
-        assert!(checks_in(true).is_none() && first.left().now_or_never().is_none());
+        assert!(checks_in(true).is_none() && first.wait_until_gone().now_or_never().is_none());
 
-        assert!(checks_in(false).is_none() && first.left().now_or_never().is_some());
+        assert!(checks_in(false).is_none() && first.wait_until_gone().now_or_never().is_some());
         let (second, since) = (checks_in(true).expect("a ward again"), Instant::now());
-        second.left().await;
+        second.wait_until_gone().await;
         assert_eq!(since.elapsed().as_secs(), SILENCE_MAX.as_secs());
         assert!(checks_in(true).is_some());
     }

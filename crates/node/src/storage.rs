@@ -29,9 +29,9 @@ use crate::{
     member::{self, Member},
     metrics,
     peer::{self, Gate},
+    ports::{Ended, Listeners, PEER_DRAIN, Port},
     refusals::Refusals,
     roster::Roster,
-    run::{Ended, Listeners, PEER_DRAIN, Port},
     site::{OwnDisks, attest::Erased},
 };
 
@@ -56,9 +56,9 @@ struct State {
     moves: Vec<PingMove>,
     moved_bytes_per_second: u64,
     erased: Erased,
-    /// See [`kind::leftovers`].
+    /// See [`kind::leftover_key_and_metadata_paths`].
     leftovers: Vec<String>,
-    /// See [`kind::genesis_with_names`].
+    /// See [`kind::genesis_path_if_it_has_names`].
     genesis_with_names: Option<String>,
     /// What is free in the data folder.
     catalogue_room_bytes: Option<u64>,
@@ -70,14 +70,17 @@ pub(crate) async fn run(
     listeners: Listeners,
     shutdown: &mut BoxFuture<'_, ()>,
 ) -> anyhow::Result<Ended> {
-    let metrics_handle = metrics::install();
+    let metrics_handle = metrics::install_recorder();
     // The disks are locked first, so that a second process deletes nothing under a running one.
-    let member::Opened { member, client_tls, peer_tls, .. } = member::open(&config, NodeKind::Storage).await?;
-    let roster = kind::shed(&config)?;
-    member.directory.follow(roster.clone());
-    let (leftovers, genesis_with_names) = (kind::leftovers(&config)?, kind::genesis_with_names(&config)?);
+    let member::Opened { member, client_tls, peer_tls, .. } =
+        member::check_identity_and_open_disks(&config, NodeKind::Storage).await?;
+    let roster = kind::convert_to_storage_node(&config)?;
+    member.directory.refresh_from_roster(roster.clone());
+    let leftovers = kind::leftover_key_and_metadata_paths(&config)?;
+    let genesis_with_names = kind::genesis_path_if_it_has_names(&config)?;
     let state = Mutex::new(State { roster, leftovers, genesis_with_names, ..State::default() });
-    let (disks, refusals) = (Arc::new(OwnDisks(Arc::clone(&member))), Refusals::new().0);
+    let disks = Arc::new(OwnDisks(Arc::clone(&member)));
+    let refusals = Refusals::new().0;
     let gate = Gate { member: Arc::clone(&member), refusals: Arc::clone(&refusals), replica: None };
     let node = Arc::new(Storage { member, config, disks, refusals, state });
 
@@ -89,30 +92,33 @@ pub(crate) async fn run(
         tls: client_tls,
         limits: AcceptLimits::default(),
         tuning: NetTuning::CLIENTS,
-        routes: serve::clients(node.member.id, tonic::service::Routes::new(health_service)),
+        routes: serve::client_refusing_routes(node.member.id, tonic::service::Routes::new(health_service)),
         shards: None,
         refusals: Arc::clone(&node.refusals),
     };
     let peer_port = Port {
         listener: listeners.peer,
         tls: peer_tls,
-        limits: AcceptLimits::of_peers(),
+        limits: AcceptLimits::for_peers(),
         // Every catalogue node holds a connection here, and watches over it from its side.
         tuning: NetTuning { keepalive_interval: Duration::from_secs(60), ..NetTuning::LAN },
-        routes: gate.before(serve::peers(&node)),
-        shards: Some(peer::Shards::new(serve::shards(&node), gate, stopped.clone())),
+        routes: gate.wrap_with_peer_authentication(serve::peer_routes(&node)),
+        shards: Some(peer::Shards::new(serve::build_shard_port(&node), gate, stopped.clone())),
         refusals: Arc::clone(&node.refusals),
     };
     let mut clients = tokio::spawn(client_port.serve(stopped.clone()));
     let mut peers = tokio::spawn(peer_port.serve(stopped.clone()));
     let jobs = Jobs::new(stopped.clone(), Arc::new(strongroom_metastore::abort_process));
     if let (Some(listener), Some(handle)) = (listeners.metrics, metrics_handle) {
-        jobs.once("metrics", metrics::serve(listener, handle, Arc::clone(&node.member.ready), stopped));
+        jobs.spawn_finite(
+            "metrics",
+            metrics::serve_metrics_and_readiness(listener, handle, Arc::clone(&node.member.ready), stopped),
+        );
     }
     if listeners.tiles.map(drop).is_some() {
         tracing::warn!("listen.tiles is not served: a storage node has no ledger");
     }
-    jobs.spawn("upkeep", Arc::clone(&node).keep_up());
+    jobs.spawn("upkeep", Arc::clone(&node).run_background_jobs());
     tracing::info!(node_id = %node.member.id, peer = %node.config.listen.peer, "storage node runs");
 
     let ended = tokio::select! {
@@ -131,21 +137,22 @@ pub(crate) async fn run(
 }
 
 /// A retry may succeed: the storage node chooses again when its steward fails.
-pub(crate) fn not_steward(node: NodeId, caller: NodeId) -> Refusal {
+pub(crate) fn not_steward_refusal(node: NodeId, caller: NodeId) -> Refusal {
     Refusal::new(Reason::NoLeader, Cite::NONE, msg!("caller-not-steward", node, caller), msg!("hint-retry-shortly"))
 }
 
 impl Storage {
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn lock_state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn is_removed(&self, disk: DiskId) -> bool {
-        self.state().briefing.as_ref().is_some_and(|briefing| briefing.removed_disks.contains(&disk))
+    fn is_disk_removed(&self, disk: DiskId) -> bool {
+        self.lock_state().briefing.as_ref().is_some_and(|briefing| briefing.removed_disks.contains(&disk))
     }
 
-    fn status(&self) -> PingResponse {
-        let (status, state) = (self.member.status(&|disk| self.is_removed(disk)), self.state());
+    fn ping_response(&self) -> PingResponse {
+        let status = self.member.base_ping_response(&|disk| self.is_disk_removed(disk));
+        let state = self.lock_state();
         PingResponse {
             steward_node_id: state.steward.map_or(0, |steward| steward.0),
             moves: state.moves.clone(),
@@ -158,38 +165,40 @@ impl Storage {
     }
 
     /// The time for certificates and the cluster's clock, while a steward tells them.
-    fn time(&self) -> Option<(UnixMillis, ClockRow)> {
-        let state = self.state();
+    fn wall_time_and_clock_row(&self) -> Option<(UnixMillis, ClockRow)> {
+        let state = self.lock_state();
         let clock = state.steward.and(state.briefing.as_ref())?.clock.clone();
-        Some((clock.bounded_wall(self.member.system.clock.wall()).plus_ms(-clock.trial_ms), clock))
+        Some((clock.clamp_wall_time(self.member.system.clock.wall()).plus_ms(-clock.trial_ms), clock))
     }
 
-    async fn keep_up(self: Arc<Self>) {
-        let (time, is_removed) = (|| self.time(), |disk| self.is_removed(disk));
+    async fn run_background_jobs(self: Arc<Self>) {
+        let (time, is_removed) = (|| self.wall_time_and_clock_row(), |disk| self.is_disk_removed(disk));
         tokio::join!(
-            Box::pin(certificates::keep_valid(&self.member, None, &time)),
-            Box::pin(disk_changes::follow_file(&self.member, self.config.clone(), &is_removed)),
-            Box::pin(self.register()),
-            self.gauges(),
+            Box::pin(certificates::run_reload_and_renewal(&self.member, None, &time)),
+            Box::pin(disk_changes::keep_disks_matching_config(&self.member, self.config.clone(), &is_removed)),
+            Box::pin(self.keep_registration_current()),
+            self.keep_exporting_gauges(),
         );
     }
 
     /// Sends the registration at the start, and again whenever the node's row lags behind it.
-    async fn register(&self) {
-        let (mut is_known, mut joining) = (false, join::Joining::default());
+    async fn keep_registration_current(&self) {
+        let mut is_known = false;
+        let mut joining = join::Joining::default();
         loop {
-            if let Some((registration, turn)) = self.to_register(is_known) {
-                let request = join::signed(&self.member, &registration, turn, rules::NEWEST);
-                is_known |= joining.attempt(&self.member, &request).await;
+            if let Some((registration, turn)) = self.due_registration(is_known) {
+                let request = join::sign_join_request(&self.member, &registration, turn, rules::NEWEST);
+                is_known |= joining.try_to_join(&self.member, &request).await;
             }
             tokio::time::sleep(REGISTER_EVERY).await;
         }
     }
 
-    fn to_register(&self, is_known: bool) -> Option<(Registration, u64)> {
+    fn due_registration(&self, is_known: bool) -> Option<(Registration, u64)> {
         let member = &self.member;
-        let disks: Vec<_> = member.local.0.folders().into_keys().filter(|disk| !self.is_removed(*disk)).collect();
-        let state = self.state();
+        let disks: Vec<_> =
+            member.local.0.disk_folders().into_keys().filter(|disk| !self.is_disk_removed(*disk)).collect();
+        let state = self.lock_state();
         let kind = if state.leftovers.is_empty() { NodeKind::Storage } else { NodeKind::Catalogue };
         let is_due = match state.roster.node(member.id) {
             // The genesis registers its own nodes.
@@ -197,31 +206,39 @@ impl Storage {
             Some(row) => {
                 let is_new = |disk: &DiskId| row.disks.iter().all(|known| known.id != *disk);
                 !is_known
-                    || state.steward.is_some() && (row.kind.after_report(kind) != row.kind || disks.iter().any(is_new))
+                    || state.steward.is_some()
+                        && (row.kind.kind_after_report(kind) != row.kind || disks.iter().any(is_new))
             }
         };
         let registration = member.registration.as_ref().filter(|_| is_due)?.clone();
         Some((Registration { disks, kind, ..registration }, state.briefing.as_ref().map_or(0, |told| told.turn)))
     }
 
-    async fn gauges(&self) {
+    async fn keep_exporting_gauges(&self) {
         let member = &self.member;
         loop {
-            member.local.stat().iter().filter(|stat| !self.is_removed(stat.disk)).for_each(metrics::disk);
+            member
+                .local
+                .disk_stats()
+                .iter()
+                .filter(|stat| !self.is_disk_removed(stat.disk))
+                .for_each(metrics::set_disk_gauges);
             for (certificate, files) in ["server", "peer"].into_iter().zip(&member.certificates) {
-                metrics::certificate_end(certificate, files.facts().not_after);
+                metrics::set_certificate_expiry(certificate, files.certificate_facts().not_after);
             }
             let wall = member.system.clock.wall();
-            for pass in self.state().briefing.iter().flat_map(|briefing| &briefing.scrubs) {
-                metrics::scrubbed(pass, wall.since_ms(pass.finished.map_or(pass.began, |last| last.at)));
+            for pass in self.lock_state().briefing.iter().flat_map(|briefing| &briefing.scrubs) {
+                metrics::set_scrub_age(pass, wall.ms_since(pass.finished.map_or(pass.began, |last| last.at)));
             }
-            metrics::storage_node(member.id);
-            metrics::upkeep();
+            metrics::set_storage_node_flag(member.id);
+            metrics::drain_histograms();
             // A folder that cannot be searched may hold keys.
-            let leftovers = kind::leftovers(&self.config).unwrap_or_else(|error| vec![format!("{error:#}")]);
-            self.state().leftovers = leftovers;
-            let room = self.config.meta_dir.parent().and_then(|data| strongroom_shardstore::space(data).ok());
-            self.state().catalogue_room_bytes = room.map(|room| room.available_bytes);
+            let leftovers =
+                kind::leftover_key_and_metadata_paths(&self.config).unwrap_or_else(|error| vec![format!("{error:#}")]);
+            self.lock_state().leftovers = leftovers;
+            let room =
+                self.config.meta_dir.parent().and_then(|data| strongroom_shardstore::file_system_space(data).ok());
+            self.lock_state().catalogue_room_bytes = room.map(|room| room.available_bytes);
             tokio::time::sleep(GAUGES_EVERY).await;
         }
     }

@@ -23,25 +23,25 @@ pub(crate) struct Streams {
 
 impl Streams {
     /// Asks uploads to commit what they have and to end.
-    pub(crate) fn stop(&self) {
+    pub(crate) fn signal_stop(&self) {
         self.stopping.send_replace(true);
     }
 
     /// Returns when the node stops.
-    pub(crate) async fn stopped(&self) {
+    pub(crate) async fn wait_for_stop_signal(&self) {
         let _ = self.stopping.subscribe().wait_for(|stopping| *stopping).await;
     }
 }
 
 /// Ends `answers` and frees their resources when the client has not taken one for `patience`. The transport polls for
 /// an answer when it has space to send it, so a stream that is not polled has a stalled client.
-pub(crate) fn until_stalled<T: Send + 'static>(
+pub(crate) fn with_stall_timeout<T: Send + 'static>(
     answers: impl Stream<Item = Result<T, Status>> + Send + 'static,
     patience: Duration,
 ) -> impl Stream<Item = Result<T, Status>> + Send {
     let state = Watched::Open { answers: answers.boxed(), ready_since: Some(Instant::now()) };
     let state = Arc::new(Mutex::new(state));
-    tokio::spawn(watch(Arc::downgrade(&state), patience));
+    tokio::spawn(watch_for_stall(Arc::downgrade(&state), patience));
     UntilStalled(state)
 }
 
@@ -74,21 +74,24 @@ impl<T> Stream for UntilStalled<T> {
             Watched::Stalled => {
                 *state = Watched::Over;
                 let why = msg!("read-stream-idle-timeout");
-                Poll::Ready(Some(Err(strongroom_proto::status::failure(tonic::Code::DeadlineExceeded, &why))))
+                Poll::Ready(Some(Err(strongroom_proto::status::non_refusal_status(
+                    tonic::Code::DeadlineExceeded,
+                    &why,
+                ))))
             }
             Watched::Over => Poll::Ready(None),
         }
     }
 }
 
-async fn watch<T>(state: Weak<Mutex<Watched<T>>>, patience: Duration) {
-    while let Some(look_again_at) = look(&state, patience) {
+async fn watch_for_stall<T>(state: Weak<Mutex<Watched<T>>>, patience: Duration) {
+    while let Some(look_again_at) = end_if_stalled(&state, patience) {
         tokio::time::sleep_until(look_again_at).await;
     }
 }
 
 /// Checks for a stall, and returns the time of the next check; `None` if the stream has ended.
-fn look<T>(state: &Weak<Mutex<Watched<T>>>, patience: Duration) -> Option<Instant> {
+fn end_if_stalled<T>(state: &Weak<Mutex<Watched<T>>>, patience: Duration) -> Option<Instant> {
     let state = state.upgrade()?;
     let mut state = state.lock().unwrap_or_else(PoisonError::into_inner);
     let now = Instant::now();
@@ -110,7 +113,9 @@ mod tests {
     const TIMEOUT: Duration = Duration::from_secs(60);
 
     /// A stream of answers, and an `Arc` that the stream holds a clone of.
-    fn counted(numbers: usize) -> (Arc<()>, impl Stream<Item = Result<usize, Status>> + Send + 'static) {
+    fn numbers_stream_with_drop_probe(
+        numbers: usize,
+    ) -> (Arc<()>, impl Stream<Item = Result<usize, Status>> + Send + 'static) {
         let held = Arc::new(());
         let inside = Arc::clone(&held);
         let answers = futures::stream::iter(0..numbers).map(move |number| {
@@ -122,8 +127,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_client_that_takes_nothing_loses_the_stream_and_hears_why() {
-        let (held, answers) = counted(3);
-        let mut answers = Box::pin(until_stalled(answers, TIMEOUT));
+        let (held, answers) = numbers_stream_with_drop_probe(3);
+        let mut answers = Box::pin(with_stall_timeout(answers, TIMEOUT));
         assert_eq!(answers.next().await.expect("goes on").expect("an answer"), 0);
         tokio::time::sleep(TIMEOUT / 2).await;
         assert_eq!(answers.next().await.expect("goes on").expect("an answer"), 1);
@@ -141,7 +146,7 @@ mod tests {
             tokio::time::sleep(TIMEOUT * 5).await;
             Ok::<_, Status>(number)
         });
-        let answers: Vec<_> = until_stalled(slow, TIMEOUT).collect().await;
+        let answers: Vec<_> = with_stall_timeout(slow, TIMEOUT).collect().await;
         assert!(answers.len() == 2 && answers.iter().all(Result::is_ok), "{answers:?}");
     }
 }

@@ -33,47 +33,47 @@ enum Sends {
 }
 
 /// Refuses calls that do not exist and callers who are not registered. Passes other calls on.
-pub(crate) async fn guard(State(edge): State<Edge>, request: Request, next: Next) -> Response {
+pub(crate) async fn refuse_unknown_call_or_caller(State(edge): State<Edge>, request: Request, next: Next) -> Response {
     let path = request.uri().path();
-    let sends = known().get(path);
+    let sends = known_methods().get(path);
     if sends.is_some() || !path.starts_with(OURS) {
         let span = tracing::info_span!("rpc", method = path);
         let Some(caller) = request.extensions().get::<PeerIdentity>().cloned() else { return next.run(request).await };
         if sends.is_some()
-            && let Err(refused) = edge.admit(&caller).await
+            && let Err(refused) = edge.admit_caller(&caller).await
         {
             return refused.into_http();
         }
-        let held = edge.budget.call(caller.key);
+        let held = edge.budget.empty_claim_for_call(caller.key);
         let request = match sends {
             Some(Sends::Stream) => request,
-            Some(Sends::Message) | None => bodies::bounded(&held, request),
+            Some(Sends::Message) | None => bodies::with_time_and_memory_limits(&held, request),
         };
         return next.run(request).instrument(span).await;
     }
-    let refusal = no_such_call(path);
-    metrics::refused(refusal.reason);
+    let refusal = no_such_call_refusal(path);
+    metrics::count_refusal(refusal.reason);
     if let Some(caller) = request.extensions().get::<PeerIdentity>() {
-        note(&edge, caller, path, &refusal).await;
+        record_unknown_call(&edge, caller, path, &refusal).await;
     }
     status::from_refusal(&refusal).into_http()
 }
 
 /// Records the attempt under the caller's name if the key is registered. Otherwise it is only counted, so that unknown
 /// callers cannot fill the ledger.
-async fn note(edge: &Edge, caller: &PeerIdentity, path: &str, refusal: &Refusal) {
+async fn record_unknown_call(edge: &Edge, caller: &PeerIdentity, path: &str, refusal: &Refusal) {
     let source = caller.address.ip();
-    match edge.is_registered(&caller.key).await {
-        Ok(false) => edge.refusals.unknown_key(source),
+    match edge.was_key_ever_registered(&caller.key).await {
+        Ok(false) => edge.refusals.count_unknown_key(source),
         // The command that makes the record looks the caller up again.
         Ok(true) | Err(_) => {
             let at = AtEdge { key: caller.key, source, act: Act::NoSuchCall, call: path, item: None };
-            edge.refusals.note(at, refusal).await;
+            edge.refusals.queue_for_ledger(at, refusal).await;
         }
     }
 }
 
-fn no_such_call(path: &str) -> Refusal {
+fn no_such_call_refusal(path: &str) -> Refusal {
     let call: String = path.chars().take(200).collect();
     Refusal::new(
         Reason::NoSuchAct,
@@ -84,7 +84,7 @@ fn no_such_call(path: &str) -> Refusal {
 }
 
 /// `/package.Service/Method` of every call on the client port.
-fn known() -> &'static HashMap<String, Sends> {
+fn known_methods() -> &'static HashMap<String, Sends> {
     static KNOWN: OnceLock<HashMap<String, Sends>> = OnceLock::new();
     KNOWN.get_or_init(|| {
         let files = FileDescriptorSet::decode(DESCRIPTORS).expect("the build wrote these descriptors");
@@ -110,16 +110,16 @@ mod tests {
     #[test]
     fn the_calls_of_clients_are_known_and_those_of_peers_and_deleters_are_not() {
         for call in ["/strongroom.ingest.v1.IngestService/Seal", "/strongroom.cluster.v1.ClusterService/ShowStatus"] {
-            assert_eq!(known().get(call), Some(&Sends::Message), "{call}");
+            assert_eq!(known_methods().get(call), Some(&Sends::Message), "{call}");
         }
-        assert_eq!(known().get("/strongroom.ingest.v1.IngestService/Upload"), Some(&Sends::Stream));
+        assert_eq!(known_methods().get("/strongroom.ingest.v1.IngestService/Upload"), Some(&Sends::Stream));
         for call in [
             "/strongroom.catalog.v1.CatalogService/DeleteItem",
             "/strongroom.peer.v1.MetaService/Propose",
             "/strongroom.cluster.v1.ClusterService/Format",
         ] {
-            assert!(!known().contains_key(call), "{call}");
+            assert!(!known_methods().contains_key(call), "{call}");
         }
-        assert!(known().keys().all(|call| call.starts_with(OURS)));
+        assert!(known_methods().keys().all(|call| call.starts_with(OURS)));
     }
 }

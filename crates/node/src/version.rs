@@ -11,27 +11,27 @@ use strongroom_proto::cluster::NodeStatus;
 static COMMIT: OnceLock<&str> = OnceLock::new();
 
 /// Sets the commit that the program was built from. Only the first call has an effect.
-pub fn set_commit(commit: &'static str) {
+pub fn set_build_commit(commit: &'static str) {
     COMMIT.get_or_init(|| commit);
 }
 
 #[must_use]
-pub fn commit() -> &'static str {
+pub fn build_commit() -> &'static str {
     COMMIT.get().unwrap_or(&"unknown")
 }
 
 /// The text that `--version` prints after the program's name. Scripts read it, so it is the same in every language.
-pub fn line() -> &'static str {
+pub fn version_text() -> &'static str {
     static LINE: OnceLock<String> = OnceLock::new();
     LINE.get_or_init(|| {
-        let (version, commit, rules) = (env!("CARGO_PKG_VERSION"), commit(), rules::NEWEST);
+        let (version, commit, rules) = (env!("CARGO_PKG_VERSION"), build_commit(), rules::NEWEST);
         format!("{version} (commit {commit}, data version {DATA_VERSION}, rules version {rules})")
     })
 }
 
 /// The nodes that support no rules version after `version`, if another node does.
 #[must_use]
-pub fn holding_back(version: u32, nodes: &[NodeStatus]) -> Vec<String> {
+pub fn nodes_blocking_upgrade(version: u32, nodes: &[NodeStatus]) -> Vec<String> {
     let (newer, older): (Vec<_>, Vec<_>) = nodes.iter().partition(|node| node.rules_version > Some(version));
     if newer.is_empty() { Vec::new() } else { older.into_iter().map(|node| node.name.clone()).collect() }
 }

@@ -8,10 +8,10 @@ use std::{
 
 use futures::future::join_all;
 use strongroom_custody::keeping::jump::{ClockJumpRow, JUMP_MS_MIN};
-use strongroom_i18n::units::length_text;
+use strongroom_i18n::{lists, units::format_duration};
 use strongroom_proto::peer::{PingRequest, PingResponse};
 use strongroom_topology::NodeRow;
-use strongroom_types::{Joint, Message, NodeId, msg};
+use strongroom_types::{Message, NodeId, msg};
 
 use crate::{agreed_clock::OFFSET_MS_MAX, jobs, node::Node};
 
@@ -29,37 +29,38 @@ pub(crate) struct Views {
 
 impl Views {
     /// The views from the cached pings of the last few seconds.
-    pub(crate) fn lately(node: &Node) -> Self {
-        let (nodes, now_ms) = (node.directory.others(node.id), node.boottime_ms());
+    pub(crate) fn from_recent_pings(node: &Node) -> Self {
+        let (nodes, now_ms) = (node.directory.other_nodes_not_removed(node.id), node.boottime_ms());
         let ids = || nodes.iter().map(|row| row.id).chain([node.id]);
         Self {
-            answers: ids().filter_map(|id| Some((id, node.beats.fresh(id, now_ms)?))).collect(),
-            changing: ids().filter(|id| node.beats.is_changing(*id, now_ms)).collect(),
-            blind: blind(node),
+            answers: ids().filter_map(|id| Some((id, node.beats.fresh_answer(id, now_ms)?))).collect(),
+            changing: ids().filter(|id| node.beats.is_reachability_changing(*id, now_ms)).collect(),
+            blind: storage_node_ids(node),
         }
     }
 
     /// Makes every catalogue node ping every other node now.
-    pub(crate) async fn probed(node: &Node) -> Self {
-        let unanswered = jobs::unanswered(node).await;
-        let others = node.directory.others(node.id).into_iter().filter(|row| !unanswered.contains(&row.id));
-        let asked: Vec<_> = others.map(|row| probe(node, row)).collect();
+    pub(crate) async fn from_fresh_pings(node: &Node) -> Self {
+        let unanswered = jobs::find_silent_nodes_by_ping(node).await;
+        let others =
+            node.directory.other_nodes_not_removed(node.id).into_iter().filter(|row| !unanswered.contains(&row.id));
+        let asked: Vec<_> = others.map(|row| fetch_fresh_view(node, row)).collect();
         let mut answers: BTreeMap<_, _> = join_all(asked).await.into_iter().flatten().collect();
         answers.insert(
             node.id,
-            PingResponse { unreached_node_ids: unanswered.iter().map(|id| id.0).collect(), ..node.ping() },
+            PingResponse { unreached_node_ids: unanswered.iter().map(|id| id.0).collect(), ..node.ping_response() },
         );
-        Self { answers, changing: BTreeSet::new(), blind: blind(node) }
+        Self { answers, changing: BTreeSet::new(), blind: storage_node_ids(node) }
     }
 
     /// The answers that include a view; older releases send none.
-    pub(crate) fn known(&self) -> impl Iterator<Item = (NodeId, &PingResponse)> {
+    pub(crate) fn known_views(&self) -> impl Iterator<Item = (NodeId, &PingResponse)> {
         self.answers.iter().filter(|(_, answer)| answer.wall_unix_ms.is_some()).map(|(id, answer)| (*id, answer))
     }
 
     /// Broken links: pairs whose first node does not reach the second, although the second is running.
-    pub(crate) fn cuts(&self) -> Vec<(NodeId, NodeId)> {
-        let steady = || self.known().filter(|(id, _)| !self.changing.contains(id) && !self.blind.contains(id));
+    pub(crate) fn broken_links(&self) -> Vec<(NodeId, NodeId)> {
+        let steady = || self.known_views().filter(|(id, _)| !self.changing.contains(id) && !self.blind.contains(id));
         let runs = |to: &NodeId| {
             !self.changing.contains(to) && steady().any(|(_, any)| !any.unreached_node_ids.contains(&to.0))
         };
@@ -69,13 +70,13 @@ impl Views {
     }
 
     /// The broken links between nodes that stay, as one message per source node.
-    pub(crate) fn cut_concerns(&self, stays: impl Fn(NodeId) -> bool) -> Vec<Message> {
-        let cuts: Vec<_> = self.cuts().into_iter().filter(|(from, to)| stays(*from) && stays(*to)).collect();
+    pub(crate) fn broken_link_concerns(&self, stays: impl Fn(NodeId) -> bool) -> Vec<Message> {
+        let cuts: Vec<_> = self.broken_links().into_iter().filter(|(from, to)| stays(*from) && stays(*to)).collect();
         let told = |cuts: &[(NodeId, NodeId)]| {
             msg!(
                 "health-line-cut",
                 node = cuts[0].0,
-                others = Joint::Comma.of(cuts.iter().map(|(_, to)| to.to_string()))
+                others = lists::first_few_and_rest_count(cuts.iter().map(|(_, to)| to.to_string()))
             )
         };
         cuts.chunk_by(|one, next| one.0 == next.0).map(told).collect()
@@ -89,28 +90,30 @@ impl Views {
             })
         };
         let jumped = jump.map(|ClockJumpRow { seq, by_ms, back, .. }| match back {
-            None => msg!("health-clocks-jumped", offset = offset_text(by_ms), record = seq.0),
-            Some(back) => msg!("health-clocks-jumped-back", offset = offset_text(by_ms), first = seq.0, last = back.0),
+            None => msg!("health-clocks-jumped", offset = describe_clock_offset(by_ms), record = seq.0),
+            Some(back) => {
+                msg!("health-clocks-jumped-back", offset = describe_clock_offset(by_ms), first = seq.0, last = back.0)
+            }
         });
-        jumped.into_iter().chain(self.known().filter_map(move |(node, answer)| match answer.clock_offset_ms {
+        jumped.into_iter().chain(self.known_views().filter_map(move |(node, answer)| match answer.clock_offset_ms {
             None => (!self.changing.contains(&node)).then(|| msg!("node-time-unknown", node)),
             Some(ms) if ms.unsigned_abs() <= OFFSET_MS_MAX => None,
             Some(ms) if has_stayed(ms) => Some(msg!("health-clock-stayed", node)),
-            Some(ms) => Some(msg!("health-clock-out", node, offset = offset_text(ms))),
+            Some(ms) => Some(msg!("health-clock-out", node, offset = describe_clock_offset(ms))),
         }))
     }
 }
 
-fn blind(node: &Node) -> BTreeSet<NodeId> {
-    node.directory.nodes().iter().filter(|row| !row.kind.serves()).map(|row| row.id).collect()
+fn storage_node_ids(node: &Node) -> BTreeSet<NodeId> {
+    node.directory.nodes().iter().filter(|row| !row.kind.serves_catalogue()).map(|row| row.id).collect()
 }
 
 /// To the nearest second.
-fn offset_text(ms: i64) -> String {
-    length_text(ms.saturating_add(ms.signum() * 500))
+fn describe_clock_offset(ms: i64) -> String {
+    format_duration(ms.saturating_add(ms.signum() * 500))
 }
 
-async fn probe(node: &Node, other: NodeRow) -> Option<(NodeId, PingResponse)> {
+async fn fetch_fresh_view(node: &Node, other: NodeRow) -> Option<(NodeId, PingResponse)> {
     let (mut client, request) = (node.meta_client(&other)?, PingRequest { probe: true, ..PingRequest::default() });
     Some((other.id, tokio::time::timeout(PROBE_TIMEOUT, client.ping(request)).await.ok()?.ok()?.into_inner()))
 }
@@ -132,11 +135,25 @@ mod tests {
                 changing: BTreeSet::new(),
                 blind: [NodeId(4)].into(),
             };
-            views.cuts().iter().map(|(from, to)| (from.0, to.0)).collect::<Vec<_>>()
+            views.broken_links().iter().map(|(from, to)| (from.0, to.0)).collect::<Vec<_>>()
         };
         assert_eq!(cuts(&[&[], &[3], &[2]]), [(2, 3), (3, 2)]);
         assert_eq!(cuts(&[&[3], &[]]), [(1, 3)]);
         assert_eq!(cuts(&[&[3], &[3]]), []);
         assert_eq!(cuts(&[&[5], &[5], &[5], &[]]), [], "the storage node has not asked n5");
+    }
+
+    #[test]
+    fn a_node_that_reaches_none_of_a_hundred_names_only_a_few() {
+        let answer =
+            |unreached_node_ids| PingResponse { wall_unix_ms: Some(1), unreached_node_ids, ..Default::default() };
+        let views = Views {
+            answers: [(NodeId(1), answer((2..=101).collect())), (NodeId(2), answer(Vec::new()))].into(),
+            changing: BTreeSet::new(),
+            blind: BTreeSet::new(),
+        };
+        let concerns = views.broken_link_concerns(|_| true);
+        assert_eq!(concerns.len(), 1);
+        assert!(concerns[0].render_english().contains("n9, and 92 more"), "{concerns:?}");
     }
 }

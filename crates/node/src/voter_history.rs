@@ -80,21 +80,26 @@ impl VoterHistory {
     }
 
     /// Trusts voters that proved their vote, because the genesis voters may all be gone.
-    pub(crate) fn believe(&mut self, voters: impl IntoIterator<Item = NodeId>) {
+    pub(crate) fn trust_proved_voters(&mut self, voters: impl IntoIterator<Item = NodeId>) {
         self.proved.extend(voters);
     }
 
     /// The newest known voters except this node. Their answers are needed.
-    pub(crate) fn voters(&self) -> BTreeSet<NodeId> {
-        self.newest(&self.believed()).iter().flatten().copied().filter(|voter| *voter != self.own).collect()
+    pub(crate) fn other_newest_voters(&self) -> BTreeSet<NodeId> {
+        self.newest_voter_sets(&self.trusted_nodes())
+            .iter()
+            .flatten()
+            .copied()
+            .filter(|voter| *voter != self.own)
+            .collect()
     }
 
     /// The voters' addresses from all answers, trusted or not.
-    pub(crate) fn addresses(&self) -> impl Iterator<Item = &(NodeId, String)> {
+    pub(crate) fn other_voter_addresses(&self) -> impl Iterator<Item = &(NodeId, String)> {
         self.heard.values().flat_map(|heard| &heard.addresses).filter(|(voter, _)| *voter != self.own)
     }
 
-    pub(crate) fn note(&mut self, from: NodeId, answer: &PingResponse) {
+    pub(crate) fn note_answer(&mut self, from: NodeId, answer: &PingResponse) {
         // An older release does not report the voters, so its answer is useless.
         let Some(known) = &answer.voters else { return };
         let knows_cluster = answer.applied_index > 0;
@@ -126,8 +131,8 @@ impl VoterHistory {
         }
     }
 
-    pub(crate) fn verdict(&self) -> Verdict {
-        let believed = self.believed();
+    pub(crate) fn decide_if_node_was_voter(&self) -> Verdict {
+        let believed = self.trusted_nodes();
         let heard = || self.heard.iter().filter(|(from, _)| believed.contains(from));
         // A node that is catching up has stale information, so only nodes that know the newest voters decide.
         let newest = heard().map(|(_, heard)| heard.newest).max();
@@ -135,7 +140,7 @@ impl VoterHistory {
         if witness.is_none() && heard().any(|(_, heard)| heard.is_witness) {
             return Verdict::Unclear;
         }
-        let sets = self.newest(&believed);
+        let sets = self.newest_voter_sets(&believed);
         if let Some((witness, heard)) = witness {
             if self.heard.values().any(|other| other.newest > heard.newest) && self.is_restored {
                 return Verdict::Unclear;
@@ -145,7 +150,7 @@ impl VoterHistory {
             }
         }
         // Once a cluster exists, a node that knows of none is as new as this one, and its answer does not count.
-        let is_created = self.is_created();
+        let is_created = self.is_cluster_created();
         let answered = |voter: &NodeId| self.heard.get(voter).and_then(|heard| heard.answered);
         let counts = |voter: &&NodeId| answered(voter).is_some_and(|knows_cluster| knows_cluster || !is_created);
         let is_enough = |set: &BTreeSet<NodeId>| {
@@ -164,22 +169,22 @@ impl VoterHistory {
     }
 
     /// The index of the entry that names the newest voters.
-    pub(crate) fn newest_index(&self) -> u64 {
-        let believed = self.believed();
+    pub(crate) fn newest_membership_index(&self) -> u64 {
+        let believed = self.trusted_nodes();
         let heard = self.heard.iter().filter(|(from, _)| believed.contains(from));
         heard.map(|(_, heard)| heard.newest).max().unwrap_or_default().1
     }
 
     /// Whether there is a cluster already.
-    pub(crate) fn is_created(&self) -> bool {
-        let believed = self.believed();
+    pub(crate) fn is_cluster_created(&self) -> bool {
+        let believed = self.trusted_nodes();
         self.heard.iter().any(|(from, heard)| believed.contains(from) && heard.answered == Some(true))
     }
 
     /// The trusted nodes: voters that proved their vote, and transitively the voters that they name. Other nodes'
     /// answers only add addresses to ask: a lie could otherwise keep every empty node out, or let a wiped voter pass as
     /// new.
-    fn believed(&self) -> BTreeSet<NodeId> {
+    fn trusted_nodes(&self) -> BTreeSet<NodeId> {
         let mut believed = self.proved.clone();
         loop {
             let before = believed.len();
@@ -193,7 +198,7 @@ impl VoterHistory {
     }
 
     /// The newest sets of voters that a trusted node names.
-    fn newest(&self, believed: &BTreeSet<NodeId>) -> &[BTreeSet<NodeId>] {
+    fn newest_voter_sets(&self, believed: &BTreeSet<NodeId>) -> &[BTreeSet<NodeId>] {
         let heard = self.heard.iter().filter(|(from, heard)| believed.contains(from) && !heard.sets.is_empty());
         let newest = heard.map(|(_, heard)| heard).max_by_key(|heard| heard.newest);
         newest.map_or_else(|| std::slice::from_ref(&self.genesis_voters), |heard| &heard.sets[..])
@@ -205,10 +210,10 @@ mod tests {
     use strongroom_proto::peer::{KnownVoters, Voter, VoterSet};
 
     use super::*;
-    use crate::jobs::testing::genesis;
+    use crate::jobs::testing::sample_genesis;
 
     /// An answer from text like `1 2 3 | 1 3 4 @ 7`: two sets of voters since entry 7, with the whole log applied.
-    fn knows(text: &str, have_voted: &[u64]) -> PingResponse {
+    fn ping_response_with_voters(text: &str, have_voted: &[u64]) -> PingResponse {
         let (sets, since) = text.split_once('@').expect("sets and an entry");
         let set = |text: &str| VoterSet {
             voters: text
@@ -223,34 +228,49 @@ mod tests {
         PingResponse { applied_index: log_index, have_voted: have_voted.to_vec(), voters, ..PingResponse::default() }
     }
 
-    fn verdict(own: u64, answers: &[(u64, PingResponse)]) -> Verdict {
-        let mut history = VoterHistory::new(NodeId(own), &genesis(3));
+    fn verdict_from_answers(own: u64, answers: &[(u64, PingResponse)]) -> Verdict {
+        let mut history = VoterHistory::new(NodeId(own), &sample_genesis(3));
         for (from, answer) in answers {
-            history.note(NodeId(*from), answer);
+            history.note_answer(NodeId(*from), answer);
         }
-        history.verdict()
+        history.decide_if_node_was_voter()
     }
 
     #[test]
     fn a_node_is_new_when_no_majority_can_know_otherwise() {
-        let new = || knows("@0", &[]);
-        let first = || knows("1 2 3 @ 9", &[1, 2]);
-        let newer = || knows("1 4 5 @ 30", &[1, 2, 3, 4, 5]);
-        let lie = |have_voted: &[u64]| knows("9 @ 99", have_voted);
+        let new = || ping_response_with_voters("@0", &[]);
+        let first = || ping_response_with_voters("1 2 3 @ 9", &[1, 2]);
+        let newer = || ping_response_with_voters("1 4 5 @ 30", &[1, 2, 3, 4, 5]);
+        let lie = |have_voted: &[u64]| ping_response_with_voters("9 @ 99", have_voted);
         let has_voted = |witness| Verdict::HasVoted { witness: NodeId(witness) };
         for (what, own, answers, expected) in [
             ("a cluster begins", 1, vec![(2, new()), (3, new())], Verdict::New),
             ("one does not answer", 1, vec![(2, new())], Verdict::Unclear),
-            ("the first voter made the group", 1, vec![(2, knows("1 2 3 @ 9", &[]))], has_voted(2)),
+            ("the first voter made the group", 1, vec![(2, ping_response_with_voters("1 2 3 @ 9", &[]))], has_voted(2)),
             ("a voter starts late", 3, vec![(1, first()), (2, first())], Verdict::New),
             ("another empty one says nothing", 3, vec![(1, first()), (2, new())], Verdict::Unclear),
             ("a voter was wiped", 2, vec![(1, first())], has_voted(1)),
             ("a learner", 5, vec![(1, first()), (2, first())], Verdict::New),
             ("a learner, and one voter", 5, vec![(1, first())], Verdict::Unclear),
-            ("approved, the group has not followed", 4, vec![(3, knows("1 2 3 @ 9", &[1, 2, 3, 4]))], has_voted(3)),
-            ("in the log, and not applied", 4, vec![(3, knows("1 2 3 | 1 3 4 @ 9", &[1, 2, 3]))], has_voted(3)),
-            ("replaced", 2, vec![(3, knows("1 3 4 @ 9", &[1, 2, 3, 4]))], has_voted(3)),
-            ("replaced, and named by the new one", 2, vec![(3, knows("1 3 4 @ 9", &[])), (4, newer())], has_voted(4)),
+            (
+                "approved, the group has not followed",
+                4,
+                vec![(3, ping_response_with_voters("1 2 3 @ 9", &[1, 2, 3, 4]))],
+                has_voted(3),
+            ),
+            (
+                "in the log, and not applied",
+                4,
+                vec![(3, ping_response_with_voters("1 2 3 | 1 3 4 @ 9", &[1, 2, 3]))],
+                has_voted(3),
+            ),
+            ("replaced", 2, vec![(3, ping_response_with_voters("1 3 4 @ 9", &[1, 2, 3, 4]))], has_voted(3)),
+            (
+                "replaced, and named by the new one",
+                2,
+                vec![(3, ping_response_with_voters("1 3 4 @ 9", &[])), (4, newer())],
+                has_voted(4),
+            ),
             // n1 was down when n4 and n5 replaced n2 and n3 as voters.
             ("newer voters", 6, vec![(1, first()), (3, newer()), (4, newer())], Verdict::New),
             ("newer voters, too few", 6, vec![(2, first()), (3, newer()), (4, newer())], Verdict::Unclear),
@@ -258,14 +278,14 @@ mod tests {
             ("somebody lies that there is a cluster", 1, vec![(2, new()), (3, new()), (9, lie(&[1]))], Verdict::New),
             ("somebody lies that he alone votes", 3, vec![(9, lie(&[]))], Verdict::Unclear),
         ] {
-            assert_eq!(verdict(own, &answers), expected, "{what}");
+            assert_eq!(verdict_from_answers(own, &answers), expected, "{what}");
         }
     }
 
     #[test]
     fn a_former_voter_returns_once_no_other_one_believes_an_earlier_set() {
         let says = |behind: &[u64], empty: &[u64]| {
-            let mut answer = knows("1 4 5 @ 30", &[1, 2, 3, 4, 5]);
+            let mut answer = ping_response_with_voters("1 4 5 @ 30", &[1, 2, 3, 4, 5]);
             let known = answer.voters.as_mut().expect("it names voters");
             (known.behind_node_ids, known.empty_node_ids, known.lists_behind) = (behind.into(), empty.into(), true);
             vec![(1, answer.clone()), (4, answer)]
@@ -279,55 +299,64 @@ mod tests {
             (
                 "only a node that is behind knows",
                 2,
-                vec![(1, knows("1 2 3 @ 9", &[2])), (3, knows("1 2 3 @ 12", &[]))],
+                vec![
+                    (1, ping_response_with_voters("1 2 3 @ 9", &[2])),
+                    (3, ping_response_with_voters("1 2 3 @ 12", &[])),
+                ],
                 Verdict::Unclear,
             ),
             ("it still votes", 5, says(&[5], &[5]), Verdict::HasVoted { witness: NodeId(1) }),
         ] {
-            assert_eq!(verdict(own, &answers), expected, "{what}");
+            assert_eq!(verdict_from_answers(own, &answers), expected, "{what}");
         }
     }
 
     #[test]
     fn after_a_restore_a_node_that_is_catching_up_is_no_witness() {
-        let mut history = VoterHistory::new(NodeId(2), &genesis(3)).after_restore();
-        history.note(NodeId(1), &knows("1 2 3 @ 9", &[1, 2, 3]));
-        assert_eq!(history.verdict(), Verdict::Unclear);
-        history.believe([4, 5, 6].map(NodeId));
+        let mut history = VoterHistory::new(NodeId(2), &sample_genesis(3)).after_restore();
+        history.note_answer(NodeId(1), &ping_response_with_voters("1 2 3 @ 9", &[1, 2, 3]));
+        assert_eq!(history.decide_if_node_was_voter(), Verdict::Unclear);
+        history.trust_proved_voters([4, 5, 6].map(NodeId));
         for voter in [4, 5] {
-            history.note(NodeId(voter), &PingResponse { restored: true, ..knows("4 5 6 @ 90", &[4, 5, 6]) });
+            history.note_answer(
+                NodeId(voter),
+                &PingResponse { restored: true, ..ping_response_with_voters("4 5 6 @ 90", &[4, 5, 6]) },
+            );
         }
-        assert_eq!(history.verdict(), Verdict::New);
+        assert_eq!(history.decide_if_node_was_voter(), Verdict::New);
     }
 
     #[test]
     fn what_is_in_a_log_has_to_be_applied_first() {
-        let behind = PingResponse { applied_index: 5, ..knows("1 2 3 @ 9", &[1, 2]) };
-        let mut history = VoterHistory::new(NodeId(3), &genesis(3));
-        history.note(NodeId(1), &knows("1 2 3 @ 9", &[1, 2]));
-        history.note(NodeId(2), &behind);
-        assert_eq!(history.verdict(), Verdict::Unclear);
-        history.note(NodeId(2), &PingResponse { have_voted: vec![1, 2, 3], ..knows("1 2 3 @ 9", &[]) });
-        assert_eq!(history.verdict(), Verdict::HasVoted { witness: NodeId(2) });
+        let behind = PingResponse { applied_index: 5, ..ping_response_with_voters("1 2 3 @ 9", &[1, 2]) };
+        let mut history = VoterHistory::new(NodeId(3), &sample_genesis(3));
+        history.note_answer(NodeId(1), &ping_response_with_voters("1 2 3 @ 9", &[1, 2]));
+        history.note_answer(NodeId(2), &behind);
+        assert_eq!(history.decide_if_node_was_voter(), Verdict::Unclear);
+        history.note_answer(
+            NodeId(2),
+            &PingResponse { have_voted: vec![1, 2, 3], ..ping_response_with_voters("1 2 3 @ 9", &[]) },
+        );
+        assert_eq!(history.decide_if_node_was_voter(), Verdict::HasVoted { witness: NodeId(2) });
     }
 
     #[test]
     fn voters_that_others_name_are_asked_where_they_are() {
-        let mut history = VoterHistory::new(NodeId(6), &genesis(3));
-        assert_eq!(history.addresses().count(), 0);
-        history.note(NodeId(1), &knows("1 3 4 @ 9", &[]));
-        assert_eq!(history.voters(), [1, 3, 4].map(NodeId).into());
-        assert!(history.addresses().any(|named| *named == (NodeId(4), "n4:1".to_owned())));
+        let mut history = VoterHistory::new(NodeId(6), &sample_genesis(3));
+        assert_eq!(history.other_voter_addresses().count(), 0);
+        history.note_answer(NodeId(1), &ping_response_with_voters("1 3 4 @ 9", &[]));
+        assert_eq!(history.other_newest_voters(), [1, 3, 4].map(NodeId).into());
+        assert!(history.other_voter_addresses().any(|named| *named == (NodeId(4), "n4:1".to_owned())));
     }
 
     #[test]
     fn voters_that_proved_themselves_are_enough_where_those_of_the_genesis_are_gone() {
-        let mut history = VoterHistory::new(NodeId(7), &genesis(3));
+        let mut history = VoterHistory::new(NodeId(7), &sample_genesis(3));
         for voter in [4, 5] {
-            history.note(NodeId(voter), &knows("4 5 6 @ 90", &[1, 2, 3, 4, 5, 6]));
+            history.note_answer(NodeId(voter), &ping_response_with_voters("4 5 6 @ 90", &[1, 2, 3, 4, 5, 6]));
         }
-        assert_eq!(history.verdict(), Verdict::Unclear);
-        history.believe([NodeId(4)]);
-        assert_eq!(history.verdict(), Verdict::New);
+        assert_eq!(history.decide_if_node_was_voter(), Verdict::Unclear);
+        history.trust_proved_voters([NodeId(4)]);
+        assert_eq!(history.decide_if_node_was_voter(), Verdict::New);
     }
 }

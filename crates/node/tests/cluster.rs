@@ -36,79 +36,80 @@ use tonic::{Code, Status, client::GrpcService, transport::Channel};
 async fn an_original_goes_in_at_one_node_and_comes_out_approved_at_another() {
     let mut cluster = Cluster::start().await;
     for node in 0..3 {
-        cluster.serving(node).await;
+        cluster.wait_until_serving(node).await;
     }
-    all_healthy(&mut cluster).await;
+    wait_until_all_healthy(&mut cluster).await;
 
-    let small = bytes_of(300_000);
-    let item = ingests_a_small_original_once(&mut cluster, &small).await;
-    let large = bytes_of(limits::CHUNK_BYTES * 2 + 123_457);
-    let large_item = ingests_a_large_original_as_a_stream(&mut cluster, &large).await;
-    shows_the_catalogue_to_those_who_may(&mut cluster, &item).await;
-    previews_no_hold_on_nothing(&mut cluster, &item).await;
+    let small = pseudorandom_bytes(300_000);
+    let item = assert_small_ingest_is_idempotent(&mut cluster, &small).await;
+    let large = pseudorandom_bytes(limits::CHUNK_BYTES * 2 + 123_457);
+    let large_item = assert_large_streamed_ingest(&mut cluster, &large).await;
+    assert_catalogue_access_by_role(&mut cluster, &item).await;
+    assert_empty_hold_preview_refused(&mut cluster, &item).await;
 
-    let request = asks_and_approves(&mut cluster, &[&item, &large_item]).await;
-    let session = copies_out(&mut cluster, 1, &request, &[(&item, &small), (&large_item, &large)]).await;
-    reads_nothing_without_a_session(&mut cluster, &session, &item).await;
-    answers_a_call_that_does_not_exist(&mut cluster).await;
-    refusals_become_records(&mut cluster).await;
-    turns_strangers_away(&mut cluster).await;
+    let request = submit_and_approve_request(&mut cluster, &[&item, &large_item]).await;
+    let session = assert_copy_out_matches(&mut cluster, 1, &request, &[(&item, &small), (&large_item, &large)]).await;
+    assert_read_needs_own_session(&mut cluster, &session, &item).await;
+    assert_unknown_call_refused(&mut cluster).await;
+    wait_for_refusals_on_ledger(&mut cluster).await;
+    assert_unregistered_keys_refused(&mut cluster).await;
 
     // One node and its district gone: everything is still read; nothing new can be promised.
-    cluster.stop(0).await;
-    reads(&mut cluster, 2, &session, &large_item, &large).await;
-    cluster.restart(0).await;
-    cluster.serving(0).await;
-    all_healthy(&mut cluster).await;
-    let again = ingest(&mut cluster, 0, "after the restart", &bytes_of(1000)).await.expect("ingested");
+    cluster.stop_node(0).await;
+    assert_range_reads_match(&mut cluster, 2, &session, &large_item, &large).await;
+    cluster.restart_node(0).await;
+    cluster.wait_until_serving(0).await;
+    wait_until_all_healthy(&mut cluster).await;
+    let again =
+        ingest_small_original(&mut cluster, 0, "after the restart", &pseudorandom_bytes(1000)).await.expect("ingested");
     assert!(!again.receipt.is_empty());
-    takes_a_batch(&mut cluster, &again).await;
+    assert_batch_ingest_works(&mut cluster, &again).await;
     for node in 0..3 {
-        cluster.stop(node).await;
+        cluster.stop_node(node).await;
     }
-    checks_what_a_start_would_look_at(&cluster);
+    assert_config_check_works(&cluster);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dead_disk_keeps_neither_its_node_nor_the_other_disk_from_serving() {
     let mut cluster = Cluster::start().await;
     for node in 0..3 {
-        cluster.serving(node).await;
+        cluster.wait_until_serving(node).await;
     }
-    all_healthy(&mut cluster).await;
-    ingest(&mut cluster, 0, "before", &bytes_of(5000)).await.expect("ingested");
+    wait_until_all_healthy(&mut cluster).await;
+    ingest_small_original(&mut cluster, 0, "before", &pseudorandom_bytes(5000)).await.expect("ingested");
 
     // As a disk looks that is not mounted any more.
-    cluster.stop(0).await;
+    cluster.stop_node(0).await;
     let (disk, aside) = (cluster.node_folder(0).join("disk0"), cluster.node_folder(0).join("aside"));
     std::fs::rename(&disk, &aside).expect("moves");
     std::fs::create_dir(&disk).expect("creates");
-    cluster.restart(0).await;
-    cluster.serving(0).await;
-    let [dead, other] = disks_of_first(&mut cluster, ["failed", "in-service"]).await;
+    cluster.restart_node(0).await;
+    cluster.wait_until_serving(0).await;
+    let [dead, other] = wait_for_first_node_disk_states(&mut cluster, ["failed", "in-service"]).await;
     assert!(dead.why.contains("disk0") && other.why.is_empty(), "{dead:?}, {other:?}");
-    ingest(&mut cluster, 0, "meanwhile", &bytes_of(5000)).await.expect("ingested");
+    ingest_small_original(&mut cluster, 0, "meanwhile", &pseudorandom_bytes(5000)).await.expect("ingested");
     let deadline = tokio::time::Instant::now() + TIMEOUT;
-    while disks_of_first(&mut cluster, ["failed", "in-service"]).await[1].shards == other.shards {
+    while wait_for_first_node_disk_states(&mut cluster, ["failed", "in-service"]).await[1].shards == other.shards {
         assert!(tokio::time::Instant::now() < deadline, "the other disk of the node gets no shards");
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
 
     // Back, but without its index: it joins when that is built.
-    cluster.stop(0).await;
+    cluster.stop_node(0).await;
     std::fs::remove_dir(&disk).expect("removes");
     std::fs::rename(&aside, &disk).expect("moves");
     std::fs::remove_dir_all(disk.join("index")).expect("removes");
-    cluster.restart(0).await;
-    cluster.serving(0).await;
-    assert!(disks_of_first(&mut cluster, ["in-service"; 2]).await[0].shards > 0);
+    cluster.restart_node(0).await;
+    cluster.wait_until_serving(0).await;
+    assert!(wait_for_first_node_disk_states(&mut cluster, ["in-service"; 2]).await[0].shards > 0);
 }
 
 /// The disks of n1, once they are in these states.
-async fn disks_of_first(cluster: &mut Cluster, states: [&str; 2]) -> [DiskStatus; 2] {
+async fn wait_for_first_node_disk_states(cluster: &mut Cluster, states: [&str; 2]) -> [DiskStatus; 2] {
     let deadline = tokio::time::Instant::now() + TIMEOUT;
     loop {
-        let status = show_status(cluster.channel("ops", 2)).await;
+        let status = fetch_cluster_status(cluster.client_channel_as("ops", 2)).await;
         let disks = status.nodes.into_iter().find(|node| node.name == "n1").expect("n1").disks;
         match <[DiskStatus; 2]>::try_from(disks) {
             Ok(disks) if [disks[0].state.as_str(), disks[1].state.as_str()] == states => return disks,
@@ -118,33 +119,35 @@ async fn disks_of_first(cluster: &mut Cluster, states: [&str; 2]) -> [DiskStatus
     }
 }
 
-fn checks_what_a_start_would_look_at(cluster: &Cluster) {
+fn assert_config_check_works(cluster: &Cluster) {
     let file = cluster.node_folder(0).join("node.toml");
-    let checked = strongroom_node::check(&file).expect("a good file");
+    let checked = strongroom_node::check_config(&file).expect("a good file");
     assert_eq!(checked.problems, []);
     // The clock key, the disk and the certificate of another node.
     let (own, other) = (cluster.node_folder(0), cluster.node_folder(1));
     for path in ["keys/clock.seed", "disk0/strongroom-disk.cbor", "tls/peer.pem"] {
         std::fs::copy(other.join(path), own.join(path)).expect("copies");
     }
-    let problems = strongroom_node::check(&file).expect("a good file").problems;
+    let problems = strongroom_node::check_config(&file).expect("a good file").problems;
     assert_eq!(problems.len(), 3, "{problems:?}");
     for named in ["tls/peer", "clock.seed", "disk0"] {
-        assert!(problems.iter().any(|problem| problem.english().contains(named)), "{named}: {problems:?}");
+        assert!(problems.iter().any(|problem| problem.render_english().contains(named)), "{named}: {problems:?}");
     }
 }
 
-async fn ingests_a_small_original_once(cluster: &mut Cluster, data: &[u8]) -> Bytes {
-    let first = ingest(cluster, 0, "small", data).await.expect("ingested");
-    let again = ingest(cluster, 1, "small", data).await.expect("answered the same");
+async fn assert_small_ingest_is_idempotent(cluster: &mut Cluster, data: &[u8]) -> Bytes {
+    let first = ingest_small_original(cluster, 0, "small", data).await.expect("ingested");
+    let again = ingest_small_original(cluster, 1, "small", data).await.expect("answered the same");
     assert_eq!((&again.item_id, again.record_seq), (&first.item_id, first.record_seq));
-    let other = ingest(cluster, 1, "small", b"other bytes").await.expect_err("another original under the same key");
-    assert_eq!(reason(&other), Reason::IdempotencyKeyReused);
+    let other = ingest_small_original(cluster, 1, "small", b"other bytes")
+        .await
+        .expect_err("another original under the same key");
+    assert_eq!(refusal_reason(&other), Reason::IdempotencyKeyReused);
     assert_eq!(first.blake3, *blake3::hash(data).as_bytes().as_slice());
     assert_eq!(first.sha256, Sha256::digest(data).as_slice());
     let receipt = Receipt::parse_canonical(&first.receipt, &CustodyRecordParser).expect("a receipt");
     let checkpoint = receipt.verify(&CustodyRecordParser).expect("verifies");
-    assert_eq!(checkpoint.policy(), cluster.policy().fingerprint());
+    assert_eq!(checkpoint.policy_fingerprint(), cluster.policy().fingerprint());
     assert!(checkpoint.head().size > first.record_seq);
     first.item_id
 }
@@ -152,10 +155,10 @@ async fn ingests_a_small_original_once(cluster: &mut Cluster, data: &[u8]) -> By
 #[tokio::test(flavor = "multi_thread")]
 async fn a_slow_upload_shows_progress_within_its_first_chunk() {
     let mut cluster = Cluster::start().await;
-    cluster.serving(0).await;
-    all_healthy(&mut cluster).await;
-    let mut station = IngestServiceClient::new(cluster.channel("station", 0));
-    let original = Some(description("slow.mp4"));
+    cluster.wait_until_serving(0).await;
+    wait_until_all_healthy(&mut cluster).await;
+    let mut station = IngestServiceClient::new(cluster.client_channel_as("station", 0));
+    let original = Some(sample_original_description("slow.mp4"));
     let open = OpenUploadRequest { idempotency_key: "slow".to_owned(), original, size_bytes: None };
     let item_id = station.open_upload(open).await.expect("opened").into_inner().item_id;
     let pieces = stream::iter(0..200).then(|number| async move {
@@ -175,11 +178,11 @@ async fn a_slow_upload_shows_progress_within_its_first_chunk() {
     }
 }
 
-async fn ingests_a_large_original_as_a_stream(cluster: &mut Cluster, data: &[u8]) -> Bytes {
-    let mut station = IngestServiceClient::new(cluster.channel("station", 1));
+async fn assert_large_streamed_ingest(cluster: &mut Cluster, data: &[u8]) -> Bytes {
+    let mut station = IngestServiceClient::new(cluster.client_channel_as("station", 1));
     let open = OpenUploadRequest {
         idempotency_key: "large".to_owned(),
-        original: Some(description("large.mp4")),
+        original: Some(sample_original_description("large.mp4")),
         size_bytes: Some(data.len() as u64),
     };
     let item = station.open_upload(open).await.expect("opened").into_inner().item_id;
@@ -206,15 +209,15 @@ async fn ingests_a_large_original_as_a_stream(cluster: &mut Cluster, data: &[u8]
         sha256: Bytes::new(),
     };
     let wrong = station.seal(seal.clone()).await.expect_err("another digest");
-    assert_eq!(reason(&wrong), Reason::DigestMismatch);
+    assert_eq!(refusal_reason(&wrong), Reason::DigestMismatch);
     seal.blake3 = Bytes::copy_from_slice(blake3::hash(data).as_bytes());
     seal.idempotency_key = "seal large again".to_owned();
     assert!(!station.seal(seal).await.expect("sealed").into_inner().receipt.is_empty());
     item
 }
 
-async fn shows_the_catalogue_to_those_who_may(cluster: &mut Cluster, item: &Bytes) {
-    let mut legal = CatalogServiceClient::new(cluster.channel("legal", 2));
+async fn assert_catalogue_access_by_role(cluster: &mut Cluster, item: &Bytes) {
+    let mut legal = CatalogServiceClient::new(cluster.client_channel_as("legal", 2));
     let shown = legal.show_item(ShowItemRequest { item_id: item.clone() }).await.expect("shown").into_inner();
     assert_eq!(shown.item.expect("there").file_name, "small");
     let first = legal.list_items(ListItemsRequest { page_size: 1, ..ListItemsRequest::default() });
@@ -228,22 +231,22 @@ async fn shows_the_catalogue_to_those_who_may(cluster: &mut Cluster, item: &Byte
     let records = legal.list_item_records(ListItemRecordsRequest { item_id: item.clone() }).await.expect("listed");
     assert!(records.get_ref().records.iter().any(|record| record.act == "item.seal" && record.actor == "station"));
 
-    let mut station = CatalogServiceClient::new(cluster.channel("station", 2));
+    let mut station = CatalogServiceClient::new(cluster.client_channel_as("station", 2));
     let refused = station.list_items(ListItemsRequest::default()).await.expect_err("a station only writes");
-    assert_eq!((refused.code(), reason(&refused)), (Code::PermissionDenied, Reason::RoleNotAllowed));
+    assert_eq!((refused.code(), refusal_reason(&refused)), (Code::PermissionDenied, Reason::RoleNotAllowed));
 }
 
-async fn previews_no_hold_on_nothing(cluster: &mut Cluster, item: &Bytes) {
-    let mut legal = HoldServiceClient::new(cluster.channel("legal", 0));
+async fn assert_empty_hold_preview_refused(cluster: &mut Cluster, item: &Bytes) {
+    let mut legal = HoldServiceClient::new(cluster.client_channel_as("legal", 0));
     let of = |item_ids| PreviewHoldRequest { scope: Some(Scope { item_ids, only_items: true, ..Scope::default() }) };
     let counts = legal.preview_hold(of(vec![item.clone()])).await.expect("counted").into_inner().counts;
     assert_eq!(counts.expect("there").matched, 1);
     let refused = legal.preview_hold(of(Vec::new())).await.expect_err("placing it would be refused");
-    assert_eq!(reason(&refused), Reason::InvalidArgument);
+    assert_eq!(refusal_reason(&refused), Reason::InvalidArgument);
 }
 
-async fn asks_and_approves(cluster: &mut Cluster, items: &[&Bytes]) -> String {
-    let mut legal = RequestServiceClient::new(cluster.channel("legal", 0));
+async fn submit_and_approve_request(cluster: &mut Cluster, items: &[&Bytes]) -> String {
+    let mut legal = RequestServiceClient::new(cluster.client_channel_as("legal", 0));
     let submit = SubmitRequestRequest {
         idempotency_key: "ask".to_owned(),
         act: Act::Copy.into(),
@@ -253,19 +256,19 @@ async fn asks_and_approves(cluster: &mut Cluster, items: &[&Bytes]) -> String {
     let asked = legal.submit_request(submit).await.expect("submitted").into_inner().request.expect("there");
     assert_eq!(asked.state(), RequestState::Pending);
     assert!(asked.missing[0].contains("approver"), "{:?}", asked.missing);
-    let mut early = AccessServiceClient::new(cluster.channel("archivist", 0));
+    let mut early = AccessServiceClient::new(cluster.client_channel_as("archivist", 0));
     let begin = BeginCopyOutRequest {
         idempotency_key: "early".to_owned(),
         request_id: asked.request_id.clone(),
         ..Default::default()
     };
     let refused = early.begin_copy_out(begin).await.expect_err("nobody approved");
-    assert_eq!(reason(&refused), Reason::ApprovalMissing);
-    let mut approver = RequestServiceClient::new(cluster.channel("approver", 2));
+    assert_eq!(refusal_reason(&refused), Reason::ApprovalMissing);
+    let mut approver = RequestServiceClient::new(cluster.client_channel_as("approver", 2));
     let approve = ApproveRequestRequest { idempotency_key: "approve".to_owned(), request_id: asked.request_id.clone() };
     // Whoever decides signs it: a node cannot approve in somebody's name.
     let unsigned = approver.approve_request(approve.clone()).await.expect_err("nobody signed");
-    assert_eq!(reason(&unsigned), Reason::AssentMissing);
+    assert_eq!(refusal_reason(&unsigned), Reason::AssentMissing);
     let named = asked.item_ids.iter().map(|item| item.as_ref().try_into().expect("an id"));
     let assent = DecisionText::approve_request(
         asked.request_id.parse().expect("a number"),
@@ -274,18 +277,23 @@ async fn asks_and_approves(cluster: &mut Cluster, items: &[&Bytes]) -> String {
         named,
         &asked.fields,
     );
-    let stolen = cluster.signed("legal", &assent, "approve", approve.clone());
+    let stolen = cluster.signed_request("legal", &assent, "approve", approve.clone());
     let refused = approver.approve_request(stolen).await.expect_err("another person signed");
-    assert_eq!(reason(&refused), Reason::AssentMissing);
-    let signed = cluster.signed("approver", &assent, "approve", approve);
+    assert_eq!(refusal_reason(&refused), Reason::AssentMissing);
+    let signed = cluster.signed_request("approver", &assent, "approve", approve);
     let approved = approver.approve_request(signed).await.expect("approved").into_inner().request.expect("there");
     assert_eq!(approved.state(), RequestState::Approved);
     assert!(approved.missing.is_empty());
     asked.request_id
 }
 
-async fn copies_out(cluster: &mut Cluster, node: usize, request: &str, expected: &[(&Bytes, &[u8])]) -> Bytes {
-    let mut archivist = AccessServiceClient::new(cluster.channel("archivist", node));
+async fn assert_copy_out_matches(
+    cluster: &mut Cluster,
+    node: usize,
+    request: &str,
+    expected: &[(&Bytes, &[u8])],
+) -> Bytes {
+    let mut archivist = AccessServiceClient::new(cluster.client_channel_as("archivist", node));
     let begin = BeginCopyOutRequest {
         idempotency_key: "copy".to_owned(),
         request_id: request.to_owned(),
@@ -295,13 +303,13 @@ async fn copies_out(cluster: &mut Cluster, node: usize, request: &str, expected:
     assert_eq!(begun.items.len(), expected.len());
     assert!(begun.items.iter().all(|item| !item.receipt.is_empty()));
     for (item, data) in expected {
-        reads(cluster, node, &begun.session_id, item, data).await;
+        assert_range_reads_match(cluster, node, &begun.session_id, item, data).await;
     }
     begun.session_id
 }
 
-async fn reads(cluster: &mut Cluster, node: usize, session: &Bytes, item: &Bytes, expected: &[u8]) {
-    let mut archivist = AccessServiceClient::new(cluster.channel("archivist", node));
+async fn assert_range_reads_match(cluster: &mut Cluster, node: usize, session: &Bytes, item: &Bytes, expected: &[u8]) {
+    let mut archivist = AccessServiceClient::new(cluster.client_channel_as("archivist", node));
     for (offset, length) in [(0, 0), (1000, 0), (5, 10)] {
         let read = ReadRequest {
             session_id: session.clone(),
@@ -323,32 +331,32 @@ async fn reads(cluster: &mut Cluster, node: usize, session: &Bytes, item: &Bytes
     }
 }
 
-async fn reads_nothing_without_a_session(cluster: &mut Cluster, session: &Bytes, item: &Bytes) {
+async fn assert_read_needs_own_session(cluster: &mut Cluster, session: &Bytes, item: &Bytes) {
     let read = ReadRequest { session_id: session.clone(), item_id: item.clone(), ..ReadRequest::default() };
     for (person, expected) in [("auditor", Reason::RoleNotAllowed), ("legal", Reason::OutsideGrant)] {
-        let mut other = AccessServiceClient::new(cluster.channel(person, 0));
+        let mut other = AccessServiceClient::new(cluster.client_channel_as(person, 0));
         let refused = other.read(read.clone()).await.expect_err("not theirs");
-        assert_eq!(reason(&refused), expected, "{person}");
+        assert_eq!(refusal_reason(&refused), expected, "{person}");
     }
-    let mut legal = AccessServiceClient::new(cluster.channel("legal", 0));
+    let mut legal = AccessServiceClient::new(cluster.client_channel_as("legal", 0));
     let end = EndSessionRequest { idempotency_key: String::new(), session_id: session.clone(), complete: true };
-    assert_eq!(reason(&legal.end_session(end).await.expect_err("no key")), Reason::FieldMissing);
+    assert_eq!(refusal_reason(&legal.end_session(end).await.expect_err("no key")), Reason::FieldMissing);
 }
 
-async fn answers_a_call_that_does_not_exist(cluster: &mut Cluster) {
-    let mut client = tonic::client::Grpc::new(cluster.channel("security", 1));
+async fn assert_unknown_call_refused(cluster: &mut Cluster) {
+    let mut client = tonic::client::Grpc::new(cluster.client_channel_as("security", 1));
     client.ready().await.expect("connects");
     let path = "/strongroom.catalog.v1.CatalogService/DeleteItem".parse().expect("a path");
     let codec = tonic_prost::ProstCodec::<ShowItemRequest, ShowItemRequest>::default();
     let answer = client.unary(tonic::Request::new(ShowItemRequest::default()), path, codec).await;
     let refused = answer.expect_err("nobody deletes");
-    assert_eq!((refused.code(), reason(&refused)), (Code::Unimplemented, Reason::NoSuchAct));
+    assert_eq!((refused.code(), refusal_reason(&refused)), (Code::Unimplemented, Reason::NoSuchAct));
     assert_eq!(status::to_refusal(&refused).rule, "G2");
 }
 
 /// What was refused above, at the edge and in `apply`, is on the ledger before long.
-async fn refusals_become_records(cluster: &mut Cluster) {
-    let mut auditor = LedgerServiceClient::new(cluster.channel("auditor", 0));
+async fn wait_for_refusals_on_ledger(cluster: &mut Cluster) {
+    let mut auditor = LedgerServiceClient::new(cluster.client_channel_as("auditor", 0));
     let wanted = [
         ("item.list", "ROLE_NOT_ALLOWED", "station"),
         ("session.read", "ROLE_NOT_ALLOWED", "auditor"),
@@ -378,13 +386,13 @@ async fn refusals_become_records(cluster: &mut Cluster) {
     proof.verify(&leaf, &cluster.policy()).expect("verifies");
 }
 
-async fn turns_strangers_away(cluster: &mut Cluster) {
-    let mut stranger = MetaServiceClient::new(cluster.stranger(0));
+async fn assert_unregistered_keys_refused(cluster: &mut Cluster) {
+    let mut stranger = MetaServiceClient::new(cluster.unregistered_peer_channel(0));
     let refused = stranger.ping(PingRequest::default()).await.expect_err("no row names its key");
     assert_eq!(refused.code(), Code::PermissionDenied);
 
     // A call that never ends is answered all the same: nothing of it is waited for, and nothing kept.
-    let mut nobody = cluster.nobody(0);
+    let mut nobody = cluster.unregistered_client_channel(0);
     let piece = Ok::<_, Infallible>(Bytes::from_static(&[0; 1000]));
     let body = axum::body::Body::from_stream(stream::iter([piece]).chain(stream::pending()));
     let call = axum::http::Request::post("/strongroom.catalog.v1.CatalogService/ListItems")
@@ -394,13 +402,13 @@ async fn turns_strangers_away(cluster: &mut Cluster) {
     poll_fn(|context| nobody.poll_ready(context)).await.expect("connects");
     let answer = tokio::time::timeout(TIMEOUT, GrpcService::call(&mut nobody, call)).await;
     let status = Status::from_header_map(answer.expect("is answered").expect("by the node").headers());
-    assert_eq!(reason(&status.expect("a status")), Reason::UnknownPrincipal);
+    assert_eq!(refusal_reason(&status.expect("a status")), Reason::UnknownPrincipal);
 }
 
-async fn all_healthy(cluster: &mut Cluster) {
+async fn wait_until_all_healthy(cluster: &mut Cluster) {
     let deadline = tokio::time::Instant::now() + TIMEOUT;
     loop {
-        let status = show_status(cluster.channel("ops", 2)).await;
+        let status = fetch_cluster_status(cluster.client_channel_as("ops", 2)).await;
         let healthy = status.nodes.iter().filter(|node| node.state == "healthy" && !node.disks.is_empty()).count();
         if healthy == 3 && !status.leader.is_empty() {
             assert!(status.trial);
@@ -412,31 +420,36 @@ async fn all_healthy(cluster: &mut Cluster) {
     }
 }
 
-async fn show_status(channel: Channel) -> ShowStatusResponse {
+async fn fetch_cluster_status(channel: Channel) -> ShowStatusResponse {
     ClusterServiceClient::new(channel).show_status(ShowStatusRequest {}).await.expect("shown").into_inner()
 }
 
-async fn ingest(cluster: &mut Cluster, node: usize, key: &str, data: &[u8]) -> Result<IngestOriginalResponse, Status> {
+async fn ingest_small_original(
+    cluster: &mut Cluster,
+    node: usize,
+    key: &str,
+    data: &[u8],
+) -> Result<IngestOriginalResponse, Status> {
     let request = IngestOriginalRequest {
         idempotency_key: key.to_owned(),
-        original: Some(description("small")),
+        original: Some(sample_original_description("small")),
         data: Bytes::copy_from_slice(data),
         blake3: Bytes::new(),
         sha256: Bytes::new(),
     };
-    let mut station = IngestServiceClient::new(cluster.channel("station", node));
+    let mut station = IngestServiceClient::new(cluster.client_channel_as("station", node));
     station.ingest_original(request).await.map(tonic::Response::into_inner)
 }
 
 /// The batch begins with a retry of the single call that gave `earlier`.
-async fn takes_a_batch(cluster: &mut Cluster, earlier: &IngestOriginalResponse) {
+async fn assert_batch_ingest_works(cluster: &mut Cluster, earlier: &IngestOriginalResponse) {
     let original = |(key, size): (&str, usize)| IngestOriginalRequest {
         idempotency_key: key.to_owned(),
-        original: Some(description("small")),
-        data: Bytes::copy_from_slice(&bytes_of(size)),
+        original: Some(sample_original_description("small")),
+        data: Bytes::copy_from_slice(&pseudorandom_bytes(size)),
         ..IngestOriginalRequest::default()
     };
-    let mut station = IngestServiceClient::new(cluster.channel("station", 1));
+    let mut station = IngestServiceClient::new(cluster.client_channel_as("station", 1));
     let sent =
         [("after the restart", 1000), ("", 1), ("a", 2), ("b", (1 << 20) + 1), ("after the restart", 3), ("c", 4)];
     let answer = station.ingest_originals(IngestOriginalsRequest { originals: sent.map(original).into() }).await;
@@ -458,7 +471,7 @@ async fn takes_a_batch(cluster: &mut Cluster, earlier: &IngestOriginalResponse) 
     }
 }
 
-fn description(file_name: &str) -> OriginalDescription {
+fn sample_original_description(file_name: &str) -> OriginalDescription {
     OriginalDescription {
         device_id: "D1".to_owned(),
         unit_id: "U1".to_owned(),
@@ -474,12 +487,12 @@ fn description(file_name: &str) -> OriginalDescription {
     }
 }
 
-fn reason(status: &Status) -> Reason {
+fn refusal_reason(status: &Status) -> Reason {
     status::to_refusal(status).reason
 }
 
 /// Bytes without a short period.
-fn bytes_of(length: usize) -> Vec<u8> {
+fn pseudorandom_bytes(length: usize) -> Vec<u8> {
     let mut reader = blake3::Hasher::new().update(&(length as u64).to_be_bytes()).finalize_xof();
     let mut bytes = vec![0; length];
     reader.fill(&mut bytes);

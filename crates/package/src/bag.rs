@@ -52,19 +52,19 @@ pub fn history_path(item: ItemId) -> String {
 
 /// The copy for viewing of an item that browsers do not play.
 #[must_use]
-pub fn playable_path(item: ItemId) -> String {
+pub fn playable_copy_path(item: ItemId) -> String {
     format!("data/playable/{item}.mp4")
 }
 
 /// Where a record is that several histories share.
 #[must_use]
-pub fn shared_path(seq: u64) -> String {
+pub fn shared_record_path(seq: u64) -> String {
     format!("data/audit/record-{seq}.json")
 }
 
 /// Indented JSON with a newline at the end, as every JSON file of a package is written.
 #[must_use]
-pub fn json(form: &impl Serialize) -> Vec<u8> {
+pub fn to_pretty_json(form: &impl Serialize) -> Vec<u8> {
     let mut bytes = serde_json::to_vec_pretty(form).expect("a form of texts and numbers is always JSON");
     bytes.push(b'\n');
     bytes
@@ -136,7 +136,7 @@ pub struct HistoryRecord {
     pub leaf: String,
     /// The hashes from the leaf up to [`CHECKPOINT`].
     pub path: Vec<String>,
-    /// Whether the record stands in [`shared_path`] instead. One that names a thousand items would else stand a thousand times.
+    /// Whether the record stands in [`shared_record_path`] instead. One that names a thousand items would else stand a thousand times.
     #[serde(default, skip_serializing_if = "strongroom_types::is_default")]
     pub shared: bool,
 }
@@ -144,7 +144,7 @@ pub struct HistoryRecord {
 impl HistoryRecord {
     /// Shows that there is a record, and nothing of what it says.
     #[must_use]
-    pub fn masked(leaf: &Leaf, proof: &InclusionProof) -> Self {
+    pub fn masked_from_leaf_and_proof(leaf: &Leaf, proof: &InclusionProof) -> Self {
         Self {
             seq: leaf.seq.0,
             says: BTreeMap::new(),
@@ -164,14 +164,15 @@ impl HistoryRecord {
 
     /// The entry that stands for a shared record in a history.
     #[must_use]
-    pub fn as_shared(self) -> Self {
+    pub fn into_shared_reference(self) -> Self {
         Self { says: BTreeMap::new(), record: None, salt: None, shared: true, ..self }
     }
 
     /// The same with the record.
     #[must_use]
-    pub fn showing(self, record: &[u8], salt: &Salt, says: BTreeMap<String, String>) -> Self {
-        let (record, salt) = (BASE64_STANDARD.encode(record), BASE64_STANDARD.encode(salt.as_bytes()));
+    pub fn with_record(self, record: &[u8], salt: &Salt, says: BTreeMap<String, String>) -> Self {
+        let record = BASE64_STANDARD.encode(record);
+        let salt = BASE64_STANDARD.encode(salt.as_bytes());
         Self { says, record: Some(record), salt: Some(salt), ..self }
     }
 }
@@ -201,17 +202,17 @@ impl BagProof {
             return Err(ReceiptError::TooLong(bytes.len()));
         }
         let form: ProofForm = serde_json::from_slice(bytes).map_err(ReceiptError::NotAReceipt)?;
-        let voter_changes = form.voter_changes.iter().map(ChangeForm::read).collect::<Result<_, _>>()?;
-        let proof = Self { evidence: form.evidence.read()?, voter_changes };
+        let voter_changes = form.voter_changes.iter().map(ChangeForm::to_proved).collect::<Result<_, _>>()?;
+        let proof = Self { evidence: form.evidence.to_proved()?, voter_changes };
         if proof.to_bytes() == bytes { Ok(proof) } else { Err(ReceiptError::NotCanonical) }
     }
 
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        json(&ProofForm {
+        to_pretty_json(&ProofForm {
             format: Self::FORMAT.to_owned(),
-            evidence: ChangeForm::of(&self.evidence),
-            voter_changes: self.voter_changes.iter().map(ChangeForm::of).collect(),
+            evidence: ChangeForm::from_proved(&self.evidence),
+            voter_changes: self.voter_changes.iter().map(ChangeForm::from_proved).collect(),
         })
     }
 

@@ -20,7 +20,7 @@ use strongroom_types::{
 
 use crate::{
     Proof, ProofError, Provable, ProvedRecord,
-    proof::{require, require_step, text},
+    proof::{require, require_or_report_incomplete, text},
 };
 
 pub type Certificate = Proof<CertifiedDisposal>;
@@ -167,7 +167,7 @@ pub struct HolderCopiesState {
 impl HolderCopiesState {
     /// Whether each has said that its copies are gone.
     #[must_use]
-    pub const fn have_erased(&self) -> bool {
+    pub const fn are_all_erased(&self) -> bool {
         self.pending.is_none() && self.closed.is_none()
     }
 }
@@ -246,18 +246,19 @@ impl Provable for CertifiedDisposal {
         records: Vec<(&ProvedRecord, DisposalFacts)>,
         checkpoint: VerifiedCheckpoint,
     ) -> Result<CertificateVerdict, ProofError> {
-        let (mut story, mut execution) = (Story::default(), None);
+        let mut story = Story::default();
+        let mut execution = None;
         for (evidence, DisposalFacts { batch, by, at, step }) in records {
             let seq = evidence.leaf.seq;
             require(batch.is_none_or(|of| of == self.batch), msg!("proof-record-of-other-batch", record = seq))?;
             match step {
-                DisposalStep::Proposed => story.propose((by, at, seq))?,
-                DisposalStep::Approved { role } => story.approve(role, (by, at, seq))?,
+                DisposalStep::Proposed => story.add_proposal((by, at, seq))?,
+                DisposalStep::Approved { role } => story.add_approval(role, (by, at, seq))?,
                 DisposalStep::Executed(executed) => {
-                    story.execute((by, at, seq))?;
+                    story.add_execution((by, at, seq))?;
                     execution = Some(executed);
                 }
-                DisposalStep::Erasure(step) => story.erasure(step, (by, at, seq))?,
+                DisposalStep::Erasure(step) => story.add_erasure_step(step, (by, at, seq))?,
             }
         }
         let Some(DisposalExecution { root, count, parts, backups }) = execution else {
@@ -265,9 +266,9 @@ impl Provable for CertifiedDisposal {
         };
         let gone = self.items.iter().filter(|item| item.disposed).map(|item| EraseTarget::Item(item.item));
         let list = EraseList::new(gone).map_err(|error| ProofError::Story(error.to_message()))?;
-        let is_list = (list.root(), list.count()) == (root, count);
+        let is_list = (list.merkle_root(), list.count()) == (root, count);
         require(is_list, msg!("proof-disposed-items-mismatch"))?;
-        story.check(["legal", "head"], &parts, &checkpoint)?;
+        story.check_approved_and_complete(["legal", "head"], &parts, &checkpoint)?;
         let disposed = list.targets().len();
         Ok(CertificateVerdict {
             items: self.items.iter().filter(|item| item.disposed).map(|item| item.item).collect(),
@@ -275,9 +276,9 @@ impl Provable for CertifiedDisposal {
             batch: self.batch,
             disposed,
             dropped: self.items.len() - disposed,
-            disks_erased: story.disks_erased(),
-            replicas_clean: story.replicas_clean(),
-            closed: story.closed_media(),
+            disks_erased: story.erased_disk_count(),
+            replicas_clean: story.clean_replica_count(),
+            closed: story.closed_unattested_media(),
             placed_only: parts.placed_only,
             covers_removed: parts.covers_removed,
             left: parts.left,
@@ -318,36 +319,36 @@ pub(crate) type Taken = (Option<PrincipalId>, UnixMillis, RecordSeq);
 
 impl Story {
     /// Adds a step that a person took.
-    pub(crate) fn step(&mut self, step: Message, (by, at, seq): Taken) -> Result<PrincipalId, ProofError> {
+    pub(crate) fn add_step(&mut self, step: Message, (by, at, seq): Taken) -> Result<PrincipalId, ProofError> {
         let by = by.ok_or_else(|| ProofError::Story(msg!("proof-record-without-person", record = seq)))?;
         self.steps.push((step, by.clone(), at, seq));
         Ok(by)
     }
 
-    pub(crate) fn propose(&mut self, taken: Taken) -> Result<(), ProofError> {
+    pub(crate) fn add_proposal(&mut self, taken: Taken) -> Result<(), ProofError> {
         require(self.deciders.is_empty(), msg!("proof-proposed-twice"))?;
-        let by = self.step(Message::term("proposed"), taken)?;
+        let by = self.add_step(Message::term("proposed"), taken)?;
         self.deciders.push(by);
         Ok(())
     }
 
-    pub(crate) fn approve(&mut self, role: String, taken: Taken) -> Result<(), ProofError> {
+    pub(crate) fn add_approval(&mut self, role: String, taken: Taken) -> Result<(), ProofError> {
         let in_place = !self.deciders.is_empty() && self.executed.is_none();
         require(in_place, msg!("proof-approval-out-of-order", record = taken.2))?;
-        let by = self.step(msg!("label-step-approved-as-role", role = Message::term(&role)), taken)?;
+        let by = self.add_step(msg!("label-step-approved-as-role", role = Message::term(&role)), taken)?;
         self.deciders.push(by);
         self.approvals.push(role);
         Ok(())
     }
 
-    pub(crate) fn execute(&mut self, taken: Taken) -> Result<(), ProofError> {
+    pub(crate) fn add_execution(&mut self, taken: Taken) -> Result<(), ProofError> {
         require(self.executed.replace(taken.2).is_none(), msg!("proof-executed-twice"))?;
-        let by = self.step(Message::term("executed"), taken)?;
+        let by = self.add_step(Message::term("executed"), taken)?;
         self.deciders.push(by);
         Ok(())
     }
 
-    pub(crate) fn erasure(&mut self, step: ErasureStep, taken: Taken) -> Result<(), ProofError> {
+    pub(crate) fn add_erasure_step(&mut self, step: ErasureStep, taken: Taken) -> Result<(), ProofError> {
         let seq = taken.2;
         let in_place = self.executed.is_some() || matches!(step, ErasureStep::Lost(_));
         require(in_place, msg!("proof-record-before-execution", record = seq))?;
@@ -367,7 +368,7 @@ impl Story {
                     MediumFate::Wiped => msg!("label-step-signed-as-wiped"),
                     MediumFate::Destroyed => msg!("label-step-signed-as-destroyed"),
                 };
-                self.step(step, taken)?;
+                self.add_step(step, taken)?;
                 match (medium.disk, medium.node) {
                     (Some(disk), _) => self.lost_disks.insert(disk, medium),
                     (None, Some(node)) => self.lost_replicas.insert(node, medium),
@@ -375,7 +376,7 @@ impl Story {
                 };
             }
             ErasureStep::Replaced { person, successor } => {
-                self.step(msg!("label-step-supervisor-replaced", person, successor), taken)?;
+                self.add_step(msg!("label-step-supervisor-replaced", person, successor), taken)?;
                 self.replaced.push((person, successor));
             }
             ErasureStep::Signed { closed, archives, holders, joint } => {
@@ -384,7 +385,7 @@ impl Story {
                     joint.signed.iter().try_for_each(|signed| signed.verify(seq))?;
                     self.joint = Some(joint);
                 }
-                let by = self.step(msg!("label-step-supervisor-signed"), taken)?;
+                let by = self.add_step(msg!("label-step-supervisor-signed"), taken)?;
                 self.supervisors.insert(by);
                 (self.closed, self.archives, self.holders) = (closed, archives, holders);
             }
@@ -393,7 +394,7 @@ impl Story {
     }
 
     /// Whether the right people decided, and every part has answered.
-    pub(crate) fn check(
+    pub(crate) fn check_approved_and_complete(
         &self,
         approvals: [&str; 2],
         parts: &ErasureParticipants,
@@ -413,36 +414,39 @@ impl Story {
         let people: BTreeSet<_> = self.deciders.iter().collect();
         require(people.len() == self.deciders.len(), msg!("proof-steps-same-person"))?;
 
-        let closed = self.closed_media();
+        let closed = self.closed_unattested_media();
         let closed_disks = closed.iter().filter(|medium| medium.disk.is_some()).count();
-        let disks = (self.disks_erased() + closed_disks) as u64;
+        let disks = (self.erased_disk_count() + closed_disks) as u64;
         // A series counts more disks than one batch needs, so the sum alone would let a lost one be left out.
         let names_lost = self.joint.as_ref().is_none_or(|joint| joint.lost == closed.len());
-        require_step(disks >= parts.disks && names_lost, msg!("proof-disks-not-erased"))?;
-        let replicas = (self.replicas_clean() + closed.len() - closed_disks) as u64;
-        require_step(replicas >= parts.replicas, msg!("proof-replica-keys-not-erased"))?;
+        require_or_report_incomplete(disks >= parts.disks && names_lost, msg!("proof-disks-not-erased"))?;
+        let replicas = (self.clean_replica_count() + closed.len() - closed_disks) as u64;
+        require_or_report_incomplete(replicas >= parts.replicas, msg!("proof-replica-keys-not-erased"))?;
 
         let mut named: BTreeSet<_> = parts.supervisors.split(" / ").collect();
         for (person, successor) in &self.replaced {
-            require_step(
+            require_or_report_incomplete(
                 named.remove(person.as_str()) && named.insert(successor),
                 msg!("proof-supervisor-signatures-missing"),
             )?;
         }
         let signed: BTreeSet<_> = self.supervisors.iter().map(PrincipalId::as_str).collect();
-        require_step(self.closed && signed.len() == 2 && signed == named, msg!("proof-supervisor-signatures-missing"))
+        require_or_report_incomplete(
+            self.closed && signed.len() == 2 && signed == named,
+            msg!("proof-supervisor-signatures-missing"),
+        )
     }
 
-    pub(crate) fn disks_erased(&self) -> usize {
+    pub(crate) fn erased_disk_count(&self) -> usize {
         self.joint.as_ref().map_or(self.disks.len(), |joint| joint.disks)
     }
 
-    pub(crate) fn replicas_clean(&self) -> usize {
+    pub(crate) fn clean_replica_count(&self) -> usize {
         self.joint.as_ref().map_or(self.replicas.len(), |joint| joint.replicas)
     }
 
     /// The disks and replicas that were closed, and have not attested after all.
-    pub(crate) fn closed_media(&self) -> Vec<ClosedMedium> {
+    pub(crate) fn closed_unattested_media(&self) -> Vec<ClosedMedium> {
         let disks = self.lost_disks.iter().filter(|(disk, _)| !self.disks.contains(disk)).map(|(_, medium)| medium);
         let replicas = self.lost_replicas.iter().filter(|(node, _)| !self.replicas.contains(node));
         disks.chain(replicas.map(|(_, medium)| medium)).cloned().collect()

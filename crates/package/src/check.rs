@@ -74,7 +74,7 @@ pub struct ReaderInputs<'a> {
     pub signer: Option<&'a Signer>,
 }
 
-/// The facts that a package proves. Only [`package`] makes one.
+/// The facts that a package proves. Only [`verify_package`] makes one.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Report {
@@ -137,7 +137,7 @@ pub enum Fault {
 
 /// Verifies a package. `advance` is told of bytes as they are hashed. The error lists every wrong file, but none that a
 /// wrong proof or manifest lists.
-pub fn package(
+pub fn verify_package(
     folder: &Folder,
     given: ReaderInputs<'_>,
     reader: &impl BagRecordParser,
@@ -151,7 +151,7 @@ pub fn package(
         unexplained: Unexplained::default(),
         faults: Faults::new(),
     };
-    let report = check.all(given, reader, advance);
+    let report = check.check_all(given, reader, advance);
     report.filter(|_| check.faults.is_empty()).ok_or(check.faults)
 }
 
@@ -175,19 +175,25 @@ struct Check<'a> {
 }
 
 impl Check<'_> {
-    fn all(&mut self, given: ReaderInputs<'_>, reader: &impl BagRecordParser, advance: &dyn Fn(u64)) -> Option<Report> {
-        let (proof, checkpoint, facts) = self.read(bag::PROOF, |bytes| record(bytes, reader))?;
-        self.note_unknown(proof.voter_changes.iter().chain([&proof.evidence]), reader);
+    fn check_all(
+        &mut self,
+        given: ReaderInputs<'_>,
+        reader: &impl BagRecordParser,
+        advance: &dyn Fn(u64),
+    ) -> Option<Report> {
+        let (proof, checkpoint, facts) =
+            self.read_and_check_file_noting_fault(bag::PROOF, |bytes| verify_bag_proof(bytes, reader))?;
+        self.note_unknown_record_parts(proof.voter_changes.iter().chain([&proof.evidence]), reader);
         self.listed.insert(bag::TAG_MANIFEST.to_owned(), facts.digest);
-        self.manifest(bag::TAG_MANIFEST)?;
-        self.manifest(bag::MANIFEST)?;
-        self.compare(bag::TLOG_PROOF, &proof.evidence.proof.to_string());
-        self.files(advance);
-        let manifest = self.read(bag::TAG_MANIFEST, |bytes| Ok(bytes.to_vec()))?;
-        let (stamps, unchecked_stamp_count) = self.stamps(Imprint::of(&manifest), given.authority);
-        let signatures = self.signatures(&manifest, given.signer);
+        self.load_manifest(bag::TAG_MANIFEST)?;
+        self.load_manifest(bag::MANIFEST)?;
+        self.check_file_equals(bag::TLOG_PROOF, &proof.evidence.proof.to_string());
+        self.check_digests_and_unlisted_files(advance);
+        let manifest = self.read_and_check_file_noting_fault(bag::TAG_MANIFEST, |bytes| Ok(bytes.to_vec()))?;
+        let (stamps, unchecked_stamp_count) = self.check_stamps(Imprint::by_hashing_bytes(&manifest), given.authority);
+        let signatures = self.check_signatures(&manifest, given.signer);
 
-        let (policy, trust) = self.read(bag::POLICY, |bytes| {
+        let (policy, trust) = self.read_and_check_file_noting_fault(bag::POLICY, |bytes| {
             // A policy vouches only for those after it: anybody can put one of their own before a chain.
             let chain: Vec<_> =
                 proof.policies().rev().skip_while(|held| held.to_string().as_bytes() != bytes).collect();
@@ -196,29 +202,39 @@ impl Check<'_> {
             let Some(given) = given.policy else { return Ok((policy, TrustSource::SelfConsistent { policy: own })) };
             let voter_changes = chain.iter().position(|held| held.fingerprint() == given);
             let voter_changes = voter_changes.ok_or(Fault::OtherPolicy { own, given })?;
-            Ok((policy, TrustSource::Trusted { policy: given, voter_changes }.across(&proof.voter_changes, reader)))
+            Ok((
+                policy,
+                TrustSource::Trusted { policy: given, voter_changes }.after_voter_changes(&proof.voter_changes, reader),
+            ))
         })?;
-        let items_checkpoint = self.read(bag::CHECKPOINT, |note| policy.verify(note).map_err(|_| Fault::Disagrees))?;
-        let contents = self.read(bag::CONTENTS, |bytes| contents(bytes, &facts))?;
-        let items = contents.iter().filter_map(|item| self.item(item, &items_checkpoint, reader)).collect();
+        let items_checkpoint = self.read_and_check_file_noting_fault(bag::CHECKPOINT, |note| {
+            policy.verify(note).map_err(|_| Fault::Disagrees)
+        })?;
+        let contents =
+            self.read_and_check_file_noting_fault(bag::CONTENTS, |bytes| parse_and_check_contents(bytes, &facts))?;
+        let items = contents.iter().filter_map(|item| self.check_item(item, &items_checkpoint, reader)).collect();
         let sealed: BTreeSet<_> = contents.iter().map(|item| &item.path).collect();
         // A record that no history shares was proved by nothing. Where a history has failed, that is the fault.
-        let shared: BTreeSet<_> = self.shared.keys().map(|seq| bag::shared_path(*seq)).collect();
+        let shared: BTreeSet<_> = self.shared.keys().map(|seq| bag::shared_record_path(*seq)).collect();
         let is_whole = self.faults.is_empty();
         let is_stray = |path: &String| is_whole && path.starts_with("data/audit/record-") && !shared.contains(path);
-        let playable: BTreeSet<_> = contents.iter().map(|item| bag::playable_path(item.item)).collect();
-        for path in self.listed.keys().filter(|path| !is_paper(path) || is_stray(path)) {
+        let playable: BTreeSet<_> = contents.iter().map(|item| bag::playable_copy_path(item.item)).collect();
+        for path in self.listed.keys().filter(|path| !is_supporting_file(path) || is_stray(path)) {
             if !sealed.contains(path) && !playable.contains(path) {
                 self.faults.insert(path.clone(), Fault::NotSealed);
             }
         }
         let saw_both = |by: &&CosignedBy| {
-            let later_keys = proof.evidence.policy.outside();
-            policy.outside().iter().any(|key| *key.name() == by.name && later_keys.contains(key))
+            let later_keys = proof.evidence.policy.outside_witnesses();
+            policy.outside_witnesses().iter().any(|key| *key.name() == by.name && later_keys.contains(key))
                 && items_checkpoint.cosigned_by().iter().any(|earlier| earlier.name == by.name)
         };
         let with_key = |by: &CosignedBy| {
-            policy.outside().iter().find(|key| *key.name() == by.name).map(|key| (by.clone(), key.to_string()))
+            policy
+                .outside_witnesses()
+                .iter()
+                .find(|key| *key.name() == by.name)
+                .map(|key| (by.clone(), key.to_string()))
         };
         let witnesses = checkpoint.cosigned_by().iter().filter(saw_both).filter_map(with_key).collect();
         Some(Report {
@@ -235,32 +251,37 @@ impl Check<'_> {
         })
     }
 
-    fn manifest(&mut self, name: &str) -> Option<()> {
-        for (path, digest) in self.read(name, |bytes| lines(bytes).ok_or(Fault::Malformed))? {
+    fn load_manifest(&mut self, name: &str) -> Option<()> {
+        for (path, digest) in
+            self.read_and_check_file_noting_fault(name, |bytes| parse_manifest_lines(bytes).ok_or(Fault::Malformed))?
+        {
             let is_new = self.listed.insert(path, digest).is_none();
-            self.note(name, require(is_new, Fault::Malformed))?;
+            self.note_fault(name, require(is_new, Fault::Malformed))?;
         }
         Some(())
     }
 
     /// Hashes what is listed, and names what is not.
-    fn files(&mut self, advance: &dyn Fn(u64)) {
+    fn check_digests_and_unlisted_files(&mut self, advance: &dyn Fn(u64)) {
         for (path, listed) in self.listed.clone() {
-            let found = self.folder.digests(&path, advance);
+            let found = self.folder.file_digests(&path, advance);
             let found = found.and_then(|found| require(found.sha256 == listed, Fault::Changed).map(|()| found));
-            if let Some(found) = self.note(&path, found) {
+            if let Some(found) = self.note_fault(&path, found) {
                 self.found.insert(path, found);
             }
         }
-        let unlisted = self.folder.paths().filter(|path| !self.listed.contains_key(*path) && !is_made_later(path));
+        let unlisted =
+            self.folder.paths().filter(|path| !self.listed.contains_key(*path) && !is_outside_manifests(path));
         self.faults.extend(unlisted.map(|path| (path.to_owned(), Fault::Unlisted)));
     }
 
     /// The stamps that hold, and how many are unsupported.
-    fn stamps(&mut self, digest: Imprint, authority: Option<&Authority>) -> (Vec<Stamp>, usize) {
-        let (folder, mut stamps, mut unsupported) = (self.folder, Vec::new(), None);
+    fn check_stamps(&mut self, digest: Imprint, authority: Option<&Authority>) -> (Vec<Stamp>, usize) {
+        let folder = self.folder;
+        let mut stamps = Vec::new();
+        let mut unsupported = None;
         for path in folder.paths().filter(|path| path.starts_with(STAMPS)) {
-            stamps.extend(self.read(path, |reply| {
+            stamps.extend(self.read_and_check_file_noting_fault(path, |reply| {
                 require(path == stamp_path(reply), Fault::Changed)?;
                 // A further stamp from another authority does no harm.
                 let verify = |authority| stamp::verify(reply, digest, None, authority);
@@ -275,104 +296,128 @@ impl Check<'_> {
             }));
         }
         let is_stamped = authority.is_none() || stamps.iter().flatten().any(|stamp| stamp.is_trusted);
-        self.note(STAMPS, require(is_stamped, unsupported.map_or(Fault::NotStamped, Fault::Stamp)));
+        self.note_fault(STAMPS, require(is_stamped, unsupported.map_or(Fault::NotStamped, Fault::Stamp)));
         let unchecked_count = stamps.iter().filter(|stamp| stamp.is_none()).count();
         (stamps.into_iter().flatten().collect(), unchecked_count)
     }
 
-    fn signatures(&mut self, manifest: &[u8], signer: Option<&Signer>) -> Vec<VerifiedSignature> {
-        let (folder, mut all) = (self.folder, Vec::new());
+    fn check_signatures(&mut self, manifest: &[u8], signer: Option<&Signer>) -> Vec<VerifiedSignature> {
+        let folder = self.folder;
+        let mut all = Vec::new();
         for path in folder.paths().filter(|path| path.starts_with(SIGNATURES)) {
-            all.extend(self.read(path, |file| {
-                require(path == agency::path_of(file), Fault::Changed)?;
-                Ok(agency::verify(file, manifest, signer)?)
+            all.extend(self.read_and_check_file_noting_fault(path, |file| {
+                require(path == agency::signature_path(file), Fault::Changed)?;
+                Ok(agency::verify_signature_file(file, manifest, signer)?)
             }));
         }
-        self.note(SIGNATURES, require(signer.is_none() || all.iter().any(|one| one.is_trusted), Fault::NotSigned));
+        self.note_fault(
+            SIGNATURES,
+            require(signer.is_none() || all.iter().any(|one| one.is_trusted), Fault::NotSigned),
+        );
         all
     }
 
-    fn item(
+    fn check_item(
         &mut self,
         entry: &ContentsItem,
         checkpoint: &VerifiedCheckpoint,
         reader: &impl BagRecordParser,
     ) -> Option<(String, SealFacts)> {
         let item = entry.item;
-        let receipt = self.read(&bag::receipt_path(item), |bytes| {
+        let receipt = self.read_and_check_file_noting_fault(&bag::receipt_path(item), |bytes| {
             let receipt = Receipt::parse_canonical(bytes, reader).map_err(Box::new)?;
             let under = receipt.verify(reader).map_err(Box::new)?;
             require(under == *checkpoint && receipt.facts().item == item, Fault::Disagrees).map(|()| receipt)
         })?;
-        self.note_unknown(receipt.voter_changes().iter().chain([receipt.seal()]), reader);
-        self.compare(&bag::tlog_proof_path(item), &receipt.seal().proof.to_string());
+        self.note_unknown_record_parts(receipt.voter_changes().iter().chain([receipt.seal_record()]), reader);
+        self.check_file_equals(&bag::tlog_proof_path(item), &receipt.seal_record().proof.to_string());
         let path = bag::history_path(item);
-        if let Some(history) =
-            self.read(&path, |bytes| serde_json::from_slice::<History>(bytes).map_err(|_| Fault::Malformed))
-        {
+        if let Some(history) = self.read_and_check_file_noting_fault(&path, |bytes| {
+            serde_json::from_slice::<History>(bytes).map_err(|_| Fault::Malformed)
+        }) {
             let is_in_order = history.records.is_sorted_by(|one, next| one.seq < next.seq);
-            let has_seal = history.records.iter().any(|record| record.seq == receipt.seal().leaf.seq.0);
-            let holds = history.records.iter().all(|record| self.is_of(item, record, checkpoint.head(), reader));
-            self.note(&path, require(history.item == item && is_in_order && has_seal && holds, Fault::Disagrees));
+            let has_seal = history.records.iter().any(|record| record.seq == receipt.seal_record().leaf.seq.0);
+            let holds =
+                history.records.iter().all(|record| self.check_history_entry(item, record, checkpoint.head(), reader));
+            self.note_fault(&path, require(history.item == item && is_in_order && has_seal && holds, Fault::Disagrees));
         }
 
         let seal = receipt.facts();
         let sealed = FileDigests { size_bytes: seal.size_bytes, blake3: seal.blake3, sha256: seal.sha256 };
         let told = FileDigests { size_bytes: entry.size_bytes, blake3: entry.blake3, sha256: entry.sha256 };
-        self.note(bag::CONTENTS, require(told == sealed, Fault::Disagrees));
+        self.note_fault(bag::CONTENTS, require(told == sealed, Fault::Disagrees));
         let is_in_place = entry.path.starts_with(if seal.derived.is_some() { DERIVED } else { ORIGINALS });
         let is_sealed = is_in_place && self.found.get(&entry.path) == Some(&sealed);
-        self.note(&entry.path, require(is_sealed, Fault::NotSealed))?;
+        self.note_fault(&entry.path, require(is_sealed, Fault::NotSealed))?;
         Some((entry.path.clone(), seal.clone()))
     }
 
     /// Whether a record of a history is proved, and names the item if it is shown.
-    fn is_of(&mut self, item: ItemId, entry: &HistoryRecord, head: TreeHead, reader: &impl BagRecordParser) -> bool {
+    fn check_history_entry(
+        &mut self,
+        item: ItemId,
+        entry: &HistoryRecord,
+        head: TreeHead,
+        reader: &impl BagRecordParser,
+    ) -> bool {
         if entry.shared && !self.shared.contains_key(&entry.seq) {
-            let path = bag::shared_path(entry.seq);
-            let whole =
-                self.read(&path, |bytes| serde_json::from_slice::<HistoryRecord>(bytes).map_err(|_| Fault::Malformed));
+            let path = bag::shared_record_path(entry.seq);
+            let whole = self.read_and_check_file_noting_fault(&path, |bytes| {
+                serde_json::from_slice::<HistoryRecord>(bytes).map_err(|_| Fault::Malformed)
+            });
             let items = whole.and_then(|whole| {
-                let items = proved(&whole, head, reader, &mut self.unexplained).flatten();
-                self.note(&path, items.filter(|_| whole.seq == entry.seq).ok_or(Fault::Disagrees))
+                let items = verify_history_record(&whole, head, reader, &mut self.unexplained).flatten();
+                self.note_fault(&path, items.filter(|_| whole.seq == entry.seq).ok_or(Fault::Disagrees))
             });
             self.shared.insert(entry.seq, items);
         }
         // A shared record that fails is named by itself, and not by each history.
         let names_it = |items: &Option<BTreeSet<_>>| items.as_ref().is_none_or(|items| items.contains(&item));
-        proved(entry, head, reader, &mut self.unexplained).as_ref().is_some_and(names_it)
+        verify_history_record(entry, head, reader, &mut self.unexplained).as_ref().is_some_and(names_it)
             && (!entry.shared || names_it(&self.shared[&entry.seq]))
     }
 
-    fn note_unknown<'e>(&mut self, records: impl Iterator<Item = &'e ProvedRecord>, reader: &impl BagRecordParser) {
-        records.for_each(|evidence| self.unexplained.note(evidence.leaf.seq, reader.unknown(&evidence.record)));
+    fn note_unknown_record_parts<'e>(
+        &mut self,
+        records: impl Iterator<Item = &'e ProvedRecord>,
+        reader: &impl BagRecordParser,
+    ) {
+        records.for_each(|evidence| self.unexplained.add_record(evidence.leaf.seq, reader.unknown(&evidence.record)));
     }
 
-    fn compare(&mut self, path: &str, text: &str) {
-        self.read(path, |bytes| require(bytes == text.as_bytes(), Fault::Changed));
+    fn check_file_equals(&mut self, path: &str, text: &str) {
+        self.read_and_check_file_noting_fault(path, |bytes| require(bytes == text.as_bytes(), Fault::Changed));
     }
 
-    fn read<T>(&mut self, path: &str, work: impl FnOnce(&[u8]) -> Result<T, Fault>) -> Option<T> {
-        let outcome = self.bytes(path).and_then(|bytes| work(&bytes));
-        self.note(path, outcome)
+    fn read_and_check_file_noting_fault<T>(
+        &mut self,
+        path: &str,
+        work: impl FnOnce(&[u8]) -> Result<T, Fault>,
+    ) -> Option<T> {
+        let outcome = self.read_verified_bytes(path).and_then(|bytes| work(&bytes));
+        self.note_fault(path, outcome)
     }
 
     /// A small file. It is compared at each reading, because a medium may give other bytes the second time.
-    fn bytes(&self, path: &str) -> Result<Vec<u8>, Fault> {
-        let (mut bytes, mut file) = (Vec::new(), self.folder.open(path)?.take(TEXT_BYTES_MAX));
+    fn read_verified_bytes(&self, path: &str) -> Result<Vec<u8>, Fault> {
+        let mut bytes = Vec::new();
+        let mut file = self.folder.open(path)?.take(TEXT_BYTES_MAX);
         file.read_to_end(&mut bytes)?;
         require(file.limit() > 0, Fault::Malformed)?;
-        require(is_made_later(path) || self.listed.get(path) == Some(&sha256(&bytes)), Fault::Changed)?;
+        require(is_outside_manifests(path) || self.listed.get(path) == Some(&sha256(&bytes)), Fault::Changed)?;
         Ok(bytes)
     }
 
     /// Keeps the first fault of each file.
-    fn note<T>(&mut self, path: &str, outcome: Result<T, Fault>) -> Option<T> {
+    fn note_fault<T>(&mut self, path: &str, outcome: Result<T, Fault>) -> Option<T> {
         outcome.map_err(|fault| self.faults.entry(path.to_owned()).or_insert(fault)).ok()
     }
 }
 
-fn record(bytes: &[u8], reader: &impl BagRecordParser) -> Result<(BagProof, VerifiedCheckpoint, BagFacts), Fault> {
+fn verify_bag_proof(
+    bytes: &[u8],
+    reader: &impl BagRecordParser,
+) -> Result<(BagProof, VerifiedCheckpoint, BagFacts), Fault> {
     let proof = BagProof::parse_canonical(bytes).map_err(|_| Fault::Changed)?;
     let checkpoint = proof.verify(reader).map_err(Box::new)?;
     let facts = reader.bag(&proof.evidence.record).map_err(|_| Fault::Disagrees)?;
@@ -380,12 +425,12 @@ fn record(bytes: &[u8], reader: &impl BagRecordParser) -> Result<(BagProof, Veri
     Ok((proof, checkpoint, facts))
 }
 
-fn lines(manifest: &[u8]) -> Option<Vec<(String, Sha256Digest)>> {
+fn parse_manifest_lines(manifest: &[u8]) -> Option<Vec<(String, Sha256Digest)>> {
     let lines = str::from_utf8(manifest).ok()?.strip_suffix('\n')?.split('\n');
     lines.map(|line| line.split_once("  ").and_then(|(sum, path)| Some((path.to_owned(), sum.parse().ok()?)))).collect()
 }
 
-fn contents(bytes: &[u8], facts: &BagFacts) -> Result<Vec<ContentsItem>, Fault> {
+fn parse_and_check_contents(bytes: &[u8], facts: &BagFacts) -> Result<Vec<ContentsItem>, Fault> {
     let told: Contents = serde_json::from_slice(bytes).map_err(|_| Fault::Malformed)?;
     require(told.format == Contents::FORMAT, Fault::Malformed)?;
     let mut items: Vec<_> = told.items.iter().map(|entry| entry.item).collect();
@@ -397,7 +442,7 @@ fn contents(bytes: &[u8], facts: &BagFacts) -> Result<Vec<ContentsItem>, Fault> 
 }
 
 /// None unless a record of a history is in the tree, and says what stands beside it. Then its items, unless it is masked.
-fn proved(
+fn verify_history_record(
     entry: &HistoryRecord,
     head: TreeHead,
     reader: &impl BagRecordParser,
@@ -409,18 +454,19 @@ fn proved(
     let proof = InclusionProof { seq: RecordSeq(entry.seq), hashes: hashes.collect::<Option<_>>()? };
     proof.verify(&leaf, head).ok()?;
     let Some(record) = &entry.record else { return entry.says.is_empty().then_some(None) };
-    let (record, salt) = (bytes(record)?, Salt::new(bytes(entry.salt.as_ref()?)?.try_into().ok()?));
+    let record = bytes(record)?;
+    let salt = Salt::new(bytes(entry.salt.as_ref()?)?.try_into().ok()?);
     let (items, says) = reader.says(&record)?;
     let unknown = reader.unknown(&record);
     // A later release has a word for each part that is unknown here.
     let is_said = says.iter().all(|(name, words)| entry.says.get(name) == Some(words))
         && entry.says.len() <= says.len() + unknown.len();
-    unexplained.note(leaf.seq, unknown);
-    (commitment::commit(&salt, &record) == leaf.commitment && is_said).then_some(Some(items))
+    unexplained.add_record(leaf.seq, unknown);
+    (commitment::compute(&salt, &record) == leaf.commitment && is_said).then_some(Some(items))
 }
 
 /// Whether a file has the place and the ending of a form, a history or a proof. A reader would take any other for an item.
-fn is_paper(path: &str) -> bool {
+fn is_supporting_file(path: &str) -> bool {
     let (folder, name) = path.rsplit_once('/').unwrap_or(("", path));
     let ending = name.rsplit_once('.').map_or("", |(_, ending)| ending);
     [bag::CONTENTS, bag::CHECKPOINT, bag::POLICY, crate::page::PAGE, "B3SUMS", "SM3SUMS"].contains(&path)
@@ -435,7 +481,7 @@ fn is_paper(path: &str) -> bool {
 }
 
 /// Whether a file speaks of the package's digest, and so is in no manifest.
-fn is_made_later(path: &str) -> bool {
+fn is_outside_manifests(path: &str) -> bool {
     [bag::PROOF, bag::TLOG_PROOF].contains(&path) || [STAMPS, SIGNATURES].iter().any(|at| path.starts_with(at))
 }
 

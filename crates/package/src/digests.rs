@@ -20,7 +20,7 @@ pub struct FileDigests {
 
 impl FileDigests {
     /// Reads to the end, hashing as it goes. An interrupted read is tried again.
-    pub fn of(file: &mut dyn Read) -> io::Result<Self> {
+    pub fn from_reader(file: &mut dyn Read) -> io::Result<Self> {
         let mut piece = vec![0; PIECE_BYTES];
         let mut blake3 = blake3::Hasher::new();
         let mut sha256 = digest::Context::new(&digest::SHA256);
@@ -64,21 +64,21 @@ mod tests {
 
     #[test]
     fn the_digests_are_those_that_b3sum_and_sha256sum_print() {
-        let digests = FileDigests::of(&mut &b"abc"[..]).expect("reads");
+        let digests = FileDigests::from_reader(&mut &b"abc"[..]).expect("reads");
         assert_eq!(digests.size_bytes, 3);
         assert_eq!(digests.blake3.to_string(), "6437b3ac38465133ffb63b75273a8db548c558465d79db03fd359c6cd5bd9d85");
         assert_eq!(digests.sha256.to_string(), "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
-        let empty = FileDigests::of(&mut io::empty()).expect("reads");
+        let empty = FileDigests::from_reader(&mut io::empty()).expect("reads");
         assert_eq!(empty.sha256.to_string(), "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855");
     }
 
     #[test]
     fn how_the_reader_cuts_does_not_matter() {
         let bytes: Vec<u8> = (0..=250).cycle().take(PIECE_BYTES + 12_345).collect();
-        let whole = FileDigests::of(&mut bytes.as_slice()).expect("reads");
+        let whole = FileDigests::from_reader(&mut bytes.as_slice()).expect("reads");
         assert_eq!(whole.size_bytes, u64::try_from(bytes.len()).expect("fits"));
         assert_eq!(whole.blake3.as_bytes(), blake3::hash(&bytes).as_bytes());
-        let cut = FileDigests::of(&mut Halting { rest: &bytes, interrupted: false }).expect("reads");
+        let cut = FileDigests::from_reader(&mut Halting { rest: &bytes, interrupted: false }).expect("reads");
         assert_eq!(cut, whole);
     }
 
@@ -90,6 +90,6 @@ mod tests {
                 Err(io::ErrorKind::UnexpectedEof.into())
             }
         }
-        assert!(FileDigests::of(&mut Broken).is_err());
+        assert!(FileDigests::from_reader(&mut Broken).is_err());
     }
 }

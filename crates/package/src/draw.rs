@@ -18,7 +18,7 @@ use strongroom_types::{
 use crate::{
     Proof, ProofError, Provable, ProvedRecord,
     certificate::SignedStatement,
-    proof::{require, require_step, text, texts},
+    proof::{require, require_or_report_incomplete, text, texts},
 };
 
 pub type DrawProof = Proof<Draw>;
@@ -122,9 +122,9 @@ impl Provable for Draw {
         let mut story = Story::default();
         for (evidence, facts) in records {
             require(facts.draw == self.draw, msg!("proof-record-of-other-draw", record = evidence.leaf.seq))?;
-            story.add(evidence, facts)?;
+            story.add_record(evidence, facts)?;
         }
-        story.end(self, checkpoint)
+        story.into_verdict(self, checkpoint)
     }
 }
 
@@ -140,7 +140,7 @@ struct Story {
 }
 
 impl Story {
-    fn add(&mut self, evidence: &ProvedRecord, facts: DrawFacts) -> Result<(), ProofError> {
+    fn add_record(&mut self, evidence: &ProvedRecord, facts: DrawFacts) -> Result<(), ProofError> {
         let seq = evidence.leaf.seq;
         let holds = |holds: bool, what: Message| require(holds, msg!("about-record", record = seq, message = what));
         holds(self.completed.is_none(), msg!("draw-proof-step-after-completion"))?;
@@ -148,13 +148,13 @@ impl Story {
             DrawStep::Recorded(recorded) => {
                 holds(self.recorded.is_none(), msg!("draw-proof-recorded-twice"))?;
                 let step = msg!("draw-step-recorded", inspector = recorded.inspector);
-                let digest = DrawRecordDigest::new(hashed(&[b"strongroom draw record 1\n", &evidence.record]));
+                let digest = DrawRecordDigest::new(hash_parts(&[b"strongroom draw record 1\n", &evidence.record]));
                 self.recorded = Some((*recorded, digest, facts.at));
                 step
             }
             DrawStep::Committed { node, commitment, signed } => {
                 holds(!self.closed, msg!("draw-proof-late-commitment"))?;
-                self.is_voter(node, seq)?;
+                self.require_voter(node, seq)?;
                 holds(self.committed.iter().all(|(voter, _)| *voter != node), msg!("draw-proof-committed-twice"))?;
                 signed.verify(seq)?;
                 self.committed.push((node, commitment));
@@ -171,7 +171,7 @@ impl Story {
                 holds(self.revealed.iter().all(|(voter, _)| *voter != node), msg!("draw-proof-revealed-twice"))?;
                 let committed = self.committed.iter().find(|(voter, _)| *voter == node).map(|(_, given)| *given);
                 holds(
-                    committed == Some(commitment(self.digest(seq)?, node, share)),
+                    committed == Some(share_commitment(self.digest_of_recorded_draw(seq)?, node, share)),
                     msg!("draw-proof-share-mismatch"),
                 )?;
                 self.revealed.push((node, share));
@@ -186,17 +186,17 @@ impl Story {
         Ok(())
     }
 
-    fn is_voter(&self, node: NodeId, seq: RecordSeq) -> Result<(), ProofError> {
+    fn require_voter(&self, node: NodeId, seq: RecordSeq) -> Result<(), ProofError> {
         let known = self.recorded.as_ref().is_some_and(|(recorded, ..)| recorded.voters.contains(&node));
         require(known, msg!("draw-proof-node-not-voter", record = seq, node))
     }
 
-    fn digest(&self, seq: RecordSeq) -> Result<DrawRecordDigest, ProofError> {
+    fn digest_of_recorded_draw(&self, seq: RecordSeq) -> Result<DrawRecordDigest, ProofError> {
         let digest = self.recorded.as_ref().map(|(_, digest, _)| *digest);
         digest.ok_or_else(|| ProofError::Story(msg!("draw-proof-step-before-recording", record = seq)))
     }
 
-    fn end(mut self, draw: &Draw, checkpoint: VerifiedCheckpoint) -> Result<DrawVerdict, ProofError> {
+    fn into_verdict(mut self, draw: &Draw, checkpoint: VerifiedCheckpoint) -> Result<DrawVerdict, ProofError> {
         let Some((recorded, digest, at)) = self.recorded else {
             return Err(ProofError::Story(msg!("draw-proof-not-recorded")));
         };
@@ -207,16 +207,16 @@ impl Story {
         require(origin == Some(recorded.cluster), msg!("draw-proof-cluster-mismatch"))?;
         require(draw.items.is_sorted_by(|one, next| one < next), msg!("draw-proof-items-unsorted"))?;
         let count = draw.items.len() as u64;
-        let is_population = (recorded.items, recorded.population) == (count, population(&draw.items));
+        let is_population = (recorded.items, recorded.population) == (count, population_digest(&draw.items));
         require(is_population, msg!("draw-proof-population-mismatch"))?;
         require(self.committed.len() * 2 > recorded.voters.len(), msg!("draw-proof-no-majority"))?;
-        require_step(self.committed.len() == self.revealed.len(), msg!("draw-proof-reveal-missing"))?;
+        require_or_report_incomplete(self.committed.len() == self.revealed.len(), msg!("draw-proof-reveal-missing"))?;
         self.revealed.sort_unstable();
-        require(seed == seed_of(digest, &self.revealed), msg!("draw-proof-seed-mismatch"))?;
+        require(seed == seed_from_shares(digest, &self.revealed), msg!("draw-proof-seed-mismatch"))?;
         let size = (count * recorded.ratio_percent).div_ceil(100).max(1);
         require(recorded.sample == size, msg!("draw-proof-sample-size-mismatch"))?;
         let size = usize::try_from(size).map_err(|_| ProofError::Field("sample"))?;
-        require(sample == select(seed, &draw.items, size), msg!("draw-proof-sample-mismatch"))?;
+        require(sample == select_sample(seed, &draw.items, size), msg!("draw-proof-sample-mismatch"))?;
         Ok(DrawVerdict {
             draw: draw.draw,
             recorded,
@@ -230,31 +230,31 @@ impl Story {
     }
 }
 
-fn population(items: &[ItemId]) -> PopulationDigest {
+fn population_digest(items: &[ItemId]) -> PopulationDigest {
     let ids: Vec<u8> = items.iter().flat_map(|item| *item.as_bytes()).collect();
     let count = (items.len() as u64).to_be_bytes();
-    PopulationDigest::new(hashed(&[b"strongroom draw population 1\n", &count, &ids]))
+    PopulationDigest::new(hash_parts(&[b"strongroom draw population 1\n", &count, &ids]))
 }
 
-fn commitment(draw: DrawRecordDigest, voter: NodeId, share: DrawShare) -> DrawCommitment {
+fn share_commitment(draw: DrawRecordDigest, voter: NodeId, share: DrawShare) -> DrawCommitment {
     let voter = voter.0.to_be_bytes();
-    DrawCommitment::new(hashed(&[b"strongroom draw commitment 1\n", draw.as_bytes(), &voter, share.as_bytes()]))
+    DrawCommitment::new(hash_parts(&[b"strongroom draw commitment 1\n", draw.as_bytes(), &voter, share.as_bytes()]))
 }
 
-fn seed_of(draw: DrawRecordDigest, shares: &[(NodeId, DrawShare)]) -> DrawSeed {
+fn seed_from_shares(draw: DrawRecordDigest, shares: &[(NodeId, DrawShare)]) -> DrawSeed {
     let shares: Vec<u8> =
         shares.iter().flat_map(|(voter, share)| voter.0.to_be_bytes().into_iter().chain(*share.as_bytes())).collect();
-    DrawSeed::new(hashed(&[b"strongroom draw seed 1\n", draw.as_bytes(), &shares]))
+    DrawSeed::new(hash_parts(&[b"strongroom draw seed 1\n", draw.as_bytes(), &shares]))
 }
 
-fn select(seed: DrawSeed, items: &[ItemId], size: usize) -> Vec<ItemId> {
-    let rank = |item: &ItemId| hashed(&[b"strongroom draw rank 1\n", seed.as_bytes(), item.as_bytes()]);
+fn select_sample(seed: DrawSeed, items: &[ItemId], size: usize) -> Vec<ItemId> {
+    let rank = |item: &ItemId| hash_parts(&[b"strongroom draw rank 1\n", seed.as_bytes(), item.as_bytes()]);
     let mut ranked: Vec<_> = items.iter().map(|item| (rank(item), *item)).collect();
     ranked.sort_unstable();
     ranked.into_iter().take(size).map(|(_, item)| item).collect()
 }
 
-fn hashed(parts: &[&[u8]]) -> [u8; 32] {
+fn hash_parts(parts: &[&[u8]]) -> [u8; 32] {
     let mut hasher = blake3::Hasher::new();
     for part in parts {
         hasher.update(part);

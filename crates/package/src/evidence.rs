@@ -32,7 +32,7 @@ pub enum EvidenceError {
 impl ProvedRecord {
     /// Whether the record is in the ledger of its policy.
     pub fn verify(&self) -> Result<VerifiedCheckpoint, EvidenceError> {
-        if commitment::commit(&self.salt, &self.record) != self.leaf.commitment {
+        if commitment::compute(&self.salt, &self.record) != self.leaf.commitment {
             return Err(EvidenceError::OtherRecord(self.leaf.seq));
         }
         Ok(self.proof.verify(&self.leaf, &self.policy)?)
@@ -40,12 +40,12 @@ impl ProvedRecord {
 }
 
 /// The parts of these records that the reader does not know.
-pub(crate) fn unexplained<'a>(
+pub(crate) fn find_unknown_parts<'a>(
     all: impl IntoIterator<Item = &'a ProvedRecord>,
     reader: &impl UnknownPartsFinder,
 ) -> Unexplained {
     let mut unexplained = Unexplained::default();
-    all.into_iter().for_each(|evidence| unexplained.note(evidence.leaf.seq, reader.unknown(&evidence.record)));
+    all.into_iter().for_each(|evidence| unexplained.add_record(evidence.leaf.seq, reader.unknown(&evidence.record)));
     unexplained
 }
 
@@ -60,7 +60,7 @@ pub(crate) struct RecordForm {
 }
 
 impl RecordForm {
-    pub(crate) fn of(evidence: &ProvedRecord) -> Self {
+    pub(crate) fn from_proved(evidence: &ProvedRecord) -> Self {
         Self {
             record: BASE64_STANDARD.encode(&evidence.record),
             salt: BASE64_STANDARD.encode(evidence.salt.as_bytes()),
@@ -70,7 +70,7 @@ impl RecordForm {
     }
 
     /// The evidence, or the name of the field that does not decode.
-    pub(crate) fn read(&self, policy: &Policy) -> Result<ProvedRecord, &'static str> {
+    pub(crate) fn to_proved(&self, policy: &Policy) -> Result<ProvedRecord, &'static str> {
         let bytes = |name, text: &str| BASE64_STANDARD.decode(text).map_err(|_| name);
         let salt = <[u8; 32]>::try_from(bytes("salt", &self.salt)?).map_err(|_| "salt")?;
         let leaf = Leaf::parse_canonical(&bytes("leaf", &self.leaf)?).map_err(|_| "leaf")?;

@@ -21,7 +21,7 @@ pub enum ForkError {
 }
 
 /// Compares two checkpoints. If their sizes differ, one of `proofs` must lead from the smaller to the larger.
-pub fn compare(mut both: [&VerifiedCheckpoint; 2], proofs: &[ConsistencyProof]) -> Result<(), ForkError> {
+pub fn check_same_ledger(mut both: [&VerifiedCheckpoint; 2], proofs: &[ConsistencyProof]) -> Result<(), ForkError> {
     both.sort_by_key(|checkpoint| checkpoint.head().size);
     let [small, large] = both.map(|checkpoint| checkpoint.head().size);
     let [smaller, larger] = both;
@@ -50,9 +50,12 @@ mod tests {
 
     #[test]
     fn two_ledgers_of_one_size_are_a_fork() {
-        let (ours, mut twin) = (testing::sealed().1.verify().unwrap(), Cluster::new());
-        let [.., last] = [(); 3].map(|()| twin.seal(&twin.facts()));
-        assert_eq!(compare([&ours, &ours], &[]), Ok(()));
-        assert_eq!(compare([&ours, &twin.evidence(last).verify().unwrap()], &[]), Err(ForkError::Forked(3)));
+        let (ours, mut twin) = (testing::cluster_with_proved_seal().1.verify().unwrap(), Cluster::new());
+        let [.., last] = [(); 3].map(|()| twin.append_seal_record(&twin.sample_seal_facts()));
+        assert_eq!(check_same_ledger([&ours, &ours], &[]), Ok(()));
+        assert_eq!(
+            check_same_ledger([&ours, &twin.prove_record(last).verify().unwrap()], &[]),
+            Err(ForkError::Forked(3))
+        );
     }
 }

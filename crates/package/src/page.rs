@@ -17,7 +17,7 @@ const HTML: &str = concat!(
 
 /// Paths in a package, with their bytes.
 #[must_use]
-pub fn files() -> Vec<(String, Vec<u8>)> {
+pub fn verifier_files() -> Vec<(String, Vec<u8>)> {
     // Old versions of Notepad need the mark and these line ends.
     let guide = concat!("\u{feff}", include_str!("../page/guide.txt")).replace('\n', "\r\n");
     vec![

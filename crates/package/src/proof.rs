@@ -109,7 +109,7 @@ impl<T: Provable> Proof<T> {
             return Err(ProofError::UnknownFormat(form.format, T::FORMAT));
         }
         let policy = Policy::parse_canonical(&form.tlog_policy).map_err(|_| ProofError::Field("tlog_policy"))?;
-        let records = form.records.iter().map(|record| record.read(&policy).map_err(ProofError::Field));
+        let records = form.records.iter().map(|record| record.to_proved(&policy).map_err(ProofError::Field));
         let proof = Self { about: form.about, records: records.collect::<Result<_, _>>()?, policy };
         if proof.to_bytes() == bytes { Ok(proof) } else { Err(ProofError::NotCanonical) }
     }
@@ -120,7 +120,7 @@ impl<T: Provable> Proof<T> {
         let form = Form {
             format: T::FORMAT.to_owned(),
             about: &self.about,
-            records: self.records.iter().map(RecordForm::of).collect(),
+            records: self.records.iter().map(RecordForm::from_proved).collect(),
             tlog_policy: self.policy.to_string(),
         };
         let mut bytes = serde_json::to_vec_pretty(&form).expect("a form of texts and numbers is always JSON");
@@ -135,14 +135,15 @@ impl<T: Provable> Proof<T> {
     }
 
     /// The parts of its records that [`Self::verify`] passes over.
-    pub fn unexplained(&self, reader: &impl UnknownPartsFinder) -> Unexplained {
-        evidence::unexplained(&self.records, reader)
+    pub fn unknown_parts(&self, reader: &impl UnknownPartsFinder) -> Unexplained {
+        evidence::find_unknown_parts(&self.records, reader)
     }
 
     /// Whether the proof holds under its own policy, as far as the reader knows its records.
     pub fn verify(&self, reader: &impl RecordReader<T>) -> Result<T::Verdict, ProofError> {
         let mut records = Vec::<(&ProvedRecord, T::Facts)>::new();
-        let (mut newest, mut last) = (None::<VerifiedCheckpoint>, None);
+        let mut newest = None::<VerifiedCheckpoint>;
+        let mut last = None;
         for evidence in &self.records {
             let seq = evidence.leaf.seq;
             require(evidence.policy == self.policy, msg!("proof-record-policy-mismatch", record = seq))?;
@@ -173,7 +174,7 @@ pub(crate) fn require(holds: bool, otherwise: Message) -> Result<(), ProofError>
 }
 
 /// Like [`require`], for a step that a record of an unknown act may stand for. Ask this last: it must hide no other fault.
-pub(crate) fn require_step(holds: bool, otherwise: Message) -> Result<(), ProofError> {
+pub(crate) fn require_or_report_incomplete(holds: bool, otherwise: Message) -> Result<(), ProofError> {
     if holds { Ok(()) } else { Err(ProofError::Incomplete(otherwise)) }
 }
 

@@ -190,15 +190,15 @@ impl Receipt {
         if form.format != FORMAT {
             return Err(ReceiptError::UnknownFormat(form.format));
         }
-        let receipt = form.read(reader)?;
-        form.check_equal(&receipt.form())?;
+        let receipt = form.to_receipt(reader)?;
+        form.check_fields_match_record(&receipt.to_json_form())?;
         if receipt.to_bytes() == bytes { Ok(receipt) } else { Err(ReceiptError::NotCanonical) }
     }
 
     /// The canonical bytes of a receipt that another program has saved, with other indentation, escapes or order of keys.
     /// None if it has other keys than a receipt.
     #[must_use]
-    pub fn respelled(saved: &[u8]) -> Option<Vec<u8>> {
+    pub fn canonicalize_json(saved: &[u8]) -> Option<Vec<u8>> {
         let form: Form = serde_json::from_slice(saved).ok()?;
         // Serde also takes a list of the values.
         saved.trim_ascii_start().starts_with(b"{").then(|| form.to_bytes())
@@ -207,7 +207,7 @@ impl Receipt {
     /// The file's bytes: indented JSON with fields in fixed order and a newline at the end.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        self.form().to_bytes()
+        self.to_json_form().to_bytes()
     }
 
     /// Whether the receipt proves, under its own policies, that the item was sealed.
@@ -232,7 +232,7 @@ impl Receipt {
 
     /// The seal's record and what proves it: also the `.tlog-proof` and `.tlog-policy` files for other tools.
     #[must_use]
-    pub const fn seal(&self) -> &ProvedRecord {
+    pub const fn seal_record(&self) -> &ProvedRecord {
         &self.seal
     }
 
@@ -246,7 +246,7 @@ impl Receipt {
         self.voter_changes.iter().chain([&self.seal]).map(|evidence| &evidence.policy)
     }
 
-    fn form(&self) -> Form {
+    fn to_json_form(&self) -> Form {
         let Self { facts, seal, voter_changes } = self;
         Form {
             format: FORMAT.to_owned(),
@@ -265,13 +265,13 @@ impl Receipt {
             leaf: BASE64_STANDARD.encode(seal.leaf.to_bytes()),
             tlog_proof: seal.proof.to_string(),
             tlog_policy: seal.policy.to_string(),
-            voter_changes: voter_changes.iter().map(ChangeForm::of).collect(),
+            voter_changes: voter_changes.iter().map(ChangeForm::from_proved).collect(),
         }
     }
 }
 
 /// Whether each change leads to the policy of the next one, and the last to `last`. A change by an unknown act passes if it
-/// is proved and names the next policy; [`crate::TrustSource::across`] lets no trust cross it.
+/// is proved and names the next policy; [`crate::TrustSource::after_voter_changes`] lets no trust cross it.
 pub(crate) fn check_voter_changes(
     changes: &[ProvedRecord],
     last: &Policy,
@@ -348,15 +348,15 @@ impl Form {
     }
 
     /// The evidence of the form with the facts of its record; the texts for people are not looked at.
-    fn read(&self, reader: &impl RecordParser) -> Result<Receipt, ReceiptError> {
-        let seal = read_evidence(&self.record, &self.salt, &self.leaf, &self.tlog_proof, &self.tlog_policy)?;
+    fn to_receipt(&self, reader: &impl RecordParser) -> Result<Receipt, ReceiptError> {
+        let seal = parse_proved_record(&self.record, &self.salt, &self.leaf, &self.tlog_proof, &self.tlog_policy)?;
         let facts = reader.seal(&seal.record).map_err(ReceiptError::Record)?;
-        let voter_changes = self.voter_changes.iter().map(ChangeForm::read).collect::<Result<_, _>>()?;
+        let voter_changes = self.voter_changes.iter().map(ChangeForm::to_proved).collect::<Result<_, _>>()?;
         Ok(Receipt { facts, seal, voter_changes })
     }
 
     /// Compares the texts for people with what the record gives, so that a difference has a name.
-    fn check_equal(&self, from_record: &Self) -> Result<(), ReceiptError> {
+    fn check_fields_match_record(&self, from_record: &Self) -> Result<(), ReceiptError> {
         let fields = |form: &Self| {
             [
                 ("cluster", form.cluster.clone()),
@@ -379,7 +379,7 @@ impl Form {
 }
 
 impl ChangeForm {
-    pub(crate) fn of(evidence: &ProvedRecord) -> Self {
+    pub(crate) fn from_proved(evidence: &ProvedRecord) -> Self {
         Self {
             record: BASE64_STANDARD.encode(&evidence.record),
             salt: BASE64_STANDARD.encode(evidence.salt.as_bytes()),
@@ -389,32 +389,34 @@ impl ChangeForm {
         }
     }
 
-    pub(crate) fn read(&self) -> Result<ProvedRecord, ReceiptError> {
-        read_evidence(&self.record, &self.salt, &self.leaf, &self.tlog_proof, &self.tlog_policy)
+    pub(crate) fn to_proved(&self) -> Result<ProvedRecord, ReceiptError> {
+        parse_proved_record(&self.record, &self.salt, &self.leaf, &self.tlog_proof, &self.tlog_policy)
     }
 }
 
-fn read_evidence(
+fn parse_proved_record(
     record: &str,
     salt: &str,
     leaf: &str,
     tlog_proof: &str,
     tlog_policy: &str,
 ) -> Result<ProvedRecord, ReceiptError> {
-    let salt = from_base64("salt", salt)?;
-    let salt = <[u8; 32]>::try_from(salt).map_err(|_| in_field("salt")(FieldError::Length))?;
-    let leaf = from_base64("leaf", leaf)?;
-    let leaf = Leaf::parse_canonical(&leaf).map_err(FieldError::from).map_err(in_field("leaf"))?;
-    let proof = TlogProof::parse_canonical(tlog_proof).map_err(FieldError::from).map_err(in_field("tlog_proof"))?;
-    let policy = Policy::parse_canonical(tlog_policy).map_err(FieldError::from).map_err(in_field("tlog_policy"))?;
-    Ok(ProvedRecord { record: from_base64("record", record)?, salt: Salt::new(salt), leaf, proof, policy })
+    let salt = decode_base64_field("salt", salt)?;
+    let salt = <[u8; 32]>::try_from(salt).map_err(|_| field_error_mapper("salt")(FieldError::Length))?;
+    let leaf = decode_base64_field("leaf", leaf)?;
+    let leaf = Leaf::parse_canonical(&leaf).map_err(FieldError::from).map_err(field_error_mapper("leaf"))?;
+    let proof =
+        TlogProof::parse_canonical(tlog_proof).map_err(FieldError::from).map_err(field_error_mapper("tlog_proof"))?;
+    let policy =
+        Policy::parse_canonical(tlog_policy).map_err(FieldError::from).map_err(field_error_mapper("tlog_policy"))?;
+    Ok(ProvedRecord { record: decode_base64_field("record", record)?, salt: Salt::new(salt), leaf, proof, policy })
 }
 
-fn from_base64(field: &'static str, text: &str) -> Result<Vec<u8>, ReceiptError> {
-    BASE64_STANDARD.decode(text).map_err(|_| in_field(field)(FieldError::Base64))
+fn decode_base64_field(field: &'static str, text: &str) -> Result<Vec<u8>, ReceiptError> {
+    BASE64_STANDARD.decode(text).map_err(|_| field_error_mapper(field)(FieldError::Base64))
 }
 
-fn in_field(field: &'static str) -> impl FnOnce(FieldError) -> ReceiptError {
+fn field_error_mapper(field: &'static str) -> impl FnOnce(FieldError) -> ReceiptError {
     move |source| ReceiptError::Field { field, source }
 }
 

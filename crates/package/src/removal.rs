@@ -15,7 +15,7 @@ use strongroom_types::{ItemDigest, ItemId, PrincipalId, RemovalId, Sha256Digest,
 use crate::{
     Proof, ProofError, Provable, ProvedRecord,
     certificate::{ErasureParticipants, ErasureStep, PersonStep, Story},
-    proof::{require, require_step, text},
+    proof::{require, require_or_report_incomplete, text},
 };
 
 pub type RemovalCertificate = Proof<Removal>;
@@ -126,33 +126,36 @@ impl Provable for Removal {
         records: Vec<(&ProvedRecord, RemovalFacts)>,
         checkpoint: VerifiedCheckpoint,
     ) -> Result<RemovalVerdict, ProofError> {
-        let (mut story, mut copies) = (Story::default(), BTreeSet::new());
-        let (mut proposed_key, mut signed_for, mut execution) = (None, None, None);
+        let mut story = Story::default();
+        let mut copies = BTreeSet::new();
+        let mut proposed_key = None;
+        let mut signed_for = None;
+        let mut execution = None;
         for (evidence, RemovalFacts { removal, by, at, step }) in records {
             let seq = evidence.leaf.seq;
             require(removal.is_none_or(|of| of == self.removal), msg!("proof-record-of-other-removal", record = seq))?;
             let taken = (by, at, seq);
             match step {
                 RemovalStep::Proposed { receiver_key } => {
-                    story.propose(taken)?;
+                    story.add_proposal(taken)?;
                     proposed_key = Some(receiver_key);
                 }
-                RemovalStep::Approved { role } => story.approve(role, taken)?,
+                RemovalStep::Approved { role } => story.add_approval(role, taken)?,
                 RemovalStep::SignedFor { statement } => {
                     let in_place = story.approvals.len() == 2 && execution.is_none();
                     require(in_place, msg!("removal-proof-signature-misplaced", record = seq))?;
-                    story.step(msg!("label-step-receiver-signature-filed"), taken)?;
+                    story.add_step(msg!("label-step-receiver-signature-filed"), taken)?;
                     signed_for = Some(statement);
                 }
                 RemovalStep::Executed(executed) => {
-                    story.execute(taken)?;
+                    story.add_execution(taken)?;
                     execution = Some(*executed);
                 }
                 RemovalStep::CopyDestroyed { copy } => {
-                    story.step(msg!("label-step-copy-destroyed", copy), taken)?;
+                    story.add_step(msg!("label-step-copy-destroyed", copy), taken)?;
                     copies.insert(copy);
                 }
-                RemovalStep::Erasure(step) => story.erasure(step, taken)?,
+                RemovalStep::Erasure(step) => story.add_erasure_step(step, taken)?,
             }
         }
         let execution = execution.ok_or_else(|| ProofError::Story(msg!("removal-proof-not-executed")))?;
@@ -162,16 +165,16 @@ impl Provable for Removal {
         require(is_statement, msg!("removal-proof-statement-mismatch"))?;
         let went = self.items.iter().map(|item| item.item).eq(execution.items.iter().map(|item| item.0));
         require(went, msg!("removal-proof-items-mismatch"))?;
-        story.check(["secrecy", "head"], &execution.parts, &checkpoint)?;
+        story.check_approved_and_complete(["secrecy", "head"], &execution.parts, &checkpoint)?;
         let are_gone = (0..execution.copies).all(|copy| copies.contains(&copy));
-        require_step(are_gone, msg!("removal-proof-copy-not-destroyed"))?;
+        require_or_report_incomplete(are_gone, msg!("removal-proof-copy-not-destroyed"))?;
         Ok(RemovalVerdict {
             removal: self.removal,
             items: self.items.clone(),
             execution,
-            disks_erased: story.disks_erased(),
-            replicas_clean: story.replicas_clean(),
-            closed: story.closed_media(),
+            disks_erased: story.erased_disk_count(),
+            replicas_clean: story.clean_replica_count(),
+            closed: story.closed_unattested_media(),
             archives: story.archives,
             holders: story.holders,
             steps: story.steps,

@@ -44,13 +44,15 @@ pub struct Imprint {
 
 impl Imprint {
     #[must_use]
-    pub fn of(bytes: &[u8]) -> Self {
-        Self { sha256: Sha256Digest::new(sha2::Sha256::digest(bytes).into()), sm3: Some(national::digest(bytes)) }
+    pub fn by_hashing_bytes(bytes: &[u8]) -> Self {
+        Self { sha256: Sha256Digest::new(sha2::Sha256::digest(bytes).into()), sm3: Some(national::sm3_digest(bytes)) }
     }
 
     /// The requests to try in turn, until one is not refused. `nonce` is random.
-    pub fn requests(&self, nonce: u64) -> impl Iterator<Item = Vec<u8>> + use<> {
-        [request(&self.sha256, nonce)].into_iter().chain(self.sm3.map(|digest| request_by(SM3, &digest, nonce)))
+    pub fn build_requests(&self, nonce: u64) -> impl Iterator<Item = Vec<u8>> + use<> {
+        [build_sha256_request(&self.sha256, nonce)]
+            .into_iter()
+            .chain(self.sm3.map(|digest| build_request_with_algorithm(SM3, &digest, nonce)))
     }
 }
 
@@ -135,18 +137,21 @@ impl Authority {
 
 /// A `TimeStampReq` that also asks for the signer's certificate. `nonce` is random.
 #[must_use]
-pub fn request(digest: &Sha256Digest, nonce: u64) -> Vec<u8> {
-    request_by(SHA256, digest.as_bytes(), nonce)
+pub fn build_sha256_request(digest: &Sha256Digest, nonce: u64) -> Vec<u8> {
+    build_request_with_algorithm(SHA256, digest.as_bytes(), nonce)
 }
 
-fn request_by(algorithm: &[u8], digest: &[u8; 32], nonce: u64) -> Vec<u8> {
+fn build_request_with_algorithm(algorithm: &[u8], digest: &[u8; 32], nonce: u64) -> Vec<u8> {
     let element = |tag: u8, parts: &[&[u8]]| {
         let content = parts.concat();
         [vec![tag, u8::try_from(content.len()).expect("a request has at most 70 bytes")], content].concat()
     };
     let algorithm = element(SEQUENCE, &[&element(OID, &[algorithm]), &[NULL, 0]]);
     let imprint = element(SEQUENCE, &[&algorithm, &element(OCTETS, &[digest])]);
-    element(SEQUENCE, &[&[INTEGER, 1, 1], &imprint, &element(INTEGER, &[&integer(nonce)]), &[BOOLEAN, 1, 0xff]])
+    element(
+        SEQUENCE,
+        &[&[INTEGER, 1, 1], &imprint, &element(INTEGER, &[&encode_integer_content(nonce)]), &[BOOLEAN, 1, 0xff]],
+    )
 }
 
 /// Verifies a `TimeStampResp` for `digest`. The requester gives its `nonce`.
@@ -156,7 +161,7 @@ pub fn verify(
     nonce: Option<u64>,
     authority: Option<&Authority>,
 ) -> Result<Stamp, StampError> {
-    verify_by(Suite::All, reply, digest.into(), nonce, authority)
+    verify_with_suite(Suite::All, reply, digest.into(), nonce, authority)
 }
 
 /// Like [`verify`], as rules version 4 decides: without SM2 and SM3.
@@ -166,10 +171,10 @@ pub fn verify_without_sm2(
     nonce: Option<u64>,
     authority: Option<&Authority>,
 ) -> Result<Stamp, StampError> {
-    verify_by(Suite::WithoutSm2, reply, digest.into(), nonce, authority)
+    verify_with_suite(Suite::WithoutSm2, reply, digest.into(), nonce, authority)
 }
 
-fn verify_by(
+fn verify_with_suite(
     suite: Suite,
     reply: &[u8],
     digest: Imprint,
@@ -178,25 +183,26 @@ fn verify_by(
 ) -> Result<Stamp, StampError> {
     require(reply.len() <= REPLY_BYTES_MAX, StampError::Malformed)?;
     let reply = ber::to_der(reply)?;
-    let token = Token::read(suite, &reply)?;
+    let token = Token::parse_reply(suite, &reply)?;
     let signer = token.verified_signer(chain::check_signature)?;
-    let stamp = stamp_of(signer, stamped_time(&ber::to_der(token.info)?, digest, nonce)?, authority)?;
+    let stamp =
+        stamp_from_valid_signer(signer, verified_stamp_time(&ber::to_der(token.info)?, digest, nonce)?, authority)?;
     if let Some(authority) = authority
         && !authority.vouches_for(signer, &token.certificates, stamp.time)?
     {
-        chain::check(suite, signer, &token.certificates, &authority.0, stamp.time)?;
+        chain::check_chain_to_root(suite, signer, &token.certificates, &authority.0, stamp.time)?;
     }
     Ok(stamp)
 }
 
 /// Like [`verify`], as rules before version 4 decide: DER only, and only certificates that webpki takes.
-pub fn verify_narrowly(
+pub fn verify_as_before_rules_4(
     reply: &[u8],
     digest: &Sha256Digest,
     nonce: Option<u64>,
     authority: Option<&Authority>,
 ) -> Result<Stamp, StampError> {
-    let token = Token::read(Suite::WithoutSm2, reply)?;
+    let token = Token::parse_reply(Suite::WithoutSm2, reply)?;
     let signer = token.verified_signer(|_, signer, _, message, signature| {
         let key = EndEntityCert::try_from(signer).map_err(|_| StampError::Certificate)?;
         require(
@@ -204,7 +210,7 @@ pub fn verify_narrowly(
             StampError::Signature,
         )
     })?;
-    let stamp = stamp_of(signer, stamped_time(token.info, digest.into(), nonce)?, authority)?;
+    let stamp = stamp_from_valid_signer(signer, verified_stamp_time(token.info, digest.into(), nonce)?, authority)?;
     if let Some(authority) = authority {
         require(authority.vouches_for(signer, &token.certificates, stamp.time)?, StampError::OtherAuthority)?;
     }
@@ -212,7 +218,11 @@ pub fn verify_narrowly(
 }
 
 /// The stamp, if its signer might stamp at that time. The caller asks the authority.
-fn stamp_of(signer: &[u8], time: UnixMillis, authority: Option<&Authority>) -> Result<Stamp, StampError> {
+fn stamp_from_valid_signer(
+    signer: &[u8],
+    time: UnixMillis,
+    authority: Option<&Authority>,
+) -> Result<Stamp, StampError> {
     let (_, certificate) = x509_parser::parse_x509_certificate(signer).map_err(|_| StampError::Malformed)?;
     let validity = certificate.validity();
     let was_valid = (validity.not_before.timestamp()..=validity.not_after.timestamp()).contains(&(time.0 / 1000));
@@ -236,46 +246,55 @@ struct Token<'a> {
 }
 
 impl<'a> Token<'a> {
-    fn read(suite: Suite, reply: &'a [u8]) -> Result<Self, StampError> {
+    fn parse_reply(suite: Suite, reply: &'a [u8]) -> Result<Self, StampError> {
         require(reply.len() <= REPLY_BYTES_MAX, StampError::Malformed)?;
-        let mut reply = Der(reply).open(SEQUENCE)?;
-        match reply.open(SEQUENCE)?.open(INTEGER)?.0 {
+        let mut reply = Der(reply).read_content(SEQUENCE)?;
+        match reply.read_content(SEQUENCE)?.read_content(INTEGER)?.0 {
             [0 | 1] => {}
             [status] => return Err(StampError::Refused(*status)),
             _ => return Err(StampError::Malformed),
         }
-        let national = { reply }.content_of(NATIONAL_SIGNED_DATA).ok().filter(|_| suite == Suite::All);
-        let mut signed = national.map_or_else(|| reply.content_of(SIGNED_DATA), Ok)?.open(SEQUENCE)?;
-        let (_version, _algorithms) = (signed.open(INTEGER)?, signed.open(SET)?);
-        let info = signed.content_of(TST_INFO)?.open(OCTETS)?.0;
-        let (mut listed, mut certificates) = (signed.open(FIELD_0)?, Vec::new());
+        let national = { reply }.read_content_info(NATIONAL_SIGNED_DATA).ok().filter(|_| suite == Suite::All);
+        let mut signed = national.map_or_else(|| reply.read_content_info(SIGNED_DATA), Ok)?.read_content(SEQUENCE)?;
+        let (_version, _algorithms) = (signed.read_content(INTEGER)?, signed.read_content(SET)?);
+        let info = signed.read_content_info(TST_INFO)?.read_content(OCTETS)?.0;
+        let mut listed = signed.read_content(FIELD_0)?;
+        let mut certificates = Vec::new();
         while !listed.0.is_empty() {
-            certificates.push(CertificateDer::from(listed.whole()?));
+            certificates.push(CertificateDer::from(listed.read_whole_element()?));
         }
-        let _revocations = signed.open(FIELD_1);
-        Ok(Self { suite, info, certificates, signer: signed.open(SET)?.open(SEQUENCE)? })
+        let _revocations = signed.read_content(FIELD_1);
+        Ok(Self { suite, info, certificates, signer: signed.read_content(SET)?.read_content(SEQUENCE)? })
     }
 
     /// The certificate that the signed attributes name, if it signed them and they are about `info`.
     fn verified_signer(&self, check: CheckSignature) -> Result<&CertificateDer<'a>, StampError> {
         let mut fields = self.signer;
-        let (_version, _unsigned_name) = (fields.open(INTEGER)?, fields.whole()?);
-        let digest = algorithm(self.suite, fields.open(SEQUENCE)?)?(self.info);
-        let signed = fields.whole()?;
-        let attributes = Der(signed).open(FIELD_0)?;
-        let (algorithm_name, signature) = (fields.open(SEQUENCE)?.open(OID).map(|name| name.0), fields.open(OCTETS)?.0);
-        require(attributes.attribute(CONTENT_TYPE)?.open(OID)?.0 == TST_INFO, StampError::Malformed)?;
-        require(attributes.attribute(MESSAGE_DIGEST)?.open(OCTETS)?.0 == digest, StampError::Signature)?;
+        let (_version, _unsigned_name) = (fields.read_content(INTEGER)?, fields.read_whole_element()?);
+        let digest = hash_function_for(self.suite, fields.read_content(SEQUENCE)?)?(self.info);
+        let signed = fields.read_whole_element()?;
+        let attributes = Der(signed).read_content(FIELD_0)?;
+        let algorithm_name = fields.read_content(SEQUENCE)?.read_content(OID).map(|name| name.0);
+        let signature = fields.read_content(OCTETS)?.0;
+        require(
+            attributes.find_attribute_values(CONTENT_TYPE)?.read_content(OID)?.0 == TST_INFO,
+            StampError::Malformed,
+        )?;
+        require(
+            attributes.find_attribute_values(MESSAGE_DIGEST)?.read_content(OCTETS)?.0 == digest,
+            StampError::Signature,
+        )?;
 
-        let (mut named, usual): (_, Hash) = match attributes.attribute(SIGNING_CERTIFICATE_V2) {
+        let (mut named, usual): (_, Hash) = match attributes.find_attribute_values(SIGNING_CERTIFICATE_V2) {
             Ok(named) => (named, |bytes| hash(&digest::SHA256, bytes)),
-            Err(_) => {
-                (attributes.attribute(SIGNING_CERTIFICATE)?, |bytes| hash(&digest::SHA1_FOR_LEGACY_USE_ONLY, bytes))
-            }
+            Err(_) => (attributes.find_attribute_values(SIGNING_CERTIFICATE)?, |bytes| {
+                hash(&digest::SHA1_FOR_LEGACY_USE_ONLY, bytes)
+            }),
         };
-        let mut named = named.open(SEQUENCE)?.open(SEQUENCE)?.open(SEQUENCE)?;
-        let by = named.open(SEQUENCE).map_or(Ok(usual), |identifier| algorithm(self.suite, identifier))?;
-        let named = named.open(OCTETS)?.0;
+        let mut named = named.read_content(SEQUENCE)?.read_content(SEQUENCE)?.read_content(SEQUENCE)?;
+        let by =
+            named.read_content(SEQUENCE).map_or(Ok(usual), |identifier| hash_function_for(self.suite, identifier))?;
+        let named = named.read_content(OCTETS)?.0;
         let signer = self.certificates.iter().find(|certificate| by(certificate) == named);
         let signer = signer.ok_or(StampError::Signature)?;
 
@@ -287,31 +306,36 @@ impl<'a> Token<'a> {
 }
 
 /// The time of a `TSTInfo` that is about this digest and nonce.
-fn stamped_time(info: &[u8], digest: Imprint, nonce: Option<u64>) -> Result<UnixMillis, StampError> {
-    let mut info = Der(info).open(SEQUENCE)?;
-    let (_version, _policy, mut imprint) = (info.open(INTEGER)?, info.open(OID)?, info.open(SEQUENCE)?);
-    let ours = match imprint.open(SEQUENCE)?.open(OID)?.0 {
+fn verified_stamp_time(info: &[u8], digest: Imprint, nonce: Option<u64>) -> Result<UnixMillis, StampError> {
+    let mut info = Der(info).read_content(SEQUENCE)?;
+    let (_version, _policy, mut imprint) =
+        (info.read_content(INTEGER)?, info.read_content(OID)?, info.read_content(SEQUENCE)?);
+    let ours = match imprint.read_content(SEQUENCE)?.read_content(OID)?.0 {
         SHA256 => Some(*digest.sha256.as_bytes()),
         SM3 => digest.sm3,
         _ => None,
     };
     let ours = ours.ok_or(StampError::OtherDigest)?;
-    require(imprint.open(OCTETS)?.0 == ours, StampError::OtherDigest)?;
-    let (_serial, time) = (info.open(INTEGER)?, info.open(TIME)?.0);
-    let (_accuracy, _ordering, echoed) = (info.open(SEQUENCE), info.open(BOOLEAN), info.open(INTEGER));
-    require(nonce.is_none_or(|nonce| echoed.is_ok_and(|echoed| echoed.0 == integer(nonce))), StampError::OtherNonce)?;
+    require(imprint.read_content(OCTETS)?.0 == ours, StampError::OtherDigest)?;
+    let (_serial, time) = (info.read_content(INTEGER)?, info.read_content(TIME)?.0);
+    let (_accuracy, _ordering, echoed) =
+        (info.read_content(SEQUENCE), info.read_content(BOOLEAN), info.read_content(INTEGER));
+    require(
+        nonce.is_none_or(|nonce| echoed.is_ok_and(|echoed| echoed.0 == encode_integer_content(nonce))),
+        StampError::OtherNonce,
+    )?;
     let time = str::from_utf8(time).ok().filter(|time| time.ends_with('Z')).and_then(|time| time.split_at_checked(8));
     time.and_then(|(date, clock)| UnixMillis::from_rfc_3339(&format!("{date}T{clock}"))).ok_or(StampError::Malformed)
 }
 
 type Hash = fn(&[u8]) -> Vec<u8>;
 
-fn algorithm(suite: Suite, mut identifier: Der<'_>) -> Result<Hash, StampError> {
-    match identifier.open(OID)?.0 {
+fn hash_function_for(suite: Suite, mut identifier: Der<'_>) -> Result<Hash, StampError> {
+    match identifier.read_content(OID)?.0 {
         SHA256 => Ok(|bytes| hash(&digest::SHA256, bytes)),
         SHA384 => Ok(|bytes| hash(&digest::SHA384, bytes)),
         SHA512 => Ok(|bytes| hash(&digest::SHA512, bytes)),
-        SM3 if suite == Suite::All => Ok(|bytes| national::digest(bytes).to_vec()),
+        SM3 if suite == Suite::All => Ok(|bytes| national::sm3_digest(bytes).to_vec()),
         _ => Err(StampError::Algorithm),
     }
 }
@@ -321,7 +345,7 @@ fn hash(algorithm: &'static digest::Algorithm, bytes: &[u8]) -> Vec<u8> {
 }
 
 /// The content of an INTEGER: the fewest bytes that leave the sign bit clear.
-fn integer(number: u64) -> Vec<u8> {
+fn encode_integer_content(number: u64) -> Vec<u8> {
     let bytes = u128::from(number).to_be_bytes();
     let unneeded = bytes.windows(2).take_while(|pair| pair[0] == 0 && pair[1] < 0x80).count();
     bytes[unneeded..].to_vec()
@@ -337,7 +361,7 @@ struct Der<'a>(&'a [u8]);
 
 impl<'a> Der<'a> {
     /// The content of the next element. One with another tag stays unread, which suits optional fields.
-    fn open(&mut self, tag: u8) -> Result<Self, StampError> {
+    fn read_content(&mut self, tag: u8) -> Result<Self, StampError> {
         require(self.0.first() == Some(&tag), StampError::Malformed)?;
         let (rest, element) = Any::from_der(self.0).map_err(|_| StampError::Malformed)?;
         self.0 = rest;
@@ -345,25 +369,25 @@ impl<'a> Der<'a> {
     }
 
     /// The next element with its tag and length.
-    fn whole(&mut self) -> Result<&'a [u8], StampError> {
+    fn read_whole_element(&mut self) -> Result<&'a [u8], StampError> {
         let before = self.0;
-        self.open(*before.first().ok_or(StampError::Malformed)?)?;
+        self.read_content(*before.first().ok_or(StampError::Malformed)?)?;
         Ok(&before[..before.len() - self.0.len()])
     }
 
     /// The content of a `ContentInfo` of this kind.
-    fn content_of(&mut self, kind: &[u8]) -> Result<Self, StampError> {
-        let mut info = self.open(SEQUENCE)?;
-        require(info.open(OID)?.0 == kind, StampError::Malformed)?;
-        info.open(FIELD_0)
+    fn read_content_info(&mut self, kind: &[u8]) -> Result<Self, StampError> {
+        let mut info = self.read_content(SEQUENCE)?;
+        require(info.read_content(OID)?.0 == kind, StampError::Malformed)?;
+        info.read_content(FIELD_0)
     }
 
     /// The values of one of these attributes.
-    fn attribute(mut self, name: &[u8]) -> Result<Self, StampError> {
+    fn find_attribute_values(mut self, name: &[u8]) -> Result<Self, StampError> {
         loop {
-            let mut attribute = self.open(SEQUENCE)?;
-            if attribute.open(OID)?.0 == name {
-                return attribute.open(SET);
+            let mut attribute = self.read_content(SEQUENCE)?;
+            if attribute.read_content(OID)?.0 == name {
+                return attribute.read_content(SET);
             }
         }
     }

@@ -63,7 +63,7 @@ impl UnknownPartsFinder for Reader {
 
 impl RecordParser for Reader {
     fn seal(&self, record: &[u8]) -> Result<SealFacts, FactsError> {
-        match read(record)? {
+        match decode_test_record(record)? {
             TestRecord::Seal(seal) => Ok(SealFacts {
                 cluster: seal.cluster,
                 trial: seal.trial,
@@ -89,7 +89,7 @@ impl RecordParser for Reader {
     }
 
     fn voter_change(&self, record: &[u8]) -> Result<VoterChangeFacts, FactsError> {
-        match read(record)? {
+        match decode_test_record(record)? {
             TestRecord::VoterChange(next) => {
                 Ok(VoterChangeFacts { next_policy: PolicyFingerprint::new(*next.as_bytes()) })
             }
@@ -102,7 +102,7 @@ impl RecordParser for Reader {
     }
 }
 
-fn read(record: &[u8]) -> Result<TestRecord, FactsError> {
+fn decode_test_record(record: &[u8]) -> Result<TestRecord, FactsError> {
     minicbor::decode(record).map_err(|error| FactsError(error.to_string()))
 }
 
@@ -121,22 +121,22 @@ pub(crate) struct Cluster {
 impl Cluster {
     pub(crate) fn new() -> Self {
         let id = ClusterId::new([0xc1; 16]);
-        let origin = KeyName::of_cluster("strongroom.example", id).expect("a name");
-        Self::of_origin(origin, id)
+        let origin = KeyName::for_cluster("strongroom.example", id).expect("a name");
+        Self::with_origin(origin, id)
     }
 
-    pub(crate) fn of_origin(origin: KeyName, id: ClusterId) -> Self {
+    pub(crate) fn with_origin(origin: KeyName, id: ClusterId) -> Self {
         let log = LogKey::from_seed(origin, Zeroizing::new([1; 32])).expect("a key");
         let mut cluster =
             Self { id, log, voters: Vec::new(), outside: Vec::new(), witness: None, rows: MemoryRows::default() };
-        cluster.change_voters(10);
+        cluster.replace_voter_keys(10);
         cluster
     }
 
     /// Three voters with keys of seeds from `first_seed` on.
-    pub(crate) fn change_voters(&mut self, first_seed: u8) {
+    pub(crate) fn replace_voter_keys(&mut self, first_seed: u8) {
         let voter = |n: u8| {
-            let name = self.log.verifier().name().of_voter(NodeId(n.into())).expect("a name");
+            let name = self.log.verifier().name().for_voter(NodeId(n.into())).expect("a name");
             CosignerKey::from_seed(name, Zeroizing::new([first_seed + n; 32])).expect("a key")
         };
         self.voters = (1..=3).map(voter).collect();
@@ -149,8 +149,8 @@ impl Cluster {
     }
 
     /// The facts in the record of a seal of [`FILE`].
-    pub(crate) fn facts(&self) -> SealFacts {
-        let FileDigests { size_bytes, blake3, sha256 } = FileDigests::of(&mut { FILE }).expect("reads");
+    pub(crate) fn sample_seal_facts(&self) -> SealFacts {
+        let FileDigests { size_bytes, blake3, sha256 } = FileDigests::from_reader(&mut { FILE }).expect("reads");
         SealFacts {
             cluster: self.id,
             trial: false,
@@ -174,8 +174,8 @@ impl Cluster {
     }
 
     /// Appends the record of a seal.
-    pub(crate) fn seal(&mut self, facts: &SealFacts) -> RecordSeq {
-        self.append(&TestRecord::Seal(SealRecord {
+    pub(crate) fn append_seal_record(&mut self, facts: &SealFacts) -> RecordSeq {
+        self.append_record(&TestRecord::Seal(SealRecord {
             cluster: facts.cluster,
             trial: facts.trial,
             item: facts.item,
@@ -192,20 +192,20 @@ impl Cluster {
 
     /// Appends the record of a change to `next`.
     pub(crate) fn record_voter_change(&mut self, next: &Policy) -> RecordSeq {
-        self.append(&TestRecord::VoterChange(Sha256Digest::new(*next.fingerprint().as_bytes())))
+        self.append_record(&TestRecord::VoterChange(Sha256Digest::new(*next.fingerprint().as_bytes())))
     }
 
     /// Everything that proves record `seq` now, under the voters of now.
-    pub(crate) fn evidence(&self, seq: RecordSeq) -> ProvedRecord {
-        let stored = tree::record(&self.rows, seq).expect("reads").expect("is there");
-        let leaf = tree::leaf(&self.rows, seq).expect("reads").expect("is there");
+    pub(crate) fn prove_record(&self, seq: RecordSeq) -> ProvedRecord {
+        let stored = tree::read_verified_record(&self.rows, seq).expect("reads").expect("is there");
+        let leaf = tree::find_leaf(&self.rows, seq).expect("reads").expect("is there");
         let size = tree::size(&self.rows).expect("reads");
         let inclusion = tree::inclusion_proof(&self.rows, seq, size).expect("proves");
-        let proof = TlogProof { extra: None, inclusion, checkpoint: self.checkpoint() };
+        let proof = TlogProof { extra: None, inclusion, checkpoint: self.cosigned_checkpoint() };
         ProvedRecord { record: stored.record, salt: stored.salt, leaf, proof, policy: self.policy() }
     }
 
-    fn checkpoint(&self) -> SignedCheckpoint {
+    fn cosigned_checkpoint(&self) -> SignedCheckpoint {
         let signed = self.log.sign(tree::head(&self.rows).expect("reads")).expect("signs");
         self.voters.iter().take(2).chain(&self.witness).fold(signed, |signed, voter| {
             let line = voter.cosign(signed.checkpoint(), UnixMillis(1_767_225_601_000)).expect("cosigns");
@@ -213,54 +213,54 @@ impl Cluster {
         })
     }
 
-    fn append(&mut self, record: &TestRecord) -> RecordSeq {
+    fn append_record(&mut self, record: &TestRecord) -> RecordSeq {
         let bytes = minicbor::to_vec(record).expect("encodes");
         tree::append_record(&mut self.rows, UnixMillis(1_767_225_600_000), &[5; 32], bytes).expect("appends").seq
     }
 }
 
 /// A cluster that has sealed [`FILE`] among two other records, and the evidence.
-pub(crate) fn sealed() -> (Cluster, ProvedRecord) {
+pub(crate) fn cluster_with_proved_seal() -> (Cluster, ProvedRecord) {
     let mut cluster = Cluster::new();
-    let facts = cluster.facts();
-    cluster.seal(&SealFacts { item: ItemId::new([1; 16]), ..facts.clone() });
-    let seq = cluster.seal(&facts);
-    cluster.seal(&SealFacts { item: ItemId::new([2; 16]), ..facts });
-    let evidence = cluster.evidence(seq);
+    let facts = cluster.sample_seal_facts();
+    cluster.append_seal_record(&SealFacts { item: ItemId::new([1; 16]), ..facts.clone() });
+    let seq = cluster.append_seal_record(&facts);
+    cluster.append_seal_record(&SealFacts { item: ItemId::new([2; 16]), ..facts });
+    let evidence = cluster.prove_record(seq);
     (cluster, evidence)
 }
 
 /// A receipt issued after the voters changed twice, with the policies in order.
-pub(crate) fn sealed_before_two_changes() -> (ProvedRecord, Vec<ProvedRecord>, [Policy; 3]) {
-    let (mut cluster, _) = sealed();
+pub(crate) fn seal_with_two_voter_changes() -> (ProvedRecord, Vec<ProvedRecord>, [Policy; 3]) {
+    let (mut cluster, _) = cluster_with_proved_seal();
     let first = cluster.policy();
-    let (first_change, second) = change(&mut cluster, 20);
-    let (second_change, third) = change(&mut cluster, 30);
-    (cluster.evidence(RecordSeq(1)), vec![first_change, second_change], [first, second, third])
+    let (first_change, second) = record_and_change_voters(&mut cluster, 20);
+    let (second_change, third) = record_and_change_voters(&mut cluster, 30);
+    (cluster.prove_record(RecordSeq(1)), vec![first_change, second_change], [first, second, third])
 }
 
 /// Records a change of the voters under the old ones, then changes them.
-pub(crate) fn change(cluster: &mut Cluster, first_seed: u8) -> (ProvedRecord, Policy) {
-    let mut after = Cluster::of_origin(cluster.policy().origin().clone(), cluster.id);
-    after.change_voters(first_seed);
+pub(crate) fn record_and_change_voters(cluster: &mut Cluster, first_seed: u8) -> (ProvedRecord, Policy) {
+    let mut after = Cluster::with_origin(cluster.policy().origin().clone(), cluster.id);
+    after.replace_voter_keys(first_seed);
     let next = after.policy();
     let seq = cluster.record_voter_change(&next);
-    let evidence = cluster.evidence(seq);
-    cluster.change_voters(first_seed);
+    let evidence = cluster.prove_record(seq);
+    cluster.replace_voter_keys(first_seed);
     (evidence, next)
 }
 
 /// Hands `check` the bytes with each single bit flipped in turn, and fails where it does not answer true.
-pub(crate) fn each_flip(bytes: &[u8], check: impl Fn(&[u8]) -> bool) {
-    (0..8).for_each(|bit| flip_in_each_byte(bytes, |_| bit, &check));
+pub(crate) fn assert_for_every_bit_flip(bytes: &[u8], check: impl Fn(&[u8]) -> bool) {
+    (0..8).for_each(|bit| assert_for_chosen_bit_flips(bytes, |_| bit, &check));
 }
 
 /// The same with one bit of each byte, another in the next.
-pub(crate) fn one_flip_a_byte(bytes: &[u8], check: impl Fn(&[u8]) -> bool) {
-    flip_in_each_byte(bytes, |at| at % 8, &check);
+pub(crate) fn assert_for_one_flip_per_byte(bytes: &[u8], check: impl Fn(&[u8]) -> bool) {
+    assert_for_chosen_bit_flips(bytes, |at| at % 8, &check);
 }
 
-fn flip_in_each_byte(bytes: &[u8], bit_of: impl Fn(usize) -> usize, check: &impl Fn(&[u8]) -> bool) {
+fn assert_for_chosen_bit_flips(bytes: &[u8], bit_of: impl Fn(usize) -> usize, check: &impl Fn(&[u8]) -> bool) {
     let mut damaged = bytes.to_vec();
     for at in 0..bytes.len() {
         let bit = bit_of(at);

@@ -52,7 +52,7 @@ pub enum TrustSource {
 
 impl TrustSource {
     /// What is left of it at the end of these voter changes.
-    pub(crate) fn across(self, changes: &[ProvedRecord], reader: &impl UnknownPartsFinder) -> Self {
+    pub(crate) fn after_voter_changes(self, changes: &[ProvedRecord], reader: &impl UnknownPartsFinder) -> Self {
         let Self::Trusted { policy, .. } = self else { return self };
         let mut crossed = changes.iter().skip_while(|change| change.policy.fingerprint() != policy);
         let is_unknown = crossed.any(|change| reader.unknown(&change.record).iter().any(Unknown::is_act));
@@ -89,15 +89,17 @@ pub fn verify_receipt(
 ) -> Result<ReceiptVerdict, ReceiptError> {
     let receipt = Receipt::parse_canonical(receipt, reader)?;
     let checkpoint = receipt.verify(reader)?;
-    let trust = trust(&receipt, policy)?.across(receipt.voter_changes(), reader);
-    let file = file.map(|file| check_file(receipt.facts(), file)).transpose()?;
-    let unexplained = evidence::unexplained(receipt.voter_changes().iter().chain([receipt.seal()]), reader);
-    let (facts, leaf) = (receipt.facts().clone(), receipt.seal().leaf);
+    let trust = determine_trust_source(&receipt, policy)?.after_voter_changes(receipt.voter_changes(), reader);
+    let file = file.map(|file| check_file_matches_seal(receipt.facts(), file)).transpose()?;
+    let unexplained =
+        evidence::find_unknown_parts(receipt.voter_changes().iter().chain([receipt.seal_record()]), reader);
+    let facts = receipt.facts().clone();
+    let leaf = receipt.seal_record().leaf;
     Ok(ReceiptVerdict { facts, seq: leaf.seq, clock: leaf.clock, checkpoint, file, trust, unexplained })
 }
 
-fn trust(receipt: &Receipt, given: Option<&str>) -> Result<TrustSource, ReceiptError> {
-    let own = receipt.seal().policy.fingerprint();
+fn determine_trust_source(receipt: &Receipt, given: Option<&str>) -> Result<TrustSource, ReceiptError> {
+    let own = receipt.seal_record().policy.fingerprint();
     let Some(given) = given else { return Ok(TrustSource::SelfConsistent { policy: own }) };
     let given = Policy::parse_history(given).map_err(ReceiptError::GivenPolicy)?;
     match receipt.policies().rev().enumerate().find(|(_, held)| given.contains(held)) {
@@ -106,19 +108,21 @@ fn trust(receipt: &Receipt, given: Option<&str>) -> Result<TrustSource, ReceiptE
     }
 }
 
-fn check_file(facts: &SealFacts, file: &mut dyn Read) -> Result<FileDigests, ReceiptError> {
+fn check_file_matches_seal(facts: &SealFacts, file: &mut dyn Read) -> Result<FileDigests, ReceiptError> {
     // One byte more than was sealed is enough to know, however long the file is.
     let mut bounded = file.take(facts.size_bytes.saturating_add(1));
-    let digests = FileDigests::of(&mut bounded).map_err(ReceiptError::ReadFile)?;
+    let digests = FileDigests::from_reader(&mut bounded).map_err(ReceiptError::ReadFile)?;
     if digests.size_bytes != facts.size_bytes {
         return Err(ReceiptError::FileSize { sealed: facts.size_bytes, found: digests.size_bytes });
     }
     if digests.sha256 != facts.sha256 {
-        let (sealed, found) = (facts.sha256.to_string(), digests.sha256.to_string());
+        let sealed = facts.sha256.to_string();
+        let found = digests.sha256.to_string();
         return Err(ReceiptError::FileDigest { digest: "SHA-256", sealed, found });
     }
     if digests.blake3 != facts.blake3 {
-        let (sealed, found) = (facts.blake3.to_string(), digests.blake3.to_string());
+        let sealed = facts.blake3.to_string();
+        let found = digests.blake3.to_string();
         return Err(ReceiptError::FileDigest { digest: "BLAKE3", sealed, found });
     }
     Ok(digests)

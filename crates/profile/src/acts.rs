@@ -3,7 +3,7 @@
 use strongroom_types::Role;
 use strongroom_types::named;
 
-use crate::{Source, chain::Chain, parts::CodeWithWords};
+use crate::{Source, chain::Chain, code::CodeWithWords};
 
 named! {
     /// The five acts (G8): none implies another.

@@ -38,7 +38,7 @@ impl DeviceType {
 
     /// Whether it records. A device that only collects or stores is equipment too, but makes no original.
     #[must_use]
-    pub const fn records(self) -> bool {
+    pub const fn is_recording_device(self) -> bool {
         !matches!(self, Self::CollectionStation | Self::StorageNode)
     }
 }
@@ -59,22 +59,22 @@ pub struct Ratio {
     pub source: Source,
 }
 
-pub(super) fn read(root: &Section<'_>) -> Vec<Ratio> {
+pub(super) fn read_equipment_ratios(root: &Section<'_>) -> Vec<Ratio> {
     let ratio = |section: Section<'_>| {
         let ratio = Ratio {
-            kinds: section.some_of("kinds", &DeviceType::IN_PROFILES, DeviceType::name),
-            officers: section.maybe_number("officers", &(1..=1000), "officers"),
-            each_unit: section.maybe_number("each-unit", &(1..=1000), "devices"),
-            source: section.source(),
+            kinds: section.read_choices("kinds", &DeviceType::IN_PROFILES, DeviceType::name),
+            officers: section.read_optional_number("officers", &(1..=1000), "officers"),
+            each_unit: section.read_optional_number("each-unit", &(1..=1000), "devices"),
+            source: section.read_source_citation(),
         };
         if ratio.kinds.is_empty() {
-            section.wrong("kinds", msg!("profile-device-kinds-empty"));
+            section.note_mistake("kinds", msg!("profile-device-kinds-empty"));
         }
-        if section.has("officers") == section.has("each-unit") {
-            section.wrong_whole(msg!("profile-equipment-ratio-basis"));
+        if section.has_key("officers") == section.has_key("each-unit") {
+            section.note_section_mistake(msg!("profile-equipment-ratio-basis"));
         }
-        section.done();
+        section.note_unread_keys();
         ratio
     };
-    root.sections("equipment").into_iter().map(ratio).collect()
+    root.read_subsection_list("equipment").into_iter().map(ratio).collect()
 }

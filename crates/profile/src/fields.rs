@@ -20,7 +20,7 @@ pub const AGENT_ID: &str = "agent_id";
 /// The fields that a requester gives for footage that leaves the agency: the kind of recipient, the letter and the
 /// carrier (G8), even if the profile does not ask for them. Another authority that only views shows its letter.
 #[must_use]
-pub fn asked_handed_on(act: RequestAct, rule: &ActRule) -> &'static [&'static str] {
+pub fn required_handover_fields(act: RequestAct, rule: &ActRule) -> &'static [&'static str] {
     match act {
         RequestAct::Transfer | RequestAct::Provide => &[RECIPIENT_KIND, LETTER_NO, AGENT_ID],
         RequestAct::View if !rule.recipients.is_empty() => &[RECIPIENT_KIND, LETTER_NO],

@@ -18,7 +18,7 @@ impl Month {
     }
 
     /// The month of an instant. Refuses one that is outside the calendar.
-    pub fn of(at: UnixMillis) -> Result<Self, Refusal> {
+    pub fn containing(at: UnixMillis) -> Result<Self, Refusal> {
         Self::parse(&Self::name_at(at))
     }
 
@@ -28,8 +28,8 @@ impl Month {
         at.to_string().chars().take("2026-12".len()).collect()
     }
 
-    pub fn before(self) -> Result<Self, Refusal> {
-        Self::of(self.0.plus_ms(-1))
+    pub fn previous(self) -> Result<Self, Refusal> {
+        Self::containing(self.0.plus_ms(-1))
     }
 
     #[must_use]
@@ -116,13 +116,13 @@ named! {
 impl Figure {
     /// Whether each one has a period of its own as its detail, which only the list of them tells.
     #[must_use]
-    pub const fn counts_periods(self) -> bool {
+    pub const fn has_period_per_entry(self) -> bool {
         matches!(self, Self::Gaps | Self::CoverageUnknown)
     }
 
     /// Whether it is known without reading each record of the period.
     #[must_use]
-    pub const fn is_of_field(self) -> bool {
+    pub const fn is_known_without_ledger_scan(self) -> bool {
         !matches!(
             self,
             Self::Requests
@@ -139,7 +139,7 @@ impl Figure {
 
     /// Whether it says of an activity that something was late or stands open.
     #[must_use]
-    pub const fn stands_open(self) -> bool {
+    pub const fn is_activity_shortcoming(self) -> bool {
         matches!(
             self,
             Self::NotRecorded

@@ -63,10 +63,13 @@ named! {
         57 DecideCopies = "decide-copies",
         58 CloseHolder = "close-holder",
         59 ReplacePerson = "replace-person",
+        69 CloseLost = "close-lost",
         60 ConfirmMatches = "confirm-matches",
         61 DecideRestriction = "decide-restriction",
         62 CorrectCamera = "correct-camera",
         63 RefileItems = "refile-items",
         64 TryCamera = "try-camera",
+        65 FileReceipt = "file-receipt",
+        66 NoteEndedRequest = "note-ended-request",
     }
 }

@@ -7,11 +7,13 @@
 
 pub mod acts;
 pub mod chain;
+mod code;
 pub mod equipment;
 pub mod explain;
 pub mod parts;
 pub mod quotations;
 pub mod read;
+mod read_chain;
 pub mod reader;
 pub mod topic;
 pub mod words;
@@ -161,21 +163,21 @@ pub struct Floor {
 impl Profile {
     /// Reads and checks a profile file. The error lists every mistake with its line.
     pub fn from_toml(text: &str) -> Result<Self, Mistakes> {
-        read::profile(Diagnostics::new(text))
+        read::parse_and_validate(Diagnostics::new(text))
     }
 
     /// Reads a profile as rules before version 4 do, which know no `[duty-views]`.
     pub fn from_toml_of_rules_3(text: &str) -> Result<Self, Mistakes> {
-        read::profile(Diagnostics::of_rules_3(text))
+        read::parse_and_validate(Diagnostics::for_rules_3(text))
     }
 
     /// Reads the text of a profile that a cluster holds. Keys that only earlier releases knew are passed over.
-    pub fn from_stored(text: &str) -> Result<Self, Mistakes> {
-        read::profile(Diagnostics::of_stored(text))
+    pub fn from_stored_toml(text: &str) -> Result<Self, Mistakes> {
+        read::parse_and_validate(Diagnostics::for_stored(text))
     }
 
     /// The rule for an act and purpose. A purpose is named where the text tells several apart.
-    pub fn rule(&self, act: RequestAct, purpose: Option<&str>) -> Result<&ActRule, MissingActRule> {
+    pub fn act_rule(&self, act: RequestAct, purpose: Option<&str>) -> Result<&ActRule, MissingActRule> {
         let rules = self.acts.get(&act).map_or(&[][..], Vec::as_slice);
         let purposes = self.purposes(act);
         let open = |place: &str| MissingActRule::Open(self.open.get(place).cloned().unwrap_or_default());

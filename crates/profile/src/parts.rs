@@ -7,6 +7,8 @@ use strongroom_types::named;
 
 use crate::{Source, acts::RequestAct, chain::Chain};
 
+pub use crate::code::CodeWithWords;
+
 /// The text that a profile is made from.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Regulation {
@@ -49,17 +51,6 @@ pub struct Office {
     pub words: String,
     #[n(1)]
     pub source: Source,
-}
-
-/// A code with the words of the text.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct CodeWithWords {
-    /// For programs.
-    #[n(0)]
-    pub code: String,
-    /// In the language of the text.
-    #[n(1)]
-    pub words: String,
 }
 
 /// A field of a form or of an item's labels.

@@ -17,21 +17,25 @@ pub struct Quotation {
 
 /// Each different quotation of the profile. White space does not count, because copies break their lines differently.
 #[must_use]
-pub fn compare(profile: &Profile, text: &str) -> Vec<Quotation> {
-    let text = without_space(text);
-    let stated = explain::explained(profile).into_iter().map(|line| (line.place, line.source));
+pub fn compare_with_regulation(profile: &Profile, text: &str) -> Vec<Quotation> {
+    let text = remove_whitespace(text);
+    let stated = explain::describe_stated_values(profile).into_iter().map(|line| (line.place, line.source));
     let mut quotations: Vec<Quotation> = Vec::new();
     for (place, source) in stated.chain(profile.open.clone()) {
         if !source.article.is_empty() && quotations.iter().all(|known| known.article != source.article) {
-            quotations.push(Quotation { place, missing: missing(&source.article, &text), article: source.article });
+            quotations.push(Quotation {
+                place,
+                missing: first_missing_part(&source.article, &text),
+                article: source.article,
+            });
         }
     }
     quotations
 }
 
-fn missing(article: &str, mut text: &str) -> Option<String> {
+fn first_missing_part(article: &str, mut text: &str) -> Option<String> {
     for part in article.split(OMISSION) {
-        match text.split_once(&without_space(part)) {
+        match text.split_once(&remove_whitespace(part)) {
             Some((_, rest)) => text = rest,
             None => return Some(part.to_owned()),
         }
@@ -39,7 +43,7 @@ fn missing(article: &str, mut text: &str) -> Option<String> {
     None
 }
 
-fn without_space(text: &str) -> String {
+fn remove_whitespace(text: &str) -> String {
     text.chars().filter(|letter| !letter.is_whitespace()).collect()
 }
 
@@ -49,7 +53,7 @@ mod tests {
 
     #[test]
     fn the_parts_of_a_quotation_are_looked_for_in_their_order() {
-        let text = without_space("第一条　资料保存\r\n不少于 六个月，由专人保管。");
+        let text = remove_whitespace("第一条　资料保存\r\n不少于 六个月，由专人保管。");
         for (article, expected) in [
             ("保存不少于六个月", None),
             ("……资料……专人 保管……", None),
@@ -57,7 +61,7 @@ mod tests {
             ("专人保管……六个月", Some("六个月")),
             ("资料……资料", Some("资料")),
         ] {
-            assert_eq!(missing(article, &text).as_deref(), expected, "{article}");
+            assert_eq!(first_missing_part(article, &text).as_deref(), expected, "{article}");
         }
     }
 }

@@ -6,16 +6,18 @@ use strongroom_types::{Joint, Message, ProfileName, Role, argument, limits, msg}
 use toml::{Spanned, de::DeTable};
 
 use crate::acts::{Duty, DutyViews};
+use crate::code::CodeWithWords;
+use crate::read_chain;
 use crate::{
     Floor, Profile, Source, TEXT_BYTES_MAX,
     act::Act,
     acts::{ActRule, Over, RecipientKind, RequestAct, StandingView},
-    chain, equipment,
+    equipment,
     parts::{
-        Accountability, ActivityKinds, CaseEvidenceRule, CodeWithWords, Confidentiality, DailyInspection, Deadline,
-        DeadlineException, Due, EveningDeadline, ExemptionRule, FolderLayout, Form, IngestRule, InspectionCriterion,
-        InspectionRule, InterruptionRule, LabelRule, LongTermRule, Medium, NamedOfficial, NamingRule, Office,
-        Regulation, Start, Trigger,
+        Accountability, ActivityKinds, CaseEvidenceRule, Confidentiality, DailyInspection, Deadline, DeadlineException,
+        Due, EveningDeadline, ExemptionRule, FolderLayout, Form, IngestRule, InspectionCriterion, InspectionRule,
+        InterruptionRule, LabelRule, LongTermRule, Medium, NamedOfficial, NamingRule, Office, Regulation, Start,
+        Trigger,
     },
     reader::{Diagnostics, Mistakes, Section},
     topic::Topic,
@@ -31,536 +33,571 @@ const LAYOUT_FIELDS: [&str; 4] = ["year", "month", "day", "case"];
 /// Values that the text leaves open, by place.
 type Open = BTreeMap<String, Source>;
 
-pub(crate) fn profile(book: Diagnostics<'_>) -> Result<Profile, Mistakes> {
+pub(crate) fn parse_and_validate(book: Diagnostics<'_>) -> Result<Profile, Mistakes> {
     let text = book.text;
     if text.len() > TEXT_BYTES_MAX {
-        book.note(&(0..0), "", msg!("profile-too-large", max = TEXT_BYTES_MAX, bytes = text.len()));
-        return book.close(None).map(|read: Option<Profile>| read.expect("a text that is too long was refused"));
+        book.note_mistake(&(0..0), "", msg!("profile-too-large", max = TEXT_BYTES_MAX, bytes = text.len()));
+        return book.into_result(None).map(|read: Option<Profile>| read.expect("a text that is too long was refused"));
     }
     let (table, errors) = DeTable::parse_recoverable(text);
     let broken = !errors.is_empty();
     for error in errors {
-        book.note(&error.span().unwrap_or_default(), "", Message::prose(error.message()));
+        book.note_mistake(&error.span().unwrap_or_default(), "", Message::english_prose(error.message()));
     }
     // If the text is not valid TOML, only syntax mistakes are reported: others may only follow from them.
-    let read = if broken { None } else { Some(whole(&book, &table)) };
-    let read = book.close(read)?;
+    let read = if broken { None } else { Some(read_sections(&book, &table)) };
+    let read = book.into_result(read)?;
     Ok(read.expect("a text with a mistake was refused"))
 }
 
-fn whole(book: &Diagnostics<'_>, table: &Spanned<DeTable<'_>>) -> Profile {
+fn read_sections(book: &Diagnostics<'_>, table: &Spanned<DeTable<'_>>) -> Profile {
     let root = Section::root(book, table);
-    let name = root.text("name");
+    let name = root.read_required_text("name");
     let name: ProfileName = name.parse().unwrap_or_else(|error| {
         if !name.is_empty() {
-            root.wrong("name", msg!("as-given", message = error));
+            root.note_mistake("name", msg!("as-given", message = error));
         }
         "unnamed".parse().expect("a name")
     });
     let mut open = Open::new();
-    let forms = forms(&root);
-    let labels = stated(&root, "labels", &mut open, labels);
-    let inspection = stated(&root, "inspection", &mut open, inspection);
+    let forms = read_forms(&root);
+    let labels = read_section_unless_unspecified(&root, "labels", &mut open, read_labels);
+    let inspection = read_section_unless_unspecified(&root, "inspection", &mut open, read_inspection);
     if let Some(inspection) = inspection.as_ref().filter(|inspection| inspection.ratio_percent.is_none()) {
         open.insert("inspection.ratio-percent".to_owned(), inspection.source.clone());
     }
     let profile = Profile {
         name,
-        agency: root.text("agency"),
-        floor: stated(&root, "floor", &mut open, floor),
-        acts: acts(&root, &forms, &mut open),
-        standing_views: standing_views(&root, &mut open),
-        regulation: stated(&root, "regulation", &mut open, regulation),
-        roles: offices(&root),
-        evidence: stated(&root, "evidence", &mut open, |section| CaseEvidenceRule { source: section.source() }),
-        long_term: stated(&root, "long-term", &mut open, long_term),
-        ingest: stated(&root, "ingest", &mut open, ingest),
-        naming: stated(&root, "naming", &mut open, |section| naming(section, labels.as_ref())),
-        layout: stated(&root, "layout", &mut open, layout),
-        activities: stated(&root, "activities", &mut open, activities),
-        exemption: stated(&root, "exemption", &mut open, exemption),
-        interruption: stated(&root, "interruption", &mut open, interruption),
-        confidentiality: confidentiality(&root, &mut open),
+        agency: root.read_required_text("agency"),
+        floor: read_section_unless_unspecified(&root, "floor", &mut open, read_retention_floor),
+        acts: read_acts(&root, &forms, &mut open),
+        standing_views: read_standing_views(&root, &mut open),
+        regulation: read_section_unless_unspecified(&root, "regulation", &mut open, read_regulation),
+        roles: read_offices(&root),
+        evidence: read_section_unless_unspecified(&root, "evidence", &mut open, |section| CaseEvidenceRule {
+            source: section.read_source_citation(),
+        }),
+        long_term: read_section_unless_unspecified(&root, "long-term", &mut open, read_long_term_rule),
+        ingest: read_section_unless_unspecified(&root, "ingest", &mut open, read_ingest),
+        naming: read_section_unless_unspecified(&root, "naming", &mut open, |section| {
+            read_naming(section, labels.as_ref())
+        }),
+        layout: read_section_unless_unspecified(&root, "layout", &mut open, read_layout),
+        activities: read_section_unless_unspecified(&root, "activities", &mut open, read_activities),
+        exemption: read_section_unless_unspecified(&root, "exemption", &mut open, read_exemption),
+        interruption: read_section_unless_unspecified(&root, "interruption", &mut open, read_interruption),
+        confidentiality: read_confidentiality(&root, &mut open),
         inspection,
-        articles: articles(&root),
-        equipment: equipment::read(&root),
+        articles: read_citations_by_topic(&root),
+        equipment: equipment::read_equipment_ratios(&root),
         labels,
         forms,
-        accountability: stated(&root, "accountability", &mut open, accountability),
-        sm3: stated(&root, "sm3", &mut open, Section::source),
-        duty_views: root.later_section("duty-views").map(|section| duty_views(&section)),
+        accountability: read_section_unless_unspecified(&root, "accountability", &mut open, read_accountability),
+        sm3: read_section_unless_unspecified(&root, "sm3", &mut open, Section::read_source_citation),
+        duty_views: root
+            .read_subsection_since_rules_4("duty-views")
+            .map(|section| read_duties_barred_from_viewing(&section)),
         open,
     };
-    if !root.has("floor") {
-        root.wrong_whole(msg!("profile-minimum-retention-missing"));
+    if !root.has_key("floor") {
+        root.note_section_mistake(msg!("profile-minimum-retention-missing"));
     }
-    root.done();
+    root.note_unread_keys();
     profile
 }
 
 /// A section that the file has and does not leave open.
-fn stated<'a, T>(
+fn read_section_unless_unspecified<'a, T>(
     within: &Section<'a>,
     key: &'static str,
     open: &mut Open,
     read: impl FnOnce(&Section<'a>) -> T,
 ) -> Option<T> {
-    let section = within.section(key)?;
-    let value = match section.left_open() {
+    let section = within.read_subsection(key)?;
+    let value = match section.source_if_unspecified() {
         Some(source) => {
-            open.insert(section.place().to_owned(), source);
+            open.insert(section.key_path().to_owned(), source);
             None
         }
         None => Some(read(&section)),
     };
-    section.done();
+    section.note_unread_keys();
     value
 }
 
-fn floor(section: &Section<'_>) -> Floor {
-    if !section.has("months") {
-        section.wrong_whole(msg!("profile-needs-months-or-unspecified"));
+fn read_retention_floor(section: &Section<'_>) -> Floor {
+    if !section.has_key("months") {
+        section.note_section_mistake(msg!("profile-needs-months-or-unspecified"));
     }
     Floor {
-        months: section.maybe_number("months", &(1..=1200), "calendar months").unwrap_or(1),
-        source: section.source(),
-        future_items_only: section.flag("future-items-only"),
+        months: section.read_optional_number("months", &(1..=1200), "calendar months").unwrap_or(1),
+        source: section.read_source_citation(),
+        future_items_only: section.read_flag("future-items-only"),
     }
 }
 
-fn regulation(section: &Section<'_>) -> Regulation {
+fn read_regulation(section: &Section<'_>) -> Regulation {
     let regulation = Regulation {
-        title: section.text("title"),
-        number: section.maybe_text("number"),
-        effective: section.day("effective"),
-        source: section.source(),
+        title: section.read_required_text("title"),
+        number: section.read_optional_text("number"),
+        effective: section.read_day("effective"),
+        source: section.read_source_citation(),
     };
-    if regulation.effective.is_none() && !section.has("effective") && regulation.source.note.is_empty() {
-        section.wrong_whole(msg!("profile-effective-date-missing"));
+    if regulation.effective.is_none() && !section.has_key("effective") && regulation.source.note.is_empty() {
+        section.note_section_mistake(msg!("profile-effective-date-missing"));
     }
     regulation
 }
 
-fn offices(root: &Section<'_>) -> BTreeMap<Role, Office> {
-    let Some(roles) = root.section("roles") else { return BTreeMap::new() };
+fn read_offices(root: &Section<'_>) -> BTreeMap<Role, Office> {
+    let Some(roles) = root.read_subsection("roles") else { return BTreeMap::new() };
     let office = |(name, section): (&str, Section<'_>)| {
-        let role = Role::of_profile(name).map_err(|error| section.wrong_whole(argument!(error))).ok();
-        let office = Office { words: section.text("words"), source: section.source() };
-        section.done();
+        let role = Role::from_profile_text(name).map_err(|error| section.note_section_mistake(argument!(error))).ok();
+        let office = Office { words: section.read_required_text("words"), source: section.read_source_citation() };
+        section.note_unread_keys();
         role.map(|role| (role, office))
     };
-    roles.named().into_iter().filter_map(office).collect()
+    roles.read_named_subsections().into_iter().filter_map(office).collect()
 }
 
-fn long_term(section: &Section<'_>) -> LongTermRule {
+fn read_long_term_rule(section: &Section<'_>) -> LongTermRule {
     let mut triggers: Vec<Trigger> = Vec::new();
-    for each in section.sections("triggers") {
-        let CodeWithWords { code, words } = each.code();
+    for each in section.read_subsection_list("triggers") {
+        let CodeWithWords { code, words } = each.read_own_code_and_words();
         if triggers.iter().any(|other| other.code == code) {
-            each.wrong("code", msg!("profile-code-duplicate", code));
+            each.note_mistake("code", msg!("profile-code-duplicate", code));
         }
-        triggers.push(Trigger { code, words, prompts: each.texts("prompts"), source: each.source() });
-        each.done();
+        triggers.push(Trigger {
+            code,
+            words,
+            prompts: each.read_distinct_texts("prompts"),
+            source: each.read_source_citation(),
+        });
+        each.note_unread_keys();
     }
     if triggers.is_empty() {
-        section.wrong_whole(msg!("profile-long-term-triggers-missing"));
+        section.note_section_mistake(msg!("profile-long-term-triggers-missing"));
     }
-    let media = section.some_of("media", &Medium::ALL, Medium::name);
+    let media = section.read_choices("media", &Medium::ALL, Medium::name);
     if !media.contains(&Medium::Cluster) {
-        section.wrong("media", msg!("profile-cluster-storage-required"));
+        section.note_mistake("media", msg!("profile-cluster-storage-required"));
     }
-    LongTermRule { triggers, media, source: section.source() }
+    LongTermRule { triggers, media, source: section.read_source_citation() }
 }
 
-fn ingest(section: &Section<'_>) -> IngestRule {
-    let deadline = deadline(section);
-    let evening = section.section("evening").map(|evening| {
+fn read_ingest(section: &Section<'_>) -> IngestRule {
+    let deadline = read_deadline(section);
+    let evening = section.read_subsection("evening").map(|evening| {
         let minute = |key| {
-            evening.minute(key).unwrap_or_else(|| {
-                if !evening.has(key) {
-                    evening.wrong(key, msg!("profile-time-of-day-missing"));
+            evening.read_minute_of_day(key).unwrap_or_else(|| {
+                if !evening.has_key(key) {
+                    evening.note_mistake(key, msg!("profile-time-of-day-missing"));
                 }
                 0
             })
         };
-        let read =
-            EveningDeadline { after_minute: minute("after"), due_minute: minute("due"), source: evening.source() };
-        evening.done();
+        let read = EveningDeadline {
+            after_minute: minute("after"),
+            due_minute: minute("due"),
+            source: evening.read_source_citation(),
+        };
+        evening.note_unread_keys();
         read
     });
     if evening.is_some() && deadline.due != Due::SameDay {
-        section.wrong("evening", msg!("profile-key-same-day-only"));
+        section.note_mistake("evening", msg!("profile-key-same-day-only"));
     }
     IngestRule {
         deadline,
-        exceptions: section.sections("exceptions").iter().map(exception).collect(),
+        exceptions: section.read_subsection_list("exceptions").iter().map(read_deadline_exception).collect(),
         evening,
-        source: section.source(),
+        source: section.read_source_citation(),
     }
 }
 
-fn exception(section: &Section<'_>) -> DeadlineException {
-    let CodeWithWords { code, words } = section.code();
+fn read_deadline_exception(section: &Section<'_>) -> DeadlineException {
+    let CodeWithWords { code, words } = section.read_own_code_and_words();
     let exception = DeadlineException {
         code,
         words,
-        start: start(section),
-        hours: section.number("hours", &HOURS, "hours"),
-        source: section.source(),
+        start: read_deadline_start(section),
+        hours: section.read_required_number("hours", &HOURS, "hours"),
+        source: section.read_source_citation(),
     };
-    section.done();
+    section.note_unread_keys();
     exception
 }
 
-fn start(section: &Section<'_>) -> Start {
-    required(section, "start", section.one_of("start", &Start::ALL, Start::name), Start::ActivityEnd)
+fn read_deadline_start(section: &Section<'_>) -> Start {
+    value_or_note_missing(section, "start", section.read_choice("start", &Start::ALL, Start::name), Start::ActivityEnd)
 }
 
 /// `start` with `hours` or `due = "same-day"`, and what is warned of before.
-fn deadline(section: &Section<'_>) -> Deadline {
-    let same_day = section.one_of("due", &[()], |()| "same-day").is_some();
-    let hours = section.maybe_number("hours", &HOURS, "hours");
+fn read_deadline(section: &Section<'_>) -> Deadline {
+    let same_day = section.read_choice("due", &[()], |()| "same-day").is_some();
+    let hours = section.read_optional_number("hours", &HOURS, "hours");
     let due = match (same_day, hours) {
         (true, None) => Due::SameDay,
         (false, Some(hours)) => Due::Hours(hours),
-        (false, None) if section.has("hours") || section.has("due") => Due::SameDay,
+        (false, None) if section.has_key("hours") || section.has_key("due") => Due::SameDay,
         (true, Some(_)) | (false, None) => {
-            section.wrong_whole(msg!("profile-deadline-form-invalid"));
+            section.note_section_mistake(msg!("profile-deadline-form-invalid"));
             Due::SameDay
         }
     };
     Deadline {
-        start: start(section),
+        start: read_deadline_start(section),
         due,
-        warn_start: section.one_of("warn-start", &Start::ALL, Start::name),
-        warn_hours: section.numbers("warn-hours", &HOURS, "hours"),
+        warn_start: section.read_choice("warn-start", &Start::ALL, Start::name),
+        warn_hours: section.read_ascending_numbers("warn-hours", &HOURS, "hours"),
     }
 }
 
-fn labels(section: &Section<'_>) -> LabelRule {
-    let by = section.section("deadline").map(|section| {
-        let read = deadline(&section);
-        section.done();
+fn read_labels(section: &Section<'_>) -> LabelRule {
+    let by = section.read_subsection("deadline").map(|section| {
+        let read = read_deadline(&section);
+        section.note_unread_keys();
         read
     });
-    LabelRule { deadline: by, required: section.fields("required"), source: section.source() }
+    LabelRule {
+        deadline: by,
+        required: section.read_field_definitions("required"),
+        source: section.read_source_citation(),
+    }
 }
 
-fn naming(section: &Section<'_>, labels: Option<&LabelRule>) -> NamingRule {
-    let format = section.text("format");
-    for name in placeholders(section, "format", &format) {
+fn read_naming(section: &Section<'_>, labels: Option<&LabelRule>) -> NamingRule {
+    let format = section.read_required_text("format");
+    for name in parse_placeholders(section, "format", &format) {
         let asked = labels.is_some_and(|labels| labels.required.iter().any(|field| field.name == name));
         if !asked && !NAMING_FIELDS.contains(&name.as_str()) {
             let known = NAMING_FIELDS.join(", ");
-            section.wrong("format", msg!("profile-naming-placeholder-unknown", placeholder = name, fields = known));
+            section
+                .note_mistake("format", msg!("profile-naming-placeholder-unknown", placeholder = name, fields = known));
         }
     }
-    NamingRule { format, source: section.source() }
+    NamingRule { format, source: section.read_source_citation() }
 }
 
-fn layout(section: &Section<'_>) -> FolderLayout {
-    let path = section.text("path");
-    for name in placeholders(section, "path", &path) {
+fn read_layout(section: &Section<'_>) -> FolderLayout {
+    let path = section.read_required_text("path");
+    for name in parse_placeholders(section, "path", &path) {
         if !LAYOUT_FIELDS.contains(&name.as_str()) {
-            section.wrong(
+            section.note_mistake(
                 "path",
                 msg!("profile-layout-placeholder-unknown", placeholder = name, fields = LAYOUT_FIELDS.join(", ")),
             );
         }
     }
     if path.split('/').any(|part| part.is_empty() || part == "." || part == "..") {
-        section.wrong("path", msg!("profile-layout-path-invalid"));
+        section.note_mistake("path", msg!("profile-layout-path-invalid"));
     }
-    FolderLayout { path, source: section.source() }
+    FolderLayout { path, source: section.read_source_citation() }
 }
 
 /// Names in braces.
-fn placeholders(section: &Section<'_>, key: &str, format: &str) -> Vec<String> {
+fn parse_placeholders(section: &Section<'_>, key: &str, format: &str) -> Vec<String> {
     let mut names = Vec::new();
     let mut rest = format;
     while let Some(start) = rest.find('{') {
         let Some(length) = rest[start..].find('}') else {
-            section.wrong(key, msg!("profile-brace-unclosed"));
+            section.note_mistake(key, msg!("profile-brace-unclosed"));
             break;
         };
         names.push(rest[start + 1..start + length].to_owned());
         rest = &rest[start + length + 1..];
     }
     if names.is_empty() && !format.is_empty() {
-        section.wrong(key, msg!("profile-format-without-field"));
+        section.note_mistake(key, msg!("profile-format-without-field"));
     }
     names
 }
 
-fn activities(section: &Section<'_>) -> ActivityKinds {
-    ActivityKinds { kinds: some_codes(section, "kinds"), source: section.source() }
+fn read_activities(section: &Section<'_>) -> ActivityKinds {
+    ActivityKinds { kinds: read_nonempty_codes(section, "kinds"), source: section.read_source_citation() }
 }
 
-fn some_codes(section: &Section<'_>, key: &'static str) -> Vec<CodeWithWords> {
-    let codes = section.codes(key);
+fn read_nonempty_codes(section: &Section<'_>, key: &'static str) -> Vec<CodeWithWords> {
+    let codes = section.read_codes_with_words(key);
     if codes.is_empty() {
-        section.wrong(key, msg!("profile-codes-empty"));
+        section.note_mistake(key, msg!("profile-codes-empty"));
     }
     codes
 }
 
-fn accountability(section: &Section<'_>) -> Accountability {
-    Accountability { sanctions: some_codes(section, "sanctions"), source: section.source() }
+fn read_accountability(section: &Section<'_>) -> Accountability {
+    Accountability { sanctions: read_nonempty_codes(section, "sanctions"), source: section.read_source_citation() }
 }
 
-fn exemption(section: &Section<'_>) -> ExemptionRule {
+fn read_exemption(section: &Section<'_>) -> ExemptionRule {
     ExemptionRule {
-        reasons: some_codes(section, "reasons"),
-        consent: section.sections("consent").iter().map(person).collect(),
-        report_to: section.section("report-to").as_ref().map(person),
-        required: section.fields("required"),
-        source: section.source(),
+        reasons: read_nonempty_codes(section, "reasons"),
+        consent: section.read_subsection_list("consent").iter().map(read_official).collect(),
+        report_to: section.read_subsection("report-to").as_ref().map(read_official),
+        required: section.read_field_definitions("required"),
+        source: section.read_source_citation(),
     }
 }
 
-fn person(section: &Section<'_>) -> NamedOfficial {
-    let person = NamedOfficial { words: section.text("words") };
-    section.done();
+fn read_official(section: &Section<'_>) -> NamedOfficial {
+    let person = NamedOfficial { words: section.read_required_text("words") };
+    section.note_unread_keys();
     person
 }
 
-fn interruption(section: &Section<'_>) -> InterruptionRule {
+fn read_interruption(section: &Section<'_>) -> InterruptionRule {
     InterruptionRule {
-        causes: some_codes(section, "causes"),
-        gaps: section.codes("gaps"),
-        voice_note: section.flag("voice-note"),
-        statement: section.flag("statement"),
-        report_to: section.section("report-to").as_ref().map(person),
-        kept_by: section.section("kept-by").as_ref().map(person),
-        source: section.source(),
+        causes: read_nonempty_codes(section, "causes"),
+        gaps: section.read_codes_with_words("gaps"),
+        voice_note: section.read_flag("voice-note"),
+        statement: section.read_flag("statement"),
+        report_to: section.read_subsection("report-to").as_ref().map(read_official),
+        kept_by: section.read_subsection("kept-by").as_ref().map(read_official),
+        source: section.read_source_citation(),
     }
 }
 
-fn forms(root: &Section<'_>) -> BTreeMap<String, Form> {
-    let Some(forms) = root.section("forms") else { return BTreeMap::new() };
+fn read_forms(root: &Section<'_>) -> BTreeMap<String, Form> {
+    let Some(forms) = root.read_subsection("forms") else { return BTreeMap::new() };
     let form = |(name, section): (&str, Section<'_>)| {
         let form = Form {
-            title: section.text("title"),
-            fields: section.fields("fields"),
-            signed_by: section.texts("signed-by"),
-            source: section.source(),
+            title: section.read_required_text("title"),
+            fields: section.read_field_definitions("fields"),
+            signed_by: section.read_distinct_texts("signed-by"),
+            source: section.read_source_citation(),
         };
         if form.fields.is_empty() {
-            section.wrong("fields", msg!("profile-form-fields-empty"));
+            section.note_mistake("fields", msg!("profile-form-fields-empty"));
         }
-        section.done();
+        section.note_unread_keys();
         (name.to_owned(), form)
     };
-    forms.named().into_iter().map(form).collect()
+    forms.read_named_subsections().into_iter().map(form).collect()
 }
 
-fn articles(root: &Section<'_>) -> BTreeMap<Topic, Source> {
-    let Some(articles) = root.section("articles") else { return BTreeMap::new() };
+fn read_citations_by_topic(root: &Section<'_>) -> BTreeMap<Topic, Source> {
+    let Some(articles) = root.read_subsection("articles") else { return BTreeMap::new() };
     let article = |(name, section): (&str, Section<'_>)| {
         let topic = Topic::ALL.into_iter().find(|topic| topic.name() == name);
         if topic.is_none() {
-            section.wrong_whole(msg!("profile-topic-unknown", topics = Topic::ALL.map(Topic::name).join(", ")));
+            section
+                .note_section_mistake(msg!("profile-topic-unknown", topics = Topic::ALL.map(Topic::name).join(", ")));
         }
-        let source = section.source();
+        let source = section.read_source_citation();
         if source.rule.is_empty() {
-            section.wrong_whole(msg!("profile-rule-missing"));
+            section.note_section_mistake(msg!("profile-rule-missing"));
         }
-        section.done();
+        section.note_unread_keys();
         topic.map(|topic| (topic, source))
     };
-    articles.named().into_iter().filter_map(article).collect()
+    articles.read_named_subsections().into_iter().filter_map(article).collect()
 }
 
-fn confidentiality(root: &Section<'_>, open: &mut Open) -> Vec<Confidentiality> {
+fn read_confidentiality(root: &Section<'_>, open: &mut Open) -> Vec<Confidentiality> {
     let mut classes: Vec<Confidentiality> = Vec::new();
-    for section in root.sections("confidentiality") {
-        if let Some(source) = section.left_open() {
+    for section in root.read_subsection_list("confidentiality") {
+        if let Some(source) = section.source_if_unspecified() {
             open.insert("confidentiality".to_owned(), source);
-            section.done();
+            section.note_unread_keys();
             continue;
         }
-        let CodeWithWords { code, words } = section.code();
+        let CodeWithWords { code, words } = section.read_own_code_and_words();
         if classes.iter().any(|other| other.code == code) {
-            section.wrong("code", msg!("profile-code-duplicate", code));
+            section.note_mistake("code", msg!("profile-code-duplicate", code));
         }
         let class = Confidentiality {
             code,
             words,
-            refuses: section.some_of("refuses", &RequestAct::ALL, RequestAct::name),
-            approvers: section.has("approvers").then(|| chain::read(&section, "approvers")),
-            source: section.source(),
+            refuses: section.read_choices("refuses", &RequestAct::ALL, RequestAct::name),
+            approvers: section.has_key("approvers").then(|| read_chain::read_approval_chain(&section, "approvers")),
+            source: section.read_source_citation(),
         };
-        section.done();
+        section.note_unread_keys();
         classes.push(class);
     }
     classes
 }
 
-fn inspection(section: &Section<'_>) -> InspectionRule {
-    let daily = section.section("daily").map(|daily| {
-        let read = DailyInspection { by: daily.roles("by"), source: daily.source() };
-        daily.done();
+fn read_inspection(section: &Section<'_>) -> InspectionRule {
+    let daily = section.read_subsection("daily").map(|daily| {
+        let read = DailyInspection { by: daily.read_roles("by"), source: daily.read_source_citation() };
+        daily.note_unread_keys();
         read
     });
-    let points: Vec<_> = section.sections("points").iter().map(point).collect();
+    let points: Vec<_> = section.read_subsection_list("points").iter().map(read_criterion).collect();
     InspectionRule {
-        by: section.roles("by"),
-        ratio_percent: section.maybe_number("ratio-percent", &(1..=100), "percent"),
-        heads: section.codes("heads"),
-        source: section.source(),
+        by: section.read_roles("by"),
+        ratio_percent: section.read_optional_number("ratio-percent", &(1..=100), "percent"),
+        heads: section.read_codes_with_words("heads"),
+        source: section.read_source_citation(),
         daily,
         points,
     }
 }
 
-fn point(section: &Section<'_>) -> InspectionCriterion {
-    let CodeWithWords { code, words } = section.code();
-    let point = InspectionCriterion { code, words, source: section.source() };
-    section.done();
+fn read_criterion(section: &Section<'_>) -> InspectionCriterion {
+    let CodeWithWords { code, words } = section.read_own_code_and_words();
+    let point = InspectionCriterion { code, words, source: section.read_source_citation() };
+    section.note_unread_keys();
     point
 }
 
-fn form_name(section: &Section<'_>, key: &'static str, forms: &BTreeMap<String, Form>) -> Option<String> {
-    section.maybe_text(key).filter(|name| known_form(section, key, name, forms))
+fn read_form_name(section: &Section<'_>, key: &'static str, forms: &BTreeMap<String, Form>) -> Option<String> {
+    section.read_optional_text(key).filter(|name| check_form_is_defined(section, key, name, forms))
 }
 
-fn known_form(section: &Section<'_>, key: &'static str, name: &str, forms: &BTreeMap<String, Form>) -> bool {
+fn check_form_is_defined(section: &Section<'_>, key: &'static str, name: &str, forms: &BTreeMap<String, Form>) -> bool {
     if forms.contains_key(name) {
         return true;
     }
     let known: Vec<_> = forms.keys().map(String::as_str).collect();
     let known = if known.is_empty() { msg!("none-present") } else { Message::text(known.join(", ")) };
-    section.wrong(key, msg!("profile-form-undefined", form = name, forms = known));
+    section.note_mistake(key, msg!("profile-form-undefined", form = name, forms = known));
     false
 }
 
-fn duty_views(section: &Section<'_>) -> DutyViews {
-    let read = DutyViews { forbidden: section.some_of("forbidden", &Duty::ALL, Duty::name), source: section.source() };
-    section.done();
+fn read_duties_barred_from_viewing(section: &Section<'_>) -> DutyViews {
+    let read = DutyViews {
+        forbidden: section.read_choices("forbidden", &Duty::ALL, Duty::name),
+        source: section.read_source_citation(),
+    };
+    section.note_unread_keys();
     read
 }
 
-fn standing_views(root: &Section<'_>, open: &mut Open) -> Vec<StandingView> {
+fn read_standing_views(root: &Section<'_>, open: &mut Open) -> Vec<StandingView> {
     let mut views = Vec::new();
-    for section in root.sections("standing-view") {
-        if let Some(source) = section.left_open() {
+    for section in root.read_subsection_list("standing-view") {
+        if let Some(source) = section.source_if_unspecified() {
             open.insert("standing-view".to_owned(), source);
         } else {
-            let over = section.one_of("over", &Over::ALL, Over::name);
+            let over = section.read_choice("over", &Over::ALL, Over::name);
             views.push(StandingView {
-                roles: section.roles_within("roles", Act::ViewBegin),
-                over: required(&section, "over", over, Over::Unit),
-                source: section.source(),
+                roles: section.read_roles_allowed_for_act("roles", Act::ViewBegin),
+                over: value_or_note_missing(&section, "over", over, Over::Unit),
+                source: section.read_source_citation(),
             });
         }
-        section.done();
+        section.note_unread_keys();
     }
-    if let Some(section) = root.sections("standing-view").first()
+    if let Some(section) = root.read_subsection_list("standing-view").first()
         && open.contains_key("standing-view")
         && !views.is_empty()
     {
-        section.wrong_whole(msg!("profile-both-given-and-unspecified"));
+        section.note_section_mistake(msg!("profile-both-given-and-unspecified"));
     }
     views
 }
 
-fn acts(root: &Section<'_>, forms: &BTreeMap<String, Form>, open: &mut Open) -> BTreeMap<RequestAct, Vec<ActRule>> {
+fn read_acts(
+    root: &Section<'_>,
+    forms: &BTreeMap<String, Form>,
+    open: &mut Open,
+) -> BTreeMap<RequestAct, Vec<ActRule>> {
     let mut acts = BTreeMap::new();
-    let Some(section) = root.section("acts") else { return acts };
+    let Some(section) = root.read_subsection("acts") else { return acts };
     for act in RequestAct::ALL {
-        let rules = act_rules(&section, act, forms, open);
+        let rules = read_act_rules(&section, act, forms, open);
         if !rules.is_empty() {
             acts.insert(act, rules);
         }
     }
     let names = RequestAct::ALL.map(RequestAct::name);
-    section.unknown(&names, msg!("profile-act-unknown", acts = Joint::Comma.terms(names)));
+    section.note_unknown_keys(&names, msg!("profile-act-unknown", acts = Joint::Comma.join_terms(names)));
     acts
 }
 
-fn act_rules(acts: &Section<'_>, act: RequestAct, forms: &BTreeMap<String, Form>, open: &mut Open) -> Vec<ActRule> {
-    let sections = acts.sections(act.name());
+fn read_act_rules(
+    acts: &Section<'_>,
+    act: RequestAct,
+    forms: &BTreeMap<String, Form>,
+    open: &mut Open,
+) -> Vec<ActRule> {
+    let sections = acts.read_subsection_list(act.name());
     let several = sections.len() > 1;
     let (mut rules, mut purposes) = (Vec::new(), Vec::new());
     for section in sections {
-        let purpose = section.has("purpose").then(|| purpose(&section));
+        let purpose = section.has_key("purpose").then(|| read_purpose(&section));
         match &purpose {
-            None if several => section.wrong_whole(msg!("profile-act-purpose-required")),
+            None if several => section.note_section_mistake(msg!("profile-act-purpose-required")),
             Some(code) if purposes.contains(&code.code) => {
-                section.wrong("purpose", msg!("profile-code-duplicate", code = code.code));
+                section.note_mistake("purpose", msg!("profile-code-duplicate", code = code.code));
             }
             Some(code) => purposes.push(code.code.clone()),
             None => {}
         }
-        if let Some(source) = section.left_open() {
+        if let Some(source) = section.source_if_unspecified() {
             let of = purpose.map_or_else(String::new, |code| format!(".{}", code.code));
             open.insert(format!("acts.{}{of}", act.name()), source);
         } else {
-            rules.push(act_rule(&section, act, purpose, forms));
+            rules.push(read_act_rule(&section, act, purpose, forms));
         }
-        section.done();
+        section.note_unread_keys();
     }
     rules
 }
 
-fn purpose(section: &Section<'_>) -> CodeWithWords {
-    let Some(inner) = section.section("purpose") else {
+fn read_purpose(section: &Section<'_>) -> CodeWithWords {
+    let Some(inner) = section.read_subsection("purpose") else {
         return CodeWithWords { code: String::new(), words: String::new() };
     };
-    let code = inner.code();
-    inner.done();
+    let code = inner.read_own_code_and_words();
+    inner.note_unread_keys();
     code
 }
 
-fn act_rule(
+fn read_act_rule(
     section: &Section<'_>,
     act: RequestAct,
     purpose: Option<CodeWithWords>,
     forms: &BTreeMap<String, Form>,
 ) -> ActRule {
     // The reason is asked of everybody: a request without one cannot be judged.
-    let mut fields = section.field_names("fields");
+    let mut fields = section.read_field_names("fields");
     fields.push("reason".to_owned());
     fields.sort_unstable();
     fields.dedup();
     if fields.len() > limits::LABELS_MAX {
-        section.wrong("fields", msg!("profile-too-many-fields", max = limits::LABELS_MAX));
+        section.note_mistake("fields", msg!("profile-too-many-fields", max = limits::LABELS_MAX));
     }
-    let register = form_name(section, "register", forms);
-    let papers: Vec<_> =
-        section.texts("papers").into_iter().filter(|name| known_form(section, "papers", name, forms)).collect();
+    let register = read_form_name(section, "register", forms);
+    let papers: Vec<_> = section
+        .read_distinct_texts("papers")
+        .into_iter()
+        .filter(|name| check_form_is_defined(section, "papers", name, forms))
+        .collect();
     let forms = register.iter().chain(&papers).filter_map(|name| forms.get(name));
     let mut registered: Vec<_> = forms.flat_map(|form| &form.fields).map(|field| field.name.clone()).collect();
     let mut seen = std::collections::BTreeSet::new();
     registered.retain(|name| seen.insert(name.clone()));
     let begun = if act == RequestAct::View { Act::ViewBegin } else { Act::CopyOutBegin };
     ActRule {
-        requesters: section.roles_within("requesters", Act::RequestSubmit),
-        approvers: chain::read(section, "approvers"),
-        executors: section.roles_within("executors", begun),
+        requesters: section.read_roles_allowed_for_act("requesters", Act::RequestSubmit),
+        approvers: read_chain::read_approval_chain(section, "approvers"),
+        executors: section.read_roles_allowed_for_act("executors", begun),
         fields,
-        valid_days: section.number("valid-days", &(1..=3650), "days"),
-        uses: section.number("uses", &(1..=1000), "sessions"),
-        source: section.source(),
+        valid_days: section.read_required_number("valid-days", &(1..=3650), "days"),
+        uses: section.read_required_number("uses", &(1..=1000), "sessions"),
+        source: section.read_source_citation(),
         purpose,
         registered,
         register,
         papers,
-        recipients: section.some_of("recipients", &RecipientKind::ALL, RecipientKind::name),
-        keep_copy: section.flag("keep-copy"),
-        delegation: section.flag("delegation"),
-        appointment: !section.has("appointment") || section.flag("appointment"),
-        paper: section.flag("paper"),
-        urgent_oral: section.flag("urgent-oral"),
-        owning_unit: section.flag("owning-unit"),
+        recipients: section.read_choices("recipients", &RecipientKind::ALL, RecipientKind::name),
+        keep_copy: section.read_flag("keep-copy"),
+        delegation: section.read_flag("delegation"),
+        appointment: !section.has_key("appointment") || section.read_flag("appointment"),
+        paper: section.read_flag("paper"),
+        urgent_oral: section.read_flag("urgent-oral"),
+        owning_unit: section.read_flag("owning-unit"),
     }
 }
 
 /// Notes that a word is missing, and returns a substitute.
-fn required<T>(section: &Section<'_>, key: &'static str, found: Option<T>, instead: T) -> T {
+fn value_or_note_missing<T>(section: &Section<'_>, key: &'static str, found: Option<T>, instead: T) -> T {
     found.unwrap_or_else(|| {
-        if !section.has(key) {
-            section.wrong(key, msg!("profile-key-missing"));
+        if !section.has_key(key) {
+            section.note_mistake(key, msg!("profile-key-missing"));
         }
         instead
     })

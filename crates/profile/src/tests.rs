@@ -2,7 +2,7 @@ use strongroom_types::ToMessage;
 use strongroom_types::message::{self, Catalogue};
 
 use super::*;
-use crate::{chain::Chain, explain::left_open};
+use crate::{chain::Chain, explain::list_open_values};
 
 const GOOD: &str = r#"
 name = "city"
@@ -49,19 +49,19 @@ unspecified = true
 rule = "R-Y"
 "#;
 
-fn read(text: &str) -> Profile {
+fn parse_profile(text: &str) -> Profile {
     Profile::from_toml(text).unwrap_or_else(|mistakes| panic!("{mistakes}"))
 }
 
 #[test]
 fn a_profile_reads_back_and_always_asks_a_reason() {
-    let profile = read(GOOD);
-    let copy = profile.rule(RequestAct::Copy, None).expect("a rule");
+    let profile = parse_profile(GOOD);
+    let copy = profile.act_rule(RequestAct::Copy, None).expect("a rule");
     assert_eq!(copy.fields, ["reason"]);
     assert_eq!(copy.approvers, Chain::Role(Role::Approver));
     assert_eq!(profile.floor.as_ref().expect("a floor").months, 12);
     assert_eq!(
-        profile.rule(RequestAct::View, None),
+        profile.act_rule(RequestAct::View, None),
         Err(MissingActRule::Open(Source::default())),
         "nothing is guessed"
     );
@@ -71,17 +71,17 @@ fn a_profile_reads_back_and_always_asks_a_reason() {
 
 #[test]
 fn purposes_are_told_apart_and_each_is_stated_or_open() {
-    let profile = read(PURPOSES);
-    let view = |purpose| profile.rule(RequestAct::View, purpose);
+    let profile = parse_profile(PURPOSES);
+    let view = |purpose| profile.act_rule(RequestAct::View, purpose);
     let judicial = view(Some("judicial")).expect("a rule");
-    assert_eq!(judicial.approvers.to_message().english(), "legal and (approver or head)");
+    assert_eq!(judicial.approvers.to_message().render_english(), "legal and (approver or head)");
     assert_eq!(judicial.registered, ["viewer", "viewed_at"]);
     let both = vec!["judicial".to_owned(), "other".to_owned()];
     for named in [None, Some("private")] {
         assert_eq!(view(named), Err(MissingActRule::Purpose(both.clone())));
     }
     for (act, purpose, rule) in [(RequestAct::View, Some("other"), "R-X"), (RequestAct::Publish, None, "R-Y")] {
-        match profile.rule(act, purpose) {
+        match profile.act_rule(act, purpose) {
             Err(MissingActRule::Open(source)) => assert_eq!(source.rule, rule),
             other => panic!("{other:?}"),
         }
@@ -193,7 +193,7 @@ fn a_key_that_there_was_is_refused_as_one_that_is_gone() {
 
 #[test]
 fn a_profile_that_was_stored_with_what_is_gone_is_read() {
-    let profile = read(GOOD);
+    let profile = parse_profile(GOOD);
     let mut bytes = strongroom_types::rows::encode(&profile);
     let mut decoder = minicbor::Decoder::new(&bytes);
     decoder.array().expect("fields in their order");
@@ -224,11 +224,11 @@ fn all_mistakes_are_told_at_once_in_the_order_of_the_text() {
 
 #[test]
 fn what_is_left_open_is_told_with_what_follows() {
-    let left = left_open(&read(PURPOSES));
+    let left = list_open_values(&parse_profile(PURPOSES));
     let of = |place: &str| left.iter().find(|left| left.place == place).unwrap_or_else(|| panic!("{place}: {left:?}"));
-    assert!(of("floor").text.english().contains("FLOOR_UNSPECIFIED") && of("floor").source.is_some());
+    assert!(of("floor").text.render_english().contains("FLOOR_UNSPECIFIED") && of("floor").source.is_some());
     assert_eq!(of("acts.view.other").source.as_ref().map(|source| source.rule.as_str()), Some("R-X"));
-    assert!(of("acts.copy").text.english().contains("ACT_UNSPECIFIED") && of("acts.copy").source.is_none());
+    assert!(of("acts.copy").text.render_english().contains("ACT_UNSPECIFIED") && of("acts.copy").source.is_none());
     assert!(left.iter().all(|left| left.place != "acts.view"), "one purpose is stated");
 }
 
@@ -252,14 +252,15 @@ fn a_file_that_is_too_long_is_refused() {
 #[test]
 fn an_explanation_tells_where_approval_may_be_delegated() {
     let text = include_str!("../../../profiles/qidong-chengguan.toml");
-    let chinese = Catalogue::new("zh", &[&message::source("zh.ftl")]);
+    let chinese = Catalogue::new("zh", &[&message::read_locale_file("zh.ftl")]);
     let tells_in_chinese = |part: &message::Message| {
-        part.id().and_then(|id| chinese.text(id, None)).is_some_and(|text| text.contains("经授权的人"))
+        part.id().and_then(|id| chinese.entry_text(id, None)).is_some_and(|text| text.contains("经授权的人"))
     };
     let tells = |text: &str| {
-        let lines = explain::explained(&Profile::from_toml(text).expect("a profile"));
+        let lines = explain::describe_stated_values(&Profile::from_toml(text).expect("a profile"));
         lines.iter().any(|line| {
-            line.text.english().contains("delegated") && line.text.parts().into_iter().any(tells_in_chinese)
+            line.text.render_english().contains("delegated")
+                && line.text.self_and_nested_parts().into_iter().any(tells_in_chinese)
         })
     };
     assert!(tells(text) && !tells(&text.replace("delegation = true", "")));

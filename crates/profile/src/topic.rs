@@ -47,7 +47,7 @@ impl ToMessage for Topic {
 impl Topic {
     /// The rule where the agency's own text says nothing of it.
     #[must_use]
-    pub const fn general(self) -> Rule {
+    pub const fn general_rule(self) -> Rule {
         match self {
             Self::DeviceCheck => Rule::G4,
             Self::DeviceCustody
@@ -64,8 +64,8 @@ impl Topic {
 impl Profile {
     /// The rule by which this agency's text speaks of a topic, or the general one.
     #[must_use]
-    pub fn rule_on(&self, topic: Topic) -> Cite<'_> {
-        cited(self.articles.get(&topic), topic.general())
+    pub fn citation_for_topic(&self, topic: Topic) -> Cite<'_> {
+        citation_or_general_rule(self.articles.get(&topic), topic.general_rule())
     }
 
     /// Whether the custodian takes the devices back each day 收回: the register of devices then has a column for that.
@@ -76,20 +76,26 @@ impl Profile {
 
     /// The rule by which recordings are brought in.
     #[must_use]
-    pub fn ingest_rule(&self) -> Cite<'_> {
-        cited(self.ingest.as_ref().map(|ingest| &ingest.source).or_else(|| self.open.get("ingest")), Rule::C1)
+    pub fn ingest_citation(&self) -> Cite<'_> {
+        citation_or_general_rule(
+            self.ingest.as_ref().map(|ingest| &ingest.source).or_else(|| self.open.get("ingest")),
+            Rule::C1,
+        )
     }
 
     /// The rule by which items are labelled.
     #[must_use]
-    pub fn labels_rule(&self) -> Cite<'_> {
-        cited(self.labels.as_ref().map(|labels| &labels.source).or_else(|| self.open.get("labels")), Rule::C1)
+    pub fn labels_citation(&self) -> Cite<'_> {
+        citation_or_general_rule(
+            self.labels.as_ref().map(|labels| &labels.source).or_else(|| self.open.get("labels")),
+            Rule::C1,
+        )
     }
 
     /// The rule by which recording may be left out, or must not be.
     #[must_use]
-    pub fn exemption_rule(&self) -> Cite<'_> {
-        cited(
+    pub fn exemption_citation(&self) -> Cite<'_> {
+        citation_or_general_rule(
             self.exemption.as_ref().map(|exemption| &exemption.source).or_else(|| self.open.get("exemption")),
             Rule::B10,
         )
@@ -97,26 +103,26 @@ impl Profile {
 
     /// The rule by which recording may be interrupted.
     #[must_use]
-    pub fn interruption_rule(&self) -> Cite<'_> {
+    pub fn interruption_citation(&self) -> Cite<'_> {
         let stated = self.interruption.as_ref().map(|interruption| &interruption.source);
-        cited(stated.or_else(|| self.open.get("interruption")), Rule::B10)
+        citation_or_general_rule(stated.or_else(|| self.open.get("interruption")), Rule::B10)
     }
 
     /// The rule that names the kinds of activity.
     #[must_use]
-    pub fn kinds_rule(&self) -> Cite<'_> {
-        cited(self.activities.as_ref().map(|activities| &activities.source), Rule::B10)
+    pub fn activity_kinds_citation(&self) -> Cite<'_> {
+        citation_or_general_rule(self.activities.as_ref().map(|activities| &activities.source), Rule::B10)
     }
 
     /// The rule by which everything is kept while no floor is named.
     #[must_use]
-    pub fn open_floor_rule(&self) -> Cite<'_> {
-        cited(self.open.get("floor"), Rule::G2)
+    pub fn unspecified_floor_citation(&self) -> Cite<'_> {
+        citation_or_general_rule(self.open.get("floor"), Rule::G2)
     }
 }
 
 /// The rule and its sentence, or a general rule where the text names none.
 #[must_use]
-pub fn cited<'a>(source: Option<&'a Source>, general: Rule) -> Cite<'a> {
+pub fn citation_or_general_rule<'a>(source: Option<&'a Source>, general: Rule) -> Cite<'a> {
     source.filter(|source| !source.rule.is_empty()).map_or_else(|| general.into(), Cite::from)
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use crate::{
     Profile,
     acts::{RecipientKind, RequestAct},
-    parts::CodeWithWords,
+    code::CodeWithWords,
 };
 use strongroom_types::named;
 use strongroom_types::{Joint, Message, Refusal, Role, limits, msg};
@@ -85,7 +85,7 @@ const PURPOSES: [(&str, &[&str]); 2] = [("evidence", &["作为证据使用"]), (
 
 /// The names of a kind of recipient; the first is shown.
 #[must_use]
-pub const fn recipient(kind: RecipientKind) -> &'static [&'static str] {
+pub const fn recipient_kind_chinese_names(kind: RecipientKind) -> &'static [&'static str] {
     match kind {
         RecipientKind::Police => &["公安机关", "公安局", "公安"],
         RecipientKind::Procuratorate => &["人民检察院", "检察院"],
@@ -103,7 +103,7 @@ pub const fn recipient(kind: RecipientKind) -> &'static [&'static str] {
 
 /// Words of every agency.
 #[must_use]
-pub fn common() -> Vec<Word> {
+pub fn common_words() -> Vec<Word> {
     let word = |of, code: &str, words: &[&'static str]| Word {
         of,
         code: code.to_owned(),
@@ -111,7 +111,8 @@ pub fn common() -> Vec<Word> {
         others: words[1..].to_vec(),
     };
     let fields = FIELDS.iter().map(|(code, words)| word(Of::Field, code, words));
-    let recipients = RecipientKind::ALL.map(|kind| word(Of::Recipient, kind.name(), recipient(kind)));
+    let recipients =
+        RecipientKind::ALL.map(|kind| word(Of::Recipient, kind.name(), recipient_kind_chinese_names(kind)));
     let labels = LABELS.iter().map(|(code, words)| word(Of::Label, code, words));
     let purposes = PURPOSES.iter().map(|(code, words)| word(Of::Purpose, code, words));
     fields.chain(recipients).chain(labels).chain(purposes).collect()
@@ -119,10 +120,10 @@ pub fn common() -> Vec<Word> {
 
 /// Every word of a profile, and those of every agency.
 #[must_use]
-pub fn of(profile: &Profile) -> Vec<Word> {
+pub fn profile_words(profile: &Profile) -> Vec<Word> {
     // The text's own words come before these.
     let (last, mut all): (Vec<_>, Vec<_>) =
-        common().into_iter().partition(|word| [Of::Label, Of::Purpose].contains(&word.of));
+        common_words().into_iter().partition(|word| [Of::Label, Of::Purpose].contains(&word.of));
     let mut add = |of, code: &str, words: &str| {
         all.push(Word { of, code: code.to_owned(), words: words.to_owned(), others: Vec::new() });
     };
@@ -168,83 +169,84 @@ pub fn of(profile: &Profile) -> Vec<Word> {
 
 /// Words with which one act of one agency is asked for: purposes and fields of other acts are other ones.
 #[must_use]
-pub fn of_act(profile: &Profile, act: RequestAct) -> Vec<Word> {
+pub fn act_words(profile: &Profile, act: RequestAct) -> Vec<Word> {
     let mut profile = profile.clone();
     profile.acts.retain(|known, _| *known == act);
     let registers: Vec<_> = profile.acts.values().flatten().filter_map(|rule| rule.register.clone()).collect();
     profile.forms.retain(|name, _| registers.contains(name));
-    of(&profile)
+    profile_words(&profile)
 }
 
 /// Words of the papers that go with what one act hands out.
 #[must_use]
-pub fn of_papers(profile: &Profile, act: RequestAct) -> Vec<Word> {
+pub fn act_paperwork_words(profile: &Profile, act: RequestAct) -> Vec<Word> {
     let mut profile = profile.clone();
     let papers: Vec<_> = profile.acts.get(&act).into_iter().flatten().flat_map(|rule| rule.papers.clone()).collect();
     profile.forms.retain(|name, _| papers.contains(name));
-    of(&profile)
+    profile_words(&profile)
 }
 
 /// Whether it can be a code at all. Such a text is taken for one.
 #[must_use]
-pub fn is_code(text: &str) -> bool {
+pub fn looks_like_code(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || matches!(byte, b'_' | b'-'))
 }
 
 /// The code that `said` names: by its words, or by a part of them that no other code has. Other text is given back
 /// as it is, for the rule to refuse with what there is. Refuses with the choices if several match.
-pub fn code(words: &[Word], of: Of, said: &str) -> Result<String, Refusal> {
-    if let Some(code) = whole(words, of, said) {
+pub fn resolve_code(words: &[Word], of: Of, said: &str) -> Result<String, Refusal> {
+    if let Some(code) = find_code_by_exact_words(words, of, said) {
         return Ok(code);
     }
-    let said_letters = letters(said);
+    let said_letters = keep_alphanumerics(said);
     let is_part = |word: &str| {
-        let letters = letters(word);
+        let letters = keep_alphanumerics(word);
         let (short, long) =
             if letters.len() < said_letters.len() { (&letters, &said_letters) } else { (&said_letters, &letters) };
         // A sentence that has the word in it may say its contrary: for what decides who approves, it names nothing.
         let is_sentence = std::ptr::eq(long, &said_letters) && of == Of::Purpose;
         !is_sentence && short.chars().count() >= PART_LETTERS_MIN && long.contains(short.as_str())
     };
-    let named = named_by(words, of, is_part);
+    let named = find_codes_by_word(words, of, is_part);
     match named.len() {
         0 | 1 => Ok(named.into_keys().next().map_or_else(|| said.to_owned(), str::to_owned)),
         _ => {
             let choices: Vec<_> = named.into_iter().map(|(code, words)| format!("{code} {words}")).collect();
             Err(Refusal {
-                remedy: msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(choices)),
-                ..several(said)
+                remedy: msg!("hint-choose-one-of", choices = Joint::Semicolon.join_terms(choices)),
+                ..ambiguous_refusal(said)
             })
         }
     }
 }
 
-fn several(said: &str) -> Refusal {
+fn ambiguous_refusal(said: &str) -> Refusal {
     Refusal::invalid(msg!("profile-term-ambiguous", term = Message::quoted(said)))
 }
 
 /// The code whose words `said` is, letter by letter: for names of which people also have their own.
 #[must_use]
-pub fn whole(words: &[Word], of: Of, said: &str) -> Option<String> {
-    let said = letters(said);
-    let named = named_by(words, of, |word| letters(word) == said);
+pub fn find_code_by_exact_words(words: &[Word], of: Of, said: &str) -> Option<String> {
+    let said = keep_alphanumerics(said);
+    let named = find_codes_by_word(words, of, |word| keep_alphanumerics(word) == said);
     named.into_keys().next().map(str::to_owned)
 }
 
 /// Whether `said` is a name that holds the words of this code, such as 思明区人民法院: then it says more than the code.
 #[must_use]
-pub fn is_name(words: &[Word], of: Of, code: &str, said: &str) -> bool {
-    let said = letters(said);
+pub fn is_longer_name_containing_words(words: &[Word], of: Of, code: &str, said: &str) -> bool {
+    let said = keep_alphanumerics(said);
     let mut own = words.iter().filter(|word| word.of == of && word.code == code);
     own.all(|word| {
-        !letters(&word.words).contains(&said) && !word.others.iter().any(|other| letters(other).contains(&said))
+        !keep_alphanumerics(&word.words).contains(&said)
+            && !word.others.iter().any(|other| keep_alphanumerics(other).contains(&said))
     })
 }
 
 /// The name that a label is stored under: its code where the text names it, and else as it was said.
 #[must_use]
-pub fn label(words: &[Word], said: &str) -> String {
-    let code = if is_code(said) { None } else { whole(words, Of::Label, said) };
+pub fn stored_label_name(words: &[Word], said: &str) -> String {
+    let code = if looks_like_code(said) { None } else { find_code_by_exact_words(words, Of::Label, said) };
     code.unwrap_or_else(|| said.to_owned())
 }
 
@@ -260,7 +262,7 @@ pub fn check_label_name(name: &str) -> Result<(), Refusal> {
 const PART_LETTERS_MIN: usize = 2;
 
 /// Codes with a word that fits, each with what people read.
-fn named_by(words: &[Word], of: Of, fits: impl Fn(&str) -> bool) -> BTreeMap<&str, &str> {
+fn find_codes_by_word(words: &[Word], of: Of, fits: impl Fn(&str) -> bool) -> BTreeMap<&str, &str> {
     let mut named = BTreeMap::new();
     let of_it = || words.iter().filter(|word| word.of == of);
     for word in of_it().filter(|word| fits(&word.words) || word.others.iter().any(|other| fits(other))) {
@@ -271,7 +273,7 @@ fn named_by(words: &[Word], of: Of, fits: impl Fn(&str) -> bool) -> BTreeMap<&st
 }
 
 /// A text without what stands between its letters: commas are written in many ways.
-fn letters(text: &str) -> String {
+fn keep_alphanumerics(text: &str) -> String {
     text.chars().filter(|letter| letter.is_alphanumeric()).collect()
 }
 
@@ -279,13 +281,13 @@ fn letters(text: &str) -> String {
 mod tests {
     use super::*;
 
-    fn qidong() -> Profile {
+    fn qidong_profile() -> Profile {
         Profile::from_toml(include_str!("../../../profiles/qidong-chengguan.toml")).expect("a profile")
     }
 
     #[test]
     fn words_of_the_text_name_their_code_whole_or_by_a_part_of_their_own() {
-        let words = of(&qidong());
+        let words = profile_words(&qidong_profile());
         for (kind, said, expected) in [
             (Of::Cause, "电量不足", "battery_low"),
             (Of::Cause, "设备故障,损坏", "device_fault"),
@@ -302,37 +304,37 @@ mod tests {
             (Of::Head, "不间断记录", "uninterrupted"),
             (Of::Cause, "台风", "台风"),
         ] {
-            assert_eq!(code(&words, kind, said).as_deref(), Ok(expected), "{said}");
+            assert_eq!(resolve_code(&words, kind, said).as_deref(), Ok(expected), "{said}");
         }
     }
 
     #[test]
     fn a_word_that_names_several_is_refused_with_all_of_them() {
-        let refusal = code(&of(&qidong()), Of::Cause, "不足").expect_err("two causes");
-        assert_eq!(refusal.remedy.english(), "one of: battery_low 电量不足; storage_full 存储空间不足");
-        assert!(code(&of_act(&qidong(), RequestAct::View), Of::Purpose, "查阅").is_err());
+        let refusal = resolve_code(&profile_words(&qidong_profile()), Of::Cause, "不足").expect_err("two causes");
+        assert_eq!(refusal.remedy.render_english(), "one of: battery_low 电量不足; storage_full 存储空间不足");
+        assert!(resolve_code(&act_words(&qidong_profile(), RequestAct::View), Of::Purpose, "查阅").is_err());
     }
 
     #[test]
     fn a_court_has_a_name_besides_its_kind() {
-        let words = of(&qidong());
+        let words = profile_words(&qidong_profile());
         for (said, expected) in [("启东市人民法院", true), ("人民法院", false), ("法院", false)] {
-            assert_eq!(is_name(&words, Of::Recipient, "court", said), expected, "{said}");
+            assert_eq!(is_longer_name_containing_words(&words, Of::Recipient, "court", said), expected, "{said}");
         }
     }
 
     #[test]
     fn a_label_of_ones_own_is_not_taken_for_one_of_the_text() {
-        let words = of(&qidong());
-        assert_eq!(whole(&words, Of::Label, "摄录内容").as_deref(), Some("content"));
-        assert_eq!(whole(&words, Of::Label, "编号"), None);
+        let words = profile_words(&qidong_profile());
+        assert_eq!(find_code_by_exact_words(&words, Of::Label, "摄录内容").as_deref(), Some("content"));
+        assert_eq!(find_code_by_exact_words(&words, Of::Label, "编号"), None);
     }
 
     #[test]
     fn each_act_has_the_fields_of_its_own_register() {
-        let of_view = of_act(&qidong(), RequestAct::View);
-        assert_eq!(whole(&of_view, Of::Field, "查阅单位").as_deref(), Some("viewer_org"));
-        assert_eq!(whole(&of_view, Of::Field, "接收单位"), None);
-        assert!(!is_code("电量不足") && is_code("battery_low"));
+        let of_view = act_words(&qidong_profile(), RequestAct::View);
+        assert_eq!(find_code_by_exact_words(&of_view, Of::Field, "查阅单位").as_deref(), Some("viewer_org"));
+        assert_eq!(find_code_by_exact_words(&of_view, Of::Field, "接收单位"), None);
+        assert!(!looks_like_code("电量不足") && looks_like_code("battery_low"));
     }
 }

@@ -14,11 +14,11 @@ pub(crate) struct Shapes {
 }
 
 impl Shapes {
-    pub(crate) fn of(files: &[FileDescriptorProto]) -> Self {
+    pub(crate) fn from_files(files: &[FileDescriptorProto]) -> Self {
         let mut shapes = Self { messages: Vec::new(), enumerations: Vec::new() };
         for file in files {
             let scope = format!(".{}", file.package());
-            file.message_type.iter().for_each(|message| shapes.add(&scope, message));
+            file.message_type.iter().for_each(|message| shapes.add_message_recursively(&scope, message));
             shapes
                 .enumerations
                 .extend(file.enum_type.iter().map(|all| (format!("{scope}.{}", all.name()), all.clone())));
@@ -26,26 +26,26 @@ impl Shapes {
         shapes
     }
 
-    fn add(&mut self, scope: &str, message: &DescriptorProto) {
+    fn add_message_recursively(&mut self, scope: &str, message: &DescriptorProto) {
         let name = format!("{scope}.{}", message.name());
         assert!(message.enum_type.is_empty(), "{name}: declare an enumeration outside its message");
-        message.nested_type.iter().for_each(|entry| self.add(&name, entry));
+        message.nested_type.iter().for_each(|entry| self.add_message_recursively(&name, entry));
         self.messages.push((name, message.clone()));
     }
 
     /// The expression for a message's entry in the table.
-    pub(crate) fn message(&self, name: &str) -> String {
-        format!("&crate::shape::MESSAGES[{}]", position(&self.messages, name))
+    pub(crate) fn message_entry_expression(&self, name: &str) -> String {
+        format!("&crate::shape::MESSAGES[{}]", index_by_name(&self.messages, name))
     }
 
-    fn enumeration(&self, name: &str) -> String {
-        format!("&crate::shape::ENUMERATIONS[{}]", position(&self.enumerations, name))
+    fn enum_entry_expression(&self, name: &str) -> String {
+        format!("&crate::shape::ENUMERATIONS[{}]", index_by_name(&self.enumerations, name))
     }
 
-    pub(crate) fn tables(&self) -> String {
+    pub(crate) fn generate_static_tables(&self) -> String {
         let mut code = format!("pub(crate) static MESSAGES: [Shape; {}] = [\n", self.messages.len());
         for (name, message) in &self.messages {
-            let fields: String = message.field.iter().map(|field| self.field(field)).collect();
+            let fields: String = message.field.iter().map(|field| self.generate_field_entry(field)).collect();
             writeln!(code, "Shape {{ name: {:?}, fields: &[{fields}] }},", &name[1..]).expect("a string grows");
         }
         writeln!(code, "];\npub(crate) static ENUMERATIONS: [Enumeration; {}] = [", self.enumerations.len())
@@ -60,12 +60,12 @@ impl Shapes {
         code + "];\n"
     }
 
-    fn field(&self, field: &FieldDescriptorProto) -> String {
+    fn generate_field_entry(&self, field: &FieldDescriptorProto) -> String {
         let holds = match field.r#type() {
-            Type::Message => format!("Holds::Message({})", self.message(field.type_name())),
+            Type::Message => format!("Holds::Message({})", self.message_entry_expression(field.type_name())),
             Type::Enum => {
                 assert!(field.label() != Label::Repeated, "{}: nothing reads packed enumerations", field.name());
-                format!("Holds::Enumeration({})", self.enumeration(field.type_name()))
+                format!("Holds::Enumeration({})", self.enum_entry_expression(field.type_name()))
             }
             _ => "Holds::Plain".to_owned(),
         };
@@ -73,17 +73,22 @@ impl Shapes {
     }
 
     /// Implements `WireEnum`, and gives each field of an enumeration a method `…_word`.
-    pub(crate) fn words(&self) -> String {
+    pub(crate) fn generate_wire_enum_impls(&self) -> String {
         let path = |name: &str| name[1..].replace('.', "::");
         let mut code = String::new();
         for (name, _) in &self.enumerations {
-            let word = format!("fn word(self) -> &'static str {{ ({}).word(self as i32) }}", self.enumeration(name));
+            let word = format!(
+                "fn word(self) -> &'static str {{ ({}).value_name_or_unknown(self as i32) }}",
+                self.enum_entry_expression(name)
+            );
             writeln!(code, "impl crate::WireEnum for {} {{ {word} }}", path(name)).expect("a string grows");
         }
         for (name, message) in &self.messages {
             for field in message.field.iter().filter(|field| field.r#type() == Type::Enum) {
-                let (field, all) = (field.name(), self.enumeration(field.type_name()));
-                let word = format!("pub fn {field}_word(&self) -> &'static str {{ ({all}).word(self.{field}) }}");
+                let (field, all) = (field.name(), self.enum_entry_expression(field.type_name()));
+                let word = format!(
+                    "pub fn {field}_word(&self) -> &'static str {{ ({all}).value_name_or_unknown(self.{field}) }}"
+                );
                 writeln!(code, "impl {} {{ {word} }}", path(name)).expect("a string grows");
             }
         }
@@ -91,6 +96,6 @@ impl Shapes {
     }
 }
 
-fn position<T>(all: &[(String, T)], name: &str) -> usize {
+fn index_by_name<T>(all: &[(String, T)], name: &str) -> usize {
     all.iter().position(|(known, _)| known == name).unwrap_or_else(|| panic!("{name} is not described"))
 }

@@ -17,7 +17,7 @@ impl crate::cluster::NodeStatus {
 
     /// Its role in Raft, or the kind of a node that has none.
     #[must_use]
-    pub fn role(&self) -> &str {
+    pub fn raft_role_or_kind(&self) -> &str {
         if self.keeps_catalogue() { &self.raft_role } else { &self.kind }
     }
 }
@@ -58,16 +58,16 @@ macro_rules! from_wire {
 
 from_wire! {
     String, or String: ActivityId, BatchId, CaseId, CorrectionId, DeviceId, HoldId, MediaType, PrincipalId, ProfileName,
-        RemovalId, RequestId, Role, UnitId => |field, text| parsed(field, &text), optional_parsed(field, &text);
+        RemovalId, RequestId, Role, UnitId => |field, text| parse_text(field, &text), parse_optional_text(field, &text);
     Bytes, or Bytes: DiskId, ItemId, KeyHash, Sha256Digest
-        => |field, bytes| fixed(field, &bytes), optional_fixed(field, &bytes);
-    i64, or Option<i64>: UnixMillis => |field, unix_ms| instant(field, unix_ms), optional_instant(field, unix_ms);
+        => |field, bytes| parse_fixed_bytes(field, &bytes), parse_optional_fixed_bytes(field, &bytes);
+    i64, or Option<i64>: UnixMillis => |field, unix_ms| parse_instant(field, unix_ms), parse_optional_instant(field, unix_ms);
     u64, or Option<u64>: NodeId => |_, number| Ok(Self(number)), Ok(number.map(NodeId));
     u64, or Option<u64>: RecordSeq => |_, number| Ok(Self(number)), Ok(number.map(strongroom_types::RecordSeq));
 }
 
 /// Reads a fixed-length value (an id or a digest) from a `bytes` field.
-pub fn fixed<'a, T>(field: &str, bytes: &'a Bytes) -> Result<T, Refusal>
+pub fn parse_fixed_bytes<'a, T>(field: &str, bytes: &'a Bytes) -> Result<T, Refusal>
 where
     T: TryFrom<&'a [u8]>,
     T::Error: ToMessage,
@@ -75,17 +75,17 @@ where
     T::try_from(bytes.as_ref()).map_err(|error| Refusal::invalid(msg!("field-invalid", field, error)))
 }
 
-/// Like [`fixed`], with empty meaning absent.
-pub fn optional_fixed<'a, T>(field: &str, bytes: &'a Bytes) -> Result<Option<T>, Refusal>
+/// Like [`parse_fixed_bytes`], with empty meaning absent.
+pub fn parse_optional_fixed_bytes<'a, T>(field: &str, bytes: &'a Bytes) -> Result<Option<T>, Refusal>
 where
     T: TryFrom<&'a [u8]>,
     T::Error: ToMessage,
 {
-    if bytes.is_empty() { Ok(None) } else { fixed(field, bytes).map(Some) }
+    if bytes.is_empty() { Ok(None) } else { parse_fixed_bytes(field, bytes).map(Some) }
 }
 
 /// Reads a name or a numbered id from a text field.
-pub fn parsed<T>(field: &str, text: &str) -> Result<T, Refusal>
+pub fn parse_text<T>(field: &str, text: &str) -> Result<T, Refusal>
 where
     T: std::str::FromStr,
     T::Err: ToMessage,
@@ -93,39 +93,44 @@ where
     text.parse().map_err(|error: T::Err| Refusal::invalid(msg!("field-invalid", field, error)))
 }
 
-/// Like [`parsed`], with empty meaning absent.
-pub fn optional_parsed<T>(field: &str, text: &str) -> Result<Option<T>, Refusal>
+/// Like [`parse_text`], with empty meaning absent.
+pub fn parse_optional_text<T>(field: &str, text: &str) -> Result<Option<T>, Refusal>
 where
     T: std::str::FromStr,
     T::Err: ToMessage,
 {
-    if text.is_empty() { Ok(None) } else { parsed(field, text).map(Some) }
+    if text.is_empty() { Ok(None) } else { parse_text(field, text).map(Some) }
 }
 
 /// Reads a required message field.
-pub fn required<T>(field: &str, value: Option<T>) -> Result<T, Refusal> {
+pub fn require_field<T>(field: &str, value: Option<T>) -> Result<T, Refusal> {
     value.ok_or_else(|| Refusal::invalid(msg!("wire-field-missing", field)))
 }
 
 /// Reads one of a few names.
-pub fn one_of<T>(field: &str, text: &str, from_name: fn(&str) -> Option<T>, names: &[&str]) -> Result<T, Refusal> {
+pub fn parse_choice_by_name<T>(
+    field: &str,
+    text: &str,
+    from_name: fn(&str) -> Option<T>,
+    names: &[&str],
+) -> Result<T, Refusal> {
     from_name(text).ok_or_else(|| {
         Refusal::invalid(msg!(
             "wire-field-choice-unknown",
             field,
             text = Message::quoted(text),
-            choices = Joint::Comma.terms(names)
+            choices = Joint::Comma.join_terms(names)
         ))
     })
 }
 
-/// Like [`instant`], with absence staying absence.
-pub fn optional_instant(field: &str, unix_ms: Option<i64>) -> Result<Option<UnixMillis>, Refusal> {
-    unix_ms.map(|unix_ms| instant(field, unix_ms)).transpose()
+/// Like [`parse_instant`], with absence staying absence.
+pub fn parse_optional_instant(field: &str, unix_ms: Option<i64>) -> Result<Option<UnixMillis>, Refusal> {
+    unix_ms.map(|unix_ms| parse_instant(field, unix_ms)).transpose()
 }
 
 /// Reads an instant; years 1900 to 9999 are taken.
-pub fn instant(field: &str, unix_ms: i64) -> Result<UnixMillis, Refusal> {
+pub fn parse_instant(field: &str, unix_ms: i64) -> Result<UnixMillis, Refusal> {
     if (-2_208_988_800_000..=253_402_300_799_999).contains(&unix_ms) {
         Ok(UnixMillis(unix_ms))
     } else {
@@ -134,7 +139,7 @@ pub fn instant(field: &str, unix_ms: i64) -> Result<UnixMillis, Refusal> {
 }
 
 /// Stray slots as the rules take them.
-pub fn stray_slots(slots: &[backup::StraySlot]) -> Result<Vec<OrphanSlot>, Refusal> {
+pub fn orphan_slots_from_wire(slots: &[backup::StraySlot]) -> Result<Vec<OrphanSlot>, Refusal> {
     let one = |told: &backup::StraySlot| {
         Ok(OrphanSlot {
             volume: VolumeId(told.volume),
@@ -143,7 +148,7 @@ pub fn stray_slots(slots: &[backup::StraySlot]) -> Result<Vec<OrphanSlot>, Refus
             ),
             epoch: PlacementEpoch(told.placement_epoch),
             node: NodeId(told.node_id),
-            disk: fixed("disk_id", &told.disk_id)?,
+            disk: parse_fixed_bytes("disk_id", &told.disk_id)?,
         })
     };
     slots.iter().map(one).collect()
@@ -215,14 +220,14 @@ mod tests {
 
     #[test]
     fn a_wrong_length_names_its_field() {
-        let refusal = fixed::<ItemId>("item_id", &Bytes::from_static(b"short")).expect_err("too short");
-        assert_eq!(refusal.message.english(), "item_id: ItemId takes 16 bytes, found 5");
-        assert_eq!(optional_fixed::<ItemId>("item_id", &Bytes::new()), Ok(None));
+        let refusal = parse_fixed_bytes::<ItemId>("item_id", &Bytes::from_static(b"short")).expect_err("too short");
+        assert_eq!(refusal.message.render_english(), "item_id: ItemId takes 16 bytes, found 5");
+        assert_eq!(parse_optional_fixed_bytes::<ItemId>("item_id", &Bytes::new()), Ok(None));
     }
 
     #[test]
     fn times_outside_the_calendar_are_refused() {
-        assert!(instant("t", i64::MAX).is_err());
-        assert_eq!(instant("t", 0), Ok(UnixMillis(0)));
+        assert!(parse_instant("t", i64::MAX).is_err());
+        assert_eq!(parse_instant("t", 0), Ok(UnixMillis(0)));
     }
 }

@@ -71,7 +71,7 @@ impl AnswerGap {
 pub struct AnswerGaps(Arc<Mutex<BTreeSet<Option<AnswerGap>>>>);
 
 impl AnswerGaps {
-    pub fn note(&self, headers: &MetadataMap) {
+    pub fn add_from_headers(&self, headers: &MetadataMap) {
         let Some(names) = headers.get(HEADER).and_then(|names| names.to_str().ok()) else { return };
         let gaps = names.split(',').map(|name| AnswerGap::ALL.into_iter().find(|gap| gap.name() == name));
         self.0.lock().unwrap_or_else(PoisonError::into_inner).extend(gaps);
@@ -96,11 +96,11 @@ mod tests {
     #[test]
     fn each_gap_is_told_once_and_an_unknown_one_is_not_passed_over() {
         let (gaps, mut headers) = (AnswerGaps::default(), MetadataMap::new());
-        gaps.note(&headers);
+        gaps.add_from_headers(&headers);
         assert!(gaps.warnings().is_empty());
         for names in ["recordings", "of-a-later-release,recordings"] {
             headers.insert(HEADER, names.parse().expect("ASCII"));
-            gaps.note(&headers);
+            gaps.add_from_headers(&headers);
         }
         assert_eq!(gaps.warnings(), [msg!("incomplete-unknown"), msg!("incomplete-recordings")]);
     }

@@ -8,7 +8,7 @@ const DAYS: std::ops::RangeInclusive<i64> = 7..=90;
 
 /// The newest sample with all nodes, and the bytes by which the disks filled in a day. Nodes that were away do not count as shrinking.
 #[must_use]
-pub fn daily(samples: &[Sample]) -> Option<(&Sample, f64)> {
+pub fn latest_sample_and_daily_growth(samples: &[Sample]) -> Option<(&Sample, f64)> {
     let mut whole = samples.iter().filter(|sample| sample.silent_nodes == 0);
     let last = whole.next_back()?;
     let age_ms = |sample: &Sample| last.at_unix_ms.saturating_sub(sample.at_unix_ms);
@@ -20,7 +20,9 @@ pub fn daily(samples: &[Sample]) -> Option<(&Sample, f64)> {
 #[must_use]
 #[allow(clippy::cast_possible_truncation, reason = "days are rounded down")]
 pub fn days_until_full(samples: &[Sample]) -> Option<u64> {
-    daily(samples).filter(|(_, bytes)| *bytes > 0.0).map(|(last, bytes)| (last.free_bytes as f64 / bytes) as u64)
+    latest_sample_and_daily_growth(samples)
+        .filter(|(_, bytes)| *bytes > 0.0)
+        .map(|(last, bytes)| (last.free_bytes as f64 / bytes) as u64)
 }
 
 #[cfg(test)]

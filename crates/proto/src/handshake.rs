@@ -57,7 +57,10 @@ pub struct Release {
 }
 
 impl Release {
-    pub const OWN: Self = Self::new(part(env!("CARGO_PKG_VERSION_MAJOR")), part(env!("CARGO_PKG_VERSION_MINOR")));
+    pub const OWN: Self = Self::new(
+        parse_version_part(env!("CARGO_PKG_VERSION_MAJOR")),
+        parse_version_part(env!("CARGO_PKG_VERSION_MINOR")),
+    );
 
     /// The last release whose programs do not name theirs.
     pub const UNSAID: Self = Self::new(0, 3);
@@ -68,7 +71,7 @@ impl Release {
     }
 
     /// The release that the other side has named. None if it has named none.
-    pub fn said_in(headers: &MetadataMap) -> Result<Option<Self>, Refusal> {
+    pub fn from_headers(headers: &MetadataMap) -> Result<Option<Self>, Refusal> {
         headers.get(RELEASE_HEADER).map(|said| String::from_utf8_lossy(said.as_bytes()).parse()).transpose()
     }
 }
@@ -99,11 +102,11 @@ impl fmt::Display for Release {
 }
 
 /// Refuses a request that says something which this program would not hear.
-pub(crate) fn refuse_unknown(shape: &'static Shape, request: &[u8]) -> Result<(), Refusal> {
+pub(crate) fn refuse_unknown_fields(shape: &'static Shape, request: &[u8]) -> Result<(), Refusal> {
     let mut unknown = None;
-    shape::walk(shape, request, &mut |found| {
+    shape::visit_nested_fields(shape, request, &mut |found| {
         if unknown.is_none() {
-            unknown = unknown_in(found);
+            unknown = describe_if_unknown(found);
         }
     });
     unknown.map_or(Ok(()), |message| {
@@ -111,12 +114,12 @@ pub(crate) fn refuse_unknown(shape: &'static Shape, request: &[u8]) -> Result<()
     })
 }
 
-fn unknown_in(found: &Found<'_>) -> Option<Message> {
+fn describe_if_unknown(found: &Found<'_>) -> Option<Message> {
     let (within, number) = (found.within.name, found.number);
     let Some(field) = found.field else {
         return Some(msg!("request-field-unknown", number, within, release = Release::OWN.to_string()));
     };
-    let (_, value) = found.value().filter(|(enumeration, value)| !enumeration.has(*value))?;
+    let (_, value) = found.enum_value().filter(|(enumeration, value)| !enumeration.has_value(*value))?;
     Some(msg!(
         "request-value-unknown",
         value = value.to_string(),
@@ -126,18 +129,18 @@ fn unknown_in(found: &Found<'_>) -> Option<Message> {
 }
 
 /// Whether this caller may get answers as they are.
-pub(crate) fn understands_all(caller: Release) -> bool {
+pub(crate) fn needs_no_downgrade(caller: Release) -> bool {
     let changes = NEWER_STATES.iter().map(|state| state.since).chain(NEWER_FIGURES.map(|(_, since)| since));
     changes.max().is_none_or(|newest| newest <= caller)
 }
 
 /// An answer as a node of the caller's release would have given it, with any newer fields beside that.
-pub(crate) fn for_caller(shape: &'static Shape, answer: &[u8], caller: Release) -> Vec<u8> {
-    shape::rewrite(shape, answer, &mut |found| {
-        if let Some((enumeration, value)) = found.value() {
-            return Edit::Set(state_for(caller, enumeration.name, value));
+pub(crate) fn downgrade_answer_for_caller(shape: &'static Shape, answer: &[u8], caller: Release) -> Vec<u8> {
+    shape::rewrite_message(shape, answer, &mut |found| {
+        if let Some((enumeration, value)) = found.enum_value() {
+            return Edit::Set(downgrade_enum_value(caller, enumeration.name, value));
         }
-        let is_count = found.message().is_some_and(|shape| shape.name == "strongroom.report.v1.Counted");
+        let is_count = found.nested_message_shape().is_some_and(|shape| shape.name == "strongroom.report.v1.Counted");
         let Some(counted) = is_count.then(|| Counted::decode(found.contents).ok()).flatten() else { return Edit::Keep };
         if !NEWER_FIGURES.iter().any(|(newer, since)| *newer == counted.figure && caller < *since) {
             return Edit::Keep;
@@ -149,12 +152,14 @@ pub(crate) fn for_caller(shape: &'static Shape, answer: &[u8], caller: Release) 
     })
 }
 
-fn state_for(caller: Release, enumeration: &str, value: i32) -> i32 {
+fn downgrade_enum_value(caller: Release, enumeration: &str, value: i32) -> i32 {
     let newer = NEWER_STATES.iter().find(|state| state.enumeration == enumeration && state.value == value);
-    newer.filter(|state| caller < state.since).map_or(value, |state| state_for(caller, enumeration, state.before))
+    newer
+        .filter(|state| caller < state.since)
+        .map_or(value, |state| downgrade_enum_value(caller, enumeration, state.before))
 }
 
-const fn part(digits: &str) -> u16 {
+const fn parse_version_part(digits: &str) -> u16 {
     match u16::from_str_radix(digits, 10) {
         Ok(part) => part,
         Err(_) => panic!("a part of the version is a small number"),

@@ -11,6 +11,7 @@ mod protected;
 pub mod rpc;
 pub mod sent;
 pub mod shape;
+mod states;
 pub mod status;
 pub mod typed;
 
@@ -90,6 +91,9 @@ pub trait WireEnum: Copy {
 
 /// Stands among an item's holds for those that the reader may not connect with it, so that it still counts as held.
 pub const UNNAMED_HOLD: &str = "*";
+
+/// Stands for the words of a hold's query, and for the value of each of its labels, if the reader may not know them.
+pub const MASKED_WORDS: &str = "*";
 
 /// Header of every answer of a trial cluster. It tells clients that the cluster keeps no evidence.
 pub const TRIAL_HEADER: &str = "strongroom-trial";

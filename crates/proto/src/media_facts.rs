@@ -22,9 +22,9 @@ impl From<&MediaFacts> for ingest::MediaFacts {
             findings: facts.findings.iter().map(|finding| finding.name().to_owned()).collect(),
             companion: facts.is_companion,
             companion_of_item_id: facts.companion_of.map(Into::into).unwrap_or_default(),
-            pauses: sent(&facts.pauses),
-            dark: facts.dark.as_deref().map(|found| ingest::Stretches { found: sent(found) }),
-            silent: facts.silent.as_deref().map(|found| ingest::Stretches { found: sent(found) }),
+            pauses: pauses_to_wire(&facts.pauses),
+            dark: facts.dark.as_deref().map(|found| ingest::Stretches { found: pauses_to_wire(found) }),
+            silent: facts.silent.as_deref().map(|found| ingest::Stretches { found: pauses_to_wire(found) }),
         }
     }
 }
@@ -35,10 +35,10 @@ impl TryFrom<ingest::MediaFacts> for MediaFacts {
     fn try_from(sent: ingest::MediaFacts) -> Result<Self, Refusal> {
         let source = |field, name: &str| match name {
             "" => Ok(Source::Unknown),
-            name => convert::one_of(field, name, Source::from_name, &Source::ALL.map(Source::name)),
+            name => convert::parse_choice_by_name(field, name, Source::from_name, &Source::ALL.map(Source::name)),
         };
         let finding = |name: &String| {
-            convert::one_of("facts.findings", name, Finding::from_name, &Finding::ALL.map(Finding::name))
+            convert::parse_choice_by_name("facts.findings", name, Finding::from_name, &Finding::ALL.map(Finding::name))
         };
         let position = |text: &String| {
             Position::parse(text)
@@ -52,10 +52,13 @@ impl TryFrom<ingest::MediaFacts> for MediaFacts {
             position: Some(&sent.position).filter(|text| !text.is_empty()).map(position).transpose()?,
             findings: sent.findings.iter().map(finding).collect::<Result<_, _>>()?,
             is_companion: sent.companion,
-            companion_of: convert::optional_fixed("facts.companion_of_item_id", &sent.companion_of_item_id)?,
-            pauses: received(&sent.pauses),
-            dark: sent.dark.map(|stretches| received(&stretches.found)),
-            silent: sent.silent.map(|stretches| received(&stretches.found)),
+            companion_of: convert::parse_optional_fixed_bytes(
+                "facts.companion_of_item_id",
+                &sent.companion_of_item_id,
+            )?,
+            pauses: pauses_from_wire(&sent.pauses),
+            dark: sent.dark.map(|stretches| pauses_from_wire(&stretches.found)),
+            silent: sent.silent.map(|stretches| pauses_from_wire(&stretches.found)),
             container: sent.container,
             codecs: sent.codecs,
             path: sent.path,
@@ -65,22 +68,22 @@ impl TryFrom<ingest::MediaFacts> for MediaFacts {
 
 impl IntoWire<Option<catalog::Blanks>> for Option<Blanks> {
     fn into_wire(self) -> Option<catalog::Blanks> {
-        let checked = |found: Vec<Pause>| ingest::Stretches { found: sent(&found) };
+        let checked = |found: Vec<Pause>| ingest::Stretches { found: pauses_to_wire(&found) };
         self.map(|blanks| catalog::Blanks { dark: blanks.dark.map(checked), silent: blanks.silent.map(checked) })
     }
 }
 
 impl FromWire<Option<catalog::Blanks>> for Option<Blanks> {
     fn from_wire(_: &str, sent: Option<catalog::Blanks>) -> Result<Self, Refusal> {
-        let checked = |stretches: ingest::Stretches| received(&stretches.found);
+        let checked = |stretches: ingest::Stretches| pauses_from_wire(&stretches.found);
         Ok(sent.map(|blanks| Blanks { dark: blanks.dark.map(checked), silent: blanks.silent.map(checked) }))
     }
 }
 
-fn sent(pauses: &[Pause]) -> Vec<ingest::Pause> {
+fn pauses_to_wire(pauses: &[Pause]) -> Vec<ingest::Pause> {
     pauses.iter().map(|&Pause { from_ms, to_ms }| ingest::Pause { from_ms, to_ms }).collect()
 }
 
-fn received(pauses: &[ingest::Pause]) -> Vec<Pause> {
+fn pauses_from_wire(pauses: &[ingest::Pause]) -> Vec<Pause> {
     pauses.iter().map(|&ingest::Pause { from_ms, to_ms }| Pause { from_ms, to_ms }).collect()
 }

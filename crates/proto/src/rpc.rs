@@ -141,11 +141,11 @@ pub fn decode<M: Message + Default>(bytes: Bytes) -> Result<M, Status> {
 }
 
 /// A request as a node reads it. Nodes of two releases work together, and must pass over each other's newer fields.
-fn decode_request<Q: Call>(bytes: Bytes) -> Result<Q, Status> {
+fn decode_and_check_request<Q: Call>(bytes: Bytes) -> Result<Q, Status> {
     let encoded = bytes.clone();
     let request = decode(bytes)?;
     if !Q::PATH.starts_with(PEERS) {
-        handshake::refuse_unknown(Q::SHAPE, &encoded).map_err(|refusal| status::from_refusal(&refusal))?;
+        handshake::refuse_unknown_fields(Q::SHAPE, &encoded).map_err(|refusal| status::from_refusal(&refusal))?;
     }
     Ok(request)
 }
@@ -158,7 +158,7 @@ impl<Q: Call> Decoder for Requests<Q> {
     type Error = Status;
 
     fn decode(&mut self, buffer: &mut DecodeBuf<'_>) -> Result<Option<Q>, Status> {
-        decode_request(buffer.copy_to_bytes(buffer.remaining())).map(Some)
+        decode_and_check_request(buffer.copy_to_bytes(buffer.remaining())).map(Some)
     }
 }
 
@@ -187,61 +187,66 @@ where
 // --- Asking ---
 
 /// Sends a request and waits for its one answer.
-pub async fn ask<Q: Call>(channel: Channel, request: Request<Q>) -> Result<Response<Q::Answer>, Status> {
-    let answer = ask_outgoing(channel, Q::PATH, request.map(|message| Box::new(message) as Outgoing)).await?;
+pub async fn call_unary<Q: Call>(channel: Channel, request: Request<Q>) -> Result<Response<Q::Answer>, Status> {
+    let answer = call_unary_outgoing(channel, Q::PATH, request.map(|message| Box::new(message) as Outgoing)).await?;
     let (metadata, message, extensions) = answer.into_parts();
     Ok(Response::from_parts(metadata, decode(message)?, extensions))
 }
 
-/// Like [`ask`], for a request that is sent several times and encoded once. The answer is for [`decode`].
+/// Like [`call_unary`], for a request that is sent several times and encoded once. The answer is for [`decode`].
 #[must_use]
-pub fn ask_encoded(
+pub fn call_unary_encoded(
     channel: Channel,
     path: &'static str,
     request: Request<Bytes>,
 ) -> BoxFuture<Response<Bytes>, Status> {
-    ask_outgoing(channel, path, request.map(|message| Box::new(Written(message)) as Outgoing))
+    call_unary_outgoing(channel, path, request.map(|message| Box::new(Written(message)) as Outgoing))
 }
 
-fn ask_outgoing(
+fn call_unary_outgoing(
     channel: Channel,
     path: &'static str,
     request: Request<Outgoing>,
 ) -> BoxFuture<Response<Bytes>, Status> {
-    Box::pin(async move { ready(channel).await?.unary(request, PathAndQuery::from_static(path), Wire).await })
+    Box::pin(async move {
+        wait_for_ready_client(channel).await?.unary(request, PathAndQuery::from_static(path), Wire).await
+    })
 }
 
 /// Sends a stream and waits for its one answer.
-pub async fn send<Q: Call>(
+pub async fn call_client_streaming<Q: Call>(
     channel: Channel,
     requests: Request<impl Stream<Item = Q> + Send + 'static>,
 ) -> Result<Response<Q::Answer>, Status> {
     let path = PathAndQuery::from_static(Q::PATH);
-    ready(channel).await?.client_streaming(requests, path, ProstCodec::default()).await
+    wait_for_ready_client(channel).await?.client_streaming(requests, path, ProstCodec::default()).await
 }
 
 /// Sends a request and gives the stream that it is answered with.
-pub async fn listen<Q: Call>(channel: Channel, request: Request<Q>) -> Result<Response<Streaming<Q::Answer>>, Status> {
-    talk(channel, request.map(tokio_stream::once)).await
+pub async fn call_server_streaming<Q: Call>(
+    channel: Channel,
+    request: Request<Q>,
+) -> Result<Response<Streaming<Q::Answer>>, Status> {
+    call_bidirectional(channel, request.map(tokio_stream::once)).await
 }
 
 /// Sends a stream and gives the stream that it is answered with.
-pub async fn talk<Q: Call>(
+pub async fn call_bidirectional<Q: Call>(
     channel: Channel,
     requests: Request<impl Stream<Item = Q> + Send + 'static>,
 ) -> Result<Response<Streaming<Q::Answer>>, Status> {
     let path = PathAndQuery::from_static(Q::PATH);
-    ready(channel).await?.streaming(requests, path, ProstCodec::default()).await
+    wait_for_ready_client(channel).await?.streaming(requests, path, ProstCodec::default()).await
 }
 
-async fn ready(channel: Channel) -> Result<client::Grpc<Channel>, Status> {
+async fn wait_for_ready_client(channel: Channel) -> Result<client::Grpc<Channel>, Status> {
     let mut grpc = client::Grpc::new(channel).max_decoding_message_size(limits::MESSAGE_BYTES_MAX);
     grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
     Ok(grpc)
 }
 
 /// A request for a router in this process, of messages that are encoded already. An error among them breaks it off.
-pub fn local_request(
+pub fn build_in_process_request(
     path: &str,
     messages: impl Stream<Item = Result<Bytes, Status>> + Send + 'static,
 ) -> Result<http::Request<Body>, Status> {
@@ -250,8 +255,8 @@ pub fn local_request(
     request.body(Body::new(body)).map_err(|error| Status::invalid_argument(error.to_string()))
 }
 
-/// The encoded answers to a [`local_request`].
-pub fn local_answers<B>(response: http::Response<B>) -> Result<Streaming<Bytes>, Status>
+/// The encoded answers to a [`build_in_process_request`].
+pub fn in_process_answer_stream<B>(response: http::Response<B>) -> Result<Streaming<Bytes>, Status>
 where
     B: http_body::Body<Error: Into<tonic::codegen::StdError>> + Send + 'static,
 {
@@ -311,7 +316,7 @@ impl ServiceMethods {
         Self { methods: Arc::new(methods.into_iter().collect()) }
     }
 
-    pub fn answer(&self, request: http::Request<Body>) -> BoxFuture<http::Response<Body>, Infallible> {
+    pub fn dispatch_request(&self, request: http::Request<Body>) -> BoxFuture<http::Response<Body>, Infallible> {
         match self.methods.get(request.uri().path()) {
             Some(method) => method(request),
             None => Box::pin(async { Ok(Status::unimplemented("there is no such call").into_http()) }),
@@ -340,27 +345,28 @@ pub fn unary<T: Send + Sync + 'static, Q: Call>(
         let handlers = Arc::clone(&handlers);
         Box::pin(async move {
             let (metadata, extensions, message) = request.into_parts();
-            let caller = Release::said_in(&metadata).map_err(|refusal| status::from_refusal(&refusal))?;
-            let answer = answer(handlers, Request::from_parts(metadata, extensions, decode_request(message)?)).await?;
-            Ok(answer.map(|message| for_caller::<Q>(message, caller.unwrap_or(Release::UNSAID))))
+            let caller = Release::from_headers(&metadata).map_err(|refusal| status::from_refusal(&refusal))?;
+            let answer =
+                answer(handlers, Request::from_parts(metadata, extensions, decode_and_check_request(message)?)).await?;
+            Ok(answer.map(|message| outgoing_answer_for_release::<Q>(message, caller.unwrap_or(Release::UNSAID))))
         })
     });
-    (Q::PATH, Arc::new(move |request| answer_encoded(Arc::clone(&encoding), request)))
+    (Q::PATH, Arc::new(move |request| serve_encoded_unary(Arc::clone(&encoding), request)))
 }
 
-fn for_caller<Q: Call>(answer: Q::Answer, caller: Release) -> Outgoing {
-    if Q::PATH.starts_with(PEERS) || handshake::understands_all(caller) {
+fn outgoing_answer_for_release<Q: Call>(answer: Q::Answer, caller: Release) -> Outgoing {
+    if Q::PATH.starts_with(PEERS) || handshake::needs_no_downgrade(caller) {
         return Box::new(answer);
     }
-    Box::new(Written(handshake::for_caller(Q::ANSWER_SHAPE, &answer.encode_to_vec(), caller).into()))
+    Box::new(Written(handshake::downgrade_answer_for_caller(Q::ANSWER_SHAPE, &answer.encode_to_vec(), caller).into()))
 }
 
-fn answer_encoded(
+fn serve_encoded_unary(
     handlers: Arc<Encoding>,
     request: http::Request<Body>,
 ) -> BoxFuture<http::Response<Body>, Infallible> {
     let method = Method { handlers, answer: |encoding, request| encoding(request) };
-    Box::pin(async move { Ok(sized(server::Grpc::new(Wire)).unary(method, request).await) })
+    Box::pin(async move { Ok(with_size_limits(server::Grpc::new(Wire)).unary(method, request).await) })
 }
 
 /// A stream of requests that ends only where its client ended it. To tonic one that was broken off ends like a complete one,
@@ -391,7 +397,7 @@ impl http_body::Body for Whole {
     }
 }
 
-fn whole(request: http::Request<Body>) -> http::Request<Body> {
+fn fail_body_if_broken_off(request: http::Request<Body>) -> http::Request<Body> {
     request.map(|body| Body::new(Whole(body)))
 }
 
@@ -409,7 +415,7 @@ macro_rules! streaming {
             let answering = move |request| -> BoxFuture<http::Response<Body>, Infallible> {
                 let method = Method { handlers: Arc::clone(&handlers), answer };
                 let encoder = ProstEncoder::<Q::Answer>::new(BufferSettings::default());
-                let mut grpc = sized(server::Grpc::new(Halves(Some(encoder), Some(Requests::<Q>(PhantomData)))));
+                let mut grpc = with_size_limits(server::Grpc::new(Halves(Some(encoder), Some(Requests::<Q>(PhantomData)))));
                 let request = $body(request);
                 Box::pin(async move { Ok(grpc.$way(method, request).await) })
             };
@@ -420,7 +426,7 @@ macro_rules! streaming {
 
 streaming! {
     /// A method with a stream of requests and one answer.
-    client_streaming<>(Streaming<Q>) -> Q::Answer, of whole
+    client_streaming<>(Streaming<Q>) -> Q::Answer, of fail_body_if_broken_off
 }
 streaming! {
     /// A method with one request and a stream of answers.
@@ -447,7 +453,7 @@ impl<T: ?Sized, Q, R> Service<Request<Q>> for Method<T, Q, R> {
     }
 }
 
-fn sized<C: Codec>(grpc: server::Grpc<C>) -> server::Grpc<C> {
+fn with_size_limits<C: Codec>(grpc: server::Grpc<C>) -> server::Grpc<C> {
     grpc.max_decoding_message_size(limits::MESSAGE_BYTES_MAX).max_encoding_message_size(limits::MESSAGE_BYTES_MAX)
 }
 
@@ -484,7 +490,7 @@ mod tests {
     }
 
     /// How many messages a handler hears, and whether it hears of an orderly end.
-    fn heard(end: Option<Status>, is_ended: bool) -> (usize, bool) {
+    fn count_messages_and_see_clean_end(end: Option<Status>, is_ended: bool) -> (usize, bool) {
         let heard = Arc::new(Mutex::new(None));
         let served = ServiceMethods::new([client_streaming::<_, ()>(&heard, |heard, request| {
             Box::pin(async move {
@@ -503,15 +509,15 @@ mod tests {
         let message = Ok(Frame::data(Bytes::from_static(&[0; 5])));
         let frames = [message].into_iter().chain(end.map(Err)).collect();
         let request = http::Request::post("/test").body(Body::new(Sent { frames, is_ended })).expect("a request");
-        let mut answer = served.answer(request);
+        let mut answer = served.dispatch_request(request);
         assert!(answer.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_ready(), "nothing is waited for");
         heard.lock().expect("nobody panicked").expect("the handler was called")
     }
 
     #[test]
     fn a_stream_that_was_broken_off_does_not_look_finished() {
-        assert_eq!(heard(None, true), (1, true));
-        assert_eq!(heard(Some(Status::cancelled("reset")), false), (1, false));
-        assert_eq!(heard(None, false), (1, false), "reset without an error");
+        assert_eq!(count_messages_and_see_clean_end(None, true), (1, true));
+        assert_eq!(count_messages_and_see_clean_end(Some(Status::cancelled("reset")), false), (1, false));
+        assert_eq!(count_messages_and_see_clean_end(None, false), (1, false), "reset without an error");
     }
 }

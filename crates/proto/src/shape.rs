@@ -59,7 +59,7 @@ pub struct Found<'a> {
     encoded: &'a [u8],
 }
 
-/// What [`rewrite`] does with a field.
+/// What [`rewrite_message`] does with a field.
 #[derive(Clone, Debug)]
 pub enum Edit {
     Keep,
@@ -84,30 +84,30 @@ impl Enumeration {
     }
 
     #[must_use]
-    pub fn named(name: &str) -> Option<&'static Self> {
+    pub fn by_name(name: &str) -> Option<&'static Self> {
         ENUMERATIONS.iter().find(|known| known.name == name)
     }
 
     /// Whether this program was built with the value.
     #[must_use]
-    pub fn has(&self, value: i32) -> bool {
+    pub fn has_value(&self, value: i32) -> bool {
         self.values.iter().any(|(known, _)| *known == value)
     }
 
     /// The value as JSON and the catalogues name it, also one of a later release. Empty if it is unspecified.
     #[must_use]
-    pub fn word(&self, value: i32) -> &'static str {
-        self.known_word(value).unwrap_or(UNKNOWN)
+    pub fn value_name_or_unknown(&self, value: i32) -> &'static str {
+        self.known_name_of_value(value).unwrap_or(UNKNOWN)
     }
 
     #[must_use]
-    pub fn known_word(&self, value: i32) -> Option<&'static str> {
+    pub fn known_name_of_value(&self, value: i32) -> Option<&'static str> {
         let built = self.values.iter().find(|(known, _)| *known == value).map(|(_, word)| *word);
         built.or_else(|| LEARNED.read().unwrap_or_else(PoisonError::into_inner).get(&(self.name, value)).copied())
     }
 
     /// Notes the word that a node has for a value.
-    pub fn learn(&self, value: i32, word: &str) {
+    pub fn learn_name_of_value(&self, value: i32, word: &str) {
         let is_word = word.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
         let mut learned = LEARNED.write().unwrap_or_else(PoisonError::into_inner);
         if is_word && (1..=WORD_BYTES_MAX).contains(&word.len()) && learned.len() < LEARNED_MAX {
@@ -119,14 +119,14 @@ impl Enumeration {
 impl Found<'_> {
     /// Its enumeration and value, if it is of one.
     #[must_use]
-    pub fn value(&self) -> Option<(&'static Enumeration, i32)> {
+    pub fn enum_value(&self) -> Option<(&'static Enumeration, i32)> {
         let Holds::Enumeration(enumeration) = self.field?.holds else { return None };
         let number = encoding::decode_varint(&mut &*self.contents).ok()?;
         Some((enumeration, i32::try_from(number.cast_signed()).unwrap_or(i32::MIN)))
     }
 
     #[must_use]
-    pub fn message(&self) -> Option<&'static Shape> {
+    pub fn nested_message_shape(&self) -> Option<&'static Shape> {
         match self.field?.holds {
             Holds::Message(shape) => Some(shape),
             Holds::Plain | Holds::Enumeration(_) => None,
@@ -136,25 +136,25 @@ impl Found<'_> {
 
 /// Shows every field of a message and of the messages within it. The message must have been decoded or encoded by this
 /// program, which bounds its depth.
-pub fn walk(shape: &'static Shape, message: &[u8], visit: &mut dyn FnMut(&Found<'_>)) {
-    for found in fields(shape, message) {
+pub fn visit_nested_fields(shape: &'static Shape, message: &[u8], visit: &mut dyn FnMut(&Found<'_>)) {
+    for found in iter_encoded_fields(shape, message) {
         visit(&found);
-        if let Some(inner) = found.message() {
-            walk(inner, found.contents, visit);
+        if let Some(inner) = found.nested_message_shape() {
+            visit_nested_fields(inner, found.contents, visit);
         }
     }
 }
 
-/// As [`walk`], and gives the message with these edits. What is within a dropped field is not shown.
-pub fn rewrite(shape: &'static Shape, message: &[u8], edit: &mut dyn FnMut(&Found<'_>) -> Edit) -> Vec<u8> {
+/// As [`visit_nested_fields`], and gives the message with these edits. What is within a dropped field is not shown.
+pub fn rewrite_message(shape: &'static Shape, message: &[u8], edit: &mut dyn FnMut(&Found<'_>) -> Edit) -> Vec<u8> {
     let mut written = Vec::with_capacity(message.len());
-    for found in fields(shape, message) {
-        match (edit(&found), found.message()) {
+    for found in iter_encoded_fields(shape, message) {
+        match (edit(&found), found.nested_message_shape()) {
             (Edit::Drop, _) => {}
             (Edit::Set(value), _) => encoding::int32::encode(found.number, &value, &mut written),
             (Edit::Replace(contents), _) => encoding::bytes::encode(found.number, &contents, &mut written),
             (Edit::Keep, Some(inner)) => {
-                encoding::bytes::encode(found.number, &rewrite(inner, found.contents, edit), &mut written);
+                encoding::bytes::encode(found.number, &rewrite_message(inner, found.contents, edit), &mut written);
             }
             (Edit::Keep, None) => written.extend_from_slice(found.encoded),
         }
@@ -162,7 +162,7 @@ pub fn rewrite(shape: &'static Shape, message: &[u8], edit: &mut dyn FnMut(&Foun
     written
 }
 
-fn fields<'a>(within: &'static Shape, mut rest: &'a [u8]) -> impl Iterator<Item = Found<'a>> {
+fn iter_encoded_fields<'a>(within: &'static Shape, mut rest: &'a [u8]) -> impl Iterator<Item = Found<'a>> {
     std::iter::from_fn(move || {
         let start = rest;
         let (number, wire_type) = encoding::decode_key(&mut rest).ok()?;

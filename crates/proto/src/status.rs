@@ -24,21 +24,22 @@ pub fn from_refusal(refusal: &Refusal) -> Status {
     };
     let without_article = |max| Refusal { article: String::new(), ..shortened(max) };
     let smallest = || {
-        let message = Message::prose(refusal.message.english()).shortened(200);
+        let message = Message::english_prose(refusal.message.render_english()).shortened(200);
         let bare = Refusal::new(refusal.reason, Cite::NONE, message, Message::none());
-        whole(&Refusal { record_seq: refusal.record_seq, ..bare })
+        untruncated_refusal_status(&Refusal { record_seq: refusal.record_seq, ..bare })
     };
     // A part of an article could mislead, so it is quoted whole or not at all.
     let tries = [usize::MAX, 400, 200, 100].map(|max| (max, true)).into_iter().chain([(100, false), (40, false)]);
-    let mut statuses = tries.map(|(max, quotes)| whole(&if quotes { shortened(max) } else { without_article(max) }));
+    let mut statuses = tries
+        .map(|(max, quotes)| untruncated_refusal_status(&if quotes { shortened(max) } else { without_article(max) }));
     statuses.find(|status| header_bytes(status) <= limits::STATUS_BYTES_MAX).unwrap_or_else(smallest)
 }
 
-fn whole(refusal: &Refusal) -> Status {
+fn untruncated_refusal_status(refusal: &Refusal) -> Status {
     let record = if refusal.record_seq == 0 { String::new() } else { refusal.record_seq.to_string() };
     let told = [
         ("rule", refusal.rule.clone()),
-        ("remedy", refusal.remedy.english()),
+        ("remedy", refusal.remedy.render_english()),
         ("article", refusal.article.clone()),
         ("record", record),
         ("message_id", refusal.message.id().unwrap_or_default().to_owned()),
@@ -47,14 +48,15 @@ fn whole(refusal: &Refusal) -> Status {
     let metadata: HashMap<_, _> = told.map(|(name, text)| (name.to_owned(), text)).collect();
     let info = pb::ErrorInfo { reason: refusal.reason.name().to_owned(), domain: DOMAIN.to_owned(), metadata };
     let info = Any { type_url: format!("{TYPE_URL}google.rpc.ErrorInfo"), value: info.encode_to_vec() };
-    detailed(code(refusal.reason), Some(info), &refusal.message, &refusal.remedy)
+    status_with_details(grpc_code_for_reason(refusal.reason), Some(info), &refusal.message, &refusal.remedy)
 }
 
-fn detailed(code: Code, info: Option<Any>, message: &Message, remedy: &Message) -> Status {
-    let value = RefusalDetail { message: typed::one(message), remedy: typed::one(remedy) }.encode_to_vec();
+fn status_with_details(code: Code, info: Option<Any>, message: &Message, remedy: &Message) -> Status {
+    let value = RefusalDetail { message: typed::message_to_wire(message), remedy: typed::message_to_wire(remedy) }
+        .encode_to_vec();
     let detail = Any { type_url: format!("{TYPE_URL}{}", RefusalDetail::full_name()), value };
     let details = info.into_iter().chain([detail]).collect();
-    let rich = pb::Status { code: code.into(), message: message.english(), details };
+    let rich = pb::Status { code: code.into(), message: message.render_english(), details };
     Status::with_details(code, &rich.message, rich.encode_to_vec().into())
 }
 
@@ -74,10 +76,10 @@ pub fn to_refusal(status: &Status) -> Refusal {
     let details = pb::Status::decode(status.details()).unwrap_or_default().details;
     let detail = details.iter().find_map(|any| any.to_msg::<RefusalDetail>().ok()).unwrap_or_default();
     Refusal {
-        reason: named.unwrap_or_else(|| nearest(status)),
+        reason: named.unwrap_or_else(|| nearest_reason(status)),
         rule: text("rule"),
-        message: typed::read(status.message(), detail.message.as_ref()),
-        remedy: typed::read(&text("remedy"), detail.remedy.as_ref()),
+        message: typed::message_from_wire(status.message(), detail.message.as_ref()),
+        remedy: typed::message_from_wire(&text("remedy"), detail.remedy.as_ref()),
         article: text("article"),
         record_seq: text("record").parse().unwrap_or_default(),
     }
@@ -89,10 +91,10 @@ impl From<&Status> for OriginalRefusal {
         Self {
             reason: reason.name().to_owned(),
             rule,
-            message: message.english(),
-            message_typed: typed::one(&message),
-            remedy: remedy.english(),
-            remedy_typed: typed::one(&remedy),
+            message: message.render_english(),
+            message_typed: typed::message_to_wire(&message),
+            remedy: remedy.render_english(),
+            remedy_typed: typed::message_to_wire(&remedy),
             article,
             record_seq,
         }
@@ -105,8 +107,8 @@ impl From<OriginalRefusal> for Refusal {
             // Most reasons that a later release may add are of this kind, and it is not retried.
             reason: Reason::from_name(&told.reason).unwrap_or(Reason::WrongState),
             rule: told.rule,
-            message: typed::read(&told.message, told.message_typed.as_ref()),
-            remedy: typed::read(&told.remedy, told.remedy_typed.as_ref()),
+            message: typed::message_from_wire(&told.message, told.message_typed.as_ref()),
+            remedy: typed::message_from_wire(&told.remedy, told.remedy_typed.as_ref()),
             article: told.article,
             record_seq: told.record_seq,
         }
@@ -115,12 +117,12 @@ impl From<OriginalRefusal> for Refusal {
 
 /// A status that is no refusal, such as a timeout, with a message that the caller can translate.
 #[must_use]
-pub fn failure(code: Code, message: &Message) -> Status {
-    detailed(code, None, &message.clone().shortened(100), &Message::none())
+pub fn non_refusal_status(code: Code, message: &Message) -> Status {
+    status_with_details(code, None, &message.clone().shortened(100), &Message::none())
 }
 
 #[must_use]
-pub const fn code(reason: Reason) -> Code {
+pub const fn grpc_code_for_reason(reason: Reason) -> Code {
     match reason {
         Reason::Unauthenticated | Reason::UnknownPrincipal | Reason::LoginEnded => Code::Unauthenticated,
         Reason::PrincipalRevoked
@@ -170,7 +172,7 @@ pub const fn code(reason: Reason) -> Code {
     }
 }
 
-fn nearest(status: &Status) -> Reason {
+fn nearest_reason(status: &Status) -> Reason {
     match status.code() {
         Code::Unauthenticated => Reason::Unauthenticated,
         Code::PermissionDenied => Reason::RoleNotAllowed,
@@ -205,7 +207,7 @@ mod tests {
         for reason in Reason::ALL {
             let mut refusal = Refusal::new(
                 *reason,
-                Cite::id("R-003-6c"),
+                Cite::from_rule_id("R-003-6c"),
                 msg!("request-not-approved", request = "REQ-1"),
                 msg!("hint-submit-another-request"),
             );
@@ -223,8 +225,8 @@ mod tests {
             Refusal { record_seq: 7, ..Refusal::new(Reason::HoldActive, cite, message, Message::text(&long)) }
         };
         let one = || msg!("request-not-approved", request = long);
-        let many = Joint::Line.of((0..500).map(|_| one()));
-        let deep = (0..3).fold(one(), |inner, _| Joint::Comma.of([&inner; 9]));
+        let many = Joint::Line.join((0..500).map(|_| one()));
+        let deep = (0..3).fold(one(), |inner, _| Joint::Comma.join([&inner; 9]));
         for (refusal, id) in [
             (refusal(one(), "第六条"), Some("request-not-approved")),
             (refusal(one(), &long), Some("request-not-approved")),

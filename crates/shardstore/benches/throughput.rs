@@ -25,17 +25,17 @@ fn main() {
     let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build().expect("a runtime");
     for parallel in [1, 4, 8, 24, 64] {
         let folder = tempfile::tempdir_in(&base).expect("a folder");
-        let store = Arc::new(open(folder.path().join("disk")));
-        let put = measure(|| runtime.block_on(in_parallel(parallel, &store, put)));
-        let cold = measure(|| runtime.block_on(in_parallel(parallel, &store, get)));
-        let warm = measure(|| runtime.block_on(in_parallel(parallel, &store, get)));
-        let scrub = measure(|| runtime.block_on(in_parallel(parallel, &store, scrub)));
+        let store = Arc::new(format_and_open_store(folder.path().join("disk")));
+        let put = measure_throughput(|| runtime.block_on(run_per_shard_in_parallel(parallel, &store, put_shard)));
+        let cold = measure_throughput(|| runtime.block_on(run_per_shard_in_parallel(parallel, &store, read_shard)));
+        let warm = measure_throughput(|| runtime.block_on(run_per_shard_in_parallel(parallel, &store, read_shard)));
+        let scrub = measure_throughput(|| runtime.block_on(run_per_shard_in_parallel(parallel, &store, scrub_shard)));
         println!("{parallel:3} at once: put {put} · get {cold} · again {warm} · scrub {scrub}");
         runtime.block_on(store.shutdown());
     }
 }
 
-fn open(path: PathBuf) -> LocalShards {
+fn format_and_open_store(path: PathBuf) -> LocalShards {
     let marker = DiskMarker {
         format_version: DiskMarker::FORMAT_VERSION,
         cluster: ClusterId::new([2; 16]),
@@ -50,7 +50,7 @@ fn open(path: PathBuf) -> LocalShards {
     LocalShards::open(&[config], &[], &expected, &StoreSettings::default()).expect("opens")
 }
 
-async fn in_parallel<F>(parallel: u64, store: &Arc<LocalShards>, work: fn(Arc<LocalShards>, u64) -> F)
+async fn run_per_shard_in_parallel<F>(parallel: u64, store: &Arc<LocalShards>, work: fn(Arc<LocalShards>, u64) -> F)
 where
     F: Future<Output = ()> + Send + 'static,
 {
@@ -66,7 +66,7 @@ where
     }
 }
 
-async fn put(store: Arc<LocalShards>, index: u64) {
+async fn put_shard(store: Arc<LocalShards>, index: u64) {
     // As from a network buffer: not aligned to anything.
     static SOURCE: [u8; (1 << 20) + 4096] = [0x5a; (1 << 20) + 4096];
     let start = usize::try_from(index % 4000).expect("small") + 1;
@@ -74,7 +74,7 @@ async fn put(store: Arc<LocalShards>, index: u64) {
     let payload_crc32c = Some(crc32c(&payload));
     let shard = PutShard {
         disk: DISK,
-        address: address(index),
+        address: shard_address(index),
         chunk: ChunkDigest::new([4; 32]),
         tag: [5; 16],
         sealed_bytes: 4 << 20,
@@ -84,15 +84,15 @@ async fn put(store: Arc<LocalShards>, index: u64) {
     store.put(shard).await.expect("stored");
 }
 
-async fn get(store: Arc<LocalShards>, index: u64) {
-    assert_eq!(store.get(DISK, &address(index)).await.expect("found").payload().len(), 1 << 20);
+async fn read_shard(store: Arc<LocalShards>, index: u64) {
+    assert_eq!(store.get(DISK, &shard_address(index)).await.expect("found").payload().len(), 1 << 20);
 }
 
-async fn scrub(store: Arc<LocalShards>, index: u64) {
-    store.scrub(DISK, &address(index)).await.expect("good");
+async fn scrub_shard(store: Arc<LocalShards>, index: u64) {
+    store.scrub(DISK, &shard_address(index)).await.expect("good");
 }
 
-fn address(index: u64) -> ShardAddress {
+fn shard_address(index: u64) -> ShardAddress {
     ShardAddress {
         item: ItemId::new([6; 16]),
         index: ChunkIndex(index),
@@ -103,7 +103,7 @@ fn address(index: u64) -> ShardAddress {
     }
 }
 
-fn measure(work: impl FnOnce()) -> String {
+fn measure_throughput(work: impl FnOnce()) -> String {
     let (start, cpu) = (Instant::now(), cpu_seconds());
     work();
     let seconds = start.elapsed().as_secs_f64();

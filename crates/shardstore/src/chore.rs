@@ -67,32 +67,33 @@ pub struct ChoreResult {
 }
 
 /// Does a chore. Blocks.
-pub(crate) fn run(shared: &Shared, queue: &Queue, chore: &Chore) -> Result<ChoreResult, EraseError> {
+pub(crate) fn run_erase_chore(shared: &Shared, queue: &Queue, chore: &Chore) -> Result<ChoreResult, EraseError> {
     // The index of a failed or unmounted disk may lack shards that its medium holds.
-    if let Some(why) = shared.check_present().err().or_else(|| shared.failed.get().cloned()) {
+    if let Some(why) = shared.stop_writes_if_marker_gone().err().or_else(|| shared.failed.get().cloned()) {
         return Err(EraseError::DiskFailed { disk: shared.disk, why });
     }
-    let (index, failed) = (&shared.index, |error| shared.index_failed(&error));
+    let (index, failed) = (&shared.index, |error| shared.stop_on_index_error(&error));
     let scopes = |list: &EraseList| -> Vec<_> {
-        list.targets().iter().filter_map(|target| EraseScope::on(shared.disk, *target)).collect()
+        list.targets().iter().filter_map(|target| EraseScope::from_target(shared.disk, *target)).collect()
     };
-    let (mut has_work, mut erased) = (false, Vec::new());
+    let mut has_work = false;
+    let mut erased = Vec::new();
     match chore {
         Chore::Look => {}
         Chore::Screen(order, list) => {
             let scopes = scopes(list);
-            index.fence(*order, &scopes).map_err(failed)?;
+            index.add_fences(*order, &scopes).map_err(failed)?;
             // A put that the writer accepted before the fence is in the index once the writer has come to this job.
-            queue.write_tombstones(Vec::new())?;
-            has_work = index.needs_permit(&scopes).map_err(failed)?;
+            queue.rewrite_tombstones_and_wait(Vec::new())?;
+            has_work = index.has_shards_or_lacks_slot_tombstone(&scopes).map_err(failed)?;
         }
-        Chore::Search(list) => has_work = index.needs_permit(&scopes(list)).map_err(failed)?,
-        Chore::Pass(from, to) => index.pass(*from, to).map_err(failed)?,
+        Chore::Search(list) => has_work = index.has_shards_or_lacks_slot_tombstone(&scopes(list)).map_err(failed)?,
+        Chore::Pass(from, to) => index.advance_last_erase_order(*from, to).map_err(failed)?,
         Chore::Sync => index.flush().map_err(failed)?,
-        Chore::Lift(through) => index.lift(*through).map_err(failed)?,
-        Chore::Free(now) => has_work = freeing::run(shared, queue, *now)?,
+        Chore::Lift(through) => index.lift_fences(*through).map_err(failed)?,
+        Chore::Free(now) => has_work = freeing::free_segments_under_erase_lock(shared, queue, *now)?,
         Chore::ListErased(after) => erased = index.erased_items(*after, limits::PAGE_ROWS_MAX).map_err(failed)?,
     }
-    let misses_segments = !shared.missing_segments().is_empty();
-    Ok(ChoreResult { mark: index.mark().map_err(failed)?, has_work, misses_segments, erased })
+    let misses_segments = !shared.lock_missing_segments().is_empty();
+    Ok(ChoreResult { mark: index.last_erase_order().map_err(failed)?, has_work, misses_segments, erased })
 }

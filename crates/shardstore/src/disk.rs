@@ -133,17 +133,21 @@ impl Disk {
     /// Formats an empty folder as a disk, creating the folder if needed. A `lost+found` in it is ignored. The folder
     /// must be empty.
     pub fn format(path: &Path, marker: &DiskMarker) -> Result<(), MarkerError> {
-        marker::format(path, marker)
+        marker::format_disk(path, marker)
     }
 
     /// Reassigns a closed disk to another node. Its shards stay. Fails if it is another disk, or is in use.
-    pub fn reassign(path: &Path, expected: &ExpectedMarker, to: strongroom_types::NodeId) -> Result<(), MarkerError> {
-        marker::reassign(path, expected, to)
+    pub fn reassign_to_node(
+        path: &Path,
+        expected: &ExpectedMarker,
+        to: strongroom_types::NodeId,
+    ) -> Result<(), MarkerError> {
+        marker::reassign_to_node(path, expected, to)
     }
 
     /// Checks that [`Self::format`] would accept the folder, which need not exist. Changes nothing.
-    pub fn check_free(path: &Path) -> Result<(), MarkerError> {
-        if path.exists() { marker::refuse_a_folder_in_use(path) } else { Ok(()) }
+    pub fn check_formattable(path: &Path) -> Result<(), MarkerError> {
+        if path.exists() { marker::require_empty_folder(path) } else { Ok(()) }
     }
 
     /// Reads the trusted voters and newest verified checkpoint of the disk in `folder`; `None` before any voters are
@@ -167,7 +171,7 @@ impl Disk {
     /// Opens a disk and brings its index up to date with its segments. Blocks; a lost index is rebuilt first, which is
     /// slow. Fails if the marker is another node's or cluster's, or another process has the disk.
     pub fn open(config: &DiskConfig, expected: &ExpectedMarker, settings: &StoreSettings) -> Result<Self, OpenError> {
-        Self::open_on(config, expected, settings, Arc::new(RealFiles), None)
+        Self::open_with_segment_files(config, expected, settings, Arc::new(RealFiles), None)
     }
 
     /// Like [`Self::open`], but rebuilds the index even if it is intact.
@@ -176,17 +180,23 @@ impl Disk {
         expected: &ExpectedMarker,
         settings: &StoreSettings,
     ) -> Result<Self, OpenError> {
-        Self::open_on(config, expected, settings, Arc::new(RealFiles), Some("it was asked for".to_owned()))
+        Self::open_with_segment_files(
+            config,
+            expected,
+            settings,
+            Arc::new(RealFiles),
+            Some("it was asked for".to_owned()),
+        )
     }
 
-    pub(crate) fn open_on(
+    pub(crate) fn open_with_segment_files(
         config: &DiskConfig,
         expected: &ExpectedMarker,
         settings: &StoreSettings,
         files: Arc<dyn SegmentFiles>,
         rebuild: Option<String>,
     ) -> Result<Self, OpenError> {
-        let Opening { disk, outcome, .. } = Self::begin(config, expected, settings, files, rebuild)?;
+        let Opening { disk, outcome, .. } = Self::start_opening(config, expected, settings, files, rebuild)?;
         match outcome.recv() {
             Ok(Ok(())) => Ok(disk),
             Ok(Err(why)) => Err(OpenError::Unusable { disk: disk.id(), path: config.path.clone(), why }),
@@ -196,7 +206,7 @@ impl Disk {
 
     /// The fast part of opening: locks the disk and reads its trust. The disk's own thread then recovers the index, and
     /// until that is done the disk serves no requests.
-    pub(crate) fn begin(
+    pub(crate) fn start_opening(
         config: &DiskConfig,
         expected: &ExpectedMarker,
         settings: &StoreSettings,
@@ -204,7 +214,7 @@ impl Disk {
         rebuild: Option<String>,
     ) -> Result<Opening, OpenError> {
         let path = config.path.clone();
-        let (DiskMarker { disk, cluster, .. }, lock) = marker::open(&path, expected)?;
+        let (DiskMarker { disk, cluster, .. }, lock) = marker::verify_and_lock(&path, expected)?;
         let trust = trust::read(&path, disk, cluster).and_then(|pinned| pinned.ok_or(TrustError::NotPinned { disk }));
         if let Err(error @ (TrustError::Damaged { .. } | TrustError::Io { .. })) = &trust {
             // Reads and writes still work, but the disk erases nothing until an operator has dealt with the file.
@@ -214,7 +224,7 @@ impl Disk {
         let segments = Segments::new(path.join(marker::SEGMENTS_FOLDER), settings.open_segments);
         let is_new = segments.is_empty().map_err(|error| unusable(format!("could not list its segments: {error}")))?;
         let mut report = RecoveryReport { rebuilt: rebuild, ..RecoveryReport::default() };
-        let index = open_index(&path, disk, &mut report).map_err(unusable)?;
+        let index = open_or_create_index(&path, disk, &mut report).map_err(unusable)?;
         let builds_index = report.rebuilt.is_some() && !is_new;
 
         let shared = Arc::new(Shared {
@@ -239,7 +249,7 @@ impl Disk {
         let life = Life { shared: Arc::clone(&shared), queue: Arc::clone(&queue), settings: settings.clone() };
         let writer = thread::Builder::new()
             .name(format!("disk-{}", disk.short()))
-            .spawn(move || life.run(report, &said))
+            .spawn(move || life.recover_and_run_writer(report, &said))
             .map_err(|error| unusable(error.to_string()))?;
         let room_units = settings.queue_bytes.max(PAYLOAD_BYTES_MAX).div_ceil(ROOM_UNIT);
         let disk = Self {
@@ -258,8 +268,8 @@ impl Disk {
 
     /// The report of recovery; empty while the index is being rebuilt.
     #[must_use]
-    pub fn recovery(&self) -> &RecoveryReport {
-        static NOTHING_YET: RecoveryReport = RecoveryReport::nothing();
+    pub fn recovery_report(&self) -> &RecoveryReport {
+        static NOTHING_YET: RecoveryReport = RecoveryReport::empty();
         self.shared.recovered.get().unwrap_or(&NOTHING_YET)
     }
 
@@ -284,23 +294,24 @@ impl Disk {
 
     /// See [`crate::ShardStore::send_all`].
     pub async fn put_all(&self, shards: Vec<PutShard>) -> Result<(), PutError> {
-        self.store(shards, OtherContent::Stays).await
+        self.store_shards(shards, OtherContent::Stays).await
     }
 
     /// See [`crate::DiskKeeper::mend`].
-    pub async fn mend(&self, shard: PutShard) -> Result<(), PutError> {
-        self.store(vec![shard], OtherContent::GivesWay).await
+    pub async fn put_repaired_shard(&self, shard: PutShard) -> Result<(), PutError> {
+        self.store_shards(vec![shard], OtherContent::GivesWay).await
     }
 
-    async fn store(&self, shards: Vec<PutShard>, other_content: OtherContent) -> Result<(), PutError> {
+    async fn store_shards(&self, shards: Vec<PutShard>, other_content: OtherContent) -> Result<(), PutError> {
         let disk = self.shared.disk;
-        if let Some(why) = self.shared.failed.get().cloned().or_else(|| self.why_not_yet()) {
+        if let Some(why) = self.shared.failed.get().cloned().or_else(|| self.why_index_not_ready()) {
             return Err(PutError::DiskFailed { disk, why });
         }
-        let shards = shards.into_iter().map(checked).collect::<Result<Vec<_>, _>>()?;
+        let shards = shards.into_iter().map(validate_put).collect::<Result<Vec<_>, _>>()?;
         // Take the room at once: callers that each hold a part could wait for one another.
-        let mut all = self.enter(shards.iter().map(|(_, payload)| payload.len()).sum()).await?;
-        let (mut jobs, mut answers) = (Vec::new(), Vec::new());
+        let mut all = self.wait_for_queue_room(shards.iter().map(|(_, payload)| payload.len()).sum()).await?;
+        let mut jobs = Vec::new();
+        let mut answers = Vec::new();
         for (header, payload) in shards {
             let room = all.split(payload.len().div_ceil(ROOM_UNIT).min(all.num_permits())).expect("so many are left");
             let (answer, answered) = oneshot::channel();
@@ -317,21 +328,21 @@ impl Disk {
 
     /// See [`crate::ShardStore::get`].
     pub async fn get(&self, address: &ShardAddress) -> Result<VerifiedShard, GetError> {
-        self.read(address, Source::Any).await
+        self.read_verified(address, Source::Any).await
     }
 
     /// See [`crate::DiskKeeper::scrub`].
-    pub async fn scrub(&self, address: &ShardAddress) -> Result<ShardHeader, GetError> {
-        self.read(address, Source::Medium).await.map(|shard| *shard.header())
+    pub async fn scrub_shard(&self, address: &ShardAddress) -> Result<ShardHeader, GetError> {
+        self.read_verified(address, Source::Medium).await.map(|shard| *shard.header())
     }
 
     /// See [`crate::DiskKeeper::list`].
-    pub async fn list(&self, after: Option<ShardAddress>, limit: usize) -> Result<Vec<ListedShard>, ListError> {
-        if let Some(why) = self.why_not_yet() {
+    pub async fn list_shards(&self, after: Option<ShardAddress>, limit: usize) -> Result<Vec<ListedShard>, ListError> {
+        if let Some(why) = self.why_index_not_ready() {
             return Err(ListError::DiskUnavailable { disk: self.shared.disk, why });
         }
         let shared = Arc::clone(&self.shared);
-        self.blocking(move || shared.list(after.as_ref(), limit))
+        self.run_blocking(move || shared.list_shards(after.as_ref(), limit))
             .await
             .unwrap_or_else(|why| Err(ListError::Unavailable { why }))
     }
@@ -339,96 +350,109 @@ impl Disk {
     /// See [`crate::DiskKeeper::erase`].
     pub async fn erase(&self, permit: &ErasePermit) -> Result<EraseResult, EraseError> {
         let disk = self.shared.disk;
-        match permit.disk() {
-            Some(permitted) if permitted != disk => return Err(EraseError::OtherDisk { disk, permitted }),
-            Some(_) | None => {}
+        if let Some(permitted) = permit.disk()
+            && permitted != disk
+        {
+            return Err(EraseError::OtherDisk { disk, permitted });
         }
-        if let Some(why) = self.why_not_yet() {
+        if let Some(why) = self.why_index_not_ready() {
             return Err(EraseError::DiskFailed { disk, why });
         }
+        // The writer syncs the tombstones first. From then on the disk refuses these shards, and after a crash it
+        // finishes the erasure by itself. A hole without a tombstone would look like damage, and be repaired.
         let (answer, answered) = oneshot::channel();
         let job = Job::Erase(EraseJob { scopes: permit.scopes().to_vec(), anew: false, answer });
         self.queue.push(job).map_err(|Closed| EraseError::Unavailable { why: self.why_closed() })?;
         answered.await.unwrap_or_else(|_| Err(EraseError::Unavailable { why: self.why_closed() }))?;
-        let (shared, scopes) = (Arc::clone(&self.shared), permit.scopes().to_vec());
-        self.blocking(move || shared.finish_erasure(&scopes))
+        let shared = Arc::clone(&self.shared);
+        let scopes = permit.scopes().to_vec();
+        self.run_blocking(move || shared.erase_tombstoned_shards(&scopes))
             .await
             .unwrap_or_else(|why| Err(EraseError::Unavailable { why }))
     }
 
     /// Does what erase orders need beside [`Self::erase`].
-    pub async fn tend(&self, chore: Chore) -> Result<ChoreResult, EraseError> {
-        if let Some(why) = self.why_not_yet() {
+    pub async fn run_erase_chore(&self, chore: Chore) -> Result<ChoreResult, EraseError> {
+        if let Some(why) = self.why_index_not_ready() {
             return Err(EraseError::DiskFailed { disk: self.shared.disk, why });
         }
-        let (shared, queue) = (Arc::clone(&self.shared), Arc::clone(&self.queue));
-        self.blocking(move || chore::run(&shared, &queue, &chore))
+        let shared = Arc::clone(&self.shared);
+        let queue = Arc::clone(&self.queue);
+        self.run_blocking(move || chore::run_erase_chore(&shared, &queue, &chore))
             .await
             .unwrap_or_else(|why| Err(EraseError::Unavailable { why }))
     }
 
     /// Pins the cluster's voters, from the genesis file whose digest the marker holds; durable when it returns. Voters
     /// that are already pinned stay. Fails if other voters are pinned.
-    pub fn pin(&self, policy: &Policy) -> Result<(), TrustError> {
+    pub fn pin_policy(&self, policy: &Policy) -> Result<(), TrustError> {
         let disk = self.shared.disk;
         let _turn = self.trust_turn.lock().unwrap_or_else(PoisonError::into_inner);
-        match self.trust() {
+        match self.current_trust() {
             Ok(trust) if trust.pinned == policy.fingerprint() => Ok(()),
             Ok(_) => Err(TrustError::OtherPolicy { disk }),
-            Err(TrustError::NotPinned { .. }) => self.keep_trust(DiskTrust::pinned(disk, self.cluster, policy.clone())),
+            Err(TrustError::NotPinned { .. }) => {
+                self.store_trust(DiskTrust::newly_pinned(disk, self.cluster, policy.clone()))
+            }
             Err(error) => Err(error),
         }
     }
 
     /// The newest checkpoint that the disk has verified. A permit must prove that its checkpoint extends this one.
-    pub fn trusted(&self) -> Result<TreeHead, TrustError> {
+    pub fn newest_checkpoint(&self) -> Result<TreeHead, TrustError> {
         let trust = self.trust.lock().unwrap_or_else(PoisonError::into_inner);
         trust.as_ref().map(|trust| trust.newest).map_err(Clone::clone)
     }
 
     /// The fingerprint of the policy that the disk trusts now.
-    pub fn policy(&self) -> Result<PolicyFingerprint, TrustError> {
+    pub fn trusted_policy_fingerprint(&self) -> Result<PolicyFingerprint, TrustError> {
         let trust = self.trust.lock().unwrap_or_else(PoisonError::into_inner);
         trust.as_ref().map(|trust| trust.policy.fingerprint()).map_err(Clone::clone)
     }
 
     /// Verifies a change of voters against the previous voters, and stores the new policy; durable when it returns.
     /// Blocks for an fsync. An error leaves the disk's trust unchanged.
-    pub fn succeed(&self, change: &VoterChangeProof) -> Result<(), PermitError> {
+    pub fn accept_voter_change(&self, change: &VoterChangeProof) -> Result<(), PermitError> {
         let _turn = self.trust_turn.lock().unwrap_or_else(PoisonError::into_inner);
-        Ok(self.keep_trust(self.trust()?.succeeded(change)?)?)
+        Ok(self.store_trust(self.current_trust()?.after_voter_change(change)?)?)
     }
 
     /// Verifies a permit and stores its checkpoint; durable when it returns. Blocks for an fsync. After an error
     /// nothing may be erased. After [`Chore::Screen`], the permit leaves out the items that the disk does not hold.
-    pub fn admit(&self, proof: &PermitProof) -> Result<ErasePermit, PermitError> {
+    pub fn verify_permit_and_advance_trust(&self, proof: &PermitProof) -> Result<ErasePermit, PermitError> {
         let _turn = self.trust_turn.lock().unwrap_or_else(PoisonError::into_inner);
-        let pinned = self.trust()?;
+        let pinned = self.current_trust()?;
         let (mut permit, newest) = ErasePermit::verify(&pinned, proof)?;
+        // The checkpoint is durable before any shard goes, so that the disk follows no ledger without this record,
+        // unless two people sign a restore.
         if newest != pinned.newest {
-            self.keep_trust(DiskTrust { newest, ..pinned })?;
+            self.store_trust(DiskTrust { newest, ..pinned })?;
         }
-        // If the index cannot answer, the scope stays, and the erasure reports the fault.
-        permit.retain(|scope| self.why_not_yet().is_some() || self.shared.index.is_fenced_out(scope) != Ok(true));
+        // An item that is fenced and not here needs no tombstone. If the index cannot say so, the scope stays, and the
+        // erasure reports the fault.
+        let is_index_ready = self.why_index_not_ready().is_none();
+        if is_index_ready {
+            permit.retain_scopes(|scope| self.shared.index.is_fenced_and_empty(scope) != Ok(true));
+        }
         Ok(permit)
     }
 
     /// Verifies and stores a newer checkpoint; durable when it returns. Blocks for an fsync. An error leaves the disk's
     /// trust unchanged.
-    pub fn follow(&self, proof: &CheckpointProof) -> Result<(), PermitError> {
+    pub fn accept_checkpoint(&self, proof: &CheckpointProof) -> Result<(), PermitError> {
         let _turn = self.trust_turn.lock().unwrap_or_else(PoisonError::into_inner);
-        Ok(self.keep_trust(self.trust()?.followed(proof)?)?)
+        Ok(self.store_trust(self.current_trust()?.after_checkpoint(proof)?)?)
     }
 
-    fn trust(&self) -> Result<DiskTrust, TrustError> {
+    fn current_trust(&self) -> Result<DiskTrust, TrustError> {
         self.trust.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// The caller holds `trust_turn`.
-    fn keep_trust(&self, next: DiskTrust) -> Result<(), TrustError> {
-        let gone = |why| TrustError::Io { path: DiskTrust::file(&self.shared.path), what: "write", why };
-        let _running = self.shared.running.begin();
-        self.shared.check_present().map_err(gone)?;
+    fn store_trust(&self, next: DiskTrust) -> Result<(), TrustError> {
+        let gone = |why| TrustError::Io { path: DiskTrust::file_path(&self.shared.path), what: "write", why };
+        let _running = self.shared.running.track_operation();
+        self.shared.stop_writes_if_marker_gone().map_err(gone)?;
         trust::write(&self.shared.path, &next)?;
         *self.trust.lock().unwrap_or_else(PoisonError::into_inner) = Ok(next);
         Ok(())
@@ -436,7 +460,7 @@ impl Disk {
 
     /// Refuses new puts, writes the queued ones, and closes the index cleanly.
     pub async fn shutdown(&self) {
-        self.close();
+        self.refuse_new_puts();
         let writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner).take();
         let shared = Arc::clone(&self.shared);
         let ended = task::spawn_blocking(move || {
@@ -454,7 +478,7 @@ impl Disk {
 
     /// Shuts the disk down, and waits until the last read has ended and its files are closed. Only then can another
     /// disk be opened in its folder. Never returns if a read hangs for ever.
-    pub async fn release(self: Arc<Self>) {
+    pub async fn shutdown_and_close_files(self: Arc<Self>) {
         self.shutdown().await;
         let mut shared = Arc::clone(&self.shared);
         drop(self);
@@ -471,14 +495,14 @@ impl Disk {
     }
 
     /// Refuses new puts. Queued puts are still written.
-    pub(crate) fn close(&self) {
+    pub(crate) fn refuse_new_puts(&self) {
         self.shared.segments.stop_scans();
         self.room.close();
         self.queue.close();
     }
 
     /// Waits for room in the queue.
-    async fn enter(&self, bytes: usize) -> Result<OwnedSemaphorePermit, PutError> {
+    async fn wait_for_queue_room(&self, bytes: usize) -> Result<OwnedSemaphorePermit, PutError> {
         let units = bytes.div_ceil(ROOM_UNIT).min(self.room_units);
         let units = u32::try_from(units).expect("the largest payload has few units");
         Arc::clone(&self.room)
@@ -487,18 +511,19 @@ impl Disk {
             .map_err(|_| PutError::Unavailable { why: self.why_closed() })
     }
 
-    async fn read(&self, address: &ShardAddress, source: Source) -> Result<VerifiedShard, GetError> {
-        if let Some(why) = self.why_not_yet() {
+    async fn read_verified(&self, address: &ShardAddress, source: Source) -> Result<VerifiedShard, GetError> {
+        if let Some(why) = self.why_index_not_ready() {
             return Err(GetError::DiskUnavailable { disk: self.shared.disk, why });
         }
-        let (shared, address) = (Arc::clone(&self.shared), *address);
-        self.blocking(move || shared.read_verified(&address, source))
+        let shared = Arc::clone(&self.shared);
+        let address = *address;
+        self.run_blocking(move || shared.read_verified(&address, source))
             .await
             .unwrap_or_else(|why| Err(GetError::Unavailable { why }))
     }
 
     /// Runs `work` off the async threads, a bounded number at once.
-    async fn blocking<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, String> {
+    async fn run_blocking<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, String> {
         let turn = Arc::clone(&self.reads).acquire_owned().await.map_err(|error| error.to_string())?;
         let worked = task::spawn_blocking(move || {
             // Hold the permit inside the task, which keeps running if the caller is cancelled.
@@ -509,7 +534,7 @@ impl Disk {
     }
 
     /// Why the index cannot be used yet, if so. Before recovery ends it would miss shards that are on the disk.
-    fn why_not_yet(&self) -> Option<String> {
+    fn why_index_not_ready(&self) -> Option<String> {
         let is_recovered = self.shared.recovered.get().is_some();
         let why = || self.shared.failed.get().cloned().unwrap_or_else(|| "its index is being built".to_owned());
         (!is_recovered).then(why)
@@ -524,7 +549,7 @@ impl Drop for Disk {
     /// Waits for a writer that [`Disk::shutdown`] has not ended. That thread would otherwise close the index while the
     /// process exits, and RocksDB aborts when it finds its globals destroyed. A writer that hangs is abandoned.
     fn drop(&mut self) {
-        self.close();
+        self.refuse_new_puts();
         let Some(writer) = self.writer.get_mut().unwrap_or_else(PoisonError::into_inner).take() else { return };
         let deadline = std::time::Instant::now() + DROP_TIMEOUT;
         while !writer.is_finished() {
@@ -544,14 +569,18 @@ struct Life {
 }
 
 impl Life {
-    fn run(self, report: RecoveryReport, said: &mpsc::SyncSender<Result<(), String>>) {
-        let outcome = recover(&self.shared, report);
+    fn recover_and_run_writer(self, report: RecoveryReport, said: &mpsc::SyncSender<Result<(), String>>) {
+        let outcome = recover_index_and_erasures(&self.shared, report);
         let (report, resume) = match outcome {
             Ok(recovered) => recovered,
             Err(why) => {
-                self.queue.abandon();
+                self.queue.close_and_drop_jobs();
                 // If the disk was closed meanwhile, this is not a failure of the disk.
-                let _ = said.send(Err(if self.shared.segments.is_stopped() { why } else { self.shared.fail(why) }));
+                let _ = said.send(Err(if self.shared.segments.are_scans_stopped() {
+                    why
+                } else {
+                    self.shared.stop_writes(why)
+                }));
                 return;
             }
         };
@@ -569,27 +598,29 @@ impl Life {
     }
 }
 
-fn recover(shared: &Shared, mut report: RecoveryReport) -> Result<(RecoveryReport, Resume), String> {
-    let (disk, index) = (shared.disk, &shared.index);
-    let resume = recovery::recover(disk, &shared.segments, index, &mut report).map_err(|error| error.to_string())?;
+fn recover_index_and_erasures(shared: &Shared, mut report: RecoveryReport) -> Result<(RecoveryReport, Resume), String> {
+    let disk = shared.disk;
+    let index = &shared.index;
+    let resume = recovery::bring_index_up_to_date(disk, &shared.segments, index, &mut report)
+        .map_err(|error| error.to_string())?;
     if report.rebuilt.is_some() {
-        index.complete(disk).map_err(|error| error.to_string())?;
+        index.mark_complete(disk).map_err(|error| error.to_string())?;
     }
     let freed = Freed::read(&shared.path, disk);
     report.segments_missing.retain(|number| !freed.contains(*number));
-    tell(disk, &shared.path, &report);
-    shared.missing_segments().extend(&report.segments_missing);
+    log_recovery(disk, &shared.path, &report);
+    shared.lock_missing_segments().extend(&report.segments_missing);
     // Finish interrupted erases: their tombstones are synced, but their payloads may remain. If hole punching fails,
     // the disk is marked as failed, which stops writes but not reads.
     let pending = index.pending_erasures().map_err(|error| error.to_string())?;
-    if let Err(error) = shared.finish_erasure(&pending) {
+    if let Err(error) = shared.erase_tombstoned_shards(&pending) {
         tracing::error!(%disk, %error, "erase that was interrupted is not complete");
     }
     Ok((report, resume))
 }
 
 /// Validates a put's payload size and checksum, and builds its header.
-fn checked(shard: PutShard) -> Result<(ShardHeader, bytes::Bytes), PutError> {
+fn validate_put(shard: PutShard) -> Result<(ShardHeader, bytes::Bytes), PutError> {
     let PutShard { disk: _, address, chunk, tag, sealed_bytes, payload, payload_crc32c } = shard;
     let found = payload.len();
     let payload_bytes = match u32::try_from(found) {
@@ -608,7 +639,7 @@ fn checked(shard: PutShard) -> Result<(ShardHeader, bytes::Bytes), PutError> {
 }
 
 /// Opens the index, or creates an empty one. The report gets the reason if a rebuild is needed.
-fn open_index(path: &Path, disk: DiskId, report: &mut RecoveryReport) -> Result<Index, String> {
+fn open_or_create_index(path: &Path, disk: DiskId, report: &mut RecoveryReport) -> Result<Index, String> {
     let folder = path.join(marker::INDEX_FOLDER);
     if report.rebuilt.is_none() {
         match Index::open(&folder, disk).map_err(|error| error.to_string())? {
@@ -620,10 +651,10 @@ fn open_index(path: &Path, disk: DiskId, report: &mut RecoveryReport) -> Result<
             Opened::Unusable(why) => report.rebuilt = Some(why),
         }
     }
-    Index::create(&folder, disk).map_err(|error| error.to_string())
+    Index::replace_with_empty(&folder, disk).map_err(|error| error.to_string())
 }
 
-fn tell(disk: DiskId, path: &Path, report: &RecoveryReport) {
+fn log_recovery(disk: DiskId, path: &Path, report: &RecoveryReport) {
     let path = path.display();
     if let Some(why) = &report.rebuilt {
         tracing::info!(%disk, %path, why, shards = report.shards_indexed, "index was built from the segments");

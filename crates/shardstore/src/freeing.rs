@@ -38,15 +38,19 @@ const SEGMENTS_MAX: usize = 32;
 const SURVEYED_MAX: usize = 8;
 
 /// Frees emptied segments, and says whether there may be more. Blocks.
-pub(crate) fn run(shared: &Shared, queue: &Queue, now: UnixMillis) -> Result<bool, EraseError> {
+pub(crate) fn free_segments_under_erase_lock(
+    shared: &Shared,
+    queue: &Queue,
+    now: UnixMillis,
+) -> Result<bool, EraseError> {
     let _no_erasure = shared.erasing.lock().unwrap_or_else(PoisonError::into_inner);
     let disk = shared.disk;
-    free_emptied(shared, queue, now).map_err(|error| match error {
-        FreeError::Index(error) => shared.index_failed(&error),
+    free_emptied_segments(shared, queue, now).map_err(|error| match error {
+        FreeError::Index(error) => shared.stop_on_index_error(&error),
         FreeError::Erase(error) => error,
         FreeError::Io(error) if error.kind() == io::ErrorKind::StorageFull => EraseError::DiskFull { disk },
         FreeError::Scan(_) => EraseError::Unavailable { why: error.to_string() },
-        FreeError::Io(_) => EraseError::DiskFailed { disk, why: shared.fail(error.to_string()) },
+        FreeError::Io(_) => EraseError::DiskFailed { disk, why: shared.stop_writes(error.to_string()) },
     })
 }
 
@@ -62,21 +66,22 @@ enum FreeError {
     Io(#[from] io::Error),
 }
 
-fn free_emptied(shared: &Shared, queue: &Queue, now: UnixMillis) -> Result<bool, FreeError> {
+fn free_emptied_segments(shared: &Shared, queue: &Queue, now: UnixMillis) -> Result<bool, FreeError> {
     // The rows are read first: a segment that is closed by then gets no more shards.
-    let (rows, in_use) = (shared.index.segments()?, shared.index.segments_in_use()?);
-    let present = shared.segments.numbers()?;
-    let is_surveying = survey(shared, &rows, &present)?;
+    let rows = shared.index.read_segment_rows()?;
+    let in_use = shared.index.segments_in_use()?;
+    let present = shared.segments.list_segment_numbers()?;
+    let is_surveying = scan_next_segments_for_traces(shared, &rows, &present)?;
     let mut count = 0;
     // The last segment stays, because the next one is numbered after it.
     for number in present.iter().take(present.len().saturating_sub(1)) {
         let Some(row) = rows.get(number).filter(|row| row.closed) else { continue };
-        let closed_since = shared.index.closed_since(*number, now)?;
+        let closed_since = shared.index.read_or_set_closed_time(*number, now)?;
         if count < SEGMENTS_MAX
             && !in_use.contains(number)
-            && let Some(tombstones) = tombstones_if_empty(shared, *number, row)?
+            && let Some(tombstones) = tombstones_if_all_erased(shared, *number, row)?
         {
-            Emptied { number: *number, tombstones, closed_since }.free(shared, queue, now)?;
+            Emptied { number: *number, tombstones, closed_since }.delete_segment(shared, queue, now)?;
             count += 1;
         }
     }
@@ -84,31 +89,42 @@ fn free_emptied(shared: &Shared, queue: &Queue, now: UnixMillis) -> Result<bool,
 }
 
 /// Reads the next segments for the scopes that have no trace, and says whether more can be read at once.
-fn survey(shared: &Shared, rows: &BTreeMap<u64, SegmentRow>, present: &[u64]) -> Result<bool, FreeError> {
-    let mut survey = match shared.index.survey()? {
+fn scan_next_segments_for_traces(
+    shared: &Shared,
+    rows: &BTreeMap<u64, SegmentRow>,
+    present: &[u64],
+) -> Result<bool, FreeError> {
+    let mut survey = match shared.index.read_survey()? {
         Some(survey) => survey,
-        None => shared.index.begin_survey(present.last().copied().unwrap_or_default())?,
+        None => shared.index.begin_trace_survey(present.last().copied().unwrap_or_default())?,
     };
-    let (freed, mut count) = (Freed::read(&shared.path, shared.disk), 0);
+    let freed = Freed::read(&shared.path, shared.disk);
+    let mut count = 0;
     while !survey.is_done() && count < SURVEYED_MAX {
         let number = survey.next;
         let records = if present.binary_search(&number).is_ok() {
             let Some(row) = rows.get(&number).filter(|row| row.closed) else { return Ok(false) };
             count += 1;
-            recovery::records_of(shared.disk, &shared.segments, number, row)?
+            recovery::read_intact_segment_records(shared.disk, &shared.segments, number, row)?
         } else {
             freed.contains(number).then(Change::default)
         };
         survey.unread.extend(records.is_none().then_some(number));
-        shared.index.note_surveyed(&mut survey, &records.unwrap_or_default())?;
+        shared.index.add_segment_to_survey(&mut survey, &records.unwrap_or_default())?;
     }
     Ok(!survey.is_done())
 }
 
 /// The tombstones of a segment, if its own headers show that all its shards are erased. A wrong index, or a damaged
 /// range whose records are unknown, thus deletes nothing.
-fn tombstones_if_empty(shared: &Shared, number: u64, row: &SegmentRow) -> Result<Option<Vec<EraseScope>>, FreeError> {
-    let Some(records) = recovery::records_of(shared.disk, &shared.segments, number, row)? else { return Ok(None) };
+fn tombstones_if_all_erased(
+    shared: &Shared,
+    number: u64,
+    row: &SegmentRow,
+) -> Result<Option<Vec<EraseScope>>, FreeError> {
+    let Some(records) = recovery::read_intact_segment_records(shared.disk, &shared.segments, number, row)? else {
+        return Ok(None);
+    };
     for (address, _) in records.shards.iter().chain(&records.copies) {
         if !shared.index.is_erased(address)? {
             return Ok(None);
@@ -126,42 +142,74 @@ struct Emptied {
 }
 
 impl Emptied {
-    fn free(self, shared: &Shared, queue: &Queue, now: UnixMillis) -> Result<(), FreeError> {
-        let (disk, number) = (shared.disk, self.number);
+    fn delete_segment(self, shared: &Shared, queue: &Queue, now: UnixMillis) -> Result<(), FreeError> {
+        let disk = shared.disk;
+        let number = self.number;
         let mut freed = Freed::read(&shared.path, disk);
-        // A segment that is missing may come back, and a crash may have left one that is listed.
-        let stays =
-            |other: &u64| *other != number && (!freed.contains(*other) || shared.segments.path(*other).exists());
-        let is_old = |since: UnixMillis| now.since_ms(since) >= TOMBSTONE_MS;
-        let (mut needed, mut ended) = (Vec::new(), Vec::new());
-        for scope in self.tombstones.into_iter().collect::<BTreeSet<_>>() {
-            let old = shared
-                .index
-                .trace(&scope)?
-                .filter(|trace| is_old(self.closed_since) || trace.since.is_some_and(is_old));
-            // Without its tombstone, a rebuilt index would take the header of an erased shard for a damaged shard.
-            match old.filter(|trace| !trace.headers.iter().any(stays)) {
-                None => needed.push(scope),
-                // Puts stay refused while any tombstone is left: a rebuild would erase them.
-                Some(trace) if trace.tombstones.iter().any(stays) => {}
-                Some(_) => ended.push(scope),
-            }
-        }
-        shared.index.keep_age(&needed, self.closed_since)?;
-        queue.write_tombstones(needed)?;
+
+        // The tombstones that are still needed must be durable in another segment before this one goes.
+        let SortedTombstones { needed, ended } = self.classify_tombstones(shared, &freed, now)?;
+        shared.index.record_tombstone_age(&needed, self.closed_since)?;
+        queue.rewrite_tombstones_and_wait(needed)?;
         // A crash must not set the index back to rows that only this segment's tombstones would remove.
         shared.index.flush()?;
-        shared.check_present().map_err(|why| EraseError::DiskFailed { disk, why })?;
+
+        // On a disk that was unmounted, a segment of this name would be another disk's.
+        shared.stop_writes_if_marker_gone().map_err(|why| EraseError::DiskFailed { disk, why })?;
+        // List it before the unlink, or a crash between the two would leave a segment that counts as missing.
         freed.insert(number);
         freed.write(&shared.path, disk)?;
         let bytes = shared.segments.used_bytes(&[number])?;
-        fs::remove_file(shared.segments.path(number))?;
+        fs::remove_file(shared.segments.segment_path(number))?;
         marker::sync_folder(shared.segments.folder())?;
-        shared.segments.close(number);
+
+        shared.segments.close_cached_file(number);
         shared.used_bytes.update(Ordering::Relaxed, Ordering::Relaxed, |used| used.saturating_sub(bytes));
         tracing::info!(%disk, segment = number, bytes, tombstones_ended = ended.len(), "an emptied segment was freed");
-        Ok(shared.index.forget(number, &ended)?)
+        Ok(shared.index.forget_segment(number, &ended)?)
     }
+
+    fn classify_tombstones(
+        &self,
+        shared: &Shared,
+        freed: &Freed,
+        now: UnixMillis,
+    ) -> Result<SortedTombstones, IndexError> {
+        // A segment that is missing may come back, and a crash may have left one that is listed.
+        let stays = |other: &u64| {
+            *other != self.number && (!freed.contains(*other) || shared.segments.segment_path(*other).exists())
+        };
+        let is_old = |since: UnixMillis| now.ms_since(since) >= TOMBSTONE_MS;
+        let mut sorted = SortedTombstones::default();
+        for scope in self.tombstones.iter().copied().collect::<BTreeSet<_>>() {
+            let Some(trace) = shared.index.read_trace_if_erasure_done(&scope)? else {
+                // Without a trace, nobody knows which segments have its headers.
+                sorted.needed.push(scope);
+                continue;
+            };
+            let has_outlived_backups = is_old(self.closed_since) || trace.since.is_some_and(is_old);
+            // Without its tombstone, a rebuilt index would take the header of an erased shard for a damaged shard.
+            if !has_outlived_backups || trace.headers.iter().any(stays) {
+                sorted.needed.push(scope);
+                continue;
+            }
+            // Puts stay refused while any tombstone is left: a rebuild would erase them.
+            let has_other_tombstone = trace.tombstones.iter().any(stays);
+            if !has_other_tombstone {
+                sorted.ended.push(scope);
+            }
+        }
+        Ok(sorted)
+    }
+}
+
+/// What becomes of the tombstones in an emptied segment.
+#[derive(Default)]
+struct SortedTombstones {
+    /// These are written anew.
+    needed: Vec<EraseScope>,
+    /// These were the last of their scopes, which the index forgets.
+    ended: Vec<EraseScope>,
 }
 
 /// The numbers of a disk's freed segments, as sorted ranges with their first and last number.

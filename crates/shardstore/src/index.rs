@@ -56,9 +56,9 @@ use crate::{
     layout::{self},
 };
 use rows::{
-    copy_key, decode_copy, decode_erased, decode_location, decode_shard, decode_slot_key, decode_totals,
-    encode_content, encode_erased, encode_location, encode_totals, erased_key, erased_keys_of, segment_key, shard_key,
-    slot_key,
+    copy_key, covering_scope_keys, decode_copy_row, decode_erased_scope_row, decode_location, decode_shard_row,
+    decode_slot_key, decode_totals, encode_erased_scope_value, encode_length_and_checksum, encode_location,
+    encode_totals, erased_scope_key, segment_key, shard_key, slot_key,
 };
 
 const META: u8 = b'm';
@@ -178,17 +178,17 @@ impl Index {
         if !path.join("CURRENT").exists() {
             return Ok(Opened::Unusable("there is none".to_owned()));
         }
-        let db = match DB::open(&options(), path) {
+        let db = match DB::open(&rocksdb_options(), path) {
             Ok(db) => db,
             Err(error) => match error.kind() {
                 rocksdb::ErrorKind::Corruption
                 | rocksdb::ErrorKind::InvalidArgument
                 | rocksdb::ErrorKind::NotFound
                 | rocksdb::ErrorKind::NotSupported => return Ok(Opened::Unusable(error.into_string())),
-                _ => return Err(store("open")(error)),
+                _ => return Err(store_error_mapper("open")(error)),
             },
         };
-        let meta = db.get([META]).map_err(store("read"))?;
+        let meta = db.get([META]).map_err(store_error_mapper("read"))?;
         let meta = meta.and_then(|bytes| minicbor::decode::<IndexMeta>(&bytes).ok());
         let Some(meta) = meta.filter(|meta| (meta.format_version, meta.disk) == (FORMAT_VERSION, disk)) else {
             return Ok(Opened::Unusable("its marker does not fit".to_owned()));
@@ -198,39 +198,39 @@ impl Index {
         Ok(if meta.complete { Opened::Ready(index) } else { Opened::Unfinished(index) })
     }
 
-    /// Replaces any existing index with an empty one, to be filled and then declared [`Self::complete`].
-    pub(crate) fn create(path: &Path, disk: DiskId) -> Result<Self, IndexError> {
+    /// Replaces any existing index with an empty one, to be filled and then declared [`Self::mark_complete`].
+    pub(crate) fn replace_with_empty(path: &Path, disk: DiskId) -> Result<Self, IndexError> {
         let failed = |error: io::Error| IndexError::Store { what: "clear away", why: error.to_string() };
         match fs::remove_dir_all(path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed(error)),
             Ok(()) | Err(_) => {}
         }
-        let mut options = options();
+        let mut options = rocksdb_options();
         options.create_if_missing(true);
         options.set_error_if_exists(true);
-        let db = DB::open(&options, path).map_err(store("create"))?;
+        let db = DB::open(&options, path).map_err(store_error_mapper("create"))?;
         let index = Self { db, totals: Mutex::default() };
         index.write_meta(&IndexMeta { format_version: FORMAT_VERSION, disk, complete: false })?;
         Ok(index)
     }
 
     /// Declares a new index usable.
-    pub(crate) fn complete(&self, disk: DiskId) -> Result<(), IndexError> {
+    pub(crate) fn mark_complete(&self, disk: DiskId) -> Result<(), IndexError> {
         self.write_meta(&IndexMeta { format_version: FORMAT_VERSION, disk, complete: true })?;
         self.flush()
     }
 
     fn write_meta(&self, meta: &IndexMeta) -> Result<(), IndexError> {
-        self.db.put_opt([META], encode(meta), &without_wal()).map_err(store("write"))
+        self.db.put_opt([META], encode_cbor(meta), &write_options_without_wal()).map_err(store_error_mapper("write"))
     }
 
     /// Flushes the index to disk, so that the next open has nothing to scan.
     pub(crate) fn flush(&self) -> Result<(), IndexError> {
-        self.db.flush().map_err(no_space_or("flush"))
+        self.db.flush().map_err(write_error_mapper("flush"))
     }
 
     /// Starts a flush without waiting for it. If it fails, later writes report that.
-    pub(crate) fn flush_soon(&self) {
+    pub(crate) fn start_background_flush(&self) {
         let mut options = FlushOptions::default();
         options.set_wait(false);
         if let Err(error) = self.db.flush_opt(&options) {
@@ -242,14 +242,14 @@ impl Index {
         *self.totals.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn location(&self, address: &ShardAddress) -> Result<Option<Location>, IndexError> {
-        self.read(&shard_key(address), |bytes| decode_location(bytes).ok_or(IndexError::Row { kind: 's' }))
+    pub(crate) fn find_shard_location(&self, address: &ShardAddress) -> Result<Option<Location>, IndexError> {
+        self.read_row(&shard_key(address), |bytes| decode_location(bytes).ok_or(IndexError::Row { kind: 's' }))
     }
 
     /// Whether a shard is covered by a scope that was erased.
     pub(crate) fn is_erased(&self, address: &ShardAddress) -> Result<bool, IndexError> {
-        for key in erased_keys_of(address) {
-            if let Some((scope, _)) = self.erased_row(&key)?
+        for key in covering_scope_keys(address) {
+            if let Some((scope, _)) = self.read_erased_scope_row(&key)?
                 && scope.covers(address)
             {
                 return Ok(true);
@@ -259,17 +259,17 @@ impl Index {
     }
 
     /// Whether a tombstone for all of this scope is synced.
-    pub(crate) fn remembers(&self, scope: &EraseScope) -> Result<bool, IndexError> {
-        Ok(self.erased_row(&erased_key(scope))?.is_some_and(|(row, _)| !is_wider(scope, &row)))
+    pub(crate) fn has_synced_tombstone(&self, scope: &EraseScope) -> Result<bool, IndexError> {
+        Ok(self.read_erased_scope_row(&erased_scope_key(scope))?.is_some_and(|(row, _)| !is_wider_scope(scope, &row)))
     }
 
     /// Up to `limit` items that were erased as a whole, by id, after the one given.
     pub(crate) fn erased_items(&self, after: Option<ItemId>, limit: usize) -> Result<Vec<ItemId>, IndexError> {
-        let key = |item| erased_key(&EraseScope::Item(item));
+        let key = |item| erased_scope_key(&EraseScope::Item(item));
         let first = key(ItemId::new([0; 16]));
         let prefix = first[..first.len() - size_of::<ItemId>()].to_vec();
-        self.scan(after.map_or(first, |item| [key(item), vec![0]].concat()), prefix, |rows| {
-            let item = |(key, value): Row| match decode_erased(&key, &value) {
+        self.scan_prefix(after.map_or(first, |item| [key(item), vec![0]].concat()), prefix, |rows| {
+            let item = |(key, value): Row| match decode_erased_scope_row(&key, &value) {
                 Some((EraseScope::Item(item), _)) => Ok(item),
                 Some(_) | None => Err(IndexError::Row { kind: 'e' }),
             };
@@ -279,11 +279,11 @@ impl Index {
 
     /// Scopes whose bytes may not all be gone yet.
     pub(crate) fn pending_erasures(&self) -> Result<Vec<EraseScope>, IndexError> {
-        self.scan(vec![ERASED], vec![ERASED], |rows| {
+        self.scan_prefix(vec![ERASED], vec![ERASED], |rows| {
             let mut pending = Vec::new();
             for row in rows {
                 let (key, value) = row?;
-                let (scope, phase) = decode_erased(&key, &value).ok_or(IndexError::Row { kind: 'e' })?;
+                let (scope, phase) = decode_erased_scope_row(&key, &value).ok_or(IndexError::Row { kind: 'e' })?;
                 if phase == PENDING {
                     pending.push(scope);
                 }
@@ -292,9 +292,9 @@ impl Index {
         })
     }
 
-    pub(crate) fn segments(&self) -> Result<BTreeMap<u64, SegmentRow>, IndexError> {
+    pub(crate) fn read_segment_rows(&self) -> Result<BTreeMap<u64, SegmentRow>, IndexError> {
         let broken = || IndexError::Row { kind: 'g' };
-        self.scan(vec![SEGMENT], vec![SEGMENT], |rows| {
+        self.scan_prefix(vec![SEGMENT], vec![SEGMENT], |rows| {
             rows.map(|row| {
                 let (key, value) = row?;
                 let number = key[1..].try_into().map(u64::from_be_bytes).map_err(|_| broken())?;
@@ -304,12 +304,16 @@ impl Index {
         })
     }
 
-    pub(crate) fn list(&self, after: Option<&ShardAddress>, limit: usize) -> Result<Vec<ListedShard>, IndexError> {
+    pub(crate) fn list_shards(
+        &self,
+        after: Option<&ShardAddress>,
+        limit: usize,
+    ) -> Result<Vec<ListedShard>, IndexError> {
         let from = after.map_or_else(|| vec![SHARD], |address| [&shard_key(address)[..], &[0]].concat());
-        self.scan(from, vec![SHARD], |rows| {
+        self.scan_prefix(from, vec![SHARD], |rows| {
             rows.take(limit)
                 .map(|row| {
-                    let (address, location) = decode_shard(row?)?;
+                    let (address, location) = decode_shard_row(row?)?;
                     let Location { payload_bytes, payload_crc32c, .. } = location;
                     Ok(ListedShard { address, payload_bytes, payload_crc32c })
                 })
@@ -318,7 +322,7 @@ impl Index {
     }
 
     /// Up to `limit` shards that a scope covers.
-    pub(crate) fn shards_in(
+    pub(crate) fn shards_in_scope(
         &self,
         scope: &EraseScope,
         limit: usize,
@@ -326,8 +330,8 @@ impl Index {
         match scope {
             EraseScope::Item(item) | EraseScope::Upload { item, .. } => {
                 let prefix = [&[SHARD], item.as_bytes().as_slice()].concat();
-                self.scan(prefix.clone(), prefix, |rows| {
-                    rows.map(|row| decode_shard(row?))
+                self.scan_prefix(prefix.clone(), prefix, |rows| {
+                    rows.map(|row| decode_shard_row(row?))
                         .filter(|row| row.as_ref().is_ok_and(|(address, _)| scope.covers(address)) || row.is_err())
                         .take(limit)
                         .collect()
@@ -338,20 +342,25 @@ impl Index {
                 prefix.extend_from_slice(&volume.0.to_be_bytes());
                 prefix.push(slot.0);
                 let broken = || IndexError::Row { kind: 'v' };
-                let found: Vec<ShardAddress> = self.scan(prefix.clone(), prefix, |rows| {
+                let found: Vec<ShardAddress> = self.scan_prefix(prefix.clone(), prefix, |rows| {
                     rows.map(|row| decode_slot_key(&row?.0).ok_or_else(broken))
                         .take_while(|address| address.as_ref().map_or(true, |address| scope.covers(address)))
                         .take(limit)
                         .collect()
                 })?;
-                found.into_iter().map(|address| Ok((address, self.location(&address)?.ok_or_else(broken)?))).collect()
+                found
+                    .into_iter()
+                    .map(|address| Ok((address, self.find_shard_location(&address)?.ok_or_else(broken)?)))
+                    .collect()
             }
-            EraseScope::Shard(address) => Ok(self.location(address)?.map(|at| (*address, at)).into_iter().collect()),
+            EraseScope::Shard(address) => {
+                Ok(self.find_shard_location(address)?.map(|at| (*address, at)).into_iter().collect())
+            }
         }
     }
 
     /// Up to `limit` copies that a scope covers.
-    pub(crate) fn copies_in(
+    pub(crate) fn copies_in_scope(
         &self,
         scope: &EraseScope,
         limit: usize,
@@ -363,10 +372,10 @@ impl Index {
             EraseScope::Slot { .. } => {}
             EraseScope::Shard(address) => layout::write_address(address, &mut prefix),
         }
-        self.scan(prefix.clone(), prefix, |rows| {
+        self.scan_prefix(prefix.clone(), prefix, |rows| {
             rows.map(|row| {
                 let (key, value) = row?;
-                decode_copy(&key, &value).ok_or(IndexError::Row { kind: 'o' })
+                decode_copy_row(&key, &value).ok_or(IndexError::Row { kind: 'o' })
             })
             .filter(|row| row.as_ref().is_ok_and(|(address, _)| scope.covers(address)) || row.is_err())
             .take(limit)
@@ -375,16 +384,16 @@ impl Index {
     }
 
     /// Writes a change atomically.
-    pub(crate) fn commit(&self, change: &Change) -> Result<(), IndexError> {
+    pub(crate) fn commit_change(&self, change: &Change) -> Result<(), IndexError> {
         let mut totals = self.totals.lock().unwrap_or_else(PoisonError::into_inner);
         let mut batch = WriteBatch::default();
         let mut after = *totals;
-        self.add_shards(&change.shards, &mut batch, &mut after)?;
+        self.add_shards_to_batch(&change.shards, &mut batch, &mut after)?;
         for (address, location) in &change.copies {
-            batch.put(copy_key(address, location), encode_content(location));
+            batch.put(copy_key(address, location), encode_length_and_checksum(location));
         }
         for address in &change.dropped_shards {
-            if let Some(location) = self.location(address)? {
+            if let Some(location) = self.find_shard_location(address)? {
                 after.shards = after.shards.saturating_sub(1);
                 after.payload_bytes = after.payload_bytes.saturating_sub(u64::from(location.payload_bytes));
                 batch.delete(shard_key(address));
@@ -394,24 +403,24 @@ impl Index {
         for (address, location) in &change.dropped_copies {
             batch.delete(copy_key(address, location));
         }
-        self.merge_erased(change, &mut batch)?;
-        self.merge_traces(change, &mut batch)?;
+        self.add_erased_scopes_to_batch(change, &mut batch)?;
+        self.add_traces_to_batch(change, &mut batch)?;
         for (number, row) in &change.segments {
-            batch.put(segment_key(*number), encode(row));
+            batch.put(segment_key(*number), encode_cbor(row));
         }
         if after != *totals {
             batch.put([TOTALS], encode_totals(&after));
         }
-        self.write(batch)?;
+        self.write_batch(batch)?;
         *totals = after;
         Ok(())
     }
 
-    fn write(&self, batch: WriteBatch) -> Result<(), IndexError> {
-        self.db.write_opt(batch, &without_wal()).map_err(no_space_or("write"))
+    fn write_batch(&self, batch: WriteBatch) -> Result<(), IndexError> {
+        self.db.write_opt(batch, &write_options_without_wal()).map_err(write_error_mapper("write"))
     }
 
-    fn add_shards(
+    fn add_shards_to_batch(
         &self,
         shards: &[(ShardAddress, Location)],
         batch: &mut WriteBatch,
@@ -421,12 +430,12 @@ impl Index {
         for (address, location) in shards {
             let before = match here.get(address) {
                 Some(before) => Some(*before),
-                None => self.location(address)?,
+                None => self.find_shard_location(address)?,
             };
             match before {
                 Some(before) if before == *location => continue,
                 Some(before) => {
-                    batch.put(copy_key(address, &before), encode_content(&before));
+                    batch.put(copy_key(address, &before), encode_length_and_checksum(&before));
                     totals.payload_bytes = totals.payload_bytes.saturating_sub(u64::from(before.payload_bytes));
                 }
                 None => totals.shards += 1,
@@ -440,22 +449,22 @@ impl Index {
     }
 
     /// A scope that is wider than the row under the same key replaces it; a narrower one changes nothing.
-    fn merge_erased(&self, change: &Change, batch: &mut WriteBatch) -> Result<(), IndexError> {
+    fn add_erased_scopes_to_batch(&self, change: &Change, batch: &mut WriteBatch) -> Result<(), IndexError> {
         let mut rows: BTreeMap<Vec<u8>, (EraseScope, u8)> = BTreeMap::new();
         let read = |rows: &BTreeMap<Vec<u8>, (EraseScope, u8)>, key: &Vec<u8>| match rows.get(key) {
             Some(row) => Ok(Some(*row)),
-            None => self.erased_row(key),
+            None => self.read_erased_scope_row(key),
         };
         for scope in &change.erased {
-            let key = erased_key(scope);
+            let key = erased_scope_key(scope);
             let row = match read(&rows, &key)? {
-                Some(row) if !is_wider(scope, &row.0) => row,
+                Some(row) if !is_wider_scope(scope, &row.0) => row,
                 Some(_) | None => (*scope, PENDING),
             };
             rows.insert(key, row);
         }
         for scope in &change.erasures_done {
-            let key = erased_key(scope);
+            let key = erased_scope_key(scope);
             // If a wider scope replaced the row meanwhile, it stays pending.
             if let Some((row, _)) = read(&rows, &key)?
                 && row == *scope
@@ -464,25 +473,25 @@ impl Index {
             }
         }
         for (key, (scope, phase)) in rows {
-            batch.put(key, encode_erased(&scope, phase));
+            batch.put(key, encode_erased_scope_value(&scope, phase));
         }
         Ok(())
     }
 
-    fn erased_row(&self, key: &[u8]) -> Result<Option<(EraseScope, u8)>, IndexError> {
-        self.read(key, |bytes| decode_erased(key, bytes).ok_or(IndexError::Row { kind: 'e' }))
+    fn read_erased_scope_row(&self, key: &[u8]) -> Result<Option<(EraseScope, u8)>, IndexError> {
+        self.read_row(key, |bytes| decode_erased_scope_row(key, bytes).ok_or(IndexError::Row { kind: 'e' }))
     }
 
-    fn read<T>(
+    fn read_row<T>(
         &self,
         key: &[u8],
         decode: impl FnOnce(&[u8]) -> Result<T, IndexError>,
     ) -> Result<Option<T>, IndexError> {
-        self.db.get_pinned(key).map_err(store("read"))?.map(|bytes| decode(&bytes)).transpose()
+        self.db.get_pinned(key).map_err(store_error_mapper("read"))?.map(|bytes| decode(&bytes)).transpose()
     }
 
     /// Passes `take` the rows that have `prefix`, starting at `from`.
-    fn scan<T>(
+    fn scan_prefix<T>(
         &self,
         from: Vec<u8>,
         prefix: Vec<u8>,
@@ -492,28 +501,28 @@ impl Index {
         let mut options = ReadOptions::default();
         options.set_iterate_range(PrefixRange(prefix));
         let rows = self.db.iterator_opt(IteratorMode::From(&from, Direction::Forward), options);
-        take(&mut rows.map(|row| row.map_err(store("read"))))
+        take(&mut rows.map(|row| row.map_err(store_error_mapper("read"))))
     }
 
     /// Every row but the watermarks of segments, for comparing two indexes.
     #[cfg(test)]
-    pub(crate) fn rows(&self) -> Vec<Row> {
+    pub(crate) fn rows_for_comparison(&self) -> Vec<Row> {
         [TOTALS, SHARD, BY_SLOT, COPY, ERASED]
             .iter()
             .flat_map(|kind| {
-                self.scan(vec![*kind], vec![*kind], |rows| rows.collect::<Result<Vec<_>, _>>()).expect("reads")
+                self.scan_prefix(vec![*kind], vec![*kind], |rows| rows.collect::<Result<Vec<_>, _>>()).expect("reads")
             })
             .collect()
     }
 }
 
-fn without_wal() -> WriteOptions {
+fn write_options_without_wal() -> WriteOptions {
     let mut options = WriteOptions::default();
     options.disable_wal(true);
     options
 }
 
-fn options() -> Options {
+fn rocksdb_options() -> Options {
     let mut table = BlockBasedOptions::default();
     table.set_block_cache(&Cache::new_lru_cache(16 << 20));
     table.set_bloom_filter(10.0, false);
@@ -529,30 +538,32 @@ fn options() -> Options {
 }
 
 fn read_totals(db: &DB) -> Result<Totals, IndexError> {
-    db.get([TOTALS]).map_err(store("read"))?.map_or_else(|| Ok(Totals::default()), |bytes| decode_totals(&bytes))
+    db.get([TOTALS])
+        .map_err(store_error_mapper("read"))?
+        .map_or_else(|| Ok(Totals::default()), |bytes| decode_totals(&bytes))
 }
 
-fn no_space_or(what: &'static str) -> impl FnOnce(rocksdb::Error) -> IndexError {
+fn write_error_mapper(what: &'static str) -> impl FnOnce(rocksdb::Error) -> IndexError {
     move |error| match error.into_string() {
         why if why.contains(NO_SPACE) => IndexError::NoSpace { why },
         why => IndexError::Store { what, why },
     }
 }
 
-fn store(what: &'static str) -> impl FnOnce(rocksdb::Error) -> IndexError {
+fn store_error_mapper(what: &'static str) -> impl FnOnce(rocksdb::Error) -> IndexError {
     move |error| IndexError::Store { what, why: error.into_string() }
 }
 
-fn encode<T: minicbor::Encode<()>>(value: &T) -> Vec<u8> {
+fn encode_cbor<T: minicbor::Encode<()>>(value: &T) -> Vec<u8> {
     minicbor::to_vec(value).expect("encoding into memory cannot fail")
 }
 
-fn decode<T: for<'b> minicbor::Decode<'b, ()>>(kind: u8, bytes: &[u8]) -> Result<T, IndexError> {
+fn decode_cbor_row<T: for<'b> minicbor::Decode<'b, ()>>(kind: u8, bytes: &[u8]) -> Result<T, IndexError> {
     minicbor::decode(bytes).map_err(|_| IndexError::Row { kind: kind.into() })
 }
 
 /// Whether `scope` covers more than a row under the same key.
-fn is_wider(scope: &EraseScope, row: &EraseScope) -> bool {
+fn is_wider_scope(scope: &EraseScope, row: &EraseScope) -> bool {
     match (scope, row) {
         (EraseScope::Upload { chunks_from, .. }, EraseScope::Upload { chunks_from: before, .. }) => {
             chunks_from < before

@@ -106,82 +106,87 @@ pub(crate) struct Record {
 }
 
 /// Bytes of a record with this payload, a multiple of a block.
-pub(crate) fn record_bytes(payload_bytes: u32) -> u64 {
+pub(crate) fn padded_record_size_bytes(payload_bytes: u32) -> u64 {
     let header = u64::try_from(HEADER_BYTES).expect("a small constant");
     (header + u64::from(payload_bytes)).next_multiple_of(DISK_BLOCK_BYTES)
 }
 
 /// Bytes before the payload: the header and its zeros.
-pub(crate) fn payload_offset(payload_bytes: u32) -> u64 {
-    record_bytes(payload_bytes) - u64::from(payload_bytes)
+pub(crate) fn payload_offset_in_record(payload_bytes: u32) -> u64 {
+    padded_record_size_bytes(payload_bytes) - u64::from(payload_bytes)
 }
 
 impl Record {
-    pub(crate) fn encode(&self) -> [u8; HEADER_BYTES] {
+    pub(crate) fn encode_header(&self) -> [u8; HEADER_BYTES] {
         let mut bytes = [0; HEADER_BYTES];
-        set(&mut bytes, 0, &RECORD_MAGIC);
-        set(&mut bytes, 8, &RECORD_VERSION.to_be_bytes());
+        write_field(&mut bytes, 0, &RECORD_MAGIC);
+        write_field(&mut bytes, 8, &RECORD_VERSION.to_be_bytes());
         match &self.body {
             Body::Shard(header) => {
                 let address = &header.address;
                 bytes[10] = KIND_SHARD;
                 bytes[11] = address.slot.0;
-                set(&mut bytes, 12, &address.upload_epoch.0.to_be_bytes());
-                set(&mut bytes, 16, address.item.as_bytes());
-                set(&mut bytes, 32, &address.index.0.to_be_bytes());
-                set(&mut bytes, 40, &address.volume.0.to_be_bytes());
-                set(&mut bytes, 48, &address.placement_epoch.0.to_be_bytes());
-                set(&mut bytes, 56, header.chunk.as_bytes());
-                set(&mut bytes, 88, &header.tag);
-                set(&mut bytes, 104, &header.sealed_bytes.to_be_bytes());
+                write_field(&mut bytes, 12, &address.upload_epoch.0.to_be_bytes());
+                write_field(&mut bytes, 16, address.item.as_bytes());
+                write_field(&mut bytes, 32, &address.index.0.to_be_bytes());
+                write_field(&mut bytes, 40, &address.volume.0.to_be_bytes());
+                write_field(&mut bytes, 48, &address.placement_epoch.0.to_be_bytes());
+                write_field(&mut bytes, 56, header.chunk.as_bytes());
+                write_field(&mut bytes, 88, &header.tag);
+                write_field(&mut bytes, 104, &header.sealed_bytes.to_be_bytes());
             }
             Body::Tombstone { .. } => bytes[10] = KIND_TOMBSTONE,
         }
-        set(&mut bytes, 112, &self.body.payload_bytes().to_be_bytes());
-        set(&mut bytes, 116, &self.body.payload_crc32c().to_be_bytes());
-        set(&mut bytes, 120, self.place.disk.as_bytes());
-        set(&mut bytes, 136, &self.place.segment.to_be_bytes());
-        set(&mut bytes, 144, &self.place.offset.to_be_bytes());
-        set(&mut bytes, 152, &self.synced_to.to_be_bytes());
+        write_field(&mut bytes, 112, &self.body.payload_bytes().to_be_bytes());
+        write_field(&mut bytes, 116, &self.body.payload_crc32c().to_be_bytes());
+        write_field(&mut bytes, 120, self.place.disk.as_bytes());
+        write_field(&mut bytes, 136, &self.place.segment.to_be_bytes());
+        write_field(&mut bytes, 144, &self.place.offset.to_be_bytes());
+        write_field(&mut bytes, 152, &self.synced_to.to_be_bytes());
         let checksum = crc32c(&bytes[..HEADER_CRC_AT]);
-        set(&mut bytes, HEADER_CRC_AT, &checksum.to_be_bytes());
+        write_field(&mut bytes, HEADER_CRC_AT, &checksum.to_be_bytes());
         bytes
     }
 
     /// Decodes a header, and checks that it was written for `place`.
-    pub(crate) fn decode(bytes: &[u8; HEADER_BYTES], place: Place) -> Result<Self, Corruption> {
-        if array::<8>(bytes, 0) != RECORD_MAGIC {
+    pub(crate) fn decode_header(bytes: &[u8; HEADER_BYTES], place: Place) -> Result<Self, Corruption> {
+        if read_array::<8>(bytes, 0) != RECORD_MAGIC {
             return Err(Corruption::NoHeader);
         }
-        let (expected, found) = (u32_at(bytes, HEADER_CRC_AT), crc32c(&bytes[..HEADER_CRC_AT]));
+        let expected = u32_at(bytes, HEADER_CRC_AT);
+        let found = crc32c(&bytes[..HEADER_CRC_AT]);
         if expected != found {
             return Err(Corruption::HeaderChecksum { expected, found });
         }
-        let version = u16::from_be_bytes(array(bytes, 8));
+        let version = u16::from_be_bytes(read_array(bytes, 8));
         if version != RECORD_VERSION {
             return Err(Corruption::UnknownVersion { found: version });
         }
-        let named =
-            Place { disk: DiskId::new(array(bytes, 120)), segment: u64_at(bytes, 136), offset: u64_at(bytes, 144) };
+        let named = Place {
+            disk: DiskId::new(read_array(bytes, 120)),
+            segment: u64_at(bytes, 136),
+            offset: u64_at(bytes, 144),
+        };
         if named != place {
             return Err(Corruption::Misplaced { segment: named.segment, offset: named.offset });
         }
-        let (payload_bytes, payload_crc32c) = (u32_at(bytes, 112), u32_at(bytes, 116));
+        let payload_bytes = u32_at(bytes, 112);
+        let payload_crc32c = u32_at(bytes, 116);
         if !usize::try_from(payload_bytes).is_ok_and(|length| (1..=PAYLOAD_BYTES_MAX).contains(&length)) {
             return Err(Corruption::BadField { field: "payload length" });
         }
         let body = match bytes[10] {
             KIND_SHARD => Body::Shard(ShardHeader {
                 address: ShardAddress {
-                    item: ItemId::new(array(bytes, 16)),
+                    item: ItemId::new(read_array(bytes, 16)),
                     index: ChunkIndex(u64_at(bytes, 32)),
                     upload_epoch: UploadEpoch(u32_at(bytes, 12)),
                     volume: VolumeId(u64_at(bytes, 40)),
                     placement_epoch: PlacementEpoch(u32_at(bytes, 48)),
                     slot: ShardIndex(bytes[11]),
                 },
-                chunk: ChunkDigest::new(array(bytes, 56)),
-                tag: array(bytes, 88),
+                chunk: ChunkDigest::new(read_array(bytes, 56)),
+                tag: read_array(bytes, 88),
                 sealed_bytes: u64_at(bytes, 104),
                 payload_bytes,
                 payload_crc32c,
@@ -219,15 +224,15 @@ impl SegmentName {
 
     pub(crate) fn encode(&self) -> [u8; Self::BYTES] {
         let mut bytes = [0; Self::BYTES];
-        set(&mut bytes, 0, &SEGMENT_MAGIC);
-        set(&mut bytes, 8, &SEGMENT_VERSION.to_be_bytes());
-        set(&mut bytes, 16, self.disk.as_bytes());
-        set(&mut bytes, 32, &self.segment.to_be_bytes());
-        set(&mut bytes, 40, &self.previous.segment.to_be_bytes());
-        set(&mut bytes, 48, &self.previous.proven_to.to_be_bytes());
-        set(&mut bytes, 56, &self.previous.end.to_be_bytes());
+        write_field(&mut bytes, 0, &SEGMENT_MAGIC);
+        write_field(&mut bytes, 8, &SEGMENT_VERSION.to_be_bytes());
+        write_field(&mut bytes, 16, self.disk.as_bytes());
+        write_field(&mut bytes, 32, &self.segment.to_be_bytes());
+        write_field(&mut bytes, 40, &self.previous.segment.to_be_bytes());
+        write_field(&mut bytes, 48, &self.previous.proven_to.to_be_bytes());
+        write_field(&mut bytes, 56, &self.previous.end.to_be_bytes());
         let checksum = crc32c(&bytes[..NAME_CRC_AT]);
-        set(&mut bytes, NAME_CRC_AT, &checksum.to_be_bytes());
+        write_field(&mut bytes, NAME_CRC_AT, &checksum.to_be_bytes());
         bytes
     }
 
@@ -255,12 +260,12 @@ pub(crate) fn write_address(address: &ShardAddress, bytes: &mut Vec<u8>) {
 /// Reads the fixed-width encoding of an address.
 pub(crate) fn read_address(bytes: &mut &[u8]) -> Option<ShardAddress> {
     Some(ShardAddress {
-        item: ItemId::new(take(bytes)?),
-        index: ChunkIndex(u64::from_be_bytes(take(bytes)?)),
-        upload_epoch: UploadEpoch(u32::from_be_bytes(take(bytes)?)),
-        volume: VolumeId(u64::from_be_bytes(take(bytes)?)),
-        placement_epoch: PlacementEpoch(u32::from_be_bytes(take(bytes)?)),
-        slot: ShardIndex(u8::from_be_bytes(take(bytes)?)),
+        item: ItemId::new(take_bytes(bytes)?),
+        index: ChunkIndex(u64::from_be_bytes(take_bytes(bytes)?)),
+        upload_epoch: UploadEpoch(u32::from_be_bytes(take_bytes(bytes)?)),
+        volume: VolumeId(u64::from_be_bytes(take_bytes(bytes)?)),
+        placement_epoch: PlacementEpoch(u32::from_be_bytes(take_bytes(bytes)?)),
+        slot: ShardIndex(u8::from_be_bytes(take_bytes(bytes)?)),
     })
 }
 
@@ -300,16 +305,16 @@ pub(crate) fn decode_scopes(mut bytes: &[u8]) -> Option<Vec<EraseScope>> {
     while let Some((kind, rest)) = bytes.split_first() {
         bytes = rest;
         scopes.push(match kind {
-            1 => EraseScope::Item(ItemId::new(take(&mut bytes)?)),
+            1 => EraseScope::Item(ItemId::new(take_bytes(&mut bytes)?)),
             2 => EraseScope::Upload {
-                item: ItemId::new(take(&mut bytes)?),
-                upload_epoch: UploadEpoch(u32::from_be_bytes(take(&mut bytes)?)),
-                chunks_from: ChunkIndex(u64::from_be_bytes(take(&mut bytes)?)),
+                item: ItemId::new(take_bytes(&mut bytes)?),
+                upload_epoch: UploadEpoch(u32::from_be_bytes(take_bytes(&mut bytes)?)),
+                chunks_from: ChunkIndex(u64::from_be_bytes(take_bytes(&mut bytes)?)),
             },
             3 => EraseScope::Slot {
-                volume: VolumeId(u64::from_be_bytes(take(&mut bytes)?)),
-                slot: ShardIndex(u8::from_be_bytes(take(&mut bytes)?)),
-                placement_epoch: PlacementEpoch(u32::from_be_bytes(take(&mut bytes)?)),
+                volume: VolumeId(u64::from_be_bytes(take_bytes(&mut bytes)?)),
+                slot: ShardIndex(u8::from_be_bytes(take_bytes(&mut bytes)?)),
+                placement_epoch: PlacementEpoch(u32::from_be_bytes(take_bytes(&mut bytes)?)),
             },
             4 => EraseScope::Shard(read_address(&mut bytes)?),
             _ => return None,
@@ -319,26 +324,26 @@ pub(crate) fn decode_scopes(mut bytes: &[u8]) -> Option<Vec<EraseScope>> {
 }
 
 /// Takes the next `N` bytes off the front.
-pub(crate) fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
+pub(crate) fn take_bytes<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
     let (head, rest) = bytes.split_first_chunk()?;
     *bytes = rest;
     Some(*head)
 }
 
-fn set(bytes: &mut [u8], at: usize, value: &[u8]) {
+fn write_field(bytes: &mut [u8], at: usize, value: &[u8]) {
     bytes[at..at + value.len()].copy_from_slice(value);
 }
 
-fn array<const N: usize>(bytes: &[u8], at: usize) -> [u8; N] {
+fn read_array<const N: usize>(bytes: &[u8], at: usize) -> [u8; N] {
     *bytes[at..].first_chunk().expect("offsets lie inside the fixed header")
 }
 
 fn u32_at(bytes: &[u8], at: usize) -> u32 {
-    u32::from_be_bytes(array(bytes, at))
+    u32::from_be_bytes(read_array(bytes, at))
 }
 
 fn u64_at(bytes: &[u8], at: usize) -> u64 {
-    u64::from_be_bytes(array(bytes, at))
+    u64::from_be_bytes(read_array(bytes, at))
 }
 
 #[cfg(test)]
@@ -349,7 +354,7 @@ mod tests {
 
     const PLACE: Place = Place { disk: DiskId::new([0xd1; 16]), segment: 7, offset: 4096 };
 
-    fn shard() -> ShardHeader {
+    fn sample_shard_header() -> ShardHeader {
         ShardHeader {
             address: ShardAddress {
                 item: ItemId::new([0xa1; 16]),
@@ -369,7 +374,8 @@ mod tests {
 
     #[test]
     fn the_bytes_of_a_shard_header_are_fixed() {
-        let bytes = Record { place: PLACE, synced_to: 0x1000, body: Body::Shard(shard()) }.encode();
+        let bytes =
+            Record { place: PLACE, synced_to: 0x1000, body: Body::Shard(sample_shard_header()) }.encode_header();
         let golden = [
             "53527265636f7264",                                                 // magic
             "0001",                                                             // version
@@ -393,13 +399,13 @@ mod tests {
             "00000000000000000000000000000000000000000000000000000000",         // zeros
             "09088a67",                                                         // header crc
         ];
-        assert_eq!(hex(&bytes), golden.concat());
+        assert_eq!(to_hex(&bytes), golden.concat());
     }
 
     #[test]
     fn the_bytes_of_a_tombstone_header_are_fixed() {
         let body = Body::Tombstone { payload_bytes: 17, payload_crc32c: 0x0102_0304 };
-        let bytes = Record { place: PLACE, synced_to: 0, body }.encode();
+        let bytes = Record { place: PLACE, synced_to: 0, body }.encode_header();
         let golden = [
             "53527265636f7264",                 // magic
             "0001",                             // version
@@ -414,7 +420,7 @@ mod tests {
             &"00".repeat(28),                   // zeros
             "562aa9a3",                         // header crc
         ];
-        assert_eq!(hex(&bytes), golden.concat());
+        assert_eq!(to_hex(&bytes), golden.concat());
     }
 
     #[test]
@@ -435,12 +441,12 @@ mod tests {
             "0000000000003000",                 // end
             "893aa095",                         // crc
         ];
-        assert_eq!(hex(&name.encode()), golden.concat());
+        assert_eq!(to_hex(&name.encode()), golden.concat());
     }
 
     #[test]
     fn the_bytes_of_scopes_are_fixed() {
-        let address = shard().address;
+        let address = sample_shard_header().address;
         let scopes = [
             EraseScope::Item(address.item),
             EraseScope::Upload { item: address.item, upload_epoch: UploadEpoch(3), chunks_from: ChunkIndex(9) },
@@ -455,7 +461,7 @@ mod tests {
             "0300000000000000040600000005".to_owned(),
             format!("04{item}00000000000000020000000300000000000000040000000506"),
         ];
-        assert_eq!(hex(&bytes), golden.concat());
+        assert_eq!(to_hex(&bytes), golden.concat());
         assert_eq!(decode_scopes(&bytes).as_deref(), Some(scopes.as_slice()));
         assert_eq!(decode_scopes(&bytes[..bytes.len() - 1]), None);
         assert_eq!(decode_scopes(&[9]), None);
@@ -463,25 +469,28 @@ mod tests {
 
     #[test]
     fn any_flipped_bit_of_a_header_is_found() {
-        let good = Record { place: PLACE, synced_to: 1, body: Body::Shard(shard()) };
-        let bytes = good.encode();
-        assert_eq!(Record::decode(&bytes, PLACE), Ok(good));
+        let good = Record { place: PLACE, synced_to: 1, body: Body::Shard(sample_shard_header()) };
+        let bytes = good.encode_header();
+        assert_eq!(Record::decode_header(&bytes, PLACE), Ok(good));
         for bit in 0..HEADER_BYTES * 8 {
             let mut bad = bytes;
             bad[bit / 8] ^= 1 << (bit % 8);
-            assert!(Record::decode(&bad, PLACE).is_err(), "bit {bit}");
+            assert!(Record::decode_header(&bad, PLACE).is_err(), "bit {bit}");
         }
     }
 
     #[test]
     fn a_header_is_good_only_in_its_own_place() {
-        let bytes = Record { place: PLACE, synced_to: 1, body: Body::Shard(shard()) }.encode();
+        let bytes = Record { place: PLACE, synced_to: 1, body: Body::Shard(sample_shard_header()) }.encode_header();
         for other in [
             Place { offset: 8192, ..PLACE },
             Place { segment: 8, ..PLACE },
             Place { disk: DiskId::new([0xd2; 16]), ..PLACE },
         ] {
-            assert!(matches!(Record::decode(&bytes, other), Err(Corruption::Misplaced { segment: 7, offset: 4096 })));
+            assert!(matches!(
+                Record::decode_header(&bytes, other),
+                Err(Corruption::Misplaced { segment: 7, offset: 4096 })
+            ));
         }
         let name = SegmentName { disk: PLACE.disk, segment: 8, previous: Previous::default() };
         assert_eq!(SegmentName::decode(&name.encode(), PLACE.disk, 8), Some(name));
@@ -490,19 +499,19 @@ mod tests {
 
     #[test]
     fn a_header_of_a_later_version_is_not_guessed_at() {
-        let mut bytes = Record { place: PLACE, synced_to: 1, body: Body::Shard(shard()) }.encode();
+        let mut bytes = Record { place: PLACE, synced_to: 1, body: Body::Shard(sample_shard_header()) }.encode_header();
         bytes[9] = 2;
         let checksum = crc32c(&bytes[..HEADER_CRC_AT]);
-        set(&mut bytes, HEADER_CRC_AT, &checksum.to_be_bytes());
-        assert_eq!(Record::decode(&bytes, PLACE), Err(Corruption::UnknownVersion { found: 2 }));
+        write_field(&mut bytes, HEADER_CRC_AT, &checksum.to_be_bytes());
+        assert_eq!(Record::decode_header(&bytes, PLACE), Err(Corruption::UnknownVersion { found: 2 }));
     }
 
     #[test]
     fn records_fill_whole_blocks_and_payloads_end_them() {
         for (payload, record) in [(1, 4096), (3904, 4096), (3905, 8192), (4096, 8192), (1 << 20, (1 << 20) + 4096)] {
-            assert_eq!(record_bytes(payload), record, "{payload}");
-            assert_eq!(payload_offset(payload) + u64::from(payload), record, "{payload}");
-            assert!(payload_offset(payload) >= 192, "{payload}");
+            assert_eq!(padded_record_size_bytes(payload), record, "{payload}");
+            assert_eq!(payload_offset_in_record(payload) + u64::from(payload), record, "{payload}");
+            assert!(payload_offset_in_record(payload) >= 192, "{payload}");
         }
     }
 
@@ -520,7 +529,7 @@ mod tests {
                 address, chunk: ChunkDigest::new(chunk), tag, sealed_bytes, payload_bytes, payload_crc32c,
             });
             let record = Record { place, synced_to, body };
-            prop_assert_eq!(Record::decode(&record.encode(), place), Ok(record));
+            prop_assert_eq!(Record::decode_header(&record.encode_header(), place), Ok(record));
             let mut key = Vec::new();
             write_address(&address, &mut key);
             prop_assert_eq!(key.len(), ADDRESS_BYTES);
@@ -528,7 +537,7 @@ mod tests {
         }
     }
 
-    fn hex(bytes: &[u8]) -> String {
+    fn to_hex(bytes: &[u8]) -> String {
         bytes.iter().map(|byte| format!("{byte:02x}")).collect()
     }
 }

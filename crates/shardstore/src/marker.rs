@@ -2,7 +2,7 @@
 //! the disk is touched.
 //!
 //! `strongroom-disk.cbor` is a CBOR sequence of two items: the marker as an array, and the crc32c of the bytes of the
-//! first item. It is written only when the disk is formatted or reassigned, by [`write()`] (temporary file, fsync,
+//! first item. It is written only when the disk is formatted or reassigned, by [`write_durably()`] (temporary file, fsync,
 //! rename, fsync of the folder), and locked for as long as a process has the disk open.
 
 use std::{
@@ -112,13 +112,13 @@ impl MarkerError {
 }
 
 /// Formats an empty folder as a disk, creating the folder if needed.
-pub(crate) fn format(path: &Path, marker: &DiskMarker) -> Result<(), MarkerError> {
+pub(crate) fn format_disk(path: &Path, marker: &DiskMarker) -> Result<(), MarkerError> {
     let failed = |what| move |source| MarkerError::Io { path: path.to_owned(), what, source };
     if marker.format_version != DiskMarker::FORMAT_VERSION {
         return Err(MarkerError::UnknownVersion { path: path.to_owned(), found: marker.format_version });
     }
     fs::create_dir_all(path).map_err(failed("create the folder"))?;
-    refuse_a_folder_in_use(path)?;
+    require_empty_folder(path)?;
     let segments = path.join(SEGMENTS_FOLDER);
     match fs::create_dir(&segments) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {
@@ -127,7 +127,7 @@ pub(crate) fn format(path: &Path, marker: &DiskMarker) -> Result<(), MarkerError
         Ok(()) | Err(_) => {}
     }
     sync_folder(&segments).map_err(failed("sync the segments folder"))?;
-    write(path, marker).map_err(failed("write the marker"))?;
+    write_durably(path, marker).map_err(failed("write the marker"))?;
     if let Some(parent) = path.parent().filter(|parent| !parent.as_os_str().is_empty()) {
         sync_folder(parent).map_err(failed("sync the folder above"))?;
     }
@@ -135,15 +135,15 @@ pub(crate) fn format(path: &Path, marker: &DiskMarker) -> Result<(), MarkerError
 }
 
 /// Writes another node into the marker, while it is locked.
-pub(crate) fn reassign(path: &Path, expected: &ExpectedMarker, node: NodeId) -> Result<(), MarkerError> {
-    let (marker, _lock) = open(path, expected)?;
+pub(crate) fn reassign_to_node(path: &Path, expected: &ExpectedMarker, node: NodeId) -> Result<(), MarkerError> {
+    let (marker, _lock) = verify_and_lock(path, expected)?;
     let failed = |source| MarkerError::Io { path: path.to_owned(), what: "write the marker", source };
-    write(path, &DiskMarker { node, ..marker }).map_err(failed)
+    write_durably(path, &DiskMarker { node, ..marker }).map_err(failed)
 }
 
 /// Checks that a folder is empty. Leftovers of an interrupted format are ignored: without a marker nothing was ever
 /// stored.
-pub(crate) fn refuse_a_folder_in_use(path: &Path) -> Result<(), MarkerError> {
+pub(crate) fn require_empty_folder(path: &Path) -> Result<(), MarkerError> {
     let failed = |source| MarkerError::Io { path: path.to_owned(), what: "list the folder", source };
     for entry in fs::read_dir(path).map_err(failed)? {
         let entry = entry.map_err(failed)?;
@@ -158,7 +158,7 @@ pub(crate) fn refuse_a_folder_in_use(path: &Path) -> Result<(), MarkerError> {
     Ok(())
 }
 
-fn write(path: &Path, marker: &DiskMarker) -> io::Result<()> {
+fn write_durably(path: &Path, marker: &DiskMarker) -> io::Result<()> {
     let temporary = path.join(TEMPORARY_NAME);
     let mut file = File::create(&temporary)?;
     file.write_all(&encode(marker))?;
@@ -173,11 +173,11 @@ pub(crate) fn sync_folder(path: &Path) -> io::Result<()> {
 }
 
 /// Reads a marker, compares it with `expected` and locks it. The lock is held until the file is closed.
-pub(crate) fn open(path: &Path, expected: &ExpectedMarker) -> Result<(DiskMarker, File), MarkerError> {
+pub(crate) fn verify_and_lock(path: &Path, expected: &ExpectedMarker) -> Result<(DiskMarker, File), MarkerError> {
     let (marker, file) = read(path)?;
-    compare(path, "cluster", &marker.cluster, &expected.cluster)?;
-    compare(path, "node", &marker.node, &expected.node)?;
-    compare(path, "genesis", &Hex(marker.genesis), &Hex(expected.genesis))?;
+    check_field_matches(path, "cluster", &marker.cluster, &expected.cluster)?;
+    check_field_matches(path, "node", &marker.node, &expected.node)?;
+    check_field_matches(path, "genesis", &Hex(marker.genesis), &Hex(expected.genesis))?;
     match file.try_lock() {
         Ok(()) => Ok((marker, file)),
         Err(TryLockError::WouldBlock) => Err(MarkerError::InUse { path: path.to_owned() }),
@@ -206,7 +206,7 @@ pub(crate) fn read(path: &Path) -> Result<(DiskMarker, File), MarkerError> {
     Ok((marker, file))
 }
 
-fn compare<T: PartialEq + fmt::Display>(
+fn check_field_matches<T: PartialEq + fmt::Display>(
     path: &Path,
     field: &'static str,
     found: &T,
@@ -301,31 +301,31 @@ mod tests {
     fn the_wrong_marker_is_refused_and_the_field_named() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("disk");
-        assert!(matches!(open(&path, &EXPECTED), Err(MarkerError::Missing { .. })));
-        format(&path, &MARKER).expect("formats");
+        assert!(matches!(verify_and_lock(&path, &EXPECTED), Err(MarkerError::Missing { .. })));
+        format_disk(&path, &MARKER).expect("formats");
         for (wrong, named) in [
             (ExpectedMarker { cluster: ClusterId::new([0; 16]), ..EXPECTED }, "cluster"),
             (ExpectedMarker { node: NodeId(4), ..EXPECTED }, "node"),
             (ExpectedMarker { genesis: [0; 32], ..EXPECTED }, "genesis"),
         ] {
-            let error = open(&path, &wrong).expect_err("refused");
+            let error = verify_and_lock(&path, &wrong).expect_err("refused");
             assert!(matches!(error, MarkerError::Mismatch { field, .. } if field == named), "{error}");
         }
-        assert_eq!(open(&path, &EXPECTED).expect("opens").0, MARKER);
+        assert_eq!(verify_and_lock(&path, &EXPECTED).expect("opens").0, MARKER);
 
         let later = DiskMarker { format_version: 2, ..MARKER };
         fs::write(path.join(FILE_NAME), encode(&later)).expect("writes");
-        assert!(matches!(open(&path, &EXPECTED), Err(MarkerError::UnknownVersion { found: 2, .. })));
+        assert!(matches!(verify_and_lock(&path, &EXPECTED), Err(MarkerError::UnknownVersion { found: 2, .. })));
     }
 
     #[test]
     fn a_second_open_is_refused_while_the_first_lasts() {
         let folder = tempfile::tempdir().expect("a folder");
-        format(folder.path(), &MARKER).expect("formats");
-        let first = open(folder.path(), &EXPECTED).expect("opens");
-        assert!(matches!(open(folder.path(), &EXPECTED), Err(MarkerError::InUse { .. })));
+        format_disk(folder.path(), &MARKER).expect("formats");
+        let first = verify_and_lock(folder.path(), &EXPECTED).expect("opens");
+        assert!(matches!(verify_and_lock(folder.path(), &EXPECTED), Err(MarkerError::InUse { .. })));
         drop(first);
-        open(folder.path(), &EXPECTED).expect("opens again");
+        verify_and_lock(folder.path(), &EXPECTED).expect("opens again");
     }
 
     #[test]
@@ -337,12 +337,16 @@ mod tests {
         fs::create_dir(path.join(SEGMENTS_FOLDER)).expect("creates");
         let segment = path.join(SEGMENTS_FOLDER).join("00000001.seg");
         fs::write(&segment, "footage").expect("writes");
-        assert!(matches!(format(path, &MARKER), Err(MarkerError::NotEmpty { entry, .. }) if entry == SEGMENTS_FOLDER));
+        assert!(
+            matches!(format_disk(path, &MARKER), Err(MarkerError::NotEmpty { entry, .. }) if entry == SEGMENTS_FOLDER)
+        );
         fs::remove_file(&segment).expect("removes");
         fs::write(path.join("holiday.jpg"), "").expect("writes");
-        assert!(matches!(format(path, &MARKER), Err(MarkerError::NotEmpty { entry, .. }) if entry == "holiday.jpg"));
+        assert!(
+            matches!(format_disk(path, &MARKER), Err(MarkerError::NotEmpty { entry, .. }) if entry == "holiday.jpg")
+        );
         fs::remove_file(path.join("holiday.jpg")).expect("removes");
-        format(path, &MARKER).expect("an interrupted format is taken up");
-        assert!(matches!(format(path, &MARKER), Err(MarkerError::AlreadyFormatted { .. })));
+        format_disk(path, &MARKER).expect("an interrupted format is taken up");
+        assert!(matches!(format_disk(path, &MARKER), Err(MarkerError::AlreadyFormatted { .. })));
     }
 }

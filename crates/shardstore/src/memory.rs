@@ -70,8 +70,8 @@ impl MemoryShards {
     }
 
     /// Flips a bit of a stored payload: reads find it corrupt. False if there is no such shard.
-    pub fn corrupt(&self, disk: DiskId, address: &ShardAddress) -> bool {
-        self.change(disk, address, |(_, payload)| {
+    pub fn corrupt_shard(&self, disk: DiskId, address: &ShardAddress) -> bool {
+        self.change_shard(disk, address, |(_, payload)| {
             let mut bytes = payload.to_vec();
             bytes[0] ^= 1;
             *payload = bytes.into();
@@ -79,8 +79,8 @@ impl MemoryShards {
     }
 
     /// Replaces a stored payload and its checksum: reads find nothing wrong. False if there is no such shard.
-    pub fn forge(&self, disk: DiskId, address: &ShardAddress, forged: Bytes) -> bool {
-        self.change(disk, address, |(header, payload)| {
+    pub fn forge_shard_payload(&self, disk: DiskId, address: &ShardAddress, forged: Bytes) -> bool {
+        self.change_shard(disk, address, |(header, payload)| {
             header.payload_bytes = u32::try_from(forged.len()).expect("a payload is small");
             header.payload_crc32c = crc32c(&forged);
             *payload = forged;
@@ -88,45 +88,52 @@ impl MemoryShards {
     }
 
     /// Loses a shard. False if there is no such shard.
-    pub fn remove(&self, disk: DiskId, address: &ShardAddress) -> bool {
+    pub fn remove_shard(&self, disk: DiskId, address: &ShardAddress) -> bool {
         self.disk(disk).lock().shards.remove(address).is_some()
     }
 
     /// Drops all shards and tombstones of a disk, as if it had been replaced.
-    pub fn wipe(&self, disk: DiskId) {
+    pub fn wipe_disk(&self, disk: DiskId) {
         *self.disk(disk).lock() = MemoryState::default();
     }
 
     /// The addresses of a disk's shards, in order.
     #[must_use]
-    pub fn addresses(&self, disk: DiskId) -> Vec<ShardAddress> {
+    pub fn shard_addresses(&self, disk: DiskId) -> Vec<ShardAddress> {
         self.disk(disk).lock().shards.keys().copied().collect()
     }
 
     /// Puts and gets that reached a disk so far.
     #[must_use]
-    pub fn calls(&self, disk: DiskId) -> (u64, u64) {
+    pub fn put_and_get_counts(&self, disk: DiskId) -> (u64, u64) {
         let state = self.disk(disk).lock();
         (state.puts, state.gets)
     }
 
-    async fn store(&self, shard: PutShard, other_content: OtherContent) -> Result<(), PutError> {
+    async fn store_unless_faulty(&self, shard: PutShard, other_content: OtherContent) -> Result<(), PutError> {
         let id = shard.disk;
         let disk = self.disks.get(&id).ok_or(PutError::UnknownDisk { disk: id })?;
-        match disk.pass().await {
+        match disk.delay_and_current_fault().await {
             MemoryFault::Full => {
                 let needed_bytes = u64::try_from(shard.payload.len()).expect("a payload is small");
                 Err(PutError::DiskFull { disk: id, needed_bytes, free_bytes: 0 })
             }
-            MemoryFault::Failed | MemoryFault::Unreadable => Err(PutError::DiskFailed { disk: id, why: set_to_fail() }),
-            MemoryFault::Unreachable => Err(PutError::Unavailable { why: unreachable() }),
+            MemoryFault::Failed | MemoryFault::Unreadable => {
+                Err(PutError::DiskFailed { disk: id, why: injected_failure_text() })
+            }
+            MemoryFault::Unreachable => Err(PutError::Unavailable { why: unreachable_text() }),
             MemoryFault::None | MemoryFault::UnreadableAt(_) | MemoryFault::Slow(_) | MemoryFault::Stalled => {
                 disk.put(shard, other_content)
             }
         }
     }
 
-    fn change(&self, disk: DiskId, address: &ShardAddress, change: impl FnOnce(&mut (ShardHeader, Bytes))) -> bool {
+    fn change_shard(
+        &self,
+        disk: DiskId,
+        address: &ShardAddress,
+        change: impl FnOnce(&mut (ShardHeader, Bytes)),
+    ) -> bool {
         self.disk(disk).lock().shards.get_mut(address).map(change).is_some()
     }
 
@@ -141,7 +148,7 @@ impl MemoryDisk {
     }
 
     /// Applies any stall or delay, and returns the current fault.
-    async fn pass(&self) -> MemoryFault {
+    async fn delay_and_current_fault(&self) -> MemoryFault {
         let mut faults = self.fault.subscribe();
         let fault = match faults.wait_for(|fault| *fault != MemoryFault::Stalled).await {
             Ok(fault) => *fault,
@@ -215,27 +222,27 @@ impl MemoryDisk {
     }
 }
 
-fn unreachable() -> String {
+fn unreachable_text() -> String {
     "the disk is set to be unreachable".to_owned()
 }
 
-fn set_to_fail() -> String {
+fn injected_failure_text() -> String {
     "the disk is set to fail".to_owned()
 }
 
 #[async_trait]
 impl ShardStore for MemoryShards {
     async fn put(&self, shard: PutShard) -> Result<(), PutError> {
-        self.store(shard, OtherContent::Stays).await
+        self.store_unless_faulty(shard, OtherContent::Stays).await
     }
 
     async fn get(&self, id: DiskId, address: &ShardAddress) -> Result<VerifiedShard, GetError> {
         let disk = self.disks.get(&id).ok_or(GetError::UnknownDisk { disk: id })?;
-        match disk.pass().await {
-            MemoryFault::Unreachable => Err(GetError::Unavailable { why: unreachable() }),
-            MemoryFault::Unreadable => Err(GetError::DiskUnavailable { disk: id, why: set_to_fail() }),
+        match disk.delay_and_current_fault().await {
+            MemoryFault::Unreachable => Err(GetError::Unavailable { why: unreachable_text() }),
+            MemoryFault::Unreadable => Err(GetError::DiskUnavailable { disk: id, why: injected_failure_text() }),
             MemoryFault::UnreadableAt(index) if index == address.index => {
-                Err(GetError::DiskUnavailable { disk: id, why: set_to_fail() })
+                Err(GetError::DiskUnavailable { disk: id, why: injected_failure_text() })
             }
             MemoryFault::None
             | MemoryFault::Full
@@ -250,7 +257,7 @@ impl ShardStore for MemoryShards {
 #[async_trait]
 impl DiskKeeper for MemoryShards {
     async fn mend(&self, shard: PutShard) -> Result<(), PutError> {
-        self.store(shard, OtherContent::GivesWay).await
+        self.store_unless_faulty(shard, OtherContent::GivesWay).await
     }
 
     async fn scrub(&self, id: DiskId, address: &ShardAddress) -> Result<ShardHeader, GetError> {
@@ -259,8 +266,8 @@ impl DiskKeeper for MemoryShards {
 
     async fn list(&self, id: DiskId, after: Option<ShardAddress>, limit: usize) -> Result<Vec<ListedShard>, ListError> {
         let disk = self.disks.get(&id).ok_or(ListError::UnknownDisk { disk: id })?;
-        if disk.pass().await == MemoryFault::Unreachable {
-            return Err(ListError::Unavailable { why: unreachable() });
+        if disk.delay_and_current_fault().await == MemoryFault::Unreachable {
+            return Err(ListError::Unavailable { why: unreachable_text() });
         }
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         let state = disk.lock();
@@ -287,8 +294,8 @@ impl DiskKeeper for MemoryShards {
                         DiskState::InService
                     }
                     MemoryFault::Full => DiskState::Full,
-                    MemoryFault::Failed | MemoryFault::Unreadable => DiskState::Failed { why: set_to_fail() },
-                    MemoryFault::Unreachable => DiskState::Failed { why: unreachable() },
+                    MemoryFault::Failed | MemoryFault::Unreadable => DiskState::Failed { why: injected_failure_text() },
+                    MemoryFault::Unreachable => DiskState::Failed { why: unreachable_text() },
                 },
                 used_bytes,
                 free_bytes: if fault == MemoryFault::Full { 0 } else { u64::MAX - used_bytes },
@@ -307,11 +314,11 @@ impl DiskKeeper for MemoryShards {
             Some(permitted) if permitted != id => return Err(EraseError::OtherDisk { disk: id, permitted }),
             Some(_) | None => {}
         }
-        match disk.pass().await {
+        match disk.delay_and_current_fault().await {
             MemoryFault::Failed | MemoryFault::Unreadable => {
-                Err(EraseError::DiskFailed { disk: id, why: set_to_fail() })
+                Err(EraseError::DiskFailed { disk: id, why: injected_failure_text() })
             }
-            MemoryFault::Unreachable => Err(EraseError::Unavailable { why: unreachable() }),
+            MemoryFault::Unreachable => Err(EraseError::Unavailable { why: unreachable_text() }),
             MemoryFault::None
             | MemoryFault::Full
             | MemoryFault::UnreadableAt(_)

@@ -82,7 +82,7 @@ impl Queue {
     }
 
     /// Has tombstones that the disk already holds written again, after all jobs that are queued. Blocks until then.
-    pub(crate) fn write_tombstones(&self, scopes: Vec<EraseScope>) -> Result<(), EraseError> {
+    pub(crate) fn rewrite_tombstones_and_wait(&self, scopes: Vec<EraseScope>) -> Result<(), EraseError> {
         let closed = || EraseError::Unavailable { why: "the disk is closed".to_owned() };
         let (answer, answered) = oneshot::channel();
         self.push(Job::Erase(EraseJob { scopes, anew: true, answer })).map_err(|Closed| closed())?;
@@ -96,7 +96,7 @@ impl Queue {
     }
 
     /// Refuses new jobs and drops the queued ones. Their callers see a closed answer channel.
-    pub(crate) fn abandon(&self) {
+    pub(crate) fn close_and_drop_jobs(&self) {
         let mut state = self.lock();
         state.closed = true;
         let jobs = std::mem::take(&mut state.jobs);
@@ -105,12 +105,12 @@ impl Queue {
     }
 
     /// Waits for work: all puts at the front up to about `bytes_max`, or one erase; none when closed and empty.
-    pub(crate) fn take(&self, bytes_max: usize) -> Option<Work> {
+    pub(crate) fn wait_and_take_next_work(&self, bytes_max: usize) -> Option<Work> {
         let mut state = self.lock();
         loop {
             match state.jobs.pop_front() {
                 Some(Job::Erase(job)) => return Some(Work::Erase(job)),
-                Some(Job::Put(first)) => return Some(Work::Puts(gather(&mut state.jobs, first, bytes_max))),
+                Some(Job::Put(first)) => return Some(Work::Puts(gather_puts(&mut state.jobs, first, bytes_max))),
                 None if state.closed => return None,
                 None => state = self.wake.wait(state).unwrap_or_else(PoisonError::into_inner),
             }
@@ -122,7 +122,7 @@ impl Queue {
     }
 }
 
-fn gather(jobs: &mut VecDeque<Job>, first: PutJob, bytes_max: usize) -> Vec<PutJob> {
+fn gather_puts(jobs: &mut VecDeque<Job>, first: PutJob, bytes_max: usize) -> Vec<PutJob> {
     let mut bytes = first.payload.len();
     let mut group = vec![first];
     while bytes < bytes_max {

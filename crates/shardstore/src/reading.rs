@@ -30,39 +30,44 @@ pub(crate) enum ReadFault {
 }
 
 /// Reads the record at `location` and verifies its header. The payload's checksum is **not** checked yet.
-pub(crate) fn record(
+pub(crate) fn read_record(
     segments: &Segments,
     disk: DiskId,
     location: &Location,
     source: Source,
 ) -> Result<(Record, Bytes), ReadFault> {
     let Location { segment, offset, payload_bytes, .. } = *location;
-    let length = usize::try_from(layout::record_bytes(payload_bytes)).expect("a record is a few MiB");
+    let length = usize::try_from(layout::padded_record_size_bytes(payload_bytes)).expect("a record is a few MiB");
     let ready = match source {
         Source::Any => Ok(()),
-        Source::Medium => segments.forget_cached(segment),
+        Source::Medium => segments.drop_page_cache(segment),
     };
-    let bytes = ready.and_then(|()| segments.read(segment, offset, length)).map_err(|error| fault(error, segment))?;
+    let bytes = ready
+        .and_then(|()| segments.read_blocks(segment, offset, length))
+        .map_err(|error| io_error_to_read_fault(error, segment))?;
     let header: &[u8; HEADER_BYTES] = bytes.first_chunk().expect("a record is longer than its header");
-    let record = Record::decode(header, Place { disk, segment, offset }).map_err(ReadFault::Corrupt)?;
+    let record = Record::decode_header(header, Place { disk, segment, offset }).map_err(ReadFault::Corrupt)?;
     let found = record.body.payload_bytes();
     if found != payload_bytes {
         let found = usize::try_from(found).expect("a payload is a few MiB");
         return Err(ReadFault::Corrupt(Corruption::PayloadLength { expected: payload_bytes, found }));
     }
-    let payload = usize::try_from(layout::payload_offset(payload_bytes)).expect("less than two blocks");
+    let payload = usize::try_from(layout::payload_offset_in_record(payload_bytes)).expect("less than two blocks");
     Ok((record, bytes.slice(payload..)))
 }
 
 /// Reads and verifies the header at `place`.
-pub(crate) fn header(segments: &Segments, place: Place) -> Result<Record, ReadFault> {
+pub(crate) fn read_record_header(segments: &Segments, place: Place) -> Result<Record, ReadFault> {
     let block = usize::try_from(DISK_BLOCK_BYTES).expect("a small constant");
-    let bytes = segments.read(place.segment, place.offset, block).map_err(|error| fault(error, place.segment))?;
-    Record::decode(bytes.first_chunk().expect("a block is longer than a header"), place).map_err(ReadFault::Corrupt)
+    let bytes = segments
+        .read_blocks(place.segment, place.offset, block)
+        .map_err(|error| io_error_to_read_fault(error, place.segment))?;
+    Record::decode_header(bytes.first_chunk().expect("a block is longer than a header"), place)
+        .map_err(ReadFault::Corrupt)
 }
 
 /// Errors that affect only part of the medium count as corruption. The others concern the whole disk or the process.
-fn fault(error: io::Error, segment: u64) -> ReadFault {
+fn io_error_to_read_fault(error: io::Error, segment: u64) -> ReadFault {
     match error.raw_os_error() {
         Some(libc::ENOENT) => ReadFault::Corrupt(Corruption::SegmentMissing { segment }),
         Some(libc::EIO | libc::ENODATA | libc::EUCLEAN | libc::EBADMSG | libc::EILSEQ) => {

@@ -70,7 +70,7 @@ pub struct RecoveryReport {
 }
 
 impl RecoveryReport {
-    pub(crate) const fn nothing() -> Self {
+    pub(crate) const fn empty() -> Self {
         Self {
             rebuilt: None,
             segments_scanned: 0,
@@ -102,14 +102,14 @@ pub(crate) struct Resume {
 }
 
 /// Indexes all records that are in the segments but not yet in the index.
-pub(crate) fn recover(
+pub(crate) fn bring_index_up_to_date(
     disk: DiskId,
     segments: &Segments,
     index: &Index,
     report: &mut RecoveryReport,
 ) -> Result<Resume, RecoveryError> {
-    let numbers = segments.numbers().map_err(io_error("list the segments"))?;
-    let mut rows = index.segments()?;
+    let numbers = segments.list_segment_numbers().map_err(io_error_mapper("list the segments"))?;
+    let mut rows = index.read_segment_rows()?;
     let last = numbers.last().copied().max(rows.keys().last().copied()).unwrap_or(0);
     let present: BTreeSet<u64> = numbers.iter().copied().collect();
     report.segments_missing = (1..=last).filter(|number| !present.contains(number)).collect();
@@ -119,8 +119,8 @@ pub(crate) fn recover(
     let claims = match to_scan.first() {
         Some(first) => {
             // A killed process may have left a segment whose directory entry is not synced yet.
-            marker::sync_folder(segments.folder()).map_err(io_error("sync the segments folder"))?;
-            claims_on(disk, segments, numbers.iter().copied().filter(|number| number > first))?
+            marker::sync_folder(segments.folder()).map_err(io_error_mapper("sync the segments folder"))?;
+            read_previous_segment_summaries(disk, segments, numbers.iter().copied().filter(|number| number > first))?
         }
         None => BTreeMap::new(),
     };
@@ -129,19 +129,19 @@ pub(crate) fn recover(
         let row = rows.get(&number).copied().unwrap_or_default();
         let claim = claims.get(&number).copied().unwrap_or_default();
         let proven_to = row.proven_to.max(claim.proven_to);
-        let scan =
-            Scan { disk, segments, number, proven_to, end: claim.end.max(row.indexed_to) }.run(row.indexed_to)?;
-        rows.insert(number, scan.row());
-        index.commit(&scan.change(number))?;
-        scan.tell(number, report);
+        let scan = Scan { disk, segments, number, proven_to, end: claim.end.max(row.indexed_to) }
+            .scan_segment(row.indexed_to)?;
+        rows.insert(number, scan.to_segment_row());
+        index.commit_change(&scan.to_index_change(number))?;
+        scan.add_to_report(number, report);
     }
     if has_news {
         // Flush the index, so that it remembers the records that were intact at this scan even if the medium loses them
         // later.
-        index.flush_soon();
+        index.start_background_flush();
     }
     for (number, row) in rows.iter().filter(|(number, _)| present.contains(number)) {
-        report_what_was_cut_off(segments, *number, row, report)?;
+        note_damage_if_segment_truncated(segments, *number, row, report)?;
     }
     let previous = rows.iter().rev().find(|(_, row)| row.indexed_to > NAME_BLOCK_BYTES).map(|(number, row)| Previous {
         segment: *number,
@@ -151,30 +151,30 @@ pub(crate) fn recover(
     Ok(Resume {
         next_segment: last + 1,
         previous: previous.unwrap_or_default(),
-        used_bytes: segments.used_bytes(&numbers).map_err(io_error("measure the segments"))?,
+        used_bytes: segments.used_bytes(&numbers).map_err(io_error_mapper("measure the segments"))?,
     })
 }
 
 /// The records of a closed segment, read from the segment itself. None if any of them is damaged.
-pub(crate) fn records_of(
+pub(crate) fn read_intact_segment_records(
     disk: DiskId,
     segments: &Segments,
     number: u64,
     row: &SegmentRow,
 ) -> Result<Option<Change>, RecoveryError> {
-    let scan = Scan { disk, segments, number, proven_to: row.indexed_to, end: row.indexed_to }.run(0)?;
-    Ok(scan.damaged.is_empty().then(|| scan.change(number)))
+    let scan = Scan { disk, segments, number, proven_to: row.indexed_to, end: row.indexed_to }.scan_segment(0)?;
+    Ok(scan.damaged.is_empty().then(|| scan.to_index_change(number)))
 }
 
 /// Reads each segment's name block for its summary of the previous segment.
-fn claims_on(
+fn read_previous_segment_summaries(
     disk: DiskId,
     segments: &Segments,
     numbers: impl Iterator<Item = u64>,
 ) -> Result<BTreeMap<u64, Previous>, RecoveryError> {
     let mut claims = BTreeMap::new();
     for number in numbers {
-        match segments.read(number, 0, usize::try_from(NAME_BLOCK_BYTES).expect("a block")) {
+        match segments.read_blocks(number, 0, usize::try_from(NAME_BLOCK_BYTES).expect("a block")) {
             Ok(bytes) => {
                 if let Some(name) = bytes.first_chunk().and_then(|bytes| SegmentName::decode(bytes, disk, number)) {
                     claims.insert(name.previous.segment, name.previous);
@@ -188,13 +188,13 @@ fn claims_on(
     Ok(claims)
 }
 
-fn report_what_was_cut_off(
+fn note_damage_if_segment_truncated(
     segments: &Segments,
     number: u64,
     row: &SegmentRow,
     report: &mut RecoveryReport,
 ) -> Result<(), RecoveryError> {
-    let length = segments.length(number).map_err(io_error("measure a segment"))?;
+    let length = segments.file_size_bytes(number).map_err(io_error_mapper("measure a segment"))?;
     if length < row.indexed_to {
         report.damaged.push(DamagedRange { segment: number, offset: length, length: row.indexed_to - length });
     }
@@ -228,21 +228,21 @@ struct Scanned {
 }
 
 impl Scan<'_> {
-    fn run(mut self, indexed_to: u64) -> Result<Scanned, RecoveryError> {
+    fn scan_segment(mut self, indexed_to: u64) -> Result<Scanned, RecoveryError> {
         // Bytes may be only in the page cache. After this sync they are on the medium, or the walk below does not see
         // them.
         self.segments
-            .open_to_punch(self.number)
+            .open_for_hole_punching(self.number)
             .and_then(|file| file.sync_data())
-            .map_err(io_error("sync a segment"))?;
-        let (records, gaps) = self.walk(indexed_to)?;
+            .map_err(io_error_mapper("sync a segment"))?;
+        let (records, gaps) = self.read_headers_and_gaps(indexed_to)?;
         let claimed = records.iter().map(|record| record.synced_to).max();
         self.proven_to = self.proven_to.max(claimed.unwrap_or(0));
 
         let end = self.end.max(self.proven_to);
         let mut scanned = Scanned { proven_to: self.proven_to, end, ..Scanned::default() };
         for record in &records {
-            self.sort(record, &mut scanned)?;
+            self.add_record_to_scanned(record, &mut scanned)?;
         }
         for (offset, length) in gaps {
             let damaged = self.proven_to.saturating_sub(offset).min(length);
@@ -255,17 +255,18 @@ impl Scan<'_> {
     }
 
     /// Returns the valid headers, and the gaps without any (as offset and length).
-    fn walk(&self, from: u64) -> Result<(Vec<Record>, Vec<Span>), RecoveryError> {
-        let length = self.segments.length(self.number).map_err(io_error("measure a segment"))?;
-        let (mut records, mut gaps) = (Vec::new(), Vec::<Span>::new());
+    fn read_headers_and_gaps(&self, from: u64) -> Result<(Vec<Record>, Vec<Span>), RecoveryError> {
+        let length = self.segments.file_size_bytes(self.number).map_err(io_error_mapper("measure a segment"))?;
+        let mut records = Vec::new();
+        let mut gaps = Vec::<Span>::new();
         let mut offset = from.max(NAME_BLOCK_BYTES);
         while offset < length {
-            if self.segments.is_stopped() {
+            if self.segments.are_scans_stopped() {
                 return Err(RecoveryError::Stopped);
             }
-            let step = match reading::header(self.segments, self.place(offset)) {
+            let step = match reading::read_record_header(self.segments, self.place_at_offset(offset)) {
                 Ok(record) => {
-                    let bytes = layout::record_bytes(record.body.payload_bytes());
+                    let bytes = layout::padded_record_size_bytes(record.body.payload_bytes());
                     records.push(record);
                     bytes
                 }
@@ -284,16 +285,17 @@ impl Scan<'_> {
         Ok((records, gaps))
     }
 
-    fn sort(&self, record: &Record, scanned: &mut Scanned) -> Result<(), RecoveryError> {
-        let (payload_bytes, payload_crc32c) = (record.body.payload_bytes(), record.body.payload_crc32c());
+    fn add_record_to_scanned(&self, record: &Record, scanned: &mut Scanned) -> Result<(), RecoveryError> {
+        let payload_bytes = record.body.payload_bytes();
+        let payload_crc32c = record.body.payload_crc32c();
         let offset = record.place.offset;
         let location = Location { segment: self.number, offset, payload_bytes, payload_crc32c };
-        let bytes = layout::record_bytes(payload_bytes);
+        let bytes = layout::padded_record_size_bytes(payload_bytes);
         let end = offset + bytes;
         let proven = end <= self.proven_to;
         match &record.body {
             Body::Shard(header) => {
-                if proven || self.is_whole(&header.address, &location)? {
+                if proven || self.is_shard_intact(&header.address, &location)? {
                     scanned.shards.push((header.address, location));
                     scanned.end = scanned.end.max(end);
                 } else {
@@ -301,7 +303,7 @@ impl Scan<'_> {
                     scanned.torn_bytes += bytes;
                 }
             }
-            Body::Tombstone { .. } => match self.scopes(&location)? {
+            Body::Tombstone { .. } => match self.read_tombstone_scopes(&location)? {
                 Some(scopes) => {
                     scanned.erased.extend(scopes);
                     scanned.tombstones += 1;
@@ -317,8 +319,8 @@ impl Scan<'_> {
         Ok(())
     }
 
-    fn is_whole(&self, address: &ShardAddress, location: &Location) -> Result<bool, RecoveryError> {
-        match reading::record(self.segments, self.disk, location, Source::Medium) {
+    fn is_shard_intact(&self, address: &ShardAddress, location: &Location) -> Result<bool, RecoveryError> {
+        match reading::read_record(self.segments, self.disk, location, Source::Medium) {
             Ok((Record { body: Body::Shard(header), .. }, payload)) => {
                 Ok(VerifiedShard::verify(address, header, payload).is_ok())
             }
@@ -327,38 +329,38 @@ impl Scan<'_> {
         }
     }
 
-    fn scopes(&self, location: &Location) -> Result<Option<Vec<EraseScope>>, RecoveryError> {
-        match reading::record(self.segments, self.disk, location, Source::Medium) {
+    fn read_tombstone_scopes(&self, location: &Location) -> Result<Option<Vec<EraseScope>>, RecoveryError> {
+        match reading::read_record(self.segments, self.disk, location, Source::Medium) {
             Ok((_, payload)) if crc32c(&payload) == location.payload_crc32c => Ok(layout::decode_scopes(&payload)),
             Ok(_) | Err(ReadFault::Corrupt(_)) => Ok(None),
             Err(ReadFault::Io(source)) => Err(RecoveryError::Io { what: "read a tombstone", source }),
         }
     }
 
-    fn place(&self, offset: u64) -> Place {
+    fn place_at_offset(&self, offset: u64) -> Place {
         Place { disk: self.disk, segment: self.number, offset }
     }
 }
 
 impl Scanned {
-    fn row(&self) -> SegmentRow {
+    fn to_segment_row(&self) -> SegmentRow {
         SegmentRow { indexed_to: self.end, proven_to: self.proven_to, closed: true }
     }
 
-    fn change(&self, number: u64) -> Change {
+    fn to_index_change(&self, number: u64) -> Change {
         Change {
             shards: self.shards.clone(),
             copies: self.copies.clone(),
             erased: self.erased.clone(),
             erased_in: number,
-            segments: vec![(number, self.row())],
+            segments: vec![(number, self.to_segment_row())],
             ..Change::default()
         }
     }
 
-    fn tell(&self, number: u64, report: &mut RecoveryReport) {
+    fn add_to_report(&self, number: u64, report: &mut RecoveryReport) {
         report.segments_scanned += 1;
-        report.shards_indexed += count(self.shards.len());
+        report.shards_indexed += usize_to_u64(self.shards.len());
         report.tombstones_indexed += self.tombstones;
         report.torn_bytes += self.torn_bytes;
         let damaged = self.damaged.iter();
@@ -370,7 +372,7 @@ impl Scanned {
     }
 }
 
-fn count(length: usize) -> u64 {
+fn usize_to_u64(length: usize) -> u64 {
     u64::try_from(length).expect("a length in memory fits")
 }
 
@@ -378,6 +380,6 @@ fn is_medium_error(error: &io::Error) -> bool {
     error.raw_os_error() == Some(libc::EIO)
 }
 
-fn io_error(what: &'static str) -> impl FnOnce(io::Error) -> RecoveryError {
+fn io_error_mapper(what: &'static str) -> impl FnOnce(io::Error) -> RecoveryError {
     move |source| RecoveryError::Io { what, source }
 }

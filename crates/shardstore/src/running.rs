@@ -13,14 +13,14 @@ pub(crate) struct Running(Mutex<Vec<Instant>>);
 pub(crate) struct Begun<'a>(&'a Running, Instant);
 
 impl Running {
-    pub(crate) fn begin(&self) -> Begun<'_> {
+    pub(crate) fn track_operation(&self) -> Begun<'_> {
         let now = Instant::now();
         self.lock().push(now);
         Begun(self, now)
     }
 
     /// How long the oldest has taken so far.
-    pub(crate) fn longest(&self) -> Duration {
+    pub(crate) fn oldest_operation_age(&self) -> Duration {
         self.lock().iter().min().map(Instant::elapsed).unwrap_or_default()
     }
 

@@ -53,7 +53,7 @@ impl SegmentFiles for RealFiles {
     fn create(&self, path: &Path) -> io::Result<Box<dyn SegmentFile>> {
         // Create first, then reopen: a file system without O_DIRECT may fail the open after it has created the file.
         OpenOptions::new().write(true).create_new(true).open(path)?;
-        Ok(Box::new(open_past_cache(OpenOptions::new().write(true), path)?.0))
+        Ok(Box::new(open_direct_if_supported(OpenOptions::new().write(true), path)?.0))
     }
 
     fn punch_hole(&self, file: &File, offset: u64, length: u64) -> io::Result<()> {
@@ -63,10 +63,11 @@ impl SegmentFiles for RealFiles {
 
 impl SegmentFile for File {
     fn write_at(&self, first: &[u8], second: &[u8], offset: u64) -> io::Result<()> {
-        let written = if second.is_empty() { 0 } else { sys::write_both_at(self, first, second, offset)? };
+        let written = if second.is_empty() { 0 } else { sys::write_two_buffers_at(self, first, second, offset)? };
         // Usually nothing is left.
         let end_of_first = offset + u64::try_from(first.len()).expect("a buffer's length fits");
-        let (in_first, in_second) = (written.min(first.len()), written.saturating_sub(first.len()));
+        let in_first = written.min(first.len());
+        let in_second = written.saturating_sub(first.len());
         self.write_all_at(&first[in_first..], offset + in_first as u64)?;
         self.write_all_at(&second[in_second..], end_of_first + in_second as u64)
     }
@@ -81,7 +82,7 @@ impl SegmentFile for File {
 }
 
 /// Opens with `O_DIRECT` if the file system supports it, and returns whether it does.
-fn open_past_cache(options: &OpenOptions, path: &Path) -> io::Result<(File, bool)> {
+fn open_direct_if_supported(options: &OpenOptions, path: &Path) -> io::Result<(File, bool)> {
     match options.clone().custom_flags(libc::O_DIRECT).open(path) {
         Ok(file) => Ok((file, true)),
         Err(error) if error.raw_os_error() == Some(libc::EINVAL) => Ok((options.open(path)?, false)),
@@ -89,7 +90,7 @@ fn open_past_cache(options: &OpenOptions, path: &Path) -> io::Result<(File, bool
     }
 }
 
-fn block_bytes() -> usize {
+fn block_size_bytes() -> usize {
     usize::try_from(DISK_BLOCK_BYTES).expect("a small constant")
 }
 
@@ -105,67 +106,67 @@ impl Staging {
     pub(crate) const BYTES: usize = 2 << 20;
 
     pub(crate) fn new(length: usize) -> Self {
-        assert!(length > 0 && length.is_multiple_of(block_bytes()), "whole blocks are written");
-        let mut buffer = buffer::aligned(length);
+        assert!(length > 0 && length.is_multiple_of(block_size_bytes()), "whole blocks are written");
+        let mut buffer = buffer::aligned_with_capacity(length);
         buffer.resize(length, 0);
         Self { buffer, filled: 0, offset: 0 }
     }
 
     /// Resets the buffer to write at `offset`, a block boundary of the file.
-    pub(crate) fn start(&mut self, offset: u64) {
+    pub(crate) fn reset_at_offset(&mut self, offset: u64) {
         self.filled = 0;
         self.offset = offset;
     }
 
     /// Appends bytes, writing whenever the buffer is full.
-    pub(crate) fn push(&mut self, file: &dyn SegmentFile, mut bytes: &[u8]) -> io::Result<()> {
+    pub(crate) fn append_bytes(&mut self, file: &dyn SegmentFile, mut bytes: &[u8]) -> io::Result<()> {
         while !bytes.is_empty() {
             let (head, rest) = bytes.split_at(bytes.len().min(self.buffer.len() - self.filled));
-            self.free()[..head.len()].copy_from_slice(head);
-            self.advance(file, head.len())?;
+            self.unfilled_part()[..head.len()].copy_from_slice(head);
+            self.advance_and_flush_if_full(file, head.len())?;
             bytes = rest;
         }
         Ok(())
     }
 
     /// Appends a payload that ends a record, without a copy if it is aligned for direct I/O.
-    pub(crate) fn push_payload(&mut self, file: &dyn SegmentFile, payload: &[u8]) -> io::Result<()> {
-        let block = block_bytes();
+    pub(crate) fn append_payload(&mut self, file: &dyn SegmentFile, payload: &[u8]) -> io::Result<()> {
+        let block = block_size_bytes();
         let is_ready = |length: usize| length > 0 && length.is_multiple_of(block);
         if !is_ready(self.filled) || !is_ready(payload.len()) || payload.as_ptr().align_offset(block) != 0 {
-            return self.push(file, payload);
+            return self.append_bytes(file, payload);
         }
-        self.write(file, payload)
+        self.write_buffer_and_blocks(file, payload)
     }
 
     /// Appends zeros.
-    pub(crate) fn push_zeros(&mut self, file: &dyn SegmentFile, mut count: usize) -> io::Result<()> {
+    pub(crate) fn append_zeros(&mut self, file: &dyn SegmentFile, mut count: usize) -> io::Result<()> {
         while count > 0 {
             let length = count.min(self.buffer.len() - self.filled);
-            self.free()[..length].fill(0);
-            self.advance(file, length)?;
+            self.unfilled_part()[..length].fill(0);
+            self.advance_and_flush_if_full(file, length)?;
             count -= length;
         }
         Ok(())
     }
 
     /// Writes what is left; it must end a block.
-    pub(crate) fn finish(&mut self, file: &dyn SegmentFile) -> io::Result<()> {
-        assert!(self.filled.is_multiple_of(block_bytes()), "records end at block boundaries");
-        if self.filled > 0 { self.write(file, &[]) } else { Ok(()) }
+    pub(crate) fn flush_remainder(&mut self, file: &dyn SegmentFile) -> io::Result<()> {
+        assert!(self.filled.is_multiple_of(block_size_bytes()), "records end at block boundaries");
+        if self.filled > 0 { self.write_buffer_and_blocks(file, &[]) } else { Ok(()) }
     }
 
-    fn free(&mut self) -> &mut [u8] {
+    fn unfilled_part(&mut self) -> &mut [u8] {
         &mut self.buffer[self.filled..]
     }
 
-    fn advance(&mut self, file: &dyn SegmentFile, length: usize) -> io::Result<()> {
+    fn advance_and_flush_if_full(&mut self, file: &dyn SegmentFile, length: usize) -> io::Result<()> {
         self.filled += length;
-        if self.filled == self.buffer.len() { self.write(file, &[]) } else { Ok(()) }
+        if self.filled == self.buffer.len() { self.write_buffer_and_blocks(file, &[]) } else { Ok(()) }
     }
 
     /// Writes the buffered bytes, followed by the whole blocks in `behind`.
-    fn write(&mut self, file: &dyn SegmentFile, behind: &[u8]) -> io::Result<()> {
+    fn write_buffer_and_blocks(&mut self, file: &dyn SegmentFile, behind: &[u8]) -> io::Result<()> {
         file.write_at(&self.buffer[..self.filled], behind, self.offset)?;
         self.offset += u64::try_from(self.filled + behind.len()).expect("a buffer's length fits");
         self.filled = 0;
@@ -205,7 +206,7 @@ impl Segments {
         self.stopped.store(true, Ordering::Relaxed);
     }
 
-    pub(crate) fn is_stopped(&self) -> bool {
+    pub(crate) fn are_scans_stopped(&self) -> bool {
         self.stopped.load(Ordering::Relaxed)
     }
 
@@ -217,16 +218,16 @@ impl Segments {
         &self.folder
     }
 
-    pub(crate) fn path(&self, segment: u64) -> PathBuf {
+    pub(crate) fn segment_path(&self, segment: u64) -> PathBuf {
         self.folder.join(format!("{segment:08}.seg"))
     }
 
     /// Numbers of the existing segments, in order. Files with other names are left alone.
-    pub(crate) fn numbers(&self) -> io::Result<Vec<u64>> {
+    pub(crate) fn list_segment_numbers(&self) -> io::Result<Vec<u64>> {
         let mut numbers = Vec::new();
         for entry in fs::read_dir(&self.folder)? {
             let name = entry?.file_name();
-            match name.to_str().and_then(number_of) {
+            match name.to_str().and_then(parse_segment_file_name) {
                 Some(number) => numbers.push(number),
                 None => tracing::warn!(folder = %self.folder.display(), ?name, "file is not a segment"),
             }
@@ -238,22 +239,22 @@ impl Segments {
     /// Bytes that the segments take on the medium.
     pub(crate) fn used_bytes(&self, numbers: &[u64]) -> io::Result<u64> {
         use std::os::unix::fs::MetadataExt;
-        numbers.iter().try_fold(0, |sum, number| Ok(sum + fs::metadata(self.path(*number))?.blocks() * 512))
+        numbers.iter().try_fold(0, |sum, number| Ok(sum + fs::metadata(self.segment_path(*number))?.blocks() * 512))
     }
 
-    pub(crate) fn length(&self, segment: u64) -> io::Result<u64> {
-        Ok(self.file(segment)?.file.metadata()?.len())
+    pub(crate) fn file_size_bytes(&self, segment: u64) -> io::Result<u64> {
+        Ok(self.open_cached_file(segment)?.file.metadata()?.len())
     }
 
     /// Reads exactly these whole blocks.
-    pub(crate) fn read(&self, segment: u64, offset: u64, length: usize) -> io::Result<Bytes> {
-        let open = self.file(segment)?;
+    pub(crate) fn read_blocks(&self, segment: u64, offset: u64, length: usize) -> io::Result<Bytes> {
+        let open = self.open_cached_file(segment)?;
         // A direct read that ends inside a block fails with a different error, so detect a short file here.
         let end = offset + u64::try_from(length).expect("a record's length fits");
         if open.file.metadata()?.len() < end {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
-        let mut bytes = buffer::aligned(length);
+        let mut bytes = buffer::aligned_with_capacity(length);
         while bytes.len() < length {
             let at = offset + u64::try_from(bytes.len()).expect("a record's length fits");
             if sys::read_at(&open.file, &mut bytes, length, at)? == 0 {
@@ -264,26 +265,26 @@ impl Segments {
     }
 
     /// Makes the next read of a segment see what the medium holds. Direct reads always do.
-    pub(crate) fn forget_cached(&self, segment: u64) -> io::Result<()> {
-        let open = self.file(segment)?;
+    pub(crate) fn drop_page_cache(&self, segment: u64) -> io::Result<()> {
+        let open = self.open_cached_file(segment)?;
         if !open.direct {
             open.file.sync_data()?;
-            sys::forget_cached(&open.file)?;
+            sys::drop_page_cache(&open.file)?;
         }
         Ok(())
     }
 
     /// A segment opened for erasing and for syncing; never for writing anything but zeros.
-    pub(crate) fn open_to_punch(&self, segment: u64) -> io::Result<File> {
-        OpenOptions::new().write(true).open(self.path(segment))
+    pub(crate) fn open_for_hole_punching(&self, segment: u64) -> io::Result<File> {
+        OpenOptions::new().write(true).open(self.segment_path(segment))
     }
 
     /// Closes a deleted segment, whose space stays taken while it is open.
-    pub(crate) fn close(&self, segment: u64) {
+    pub(crate) fn close_cached_file(&self, segment: u64) {
         self.open.lock().unwrap_or_else(PoisonError::into_inner).files.remove(&segment);
     }
 
-    fn file(&self, segment: u64) -> io::Result<Arc<OpenFile>> {
+    fn open_cached_file(&self, segment: u64) -> io::Result<Arc<OpenFile>> {
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
         open.tick += 1;
         let tick = open.tick;
@@ -291,7 +292,7 @@ impl Segments {
             *used = tick;
             return Ok(Arc::clone(file));
         }
-        let (file, direct) = open_past_cache(OpenOptions::new().read(true), &self.path(segment))?;
+        let (file, direct) = open_direct_if_supported(OpenOptions::new().read(true), &self.segment_path(segment))?;
         let file = Arc::new(OpenFile { file, direct });
         if open.files.len() >= self.open_max {
             let oldest = open.files.iter().min_by_key(|(_, (_, used))| *used).map(|(number, _)| *number);
@@ -302,7 +303,7 @@ impl Segments {
     }
 }
 
-fn number_of(name: &str) -> Option<u64> {
+fn parse_segment_file_name(name: &str) -> Option<u64> {
     let digits = name.strip_suffix(".seg")?;
     let number = digits.parse().ok()?;
     (format!("{number:08}") == digits && number > 0).then_some(number)
@@ -318,13 +319,13 @@ mod tests {
         let path = folder.path().join("00000001.seg");
         let file = RealFiles.create(&path).expect("creates");
         let mut staging = Staging::new(8192);
-        staging.start(4096);
+        staging.reset_at_offset(4096);
         let bytes: Vec<u8> = (0..30_000_u32).map(|n| u8::try_from(n % 251).expect("small")).collect();
         for piece in bytes.chunks(7000) {
-            staging.push(&*file, piece).expect("writes");
+            staging.append_bytes(&*file, piece).expect("writes");
         }
-        staging.push_zeros(&*file, 32768 - 30_000).expect("writes");
-        staging.finish(&*file).expect("writes");
+        staging.append_zeros(&*file, 32768 - 30_000).expect("writes");
+        staging.flush_remainder(&*file).expect("writes");
         let found = fs::read(&path).expect("reads");
         assert_eq!(found.len(), 4096 + 32768);
         assert_eq!(found[4096..34096], bytes);
@@ -337,18 +338,18 @@ mod tests {
         let path = folder.path().join("00000001.seg");
         let file = RealFiles.create(&path).expect("creates");
         let mut staging = Staging::new(8192);
-        staging.start(0);
+        staging.reset_at_offset(0);
         let mut expected = Vec::new();
         for (number, (length, shift)) in [(12_288, 0), (12_288, 1), (100, 0), (8192, 0)].into_iter().enumerate() {
-            let mut payload = buffer::aligned(length + shift);
+            let mut payload = buffer::aligned_with_capacity(length + shift);
             payload.resize(length + shift, u8::try_from(number).expect("small") + 1);
             let before = (length + 192).next_multiple_of(4096) - length;
-            staging.push_zeros(&*file, before).expect("writes");
-            staging.push_payload(&*file, &payload[shift..]).expect("writes");
+            staging.append_zeros(&*file, before).expect("writes");
+            staging.append_payload(&*file, &payload[shift..]).expect("writes");
             expected.resize(expected.len() + before, 0);
             expected.extend_from_slice(&payload[shift..]);
         }
-        staging.finish(&*file).expect("writes");
+        staging.flush_remainder(&*file).expect("writes");
         assert!(fs::read(&path).expect("reads") == expected);
     }
 
@@ -357,10 +358,10 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let segments = Segments::new(folder.path().to_owned(), 2);
         for number in 1..=5 {
-            fs::write(segments.path(number), [u8::try_from(number).expect("small"); 4096]).expect("writes");
+            fs::write(segments.segment_path(number), [u8::try_from(number).expect("small"); 4096]).expect("writes");
         }
         for number in [1, 2, 3, 1, 4, 5, 1] {
-            let bytes = segments.read(number, 0, 4096).expect("reads");
+            let bytes = segments.read_blocks(number, 0, 4096).expect("reads");
             assert_eq!(u64::from(bytes[7]), number);
             assert!(segments.open.lock().expect("lock").files.len() <= 2);
         }
@@ -374,6 +375,9 @@ mod tests {
         {
             fs::write(folder.path().join(name), "").expect("writes");
         }
-        assert_eq!(Segments::new(folder.path().to_owned(), 2).numbers().expect("lists"), [2, 10, 123_456_789]);
+        assert_eq!(
+            Segments::new(folder.path().to_owned(), 2).list_segment_numbers().expect("lists"),
+            [2, 10, 123_456_789]
+        );
     }
 }

@@ -21,7 +21,7 @@ use crate::{
     Corruption, DiskStat, DiskState, EraseError, EraseResult, EraseScope, GetError, ListError, ListedShard,
     RecoveryReport, ShardAddress, VerifiedShard,
     index::{Change, Index, IndexError, Location},
-    layout::{Body, Place, payload_offset, record_bytes},
+    layout::{Body, Place, padded_record_size_bytes, payload_offset_in_record},
     marker,
     reading::{self, ReadFault, Source},
     running::Running,
@@ -71,7 +71,7 @@ pub(crate) struct Room {
 
 impl Shared {
     /// Stops the disk for writes. Only the first reason is kept and returned.
-    pub(crate) fn fail(&self, why: String) -> String {
+    pub(crate) fn stop_writes(&self, why: String) -> String {
         tracing::error!(disk = %self.disk, path = %self.path.display(), error = why, "disk stopped for writes");
         self.failed.get_or_init(|| why).clone()
     }
@@ -79,7 +79,7 @@ impl Shared {
     /// Stops the disk unless its folder still holds the marker that was opened. Open files go on taking writes and
     /// syncs when their folder is deleted or unmounted, so no other call would fail. The kernel answers this from its
     /// cache.
-    pub(crate) fn check_present(&self) -> Result<(), String> {
+    pub(crate) fn stop_writes_if_marker_gone(&self) -> Result<(), String> {
         let identity = |file: fs::Metadata| (file.dev(), file.ino());
         let there = fs::metadata(self.path.join(marker::FILE_NAME)).map(identity);
         let why = match there.and_then(|there| Ok(there == identity(self.marker.metadata()?))) {
@@ -87,30 +87,30 @@ impl Shared {
             Err(error) if error.kind() != io::ErrorKind::NotFound => format!("could not look at its marker: {error}"),
             Ok(false) | Err(_) => GONE.to_owned(),
         };
-        Err(self.fail_once(why))
+        Err(self.stop_writes_logging_once(why))
     }
 
-    /// Like [`Self::fail`], but logs only the first failure: for errors that every later call hits again.
-    fn fail_once(&self, why: String) -> String {
-        self.failed.get().cloned().unwrap_or_else(|| self.fail(why))
+    /// Like [`Self::stop_writes`], but logs only the first failure: for errors that every later call hits again.
+    fn stop_writes_logging_once(&self, why: String) -> String {
+        self.failed.get().cloned().unwrap_or_else(|| self.stop_writes(why))
     }
 
     /// Stops the disk for an error of its index, unless only space was lacking.
-    pub(crate) fn index_failed(&self, error: &IndexError) -> EraseError {
+    pub(crate) fn stop_on_index_error(&self, error: &IndexError) -> EraseError {
         match error {
             IndexError::NoSpace { .. } => EraseError::DiskFull { disk: self.disk },
             IndexError::Store { .. } | IndexError::Row { .. } => {
-                EraseError::DiskFailed { disk: self.disk, why: self.fail(error.to_string()) }
+                EraseError::DiskFailed { disk: self.disk, why: self.stop_writes(error.to_string()) }
             }
         }
     }
 
-    pub(crate) fn missing_segments(&self) -> MutexGuard<'_, BTreeSet<u64>> {
+    pub(crate) fn lock_missing_segments(&self) -> MutexGuard<'_, BTreeSet<u64>> {
         self.missing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn room(&self) -> io::Result<Room> {
-        let space = sys::space(&self.path)?;
+    pub(crate) fn measure_space(&self) -> io::Result<Room> {
+        let space = sys::file_system_space(&self.path)?;
         let capacity = self.capacity_bytes.unwrap_or(u64::MAX);
         let total_bytes = space.total_bytes.min(capacity);
         let unused = capacity.saturating_sub(self.used_bytes.load(Ordering::Relaxed));
@@ -119,7 +119,7 @@ impl Shared {
     }
 
     pub(crate) fn stat(&self) -> DiskStat {
-        let room = self.check_present().map_err(io::Error::other).and_then(|()| self.room());
+        let room = self.stop_writes_if_marker_gone().map_err(io::Error::other).and_then(|()| self.measure_space());
         let state = match (self.failed.get(), &room) {
             (Some(why), _) => DiskState::Failed { why: why.clone() },
             (None, Err(error)) => DiskState::Failed { why: format!("could not ask for its free space: {error}") },
@@ -137,17 +137,18 @@ impl Shared {
             free_bytes: room.as_ref().map_or(0, |room| room.free_bytes),
             total_bytes: room.as_ref().map_or(0, |room| room.total_bytes),
             shards: self.index.totals().shards,
-            missing_segments: self.missing_segments().len() as u64,
-            waiting: self.running.longest(),
+            missing_segments: self.lock_missing_segments().len() as u64,
+            waiting: self.running.oldest_operation_age(),
         }
     }
 
     pub(crate) fn read_verified(&self, address: &ShardAddress, source: Source) -> Result<VerifiedShard, GetError> {
-        let (disk, address) = (self.disk, *address);
-        let _running = self.running.begin();
-        let mut location = self.find(&address)?;
+        let disk = self.disk;
+        let address = *address;
+        let _running = self.running.track_operation();
+        let mut location = self.find_shard_location(&address)?;
         loop {
-            let what = match self.read_at(&address, &location, source) {
+            let what = match self.read_verified_at(&address, &location, source) {
                 Ok(shard) => return Ok(shard),
                 Err(ReadFault::Corrupt(what)) => what,
                 Err(ReadFault::Io(error)) => {
@@ -155,9 +156,9 @@ impl Shared {
                 }
             };
             // If the disk is no longer mounted, report that and not a corrupt shard.
-            self.check_present().map_err(|why| GetError::DiskUnavailable { disk, why })?;
+            self.stop_writes_if_marker_gone().map_err(|why| GetError::DiskUnavailable { disk, why })?;
             // An erase or a repair may have run between the index lookup and the read.
-            let again = self.find(&address)?;
+            let again = self.find_shard_location(&address)?;
             if again == location {
                 tracing::warn!(%disk, shard = %address, error = %what, "shard is corrupt");
                 return Err(GetError::Corrupt { disk, address, what });
@@ -166,25 +167,31 @@ impl Shared {
         }
     }
 
-    pub(crate) fn list(&self, after: Option<&ShardAddress>, limit: usize) -> Result<Vec<ListedShard>, ListError> {
-        self.index
-            .list(after, limit)
-            .map_err(|error| ListError::DiskUnavailable { disk: self.disk, why: self.fail_once(error.to_string()) })
+    pub(crate) fn list_shards(
+        &self,
+        after: Option<&ShardAddress>,
+        limit: usize,
+    ) -> Result<Vec<ListedShard>, ListError> {
+        self.index.list_shards(after, limit).map_err(|error| ListError::DiskUnavailable {
+            disk: self.disk,
+            why: self.stop_writes_logging_once(error.to_string()),
+        })
     }
 
     /// Reads the record at `location` and verifies that it is the shard at `address`.
-    pub(crate) fn read_at(
+    pub(crate) fn read_verified_at(
         &self,
         address: &ShardAddress,
         location: &Location,
         source: Source,
     ) -> Result<VerifiedShard, ReadFault> {
-        let (record, payload) = reading::record(&self.segments, self.disk, location, source)?;
+        let (record, payload) = reading::read_record(&self.segments, self.disk, location, source)?;
         match record.body {
             // An attacker who alters the payload can fix the checksums beside it, but the index keeps the checksum of
             // the put.
             Body::Shard(header) if header.payload_crc32c != location.payload_crc32c => {
-                let (expected, found) = (location.payload_crc32c, header.payload_crc32c);
+                let expected = location.payload_crc32c;
+                let found = header.payload_crc32c;
                 Err(ReadFault::Corrupt(Corruption::PayloadChecksum { expected, found }))
             }
             Body::Shard(header) => VerifiedShard::verify(address, header, payload).map_err(ReadFault::Corrupt),
@@ -192,12 +199,16 @@ impl Shared {
         }
     }
 
-    fn find(&self, address: &ShardAddress) -> Result<Location, GetError> {
-        let (disk, address) = (self.disk, *address);
+    fn find_shard_location(&self, address: &ShardAddress) -> Result<Location, GetError> {
+        let disk = self.disk;
+        let address = *address;
         // Fail the disk on an index error, or it goes unnoticed: readers use other disks, and the scrub stalls here.
-        let broken = |error: IndexError| GetError::DiskUnavailable { disk, why: self.fail_once(error.to_string()) };
+        let broken = |error: IndexError| GetError::DiskUnavailable {
+            disk,
+            why: self.stop_writes_logging_once(error.to_string()),
+        };
         // Read the shard's row before the erased scopes: an erase writes its scope before it drops rows.
-        let location = self.index.location(&address).map_err(broken)?;
+        let location = self.index.find_shard_location(&address).map_err(broken)?;
         if self.index.is_erased(&address).map_err(broken)? {
             return Err(GetError::Erased { disk, address });
         }
@@ -205,22 +216,25 @@ impl Shared {
     }
 
     /// Punches out the payloads in `scopes`, syncs, and drops their rows. The tombstones must already be synced.
-    pub(crate) fn finish_erasure(&self, scopes: &[EraseScope]) -> Result<EraseResult, EraseError> {
+    pub(crate) fn erase_tombstoned_shards(&self, scopes: &[EraseScope]) -> Result<EraseResult, EraseError> {
         let _one_at_a_time = self.erasing.lock().unwrap_or_else(PoisonError::into_inner);
-        self.erase_rows(scopes).map_err(|error| match error {
-            PunchError::Index(error) => self.index_failed(&error),
+        self.punch_scopes_and_drop_rows(scopes).map_err(|error| match error {
+            PunchError::Index(error) => self.stop_on_index_error(&error),
             PunchError::Gone(why) => EraseError::DiskFailed { disk: self.disk, why },
-            PunchError::Segment { .. } => EraseError::DiskFailed { disk: self.disk, why: self.fail(error.to_string()) },
+            PunchError::Segment { .. } => {
+                EraseError::DiskFailed { disk: self.disk, why: self.stop_writes(error.to_string()) }
+            }
         })
     }
 
     /// The rows of a missing segment stay, and their scope stays pending, so that it is erased if it is put back.
-    fn erase_rows(&self, scopes: &[EraseScope]) -> Result<EraseResult, PunchError> {
-        let (mut erasure, mut erasures_done) = (EraseResult::default(), Vec::new());
+    fn punch_scopes_and_drop_rows(&self, scopes: &[EraseScope]) -> Result<EraseResult, PunchError> {
+        let mut erasure = EraseResult::default();
+        let mut erasures_done = Vec::new();
         for scope in scopes {
             let in_segments = |rows: &[Placed]| Some((*scope, rows.iter().map(|(_, at)| at.segment).collect()));
-            let shards_left = self.punch_pages(
-                |limit| self.index.shards_in(scope, limit),
+            let shards_left = self.punch_and_drop_in_pages(
+                |limit| self.index.shards_in_scope(scope, limit),
                 |shards| {
                     erasure.shards += shards.len() as u64;
                     erasure.payload_bytes += shards.iter().map(|(_, at)| u64::from(at.payload_bytes)).sum::<u64>();
@@ -229,18 +243,20 @@ impl Shared {
                     Change { dropped_shards, punched, ..Change::default() }
                 },
             )?;
-            let copies_left = self.punch_pages(
-                |limit| self.index.copies_in(scope, limit),
+            let copies_left = self.punch_and_drop_in_pages(
+                |limit| self.index.copies_in_scope(scope, limit),
                 |copies| Change { punched: in_segments(&copies), dropped_copies: copies, ..Change::default() },
             )?;
-            erasures_done.extend((shards_left + copies_left == 0).then_some(*scope));
+            if shards_left + copies_left == 0 {
+                erasures_done.push(*scope);
+            }
         }
-        self.index.commit(&Change { erasures_done, ..Change::default() })?;
+        self.index.commit_change(&Change { erasures_done, ..Change::default() })?;
         Ok(erasure)
     }
 
     /// Punches what `first` lists, page by page, and commits the change that drops it. Returns how many rows stay.
-    fn punch_pages(
+    fn punch_and_drop_in_pages(
         &self,
         first: impl Fn(usize) -> Result<Vec<Placed>, IndexError>,
         mut dropping: impl FnMut(Vec<Placed>) -> Change,
@@ -251,26 +267,27 @@ impl Shared {
             if page.is_empty() {
                 return Ok(staying);
             }
-            let missing = self.punch(&page)?;
+            let missing = self.punch_payloads_and_sync(&page)?;
             let (left, punched): (Vec<_>, _) = page.into_iter().partition(|(_, at)| missing.contains(&at.segment));
             staying += left.len();
-            self.missing_segments().extend(missing);
-            self.index.commit(&dropping(punched))?;
+            self.lock_missing_segments().extend(missing);
+            // The rows go only after the holes are synced, so a crash leaves no payload that the index has forgotten.
+            self.index.commit_change(&dropping(punched))?;
         }
     }
 
     /// Punches holes over the payloads, and syncs each segment. Returns the segments that are missing.
-    fn punch(&self, shards: &[Placed]) -> Result<BTreeSet<u64>, PunchError> {
+    fn punch_payloads_and_sync(&self, shards: &[Placed]) -> Result<BTreeSet<u64>, PunchError> {
         let (mut by_segment, mut missing) = (BTreeMap::<u64, Vec<&Placed>>::new(), BTreeSet::new());
         for shard in shards {
             by_segment.entry(shard.1.segment).or_default().push(shard);
         }
         for (segment, shards) in by_segment {
-            let _running = self.running.begin();
+            let _running = self.running.track_operation();
             let failed = |source| PunchError::Segment { segment, source };
-            let opened = self.segments.open_to_punch(segment);
+            let opened = self.segments.open_for_hole_punching(segment);
             // On a disk that was unmounted the shards still exist, and a segment of this name would be another disk's.
-            self.check_present().map_err(PunchError::Gone)?;
+            self.stop_writes_if_marker_gone().map_err(PunchError::Gone)?;
             let file = match opened {
                 Ok(file) => file,
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {
@@ -281,7 +298,7 @@ impl Shared {
                 Err(error) => return Err(failed(error)),
             };
             for (address, location) in shards {
-                self.punch_one(&file, address, location).map_err(failed)?;
+                self.punch_one_payload(&file, address, location).map_err(failed)?;
             }
             file.sync_data().map_err(failed)?;
         }
@@ -289,10 +306,10 @@ impl Shared {
     }
 
     /// Punches out one payload. The header stays, so that a scan can identify the hole and skip it.
-    fn punch_one(&self, file: &File, address: &ShardAddress, location: &Location) -> io::Result<()> {
+    fn punch_one_payload(&self, file: &File, address: &ShardAddress, location: &Location) -> io::Result<()> {
         let Location { segment, offset, payload_bytes, .. } = *location;
-        match reading::header(&self.segments, Place { disk: self.disk, segment, offset }) {
-            Ok(record) if !is_shard_at(&record.body, address, payload_bytes) => {
+        match reading::read_record_header(&self.segments, Place { disk: self.disk, segment, offset }) {
+            Ok(record) if !is_body_of_expected_shard(&record.body, address, payload_bytes) => {
                 // The index is wrong about this location, which holds another record.
                 tracing::error!(disk = %self.disk, segment, offset, shard = %address, "erased shard is not where the index says");
                 return Ok(());
@@ -301,15 +318,15 @@ impl Shared {
             Ok(_) | Err(ReadFault::Corrupt(_)) => {}
             Err(ReadFault::Io(error)) => return Err(error),
         }
-        let start = offset + payload_offset(payload_bytes);
-        let end = offset + record_bytes(payload_bytes);
+        let start = offset + payload_offset_in_record(payload_bytes);
+        let end = offset + padded_record_size_bytes(payload_bytes);
         match self.files.punch_hole(file, start, end - start) {
             Ok(()) => {}
             Err(error) if matches!(error.raw_os_error(), Some(libc::EOPNOTSUPP | libc::ENOSYS)) => {
                 if !self.overwrites.swap(true, Ordering::Relaxed) {
                     tracing::warn!(disk = %self.disk, path = %self.path.display(), "file system takes no holes: what is erased is overwritten, and its space stays taken");
                 }
-                return overwrite(file, start, end);
+                return overwrite_with_zeros(file, start, end);
             }
             Err(error) => return Err(error),
         }
@@ -320,7 +337,7 @@ impl Shared {
 }
 
 /// Overwrites an erased payload with zeros.
-fn overwrite(file: &File, start: u64, end: u64) -> io::Result<()> {
+fn overwrite_with_zeros(file: &File, start: u64, end: u64) -> io::Result<()> {
     let zeros = [0; 64 << 10];
     let mut offset = start;
     while offset < end {
@@ -331,7 +348,7 @@ fn overwrite(file: &File, start: u64, end: u64) -> io::Result<()> {
     Ok(())
 }
 
-fn is_shard_at(body: &Body, address: &ShardAddress, payload_bytes: u32) -> bool {
+fn is_body_of_expected_shard(body: &Body, address: &ShardAddress, payload_bytes: u32) -> bool {
     match body {
         Body::Shard(header) => header.address == *address && header.payload_bytes == payload_bytes,
         Body::Tombstone { .. } => false,

@@ -58,7 +58,7 @@ pub trait ShardStore: Send + Sync {
         let (header, payload) = self.get(disk, address).await?.into_parts();
         let sealed_bytes = usize::try_from(header.sealed_bytes).unwrap_or(usize::MAX);
         let hashed =
-            tokio::task::spawn_blocking(move || excerpt::of_shard(header.address.slot, &payload, sealed_bytes));
+            tokio::task::spawn_blocking(move || excerpt::shard_excerpt(header.address.slot, &payload, sealed_bytes));
         Ok((header, hashed.await.map_err(|error| GetError::Unavailable { why: error.to_string() })?.into()))
     }
 }

@@ -21,7 +21,7 @@ pub struct Space {
 }
 
 /// The space of the file system that holds `path`.
-pub fn space(path: &Path) -> io::Result<Space> {
+pub fn file_system_space(path: &Path) -> io::Result<Space> {
     let path = CString::new(path.as_os_str().as_bytes())?;
     let mut answer = MaybeUninit::<libc::statvfs>::zeroed();
     // SAFETY: `path` ends with a zero byte and `answer` is writable memory of the type that the call fills.
@@ -37,8 +37,8 @@ pub fn space(path: &Path) -> io::Result<Space> {
 }
 
 /// Allocates space for a new file of `length` bytes; they read as zeros.
-pub fn allocate(file: &File, length: u64) -> io::Result<()> {
-    let length = file_offset(length)?;
+pub fn allocate_file_space(file: &File, length: u64) -> io::Result<()> {
+    let length = to_off_t(length)?;
     // SAFETY: the descriptor is open for as long as `file` is borrowed; no memory is passed.
     match unsafe { libc::posix_fallocate(file.as_raw_fd(), 0, length) } {
         0 => Ok(()),
@@ -49,7 +49,8 @@ pub fn allocate(file: &File, length: u64) -> io::Result<()> {
 /// Deallocates a range; it reads as zeros from then on. The file keeps its length.
 pub(crate) fn punch_hole(file: &File, offset: u64, length: u64) -> io::Result<()> {
     let mode = libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_KEEP_SIZE;
-    let (offset, length) = (file_offset(offset)?, file_offset(length)?);
+    let offset = to_off_t(offset)?;
+    let length = to_off_t(length)?;
     loop {
         // SAFETY: the descriptor is open for as long as `file` is borrowed; no memory is passed.
         if unsafe { libc::fallocate(file.as_raw_fd(), mode, offset, length) } == 0 {
@@ -63,27 +64,29 @@ pub(crate) fn punch_hole(file: &File, offset: u64, length: u64) -> io::Result<()
 }
 
 /// Writes `first` and then `second` at `offset` in one call, and returns the number of bytes written.
-pub(crate) fn write_both_at(file: &File, first: &[u8], second: &[u8], offset: u64) -> io::Result<usize> {
+pub(crate) fn write_two_buffers_at(file: &File, first: &[u8], second: &[u8], offset: u64) -> io::Result<usize> {
     let pieces = [IoSlice::new(first), IoSlice::new(second)];
-    let offset = file_offset(offset)?;
+    let offset = to_off_t(offset)?;
     // SAFETY: an `IoSlice` is an `iovec` by its documentation; both are only read, and borrowed for the call.
-    bytes_moved(|| unsafe { libc::pwritev(file.as_raw_fd(), pieces.as_ptr().cast(), 2, offset) })
+    retry_on_interrupt(|| unsafe { libc::pwritev(file.as_raw_fd(), pieces.as_ptr().cast(), 2, offset) })
 }
 
 /// Reads once at `offset` and appends to `bytes`, up to a total of `length`, for which it must have capacity. Returns
 /// the number of bytes read; 0 at the end of the file.
 pub(crate) fn read_at(file: &File, bytes: &mut BytesMut, length: usize, offset: u64) -> io::Result<usize> {
-    let (offset, missing) = (file_offset(offset)?, length - bytes.len());
+    let offset = to_off_t(offset)?;
+    let missing = length - bytes.len();
     let room = &mut bytes.spare_capacity_mut()[..missing];
     // SAFETY: `room` is writable memory of that length, borrowed for the call.
-    let count = bytes_moved(|| unsafe { libc::pread(file.as_raw_fd(), room.as_mut_ptr().cast(), missing, offset) })?;
+    let count =
+        retry_on_interrupt(|| unsafe { libc::pread(file.as_raw_fd(), room.as_mut_ptr().cast(), missing, offset) })?;
     // SAFETY: the call has written that many bytes behind those that were there.
     unsafe { bytes.set_len(bytes.len() + count) };
     Ok(count)
 }
 
 /// Runs a read or write call and returns its byte count, retrying on `EINTR`.
-fn bytes_moved(mut call: impl FnMut() -> libc::ssize_t) -> io::Result<usize> {
+fn retry_on_interrupt(mut call: impl FnMut() -> libc::ssize_t) -> io::Result<usize> {
     loop {
         if let Ok(count) = usize::try_from(call()) {
             return Ok(count);
@@ -96,7 +99,7 @@ fn bytes_moved(mut call: impl FnMut() -> libc::ssize_t) -> io::Result<usize> {
 }
 
 /// Asks the kernel to drop the file's clean pages from the page cache.
-pub(crate) fn forget_cached(file: &File) -> io::Result<()> {
+pub(crate) fn drop_page_cache(file: &File) -> io::Result<()> {
     // SAFETY: the descriptor is open for as long as `file` is borrowed; no memory is passed.
     match unsafe { libc::posix_fadvise(file.as_raw_fd(), 0, 0, libc::POSIX_FADV_DONTNEED) } {
         0 => Ok(()),
@@ -104,6 +107,6 @@ pub(crate) fn forget_cached(file: &File) -> io::Result<()> {
     }
 }
 
-fn file_offset(value: u64) -> io::Result<libc::off_t> {
+fn to_off_t(value: u64) -> io::Result<libc::off_t> {
     libc::off_t::try_from(value).map_err(|_| io::Error::from(io::ErrorKind::InvalidInput))
 }

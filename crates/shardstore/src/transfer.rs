@@ -21,7 +21,7 @@ impl TransferProgress {
         Self { priority, silent_from: Arc::new(Mutex::new(Instant::now())) }
     }
 
-    pub fn moves_until(&self, until: Instant) {
+    pub fn mark_active_until(&self, until: Instant) {
         let mut silent_from = self.silent_from.lock().unwrap_or_else(PoisonError::into_inner);
         *silent_from = until.max(*silent_from);
     }
@@ -33,13 +33,13 @@ impl TransferProgress {
     }
 
     /// Waits for `call`. None if the transfer has stood still for `silence`.
-    pub async fn unless_silent<T>(&self, silence: Duration, call: impl Future<Output = T>) -> Option<T> {
-        before(|| self.silent_from() + silence, call).await
+    pub async fn run_with_idle_timeout<T>(&self, silence: Duration, call: impl Future<Output = T>) -> Option<T> {
+        run_until_deadline(|| self.silent_from() + silence, call).await
     }
 }
 
 /// Waits for `work` until a deadline that may be put off meanwhile.
-pub async fn before<T>(deadline: impl Fn() -> Instant, work: impl Future<Output = T>) -> Option<T> {
+pub async fn run_until_deadline<T>(deadline: impl Fn() -> Instant, work: impl Future<Output = T>) -> Option<T> {
     let mut work = std::pin::pin!(work);
     loop {
         let done = timeout_at(deadline(), &mut work).await.ok();

@@ -13,14 +13,14 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use strongroom_custody::organisation::voters::next_policy;
 use strongroom_ledger::{ConsistencyProof, Policy, PolicyFingerprint, ProofError, TreeHead, commitment};
+use strongroom_record::policy::read_next_policy_fingerprint;
 use strongroom_types::{ClusterId, DiskId, TreeHash};
 
 use crate::{
     crc32c,
     marker::sync_folder,
-    permit::{CheckpointProof, PermitError, VoterChangeProof},
+    proof::{CheckpointProof, PermitError, TrustError, VoterChangeProof},
     restore,
 };
 
@@ -40,28 +40,6 @@ pub struct DiskTrust {
     pub newest: TreeHead,
     /// The policy that was pinned first.
     pub pinned: PolicyFingerprint,
-}
-
-/// Why a disk's trust could not be read or written. Nothing is erased then.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum TrustError {
-    /// The disk has no voters pinned yet.
-    #[error("disk {disk} has no voters pinned")]
-    NotPinned { disk: DiskId },
-    /// The trust file is invalid, or belongs to another disk.
-    #[error("{} is damaged: {why}", path.display())]
-    Damaged { path: PathBuf, why: String },
-    /// Another set of voters is pinned.
-    #[error("disk {disk} has another policy pinned than the genesis file holds")]
-    OtherPolicy { disk: DiskId },
-    #[error("could not {what} {}: {why}", path.display())]
-    Io {
-        path: PathBuf,
-        /// The operation that failed.
-        what: &'static str,
-        /// The operating system's error.
-        why: String,
-    },
 }
 
 /// The stored form.
@@ -84,68 +62,77 @@ struct Stored {
 impl DiskTrust {
     /// The path of the trust file of the disk in `folder`.
     #[must_use]
-    pub fn file(folder: &Path) -> PathBuf {
+    pub fn file_path(folder: &Path) -> PathBuf {
         folder.join(FILE_NAME)
     }
 
     /// The trust of a disk that has verified no checkpoint yet.
     #[must_use]
-    pub fn pinned(disk: DiskId, cluster: ClusterId, policy: Policy) -> Self {
+    pub fn newly_pinned(disk: DiskId, cluster: ClusterId, policy: Policy) -> Self {
         let pinned = policy.fingerprint();
         Self { disk, cluster, policy, newest: TreeHead::EMPTY, pinned }
     }
 
     /// The trust after a new checkpoint, which a majority of the voters must have cosigned and which must extend the
     /// newest one.
-    pub(crate) fn followed(&self, proof: &CheckpointProof) -> Result<Self, PermitError> {
+    pub(crate) fn after_checkpoint(&self, proof: &CheckpointProof) -> Result<Self, PermitError> {
         let verified = self.policy.verify(&proof.note).map_err(ProofError::Policy).map_err(PermitError::NotProved)?;
-        self.check_continued(verified.head(), &proof.consistency)?;
+        self.check_extends_newest_tree(verified.head(), &proof.consistency)?;
         Ok(Self { newest: verified.head(), ..self.clone() })
     }
 
     /// The trust after a voter was replaced. A majority of the previous voters must have cosigned the record, unless it
     /// is a restore.
-    pub(crate) fn succeeded(&self, change: &VoterChangeProof) -> Result<Self, PermitError> {
+    pub(crate) fn after_voter_change(&self, change: &VoterChangeProof) -> Result<Self, PermitError> {
         let seq = change.leaf.seq;
         let wrong = |why: String| PermitError::NoVoterChange { seq, why };
-        if commitment::commit(&change.salt, &change.record) != change.leaf.commitment {
+        if commitment::compute(&change.salt, &change.record) != change.leaf.commitment {
             return Err(PermitError::OtherRecord { seq });
         }
-        let says = next_policy(&change.record).map_err(|why| wrong(why.english()))?;
+        let says = read_next_policy_fingerprint(&change.record).map_err(|why| wrong(why.render_english()))?;
         let next = Policy::parse_canonical(&change.next).map_err(|error| wrong(error.to_string()))?;
         if *next.fingerprint().as_bytes() != says || next.origin() != self.policy.origin() {
             return Err(wrong("it names another policy".to_owned()));
         }
         // After a restore the new voters cosign the record, since the previous ones are gone.
-        let restored = restore::restored(&change.record, &self.policy).map_err(|why| wrong(why.english()))?;
-        let by = if restored.is_some() { &next } else { &self.policy };
-        let verified = change.proof.verify(&change.leaf, by).map_err(PermitError::NotProved)?;
+        let restored =
+            restore::verify_restore_record(&change.record, &self.policy).map_err(|why| wrong(why.render_english()))?;
+        let cosigners = if restored.is_some() { &next } else { &self.policy };
+        let verified = change.proof.verify(&change.leaf, cosigners).map_err(PermitError::NotProved)?;
+        let newest = self.newest.size;
         match restored {
-            Some(plan) if self.newest.size > plan.size => {
+            Some(plan) if newest > plan.size => {
                 // The restore dropped records that this disk has verified. Accept that only if the two signers knew of
                 // at least as many.
-                if self.newest.size > plan.known {
-                    let (newest, known) = (self.newest.size, plan.known);
+                let known = plan.known;
+                if newest > known {
                     return Err(wrong(format!(
                         "this disk has verified {newest} records, and who decided to begin anew knew of {known}"
                     )));
                 }
             }
-            _ => self.check_continued(verified.head(), &change.consistency)?,
+            Some(_) | None => self.check_extends_newest_tree(verified.head(), &change.consistency)?,
         }
         Ok(Self { policy: next, newest: verified.head(), ..self.clone() })
     }
 
     /// Refuses a tree that does not extend the newest verified one: an older tree, or a fork.
-    pub(crate) fn check_continued(&self, head: TreeHead, consistency: &ConsistencyProof) -> Result<(), PermitError> {
-        let (newest, found) = (self.newest.size, head.size);
+    pub(crate) fn check_extends_newest_tree(
+        &self,
+        head: TreeHead,
+        consistency: &ConsistencyProof,
+    ) -> Result<(), PermitError> {
+        let newest = self.newest.size;
+        let found = head.size;
         let continued = consistency.verify(self.newest, head);
         continued.map_err(|source| PermitError::NotContinued { newest, found, source })
     }
 
     fn encode(&self) -> Vec<u8> {
         let TreeHead { size, root } = self.newest;
-        let (disk, cluster, policy) = (self.disk, self.cluster, self.policy.to_string());
+        let disk = self.disk;
+        let cluster = self.cluster;
+        let policy = self.policy.to_string();
         let stored = Stored { disk, cluster, policy, size, root, pinned: *self.pinned.as_bytes() };
         let mut bytes = minicbor::to_vec(stored).expect("encoding into memory cannot fail");
         let checksum = crc32c(&bytes);
@@ -213,15 +200,18 @@ mod tests {
     use super::*;
     use crate::tests::voters;
 
-    fn sample() -> DiskTrust {
+    fn sample_disk_trust() -> DiskTrust {
         let newest = TreeHead { size: 9, root: TreeHash::new([7; 32]) };
-        DiskTrust { newest, ..DiskTrust::pinned(DiskId::new([1; 16]), ClusterId::new([2; 16]), voters::policy()) }
+        DiskTrust {
+            newest,
+            ..DiskTrust::newly_pinned(DiskId::new([1; 16]), ClusterId::new([2; 16]), voters::default_ledger_policy())
+        }
     }
 
     #[test]
     fn what_is_kept_is_read_again_and_any_flipped_bit_is_found() {
         let folder = tempfile::tempdir().expect("a folder");
-        let trust = sample();
+        let trust = sample_disk_trust();
         let read = || read(folder.path(), trust.disk, trust.cluster);
         assert_eq!(read(), Ok(None));
         write(folder.path(), &trust).expect("writes");
@@ -243,7 +233,7 @@ mod tests {
     #[test]
     fn the_trust_of_another_disk_or_cluster_is_not_taken() {
         let folder = tempfile::tempdir().expect("a folder");
-        let trust = sample();
+        let trust = sample_disk_trust();
         write(folder.path(), &trust).expect("writes");
         assert!(read(folder.path(), DiskId::new([9; 16]), trust.cluster).is_err());
         assert!(read(folder.path(), trust.disk, ClusterId::new([9; 16])).is_err());

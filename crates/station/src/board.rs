@@ -146,11 +146,11 @@ impl Progress {
         }))
     }
 
-    pub(crate) fn enter(&mut self, phase: Phase) {
+    pub(crate) fn enter_phase(&mut self, phase: Phase) {
         (self.phase, self.moved_at) = (phase, Instant::now());
     }
 
-    pub(crate) fn note(&mut self, trouble: Trouble, detail: Message) {
+    pub(crate) fn note_trouble(&mut self, trouble: Trouble, detail: Message) {
         self.troubles.entry(trouble).or_insert(detail);
     }
 
@@ -162,36 +162,37 @@ impl Progress {
 }
 
 impl Board {
-    pub(crate) fn show(&self, bay: &str, progress: Vec<Shared>) {
+    pub(crate) fn set_bay_progress(&self, bay: &str, progress: Vec<Shared>) {
         lock(&self.0).insert(bay.to_owned(), progress);
     }
 
     /// A camera that is docked again takes back what it left at another bay.
-    pub(crate) fn forget(&self, claims: &Claims) {
+    pub(crate) fn forget_departed_camera(&self, claims: &Claims) {
         let has_left = |progress: &Progress| progress.left_at.is_some() && progress.claims.as_ref() == Some(claims);
         lock(&self.0).values_mut().for_each(|shown| shown.retain(|progress| !has_left(&lock(progress))));
     }
 
     pub(crate) fn status(&self, config: &Config, spool: &Spool, link: &Link, lang: Lang) -> Status {
-        let (contact, load, shown) = (link.contact(), spool.load(link.client().now()), lock(&self.0).clone());
+        let (contact, load, shown) =
+            (link.contact_state(), spool.measure_backlog_and_room(link.client().now()), lock(&self.0).clone());
         let roster = contact.roster.unwrap_or_default();
         let (mut bays, mut departed) = (Vec::new(), Vec::new());
-        spool.look(|slots| {
+        spool.with_all_entries(|slots| {
             let mut troubles = BTreeMap::<(&str, String), (String, BTreeMap<Trouble, Message>)>::new();
             for (slot, (trouble, detail)) in slots.values().filter_map(|slot| Some((slot, slot.trouble.as_ref()?))) {
-                let camera = roster.camera(&slot.entry.claims);
+                let camera = roster.identify_camera(&slot.entry.claims);
                 let (_, of_camera) = troubles
                     .entry((&slot.entry.bay, camera.device.to_string()))
                     .or_insert((camera.holder, BTreeMap::new()));
                 of_camera.entry(*trouble).or_insert_with(|| detail.clone());
             }
-            for bay in config.names() {
+            for bay in config.bay_and_folder_names() {
                 let (shown, is_folder) =
                     (shown.get(bay).map_or(&[][..], Vec::as_slice), config.folders.iter().any(|one| one.name == bay));
-                let damaged = spool.damaged().filter(|_| bays.is_empty());
+                let damaged = spool.first_damaged_entry_path().filter(|_| bays.is_empty());
                 let mut own =
                     BTreeMap::from_iter(damaged.map(|path| (Trouble::SpoolFailed, Message::text(path.display()))));
-                let now = tile(shown, BTreeMap::new(), slots, &roster, lang);
+                let now = build_bay_tile(shown, BTreeMap::new(), slots, &roster, lang);
                 let (mut device, mut officer) = (now.device, now.officer);
                 for ((_, camera), (holder, found)) in troubles.extract_if(.., |(at, _), _| *at == bay) {
                     let (camera, holder) = (Some(camera), Some(holder).filter(|name| !name.is_empty()));
@@ -199,7 +200,7 @@ impl Board {
                         (device, officer) = (camera, holder);
                         own.extend(found);
                     } else {
-                        let told = tile(&[], found, slots, &roster, lang);
+                        let told = build_bay_tile(&[], found, slots, &roster, lang);
                         departed.push(Tile { bay: bay.to_owned(), is_folder, device: camera, officer: holder, ..told });
                     }
                 }
@@ -208,7 +209,7 @@ impl Board {
                     is_folder,
                     device,
                     officer,
-                    ..tile(shown, own, slots, &roster, lang)
+                    ..build_bay_tile(shown, own, slots, &roster, lang)
                 });
             }
         });
@@ -228,7 +229,7 @@ impl Board {
     }
 }
 
-fn tile(
+fn build_bay_tile(
     shown: &[Shared],
     mut troubles: BTreeMap<Trouble, Message>,
     slots: &HashMap<Id, Slot>,
@@ -243,7 +244,7 @@ fn tile(
             continue;
         }
         troubles.extend(progress.troubles.clone());
-        if let Some(camera) = progress.claims.as_ref().map(|claims| roster.camera(claims)) {
+        if let Some(camera) = progress.claims.as_ref().map(|claims| roster.identify_camera(claims)) {
             (tile.device, tile.officer) =
                 (Some(camera.device.to_string()), Some(camera.holder).filter(|name| !name.is_empty()));
         }
@@ -286,7 +287,7 @@ fn tile(
         (true, None, false, false) => TileColour::Idle,
     };
     let told = |(trouble, detail): (Trouble, Message)| {
-        let [cause, remedy] = trouble.told().map(|message| lang.render(&message));
+        let [cause, remedy] = trouble.cause_and_remedy().map(|message| lang.render(&message));
         TileProblem { trouble: trouble.name().to_owned(), cause, remedy, detail: lang.render(&detail) }
     };
     let (percent, minutes_left) = reading.unwrap_or_else(|| (percent(size_bytes - unsent_bytes, size_bytes), None));
@@ -301,7 +302,7 @@ fn percent(done: u64, total: u64) -> u64 {
 impl Tile {
     /// The words of its colour.
     #[must_use]
-    pub fn words(&self) -> Message {
+    pub fn describe_state(&self) -> Message {
         match self.state {
             TileColour::Idle if self.is_folder => msg!("wall-watching"),
             TileColour::Idle => msg!("wall-idle"),
@@ -315,14 +316,14 @@ impl Tile {
 
     /// What its officer should look at before the next shift. It turns no bay red, since a film of the night is dark too.
     #[must_use]
-    pub fn advice(&self) -> Vec<Message> {
+    pub fn blank_footage_warnings(&self) -> Vec<Message> {
         let dark = (self.dark > 0).then(|| msg!("wall-dark", count = self.dark));
         dark.into_iter().chain((self.silent > 0).then(|| msg!("wall-silent", count = self.silent))).collect()
     }
 
     /// How far it is, in words.
     #[must_use]
-    pub fn progress(&self) -> Message {
+    pub fn describe_progress(&self) -> Message {
         let (sealed, files, deleted) = (self.sealed, self.files, self.deleted);
         let parts = [
             (files > 0).then(|| msg!("wall-count", sealed, files)),
@@ -331,6 +332,6 @@ impl Tile {
             (deleted == 0 && files > 0 && self.state == TileColour::Sealed).then(|| msg!("wall-not-cleared")),
             (self.must_stay && self.state == TileColour::Trouble).then(|| msg!("wall-must-stay")),
         ];
-        Joint::Semicolon.of(parts.into_iter().flatten())
+        Joint::Semicolon.join(parts.into_iter().flatten())
     }
 }

@@ -56,16 +56,16 @@ pub(crate) struct Plug(u64, Option<SystemTime>, Option<PathBuf>);
 
 impl Plug {
     /// It does not touch the card, which may hang.
-    pub(crate) fn at(entry: &Path) -> Option<Self> {
+    pub(crate) fn from_bay_entry(entry: &Path) -> Option<Self> {
         let found = entry.symlink_metadata().ok().filter(|found| !found.is_file())?;
         Some(Self(found.ino(), found.created().ok(), entry.read_link().ok()))
     }
 }
 
 impl Card {
-    pub(crate) fn at(entry: PathBuf, plug: Plug) -> Self {
+    pub(crate) fn from_bay_entry(entry: PathBuf, plug: Plug) -> Self {
         let root = plug.2.as_ref().map_or_else(|| entry.clone(), |target| entry.with_file_name(target));
-        let note = match std::fs::read(note_of(&entry)) {
+        let note = match std::fs::read(mounter_note_path(&entry)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Note::default()),
             bytes => bytes.and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)),
         };
@@ -75,11 +75,12 @@ impl Card {
 
     /// A card that was pulled stays mounted for a moment, and lists as empty without an error. So the disk is asked too.
     pub(crate) fn is_present(&self) -> bool {
-        Plug::at(&self.entry).as_ref() == Some(&self.plug) && self.note.volumes.iter().all(Place::is_there)
+        Plug::from_bay_entry(&self.entry).as_ref() == Some(&self.plug)
+            && self.note.volumes.iter().all(Place::is_present_with_medium)
     }
 
     /// Does something while the card is writable. Afterwards it is synced, and read-only again.
-    pub(crate) fn while_writable(&self, work: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    pub(crate) fn run_while_writable(&self, work: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
         if self.note.volumes.is_empty() {
             return work();
         }
@@ -99,6 +100,6 @@ impl Card {
     }
 }
 
-pub(crate) fn note_of(entry: &Path) -> PathBuf {
+pub(crate) fn mounter_note_path(entry: &Path) -> PathBuf {
     entry.with_extension("json")
 }

@@ -30,13 +30,16 @@ pub(crate) struct Conditions {
     pub(crate) has_trouble: bool,
 }
 
-/// Files that may be deleted. Only [`decide`] makes one.
+/// Files that may be deleted. Only [`plan_clearing`] makes one.
 #[derive(Debug)]
 pub(crate) struct Clearing(Vec<(PathBuf, FileState, ItemId)>);
 
 /// A card is cleared only if every file was read whole in this docking, and the cluster has read each back and given a
 /// receipt for those very bytes. A secret that the cluster has removed goes too.
-pub(crate) fn decide<'a>(conditions: Conditions, files: impl Iterator<Item = Witnessed<'a>>) -> Option<Clearing> {
+pub(crate) fn plan_clearing<'a>(
+    conditions: Conditions,
+    files: impl Iterator<Item = Witnessed<'a>>,
+) -> Option<Clearing> {
     let Conditions { is_switched_on: true, has_policy: true, has_trouble: false } = conditions else { return None };
     let mut clearing = Vec::new();
     for file in files {
@@ -56,24 +59,24 @@ pub(crate) fn decide<'a>(conditions: Conditions, files: impl Iterator<Item = Wit
 }
 
 impl Clearing {
-    pub(crate) fn items(&self) -> Vec<ItemId> {
+    pub(crate) fn item_ids(&self) -> Vec<ItemId> {
         self.0.iter().map(|(.., item)| *item).collect::<BTreeSet<_>>().into_iter().collect()
     }
 
     /// Deletes each file that is still what was read, on a source that is still the same. `deleted` counts them.
-    pub(crate) fn carry_out(&self, is_present: impl Fn() -> bool, deleted: &mut u64) -> io::Result<()> {
+    pub(crate) fn delete_files(&self, is_present: impl Fn() -> bool, deleted: &mut u64) -> io::Result<()> {
         let mut folders = std::collections::BTreeMap::new();
         for (path, state, _) in &self.0 {
             if !is_present() {
                 return Err(io::ErrorKind::NotFound.into());
             }
-            if FileState::of(&fs::symlink_metadata(path)?) == *state {
+            if FileState::from_metadata(&fs::symlink_metadata(path)?) == *state {
                 fs::remove_file(path)?;
                 *deleted += 1;
                 folders.insert(path.parent(), path);
             }
         }
-        folders.into_values().try_for_each(|path| file::sync_folder(path))
+        folders.into_values().try_for_each(|path| file::sync_parent_folder(path))
     }
 }
 
@@ -86,7 +89,7 @@ mod tests {
 
     const ALL_WELL: Conditions = Conditions { is_switched_on: true, has_policy: true, has_trouble: false };
 
-    fn stored(digest: u8, size_bytes: u64) -> Confirmed {
+    fn stored_confirmation(digest: u8, size_bytes: u64) -> Confirmed {
         Confirmed::Stored(Box::new(ReceiptFacts {
             cluster: ClusterId::new([0; 16]),
             item: ItemId::new([digest; 16]),
@@ -113,8 +116,8 @@ mod tests {
         let card = tempfile::tempdir().expect("a folder");
         let paths = ["a", "b"].map(|name| card.path().join(name));
         paths.iter().for_each(|path| fs::write(path, "film").expect("writes"));
-        let states = paths.each_ref().map(|path| Some(FileState::of(&path.metadata().expect("is there"))));
-        let good = stored(1, 4);
+        let states = paths.each_ref().map(|path| Some(FileState::from_metadata(&path.metadata().expect("is there"))));
+        let good = stored_confirmation(1, 4);
         let decided = |conditions, read: Option<u8>, confirmed: Option<&Confirmed>| {
             let file = |index: usize, read: Option<u8>, confirmed| Witnessed {
                 path: &paths[index],
@@ -123,20 +126,20 @@ mod tests {
                 confirmed,
                 is_clearable: true,
             };
-            decide(conditions, [file(0, Some(1), Some(&good)), file(1, read, confirmed)].into_iter())
+            plan_clearing(conditions, [file(0, Some(1), Some(&good)), file(1, read, confirmed)].into_iter())
         };
         for conditions in [
             Conditions { is_switched_on: false, ..ALL_WELL },
             Conditions { has_policy: false, ..ALL_WELL },
             Conditions { has_trouble: true, ..ALL_WELL },
         ] {
-            assert!(decided(conditions, Some(2), Some(&stored(2, 4))).is_none());
+            assert!(decided(conditions, Some(2), Some(&stored_confirmation(2, 4))).is_none());
         }
         for (read, confirmed) in [
-            (None, Some(stored(2, 4))),
+            (None, Some(stored_confirmation(2, 4))),
             (Some(2), None),
-            (Some(2), Some(stored(3, 4))),
-            (Some(2), Some(stored(2, 5))),
+            (Some(2), Some(stored_confirmation(3, 4))),
+            (Some(2), Some(stored_confirmation(2, 5))),
             (Some(2), Some(Confirmed::Lost(None))),
         ] {
             assert!(decided(ALL_WELL, read, confirmed.as_ref()).is_none(), "{read:?} {confirmed:?}");
@@ -145,16 +148,17 @@ mod tests {
             let of = digest.map(|digest| (ItemId::new([2; 16]), ItemDigest::new([digest; 32])));
             let clearing = decided(ALL_WELL, Some(2), Some(&Confirmed::Gone { is_removed: false, of }));
             assert_eq!(
-                clearing.expect("the other goes").items().len(),
+                clearing.expect("the other goes").item_ids().len(),
                 count,
                 "only the very bytes that are gone go too"
             );
         }
 
-        let (clearing, mut deleted) = (decided(ALL_WELL, Some(2), Some(&stored(2, 4))).expect("both go"), 0);
-        clearing.carry_out(|| false, &mut deleted).expect_err("another card is in the bay");
+        let (clearing, mut deleted) =
+            (decided(ALL_WELL, Some(2), Some(&stored_confirmation(2, 4))).expect("both go"), 0);
+        clearing.delete_files(|| false, &mut deleted).expect_err("another card is in the bay");
         fs::write(&paths[1], "film goes on").expect("writes");
-        clearing.carry_out(|| true, &mut deleted).expect("deletes");
+        clearing.delete_files(|| true, &mut deleted).expect("deletes");
         assert_eq!((deleted, paths[0].exists(), paths[1].exists()), (1, false, true));
     }
 }

@@ -2,12 +2,10 @@
 
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::ops::Deref;
 use std::path::{Path, PathBuf};
-use std::str::FromStr;
 use std::time::Duration;
 
-use serde::{Deserialize, Deserializer, de};
+use serde::Deserialize;
 use strongroom_client::Failure;
 use strongroom_i18n::text_file;
 use strongroom_types::quantity::{ByteSize, TypedDuration};
@@ -15,6 +13,8 @@ use strongroom_types::station::BAYS_MAX;
 use strongroom_types::{DeviceId, Joint, Message, UnitId, msg};
 
 use crate::model::{self, CameraModel, Pattern};
+
+pub use crate::parsed::Parsed;
 
 /// Where the package's services read it.
 pub const USUAL_PATH: &str = "/etc/strongroom/station.toml";
@@ -28,25 +28,25 @@ pub struct Config {
     /// The station's entry in the register of devices.
     pub equipment: Option<Parsed<DeviceId>>,
     /// The folder of spool, journal and receipts.
-    #[serde(default = "usual_state")]
+    #[serde(default = "default_state_path")]
     pub state: PathBuf,
     /// The folder in which each docked card appears under its bay's name.
-    #[serde(default = "usual_mounts")]
+    #[serde(default = "default_mounts_path")]
     pub mounts: PathBuf,
-    #[serde(default = "usual_wall")]
+    #[serde(default = "default_wall_address")]
     pub wall: SocketAddr,
     /// Tiles in a row of the wall screen.
-    #[serde(default = "usual_columns")]
+    #[serde(default = "default_column_count")]
     pub columns: u8,
     pub spool_max: Option<Parsed<ByteSize>>,
     /// How long a copy stays after it was taken, if it has a receipt and there is room.
-    #[serde(default = "seconds::<{ 7 * 24 * 3600 }>")]
+    #[serde(default = "default_seconds::<{ 7 * 24 * 3600 }>")]
     pub keep: Parsed<TypedDuration>,
     /// The models whose cameras are cleared.
     #[serde(default)]
     pub clear: Vec<String>,
     /// Whether each film is checked for dark and silent stretches, which needs ffmpeg.
-    #[serde(default = "yes")]
+    #[serde(default = "default_true")]
     pub detect_blanks: bool,
     #[serde(default, rename = "bay")]
     pub bays: Vec<Bay>,
@@ -80,25 +80,21 @@ pub struct Folder {
     /// Whether it is our own drop folder, from which files are deleted as from a camera.
     #[serde(default)]
     pub clear: bool,
-    #[serde(default = "seconds::<30>")]
+    #[serde(default = "default_seconds::<30>")]
     pub scan: Parsed<TypedDuration>,
     /// How long a file must stay unchanged.
-    #[serde(default = "seconds::<120>")]
+    #[serde(default = "default_seconds::<120>")]
     pub settle: Parsed<TypedDuration>,
     /// Paths that are not looked at.
     #[serde(default)]
     pub ignore: Vec<Parsed<Pattern>>,
 }
 
-/// A value that the file has as text.
-#[derive(Clone, Debug)]
-pub struct Parsed<T>(T);
-
 impl Config {
     /// Reads and checks the file.
     pub fn load(path: &Path) -> Result<Self, Failure> {
-        let text = text_file::read_toml(path)
-            .map_err(|error| Failure::file("read", path)(error).hint(msg!("hint-run-station-setup")))?;
+        let text = text_file::read_normalised_toml_text(path)
+            .map_err(|error| Failure::file_error_mapper("read", path)(error).or_hint(msg!("hint-run-station-setup")))?;
         Self::parse(&text, path)
     }
 
@@ -109,41 +105,48 @@ impl Config {
             return Err(invalid(msg!("station-config-too-long", max = FILE_BYTES_MAX)));
         }
         let mut config: Self = toml::from_str(text).map_err(|error| invalid(Message::text(error)))?;
-        let mut built_in = model::built_in();
+        let mut built_in = model::built_in_camera_models();
         built_in.retain(|model| config.models.iter().all(|own| own.name != model.name));
         config.models.append(&mut built_in);
         let beside = path.parent().unwrap_or_else(|| Path::new(""));
         let folders = config.folders.iter_mut().map(|folder| &mut folder.path);
         for path in folders.chain([&mut config.state, &mut config.mounts]) {
-            *path = std::path::absolute(beside.join(&path)).map_err(Failure::file("open", path))?;
+            *path = std::path::absolute(beside.join(&path)).map_err(Failure::file_error_mapper("open", path))?;
         }
-        config.check().map_err(invalid)?;
+        config.validate().map_err(invalid)?;
         Ok(config)
     }
 
     /// The names of the bays, then those of the folders.
-    pub fn names(&self) -> impl Iterator<Item = &str> {
+    pub fn bay_and_folder_names(&self) -> impl Iterator<Item = &str> {
         self.bays.iter().map(|bay| bay.name.as_str()).chain(self.folders.iter().map(|folder| folder.name.as_str()))
     }
 
-    fn check(&self) -> Result<(), Message> {
+    fn validate(&self) -> Result<(), Message> {
         let is_plain = |name: &str| {
             (1..=NAME_BYTES_MAX).contains(&name.len())
                 && name.chars().all(|one| one.is_alphanumeric() || "-_".contains(one))
         };
-        if let Some(name) = self.names().find(|name| !is_plain(name)) {
+        if let Some(name) = self.bay_and_folder_names().find(|name| !is_plain(name)) {
             return Err(msg!("station-name-invalid", name = Message::quoted(name), max = NAME_BYTES_MAX));
         }
         let ports = self.bays.iter().flat_map(|bay| &bay.ports).map(String::as_str);
         let models = self.models.iter().map(|model| model.name.as_str());
-        if let Some(name) = twice(self.names()).or_else(|| twice(ports)).or_else(|| twice(models.clone())) {
+        if let Some(name) = first_duplicate(self.bay_and_folder_names())
+            .or_else(|| first_duplicate(ports))
+            .or_else(|| first_duplicate(models.clone()))
+        {
             return Err(msg!("station-name-twice", name = Message::quoted(name)));
         }
-        if self.names().count() > BAYS_MAX {
+        if self.bay_and_folder_names().count() > BAYS_MAX {
             return Err(msg!("station-too-many-bays", max = BAYS_MAX));
         }
         if let Some(name) = self.clear.iter().find(|name| models.clone().all(|known| known != *name)) {
-            return Err(msg!("station-model-unknown", name = Message::quoted(name), models = Joint::Comma.of(models)));
+            return Err(msg!(
+                "station-model-unknown",
+                name = Message::quoted(name),
+                models = Joint::Comma.join(models)
+            ));
         }
         if !self.wall.ip().is_loopback() {
             return Err(msg!("station-wall-not-loopback"));
@@ -156,62 +159,36 @@ impl Config {
                 return Err(msg!("station-folders-overlap", one = one.display(), other = other.display()));
             }
         }
-        self.models.iter().try_for_each(CameraModel::check)
+        self.models.iter().try_for_each(CameraModel::validate)
     }
 }
 
-fn twice<'a>(mut names: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+fn first_duplicate<'a>(mut names: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     let mut seen = BTreeSet::new();
     names.find(|name| !seen.insert(*name))
 }
 
-impl<'de, T: FromStr<Err: std::fmt::Display>> Deserialize<'de> for Parsed<T> {
-    fn deserialize<D: Deserializer<'de>>(text: D) -> Result<Self, D::Error> {
-        String::deserialize(text)?.parse().map(Self).map_err(de::Error::custom)
-    }
-}
-
-impl<T> Deref for Parsed<T> {
-    type Target = T;
-
-    fn deref(&self) -> &T {
-        &self.0
-    }
-}
-
-impl Parsed<TypedDuration> {
-    pub(crate) const fn duration(&self) -> Duration {
-        self.0.0
-    }
-}
-
-impl Parsed<ByteSize> {
-    pub(crate) const fn bytes(&self) -> u64 {
-        self.0.0
-    }
-}
-
-const fn seconds<const COUNT: u64>() -> Parsed<TypedDuration> {
+const fn default_seconds<const COUNT: u64>() -> Parsed<TypedDuration> {
     Parsed(TypedDuration(Duration::from_secs(COUNT)))
 }
 
-const fn yes() -> bool {
+const fn default_true() -> bool {
     true
 }
 
-fn usual_state() -> PathBuf {
+fn default_state_path() -> PathBuf {
     "/var/lib/strongroom-station/state".into()
 }
 
-fn usual_mounts() -> PathBuf {
+fn default_mounts_path() -> PathBuf {
     "/run/strongroom-bays".into()
 }
 
-fn usual_wall() -> SocketAddr {
+fn default_wall_address() -> SocketAddr {
     (Ipv4Addr::LOCALHOST, 8470).into()
 }
 
-const fn usual_columns() -> u8 {
+const fn default_column_count() -> u8 {
     5
 }
 
@@ -238,7 +215,7 @@ mod tests {
             ("[[model]]\nname = 'm'\npaths = ['(']", "group"),
             ("[[model]]\nname = 'm'\npaths = ['a']\nusb-ids = ['12:34']", "12:34"),
         ] {
-            let told = parse(text).expect_err(text).message().english();
+            let told = parse(text).expect_err(text).message().render_english();
             assert!(told.contains(expected), "{told}");
         }
     }

@@ -21,7 +21,7 @@ use crate::board::{Phase, Progress, Shared};
 use crate::card::Card;
 use crate::clearing::{self, Conditions, Witnessed};
 use crate::journal::{self, DockingRow, Id};
-use crate::link::{Confirmed, Missed, logged};
+use crate::link::{Confirmed, Missed, log_journal_write_error};
 use crate::plan::{self, PlannedFile};
 use crate::roster::Claims;
 use crate::service::Service;
@@ -98,13 +98,13 @@ impl Docking {
                 serials: note.serials.clone(),
                 registered_as: None,
             };
-            let camera = roster.camera(&said);
+            let camera = roster.identify_camera(&said);
             Claims {
                 registered_as: (camera.is_registered && !camera.is_disputed).then(|| camera.device.to_string()),
                 ..said
             }
         };
-        let own_offset_ms = service.link.contact().clock_offset_ms;
+        let own_offset_ms = service.link.contact_state().clock_offset_ms;
         let taking = |(planned, earlier): (PlannedFile, _)| Taking {
             claims: claims(planned.number.clone()),
             planned,
@@ -120,7 +120,7 @@ impl Docking {
         };
         let files: Vec<_> = files.into_iter().map(taking).collect();
         Self {
-            sealings: files.iter().map(|file| roster.camera(&file.claims).sealings).max().unwrap_or(0),
+            sealings: files.iter().map(|file| roster.identify_camera(&file.claims).sealings).max().unwrap_or(0),
             claims: claims(plan::most_common(files.iter().filter_map(|file| file.claims.named.as_ref())).cloned()),
             offset_ms: note.offset_ms.filter(|_| service.link.has_good_clock()),
             key: (service.link.client().now().plus_ms(own_offset_ms.unwrap_or(0).saturating_neg()), journal::new_id()),
@@ -134,80 +134,80 @@ impl Docking {
     }
 
     /// Copies and checks what is new. Afterwards the camera may leave.
-    pub(crate) fn read(&mut self) {
+    pub(crate) fn spool_new_files(&mut self) {
         if self.claims != Claims::default() {
-            self.service.board.forget(&self.claims);
-            self.progress().claims = Some(self.claims.clone());
+            self.service.board.forget_departed_camera(&self.claims);
+            self.lock_progress().claims = Some(self.claims.clone());
         }
-        self.assess_camera();
-        if self.progress().troubles.contains_key(&Trouble::Secret) {
+        self.update_camera_troubles();
+        if self.lock_progress().troubles.contains_key(&Trouble::Secret) {
             // The secrecy office examines a camera before it gives it back, but not the copies in a folder.
             for file in self.files.drain(..).filter(|_| self.source.card.is_none()) {
-                logged(
-                    reading::identify(&file.planned.found, &file.claims)
-                        .and_then(|(id, _)| self.service.spool.note_suspect(&id)),
+                log_journal_write_error(
+                    reading::compute_file_id_and_state(&file.planned.found, &file.claims)
+                        .and_then(|(id, _)| self.service.spool.note_suspected_secret(&id)),
                 );
             }
-            return self.progress().enter(Phase::Waiting);
+            return self.lock_progress().enter_phase(Phase::Waiting);
         }
         let mut files = std::mem::take(&mut self.files);
-        files.iter_mut().for_each(|file| self.identify(file));
+        files.iter_mut().for_each(|file| self.identify_file_in_spool(file));
         // A card that was pulled lists as empty, which must not become a docking without recordings.
-        if self.is_present() {
+        if self.is_source_present() {
             // A folder keeps its files for months, and shows them again after each start.
             if self.source.card.is_some() || files.iter().any(|file| !file.was_sealed) {
-                self.record(&files);
+                self.write_docking_row(&files);
             }
-            self.take_all(&mut files);
+            self.spool_and_verify_files(&mut files);
         }
         self.files = files;
-        self.publish();
-        if !self.is_present() {
-            self.progress().note(Trouble::Unplugged, Message::none());
+        self.publish_taken_ids();
+        if !self.is_source_present() {
+            self.lock_progress().note_trouble(Trouble::Unplugged, Message::none());
         }
-        self.note_left();
-        self.progress().enter(Phase::Waiting);
+        self.store_unsaved_count();
+        self.lock_progress().enter_phase(Phase::Waiting);
     }
 
     /// Goes on as far as it can without waiting for uploads. Returns whether nothing is left to do.
-    pub(crate) fn advance(&mut self) -> bool {
+    pub(crate) fn confirm_and_clear_if_ready(&mut self) -> bool {
         if self.source.clears && Instant::now() < self.source.clears_at {
             return false;
         }
         let mut files = std::mem::take(&mut self.files);
-        let is_sealed = self.are_sealed(&files[self.settled_count..]);
+        let is_sealed = self.are_all_uploads_done(&files[self.settled_count..]);
         while is_sealed
             && self.settled_count < files.len()
-            && self.is_present()
-            && self.settle(&mut files[self.settled_count])
+            && self.is_source_present()
+            && self.confirm_or_retake_file(&mut files[self.settled_count])
         {
             self.settled_count += 1;
         }
         self.files = files;
-        self.assess_camera();
-        let is_done = self.settled_count == self.files.len() && self.clear();
+        self.update_camera_troubles();
+        let is_done = self.settled_count == self.files.len() && self.clear_source_if_allowed();
         // Also when it was cleared: a deleted file can still be read from its card.
         for file in self.files.iter().filter(|file| is_done && file.is_removed) {
-            let mut progress = self.progress();
-            progress.note(Trouble::Removed, Message::text(&file.planned.found.within));
+            let mut progress = self.lock_progress();
+            progress.note_trouble(Trouble::Removed, Message::text(&file.planned.found.within));
             progress.ids.retain(|id| file.taken.as_ref().is_none_or(|(own, _)| own != id));
         }
-        self.progress().enter(Phase::Waiting);
+        self.lock_progress().enter_phase(Phase::Waiting);
         is_done
     }
 
-    pub(crate) fn is_present(&self) -> bool {
+    pub(crate) fn is_source_present(&self) -> bool {
         self.source.card.as_ref().is_none_or(Card::is_present)
     }
 
     /// The files that it has taken, with their digests.
-    pub(crate) fn taken(&self) -> impl Iterator<Item = (&Path, ItemDigest)> {
+    pub(crate) fn taken_files_with_digests(&self) -> impl Iterator<Item = (&Path, ItemDigest)> {
         self.files.iter().filter_map(|file| Some((file.planned.found.path.as_path(), file.taken.as_ref()?.1)))
     }
 
-    fn record(&self, files: &[Taking]) {
+    fn write_docking_row(&self, files: &[Taking]) {
         let recordings = files.iter().filter(|file| !file.planned.found.is_companion);
-        let to_send = (recordings.filter(|file| !file.was_sealed).count() as u64).max(self.unlisted());
+        let to_send = (recordings.filter(|file| !file.was_sealed).count() as u64).max(self.unreadable_flag_as_count());
         let card = self.source.card.as_ref();
         let free =
             card.filter(|card| card.note.volumes.len() == 1).and_then(|card| rustix::fs::statvfs(&card.root).ok());
@@ -225,26 +225,26 @@ impl Docking {
             entered_as: None,
             via_folder: card.is_none(),
         };
-        if let Err(error) = self.service.link.open_docking(row) {
-            self.progress().note(Trouble::SpoolFailed, Message::prose(error));
+        if let Err(error) = self.service.link.store_new_docking(row) {
+            self.lock_progress().note_trouble(Trouble::SpoolFailed, Message::english_prose(error));
         }
     }
 
     /// The roster can change while a card waits, so this is judged again before it is cleared.
-    fn assess_camera(&self) {
+    fn update_camera_troubles(&self) {
         let Some(roster) = self.service.link.roster() else { return };
         let claims: BTreeSet<_> = self.files.iter().map(|file| &file.claims).chain([&self.claims]).collect();
-        let cameras: Vec<_> = claims.into_iter().map(|claims| roster.camera(claims)).collect();
+        let cameras: Vec<_> = claims.into_iter().map(|claims| roster.identify_camera(claims)).collect();
         let devices: BTreeSet<_> = cameras.iter().map(|camera| camera.device.as_str()).collect();
         let has_files = !self.files.is_empty();
-        let mut progress = self.progress();
+        let mut progress = self.lock_progress();
         for (trouble, holds) in [
             (Trouble::Unregistered, has_files && cameras.iter().any(|camera| !camera.is_registered)),
             (Trouble::Disputed, devices.len() > 1 || cameras.iter().any(|camera| camera.is_disputed)),
             (Trouble::Secret, cameras.iter().any(|camera| camera.is_secret)),
         ] {
             if holds {
-                progress.note(trouble, Message::text(devices.iter().copied().collect::<Vec<_>>().join(" ")));
+                progress.note_trouble(trouble, Message::text(devices.iter().copied().collect::<Vec<_>>().join(" ")));
             } else if trouble != Trouble::Secret {
                 progress.troubles.remove(&trouble);
             }
@@ -252,23 +252,23 @@ impl Docking {
     }
 
     /// Whether none of these waits for its upload.
-    fn are_sealed(&self, files: &[Taking]) -> bool {
+    fn are_all_uploads_done(&self, files: &[Taking]) -> bool {
         let mut ids = files.iter().rev().filter_map(|file| file.taken.as_ref()).map(|(id, _)| id);
-        self.service
-            .spool
-            .look(|slots| ids.all(|id| slots.get(id).is_none_or(|slot| slot.is_sealed() || slot.is_damaged())))
+        self.service.spool.with_all_entries(|slots| {
+            ids.all(|id| slots.get(id).is_none_or(|slot| slot.is_sealed() || slot.is_damaged()))
+        })
     }
 
     /// Has the cluster confirm a file, and takes it again if it has lost it. Returns whether the file needs nothing more.
-    fn settle(&self, file: &mut Taking) -> bool {
+    fn confirm_or_retake_file(&self, file: &mut Taking) -> bool {
         let Service { spool, link, runtime, .. } = &*self.service;
         let Some((id, blake3)) = file.taken.clone() else { return true };
-        let Some(known) = spool.find(&id).filter(|known| known.blake3 == blake3) else {
-            return self.retake(file, None);
+        let Some(known) = spool.find_remembered_file(&id).filter(|known| known.blake3 == blake3) else {
+            return self.retake_file_or_give_up(file, None);
         };
         let Some(item) = known.item else { return false };
         file.is_removed = known.is_removed;
-        let reads_back = self.source.clears && self.progress().troubles.is_empty();
+        let reads_back = self.source.clears && self.lock_progress().troubles.is_empty();
         if !reads_back && !file.was_sealed {
             return true;
         }
@@ -276,12 +276,12 @@ impl Docking {
             return false;
         }
         if reads_back {
-            self.progress().enter(Phase::Clearing);
+            self.lock_progress().enter_phase(Phase::Clearing);
         }
         let confirm = async {
-            match link.confirm(item, reads_back).await? {
+            match link.confirm_item_stored(item, reads_back).await? {
                 Confirmed::Gone { is_removed: is_removed @ true, .. } if reads_back => {
-                    let gone = link.look_up(blake3).await?.filter(|(_, is_gone)| *is_gone);
+                    let gone = link.find_item_by_digest(blake3).await?.filter(|(_, is_gone)| *is_gone);
                     Ok(Confirmed::Gone { is_removed, of: gone.map(|(item, _)| (item, blake3)) })
                 }
                 confirmed => Ok(confirmed),
@@ -289,21 +289,23 @@ impl Docking {
         };
         match runtime.block_on(confirm) {
             Ok(Confirmed::Lost(recovers))
-                if file.retakes < RETAKES_MAX && spool.send_again(&id, recovers).unwrap_or(false) =>
+                if file.retakes < RETAKES_MAX && spool.reset_and_queue_for_resend(&id, recovers).unwrap_or(false) =>
             {
                 file.retakes += 1;
                 return false;
             }
-            Ok(Confirmed::Lost(recovers)) => return self.retake(file, recovers),
+            Ok(Confirmed::Lost(recovers)) => return self.retake_file_or_give_up(file, recovers),
             // This is the last copy of a disposed item, so people decide on it before it is cleared.
-            Ok(Confirmed::Gone { is_removed: false, .. }) if reads_back => return self.retake(file, None),
+            Ok(Confirmed::Gone { is_removed: false, .. }) if reads_back => {
+                return self.retake_file_or_give_up(file, None);
+            }
             Ok(confirmed) => {
                 file.is_removed |= matches!(confirmed, Confirmed::Gone { is_removed: true, .. });
                 file.confirmed = reads_back.then_some(confirmed);
             }
-            Err(Missed::Refused(why)) => self.progress().note(Trouble::Refused, why),
+            Err(Missed::Refused(why)) => self.lock_progress().note_trouble(Trouble::Refused, why),
             Err(Missed::Outage) => {
-                link.doubt();
+                link.mark_contact_check_due();
                 return false;
             }
         }
@@ -311,30 +313,31 @@ impl Docking {
     }
 
     /// Returns whether it has given up.
-    fn retake(&self, file: &mut Taking, recovers: Option<ItemId>) -> bool {
+    fn retake_file_or_give_up(&self, file: &mut Taking, recovers: Option<ItemId>) -> bool {
         let before = file.taken.take().map(|(id, _)| id);
-        self.progress().ids.retain(|id| Some(id) != before.as_ref());
+        self.lock_progress().ids.retain(|id| Some(id) != before.as_ref());
         (file.is_read, file.was_sealed, file.retakes) = (false, false, file.retakes + 1);
         if file.retakes > RETAKES_MAX {
-            self.progress().note(Trouble::Refused, msg!("station-file-not-kept", path = file.planned.found.within));
+            self.lock_progress()
+                .note_trouble(Trouble::Refused, msg!("station-file-not-kept", path = file.planned.found.within));
         } else {
-            self.progress().enter(Phase::Reading);
-            self.take_anew(file, recovers);
+            self.lock_progress().enter_phase(Phase::Reading);
+            self.spool_file_again(file, recovers);
         }
         file.taken.is_none()
     }
 
     /// Clears the source, if it may. Returns false where it has to wait for the cluster.
-    fn clear(&self) -> bool {
+    fn clear_source_if_allowed(&self) -> bool {
         let Service { link, runtime, .. } = &*self.service;
         let has_policy = link.cluster.has_policy;
         if self.source.clears && !has_policy && !self.files.is_empty() {
-            self.progress().note(Trouble::NotCleared, msg!("station-clears-without-policy"));
+            self.lock_progress().note_trouble(Trouble::NotCleared, msg!("station-clears-without-policy"));
         }
         let conditions = Conditions {
             is_switched_on: self.source.clears,
             has_policy,
-            has_trouble: !self.progress().troubles.is_empty(),
+            has_trouble: !self.lock_progress().troubles.is_empty(),
         };
         let witnessed = self.files.iter().map(|file| Witnessed {
             path: &file.planned.found.path,
@@ -343,64 +346,67 @@ impl Docking {
             confirmed: file.confirmed.as_ref(),
             is_clearable: file.planned.is_clearable,
         });
-        let Some(clearing) = clearing::decide(conditions, witnessed).filter(|_| self.is_present()) else { return true };
+        let Some(clearing) = clearing::plan_clearing(conditions, witnessed).filter(|_| self.is_source_present()) else {
+            return true;
+        };
         if !link.is_online() {
             return false;
         }
-        self.progress().enter(Phase::Clearing);
-        let device = link.roster().unwrap_or_default().camera(&self.claims).device;
-        match runtime.block_on(link.permit(&self.key.1, &device, &clearing.items())) {
+        self.lock_progress().enter_phase(Phase::Clearing);
+        let device = link.roster().unwrap_or_default().identify_camera(&self.claims).device;
+        match runtime.block_on(link.request_clearing_permit(&self.key.1, &device, &clearing.item_ids())) {
             Ok(()) => {}
             Err(Missed::Refused(why)) => {
-                self.progress().note(Trouble::NotCleared, why);
+                self.lock_progress().note_trouble(Trouble::NotCleared, why);
                 return true;
             }
             Err(Missed::Outage) => {
-                link.doubt();
+                link.mark_contact_check_due();
                 return false;
             }
         }
         let mut deleted = 0;
-        let mut delete = || clearing.carry_out(|| self.is_present(), &mut deleted);
+        let mut delete = || clearing.delete_files(|| self.is_source_present(), &mut deleted);
         let done = link.update_docking(&self.key, |row| row.deleted = None).and_then(|()| match &self.source.card {
-            Some(card) => card.while_writable(delete),
+            Some(card) => card.run_while_writable(delete),
             None => delete(),
         });
         tracing::info!(bay = self.source.bay, %device, deleted, error = done.as_ref().err().map(tracing::field::display), "cleared");
         match done {
             Ok(()) => {
-                logged(link.update_docking(&self.key, |row| row.deleted = Some(deleted)));
-                self.progress().deleted = deleted;
+                log_journal_write_error(link.update_docking(&self.key, |row| row.deleted = Some(deleted)));
+                self.lock_progress().deleted = deleted;
             }
-            Err(error) => self.progress().note(Trouble::NotCleared, Message::prose(error)),
+            Err(error) => self.lock_progress().note_trouble(Trouble::NotCleared, Message::english_prose(error)),
         }
         true
     }
 
-    fn note_left(&self) {
-        let left = self.left();
-        logged(self.service.link.update_docking(&self.key, |row| row.left = left));
+    fn store_unsaved_count(&self) {
+        let left = self.unsaved_recording_count();
+        log_journal_write_error(self.service.link.update_docking(&self.key, |row| row.left = left));
     }
 
     /// Recordings that are neither in the spool nor in the cluster.
-    fn left(&self) -> u64 {
+    fn unsaved_recording_count(&self) -> u64 {
         let is_safe = |file: &Taking| {
-            file.was_sealed || file.taken.as_ref().is_some_and(|(id, _)| self.service.spool.is_safe(id))
+            file.was_sealed
+                || file.taken.as_ref().is_some_and(|(id, _)| self.service.spool.has_receipt_or_intact_copy(id))
         };
         let left = self.files.iter().filter(|file| !file.planned.found.is_companion && !is_safe(file));
-        (left.count() as u64).max(self.unlisted())
+        (left.count() as u64).max(self.unreadable_flag_as_count())
     }
 
     /// A listing that failed counts as one recording.
-    fn unlisted(&self) -> u64 {
-        self.progress().troubles.contains_key(&Trouble::Unreadable).into()
+    fn unreadable_flag_as_count(&self) -> u64 {
+        self.lock_progress().troubles.contains_key(&Trouble::Unreadable).into()
     }
 
-    fn publish(&self) {
-        self.progress().ids = self.files.iter().filter_map(|file| Some(file.taken.as_ref()?.0.clone())).collect();
+    fn publish_taken_ids(&self) {
+        self.lock_progress().ids = self.files.iter().filter_map(|file| Some(file.taken.as_ref()?.0.clone())).collect();
     }
 
-    fn progress(&self) -> MutexGuard<'_, Progress> {
+    fn lock_progress(&self) -> MutexGuard<'_, Progress> {
         lock(&self.progress)
     }
 }
@@ -409,16 +415,16 @@ impl Drop for Docking {
     fn drop(&mut self) {
         let (spool, mut is_short) = (&self.service.spool, false);
         for file in &mut self.files {
-            if let Some((id, _)) = file.taken.take_if(|(id, _)| !spool.is_safe(id)) {
-                spool.forget_source(&id);
+            if let Some((id, _)) = file.taken.take_if(|(id, _)| !spool.has_receipt_or_intact_copy(id)) {
+                spool.forget_entry_without_copy(&id);
                 is_short = true;
             }
         }
         if is_short {
-            self.publish();
-            self.progress().note(Trouble::Unplugged, Message::none());
+            self.publish_taken_ids();
+            self.lock_progress().note_trouble(Trouble::Unplugged, Message::none());
         }
-        self.note_left();
+        self.store_unsaved_count();
         self.service.link.close_docking(&self.key);
     }
 }

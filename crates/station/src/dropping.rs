@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use tokio::task::block_in_place;
 
 use crate::journal::Id;
-use crate::link::{Confirmed, Missed, logged};
+use crate::link::{Confirmed, Missed, log_journal_write_error};
 use crate::service::Service;
 
 /// So much of the spool is kept free while the cluster answers, for the next outage.
@@ -23,27 +23,35 @@ impl Droppable<'_> {
 
 /// Asks the cluster about a sealed copy. A lost item is sent again, and a disposed or removed one is dropped.
 /// With `is_spare` it is dropped too where the cluster has read these very bytes back.
-pub(crate) async fn review(service: &Service, id: &str, is_spare: bool) -> Result<(), Missed> {
-    if is_stored(service, id, is_spare).await? && is_spare {
-        logged(block_in_place(|| service.spool.retire(&Droppable(id))));
+pub(crate) async fn reconcile_and_drop_if_spare(service: &Service, id: &str, is_spare: bool) -> Result<(), Missed> {
+    if confirm_resend_or_drop(service, id, is_spare).await? && is_spare {
+        log_journal_write_error(block_in_place(|| service.spool.drop_sealed_copy(&Droppable(id))));
     }
     Ok(())
 }
 
-/// As [`review`] with a read-back, of a copy that stays.
-pub(crate) async fn check(service: &Service, id: &str) -> Result<(), Missed> {
-    is_stored(service, id, true).await.map(drop)
+/// As [`reconcile_and_drop_if_spare`] with a read-back, of a copy that stays.
+pub(crate) async fn reconcile_with_read_back(service: &Service, id: &str) -> Result<(), Missed> {
+    confirm_resend_or_drop(service, id, true).await.map(drop)
 }
 
-async fn is_stored(Service { link, spool, .. }: &Service, id: &str, reads_back: bool) -> Result<bool, Missed> {
-    let Some((known, item)) = spool.find(id).and_then(|known| Some((known, known.item?))) else { return Ok(false) };
+async fn confirm_resend_or_drop(
+    Service { link, spool, .. }: &Service,
+    id: &str,
+    reads_back: bool,
+) -> Result<bool, Missed> {
+    let Some((known, item)) = spool.find_remembered_file(id).and_then(|known| Some((known, known.item?))) else {
+        return Ok(false);
+    };
     if !link.is_online() {
         return Err(Missed::Outage);
     }
-    match link.confirm(item, reads_back).await? {
+    match link.confirm_item_stored(item, reads_back).await? {
         Confirmed::Stored(receipt) => return Ok(receipt.blake3 == known.blake3),
-        Confirmed::Lost(recovers) => logged(block_in_place(|| spool.send_again(id, recovers)).map(drop)),
-        Confirmed::Gone { .. } => logged(block_in_place(|| spool.retire(&Droppable(id)))),
+        Confirmed::Lost(recovers) => {
+            log_journal_write_error(block_in_place(|| spool.reset_and_queue_for_resend(id, recovers)).map(drop))
+        }
+        Confirmed::Gone { .. } => log_journal_write_error(block_in_place(|| spool.drop_sealed_copy(&Droppable(id)))),
     }
     Ok(false)
 }
@@ -52,22 +60,23 @@ async fn is_stored(Service { link, spool, .. }: &Service, id: &str, reads_back: 
 pub(crate) async fn make_room(service: &Service, size_bytes: u64) -> bool {
     let mut tried = BTreeSet::<Id>::new();
     loop {
-        let Ok(room) = block_in_place(|| service.spool.room()) else { return false };
+        let Ok(room) = block_in_place(|| service.spool.measure_space()) else { return false };
         if size_bytes <= room.free_bytes {
             return true;
         }
-        let oldest = service.spool.oldest_sealed(&tried).filter(|_| size_bytes <= room.free_bytes + room.sealed_bytes);
+        let oldest =
+            service.spool.oldest_sealed_entry_id(&tried).filter(|_| size_bytes <= room.free_bytes + room.sealed_bytes);
         let Some(id) = oldest else { return false };
-        if let Err(Missed::Outage) = review(service, &id, true).await {
-            service.link.doubt();
+        if let Err(Missed::Outage) = reconcile_and_drop_if_spare(service, &id, true).await {
+            service.link.mark_contact_check_due();
             return false;
         }
         tried.insert(id);
     }
 }
 
-pub(crate) async fn keep_room(service: &Service) {
-    if let Ok(room) = block_in_place(|| service.spool.room()) {
+pub(crate) async fn drop_copies_to_restore_reserve(service: &Service) {
+    if let Ok(room) = block_in_place(|| service.spool.measure_space()) {
         let wanted_bytes = room.free_bytes.saturating_add(room.stored_bytes) / FREE_SHARE;
         make_room(service, wanted_bytes.min(room.free_bytes + room.sealed_bytes)).await;
     }

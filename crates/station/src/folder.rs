@@ -17,7 +17,7 @@ use crate::config::Folder;
 use crate::docking::{Docking, Source};
 use crate::plan::{self, PlannedFile};
 use crate::service::Service;
-use crate::{bay, lock, reading, spawn};
+use crate::{bay, lock, reading, spawn_detached_thread};
 
 /// Endings under which programs write a file before they rename it.
 const TEMPORARY: [&str; 11] =
@@ -57,10 +57,10 @@ enum Step {
     Foreign,
 }
 
-pub(crate) fn watch(service: &Arc<Service>) {
+pub(crate) fn spawn_folder_watchers(service: &Arc<Service>) {
     for index in 0..service.config.folders.len() {
         let service = Arc::clone(service);
-        spawn(move || {
+        spawn_detached_thread(move || {
             let (folder, scan) = (&service.config.folders[index], Progress::new(Phase::Scanning));
             let mut watch = Watch {
                 service: &service,
@@ -71,10 +71,10 @@ pub(crate) fn watch(service: &Arc<Service>) {
                 failed: Vec::new(),
             };
             loop {
-                watch.show(None);
-                watch.scan();
-                watch.advance();
-                watch.show(None);
+                watch.publish_progress_to_board(None);
+                watch.scan_and_take_files();
+                watch.advance_dockings();
+                watch.publish_progress_to_board(None);
                 std::thread::sleep(folder.scan.duration().max(SCAN_MIN));
             }
         });
@@ -82,13 +82,13 @@ pub(crate) fn watch(service: &Arc<Service>) {
 }
 
 impl Watch<'_> {
-    fn scan(&mut self) {
-        lock(&self.scan).enter(Phase::Scanning);
+    fn scan_and_take_files(&mut self) {
+        lock(&self.scan).enter_phase(Phase::Scanning);
         let mut troubles = BTreeMap::new();
-        let listed = self.list(&mut troubles);
+        let listed = self.list_file_states(&mut troubles);
         // After the listing, because a share can go while it is listed.
-        let ready = match self.check_share() {
-            Ok(()) => self.note(listed),
+        let ready = match self.check_share_mounted() {
+            Ok(()) => self.update_seen_and_find_settled(listed),
             Err(error) => {
                 troubles =
                     [(Trouble::ShareLost, msg!("with-remark", subject = self.folder.path.display(), remark = error))]
@@ -96,35 +96,36 @@ impl Watch<'_> {
                 HashSet::new()
             }
         };
-        let is_revoked = self.service.link.contact().is_revoked;
+        let is_revoked = self.service.link.contact_state().is_revoked;
         troubles.extend(is_revoked.then(|| (Trouble::Revoked, Message::none())));
-        let cameras = if is_revoked { BTreeMap::new() } else { self.plan(&ready) };
+        let cameras = if is_revoked { BTreeMap::new() } else { self.plan_and_mark_files_by_camera(&ready) };
         let foreign = self.seen.iter().filter(|(_, seen)| seen.step == Step::Foreign).map(|(path, _)| path);
         let (count, first) = (foreign.clone().count(), foreign.min());
         troubles
             .extend(first.map(|path| (Trouble::Foreign, msg!("station-folder-foreign", count, path = path.display()))));
         let mut scan = lock(&self.scan);
         scan.troubles = troubles;
-        scan.enter(Phase::Waiting);
+        scan.enter_phase(Phase::Waiting);
         drop(scan);
         if !cameras.is_empty() {
             bay::refresh_roster(self.service);
         }
-        cameras.into_values().for_each(|files| self.take(files));
+        cameras.into_values().for_each(|files| self.start_docking_for_files(files));
     }
 
     /// Every file with how it looks. None is opened.
-    fn list(&self, troubles: &mut BTreeMap<Trouble, Message>) -> HashMap<PathBuf, FileState> {
+    fn list_file_states(&self, troubles: &mut BTreeMap<Trouble, Message>) -> HashMap<PathBuf, FileState> {
         let mut listed = HashMap::new();
-        let found = card::look_at(std::slice::from_ref(&self.folder.path), None, &mut |path, metadata| {
-            lock(&self.scan).moved_at = Instant::now();
-            if listed.len() == FILES_MAX {
-                troubles.insert(Trouble::Unreadable, msg!("station-folder-too-large", max = FILES_MAX));
-            } else if !self.is_ignored(path) {
-                listed.insert(path.to_owned(), FileState::of(metadata));
-            }
-            false
-        });
+        let found =
+            card::find_footage_filtered(std::slice::from_ref(&self.folder.path), None, &mut |path, metadata| {
+                lock(&self.scan).moved_at = Instant::now();
+                if listed.len() == FILES_MAX {
+                    troubles.insert(Trouble::Unreadable, msg!("station-folder-too-large", max = FILES_MAX));
+                } else if !self.is_ignored(path) {
+                    listed.insert(path.to_owned(), FileState::from_metadata(metadata));
+                }
+                false
+            });
         let unread = found.unread.iter().find(|(path, _)| !self.is_ignored(path));
         troubles.extend(unread.map(|(_, why)| (Trouble::Unreadable, why.clone())));
         listed
@@ -141,7 +142,7 @@ impl Watch<'_> {
     }
 
     /// A share that is not mounted is an empty folder. Only our own drop folder is empty as a rule.
-    fn check_share(&self) -> io::Result<()> {
+    fn check_share_mounted(&self) -> io::Result<()> {
         let is_empty = fs::read_dir(&self.folder.path)?.next().is_none();
         match &self.folder.marker {
             Some(marker) => {
@@ -154,7 +155,7 @@ impl Watch<'_> {
     }
 
     /// Compares a listing with the one before. Returns the files of each name of which one is new and all stand still.
-    fn note(&mut self, listed: HashMap<PathBuf, FileState>) -> HashSet<PathBuf> {
+    fn update_seen_and_find_settled(&mut self, listed: HashMap<PathBuf, FileState>) -> HashSet<PathBuf> {
         self.seen.retain(|path, _| listed.contains_key(path));
         for (path, state) in listed {
             let fresh = |taken| Seen { state, since: Instant::now(), step: Step::Settling(1), taken };
@@ -179,39 +180,43 @@ impl Watch<'_> {
     }
 
     /// Plans which of these files to take, by camera.
-    fn plan(&mut self, ready: &HashSet<PathBuf>) -> BTreeMap<Option<String>, Vec<PlannedFile>> {
+    fn plan_and_mark_files_by_camera(
+        &mut self,
+        ready: &HashSet<PathBuf>,
+    ) -> BTreeMap<Option<String>, Vec<PlannedFile>> {
         let mut cameras = BTreeMap::<_, Vec<_>>::new();
         if ready.is_empty() {
             return cameras;
         }
-        let mut found =
-            card::look_at(std::slice::from_ref(&self.folder.path), None, &mut |path, _| ready.contains(path));
+        let mut found = card::find_footage_filtered(std::slice::from_ref(&self.folder.path), None, &mut |path, _| {
+            ready.contains(path)
+        });
         found.files.retain(|file| ready.contains(&file.path));
-        plan::take_named(&mut found, &self.folder.path, &self.service.config.models);
+        plan::include_files_named_by_model(&mut found, &self.folder.path, &self.service.config.models);
         let mut waiting = HashSet::new();
         for path in found.skipped.values().flatten() {
-            self.set(path, Step::Done);
+            self.set_file_step(path, Step::Done);
         }
-        for mut file in plan::of_files(found.files, &self.service.config.models) {
+        for mut file in plan::plan_files(found.files, &self.service.config.models) {
             lock(&self.scan).moved_at = Instant::now();
             let path = file.found.path.clone();
             let Some(Step::Settling(times)) = self.seen.get(&path).map(|seen| seen.step) else { continue };
             file.is_clearable |= self.folder.device.is_some();
             if file.number.is_none() && self.folder.device.is_none() {
                 // A dock has logs of its own.
-                self.set(&path, if file.found.is_companion { Step::Done } else { Step::Foreign });
-            } else if times < PATIENCE && !file.found.is_companion && is_unfinished(&file) {
-                self.set(&path, Step::Settling(PATIENCE));
+                self.set_file_step(&path, if file.found.is_companion { Step::Done } else { Step::Foreign });
+            } else if times < PATIENCE && !file.found.is_companion && is_unfinished_recording(&file) {
+                self.set_file_step(&path, Step::Settling(PATIENCE));
                 waiting.insert(path);
             } else if file.film.as_ref().is_none_or(|film| !waiting.contains(&film.path)) {
-                self.set(&path, Step::Done);
+                self.set_file_step(&path, Step::Done);
                 cameras.entry(file.number.clone()).or_default().push(file);
             }
         }
         cameras
     }
 
-    fn take(&mut self, files: Vec<PlannedFile>) {
+    fn start_docking_for_files(&mut self, files: Vec<PlannedFile>) {
         let paths: Vec<_> = files.iter().map(|file| file.found.path.clone()).collect();
         let earlier = |file: &PlannedFile| self.seen.get(&file.found.path).and_then(|seen| seen.taken);
         let files =
@@ -224,27 +229,27 @@ impl Watch<'_> {
             clears_at: Instant::now() + self.folder.settle.duration().min(SETTLE_MAX) * PATIENCE,
         };
         let mut docking = Docking::new(self.service, source, files, Progress::new(Phase::Reading));
-        self.show(Some(&docking.progress));
-        docking.read();
-        for (path, blake3) in docking.taken() {
+        self.publish_progress_to_board(Some(&docking.progress));
+        docking.spool_new_files();
+        for (path, blake3) in docking.taken_files_with_digests() {
             self.seen.get_mut(path).into_iter().for_each(|seen| seen.taken = Some(blake3));
         }
         // The share may have gone while they were read. What met trouble waits for the end of its docking.
         if lock(&docking.progress).troubles.is_empty() {
-            let taken: HashSet<_> = docking.taken().map(|(path, _)| path).collect();
+            let taken: HashSet<_> = docking.taken_files_with_digests().map(|(path, _)| path).collect();
             paths
                 .iter()
                 .filter(|path| !taken.contains(path.as_path()))
-                .for_each(|path| self.set(path, Step::Settling(1)));
+                .for_each(|path| self.set_file_step(path, Step::Settling(1)));
         }
         self.dockings.push((docking, paths));
     }
 
     /// Files that a docking leaves undone are tried again later.
-    fn advance(&mut self) {
+    fn advance_dockings(&mut self) {
         let retry = self.folder.settle.duration().saturating_mul(PATIENCE);
         self.failed.retain(|(at, _)| at.elapsed() < retry);
-        for (docking, paths) in self.dockings.extract_if(.., |(docking, _)| docking.advance()) {
+        for (docking, paths) in self.dockings.extract_if(.., |(docking, _)| docking.confirm_and_clear_if_ready()) {
             let progress = lock(&docking.progress);
             let is_red = !progress.troubles.is_empty();
             self.failed.extend(is_red.then(|| (Instant::now(), Arc::clone(&docking.progress))));
@@ -258,19 +263,19 @@ impl Watch<'_> {
         }
     }
 
-    fn set(&mut self, path: &Path, step: Step) {
+    fn set_file_step(&mut self, path: &Path, step: Step) {
         self.seen.get_mut(path).into_iter().for_each(|seen| seen.step = step);
     }
 
-    fn show(&self, newest: Option<&Shared>) {
+    fn publish_progress_to_board(&self, newest: Option<&Shared>) {
         let failed = self.failed.iter().map(|(_, progress)| progress);
         let shown = failed.chain(self.dockings.iter().map(|(docking, _)| &docking.progress)).chain(newest);
-        self.service.board.show(&self.folder.name, shown.chain([&self.scan]).cloned().collect());
+        self.service.board.set_bay_progress(&self.folder.name, shown.chain([&self.scan]).cloned().collect());
     }
 }
 
-fn is_unfinished(file: &PlannedFile) -> bool {
-    let read =
-        reading::open(&file.found.path).and_then(|source| Ok(file.describe((&source, None), &source.metadata()?)));
+fn is_unfinished_recording(file: &PlannedFile) -> bool {
+    let read = reading::open_regular_file(&file.found.path)
+        .and_then(|source| Ok(file.read_file_description((&source, None), &source.metadata()?)));
     read.is_ok_and(|read| read.facts.findings.contains(&Finding::Unfinished))
 }

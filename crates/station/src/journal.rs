@@ -133,12 +133,12 @@ pub(crate) fn new_id() -> Id {
     hex::encode(rand::random::<[u8; 16]>())
 }
 
-pub(crate) fn write(path: &Path, row: &impl minicbor::Encode<()>) -> io::Result<()> {
-    file::replace(path, &rows::encode(row))
+pub(crate) fn write_row(path: &Path, row: &impl minicbor::Encode<()>) -> io::Result<()> {
+    file::replace_atomically(path, &rows::encode(row))
 }
 
 /// None where there is no such file.
-pub(crate) fn read<T: for<'a> minicbor::Decode<'a, ()>>(path: &Path) -> io::Result<Option<T>> {
+pub(crate) fn read_row<T: for<'a> minicbor::Decode<'a, ()>>(path: &Path) -> io::Result<Option<T>> {
     match fs::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         bytes => minicbor::decode(&bytes?).map(Some).map_err(io::Error::other),
@@ -146,7 +146,7 @@ pub(crate) fn read<T: for<'a> minicbor::Decode<'a, ()>>(path: &Path) -> io::Resu
 }
 
 /// The files of a folder that have this ending.
-pub(crate) fn list(folder: &Path, ending: &str) -> io::Result<Vec<PathBuf>> {
+pub(crate) fn list_files_with_extension(folder: &Path, ending: &str) -> io::Result<Vec<PathBuf>> {
     let mut paths = fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
     paths.retain(|path| path.extension().is_some_and(|own| own == ending));
     Ok(paths)

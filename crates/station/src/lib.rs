@@ -14,6 +14,7 @@
 
 pub mod config;
 pub mod model;
+mod parsed;
 pub mod plan;
 pub mod usb;
 
@@ -61,17 +62,17 @@ pub struct ClusterConnection {
 pub async fn run(config: Config, cluster: ClusterConnection) -> Result<Infallible, Failure> {
     let service = Arc::new(Service::open(config, cluster)?);
     let listener = wall::listen(&service.config).await?;
-    bay::watch(&service);
-    folder::watch(&service);
-    tokio::spawn(Arc::clone(service.link.client().certificate()).watch(Duration::from_secs(60)));
-    tokio::spawn(blanks::check_all(Arc::clone(&service)));
-    tokio::spawn(sender::send_all(Arc::clone(&service)));
-    tokio::spawn(orders::follow_all(Arc::clone(&service)));
-    tokio::spawn(orders::check_all(Arc::clone(&service)));
+    bay::spawn_bay_watcher(&service);
+    folder::spawn_folder_watchers(&service);
+    tokio::spawn(Arc::clone(service.link.client().certificate()).reload_periodically(Duration::from_secs(60)));
+    tokio::spawn(blanks::keep_checking_new_copies(Arc::clone(&service)));
+    tokio::spawn(sender::keep_sending_entries(Arc::clone(&service)));
+    tokio::spawn(orders::keep_following_orders(Arc::clone(&service)));
+    tokio::spawn(orders::keep_confirming_queued_copies(Arc::clone(&service)));
     let migrating = Arc::clone(&service);
-    spawn(move || migrating.spool.encrypt_plain());
-    tokio::spawn(sender::review_daily(Arc::clone(&service)));
-    tokio::spawn(Arc::clone(&service).keep_in_touch());
+    spawn_detached_thread(move || migrating.spool.encrypt_plaintext_copies());
+    tokio::spawn(sender::reconcile_sealed_copies_daily(Arc::clone(&service)));
+    tokio::spawn(Arc::clone(&service).keep_syncing_with_cluster());
     Err(wall::serve(service, listener).await)
 }
 
@@ -80,6 +81,6 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn spawn(work: impl FnOnce() + Send + 'static) {
+fn spawn_detached_thread(work: impl FnOnce() + Send + 'static) {
     drop(std::thread::spawn(work));
 }

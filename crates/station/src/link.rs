@@ -16,6 +16,7 @@ use strongroom_proto::holder::LookUpBytesRequest;
 use strongroom_proto::ingest::FetchReceiptRequest;
 use strongroom_proto::request;
 use strongroom_proto::station::{ClearDeviceRequest, FinishDockingRequest, ListRosterRequest};
+use strongroom_types::states::CopyStanding;
 use strongroom_types::station::CLOCK_OFFSET_MS_MAX;
 use strongroom_types::{DeviceId, ItemDigest, ItemId, Message, Reason, UnitId, UnixMillis, limits, msg};
 use tokio::sync::Semaphore;
@@ -89,15 +90,15 @@ pub(crate) enum Missed {
 impl Link {
     pub(crate) fn open(config: &Config, cluster: ClusterConnection) -> io::Result<Self> {
         let folder = config.state.join("dockings");
-        file::create_folder(&folder)?;
+        file::create_folder_durably(&folder)?;
         let mut dockings = BTreeMap::new();
-        for path in journal::list(&folder, "docking")? {
-            match journal::read::<DockingRow>(&path) {
+        for path in journal::list_files_with_extension(&folder, "docking")? {
+            match journal::read_row::<DockingRow>(&path) {
                 Ok(row) => dockings.extend(row.map(|row| ((row.at, row.id.clone()), (row, false)))),
                 Err(error) => tracing::error!(%error, path = %path.display(), "a docking cannot be read"),
             }
         }
-        let roster = journal::read(&config.state.join("roster")).unwrap_or_default().map(Arc::new);
+        let roster = journal::read_row(&config.state.join("roster")).unwrap_or_default().map(Arc::new);
         Ok(Self {
             cluster,
             unit: UnitId::clone(&config.unit),
@@ -114,7 +115,7 @@ impl Link {
         &self.cluster.client
     }
 
-    pub(crate) fn contact(&self) -> Contact {
+    pub(crate) fn contact_state(&self) -> Contact {
         lock(&self.contact).clone()
     }
 
@@ -132,7 +133,7 @@ impl Link {
     }
 
     /// Asks for the roster, and so finds out whether the cluster is there.
-    pub(crate) async fn refresh(&self) {
+    pub(crate) async fn refresh_roster_and_contact(&self) {
         // A city's roster has several pages, so the cameras that are docked at the end of a shift share one call.
         let wanted_at = Instant::now();
         let mut refreshed = self.refreshed.lock().await;
@@ -154,7 +155,7 @@ impl Link {
         (contact.is_online, contact.asked_at) = (fetched.is_ok(), Some(Instant::now()));
         contact.is_refused = fetched.as_ref().is_err_and(|error| error.refusal().is_some() && !error.is_outage());
         if fetched.as_ref().err().is_none_or(|error| error.refusal().is_some() && !error.is_outage()) {
-            contact.is_revoked = fetched.as_ref().is_err_and(|error| error.is(Reason::PrincipalRevoked));
+            contact.is_revoked = fetched.as_ref().is_err_and(|error| error.is_refused_for(Reason::PrincipalRevoked));
         }
         match fetched {
             Ok((roster, clock_offset_ms)) => {
@@ -163,7 +164,9 @@ impl Link {
                 (contact.roster, contact.why_not) = (Some(Arc::clone(&roster)), Message::none());
                 drop(contact);
                 if before.as_ref() != Some(&roster) {
-                    logged(block_in_place(|| journal::write(&self.state.join("roster"), &*roster)));
+                    log_journal_write_error(block_in_place(|| {
+                        journal::write_row(&self.state.join("roster"), &*roster)
+                    }));
                 }
             }
             Err(error) => contact.why_not = Failure::from(error).message().clone(),
@@ -175,7 +178,7 @@ impl Link {
         loop {
             let (unit_id, asked_at) = (self.unit.to_string(), Instant::now());
             let page = self.client().ask(ListRosterRequest { unit_id, page_size: 1000, page_token }).await?;
-            let offset_ms = self.client().now().since_ms(UnixMillis(page.now_unix_ms));
+            let offset_ms = self.client().now().ms_since(UnixMillis(page.now_unix_ms));
             for device in page.devices {
                 roster.numbers.extend(device.numbers.into_iter().map(|number| (number, device.device_id.clone())));
                 roster.devices.insert(
@@ -191,8 +194,8 @@ impl Link {
     }
 
     /// Stores a new docking. It blocks.
-    pub(crate) fn open_docking(&self, row: DockingRow) -> io::Result<()> {
-        let written = journal::write(&self.path_of(&row.id), &row);
+    pub(crate) fn store_new_docking(&self, row: DockingRow) -> io::Result<()> {
+        let written = journal::write_row(&self.docking_file_path(&row.id), &row);
         lock(&self.dockings).insert((row.at, row.id.clone()), (row, true));
         written
     }
@@ -207,7 +210,7 @@ impl Link {
         let Some((row, _)) = dockings.get_mut(key) else { return Ok(()) };
         let before = row.clone();
         change(row);
-        if *row == before { Ok(()) } else { journal::write(&self.path_of(&key.1), row) }
+        if *row == before { Ok(()) } else { journal::write_row(&self.docking_file_path(&key.1), row) }
     }
 
     /// Nothing more is taken or deleted in this docking.
@@ -217,7 +220,7 @@ impl Link {
 
     /// Enters the dockings that the cluster does not have yet, the oldest first. A camera that is not registered has no
     /// register to enter them in.
-    pub(crate) async fn enter_dockings(&self) -> Result<(), Missed> {
+    pub(crate) async fn report_new_dockings(&self) -> Result<(), Missed> {
         let _entering = self.entering.lock().await;
         let roster = self.roster().ok_or(Missed::Outage)?;
         let new: Vec<_> = lock(&self.dockings)
@@ -226,7 +229,7 @@ impl Link {
             .map(|(row, _)| row.clone())
             .collect();
         for row in new {
-            let camera = roster.camera(&row.claims);
+            let camera = roster.identify_camera(&row.claims);
             if !camera.is_registered {
                 continue;
             }
@@ -246,15 +249,17 @@ impl Link {
                 via_folder: row.via_folder,
             };
             // Footage does not wait for a docking that is refused. The refusal is a record.
-            unless_outage(self.client().ask(request).await)?;
+            fail_only_on_outage(self.client().ask(request).await)?;
             let key = (row.at, row.id);
-            logged(block_in_place(|| self.update_docking(&key, |row| row.entered_as = Some(camera.device))));
+            log_journal_write_error(block_in_place(|| {
+                self.update_docking(&key, |row| row.entered_as = Some(camera.device))
+            }));
         }
         Ok(())
     }
 
     /// Tells the cluster of the dockings that are over, once it has all that was taken from their cameras.
-    pub(crate) async fn finish_dockings(
+    pub(crate) async fn report_finished_dockings(
         &self,
         unsent: impl FnOnce(&Roster) -> BTreeSet<DeviceId>,
     ) -> Result<(), Missed> {
@@ -263,14 +268,14 @@ impl Link {
         };
         let (ids, roster) =
             (closed().into_iter().map(|row| row.id).collect::<BTreeSet<_>>(), self.roster().ok_or(Missed::Outage)?);
-        self.enter_dockings().await?;
+        self.report_new_dockings().await?;
         if ids.is_empty() {
             return Ok(());
         }
         let unsent = unsent(&roster);
         for row in closed()
             .into_iter()
-            .filter(|row| ids.contains(&row.id) && !unsent.contains(&roster.camera(&row.claims).device))
+            .filter(|row| ids.contains(&row.id) && !unsent.contains(&roster.identify_camera(&row.claims).device))
         {
             if let Some(device) = row.entered_as.as_ref().filter(|_| !row.via_folder) {
                 let request = FinishDockingRequest {
@@ -281,16 +286,16 @@ impl Link {
                     un_ingested: row.left,
                     deleted: row.deleted,
                 };
-                unless_outage(self.client().ask(request).await)?;
+                fail_only_on_outage(self.client().ask(request).await)?;
             }
-            logged(block_in_place(|| file::remove(&self.path_of(&row.id))));
+            log_journal_write_error(block_in_place(|| file::remove_if_exists(&self.docking_file_path(&row.id))));
             lock(&self.dockings).remove(&(row.at, row.id));
         }
         Ok(())
     }
 
     /// Asks whether the cluster has an item. With `read_back` it reads and verifies every chunk first.
-    pub(crate) async fn confirm(&self, item: ItemId, read_back: bool) -> Result<Confirmed, Missed> {
+    pub(crate) async fn confirm_item_stored(&self, item: ItemId, read_back: bool) -> Result<Confirmed, Missed> {
         let _turn = self.read_backs.acquire().await;
         match self.client().ask(FetchReceiptRequest { item_id: item.into(), check_stored: read_back }).await {
             Ok(answer) if answer.lost => Ok(Confirmed::Lost(Some(item))),
@@ -302,26 +307,31 @@ impl Link {
                     Err(Missed::Refused(msg!("receipt-for-other-item", item = facts.item, cluster = facts.cluster)))
                 }
             },
-            Err(error) if error.is(Reason::NotFound) => Ok(Confirmed::Lost(None)),
-            Err(error) if error.is(Reason::ShardsMissing) && !read_back => Ok(Confirmed::Lost(Some(item))),
-            Err(error) if error.is(Reason::Disposed) || error.is(Reason::Removed) => {
-                Ok(Confirmed::Gone { is_removed: error.is(Reason::Removed), of: None })
+            Err(error) if error.is_refused_for(Reason::NotFound) => Ok(Confirmed::Lost(None)),
+            Err(error) if error.is_refused_for(Reason::ShardsMissing) && !read_back => Ok(Confirmed::Lost(Some(item))),
+            Err(error) if error.is_refused_for(Reason::Disposed) || error.is_refused_for(Reason::Removed) => {
+                Ok(Confirmed::Gone { is_removed: error.is_refused_for(Reason::Removed), of: None })
             }
             Err(error) => Err(error.into()),
         }
     }
 
     /// The item that has or had these bytes, and whether it is gone.
-    pub(crate) async fn look_up(&self, blake3: ItemDigest) -> Result<Option<(ItemId, bool)>, Missed> {
+    pub(crate) async fn find_item_by_digest(&self, blake3: ItemDigest) -> Result<Option<(ItemId, bool)>, Missed> {
         let answer = self.client().ask(LookUpBytesRequest { blake3: blake3.into() }).await?;
-        let is_gone = ["removed", "disposed"].contains(&answer.standing.as_str());
+        let is_gone = matches!(answer.standing(), Some(CopyStanding::Removed | CopyStanding::Disposed));
         Ok(ItemId::try_from(&answer.item_id[..]).ok().map(|item| (item, is_gone)))
     }
 
     /// Has the cluster check and record that the files of these items are about to be deleted. The key is new each time, so
     /// that no earlier answer stands for the check.
-    pub(crate) async fn permit(&self, docking: &str, device: &DeviceId, items: &[ItemId]) -> Result<(), Missed> {
-        self.enter_dockings().await?;
+    pub(crate) async fn request_clearing_permit(
+        &self,
+        docking: &str,
+        device: &DeviceId,
+        items: &[ItemId],
+    ) -> Result<(), Missed> {
+        self.report_new_dockings().await?;
         for items in items.chunks(limits::BATCH_ITEMS_MAX) {
             let clear = request!(ClearDeviceRequest { device_id: device, docking_id: docking, item_ids: items });
             self.client().ask(clear).await?;
@@ -330,11 +340,11 @@ impl Link {
     }
 
     /// Has the next look at the cluster come at once.
-    pub(crate) fn doubt(&self) {
+    pub(crate) fn mark_contact_check_due(&self) {
         lock(&self.contact).asked_at.take();
     }
 
-    fn path_of(&self, docking: &str) -> PathBuf {
+    fn docking_file_path(&self, docking: &str) -> PathBuf {
         self.state.join(format!("dockings/{docking}.docking"))
     }
 }
@@ -342,7 +352,8 @@ impl Link {
 impl From<ClientError> for Missed {
     fn from(error: ClientError) -> Self {
         // A certificate that is not good keeps every call from the cluster, as an outage does.
-        let is_revoked = error.is(Reason::PrincipalRevoked) || error.is(Reason::UnknownPrincipal);
+        let is_revoked =
+            error.is_refused_for(Reason::PrincipalRevoked) || error.is_refused_for(Reason::UnknownPrincipal);
         if error.is_outage() || error.refusal().is_none() || is_revoked {
             Self::Outage
         } else {
@@ -351,17 +362,17 @@ impl From<ClientError> for Missed {
     }
 }
 
-fn unless_outage<T>(answer: Result<T, ClientError>) -> Result<(), Missed> {
+fn fail_only_on_outage<T>(answer: Result<T, ClientError>) -> Result<(), Missed> {
     match answer.map_err(Missed::from) {
         Err(Missed::Outage) => return Err(Missed::Outage),
-        Err(Missed::Refused(why)) => tracing::warn!(error = why.english(), "the cluster refused a docking"),
+        Err(Missed::Refused(why)) => tracing::warn!(error = why.render_english(), "the cluster refused a docking"),
         Ok(_) => {}
     }
     Ok(())
 }
 
 /// For a write of the journal whose loss only costs doing something again.
-pub(crate) fn logged(written: io::Result<()>) {
+pub(crate) fn log_journal_write_error(written: io::Result<()>) {
     if let Err(error) = written {
         tracing::error!(%error, "the journal could not be written");
     }

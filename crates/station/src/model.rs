@@ -7,7 +7,7 @@ use regex_lite::Regex;
 use serde::Deserialize;
 use strongroom_types::{Joint, Message, UnixMillis, msg, time::DAY_MS};
 
-use crate::config::Parsed;
+use crate::parsed::Parsed;
 
 const GROUPS: [&str; 6] = ["device", "date", "time", "end", "counter", "mark"];
 
@@ -21,7 +21,7 @@ pub struct CameraModel {
     #[serde(default)]
     usb_ids: Vec<String>,
     /// The zone of the times in paths.
-    #[serde(default = "beijing")]
+    #[serde(default = "beijing_utc_offset_minutes")]
     utc_offset_minutes: i16,
     /// Whether the counters of a card's files have no holes.
     #[serde(default)]
@@ -46,7 +46,7 @@ pub struct PathFields {
 
 /// The models that need no settings.
 #[must_use]
-pub fn built_in() -> Vec<CameraModel> {
+pub fn built_in_camera_models() -> Vec<CameraModel> {
     #[derive(Deserialize)]
     struct Models {
         model: Vec<CameraModel>,
@@ -57,12 +57,12 @@ pub fn built_in() -> Vec<CameraModel> {
 impl CameraModel {
     /// None where the path is not one of this model.
     #[must_use]
-    pub fn read(&self, path: &str) -> Option<PathFields> {
+    pub fn parse_path_fields(&self, path: &str) -> Option<PathFields> {
         let found = self.paths.iter().find_map(|pattern| pattern.regex().captures(path))?;
         let text = |group| found.name(group).map(|part| part.as_str()).filter(|text| !text.is_empty());
-        let at = |group| self.instant(text("date")?, text(group)?);
+        let at = |group| self.parse_instant(text("date")?, text(group)?);
         // An end before the start is on the next day.
-        let length = |start| at("end").map(|end| end.since_ms(start).rem_euclid(DAY_MS));
+        let length = |start| at("end").map(|end| end.ms_since(start).rem_euclid(DAY_MS));
         Some(PathFields {
             device: text("device").map(str::to_owned),
             time: at("time").map(|start| (start, length(start))),
@@ -77,14 +77,14 @@ impl CameraModel {
     }
 
     /// Whether a device with these USB ids can be of this model. Without any, it is not at a USB port.
-    pub(crate) fn admits(&self, usb_ids: &[String]) -> bool {
+    pub(crate) fn admits_usb_ids(&self, usb_ids: &[String]) -> bool {
         self.usb_ids.is_empty() || usb_ids.is_empty() || usb_ids.iter().any(|id| self.has_usb_id(id))
     }
 
-    pub(crate) fn check(&self) -> Result<(), Message> {
+    pub(crate) fn validate(&self) -> Result<(), Message> {
         let mut groups = self.paths.iter().flat_map(|pattern| pattern.regex().capture_names().flatten());
         if let Some(group) = groups.find(|group| !GROUPS.contains(group)) {
-            return Err(msg!("station-group-unknown", model = self.name, group, groups = Joint::Comma.of(GROUPS)));
+            return Err(msg!("station-group-unknown", model = self.name, group, groups = Joint::Comma.join(GROUPS)));
         }
         if self.utc_offset_minutes % 15 != 0 || self.utc_offset_minutes.unsigned_abs() > 14 * 60 {
             return Err(msg!("station-zone-invalid", model = self.name, minutes = self.utc_offset_minutes));
@@ -101,7 +101,7 @@ impl CameraModel {
     }
 
     /// Separators between the digits are ignored.
-    fn instant(&self, date: &str, time: &str) -> Option<UnixMillis> {
+    fn parse_instant(&self, date: &str, time: &str) -> Option<UnixMillis> {
         let [date, time] = [date, time].map(|text| text.replace(|letter: char| !letter.is_ascii_digit(), ""));
         let date = if date.len() == 6 { format!("20{date}") } else { date };
         if (date.len(), time.len()) != (8, 6) {
@@ -128,7 +128,7 @@ impl FromStr for Pattern {
     }
 }
 
-const fn beijing() -> i16 {
+const fn beijing_utc_offset_minutes() -> i16 {
     8 * 60
 }
 
@@ -138,9 +138,9 @@ mod tests {
 
     #[test]
     fn the_built_in_models_read_the_names_of_the_field_and_none_of_a_phone() {
-        let models = built_in();
+        let models = built_in_camera_models();
         let read = |path: &str| {
-            let (name, named) = models.iter().find_map(|model| Some((&model.name, model.read(path)?)))?;
+            let (name, named) = models.iter().find_map(|model| Some((&model.name, model.parse_path_fields(path)?)))?;
             let time = named.time.map(|(start, length)| format!("{} {length:?}", &start.to_string()[..19]));
             Some(format!(
                 "{name} {:?} {} {:?} {}",
@@ -172,6 +172,6 @@ mod tests {
         {
             assert_eq!(read(path), None, "{path}");
         }
-        assert!(models.iter().all(|model| model.check().is_ok()));
+        assert!(models.iter().all(|model| model.validate().is_ok()));
     }
 }

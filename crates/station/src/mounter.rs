@@ -23,7 +23,7 @@ use strongroom_types::{UnixMillis, msg};
 use crate::card::{self, DONE, Note, SOCKET};
 use crate::config::{Bay, Config};
 use crate::usb::{self, Device, Place};
-use crate::{journal, lock, spawn};
+use crate::{journal, lock, spawn_detached_thread};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A camera may leave the bus for so many polls when it is unlocked, and come back as another device.
@@ -80,40 +80,40 @@ pub fn run(config: Config, now: fn() -> UnixMillis) -> Result<Infallible, Failur
     if config.mounts.metadata().is_ok_and(|found| found.uid() != 0 || found.mode() & 0o022 != 0) {
         return Err(Failure::usage(msg!("station-mounts-not-roots", path = config.mounts.display())));
     }
-    let listener = prepare(&config).map_err(Failure::file("open", &config.mounts))?;
+    let listener = reset_mounts_and_bind_socket(&config).map_err(Failure::file_error_mapper("open", &config.mounts))?;
     let cards = config.bays.iter().map(|_| Mutex::default()).collect();
     let mounter = Arc::new(Mounter { config, now, devices: Mutex::default(), cards });
     for index in 0..mounter.config.bays.len() {
         let mounter = Arc::clone(&mounter);
-        spawn(move || mounter.tend(index));
+        spawn_detached_thread(move || mounter.keep_mounting_cards_in_bay(index));
     }
     let serving = Arc::clone(&mounter);
-    spawn(move || {
+    spawn_detached_thread(move || {
         for stream in listener.incoming().flatten() {
             let mounter = Arc::clone(&serving);
-            spawn(move || drop(mounter.lend(&stream)));
+            spawn_detached_thread(move || drop(mounter.serve_writable_request(&stream)));
         }
     });
     loop {
-        let devices = usb::devices();
+        let devices = usb::plugged_devices();
         *lock(&mounter.devices) = devices;
         sleep(POLL_INTERVAL);
     }
 }
 
-fn prepare(config: &Config) -> io::Result<UnixListener> {
+fn reset_mounts_and_bind_socket(config: &Config) -> io::Result<UnixListener> {
     let (cards, socket) = (config.mounts.join(CARDS), config.mounts.join(SOCKET));
     fs::DirBuilder::new().recursive(true).mode(0o750).create(&cards)?;
-    config.bays.iter().try_for_each(|bay| file::remove(&config.mounts.join(&bay.name)))?;
-    fs::read_dir(&cards)?.flatten().for_each(|left| take_down(&left.path()));
-    file::remove(&socket)?;
+    config.bays.iter().try_for_each(|bay| file::remove_if_exists(&config.mounts.join(&bay.name)))?;
+    fs::read_dir(&cards)?.flatten().for_each(|left| unmount_and_remove_folders(&left.path()));
+    file::remove_if_exists(&socket)?;
     let listener = UnixListener::bind(&socket)?;
     fs::set_permissions(&socket, fs::Permissions::from_mode(0o660))?;
     Ok(listener)
 }
 
 impl Mounter {
-    fn tend(&self, index: usize) {
+    fn keep_mounting_cards_in_bay(&self, index: usize) {
         let (bay, card) = (&self.config.bays[index], &self.cards[index]);
         let (mut before, mut since, mut away_polls) = (None::<Device>, Instant::now(), 0_u32);
         let mut unlocked = None::<(&str, Note)>;
@@ -132,8 +132,8 @@ impl Mounter {
             if device != before {
                 if let Some(mounted) = lock(card).take() {
                     tracing::info!(bay = bay.name, "a card has left");
-                    let _ = file::remove(&self.config.mounts.join(&bay.name));
-                    take_down(&mounted.root);
+                    let _ = file::remove_if_exists(&self.config.mounts.join(&bay.name));
+                    unmount_and_remove_folders(&mounted.root);
                 }
                 // Disks and partitions appear one by one, so it has to look the same twice.
                 (before, since) = (device, Instant::now());
@@ -145,12 +145,12 @@ impl Mounter {
                 model.filter(|_| unlocked.is_none()).and_then(|model| Some((model, model.unlock.as_ref()?)))
             {
                 let note = self
-                    .unlock(program, &device)
+                    .run_unlock_program(program, &device)
                     .unwrap_or_else(|error| Note { error: Some(error.to_string()), ..Note::default() });
                 (unlocked, since) = (Some((model.name.as_str(), note)), Instant::now());
             } else if !device.volumes.is_empty() || since.elapsed() > DISK_TIMEOUT {
                 let note = unlocked.take().map(|(_, note)| note).unwrap_or_default();
-                match self.show(bay, &device, note) {
+                match self.mount_and_publish_card(bay, &device, note) {
                     Ok(mounted) => *lock(card) = Some(mounted),
                     Err(error) => tracing::error!(bay = bay.name, %error, "a card cannot be shown to the service"),
                 }
@@ -158,38 +158,40 @@ impl Mounter {
         }
     }
 
-    fn unlock(&self, program: &Path, device: &Device) -> io::Result<Note> {
-        let said: Unlocked = serde_json::from_str(&output_of(Command::new(program).arg(&device.place.path))?)?;
+    fn run_unlock_program(&self, program: &Path, device: &Device) -> io::Result<Note> {
+        let said: Unlocked =
+            serde_json::from_str(&run_for_output_with_timeout(Command::new(program).arg(&device.place.path))?)?;
         let clock = said.clock.map(|clock| clock.parse::<UnixMillis>()).transpose().map_err(io::Error::other)?;
         Ok(Note {
             usb_ids: vec![device.id.clone()],
             unlocked: said.serial,
-            offset_ms: clock.map(|clock| clock.since_ms((self.now)())),
+            offset_ms: clock.map(|clock| clock.ms_since((self.now)())),
             battery_percent: said.battery,
             ..Note::default()
         })
     }
 
     /// Mounts all volumes or none: a card that is shown in part would look as if nothing else were on it.
-    fn show(&self, bay: &Bay, device: &Device, mut note: Note) -> io::Result<Mounted> {
+    fn mount_and_publish_card(&self, bay: &Bay, device: &Device, mut note: Note) -> io::Result<Mounted> {
         let root = self.config.mounts.join(CARDS).join(journal::new_id());
         fs::create_dir(&root)?;
         note.usb_ids.push(device.id.clone());
-        note.serials.extend(device.place.attribute("serial"));
+        note.serials.extend(device.place.read_attribute("serial"));
         // An extended partition holds only the table of others.
-        let places = device.volumes.iter().filter(|place| place.attribute("size").as_deref() != Some("2"));
+        let places = device.volumes.iter().filter(|place| place.read_attribute("size").as_deref() != Some("2"));
         // No camera records on the image of a disc, which some show as a disk.
-        let places: Vec<_> = places.filter(|place| probed(place, "TYPE").as_deref() != Some("iso9660")).collect();
+        let places: Vec<_> =
+            places.filter(|place| probe_blkid_tag(place, "TYPE").as_deref() != Some("iso9660")).collect();
         let mut volumes = Vec::new();
         let mounted = places.iter().enumerate().try_for_each(|(index, place)| {
             let at = if places.len() == 1 { root.clone() } else { root.join((index + 1).to_string()) };
             fs::create_dir_all(&at)?;
-            let first = |kind| mount(place, &at, kind, "ro").map(|()| kind);
+            let first = |kind| mount_volume(place, &at, kind, "ro").map(|()| kind);
             let kind = first(FAT_GBK).or_else(|_| first(FAT)).or_else(|_| first(EXFAT)).map_err(|error| {
-                let is_exfat = probed(place, "TYPE").as_deref() == Some("exfat");
+                let is_exfat = probe_blkid_tag(place, "TYPE").as_deref() == Some("exfat");
                 if is_exfat && !platform::has_file_system("exfat") { io::Error::other(card::NO_EXFAT) } else { error }
             })?;
-            note.serials.extend(probed(place, "LABEL"));
+            note.serials.extend(probe_blkid_tag(place, "LABEL"));
             volumes.push(((*place).clone(), at, kind));
             Ok::<_, io::Error>(())
         });
@@ -208,26 +210,26 @@ impl Mounter {
             "a device has come"
         );
         let entry = self.config.mounts.join(&bay.name);
-        let shown =
-            file::replace(&card::note_of(&entry), &serde_json::to_vec(&note)?).and_then(|()| symlink(&root, &entry));
-        shown.inspect_err(|_| take_down(&root))?;
+        let shown = file::replace_atomically(&card::mounter_note_path(&entry), &serde_json::to_vec(&note)?)
+            .and_then(|()| symlink(&root, &entry));
+        shown.inspect_err(|_| unmount_and_remove_folders(&root))?;
         Ok(Mounted { root, volumes })
     }
 
     /// Makes the card that a connection names writable, until the service has no more to say or has ended.
-    fn lend(&self, mut stream: &UnixStream) -> io::Result<()> {
+    fn serve_writable_request(&self, mut stream: &UnixStream) -> io::Result<()> {
         stream.set_read_timeout(Some(10 * PROGRAM_TIMEOUT))?;
         let (mut lines, mut name) = (BufReader::new(stream.take(OUTPUT_BYTES_MAX)), String::new());
         lines.read_line(&mut name)?;
         let said =
             |done: io::Result<()>| done.map_or_else(|error| error.to_string().replace('\n', " "), |()| DONE.to_owned());
-        let _ = writeln!(stream, "{}", said(self.mount_again(name.trim(), "rw")))
+        let _ = writeln!(stream, "{}", said(self.remount_card(name.trim(), "rw")))
             .and_then(|()| lines.read_line(&mut String::new()));
-        writeln!(stream, "{}", said(self.mount_again(name.trim(), "ro")))
+        writeln!(stream, "{}", said(self.remount_card(name.trim(), "ro")))
     }
 
     /// Unmounting syncs the card and marks it clean. And unlike a remount, it reaches the service's own mount namespace.
-    fn mount_again(&self, name: &str, mode: &str) -> io::Result<()> {
+    fn remount_card(&self, name: &str, mode: &str) -> io::Result<()> {
         for card in &self.cards {
             let card = lock(card);
             let Some(mounted) = card.as_ref().filter(|mounted| mounted.root.file_name().is_some_and(|own| own == name))
@@ -237,8 +239,8 @@ impl Mounter {
             let volumes = mounted.volumes.clone();
             drop(card);
             return volumes.iter().try_for_each(|(place, at, kind)| {
-                output_of(Command::new("umount").arg(at))?;
-                mount(place, at, *kind, mode).inspect_err(|_| drop(mount(place, at, *kind, "ro")))
+                run_for_output_with_timeout(Command::new("umount").arg(at))?;
+                mount_volume(place, at, *kind, mode).inspect_err(|_| drop(mount_volume(place, at, *kind, "ro")))
             });
         }
         Err(io::ErrorKind::NotFound.into())
@@ -246,19 +248,22 @@ impl Mounter {
 }
 
 /// Only the group of this process, which is the service's, may look at the card.
-fn mount(place: &Place, at: &Path, (kind, names): Kind, mode: &str) -> io::Result<()> {
-    if !place.is_there() {
+fn mount_volume(place: &Place, at: &Path, (kind, names): Kind, mode: &str) -> io::Result<()> {
+    if !place.is_present_with_medium() {
         return Err(io::ErrorKind::NotFound.into());
     }
     let group = rustix::process::getegid().as_raw();
     let options = format!("{mode},nosuid,nodev,noexec,noatime,gid={group},dmask=007,fmask=117,time_offset=480,{names}");
     let only = if mode == "rw" { "-iw" } else { "-ir" };
-    output_of(Command::new("mount").args([only, "-t", kind, "-o", &options]).arg(node_of(place)).arg(at)).map(drop)
+    run_for_output_with_timeout(
+        Command::new("mount").args([only, "-t", kind, "-o", &options]).arg(device_node_path(place)).arg(at),
+    )
+    .map(drop)
 }
 
 /// Unmounts a card and removes the empty folders that it was on. A folder that is not empty stays.
-fn take_down(root: &Path) {
-    let unmount = |at: &Path| output_of(Command::new("umount").arg("-l").arg(at)).is_ok();
+fn unmount_and_remove_folders(root: &Path) {
+    let unmount = |at: &Path| run_for_output_with_timeout(Command::new("umount").arg("-l").arg(at)).is_ok();
     if !unmount(root) {
         for part in fs::read_dir(root).into_iter().flatten().flatten() {
             unmount(&part.path());
@@ -268,17 +273,19 @@ fn take_down(root: &Path) {
     let _ = fs::remove_dir(root);
 }
 
-fn probed(place: &Place, tag: &str) -> Option<String> {
-    let said = output_of(Command::new("blkid").args(["-p", "-s", tag, "-o", "value"]).arg(node_of(place)));
+fn probe_blkid_tag(place: &Place, tag: &str) -> Option<String> {
+    let said = run_for_output_with_timeout(
+        Command::new("blkid").args(["-p", "-s", tag, "-o", "value"]).arg(device_node_path(place)),
+    );
     said.ok().map(|said| said.trim().to_owned())
 }
 
-fn node_of(place: &Place) -> PathBuf {
+fn device_node_path(place: &Place) -> PathBuf {
     Path::new("/dev").join(place.path.file_name().unwrap_or_default())
 }
 
 /// Runs a program for a limited time, and returns what it printed.
-fn output_of(command: &mut Command) -> io::Result<String> {
+fn run_for_output_with_timeout(command: &mut Command) -> io::Result<String> {
     let memory =
         || Ok::<_, io::Error>(fs::File::from(rustix::fs::memfd_create("output", rustix::fs::MemfdFlags::CLOEXEC)?));
     let (out, errors, began) = (memory()?, memory()?, Instant::now());

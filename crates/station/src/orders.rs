@@ -8,13 +8,14 @@ use std::time::Duration;
 
 use strongroom_client::holder::HeldCopiesReporter;
 use strongroom_proto::holder::{HeldCopy, Order, RegisteredCopy};
+use strongroom_types::states::CopyStanding;
 use strongroom_types::{ItemDigest, ItemId};
 use tokio::sync::Mutex;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
 
 use crate::journal::Id;
-use crate::link::{Missed, logged};
+use crate::link::{Missed, log_journal_write_error};
 use crate::service::Service;
 use crate::{dropping, lock};
 
@@ -52,30 +53,30 @@ impl Orders {
 pub(crate) async fn may_send(service: &Service, blake3: ItemDigest) -> Result<bool, Missed> {
     let asked_at = Instant::now();
     let mut state = service.orders.state.lock().await;
-    state.round_since(service, asked_at).await?;
+    state.run_round_unless_fresh(service, asked_at).await?;
     Ok(!state.stopped.contains(&blake3))
 }
 
-pub(crate) async fn follow_all(service: Arc<Service>) {
+pub(crate) async fn keep_following_orders(service: Arc<Service>) {
     loop {
         if service.link.is_online() {
             let asked_at = Instant::now();
             // It has logged why.
-            let _ = service.orders.state.lock().await.round_since(&service, asked_at).await;
+            let _ = service.orders.state.lock().await.run_round_unless_fresh(&service, asked_at).await;
         }
         sleep(PERIOD).await;
     }
 }
 
-pub(crate) async fn check_all(service: Arc<Service>) {
+pub(crate) async fn keep_confirming_queued_copies(service: Arc<Service>) {
     loop {
         let asked = std::mem::take(&mut *lock(&service.orders.to_check));
         for id in asked {
-            match dropping::check(&service, &id).await {
+            match dropping::reconcile_with_read_back(&service, &id).await {
                 Ok(()) => {}
                 Err(Missed::Outage) => drop(lock(&service.orders.to_check).insert(id)),
                 Err(Missed::Refused(why)) => {
-                    tracing::warn!(entry = id, error = why.english(), "the cluster did not confirm an item")
+                    tracing::warn!(entry = id, error = why.render_english(), "the cluster did not confirm an item")
                 }
             }
         }
@@ -84,27 +85,27 @@ pub(crate) async fn check_all(service: Arc<Service>) {
 }
 
 impl State {
-    async fn round_since(&mut self, service: &Service, since: Instant) -> Result<(), Missed> {
+    async fn run_round_unless_fresh(&mut self, service: &Service, since: Instant) -> Result<(), Missed> {
         let is_fresh = |(began, missed): &(Instant, Option<Missed>)| {
             *began > since || (matches!(missed, Some(Missed::Refused(_))) && began.elapsed() < AFTER_REFUSAL)
         };
         if !self.last.as_ref().is_some_and(is_fresh) {
             let began = Instant::now();
-            self.last = Some((began, Box::pin(self.round(service)).await.err()));
+            self.last = Some((began, Box::pin(self.report_copies_and_follow_orders(service)).await.err()));
         }
         self.last.clone().and_then(|(_, missed)| missed).map_or(Ok(()), Err)
     }
 
-    async fn round(&mut self, service: &Service) -> Result<(), Missed> {
+    async fn report_copies_and_follow_orders(&mut self, service: &Service) -> Result<(), Missed> {
         let Service { link, spool, .. } = service;
-        let return_count = link.contact().return_count;
+        let return_count = link.contact_state().return_count;
         if std::mem::replace(&mut self.return_count, return_count) != return_count {
-            self.register.doubt();
+            self.register.force_full_resync();
         }
         let (roster, mut ids) = (link.roster().ok_or(Missed::Outage)?, HashMap::<ItemDigest, Vec<Id>>::new());
-        let mut held: Vec<_> = spool.look(|slots| {
+        let mut held: Vec<_> = spool.with_all_entries(|slots| {
             let held = slots.values().map(|slot| {
-                let (entry, camera) = (&slot.entry, roster.camera(&slot.entry.claims));
+                let (entry, camera) = (&slot.entry, roster.identify_camera(&slot.entry.claims));
                 ids.entry(entry.known.blake3).or_default().push(entry.id.clone());
                 HeldCopy {
                     blake3: entry.known.blake3.into(),
@@ -117,13 +118,13 @@ impl State {
             });
             held.collect()
         });
-        for (id, blake3, size_bytes) in spool.copies_without_entry() {
+        for (id, blake3, size_bytes) in spool.copies_of_damaged_entries() {
             ids.entry(blake3).or_default().push(id);
             held.push(HeldCopy { blake3: blake3.into(), size_bytes, ..Default::default() });
         }
-        let ordered = self.register.round(link.client(), held).await.map_err(|error| {
+        let ordered = self.register.report_changes(link.client(), held).await.map_err(|error| {
             tracing::warn!(%error, "the copies were not registered");
-            link.doubt();
+            link.mark_contact_check_due();
             Missed::from(error)
         })?;
         let was_stopped = std::mem::take(&mut self.stopped);
@@ -131,16 +132,17 @@ impl State {
         self.recovering.retain(|blake3, _| ordered.iter().any(|copy| copy.blake3 == blake3.as_bytes()[..]));
         for copy in &ordered {
             let Ok(blake3) = ItemDigest::try_from(&copy.blake3[..]) else { continue };
-            self.follow(service, (blake3, copy), ids.get(&blake3).map_or(&[], Vec::as_slice));
+            self.follow_order_for_copy(service, (blake3, copy), ids.get(&blake3).map_or(&[], Vec::as_slice));
         }
         let released = was_stopped.difference(&self.stopped).filter_map(|blake3| ids.get(blake3));
-        released.flatten().for_each(|id| spool.release(id));
+        released.flatten().for_each(|id| spool.release_for_sending(id));
         Ok(())
     }
 
-    fn follow(&mut self, service: &Service, (blake3, copy): (ItemDigest, &RegisteredCopy), ids: &[Id]) {
+    fn follow_order_for_copy(&mut self, service: &Service, (blake3, copy): (ItemDigest, &RegisteredCopy), ids: &[Id]) {
         let (spool, item) = (&service.spool, ItemId::try_from(&copy.item_id[..]).ok());
-        let sealed = || ids.iter().filter(|id| spool.find(id).is_some_and(|known| known.item.is_some()));
+        let sealed =
+            || ids.iter().filter(|id| spool.find_remembered_file(id).is_some_and(|known| known.item.is_some()));
         match copy.order() {
             Order::Unspecified => {}
             Order::Withhold => drop(self.stopped.insert(blake3)),
@@ -148,20 +150,22 @@ impl State {
                 self.stopped.insert(blake3);
                 for id in ids {
                     tracing::info!(entry = id, "a copy is erased on the cluster's order");
-                    logged(block_in_place(|| spool.erase(id, item, copy.standing == "removed")));
+                    log_journal_write_error(block_in_place(|| {
+                        spool.erase(id, item, copy.standing() == Some(CopyStanding::Removed))
+                    }));
                 }
             }
             Order::Recover if self.recovering.contains_key(&blake3) => {}
             Order::Recover => {
                 if let Some(id) = sealed().next() {
                     self.recovering.insert(blake3, Instant::now());
-                    logged(block_in_place(|| spool.send_again(id, item)).map(drop));
+                    log_journal_write_error(block_in_place(|| spool.reset_and_queue_for_resend(id, item)).map(drop));
                 }
             }
             Order::Resend => {
-                ids.iter().for_each(|id| spool.release(id));
+                ids.iter().for_each(|id| spool.release_for_sending(id));
                 lock(&service.orders.to_check).extend(sealed().cloned());
-                self.register.note_resent(copy.blake3.clone());
+                self.register.queue_resent_notice(copy.blake3.clone());
             }
         }
     }

@@ -67,38 +67,39 @@ pub struct Plan<'a> {
 /// A card is of the model that names most of its recordings, and more than half. So a private stick stays private even
 /// with a few copies from a camera on it. No camera records a PDF, so that is a manual, and is not taken.
 #[must_use]
-pub fn of_card<'a>(root: &Path, usb_ids: &[String], models: &'a [CameraModel]) -> Plan<'a> {
-    of_known_card(root, Plugged { usb_ids, is_registered: false }, models, &|_, _| false)
+pub fn plan_card<'a>(root: &Path, usb_ids: &[String], models: &'a [CameraModel]) -> Plan<'a> {
+    plan_card_with_history(root, Plugged { usb_ids, is_registered: false }, models, &|_, _| false)
 }
 
 /// Clearing leaves what fits no model, so that can become the majority. A file that `was_taken` before counts as the camera's.
-pub(crate) fn of_known_card<'a>(
+pub(crate) fn plan_card_with_history<'a>(
     root: &Path,
     Plugged { usb_ids, is_registered }: Plugged<'_>,
     models: &'a [CameraModel],
     was_taken: &dyn Fn(&FoundFile, Asking) -> bool,
 ) -> Plan<'a> {
     let mut count = 0;
-    let mut found = card::look_at(&[root.to_owned()], None, &mut |_, _| {
+    let mut found = card::find_footage_filtered(&[root.to_owned()], None, &mut |_, _| {
         count += 1;
         count <= FILES_MAX
     });
-    take_named(&mut found, root, models);
+    include_files_named_by_model(&mut found, root, models);
     let is_manual =
         |file: &mut FoundFile| file.path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("pdf"));
     for manual in found.files.extract_if(.., is_manual) {
         found.skipped.entry(SkipReason::Other).or_default().push(manual.path);
     }
     let (binned, recordings): (Vec<_>, Vec<_>) =
-        found.files.iter().filter(|file| !file.is_companion).partition(|file| is_in_bin(file));
+        found.files.iter().filter(|file| !file.is_companion).partition(|file| is_in_recycle_bin(file));
     // Deleted files have often lost their names, so they count only where there is nothing else.
     let recordings = if recordings.is_empty() { binned } else { recordings };
-    let fitting = |model: &CameraModel| recordings.iter().filter(|file| model.read(&file.within).is_some()).count();
-    let admitted = models.iter().filter(|model| model.admits(usb_ids));
+    let fitting =
+        |model: &CameraModel| recordings.iter().filter(|file| model.parse_path_fields(&file.within).is_some()).count();
+    let admitted = models.iter().filter(|model| model.admits_usb_ids(usb_ids));
     let best = admitted.rev().map(|model| (fitting(model), model)).max_by_key(|(count, _)| *count);
     // The register, or a USB id that a model names, tells a camera, however much else lies on its card.
     let is_enough = |(fitting, model): &(usize, &CameraModel)| {
-        let others = recordings.iter().filter(|file| model.read(&file.within).is_none());
+        let others = recordings.iter().filter(|file| model.parse_path_fields(&file.within).is_none());
         let (lacking, mut strangers) = ((recordings.len() / 2 + 1).saturating_sub(*fitting), 0);
         // Copies that were handed out do not make a stick a camera.
         let asking = if *fitting > 0 { Asking::Cluster } else { Asking::Station };
@@ -116,7 +117,7 @@ pub(crate) fn of_known_card<'a>(
     if !is_registered && best.is_some_and(|(fitting, _)| fitting == 0) && model.is_some() {
         found.files.retain(|file| !was_taken(file, Asking::Station));
     }
-    let mut files = model.map(|model| of_files(found.files, std::slice::from_ref(model))).unwrap_or_default();
+    let mut files = model.map(|model| plan_files(found.files, std::slice::from_ref(model))).unwrap_or_default();
     let number = most_common(files.iter().filter_map(|file| file.number.as_ref())).cloned();
     if files.iter().any(|file| file.number.is_some() && file.number != number) {
         for file in &mut files {
@@ -126,31 +127,37 @@ pub(crate) fn of_known_card<'a>(
     }
     files.iter_mut().filter(|file| file.number.is_none()).for_each(|file| file.number.clone_from(&number));
     if model.is_some_and(|model| model.counts) {
-        note_holes(&mut files);
+        note_counter_gaps(&mut files);
     }
     Plan { model, files, is_foreign, skipped: found.skipped, unread: found.unread }
 }
 
 /// A file that a model names is the camera's, however small and of whatever kind. Beside a recording of its name it is
 /// a companion.
-pub(crate) fn take_named(found: &mut FoundFiles, root: &Path, models: &[CameraModel]) {
+pub(crate) fn include_files_named_by_model(found: &mut FoundFiles, root: &Path, models: &[CameraModel]) {
     let Some(others) = found.skipped.get_mut(&SkipReason::Other) else { return };
     let within = |path: &Path| path.strip_prefix(root).unwrap_or(path).to_string_lossy().into_owned();
     let recordings: HashSet<_> =
-        found.files.iter().filter(|file| !file.is_companion).map(|file| stem(&file.path)).collect();
-    for path in others.extract_if(.., |path| models.iter().any(|model| model.read(&within(path)).is_some())) {
-        found.files.push(FoundFile { within: within(&path), is_companion: recordings.contains(&stem(&path)), path });
+        found.files.iter().filter(|file| !file.is_companion).map(|file| lowercase_file_stem(&file.path)).collect();
+    for path in
+        others.extract_if(.., |path| models.iter().any(|model| model.parse_path_fields(&within(path)).is_some()))
+    {
+        found.files.push(FoundFile {
+            within: within(&path),
+            is_companion: recordings.contains(&lowercase_file_stem(&path)),
+            path,
+        });
     }
 }
 
 /// Reads each path by the first model that fits, ties companions to their recordings, and puts all in order.
-pub(crate) fn of_files(found: Vec<FoundFile>, models: &[CameraModel]) -> Vec<PlannedFile> {
+pub(crate) fn plan_files(found: Vec<FoundFile>, models: &[CameraModel]) -> Vec<PlannedFile> {
     let planned = |found: FoundFile| {
-        let named = models.iter().find_map(|model| model.read(&found.within));
+        let named = models.iter().find_map(|model| model.parse_path_fields(&found.within));
         let is_marked = named.as_ref().is_some_and(|named| named.is_marked) && !found.is_companion;
         PlannedFile {
             number: named.as_ref().and_then(|named| named.device.clone()),
-            is_clearable: named.is_some() && !is_in_bin(&found),
+            is_clearable: named.is_some() && !is_in_recycle_bin(&found),
             findings: Vec::from_iter(is_marked.then_some(Finding::Marked)),
             film: None,
             named,
@@ -161,10 +168,12 @@ pub(crate) fn of_files(found: Vec<FoundFile>, models: &[CameraModel]) -> Vec<Pla
         found.into_iter().map(planned).partition(|file| file.found.is_companion);
     files.sort_by_key(|file| (file.findings.is_empty(), file.named.as_ref().and_then(|named| named.time)));
     let mut by_stem = HashMap::<OsString, Vec<&PlannedFile>>::new();
-    files.iter().for_each(|file| by_stem.entry(stem(&file.found.path)).or_default().push(file));
+    files.iter().for_each(|file| by_stem.entry(lowercase_file_stem(&file.found.path)).or_default().push(file));
     for companion in &mut companions {
-        let films = by_stem.get(&stem(&companion.found.path)).map_or(&[][..], Vec::as_slice);
-        if let Some(film) = strongroom_media::film_among(&companion.found.path, films, |film| &film.found.path) {
+        let films = by_stem.get(&lowercase_file_stem(&companion.found.path)).map_or(&[][..], Vec::as_slice);
+        if let Some(film) =
+            strongroom_media::find_companion_owner(&companion.found.path, films, |film| &film.found.path)
+        {
             (companion.film, companion.is_clearable) = (Some(film.found.clone()), film.is_clearable);
             companion.number.clone_from(&film.number);
             companion.named = companion.named.take().or_else(|| film.named.clone());
@@ -177,10 +186,15 @@ pub(crate) fn of_files(found: Vec<FoundFile>, models: &[CameraModel]) -> Vec<Pla
 impl PlannedFile {
     /// The facts that it would be sealed with, from its own `metadata` and the content of its `copy`.
     #[must_use]
-    pub fn describe(&self, copy: (&File, Option<&Key>), metadata: &Metadata) -> FileDescription {
+    pub fn read_file_description(&self, copy: (&File, Option<&Key>), metadata: &Metadata) -> FileDescription {
         let named = self.named.as_ref().and_then(|named| named.time);
-        let mut described =
-            card::describe_copy(copy, metadata, (&self.found.path, &self.found.within), named, &TypedValues::default());
+        let mut described = card::read_description_from_copy(
+            copy,
+            metadata,
+            (&self.found.path, &self.found.within),
+            named,
+            &TypedValues::default(),
+        );
         described.facts.findings.extend(&self.findings);
         described
     }
@@ -193,7 +207,7 @@ pub(crate) fn most_common<T: Ord>(values: impl Iterator<Item = T>) -> Option<T> 
 }
 
 /// Something may have been deleted before the docking.
-fn note_holes(files: &mut [PlannedFile]) {
+fn note_counter_gaps(files: &mut [PlannedFile]) {
     let recordings = files.iter_mut().filter(|file| file.is_clearable && !file.found.is_companion);
     let mut counted: Vec<_> = recordings.filter_map(|file| Some((file.named.as_ref()?.counter?, file))).collect();
     counted.sort_by_key(|(counter, _)| *counter);
@@ -205,11 +219,11 @@ fn note_holes(files: &mut [PlannedFile]) {
     }
 }
 
-fn is_in_bin(file: &FoundFile) -> bool {
-    file.within.rsplit('/').skip(1).any(strongroom_media::is_bin)
+fn is_in_recycle_bin(file: &FoundFile) -> bool {
+    file.within.rsplit('/').skip(1).any(strongroom_media::is_recycle_bin)
 }
 
-fn stem(path: &Path) -> OsString {
+fn lowercase_file_stem(path: &Path) -> OsString {
     path.file_stem().unwrap_or_default().to_ascii_lowercase()
 }
 
@@ -220,7 +234,7 @@ mod tests {
     use super::*;
     use crate::model;
 
-    fn card(names: &[&str]) -> tempfile::TempDir {
+    fn temp_card_with_files(names: &[&str]) -> tempfile::TempDir {
         let card = tempfile::tempdir().expect("a folder");
         for name in names {
             let path = card.path().join(name.replace('@', "A1_00000120260105"));
@@ -234,11 +248,11 @@ mod tests {
     #[test]
     fn marked_files_come_first_and_only_what_the_camera_recorded_is_cleared() {
         let names = ["@090000_4_IMP.amr", "@080000_1.amr", "@083000_2.amr", "manual.pdf", "$RECYCLE.BIN/@070000_0.amr"];
-        let card = card(&names);
+        let card = temp_card_with_files(&names);
         for log in ["A1_00000120260105080000_1.gps", "system.log"] {
             fs::write(card.path().join(log), "text").expect("writes");
         }
-        let mut models = model::built_in();
+        let mut models = model::built_in_camera_models();
         models[0].counts = true;
         let told = |file: &PlannedFile| {
             let name = file.found.within.replace("A1_00000120260105", "@");
@@ -246,7 +260,7 @@ mod tests {
             format!("{name} {} {} {:?}", file.is_clearable, file.film.is_some(), file.findings)
         };
         assert_eq!(
-            of_card(card.path(), &[], &models).files.iter().map(told).collect::<Vec<_>>(),
+            plan_card(card.path(), &[], &models).files.iter().map(told).collect::<Vec<_>>(),
             [
                 "@090000_4_IMP.amr true false [Marked, CounterGap]",
                 "$RECYCLE.BIN/@070000_0.amr false false []",
@@ -260,7 +274,7 @@ mod tests {
 
     #[test]
     fn a_stick_with_a_copy_from_a_camera_is_foreign_and_an_empty_card_is_not() {
-        let models = model::built_in();
+        let models = model::built_in_camera_models();
         for (names, is_foreign, taken) in [
             (&["@080000_1.amr", "家/a.jpg"][..], true, 0),
             (&[], false, 0),
@@ -269,19 +283,19 @@ mod tests {
             (&["$RECYCLE.BIN/@080000_1.amr"], false, 1),
             (&["LOST.DIR/123"], true, 0),
         ] {
-            let plan = of_card(card(names).path(), &[], &models);
+            let plan = plan_card(temp_card_with_files(names).path(), &[], &models);
             assert_eq!((plan.is_foreign, plan.files.len()), (is_foreign, taken), "{names:?}");
         }
     }
 
     #[test]
     fn a_registered_camera_is_taken_whatever_most_of_its_files_are_called() {
-        let (models, plugged) = (model::built_in(), Plugged { usb_ids: &[], is_registered: true });
+        let (models, plugged) = (model::built_in_camera_models(), Plugged { usb_ids: &[], is_registered: true });
         for (names, clearable) in [(&["@080000_1.amr", "A/1.amr", "A/2.amr"][..], 1), (&["A/1.amr"], 0)] {
-            let card = card(names);
-            assert!(of_card(card.path(), &[], &models).is_foreign);
+            let card = temp_card_with_files(names);
+            assert!(plan_card(card.path(), &[], &models).is_foreign);
             for was_left in [false, true] {
-                let files = of_known_card(card.path(), plugged, &models, &|_, _| was_left).files;
+                let files = plan_card_with_history(card.path(), plugged, &models, &|_, _| was_left).files;
                 assert_eq!(
                     (files.len(), files.iter().filter(|file| file.is_clearable).count()),
                     (names.len(), clearable)
@@ -292,9 +306,12 @@ mod tests {
 
     #[test]
     fn a_small_file_that_the_model_names_is_taken_and_files_of_two_cameras_are_disputed() {
-        let (card, models) = (card(&["@080000_1.amr", "B2_00000120260105090000_1.amr"]), model::built_in());
+        let (card, models) = (
+            temp_card_with_files(&["@080000_1.amr", "B2_00000120260105090000_1.amr"]),
+            model::built_in_camera_models(),
+        );
         fs::write(card.path().join("A1_00000120260105100000_2.DAT"), [0, 1]).expect("writes");
-        let files = of_card(card.path(), &[], &models).files;
+        let files = plan_card(card.path(), &[], &models).files;
         assert_eq!(
             files.iter().filter(|file| file.findings == [Finding::DeviceDisputed] && !file.is_clearable).count(),
             3

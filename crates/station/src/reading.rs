@@ -23,30 +23,30 @@ pub(crate) enum Fault {
 }
 
 /// A writer to a drop folder could put a link or a pipe in the place of a file that was listed.
-pub(crate) fn open(path: &Path) -> io::Result<File> {
+pub(crate) fn open_regular_file(path: &Path) -> io::Result<File> {
     let flags = OFlags::RDONLY | OFlags::CLOEXEC | OFlags::NOFOLLOW | OFlags::NONBLOCK;
     let file = File::from(rustix::fs::open(path, flags, Mode::empty())?);
     if file.metadata()?.is_file() { Ok(file) } else { Err(io::ErrorKind::InvalidInput.into()) }
 }
 
 /// By what a file is known again: its camera, its path, its time and samples of its content.
-pub(crate) fn identify(found: &FoundFile, claims: &Claims) -> io::Result<(Id, FileState)> {
-    let file = open(&found.path)?;
-    let state = FileState::of(&file.metadata()?);
+pub(crate) fn compute_file_id_and_state(found: &FoundFile, claims: &Claims) -> io::Result<(Id, FileState)> {
+    let file = open_regular_file(&found.path)?;
+    let state = FileState::from_metadata(&file.metadata()?);
     let known_by = rows::encode(&(
         (&claims.unlocked, &claims.named, &claims.serials),
         &found.within,
-        state.modified(),
-        card::sample(&file, state.size_bytes)?,
+        state.modified_time_bytes(),
+        card::sample_digest(&file, state.size_bytes)?,
     ));
     Ok((blake3::hash(&known_by).to_hex()[..32].to_owned(), state))
 }
 
 /// The digest of what a copy in the spool holds.
-pub(crate) fn digest(path: &Path, key: Option<&Key>) -> io::Result<ItemDigest> {
-    let (file, mut hash, mut piece) = (open(path)?, blake3::Hasher::new(), Vec::new());
+pub(crate) fn hash_spooled_copy(path: &Path, key: Option<&Key>) -> io::Result<ItemDigest> {
+    let (file, mut hash, mut piece) = (open_regular_file(path)?, blake3::Hasher::new(), Vec::new());
     while (&file).take(PIECE_BYTES as u64).read_to_end(&mut piece)? > 0 {
-        key.iter().for_each(|key| key.apply(hash.count(), &mut piece));
+        key.iter().for_each(|key| key.apply_keystream(hash.count(), &mut piece));
         hash.update(&piece);
         piece.clear();
     }
@@ -54,13 +54,13 @@ pub(crate) fn digest(path: &Path, key: Option<&Key>) -> io::Result<ItemDigest> {
 }
 
 /// Reads a whole file of this length, and writes and syncs its copy if there is one. `moved` is told of each piece.
-pub(crate) fn read(
+pub(crate) fn hash_and_optionally_copy(
     path: &Path,
     size_bytes: u64,
     copy: Option<&(File, Key)>,
     moved: impl Fn(u64),
 ) -> Result<ItemDigest, Fault> {
-    let file = open(path).map_err(Fault::Source)?;
+    let file = open_regular_file(path).map_err(Fault::Source)?;
     fadvise(&file, 0, None, Advice::DontNeed).map_err(|error| Fault::Source(error.into()))?;
     let (mut hash, mut piece) = (blake3::Hasher::new(), Vec::with_capacity(PIECE_BYTES));
     while hash.count() <= size_bytes {
@@ -71,7 +71,7 @@ pub(crate) fn read(
         let offset_bytes = hash.count();
         hash.update(&piece);
         if let Some((copy, key)) = copy {
-            key.apply(offset_bytes, &mut piece);
+            key.apply_keystream(offset_bytes, &mut piece);
             (&*copy).write_all(&piece).map_err(Fault::Spool)?;
         }
         moved(piece.len() as u64);

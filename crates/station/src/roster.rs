@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use strongroom_types::DeviceId;
+use strongroom_types::{DeviceId, text};
 
 /// The identity that a camera and its files claim. They are judged again when a file is sent, by the roster of that
 /// moment: a camera may have been registered during an outage.
@@ -61,10 +61,12 @@ pub(crate) struct Camera {
 impl Roster {
     /// The first claim that the register knows counts. A serial number or a label counts only as a registered number, and
     /// never as a device's name: cheap devices share serial numbers, and anybody can type a label.
-    pub(crate) fn camera(&self, claims: &Claims) -> Camera {
+    pub(crate) fn identify_camera(&self, claims: &Claims) -> Camera {
         let said = claims.unlocked.iter().chain(&claims.named);
-        let by_name = said.clone().map(|number| self.device_of(number).unwrap_or(number));
-        let by_serial = claims.serials.iter().filter_map(|serial| self.device_of(serial));
+        let by_name = said.clone().map(|number| {
+            self.device_for_number(number).or_else(|| self.find_device_by_similar_name(number)).unwrap_or(number)
+        });
+        let by_serial = claims.serials.iter().filter_map(|serial| self.device_for_number(serial));
         let known: Vec<_> = claims
             .registered_as
             .iter()
@@ -73,7 +75,9 @@ impl Roster {
             .filter_map(|id| self.devices.get_key_value(id))
             .collect();
         // Files of an unknown camera in a known one: the card was swapped. Zeros are what a factory leaves.
-        let is_unknown = |number: &String| self.device_of(number).is_none() && !self.devices.contains_key(number);
+        let is_unknown = |number: &String| {
+            self.device_for_number(number).is_none() && self.find_device_by_similar_name(number).is_none()
+        };
         let has_other_files =
             claims.named.as_ref().is_some_and(|number| is_unknown(number) && number.contains(|digit| digit != '0'));
         let serials = claims.serials.iter().map(|serial| format!("usb-{serial}"));
@@ -90,8 +94,18 @@ impl Roster {
         }
     }
 
-    fn device_of(&self, number: &str) -> Option<&String> {
-        self.numbers.get(&number.to_ascii_uppercase())
+    fn device_for_number(&self, number: &str) -> Option<&String> {
+        self.numbers.get(&number.chars().map(text::to_half_width).collect::<String>().to_ascii_uppercase())
+    }
+
+    /// The device of this name, or else the only one whose name looks alike. The cluster files footage by the same rule.
+    fn find_device_by_similar_name(&self, name: &str) -> Option<&String> {
+        if let Some((id, _)) = self.devices.get_key_value(name) {
+            return Some(id);
+        }
+        let mut alike = self.devices.keys().filter(|id| text::are_lookalikes(id, name));
+        let first = alike.next();
+        first.filter(|_| alike.next().is_none())
     }
 }
 
@@ -110,6 +124,8 @@ mod tests {
         for (named, serial, expected) in [
             ("D1", "cheap", "D1 true false false"),
             ("a1", "", "D1 true false false"),
+            ("d2", "", "D2 true false true"),
+            ("Ｓ２", "", "D2 true false true"),
             ("0000000", "S2", "D2 true false true"),
             ("A1", "S2", "D1 true true true"),
             ("A9", "S2", "D2 true true true"),
@@ -119,10 +135,13 @@ mod tests {
         ] {
             let some = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
             let claims = Claims { named: some(named), serials: Vec::from_iter(some(serial)), ..Claims::default() };
-            let Camera { device, is_registered, is_disputed, is_secret, .. } = roster.camera(&claims);
+            let Camera { device, is_registered, is_disputed, is_secret, .. } = roster.identify_camera(&claims);
             assert_eq!(format!("{device} {is_registered} {is_disputed} {is_secret}"), expected);
         }
         let moved = Claims { named: Some("S2".to_owned()), registered_as: Some("D1".to_owned()), ..Claims::default() };
-        assert_eq!((roster.camera(&moved).device.as_str(), roster.camera(&moved).is_disputed), ("D1", true));
+        assert_eq!(
+            (roster.identify_camera(&moved).device.as_str(), roster.identify_camera(&moved).is_disputed),
+            ("D1", true)
+        );
     }
 }

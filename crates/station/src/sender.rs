@@ -16,7 +16,7 @@ use tokio::task::{JoinSet, block_in_place};
 use tokio::time::{Instant, sleep};
 
 use crate::journal::{Entry, Reads};
-use crate::link::{Missed, logged};
+use crate::link::{Missed, log_journal_write_error};
 use crate::service::Service;
 use crate::{blanks, dropping, lock, orders, reading};
 
@@ -41,37 +41,38 @@ struct OverQuota(Mutex<BTreeSet<String>>);
 
 impl OverQuota {
     /// Lets so many be sent before their time. One that was sealed meanwhile does not count.
-    fn release(&self, service: &Service, count: usize) {
-        let is_unsealed = |id: &String| service.spool.look(|slots| slots.get(id).is_some_and(|slot| !slot.is_sealed()));
+    fn release_for_sending(&self, service: &Service, count: usize) {
+        let is_unsealed =
+            |id: &String| service.spool.with_all_entries(|slots| slots.get(id).is_some_and(|slot| !slot.is_sealed()));
         let next = || lock(&self.0).pop_first();
-        std::iter::from_fn(next).filter(is_unsealed).take(count).for_each(|id| service.spool.release(&id));
+        std::iter::from_fn(next).filter(is_unsealed).take(count).for_each(|id| service.spool.release_for_sending(&id));
     }
 }
 
-pub(crate) async fn send_all(service: Arc<Service>) {
+pub(crate) async fn keep_sending_entries(service: Arc<Service>) {
     let (mut running, over_quota, mut probed) = (JoinSet::new(), Arc::new(OverQuota::default()), Instant::now());
     // All bays share the room for uploads.
     let batches = Batches::new();
     loop {
         if probed.elapsed() >= QUOTA_PROBE {
             probed = Instant::now();
-            over_quota.release(&service, 1);
+            over_quota.release_for_sending(&service, 1);
         }
         while batches.has_room()
             && service.link.is_online()
-            && let Some((entry, source)) = service.spool.next()
+            && let Some((entry, source)) = service.spool.claim_next_to_send()
         {
             let (service, over_quota) = (Arc::clone(&service), Arc::clone(&over_quota));
-            let (room, batches) = (batches.room(entry.size_bytes).await, Arc::clone(&batches));
+            let (room, batches) = (batches.wait_for_room(entry.size_bytes).await, Arc::clone(&batches));
             running.spawn(async move {
                 let _room = room;
-                match Box::pin(send(&service, &entry, source, &over_quota, batches)).await {
+                match Box::pin(upload_entry(&service, &entry, source, &over_quota, batches)).await {
                     Ok(item) => {
-                        logged(block_in_place(|| service.spool.note_sealed(&entry.id, item)));
+                        log_journal_write_error(block_in_place(|| service.spool.note_sealed(&entry.id, item)));
                         // There is room again. Two for one soon fill all places, and risk few refusals.
-                        over_quota.release(&service, 2);
+                        over_quota.release_for_sending(&service, 2);
                     }
-                    Err((wait, trouble)) => service.spool.defer(&entry.id, wait, trouble),
+                    Err((wait, trouble)) => service.spool.defer_sending(&entry.id, wait, trouble),
                 }
             });
         }
@@ -83,7 +84,7 @@ pub(crate) async fn send_all(service: Arc<Service>) {
     }
 }
 
-async fn send(
+async fn upload_entry(
     service: &Service,
     entry: &Entry,
     source: Option<PathBuf>,
@@ -92,15 +93,16 @@ async fn send(
 ) -> Result<ItemId, Later> {
     let Service { link, spool, config, .. } = service;
     let outage = || {
-        link.doubt();
+        link.mark_contact_check_due();
         (3 * SOON, None)
     };
     // A check may also have ended since the entry was taken from the queue.
-    let is_outdated = || spool.look(|slots| slots.get(&entry.id).is_some_and(|slot| slot.entry.facts != entry.facts));
-    if blanks::is_pending(service, &entry.id) || is_outdated() {
+    let is_outdated =
+        || spool.with_all_entries(|slots| slots.get(&entry.id).is_some_and(|slot| slot.entry.facts != entry.facts));
+    if blanks::is_blank_check_pending(service, &entry.id) || is_outdated() {
         return Err((SOON, None));
     }
-    link.enter_dockings().await.map_err(|_| outage())?;
+    link.report_new_dockings().await.map_err(|_| outage())?;
     match orders::may_send(service, entry.known.blake3).await {
         Ok(true) => {}
         // Where the order is to erase it, the next round does.
@@ -108,13 +110,13 @@ async fn send(
         Err(Missed::Outage) => return Err(outage()),
         Err(Missed::Refused(why)) => return Err((60 * SOON, Some((Trouble::Refused, why)))),
     }
-    let original = original(service, entry)?;
+    let original = build_original_details(service, entry)?;
     let (path, key) = match &source {
         Some(source) => (source.clone(), None),
-        None => block_in_place(|| spool.copy(&entry.id))
-            .map_err(|error| (AFTER_REFUSAL, Some((Trouble::SpoolFailed, Message::prose(error)))))?,
+        None => block_in_place(|| spool.locate_copy_encrypting_if_plain(&entry.id))
+            .map_err(|error| (AFTER_REFUSAL, Some((Trouble::SpoolFailed, Message::english_prose(error)))))?,
     };
-    blanks::forgo(service, entry);
+    blanks::mark_entry_to_skip_blank_check(service, entry);
     let options = IngestOptions {
         receipt: ReceiptDestination::In(config.state.join("receipts")),
         patience: PATIENCE,
@@ -122,10 +124,10 @@ async fn send(
         expected: Some(entry.known.blake3),
         key,
         batches: Some(batches),
-        ..IngestOptions::new(Arc::new(UploadStateFolder::with_seed(entry.seed)))
+        ..IngestOptions::new(Arc::new(UploadStateFolder::stateless_with_seed(entry.seed)))
     };
     let progress = |progress| match progress {
-        IngestProgress::Committed { arrived_bytes, .. } => spool.note_sent(&entry.id, arrived_bytes),
+        IngestProgress::Committed { arrived_bytes, .. } => spool.set_sent_bytes(&entry.id, arrived_bytes),
         IngestProgress::Hashing { .. } | IngestProgress::Sealing | IngestProgress::Waiting { .. } => {}
     };
     let error = match link.client().ingest_file(&path, &original, &options, &*link.cluster.verify, progress).await {
@@ -133,10 +135,10 @@ async fn send(
         Err(error) => error,
     };
     tracing::warn!(bay = entry.bay, entry = entry.id, %error, "a file was not sent");
-    if matches!(&error, IngestError::Client(error) if error.is(Reason::QuotaExceeded)) {
+    if matches!(&error, IngestError::Client(error) if error.is_refused_for(Reason::QuotaExceeded)) {
         lock(&over_quota.0).insert(entry.id.clone());
     }
-    let is_removed = matches!(&error, IngestError::Client(error) if error.is(Reason::Removed));
+    let is_removed = matches!(&error, IngestError::Client(error) if error.is_refused_for(Reason::Removed));
     let (trouble, why) = match error {
         IngestError::Client(error) => match Missed::from(error) {
             Missed::Outage => return Err(outage()),
@@ -144,7 +146,7 @@ async fn send(
             Missed::Refused(_) if is_removed => return Err((AFTER_REFUSAL, None)),
             // Somebody else has recovered the item, or it was written off. The copy is then sent as any other.
             Missed::Refused(_) if entry.recovers.is_some() => {
-                logged(block_in_place(|| spool.send_again(&entry.id, None)).map(drop));
+                log_journal_write_error(block_in_place(|| spool.reset_and_queue_for_resend(&entry.id, None)).map(drop));
                 return Err((SOON, None));
             }
             Missed::Refused(why) => (Trouble::Refused, why),
@@ -152,10 +154,10 @@ async fn send(
         IngestError::Stalled { .. } => return Err(outage()),
         // Its docking finds that out, and reads the card again.
         IngestError::File { .. } | IngestError::FileChanged { .. } if source.is_some() => {
-            logged(block_in_place(|| spool.discard(&entry.id)));
+            log_journal_write_error(block_in_place(|| spool.discard_bad_copy(&entry.id)));
             return Err((SOON, None));
         }
-        IngestError::FileChanged { .. } if block_in_place(|| take_as_it_is(service, entry)) => {
+        IngestError::FileChanged { .. } if block_in_place(|| adopt_digest_of_changed_copy(service, entry)) => {
             return Err((SOON, None));
         }
         IngestError::File { .. } | IngestError::FileChanged { .. } => {
@@ -170,26 +172,29 @@ async fn send(
 
 /// The spool's disk has changed a copy. It may be all that is left, so it is sent as one of several versions. The next
 /// docking finds that the card differs, and copies it again.
-fn take_as_it_is(service: &Service, entry: &Entry) -> bool {
-    let read = service.spool.copy(&entry.id).and_then(|(path, key)| match path.metadata()?.len() == entry.size_bytes {
-        true => reading::digest(&path, key.as_ref()),
-        false => Err(std::io::ErrorKind::UnexpectedEof.into()),
+fn adopt_digest_of_changed_copy(service: &Service, entry: &Entry) -> bool {
+    let read = service.spool.locate_copy_encrypting_if_plain(&entry.id).and_then(|(path, key)| {
+        match path.metadata()?.len() == entry.size_bytes {
+            true => reading::hash_spooled_copy(&path, key.as_ref()),
+            false => Err(std::io::ErrorKind::UnexpectedEof.into()),
+        }
     });
     let Ok(blake3) = read else { return false };
     tracing::error!(entry = entry.id, "a copy has changed in the spool");
     let change =
         |entry: &mut Entry| (entry.known.blake3, entry.known.reads, entry.recovers) = (blake3, Reads::Differ, None);
-    blake3 != entry.known.blake3 && service.spool.update(&entry.id, change).is_ok()
+    blake3 != entry.known.blake3 && service.spool.update_entry(&entry.id, change).is_ok()
 }
 
-fn original(service: &Service, entry: &Entry) -> Result<OriginalDetails, Later> {
-    let camera = service.link.roster().unwrap_or_default().camera(&entry.claims);
+fn build_original_details(service: &Service, entry: &Entry) -> Result<OriginalDetails, Later> {
+    let camera = service.link.roster().unwrap_or_default().identify_camera(&entry.claims);
     // The register has no row for an empty file.
     if camera.is_secret && entry.size_bytes == 0 {
         return Err((60 * SOON, Some((Trouble::Secret, Message::text(camera.device)))));
     }
     let mut facts = entry.facts.clone();
-    if let Some(film) = entry.film.as_ref().and_then(|film| block_in_place(|| service.spool.find(film))) {
+    if let Some(film) = entry.film.as_ref().and_then(|film| block_in_place(|| service.spool.find_remembered_file(film)))
+    {
         // Once it is sealed, a companion cannot be tied to its recording.
         facts.companion_of = Some(film.item.ok_or((SOON, None))?);
     }
@@ -217,28 +222,30 @@ fn original(service: &Service, entry: &Entry) -> Result<OriginalDetails, Later> 
 
 /// Reviews each copy that has a receipt: at the start, daily, and after each outage, which may have been a restore. Meanwhile it keeps
 /// room for the next outage.
-pub(crate) async fn review_daily(service: Arc<Service>) {
+pub(crate) async fn reconcile_sealed_copies_daily(service: Arc<Service>) {
     let Service { link, spool, config, .. } = &*service;
     loop {
-        let (began, return_count) = (Instant::now(), link.contact().return_count.max(1));
+        let (began, return_count) = (Instant::now(), link.contact_state().return_count.max(1));
         let sealed = |entry: &Entry| entry.known.item.map(|item| (entry.id.clone(), item, entry.taken_at));
         for (id, item, taken_at) in
-            spool.look(|slots| slots.values().filter_map(|slot| sealed(&slot.entry)).collect::<Vec<_>>())
+            spool.with_all_entries(|slots| slots.values().filter_map(|slot| sealed(&slot.entry)).collect::<Vec<_>>())
         {
-            let age = Duration::from_millis(link.client().now().since_ms(taken_at).max(0).unsigned_abs());
-            while let Err(missed) = dropping::review(&service, &id, age >= config.keep.duration()).await {
+            let age = Duration::from_millis(link.client().now().ms_since(taken_at).max(0).unsigned_abs());
+            while let Err(missed) =
+                dropping::reconcile_and_drop_if_spare(&service, &id, age >= config.keep.duration()).await
+            {
                 if let Missed::Refused(why) = missed {
-                    tracing::warn!(item_id = %item, error = why.english(), "the cluster did not confirm an item; its copy stays");
+                    tracing::warn!(item_id = %item, error = why.render_english(), "the cluster did not confirm an item; its copy stays");
                     break;
                 }
                 sleep(3 * SOON).await;
             }
         }
         let mut made_room_at = Instant::now();
-        while began.elapsed() < DAY && link.contact().return_count <= return_count {
+        while began.elapsed() < DAY && link.contact_state().return_count <= return_count {
             sleep(3 * SOON).await;
             if made_room_at.elapsed() >= ROOM_PERIOD && link.is_online() {
-                dropping::keep_room(&service).await;
+                dropping::drop_copies_to_restore_reserve(&service).await;
                 made_room_at = Instant::now();
             }
         }

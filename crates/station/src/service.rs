@@ -42,12 +42,12 @@ pub(crate) struct Service {
 impl Service {
     pub(crate) fn open(config: Config, cluster: ClusterConnection) -> Result<Self, Failure> {
         let state = config.state.clone();
-        let failed = || Failure::file("open", &state);
+        let failed = || Failure::file_error_mapper("open", &state);
         DirBuilder::new()
             .recursive(true)
             .mode(0o700)
             .create(&state)
-            .and_then(|()| file::create_folder(&state))
+            .and_then(|()| file::create_folder_durably(&state))
             .map_err(failed())?;
         let lock = File::options().append(true).create(true).open(state.join("lock")).map_err(failed())?;
         lock.try_lock().map_err(|error| match error {
@@ -64,35 +64,36 @@ impl Service {
     }
 
     /// Fetches the roster, finishes dockings, and reports: regularly, and when trouble or a backlog begins or ends.
-    pub(crate) async fn keep_in_touch(self: Arc<Self>) {
+    pub(crate) async fn keep_syncing_with_cluster(self: Arc<Self>) {
         let mut reported: Option<(Instant, StationReport)> = None;
         loop {
-            let contact = self.link.contact();
+            let contact = self.link.contact_state();
             let period = ROSTER_PERIODS[usize::from(!contact.is_online) + usize::from(contact.is_refused)];
             if contact.asked_at.is_none_or(|at| at.elapsed() >= period) {
-                self.link.refresh().await;
+                self.link.refresh_roster_and_contact().await;
                 self.spool.bell.notify_one();
             }
             if self.link.is_online() {
-                let is_reached = self.finish_dockings().await.is_ok() && self.report(&mut reported).await;
+                let is_reached =
+                    self.report_finished_dockings().await.is_ok() && self.report_if_due(&mut reported).await;
                 if !is_reached {
-                    self.link.doubt();
+                    self.link.mark_contact_check_due();
                 }
             }
             tokio::time::sleep(TICK).await;
         }
     }
 
-    pub(crate) async fn finish_dockings(&self) -> Result<(), crate::link::Missed> {
+    pub(crate) async fn report_finished_dockings(&self) -> Result<(), crate::link::Missed> {
         let unsent = |roster: &crate::roster::Roster| {
-            self.spool.unsent_claims().iter().map(|claims| roster.camera(claims).device).collect()
+            self.spool.cameras_with_unsent_files().iter().map(|claims| roster.identify_camera(claims).device).collect()
         };
-        self.link.finish_dockings(unsent).await
+        self.link.report_finished_dockings(unsent).await
     }
 
     /// Reports, if that is due. Returns false where the cluster was not reached.
-    async fn report(&self, reported: &mut Option<(Instant, StationReport)>) -> bool {
-        let load = self.spool.load(self.link.client().now());
+    async fn report_if_due(&self, reported: &mut Option<(Instant, StationReport)>) -> bool {
+        let load = self.spool.measure_backlog_and_room(self.link.client().now());
         let Status { bays, departed, .. } = self.status(Lang::En);
         let red =
             bays.iter().chain(&departed).flat_map(|tile| tile.troubles.iter().map(|told| (&tile.bay, &told.trouble)));
@@ -100,7 +101,7 @@ impl Service {
             unit_id: self.config.unit.to_string(),
             equipment: self.config.equipment.as_ref().map(|id| id.to_string()).unwrap_or_default(),
             version: self.link.cluster.version.clone(),
-            clock_offset_ms: self.link.contact().clock_offset_ms,
+            clock_offset_ms: self.link.contact_state().clock_offset_ms,
             room_bytes: load.room_bytes,
             room_hours: load.room_hours,
             backlog_files: load.backlog_files,

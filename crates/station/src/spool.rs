@@ -119,34 +119,39 @@ impl Spool {
         let (earlier, folder) = (spool.state.join("spool"), spool.state.join(FOLDER));
         ["spool", FOLDER, "known", "left", "suspect"]
             .into_iter()
-            .try_for_each(|name| file::create_folder(&spool.state.join(name)))?;
+            .try_for_each(|name| file::create_folder_durably(&spool.state.join(name)))?;
         for path in ["entry", "data", "new"]
             .into_iter()
-            .map(|ending| journal::list(&earlier, ending))
+            .map(|ending| journal::list_files_with_extension(&earlier, ending))
             .collect::<io::Result<Vec<_>>>()?
             .concat()
         {
             fs::rename(&path, folder.join(path.file_name().unwrap_or_default()))?;
         }
-        file::sync_folder(&folder)?;
+        file::sync_parent_folder(&folder)?;
         // The earlier process may have ended between a rename and its sync.
-        file::sync_folder(&folder.join("any"))?;
-        let unfinished =
-            [journal::list(&folder, "data")?, journal::list(&folder, "enc")?, journal::list(&folder, "key")?]
-                .into_iter()
-                .flatten()
-                .filter(|copy| matches!(copy.with_extension("entry").try_exists(), Ok(false)));
-        unfinished.chain(journal::list(&folder, "new")?).try_for_each(|path| file::remove(&path))?;
+        file::sync_parent_folder(&folder.join("any"))?;
+        let unfinished = [
+            journal::list_files_with_extension(&folder, "data")?,
+            journal::list_files_with_extension(&folder, "enc")?,
+            journal::list_files_with_extension(&folder, "key")?,
+        ]
+        .into_iter()
+        .flatten()
+        .filter(|copy| matches!(copy.with_extension("entry").try_exists(), Ok(false)));
+        unfinished
+            .chain(journal::list_files_with_extension(&folder, "new")?)
+            .try_for_each(|path| file::remove_if_exists(&path))?;
         let mut entries: Vec<Entry> = Vec::new();
-        for path in journal::list(&folder, "entry")? {
-            match journal::read(&path) {
+        for path in journal::list_files_with_extension(&folder, "entry")? {
+            match journal::read_row(&path) {
                 Ok(entry) => entries.extend(entry),
                 Err(error) => {
                     tracing::error!(%error, path = %path.display(), "an entry of the spool cannot be read");
                     let id = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-                    let read = spool
-                        .copy(&id)
-                        .and_then(|(path, key)| Ok((reading::digest(&path, key.as_ref())?, path.metadata()?.len())));
+                    let read = spool.locate_copy_encrypting_if_plain(&id).and_then(|(path, key)| {
+                        Ok((reading::hash_spooled_copy(&path, key.as_ref())?, path.metadata()?.len()))
+                    });
                     lock(&spool.damaged).insert(id, read.ok());
                 }
             }
@@ -157,21 +162,23 @@ impl Spool {
             let has_copy = spool.has_copy(&id)?;
             lock(&spool.slots).insert(entry, None);
             match (has_copy, item, reads) {
-                (false, ..) => spool.forget(&id)?,
-                (true, None, Reads::Once) => spool.defer(&id, SECOND_READING_WAIT, None),
-                (true, ..) => spool.release(&id),
+                (false, ..) => spool.remove_unless_unsealed_copy(&id)?,
+                (true, None, Reads::Once) => spool.defer_sending(&id, SECOND_READING_WAIT, None),
+                (true, ..) => spool.release_for_sending(&id),
             }
         }
         Ok(spool)
     }
 
     /// The file of a copy, and its key. A plain one is encrypted first; where there is no room for that, it is read as it is.
-    pub(crate) fn copy(&self, id: &str) -> io::Result<(PathBuf, Option<Key>)> {
-        let _writing = lock(self.writer_of(id));
-        let [plain, copy, key] = ["data", "enc", "key"].map(|ending| self.file_of(id, ending));
+    pub(crate) fn locate_copy_encrypting_if_plain(&self, id: &str) -> io::Result<(PathBuf, Option<Key>)> {
+        let _writing = lock(self.write_mutex_for(id));
+        let [plain, copy, key] = ["data", "enc", "key"].map(|ending| self.entry_file_path_with_extension(id, ending));
         if copy.try_exists()? {
-            file::remove(&plain)?;
-        } else if let Err(error) = plain.metadata().and_then(|_| Key::create(&key)?.encrypt(&plain, &copy)) {
+            file::remove_if_exists(&plain)?;
+        } else if let Err(error) =
+            plain.metadata().and_then(|_| Key::create(&key)?.encrypt_and_remove_plain(&plain, &copy))
+        {
             tracing::warn!(entry = id, %error, "a copy was not encrypted");
             return Ok((plain, None));
         }
@@ -179,88 +186,104 @@ impl Spool {
     }
 
     /// Encrypts what an earlier release has left. The next start tries again what fails.
-    pub(crate) fn encrypt_plain(&self) {
-        for path in journal::list(&self.state.join(FOLDER), "data").unwrap_or_default() {
-            drop(self.copy(&path.file_stem().unwrap_or_default().to_string_lossy()));
+    pub(crate) fn encrypt_plaintext_copies(&self) {
+        for path in journal::list_files_with_extension(&self.state.join(FOLDER), "data").unwrap_or_default() {
+            drop(self.locate_copy_encrypting_if_plain(&path.file_stem().unwrap_or_default().to_string_lossy()));
         }
     }
 
     /// Remembers a file that clearing leaves on its card.
-    pub(crate) fn note_left(&self, blake3: ItemDigest) -> io::Result<()> {
-        if self.was_left(blake3) { Ok(()) } else { file::replace(&self.state.join(format!("left/{blake3}")), &[]) }
+    pub(crate) fn note_left_on_card(&self, blake3: ItemDigest) -> io::Result<()> {
+        if self.was_left_on_card(blake3) {
+            Ok(())
+        } else {
+            file::replace_atomically(&self.state.join(format!("left/{blake3}")), &[])
+        }
     }
 
-    pub(crate) fn was_left(&self, blake3: ItemDigest) -> bool {
+    pub(crate) fn was_left_on_card(&self, blake3: ItemDigest) -> bool {
         self.state.join(format!("left/{blake3}")).exists()
     }
 
     /// Remembers a file that a watched folder had while its camera was sealed.
-    pub(crate) fn note_suspect(&self, id: &str) -> io::Result<()> {
-        if self.was_suspect(id) { Ok(()) } else { file::replace(&self.state.join(format!("suspect/{id}")), &[]) }
+    pub(crate) fn note_suspected_secret(&self, id: &str) -> io::Result<()> {
+        if self.was_suspected_secret(id) {
+            Ok(())
+        } else {
+            file::replace_atomically(&self.state.join(format!("suspect/{id}")), &[])
+        }
     }
 
-    pub(crate) fn was_suspect(&self, id: &str) -> bool {
+    pub(crate) fn was_suspected_secret(&self, id: &str) -> bool {
         self.state.join(format!("suspect/{id}")).exists()
     }
 
     /// The remembered state of a file. A copy that cannot be read counts as none, so that its card is copied again.
-    pub(crate) fn find(&self, id: &str) -> Option<Remembered> {
+    pub(crate) fn find_remembered_file(&self, id: &str) -> Option<Remembered> {
         if let Some(slot) = lock(&self.slots).by_id.get(id) {
             return Some(slot.entry.known).filter(|_| !slot.is_damaged());
         }
-        journal::read(&self.known_of(id)).unwrap_or_default()
+        journal::read_row(&self.remembered_state_path(id)).unwrap_or_default()
     }
 
-    /// Claims an id for a new entry: the wanted one, or a random one if that is in use. Then [`Self::add`] or
-    /// [`Self::abandon`] must follow.
-    pub(crate) fn begin(&self, wanted: Option<&str>) -> Id {
+    /// Claims an id for a new entry: the wanted one, or a random one if that is in use. Then [`Self::add_held_entry`] or
+    /// [`Self::abandon_copy`] must follow.
+    pub(crate) fn reserve_entry_id(&self, wanted: Option<&str>) -> Id {
         let mut slots = lock(&self.slots);
-        let is_free =
-            |id: &&str| !slots.by_id.contains_key(*id) && !slots.begun.contains_key(*id) && !self.entry_of(id).exists();
+        let is_free = |id: &&str| {
+            !slots.by_id.contains_key(*id) && !slots.begun.contains_key(*id) && !self.entry_path(id).exists()
+        };
         let id = wanted.filter(is_free).map_or_else(journal::new_id, str::to_owned);
         slots.begun.insert(id.clone(), 0);
         id
     }
 
     /// The empty copy with its key; none where there is no room.
-    pub(crate) fn create(&self, id: &str, size_bytes: u64) -> io::Result<Option<(File, Key)>> {
-        let (free_bytes, mut slots) = (self.free_bytes()?, lock(&self.slots));
-        if size_bytes > self.room_for_more(&slots, free_bytes) {
+    pub(crate) fn create_empty_copy(&self, id: &str, size_bytes: u64) -> io::Result<Option<(File, Key)>> {
+        let (free_bytes, mut slots) = (self.disk_free_bytes()?, lock(&self.slots));
+        if size_bytes > self.unreserved_room_bytes(&slots, free_bytes) {
             return Ok(None);
         }
         slots.stored_bytes += size_bytes;
         slots.begun.insert(id.to_owned(), size_bytes);
         drop(slots);
-        let (key, path) = (Key::create(&self.file_of(id, "key"))?, self.file_of(id, "enc"));
-        file::remove(&path)?;
+        let (key, path) = (
+            Key::create(&self.entry_file_path_with_extension(id, "key"))?,
+            self.entry_file_path_with_extension(id, "enc"),
+        );
+        file::remove_if_exists(&path)?;
         Ok(Some((File::options().read(true).write(true).create_new(true).open(path)?, key)))
     }
 
-    pub(crate) fn room(&self) -> io::Result<Room> {
-        let (free_bytes, slots) = (self.free_bytes()?, lock(&self.slots));
+    pub(crate) fn measure_space(&self) -> io::Result<Room> {
+        let (free_bytes, slots) = (self.disk_free_bytes()?, lock(&self.slots));
         let sealed_bytes = slots.by_id.values().filter(|slot| slot.is_sealed()).map(|slot| slot.entry.size_bytes).sum();
-        Ok(Room { free_bytes: self.room_for_more(&slots, free_bytes), stored_bytes: slots.stored_bytes, sealed_bytes })
+        Ok(Room {
+            free_bytes: self.unreserved_room_bytes(&slots, free_bytes),
+            stored_bytes: slots.stored_bytes,
+            sealed_bytes,
+        })
     }
 
-    pub(crate) fn oldest_sealed(&self, except: &BTreeSet<Id>) -> Option<Id> {
-        self.look(|slots| {
+    pub(crate) fn oldest_sealed_entry_id(&self, except: &BTreeSet<Id>) -> Option<Id> {
+        self.with_all_entries(|slots| {
             let sealed = slots.values().filter(|slot| slot.is_sealed() && !except.contains(&slot.entry.id));
             sealed.min_by_key(|slot| slot.entry.taken_at).map(|slot| slot.entry.id.clone())
         })
     }
 
     /// Gives up a copy that was begun.
-    pub(crate) fn abandon(&self, id: &str) {
+    pub(crate) fn abandon_copy(&self, id: &str) {
         // A copy that remains has no entry, and is removed at the next start.
-        let _ = file::remove(&self.entry_of(id)).and_then(|()| self.remove_copy(id));
+        let _ = file::remove_if_exists(&self.entry_path(id)).and_then(|()| self.remove_copy_and_key(id));
         let mut slots = lock(&self.slots);
         slots.stored_bytes -= slots.begun.remove(id).unwrap_or(0);
     }
 
     /// Holds an entry until it is released. One without a copy is in memory only, until it is sealed.
-    pub(crate) fn add(&self, entry: Entry, source: Option<PathBuf>) -> io::Result<()> {
+    pub(crate) fn add_held_entry(&self, entry: Entry, source: Option<PathBuf>) -> io::Result<()> {
         if source.is_none() {
-            journal::write(&self.entry_of(&entry.id), &entry).inspect_err(|_| self.abandon(&entry.id))?;
+            journal::write_row(&self.entry_path(&entry.id), &entry).inspect_err(|_| self.abandon_copy(&entry.id))?;
         }
         let mut slots = lock(&self.slots);
         slots.stored_bytes -= slots.begun.remove(&entry.id).unwrap_or(0);
@@ -269,24 +292,24 @@ impl Spool {
     }
 
     /// Changes an entry, and returns whether there is one.
-    pub(crate) fn update(&self, id: &str, change: impl FnOnce(&mut Entry)) -> io::Result<bool> {
-        let _writing = lock(self.writer_of(id));
+    pub(crate) fn update_entry(&self, id: &str, change: impl FnOnce(&mut Entry)) -> io::Result<bool> {
+        let _writing = lock(self.write_mutex_for(id));
         let mut slots = lock(&self.slots);
         let Some(slot) = slots.by_id.get_mut(id) else { return Ok(false) };
         change(&mut slot.entry);
         let durable = slot.source.is_none().then(|| slot.entry.clone());
         drop(slots);
-        durable.map_or(Ok(()), |entry| journal::write(&self.entry_of(id), &entry)).map(|()| true)
+        durable.map_or(Ok(()), |entry| journal::write_row(&self.entry_path(id), &entry)).map(|()| true)
     }
 
     /// Lets an entry be sent, unless it is being sent or sealed.
-    pub(crate) fn release(&self, id: &str) {
+    pub(crate) fn release_for_sending(&self, id: &str) {
         lock(&self.slots).enqueue(id);
         self.bell.notify_one();
     }
 
     /// Lets an entry be sent after a while.
-    pub(crate) fn defer(&self, id: &str, wait: Duration, trouble: Option<(Trouble, Message)>) {
+    pub(crate) fn defer_sending(&self, id: &str, wait: Duration, trouble: Option<(Trouble, Message)>) {
         let mut slots = lock(&self.slots);
         if let Some(slot) = slots.by_id.get_mut(id) {
             (slot.turn, slot.trouble) = (Turn::Held, trouble);
@@ -295,7 +318,7 @@ impl Spool {
     }
 
     /// The next entry to send, from the next bay that has one, and the source of one without a copy.
-    pub(crate) fn next(&self) -> Option<(Entry, Option<PathBuf>)> {
+    pub(crate) fn claim_next_to_send(&self) -> Option<(Entry, Option<PathBuf>)> {
         let slots = &mut *lock(&self.slots);
         while slots.deferred.first().is_some_and(|(due, _)| *due <= Instant::now()) {
             let (_, id) = slots.deferred.pop_first()?;
@@ -318,7 +341,7 @@ impl Spool {
     }
 
     /// The oldest entry whose check is due. [`Self::end_blank_check`] must follow.
-    pub(crate) fn begin_blank_check(&self, is_due: impl Fn(&Slot) -> bool) -> Option<Entry> {
+    pub(crate) fn claim_oldest_for_blank_check(&self, is_due: impl Fn(&Slot) -> bool) -> Option<Entry> {
         let mut slots = lock(&self.slots);
         let slot = slots.by_id.values_mut().filter(|slot| is_due(slot)).min_by_key(|slot| slot.entry.taken_at)?;
         slot.blank_check = BlankCheck::Running;
@@ -331,7 +354,7 @@ impl Spool {
         }
     }
 
-    pub(crate) fn note_sent(&self, id: &str, sent_bytes: u64) {
+    pub(crate) fn set_sent_bytes(&self, id: &str, sent_bytes: u64) {
         lock(&self.slots).by_id.get_mut(id).into_iter().for_each(|slot| slot.sent_bytes = sent_bytes);
     }
 
@@ -343,42 +366,42 @@ impl Spool {
             has_copy = slot.source.is_none();
         }
         // A damaged copy of the same file is of no use any more.
-        let damaged = self.look(|slots| {
+        let damaged = self.with_all_entries(|slots| {
             let sealed = &slots.get(id)?.entry;
             let is_same =
                 |slot: &&Slot| (slot.entry.known.blake3, &slot.entry.claims) == (sealed.known.blake3, &sealed.claims);
             Some(slots.values().filter(|slot| slot.is_damaged()).find(is_same)?.entry.id.clone())
         });
-        if has_copy { self.update(id, |_| {}).map(drop) } else { self.forget(id) }?;
-        damaged.map_or(Ok(()), |id| self.discard(&id))
+        if has_copy { self.update_entry(id, |_| {}).map(drop) } else { self.remove_unless_unsealed_copy(id) }?;
+        damaged.map_or(Ok(()), |id| self.discard_bad_copy(&id))
     }
 
     /// Sends a copy again whose item the cluster has lost, or does not know. Returns whether there is a copy.
-    pub(crate) fn send_again(&self, id: &str, recovers: Option<ItemId>) -> io::Result<bool> {
-        let has_copy = self.update(id, |entry| {
+    pub(crate) fn reset_and_queue_for_resend(&self, id: &str, recovers: Option<ItemId>) -> io::Result<bool> {
+        let has_copy = self.update_entry(id, |entry| {
             (entry.known.item, entry.recovers, entry.seed) = (None, recovers, rand::random());
             entry.goes_unchecked = false;
         })?;
-        self.release(id);
+        self.release_for_sending(id);
         Ok(has_copy)
     }
 
     /// Drops a copy that two other readings have shown to be wrong, a damaged one whose file has a receipt, or an entry whose
     /// source has gone.
-    pub(crate) fn discard(&self, id: &str) -> io::Result<()> {
-        let _writing = lock(self.writer_of(id));
-        self.remove(id)
+    pub(crate) fn discard_bad_copy(&self, id: &str) -> io::Result<()> {
+        let _writing = lock(self.write_mutex_for(id));
+        self.remove_copy_and_entry(id)
     }
 
     /// Whether a file has a receipt, or a copy that is not known to be damaged.
-    pub(crate) fn is_safe(&self, id: &str) -> bool {
+    pub(crate) fn has_receipt_or_intact_copy(&self, id: &str) -> bool {
         let is_safe = |slot: &Slot| slot.is_sealed() || (slot.source.is_none() && !slot.is_damaged());
         let held = lock(&self.slots).by_id.get(id).map(is_safe);
-        held.unwrap_or_else(|| self.find(id).is_some())
+        held.unwrap_or_else(|| self.find_remembered_file(id).is_some())
     }
 
     /// Forgets an entry that has neither copy nor receipt, because its card has gone.
-    pub(crate) fn forget_source(&self, id: &str) {
+    pub(crate) fn forget_entry_without_copy(&self, id: &str) {
         let mut slots = lock(&self.slots);
         if slots.by_id.get(id).is_some_and(|slot| slot.source.is_some() && !slot.is_sealed()) {
             slots.by_id.remove(id);
@@ -386,15 +409,15 @@ impl Spool {
     }
 
     /// Drops the copy of a sealed file, and keeps what it was.
-    pub(crate) fn retire(&self, copy: &Droppable<'_>) -> io::Result<()> {
-        self.forget(copy.id())
+    pub(crate) fn drop_sealed_copy(&self, copy: &Droppable<'_>) -> io::Result<()> {
+        self.remove_unless_unsealed_copy(copy.id())
     }
 
     /// Erases a copy on the cluster's order, unless it is being sent. Its file is known from then on as this item.
     pub(crate) fn erase(&self, id: &str, item: Option<ItemId>, is_removed: bool) -> io::Result<()> {
-        let _writing = lock(self.writer_of(id));
+        let _writing = lock(self.write_mutex_for(id));
         if lock(&self.damaged).contains_key(id) {
-            self.remove(id)?;
+            self.remove_copy_and_entry(id)?;
             lock(&self.damaged).remove(id);
             return Ok(());
         }
@@ -406,53 +429,54 @@ impl Spool {
             None => return Ok(()),
         };
         // A full disk must not keep a secret.
-        let noted = if known.item.is_some() { journal::write(&self.known_of(id), &known) } else { Ok(()) };
-        self.remove(id).and(noted)
+        let noted =
+            if known.item.is_some() { journal::write_row(&self.remembered_state_path(id), &known) } else { Ok(()) };
+        self.remove_copy_and_entry(id).and(noted)
     }
 
     /// A copy without a receipt stays.
-    fn forget(&self, id: &str) -> io::Result<()> {
-        let _writing = lock(self.writer_of(id));
+    fn remove_unless_unsealed_copy(&self, id: &str) -> io::Result<()> {
+        let _writing = lock(self.write_mutex_for(id));
         let Some(known) = lock(&self.slots).by_id.get(id).map(|slot| slot.entry.known) else { return Ok(()) };
         match known.item {
-            Some(_) => journal::write(&self.known_of(id), &known)?,
+            Some(_) => journal::write_row(&self.remembered_state_path(id), &known)?,
             None if self.has_copy(id)? => return Ok(()),
             None => {}
         }
-        self.remove(id)
+        self.remove_copy_and_entry(id)
     }
 
     /// Looks at all entries at once.
-    pub(crate) fn look<T>(&self, look: impl FnOnce(&HashMap<Id, Slot>) -> T) -> T {
+    pub(crate) fn with_all_entries<T>(&self, look: impl FnOnce(&HashMap<Id, Slot>) -> T) -> T {
         look(&lock(&self.slots).by_id)
     }
 
     /// The cameras that have files without a receipt here.
-    pub(crate) fn unsent_claims(&self) -> BTreeSet<Claims> {
-        self.look(|slots| {
+    pub(crate) fn cameras_with_unsent_files(&self) -> BTreeSet<Claims> {
+        self.with_all_entries(|slots| {
             slots.values().filter(|slot| !slot.is_sealed()).map(|slot| slot.entry.claims.clone()).collect()
         })
     }
 
     /// An entry that cannot be read.
-    pub(crate) fn damaged(&self) -> Option<PathBuf> {
-        lock(&self.damaged).keys().next().map(|id| self.entry_of(id))
+    pub(crate) fn first_damaged_entry_path(&self) -> Option<PathBuf> {
+        lock(&self.damaged).keys().next().map(|id| self.entry_path(id))
     }
 
     /// The copies of such entries, with their digests and lengths.
-    pub(crate) fn copies_without_entry(&self) -> Vec<(Id, ItemDigest, u64)> {
+    pub(crate) fn copies_of_damaged_entries(&self) -> Vec<(Id, ItemDigest, u64)> {
         lock(&self.damaged)
             .iter()
             .filter_map(|(id, read)| read.map(|(blake3, size_bytes)| (id.clone(), blake3, size_bytes)))
             .collect()
     }
 
-    pub(crate) fn load(&self, now: UnixMillis) -> Load {
-        let (free_bytes, slots) = (self.free_bytes().unwrap_or(0), lock(&self.slots));
-        let mut load = Load { room_bytes: self.room_beside(&slots, free_bytes), ..Load::default() };
+    pub(crate) fn measure_backlog_and_room(&self, now: UnixMillis) -> Load {
+        let (free_bytes, slots) = (self.disk_free_bytes().unwrap_or(0), lock(&self.slots));
+        let mut load = Load { room_bytes: self.room_within_limit_bytes(&slots, free_bytes), ..Load::default() };
         let (mut taken_bytes, mut span_ms) = (0, DAY_MS);
         for slot in slots.by_id.values() {
-            let (size_bytes, age_ms) = (slot.entry.size_bytes, now.since_ms(slot.entry.taken_at).max(0).unsigned_abs());
+            let (size_bytes, age_ms) = (slot.entry.size_bytes, now.ms_since(slot.entry.taken_at).max(0).unsigned_abs());
             (taken_bytes, span_ms) = (taken_bytes + size_bytes, span_ms.max(age_ms));
             if slot.is_sealed() {
                 load.room_bytes += size_bytes;
@@ -467,55 +491,58 @@ impl Spool {
     }
 
     /// The copy goes first: an entry without one is put right at the next start.
-    fn remove(&self, id: &str) -> io::Result<()> {
-        self.remove_copy(id)?;
-        file::remove(&self.entry_of(id))?;
+    fn remove_copy_and_entry(&self, id: &str) -> io::Result<()> {
+        self.remove_copy_and_key(id)?;
+        file::remove_if_exists(&self.entry_path(id))?;
         // The cluster is told next that it is gone.
-        file::sync_folder(&self.entry_of(id))?;
+        file::sync_parent_folder(&self.entry_path(id))?;
         let mut slots = lock(&self.slots);
         let freed = slots.by_id.remove(id).filter(|slot| slot.source.is_none()).map_or(0, |slot| slot.entry.size_bytes);
         slots.stored_bytes -= freed;
         Ok(())
     }
 
-    fn remove_copy(&self, id: &str) -> io::Result<()> {
-        ["data", "enc"].into_iter().try_for_each(|ending| file::remove(&self.file_of(id, ending)))?;
+    fn remove_copy_and_key(&self, id: &str) -> io::Result<()> {
+        ["data", "enc"]
+            .into_iter()
+            .try_for_each(|ending| file::remove_if_exists(&self.entry_file_path_with_extension(id, ending)))?;
         // A copy without its key would look like damage.
-        file::sync_folder(&self.entry_of(id))?;
-        at_rest::destroy(&self.file_of(id, "key"))
+        file::sync_parent_folder(&self.entry_path(id))?;
+        at_rest::destroy_key(&self.entry_file_path_with_extension(id, "key"))
     }
 
     fn has_copy(&self, id: &str) -> io::Result<bool> {
-        Ok(self.file_of(id, "enc").try_exists()? || self.file_of(id, "data").try_exists()?)
+        Ok(self.entry_file_path_with_extension(id, "enc").try_exists()?
+            || self.entry_file_path_with_extension(id, "data").try_exists()?)
     }
 
-    fn file_of(&self, id: &str, ending: &str) -> PathBuf {
+    fn entry_file_path_with_extension(&self, id: &str, ending: &str) -> PathBuf {
         self.state.join(format!("{FOLDER}/{id}.{ending}"))
     }
 
     /// The disk does not know yet of all that is begun.
-    fn room_for_more(&self, slots: &Slots, free_bytes: u64) -> u64 {
-        self.room_beside(slots, free_bytes.saturating_sub(slots.begun.values().sum()))
+    fn unreserved_room_bytes(&self, slots: &Slots, free_bytes: u64) -> u64 {
+        self.room_within_limit_bytes(slots, free_bytes.saturating_sub(slots.begun.values().sum()))
     }
 
-    fn room_beside(&self, slots: &Slots, free_bytes: u64) -> u64 {
+    fn room_within_limit_bytes(&self, slots: &Slots, free_bytes: u64) -> u64 {
         free_bytes.min(self.max_bytes.saturating_sub(slots.stored_bytes))
     }
 
-    fn free_bytes(&self) -> io::Result<u64> {
+    fn disk_free_bytes(&self) -> io::Result<u64> {
         let disk = rustix::fs::statvfs(&self.state)?;
         Ok(disk.f_bavail.saturating_mul(disk.f_frsize).saturating_sub(RESERVE_BYTES))
     }
 
-    fn entry_of(&self, id: &str) -> PathBuf {
-        self.file_of(id, "entry")
+    fn entry_path(&self, id: &str) -> PathBuf {
+        self.entry_file_path_with_extension(id, "entry")
     }
 
-    fn known_of(&self, id: &str) -> PathBuf {
+    fn remembered_state_path(&self, id: &str) -> PathBuf {
         self.state.join(format!("known/{id}.known"))
     }
 
-    fn writer_of(&self, id: &str) -> &Mutex<()> {
+    fn write_mutex_for(&self, id: &str) -> &Mutex<()> {
         &self.writing[id.bytes().map(usize::from).sum::<usize>() % self.writing.len()]
     }
 }

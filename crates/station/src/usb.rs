@@ -27,21 +27,21 @@ pub(crate) struct Place {
 
 /// The devices that are plugged in now.
 #[must_use]
-pub fn devices() -> Vec<Device> {
-    let mut blocks = places("/sys/class/block");
-    blocks.retain(|block| block.path.to_string_lossy().contains("/usb") && block.is_there());
+pub fn plugged_devices() -> Vec<Device> {
+    let mut blocks = list_sysfs_entries("/sys/class/block");
+    blocks.retain(|block| block.path.to_string_lossy().contains("/usb") && block.is_present_with_medium());
     // Many cameras also show a CD-ROM with their driver.
     blocks.retain(|block| !block.path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"sr")));
     let is_volume = |block: &&Place| blocks.iter().all(|other| other.path.parent() != Some(&block.path));
     let device = |place: Place| {
         // Interfaces have no such file, and root hubs are hubs.
-        place.attribute("bDeviceClass").filter(|class| class != "09")?;
+        place.read_attribute("bDeviceClass").filter(|class| class != "09")?;
         let is_bus =
             |folder: &&Path| folder.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"usb"));
         let controller = place.path.ancestors().find(is_bus)?.parent()?.file_name()?.to_string_lossy();
         Some(Device {
-            port: format!("{controller}/{}", place.attribute("devpath")?),
-            id: format!("{}:{}", place.attribute("idVendor")?, place.attribute("idProduct")?),
+            port: format!("{controller}/{}", place.read_attribute("devpath")?),
+            id: format!("{}:{}", place.read_attribute("idVendor")?, place.read_attribute("idProduct")?),
             volumes: blocks
                 .iter()
                 .filter(|block| block.path.starts_with(&place.path))
@@ -51,10 +51,10 @@ pub fn devices() -> Vec<Device> {
             place,
         })
     };
-    places("/sys/bus/usb/devices").into_iter().filter_map(device).collect()
+    list_sysfs_entries("/sys/bus/usb/devices").into_iter().filter_map(device).collect()
 }
 
-fn places(folder: &str) -> Vec<Place> {
+fn list_sysfs_entries(folder: &str) -> Vec<Place> {
     let place = |entry: fs::DirEntry| {
         let path = entry.path().canonicalize().ok()?;
         Some(Place { inode: path.metadata().ok()?.ino(), path })
@@ -65,13 +65,13 @@ fn places(folder: &str) -> Vec<Place> {
 }
 
 impl Place {
-    pub(crate) fn attribute(&self, name: &str) -> Option<String> {
+    pub(crate) fn read_attribute(&self, name: &str) -> Option<String> {
         Some(fs::read_to_string(self.path.join(name)).ok()?.trim().to_owned())
     }
 
     /// Whether this very disk is still there, with a medium in it.
-    pub(crate) fn is_there(&self) -> bool {
+    pub(crate) fn is_present_with_medium(&self) -> bool {
         self.path.metadata().is_ok_and(|found| found.ino() == self.inode)
-            && self.attribute("size").is_some_and(|size| size != "0")
+            && self.read_attribute("size").is_some_and(|size| size != "0")
     }
 }

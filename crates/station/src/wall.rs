@@ -13,7 +13,7 @@ use maud::{DOCTYPE, Markup, html};
 use strongroom_client::Failure;
 use strongroom_files::file;
 use strongroom_i18n::Lang;
-use strongroom_i18n::units::short_size;
+use strongroom_i18n::units::format_short_size;
 use strongroom_types::{Message, msg};
 use tokio::net::TcpListener;
 
@@ -30,24 +30,26 @@ const POLICY: &str =
 
 /// Where a station with these settings serves its page.
 #[must_use]
-pub fn address(config: &Config) -> SocketAddr {
+pub fn find_listen_address(config: &Config) -> SocketAddr {
     let written = || std::fs::read_to_string(config.state.join(ADDRESS_FILE)).ok()?.parse().ok();
     (config.wall.port() == 0).then(written).flatten().unwrap_or(config.wall)
 }
 
 /// Asks a station on this machine how it is. It blocks.
-pub fn status(config: &Config, lang: Lang) -> Result<Status, Failure> {
-    let address = address(config);
+pub fn fetch_station_status(config: &Config, lang: Lang) -> Result<Status, Failure> {
+    let address = find_listen_address(config);
     let ask = || -> io::Result<Status> {
         let (mut stream, mut answer) = (TcpStream::connect_timeout(&address, TIMEOUT)?, String::new());
         stream.set_read_timeout(Some(TIMEOUT))?;
-        stream
-            .write_all(format!("GET {}/status HTTP/1.0\r\nHost: localhost\r\n\r\n", lang.pick("/en", "")).as_bytes())?;
+        stream.write_all(
+            format!("GET {}/status HTTP/1.0\r\nHost: localhost\r\n\r\n", lang.pick_english_or_chinese("/en", ""))
+                .as_bytes(),
+        )?;
         stream.take(STATUS_BYTES_MAX).read_to_string(&mut answer)?;
         Ok(serde_json::from_str(answer.split_once("\r\n\r\n").unwrap_or_default().1)?)
     };
     ask().map_err(|error| {
-        Failure::failed(msg!("station-not-answering", address, error)).hint(msg!("hint-start-station"))
+        Failure::failed(msg!("station-not-answering", address, error)).or_hint(msg!("hint-start-station"))
     })
 }
 
@@ -56,7 +58,8 @@ pub(crate) async fn listen(config: &Config) -> Result<TcpListener, Failure> {
     let listener = TcpListener::bind(config.wall).await.map_err(failed)?;
     let (address, path) = (listener.local_addr().map_err(failed)?, config.state.join(ADDRESS_FILE));
     if config.wall.port() == 0 {
-        file::replace(&path, address.to_string().as_bytes()).map_err(Failure::file("write", &path))?;
+        file::replace_atomically(&path, address.to_string().as_bytes())
+            .map_err(Failure::file_error_mapper("write", &path))?;
     }
     tracing::info!(%address, "the station runs");
     Ok(listener)
@@ -64,7 +67,7 @@ pub(crate) async fn listen(config: &Config) -> Result<TcpListener, Failure> {
 
 pub(crate) async fn serve(service: Arc<Service>, listener: TcpListener) -> Failure {
     let address = service.config.wall;
-    let error = axum::serve(listener, Router::new().fallback(answer).with_state(service)).await.err();
+    let error = axum::serve(listener, Router::new().fallback(answer_request).with_state(service)).await.err();
     Failure::failed(msg!(
         "address-listen-failed",
         address,
@@ -72,7 +75,7 @@ pub(crate) async fn serve(service: Arc<Service>, listener: TcpListener) -> Failu
     ))
 }
 
-async fn answer(With(service): With<Arc<Service>>, request: Request) -> Response {
+async fn answer_request(With(service): With<Arc<Service>>, request: Request) -> Response {
     // A page from elsewhere could point its own name at this machine.
     let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
     let is_local =
@@ -83,7 +86,7 @@ async fn answer(With(service): With<Arc<Service>>, request: Request) -> Response
     let path = request.uri().path();
     let (lang, path) = path.strip_prefix("/en").map_or((Lang::Zh, path), |rest| (Lang::En, rest));
     let (kind, body) = match path {
-        "" | "/" => ("text/html; charset=utf-8", page(&service.status(lang), lang).into_string()),
+        "" | "/" => ("text/html; charset=utf-8", render_page(&service.status(lang), lang).into_string()),
         "/status" => {
             ("application/json", serde_json::to_string(&service.status(lang)).expect("texts and numbers are JSON"))
         }
@@ -103,8 +106,9 @@ async fn answer(With(service): With<Arc<Service>>, request: Request) -> Response
 
 /// Connection, backlog and room, each with whether somebody should look.
 #[must_use]
-pub fn header(status: &Status) -> [(Message, bool); 3] {
-    let (count, size, room) = (status.backlog_files, short_size(status.backlog_bytes), short_size(status.room_bytes));
+pub fn describe_header_indicators(status: &Status) -> [(Message, bool); 3] {
+    let (count, size, room) =
+        (status.backlog_files, format_short_size(status.backlog_bytes), format_short_size(status.room_bytes));
     [
         match (status.connected, status.revoked) {
             (true, _) => (msg!("wall-connected"), false),
@@ -122,11 +126,11 @@ pub fn header(status: &Status) -> [(Message, bool); 3] {
     ]
 }
 
-fn page(status: &Status, lang: Lang) -> Markup {
+fn render_page(status: &Status, lang: Lang) -> Markup {
     let title = lang.render(&msg!("wall-title", unit = status.unit));
     html! {
         (DOCTYPE)
-        html lang=(lang.pick("en", "zh-CN")) {
+        html lang=(lang.pick_english_or_chinese("en", "zh-CN")) {
             head {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
@@ -139,12 +143,12 @@ fn page(status: &Status, lang: Lang) -> Markup {
                 main {
                     header {
                         h1 { (title) }
-                        @for (words, is_warning) in header(status) { span.warning[is_warning] { (lang.render(&words)) } }
+                        @for (words, is_warning) in describe_header_indicators(status) { span.warning[is_warning] { (lang.render(&words)) } }
                     }
-                    ul { @for one in &status.bays { (tile(one, lang)) } }
+                    ul { @for one in &status.bays { (render_tile(one, lang)) } }
                     @if !status.departed.is_empty() {
                         h2 { (lang.render(&msg!("wall-departed"))) }
-                        ul { @for one in &status.departed { (tile(one, lang)) } }
+                        ul { @for one in &status.departed { (render_tile(one, lang)) } }
                     }
                 }
             }
@@ -152,7 +156,7 @@ fn page(status: &Status, lang: Lang) -> Markup {
     }
 }
 
-fn tile(tile: &Tile, lang: Lang) -> Markup {
+fn render_tile(tile: &Tile, lang: Lang) -> Markup {
     let (class, sign) = match tile.state {
         TileColour::Idle => ("idle", "○"),
         TileColour::Reading => ("reading", "↓"),
@@ -160,14 +164,14 @@ fn tile(tile: &Tile, lang: Lang) -> Markup {
         TileColour::Sealed => ("sealed", "✓"),
         TileColour::Trouble => ("trouble", "！"),
     };
-    let progress = lang.render(&tile.progress());
+    let progress = lang.render(&tile.describe_progress());
     html! {
         li class=(class) data-bay=(tile.bay) {
             h2 { b { (tile.bay) } bdi { (tile.officer.as_deref().unwrap_or_default()) } small { (tile.device.as_deref().unwrap_or_default()) } }
-            p.state { span aria-hidden="true" { (sign) " " } (lang.render(&tile.words())) }
+            p.state { span aria-hidden="true" { (sign) " " } (lang.render(&tile.describe_state())) }
             @if matches!(tile.state, TileColour::Reading | TileColour::Spooled) { progress max="100" value=(tile.percent) aria-label=(progress) {} }
             @if !progress.is_empty() { p { (progress) } }
-            @for advice in tile.advice() { p.advice { (lang.render(&advice)) } }
+            @for advice in tile.blank_footage_warnings() { p.advice { (lang.render(&advice)) } }
             @for told in &tile.troubles { p.why { (lang.render(&msg!("wall-cause-and-remedy", cause = told.cause, remedy = told.remedy))) } }
         }
     }

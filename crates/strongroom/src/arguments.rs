@@ -16,7 +16,7 @@ use strongroom_types::{Message, msg};
 use crate::{lang, pages};
 
 #[derive(Debug, Parser)]
-#[command(name = "strongroom", version = version::line(), arg_required_else_help = true, propagate_version = true)]
+#[command(name = "strongroom", version = version::version_text(), arg_required_else_help = true, propagate_version = true)]
 pub(crate) struct Arguments {
     #[command(flatten)]
     pub(crate) globals: Globals,
@@ -42,23 +42,23 @@ impl Command {
             Self::Setup(command) => command.run(globals),
             Self::Use(command) => command.run(globals),
             Self::Maintenance(command) => command.run(globals),
-            Self::Pages(command) => command.run(Arguments::command),
+            Self::Pages(command) => command.write_man_pages_and_completions(Arguments::command),
         }
     }
 }
 
 /// The parsed arguments. A usage error ends the process here with exit code 2, help and version with 0.
 pub(crate) fn parse(mut words: Vec<OsString>) -> Arguments {
-    let lang = Lang::of_words(&words, |name| std::env::var(name).ok());
+    let lang = Lang::from_command_line(&words, |name| std::env::var(name).ok());
     // Each time one more word gives way to its code, or to the number of the item that it names.
     let error = loop {
         let error = match Arguments::try_parse_from(&words) {
             Ok(arguments) => return arguments,
             Err(error) => error,
         };
-        match lookup::in_full(&words, &error) {
+        match lookup::replace_item_name_with_id(&words, &error) {
             Ok(Some(full)) => words = full,
-            Ok(None) => match lang::in_codes(&words, &error) {
+            Ok(None) => match lang::replace_chinese_word_with_code(&words, &error) {
                 Some(coded) => words = coded,
                 None => break error,
             },
@@ -69,24 +69,30 @@ pub(crate) fn parse(mut words: Vec<OsString>) -> Arguments {
         }
     };
     // Loading all help takes longer than most commands do, so it waits until there is help or a mistake to show.
-    let error = lang::described(Arguments::command(), lang).try_get_matches_from(&words).err().unwrap_or(error);
+    let error =
+        lang::with_localized_help(Arguments::command(), lang).try_get_matches_from(&words).err().unwrap_or(error);
     let is_help = matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion | HELP_UNASKED);
     if lang == Lang::En || is_help {
         error.exit();
     }
     // If stderr is closed, the message is lost.
-    let _ = std::io::stderr().lock().write_all(strongroom_i18n::visible(&lang::usage_told(&error)).as_bytes());
+    let _ =
+        std::io::stderr().lock().write_all(strongroom_i18n::escape_for_terminal(&lang::usage_told(&error)).as_bytes());
     std::process::exit(error.exit_code())
 }
 
 /// The command line with the registered spelling of the name that it failed for. None where running it again could repeat a
 /// change or miss its standard input, or where the name stands twice and may be something else too.
-pub(crate) fn respelled(words: &[OsString], globals: &Globals, failure: &Failure) -> Option<Vec<OsString>> {
-    let (given, name) = failure.registered_spelling()?;
-    fn split(word: &str) -> (&str, &str) {
+pub(crate) fn args_with_registered_spelling(
+    words: &[OsString],
+    globals: &Globals,
+    failure: &Failure,
+) -> Option<Vec<OsString>> {
+    let (given, name) = failure.given_and_registered_spelling()?;
+    fn split_option_prefix(word: &str) -> (&str, &str) {
         word.split_at(word.find('=').filter(|_| word.starts_with("--")).map_or(0, |at| at + 1))
     }
-    let values: Vec<_> = words.iter().map(|word| split(word.to_str().unwrap_or_default())).collect();
+    let values: Vec<_> = words.iter().map(|word| split_option_prefix(word.to_str().unwrap_or_default())).collect();
     let reads_a_stream = |value: &str| value == "-" || value.starts_with("/dev/");
     let mut places = values.iter().enumerate().filter(|(_, (_, value))| *value == given);
     let (at, (option, _)) = places.next().filter(|_| places.next().is_none())?;
@@ -106,7 +112,7 @@ const HELP_UNASKED: ErrorKind = ErrorKind::DisplayHelpOnMissingArgumentOrSubcomm
 mod tests {
     use super::*;
 
-    fn parse(line: &str) -> Result<Arguments, clap::Error> {
+    fn parse_command_line(line: &str) -> Result<Arguments, clap::Error> {
         Arguments::try_parse_from(line.split_whitespace())
     }
 
@@ -286,7 +292,7 @@ mod tests {
             "strongroom view 01010101010101010101010101010101 --reason x",
             "strongroom request show REQ-1",
             "strongroom request list --pending",
-            "strongroom register uses --register 查阅登记 --unit U1 --from 2026-12-01 --output csv",
+            "strongroom register uses --register view_register --unit U1 --from 2026-12-01 --output csv",
             "strongroom report month 2026-12 --unit U1 --list late",
             "strongroom report month 2026-12 --people",
             "strongroom trail item 01010101010101010101010101010101 --from 2026-12-01",
@@ -311,8 +317,23 @@ mod tests {
             "strongroom cluster scrub pause --for 8h --reason x",
             "strongroom cluster advance-clock --days 400 --reason x",
         ] {
-            if let Err(error) = parse(line) {
+            if let Err(error) = parse_command_line(line) {
                 panic!("{line}: {error}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_record_is_taken_as_output_prints_it() {
+        for line in [
+            "item unrestrict 01010101010101010101010101010101 --reason x --record",
+            "profile approve dev --record",
+            "cluster admission approve",
+            "cluster voter withdraw --reason x",
+            "ledger prove",
+        ] {
+            for record in ["#41", "４１"] {
+                assert!(parse_command_line(&format!("strongroom {line} {record}")).is_ok(), "{line} {record}");
             }
         }
     }
@@ -334,7 +355,7 @@ mod tests {
             "strongroom view 01010101010101010101010101010101",
             "strongroom view REQ-1 01010101010101010101010101010101 --reason x",
         ] {
-            assert_eq!(parse(line).expect_err(line).exit_code(), 2, "{line}");
+            assert_eq!(parse_command_line(line).expect_err(line).exit_code(), 2, "{line}");
         }
     }
 }

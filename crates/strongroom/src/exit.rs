@@ -10,7 +10,7 @@ unsafe extern "C" {
 
 /// Exits without running C++ destructors. An interrupted command may leave a thread inside RocksDB, which aborts when
 /// it finds its globals destroyed.
-pub(crate) fn at_once(code: u8) -> ! {
+pub(crate) fn exit_without_destructors(code: u8) -> ! {
     // If stdout is closed, the rest is lost.
     let _ = std::io::stdout().flush();
     _exit(code.into())

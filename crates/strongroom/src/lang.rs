@@ -13,9 +13,9 @@ mod tests;
 
 use strongroom_i18n::chinese;
 
-pub(crate) use help::described;
-pub(crate) use typed::in_codes;
-pub(crate) use usage::told as usage_told;
+pub(crate) use help::with_localized_help;
+pub(crate) use typed::replace_chinese_word_with_code;
+pub(crate) use usage::render_error_in_chinese as usage_told;
 
 macro_rules! embedded {
     ($($name:literal),*) => { &[$(($name, include_str!(concat!("../../../locales/", $name)))),*] };

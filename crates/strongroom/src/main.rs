@@ -1,7 +1,7 @@
 //! `strongroom`: one binary; `strongroom <noun> <verb>`. Data on stdout, talk on stderr.
 //!
-//! Exit 0 done · 1 failed · 2 usage · 3 refused by policy. A panic is reported and ends the process
-//! (`docs/dev/design/consensus.md`).
+//! Exit 0 done · 1 failed · 2 usage · 3 refused by a rule · 4 too old to explain the records of a proof. A panic is
+//! reported and ends the process (`docs/dev/design/consensus.md`).
 
 mod arguments;
 mod exit;
@@ -16,45 +16,49 @@ use std::io::Write as _;
 use arguments::Arguments;
 
 fn main() {
-    strongroom_types::message::embed(lang::CATALOGUES);
-    memory::use_small_pages();
-    memory::copy_fast();
-    memory::keep_freed();
-    memory::use_few_arenas();
+    strongroom_types::message::register_embedded_catalogues(lang::CATALOGUES);
+    memory::disable_huge_pages();
+    memory::reexec_for_fast_memcpy_on_amd();
+    memory::set_mimalloc_purge_delay();
+    memory::limit_glibc_arenas();
     forbid_core_dumps();
-    abort_on_panic();
-    strongroom_node::version::set_commit(env!("STRONGROOM_COMMIT"));
+    install_abort_panic_hook();
+    strongroom_node::version::set_build_commit(env!("STRONGROOM_COMMIT"));
     let mut words: Vec<_> = std::env::args_os().collect();
     let (globals, done) = loop {
         let Arguments { globals, command } = arguments::parse(words.clone());
-        let globals = globals.or_own_context();
-        strongroom_terminal::passphrase::ask_for_keys(globals.output());
+        let globals = globals.with_default_context();
+        strongroom_terminal::passphrase::install_key_passphrase_prompt(globals.output());
         let done = command.run(&globals);
-        match done.as_ref().err().and_then(|failure| arguments::respelled(&words, &globals, failure)) {
+        match done
+            .as_ref()
+            .err()
+            .and_then(|failure| arguments::args_with_registered_spelling(&words, &globals, failure))
+        {
             Some(again) => words = again,
             None => break (globals, done),
         }
     };
-    globals.tell_who_acted();
-    globals.tell_of_gaps();
-    globals.tell_of_trial();
-    globals.remember_nodes();
+    globals.print_acting_identity();
+    globals.warn_of_upgrade_gaps_in_answers();
+    globals.warn_if_trial_cluster();
+    globals.save_nodes_to_context();
     if let Err(failure) = done {
         let told = failure.render(globals.output().lang);
         // If stderr is closed, the message is lost.
         let _ = std::io::stderr().lock().write_all(told.as_bytes());
         drop(globals);
-        exit::at_once(failure.exit_code());
+        exit::exit_without_destructors(failure.exit_code());
     }
 }
 
 /// A broken invariant stops the process at once, whatever thread it is seen on. Where the rules panic at one command,
 /// that command is refused, by every replica alike.
-fn abort_on_panic() {
+fn install_abort_panic_hook() {
     let report = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         // The reader of spreadsheets reports the file as damaged.
-        if strongroom_import::is_reading() {
+        if strongroom_import::is_panic_confined() {
             return;
         }
         report(panic);

@@ -19,7 +19,7 @@ const WITHOUT_REP_MOVSB: &str = "glibc.cpu.x86_rep_movsb_threshold=0x10000000";
 /// processors glibc before 2.40 copies blocks of some KiB to odd addresses at a twentieth of the speed (its bug 30994),
 /// and TLS does that with every record. Where the setting is there already, or the program cannot be begun again, it goes on
 /// as it is: slower, and right.
-pub(crate) fn copy_fast() {
+pub(crate) fn reexec_for_fast_memcpy_on_amd() {
     if !is_amd() || [TUNABLES, BEGUN_AGAIN].iter().any(|name| std::env::var_os(name).is_some()) {
         return;
     }
@@ -62,14 +62,14 @@ unsafe extern "C" {
 
 /// Turns transparent huge pages off. With `no_thp`, mimalloc does not ask for them, but a kernel set to `always` gives them
 /// anyway. Each thread then clears 2 MiB for its first byte, which cost a short command a third of its time.
-pub(crate) fn use_small_pages() {
+pub(crate) fn disable_huge_pages() {
     const PR_SET_THP_DISABLE: c_int = 41;
     // SAFETY: sets one flag of this process, and takes no pointer. A kernel that lacks it answers with an error, which changes nothing.
     unsafe { prctl(PR_SET_THP_DISABLE, 1 as c_long, 0 as c_long, 0 as c_long, 0 as c_long) };
 }
 
 /// Keeps freed memory for [`KEPT_MS`].
-pub(crate) fn keep_freed() {
+pub(crate) fn set_mimalloc_purge_delay() {
     // SAFETY: sets one integer of the allocator under its own synchronisation; an option that it does not know is
     // ignored by it.
     unsafe { mi_option_set(PURGE_DELAY, KEPT_MS) };
@@ -77,7 +77,7 @@ pub(crate) fn keep_freed() {
 
 /// RocksDB allocates through glibc, which gives each thread an arena and reuses freed memory only within it. Entries are applied on
 /// changing threads, so every arena grows to hold much of the block cache.
-pub(crate) fn use_few_arenas() {
+pub(crate) fn limit_glibc_arenas() {
     #[cfg(target_env = "gnu")]
     {
         const M_ARENA_MAX: c_int = -8;
@@ -101,7 +101,7 @@ mod tests {
     #[cfg(target_env = "gnu")]
     fn twelve_threads_share_few_arenas() {
         use std::{alloc, collections::BTreeSet, sync::Barrier, thread};
-        use_few_arenas();
+        limit_glibc_arenas();
         let all_alive = Barrier::new(12);
         // An arena's heap is aligned to 64 MiB.
         let heap = || {
@@ -128,7 +128,7 @@ mod tests {
         // SAFETY: reads one integer of the allocator.
         let read = || unsafe { mi_option_get(PURGE_DELAY) };
         assert_eq!(read(), 4321, "option {PURGE_DELAY} is another one in this version");
-        keep_freed();
+        set_mimalloc_purge_delay();
         assert_eq!(read(), KEPT_MS);
     }
 }

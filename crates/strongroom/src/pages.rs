@@ -19,10 +19,10 @@ pub(crate) struct Pages {
 }
 
 impl Pages {
-    pub(crate) fn run(self, command: fn() -> Command) -> Result<(), Failure> {
+    pub(crate) fn write_man_pages_and_completions(self, command: fn() -> Command) -> Result<(), Failure> {
         let [english, chinese, completions] =
             ["man/man1", "man/zh_CN/man1", "completions"].map(|name| self.to.join(name));
-        let described = |lang| lang::described(command(), lang);
+        let described = |lang| lang::with_localized_help(command(), lang);
         let write = || {
             [&english, &chinese, &completions].into_iter().try_for_each(fs::create_dir_all)?;
             clap_mangen::generate_to(described(Lang::En), &english)?;
@@ -33,7 +33,7 @@ impl Pages {
             Ok::<_, std::io::Error>(())
         };
         write().map_err(|error| {
-            Failure::caused_by(msg!("path-write-failed", path = self.to.display()), with_causes!(error))
+            Failure::from_operation_and_cause(msg!("path-write-failed", path = self.to.display()), with_causes!(error))
         })
     }
 }

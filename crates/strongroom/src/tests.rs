@@ -36,42 +36,46 @@ const SUPERSEDED: [(&str, &str); 5] = [
 
 #[test]
 fn every_released_call_and_field_is_on_the_wire() {
-    assert_kept("calls", |calls| lost_calls(calls, &descriptors()));
+    assert_no_released_entry_lost("calls", |calls| missing_released_calls(calls, &decode_proto_descriptors()));
 }
 
 #[test]
 fn every_released_field_has_its_name_in_json() {
-    let descriptors = descriptors();
+    let descriptors = decode_proto_descriptors();
     let mut lost = Vec::new();
     // A release without such a table wrote its JSON by hand. The tour covers that.
-    for release in releases().iter().filter(|release| !list(release, "keys").is_empty()) {
-        lost.extend(lost_keys(&list(release, "calls"), &list(release, "keys"), &descriptors));
+    for release in release_names().iter().filter(|release| !read_release_list(release, "keys").is_empty()) {
+        lost.extend(missing_released_json_keys(
+            &read_release_list(release, "calls"),
+            &read_release_list(release, "keys"),
+            &descriptors,
+        ));
     }
     assert!(lost.is_empty(), "a released JSON key must stay; add the better name beside it:\n{}", lost.join("\n"));
 }
 
 #[test]
 fn every_released_command_flag_and_value_is_taken() {
-    assert_kept("commands", |commands| lost_commands(commands, Arguments::command()));
+    assert_no_released_entry_lost("commands", |commands| missing_released_commands(commands, Arguments::command()));
 }
 
 #[test]
 fn every_released_route_of_the_console_is_served() {
-    assert_kept("routes", lost_routes);
+    assert_no_released_entry_lost("routes", missing_released_routes);
 }
 
 #[test]
 fn what_released_rules_decide_was_not_recorded_again() {
     let is_changed = |line: &&String| {
-        let (path, digest) = parts(line);
+        let (path, digest) = split_subject_and_fact(line);
         fs::read(format!("{RELEASES}/../../{path}")).ok().is_none_or(|file| hex::encode(Sha256::digest(file)) != digest)
     };
-    assert_kept("frozen", |files| files.iter().filter(is_changed).cloned().collect());
+    assert_no_released_entry_lost("frozen", |files| files.iter().filter(is_changed).cloned().collect());
 }
 
 #[test]
 fn this_build_has_a_new_number_and_at_most_one_new_rules_version() {
-    let released: Vec<_> = releases().iter().flat_map(|release| list(release, "version")).collect();
+    let released: Vec<_> = release_names().iter().flat_map(|release| read_release_list(release, "version")).collect();
     let own = concat!("strongroom ", env!("CARGO_PKG_VERSION"), " ");
     assert!(!released.iter().any(|line| line.starts_with(own)), "raise the version in Cargo.toml after a release");
     let rules = |line: &String| line.split_once("rules version ")?.1.trim_end_matches(')').parse::<u32>().ok();
@@ -82,28 +86,32 @@ fn this_build_has_a_new_number_and_at_most_one_new_rules_version() {
 /// A package's histories hold the names too, and its verifier compares them.
 #[test]
 fn every_released_act_fact_and_reason_keeps_its_number_and_its_name() {
-    let own = record_numbers();
-    assert_kept("records", |released| released.iter().filter(|line| !own.contains(*line)).cloned().collect());
+    let own = current_record_number_lines();
+    assert_no_released_entry_lost("records", |released| {
+        released.iter().filter(|line| !own.contains(*line)).cloned().collect()
+    });
 }
 
 #[test]
 fn the_changelog_names_each_number_at_which_the_verifiers_of_0_2_0_stop() {
-    let (released, changelog) = (list("6ccf61a", "records"), include_str!("../../../CHANGELOG.md"));
-    let is_told = |line: &String| released.contains(line) || changelog.contains(&format!("`{}`", parts(line).1));
-    let untold: Vec<_> = record_numbers().into_iter().filter(|line| !is_told(line)).collect();
+    let (released, changelog) = (read_release_list("6ccf61a", "records"), include_str!("../../../CHANGELOG.md"));
+    let is_told =
+        |line: &String| released.contains(line) || changelog.contains(&format!("`{}`", split_subject_and_fact(line).1));
+    let untold: Vec<_> = current_record_number_lines().into_iter().filter(|line| !is_told(line)).collect();
     assert!(untold.is_empty(), "tell courts and auditors of {untold:?}, as docs/dev/releases.md says");
 }
 
 /// The page in a package knows no list. It takes whatever lies above its release's highest number for a later release's.
 #[test]
 fn new_acts_and_facts_are_numbered_above_the_released_ones_and_the_page_knows_the_highest() {
-    let released: BTreeSet<_> = releases().iter().flat_map(|release| list(release, "records")).collect();
-    let page = String::from_utf8(strongroom_package::page::files().swap_remove(0).1).expect("text");
+    let released: BTreeSet<_> =
+        release_names().iter().flat_map(|release| read_release_list(release, "records")).collect();
+    let page = String::from_utf8(strongroom_package::page::verifier_files().swap_remove(0).1).expect("text");
     let [act, fact] = ["act ", "fact "].map(|kind| {
         let numbers = |lines: &BTreeSet<String>| -> BTreeSet<u32> {
-            lines.iter().filter_map(|line| parts(line).0.strip_prefix(kind)?.parse().ok()).collect()
+            lines.iter().filter_map(|line| split_subject_and_fact(line).0.strip_prefix(kind)?.parse().ok()).collect()
         };
-        let (old, own) = (numbers(&released), numbers(&record_numbers()));
+        let (old, own) = (numbers(&released), numbers(&current_record_number_lines()));
         let highest = old.last().expect("a release lists its numbers");
         assert!(own.difference(&old).all(|new| new > highest), "give a new {kind}a number above {highest}");
         *own.last().expect("there are some")
@@ -124,7 +132,7 @@ fn a_deleted_call_and_a_deleted_renumbered_or_retyped_field_are_noticed() {
     request.field.remove(0);
     let reduced = DescriptorPool::from_file_descriptor_set(set).expect("is whole");
 
-    let lost = |release| lost_calls(&list(release, "calls"), &reduced);
+    let lost = |release| missing_released_calls(&read_release_list(release, "calls"), &reduced);
     let call = "device.v1.DeviceService.ListUncollected";
     assert!(matches!(&lost("ce1cbef")[..], [one] if one.starts_with(call)), "{:?}", lost("ce1cbef"));
     let fields = ["text: 2 string", "uncollected: 3 bool", "unit_id: 1 string"];
@@ -134,9 +142,12 @@ fn a_deleted_call_and_a_deleted_renumbered_or_retyped_field_are_noticed() {
 #[test]
 fn a_renamed_json_key_and_a_deleted_route_are_noticed() {
     let calls = ["admin.v1.Device.brand_model: 4 string".to_owned()];
-    assert_eq!(lost_keys(&calls, &[], &descriptors()), ["admin.v1.Device.brand_model: brand_model is now model"]);
+    assert_eq!(
+        missing_released_json_keys(&calls, &[], &decode_proto_descriptors()),
+        ["admin.v1.Device.brand_model: brand_model is now model"]
+    );
     let routes = ["/requests/{}: GET", "/requests/{}: PUT", "/requests/gone: GET"].map(str::to_owned);
-    assert_eq!(lost_routes(&routes), routes[1..]);
+    assert_eq!(missing_released_routes(&routes), routes[1..]);
 }
 
 #[test]
@@ -145,7 +156,7 @@ fn a_flag_that_is_renamed_narrowed_or_newly_required_is_noticed_and_an_alias_cou
         let change = |submit: Command| submit.mut_arg(flag, change);
         let program =
             Arguments::command().mut_subcommand("request", |request| request.mut_subcommand("submit", change));
-        let lost = lost_commands(&list("9df72f9", "commands"), program);
+        let lost = missing_released_commands(&read_release_list("9df72f9", "commands"), program);
         lost.iter().map(|line| line.trim_start_matches("strongroom request submit: ").to_owned()).collect::<Vec<_>>()
     };
     assert_eq!(lost("reason", |flag| flag.long("why")), ["--reason value"]);
@@ -154,22 +165,25 @@ fn a_flag_that_is_renamed_narrowed_or_newly_required_is_noticed_and_an_alias_cou
     assert_eq!(lost("act", |flag| flag.value_parser(["view", "copy", "transfer", "provide"])), ["--act takes publish"]);
 }
 
-fn assert_kept(name: &str, lost: impl Fn(&[String]) -> Vec<String>) {
-    assert!(releases().iter().any(|release| !list(release, name).is_empty()), "no release lists its {name}");
+fn assert_no_released_entry_lost(name: &str, lost: impl Fn(&[String]) -> Vec<String>) {
+    assert!(
+        release_names().iter().any(|release| !read_release_list(release, name).is_empty()),
+        "no release lists its {name}"
+    );
     let mut told = Vec::new();
-    for release in releases() {
-        told.extend(lost(&list(&release, name)).iter().map(|line| format!("{release}: {line}")));
+    for release in release_names() {
+        told.extend(lost(&read_release_list(&release, name)).iter().map(|line| format!("{release}: {line}")));
     }
     assert!(told.is_empty(), "what was released must keep working, and this does not:\n{}", told.join("\n"));
 }
 
-fn releases() -> Vec<String> {
+fn release_names() -> Vec<String> {
     let entries = fs::read_dir(RELEASES).expect("reads").map(|entry| entry.expect("reads"));
     let folders = entries.filter(|entry| entry.path().join("calls.txt").exists());
     folders.map(|folder| folder.file_name().into_string().expect("a commit")).collect()
 }
 
-fn list(release: &str, name: &str) -> Vec<String> {
+fn read_release_list(release: &str, name: &str) -> Vec<String> {
     let text = match fs::read_to_string(format!("{RELEASES}/{release}/{name}.txt")) {
         // The first two releases name no rules version, and have no recorded log.
         Err(_) if ["version", "frozen"].contains(&name) && ["ce1cbef", "9df72f9"].contains(&release) => String::new(),
@@ -181,27 +195,29 @@ fn list(release: &str, name: &str) -> Vec<String> {
     text.lines().filter(counts).map(str::to_owned).collect()
 }
 
-fn parts(line: &str) -> (&str, &str) {
+fn split_subject_and_fact(line: &str) -> (&str, &str) {
     line.split_once(": ").expect("a subject and what is said of it")
 }
 
 /// As `records.txt` lists them.
-fn record_numbers() -> BTreeSet<String> {
-    fn line(kind: &str, part: impl minicbor::Encode<()>, name: &str) -> String {
+fn current_record_number_lines() -> BTreeSet<String> {
+    fn record_number_line(kind: &str, part: impl minicbor::Encode<()>, name: &str) -> String {
         let number: u32 = minicbor::decode(&strongroom_types::rows::encode(&part)).expect("a number");
         format!("{kind} {number}: {name}")
     }
-    let acts = Act::ALL.iter().map(|act| line("act", act, act.name()));
-    let facts = Fact::ALL.iter().map(|fact| line("fact", fact, fact.name()));
-    acts.chain(facts).chain(Reason::ALL.iter().map(|reason| line("reason", reason, reason.name()))).collect()
+    let acts = Act::ALL.iter().map(|act| record_number_line("act", act, act.name()));
+    let facts = Fact::ALL.iter().map(|fact| record_number_line("fact", fact, fact.name()));
+    acts.chain(facts)
+        .chain(Reason::ALL.iter().map(|reason| record_number_line("reason", reason, reason.name())))
+        .collect()
 }
 
-fn descriptors() -> DescriptorPool {
+fn decode_proto_descriptors() -> DescriptorPool {
     DescriptorPool::decode(strongroom_proto::DESCRIPTORS).expect("decodes")
 }
 
 /// Names count as well as numbers, because clients that are generated again must still compile.
-fn lost_calls(released: &[String], descriptors: &DescriptorPool) -> Vec<String> {
+fn missing_released_calls(released: &[String], descriptors: &DescriptorPool) -> Vec<String> {
     let mut lines = Vec::new();
     for call in descriptors.services().flat_map(|service| service.methods().collect::<Vec<_>>()) {
         let stream = |is_one| if is_one { "stream " } else { "" };
@@ -213,13 +229,15 @@ fn lost_calls(released: &[String], descriptors: &DescriptorPool) -> Vec<String> 
         lines.extend(all.values().map(|value| format!("{}.{}: {}", all.full_name(), value.name(), value.number())));
     }
     for message in descriptors.all_messages() {
-        lines.extend(message.fields().map(|one| format!("{}: {} {}", one.full_name(), one.number(), shape(&one))));
+        lines.extend(
+            message.fields().map(|one| format!("{}: {} {}", one.full_name(), one.number(), describe_field_type(&one))),
+        );
     }
     let lines: BTreeSet<_> = lines.iter().map(|line| line.replace("strongroom.", "")).collect();
     released.iter().filter(|line| !lines.contains(*line)).cloned().collect()
 }
 
-fn shape(field: &FieldDescriptor) -> String {
+fn describe_field_type(field: &FieldDescriptor) -> String {
     let kind = match field.kind() {
         Kind::Message(message) => message.full_name().to_owned(),
         Kind::Enum(all) => all.full_name().to_owned(),
@@ -233,43 +251,43 @@ fn shape(field: &FieldDescriptor) -> String {
     }
 }
 
-/// `keys` has the fields that a release did not name by [`usual_key`].
-fn lost_keys(calls: &[String], keys: &[String], descriptors: &DescriptorPool) -> Vec<String> {
-    let keys: BTreeMap<_, _> = keys.iter().map(|line| parts(line)).collect();
+/// `keys` has the fields that a release did not name by [`default_json_key`].
+fn missing_released_json_keys(calls: &[String], keys: &[String], descriptors: &DescriptorPool) -> Vec<String> {
+    let keys: BTreeMap<_, _> = keys.iter().map(|line| split_subject_and_fact(line)).collect();
     let lost = |line: &String| {
-        let (name, _) = parts(line);
+        let (name, _) = split_subject_and_fact(line);
         let (message, field) = name.rsplit_once('.')?;
         let field = descriptors.get_message_by_name(&format!("strongroom.{message}"))?.get_field_by_name(field)?;
-        let was = keys.get(name).map_or_else(|| usual_key(field.name()), |key| key.replace('-', ""));
-        let is = json::name(&field);
+        let was = keys.get(name).map_or_else(|| default_json_key(field.name()), |key| key.replace('-', ""));
+        let is = json::key_for_field(&field);
         (was != is).then(|| format!("{name}: {was} is now {is}"))
     };
     calls.iter().filter_map(lost).collect()
 }
 
 /// The released rule, written out a second time so that a change of the program's rule is noticed.
-fn usual_key(field: &str) -> String {
+fn default_json_key(field: &str) -> String {
     let endings = [("_unix_ms", ""), ("_item_id", ""), ("_ids", "s"), ("_id", ""), ("record_seq", "record")];
     endings.iter().fold(field.to_owned(), |name, (ending, other)| {
         name.strip_suffix(ending).map_or_else(|| name.clone(), |stem| format!("{stem}{other}"))
     })
 }
 
-fn lost_routes(released: &[String]) -> Vec<String> {
+fn missing_released_routes(released: &[String]) -> Vec<String> {
     let names = |path: &str| path.split('/').map(|segment| segment.starts_with('{')).collect::<Vec<_>>();
     let is_served = |line: &&String| {
-        let (path, method) = parts(line);
+        let (path, method) = split_subject_and_fact(line);
         // A path that is gone may still fit the `{name}` of another route.
         route::find(&method.parse().expect("a method"), path).is_some_and(|route| names(route.path) == names(path))
     };
     released.iter().filter(|line| !is_served(line)).cloned().collect()
 }
 
-fn lost_commands(released: &[String], mut program: Command) -> Vec<String> {
+fn missing_released_commands(released: &[String], mut program: Command) -> Vec<String> {
     program.build();
     let mut lost = Vec::new();
     for line in released {
-        let (path, said) = parts(line);
+        let (path, said) = split_subject_and_fact(line);
         let Some(command) = path.split(' ').skip(1).try_fold(&program, |command, word| command.find_subcommand(word))
         else {
             lost.push(line.clone());
@@ -277,12 +295,12 @@ fn lost_commands(released: &[String], mut program: Command) -> Vec<String> {
         };
         let is_kept = match said.split_once(' ') {
             // The program's own flags are listed once, and stand for those of every command.
-            Some((name, fact)) => argument(command, name).is_some_and(|argument| {
-                (holds(argument, fact) || is_word_for_a_code(&program, path, name, fact))
+            Some((name, fact)) => find_argument(command, name).is_some_and(|argument| {
+                (argument_satisfies_fact(argument, fact) || is_word_for_a_code(&program, path, name, fact))
                     && (path.contains(' ') || argument.is_global_set())
             }),
             None => {
-                lost.extend(newly_required(released, path, command));
+                lost.extend(newly_required_arguments(released, path, command));
                 !command.is_subcommand_required_set()
             }
         };
@@ -295,23 +313,26 @@ fn lost_commands(released: &[String], mut program: Command) -> Vec<String> {
 fn is_word_for_a_code(program: &Command, path: &str, flag: &str, fact: &str) -> bool {
     let Some(word) = fact.strip_prefix("takes ") else { return false };
     let words: Vec<_> = path.split(' ').chain([flag, word]).map(OsString::from).collect();
-    program.clone().try_get_matches_from(&words).is_err_and(|error| lang::in_codes(&words, &error).is_some())
+    program
+        .clone()
+        .try_get_matches_from(&words)
+        .is_err_and(|error| lang::replace_chinese_word_with_code(&words, &error).is_some())
 }
 
-fn newly_required(released: &[String], path: &str, command: &Command) -> Vec<String> {
-    let of_command = released.iter().map(|line| parts(line)).filter(|(of, _)| *of == path);
+fn newly_required_arguments(released: &[String], path: &str, command: &Command) -> Vec<String> {
+    let of_command = released.iter().map(|line| split_subject_and_fact(line)).filter(|(of, _)| *of == path);
     let before: Vec<_> =
-        of_command.filter_map(|(_, said)| argument(command, said.strip_suffix(" required")?)).collect();
+        of_command.filter_map(|(_, said)| find_argument(command, said.strip_suffix(" required")?)).collect();
     let new = command.get_arguments().filter(|one| one.is_required_set() && !before.contains(one));
     let name = |one: &Arg| one.get_long().map_or_else(|| one.to_string(), |long| format!("--{long}"));
     new.map(|one| format!("{path}: {} was not required", name(one))).collect()
 }
 
 /// By `--long`, `-s` or `#position`.
-fn argument<'a>(command: &'a Command, name: &str) -> Option<&'a Arg> {
+fn find_argument<'a>(command: &'a Command, name: &str) -> Option<&'a Arg> {
     if let Some(position) = name.strip_prefix('#') {
         let index = position.parse::<usize>().expect("a position") - 1;
-        let last = || command.get_positionals().last().filter(|last| holds(last, "many"));
+        let last = || command.get_positionals().last().filter(|last| argument_satisfies_fact(last, "many"));
         return command.get_positionals().nth(index).or_else(last);
     }
     command.get_arguments().find(|one| {
@@ -321,7 +342,7 @@ fn argument<'a>(command: &'a Command, name: &str) -> Option<&'a Arg> {
     })
 }
 
-fn holds(argument: &Arg, fact: &str) -> bool {
+fn argument_satisfies_fact(argument: &Arg, fact: &str) -> bool {
     let count = argument.get_num_args().expect("the command is built");
     match fact.split_once(' ').unwrap_or((fact, "")) {
         ("required", _) => true,

@@ -12,6 +12,6 @@ pub fn now() -> UnixMillis {
 }
 
 /// An instant that was given, or now.
-pub fn at(given: Option<UnixMillis>) -> i64 {
+pub fn unix_ms_or_now(given: Option<UnixMillis>) -> i64 {
     given.unwrap_or_else(now).0
 }

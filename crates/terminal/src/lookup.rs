@@ -10,10 +10,9 @@ use strongroom_client::{Client, Failure};
 use strongroom_proto::catalog::{Item, ListItemsRequest};
 use strongroom_proto::request;
 use strongroom_proto::search::SearchItemsRequest;
-use strongroom_types::{Joint, Message, msg};
+use strongroom_types::{Joint, Message, ToMessage as _, UnixMillis, msg};
 
-use crate::session::{Globals, UsualRole, apart};
-use crate::shown::time;
+use crate::session::{Globals, UsualRole, query_on_separate_thread};
 
 /// Fewer digits say too little.
 const DIGITS_MIN: usize = 4;
@@ -28,7 +27,7 @@ struct Early {
 
 /// The command line with an item's id in place of the refused value; none if that names no item. If it names several,
 /// the failure lists them.
-pub fn in_full(line: &[OsString], error: &Error) -> Result<Option<Vec<OsString>>, Failure> {
+pub fn replace_item_name_with_id(line: &[OsString], error: &Error) -> Result<Option<Vec<OsString>>, Failure> {
     let wants_item = error.source().is_some_and(|source| source.to_string().contains("ItemId takes"));
     if error.kind() != ErrorKind::ValueValidation || !wants_item {
         return Ok(None);
@@ -42,32 +41,38 @@ pub fn in_full(line: &[OsString], error: &Error) -> Result<Option<Vec<OsString>>
     let (name, rest) = said.split_at(said.find(['=', '@']).unwrap_or(said.len()));
     // A file name is not a mistyped id, which the parser's own error explains.
     let is_file_name = name.contains('.') && rest.is_empty();
-    let Some(found) = ask(line, name) else {
+    let Some(found) = connect_and_find_items(line, name) else {
         let message = msg!("item-name-not-looked-up", name = Message::quoted(name));
         return if is_file_name {
-            Err(Failure::usage(message).hint(msg!("hint-reach-cluster-or-give-id")))
+            Err(Failure::usage(message).or_hint(msg!("hint-reach-cluster-or-give-id")))
         } else {
             Ok(None)
         };
     };
     match found.as_slice() {
         [] if is_file_name => {
-            Err(Failure::usage(msg!("item-name-unknown", name = Message::quoted(name))).hint(msg!("hint-find-item")))
+            Err(Failure::usage(msg!("item-name-unknown", name = Message::quoted(name))).or_hint(msg!("hint-find-item")))
         }
         [] => Ok(None),
-        [item] => Ok(put(line, &argument, &said, &format!("{}{rest}", hex::encode(&item.item_id)))),
+        [item] => Ok(replace_argument_value(line, &argument, &said, &format!("{}{rest}", hex::encode(&item.item_id)))),
         several => {
             let told = |item: &Item| {
-                format!("{} ({} {})", hex::encode(&item.item_id), item.device_id, time(item.recorded_start_unix_ms))
+                let (item_id, start) = (hex::encode(&item.item_id), UnixMillis(item.recorded_start_unix_ms));
+                msg!(
+                    "with-remark",
+                    subject = item_id,
+                    remark = Joint::Space.join([Message::text(&item.device_id), start.to_message()])
+                )
             };
             let told: Vec<_> = several.iter().take(10).map(told).collect();
-            Err(Failure::usage(msg!("item-name-ambiguous", name = Message::quoted(name))).hint(Joint::Line.of(told)))
+            Err(Failure::usage(msg!("item-name-ambiguous", name = Message::quoted(name)))
+                .or_hint(Joint::Line.join(told)))
         }
     }
 }
 
 /// The items that are called so, as far as the caller may see them.
-fn ask(line: &[OsString], name: &str) -> Option<Vec<Item>> {
+fn connect_and_find_items(line: &[OsString], name: &str) -> Option<Vec<Item>> {
     let is_option = |word: &OsString| ["--context", "--as"].iter().any(|option| *word == **option);
     let mut early = vec![OsString::from("strongroom")];
     for (at, word) in line.iter().enumerate() {
@@ -78,12 +83,14 @@ fn ask(line: &[OsString], name: &str) -> Option<Vec<Item>> {
             early.extend(line[at..].iter().take(2).cloned());
         }
     }
-    let globals = Early::try_parse_from(early).ok()?.globals.or_own_context();
-    let context = globals.context().ok()?;
-    apart(&context, globals.identity_in(&context, UsualRole::Legal), async |client| called(&client, name).await)
+    let globals = Early::try_parse_from(early).ok()?.globals.with_default_context();
+    let context = globals.load_context().ok()?;
+    query_on_separate_thread(&context, globals.choose_identity(&context, UsualRole::Legal), async |client| {
+        find_items_by_name(&client, name).await
+    })
 }
 
-async fn called(client: &Client, name: &str) -> Option<Vec<Item>> {
+async fn find_items_by_name(client: &Client, name: &str) -> Option<Vec<Item>> {
     let is_number = name.len() >= DIGITS_MIN && name.bytes().all(|digit| digit.is_ascii_hexdigit());
     let begins = |item: &Item| is_number && hex::encode(&item.item_id).starts_with(&name.to_lowercase());
     // A node of an earlier release knows only `text`.
@@ -115,7 +122,7 @@ async fn called(client: &Client, name: &str) -> Option<Vec<Item>> {
 }
 
 /// The command line with `code` where `argument` has `said`.
-pub fn put(line: &[OsString], argument: &str, said: &str, code: &str) -> Option<Vec<OsString>> {
+pub fn replace_argument_value(line: &[OsString], argument: &str, said: &str, code: &str) -> Option<Vec<OsString>> {
     let code = OsString::from(code);
     let option = argument.split([' ', '=']).next().filter(|name| name.starts_with("--"));
     let mut line = line.to_vec();

@@ -4,16 +4,18 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use strongroom_client::Failure;
-use strongroom_i18n::units::length;
+use strongroom_i18n::units::parse_duration_ms;
 use strongroom_types::{Message, ToMessage, TypedTime, UnixMillis, message::MessageError, msg};
 
 /// The values of a `NAME=VALUE` option. A name with two values is refused, because one would be lost.
-pub fn once(pairs: impl IntoIterator<Item = (String, String)>) -> Result<BTreeMap<String, String>, Failure> {
+pub fn collect_unique_pairs(
+    pairs: impl IntoIterator<Item = (String, String)>,
+) -> Result<BTreeMap<String, String>, Failure> {
     let mut values = BTreeMap::new();
     for (name, value) in pairs {
         if values.get(&name).is_some_and(|first| *first != value) {
             let message = msg!("name-has-two-values", name = Message::quoted(name));
-            return Err(Failure::usage(message).hint(msg!("hint-give-one-value")));
+            return Err(Failure::usage(message).or_hint(msg!("hint-give-one-value")));
         }
         values.insert(name, value);
     }
@@ -21,7 +23,7 @@ pub fn once(pairs: impl IntoIterator<Item = (String, String)>) -> Result<BTreeMa
 }
 
 /// `name=value`, as labels and fields are given; a Chinese keyboard has another `=`.
-pub fn pair(text: &str) -> Result<(String, String), MessageError> {
+pub fn parse_name_and_value(text: &str) -> Result<(String, String), MessageError> {
     match text.split_once(['=', '＝']) {
         Some((name, value)) if !name.trim().is_empty() => Ok((name.trim().to_owned(), value.to_owned())),
         Some(_) | None => Err(msg!("hint-name-value-format").into_error()),
@@ -29,8 +31,8 @@ pub fn pair(text: &str) -> Result<(String, String), MessageError> {
 }
 
 /// An instant that has its time of day: a day alone would silently be its midnight.
-pub fn moment(text: &str) -> Result<UnixMillis, MessageError> {
-    match typed(text)? {
+pub fn parse_instant_with_time(text: &str) -> Result<UnixMillis, MessageError> {
+    match parse_typed_time(text)? {
         TypedTime::Instant(at) => Ok(at),
         TypedTime::Day(_) | TypedTime::Month(_) => {
             Err(msg!("time-of-day-missing", text = Message::quoted(text)).into_error())
@@ -39,13 +41,13 @@ pub fn moment(text: &str) -> Result<UnixMillis, MessageError> {
 }
 
 /// The end of a period: a day or a month is in it, to its last moment.
-pub fn end(text: &str) -> Result<UnixMillis, MessageError> {
-    typed(text).map(TypedTime::end)
+pub fn parse_period_end(text: &str) -> Result<UnixMillis, MessageError> {
+    parse_typed_time(text).map(TypedTime::end)
 }
 
 /// A month such as `2026-12`: its first instant in Beijing, and the first one of the next.
-pub fn month(text: &str) -> Result<(UnixMillis, UnixMillis), MessageError> {
-    match typed(text) {
+pub fn parse_month_range(text: &str) -> Result<(UnixMillis, UnixMillis), MessageError> {
+    match parse_typed_time(text) {
         Ok(month @ TypedTime::Month(from)) => Ok((from, month.end())),
         Ok(TypedTime::Day(_) | TypedTime::Instant(_)) | Err(_) => {
             Err(msg!("month-argument-invalid", text = Message::quoted(text)).into_error())
@@ -53,27 +55,32 @@ pub fn month(text: &str) -> Result<(UnixMillis, UnixMillis), MessageError> {
     }
 }
 
-fn typed(text: &str) -> Result<TypedTime, MessageError> {
+fn parse_typed_time(text: &str) -> Result<TypedTime, MessageError> {
     TypedTime::parse(text, Some(crate::clock::now())).map_err(|error| error.to_message().into_error())
 }
 
 /// How long something is waited for: a length of time that is not negative.
-pub fn patience(text: &str) -> Result<Duration, MessageError> {
-    let ms = u64::try_from(length(text)?).map_err(|_| msg!("timeout-negative").into_error())?;
+pub fn parse_timeout(text: &str) -> Result<Duration, MessageError> {
+    let ms = u64::try_from(parse_duration_ms(text)?).map_err(|_| msg!("timeout-negative").into_error())?;
     Ok(Duration::from_millis(ms))
 }
 
+/// The number of a record, also as output prints it, `#41`, and as a Chinese keyboard types it.
+pub fn parse_record_number(text: &str) -> Result<u64, MessageError> {
+    let plain: String = text.trim().chars().map(strongroom_types::text::to_half_width).collect();
+    let digits = plain.strip_prefix('#').unwrap_or(&plain);
+    digits.parse().map_err(|_| msg!("record-number-invalid", text = Message::quoted(text)).into_error())
+}
+
 /// `RECORD=LENGTH`, as the right length of an outage is given.
-pub fn outage(text: &str) -> Result<(u64, i64), MessageError> {
-    let (record, right) = pair(text).map_err(|_| msg!("hint-record-duration-format").into_error())?;
-    let record =
-        record.parse().map_err(|_| msg!("record-number-invalid", text = Message::quoted(record)).into_error())?;
-    Ok((record, length(&right)?))
+pub fn parse_outage_correction(text: &str) -> Result<(u64, i64), MessageError> {
+    let (record, right) = parse_name_and_value(text).map_err(|_| msg!("hint-record-duration-format").into_error())?;
+    Ok((parse_record_number(&record)?, parse_duration_ms(&right)?))
 }
 
 #[cfg(test)]
 mod tests {
-    use strongroom_i18n::units::length_text;
+    use strongroom_i18n::units::format_duration;
 
     use super::*;
 
@@ -82,10 +89,10 @@ mod tests {
         for (text, ms) in
             [("0s", 0), ("90m", 5_400_000), ("3652d", 3652 * 86_400_000), ("1d2h3m4s", 93_784_000), ("-2h", -7_200_000)]
         {
-            assert_eq!(length(text), Ok(ms), "{text}");
-            assert_eq!(length(&length_text(ms)), Ok(ms), "{text}");
+            assert_eq!(parse_duration_ms(text), Ok(ms), "{text}");
+            assert_eq!(parse_duration_ms(&format_duration(ms)), Ok(ms), "{text}");
         }
-        assert_eq!(length_text(-93_784_999), "-1d2h3m4s");
+        assert_eq!(format_duration(-93_784_999), "-1d2h3m4s");
         for bad in [
             "",
             "-",
@@ -100,50 +107,65 @@ mod tests {
             "9223372036854775807d",
             "3天",
         ] {
-            assert!(length(bad).is_err(), "{bad:?} was taken");
+            assert!(parse_duration_ms(bad).is_err(), "{bad:?} was taken");
         }
-        assert_eq!(patience("10m"), Ok(Duration::from_secs(600)));
-        assert!(patience("-10m").is_err());
-        assert_eq!(outage("41=0s"), Ok((41, 0)));
-        assert!(outage("41").is_err() && outage("x=1d").is_err() && outage("41=x").is_err());
+        assert_eq!(parse_timeout("10m"), Ok(Duration::from_secs(600)));
+        assert!(parse_timeout("-10m").is_err());
+        assert_eq!(parse_outage_correction("41=0s"), Ok((41, 0)));
+        assert!(
+            parse_outage_correction("41").is_err()
+                && parse_outage_correction("x=1d").is_err()
+                && parse_outage_correction("41=x").is_err()
+        );
+    }
+
+    #[test]
+    fn a_record_is_named_as_it_is_printed_or_typed() {
+        for text in ["41", "#41", "４１", "＃４１"] {
+            assert_eq!(parse_record_number(text), Ok(41), "{text}");
+        }
+        for bad in ["", "#", "##41", "-1", "4 1", "41#"] {
+            assert!(parse_record_number(bad).is_err(), "{bad:?} was taken");
+        }
+        assert_eq!(parse_outage_correction("#41=0s"), Ok((41, 0)));
     }
 
     #[test]
     fn a_moment_has_a_time_of_day() {
-        assert_eq!(moment("2026/11/1 9:00"), moment("2026-11-01T01:00:00Z"));
-        assert!(moment("2026-11-01 09:00").is_ok());
+        assert_eq!(parse_instant_with_time("2026/11/1 9:00"), parse_instant_with_time("2026-11-01T01:00:00Z"));
+        assert!(parse_instant_with_time("2026-11-01 09:00").is_ok());
         for bad in ["2026-11-01", "2026/11/01", "2026年11月1日", "2026-13-01 09:00", "", "yesterday at 9:00"] {
-            assert!(moment(bad).is_err(), "{bad:?} was taken");
+            assert!(parse_instant_with_time(bad).is_err(), "{bad:?} was taken");
         }
     }
 
     #[test]
     fn a_day_that_is_an_end_counts_whole() {
         let at = |text: &str| text.parse::<UnixMillis>().expect("a time");
-        assert_eq!(end("2030-12-31"), Ok(at("2031-01-01T00:00:00")));
-        assert_eq!(end("2030/12/31"), Ok(at("2031-01-01T00:00:00")));
+        assert_eq!(parse_period_end("2030-12-31"), Ok(at("2031-01-01T00:00:00")));
+        assert_eq!(parse_period_end("2030/12/31"), Ok(at("2031-01-01T00:00:00")));
         for exact in ["2030-12-31T00:00:00", "2030-12-31 09:30", "2030-12-31T00:00:00+08:00"] {
-            assert_eq!(end(exact), Ok(at(exact)));
+            assert_eq!(parse_period_end(exact), Ok(at(exact)));
         }
-        assert_eq!(end("2030年12月31日下午6时"), Ok(at("2030-12-31T18:00:00")));
-        assert!(end("31.12.").is_err());
+        assert_eq!(parse_period_end("2030年12月31日下午6时"), Ok(at("2030-12-31T18:00:00")));
+        assert!(parse_period_end("31.12.").is_err());
     }
 
     #[test]
     fn a_month_is_a_calendar_month_in_beijing() {
         let at = |text: &str| text.parse::<UnixMillis>().expect("a time");
-        assert_eq!(month("2026-12"), Ok((at("2026-12-01T00:00:00"), at("2027-01-01T00:00:00"))));
-        assert_eq!(month("2024-02"), Ok((at("2024-02-01T00:00:00"), at("2024-03-01T00:00:00"))));
+        assert_eq!(parse_month_range("2026-12"), Ok((at("2026-12-01T00:00:00"), at("2027-01-01T00:00:00"))));
+        assert_eq!(parse_month_range("2024-02"), Ok((at("2024-02-01T00:00:00"), at("2024-03-01T00:00:00"))));
         for bad in ["2026", "2026-13", "2026-12-01", "december", "", "二〇二六"] {
-            assert!(month(bad).is_err(), "{bad:?} was taken");
+            assert!(parse_month_range(bad).is_err(), "{bad:?} was taken");
         }
     }
 
     #[test]
     fn a_pair_is_cut_at_its_first_equals_sign() {
-        assert_eq!(pair("place=gate=2"), Ok(("place".to_owned(), "gate=2".to_owned())));
-        assert_eq!(pair("note="), Ok(("note".to_owned(), String::new())));
-        assert_eq!(pair("摄录内容＝占道=经营"), Ok(("摄录内容".to_owned(), "占道=经营".to_owned())));
-        assert!(pair("place").is_err() && pair("=x").is_err());
+        assert_eq!(parse_name_and_value("place=gate=2"), Ok(("place".to_owned(), "gate=2".to_owned())));
+        assert_eq!(parse_name_and_value("note="), Ok(("note".to_owned(), String::new())));
+        assert_eq!(parse_name_and_value("摄录内容＝占道=经营"), Ok(("摄录内容".to_owned(), "占道=经营".to_owned())));
+        assert!(parse_name_and_value("place").is_err() && parse_name_and_value("=x").is_err());
     }
 }

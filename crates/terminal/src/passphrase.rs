@@ -14,38 +14,38 @@ use crate::output::Output;
 const CHARS_LEAST: usize = 12;
 
 /// From now on, this process asks here when it opens a protected key.
-pub fn ask_for_keys(output: Output) {
-    personal::ask_with(Box::new(move |question| match io::stdin().is_terminal() {
-        true => ask(output, question).map_err(|failure| failure.message().clone()),
+pub fn install_key_passphrase_prompt(output: Output) {
+    personal::set_secret_prompt(Box::new(move |question| match io::stdin().is_terminal() {
+        true => ask_passphrase(output, question).map_err(|failure| failure.message().clone()),
         false => Err(msg!("key-needs-terminal")),
     }));
 }
 
 /// Refuses a new passphrase that is too short.
-pub fn checked(chosen: Zeroizing<String>) -> Result<Zeroizing<String>, Failure> {
+pub fn refuse_if_too_short(chosen: Zeroizing<String>) -> Result<Zeroizing<String>, Failure> {
     if chosen.chars().count() < CHARS_LEAST {
-        return Err(
-            Failure::usage(msg!("passphrase-too-short", min = CHARS_LEAST)).hint(msg!("hint-use-five-unrelated-words"))
-        );
+        return Err(Failure::usage(msg!("passphrase-too-short", min = CHARS_LEAST))
+            .or_hint(msg!("hint-use-five-unrelated-words")));
     }
     Ok(chosen)
 }
 
 /// The same for one that was typed, which must be typed again.
-pub fn repeated(output: Output, typed: Zeroizing<String>) -> Result<Zeroizing<String>, Failure> {
-    let chosen = checked(typed)?;
-    if ask(output, &msg!("label-repeat-passphrase"))? != chosen {
-        return Err(Failure::usage(msg!("passphrase-confirmation-mismatch")).hint(msg!("hint-retry-passphrase")));
+pub fn check_and_ask_to_repeat(output: Output, typed: Zeroizing<String>) -> Result<Zeroizing<String>, Failure> {
+    let chosen = refuse_if_too_short(typed)?;
+    if ask_passphrase(output, &msg!("label-repeat-passphrase"))? != chosen {
+        return Err(Failure::usage(msg!("passphrase-confirmation-mismatch")).or_hint(msg!("hint-retry-passphrase")));
     }
     Ok(chosen)
 }
 
-pub fn ask(output: Output, question: &Message) -> Result<Zeroizing<String>, Failure> {
+pub fn ask_passphrase(output: Output, question: &Message) -> Result<Zeroizing<String>, Failure> {
     let input = io::stdin();
     if !input.is_terminal() {
-        return Err(Failure::usage(msg!("passphrase-needs-terminal")).hint(msg!("hint-pass-passphrase-file")));
+        return Err(Failure::usage(msg!("passphrase-needs-terminal")).or_hint(msg!("hint-pass-passphrase-file")));
     }
-    let failed = |error: io::Error| Failure::caused_by(msg!("passphrase-prompt-failed"), with_causes!(error));
+    let failed =
+        |error: io::Error| Failure::from_operation_and_cause(msg!("passphrase-prompt-failed"), with_causes!(error));
     let shown = tcgetattr(&input).map_err(|error| failed(error.into()))?;
     let mut hidden = shown.clone();
     hidden.local_modes.remove(LocalModes::ECHO);

@@ -8,14 +8,14 @@ use strongroom_profile::{Profile, reader};
 use strongroom_types::{Joint, Message, msg};
 
 /// The file and what it says. Every mistake is told as `file:line:column`, where editors jump to.
-pub fn checked(file: &Path) -> Result<(String, Profile), Failure> {
-    let text = text_file::read_toml(file).map_err(Failure::file("read", file))?;
+pub fn read_checked(file: &Path) -> Result<(String, Profile), Failure> {
+    let text = text_file::read_normalised_toml_text(file).map_err(Failure::file_error_mapper("read", file))?;
     match Profile::from_toml(&text) {
         Ok(profile) => Ok((text, profile)),
         Err(mistakes) => {
             let line = |mistake: &reader::ParseError| {
                 let place =
-                    if mistake.place.is_empty() { Message::none() } else { Joint::Colon.of([&mistake.place, ""]) };
+                    if mistake.place.is_empty() { Message::none() } else { Joint::Colon.join([&mistake.place, ""]) };
                 msg!(
                     "profile-mistake-line",
                     path = file.display(),
@@ -25,8 +25,8 @@ pub fn checked(file: &Path) -> Result<(String, Profile), Failure> {
                     problem = mistake.what
                 )
             };
-            let told = Joint::Line.of(mistakes.0.iter().map(line));
-            Err(Failure::failed(told).hint(msg!("hint-fix-profile")))
+            let told = Joint::Line.join(mistakes.0.iter().map(line));
+            Err(Failure::failed(told).or_hint(msg!("hint-fix-profile")))
         }
     }
 }

@@ -9,14 +9,13 @@ use std::time::Duration;
 use clap::builder::{EnumValueParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use strongroom_client::{Client, ClientSettings, ConfirmSigning, Context, Failure, LearnedAddresses};
-use strongroom_i18n::cell::Cell;
-use strongroom_i18n::offices::office;
+use strongroom_i18n::naming;
+use strongroom_i18n::offices::guess_role_from_office_name;
 use strongroom_i18n::{Lang, agency, signing};
 use strongroom_proto::admin::{AgencyWords, ListWordsRequest};
-use strongroom_proto::catalog::{Item, ShowItemRequest};
+use strongroom_proto::catalog::ShowItemRequest;
 use strongroom_proto::gap::AnswerGaps;
-use strongroom_proto::search::SearchItemsRequest;
-use strongroom_types::{Cite, DeviceId, ItemId, Reason, Refusal, UnixMillis, msg};
+use strongroom_types::{Cite, ItemId, Message, Reason, Refusal, msg};
 
 use crate::output::{Format, Output};
 
@@ -75,7 +74,7 @@ impl LangName {
 const OWN_CONTEXT: &str = "context.toml";
 
 /// Where somebody's own keys and context are.
-pub fn own_folder() -> Option<PathBuf> {
+pub fn user_config_folder() -> Option<PathBuf> {
     let path = |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     let config = path("XDG_CONFIG_HOME").or_else(|| Some(path("HOME")?.join(".config")))?;
     Some(config.join("strongroom"))
@@ -128,7 +127,7 @@ impl UsualRole {
 
 impl Globals {
     /// Says, where it is so, that what was shown is no evidence.
-    pub fn tell_of_trial(&self) {
+    pub fn warn_if_trial_cluster(&self) {
         if self.met_trial.load(Ordering::Relaxed) {
             let output = self.output();
             output.warn(msg!("trial-cluster-warning"));
@@ -136,12 +135,12 @@ impl Globals {
     }
 
     /// Says what the cluster's answers may lack during an upgrade.
-    pub fn tell_of_gaps(&self) {
+    pub fn warn_of_upgrade_gaps_in_answers(&self) {
         self.gaps.warnings().into_iter().for_each(|warning| self.output().warn(warning));
     }
 
     /// Says who acted, where nobody was named and something was changed.
-    pub fn tell_who_acted(&self) {
+    pub fn print_acting_identity(&self) {
         let output = self.output();
         let Some(who) = self.acted.get().filter(|_| self.changed.load(Ordering::Relaxed)) else { return };
         if output.format == Format::Text {
@@ -150,7 +149,7 @@ impl Globals {
     }
 
     /// Notes in one's own context where further nodes are: they come and go, and one of them is enough to find the others.
-    pub fn remember_nodes(&self) {
+    pub fn save_nodes_to_context(&self) {
         let nodes = self.nodes.lock().unwrap_or_else(PoisonError::into_inner);
         let (Some(path), true, false) = (&self.context, self.has_own_context, nodes.named.is_empty()) else { return };
         // Where it cannot be noted, the next command finds them again.
@@ -158,80 +157,91 @@ impl Globals {
     }
 
     pub fn output(&self) -> Output {
-        let lang = self.lang.unwrap_or_else(|| Lang::of_environment(|name| std::env::var(name).ok()));
+        let lang = self.lang.unwrap_or_else(|| Lang::from_environment(|name| std::env::var(name).ok()));
         Output { format: self.output, lang }
     }
 
     /// Takes one's own context, where there is one and none is named.
-    pub fn or_own_context(mut self) -> Self {
+    pub fn with_default_context(mut self) -> Self {
         if self.context.is_none() {
-            self.context = own_folder().map(|folder| folder.join(OWN_CONTEXT)).filter(|path| path.exists());
+            self.context = user_config_folder().map(|folder| folder.join(OWN_CONTEXT)).filter(|path| path.exists());
             self.has_own_context = self.context.is_some();
         }
         self
     }
 
-    pub fn context(&self) -> Result<Context, Failure> {
+    pub fn load_context(&self) -> Result<Context, Failure> {
         let path = self
             .context
             .as_deref()
-            .ok_or_else(|| Failure::usage(msg!("cluster-context-missing")).hint(msg!("hint-provide-context")))?;
+            .ok_or_else(|| Failure::usage(msg!("cluster-context-missing")).or_hint(msg!("hint-provide-context")))?;
         Ok(Context::load(path)?)
     }
 
     /// A client with the identity that was named, or else with the one that usually does this.
-    pub fn client(&self, usual: UsualRole) -> Result<Client, Failure> {
-        self.client_with(usual, ClientSettings::default())
+    pub fn connect_client(&self, usual: UsualRole) -> Result<Client, Failure> {
+        self.connect_client_with_settings(usual, ClientSettings::default())
     }
 
-    /// Like [`Self::client`], with settings.
-    pub(crate) fn client_with(&self, usual: UsualRole, settings: ClientSettings) -> Result<Client, Failure> {
-        let context = self.context()?;
-        let identity = self.identity_in(&context, usual);
+    /// Like [`Self::connect_client`], with settings.
+    pub(crate) fn connect_client_with_settings(
+        &self,
+        usual: UsualRole,
+        settings: ClientSettings,
+    ) -> Result<Client, Failure> {
+        let context = self.load_context()?;
+        let identity = self.choose_identity(&context, usual);
         if let (None, false, Ok((name, _))) = (&self.identity, self.has_own_context, context.identity(identity)) {
             let _ = self.acted.set(name.to_owned());
         }
-        let confirm = Some(self.confirm(context.clone(), identity.map(str::to_owned)));
+        let confirm = Some(self.signing_confirmation_callback(context.clone(), identity.map(str::to_owned)));
         let (met_trial, changed) = (Arc::clone(&self.met_trial), Arc::clone(&self.changed));
         // A context that was named may stand for one node. A station goes on with any.
         let goes_on = self.has_own_context || usual == UsualRole::Station;
         let nodes = goes_on.then(|| Arc::clone(&self.nodes));
         let output = self.output();
+        let warn: Arc<dyn Fn(Message) + Send + Sync> = Arc::new(move |warning| output.warn(warning));
         let settings = ClientSettings {
-            warn: Some(Arc::new(move |warning| output.warn(warning))),
+            tell_of_wait: io::stderr().is_terminal().then(|| Arc::clone(&warn)),
+            warn: Some(warn),
             has_succeeded: Arc::clone(&self.has_succeeded),
             met_trial,
             changed,
             confirm,
             nodes,
-            state_folder: ClientSettings::of_command().state_folder,
+            state_folder: ClientSettings::for_command().state_folder,
             ..settings
         };
-        let client = Client::connect_with(&context, identity, settings)?.noting(self.gaps.clone());
-        let (end, now) = (client.certificate().facts().not_after, crate::clock::now());
-        if output.format == Format::Text && end > now && end.since_ms(now) < RENEW_BEFORE_MS {
+        let client = Client::connect_with(&context, identity, settings)?.with_incomplete_answer_log(self.gaps.clone());
+        let (end, now) = (client.certificate().certificate_facts().not_after, crate::clock::now());
+        if output.format == Format::Text && end > now && end.ms_since(now) < RENEW_BEFORE_MS {
             output.warn(msg!("certificate-renewal-due", time = end));
         }
         if output.lang == Lang::Zh && output.format != Format::Json {
             let (context, identity) = (context.clone(), identity.map(str::to_owned));
-            agency::learn_by(move || words_of(&context, identity.as_deref()).unwrap_or_default());
+            agency::set_word_source(move || fetch_agency_words(&context, identity.as_deref()).unwrap_or_default());
         }
         Ok(client)
     }
 
     /// Shows what is about to be signed. Somebody who sits at a terminal is asked; for a script it is told on stderr.
-    fn confirm(&self, context: Context, identity: Option<String>) -> ConfirmSigning {
+    fn signing_confirmation_callback(&self, context: Context, identity: Option<String>) -> ConfirmSigning {
         let (output, yes) = (self.output(), self.yes);
         Arc::new(move |text| {
             output.warn(msg!("sign-heading"));
-            let tell = |line: &str| output.warn(format!("  {}", strongroom_i18n::visible_line(line)));
+            let tell = |line: &str| output.warn(format!("  {}", strongroom_i18n::escape_to_one_line(line)));
             // Programs, and people who ask for it, get the exact text that is signed.
             match output.format {
                 Format::Text => {
-                    signing::told(text).iter().for_each(|line| tell(&output.lang.render(line)));
-                    footage(&context, identity.as_deref(), &signing::items(text), output.lang)
-                        .iter()
-                        .for_each(|line| tell(line));
+                    signing::explain_effect(text).iter().for_each(|line| tell(&output.lang.render(line)));
+                    fetch_footage_descriptions(
+                        &context,
+                        identity.as_deref(),
+                        &signing::signed_items(text),
+                        output.lang,
+                    )
+                    .iter()
+                    .for_each(|line| tell(line));
                 }
                 Format::Json | Format::Csv => text.lines().for_each(tell),
             }
@@ -259,7 +269,7 @@ impl Globals {
     }
 
     /// Asks somebody who sits at a terminal; a script is not asked.
-    pub fn agree(&self, question: &str) -> Result<(), Failure> {
+    pub fn ask_to_confirm(&self, question: &str) -> Result<(), Failure> {
         if self.yes || !io::stdin().is_terminal() {
             return Ok(());
         }
@@ -268,16 +278,18 @@ impl Globals {
         let heard = io::stdin().read_line(&mut word).is_ok();
         match word.trim() {
             "y" | "Y" | "yes" | "是" if heard => Ok(()),
-            _ => Err(Failure::failed(msg!("action-not-confirmed")).hint(msg!("hint-confirm-or-pass-yes"))),
+            _ => Err(Failure::failed(msg!("action-not-confirmed")).or_hint(msg!("hint-confirm-or-pass-yes"))),
         }
     }
 
     /// The identity to act as; none leaves it to the context's default.
-    pub fn identity_in<'a>(&'a self, context: &Context, usual: UsualRole) -> Option<&'a str> {
+    pub fn choose_identity<'a>(&'a self, context: &Context, usual: UsualRole) -> Option<&'a str> {
         let has = |name: &str| context.identity_names().any(|known| known == name);
         match self.identity.as_deref() {
             // The only holder of an office can also be named by the office.
-            Some(said) if !has(said) => Some(office(said).filter(|role| has(role)).unwrap_or(said)),
+            Some(said) if !has(said) => {
+                Some(guess_role_from_office_name(said).filter(|role| has(role)).unwrap_or(said))
+            }
             Some(said) => Some(said),
             None => Some(usual.name()).filter(|name| has(name)),
         }
@@ -285,33 +297,34 @@ impl Globals {
 }
 
 /// The vocabulary of the cluster's agencies.
-fn words_of(context: &Context, identity: Option<&str>) -> Option<Vec<AgencyWords>> {
-    apart(context, identity, async |client| Some(client.ask(ListWordsRequest {}).await.ok()?.agencies))
+fn fetch_agency_words(context: &Context, identity: Option<&str>) -> Option<Vec<AgencyWords>> {
+    query_on_separate_thread(context, identity, async |client| {
+        Some(client.ask(ListWordsRequest {}).await.ok()?.agencies)
+    })
 }
 
-/// The footage that somebody is about to decide on: with which device it was recorded, when, and as which file.
-fn footage(context: &Context, identity: Option<&str>, items: &[ItemId], lang: Lang) -> Vec<String> {
-    let told = |item: Item, cases: Vec<String>| {
-        let start = Cell::Time(UnixMillis(item.recorded_start_unix_ms)).render(lang);
-        let name = if item.display_name.is_empty() { item.file_name } else { item.display_name };
-        let device = if item.device_id == DeviceId::DESK { "—" } else { &item.device_id };
-        let cases: String = cases.iter().map(|case| lang.in_brackets(case)).collect();
-        format!("· {device} {start} {name}{cases}")
-    };
+/// The footage that somebody is about to decide on, each with its cases.
+fn fetch_footage_descriptions(context: &Context, identity: Option<&str>, items: &[ItemId], lang: Lang) -> Vec<String> {
     let ask = async |client: Client| {
         let mut lines = Vec::new();
         for item in items.iter().take(ITEMS_TOLD) {
-            let Some(shown) = client.ask(ShowItemRequest { item_id: (*item).into() }).await.ok()?.item else {
-                continue;
+            let hit = match client.fetch_search_hit(item.as_bytes()).await.ok().flatten() {
+                Some(hit) => hit,
+                None => naming::build_search_hit(
+                    client.ask(ShowItemRequest { item_id: (*item).into() }).await.ok()?.item?,
+                    &[],
+                ),
             };
-            let found = client.ask(SearchItemsRequest { text: item.to_string(), ..Default::default() }).await;
-            let mut hits = found.into_iter().flat_map(|found| found.hits);
-            let hit = hits.find(|hit| hit.item.as_ref().is_some_and(|it| it.item_id == shown.item_id));
-            lines.push(told(shown, hit.unwrap_or_default().case_ids));
+            let cases: String = hit.case_ids.iter().map(|case| lang.in_brackets(case)).collect();
+            lines.push(format!("· {}{cases}", naming::hit_display_name(lang, &hit)));
         }
         Some(lines)
     };
-    let mut lines = if items.is_empty() { Vec::new() } else { apart(context, identity, ask).unwrap_or_default() };
+    let mut lines = if items.is_empty() {
+        Vec::new()
+    } else {
+        query_on_separate_thread(context, identity, ask).unwrap_or_default()
+    };
     if items.len() > ITEMS_TOLD && !lines.is_empty() {
         lines.push("· …".to_owned());
     }
@@ -323,13 +336,13 @@ const ITEMS_TOLD: usize = 5;
 
 /// Asks the cluster something besides. The caller may be in the middle of other calls, so it runs on a thread of its own. If there
 /// is no answer soon, things are shown without it.
-pub(crate) fn apart<T: Send>(
+pub(crate) fn query_on_separate_thread<T: Send>(
     context: &Context,
     identity: Option<&str>,
     ask: impl AsyncFnOnce(Client) -> Option<T> + Send,
 ) -> Option<T> {
     let settings =
-        ClientSettings { patience: WORDS_TIMEOUT, call_deadline: WORDS_TIMEOUT, ..ClientSettings::of_command() };
+        ClientSettings { patience: WORDS_TIMEOUT, call_deadline: WORDS_TIMEOUT, ..ClientSettings::for_command() };
     std::thread::scope(|scope| {
         let ask = || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
@@ -369,14 +382,14 @@ mod tests {
         let text = "cluster = \"01010101010101010101010101010101\"\nendpoints = [\"a:1\"]\nca = \"ca.pem\"\n\
                     [identities.station]\ncertificate = \"s.pem\"\nkey = \"s.key\"\n";
         let context = Context::parse(text, Path::new("context.toml")).expect("a context");
-        assert_eq!(globals(None).identity_in(&context, UsualRole::Station), Some("station"));
-        assert_eq!(globals(None).identity_in(&context, UsualRole::Legal), None);
-        assert_eq!(globals(Some("boss")).identity_in(&context, UsualRole::Station), Some("boss"));
-        assert_eq!(globals(Some("采集工作站")).identity_in(&context, UsualRole::Legal), Some("station"));
+        assert_eq!(globals(None).choose_identity(&context, UsualRole::Station), Some("station"));
+        assert_eq!(globals(None).choose_identity(&context, UsualRole::Legal), None);
+        assert_eq!(globals(Some("boss")).choose_identity(&context, UsualRole::Station), Some("boss"));
+        assert_eq!(globals(Some("采集工作站")).choose_identity(&context, UsualRole::Legal), Some("station"));
     }
 
     #[test]
     fn no_context_is_a_mistake_in_the_command_line() {
-        assert_eq!(globals(None).context().expect_err("none is named").exit_code(), 2);
+        assert_eq!(globals(None).load_context().expect_err("none is named").exit_code(), 2);
     }
 }

@@ -5,31 +5,31 @@ use strongroom_types::msg;
 use tokio::signal::unix::{SignalKind, signal};
 
 /// Returns when this process is told to end.
-pub async fn told_to_end() {
+pub async fn wait_for_termination() {
     tokio::select! {
         _ = tokio::signal::ctrl_c() => {}
-        () = told(SignalKind::terminate()) => {}
+        () = wait_for_signal(SignalKind::terminate()) => {}
     }
 }
 
 /// Returns also when its terminal is closed: for a command that has to clean up.
-pub async fn told_to_end_or_left() {
+pub async fn wait_for_termination_or_hangup() {
     tokio::select! {
-        () = told_to_end() => {}
-        () = told(SignalKind::hangup()) => {}
+        () = wait_for_termination() => {}
+        () = wait_for_signal(SignalKind::hangup()) => {}
     }
 }
 
 /// Drops `work` when this process is told to end, so that it cleans up. It begins only once that would be heard.
-pub async fn unless_ended<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+pub async fn run_until_interrupted<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     tokio::select! {
         biased;
-        () = told_to_end_or_left() => Err(Failure::failed(msg!("command-interrupted"))),
+        () = wait_for_termination_or_hangup() => Err(Failure::failed(msg!("command-interrupted"))),
         outcome = work => outcome,
     }
 }
 
-async fn told(kind: SignalKind) {
+async fn wait_for_signal(kind: SignalKind) {
     match signal(kind) {
         Ok(mut told) => {
             told.recv().await;

@@ -14,9 +14,9 @@ const SOURCE: &str = include_str!("../shim/boot.c");
 /// # Panics
 /// Where the machine has no C compiler, or the folder cannot be written.
 #[must_use]
-pub fn library(own: &Path) -> PathBuf {
+pub fn compile_boot_id_shim(own: &Path) -> PathBuf {
     fs::create_dir_all(own).expect("a folder");
-    shim::compile(&own.join("boot.c"), SOURCE, &own.join("boot.so"), &["-ldl"]);
+    shim::compile_cached_library(&own.join("boot.c"), SOURCE, &own.join("boot.so"), &["-ldl"]);
     own.join("boot.so")
 }
 
@@ -24,7 +24,7 @@ pub fn library(own: &Path) -> PathBuf {
 ///
 /// # Panics
 /// Where its folder cannot be written.
-pub fn set_boot(cluster: &Cluster, node: &str, boot: u32) {
+pub fn set_next_boot_id(cluster: &Cluster, node: &str, boot: u32) {
     let text = format!("{boot:08x}-0000-4000-8000-000000000000\n");
-    fs::write(cluster.file(&format!("nodes/{node}/boot-id")), text).expect("writes a boot id");
+    fs::write(cluster.file_path(&format!("nodes/{node}/boot-id")), text).expect("writes a boot id");
 }

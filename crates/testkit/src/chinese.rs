@@ -3,7 +3,7 @@
 /// The first English word in a text. Names with capitals or digits, paths, what stands in backticks or quotes, options and
 /// commands are none, and neither is what the test itself has named, with a space between.
 #[must_use]
-pub fn english_in(text: &str, names: &str) -> Option<String> {
+pub fn find_first_english_word(text: &str, names: &str) -> Option<String> {
     let prose: String = text.split('`').step_by(2).collect::<Vec<_>>().join(" ");
     prose.lines().find_map(|line| {
         let line = line.split("strongroom ").next().unwrap_or_default();
@@ -45,7 +45,7 @@ mod tests {
                 None,
             ),
         ] {
-            assert_eq!(english_in(text, "li wang").as_deref(), expected, "{text}");
+            assert_eq!(find_first_english_word(text, "li wang").as_deref(), expected, "{text}");
         }
     }
 }

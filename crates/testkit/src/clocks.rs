@@ -13,10 +13,10 @@ use crate::cluster::Cluster;
 /// # Panics
 /// Where this machine has no libfaketime.
 #[must_use]
-pub fn environment(own: &Path) -> Vec<(OsString, OsString)> {
-    let faketime = faketime().expect("libfaketime is missing: scripts/bootstrap.sh --test installs it");
+pub fn prepare_faketime_environment(own: &Path) -> Vec<(OsString, OsString)> {
+    let faketime = find_faketime_library().expect("libfaketime is missing: scripts/bootstrap.sh --test installs it");
     let variables: [(&str, OsString); 4] = [
-        ("LD_PRELOAD", format!("{}:{}", faketime.display(), boots::library(own).display()).into()),
+        ("LD_PRELOAD", format!("{}:{}", faketime.display(), boots::compile_boot_id_shim(own).display()).into()),
         // Looked for in the folder that a process runs in.
         ("FAKETIME_TIMESTAMP_FILE", "clock-offset".into()),
         ("FAKETIME_NO_CACHE", "1".into()),
@@ -25,7 +25,7 @@ pub fn environment(own: &Path) -> Vec<(OsString, OsString)> {
     variables.into_iter().map(|(name, value)| (name.into(), value)).collect()
 }
 
-fn faketime() -> Option<PathBuf> {
+fn find_faketime_library() -> Option<PathBuf> {
     let folders = fs::read_dir("/usr/lib").ok()?.flatten().map(|entry| entry.path().join("faketime"));
     let places = folders.chain([PathBuf::from("/usr/lib/faketime"), PathBuf::from("/usr/local/lib/faketime")]);
     places.map(|folder| folder.join("libfaketimeMT.so.1")).find(|path| path.exists())
@@ -35,9 +35,10 @@ fn faketime() -> Option<PathBuf> {
 ///
 /// # Panics
 /// Where a node's folder cannot be written.
-pub fn set(cluster: &Cluster, nodes: &[&str], offset: &str) {
+pub fn set_offset(cluster: &Cluster, nodes: &[&str], offset: &str) {
     for node in nodes {
-        let [draft, file] = ["next-offset", "clock-offset"].map(|name| cluster.file(&format!("nodes/{node}/{name}")));
+        let [draft, file] =
+            ["next-offset", "clock-offset"].map(|name| cluster.file_path(&format!("nodes/{node}/{name}")));
         fs::write(&draft, offset).and_then(|()| fs::rename(&draft, file)).expect("writes an offset");
     }
 }

@@ -17,7 +17,7 @@ use std::time::Instant;
 use crate::data;
 use crate::powercut::Loss;
 use crate::random::Random;
-use crate::rounds::{Failed, Stage, ingest_words, said};
+use crate::rounds::{Failed, Stage, ingest_arguments, panic_text};
 use crate::shim::{Moment, Rule};
 
 /// A cluster is replaced by a new one after so many points.
@@ -65,7 +65,7 @@ pub(crate) enum Fate {
 
 impl Fate {
     /// On which side of the change the process ends.
-    pub(crate) const fn moment(self) -> Moment {
+    pub(crate) const fn kill_moment(self) -> Moment {
         match self {
             Self::Lost => Moment::Before,
             Self::Persisted | Self::Torn => Moment::After,
@@ -73,7 +73,7 @@ impl Fate {
     }
 
     /// What the power takes along; none where it stays.
-    pub(crate) const fn loss(self) -> Option<Loss> {
+    pub(crate) const fn power_cut_loss(self) -> Option<Loss> {
         match self {
             Self::Persisted => None,
             Self::Lost => Some(Loss::All),
@@ -120,7 +120,7 @@ impl Default for Slice {
 
 impl Slice {
     /// The chosen ones of all points, with their positions in the order of the seed.
-    pub(crate) fn of<P: fmt::Display + Clone>(&self, points: Vec<P>) -> Vec<(usize, P)> {
+    pub(crate) fn choose_points<P: fmt::Display + Clone>(&self, points: Vec<P>) -> Vec<(usize, P)> {
         let ordered: Vec<_> = shuffled(points, self.seed).into_iter().enumerate().collect();
         let named = |told: &String| {
             let found = ordered.iter().filter(|(_, point)| point.to_string().eq_ignore_ascii_case(told)).cloned();
@@ -153,22 +153,23 @@ pub struct Summary {
 }
 
 /// Plays points of `slice`, telling each; stops at the first that fails.
-pub fn play(binary: &Path, slice: &Slice, mut tell: impl FnMut(usize, &str)) -> Result<Summary, Failed> {
+pub fn play_crash_points(binary: &Path, slice: &Slice, mut tell: impl FnMut(usize, &str)) -> Result<Summary, Failed> {
     let mut scene = None;
     let mut summary = Summary::default();
-    let points = guarded(&mut scene, slice.from, |scene| scene.insert(Scene::new(binary)).points())?;
+    let points =
+        run_catching_panic(&mut scene, slice.from, |scene| scene.insert(Scene::new(binary)).discover_crash_points())?;
     summary.points = points.len();
     for point in &points {
         *summary.areas.entry(format!("{:?} at {}", point.victim, AREAS[point.area].0)).or_default() += 1;
     }
-    for (position, point) in guarded(&mut scene, slice.from, |_| slice.of(points))? {
+    for (position, point) in run_catching_panic(&mut scene, slice.from, |_| slice.choose_points(points))? {
         let start = Instant::now();
-        let reached = guarded(&mut scene, position, |scene| {
+        let reached = run_catching_panic(&mut scene, position, |scene| {
             if scene.as_ref().is_none_or(|scene| scene.played == POINTS_OF_A_CLUSTER) {
                 *scene = None;
             }
             let scene = scene.get_or_insert_with(|| Scene::new(binary));
-            let reached = scene.play(point, &mut Random::new(slice.seed ^ position as u64));
+            let reached = scene.play_crash_point(point, &mut Random::new(slice.seed ^ position as u64));
             summary.items += scene.newly;
             reached
         })
@@ -181,22 +182,22 @@ pub fn play(binary: &Path, slice: &Slice, mut tell: impl FnMut(usize, &str)) -> 
     Ok(summary)
 }
 
-fn guarded<T>(
+fn run_catching_panic<T>(
     scene: &mut Option<Scene>,
     position: usize,
     act: impl FnOnce(&mut Option<Scene>) -> T,
 ) -> Result<T, Failed> {
     catch_unwind(AssertUnwindSafe(|| act(scene))).map_err(|panic| Failed {
         round: position as u64,
-        why: said(&*panic),
-        folder: scene.as_mut().map(|scene| scene.stage.cluster.keep()),
+        why: panic_text(&*panic),
+        folder: scene.as_mut().map(|scene| scene.stage.cluster.stop_and_keep_folder()),
     })
 }
 
 fn shuffled<P>(mut points: Vec<P>, seed: u64) -> Vec<P> {
     let mut random = Random::new(seed);
     for end in (1..points.len()).rev() {
-        points.swap(end, random.position(end + 1));
+        points.swap(end, random.next_index(end + 1));
     }
     points
 }
@@ -215,23 +216,23 @@ impl Scene {
     fn new(binary: &Path) -> Self {
         let stage = Stage::new(binary);
         let cluster = &stage.cluster;
-        cluster.done(&["dev", "down", "--dir", &cluster.dir()]);
+        cluster.run_expecting_success(&["dev", "down", "--dir", &cluster.dir()]);
         for voter in VOTERS {
-            let path = cluster.file(&format!("nodes/{voter}/node.toml"));
+            let path = cluster.file_path(&format!("nodes/{voter}/node.toml"));
             let text = fs::read_to_string(&path).expect("reads a configuration") + RAFT;
             fs::write(path, text).expect("writes a configuration");
         }
-        cluster.bring_up();
+        cluster.start_nodes_until_healthy();
         Self { stage, played: 0, workloads: 0, newly: 0 }
     }
 
     /// Every point that was seen: the changes of a leader and of a follower under the workload, long enough for a
     /// snapshot, and of a follower that starts.
-    fn points(&mut self) -> Vec<Point> {
-        let (leader, follower) = self.roles();
+    fn discover_crash_points(&mut self) -> Vec<Point> {
+        let (leader, follower) = self.leader_and_follower();
         let shim = &self.stage.shim;
         shim.set_rules(&[Rule::Trace]);
-        self.workload();
+        self.run_workload();
         let shim = &self.stage.shim;
         let mut traces = vec![
             (Victim::Leader, leader.clone(), shim.take_trace(&leader)),
@@ -239,7 +240,7 @@ impl Scene {
         ];
         // What changes with a snapshot alone is of use from the rest.
         for _ in 0..TRACED {
-            self.workload();
+            self.run_workload();
         }
         let shim = &self.stage.shim;
         for (_, node, trace) in &mut traces {
@@ -247,63 +248,64 @@ impl Scene {
             trace
                 .extend(changed.into_iter().filter(|path| WITH_SNAPSHOTS.iter().any(|at| path.contains(AREAS[*at].1))));
         }
-        self.stage.kill(std::slice::from_ref(&follower));
+        self.stage.kill_nodes(std::slice::from_ref(&follower));
         let _ = self.stage.shim.take_trace(&follower);
-        self.stage.cluster.bring_up();
+        self.stage.cluster.start_nodes_until_healthy();
         traces.push((Victim::Starting, follower.clone(), self.stage.shim.take_trace(&follower)));
         self.stage.shim.set_rules(&[]);
-        let points: Vec<_> = traces.iter().flat_map(|(victim, node, trace)| points_of(*victim, node, trace)).collect();
+        let points: Vec<_> =
+            traces.iter().flat_map(|(victim, node, trace)| crash_points_from_trace(*victim, node, trace)).collect();
         for (area, (name, _)) in AREAS.iter().enumerate() {
             assert!(points.iter().any(|point| point.area == area), "the workload never changes {name}");
         }
         points
     }
 
-    fn roles(&self) -> (String, String) {
-        let status = self.stage.cluster.json(&["dev", "status", "--dir", &self.stage.cluster.dir()]);
+    fn leader_and_follower(&self) -> (String, String) {
+        let status = self.stage.cluster.run_for_json(&["dev", "status", "--dir", &self.stage.cluster.dir()]);
         let leader = status["leader"].as_str().expect("a leader").to_owned();
         let follower = VOTERS.into_iter().find(|name| *name != leader).expect("three voters").to_owned();
         (leader, follower)
     }
 
     /// Plays one point; whether a process ended there.
-    fn play(&mut self, point: Point, random: &mut Random) -> bool {
-        let (leader, follower) = self.roles();
+    fn play_crash_point(&mut self, point: Point, random: &mut Random) -> bool {
+        let (leader, follower) = self.leader_and_follower();
         let victim = if point.victim == Victim::Leader { leader } else { follower };
         let path = format!("/{victim}{}", AREAS[point.area].1);
-        let rule = [Rule::Kill { number: point.number, moment: point.fate.moment(), path: &path }];
+        let rule = [Rule::Kill { number: point.number, moment: point.fate.kill_moment(), path: &path }];
         self.newly = 0;
         let mut files = Vec::new();
         if point.victim == Victim::Starting {
-            self.stage.kill(std::slice::from_ref(&victim));
+            self.stage.kill_nodes(std::slice::from_ref(&victim));
             self.stage.shim.set_rules(&rule);
             // It ends while it starts, or comes into service where the point is not reached.
             let _ = self.stage.cluster.run(&["dev", "start", &victim, "--dir", &self.stage.cluster.dir()]);
         } else {
             self.stage.shim.set_rules(&rule);
             for _ in 0..ATTEMPTS {
-                files.extend(self.workload());
-                if !self.stage.runs(&victim) {
+                files.extend(self.run_workload());
+                if !self.stage.is_node_running(&victim) {
                     break;
                 }
             }
         }
-        let reached = !self.stage.runs(&victim);
+        let reached = !self.stage.is_node_running(&victim);
         self.stage.shim.set_rules(&[]);
-        if reached && let Some(loss) = point.fate.loss() {
-            self.stage.shim.cut(&victim, loss, random);
+        if reached && let Some(loss) = point.fate.power_cut_loss() {
+            self.stage.shim.cut_power(&victim, loss, random);
         }
-        self.stage.cluster.bring_up();
+        self.stage.cluster.start_nodes_until_healthy();
         if files.is_empty() {
-            files = self.workload();
+            files = self.run_workload();
         }
-        self.stage.check(&files, random);
+        self.stage.assert_history_intact(&files, random);
         self.played += 1;
         reached
     }
 
     /// A small original in one call, a batch, an original of two chunks, and labels. All of it succeeds: at most one voter is away.
-    fn workload(&mut self) -> Vec<PathBuf> {
+    fn run_workload(&mut self) -> Vec<PathBuf> {
         self.workloads += 1;
         let stage = &mut self.stage;
         let mut files = Vec::new();
@@ -312,13 +314,21 @@ impl Scene {
             let first = files.len();
             for length in lengths {
                 let number = self.workloads * 10 + files.len();
-                let file = stage.cluster.path(&format!("original-{number}"));
-                fs::write(&file, data::bytes(*length, number as u64)).expect("writes an original");
+                let file = stage.cluster.scratch_path(&format!("original-{number}"));
+                fs::write(&file, data::seeded_random_bytes(*length, number as u64)).expect("writes an original");
                 files.push(file);
             }
-            let items = stage.cluster.json(&ingest_all_words(&files[first..]));
-            files[first..].iter().enumerate().for_each(|(at, file)| stage.history.acknowledge(file, &items[at]));
-            stage.cluster.done(&["item", "label", items[0]["item"].as_str().expect("an item"), "place=gate"]);
+            let items = stage.cluster.run_for_json(&ingest_arguments_for_files(&files[first..]));
+            files[first..]
+                .iter()
+                .enumerate()
+                .for_each(|(at, file)| stage.history.remember_ingested_item(file, &items[at]));
+            stage.cluster.run_expecting_success(&[
+                "item",
+                "label",
+                items[0]["item"].as_str().expect("an item"),
+                "place=gate",
+            ]);
         }
         self.newly += files.len();
         files
@@ -326,13 +336,13 @@ impl Scene {
 }
 
 /// One `ingest` of all these files.
-pub(crate) fn ingest_all_words(files: &[PathBuf]) -> Vec<&str> {
+pub(crate) fn ingest_arguments_for_files(files: &[PathBuf]) -> Vec<&str> {
     let others = files[1..].iter().map(|file| file.to_str().expect("UTF-8"));
-    ingest_words(&files[0]).into_iter().chain(others).collect()
+    ingest_arguments(&files[0]).into_iter().chain(others).collect()
 }
 
 /// The points of one trace: every number that was reached, with every fate.
-fn points_of(victim: Victim, node: &str, trace: &[String]) -> Vec<Point> {
+fn crash_points_from_trace(victim: Victim, node: &str, trace: &[String]) -> Vec<Point> {
     let mut points = Vec::new();
     for (area, (_, text)) in AREAS.iter().enumerate() {
         let path = format!("/{node}{text}");
@@ -351,7 +361,7 @@ mod tests {
     #[test]
     fn every_change_of_a_trace_is_a_point_with_every_fate() {
         let trace = ["/x/n2/disk0/a", "/x/n2/data/meta/raft-log/b", "/x/n2/disk0/a", "/x/n2/tls/c"].map(str::to_owned);
-        let points = points_of(Victim::Leader, "n2", &trace);
+        let points = crash_points_from_trace(Victim::Leader, "n2", &trace);
         let told: Vec<_> = points.iter().map(Point::to_string).collect();
         assert_eq!(told.len(), 9, "{told:?}");
         assert!(told.contains(&"Leader at shards 2, Torn".to_owned()), "{told:?}");

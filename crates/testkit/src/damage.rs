@@ -39,10 +39,10 @@ pub struct StoredShard {
 /// # Panics
 /// Where segments cannot be read, as everything here.
 #[must_use]
-pub fn shards_of(cluster: &Cluster, item: &str) -> Vec<StoredShard> {
+pub fn find_item_shards(cluster: &Cluster, item: &str) -> Vec<StoredShard> {
     let mut found = Vec::new();
-    for node in cluster.names() {
-        let folder = cluster.file(&format!("nodes/{node}/disk0/segments"));
+    for node in cluster.node_names() {
+        let folder = cluster.file_path(&format!("nodes/{node}/disk0/segments"));
         if !folder.exists() {
             // Its disk is destroyed.
             continue;
@@ -50,7 +50,7 @@ pub fn shards_of(cluster: &Cluster, item: &str) -> Vec<StoredShard> {
         for entry in fs::read_dir(folder).expect("segments") {
             let path = entry.expect("an entry").path();
             if path.extension().is_some_and(|extension| extension == "seg") {
-                found.extend(in_segment(&node, &path, item));
+                found.extend(shards_in_segment(&node, &path, item));
             }
         }
     }
@@ -60,8 +60,8 @@ pub fn shards_of(cluster: &Cluster, item: &str) -> Vec<StoredShard> {
 
 /// The shards of an item that reads use, by chunk and slot: what a repair replaced is left out.
 #[must_use]
-pub fn present_shards_of(cluster: &Cluster, item: &str) -> Vec<StoredShard> {
-    let mut shards = shards_of(cluster, item);
+pub fn find_current_item_shards(cluster: &Cluster, item: &str) -> Vec<StoredShard> {
+    let mut shards = find_item_shards(cluster, item);
     shards.sort_by_key(|shard| (shard.chunk, shard.slot, std::cmp::Reverse((shard.path.clone(), shard.at))));
     shards.dedup_by_key(|shard| (shard.chunk, shard.slot));
     shards
@@ -70,20 +70,20 @@ pub fn present_shards_of(cluster: &Cluster, item: &str) -> Vec<StoredShard> {
 /// Whether each chunk of an item was written to one volume only, and that spans all nodes. A short chunk is copied whole
 /// to a few.
 #[must_use]
-pub fn is_wide(cluster: &Cluster, item: &str, length: usize) -> bool {
-    let shards = shards_of(cluster, item);
+pub fn is_stored_on_all_nodes(cluster: &Cluster, item: &str, length: usize) -> bool {
+    let shards = find_item_shards(cluster, item);
     (0..).zip((0..length).step_by(CHUNK_BYTES)).all(|(chunk, start)| {
         let own: Vec<_> = shards.iter().filter(|shard| shard.chunk == chunk).collect();
         own.iter().all(|shard| shard.volume == own[0].volume)
             && (length - start <= WHOLE_CHUNK_BYTES_MAX
-                || cluster.names().iter().all(|node| own.iter().any(|shard| shard.node == *node)))
+                || cluster.node_names().iter().all(|node| own.iter().any(|shard| shard.node == *node)))
     })
 }
 
 /// Whether any disk holds a byte of the item's shards. Erasure leaves their headers.
 #[must_use]
-pub fn has_bytes_of(cluster: &Cluster, item: &str) -> bool {
-    shards_of(cluster, item).iter().any(|shard| shard.payload().iter().any(|&byte| byte != 0))
+pub fn has_unerased_payload(cluster: &Cluster, item: &str) -> bool {
+    find_item_shards(cluster, item).iter().any(|shard| shard.read_payload().iter().any(|&byte| byte != 0))
 }
 
 /// Opens a segment that was listed; none if its node has freed it since.
@@ -94,7 +94,7 @@ pub(crate) fn open_segment(path: &Path) -> Option<File> {
     }
 }
 
-fn in_segment(node: &str, path: &Path, item: &str) -> Vec<StoredShard> {
+fn shards_in_segment(node: &str, path: &Path, item: &str) -> Vec<StoredShard> {
     let Some(file) = open_segment(path) else { return Vec::new() };
     let (mut at, mut found) = (BLOCK_BYTES as u64, Vec::new());
     let mut header = [0; HEADER_BYTES];
@@ -122,82 +122,82 @@ fn in_segment(node: &str, path: &Path, item: &str) -> Vec<StoredShard> {
 impl StoredShard {
     /// The header of its record, as `docs/formats/shardstore.md` lays it out.
     #[must_use]
-    pub fn header(&self) -> Vec<u8> {
-        read(&self.path, self.at, HEADER_BYTES)
+    pub fn read_header(&self) -> Vec<u8> {
+        read_file_range(&self.path, self.at, HEADER_BYTES)
     }
 
     /// Flips one bit of the payload.
-    pub fn flip(&self) {
-        self.flip_in_payload(8000);
+    pub fn flip_fixed_payload_bit(&self) {
+        self.flip_payload_bit(8000);
     }
 
     /// Flips one bit of the header; `bit` may be any number.
-    pub fn flip_in_header(&self, bit: usize) {
-        self.flip_behind(self.at, bit % (HEADER_BYTES * 8));
+    pub fn flip_header_bit(&self, bit: usize) {
+        self.flip_bit_from_offset(self.at, bit % (HEADER_BYTES * 8));
     }
 
     /// Flips one bit of the payload; `bit` may be any number.
-    pub fn flip_in_payload(&self, bit: usize) {
-        self.flip_behind(self.payload_at(), bit % (self.payload_bytes * 8));
+    pub fn flip_payload_bit(&self, bit: usize) {
+        self.flip_bit_from_offset(self.payload_offset(), bit % (self.payload_bytes * 8));
     }
 
-    fn flip_behind(&self, start: u64, bit: usize) {
+    fn flip_bit_from_offset(&self, start: u64, bit: usize) {
         let at = start + bit as u64 / 8;
-        self.write(at, &[read(&self.path, at, 1)[0] ^ (1 << (bit % 8))]);
+        self.write_to_segment_at(at, &[read_file_range(&self.path, at, 1)[0] ^ (1 << (bit % 8))]);
     }
 
     /// Puts zeros in place of the payload.
-    pub fn zero(&self) {
-        self.write(self.payload_at(), &vec![0; self.payload_bytes]);
+    pub fn zero_payload(&self) {
+        self.write_to_segment_at(self.payload_offset(), &vec![0; self.payload_bytes]);
     }
 
     /// Puts zeros in place of the whole record: nothing tells that there was one.
-    pub fn wipe(&self) {
-        self.write(self.at, &vec![0; self.record_bytes]);
+    pub fn wipe_record(&self) {
+        self.write_to_segment_at(self.at, &vec![0; self.record_bytes]);
     }
 
     /// Cuts the file in the middle of the payload.
-    pub fn truncate(&self) {
+    pub fn truncate_segment_mid_payload(&self) {
         let file = OpenOptions::new().write(true).open(&self.path).expect("opens");
-        file.set_len(self.payload_at() + self.payload_bytes as u64 / 2).expect("cuts");
+        file.set_len(self.payload_offset() + self.payload_bytes as u64 / 2).expect("cuts");
     }
 
     /// Puts the whole record of another shard of the same size in its place.
-    pub fn replace_by(&self, other: &Self) {
+    pub fn overwrite_with_other_shard(&self, other: &Self) {
         assert_eq!(self.record_bytes, other.record_bytes, "records of one size");
-        self.write(self.at, &read(&other.path, other.at, other.record_bytes));
+        self.write_to_segment_at(self.at, &read_file_range(&other.path, other.at, other.record_bytes));
     }
 
     /// Alters the payload and makes all checksums fit: nothing on this disk tells that it was done.
-    pub fn forge(&self) {
-        let mut payload = self.payload();
+    pub fn forge_payload(&self) {
+        let mut payload = self.read_payload();
         payload.iter_mut().step_by(997).for_each(|byte| *byte ^= 0x5a);
-        let mut header = self.header();
+        let mut header = self.read_header();
         header[PAYLOAD_CRC_AT..PAYLOAD_CRC_AT + 4].copy_from_slice(&crc32c(&payload).to_be_bytes());
         let checksum = crc32c(&header[..HEADER_CRC_AT]);
         header[HEADER_CRC_AT..].copy_from_slice(&checksum.to_be_bytes());
-        self.write(self.payload_at(), &payload);
-        self.write(self.at, &header);
+        self.write_to_segment_at(self.payload_offset(), &payload);
+        self.write_to_segment_at(self.at, &header);
     }
 
-    fn payload_at(&self) -> u64 {
+    fn payload_offset(&self) -> u64 {
         self.at + (self.record_bytes - self.payload_bytes) as u64
     }
 
     /// What it stores.
     #[must_use]
-    pub fn payload(&self) -> Vec<u8> {
-        read(&self.path, self.payload_at(), self.payload_bytes)
+    pub fn read_payload(&self) -> Vec<u8> {
+        read_file_range(&self.path, self.payload_offset(), self.payload_bytes)
     }
 
-    fn write(&self, at: u64, bytes: &[u8]) {
+    fn write_to_segment_at(&self, at: u64, bytes: &[u8]) {
         let file = OpenOptions::new().write(true).open(&self.path).expect("opens");
         file.write_all_at(bytes, at).expect("writes");
         file.sync_all().expect("syncs");
     }
 }
 
-fn read(path: &PathBuf, at: u64, length: usize) -> Vec<u8> {
+fn read_file_range(path: &PathBuf, at: u64, length: usize) -> Vec<u8> {
     let mut bytes = vec![0; length];
     File::open(path).expect("opens").read_exact_at(&mut bytes, at).expect("reads");
     bytes

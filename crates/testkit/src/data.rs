@@ -2,7 +2,7 @@
 
 /// Bytes that differ from place to place and from seed to seed, and do not compress.
 #[must_use]
-pub fn bytes(length: usize, seed: u64) -> Vec<u8> {
+pub fn seeded_random_bytes(length: usize, seed: u64) -> Vec<u8> {
     // xorshift64, spread over all seeds by an odd multiplier.
     let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
     let mut bytes = Vec::with_capacity(length + 8);
@@ -18,12 +18,12 @@ pub fn bytes(length: usize, seed: u64) -> Vec<u8> {
 
 #[cfg(test)]
 mod tests {
-    use super::bytes;
+    use super::seeded_random_bytes;
 
     #[test]
     fn lengths_are_exact_and_seeds_differ() {
-        assert!([0, 1, 7, 8, 9, 4096].iter().all(|&length| bytes(length, 3).len() == length));
-        assert_eq!(bytes(100, 3), bytes(100, 3));
-        assert_ne!(bytes(100, 2), bytes(100, 3));
+        assert!([0, 1, 7, 8, 9, 4096].iter().all(|&length| seeded_random_bytes(length, 3).len() == length));
+        assert_eq!(seeded_random_bytes(100, 3), seeded_random_bytes(100, 3));
+        assert_ne!(seeded_random_bytes(100, 2), seeded_random_bytes(100, 3));
     }
 }

@@ -8,7 +8,7 @@ use std::process::{Child, ExitStatus};
 use serde_json::Value;
 use strongroom_types::UnixMillis;
 
-use crate::{Cluster, bytes, comes_about};
+use crate::{Cluster, poll_until_true_or_timeout, seeded_random_bytes};
 
 /// The folder of all stations, beside the cluster's.
 pub const STATIONS: &str = "stations";
@@ -27,7 +27,7 @@ pub struct Dock<'a> {
 
 /// A sound of so many seconds that differs from seed to seed.
 #[must_use]
-pub fn sound(seconds: u32, seed: u64) -> Vec<u8> {
+pub fn make_wav_bytes(seconds: u32, seed: u64) -> Vec<u8> {
     let size = 8000 * seconds;
     let format = [16, 0x0001_0001, 8000, 8000, 0x0008_0001].map(u32::to_le_bytes).concat();
     [
@@ -37,14 +37,14 @@ pub fn sound(seconds: u32, seed: u64) -> Vec<u8> {
         &format,
         b"data",
         &size.to_le_bytes(),
-        &bytes(size as usize, seed),
+        &seeded_random_bytes(size as usize, seed),
     ]
     .concat()
 }
 
 /// Where a camera of the model `dcim` puts it.
 #[must_use]
-pub fn sound_name(device: &str, start: UnixMillis, counter: u32) -> String {
+pub fn wav_path_on_card(device: &str, start: UnixMillis, counter: u32) -> String {
     let time: String = start.to_string().chars().filter(char::is_ascii_digit).take(14).collect();
     format!("DCIM/{device}_000001{time}_{counter:04}.WAV")
 }
@@ -54,7 +54,7 @@ pub fn sound_name(device: &str, start: UnixMillis, counter: u32) -> String {
 /// # Panics
 ///
 /// As all of this module: where the machine does not do what must succeed.
-pub fn put(path: &Path, bytes: &[u8]) {
+pub fn write_file_with_parents(path: &Path, bytes: &[u8]) {
     fs::create_dir_all(path.parent().expect("a folder")).and_then(|()| fs::write(path, bytes)).expect("writes");
 }
 
@@ -62,11 +62,11 @@ impl<'a> Dock<'a> {
     /// Writes its settings: the bays `1` to `bays`, and `more`.
     #[must_use]
     pub fn new(cluster: &'a Cluster, name: &str, bays: u32, more: &str) -> Self {
-        let folder = cluster.path(STATIONS).join(name);
+        let folder = cluster.scratch_path(STATIONS).join(name);
         let head =
             format!("unit = 'U1'\nstate = 'state'\nmounts = 'bays'\nwall = '127.0.0.1:0'\nclear = ['dcim']\n{more}\n");
         let text = (1..=bays).fold(head, |text, bay| format!("{text}[[bay]]\nname = '{bay}'\n"));
-        put(&folder.join("station.toml"), text.as_bytes());
+        write_file_with_parents(&folder.join("station.toml"), text.as_bytes());
         fs::create_dir(folder.join("bays")).expect("a folder");
         Self::in_folder(cluster, folder)
     }
@@ -86,7 +86,7 @@ impl<'a> Dock<'a> {
     /// Starts it, without waiting.
     pub fn start(&mut self) {
         let log = File::options().create(true).append(true).open(self.folder.with_extension("log")).expect("a log");
-        let mut command = self.cluster.command(&["station", "run", "--as", self.identity, "--config"]);
+        let mut command = self.cluster.build_command(&["station", "run", "--as", self.identity, "--config"]);
         command.arg(self.path("station.toml")).envs(self.environment.clone()).stderr(log);
         self.child = Some(command.spawn().expect("the binary runs"));
     }
@@ -98,7 +98,7 @@ impl<'a> Dock<'a> {
     }
 
     /// How its process ended, unless that still runs.
-    pub fn end(&mut self) -> Option<ExitStatus> {
+    pub fn exit_status(&mut self) -> Option<ExitStatus> {
         self.child.as_mut()?.try_wait().expect("asks")
     }
 
@@ -110,11 +110,11 @@ impl<'a> Dock<'a> {
     }
 
     /// Docks the card that is this folder.
-    pub fn plug(&self, bay: u32, card: &Path) {
+    pub fn plug_card(&self, bay: u32, card: &Path) {
         std::os::unix::fs::symlink(card, self.path(&format!("bays/{bay}"))).expect("the bay is empty");
     }
 
-    pub fn pull(&self, bay: u32) {
+    pub fn pull_card(&self, bay: u32) {
         fs::remove_file(self.path(&format!("bays/{bay}"))).expect("a card is there");
     }
 
@@ -123,7 +123,7 @@ impl<'a> Dock<'a> {
     pub fn status(&self) -> Value {
         let asked = self
             .cluster
-            .command(&["station", "status", "--output", "json", "--config"])
+            .build_command(&["station", "status", "--output", "json", "--config"])
             .arg(self.path("station.toml"))
             .output();
         serde_json::from_slice(&asked.expect("the binary runs").stdout).unwrap_or_default()
@@ -131,32 +131,32 @@ impl<'a> Dock<'a> {
 
     /// The address of its wall screen.
     #[must_use]
-    pub fn wall(&self) -> String {
+    pub fn wall_url(&self) -> String {
         format!("http://{}", fs::read_to_string(self.path("state/wall")).expect("it has started"))
     }
 
-    /// Waits until a bay or folder is as [`told`] tells it.
+    /// Waits until a bay or folder is as [`bay_summary`] tells it.
     #[track_caller]
-    pub fn wait(&self, bay: impl ToString, expected: &str) -> Value {
+    pub fn wait_for_bay_summary(&self, bay: impl ToString, expected: &str) -> Value {
         let (bay, mut tile) = (bay.to_string(), Value::Null);
-        let is_so = comes_about(|| {
-            tile = tile_of(&self.status(), &bay);
-            told(&tile) == expected
+        let is_so = poll_until_true_or_timeout(|| {
+            tile = find_bay_in_status(&self.status(), &bay);
+            bay_summary(&tile) == expected
         });
-        assert!(is_so, "bay {bay} is {}, and not {expected}: {tile:#}", told(&tile));
+        assert!(is_so, "bay {bay} is {}, and not {expected}: {tile:#}", bay_summary(&tile));
         tile
     }
 }
 
 /// One bay of a status.
 #[must_use]
-pub fn tile_of(status: &Value, bay: &str) -> Value {
+pub fn find_bay_in_status(status: &Value, bay: &str) -> Value {
     status["bays"].as_array().into_iter().flatten().find(|tile| tile["bay"] == bay).cloned().unwrap_or_default()
 }
 
 /// Its troubles or else its state, then the files that are sealed, found and deleted: `spooled 0/2 -0`.
 #[must_use]
-pub fn told(tile: &Value) -> String {
+pub fn bay_summary(tile: &Value) -> String {
     let troubles: Vec<_> =
         tile["troubles"].as_array().into_iter().flatten().filter_map(|told| told["trouble"].as_str()).collect();
     let state =

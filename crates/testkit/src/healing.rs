@@ -27,7 +27,7 @@ use self::plan::{End, Members, Moment, Plan, Struck, Work};
 use crate::cluster::{Cluster, Shape};
 use crate::data;
 use crate::random::Random;
-use crate::rounds::{Failed, Stage, Summary, ingest_words, said, submit_words};
+use crate::rounds::{Failed, Stage, Summary, copy_request_arguments, ingest_arguments, panic_text};
 use crate::shim::{Call, Rule};
 
 /// On six nodes each leaves a place for the slots of one that goes.
@@ -60,7 +60,7 @@ pub struct Report {
 impl Report {
     /// Shards that are somewhere else after the round, or were written anew.
     #[must_use]
-    pub const fn healed_count(&self) -> usize {
+    pub const fn healed_shard_count(&self) -> usize {
         self.changes.moved + self.changes.mended
     }
 }
@@ -74,7 +74,7 @@ impl fmt::Display for Report {
 }
 
 /// Plays the rounds of `range`, telling each; stops at the first that fails.
-pub fn play(
+pub fn play_rounds(
     binary: &Path,
     seed: u64,
     range: std::ops::RangeInclusive<u64>,
@@ -82,17 +82,18 @@ pub fn play(
 ) -> Result<Summary, Failed> {
     let (mut summary, mut town, last) = (Summary::default(), None::<Town>, *range.end());
     for round in range {
-        let mut random = Random::new(Random::new(seed).number() ^ round.wrapping_mul(0x9e37_79b9_7f4a_7c15));
-        let (plan, mut founding) = (Plan::draw(round, &mut random), random.branch());
+        let mut random = Random::new(Random::new(seed).next_u64() ^ round.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+        let (plan, mut founding) = (Plan::draw_at_random(round, &mut random), random.fork_generator());
         let played = catch_unwind(AssertUnwindSafe(|| {
             if town.is_none() {
-                town.insert(Town::new(binary, founding.one_of::<&str>(&SCHEMES))).prepare(&mut founding);
+                town.insert(Town::new(binary, founding.choose::<&str>(&SCHEMES)))
+                    .prepare_voter_keys_and_data(&mut founding);
             }
             let playing = town.as_mut().expect("made above");
-            let mut report = playing.play(plan, &mut random);
-            let is_full = list(&playing.status["volumes"]).len() > VOLUMES_MAX;
+            let mut report = playing.play_round(plan, &mut random);
+            let is_full = expect_json_array(&playing.status["volumes"]).len() > VOLUMES_MAX;
             if is_full || round == last || round.is_multiple_of(ROUNDS_OF_A_CLUSTER) {
-                report.read += playing.read_back(&playing.stage.history.all());
+                report.read += playing.copy_out_and_compare(&playing.stage.history.item_ids());
                 town = None;
             }
             report
@@ -105,8 +106,8 @@ pub fn play(
                 summary.read += report.read;
             }
             Err(panic) => {
-                let folder = town.as_mut().map(|town| town.stage.cluster.keep());
-                return Err(Failed { round, why: format!("{plan}: {}", said(&*panic)), folder });
+                let folder = town.as_mut().map(|town| town.stage.cluster.stop_and_keep_folder());
+                return Err(Failed { round, why: format!("{plan}: {}", panic_text(&*panic)), folder });
             }
         }
     }
@@ -150,7 +151,7 @@ struct Errand {
 impl Town {
     fn new(binary: &Path, scheme: &'static str) -> Self {
         let stage = Stage::with_shape(binary, Shape { scheme, storage_nodes: 1, ..Shape::default() });
-        let (members, disks) = (stage.cluster.names(), Disks::below(stage.cluster.file("nodes")));
+        let (members, disks) = (stage.cluster.node_names(), Disks::from_nodes_folder(stage.cluster.file_path("nodes")));
         Self {
             running: BTreeMap::new(),
             members,
@@ -163,145 +164,160 @@ impl Town {
     }
 
     /// Makes every catalogue node able to vote, and stores something in volumes that are closed: only those spread.
-    fn prepare(&mut self, random: &mut Random) {
-        let (members, keys) = (self.members.clone(), self.cluster().path("keys").display().to_string());
+    fn prepare_voter_keys_and_data(&mut self, random: &mut Random) {
+        let (members, keys) = (self.members.clone(), self.cluster().scratch_path("keys").display().to_string());
         for node in &members[3..5] {
-            let (voter, home) = (self.home("n1"), self.home(node));
+            let (voter, home) = (self.node_home_folder("n1"), self.node_home_folder(node));
             let request = format!("{home}/node.request");
-            self.cluster().done(&["node", "share-keys", &request, "--to", &keys, "--home", &voter, "--yes"]);
-            self.cluster().done(&["node", "take-keys", &keys, "--home", &home]);
+            self.cluster().run_expecting_success(&[
+                "node",
+                "share-keys",
+                &request,
+                "--to",
+                &keys,
+                "--home",
+                &voter,
+                "--yes",
+            ]);
+            self.cluster().run_expecting_success(&["node", "take-keys", &keys, "--home", &home]);
         }
         for node in &members[3..] {
             let station = self.begin_ingest(3, random);
-            self.acknowledge(station);
-            self.order(&["drain", node]);
-            self.order(&["undrain", node]);
+            self.finish_ingest_and_remember(station);
+            self.retry_cluster_command(&["drain", node]);
+            self.retry_cluster_command(&["undrain", node]);
         }
         self.stage.shim.set_rules(&[SLOW_SYNC]);
-        self.restart(&members);
-        self.wait_until_whole();
+        self.restart_as_child_processes(&members);
+        self.wait_for_full_redundancy();
     }
 
-    fn play(&mut self, plan: Plan, random: &mut Random) -> Report {
-        let (start, erased) = (Instant::now(), self.disks.erased_count());
+    fn play_round(&mut self, plan: Plan, random: &mut Random) -> Report {
+        let (start, erased) = (Instant::now(), self.disks.erased_shard_count());
         if plan.work == Work::Reencode {
-            self.store_narrow(&mut random.branch());
+            self.store_narrow_footage(&mut random.fork_generator());
         }
-        let subject = self.subject(plan, &mut random.branch());
-        let wanted = self.stage.history.some(&[], 2, &mut random.branch());
-        let grant = self.grant(&wanted);
-        let proposal = (plan.members == Members::NewVoter).then(|| self.propose_voter(&subject, random));
+        let subject = self.pick_node_with_data(plan, &mut random.fork_generator());
+        let wanted = self.stage.history.sample_item_ids(&[], 2, &mut random.fork_generator());
+        let grant = self.submit_and_approve_copy(&wanted);
+        let proposal = (plan.members == Members::NewVoter).then(|| self.propose_voter_replacement(&subject, random));
 
         let first_station = self.begin_ingest(1, random);
-        self.begin_work(plan, &subject, &mut random.branch());
-        let target = self.wait_for(plan.moment).unwrap_or_else(|| subject.clone());
+        self.start_healing_work(plan, &subject, &mut random.fork_generator());
+        let target = self.wait_for_fault_moment(plan.moment).unwrap_or_else(|| subject.clone());
         let (second_station, reader) = (self.begin_ingest(2, random), self.begin_copy_out(&grant));
-        let joining = (plan.members == Members::NewNode).then(|| self.begin_joining(&subject));
+        let joining = (plan.members == Members::NewNode).then(|| self.spawn_add_node(&subject));
         if let Some(proposal) = &proposal {
-            self.insist(&["--as", "security", "cluster", "voter", "approve", proposal]);
+            self.retry_until_success(&["--as", "security", "cluster", "voter", "approve", proposal]);
         }
-        thread::sleep(Duration::from_millis(random.below(if plan.members == Members::Stay { 100 } else { 1000 })));
-        if plan.work.end() == End::CancelledBeforeFault {
-            self.end_work(plan.work, &subject);
+        thread::sleep(Duration::from_millis(random.next_below(if plan.members == Members::Stay { 100 } else { 1000 })));
+        if plan.work.planned_ending() == End::CancelledBeforeFault {
+            self.cancel_healing_work(plan.work, &subject);
         }
-        self.strike(plan, &self.struck(plan.struck, [&subject, &target]), &mut random.branch());
-        if plan.work.end() == End::CancelledAfterFault {
-            self.end_work(plan.work, &subject);
+        self.kill_and_restart_nodes(
+            plan,
+            &self.choose_nodes_to_kill(plan.struck, [&subject, &target]),
+            &mut random.fork_generator(),
+        );
+        if plan.work.planned_ending() == End::CancelledAfterFault {
+            self.cancel_healing_work(plan.work, &subject);
         }
 
-        let files = [self.acknowledge(first_station), self.acknowledge(second_station)].concat();
-        match self.finish(reader) {
-            Ok(copied) => self.stage.history.compare_copies(&copied, &wanted),
+        let files =
+            [self.finish_ingest_and_remember(first_station), self.finish_ingest_and_remember(second_station)].concat();
+        match self.wait_for_command_json(reader) {
+            Ok(copied) => self.stage.history.assert_copies_match(&copied, &wanted),
             Err(why) => assert_ne!(plan.struck, Struck::Nobody, "a copy-out failed: {why}"),
         }
         if let Some(joining) = joining {
-            self.take_in(joining);
+            self.finish_adding_node(joining);
         }
-        self.stage.history.check_receipts(self.cluster(), &files);
+        self.stage.history.assert_receipts_verify(self.cluster(), &files);
         if proposal.is_some() {
-            self.follow_voters();
+            self.wait_for_voters_and_save_policy();
         }
-        let changes = self.wait_until_whole();
-        let erased = self.disks.erased_count().saturating_sub(erased);
-        let read = self.read_back(&self.stage.history.some(&files, 3, random));
-        self.stage.history.check_catalogue(self.cluster());
-        self.stage.history.check_ledger(&self.stage.cluster);
-        self.check_logs();
-        self.tidy_up(plan, &subject);
+        let changes = self.wait_for_full_redundancy();
+        let erased = self.disks.erased_shard_count().saturating_sub(erased);
+        let read = self.copy_out_and_compare(&self.stage.history.sample_item_ids(&files, 3, random));
+        self.stage.history.assert_catalogue_lists_items(self.cluster());
+        self.stage.history.read_and_check_ledger(&self.stage.cluster);
+        self.assert_no_alarms_in_logs();
+        self.restore_six_nodes(plan, &subject);
         Report { plan, changes, erased, new: files.len(), read, elapsed: start.elapsed() }
     }
 
     /// Leaves narrow footage on whole disks, with re-encoding paused.
-    fn store_narrow(&mut self, random: &mut Random) {
-        self.order(&["scrub", "pause", "--for", "1h"]);
-        let away = self.nodes(|node| node["raft_role"] == "learner");
+    fn store_narrow_footage(&mut self, random: &mut Random) {
+        self.retry_cluster_command(&["scrub", "pause", "--for", "1h"]);
+        let away = self.node_names_matching(|node| node["raft_role"] == "learner");
         self.running.retain(|node, _| !away.contains(node));
         let station = self.begin_ingest(16, random);
-        self.acknowledge(station);
-        away.iter().for_each(|node| self.start(node));
-        self.wait_until_whole();
-        assert!(self.disks.narrow_count(self.width) > 0, "nothing is narrow");
+        self.finish_ingest_and_remember(station);
+        away.iter().for_each(|node| self.start_node(node));
+        self.wait_for_full_redundancy();
+        assert!(self.disks.narrow_item_count(self.width) > 0, "nothing is narrow");
     }
 
     /// A node that holds something, where there is one. A voter can neither be removed nor be drained while votes change.
-    fn subject(&self, plan: Plan, random: &mut Random) -> String {
-        let mut nodes = self.nodes(|node| plan.members == Members::Stay || node["raft_role"] == "learner");
-        nodes.sort_by_key(|node| std::cmp::Reverse(self.disks.bytes_on(node)));
-        random.one_of(&nodes[..nodes.len() * 2 / 3]).clone()
+    fn pick_node_with_data(&self, plan: Plan, random: &mut Random) -> String {
+        let mut nodes =
+            self.node_names_matching(|node| plan.members == Members::Stay || node["raft_role"] == "learner");
+        nodes.sort_by_key(|node| std::cmp::Reverse(self.disks.bytes_on_node(node)));
+        random.choose(&nodes[..nodes.len() * 2 / 3]).clone()
     }
 
-    fn begin_work(&mut self, plan: Plan, subject: &str, random: &mut Random) {
+    fn start_healing_work(&mut self, plan: Plan, subject: &str, random: &mut Random) {
         if plan.rot_count > 0 {
-            self.disks.rot(plan.rot_count, random);
-            self.order(&["scrub", "start"]);
+            self.disks.flip_bits(plan.rot_count, random);
+            self.retry_cluster_command(&["scrub", "start"]);
         }
         match plan.work {
             Work::Scrub => {}
             // This ends the pause.
-            Work::Reencode => self.order(&["scrub", "start"]),
-            Work::Drain(_) => self.order(&["drain", subject]),
+            Work::Reencode => self.retry_cluster_command(&["scrub", "start"]),
+            Work::Drain(_) => self.retry_cluster_command(&["drain", subject]),
             Work::Rebuild(_) => {
                 self.running.remove(subject);
-                self.order(&["lost", subject]);
+                self.retry_cluster_command(&["lost", subject]);
             }
             Work::Rebalance(_) => {
-                self.resize(subject, Some(8 * self.disks.bytes_on(subject).max(128 << 10)));
-                self.order(&["spread", "start"]);
+                self.restart_with_disk_capacity(subject, Some(8 * self.disks.bytes_on_node(subject).max(128 << 10)));
+                self.retry_cluster_command(&["spread", "start"]);
             }
         }
     }
 
-    fn end_work(&mut self, work: Work, subject: &str) {
+    fn cancel_healing_work(&mut self, work: Work, subject: &str) {
         match work {
             Work::Scrub | Work::Reencode => {}
-            Work::Drain(_) => self.order(&["undrain", subject]),
-            Work::Rebuild(_) => self.start(subject),
+            Work::Drain(_) => self.retry_cluster_command(&["undrain", subject]),
+            Work::Rebuild(_) => self.start_node(subject),
             // Refused where it has ended by itself.
-            Work::Rebalance(_) => drop(self.ask(&[&["cluster", "spread", "end"], &REASON[..]].concat())),
+            Work::Rebalance(_) => drop(self.try_run_for_json(&[&["cluster", "spread", "end"], &REASON[..]].concat())),
         }
     }
 
     /// Answers the node that shards were seen to come to.
-    fn wait_for(&mut self, moment: Moment) -> Option<String> {
+    fn wait_for_fault_moment(&mut self, moment: Moment) -> Option<String> {
         let (Moment::Asked(pause) | Moment::FirstShard(pause)) = moment;
         let (start, mut target) = (Instant::now(), None);
         while matches!(moment, Moment::FirstShard(_)) && target.is_none() && start.elapsed() < WORK_TIMEOUT {
             thread::sleep(POLL_INTERVAL);
-            target = self.look();
+            target = self.check_nodes_and_find_healing_node();
         }
         thread::sleep(pause);
-        self.look().or(target)
+        self.check_nodes_and_find_healing_node().or(target)
     }
 
-    fn struck(&self, struck: Struck, [subject, target]: [&str; 2]) -> Vec<String> {
+    fn choose_nodes_to_kill(&self, struck: Struck, [subject, target]: [&str; 2]) -> Vec<String> {
         let nodes = |struck| {
-            let mut nodes = self.nodes(|node| match struck {
+            let mut nodes = self.node_names_matching(|node| match struck {
                 Struck::Nobody => false,
                 Struck::Target => node["name"] == target,
                 Struck::Subject => node["name"] == subject,
                 Struck::TargetAndSubject => node["name"] == target || node["name"] == subject,
                 Struck::Leader => node["raft_role"] == "leader",
-                Struck::DistrictOfTarget => node["district"] == self.district(target),
+                Struck::DistrictOfTarget => node["district"] == self.district_of_node(target),
                 Struck::All => true,
             });
             nodes.retain(|node| self.running.contains_key(node));
@@ -311,66 +327,69 @@ impl Town {
         if struck != Struck::Nobody && nodes(struck).is_empty() { nodes(Struck::All) } else { nodes(struck) }
     }
 
-    fn strike(&mut self, plan: Plan, nodes: &[String], random: &mut Random) {
+    fn kill_and_restart_nodes(&mut self, plan: Plan, nodes: &[String], random: &mut Random) {
         for node in nodes {
             self.running.get_mut(node).expect("it runs").0.kill().expect("kills");
         }
         for node in nodes {
             self.running.remove(node);
             if let Some(loss) = plan.loss {
-                self.stage.shim.cut(node, loss, random);
+                self.stage.shim.cut_power(node, loss, random);
             }
         }
-        self.look();
+        self.check_nodes_and_find_healing_node();
         thread::sleep(plan.outage);
-        nodes.iter().for_each(|node| self.start(node));
+        nodes.iter().for_each(|node| self.start_node(node));
     }
 
     /// Waits until the cluster says that nothing is left to do, and its disks show that every item has all its shards.
-    fn wait_until_whole(&mut self) -> Changes {
-        self.wait("full redundancy", |town| {
-            let repair = town.ask(&["cluster", "repair"])?;
-            if repair["waiting_volumes"] != 0 || !list(&repair["moves"]).is_empty() || !repair["spreading"].is_null() {
+    fn wait_for_full_redundancy(&mut self) -> Changes {
+        self.poll_until_ok("full redundancy", |town| {
+            let repair = town.try_run_for_json(&["cluster", "repair"])?;
+            if repair["waiting_volumes"] != 0
+                || !expect_json_array(&repair["moves"]).is_empty()
+                || !repair["spreading"].is_null()
+            {
                 return Err(repair.to_string());
             }
-            town.status = town.ask(&["cluster", "status"])?;
-            let answering = town.nodes(|node| node["state"] != "unreachable");
+            town.status = town.try_run_for_json(&["cluster", "status"])?;
+            let answering = town.node_names_matching(|node| node["state"] != "unreachable");
             if town.status["repair_queue"] != 0 || answering.len() != town.running.len() {
                 return Err(town.status.to_string());
             }
-            town.look();
-            town.disks.check_whole(&town.stage.history.all(), &town.status)
+            town.check_nodes_and_find_healing_node();
+            town.disks.check_and_remember_whole_items(&town.stage.history.item_ids(), &town.status)
         })
     }
 
     /// Nobody has forged or put back anything, so no disk may say that.
-    fn check_logs(&self) {
+    fn assert_no_alarms_in_logs(&self) {
         for node in &self.members {
-            let log = fs::read(format!("{}/node.log", self.home(node))).expect("reads a log");
+            let log = fs::read(format!("{}/node.log", self.node_home_folder(node))).expect("reads a log");
             let is_alarm = |line: &&str| line.contains("does not continue") || line.contains("panicked");
             assert_eq!(String::from_utf8_lossy(&log).lines().find(is_alarm), None, "{node}");
         }
     }
 
     /// Leaves six nodes in service for the next round.
-    fn tidy_up(&mut self, plan: Plan, subject: &str) {
+    fn restore_six_nodes(&mut self, plan: Plan, subject: &str) {
         if plan.members == Members::NewNode {
-            self.order(&["remove", subject]);
+            self.retry_cluster_command(&["remove", subject]);
             self.running.remove(subject);
             self.members.retain(|node| node != subject);
-        } else if plan.work.empties_subject() {
-            self.end_work(plan.work, subject);
+        } else if plan.work.empties_subject_node() {
+            self.cancel_healing_work(plan.work, subject);
         } else if matches!(plan.work, Work::Rebalance(_)) {
-            self.resize(subject, None);
+            self.restart_with_disk_capacity(subject, None);
         }
-        self.wait("a healthy cluster", |town| {
-            town.status = town.ask(&["cluster", "status"])?;
+        self.poll_until_ok("a healthy cluster", |town| {
+            town.status = town.try_run_for_json(&["cluster", "status"])?;
             if town.status["healthy"] == true { Ok(()) } else { Err(town.status.to_string()) }
         });
-        self.wait("the full scheme", |town| {
-            town.wait_until_whole();
+        self.poll_until_ok("the full scheme", |town| {
+            town.wait_for_full_redundancy();
             let is_told = town.status["reencoding"]["narrow_bytes"].as_u64().unwrap_or(0) == 0;
-            if is_told && town.disks.narrow_count(town.width) == 0 { Ok(()) } else { Err(town.status.to_string()) }
+            if is_told && town.disks.narrow_item_count(town.width) == 0 { Ok(()) } else { Err(town.status.to_string()) }
         });
     }
 }
@@ -378,79 +397,91 @@ impl Town {
 /// Members.
 impl Town {
     /// In another district than the subject's. Answers the number of the proposal.
-    fn propose_voter(&mut self, subject: &str, random: &mut Random) -> String {
-        let able = self.nodes(|node| {
-            node["raft_role"] == "learner" && node["kind"] == "catalogue" && node["district"] != self.district(subject)
+    fn propose_voter_replacement(&mut self, subject: &str, random: &mut Random) -> String {
+        let able = self.node_names_matching(|node| {
+            node["raft_role"] == "learner"
+                && node["kind"] == "catalogue"
+                && node["district"] != self.district_of_node(subject)
         });
-        let new = random.one_of(&able);
-        let old = self.nodes(|node| node["raft_role"] != "learner" && node["district"] == self.district(new));
-        let proposed = self.insist(&[&["cluster", "voter", "replace", &old[0], new], &REASON[..]].concat());
-        text(&proposed["proposal"]).to_owned()
+        let new = random.choose(&able);
+        let old = self.node_names_matching(|node| {
+            node["raft_role"] != "learner" && node["district"] == self.district_of_node(new)
+        });
+        let proposed =
+            self.retry_until_success(&[&["cluster", "voter", "replace", &old[0], new], &REASON[..]].concat());
+        expect_json_str(&proposed["proposal"]).to_owned()
     }
 
     /// Waits until the votes have changed, and gives clients the new policy.
-    fn follow_voters(&mut self) {
-        self.wait("the change of voters", |town| {
-            let changes = town.ask(&["cluster", "voter", "list"])?;
+    fn wait_for_voters_and_save_policy(&mut self) {
+        self.poll_until_ok("the change of voters", |town| {
+            let changes = town.try_run_for_json(&["cluster", "voter", "list"])?;
             if changes[0]["state"] == "settled" { Ok(()) } else { Err(changes.to_string()) }
         });
         // The command prints it, and fails because the context has another.
-        let policy: Value = self.wait("the new policy", |town| {
+        let policy: Value = self.poll_until_ok("the new policy", |town| {
             let output = town.cluster().run(&["ledger", "policy", "--output", "json"]);
             serde_json::from_slice(&output.stdout).map_err(|_| format!("{output:?}"))
         });
-        fs::write(self.cluster().file("policy.tlog-policy"), text(&policy["tlog_policy"])).expect("writes");
-        self.stage.history.forget_ledger();
+        fs::write(self.cluster().file_path("policy.tlog-policy"), expect_json_str(&policy["tlog_policy"]))
+            .expect("writes");
+        self.stage.history.reset_ledger_tracking();
     }
 
-    fn begin_joining(&mut self, subject: &str) -> Errand {
-        let (district, dir) = (self.district(subject).to_owned(), self.cluster().dir());
-        let is_storage = self.nodes(|node| node["kind"] == "storage").iter().any(|node| node == subject);
+    fn spawn_add_node(&mut self, subject: &str) -> Errand {
+        let (district, dir) = (self.district_of_node(subject).to_owned(), self.cluster().dir());
+        let is_storage = self.node_names_matching(|node| node["kind"] == "storage").iter().any(|node| node == subject);
         let kind = if is_storage { "--storage" } else { "--can-vote" };
-        self.begin(&["dev", "add-node", kind, "--district", &district, "--dir", &dir])
+        self.spawn_command(&["dev", "add-node", kind, "--district", &district, "--dir", &dir])
     }
 
-    fn take_in(&mut self, joining: Errand) {
-        let node = text(&self.finish(joining).expect("a node joins")["name"]).to_owned();
+    fn finish_adding_node(&mut self, joining: Errand) {
+        let node = expect_json_str(&self.wait_for_command_json(joining).expect("a node joins")["name"]).to_owned();
         self.members.push(node.clone());
-        self.restart(&[node]);
+        self.restart_as_child_processes(&[node]);
     }
 
-    fn nodes(&self, is_wanted: impl Fn(&&Value) -> bool) -> Vec<String> {
-        list(&self.status["nodes"]).iter().filter(is_wanted).map(|node| text(&node["name"]).to_owned()).collect()
+    fn node_names_matching(&self, is_wanted: impl Fn(&&Value) -> bool) -> Vec<String> {
+        expect_json_array(&self.status["nodes"])
+            .iter()
+            .filter(is_wanted)
+            .map(|node| expect_json_str(&node["name"]).to_owned())
+            .collect()
     }
 
-    fn district(&self, name: &str) -> &str {
-        text(&list(&self.status["nodes"]).iter().find(|node| node["name"] == name).expect("a node")["district"])
+    fn district_of_node(&self, name: &str) -> &str {
+        expect_json_str(
+            &expect_json_array(&self.status["nodes"]).iter().find(|node| node["name"] == name).expect("a node")["district"],
+        )
     }
 
-    fn home(&self, node: &str) -> String {
+    fn node_home_folder(&self, node: &str) -> String {
         format!("{}/nodes/{node}", self.cluster().dir())
     }
 
     /// Lets a node use so much of its disk, or all of it.
-    fn resize(&mut self, node: &str, capacity_bytes: Option<usize>) {
-        let path = format!("{}/node.toml", self.home(node));
+    fn restart_with_disk_capacity(&mut self, node: &str, capacity_bytes: Option<usize>) {
+        let path = format!("{}/node.toml", self.node_home_folder(node));
         let config = fs::read_to_string(&path).expect("reads");
         let config: String = config.split_inclusive('\n').filter(|line| !line.starts_with("capacity")).collect();
         let capacity = capacity_bytes.map(|bytes| format!("capacity = \"{}KiB\"\n", bytes >> 10)).unwrap_or_default();
         fs::write(path, config.replace("[[disk]]\n", &format!("[[disk]]\n{capacity}"))).expect("writes");
         self.running.remove(node);
-        self.start(node);
+        self.start_node(node);
         // The others hear of it with their next ping.
         thread::sleep(2 * ASK_PERIOD);
     }
 
     /// Makes nodes that `dev` has started children of this process: then their end is seen at once.
-    fn restart(&mut self, nodes: &[String]) {
-        self.stage.kill(nodes);
-        nodes.iter().for_each(|node| self.start(node));
+    fn restart_as_child_processes(&mut self, nodes: &[String]) {
+        self.stage.kill_nodes(nodes);
+        nodes.iter().for_each(|node| self.start_node(node));
     }
 
-    fn start(&mut self, node: &str) {
-        let home = self.home(node);
+    fn start_node(&mut self, node: &str) {
+        let home = self.node_home_folder(node);
         let log = OpenOptions::new().append(true).open(format!("{home}/node.log")).expect("opens a log");
-        let mut command = self.cluster().command(&["node", "run", "--config", &format!("{home}/node.toml")]);
+        let mut command = self.cluster().build_command(&["node", "run", "--config", &format!("{home}/node.toml")]);
         command.current_dir(&home).env("NO_COLOR", "1").stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
         let process = Process(command.spawn().expect("a node starts"));
         fs::write(format!("{home}/pid"), process.0.id().to_string()).expect("writes");
@@ -462,55 +493,56 @@ impl Town {
 impl Town {
     /// Most originals are just long enough to be cut into shards; some are kept whole.
     fn begin_ingest(&mut self, count: usize, random: &mut Random) -> Errand {
-        let files: Vec<_> = (0..count).map(|_| self.new_file("original")).collect();
+        let files: Vec<_> = (0..count).map(|_| self.next_scratch_path("original")).collect();
         for file in &files {
-            let length = 15_000 + random.position(30_000);
-            fs::write(file, data::bytes(length, random.number())).expect("writes an original");
+            let length = 15_000 + random.next_index(30_000);
+            fs::write(file, data::seeded_random_bytes(length, random.next_u64())).expect("writes an original");
         }
-        let mut words = ingest_words(&files[0]);
+        let mut words = ingest_arguments(&files[0]);
         words.extend(files[1..].iter().map(|file| file.to_str().expect("UTF-8")));
-        self.begin(&words)
+        self.spawn_command(&words)
     }
 
     /// A station waits out every fault by itself. Answers its files.
-    fn acknowledge(&mut self, station: Errand) -> Vec<PathBuf> {
-        let items = self.finish(station).expect("a station gets its receipts");
+    fn finish_ingest_and_remember(&mut self, station: Errand) -> Vec<PathBuf> {
+        let items = self.wait_for_command_json(station).expect("a station gets its receipts");
         let acknowledge = |item: &Value| {
-            let file = PathBuf::from(text(&item["file"]));
-            self.stage.history.acknowledge(&file, item);
+            let file = PathBuf::from(expect_json_str(&item["file"]));
+            self.stage.history.remember_ingested_item(&file, item);
             file
         };
-        list(&items).iter().map(acknowledge).collect()
+        expect_json_array(&items).iter().map(acknowledge).collect()
     }
 
-    fn grant(&self, items: &[String]) -> String {
-        let request = text(&self.cluster().json(&submit_words(items))["request"]).to_owned();
-        self.cluster().done(&["--as", "approver", "request", "approve", &request]);
+    fn submit_and_approve_copy(&self, items: &[String]) -> String {
+        let request =
+            expect_json_str(&self.cluster().run_for_json(&copy_request_arguments(items))["request"]).to_owned();
+        self.cluster().run_expecting_success(&["--as", "approver", "request", "approve", &request]);
         request
     }
 
     fn begin_copy_out(&mut self, grant: &str) -> Errand {
-        let to = self.new_file("copies");
-        self.begin(&["--as", "archivist", "copy-out", grant, "--to", to.to_str().expect("UTF-8")])
+        let to = self.next_scratch_path("copies");
+        self.spawn_command(&["--as", "archivist", "copy-out", grant, "--to", to.to_str().expect("UTF-8")])
     }
 
-    fn read_back(&mut self, items: &[String]) -> usize {
-        let reader = self.begin_copy_out(&self.grant(items));
-        let copied = self.finish(reader).expect("a copy-out");
-        self.stage.history.compare_copies(&copied, items);
+    fn copy_out_and_compare(&mut self, items: &[String]) -> usize {
+        let reader = self.begin_copy_out(&self.submit_and_approve_copy(items));
+        let copied = self.wait_for_command_json(reader).expect("a copy-out");
+        self.stage.history.assert_copies_match(&copied, items);
         items.len()
     }
 
-    fn order(&mut self, words: &[&str]) {
-        self.insist(&[&["cluster"], words, &REASON].concat());
+    fn retry_cluster_command(&mut self, words: &[&str]) {
+        self.retry_until_success(&[&["cluster"], words, &REASON].concat());
     }
 
     /// Says it until it is taken: a node is not lost before it has been silent for a while, nor removed before it is empty.
-    fn insist(&mut self, words: &[&str]) -> Value {
-        self.wait(&words.join(" "), |town| town.ask(words))
+    fn retry_until_success(&mut self, words: &[&str]) -> Value {
+        self.poll_until_ok(&words.join(" "), |town| town.try_run_for_json(words))
     }
 
-    fn ask(&self, words: &[&str]) -> Result<Value, String> {
+    fn try_run_for_json(&self, words: &[&str]) -> Result<Value, String> {
         let output = self.cluster().run(&[words, &["--output", "json"]].concat());
         if !output.status.success() {
             return Err(String::from_utf8_lossy(&output.stderr).into_owned());
@@ -518,15 +550,15 @@ impl Town {
         Ok(serde_json::from_slice(&output.stdout).expect("JSON"))
     }
 
-    fn begin(&mut self, words: &[&str]) -> Errand {
-        let (printed, said) = (self.new_file("printed"), self.new_file("said"));
+    fn spawn_command(&mut self, words: &[&str]) -> Errand {
+        let (printed, said) = (self.next_scratch_path("printed"), self.next_scratch_path("said"));
         let file = |path| fs::File::create(path).expect("makes a file");
-        let mut command = self.cluster().command(&[words, &["--output", "json"]].concat());
+        let mut command = self.cluster().build_command(&[words, &["--output", "json"]].concat());
         command.stdin(Stdio::null()).stdout(file(&printed)).stderr(file(&said));
         Errand { process: Process(command.spawn().expect("the binary runs")), printed, said }
     }
 
-    fn finish(&mut self, mut errand: Errand) -> Result<Value, String> {
+    fn wait_for_command_json(&mut self, mut errand: Errand) -> Result<Value, String> {
         let (start, read) = (Instant::now(), |path| fs::read_to_string(path).expect("reads"));
         loop {
             match errand.process.0.try_wait().expect("asks") {
@@ -534,12 +566,12 @@ impl Town {
                 Some(_) => return Err(read(&errand.said)),
                 None => assert!(start.elapsed() < TIMEOUT, "a client does not end: {}", read(&errand.said)),
             }
-            self.check_running();
+            self.assert_nodes_running();
             thread::sleep(POLL_INTERVAL);
         }
     }
 
-    fn wait<T>(&mut self, what: &str, mut is_so: impl FnMut(&mut Self) -> Result<T, String>) -> T {
+    fn poll_until_ok<T>(&mut self, what: &str, mut is_so: impl FnMut(&mut Self) -> Result<T, String>) -> T {
         let start = Instant::now();
         loop {
             match is_so(self) {
@@ -547,25 +579,25 @@ impl Town {
                 Err(why) => assert!(start.elapsed() < TIMEOUT, "{what} did not come about: {why}"),
             }
             thread::sleep(ASK_PERIOD.max(start.elapsed() / 5));
-            self.look();
+            self.check_nodes_and_find_healing_node();
         }
     }
 
-    /// At the processes and the disks; answers as [`Disks::look`].
-    fn look(&mut self) -> Option<String> {
-        self.check_running();
-        self.disks.look(&self.members)
+    /// At the processes and the disks; answers as [`Disks::rescan_and_find_healing_node`].
+    fn check_nodes_and_find_healing_node(&mut self) -> Option<String> {
+        self.assert_nodes_running();
+        self.disks.rescan_and_find_healing_node(&self.members)
     }
 
-    fn check_running(&mut self) {
+    fn assert_nodes_running(&mut self) {
         for (node, process) in &mut self.running {
             assert_eq!(process.0.try_wait().expect("asks"), None, "{node} ended by itself");
         }
     }
 
-    fn new_file(&mut self, name: &str) -> PathBuf {
+    fn next_scratch_path(&mut self, name: &str) -> PathBuf {
         self.file_count += 1;
-        self.cluster().path(&format!("{name}-{}", self.file_count))
+        self.cluster().scratch_path(&format!("{name}-{}", self.file_count))
     }
 
     const fn cluster(&self) -> &Cluster {
@@ -573,10 +605,10 @@ impl Town {
     }
 }
 
-fn text(value: &Value) -> &str {
+fn expect_json_str(value: &Value) -> &str {
     value.as_str().expect("a text")
 }
 
-fn list(value: &Value) -> &[Value] {
+fn expect_json_array(value: &Value) -> &[Value] {
     value.as_array().expect("a list")
 }

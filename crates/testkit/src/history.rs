@@ -34,7 +34,7 @@ struct Kept {
 
 impl History {
     /// Remembers what `ingest` printed for a file; the same file always answers with the same item.
-    pub(crate) fn acknowledge(&mut self, file: &Path, item: &Value) {
+    pub(crate) fn remember_ingested_item(&mut self, file: &Path, item: &Value) {
         let text = |name: &str| item[name].as_str().expect("a text").to_owned();
         let kept =
             Kept { file: file.to_owned(), record: item["record"].as_u64().expect("a record"), blake3: text("blake3") };
@@ -42,25 +42,25 @@ impl History {
         assert!(before.is_none_or(|before| before.file == file && before.record == kept.record), "{item:#}");
     }
 
-    pub(crate) fn len(&self) -> usize {
+    pub(crate) fn item_count(&self) -> usize {
         self.items.len()
     }
 
-    pub(crate) fn all(&self) -> Vec<String> {
+    pub(crate) fn item_ids(&self) -> Vec<String> {
         self.items.keys().cloned().collect()
     }
 
     /// The items of these files and `others` more.
-    pub(crate) fn some(&self, files: &[PathBuf], others: usize, random: &mut Random) -> Vec<String> {
+    pub(crate) fn sample_item_ids(&self, files: &[PathBuf], others: usize, random: &mut Random) -> Vec<String> {
         let mut chosen: BTreeSet<&String> =
             self.items.iter().filter(|(_, kept)| files.contains(&kept.file)).map(|(item, _)| item).collect();
         let all: Vec<&String> = self.items.keys().collect();
-        chosen.extend((0..others.min(all.len())).map(|_| *random.one_of(&all)));
+        chosen.extend((0..others.min(all.len())).map(|_| *random.choose(&all)));
         chosen.into_iter().cloned().collect()
     }
 
     /// Compares files of a copy-out, as it printed them, with what was ingested.
-    pub(crate) fn compare_copies(&self, copied: &Value, expected: &[String]) {
+    pub(crate) fn assert_copies_match(&self, copied: &Value, expected: &[String]) {
         let copied = copied["items"].as_array().expect("items");
         let found: BTreeSet<&str> = copied.iter().map(|item| item["item"].as_str().expect("an item")).collect();
         assert_eq!(found, expected.iter().map(String::as_str).collect(), "other items came back");
@@ -72,8 +72,8 @@ impl History {
     }
 
     /// Every item is listed once, with its digest.
-    pub(crate) fn check_catalogue(&self, cluster: &Cluster) {
-        let listed = cluster.json(&["item", "list", "--limit", "100000"]);
+    pub(crate) fn assert_catalogue_lists_items(&self, cluster: &Cluster) {
+        let listed = cluster.run_for_json(&["item", "list", "--limit", "100000"]);
         let mut by_digest = BTreeMap::new();
         let mut found = BTreeMap::new();
         for item in listed.as_array().expect("items") {
@@ -88,13 +88,13 @@ impl History {
     }
 
     /// The receipts of these files verify offline.
-    pub(crate) fn check_receipts(&self, cluster: &Cluster, files: &[PathBuf]) {
+    pub(crate) fn assert_receipts_verify(&self, cluster: &Cluster, files: &[PathBuf]) {
         if files.is_empty() {
             return;
         }
         let mut words = vec!["verify"];
         words.extend(files.iter().map(|file| file.to_str().expect("UTF-8")));
-        let verified = cluster.json(&words);
+        let verified = cluster.run_for_json(&words);
         for (position, file) in files.iter().enumerate() {
             assert_eq!(verified[position]["verified"], true, "{}: {verified:#}", file.display());
             assert_eq!(verified[position]["trust"], "trusted", "{}: {verified:#}", file.display());
@@ -102,30 +102,30 @@ impl History {
     }
 
     /// Others vote from now on, and their policy does not judge the checkpoint of before. So every record is looked at again.
-    pub(crate) fn forget_ledger(&mut self) {
+    pub(crate) fn reset_ledger_tracking(&mut self) {
         *self = Self { items: std::mem::take(&mut self.items), ..Self::default() };
     }
 
     /// The ledger begins with what it was, has no gap, holds every seal, and no grant was used more than once.
-    pub(crate) fn check_ledger(&mut self, cluster: &Cluster) {
-        let newest = cluster.path(&format!("checkpoint-{}", self.checkpoints));
+    pub(crate) fn read_and_check_ledger(&mut self, cluster: &Cluster) {
+        let newest = cluster.scratch_path(&format!("checkpoint-{}", self.checkpoints));
         let mut words = vec!["ledger".to_owned(), "checkpoint".to_owned(), "--to".to_owned()];
         words.push(newest.display().to_string());
         if let Some(before) = self.checkpoints.checked_sub(1) {
-            let before = cluster.path(&format!("checkpoint-{before}"));
+            let before = cluster.scratch_path(&format!("checkpoint-{before}"));
             words.extend(["--since".to_owned(), before.display().to_string()]);
         }
-        let checkpoint = cluster.json(&words.iter().map(String::as_str).collect::<Vec<_>>());
+        let checkpoint = cluster.run_for_json(&words.iter().map(String::as_str).collect::<Vec<_>>());
         self.checkpoints += 1;
         let size = checkpoint["size"].as_u64().expect("a size");
         let (from, limit) = (self.records.to_string(), (size - self.records).max(1).to_string());
-        let records = cluster.json(&["ledger", "records", "--from", &from, "--limit", &limit]);
+        let records = cluster.run_for_json(&["ledger", "records", "--from", &from, "--limit", &limit]);
         for record in
             records.as_array().expect("records").iter().take_while(|record| record["seq"].as_u64() < Some(size))
         {
             assert_eq!(record["seq"].as_u64(), Some(self.records), "a gap in the ledger");
             self.records += 1;
-            self.look_at(record);
+            self.tally_ledger_record(record);
         }
         assert_eq!(self.records, size, "records under the checkpoint are missing");
         for (item, kept) in &self.items {
@@ -133,7 +133,7 @@ impl History {
         }
     }
 
-    fn look_at(&mut self, record: &Value) {
+    fn tally_ledger_record(&mut self, record: &Value) {
         if record["result"] != "done" {
             return;
         }
@@ -157,7 +157,7 @@ impl History {
     }
 
     /// Every shard that was found bad so far.
-    pub(crate) fn faults(&self) -> &[Value] {
+    pub(crate) fn shard_fault_records(&self) -> &[Value] {
         &self.faults
     }
 }

@@ -27,11 +27,11 @@ mod random;
 mod wait;
 
 pub use cluster::{Cluster, Shape};
-pub use data::bytes;
+pub use data::seeded_random_bytes;
 pub use network::{Link, Network};
-pub use ports::free_ports;
+pub use ports::reserve_three_consecutive_ports;
 pub use powercut::Loss;
 pub use random::Random;
 pub use shim::Shim;
 pub use uplink::{Relay, Uplink};
-pub use wait::{comes_about, pause, timing, wait_for};
+pub use wait::{poll_until_true_or_timeout, sleep_with_backoff, trial_cluster_timing, wait_for};

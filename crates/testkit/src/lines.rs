@@ -31,21 +31,21 @@ enum Flow {
 }
 
 impl BadLine {
-    pub(crate) fn draw(random: &mut Random) -> Self {
-        let both = *random.one_of(&[Flow::Slow, Flow::Full]);
-        let one = *random.one_of(&[Flow::Slow, Flow::Full, Flow::Silent]);
-        let (outward, inward) = *random.one_of(&[(both, both), (both, both), (one, Flow::Open), (Flow::Open, one)]);
+    pub(crate) fn draw_at_random(random: &mut Random) -> Self {
+        let both = *random.choose(&[Flow::Slow, Flow::Full]);
+        let one = *random.choose(&[Flow::Slow, Flow::Full, Flow::Silent]);
+        let (outward, inward) = *random.choose(&[(both, both), (both, both), (one, Flow::Open), (Flow::Open, one)]);
         Self {
-            district_index: random.position(DISTRICTS.len()),
+            district_index: random.next_index(DISTRICTS.len()),
             outward,
             inward,
-            kbit_per_second: *random.one_of(&[2_000, 6_000, 20_000]),
-            length: Duration::from_secs(8 + random.below(20)),
+            kbit_per_second: *random.choose(&[2_000, 6_000, 20_000]),
+            length: Duration::from_secs(8 + random.next_below(20)),
         }
     }
 
     /// Returns when the spell is over.
-    pub(crate) fn strike(self, network: &Network) {
+    pub(crate) fn degrade_wait_and_heal(self, network: &Network) {
         let inside = DISTRICTS[self.district_index];
         let outside: Vec<&str> = DISTRICTS.into_iter().flatten().filter(|node| !inside.contains(node)).collect();
         let bytes_per_second = self.kbit_per_second * 1000 / 8;
@@ -53,13 +53,13 @@ impl BadLine {
             match flow {
                 Flow::Open => {}
                 Flow::Slow => {
-                    network.limit(from, to, bytes_per_second);
+                    network.limit_bandwidth(from, to, bytes_per_second);
                 }
                 Flow::Full => {
-                    network.limit(from, to, bytes_per_second / 4);
-                    network.set(from, to, Link::Delay(QUEUE));
+                    network.limit_bandwidth(from, to, bytes_per_second / 4);
+                    network.set_links_one_way(from, to, Link::Delay(QUEUE));
                 }
-                Flow::Silent => network.set(from, to, Link::Silent),
+                Flow::Silent => network.set_links_one_way(from, to, Link::Silent),
             }
         }
         thread::sleep(self.length);

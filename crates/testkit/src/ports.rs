@@ -13,7 +13,7 @@ const PORTS: Range<u16> = 9000..10_200;
 /// # Panics
 /// Where none are left.
 #[must_use]
-pub fn free_ports(address: IpAddr) -> u16 {
+pub fn reserve_three_consecutive_ports(address: IpAddr) -> u16 {
     static LOCKS: Mutex<Vec<File>> = Mutex::new(Vec::new());
     let folder = std::env::home_dir().expect("a home").join(".cache/strongroom/test-ports");
     fs::create_dir_all(&folder).expect("a folder");

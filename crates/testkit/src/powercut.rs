@@ -40,16 +40,25 @@ const ALL_INODES: u64 = 0;
 const SECTOR: u64 = 512;
 const BLOCK: u64 = 4096;
 
-pub(crate) fn cut(journals: &Path, nodes: &Path, node: &str, loss: Loss, random: &mut Random) -> Undone {
-    let own = own_files(journals, node);
+pub(crate) fn undo_unsynced_changes(
+    journals: &Path,
+    nodes: &Path,
+    node: &str,
+    loss: Loss,
+    random: &mut Random,
+) -> Undone {
+    let own = list_node_journal_files(journals, node);
     let mut records = Vec::new();
     for (_, path) in own.iter().filter(|(_, path)| path.extension().is_some_and(|it| it == "journal")) {
-        records.extend(read_journal(&fs::read(path).expect("reads a journal")));
+        records.extend(parse_journal(&fs::read(path).expect("reads a journal")));
     }
     let pending = Pending::new(records);
     let mut cut = Cut { journals, node, places: HashMap::new(), root: nodes.join(node), random };
-    cut.find_places(&own);
-    let undone = Undone { files: cut.contents(&pending.changes, loss), names: cut.names(&pending.names, loss) };
+    cut.map_inodes_to_paths(&own);
+    let undone = Undone {
+        files: cut.undo_content_changes(&pending.changes, loss),
+        names: cut.undo_name_changes(&pending.names, loss),
+    };
     for (_, path) in own {
         fs::remove_file(path).expect("removes a journal");
     }
@@ -57,7 +66,7 @@ pub(crate) fn cut(journals: &Path, nodes: &Path, node: &str, loss: Loss, random:
 }
 
 /// The journals and the kept names of a node, journals in the order of its starts.
-fn own_files(journals: &Path, node: &str) -> Vec<(String, PathBuf)> {
+fn list_node_journal_files(journals: &Path, node: &str) -> Vec<(String, PathBuf)> {
     let mut files: Vec<_> = fs::read_dir(journals)
         .expect("lists the journals")
         .map(|entry| entry.expect("an entry"))
@@ -97,17 +106,17 @@ struct Record {
 }
 
 /// All whole records. A last one that is cut off is of a change that was not made any more.
-fn read_journal(bytes: &[u8]) -> Vec<Record> {
+fn parse_journal(bytes: &[u8]) -> Vec<Record> {
     let mut records = Vec::new();
     let mut rest = bytes;
-    while let Some((record, behind)) = read_record(rest) {
+    while let Some((record, behind)) = parse_journal_record(rest) {
         records.push(record);
         rest = behind;
     }
     records
 }
 
-fn read_record(bytes: &[u8]) -> Option<(Record, &[u8])> {
+fn parse_journal_record(bytes: &[u8]) -> Option<(Record, &[u8])> {
     let (header, rest) = bytes.split_at_checked(HEADER_BYTES)?;
     let short = |at: usize| u32::from_le_bytes(header[at..at + 4].try_into().expect("four bytes"));
     let long = |at: usize| u64::from_le_bytes(header[at..at + 8].try_into().expect("eight bytes"));
@@ -185,36 +194,36 @@ struct Cut<'a> {
 }
 
 impl Cut<'_> {
-    fn find_places(&mut self, own: &[(String, PathBuf)]) {
+    fn map_inodes_to_paths(&mut self, own: &[(String, PathBuf)]) {
         for (_, path) in own {
             self.places.insert(inode_of(path).expect("a kept file"), path.clone());
         }
         let root = self.root.clone();
-        self.find_below(&root);
+        self.map_inodes_below(&root);
     }
 
-    fn find_below(&mut self, folder: &Path) {
+    fn map_inodes_below(&mut self, folder: &Path) {
         self.places.insert(inode_of(folder).expect("a folder"), folder.to_owned());
         for entry in fs::read_dir(folder).expect("lists a folder") {
             let entry = entry.expect("an entry");
             if entry.file_type().expect("a type").is_dir() {
-                self.find_below(&entry.path());
+                self.map_inodes_below(&entry.path());
             } else {
                 self.places.insert(entry.ino(), entry.path());
             }
         }
     }
 
-    fn contents(&mut self, changes: &BTreeMap<u64, Vec<Record>>, loss: Loss) -> usize {
+    fn undo_content_changes(&mut self, changes: &BTreeMap<u64, Vec<Record>>, loss: Loss) -> usize {
         let mut files = 0;
         for (inode, records) in changes {
             // A file that has no path any more has no contents to take back.
             let Some(path) = self.places.get(inode).filter(|path| path.is_file()) else { continue };
             let file = OpenOptions::new().read(true).write(true).open(path).expect("opens what is taken back");
             let done = match loss {
-                Loss::All => lose_all(&file, records),
-                Loss::Some => lose_some(&file, records, self.random),
-                Loss::Torn => tear_last(&file, records, self.random),
+                Loss::All => undo_all_writes(&file, records),
+                Loss::Some => undo_random_blocks(&file, records, self.random),
+                Loss::Torn => tear_last_write(&file, records, self.random),
             };
             done.expect("takes contents back");
             files += 1;
@@ -222,47 +231,47 @@ impl Cut<'_> {
         files
     }
 
-    fn names(&mut self, names: &[Record], loss: Loss) -> usize {
+    fn undo_name_changes(&mut self, names: &[Record], loss: Loss) -> usize {
         let mut by_folder: BTreeMap<u64, Vec<usize>> = BTreeMap::new();
         for (position, record) in names.iter().enumerate() {
-            by_folder.entry(folder_of(record)).or_default().push(position);
+            by_folder.entry(deciding_folder_inode(record)).or_default().push(position);
         }
         let mut lost: Vec<usize> = Vec::new();
         for positions in by_folder.values() {
             let kept = match loss {
                 Loss::All => 0,
-                Loss::Some => self.random.position(positions.len() + 1),
+                Loss::Some => self.random.next_index(positions.len() + 1),
                 Loss::Torn => positions.len(),
             };
             lost.extend(&positions[kept..]);
         }
         lost.sort_unstable();
         for position in lost.iter().rev() {
-            self.take_name_back(&names[*position]).expect("takes a name back");
+            self.undo_name_change(&names[*position]).expect("takes a name back");
         }
         lost.len()
     }
 
-    fn take_name_back(&mut self, record: &Record) -> io::Result<()> {
+    fn undo_name_change(&mut self, record: &Record) -> io::Result<()> {
         // An unknown folder is one whose own making was taken back.
         let Some(folder) = self.places.get(&record.inode).filter(|folder| folder.is_dir()) else { return Ok(()) };
         let path = folder.join(&record.name);
         match record.kind {
             Kind::Create if path.exists() => fs::remove_file(path),
             Kind::MakeFolder if path.exists() => fs::remove_dir_all(path),
-            Kind::Unlink => self.bring_back(record.saved, &path),
+            Kind::Unlink => self.relink_saved_file(record.saved, &path),
             Kind::RemoveFolder if !path.exists() => {
                 fs::create_dir(&path)?;
                 self.places.insert(record.subject, path);
                 Ok(())
             }
-            Kind::Rename => self.move_back(record, &path),
+            Kind::Rename => self.undo_rename(record, &path),
             // Journalled, but the kill came before it was done.
             Kind::Create | Kind::MakeFolder | Kind::RemoveFolder | Kind::Change | Kind::Commit => Ok(()),
         }
     }
 
-    fn move_back(&mut self, record: &Record, path: &Path) -> io::Result<()> {
+    fn undo_rename(&mut self, record: &Record, path: &Path) -> io::Result<()> {
         let Some(folder) = self.places.get(&record.other).filter(|folder| folder.is_dir()) else { return Ok(()) };
         let moved = folder.join(&record.other_name);
         if inode_of(&moved) != Some(record.subject) {
@@ -270,19 +279,19 @@ impl Cut<'_> {
         }
         fs::rename(&moved, path)?;
         if path.is_dir() {
-            self.find_below(path);
+            self.map_inodes_below(path);
         }
-        self.bring_back(record.saved, &moved)
+        self.relink_saved_file(record.saved, &moved)
     }
 
-    fn bring_back(&self, saved: u64, path: &Path) -> io::Result<()> {
+    fn relink_saved_file(&self, saved: u64, path: &Path) -> io::Result<()> {
         let kept = self.journals.join(format!("{}-{saved}.saved", self.node));
         if saved == 0 || path.exists() { Ok(()) } else { fs::hard_link(kept, path) }
     }
 }
 
 /// The folder whose entries decide about the change.
-fn folder_of(record: &Record) -> u64 {
+fn deciding_folder_inode(record: &Record) -> u64 {
     if record.kind == Kind::Rename { record.other } else { record.inode }
 }
 
@@ -290,7 +299,7 @@ fn inode_of(path: &Path) -> Option<u64> {
     fs::symlink_metadata(path).ok().map(|found| found.ino())
 }
 
-fn lose_all(file: &File, records: &[Record]) -> io::Result<()> {
+fn undo_all_writes(file: &File, records: &[Record]) -> io::Result<()> {
     for record in records.iter().rev() {
         file.set_len(record.old_size)?;
         file.write_all_at(&record.data, record.offset)?;
@@ -298,50 +307,50 @@ fn lose_all(file: &File, records: &[Record]) -> io::Result<()> {
     Ok(())
 }
 
-fn lose_some(file: &File, records: &[Record], random: &mut Random) -> io::Result<()> {
+fn undo_random_blocks(file: &File, records: &[Record], random: &mut Random) -> io::Result<()> {
     let mut versions: BTreeMap<u64, u64> = BTreeMap::new();
-    for block in records.iter().flat_map(blocks) {
+    for block in records.iter().flat_map(touched_block_range) {
         *versions.entry(block).or_default() += 1;
     }
     // How many versions of each block are lost, its newest first.
     let mut lost: BTreeMap<u64, u64> =
-        versions.into_iter().map(|(block, count)| (block, random.below(count + 1))).collect();
+        versions.into_iter().map(|(block, count)| (block, random.next_below(count + 1))).collect();
     for record in records.iter().rev() {
-        for block in blocks(record) {
+        for block in touched_block_range(record) {
             let left = lost.get_mut(&block).expect("counted above");
             if *left > 0 {
                 *left -= 1;
                 let start = record.offset.max(block * BLOCK);
                 let end = (record.offset + record.length).min((block + 1) * BLOCK);
-                restore(file, record, start, end)?;
+                restore_old_bytes(file, record, start, end)?;
             }
         }
     }
-    let moment = random.position(records.len() + 1);
+    let moment = random.next_index(records.len() + 1);
     file.set_len(if moment == 0 { records[0].old_size } else { records[moment - 1].new_size })
 }
 
-fn blocks(record: &Record) -> std::ops::Range<u64> {
+fn touched_block_range(record: &Record) -> std::ops::Range<u64> {
     record.offset / BLOCK..(record.offset + record.length).div_ceil(BLOCK).max(record.offset / BLOCK)
 }
 
 /// Puts back what stood from `start` to `end`, which reads as zeros behind the old end.
-fn restore(file: &File, record: &Record, start: u64, end: u64) -> io::Result<()> {
+fn restore_old_bytes(file: &File, record: &Record, start: u64, end: u64) -> io::Result<()> {
     let position = |at: u64| usize::try_from(at - record.offset).expect("fits in memory").min(record.data.len());
     let mut bytes = record.data[position(start)..position(end)].to_vec();
     bytes.resize(usize::try_from(end - start).expect("fits in memory"), 0);
     file.write_all_at(&bytes, start)
 }
 
-fn tear_last(file: &File, records: &[Record], random: &mut Random) -> io::Result<()> {
+fn tear_last_write(file: &File, records: &[Record], random: &mut Random) -> io::Result<()> {
     let last = records.last().expect("a file without changes is not asked about");
     let end = last.offset + last.length;
     if last.new_size < last.old_size || last.length == 0 {
-        return if random.below(2) == 0 { lose_all(file, std::slice::from_ref(last)) } else { Ok(()) };
+        return if random.next_below(2) == 0 { undo_all_writes(file, std::slice::from_ref(last)) } else { Ok(()) };
     }
     // Whole sectors have reached the medium, from the front.
     let sectors = end.div_ceil(SECTOR) - last.offset / SECTOR;
-    let torn = ((last.offset / SECTOR + random.below(sectors + 1)) * SECTOR).clamp(last.offset, end);
-    restore(file, last, torn, end)?;
+    let torn = ((last.offset / SECTOR + random.next_below(sectors + 1)) * SECTOR).clamp(last.offset, end);
+    restore_old_bytes(file, last, torn, end)?;
     file.set_len(torn.max(last.old_size))
 }

@@ -20,7 +20,7 @@ use crate::cluster::{Cluster, Shape};
 use crate::data;
 use crate::history::History;
 use crate::random::Random;
-use crate::rounds::{Failed, ingest_words, said};
+use crate::rounds::{Failed, ingest_arguments, panic_text};
 use crate::shim::{Call, Rule, Shim};
 
 const VOTERS: [&str; 3] = ["n1", "n2", "n3"];
@@ -106,22 +106,22 @@ pub struct Repair {
 impl Repair {
     /// The repair of a seed and a number.
     #[must_use]
-    pub fn of(seed: u64, number: u64) -> Self {
-        let mut random = Random::new(Random::new(seed).number() ^ number.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+    pub fn from_seed(seed: u64, number: u64) -> Self {
+        let mut random = Random::new(Random::new(seed).next_u64() ^ number.wrapping_mul(0x9e37_79b9_7f4a_7c15));
         let anybody = [Who::Nobody, Who::Old, Who::New, Who::Stays];
-        let away = *random.one_of(&anybody);
-        let behind = *random.one_of(&[Who::New, Who::Stays]);
+        let away = *random.choose(&anybody);
+        let behind = *random.choose(&[Who::New, Who::Stays]);
         Self {
-            old_leads: random.below(2) == 0,
+            old_leads: random.next_below(2) == 0,
             away,
-            struck: *random.one_of(&anybody),
-            moment: Duration::from_millis(random.below(2500)),
-            old_goes: random.below(2) == 0,
+            struck: *random.choose(&anybody),
+            moment: Duration::from_millis(random.next_below(2500)),
+            old_goes: random.next_below(2) == 0,
             behind,
             // Another than the one that is behind: two of three must have what was acknowledged.
-            wiped: *random.one_of(&[Who::Nobody, Who::Old, if behind == Who::New { Who::Stays } else { Who::New }]),
-            pause: Duration::from_millis(random.below(8000)),
-            meets: *random.one_of(&[
+            wiped: *random.choose(&[Who::Nobody, Who::Old, if behind == Who::New { Who::Stays } else { Who::New }]),
+            pause: Duration::from_millis(random.next_below(8000)),
+            meets: *random.choose(&[
                 Meets::Nothing,
                 Meets::Joining,
                 Meets::Upgrade,
@@ -131,7 +131,7 @@ impl Repair {
                 Meets::LostDisk,
                 Meets::Snapshot,
             ]),
-            step: *random.one_of(&[Step::Approved, Step::Settled, Step::Behind]),
+            step: *random.choose(&[Step::Approved, Step::Settled, Step::Behind]),
         }
     }
 }
@@ -148,7 +148,7 @@ impl fmt::Display for Repair {
 }
 
 /// Plays the repairs of `range`, telling each; stops at the first that fails. Answers how many items were acknowledged.
-pub fn play(
+pub fn play_voter_replacements(
     binary: &Path,
     seed: u64,
     range: std::ops::RangeInclusive<u64>,
@@ -156,32 +156,34 @@ pub fn play(
 ) -> Result<usize, Failed> {
     let mut items = 0;
     for number in range {
-        let repair = Repair::of(seed, number);
+        let repair = Repair::from_seed(seed, number);
         let start = Instant::now();
         let mut stage = None;
-        let played = catch_unwind(AssertUnwindSafe(|| stage.insert(Stage::new(binary, repair.clone())).play()));
+        let played = catch_unwind(AssertUnwindSafe(|| {
+            stage.insert(Stage::new(binary, repair.clone())).play_voter_replacement()
+        }));
         match played {
             Ok(acknowledged) => {
                 tell(number, &repair, start.elapsed());
                 items += acknowledged;
             }
             Err(panic) => {
-                let folder = stage.as_mut().map(|stage| stage.cluster.keep());
-                return Err(Failed { round: number, why: format!("{repair}: {}", said(&*panic)), folder });
+                let folder = stage.as_mut().map(|stage| stage.cluster.stop_and_keep_folder());
+                return Err(Failed { round: number, why: format!("{repair}: {}", panic_text(&*panic)), folder });
             }
         }
     }
     Ok(items)
 }
 
-fn keep_short_logs(cluster: &Cluster, names: &[&str]) {
-    cluster.on("stop", names);
+fn restart_with_short_raft_logs(cluster: &Cluster, names: &[&str]) {
+    cluster.run_dev_verb_on_nodes("stop", names);
     for name in names {
-        let path = cluster.file(&format!("nodes/{name}/node.toml"));
+        let path = cluster.file_path(&format!("nodes/{name}/node.toml"));
         let text = fs::read_to_string(&path).expect("reads a configuration") + SHORT_LOG;
         fs::write(path, text).expect("writes a configuration");
     }
-    cluster.on("start", names);
+    cluster.run_dev_verb_on_nodes("start", names);
 }
 
 struct Stage {
@@ -206,14 +208,16 @@ impl Stage {
         let shim = (repair.meets == Meets::FullDisk)
             .then(|| Shim::new(&folder.path().join("shim"), &folder.path().join("cluster/nodes")));
         let environment = match &shim {
-            Some(shim) => shim.environment(Some("node run")),
-            None if repair.meets == Meets::ClockJump => clocks::environment(&folder.path().join("clocks")),
+            Some(shim) => shim.environment_variables(Some("node run")),
+            None if repair.meets == Meets::ClockJump => {
+                clocks::prepare_faketime_environment(&folder.path().join("clocks"))
+            }
             None => Vec::new(),
         };
         let shape = Shape { nodes: NODES, scheme: "1+2", profile: Some(profile), ..Shape::default() };
-        let cluster = Cluster::up_in(folder, binary, shape, environment);
+        let cluster = Cluster::start_in_folder(folder, binary, shape, environment);
         if repair.meets == Meets::Snapshot {
-            keep_short_logs(&cluster, &VOTERS);
+            restart_with_short_raft_logs(&cluster, &VOTERS);
         }
         let leader = cluster.leader_and_others().0;
         let is_old = |name: &&&str| (**name == leader) == repair.old_leads;
@@ -222,98 +226,100 @@ impl Stage {
         Self { repair, cluster, history: History::default(), old, stay, starting: Vec::new(), shim, due: None }
     }
 
-    fn play(&mut self) -> usize {
+    fn play_voter_replacement(&mut self) -> usize {
         let repair = self.repair.clone();
-        self.cluster.done(&["dev", "add-node", "--can-vote", "--dir", &self.cluster.dir()]);
+        self.cluster.run_expecting_success(&["dev", "add-node", "--can-vote", "--dir", &self.cluster.dir()]);
         if repair.meets == Meets::Snapshot {
-            keep_short_logs(&self.cluster, &[SPARE]);
+            restart_with_short_raft_logs(&self.cluster, &[SPARE]);
         }
         if repair.meets == Meets::Disposal {
             self.prepare_disposal();
         }
         self.ingest("before");
-        self.replace(&repair);
+        self.replace_voter_with_faults(&repair);
         if repair.old_goes {
-            self.end(Who::Old);
+            self.kill_node_in_role(Who::Old);
         }
-        self.meet(Step::Settled);
+        self.start_side_event_if_due(Step::Settled);
         self.ingest("settled");
 
-        self.end(repair.behind);
-        self.meet(Step::Behind);
+        self.kill_node_in_role(repair.behind);
+        self.start_side_event_if_due(Step::Behind);
         self.ingest("missed by one");
         for who in [Who::Old, Who::New, Who::Stays] {
-            self.end(who);
+            self.kill_node_in_role(who);
         }
-        self.cluster.on("kill", &[&self.stay[1]]);
-        self.wipe(repair.wiped);
+        self.cluster.run_dev_verb_on_nodes("kill", &[&self.stay[1]]);
+        self.wipe_node_data(repair.wiped);
 
         let late = if repair.behind == Who::New { Who::Stays } else { Who::New };
-        self.start(repair.behind);
-        self.start(repair.wiped);
+        self.start_node_in_role(repair.behind);
+        self.start_node_in_role(repair.wiped);
         thread::sleep(repair.pause);
         if late != repair.wiped {
-            self.start(late);
+            self.start_node_in_role(late);
         }
         let last = self.stay[1].clone();
         self.start_node(&last);
         if !repair.old_goes && repair.wiped != Who::Old {
-            self.start(Who::Old);
+            self.start_node_in_role(Who::Old);
         }
-        self.wait("service after everybody came back", SERVICE_TIMEOUT, |stage| {
+        self.wait_until("service after everybody came back", SERVICE_TIMEOUT, |stage| {
             stage.cluster.run(&["item", "list"]).status.success()
         });
         self.ingest("after");
-        self.met();
-        self.check()
+        self.wait_for_side_event_result();
+        self.assert_history_intact()
     }
 
     /// An item that two offices have agreed to dispose of, which is done later.
     fn prepare_disposal(&mut self) {
-        let (_, item) = self.cluster.ingest_bytes("due", &data::bytes(5000, 5));
+        let (_, item) = self.cluster.ingest_bytes("due", &data::seeded_random_bytes(5000, 5));
         let item = item["item"].as_str().expect("an item").to_owned();
         let pass = |days| ["cluster", "advance-clock", "--days", days, "--reason", "a repair"];
-        self.cluster.done(&pass("34"));
+        self.cluster.run_expecting_success(&pass("34"));
         let propose = ["--as", "archivist", "disposal", "propose", "--item", &item, "--basis", "its time has come"];
-        self.cluster.done(&propose);
-        self.cluster.done(&pass("8"));
+        self.cluster.run_expecting_success(&propose);
+        self.cluster.run_expecting_success(&pass("8"));
         for office in ["legal", "head"] {
-            self.cluster.done(&["--as", office, "disposal", "approve", "DSP-1"]);
+            self.cluster.run_expecting_success(&["--as", office, "disposal", "approve", "DSP-1"]);
         }
         self.due = Some(item);
     }
 
     /// What else happens, where its time has come.
-    fn meet(&mut self, step: Step) {
+    fn start_side_event_if_due(&mut self, step: Step) {
         if self.repair.step != step {
             return;
         }
         match self.repair.meets {
             Meets::Nothing => (),
-            Meets::Joining => self.begin(&["dev", "add-node"]),
+            Meets::Joining => self.spawn_dev_command(&["dev", "add-node"]),
             Meets::Upgrade => {
-                for name in self.all().into_iter().filter(|name| self.pid(name).is_some()).collect::<Vec<_>>() {
-                    self.cluster.on("stop", &[&name]);
+                for name in
+                    self.node_names().into_iter().filter(|name| self.running_pid(name).is_some()).collect::<Vec<_>>()
+                {
+                    self.cluster.run_dev_verb_on_nodes("stop", &[&name]);
                     self.start_node(&name);
                 }
             }
             Meets::Disposal => {
                 let by = ["--supervisor", "inspector", "--supervisor", "unit-head"];
                 let execute = [&["--as", "custodian", "disposal", "execute", "DSP-1"], &by[..]].concat();
-                self.wait("the disposal", SETTLE_TIMEOUT, |stage| {
+                self.wait_until("the disposal", SETTLE_TIMEOUT, |stage| {
                     // One that was executed, but whose answer was lost, is refused from then on.
-                    stage.cluster.run(&execute).status.success() || stage.is_disposed_of()
+                    stage.cluster.run(&execute).status.success() || stage.is_due_item_disposed()
                 });
             }
-            Meets::ClockJump => clocks::set(&self.cluster, &[&self.stay[1]], "+3h"),
+            Meets::ClockJump => clocks::set_offset(&self.cluster, &[&self.stay[1]], "+3h"),
             Meets::FullDisk => {
                 let path = format!("/{}/disk0/", STORES[0]);
                 let rule = Rule::Fail { call: Call::Write, error: ENOSPC, path: &path };
                 self.shim.as_ref().expect("made for it").set_rules(&[rule]);
             }
             Meets::LostDisk => {
-                self.cluster.on("kill", &[STORES[0]]);
-                fs::remove_dir_all(self.cluster.file(&format!("nodes/{}/disk0", STORES[0]))).expect("lost");
+                self.cluster.run_dev_verb_on_nodes("kill", &[STORES[0]]);
+                fs::remove_dir_all(self.cluster.file_path(&format!("nodes/{}/disk0", STORES[0]))).expect("lost");
                 self.start_node(STORES[0]);
             }
             Meets::Snapshot => {
@@ -324,79 +330,82 @@ impl Stage {
     }
 
     /// Looks at what came of it, now that everybody is back.
-    fn met(&mut self) {
+    fn wait_for_side_event_result(&mut self) {
         match self.repair.meets {
-            Meets::Joining => self.wait("the node that joins", SETTLE_TIMEOUT, |stage| {
+            Meets::Joining => self.wait_until("the node that joins", SETTLE_TIMEOUT, |stage| {
                 let status = stage.cluster.status();
                 status["nodes"].as_array().is_some_and(|nodes| {
                     nodes.len() == NODES + 2
                         && nodes.iter().any(|node| node["name"] == "n7" && node["state"] == "healthy")
                 })
             }),
-            Meets::Disposal => self.wait("the erasure on every node that runs", SETTLE_TIMEOUT, |stage| {
-                let shown = stage.cluster.json(&["disposal", "show", "DSP-1"]);
+            Meets::Disposal => self.wait_until("the erasure on every node that runs", SETTLE_TIMEOUT, |stage| {
+                let shown = stage.cluster.run_for_json(&["disposal", "show", "DSP-1"]);
                 shown["parts"].as_array().is_some_and(|parts| {
                     let waits = |part: &&Value| part["state"] == "pending";
-                    parts.iter().filter(waits).all(|part| stage.pid(part["node"].as_str().expect("a name")).is_none())
+                    parts
+                        .iter()
+                        .filter(waits)
+                        .all(|part| stage.running_pid(part["node"].as_str().expect("a name")).is_none())
                 })
             }),
             _ => (),
         }
     }
 
-    fn is_disposed_of(&self) -> bool {
+    fn is_due_item_disposed(&self) -> bool {
         let item = self.due.as_deref().expect("prepared");
         String::from_utf8_lossy(&self.cluster.run(&["item", "show", item]).stderr).contains("disposed of")
     }
 
     /// Replaces the voter by two people's decision, with the repair's faults around it, and waits until it is settled.
-    fn replace(&mut self, repair: &Repair) {
+    fn replace_voter_with_faults(&mut self, repair: &Repair) {
         let old = self.old.clone();
         let words = ["cluster", "voter", "replace", &old, SPARE, "--reason", "a repair"];
-        self.wait("a spare node that could vote", SETTLE_TIMEOUT, |stage| {
+        self.wait_until("a spare node that could vote", SETTLE_TIMEOUT, |stage| {
             let planned = stage.cluster.run(&[&words[..], &["--dry-run", "--output", "json"]].concat());
             serde_json::from_slice::<Value>(&planned.stdout).is_ok_and(|plan| plan["possible"] == true)
         });
         // A node that does not answer gets no vote. So it ends only after the approval.
         if repair.away != Who::New {
-            self.end(repair.away);
+            self.kill_node_in_role(repair.away);
         }
-        let proposed = self.cluster.json(&words);
+        let proposed = self.cluster.run_for_json(&words);
         let number = proposed["proposal"].as_str().expect("a number").to_owned();
-        self.cluster.done(&["--as", "security", "cluster", "voter", "approve", &number]);
+        self.cluster.run_expecting_success(&["--as", "security", "cluster", "voter", "approve", &number]);
         if repair.away == Who::New {
-            self.end(repair.away);
+            self.kill_node_in_role(repair.away);
         }
         thread::sleep(repair.moment);
-        self.end(repair.struck);
+        self.kill_node_in_role(repair.struck);
         // Two of the three old voters may be down now, and then the change waits for the new one.
         if repair.away == Who::New || (repair.struck != Who::Nobody && repair.away != Who::Old) {
-            self.start(repair.away);
+            self.start_node_in_role(repair.away);
         }
         if repair.struck != Who::Old {
-            self.start(repair.struck);
+            self.start_node_in_role(repair.struck);
         }
-        self.meet(Step::Approved);
-        self.wait("the change of voters", SETTLE_TIMEOUT, |stage| {
+        self.start_side_event_if_due(Step::Approved);
+        self.wait_until("the change of voters", SETTLE_TIMEOUT, |stage| {
             let listed = stage.cluster.run(&["cluster", "voter", "list", "--output", "json"]);
             serde_json::from_slice::<Value>(&listed.stdout).is_ok_and(|list| list[0]["state"] == "settled")
         });
         // The ledger is checked with the policy of the present voters.
         let policy = self.cluster.run(&["ledger", "policy", "--output", "json"]);
         let policy: Value = serde_json::from_slice(&policy.stdout).expect("JSON");
-        fs::write(self.cluster.file("policy.tlog-policy"), policy["tlog_policy"].as_str().expect("a text"))
+        fs::write(self.cluster.file_path("policy.tlog-policy"), policy["tlog_policy"].as_str().expect("a text"))
             .expect("writes");
         for who in [repair.away, repair.struck] {
             if who != Who::Old {
-                self.start(who);
+                self.start_node_in_role(who);
             }
         }
         if !repair.old_goes {
-            self.start(Who::Old);
+            self.start_node_in_role(Who::Old);
         }
     }
 
-    fn name(&self, who: Who) -> Option<String> {
+    fn node_name_for_role(&self, who: Who) -> Option<String> {
         match who {
             Who::Nobody => None,
             Who::Old => Some(self.old.clone()),
@@ -405,55 +414,55 @@ impl Stage {
         }
     }
 
-    fn end(&self, who: Who) {
-        if let Some(name) = self.name(who) {
-            self.cluster.on("kill", &[&name]);
+    fn kill_node_in_role(&self, who: Who) {
+        if let Some(name) = self.node_name_for_role(who) {
+            self.cluster.run_dev_verb_on_nodes("kill", &[&name]);
         }
     }
 
-    fn start(&mut self, who: Who) {
-        if let Some(name) = self.name(who) {
+    fn start_node_in_role(&mut self, who: Who) {
+        if let Some(name) = self.node_name_for_role(who) {
             self.start_node(&name);
         }
     }
 
     /// Starts a node and does not wait: it may have to refuse.
     fn start_node(&mut self, name: &str) {
-        if self.pid(name).is_none() {
+        if self.running_pid(name).is_none() {
             let before = fs::read(self.pid_file(name)).ok();
-            self.begin(&["dev", "start", name]);
-            self.wait("a process", SERVICE_TIMEOUT, |stage| fs::read(stage.pid_file(name)).ok() != before);
+            self.spawn_dev_command(&["dev", "start", name]);
+            self.wait_until("a process", SERVICE_TIMEOUT, |stage| fs::read(stage.pid_file(name)).ok() != before);
         }
     }
 
     /// Something with the cluster's folder that takes until others are there.
-    fn begin(&mut self, words: &[&str]) {
-        let mut command = self.cluster.command(&[words, &["--dir", &self.cluster.dir()]].concat());
+    fn spawn_dev_command(&mut self, words: &[&str]) {
+        let mut command = self.cluster.build_command(&[words, &["--dir", &self.cluster.dir()]].concat());
         self.starting.push(command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("starts"));
     }
 
     fn pid_file(&self, name: &str) -> PathBuf {
-        self.cluster.file(&format!("nodes/{name}/pid"))
+        self.cluster.file_path(&format!("nodes/{name}/pid"))
     }
 
     /// The process of a node that runs.
-    fn pid(&self, name: &str) -> Option<String> {
+    fn running_pid(&self, name: &str) -> Option<String> {
         let pid = fs::read_to_string(self.pid_file(name)).ok()?.trim().to_owned();
         // Not by its command line, which is also empty while it starts. Only one that has ended has no program.
         fs::read_link(format!("/proc/{pid}/exe")).is_ok().then_some(pid)
     }
 
     /// Every node that there is by now.
-    fn all(&self) -> Vec<String> {
-        let folder = fs::read_dir(self.cluster.file("nodes")).expect("a folder");
+    fn node_names(&self) -> Vec<String> {
+        let folder = fs::read_dir(self.cluster.file_path("nodes")).expect("a folder");
         folder.map(|entry| entry.expect("an entry").file_name().into_string().expect("UTF-8")).collect()
     }
 
     /// As a new disk in the old machine: its keys are there, what it kept is not.
-    fn wipe(&self, who: Who) {
-        if let Some(name) = self.name(who) {
-            fs::remove_dir_all(self.cluster.file(&format!("nodes/{name}/data"))).expect("wiped");
-            fs::remove_file(self.cluster.file(&format!("nodes/{name}/keys/guard.cbor"))).expect("wiped");
+    fn wipe_node_data(&self, who: Who) {
+        if let Some(name) = self.node_name_for_role(who) {
+            fs::remove_dir_all(self.cluster.file_path(&format!("nodes/{name}/data"))).expect("wiped");
+            fs::remove_file(self.cluster.file_path(&format!("nodes/{name}/keys/guard.cbor"))).expect("wiped");
         }
     }
 
@@ -463,41 +472,42 @@ impl Stage {
 
     /// Ingests originals in one command, which is said again until it succeeds.
     fn ingest_all(&mut self, names: &[String]) {
-        let files: Vec<_> = names.iter().map(|name| self.cluster.path(name)).collect();
+        let files: Vec<_> = names.iter().map(|name| self.cluster.scratch_path(name)).collect();
         for (number, file) in files.iter().enumerate() {
-            fs::write(file, data::bytes(40_000, 1000 + (self.history.len() + number) as u64)).expect("writes");
+            fs::write(file, data::seeded_random_bytes(40_000, 1000 + (self.history.item_count() + number) as u64))
+                .expect("writes");
         }
-        let mut words = ingest_words(&files[0]);
+        let mut words = ingest_arguments(&files[0]);
         words.extend(files[1..].iter().map(|file| file.to_str().expect("UTF-8")));
         words.extend(["--output", "json"]);
         let mut items = Value::Null;
-        self.wait(&format!("the ingest of {names:?}"), SERVICE_TIMEOUT, |stage| {
+        self.wait_until(&format!("the ingest of {names:?}"), SERVICE_TIMEOUT, |stage| {
             let output = stage.cluster.run(&words);
             items = serde_json::from_slice::<Value>(&output.stdout).unwrap_or_default();
             output.status.success()
         });
         for (file, item) in files.iter().zip(items.as_array().expect("a list")) {
             assert_eq!(item["file"].as_str(), file.to_str(), "{item:#}");
-            self.history.acknowledge(file, item);
+            self.history.remember_ingested_item(file, item);
         }
     }
 
-    fn check(&mut self) -> usize {
-        self.history.check_catalogue(&self.cluster);
-        self.history.check_ledger(&self.cluster);
-        for item in self.history.some(&[], usize::MAX, &mut Random::new(1)) {
-            let copy = self.cluster.copy_out(&item, &format!("copy-{item}"));
+    fn assert_history_intact(&mut self) -> usize {
+        self.history.assert_catalogue_lists_items(&self.cluster);
+        self.history.read_and_check_ledger(&self.cluster);
+        for item in self.history.sample_item_ids(&[], usize::MAX, &mut Random::new(1)) {
+            let copy = self.cluster.request_approve_and_copy_out(&item, &format!("copy-{item}"));
             assert!(copy.exists());
         }
-        for name in self.all() {
-            let log = fs::read(self.cluster.file(&format!("nodes/{name}/node.log"))).expect("reads a log");
+        for name in self.node_names() {
+            let log = fs::read(self.cluster.file_path(&format!("nodes/{name}/node.log"))).expect("reads a log");
             let log = String::from_utf8_lossy(&log);
             assert_eq!(log.lines().find(|line| line.contains("panicked")), None, "{name} panicked");
         }
-        self.history.len()
+        self.history.item_count()
     }
 
-    fn wait(&self, what: &str, patience: Duration, mut is_so: impl FnMut(&Self) -> bool) {
+    fn wait_until(&self, what: &str, patience: Duration, mut is_so: impl FnMut(&Self) -> bool) {
         let start = Instant::now();
         while !is_so(self) {
             assert!(start.elapsed() < patience, "{what} did not come about within {patience:?}");

@@ -31,18 +31,18 @@ impl Shim {
     pub fn new(own: &Path, nodes: &Path) -> Self {
         fs::create_dir_all(own.join("journal")).expect("a folder for the journals");
         let shim = Self { own: own.to_owned(), nodes: nodes.to_owned() };
-        compile(&own.join("shim.c"), SOURCE, &shim.library(), &["-pthread"]);
+        compile_cached_library(&own.join("shim.c"), SOURCE, &shim.library_path(), &["-pthread"]);
         shim
     }
 
     /// The environment of a process under the shim. With `only`, processes whose command line does not hold these words
     /// are left alone.
     #[must_use]
-    pub fn environment(&self, only: Option<&str>) -> Vec<(OsString, OsString)> {
+    pub fn environment_variables(&self, only: Option<&str>) -> Vec<(OsString, OsString)> {
         let mut variables = vec![
-            ("LD_PRELOAD".into(), self.library().into()),
+            ("LD_PRELOAD".into(), self.library_path().into()),
             ("SHIM_FOLDER".into(), self.nodes.clone().into()),
-            ("SHIM_JOURNAL".into(), self.journals().into()),
+            ("SHIM_JOURNAL".into(), self.journal_folder().into()),
             ("SHIM_RULES".into(), self.own.join("rules").into()),
         ];
         variables.extend(only.map(|words| ("SHIM_ONLY".into(), words.into())));
@@ -51,7 +51,7 @@ impl Shim {
 
     /// Puts other rules in force, also in processes that run; none for a disk that does what it is told.
     pub fn set_rules(&self, rules: &[Rule<'_>]) {
-        let text: String = rules.iter().map(Rule::line).collect();
+        let text: String = rules.iter().map(Rule::format_rules_file_line).collect();
         let draft = self.own.join("rules.new");
         fs::write(&draft, text).expect("writes the rules");
         fs::rename(draft, self.own.join("rules")).expect("replaces the rules");
@@ -59,32 +59,32 @@ impl Shim {
 
     /// Cuts the power of a node whose process is gone: what it did not sync is lost as `loss` says. Answers how much
     /// was taken back.
-    pub fn cut(&self, node: &str, loss: Loss, random: &mut Random) -> powercut::Undone {
-        powercut::cut(&self.journals(), &self.nodes, node, loss, random)
+    pub fn cut_power(&self, node: &str, loss: Loss, random: &mut Random) -> powercut::Undone {
+        powercut::undo_unsynced_changes(&self.journal_folder(), &self.nodes, node, loss, random)
     }
 
     /// The paths of the changes and syncs that a node made under [`Rule::Trace`] since this was asked last.
     #[must_use]
     pub fn take_trace(&self, node: &str) -> Vec<String> {
-        let path = self.journals().join(format!("{node}.trace"));
+        let path = self.journal_folder().join(format!("{node}.trace"));
         let text = fs::read_to_string(&path).unwrap_or_default();
         // One that made none has no file.
         let _ = fs::remove_file(path);
         text.lines().map(str::to_owned).collect()
     }
 
-    fn library(&self) -> PathBuf {
+    fn library_path(&self) -> PathBuf {
         self.own.join("shim.so")
     }
 
-    fn journals(&self) -> PathBuf {
+    fn journal_folder(&self) -> PathBuf {
         self.own.join("journal")
     }
 }
 
 /// Writes the source of a library that is preloaded, and the library. Compiling takes longer than many a test, so all
 /// tests share the result for one source.
-pub(crate) fn compile(source: &Path, text: &str, library: &Path, more: &[&str]) {
+pub(crate) fn compile_cached_library(source: &Path, text: &str, library: &Path, more: &[&str]) {
     const FLAGS: [&str; 7] = ["-std=gnu11", "-O2", "-Wall", "-Wextra", "-Werror", "-fPIC", "-shared"];
     fs::write(source, text).expect("writes the shim's source");
     let folder = std::env::home_dir().expect("a home").join(".cache/strongroom/test-shims");
@@ -157,7 +157,7 @@ pub enum Call {
 }
 
 impl Rule<'_> {
-    fn line(&self) -> String {
+    fn format_rules_file_line(&self) -> String {
         let name = |call| match call {
             Call::Write => "write",
             Call::Sync => "sync",

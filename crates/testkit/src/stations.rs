@@ -16,12 +16,12 @@ use std::process::Output;
 use serde_json::Value;
 
 use crate::cluster::{Cluster, Shape};
-use crate::crashes::{Fate, Slice, Summary, ingest_all_words};
+use crate::crashes::{Fate, Slice, Summary, ingest_arguments_for_files};
 use crate::data;
 use crate::history::History;
 use crate::powercut::Loss;
 use crate::random::Random;
-use crate::rounds::{Failed, said, submit_words};
+use crate::rounds::{Failed, copy_request_arguments, panic_text};
 use crate::shim::{Rule, Shim};
 use crate::wait::wait_for;
 
@@ -43,14 +43,14 @@ enum Travel {
 }
 
 impl Travel {
-    const fn count(self) -> u64 {
+    const fn file_count(self) -> u64 {
         match self {
             Self::Whole | Self::Streamed => 1,
             Self::Batched => 12,
         }
     }
 
-    const fn bytes(self) -> usize {
+    const fn file_size_bytes(self) -> usize {
         match self {
             Self::Whole | Self::Batched => 3000,
             Self::Streamed => (4 << 20) + 500,
@@ -80,33 +80,39 @@ impl fmt::Display for Point {
 }
 
 /// Plays points of `slice`, telling each; stops at the first that fails.
-pub fn play(binary: &Path, slice: &Slice, mut tell: impl FnMut(usize, &str)) -> Result<Summary, Failed> {
+pub fn play_crash_points(binary: &Path, slice: &Slice, mut tell: impl FnMut(usize, &str)) -> Result<Summary, Failed> {
     let mut dock: Option<Dock> = None;
     let mut summary = Summary::default();
-    let points = guarded(&mut dock, 0, |dock| dock.insert(Dock::new(binary)).points())?;
+    let points = run_catching_panic(&mut dock, 0, |dock| dock.insert(Dock::new(binary)).discover_crash_points())?;
     summary.points = points.len();
     summary.areas.insert("Station at receipts".to_owned(), points.len());
-    for (position, point) in guarded(&mut dock, slice.from, |_| slice.of(points))? {
-        let reached = guarded(&mut dock, position, |dock| {
-            dock.as_mut().expect("made above").play(&point, &mut Random::new(slice.seed ^ position as u64))
+    for (position, point) in run_catching_panic(&mut dock, slice.from, |_| slice.choose_points(points))? {
+        let reached = run_catching_panic(&mut dock, position, |dock| {
+            dock.as_mut().expect("made above").play_crash_point(&point, &mut Random::new(slice.seed ^ position as u64))
         })
         .map_err(|failed| Failed { why: format!("{point}: {}", failed.why), ..failed })?;
         summary.played += 1;
-        summary.items += usize::try_from(point.travel.count()).expect("a few");
+        summary.items += usize::try_from(point.travel.file_count()).expect("a few");
         summary.reached += usize::from(reached);
         let reached = if reached { "" } else { ", not reached" };
         tell(position, &format!("{point}{reached}"));
     }
-    guarded(&mut dock, summary.played, |dock| dock.as_mut().expect("made above").check_copy_out())?;
-    guarded(&mut dock, summary.played, |dock| dock.as_mut().expect("made above").check_ledger())?;
+    run_catching_panic(&mut dock, summary.played, |dock| {
+        dock.as_mut().expect("made above").assert_copies_survive_cut()
+    })?;
+    run_catching_panic(&mut dock, summary.played, |dock| dock.as_mut().expect("made above").check_ledger())?;
     Ok(summary)
 }
 
-fn guarded<T>(dock: &mut Option<Dock>, position: usize, act: impl FnOnce(&mut Option<Dock>) -> T) -> Result<T, Failed> {
+fn run_catching_panic<T>(
+    dock: &mut Option<Dock>,
+    position: usize,
+    act: impl FnOnce(&mut Option<Dock>) -> T,
+) -> Result<T, Failed> {
     catch_unwind(AssertUnwindSafe(|| act(dock))).map_err(|panic| Failed {
         round: position as u64,
-        why: said(&*panic),
-        folder: dock.as_mut().map(|dock| dock.cluster.keep()),
+        why: panic_text(&*panic),
+        folder: dock.as_mut().map(|dock| dock.cluster.stop_and_keep_folder()),
     })
 }
 
@@ -125,164 +131,173 @@ struct Station {
 }
 
 impl Station {
-    fn with_receipts(&self) -> Vec<PathBuf> {
+    fn files_with_receipts(&self) -> Vec<PathBuf> {
         self.files.iter().filter(|file| file.with_extension("receipt").exists()).cloned().collect()
     }
 
-    fn state(&self) -> PathBuf {
+    fn state_folder(&self) -> PathBuf {
         self.files[0].with_file_name("state")
     }
 }
 
 impl Dock {
     fn new(binary: &Path) -> Self {
-        let cluster = Cluster::up(binary, Shape { scheme: "2+1", ..Shape::three() });
-        let stations = cluster.path(STATIONS);
+        let cluster = Cluster::start_new(binary, Shape { scheme: "2+1", ..Shape::three_nodes() });
+        let stations = cluster.scratch_path(STATIONS);
         fs::create_dir_all(&stations).expect("a folder for the stations");
-        let shim = Shim::new(&cluster.path("shim"), &stations);
+        let shim = Shim::new(&cluster.scratch_path("shim"), &stations);
         Self { cluster, shim, history: History::default(), stations: 0 }
     }
 
     /// Every change that an undisturbed run makes, with each fate; and after a run whose process alone was gone, every
     /// change of a second one.
-    fn points(&mut self) -> Vec<Point> {
+    fn discover_crash_points(&mut self) -> Vec<Point> {
         [Travel::Whole, Travel::Streamed, Travel::Batched]
             .into_iter()
-            .flat_map(|travel| points_of(travel, self.changes(travel)))
+            .flat_map(|travel| enumerate_crash_points(travel, self.count_changes_in_run(travel)))
             .collect()
     }
 
-    fn changes(&mut self, travel: Travel) -> u32 {
+    fn count_changes_in_run(&mut self, travel: Travel) -> u32 {
         let mut trace = Vec::new();
         // Only an original that goes alone gets a draft of its journal entry.
         wait_for("a run with a batch", || {
-            trace = self.trace(travel);
+            trace = self.trace_undisturbed_ingest(travel);
             let alone: BTreeSet<_> = trace.iter().filter(|path| path.ends_with(".json.new")).collect();
-            !matches!(travel, Travel::Batched) || (1..travel.count() - 1).contains(&(alone.len() as u64))
+            !matches!(travel, Travel::Batched) || (1..travel.file_count() - 1).contains(&(alone.len() as u64))
         });
         u32::try_from(trace.len()).expect("a run is short")
     }
 
     /// The path of each change of an undisturbed run.
-    fn trace(&mut self, travel: Travel) -> Vec<String> {
-        let station = self.station(travel);
+    fn trace_undisturbed_ingest(&mut self, travel: Travel) -> Vec<String> {
+        let station = self.create_station_with_files(travel);
         self.shim.set_rules(&[Rule::Trace]);
-        let item = self.ingested(&station);
+        let item = self.ingest_expecting_success(&station);
         self.shim.set_rules(&[]);
         let trace = self.shim.take_trace(&station.name);
-        self.finish(&station, &item);
+        self.assert_receipts_survive_cut(&station, &item);
         trace
     }
 
     /// Plays one point; whether every run ended where it says.
-    fn play(&mut self, point: &Point, random: &mut Random) -> bool {
-        let station = self.station(point.travel);
-        let done = point.ends.iter().find_map(|end| self.run_to(&station, *end, random));
-        let item = done.clone().unwrap_or_else(|| self.ingested(&station));
-        self.finish(&station, &item);
-        self.history.check_catalogue(&self.cluster);
+    fn play_crash_point(&mut self, point: &Point, random: &mut Random) -> bool {
+        let station = self.create_station_with_files(point.travel);
+        let done = point.ends.iter().find_map(|end| self.ingest_until_crash_point(&station, *end, random));
+        let item = done.clone().unwrap_or_else(|| self.ingest_expecting_success(&station));
+        self.assert_receipts_survive_cut(&station, &item);
+        self.history.assert_catalogue_lists_items(&self.cluster);
         done.is_none()
     }
 
     /// A run that ends there. One that ends before has ingested the original.
-    fn run_to(&self, station: &Station, end: End, random: &mut Random) -> Option<Value> {
+    fn ingest_until_crash_point(&self, station: &Station, end: End, random: &mut Random) -> Option<Value> {
         let path = format!("/{STATIONS}/");
-        self.shim.set_rules(&[Rule::Kill { number: end.number, moment: end.fate.moment(), path: &path }]);
-        let output = self.ingest(station);
+        self.shim.set_rules(&[Rule::Kill { number: end.number, moment: end.fate.kill_moment(), path: &path }]);
+        let output = self.run_ingest(station);
         self.shim.set_rules(&[]);
         if output.status.success() {
-            return Some(printed(&output));
+            return Some(parse_stdout_json(&output));
         }
         assert_eq!(output.status.signal(), Some(SIGKILL), "{}", String::from_utf8_lossy(&output.stderr));
-        if let Some(loss) = end.fate.loss() {
-            self.shim.cut(&station.name, loss, random);
+        if let Some(loss) = end.fate.power_cut_loss() {
+            self.shim.cut_power(&station.name, loss, random);
         }
-        self.history.check_receipts(&self.cluster, &station.with_receipts());
+        self.history.assert_receipts_verify(&self.cluster, &station.files_with_receipts());
         None
     }
 
     /// Checks that an acknowledged item is there after a power cut, and that ingesting it again changes nothing.
-    fn finish(&mut self, station: &Station, items: &Value) {
-        self.shim.cut(&station.name, Loss::All, &mut Random::new(0));
+    fn assert_receipts_survive_cut(&mut self, station: &Station, items: &Value) {
+        self.shim.cut_power(&station.name, Loss::All, &mut Random::new(0));
         // Look before the next run, which would fetch a lost receipt again.
-        assert_eq!(station.with_receipts(), station.files, "a receipt is gone");
-        let again = self.ingested(station);
+        assert_eq!(station.files_with_receipts(), station.files, "a receipt is gone");
+        let again = self.ingest_expecting_success(station);
         for (at, file) in station.files.iter().enumerate() {
-            self.history.acknowledge(file, &items[at]);
+            self.history.remember_ingested_item(file, &items[at]);
             assert_eq!(again[at]["already_ingested"], true, "the receipt is gone: {again:#}");
             assert_eq!(again[at]["item"], items[at]["item"], "one original, two items");
         }
-        self.history.check_receipts(&self.cluster, &station.files);
+        self.history.assert_receipts_verify(&self.cluster, &station.files);
         let in_folder = |folder: &Path| {
             let entries = fs::read_dir(folder).expect("lists").map(|it| it.expect("an entry").path());
             entries.collect::<BTreeSet<_>>()
         };
         let left = in_folder(station.files[0].parent().expect("a folder"));
         let wanted = station.files.iter().flat_map(|file| [file.clone(), file.with_extension("receipt")]);
-        assert_eq!(left, wanted.chain([station.state()]).collect(), "something was left behind");
+        assert_eq!(left, wanted.chain([station.state_folder()]).collect(), "something was left behind");
         assert_eq!(
-            in_folder(&station.state().join("originals")).len(),
+            in_folder(&station.state_folder().join("originals")).len(),
             station.files.len(),
             "one original, two memories"
         );
     }
 
     /// The copies of small items share their syncs. Once the command has ended, they must outlive a power cut.
-    fn check_copy_out(&mut self) {
-        let (station, random) = (self.station(Travel::Batched), &mut Random::new(0));
-        self.finish(&station, &self.ingested(&station));
-        let items = self.history.some(&station.files, 0, random);
-        let request = self.cluster.json(&submit_words(&items))["request"].as_str().expect("a number").to_owned();
-        self.cluster.done(&["--as", "approver", "request", "approve", &request]);
+    fn assert_copies_survive_cut(&mut self) {
+        let (station, random) = (self.create_station_with_files(Travel::Batched), &mut Random::new(0));
+        self.assert_receipts_survive_cut(&station, &self.ingest_expecting_success(&station));
+        let items = self.history.sample_item_ids(&station.files, 0, random);
+        let request = self.cluster.run_for_json(&copy_request_arguments(&items))["request"]
+            .as_str()
+            .expect("a number")
+            .to_owned();
+        self.cluster.run_expecting_success(&["--as", "approver", "request", "approve", &request]);
         let folder = station.files[0].with_file_name("copies");
         let words =
             ["--as", "archivist", "--output", "json", "copy-out", &request, "--to", folder.to_str().expect("UTF-8")];
-        let output = self.cluster.command(&words).envs(self.shim.environment(None)).output().expect("the binary runs");
+        let output = self
+            .cluster
+            .build_command(&words)
+            .envs(self.shim.environment_variables(None))
+            .output()
+            .expect("the binary runs");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        self.shim.cut(&station.name, Loss::All, random);
-        let copied = printed(&output);
-        self.history.compare_copies(&copied, &items);
+        self.shim.cut_power(&station.name, Loss::All, random);
+        let copied = parse_stdout_json(&output);
+        self.history.assert_copies_match(&copied, &items);
         let copies =
             copied["items"].as_array().expect("items").iter().map(|it| it["path"].as_str().expect("a path").into());
-        self.history.check_receipts(&self.cluster, &copies.collect::<Vec<_>>());
+        self.history.assert_receipts_verify(&self.cluster, &copies.collect::<Vec<_>>());
     }
 
-    fn station(&mut self, travel: Travel) -> Station {
+    fn create_station_with_files(&mut self, travel: Travel) -> Station {
         self.stations += 1;
         let name = format!("s{}", self.stations);
-        let folder = self.cluster.path(STATIONS).join(&name);
+        let folder = self.cluster.scratch_path(STATIONS).join(&name);
         fs::create_dir(&folder).expect("a folder");
-        let files = (0..travel.count()).map(|number| {
+        let files = (0..travel.file_count()).map(|number| {
             let file = folder.join(format!("original-{number}"));
-            fs::write(&file, data::bytes(travel.bytes(), self.stations * 100 + number)).expect("writes an original");
+            fs::write(&file, data::seeded_random_bytes(travel.file_size_bytes(), self.stations * 100 + number))
+                .expect("writes an original");
             file
         });
         Station { name, files: files.collect() }
     }
 
-    fn ingest(&self, station: &Station) -> Output {
-        let words = [ingest_all_words(&station.files), vec!["--output", "json"]].concat();
-        let mut command = self.cluster.command(&words);
-        command.env("STRONGROOM_STATE", station.state()).envs(self.shim.environment(None));
+    fn run_ingest(&self, station: &Station) -> Output {
+        let words = [ingest_arguments_for_files(&station.files), vec!["--output", "json"]].concat();
+        let mut command = self.cluster.build_command(&words);
+        command.env("STRONGROOM_STATE", station.state_folder()).envs(self.shim.environment_variables(None));
         command.output().expect("the binary runs")
     }
 
-    fn ingested(&self, station: &Station) -> Value {
-        let output = self.ingest(station);
+    fn ingest_expecting_success(&self, station: &Station) -> Value {
+        let output = self.run_ingest(station);
         assert!(output.status.success(), "{}: {}", station.name, String::from_utf8_lossy(&output.stderr));
-        printed(&output)
+        parse_stdout_json(&output)
     }
 
     fn check_ledger(&mut self) {
-        self.history.check_ledger(&self.cluster);
+        self.history.read_and_check_ledger(&self.cluster);
     }
 }
 
-fn printed(output: &Output) -> Value {
+fn parse_stdout_json(output: &Output) -> Value {
     serde_json::from_slice(&output.stdout).expect("JSON on stdout")
 }
 
-fn points_of(travel: Travel, changes: u32) -> Vec<Point> {
+fn enumerate_crash_points(travel: Travel, changes: u32) -> Vec<Point> {
     let mut points = Vec::new();
     for number in 1..=changes {
         for fate in [Fate::Persisted, Fate::Lost, Fate::Torn] {
@@ -309,7 +324,7 @@ mod tests {
 
     #[test]
     fn every_change_is_a_point_with_every_fate_alone_and_before_a_second_run() {
-        let told: Vec<_> = points_of(Travel::Whole, 2).iter().map(Point::to_string).collect();
+        let told: Vec<_> = enumerate_crash_points(Travel::Whole, 2).iter().map(Point::to_string).collect();
         assert_eq!(told.len(), 2 * 3 + 2 * (2 + MORE_OF_A_SECOND_RUN as usize) * 2, "{told:?}");
         assert!(told.contains(&"Station, Whole, at 2 Torn".to_owned()), "{told:?}");
         assert!(told.contains(&"Station, Whole, at 1 Persisted, at 4 Lost".to_owned()), "{told:?}");

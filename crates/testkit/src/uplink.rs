@@ -36,7 +36,7 @@ impl Relay {
     /// # Panics
     /// Where the machine has no port or thread left.
     #[must_use]
-    pub fn to(node: SocketAddr, link: Uplink) -> Self {
+    pub fn start_for_node(node: SocketAddr, link: Uplink) -> Self {
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(1)
             .enable_all()
@@ -49,7 +49,7 @@ impl Relay {
         runtime.spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
                 number.fetch_add(1, Ordering::Relaxed);
-                tokio::spawn(carry(client, node, link, Arc::clone(&count)));
+                tokio::spawn(relay_connection(client, node, link, Arc::clone(&count)));
             }
         });
         Self { _runtime: runtime, at, carried, connections }
@@ -63,25 +63,25 @@ impl Relay {
 
     /// Bytes that came to the node, those of TLS included.
     #[must_use]
-    pub fn carried_bytes(&self) -> u64 {
+    pub fn bytes_sent_to_node(&self) -> u64 {
         self.carried.load(Ordering::Relaxed)
     }
 
     /// How many connections there were.
     #[must_use]
-    pub fn connections(&self) -> u64 {
+    pub fn connection_count(&self) -> u64 {
         self.connections.load(Ordering::Relaxed)
     }
 }
 
-async fn carry(mut client: TcpStream, node: SocketAddr, link: Uplink, carried: Arc<AtomicU64>) {
+async fn relay_connection(mut client: TcpStream, node: SocketAddr, link: Uplink, carried: Arc<AtomicU64>) {
     let Ok(mut server) = TcpStream::connect(node).await else { return };
     let _ = (client.set_nodelay(true), server.set_nodelay(true));
     {
         let ((from_client, to_client), (from_server, to_server)) = (client.split(), server.split());
-        let there = pump(from_client, to_server, link, link.breaks_after_bytes, &carried);
+        let there = relay_one_direction(from_client, to_server, link, link.breaks_after_bytes, &carried);
         let nobody_counts = AtomicU64::new(0);
-        let back = pump(from_server, to_client, link, u64::MAX, &nobody_counts);
+        let back = relay_one_direction(from_server, to_client, link, u64::MAX, &nobody_counts);
         tokio::select! { () = there => (), () = back => () }
     }
     // A link that breaks says no goodbye.
@@ -89,7 +89,13 @@ async fn carry(mut client: TcpStream, node: SocketAddr, link: Uplink, carried: A
 }
 
 /// Carries one direction until it ends, or has carried `bytes_max`.
-async fn pump(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, link: Uplink, bytes_max: u64, carried: &AtomicU64) {
+async fn relay_one_direction(
+    mut from: ReadHalf<'_>,
+    mut to: WriteHalf<'_>,
+    link: Uplink,
+    bytes_max: u64,
+    carried: &AtomicU64,
+) {
     let (mut piece, mut done) = (vec![0; PIECE_BYTES], 0);
     while done < bytes_max {
         let Ok(length @ 1..) = from.read(&mut piece).await else { return };

@@ -13,32 +13,32 @@ const TIMEOUT: Duration = Duration::from_secs(240);
 /// # Panics
 /// Where the environment names no valid speed.
 #[must_use]
-pub fn timing() -> Timing {
-    Timing::of_trial(std::env::var_os(Timing::VARIABLE)).expect("a speed")
+pub fn trial_cluster_timing() -> Timing {
+    Timing::for_trial(std::env::var_os(Timing::VARIABLE)).expect("a speed")
 }
 
 /// Asks until the answer is yes; false after the timeout.
-pub fn comes_about(mut is_so: impl FnMut() -> bool) -> bool {
+pub fn poll_until_true_or_timeout(mut is_so: impl FnMut() -> bool) -> bool {
     let start = Instant::now();
     while !is_so() {
         if start.elapsed() > TIMEOUT {
             return false;
         }
-        pause(start);
+        sleep_with_backoff(start);
     }
     true
 }
 
 /// Sleeps between two questions of a wait that began at `start`. Most questions start a process, so the pause grows.
-pub fn pause(start: Instant) {
+pub fn sleep_with_backoff(start: Instant) {
     thread::sleep((start.elapsed() / 5).clamp(Duration::from_millis(100), Duration::from_secs(1)));
 }
 
-/// As [`comes_about`].
+/// As [`poll_until_true_or_timeout`].
 ///
 /// # Panics
 /// After the timeout.
 #[track_caller]
 pub fn wait_for(what: &str, is_so: impl FnMut() -> bool) {
-    assert!(comes_about(is_so), "{what} did not come about");
+    assert!(poll_until_true_or_timeout(is_so), "{what} did not come about");
 }

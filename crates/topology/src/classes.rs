@@ -6,28 +6,32 @@ use strongroom_types::{Cite, Message, Reason, Refusal, msg, rows::Rows};
 use crate::{
     CLASSES_MAX,
     command::Event,
-    outcome::{Outcome, done},
+    outcome::{Outcome, done_with_events},
     read,
     row::{CLASSES, ClassRow, CloseReason},
     volumes,
 };
 
-pub(crate) fn define(rows: &mut dyn Rows, class: &ClassRow) -> Outcome {
+pub(crate) fn define_class(rows: &mut dyn Rows, class: &ClassRow) -> Outcome {
     match CLASSES.read(rows, &class.name)? {
-        Some(stored) if stored == *class => return done(Vec::new()),
-        Some(stored) => refuse_weaker(&stored, class)?,
-        None => refuse_too_many(rows, class)?,
+        Some(stored) if stored == *class => return done_with_events(Vec::new()),
+        Some(stored) => refuse_weaker_durability(&stored, class)?,
+        None => refuse_too_many_classes(rows, class)?,
     }
     // New chunks get what the class says now; those already placed keep their volume's scheme.
     for volume in read::open_volumes(rows, &class.name)? {
-        volumes::close_row(rows, volume, CloseReason::Superseded)?;
+        volumes::mark_volume_closed(rows, volume, CloseReason::Superseded)?;
     }
     CLASSES.write(rows, &class.name, class);
-    done(vec![Event::ClassDefined { name: class.name.clone(), promise: class.promise, widest: class.widest }])
+    done_with_events(vec![Event::ClassDefined {
+        name: class.name.clone(),
+        promise: class.promise,
+        widest: class.widest,
+    }])
 }
 
-fn refuse_weaker(stored: &ClassRow, asked: &ClassRow) -> Result<(), Refusal> {
-    if asked.promise >= stored.promise && asked.widest.parity() >= stored.widest.parity() {
+fn refuse_weaker_durability(stored: &ClassRow, asked: &ClassRow) -> Result<(), Refusal> {
+    if asked.promise >= stored.promise && asked.widest.parity_shards() >= stored.widest.parity_shards() {
         return Ok(());
     }
     Err(Refusal::new(
@@ -45,7 +49,7 @@ fn refuse_weaker(stored: &ClassRow, asked: &ClassRow) -> Result<(), Refusal> {
     ))
 }
 
-fn refuse_too_many(rows: &dyn Rows, asked: &ClassRow) -> Result<(), crate::outcome::Stop> {
+fn refuse_too_many_classes(rows: &dyn Rows, asked: &ClassRow) -> Result<(), crate::outcome::Stop> {
     if read::classes(rows)?.len() < CLASSES_MAX {
         return Ok(());
     }

@@ -10,8 +10,8 @@ use strongroom_types::{
 };
 
 use crate::{
-    kinds::{KindChange, NodeKind},
     name::ClassName,
+    node_kind::NodeKind,
     row::{
         ClassRow, CloseReason, DiskRow, DiskState, FaultKind, Hindrance, NodeOrDisk, NodeState, ScrubCounts,
         ScrubPosition, Slot, VacatedPlace, VolumeRow,
@@ -170,7 +170,7 @@ pub enum Command {
     ReviveVolume(#[n(0)] VolumeId),
     /// Takes a narrow volume to its next stage.
     #[n(45)]
-    AdvanceReencoding(#[n(0)] VolumeId, #[n(1)] crate::narrow::Stage),
+    AdvanceReencoding(#[n(0)] VolumeId, #[n(1)] crate::row::Stage),
     /// Counts bytes of originals that have left a narrow volume.
     #[n(46)]
     CountReencoded(#[n(0)] VolumeId, #[n(1)] u64),
@@ -196,9 +196,9 @@ pub enum Command {
 impl Command {
     /// The first rules version that knows it. A replica with older rules cannot read it.
     #[must_use]
-    pub const fn first_rules(&self) -> u32 {
+    pub const fn min_rules_version(&self) -> u32 {
         match self {
-            Self::RegisterNode(node) if !node.kind.serves() => 6,
+            Self::RegisterNode(node) if !node.kind.serves_catalogue() => 6,
             Self::EnsureVolume { mixes_districts: true, .. } => 7,
             Self::PlanMoves(seen) | Self::RebalanceSlots(seen) if seen.spreads_rebuilds => 7,
             Self::RegisterNode(_)
@@ -544,4 +544,17 @@ pub enum Answer {
 #[allow(clippy::trivially_copy_pass_by_ref, reason = "the derive passes it so")]
 const fn is_unset(mark: &&bool) -> bool {
     !**mark
+}
+
+/// Operators' order that nodes change their kind.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct KindChange {
+    #[n(0)]
+    pub nodes: Vec<NodeId>,
+    /// Whether they become storage nodes, or else catalogue nodes.
+    #[n(1)]
+    pub storage: bool,
+    /// Whether a district may lose its last catalogue node.
+    #[n(2)]
+    pub last_in_district: bool,
 }

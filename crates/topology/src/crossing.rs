@@ -17,34 +17,34 @@ pub struct Crossing(BTreeMap<DistrictName, LineBytes>);
 
 impl Crossing {
     /// Counts a transfer. One within a district crosses no line.
-    pub fn send(&mut self, from: &DistrictName, to: &DistrictName, bytes: u64) {
+    pub fn add_transfer(&mut self, from: &DistrictName, to: &DistrictName, bytes: u64) {
         if from != to {
-            self.add(from, LineBytes { inward: 0, outward: bytes });
-            self.add(to, LineBytes { inward: bytes, outward: 0 });
+            self.add_line_bytes(from, LineBytes { inward: 0, outward: bytes });
+            self.add_line_bytes(to, LineBytes { inward: bytes, outward: 0 });
         }
     }
 
-    pub fn add(&mut self, district: &DistrictName, more: LineBytes) {
+    pub fn add_line_bytes(&mut self, district: &DistrictName, more: LineBytes) {
         let line = self.0.entry(district.clone()).or_default();
         line.inward = line.inward.saturating_add(more.inward);
         line.outward = line.outward.saturating_add(more.outward);
     }
 
     #[must_use]
-    pub fn of(&self, district: &DistrictName) -> LineBytes {
+    pub fn bytes_for_district(&self, district: &DistrictName) -> LineBytes {
         self.0.get(district).copied().unwrap_or_default()
     }
 
-    pub fn lines(&self) -> impl Iterator<Item = (&DistrictName, LineBytes)> {
+    pub fn lines_with_traffic(&self) -> impl Iterator<Item = (&DistrictName, LineBytes)> {
         self.0.iter().map(|(district, bytes)| (district, *bytes)).filter(|(_, bytes)| *bytes != LineBytes::default())
     }
 
     /// What it carries beyond `other`.
     #[must_use]
-    pub fn beyond(mut self, other: &Self) -> Self {
+    pub fn excess_over(mut self, other: &Self) -> Self {
         for (district, line) in &mut self.0 {
-            line.inward = line.inward.saturating_sub(other.of(district).inward);
-            line.outward = line.outward.saturating_sub(other.of(district).outward);
+            line.inward = line.inward.saturating_sub(other.bytes_for_district(district).inward);
+            line.outward = line.outward.saturating_sub(other.bytes_for_district(district).outward);
         }
         self
     }

@@ -17,23 +17,23 @@ named! {
 
 /// Text that names no promise.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, ToMessage)]
-#[message("durability-unknown", name = Message::quoted(_0), known = Joint::Comma.of(DurabilityPolicy::ALL.map(DurabilityPolicy::name)))]
+#[message("durability-unknown", name = Message::quoted(_0), known = Joint::Comma.join(DurabilityPolicy::ALL.map(DurabilityPolicy::name)))]
 pub struct DurabilityPolicyError(String);
 
 impl DurabilityPolicy {
     /// The widest scheme up to `wanted`, with its parity, that keeps this policy on so many nodes in each district. There
     /// is none if even 1+m does not fit.
-    pub fn widest(self, wanted: ErasureScheme, districts: impl Iterator<Item = usize>) -> Option<ErasureScheme> {
-        let slots_max: usize = districts.map(|nodes| self.room(wanted, nodes)).sum();
-        let data = wanted.data().min(slots_max.saturating_sub(wanted.parity()));
-        ErasureScheme::new(u8::try_from(data).ok()?, u8::try_from(wanted.parity()).ok()?).ok()
+    pub fn widest_scheme(self, wanted: ErasureScheme, districts: impl Iterator<Item = usize>) -> Option<ErasureScheme> {
+        let slots_max: usize = districts.map(|nodes| self.max_slots_per_district(wanted, nodes)).sum();
+        let data = wanted.data_shards().min(slots_max.saturating_sub(wanted.parity_shards()));
+        ErasureScheme::new(u8::try_from(data).ok()?, u8::try_from(wanted.parity_shards()).ok()?).ok()
     }
 
     /// The slots of one volume that a district of so many nodes may hold.
-    pub(crate) fn room(self, scheme: ErasureScheme, nodes: usize) -> usize {
+    pub(crate) fn max_slots_per_district(self, scheme: ErasureScheme, nodes: usize) -> usize {
         match self {
             Self::SurviveNode => nodes,
-            Self::SurviveDistrict => nodes.min(scheme.parity()),
+            Self::SurviveDistrict => nodes.min(scheme.parity_shards()),
         }
     }
 }
@@ -60,14 +60,14 @@ impl FromStr for DurabilityPolicy {
 /// Where `slots` or `durable` does not have one entry for each shard of the scheme: that would be a mistake of the
 /// caller's, and guessing could acknowledge a chunk that is not safe.
 #[must_use]
-pub fn meets(
+pub fn meets_policy(
     promise: DurabilityPolicy,
     scheme: ErasureScheme,
     slots: &[(NodeId, DistrictName)],
     durable: &[bool],
 ) -> bool {
-    assert_eq!(slots.len(), scheme.total(), "a volume has one slot for each shard");
-    assert_eq!(durable.len(), scheme.total(), "each shard is durable or not");
+    assert_eq!(slots.len(), scheme.total_shards(), "a volume has one slot for each shard");
+    assert_eq!(durable.len(), scheme.total_shards(), "each shard is durable or not");
     let left_without = |lost: &dyn Fn(&(NodeId, DistrictName)) -> bool| {
         slots.iter().zip(durable).filter(|(slot, durable)| **durable && !lost(slot)).count()
     };
@@ -77,7 +77,7 @@ pub fn meets(
             DurabilityPolicy::SurviveNode => without_node,
             DurabilityPolicy::SurviveDistrict => left_without(&|slot| slot.1 == *district),
         };
-        without_node >= scheme.data() && without_district >= scheme.data()
+        without_node >= scheme.data_shards() && without_district >= scheme.data_shards()
     })
 }
 
@@ -103,7 +103,7 @@ mod tests {
     fn four_plus_two_over_three_pairs_needs_every_shard_for_a_district_and_five_for_a_node() {
         for (missing, district, node) in [(0, true, true), (1, false, true), (2, false, false)] {
             let durable: Vec<bool> = (0..6).map(|slot| slot >= missing).collect();
-            let check = |promise| meets(promise, scheme("4+2"), &slots(&PAIRS), &durable);
+            let check = |promise| meets_policy(promise, scheme("4+2"), &slots(&PAIRS), &durable);
             assert_eq!(check(DurabilityPolicy::SurviveDistrict), district, "{missing} missing");
             assert_eq!(check(DurabilityPolicy::SurviveNode), node, "{missing} missing");
         }
@@ -113,7 +113,7 @@ mod tests {
     fn two_shards_on_one_node_count_as_one_loss() {
         let spread = slots(&[(1, 1), (2, 2), (3, 3)]);
         let doubled = slots(&[(1, 1), (1, 2), (3, 3)]);
-        let check = |slots: &[_]| meets(DurabilityPolicy::SurviveDistrict, scheme("2+1"), slots, &[true; 3]);
+        let check = |slots: &[_]| meets_policy(DurabilityPolicy::SurviveDistrict, scheme("2+1"), slots, &[true; 3]);
         assert!(check(&spread));
         assert!(!check(&doubled));
     }
@@ -145,8 +145,12 @@ mod tests {
         for subset in 0..1_u32 << places.len() {
             let durable: Vec<bool> = (0..places.len()).map(|slot| subset >> slot & 1 == 1).collect();
             for promise in DurabilityPolicy::ALL {
-                let expected = brute_force(promise, data, places, &durable);
-                assert_eq!(meets(promise, scheme, slots, &durable), expected, "{promise} {places:?} {durable:?}");
+                let expected = meets_policy_by_brute_force(promise, data, places, &durable);
+                assert_eq!(
+                    meets_policy(promise, scheme, slots, &durable),
+                    expected,
+                    "{promise} {places:?} {durable:?}"
+                );
                 cases += 1;
             }
         }
@@ -154,7 +158,12 @@ mod tests {
     }
 
     /// Removes each thing that may be lost, one after the other, and counts what is left.
-    fn brute_force(promise: DurabilityPolicy, data: usize, places: &[(u64, usize)], durable: &[bool]) -> bool {
+    fn meets_policy_by_brute_force(
+        promise: DurabilityPolicy,
+        data: usize,
+        places: &[(u64, usize)],
+        durable: &[bool],
+    ) -> bool {
         let left: Vec<(u64, usize)> =
             places.iter().zip(durable).filter(|(_, durable)| **durable).map(|(place, _)| *place).collect();
         let nodes_ok = (0..3).all(|lost| left.iter().filter(|place| place.0 != lost).count() >= data);
@@ -168,7 +177,7 @@ mod tests {
     #[test]
     #[should_panic(expected = "each shard is durable or not")]
     fn a_short_list_of_durable_shards_is_a_mistake_and_not_a_no() {
-        let _ = meets(DurabilityPolicy::SurviveNode, scheme("1+1"), &slots(&[(1, 1), (2, 2)]), &[true]);
+        let _ = meets_policy(DurabilityPolicy::SurviveNode, scheme("1+1"), &slots(&[(1, 1), (2, 2)]), &[true]);
     }
 
     #[test]

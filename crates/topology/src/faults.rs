@@ -21,7 +21,7 @@ use strongroom_types::{
 use crate::{
     REPAIRS_PER_REPORT_MAX, REPAIRS_PER_REPORTER_MAX, REPAIRS_PER_VOLUME_AND_REPORTER_MAX, REPAIRS_PER_VOLUME_MAX,
     command::{AbsentShards, Event, RepairOutcome, RepairReport, ShardFault},
-    outcome::{Outcome, Stop, done},
+    outcome::{Outcome, Stop, done_with_events},
     read,
     row::{
         BAD_ON_NODE, FaultKind, NODES, NodeState, QUEUED_BY, QUEUED_IN_VOLUME, REPAIRING_SINCE, REPAIRS,
@@ -29,28 +29,28 @@ use crate::{
     },
 };
 
-pub(crate) fn note(rows: &mut dyn Rows, fault: &ShardFault) -> Outcome {
+pub(crate) fn queue_fault(rows: &mut dyn Rows, fault: &ShardFault) -> Outcome {
     refuse_unknown_reporter(rows, fault.reporter)?;
     let volume = VOLUMES.read(rows, &fault.volume)?;
     let volume = volume.ok_or_else(|| Refusal::not_found(msg!("the-volume", volume = fault.volume)))?;
-    let slot = slot_of(&volume, fault)?;
+    let slot = require_reported_slot(&volume, fault)?;
     let key = RepairKey { volume: fault.volume, slot: fault.slot, item: fault.item, chunk: fault.chunk };
     match REPAIRS.read(rows, &key)? {
         Some(queued) if queued.disk == slot.disk => {
             // Written anew as it is: a release before this one kept no order of urgency.
-            requeue(rows, &volume, (fault.item, fault.chunk), |_| ())?;
-            return done(Vec::new());
+            update_chunk_queue_rows(rows, &volume, (fault.item, fault.chunk), |_| ())?;
+            return done_with_events(Vec::new());
         }
         // The slot has moved since: the old place no longer matters.
-        Some(queued) => take_out(rows, &volume, &queued)?,
+        Some(queued) => dequeue_repair(rows, &volume, &queued)?,
         None => {}
     }
-    let in_volume = total_in_volume(rows, fault.volume)?;
-    refuse_over(in_volume, REPAIRS_PER_VOLUME_MAX, msg!("the-volume-repair-queue"))?;
+    let in_volume = reported_fault_count_in_volume(rows, fault.volume)?;
+    refuse_full_queue(in_volume, REPAIRS_PER_VOLUME_MAX, msg!("the-volume-repair-queue"))?;
     let of_reporter = QUEUED_IN_VOLUME.read(rows, &(fault.volume, fault.reporter))?.unwrap_or(0);
-    refuse_over(of_reporter, REPAIRS_PER_VOLUME_AND_REPORTER_MAX, msg!("the-reporter-volume-queue-quota"))?;
+    refuse_full_queue(of_reporter, REPAIRS_PER_VOLUME_AND_REPORTER_MAX, msg!("the-reporter-volume-queue-quota"))?;
     let in_all = QUEUED_BY.read(rows, &fault.reporter)?.unwrap_or(0);
-    refuse_over(in_all, REPAIRS_PER_REPORTER_MAX, msg!("the-reporter-total-queue-quota"))?;
+    refuse_full_queue(in_all, REPAIRS_PER_REPORTER_MAX, msg!("the-reporter-total-queue-quota"))?;
     let row = RepairRow {
         volume: fault.volume,
         slot: fault.slot,
@@ -63,11 +63,11 @@ pub(crate) fn note(rows: &mut dyn Rows, fault: &ShardFault) -> Outcome {
         first_seen: fault.seen_at,
         hindrance: None,
     };
-    put_in(rows, &volume, &row)?;
-    done(vec![Event::ShardFaultFound(row)])
+    enqueue_repair(rows, &volume, &row)?;
+    done_with_events(vec![Event::ShardFaultFound(row)])
 }
 
-pub(crate) fn note_absent(rows: &mut dyn Rows, absent: &AbsentShards) -> Outcome {
+pub(crate) fn queue_absent_shards(rows: &mut dyn Rows, absent: &AbsentShards) -> Outcome {
     let volume = VOLUMES.read(rows, &absent.volume)?;
     let volume = volume.ok_or_else(|| Refusal::not_found(msg!("the-volume", volume = absent.volume)))?;
     for (chunk, slot) in &absent.shards {
@@ -88,26 +88,27 @@ pub(crate) fn note_absent(rows: &mut dyn Rows, absent: &AbsentShards) -> Outcome
             first_seen: absent.seen_at,
             hindrance: None,
         };
-        put_in(rows, &volume, &row)?;
+        enqueue_repair(rows, &volume, &row)?;
     }
-    done(Vec::new())
+    done_with_events(Vec::new())
 }
 
 /// Takes what is good again out of the queue, and notes why the rest is not.
-pub(crate) fn settle(rows: &mut dyn Rows, report: &RepairReport) -> Outcome {
+pub(crate) fn apply_repair_report(rows: &mut dyn Rows, report: &RepairReport) -> Outcome {
     if report.shards.len() > REPAIRS_PER_REPORT_MAX {
         return Err(Refusal::invalid(msg!("repair-report-too-large", max = REPAIRS_PER_REPORT_MAX)).into());
     }
-    let (mut mended, mut items) = (0, BTreeSet::new());
+    let mut mended = 0;
+    let mut items = BTreeSet::new();
     for tried in &report.shards {
         let key = RepairKey { volume: tried.volume, slot: tried.slot, item: tried.item, chunk: tried.chunk };
         let queued = REPAIRS.read(rows, &key)?.filter(|row| (row.node, row.disk) == (report.node, report.disk));
         let (Some(row), Some(volume)) = (queued, VOLUMES.read(rows, &tried.volume)?) else { continue };
         match tried.outcome {
-            RepairOutcome::Repaired | RepairOutcome::NotNeeded => take_out(rows, &volume, &row)?,
+            RepairOutcome::Repaired | RepairOutcome::NotNeeded => dequeue_repair(rows, &volume, &row)?,
             RepairOutcome::Hindered(hindrance) => {
                 let hindered = RepairRow { hindrance: Some(hindrance), ..row };
-                requeue(rows, &volume, (row.item, row.chunk), |queued| {
+                update_chunk_queue_rows(rows, &volume, (row.item, row.chunk), |queued| {
                     queued.insert(row.slot, hindered);
                 })?;
             }
@@ -118,44 +119,44 @@ pub(crate) fn settle(rows: &mut dyn Rows, report: &RepairReport) -> Outcome {
         }
     }
     if mended == 0 {
-        return done(Vec::new());
+        return done_with_events(Vec::new());
     }
     let items = items.into_iter().collect();
-    done(vec![Event::ShardsRepaired { node: report.node, disk: report.disk, shards: mended, items }])
+    done_with_events(vec![Event::ShardsRepaired { node: report.node, disk: report.disk, shards: mended, items }])
 }
 
 /// Takes every bad shard of a slot out of the queue: the slot has moved, and is whole where it is now.
-pub(crate) fn forget_slot(rows: &mut dyn Rows, volume: VolumeId, slot: ShardIndex) -> Result<(), RowError> {
+pub(crate) fn dequeue_slot_repairs(rows: &mut dyn Rows, volume: VolumeId, slot: ShardIndex) -> Result<(), RowError> {
     let Some(row) = VOLUMES.read(rows, &volume)? else { return Ok(()) };
-    for queued in read::all(&REPAIRS, rows, &InSlot { volume, slot })? {
-        take_out(rows, &row, &queued)?;
+    for queued in read::all_rows(&REPAIRS, rows, &InSlot { volume, slot })? {
+        dequeue_repair(rows, &row, &queued)?;
     }
     Ok(())
 }
 
 /// Takes every bad shard of a chunk out of the queue.
-pub(crate) fn forget_chunk(
+pub(crate) fn dequeue_chunk_repairs(
     rows: &mut dyn Rows,
     volume: &VolumeRow,
     item: ItemId,
     chunk: ChunkIndex,
 ) -> Result<(), RowError> {
-    of_chunk(rows, volume, item, chunk)?.values().try_for_each(|row| take_out(rows, volume, row))
+    queued_shards_of_chunk(rows, volume, item, chunk)?.values().try_for_each(|row| dequeue_repair(rows, volume, row))
 }
 
 /// Gives the bad shards of a disk to the node that has the disk now.
-pub(crate) fn follow_disk(rows: &mut dyn Rows, disk: DiskId, node: NodeId) -> Result<(), RowError> {
-    for row in read::all(&REPAIRS_BY_DISK, rows, &disk)? {
+pub(crate) fn reassign_disk_repairs(rows: &mut dyn Rows, disk: DiskId, node: NodeId) -> Result<(), RowError> {
+    for row in read::all_rows(&REPAIRS_BY_DISK, rows, &disk)? {
         if let Some(volume) = VOLUMES.read(rows, &row.volume)? {
-            take_out(rows, &volume, &row)?;
-            put_in(rows, &volume, &RepairRow { node, ..row })?;
+            dequeue_repair(rows, &volume, &row)?;
+            enqueue_repair(rows, &volume, &RepairRow { node, ..row })?;
         }
     }
     Ok(())
 }
 
 /// The most queued shards that one chunk has in the slots that count, among the first page of each slot's queue.
-pub(crate) fn most_bad_in_a_chunk(
+pub(crate) fn bad_shards_per_chunk_max(
     rows: &dyn Rows,
     volume: &VolumeRow,
     counts: impl Fn(&Slot) -> bool,
@@ -173,14 +174,14 @@ pub(crate) fn most_bad_in_a_chunk(
 }
 
 /// Gives the queue of data version 1 its order of urgency. Only a migration calls it.
-pub fn index_queue(rows: &mut dyn Rows) -> Result<(), RowError> {
-    let queued = read::all(&REPAIRS, rows, &())?;
+pub fn build_urgency_index(rows: &mut dyn Rows) -> Result<(), RowError> {
+    let queued = read::all_rows(&REPAIRS, rows, &())?;
     if let Some(since) = queued.iter().map(|row| row.first_seen).min() {
         REPAIRING_SINCE.write(rows, &(), &since);
     }
     for row in queued {
         if let Some(volume) = VOLUMES.read(rows, &row.volume)? {
-            requeue(rows, &volume, (row.item, row.chunk), |_| ())?;
+            update_chunk_queue_rows(rows, &volume, (row.item, row.chunk), |_| ())?;
         }
     }
     Ok(())
@@ -200,7 +201,7 @@ impl Key for InSlot {
 }
 
 /// The slot, where the report is of the place that the volume has now.
-fn slot_of(volume: &VolumeRow, fault: &ShardFault) -> Result<Slot, Refusal> {
+fn require_reported_slot(volume: &VolumeRow, fault: &ShardFault) -> Result<Slot, Refusal> {
     let slot = volume.slots.get(usize::from(fault.slot.0));
     let slot =
         slot.ok_or_else(|| Refusal::not_found(msg!("the-volume-slot", slot = fault.slot, volume = volume.id)))?;
@@ -218,7 +219,7 @@ fn refuse_unknown_reporter(rows: &dyn Rows, reporter: NodeId) -> Result<(), Stop
     }
 }
 
-fn refuse_over(queued: u64, most: u64, what: Message) -> Result<(), Refusal> {
+fn refuse_full_queue(queued: u64, most: u64, what: Message) -> Result<(), Refusal> {
     if queued < most {
         return Ok(());
     }
@@ -226,33 +227,33 @@ fn refuse_over(queued: u64, most: u64, what: Message) -> Result<(), Refusal> {
     Err(Refusal::new(Reason::WrongState, Cite::NONE, message, msg!("hint-repair-queued-shards")))
 }
 
-fn total_in_volume(rows: &dyn Rows, volume: VolumeId) -> Result<u64, RowError> {
-    Ok(read::all(&QUEUED_IN_VOLUME, rows, &volume)?.into_iter().sum())
+fn reported_fault_count_in_volume(rows: &dyn Rows, volume: VolumeId) -> Result<u64, RowError> {
+    Ok(read::all_rows(&QUEUED_IN_VOLUME, rows, &volume)?.into_iter().sum())
 }
 
-fn put_in(rows: &mut dyn Rows, volume: &VolumeRow, row: &RepairRow) -> Result<(), RowError> {
-    if queued(rows)? == 0 {
+fn enqueue_repair(rows: &mut dyn Rows, volume: &VolumeRow, row: &RepairRow) -> Result<(), RowError> {
+    if queued_repair_count(rows)? == 0 {
         REPAIRING_SINCE.write(rows, &(), &row.first_seen);
     }
-    count(rows, row, |count| count + 1)?;
-    requeue(rows, volume, (row.item, row.chunk), |queued| {
+    update_fault_counters(rows, row, |count| count + 1)?;
+    update_chunk_queue_rows(rows, volume, (row.item, row.chunk), |queued| {
         queued.insert(row.slot, *row);
     })
 }
 
-fn take_out(rows: &mut dyn Rows, volume: &VolumeRow, row: &RepairRow) -> Result<(), RowError> {
-    count(rows, row, |count| count.saturating_sub(1))?;
-    requeue(rows, volume, (row.item, row.chunk), |queued| {
+fn dequeue_repair(rows: &mut dyn Rows, volume: &VolumeRow, row: &RepairRow) -> Result<(), RowError> {
+    update_fault_counters(rows, row, |count| count.saturating_sub(1))?;
+    update_chunk_queue_rows(rows, volume, (row.item, row.chunk), |queued| {
         queued.remove(&row.slot);
     })?;
-    if queued(rows)? == 0 {
+    if queued_repair_count(rows)? == 0 {
         REPAIRING_SINCE.remove(rows, &());
     }
     Ok(())
 }
 
 /// Counts a shard in or out. What a chunk counted without is nobody's report.
-fn count(rows: &mut dyn Rows, row: &RepairRow, change: impl Fn(u64) -> u64) -> Result<(), RowError> {
+fn update_fault_counters(rows: &mut dyn Rows, row: &RepairRow, change: impl Fn(u64) -> u64) -> Result<(), RowError> {
     let on_node = BAD_ON_NODE.read(rows, &row.node)?.unwrap_or(0);
     BAD_ON_NODE.write(rows, &row.node, &change(on_node));
     if row.kind == FaultKind::Absent {
@@ -267,7 +268,7 @@ fn count(rows: &mut dyn Rows, row: &RepairRow, change: impl Fn(u64) -> u64) -> R
 }
 
 /// Changes what is queued of one chunk, and with it how urgent all of it is.
-fn requeue(
+fn update_chunk_queue_rows(
     rows: &mut dyn Rows,
     volume: &VolumeRow,
     (item, chunk): (ItemId, ChunkIndex),
@@ -275,10 +276,10 @@ fn requeue(
 ) -> Result<(), RowError> {
     let key = |row: &RepairRow| RepairKey { volume: volume.id, slot: row.slot, item, chunk };
     let urgency = |row: &RepairRow, bad: usize| {
-        let spares = u8::try_from(volume.scheme.parity().saturating_sub(bad)).expect("at most 4");
+        let spares = u8::try_from(volume.scheme.parity_shards().saturating_sub(bad)).expect("at most 4");
         Urgency { disk: row.disk, spares, shard: key(row) }
     };
-    let mut queued = of_chunk(rows, volume, item, chunk)?;
+    let mut queued = queued_shards_of_chunk(rows, volume, item, chunk)?;
     for row in queued.values() {
         REPAIRS.remove(rows, &key(row));
         REPAIRS_BY_DISK.remove(rows, &urgency(row, queued.len()));
@@ -291,7 +292,7 @@ fn requeue(
     Ok(())
 }
 
-fn of_chunk(
+fn queued_shards_of_chunk(
     rows: &dyn Rows,
     volume: &VolumeRow,
     item: ItemId,
@@ -307,17 +308,17 @@ fn of_chunk(
 }
 
 /// Slots of a chunk whose shards wait for repair.
-pub fn bad_slots(
+pub fn bad_slots_of_chunk(
     rows: &dyn Rows,
     volume: &VolumeRow,
     item: ItemId,
     chunk: ChunkIndex,
 ) -> Result<Vec<ShardIndex>, RowError> {
-    Ok(of_chunk(rows, volume, item, chunk)?.into_keys().collect())
+    Ok(queued_shards_of_chunk(rows, volume, item, chunk)?.into_keys().collect())
 }
 
 /// Up to `limit` shards that wait for repair, by volume, slot, item and chunk.
-pub fn queue(rows: &dyn Rows, limit: usize) -> Result<Vec<RepairRow>, RowError> {
+pub fn shards_awaiting_repair(rows: &dyn Rows, limit: usize) -> Result<Vec<RepairRow>, RowError> {
     let limit = limit.min(limits::PAGE_ROWS_MAX);
     Ok(REPAIRS.scan(rows, &(), None, limit)?.into_iter().map(|(_, row)| row).collect())
 }
@@ -333,7 +334,7 @@ pub struct ShardToRepair {
 }
 
 /// Up to `limit` shards of a disk that wait for repair, those of chunks with the fewest spares first.
-pub fn on_disk(
+pub fn queued_shards_on_disk(
     rows: &dyn Rows,
     disk: DiskId,
     after: Option<&[u8]>,
@@ -347,7 +348,7 @@ pub fn on_disk(
 }
 
 /// Whether a shard waits for repair.
-pub fn waits(
+pub fn awaits_repair(
     rows: &dyn Rows,
     volume: VolumeId,
     slot: ShardIndex,
@@ -358,13 +359,13 @@ pub fn waits(
 }
 
 /// Shards of a node that wait for repair.
-pub fn bad_on_node(rows: &dyn Rows, node: NodeId) -> Result<u64, RowError> {
+pub fn queued_count_on_node(rows: &dyn Rows, node: NodeId) -> Result<u64, RowError> {
     Ok(BAD_ON_NODE.read(rows, &node)?.unwrap_or(0))
 }
 
 /// Shards that wait for repair, whatever node they are on.
-pub fn queued(rows: &dyn Rows) -> Result<u64, RowError> {
-    Ok(read::all(&BAD_ON_NODE, rows, &())?.into_iter().sum())
+pub fn queued_repair_count(rows: &dyn Rows) -> Result<u64, RowError> {
+    Ok(read::all_rows(&BAD_ON_NODE, rows, &())?.into_iter().sum())
 }
 
 /// Since when something has waited for repair without a break; none where nothing does.

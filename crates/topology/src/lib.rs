@@ -9,7 +9,7 @@
 //! - **Determinism.** The same rows and the same command give the same rows, answer and events, byte for byte. No
 //!   clock, randomness, thread or file is used.
 //! - **All or nothing.** A refused command has written no row.
-//! - **One truth about "safe enough".** [`meets`] is the predicate that placement aims at and that the
+//! - **One truth about "safe enough".** [`meets_policy`] is the predicate that placement aims at and that the
 //!   engine asks of the shards that became durable.
 //!
 //! It never erases anything: a closed volume keeps its row for good, as does a removed node, whose id is not reused.
@@ -24,6 +24,7 @@ pub mod moves;
 pub mod name;
 pub mod narrow;
 pub mod nines;
+mod node_kind;
 pub mod read;
 pub mod rebalance;
 pub mod row;
@@ -49,13 +50,13 @@ use strongroom_types::{
 use crate::place::Avoid;
 
 pub use command::{
-    AbsentShards, Answer, Applied, Command, DiskSpace, Event, NodeReturn, NodeUpdate, PlanMoves, Reachability,
-    ReachabilityNote, RebalanceStep, Registration, RepairOutcome, RepairReport, ScrubReport, ShardFault, SlotMove,
-    TriedShard,
+    AbsentShards, Answer, Applied, Command, DiskSpace, Event, KindChange, NodeReturn, NodeUpdate, PlanMoves,
+    Reachability, ReachabilityNote, RebalanceStep, Registration, RepairOutcome, RepairReport, ScrubReport, ShardFault,
+    SlotMove, TriedShard,
 };
-pub use durability::{DurabilityPolicy, meets};
-pub use kinds::{KindChange, NodeKind};
+pub use durability::{DurabilityPolicy, meets_policy};
 pub use name::ClassName;
+pub use node_kind::NodeKind;
 pub use row::{
     ClassRow, CloseReason, DiskRow, DiskState, FaultKind, FinishedScrub, Hindrance, MoveCause, MoveRow, NodeOrDisk,
     NodeRow, NodeState, RebalanceRow, RepairRow, ScrubCounts, ScrubPosition, ScrubRow, Slot, UnreachableRow,
@@ -91,40 +92,42 @@ pub fn apply(rows: &mut dyn Rows, command: &Command) -> Result<Result<Applied, R
         Command::RegisterNode(registration) => nodes::register(rows, registration),
         Command::ReplaceKeys(registration) => nodes::replace_keys(rows, registration),
         Command::UpdateNode(update) => nodes::update(rows, update),
-        Command::SetNodeState { node, state } => nodes::set_state(rows, *node, *state),
+        Command::SetNodeState { node, state } => nodes::set_node_state(rows, *node, *state),
         Command::SetVoters { voters } => nodes::set_voters(rows, voters),
-        Command::DefineClass(class) => classes::define(rows, class),
+        Command::DefineClass(class) => classes::define_class(rows, class),
         Command::EnsureVolume { class, avoid, avoid_disks, whole, mixes_districts } => {
             let wanted = volumes::Wanted { whole: *whole, mixes_districts: *mixes_districts };
-            volumes::ensure(rows, class, Avoid { nodes: avoid, disks: avoid_disks }, wanted)
+            volumes::ensure_open_volumes(rows, class, Avoid { nodes: avoid, disks: avoid_disks }, wanted)
         }
-        Command::CloseVolume { volume, why } => volumes::close(rows, *volume, *why),
+        Command::CloseVolume { volume, why } => volumes::close_volume(rows, *volume, *why),
         Command::AddVolumeBytes { volume, bytes } => volumes::add_bytes(rows, *volume, *bytes),
         Command::MoveSlot(slot_move) => volumes::move_slot(rows, slot_move),
-        Command::NoteShardFault(fault) => faults::note(rows, fault),
-        Command::SettleRepairs(report) => faults::settle(rows, report),
-        Command::NoteAbsentShards(absent) => faults::note_absent(rows, absent),
-        Command::NoteScrub(report) => scrubs::note(rows, report),
-        Command::PlanMoves(asked) => moves::plan(rows, asked),
-        Command::EndMove { volume, whole } => moves::end(rows, *volume, *whole),
-        Command::NoteReachability(note) => unreachable::note(rows, note),
+        Command::NoteShardFault(fault) => faults::queue_fault(rows, fault),
+        Command::SettleRepairs(report) => faults::apply_repair_report(rows, report),
+        Command::NoteAbsentShards(absent) => faults::queue_absent_shards(rows, absent),
+        Command::NoteScrub(report) => scrubs::apply_report(rows, report),
+        Command::PlanMoves(asked) => moves::plan_and_begin_moves(rows, asked),
+        Command::EndMove { volume, whole } => moves::finish_or_abort_move(rows, *volume, *whole),
+        Command::NoteReachability(note) => unreachable::note_reachability(rows, note),
         Command::SetDiskState { node, disk, state } => nodes::set_disk_state(rows, *node, *disk, *state),
-        Command::ForgetLeft { places } => moves::forget_left(rows, places),
-        Command::LeaveOldPlace(place) => moves::leave_old(rows, place),
-        Command::NoteReturn(note) => unreachable::note_return(rows, note),
-        Command::SteerRebalance(step) => rebalance::steer(rows, *step),
-        Command::RebalanceSlots(seen) => rebalance::plan(rows, seen),
-        Command::RestoreCluster => volumes::begin_anew(rows),
-        Command::AdoptSlots(found) => volumes::adopt(rows, found),
-        Command::DropRepairs { volume, item, chunks } => losses::drop_repairs(rows, *volume, *item, chunks),
-        Command::AbandonVolume(volume) => losses::abandon(rows, *volume),
-        Command::ReviveVolume(volume) => losses::revive(rows, *volume),
-        Command::AdvanceReencoding(volume, stage) => narrow::advance(rows, *volume, *stage),
-        Command::CountReencoded(volume, bytes) => narrow::count(rows, *volume, *bytes),
-        Command::ChangeKind(change) => kinds::change(rows, change),
-        Command::NoteKind(node, reported) => kinds::note(rows, *node, *reported),
-        Command::SetSpan(districts) => span::set(rows, *districts),
+        Command::ForgetLeft { places } => moves::forget_vacated_places(rows, places),
+        Command::LeaveOldPlace(place) => moves::vacate_kept_old_place(rows, place),
+        Command::NoteReturn(note) => unreachable::note_node_return(rows, note),
+        Command::SteerRebalance(step) => rebalance::begin_pause_or_end(rows, *step),
+        Command::RebalanceSlots(seen) => rebalance::plan_and_begin_moves(rows, seen),
+        Command::RestoreCluster => volumes::reset_volumes_after_restore(rows),
+        Command::AdoptSlots(found) => volumes::adopt_orphaned_slots(rows, found),
+        Command::DropRepairs { volume, item, chunks } => {
+            losses::dequeue_lost_chunk_repairs(rows, *volume, *item, chunks)
+        }
+        Command::AbandonVolume(volume) => losses::abandon_volume(rows, *volume),
+        Command::ReviveVolume(volume) => losses::revive_volume(rows, *volume),
+        Command::AdvanceReencoding(volume, stage) => narrow::advance_reencoding_stage(rows, *volume, *stage),
+        Command::CountReencoded(volume, bytes) => narrow::add_reencoded_bytes(rows, *volume, *bytes),
+        Command::ChangeKind(change) => kinds::change_node_kinds(rows, change),
+        Command::NoteKind(node, reported) => kinds::note_reported_kind(rows, *node, *reported),
+        Command::SetSpan(districts) => span::set_span(rows, *districts),
         Command::TransferDisk { disk, to } => losses::transfer_disk(rows, *disk, *to),
     };
-    outcome::split(outcome)
+    outcome::into_nested_result(outcome)
 }

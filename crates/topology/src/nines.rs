@@ -42,7 +42,7 @@ pub const USUAL: Assumptions = Assumptions {
 
 /// The nines of a volume that is spread evenly over `districts`, with the [`USUAL`] failures.
 #[must_use]
-pub fn of_volume(scheme: ErasureScheme, districts: usize, repair_hours: f64) -> Option<f64> {
+pub fn volume_nines(scheme: ErasureScheme, districts: usize, repair_hours: f64) -> Option<f64> {
     Assumptions { repair_hours, ..USUAL }.nines(scheme, districts)
 }
 
@@ -50,9 +50,10 @@ impl Assumptions {
     /// The nines of a volume. There are none unless each district gets a shard, and a repair takes time and ends.
     #[must_use]
     pub fn nines(&self, scheme: ErasureScheme, districts: usize) -> Option<f64> {
-        let is_possible =
-            (1..=scheme.total()).contains(&districts) && self.repair_hours > 0.0 && self.repair_hours.is_finite();
-        is_possible.then(|| -lost_in_a_year(scheme.data(), scheme.parity(), districts, self).log10())
+        let is_possible = (1..=scheme.total_shards()).contains(&districts)
+            && self.repair_hours > 0.0
+            && self.repair_hours.is_finite();
+        is_possible.then(|| -yearly_loss_rate(scheme.data_shards(), scheme.parity_shards(), districts, self).log10())
     }
 }
 
@@ -68,15 +69,18 @@ struct Part {
 type State = Vec<Part>;
 
 /// How many volumes of one are lost in a year, with `data` and `parity` shards spread evenly over the districts.
-fn lost_in_a_year(data: usize, parity: usize, districts: usize, assumed: &Assumptions) -> f64 {
+fn yearly_loss_rate(data: usize, parity: usize, districts: usize, assumed: &Assumptions) -> f64 {
     let whole: State = (0..districts)
         .map(|at| Part { shards: (data + parity + at) / districts, missing: 0, is_gone: false })
         .collect();
     let mut numbers = BTreeMap::from([(whole.clone(), 0_usize)]);
-    let (mut waiting, mut rates, mut losses) = (VecDeque::from([whole]), Vec::new(), Vec::new());
+    let mut waiting = VecDeque::from([whole]);
+    let mut rates = Vec::new();
+    let mut losses = Vec::new();
     while let Some(state) = waiting.pop_front() {
-        let (mut row, mut loss) = (BTreeMap::new(), 0.0);
-        for (mut next, rate) in steps(&state, assumed) {
+        let mut row = BTreeMap::new();
+        let mut loss = 0.0;
+        for (mut next, rate) in next_states_with_rates(&state, assumed) {
             if next.iter().map(|part| part.missing).sum::<usize>() > parity {
                 loss += rate;
                 continue;
@@ -94,11 +98,11 @@ fn lost_in_a_year(data: usize, parity: usize, districts: usize, assumed: &Assump
         rates.push(row);
         losses.push(loss);
     }
-    shares(&rates).iter().zip(&losses).map(|(share, loss)| share * loss).sum()
+    stationary_distribution(&rates).iter().zip(&losses).map(|(share, loss)| share * loss).sum()
 }
 
 /// What can happen next, with how often it does in a year.
-fn steps(state: &State, assumed: &Assumptions) -> Vec<(State, f64)> {
+fn next_states_with_rates(state: &State, assumed: &Assumptions) -> Vec<(State, f64)> {
     let mut steps = Vec::new();
     for (at, &part) in state.iter().enumerate() {
         let mut step = |part, rate| {
@@ -119,14 +123,14 @@ fn steps(state: &State, assumed: &Assumptions) -> Vec<(State, f64)> {
         if is_gone {
             step(Part { is_gone: false, ..part }, HOURS_OF_A_YEAR / assumed.replace_hours);
         } else {
-            steps.push((without(state, at, assumed), assumed.districts_lost));
+            steps.push((state_after_district_loss(state, at, assumed), assumed.districts_lost));
         }
     }
     steps
 }
 
 /// A district goes, with what it had taken over from others that are gone.
-fn without(state: &State, at: usize, assumed: &Assumptions) -> State {
+fn state_after_district_loss(state: &State, at: usize, assumed: &Assumptions) -> State {
     let gone = state.iter().filter(|part| part.is_gone).count();
     let mut next = state.clone();
     for part in next.iter_mut().filter(|part| part.is_gone) {
@@ -138,7 +142,7 @@ fn without(state: &State, at: usize, assumed: &Assumptions) -> State {
 
 /// Which share of the time a chain spends in each state. States are taken out one after the other, and nothing is ever subtracted
 /// (Grassmann, Taksar and Heyman 1985), so that a share of 10⁻²⁰ is as exact as one of a half.
-fn shares(rates: &[BTreeMap<usize, f64>]) -> Vec<f64> {
+fn stationary_distribution(rates: &[BTreeMap<usize, f64>]) -> Vec<f64> {
     let count = rates.len();
     let mut left: Vec<Vec<f64>> =
         rates.iter().map(|row| (0..count).map(|to| row.get(&to).copied().unwrap_or(0.0)).collect()).collect();
@@ -176,7 +180,7 @@ mod tests {
     /// Two copies have a formula: λ² · 2 · time of repair, where repair is fast.
     #[test]
     fn two_copies_are_lost_as_the_formula_says() {
-        let lost = lost_in_a_year(1, 1, 2, &ASSUMED);
+        let lost = yearly_loss_rate(1, 1, 2, &ASSUMED);
         let formula = 2.0 * 0.02 * 0.02 * 24.0 / HOURS_OF_A_YEAR;
         assert!((lost / formula - 1.0).abs() < 0.001, "{lost} {formula}");
     }
@@ -186,7 +190,7 @@ mod tests {
         for (scheme, districts, hours, nines) in
             [("4+2", 3, 24.0, 5.7), ("4+2", 4, 64.0, 5.5), ("6+3", 3, 64.0, 5.2), ("8+4", 4, 24.0, 7.0)]
         {
-            let found = of_volume(scheme.parse().unwrap(), districts, hours).unwrap();
+            let found = volume_nines(scheme.parse().unwrap(), districts, hours).unwrap();
             assert!((found - nines).abs() < 0.05, "{scheme} over {districts}: {found}");
         }
     }
@@ -194,13 +198,13 @@ mod tests {
     #[test]
     fn an_impossible_volume_has_no_nines() {
         for (districts, hours) in [(0, 24.0), (7, 24.0), (3, 0.0), (3, f64::INFINITY), (3, f64::NAN)] {
-            assert_eq!(of_volume("4+2".parse().unwrap(), districts, hours), None);
+            assert_eq!(volume_nines("4+2".parse().unwrap(), districts, hours), None);
         }
     }
 
     #[test]
     fn more_parity_faster_repair_and_safer_districts_lose_less() {
-        let lost = |data, parity, assumed: &Assumptions| lost_in_a_year(data, parity, 3, assumed);
+        let lost = |data, parity, assumed: &Assumptions| yearly_loss_rate(data, parity, 3, assumed);
         assert!(
             lost(8, 4, &ASSUMED) < lost(6, 3, &ASSUMED) / 100.0 && lost(6, 3, &ASSUMED) < lost(4, 2, &ASSUMED) / 100.0
         );

@@ -8,8 +8,8 @@ use crate::{
     DISKS_PER_NODE_MAX, NODES_MAX,
     command::{Event, NodeUpdate, Registration},
     kinds, moves,
-    outcome::{Outcome, Stop, done},
-    read,
+    outcome::{Outcome, Stop, done_with_events},
+    read::{self, require_unremoved_node},
     row::{DISK_USE, DiskRow, DiskState, NODES, NodeOrDisk, NodeRow, NodeState, REMOVED_DISKS, Slot, UNREACHABLE},
     volumes,
 };
@@ -18,18 +18,22 @@ use crate::{
 const VOTER_COUNTS: [usize; 3] = [1, 3, 5];
 
 pub(crate) fn register(rows: &mut dyn Rows, registration: &Registration) -> Outcome {
-    let node = checked_row(registration)?;
+    let node = validated_row_from_registration(registration)?;
     let others = read::nodes(rows)?;
     if let Some(stored) = others.iter().find(|other| other.id == node.id) {
-        return if is_same_registration(stored, &node) { done(Vec::new()) } else { Err(id_taken(stored).into()) };
+        return if is_same_registration(stored, &node) {
+            done_with_events(Vec::new())
+        } else {
+            Err(id_taken_refusal(stored).into())
+        };
     }
     if others.len() >= NODES_MAX {
         return Err(Refusal::invalid(msg!("node-limit-reached", node = node.id, max = NODES_MAX)).into());
     }
-    refuse_key_of_others(&others, &node)?;
-    refuse_disks_of_others(&others, node.id, &node.disks)?;
+    refuse_peer_key_in_use(&others, &node)?;
+    refuse_disks_of_other_nodes(&others, node.id, &node.disks)?;
     NODES.write(rows, &node.id, &node);
-    done(vec![Event::NodeRegistered {
+    done_with_events(vec![Event::NodeRegistered {
         node: node.id,
         district: node.district,
         peer_key: node.peer_key,
@@ -40,13 +44,13 @@ pub(crate) fn register(rows: &mut dyn Rows, registration: &Registration) -> Outc
 
 /// Gives a node the keys that it has drawn anew. The keys of voters stand in the policy that receipts are judged by.
 pub(crate) fn replace_keys(rows: &mut dyn Rows, registration: &Registration) -> Outcome {
-    let stored = living(rows, registration.id)?;
+    let stored = require_unremoved_node(rows, registration.id)?;
     if stored.voter {
         let message = msg!("voter-key-replacement-refused", node = stored.id);
         let remedy = msg!("hint-run-voter-replace");
         return Err(Refusal::new(Reason::WrongState, Rule::C3, message, remedy).into());
     }
-    let asked = checked_row(registration)?;
+    let asked = validated_row_from_registration(registration)?;
     let node = NodeRow {
         peer_key: asked.peer_key,
         cosigner_vkey: asked.cosigner_vkey,
@@ -54,28 +58,28 @@ pub(crate) fn replace_keys(rows: &mut dyn Rows, registration: &Registration) -> 
         ..stored.clone()
     };
     if node == stored {
-        return done(Vec::new());
+        return done_with_events(Vec::new());
     }
-    refuse_key_of_others(&read::nodes(rows)?, &node)?;
+    refuse_peer_key_in_use(&read::nodes(rows)?, &node)?;
     NODES.write(rows, &node.id, &node);
-    done(vec![Event::KeysReplaced { node: node.id, peer_key: node.peer_key }])
+    done_with_events(vec![Event::KeysReplaced { node: node.id, peer_key: node.peer_key }])
 }
 
 pub(crate) fn update(rows: &mut dyn Rows, update: &NodeUpdate) -> Outcome {
-    let stored = living(rows, update.node)?;
+    let stored = require_unremoved_node(rows, update.node)?;
     let node = NodeRow {
         client_address: update.client_address.clone(),
         peer_address: update.peer_address.clone(),
         labels: update.labels.clone(),
-        disks: by_id(update.disks.clone()),
+        disks: sorted_by_id(update.disks.clone()),
         ..stored.clone()
     };
-    refuse_bad_facts(&node)?;
+    refuse_invalid_node_fields(&node)?;
     if node == stored {
-        return done(Vec::new());
+        return done_with_events(Vec::new());
     }
-    refuse_disks_of_others(&read::nodes(rows)?, node.id, &node.disks)?;
-    refuse_lost_disks(rows, &stored, &node)?;
+    refuse_disks_of_other_nodes(&read::nodes(rows)?, node.id, &node.disks)?;
+    refuse_dropping_used_disks(rows, &stored, &node)?;
     NODES.write(rows, &node.id, &node);
     for gone in stored.disks.iter().filter(|disk| node.disks.iter().all(|kept| kept.id != disk.id)) {
         UNREACHABLE.remove(rows, &NodeOrDisk { node: node.id, disk: Some(gone.id) });
@@ -83,50 +87,50 @@ pub(crate) fn update(rows: &mut dyn Rows, update: &NodeUpdate) -> Outcome {
     }
     let stopped: Vec<DiskId> =
         node.disks.iter().filter(|disk| disk.state != DiskState::InService).map(|disk| disk.id).collect();
-    volumes::close_where(rows, |slot| slot.node == node.id && stopped.contains(&slot.disk))?;
-    moves::end_needless(rows)?;
-    done(vec![Event::NodeUpdated { node: node.id, disks: node.disks }])
+    volumes::close_volumes_with_dead_slot(rows, |slot| slot.node == node.id && stopped.contains(&slot.disk))?;
+    moves::end_needless_moves(rows)?;
+    done_with_events(vec![Event::NodeUpdated { node: node.id, disks: node.disks }])
 }
 
-pub(crate) fn set_state(rows: &mut dyn Rows, id: NodeId, state: NodeState) -> Outcome {
+pub(crate) fn set_node_state(rows: &mut dyn Rows, id: NodeId, state: NodeState) -> Outcome {
     let stored = NODES.read(rows, &id)?.ok_or_else(|| Refusal::not_found(msg!("the-node", node = id)))?;
     if stored.state == state {
-        return done(Vec::new());
+        return done_with_events(Vec::new());
     }
-    refuse_step(&stored, state)?;
+    refuse_invalid_transition(&stored, state)?;
     if matches!(state, NodeState::Drained | NodeState::Removed) {
-        refuse_still_needed(rows, &stored, state)?;
+        refuse_node_still_needed(rows, &stored, state)?;
     }
     let from = stored.state;
     NODES.write(rows, &id, &NodeRow { state, ..stored });
     if state != NodeState::InService {
-        volumes::close_where(rows, |slot| slot.node == id)?;
+        volumes::close_volumes_with_dead_slot(rows, |slot| slot.node == id)?;
     }
     if state == NodeState::Removed {
-        for away in read::all(&UNREACHABLE, rows, &id)? {
+        for away in read::all_rows(&UNREACHABLE, rows, &id)? {
             UNREACHABLE.remove(rows, &away.part);
         }
     }
-    moves::end_needless(rows)?;
-    done(vec![Event::NodeStateChanged { node: id, from, to: state }])
+    moves::end_needless_moves(rows)?;
+    done_with_events(vec![Event::NodeStateChanged { node: id, from, to: state }])
 }
 
 /// Drains a disk, or takes it back into service.
 pub(crate) fn set_disk_state(rows: &mut dyn Rows, id: NodeId, disk: DiskId, state: DiskState) -> Outcome {
-    let mut node = living(rows, id)?;
+    let mut node = require_unremoved_node(rows, id)?;
     let Some(row) = node.disks.iter_mut().find(|row| row.id == disk) else {
         return Err(Refusal::not_found(msg!("the-node-disk", disk = disk.short(), node = id)).into());
     };
     if row.state == state {
-        return done(Vec::new());
+        return done_with_events(Vec::new());
     }
     row.state = state;
     NODES.write(rows, &id, &node);
     if state != DiskState::InService {
-        volumes::close_where(rows, |slot| slot.disk == disk)?;
+        volumes::close_volumes_with_dead_slot(rows, |slot| slot.disk == disk)?;
     }
-    moves::end_needless(rows)?;
-    done(vec![Event::DiskStateChanged { node: id, disk, state }])
+    moves::end_needless_moves(rows)?;
+    done_with_events(vec![Event::DiskStateChanged { node: id, disk, state }])
 }
 
 pub(crate) fn set_voters(rows: &mut dyn Rows, voters: &[NodeId]) -> Outcome {
@@ -139,8 +143,8 @@ pub(crate) fn set_voters(rows: &mut dyn Rows, voters: &[NodeId]) -> Outcome {
     for id in &wanted {
         let node = nodes.iter().find(|node| node.id == *id);
         let node = node.ok_or_else(|| Refusal::not_found(msg!("the-node", node = id)))?;
-        if !node.kind.serves() {
-            return Err(kinds::cannot_vote(*id).into());
+        if !node.kind.serves_catalogue() {
+            return Err(kinds::cannot_vote_refusal(*id).into());
         }
         if node.state != NodeState::InService {
             let message = msg!("node-state-prevents-voting", node = id, state = Message::term(node.state));
@@ -152,7 +156,7 @@ pub(crate) fn set_voters(rows: &mut dyn Rows, voters: &[NodeId]) -> Outcome {
     let from: Vec<NodeId> = nodes.iter().filter(|node| node.voter).map(|node| node.id).collect();
     let to: Vec<NodeId> = wanted.iter().copied().collect();
     if from == to {
-        return done(Vec::new());
+        return done_with_events(Vec::new());
     }
     for node in nodes {
         let voter = wanted.contains(&node.id);
@@ -160,10 +164,10 @@ pub(crate) fn set_voters(rows: &mut dyn Rows, voters: &[NodeId]) -> Outcome {
             NODES.write(rows, &node.id, &NodeRow { voter, ..node.clone() });
         }
     }
-    done(vec![Event::VoterSetChanged { from, to }])
+    done_with_events(vec![Event::VoterSetChanged { from, to }])
 }
 
-fn checked_row(registration: &Registration) -> Result<NodeRow, Refusal> {
+fn validated_row_from_registration(registration: &Registration) -> Result<NodeRow, Refusal> {
     let node = NodeRow {
         id: registration.id,
         district: registration.district.clone(),
@@ -172,7 +176,9 @@ fn checked_row(registration: &Registration) -> Result<NodeRow, Refusal> {
         peer_address: registration.peer_address.clone(),
         peer_key: registration.peer_key,
         labels: registration.labels.clone(),
-        disks: by_id(registration.disks.iter().map(|id| DiskRow { id: *id, state: DiskState::InService }).collect()),
+        disks: sorted_by_id(
+            registration.disks.iter().map(|id| DiskRow { id: *id, state: DiskState::InService }).collect(),
+        ),
         voter: false,
         cosigner_vkey: registration.cosigner_vkey.clone(),
         clock_vkey: registration.clock_vkey.clone(),
@@ -181,9 +187,9 @@ fn checked_row(registration: &Registration) -> Result<NodeRow, Refusal> {
     if node.id == NodeId(0) {
         return Err(Refusal::invalid(msg!("node-id-zero")));
     }
-    refuse_bad_key("cosigner", &node.cosigner_vkey)?;
-    refuse_bad_key("clock", &node.clock_vkey)?;
-    refuse_bad_facts(&node)?;
+    refuse_malformed_verifier_key("cosigner", &node.cosigner_vkey)?;
+    refuse_malformed_verifier_key("clock", &node.clock_vkey)?;
+    refuse_invalid_node_fields(&node)?;
     Ok(node)
 }
 
@@ -196,21 +202,12 @@ fn is_same_registration(stored: &NodeRow, asked: &NodeRow) -> bool {
 }
 
 /// One order for the same disks, whatever order they were named in.
-fn by_id(mut disks: Vec<DiskRow>) -> Vec<DiskRow> {
+fn sorted_by_id(mut disks: Vec<DiskRow>) -> Vec<DiskRow> {
     disks.sort_by_key(|disk| disk.id);
     disks
 }
 
-pub(crate) fn living(rows: &dyn Rows, id: NodeId) -> Result<NodeRow, Stop> {
-    let node = NODES.read(rows, &id)?.ok_or_else(|| Refusal::not_found(msg!("the-node", node = id)))?;
-    if node.state == NodeState::Removed {
-        let message = msg!("node-permanently-removed", node = id);
-        return Err(Refusal::new(Reason::WrongState, Cite::NONE, message, msg!("hint-reregister-with-new-id")).into());
-    }
-    Ok(node)
-}
-
-fn id_taken(stored: &NodeRow) -> Refusal {
+fn id_taken_refusal(stored: &NodeRow) -> Refusal {
     Refusal::new(
         Reason::AlreadyExists,
         Cite::NONE,
@@ -219,7 +216,7 @@ fn id_taken(stored: &NodeRow) -> Refusal {
     )
 }
 
-fn refuse_step(stored: &NodeRow, to: NodeState) -> Result<(), Refusal> {
+fn refuse_invalid_transition(stored: &NodeRow, to: NodeState) -> Result<(), Refusal> {
     let allowed = match (stored.state, to) {
         (NodeState::InService, NodeState::Draining)
         | (NodeState::Draining, NodeState::InService | NodeState::Drained)
@@ -247,29 +244,29 @@ fn refuse_step(stored: &NodeRow, to: NodeState) -> Result<(), Refusal> {
     Err(Refusal::new(Reason::WrongState, Cite::NONE, message, remedy))
 }
 
-fn refuse_still_needed(rows: &dyn Rows, node: &NodeRow, to: NodeState) -> Result<(), Stop> {
+fn refuse_node_still_needed(rows: &dyn Rows, node: &NodeRow, to: NodeState) -> Result<(), Stop> {
     if node.voter {
         let message = msg!("voter-state-change-refused", node = node.id, new_state = Message::term(to));
         return Err(Refusal::new(Reason::WrongState, Cite::NONE, message, msg!("hint-promote-another-voter")).into());
     }
-    let carried: u64 = read::all(&DISK_USE, rows, &node.id)?.iter().map(|disk| disk.volumes).sum();
+    let carried: u64 = read::all_rows(&DISK_USE, rows, &node.id)?.iter().map(|disk| disk.volumes).sum();
     if carried > 0 {
         let message = msg!("node-still-holds-slots", node = node.id, count = carried);
         return Err(Refusal::new(Reason::WrongState, Cite::NONE, message, msg!("hint-await-slot-moves")).into());
     }
     let is_lost = UNREACHABLE.read(rows, &NodeOrDisk { node: node.id, disk: None })?.is_some_and(|away| away.lost);
-    if !is_lost && moves::still_asked(rows)?.iter().any(|place| place.node == node.id) {
-        return Err(still_looked_through(node.id).into());
+    if !is_lost && moves::source_slots_still_needed(rows)?.iter().any(|place| place.node == node.id) {
+        return Err(moves_unverified_refusal(node.id).into());
     }
     Ok(())
 }
 
-fn still_looked_through(node: NodeId) -> Refusal {
+fn moves_unverified_refusal(node: NodeId) -> Refusal {
     let message = msg!("node-moved-slots-unverified", node);
     Refusal::new(Reason::WrongState, Cite::NONE, message, msg!("hint-see-cluster-repair"))
 }
 
-fn refuse_key_of_others(nodes: &[NodeRow], node: &NodeRow) -> Result<(), Refusal> {
+fn refuse_peer_key_in_use(nodes: &[NodeRow], node: &NodeRow) -> Result<(), Refusal> {
     match nodes.iter().find(|other| other.id != node.id && other.peer_key == node.peer_key) {
         None => Ok(()),
         Some(other) => {
@@ -279,7 +276,7 @@ fn refuse_key_of_others(nodes: &[NodeRow], node: &NodeRow) -> Result<(), Refusal
     }
 }
 
-fn refuse_disks_of_others(nodes: &[NodeRow], id: NodeId, disks: &[DiskRow]) -> Result<(), Refusal> {
+fn refuse_disks_of_other_nodes(nodes: &[NodeRow], id: NodeId, disks: &[DiskRow]) -> Result<(), Refusal> {
     let owners: BTreeMap<DiskId, NodeId> = nodes
         .iter()
         .filter(|node| node.id != id)
@@ -296,7 +293,7 @@ fn refuse_disks_of_others(nodes: &[NodeRow], id: NodeId, disks: &[DiskRow]) -> R
     }
 }
 
-fn refuse_lost_disks(rows: &dyn Rows, stored: &NodeRow, node: &NodeRow) -> Result<(), Stop> {
+fn refuse_dropping_used_disks(rows: &dyn Rows, stored: &NodeRow, node: &NodeRow) -> Result<(), Stop> {
     for disk in &stored.disks {
         let kept = node.disks.iter().any(|other| other.id == disk.id);
         if let (false, Some(carried)) = (kept, DISK_USE.read(rows, &(node.id, disk.id))?) {
@@ -305,16 +302,19 @@ fn refuse_lost_disks(rows: &dyn Rows, stored: &NodeRow, node: &NodeRow) -> Resul
             return Err(Refusal::new(Reason::WrongState, Cite::NONE, message, msg!("hint-drain-disk-first")).into());
         }
         let place = Slot { node: node.id, disk: disk.id };
-        if !kept && moves::still_asked(rows)?.contains(&place) && moves::Availability::read(rows)?.is_alive(&place) {
-            return Err(still_looked_through(node.id).into());
+        if !kept
+            && moves::source_slots_still_needed(rows)?.contains(&place)
+            && moves::Availability::read(rows)?.is_slot_alive(&place)
+        {
+            return Err(moves_unverified_refusal(node.id).into());
         }
     }
     Ok(())
 }
 
-fn refuse_bad_facts(node: &NodeRow) -> Result<(), Refusal> {
+fn refuse_invalid_node_fields(node: &NodeRow) -> Result<(), Refusal> {
     for address in [&node.client_address, &node.peer_address] {
-        if !is_address(address) {
+        if !is_host_and_port(address) {
             return Err(Refusal::invalid(msg!("node-address-invalid", address = Message::quoted(address))));
         }
     }
@@ -335,7 +335,7 @@ fn refuse_bad_facts(node: &NodeRow) -> Result<(), Refusal> {
     }
 }
 
-fn refuse_bad_key(what: &str, vkey: &str) -> Result<(), Refusal> {
+fn refuse_malformed_verifier_key(what: &str, vkey: &str) -> Result<(), Refusal> {
     // The edge parses it; here it only must not be able to break a line of a policy file.
     let odd = vkey.is_empty()
         || vkey.len() > limits::TEXT_BYTES_MAX
@@ -343,7 +343,7 @@ fn refuse_bad_key(what: &str, vkey: &str) -> Result<(), Refusal> {
     if odd { Err(Refusal::invalid(msg!("node-verifier-key-invalid", kind = what))) } else { Ok(()) }
 }
 
-fn is_address(text: &str) -> bool {
+fn is_host_and_port(text: &str) -> bool {
     let Some((host, port)) = text.rsplit_once(':') else { return false };
     !host.is_empty()
         && text.len() <= 2 * limits::NAME_BYTES_MAX

@@ -26,7 +26,7 @@ impl From<RowError> for Stop {
 
 pub(crate) type Outcome = Result<Applied, Stop>;
 
-pub(crate) fn split(outcome: Outcome) -> Result<Result<Applied, Refusal>, RowError> {
+pub(crate) fn into_nested_result(outcome: Outcome) -> Result<Result<Applied, Refusal>, RowError> {
     match outcome {
         Ok(applied) => Ok(Ok(applied)),
         Err(Stop::Refused(refusal)) => Ok(Err(refusal)),
@@ -34,10 +34,10 @@ pub(crate) fn split(outcome: Outcome) -> Result<Result<Applied, Refusal>, RowErr
     }
 }
 
-pub(crate) fn done(events: Vec<Event>) -> Outcome {
+pub(crate) fn done_with_events(events: Vec<Event>) -> Outcome {
     Ok(Applied { answer: Answer::Done, events })
 }
 
-pub(crate) fn answered(answer: Answer) -> Outcome {
+pub(crate) fn done_with_answer(answer: Answer) -> Outcome {
     Ok(Applied { answer, events: Vec::new() })
 }

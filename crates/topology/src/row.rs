@@ -2,13 +2,14 @@
 
 use std::{collections::BTreeMap, fmt};
 
+use minicbor::{Decode, Encode};
 use strongroom_types::{
     ChunkIndex, DiskId, DistrictName, ErasureScheme, ItemId, KeyHash, Message, NodeId, PlacementEpoch, RecordSeq,
     ShardIndex, ToMessage, UnixMillis, VolumeId, msg, named,
     rows::{Key, Table},
 };
 
-use crate::{durability::DurabilityPolicy, kinds::NodeKind, name::ClassName};
+use crate::{durability::DurabilityPolicy, name::ClassName, node_kind::NodeKind};
 
 /// Every node that was ever registered.
 pub(crate) const NODES: Table<NodeId, NodeRow> = Table::new(100, "nodes");
@@ -153,8 +154,8 @@ pub struct ClassRow {
 
 impl ClassRow {
     /// The slots of one volume that a district with so many nodes may hold.
-    pub(crate) fn room(&self, nodes: usize) -> usize {
-        self.promise.room(self.widest, nodes)
+    pub(crate) fn max_slots_per_district(&self, nodes: usize) -> usize {
+        self.promise.max_slots_per_district(self.widest, nodes)
     }
 }
 
@@ -233,12 +234,12 @@ impl VolumeRow {
     /// that the slot returned to.
     #[must_use]
     pub fn shard_epoch(&self, slot: ShardIndex, written: PlacementEpoch) -> PlacementEpoch {
-        self.since(slot).max(written)
+        self.slot_placement_epoch(slot).max(written)
     }
 
     /// Since which placement epoch a slot is where it is.
     #[must_use]
-    pub fn since(&self, slot: ShardIndex) -> PlacementEpoch {
+    pub fn slot_placement_epoch(&self, slot: ShardIndex) -> PlacementEpoch {
         self.since.get(usize::from(slot.0)).copied().unwrap_or(PlacementEpoch(0))
     }
 
@@ -253,13 +254,13 @@ impl VolumeRow {
     /// Bytes that each slot carries, but for padding and headers.
     #[must_use]
     pub fn slot_bytes(&self) -> u64 {
-        let data = u64::try_from(self.scheme.data()).expect("at most 16");
+        let data = u64::try_from(self.scheme.data_shards()).expect("at most 16");
         self.user_bytes.div_ceil(data)
     }
 
     /// The slot on this node, if there is one.
     #[must_use]
-    pub fn slot_on(&self, node: NodeId) -> Option<ShardIndex> {
+    pub fn slot_on_node(&self, node: NodeId) -> Option<ShardIndex> {
         let position = self.slots.iter().position(|slot| slot.node == node)?;
         Some(ShardIndex(u8::try_from(position).expect("at most 20 slots")))
     }
@@ -278,7 +279,7 @@ pub struct NodeOrDisk {
 impl NodeOrDisk {
     /// Whether a slot is on it.
     #[must_use]
-    pub fn has(&self, slot: &Slot) -> bool {
+    pub fn contains_slot(&self, slot: &Slot) -> bool {
         slot.node == self.node && self.disk.is_none_or(|disk| disk == slot.disk)
     }
 }
@@ -385,7 +386,7 @@ pub struct RebalanceRow {
 impl RebalanceRow {
     /// Whether it rests at this committed time.
     #[must_use]
-    pub fn rests(&self, now: UnixMillis) -> bool {
+    pub fn is_paused(&self, now: UnixMillis) -> bool {
         self.rests_until.is_some_and(|until| until > now)
     }
 }
@@ -622,4 +623,15 @@ impl Key for RepairKey {
         self.item.write_to(bytes);
         self.chunk.write_to(bytes);
     }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Stage {
+    #[n(0)]
+    Leaving,
+    /// No manifest has named it since this time.
+    #[n(1)]
+    Retired(#[n(0)] UnixMillis),
+    #[n(2)]
+    Released,
 }

@@ -8,12 +8,12 @@ use strongroom_types::{
 
 use crate::{
     command::{Event, ScrubReport},
-    outcome::{Outcome, done},
+    outcome::{Outcome, done_with_events},
     read,
     row::{FinishedScrub, NODES, SCRUBS, ScrubCounts, ScrubPosition, ScrubRow},
 };
 
-pub(crate) fn note(rows: &mut dyn Rows, report: &ScrubReport) -> Outcome {
+pub(crate) fn apply_report(rows: &mut dyn Rows, report: &ScrubReport) -> Outcome {
     let node = NODES.read(rows, &report.node)?;
     let has_it = node.is_some_and(|node| node.disks.iter().any(|disk| disk.id == report.disk));
     if !has_it {
@@ -21,7 +21,7 @@ pub(crate) fn note(rows: &mut dyn Rows, report: &ScrubReport) -> Outcome {
     }
     let before = SCRUBS.read(rows, &report.disk)?;
     let row = match (report.place, before) {
-        (None, before) => begun(report, before.and_then(|before| before.finished)),
+        (None, before) => new_pass_row(report, before.and_then(|before| before.finished)),
         (Some(place), Some(before)) if before.place != ScrubPosition::Done => ScrubRow {
             node: report.node,
             seen_at: report.seen_at,
@@ -35,17 +35,17 @@ pub(crate) fn note(rows: &mut dyn Rows, report: &ScrubReport) -> Outcome {
             },
             ..before
         },
-        (Some(ScrubPosition::Done), Some(_)) => return done(Vec::new()),
+        (Some(ScrubPosition::Done), Some(_)) => return done_with_events(Vec::new()),
         (Some(_), _) => {
             let message = msg!("disk-scrub-not-running", disk = report.disk.short());
             return Err(Refusal::new(Reason::WrongState, Cite::NONE, message, msg!("hint-start-scrub")).into());
         }
     };
     SCRUBS.write(rows, &report.disk, &row);
-    done(if row.place == ScrubPosition::Done { vec![Event::ScrubFinished(row)] } else { Vec::new() })
+    done_with_events(if row.place == ScrubPosition::Done { vec![Event::ScrubFinished(row)] } else { Vec::new() })
 }
 
-fn begun(report: &ScrubReport, finished: Option<FinishedScrub>) -> ScrubRow {
+fn new_pass_row(report: &ScrubReport, finished: Option<FinishedScrub>) -> ScrubRow {
     ScrubRow {
         disk: report.disk,
         node: report.node,
@@ -61,11 +61,11 @@ fn begun(report: &ScrubReport, finished: Option<FinishedScrub>) -> ScrubRow {
 }
 
 /// How far a disk is; none where it was never looked through.
-pub fn of_disk(rows: &dyn Rows, disk: DiskId) -> Result<Option<ScrubRow>, RowError> {
+pub fn progress_of_disk(rows: &dyn Rows, disk: DiskId) -> Result<Option<ScrubRow>, RowError> {
     SCRUBS.read(rows, &disk)
 }
 
 /// How far every disk is, by disk.
-pub fn all(rows: &dyn Rows) -> Result<Vec<ScrubRow>, RowError> {
-    read::all(&SCRUBS, rows, &())
+pub fn progress_of_all_disks(rows: &dyn Rows) -> Result<Vec<ScrubRow>, RowError> {
+    read::all_rows(&SCRUBS, rows, &())
 }

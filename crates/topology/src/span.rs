@@ -11,8 +11,8 @@ use strongroom_types::{
 use crate::{
     ClassName, DurabilityPolicy, PlanMoves,
     moves::Availability,
-    outcome::{Outcome, done},
-    place::Candidates,
+    outcome::{Outcome, done_with_events},
+    place::{Candidates, pick_districts},
     read,
     row::{CloseReason, META, MetaRow},
     volumes,
@@ -28,28 +28,36 @@ pub struct Layout {
 }
 
 /// The span that operators chose.
-pub fn read(rows: &dyn Rows) -> Result<Option<u32>, RowError> {
+pub fn read_span(rows: &dyn Rows) -> Result<Option<u32>, RowError> {
     Ok(META.read(rows, &())?.and_then(|meta| meta.span))
 }
 
 /// The layout of each class that can be written.
-pub fn layouts(rows: &dyn Rows) -> Result<Vec<Layout>, RowError> {
-    let (standing, span) = (Availability::read(rows)?, read(rows)?.unwrap_or(u32::MAX));
-    let avoided = standing.avoided(&PlanMoves::default());
-    let candidates = Candidates::among(standing.nodes(), avoided.all());
+pub fn class_layouts(rows: &dyn Rows) -> Result<Vec<Layout>, RowError> {
+    let standing = Availability::read(rows)?;
+    let span = read_span(rows)?.unwrap_or(u32::MAX);
+    let avoided = standing.avoided_places(&PlanMoves::default());
+    let candidates = Candidates::from_usable_nodes(standing.nodes(), avoided.as_avoid());
     let layouts = read::classes(rows)?.into_iter().filter_map(|class| {
-        let scheme = candidates.widest(&class)?;
-        let rooms: Vec<_> = candidates.by_district().values().map(|nodes| class.room(nodes.len())).collect();
-        Some(Layout { class: class.name, scheme, districts: pick(&rooms, 0, span, scheme.total()).len() })
+        let scheme = candidates.widest_scheme(&class)?;
+        let rooms: Vec<_> =
+            candidates.nodes_by_district().values().map(|nodes| class.max_slots_per_district(nodes.len())).collect();
+        Some(Layout {
+            class: class.name,
+            scheme,
+            districts: pick_districts(&rooms, 0, span, scheme.total_shards()).len(),
+        })
     });
     Ok(layouts.collect())
 }
 
-pub(crate) fn set(rows: &mut dyn Rows, span: Option<u32>) -> Outcome {
+pub(crate) fn set_span(rows: &mut dyn Rows, span: Option<u32>) -> Outcome {
     for class in read::classes(rows)? {
         let min = match class.promise {
             DurabilityPolicy::SurviveNode => 1,
-            DurabilityPolicy::SurviveDistrict => class.widest.total().div_ceil(class.widest.parity().max(1)),
+            DurabilityPolicy::SurviveDistrict => {
+                class.widest.total_shards().div_ceil(class.widest.parity_shards().max(1))
+            }
         };
         if span.is_some_and(|span| (span as usize) < min) {
             let durability = Message::term(class.promise);
@@ -61,30 +69,8 @@ pub(crate) fn set(rows: &mut dyn Rows, span: Option<u32>) -> Outcome {
     if meta.span != span {
         META.write(rows, &(), &MetaRow { span, ..meta });
         for volume in read::open_volumes_of_all_classes(rows)? {
-            volumes::close_row(rows, volume, CloseReason::Superseded)?;
+            volumes::mark_volume_closed(rows, volume, CloseReason::Superseded)?;
         }
     }
-    done(Vec::new())
-}
-
-/// The indexes of `span` districts that hold `slots` between them, or of as few more as it takes. `rooms` has the slots
-/// that each district can hold, the preferred one first. The first `required` are taken in any case.
-pub(crate) fn pick(rooms: &[usize], required: usize, span: u32, slots: usize) -> Vec<usize> {
-    // Whether these districts hold the slots, if the largest of those after them bring their number to `count`.
-    let suffice = |picked: &[usize], count: usize| {
-        let mut later = rooms[picked.last().map_or(0, |last| last + 1)..].to_vec();
-        later.sort_unstable();
-        let largest = later.into_iter().rev().take(count.saturating_sub(picked.len()));
-        picked.iter().map(|index| rooms[*index]).chain(largest).sum::<usize>() >= slots
-    };
-    let mut picked: Vec<_> = (0..required).collect();
-    let most = rooms.len().min(slots);
-    let count = (span as usize..most).find(|count| suffice(&picked, *count)).unwrap_or(most);
-    for index in required..rooms.len() {
-        picked.push(index);
-        if picked.len() > count || !suffice(&picked, count) {
-            picked.pop();
-        }
-    }
-    picked
+    done_with_events(Vec::new())
 }

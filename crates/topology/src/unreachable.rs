@@ -18,11 +18,13 @@ use strongroom_types::{
 use crate::{
     command::{Event, NodeReturn, Reachability, ReachabilityNote},
     moves,
-    outcome::{Outcome, Stop, done},
+    outcome::{Outcome, Stop, done_with_events},
     read,
     row::{NODES, NodeOrDisk, NodeState, Slot, UNREACHABLE, UnreachableRow},
     volumes,
 };
+
+pub use crate::read::unreachable_nodes_and_disks;
 
 /// How long a node or disk may be away before it counts as lost, where ops say nothing else.
 pub const LOST_AFTER_MS: i64 = 30 * 60 * 1000;
@@ -39,7 +41,7 @@ pub(crate) struct Lost {
 impl Lost {
     pub(crate) fn read(rows: &dyn Rows) -> Result<Self, RowError> {
         let mut lost = Self::default();
-        for row in read::all(&UNREACHABLE, rows, &())?.into_iter().filter(|row: &UnreachableRow| row.lost) {
+        for row in read::all_rows(&UNREACHABLE, rows, &())?.into_iter().filter(|row: &UnreachableRow| row.lost) {
             match row.part.disk {
                 Some(disk) => lost.disks.insert(disk),
                 None => lost.nodes.insert(row.part.node),
@@ -48,7 +50,7 @@ impl Lost {
         Ok(lost)
     }
 
-    pub(crate) fn has(&self, slot: &Slot) -> bool {
+    pub(crate) fn contains_slot(&self, slot: &Slot) -> bool {
         self.nodes.contains(&slot.node) || self.disks.contains(&slot.disk)
     }
 }
@@ -56,26 +58,26 @@ impl Lost {
 impl UnreachableRow {
     /// Whether it is not lost yet, and no operator has set when it will be.
     #[must_use]
-    pub fn is_counting_down(&self) -> bool {
+    pub fn is_on_default_countdown(&self) -> bool {
         !self.lost && self.lost_at == self.since.plus_ms(LOST_AFTER_MS)
     }
 }
 
-pub(crate) fn note(rows: &mut dyn Rows, note: &ReachabilityNote) -> Outcome {
-    refuse_unknown(rows, &note.part)?;
+pub(crate) fn note_reachability(rows: &mut dyn Rows, note: &ReachabilityNote) -> Outcome {
+    refuse_unknown_node_or_disk(rows, &note.part)?;
     let known = UNREACHABLE.read(rows, &note.part)?;
     let away = match (note.says, known) {
-        (Reachability::Back, None) => return done(Vec::new()),
+        (Reachability::Back, None) => return done_with_events(Vec::new()),
         (Reachability::Back, Some(_)) if note.part.disk.is_none() => {
-            return note_return(rows, &NodeReturn { node: note.part.node, without: Vec::new() });
+            return note_node_return(rows, &NodeReturn { node: note.part.node, without: Vec::new() });
         }
         (Reachability::Back, Some(away)) => {
             UNREACHABLE.remove(rows, &note.part);
             if !away.lost {
-                return done(Vec::new());
+                return done_with_events(Vec::new());
             }
-            moves::end_needless(rows)?;
-            return done(vec![Event::PartBack { part: note.part }]);
+            moves::end_needless_moves(rows)?;
+            return done_with_events(vec![Event::PartBack { part: note.part }]);
         }
         (Reachability::Silent, None) => {
             UnreachableRow { part: note.part, since: note.at, lost_at: note.at.plus_ms(LOST_AFTER_MS), lost: false }
@@ -91,26 +93,26 @@ pub(crate) fn note(rows: &mut dyn Rows, note: &ReachabilityNote) -> Outcome {
         }
     };
     if known == Some(away) {
-        return done(Vec::new());
+        return done_with_events(Vec::new());
     }
     UNREACHABLE.write(rows, &note.part, &away);
     let was_lost = known.is_some_and(|known| known.lost);
     if was_lost && !away.lost {
-        moves::end_needless(rows)?;
+        moves::end_needless_moves(rows)?;
     }
     if was_lost || !away.lost {
-        return done(Vec::new());
+        return done_with_events(Vec::new());
     }
-    volumes::close_where(rows, |slot| note.part.has(slot))?;
-    moves::end_needless(rows)?;
-    done(vec![Event::PartLost { part: note.part, since: away.since }])
+    volumes::close_volumes_with_dead_slot(rows, |slot| note.part.contains_slot(slot))?;
+    moves::end_needless_moves(rows)?;
+    done_with_events(vec![Event::PartLost { part: note.part, since: away.since }])
 }
 
 /// A node answers again, without some of its disks. They have been away for as long as it was: what is made anew of a lost one goes on.
-pub(crate) fn note_return(rows: &mut dyn Rows, note: &NodeReturn) -> Outcome {
+pub(crate) fn note_node_return(rows: &mut dyn Rows, note: &NodeReturn) -> Outcome {
     let part = NodeOrDisk { node: note.node, disk: None };
-    refuse_unknown(rows, &part)?;
-    let Some(away) = UNREACHABLE.read(rows, &part)? else { return done(Vec::new()) };
+    refuse_unknown_node_or_disk(rows, &part)?;
+    let Some(away) = UNREACHABLE.read(rows, &part)? else { return done_with_events(Vec::new()) };
     let disks = NODES.read(rows, &note.node)?.map_or_else(Vec::new, |row| row.disks);
     let mut events = Vec::new();
     for disk in disks.iter().map(|row| row.id).filter(|disk| note.without.contains(disk)) {
@@ -125,24 +127,19 @@ pub(crate) fn note_return(rows: &mut dyn Rows, note: &NodeReturn) -> Outcome {
     }
     UNREACHABLE.remove(rows, &part);
     if away.lost {
-        moves::end_needless(rows)?;
+        moves::end_needless_moves(rows)?;
         events.push(Event::PartBack { part });
     }
-    done(events)
-}
-
-/// Nodes and disks that do not answer, by node.
-pub fn away(rows: &dyn Rows) -> Result<Vec<UnreachableRow>, RowError> {
-    read::all(&UNREACHABLE, rows, &())
+    done_with_events(events)
 }
 
 /// Whether a word of a node's silence would change anything at this instant.
 #[must_use]
-pub fn is_news(known: Option<&UnreachableRow>, at: UnixMillis) -> bool {
+pub fn would_silence_change_state(known: Option<&UnreachableRow>, at: UnixMillis) -> bool {
     known.is_none_or(|away| !away.lost && at >= away.lost_at)
 }
 
-fn refuse_unknown(rows: &dyn Rows, part: &NodeOrDisk) -> Result<(), Stop> {
+fn refuse_unknown_node_or_disk(rows: &dyn Rows, part: &NodeOrDisk) -> Result<(), Stop> {
     let node = NODES.read(rows, &part.node)?.filter(|node| node.state != NodeState::Removed);
     let node = node.ok_or_else(|| Refusal::not_found(msg!("the-node", node = part.node)))?;
     match part.disk {

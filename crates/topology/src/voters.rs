@@ -9,25 +9,25 @@ use strongroom_types::NodeId;
 
 use strongroom_types::rows::{RowError, Rows};
 
+use crate::read;
 use crate::row::{NodeRow, NodeState};
-use crate::{read, unreachable};
 
 /// The voters, and the other catalogue nodes that are not lost.
-pub fn candidates(rows: &dyn Rows) -> Result<Vec<NodeRow>, RowError> {
-    let lost = lost(rows)?;
+pub fn voter_candidates(rows: &dyn Rows) -> Result<Vec<NodeRow>, RowError> {
+    let lost = lost_nodes(rows)?;
     Ok(read::catalogue_nodes(rows)?.into_iter().filter(|node| node.voter || !lost.contains(&node.id)).collect())
 }
 
 /// The nodes that count as lost.
-pub(crate) fn lost(rows: &dyn Rows) -> Result<BTreeSet<NodeId>, RowError> {
-    let away = unreachable::away(rows)?;
+pub(crate) fn lost_nodes(rows: &dyn Rows) -> Result<BTreeSet<NodeId>, RowError> {
+    let away = read::unreachable_nodes_and_disks(rows)?;
     Ok(away.iter().filter(|row| row.lost && row.part.disk.is_none()).map(|row| row.part.node).collect())
 }
 
 /// So many voters, as far as there are nodes for it: those of now with others, or without some. Those that are `ready`, because they
 /// answer and hold what a voter holds, come first and stay longest among equals.
 #[must_use]
-pub fn chosen(nodes: &[NodeRow], count: usize, ready: &BTreeSet<NodeId>) -> Vec<NodeId> {
+pub fn choose_voters(nodes: &[NodeRow], count: usize, ready: &BTreeSet<NodeId>) -> Vec<NodeId> {
     let in_service = |node: &&NodeRow| node.state == NodeState::InService;
     let (mut voters, mut others): (Vec<_>, Vec<_>) =
         nodes.iter().filter(|node| node.voter || in_service(node)).partition(|node| node.voter);
@@ -96,7 +96,8 @@ mod tests {
             (&[2, 2], &[1, 2, 3], &[], 5, &[1, 2, 3, 4]),
         ] {
             let ready = ready.iter().copied().map(NodeId).collect();
-            let chosen: Vec<_> = chosen(&nodes(districts, voters), count, &ready).iter().map(|node| node.0).collect();
+            let chosen: Vec<_> =
+                choose_voters(&nodes(districts, voters), count, &ready).iter().map(|node| node.0).collect();
             assert_eq!(chosen, expected, "{districts:?}, {voters:?}");
         }
     }

@@ -45,13 +45,13 @@ impl ArchiveSettings {
 
     /// Whether the address is `https://BUCKET.HOST#PREFIX`, which rules version 4 refuses.
     #[must_use]
-    pub fn has_marked_prefix(&self) -> bool {
+    pub fn has_hash_mark_prefix(&self) -> bool {
         self.is_bucket() && self.place.contains('#')
     }
 
     /// Warnings for people who rely on it.
     #[must_use]
-    pub fn cautions(&self) -> Vec<crate::Message> {
+    pub fn warnings(&self) -> Vec<crate::Message> {
         let plain = self.place.starts_with("http://").then(|| msg!("archive-without-tls"));
         let fixed = self.bucket_retention_ms.map(|ms| msg!("archive-fixed-retention", days = ms / DAY_MS));
         plain.into_iter().chain(fixed).collect()
@@ -59,45 +59,48 @@ impl ArchiveSettings {
 
     /// Whether this node reaches it.
     #[must_use]
-    pub fn is_for(&self, node: NodeId) -> bool {
+    pub fn is_reachable_by_node(&self, node: NodeId) -> bool {
         self.nodes.is_empty() || self.nodes.contains(&node)
     }
 
     /// The name must fit a metric's label.
     pub fn check_name(name: &str) -> Result<(), Refusal> {
         let is_plain = name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-');
-        require(
+        require_or_refuse(
             is_plain && (1..=NAME_BYTES_MAX).contains(&name.len()),
             msg!("archive-name-invalid", max = NAME_BYTES_MAX),
         )
     }
 
     /// A trial cluster may have times of seconds.
-    pub fn check(&self, is_trial: bool) -> Result<(), Refusal> {
+    pub fn validate(&self, is_trial: bool) -> Result<(), Refusal> {
         let is_text = |text: &str| text.len() <= PLACE_BYTES_MAX && !text.contains(char::is_control);
         let is_path = |text: &str| is_text(text) && text.starts_with('/');
         if self.is_bucket() {
             // The address stands in records, so it holds no password.
             let is_plain = self.place.bytes().all(|byte| byte.is_ascii_graphic() && !b"@?%".contains(&byte));
-            require(is_plain && is_text(&self.place), msg!("archive-place-invalid"))?;
-            require(is_path(&self.credentials), msg!("archive-credentials-needed"))?;
-            require(Self::check_name(&self.region).is_ok(), msg!("archive-region-invalid"))?;
+            require_or_refuse(is_plain && is_text(&self.place), msg!("archive-place-invalid"))?;
+            require_or_refuse(is_path(&self.credentials), msg!("archive-credentials-needed"))?;
+            require_or_refuse(Self::check_name(&self.region).is_ok(), msg!("archive-region-invalid"))?;
         } else {
             let is_alone = self.credentials.is_empty() && self.region.is_empty();
-            require(is_path(&self.place) && is_alone, msg!("archive-place-invalid"))?;
+            require_or_refuse(is_path(&self.place) && is_alone, msg!("archive-place-invalid"))?;
         }
         let (lock_min, every_min) = if is_trial { (1000, 1000) } else { (DAY_MS, 60_000) };
         let are_times = (lock_min..=366 * DAY_MS).contains(&self.key_lock_ms)
             && (every_min.max(self.key_lock_ms / HEADS_MAX)..=self.key_lock_ms / 8).contains(&self.every_ms);
-        require(are_times, msg!("archive-times-invalid"))?;
+        require_or_refuse(are_times, msg!("archive-times-invalid"))?;
         let fits =
             |kept_ms: i64| self.is_bucket() && (2 * self.key_lock_ms..=self.every_ms * HEADS_MAX).contains(&kept_ms);
-        require(self.bucket_retention_ms.is_none_or(fits), msg!("archive-retention-invalid"))?;
-        require(self.bytes_per_second == 0 || self.bytes_per_second >= RATE_MIN, msg!("archive-rate-too-low"))?;
-        require(self.nodes.len() <= limits::PAGE_ROWS_MAX, msg!("archive-note-invalid"))
+        require_or_refuse(self.bucket_retention_ms.is_none_or(fits), msg!("archive-retention-invalid"))?;
+        require_or_refuse(
+            self.bytes_per_second == 0 || self.bytes_per_second >= RATE_MIN,
+            msg!("archive-rate-too-low"),
+        )?;
+        require_or_refuse(self.nodes.len() <= limits::PAGE_ROWS_MAX, msg!("archive-note-invalid"))
     }
 }
 
-fn require(holds: bool, otherwise: crate::Message) -> Result<(), Refusal> {
+fn require_or_refuse(holds: bool, otherwise: crate::Message) -> Result<(), Refusal> {
     if holds { Ok(()) } else { Err(Refusal::invalid(otherwise)) }
 }

@@ -2,7 +2,7 @@
 
 use minicbor::{Decoder, Encoder, decode, encode};
 
-pub(crate) fn encode_bytes<W: encode::Write>(
+pub(crate) fn encode_byte_string<W: encode::Write>(
     bytes: &[u8],
     encoder: &mut Encoder<W>,
 ) -> Result<(), encode::Error<W::Error>> {
@@ -10,7 +10,7 @@ pub(crate) fn encode_bytes<W: encode::Write>(
     Ok(())
 }
 
-pub(crate) fn decode_bytes<const N: usize>(decoder: &mut Decoder<'_>) -> Result<[u8; N], decode::Error> {
+pub(crate) fn decode_fixed_byte_string<const N: usize>(decoder: &mut Decoder<'_>) -> Result<[u8; N], decode::Error> {
     let position = decoder.position();
     <[u8; N]>::try_from(decoder.bytes()?)
         .map_err(|_| decode::Error::message("byte string of the wrong length").at(position))
@@ -46,10 +46,10 @@ macro_rules! fixed_bytes {
         }
 
         impl TryFrom<&[u8]> for $name {
-            type Error = crate::id::IdError;
+            type Error = crate::id_error::IdError;
 
             fn try_from(bytes: &[u8]) -> Result<Self, Self::Error> {
-                <[u8; $len]>::try_from(bytes).map(Self).map_err(|_| crate::id::IdError::WrongLength {
+                <[u8; $len]>::try_from(bytes).map(Self).map_err(|_| crate::id_error::IdError::WrongLength {
                     what: stringify!($name),
                     expected: $len,
                     found: bytes.len(),
@@ -58,12 +58,12 @@ macro_rules! fixed_bytes {
         }
 
         impl std::str::FromStr for $name {
-            type Err = crate::id::IdError;
+            type Err = crate::id_error::IdError;
 
             fn from_str(text: &str) -> Result<Self, Self::Err> {
                 let mut bytes = [0; $len];
                 hex::decode_to_slice(text, &mut bytes)
-                    .map_err(|_| crate::id::IdError::NotHex { what: stringify!($name), digits: $len * 2 })?;
+                    .map_err(|_| crate::id_error::IdError::NotHex { what: stringify!($name), digits: $len * 2 })?;
                 Ok(Self(bytes))
             }
         }
@@ -86,13 +86,13 @@ macro_rules! fixed_bytes {
                 encoder: &mut minicbor::Encoder<W>,
                 _: &mut C,
             ) -> Result<(), minicbor::encode::Error<W::Error>> {
-                crate::cbor::encode_bytes(&self.0, encoder)
+                crate::cbor::encode_byte_string(&self.0, encoder)
             }
         }
 
         impl<'b, C> minicbor::Decode<'b, C> for $name {
             fn decode(decoder: &mut minicbor::Decoder<'b>, _: &mut C) -> Result<Self, minicbor::decode::Error> {
-                crate::cbor::decode_bytes(decoder).map(Self)
+                crate::cbor::decode_fixed_byte_string(decoder).map(Self)
             }
         }
     };

@@ -4,7 +4,7 @@
 /// such as the third generation of AMD's EPYC. There ring has 5 to 7 GB/s and aws-lc 3; with AVX-512 aws-lc has 9 and ring 5.5
 /// (`docs/dev/design/data-path.md`). Both give the same bytes.
 #[must_use]
-pub fn ring_is_faster() -> bool {
+pub fn is_ring_faster_for_aes_gcm() -> bool {
     #[cfg(target_arch = "x86_64")]
     return std::arch::is_x86_feature_detected!("vaes")
         && std::arch::is_x86_feature_detected!("vpclmulqdq")
@@ -16,7 +16,7 @@ pub fn ring_is_faster() -> bool {
 /// Whether the processor runs code that was compiled for Haswell, as the kernels of `reed-solomon-erasure` are. Other
 /// architectures have kernels of their own.
 #[must_use]
-pub fn has_avx2() -> bool {
+pub fn may_run_simd_erasure_kernels() -> bool {
     #[cfg(target_arch = "x86_64")]
     return std::arch::is_x86_feature_detected!("avx2") && std::arch::is_x86_feature_detected!("bmi2");
     #[cfg(not(target_arch = "x86_64"))]

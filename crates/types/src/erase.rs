@@ -35,7 +35,7 @@ pub enum EraseTarget {
 impl EraseTarget {
     /// Whether it is a place that a slot left, of which copies are elsewhere.
     #[must_use]
-    pub const fn is_left_place(&self) -> bool {
+    pub const fn is_vacated_slot(&self) -> bool {
         match self {
             Self::Slot(..) => true,
             Self::Item(_) | Self::Upload(..) => false,
@@ -64,7 +64,7 @@ impl EraseList {
         let mut targets: Vec<_> = targets.into_iter().collect();
         targets.sort_unstable();
         targets.dedup();
-        Self::check(&targets)?;
+        Self::check_size_and_order(&targets)?;
         Ok(Self(targets))
     }
 
@@ -80,14 +80,16 @@ impl EraseList {
 
     /// The root that the record commits to.
     #[must_use]
-    pub fn root(&self) -> TreeHash {
-        let leaves: Vec<_> = self.0.iter().map(leaf).collect();
-        let digest =
-            Sha256::new().chain_update(LIST_DOMAIN).chain_update(self.count().to_be_bytes()).chain_update(top(&leaves));
+    pub fn merkle_root(&self) -> TreeHash {
+        let leaves: Vec<_> = self.0.iter().map(leaf_hash).collect();
+        let digest = Sha256::new()
+            .chain_update(LIST_DOMAIN)
+            .chain_update(self.count().to_be_bytes())
+            .chain_update(root_hash(&leaves));
         TreeHash::new(digest.finalize().into())
     }
 
-    fn check(targets: &[EraseTarget]) -> Result<(), EraseListError> {
+    fn check_size_and_order(targets: &[EraseTarget]) -> Result<(), EraseListError> {
         let (found, max) = (targets.len(), limits::ERASE_TARGETS_MAX);
         if found == 0 {
             return Err(EraseListError::Empty);
@@ -113,59 +115,62 @@ impl<'b, C> minicbor::Decode<'b, C> for EraseList {
     fn decode(decoder: &mut minicbor::Decoder<'b>, context: &mut C) -> Result<Self, minicbor::decode::Error> {
         let position = decoder.position();
         let targets = Vec::<EraseTarget>::decode(decoder, context)?;
-        Self::check(&targets).map_err(|error| minicbor::decode::Error::message(error).at(position))?;
+        Self::check_size_and_order(&targets).map_err(|error| minicbor::decode::Error::message(error).at(position))?;
         Ok(Self(targets))
     }
 }
 
-fn leaf(target: &EraseTarget) -> [u8; 32] {
+fn leaf_hash(target: &EraseTarget) -> [u8; 32] {
     let bytes = crate::rows::encode(target);
     Sha256::new().chain_update([0]).chain_update(TARGET_DOMAIN).chain_update(bytes).finalize().into()
 }
 
 /// The top of a tree of at least one leaf.
-fn top(leaves: &[[u8; 32]]) -> [u8; 32] {
+fn root_hash(leaves: &[[u8; 32]]) -> [u8; 32] {
     if let [only] = leaves {
         return *only;
     }
     // The greatest power of two that leaves something for the right side.
     let (left, right) = leaves.split_at(leaves.len().next_power_of_two() / 2);
-    Sha256::new().chain_update([1]).chain_update(top(left)).chain_update(top(right)).finalize().into()
+    Sha256::new().chain_update([1]).chain_update(root_hash(left)).chain_update(root_hash(right)).finalize().into()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn item(number: u8) -> EraseTarget {
+    fn item_target(number: u8) -> EraseTarget {
         EraseTarget::Item(ItemId::new([number; 16]))
     }
 
-    fn list(numbers: &[u8]) -> EraseList {
-        EraseList::new(numbers.iter().copied().map(item)).expect("a list")
+    fn erase_list_of_items(numbers: &[u8]) -> EraseList {
+        EraseList::new(numbers.iter().copied().map(item_target)).expect("a list")
     }
 
     // Computed with Python's hashlib from the drawing above.
     #[test]
     fn roots_are_fixed() {
-        assert_eq!(list(&[1]).root().to_string(), "2d5f8dd1cd2a17c59c66438d2201d0fe6771430246d099e2f662b36c5f05560c");
         assert_eq!(
-            list(&[1, 2, 3]).root().to_string(),
+            erase_list_of_items(&[1]).merkle_root().to_string(),
+            "2d5f8dd1cd2a17c59c66438d2201d0fe6771430246d099e2f662b36c5f05560c"
+        );
+        assert_eq!(
+            erase_list_of_items(&[1, 2, 3]).merkle_root().to_string(),
             "d86793425296e90933a368c68f3c098689ada933cd13590755263dd47c3ba143"
         );
         let upload = EraseTarget::Upload(ItemId::new([1; 16]), UploadEpoch(2), ChunkIndex(16));
         assert_eq!(
-            EraseList::new([upload]).expect("a list").root().to_string(),
+            EraseList::new([upload]).expect("a list").merkle_root().to_string(),
             "8764674a62a3cf61db8f8593c120275138aec3f0db1e1e548cd742bcfb26f37a"
         );
     }
 
     #[test]
     fn order_and_repetition_do_not_matter_and_everything_else_does() {
-        assert_eq!(list(&[3, 1, 2, 1]), list(&[1, 2, 3]));
+        assert_eq!(erase_list_of_items(&[3, 1, 2, 1]), erase_list_of_items(&[1, 2, 3]));
         let mut roots: Vec<_> = [&[1][..], &[2], &[1, 2], &[1, 3], &[1, 2, 3], &[1, 2, 3, 4]]
             .iter()
-            .map(|numbers| list(numbers).root())
+            .map(|numbers| erase_list_of_items(numbers).merkle_root())
             .collect();
         roots.sort_unstable();
         roots.dedup();
@@ -182,9 +187,9 @@ mod tests {
 
     #[test]
     fn stored_lists_read_back_and_unordered_ones_are_refused() {
-        let bytes = minicbor::to_vec(list(&[1, 2])).expect("encodes");
-        assert_eq!(minicbor::decode::<EraseList>(&bytes).expect("decodes"), list(&[1, 2]));
-        for wrong in [vec![item(2), item(1)], vec![item(1), item(1)], Vec::new()] {
+        let bytes = minicbor::to_vec(erase_list_of_items(&[1, 2])).expect("encodes");
+        assert_eq!(minicbor::decode::<EraseList>(&bytes).expect("decodes"), erase_list_of_items(&[1, 2]));
+        for wrong in [vec![item_target(2), item_target(1)], vec![item_target(1), item_target(1)], Vec::new()] {
             let bytes = minicbor::to_vec(&wrong).expect("encodes");
             assert!(minicbor::decode::<EraseList>(&bytes).is_err(), "{wrong:?} was taken");
         }

@@ -76,7 +76,7 @@ named! {
 impl Finding {
     /// Whether only the service of a station finds it. Rules before version 4 know none of these.
     #[must_use]
-    pub const fn is_of_station(self) -> bool {
+    pub const fn is_found_only_by_station(self) -> bool {
         self as u8 >= Self::Marked as u8 && self as u8 <= Self::ClockFault as u8
     }
 }
@@ -155,7 +155,7 @@ impl MediaFacts {
     };
 
     /// The dark and the silent stretches, where they were checked, each list with the name of its finding.
-    pub fn blanks(&self) -> impl Iterator<Item = (&'static str, &[Pause])> {
+    pub fn dark_and_silent_stretches(&self) -> impl Iterator<Item = (&'static str, &[Pause])> {
         let both = [(DARK_STRETCH, &self.dark), (SILENT_STRETCH, &self.silent)];
         both.into_iter().filter_map(|(finding, stretches)| Some((finding, stretches.as_deref()?)))
     }

@@ -22,7 +22,7 @@ impl MediaType {
     /// Guesses the type from the ending of a file's name. The rules ask this of items that were sealed without a type,
     /// so a change needs a new rules version.
     #[must_use]
-    pub fn of_name(file_name: &str) -> Option<Self> {
+    pub fn from_file_name(file_name: &str) -> Option<Self> {
         match file_name.rsplit_once('.')?.1.to_ascii_lowercase().as_str() {
             "mp4" | "m4v" | "mov" | "avi" | "mkv" | "webm" | "ts" | "mts" | "m2ts" | "mpg" | "mpeg" | "ps" | "vob"
             | "wmv" | "asf" | "flv" | "3gp" | "dav" | "264" | "265" | "h264" | "h265" => Some(Self::Video),
@@ -35,14 +35,14 @@ impl MediaType {
 
     /// Whether it records a stretch of time.
     #[must_use]
-    pub const fn has_length(self) -> bool {
+    pub const fn has_duration(self) -> bool {
         matches!(self, Self::Video | Self::Audio)
     }
 }
 
 /// A word that names none.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, ToMessage)]
-#[message("media-type-unknown", text = Message::quoted(_0), media_types = Joint::Comma.terms(MediaType::ALL.map(MediaType::name)))]
+#[message("media-type-unknown", text = Message::quoted(_0), media_types = Joint::Comma.join_terms(MediaType::ALL.map(MediaType::name)))]
 pub struct MediaTypeError(String);
 
 impl fmt::Display for MediaType {

@@ -16,7 +16,7 @@ crate::named! {
 
 impl MediumFate {
     /// Reads the field of a call, in which empty text is the unknown fate.
-    pub fn asked(fate: &str) -> Result<Self, Refusal> {
+    pub fn from_wire(fate: &str) -> Result<Self, Refusal> {
         let known = if fate.is_empty() { Some(Self::Unknown) } else { Self::from_name(fate) };
         known.ok_or_else(|| Refusal::invalid(msg!("medium-fate-invalid", fate = Message::quoted(fate))))
     }

@@ -12,7 +12,9 @@ pub mod version_1;
 
 use std::{borrow::Cow, error::Error, fmt};
 
-pub use catalogue::{Catalogue, ENGLISH, Language, embed, english_renderings, source};
+pub use catalogue::{
+    Catalogue, ENGLISH, Language, english_rendering_count, read_locale_file, register_embedded_catalogues,
+};
 pub use convert::{MessageError, ToMessage, specialise};
 pub use stored::{DEPTH_MAX, REPEATS_MAX};
 
@@ -20,6 +22,9 @@ use crate::{UnixMillis, named};
 
 /// What a removal stores behind the place of a sender's copy, from rules version 6 on.
 pub const OR_UPLOADED_FILE: &str = ", or the file that was uploaded";
+
+/// What a removal stores as the place of a sender's copy of an item that no device recorded, from rules version 7 on.
+pub const FILE_WITHOUT_DEVICE: &str = "the file that was uploaded or made without a device";
 
 /// A message with its arguments: `msg!("request-not-approved", request = row.id)`. A variable that is called like its
 /// argument needs no `=`.
@@ -75,12 +80,12 @@ named! {
 
 impl Joint {
     /// A list of these parts.
-    pub fn of(self, parts: impl IntoIterator<Item = impl ToMessage>) -> Message {
+    pub fn join(self, parts: impl IntoIterator<Item = impl ToMessage>) -> Message {
         Message::List(self, parts.into_iter().map(|part| part.to_message()).collect())
     }
 
     /// A list of these codes.
-    pub fn terms(self, codes: impl IntoIterator<Item = impl fmt::Display>) -> Message {
+    pub fn join_terms(self, codes: impl IntoIterator<Item = impl fmt::Display>) -> Message {
         Message::List(self, codes.into_iter().map(|code| Message::Term(code.to_string().into())).collect())
     }
 }
@@ -117,23 +122,23 @@ impl Message {
         Self::Term(code.to_string().into())
     }
 
-    pub fn prose(english: impl fmt::Display) -> Self {
+    pub fn english_prose(english: impl fmt::Display) -> Self {
         Self::Prose(english.to_string().into())
     }
 
     /// Any error with its causes. Prefer [`ToMessage::with_causes`] where the type is known, because only that finds
     /// the ids of our own errors.
-    pub fn of_error(error: &(dyn Error + 'static)) -> Self {
+    pub fn from_error(error: &(dyn Error + 'static)) -> Self {
         let links = std::iter::successors(Some(error), |error| (*error).source());
-        links.map(convert::link).reduce(Self::because).unwrap_or_default()
+        links.map(convert::single_error_to_message).reduce(Self::with_cause).unwrap_or_default()
     }
 
     /// This, then its cause. Parts of the cause that this names already are left out.
     #[must_use]
-    pub fn because(self, cause: Self) -> Self {
+    pub fn with_cause(self, cause: Self) -> Self {
         match cause {
-            Self::List(Joint::Colon, links) => links.into_iter().fold(self, Self::because),
-            cause if version_1::text(&self).contains(&version_1::text(&cause)) => self,
+            Self::List(Joint::Colon, links) => links.into_iter().fold(self, Self::with_cause),
+            cause if version_1::render_message(&self).contains(&version_1::render_message(&cause)) => self,
             cause => match self {
                 Self::List(Joint::Colon, links) => Self::List(Joint::Colon, links.into_iter().chain([cause]).collect()),
                 first => Self::List(Joint::Colon, [first, cause].into()),
@@ -159,7 +164,7 @@ impl Message {
 
     /// This and everything in it, the outermost first.
     #[must_use]
-    pub fn parts(&self) -> Vec<&Self> {
+    pub fn self_and_nested_parts(&self) -> Vec<&Self> {
         let inner: Vec<_> = match self {
             Self::Phrase(phrase) => phrase.arguments.iter().map(|(_, value)| value).collect(),
             Self::List(_, parts) => parts.iter().collect(),
@@ -167,18 +172,21 @@ impl Message {
                 Vec::new()
             }
         };
-        [self].into_iter().chain(inner.into_iter().flat_map(Self::parts)).collect()
+        [self].into_iter().chain(inner.into_iter().flat_map(Self::self_and_nested_parts)).collect()
     }
 
     /// The same, with each part replaced by what `change` makes of it, the innermost first.
     #[must_use]
-    pub fn map(self, change: &impl Fn(Self) -> Self) -> Self {
+    pub fn map_nested_parts(self, change: &impl Fn(Self) -> Self) -> Self {
         change(match self {
             Self::Phrase(phrase) => {
-                let arguments = phrase.arguments.into_iter().map(|(name, value)| (name, value.map(change)));
+                let arguments =
+                    phrase.arguments.into_iter().map(|(name, value)| (name, value.map_nested_parts(change)));
                 Self::phrase(phrase.id, arguments.collect())
             }
-            Self::List(joint, parts) => Self::List(joint, parts.into_iter().map(|part| part.map(change)).collect()),
+            Self::List(joint, parts) => {
+                Self::List(joint, parts.into_iter().map(|part| part.map_nested_parts(change)).collect())
+            }
             value => value,
         })
     }
@@ -191,7 +199,7 @@ impl Message {
             None => text,
         };
         let parts_max = (max / 8).max(3);
-        self.map(&|part| match part {
+        self.map_nested_parts(&|part| match part {
             Self::Text(text) => Self::Text(cut(text)),
             Self::Quoted(text) => Self::Quoted(cut(text)),
             Self::Term(text) => Self::Term(cut(text)),

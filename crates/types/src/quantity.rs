@@ -2,7 +2,7 @@
 
 use std::{str::FromStr, time::Duration};
 
-use crate::{Message, ToMessage, msg, text::narrow};
+use crate::{Message, ToMessage, msg, text::to_half_width};
 
 /// A duration such as `250ms`, `2s`, `5m` or `1h`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,7 +26,7 @@ impl FromStr for TypedDuration {
     fn from_str(text: &str) -> Result<Self, QuantityError> {
         let wrong =
             || QuantityError { text: text.to_owned(), what: "duration", example: msg!("the-duration-examples") };
-        let (number, unit) = split(text).ok_or_else(wrong)?;
+        let (number, unit) = split_number_and_unit(text).ok_or_else(wrong)?;
         let ms_per_unit = match unit {
             "ms" => 1,
             "s" => 1000,
@@ -43,12 +43,12 @@ impl FromStr for ByteSize {
 
     fn from_str(text: &str) -> Result<Self, QuantityError> {
         let wrong = || QuantityError { text: text.to_owned(), what: "size", example: msg!("the-size-examples") };
-        bytes(text).map(Self).ok_or_else(wrong)
+        parse_byte_size(text).map(Self).ok_or_else(wrong)
     }
 }
 
-fn bytes(text: &str) -> Option<u64> {
-    let text = text.chars().map(narrow).collect::<String>().to_ascii_lowercase();
+fn parse_byte_size(text: &str) -> Option<u64> {
+    let text = text.chars().map(to_half_width).collect::<String>().to_ascii_lowercase();
     let (number, unit) = text.split_at(text.find(|c: char| c.is_ascii_alphabetic()).unwrap_or(text.len()));
     let (whole, fraction) = number.trim().split_once('.').unwrap_or_else(|| (number.trim(), "0"));
     if ![whole, fraction].iter().all(|digits| !digits.is_empty() && digits.bytes().all(|c| c.is_ascii_digit())) {
@@ -65,7 +65,7 @@ fn bytes(text: &str) -> Option<u64> {
     (scaled.checked_mul(bytes_per_unit)? / scale).try_into().ok()
 }
 
-fn split(text: &str) -> Option<(u64, &str)> {
+fn split_number_and_unit(text: &str) -> Option<(u64, &str)> {
     let end = text.find(|c: char| !c.is_ascii_digit())?;
     Some((text[..end].parse().ok()?, &text[end..]))
 }

@@ -174,7 +174,7 @@ impl fmt::Display for Reason {
 
 /// A refusal as the caller sees it: what was wrong, by which rule, and who or what can mend it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{}", message.english())]
+#[error("{}", message.render_english())]
 pub struct Refusal {
     pub reason: Reason,
     /// Rule id (`R-…`, `G…`, `C…`), or empty where no rule but plain sense decides.
@@ -208,12 +208,15 @@ struct StoredRefusal {
     #[cbor(default, skip_if = "crate::is_default")]
     record_seq: u64,
     /// Message and remedy, unless the sentences say all.
-    #[cbor(n(6), default, skip_if = "Option::is_none", decode_with = "if_readable")]
+    #[cbor(n(6), default, skip_if = "Option::is_none", decode_with = "decode_messages_if_readable")]
     typed: Option<(Message, Message)>,
 }
 
 /// A leader of version 1 takes a command whatever this field holds, so it must not stop a replica.
-fn if_readable<C>(from: &mut Decoder<'_>, _: &mut C) -> Result<Option<(Message, Message)>, decode::Error> {
+fn decode_messages_if_readable<C>(
+    from: &mut Decoder<'_>,
+    _: &mut C,
+) -> Result<Option<(Message, Message)>, decode::Error> {
     let typed = from.probe().decode().ok().flatten();
     from.skip()?;
     Ok(typed)
@@ -224,7 +227,7 @@ impl<C> minicbor::Encode<C> for Refusal {
         let Self { reason, rule, message, remedy, article, record_seq } = self.clone();
         let is_sentence = |part: &Message| matches!(part, Message::Prose(_)) || part.is_empty();
         let typed = (!is_sentence(&message) || !is_sentence(&remedy)).then(|| (message.clone(), remedy.clone()));
-        let (message, remedy) = (version_1::text(&message), version_1::text(&remedy));
+        let (message, remedy) = (version_1::render_message(&message), version_1::render_message(&remedy));
         StoredRefusal { reason, rule, message, remedy, article, record_seq, typed }.encode(to, context)
     }
 }
@@ -234,7 +237,7 @@ impl<'b, C> minicbor::Decode<'b, C> for Refusal {
         let StoredRefusal { reason, rule, message, remedy, article, record_seq, typed } = from.decode_with(context)?;
         // An old replica records the sentence, so a new one must not take anything else from the same command.
         let read = |sentence: String, typed: Option<Message>| match typed {
-            Some(typed) if version_1::text(&typed) == sentence => typed,
+            Some(typed) if version_1::render_message(&typed) == sentence => typed,
             _ if sentence.is_empty() => Message::none(),
             _ => Message::Prose(sentence.into()),
         };
@@ -254,24 +257,24 @@ pub struct Cite<'a> {
 
 impl<'a> Cite<'a> {
     /// No rule decides.
-    pub const NONE: Self = Self::id("");
+    pub const NONE: Self = Self::from_rule_id("");
 
     /// An id without its sentence: that of an article, or one that was stored or received. Code names a [`Rule`].
     #[must_use]
-    pub const fn id(rule: &'a str) -> Self {
+    pub const fn from_rule_id(rule: &'a str) -> Self {
         Self { rule, article: "" }
     }
 }
 
 impl<'a> From<&'a String> for Cite<'a> {
     fn from(stored: &'a String) -> Self {
-        Self::id(stored)
+        Self::from_rule_id(stored)
     }
 }
 
 impl From<Rule> for Cite<'_> {
     fn from(rule: Rule) -> Self {
-        Self::id(rule.id())
+        Self::from_rule_id(rule.id())
     }
 }
 
@@ -285,8 +288,8 @@ impl Refusal {
 
     /// The rule to show to a reader. It is empty where [`Self::rule`] does not explain the refusal.
     #[must_use]
-    pub fn fitting_rule(&self) -> &str {
-        crate::rule::fitting(&self.rule, self.reason)
+    pub fn rule_to_cite(&self) -> &str {
+        crate::rule::id_to_cite(&self.rule, self.reason)
     }
 
     /// A mistake in the request that no article speaks of.

@@ -42,11 +42,11 @@ named! {
 
 impl Role {
     /// Reads a role of a profile. Released rules refuse `system` there, and their refusal lists the other roles.
-    pub fn of_profile(text: &str) -> Result<Self, RoleError> {
-        Self::among(text, &Self::ALL[..Self::System as usize])
+    pub fn from_profile_text(text: &str) -> Result<Self, RoleError> {
+        Self::parse_among(text, &Self::ALL[..Self::System as usize])
     }
 
-    fn among(text: &str, known: &'static [Self]) -> Result<Self, RoleError> {
+    fn parse_among(text: &str, known: &'static [Self]) -> Result<Self, RoleError> {
         Self::from_name(text).filter(|role| known.contains(role)).ok_or_else(|| RoleError(text.to_owned(), known))
     }
 
@@ -58,14 +58,14 @@ impl Role {
 
     /// Whether it ends retention, or decides who does and where. No passkey gives it a certificate.
     #[must_use]
-    pub const fn is_guarded(self) -> bool {
+    pub const fn is_privileged(self) -> bool {
         matches!(self, Self::Legal | Self::Head | Self::Secrecy | Self::Security | Self::Console)
     }
 }
 
 /// A word that names no role.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, ToMessage)]
-#[message("role-name-unknown", text = Message::quoted(_0), roles = Joint::Comma.terms(_1.iter()))]
+#[message("role-name-unknown", text = Message::quoted(_0), roles = Joint::Comma.join_terms(_1.iter()))]
 pub struct RoleError(String, &'static [Role]);
 
 impl fmt::Display for Role {
@@ -78,6 +78,6 @@ impl FromStr for Role {
     type Err = RoleError;
 
     fn from_str(text: &str) -> Result<Self, RoleError> {
-        Self::among(text, &Self::ALL)
+        Self::parse_among(text, &Self::ALL)
     }
 }

@@ -12,7 +12,7 @@ use crate::{Message, ToMessage};
 #[derive(Debug, thiserror::Error, ToMessage)]
 pub enum RowError {
     /// The store below failed.
-    #[message("row-store-unavailable", error = Message::prose(_0))]
+    #[message("row-store-unavailable", error = Message::english_prose(_0))]
     Store(String),
     /// Bytes that are not the row they should be.
     #[message("table-row-corrupt", table, detail)]
@@ -183,7 +183,7 @@ where
         limit: usize,
     ) -> Result<Vec<(Vec<u8>, V)>, RowError> {
         let prefix = prefix.to_bytes();
-        let end = prefix_end(&prefix);
+        let end = first_key_after_prefix(&prefix);
         let from = match after {
             Some(after) => [after, &[0]].concat(),
             None => prefix,
@@ -206,7 +206,7 @@ pub fn encode<V: minicbor::Encode<()>>(value: &V) -> Vec<u8> {
 
 /// The first key after all that start with `prefix`; none if there is no such key.
 #[must_use]
-pub fn prefix_end(prefix: &[u8]) -> Option<Vec<u8>> {
+pub fn first_key_after_prefix(prefix: &[u8]) -> Option<Vec<u8>> {
     let last = prefix.iter().rposition(|byte| *byte != u8::MAX)?;
     let mut end = prefix[..=last].to_vec();
     end[last] += 1;

@@ -46,7 +46,7 @@ rules! {
     G5 msg!("general-rule-g5"), [];
     /// Evidence is kept as long as its case file.
     G6 msg!("general-rule-g6"), [RetentionActive, TermMissing, PolicyLoosenRefused];
-    /// Long-term retention has no end.
+    /// Long-term retention has no end, and an open question about it keeps the item.
     G7 msg!("general-rule-g7"), [RetentionActive, HoldActive, PolicyLoosenRefused];
     /// Each kind of use needs its own request, and three people.
     G8 msg!("general-rule-g8"), [OutsideGrant, SamePerson];
@@ -84,7 +84,7 @@ impl Rule {
     ///
     /// ```
     /// use strongroom_types::Rule;
-    /// assert_eq!(Rule::from_id("G7").unwrap().words().english(), "long-term has no end");
+    /// assert_eq!(Rule::from_id("G6").unwrap().words().english(), "evidence is kept as long as the case file");
     /// assert_eq!(Rule::from_id("R-000-21a"), None);
     /// ```
     #[must_use]
@@ -99,6 +99,6 @@ impl Rule {
 /// C1, which speaks of retention. Records keep that id, because released rules versions wrote it. A reader is shown a
 /// general rule only if its words explain the refusal. An article is always shown.
 #[must_use]
-pub fn fitting(id: &str, reason: Reason) -> &str {
+pub fn id_to_cite(id: &str, reason: Reason) -> &str {
     if Rule::from_id(id).is_none_or(|rule| rule.explains().contains(&reason)) { id } else { "" }
 }

@@ -28,25 +28,25 @@ impl ErasureScheme {
 
     /// k.
     #[must_use]
-    pub const fn data(self) -> usize {
+    pub const fn data_shards(self) -> usize {
         self.data as usize
     }
 
     /// m.
     #[must_use]
-    pub const fn parity(self) -> usize {
+    pub const fn parity_shards(self) -> usize {
         self.parity as usize
     }
 
     /// k+m.
     #[must_use]
-    pub const fn total(self) -> usize {
-        self.data() + self.parity()
+    pub const fn total_shards(self) -> usize {
+        self.data_shards() + self.parity_shards()
     }
 
     /// 1+m with the same parity: each shard is the whole chunk.
     #[must_use]
-    pub const fn of_whole_chunks(self) -> Self {
+    pub const fn with_one_data_shard(self) -> Self {
         Self { data: 1, ..self }
     }
 
@@ -59,7 +59,7 @@ impl ErasureScheme {
     /// Bytes of each shard of a sealed chunk of `sealed_bytes` (> 0): the last data shard is padded with zeros.
     #[must_use]
     pub const fn shard_bytes(self, sealed_bytes: usize) -> usize {
-        sealed_bytes.div_ceil(self.data())
+        sealed_bytes.div_ceil(self.data_shards())
     }
 }
 

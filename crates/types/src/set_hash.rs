@@ -33,13 +33,13 @@ impl std::fmt::Debug for SetHash {
 
 impl SetHash {
     /// Takes a row in.
-    pub fn add(&mut self, table: TableId, key: &[u8], value: &[u8]) {
-        self.each(table, key, value, u16::wrapping_add);
+    pub fn add_row(&mut self, table: TableId, key: &[u8], value: &[u8]) {
+        self.combine_row_into_lanes(table, key, value, u16::wrapping_add);
     }
 
     /// Takes a row out.
-    pub fn subtract(&mut self, table: TableId, key: &[u8], value: &[u8]) {
-        self.each(table, key, value, u16::wrapping_sub);
+    pub fn subtract_row(&mut self, table: TableId, key: &[u8], value: &[u8]) {
+        self.combine_row_into_lanes(table, key, value, u16::wrapping_sub);
     }
 
     /// The sum as it is stored: the lanes in order, little-endian.
@@ -63,7 +63,7 @@ impl SetHash {
         blake3::derive_key("strongroom 2026 retention digest", &self.to_bytes())
     }
 
-    fn each(&mut self, table: TableId, key: &[u8], value: &[u8], change: impl Fn(u16, u16) -> u16) {
+    fn combine_row_into_lanes(&mut self, table: TableId, key: &[u8], value: &[u8], change: impl Fn(u16, u16) -> u16) {
         let mut hasher = blake3::Hasher::new_derive_key("strongroom 2026 retention row");
         hasher.update(&[table.0]);
         // The length parts key from value.
@@ -86,16 +86,16 @@ mod tests {
 
     const TABLE: TableId = TableId(8);
 
-    fn of(rows: &[(&[u8], &[u8])]) -> SetHash {
+    fn hash_of_rows(rows: &[(&[u8], &[u8])]) -> SetHash {
         let mut sum = SetHash::default();
-        rows.iter().for_each(|(key, value)| sum.add(TABLE, key, value));
+        rows.iter().for_each(|(key, value)| sum.add_row(TABLE, key, value));
         sum
     }
 
     #[test]
     fn bytes_are_fixed() {
         let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
-        let one = of(&[(b"key", b"value")]);
+        let one = hash_of_rows(&[(b"key", b"value")]);
         assert_eq!(one.to_bytes().len(), SUM_BYTES);
         let told = [hex(&one.to_bytes()[..16]), hex(&one.digest()), hex(&SetHash::default().digest())];
         let expected = [
@@ -109,18 +109,18 @@ mod tests {
     #[test]
     fn table_key_and_value_each_count() {
         let mut other = SetHash::default();
-        other.add(TableId(9), b"ab", b"c");
-        let one = of(&[(b"ab", b"c")]);
+        other.add_row(TableId(9), b"ab", b"c");
+        let one = hash_of_rows(&[(b"ab", b"c")]);
         assert_ne!(one, other);
-        assert_ne!(one, of(&[(b"a", b"bc")]));
-        assert_ne!(one, of(&[(b"ab", b"d")]));
+        assert_ne!(one, hash_of_rows(&[(b"a", b"bc")]));
+        assert_ne!(one, hash_of_rows(&[(b"ab", b"d")]));
         // Taking a row twice is no way to hide it, as it would be with XOR.
-        assert_ne!(of(&[(b"ab", b"c"), (b"ab", b"c")]), SetHash::default());
+        assert_ne!(hash_of_rows(&[(b"ab", b"c"), (b"ab", b"c")]), SetHash::default());
     }
 
     #[test]
     fn only_bytes_of_the_right_length_are_a_sum() {
-        let sum = of(&[(b"key", b"value")]);
+        let sum = hash_of_rows(&[(b"key", b"value")]);
         assert_eq!(SetHash::from_bytes(&sum.to_bytes()), Some(sum.clone()));
         for length in [0, SUM_BYTES - 2, SUM_BYTES - 1] {
             assert_eq!(SetHash::from_bytes(&sum.to_bytes()[..length]), None);
@@ -135,13 +135,13 @@ mod tests {
             removed in any::<proptest::sample::Index>(),
         ) {
             let rows: Vec<_> = rows.iter().map(|(key, value)| (key.as_slice(), value.as_slice())).collect();
-            let mut sum = of(&rows);
+            let mut sum = hash_of_rows(&rows);
             let reversed: Vec<_> = rows.iter().rev().copied().collect();
-            prop_assert_eq!(&sum, &of(&reversed));
+            prop_assert_eq!(&sum, &hash_of_rows(&reversed));
             let gone = removed.index(rows.len());
-            sum.subtract(TABLE, rows[gone].0, rows[gone].1);
+            sum.subtract_row(TABLE, rows[gone].0, rows[gone].1);
             let others: Vec<_> = rows.iter().enumerate().filter(|(at, _)| *at != gone).map(|(_, row)| *row).collect();
-            prop_assert_eq!(sum, of(&others));
+            prop_assert_eq!(sum, hash_of_rows(&others));
         }
     }
 }

@@ -41,23 +41,23 @@ pub struct DecisionText {
 impl DecisionText {
     /// The text of an act, so far without lines.
     #[must_use]
-    pub const fn of(act: &'static str) -> Self {
+    pub const fn new(act: &'static str) -> Self {
         Self { act, lines: Vec::new() }
     }
 
-    fn about(mut self, name: &'static str, value: impl Display) -> Self {
+    fn with_line(mut self, name: &'static str, value: impl Display) -> Self {
         self.lines.push((name, value.to_string().replace(['\n', '\r'], " ")));
         self
     }
 
-    fn about_all<T: Display>(self, name: &'static str, values: impl IntoIterator<Item = T>) -> Self {
-        values.into_iter().fold(self, |assent, value| assent.about(name, value))
+    fn with_lines<T: Display>(self, name: &'static str, values: impl IntoIterator<Item = T>) -> Self {
+        values.into_iter().fold(self, |assent, value| assent.with_line(name, value))
     }
 
     /// Adds the lines of a declared field.
     #[must_use]
-    pub fn lines_of(self, name: &'static str, field: &impl SignedField) -> Self {
-        self.about_all(name, field.values())
+    pub fn with_field_lines(self, name: &'static str, field: &impl SignedField) -> Self {
+        self.with_lines(name, field.values())
     }
 
     /// Name of the act, such as `disposal.approve`.
@@ -80,13 +80,13 @@ impl DecisionText {
 
     /// The values of its `role` lines.
     #[must_use]
-    pub fn roles(&self) -> Vec<String> {
+    pub fn role_line_values(&self) -> Vec<String> {
         self.lines.iter().filter(|(name, _)| *name == "role").map(|(_, role)| role.clone()).collect()
     }
 
     /// The text that is signed at `time`: UTF-8, a line feed after each line.
     #[must_use]
-    pub fn text(&self, cluster: ClusterId, key: &IdempotencyKey, time: UnixMillis) -> String {
+    pub fn render_for_signing(&self, cluster: ClusterId, key: &IdempotencyKey, time: UnixMillis) -> String {
         let mut text = format!("{DOMAIN}\ncluster {cluster}\nkey {key}\ntime {}\nact {}\n", time.0, self.act);
         for (name, value) in &self.lines {
             text += &format!("{name} {value}\n");
@@ -104,12 +104,12 @@ impl DecisionText {
         fields: &BTreeMap<String, String>,
     ) -> Self {
         let fields = fields.iter().map(|(name, value)| format!("{name} {value}"));
-        Self::of("request.approve")
-            .about("request", request)
-            .about("requester", requester)
-            .about("asks-for", act)
-            .about_all("item", items)
-            .about_all("field", fields)
+        Self::new("request.approve")
+            .with_line("request", request)
+            .with_line("requester", requester)
+            .with_line("asks-for", act)
+            .with_lines("item", items)
+            .with_lines("field", fields)
     }
 
     /// Proposes to correct a mistake.
@@ -120,25 +120,25 @@ impl DecisionText {
             Some(record) => format!("{record} {right_ms}"),
             None => format!("unrecorded {right_ms}"),
         };
-        Self::of("correction.propose")
-            .about("mistake", terms.name)
-            .about_all("case", &terms.case)
-            .about_all("item", terms.item)
-            .about_all("record", terms.record)
-            .about_all("date", terms.archive.map(|(date, _)| date.0))
-            .about_all("months", terms.archive.map(|(_, months)| term(months)))
-            .about_all("outage", terms.outages.iter().map(outage))
-            .about("reason", reason)
+        Self::new("correction.propose")
+            .with_line("mistake", terms.name)
+            .with_lines("case", &terms.case)
+            .with_lines("item", terms.item)
+            .with_lines("record", terms.record)
+            .with_lines("date", terms.archive.map(|(date, _)| date.0))
+            .with_lines("months", terms.archive.map(|(_, months)| term(months)))
+            .with_lines("outage", terms.outages.iter().map(outage))
+            .with_line("reason", reason)
     }
 
     /// Approves the disposal of these items, each with its basis, in the order of their ids.
     #[must_use]
     pub fn approve_disposal<'a>(batch: BatchId, items: impl IntoIterator<Item = (ItemId, &'a str)>) -> Self {
         let items = items.into_iter().map(|(item, basis)| format!("{item} {basis}"));
-        Self::of("disposal.approve").about("batch", batch).about_all("item", items)
+        Self::new("disposal.approve").with_line("batch", batch).with_lines("item", items)
     }
 
-    /// Approves the disposal of every item of a series. `list` is the last [`Self::series_digest`].
+    /// Approves the disposal of every item of a series. `list` is the last [`Self::extend_series_digest`].
     #[must_use]
     pub fn approve_series(
         series: BatchId,
@@ -147,14 +147,16 @@ impl DecisionText {
         basis: &str,
         list: Sha256Digest,
     ) -> Self {
-        let counted =
-            Self::of("disposal.approve").about("batch", series).about("batches", batches).about("items", items);
-        counted.about_all("unit", units).about("basis", basis).about("sha256", list)
+        let counted = Self::new("disposal.approve")
+            .with_line("batch", series)
+            .with_line("batches", batches)
+            .with_line("items", items);
+        counted.with_lines("unit", units).with_line("basis", basis).with_line("sha256", list)
     }
 
     /// The lines that list a batch of a series, in the order of the items' ids.
     #[must_use]
-    pub fn series_lines<'a>(batch: BatchId, items: impl IntoIterator<Item = (ItemId, &'a str)>) -> String {
+    pub fn render_series_batch_lines<'a>(batch: BatchId, items: impl IntoIterator<Item = (ItemId, &'a str)>) -> String {
         items
             .into_iter()
             .map(|(item, basis)| format!("{batch} {item} {}\n", basis.replace(['\r', '\n'], " ")))
@@ -163,7 +165,7 @@ impl DecisionText {
 
     /// The digest of a series after one more batch: SHA-256 of the digest before it, if there is one, and the batch's lines.
     #[must_use]
-    pub fn series_digest(before: Option<Sha256Digest>, lines: &str) -> Sha256Digest {
+    pub fn extend_series_digest(before: Option<Sha256Digest>, lines: &str) -> Sha256Digest {
         let before = before.as_ref().map_or(&[][..], |digest| digest.as_bytes());
         Sha256Digest::new(Sha256::new().chain_update(before).chain_update(lines).finalize().into())
     }
@@ -171,24 +173,24 @@ impl DecisionText {
     /// Proposes the profile with this text, by what `sha256sum` prints for its file.
     #[must_use]
     pub fn propose_profile(toml: &str) -> Self {
-        Self::of("profile.propose").about("sha256", hex::encode(Sha256::digest(toml)))
+        Self::new("profile.propose").with_line("sha256", hex::encode(Sha256::digest(toml)))
     }
 
     #[must_use]
     pub fn register_principal(principal: &PrincipalId, key: &KeyHash, roles: &[Role], unit: Option<&UnitId>) -> Self {
-        Self::of("principal.register")
-            .about("principal", principal)
-            .about("public-key", key)
-            .about_all("role", roles)
-            .about("unit", unit.map_or(EVERY, UnitId::as_str))
+        Self::new("principal.register")
+            .with_line("principal", principal)
+            .with_line("public-key", key)
+            .with_lines("role", roles)
+            .with_line("unit", unit.map_or(EVERY, UnitId::as_str))
     }
 
     /// Registers several people: the lines of each, and then the number of their card. It is the act of registering one, so
     /// that the rules on who may be registered at a console hold.
     #[must_use]
     pub fn register_people<'a>(people: impl IntoIterator<Item = (Self, &'a str)>) -> Self {
-        people.into_iter().fold(Self::of("principal.register"), |mut all, (one, number)| {
-            all.lines.extend(one.about("card", number).lines);
+        people.into_iter().fold(Self::new("principal.register"), |mut all, (one, number)| {
+            all.lines.extend(one.with_line("card", number).lines);
             all
         })
     }
@@ -196,141 +198,152 @@ impl DecisionText {
     /// Gives a principal another key.
     #[must_use]
     pub fn rotate_principal(principal: &PrincipalId, key: &KeyHash) -> Self {
-        Self::of("principal.rotate").about("principal", principal).about("public-key", key)
+        Self::new("principal.rotate").with_line("principal", principal).with_line("public-key", key)
     }
 
     /// Says where consoles are, each by its origin and its principal, and which host name passkeys are made for.
     #[must_use]
     pub fn set_consoles<'a>(rp_id: &str, consoles: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
         let consoles = consoles.into_iter().map(|(origin, principal)| format!("{origin} {principal}"));
-        Self::of("console.set").about("rp-id", rp_id).about_all("console", consoles)
+        Self::new("console.set").with_line("rp-id", rp_id).with_lines("console", consoles)
     }
 
     /// Lets a person offer a passkey, with the code that has this digest.
     #[must_use]
     pub fn invite_passkey(person: &PrincipalId, code: &Sha256Digest) -> Self {
-        Self::of("passkey.invite").about("principal", person).about("code", code)
+        Self::new("passkey.invite").with_line("principal", person).with_line("code", code)
     }
 
     /// Offers a passkey for a person; signed by that passkey.
     #[must_use]
     pub fn offer_passkey(person: &PrincipalId, public_key: &[u8], credential: &[u8]) -> Self {
-        Self::of("passkey.offer")
-            .about("public-key", hex::encode(Sha256::digest(public_key)))
-            .about("principal", person)
-            .about("credential", hex::encode(credential))
+        Self::new("passkey.offer")
+            .with_line("public-key", hex::encode(Sha256::digest(public_key)))
+            .with_line("principal", person)
+            .with_line("credential", hex::encode(credential))
     }
 
     #[must_use]
     pub fn give_mandate(terms: &MandateTerms<'_>) -> Self {
-        Self::of(if terms.is_appointment { "mandate.appoint" } else { "mandate.delegate" })
-            .about("holder", terms.holder)
-            .about("role", terms.role)
-            .about("for", if terms.acts.is_empty() { EVERY.to_owned() } else { terms.acts.join(" ") })
-            .about("unit", terms.unit.map_or(EVERY, UnitId::as_str))
-            .about("profile", terms.profile.map_or(EVERY, ProfileName::as_str))
-            .about("from", terms.from.map_or_else(|| "now".to_owned(), |from| from.0.to_string()))
-            .about("until", terms.until.0)
-            .about("document", terms.document)
+        Self::new(if terms.is_appointment { "mandate.appoint" } else { "mandate.delegate" })
+            .with_line("holder", terms.holder)
+            .with_line("role", terms.role)
+            .with_line("for", if terms.acts.is_empty() { EVERY.to_owned() } else { terms.acts.join(" ") })
+            .with_line("unit", terms.unit.map_or(EVERY, UnitId::as_str))
+            .with_line("profile", terms.profile.map_or(EVERY, ProfileName::as_str))
+            .with_line("from", terms.from.map_or_else(|| "now".to_owned(), |from| from.0.to_string()))
+            .with_line("until", terms.until.0)
+            .with_line("document", terms.document)
     }
 
     /// Approves that one node votes in place of another.
     #[must_use]
-    pub fn approve_voter(change: RecordSeq, old: NodeId, new: NodeId) -> Self {
-        Self::of("voter.approve").about("record", change.0).about("old", old).about("new", new)
+    pub fn approve_voter_replacement(change: RecordSeq, old: NodeId, new: NodeId) -> Self {
+        Self::new("voter.approve").with_line("record", change.0).with_line("old", old).with_line("new", new)
     }
 
     /// Approves that these nodes vote from now on, and nobody else.
     #[must_use]
-    pub fn approve_voters(change: RecordSeq, wanted: &[NodeId]) -> Self {
-        Self::of("voter.approve").about("record", change.0).about_all("voter", wanted)
+    pub fn approve_voter_set(change: RecordSeq, wanted: &[NodeId]) -> Self {
+        Self::new("voter.approve").with_line("record", change.0).with_lines("voter", wanted)
     }
 
     /// Approves that the keys which voters share are replaced, by the fingerprint of the new ones.
     #[must_use]
-    pub fn approve_keys(rotation: RecordSeq, fingerprint: &str) -> Self {
-        Self::of("keys.approve").about("record", rotation.0).about("fingerprint", fingerprint)
+    pub fn approve_key_rotation(rotation: RecordSeq, fingerprint: &str) -> Self {
+        Self::new("keys.approve").with_line("record", rotation.0).with_line("fingerprint", fingerprint)
     }
 
     /// Approves that a machine becomes a node, by the fingerprint of its request.
     #[must_use]
     pub fn approve_node(admission: RecordSeq, node: NodeId, request: &[u8]) -> Self {
         let fingerprint = spoken::fingerprint(spoken::NODE_REQUEST, request);
-        Self::of("node.approve").about("record", admission.0).about("node", node).about("fingerprint", fingerprint)
+        Self::new("node.approve")
+            .with_line("record", admission.0)
+            .with_line("node", node)
+            .with_line("fingerprint", fingerprint)
     }
 
     /// Begins the cluster anew with what one node holds, after most of its voters were lost.
     #[must_use]
     pub fn restore_cluster(terms: &RestoreTerms<'_>) -> Self {
-        Self::of("cluster.restore")
-            .about("from", terms.node)
-            .about("entry", format!("{}-{}", terms.entry.0, terms.entry.1))
-            .about("records", terms.records)
-            .about("root", terms.root)
-            .about("missing", terms.missing)
-            .about_all("voter", terms.voters)
-            .about("policy-before", hex::encode(terms.before))
-            .about("policy", hex::encode(terms.after))
-            .about("reason", terms.reason)
+        Self::new("cluster.restore")
+            .with_line("from", terms.node)
+            .with_line("entry", format!("{}-{}", terms.entry.0, terms.entry.1))
+            .with_line("records", terms.records)
+            .with_line("root", terms.root)
+            .with_line("missing", terms.missing)
+            .with_lines("voter", terms.voters)
+            .with_line("policy-before", hex::encode(terms.before))
+            .with_line("policy", hex::encode(terms.after))
+            .with_line("reason", terms.reason)
     }
 
     /// Approves a proposed archive, or without settings its removal.
     #[must_use]
     pub fn approve_archive(proposal: RecordSeq, name: &str, settings: Option<&crate::ArchiveSettings>) -> Self {
-        let text = Self::of("archive.approve").about("proposal", proposal.0).about("archive", name);
+        let text = Self::new("archive.approve").with_line("proposal", proposal.0).with_line("archive", name);
         let Some(settings) = settings else { return text };
-        text.about("address", &settings.place)
-            .about("region", &settings.region)
-            .about("credentials", &settings.credentials)
-            .about_all("node", &settings.nodes)
-            .about("key-lock-ms", settings.key_lock_ms)
-            .about("every-ms", settings.every_ms)
-            .about("bytes-per-second", settings.bytes_per_second)
-            .about_all("bucket-retention-ms", settings.bucket_retention_ms.as_slice())
+        text.with_line("address", &settings.place)
+            .with_line("region", &settings.region)
+            .with_line("credentials", &settings.credentials)
+            .with_lines("node", &settings.nodes)
+            .with_line("key-lock-ms", settings.key_lock_ms)
+            .with_line("every-ms", settings.every_ms)
+            .with_line("bytes-per-second", settings.bytes_per_second)
+            .with_lines("bucket-retention-ms", settings.bucket_retention_ms.as_slice())
     }
 
     /// Names the time-stamp authority, by its address and the digest of its certificate; none where the address is empty.
     #[must_use]
     pub fn set_time_authority(address: &str, certificate: &Sha256Digest, reason: &str) -> Self {
-        Self::of("stamp.authority").about("address", address).about("certificate", certificate).about("reason", reason)
+        Self::new("stamp.authority")
+            .with_line("address", address)
+            .with_line("certificate", certificate)
+            .with_line("reason", reason)
     }
 
     /// Lets volumes name the disks where these slots were found after a restore.
     #[must_use]
     pub fn adopt_strays(slots: &[OrphanSlot], reason: &str) -> Self {
-        Self::of("stray.adopt").about_all("slot", slots).about("reason", reason)
+        Self::new("stray.adopt").with_lines("slot", slots).with_line("reason", reason)
     }
 
     /// Confirms that holds, cases and revocations are entered again after this restore. Unlike other texts, it writes its
     /// record as `#7`.
     #[must_use]
     pub fn resume_disposal(restore: RecordSeq, reason: &str) -> Self {
-        Self::of("disposal.resume").about("restore", restore).about("reason", reason)
+        Self::new("disposal.resume").with_line("restore", restore).with_line("reason", reason)
     }
 
     /// Has a holder send or erase copies. `act` is `holder.release` or `holder.erase`.
     #[must_use]
-    pub fn order_copies(act: &'static str, holder: &str, copies: &[crate::ItemDigest], reason: &str) -> Self {
-        Self::of(act).about("holder", holder).about_all("copy", copies).about("reason", reason)
+    pub fn order_copy_release_or_erasure(
+        act: &'static str,
+        holder: &str,
+        copies: &[crate::ItemDigest],
+        reason: &str,
+    ) -> Self {
+        Self::new(act).with_line("holder", holder).with_lines("copy", copies).with_line("reason", reason)
     }
 
     /// Says that a station's or a console's folder will not report again.
     #[must_use]
     pub fn close_holder(holder: &str, reason: &str) -> Self {
-        Self::of("holder.close").about("holder", holder).about("reason", reason)
+        Self::new("holder.close").with_line("holder", holder).with_line("reason", reason)
     }
 
     /// Puts another person in the place of one whom a disposal or a removal waits for.
     #[must_use]
     pub fn replace_person(matter: &str, person: &PrincipalId, successor: &PrincipalId, reason: &str) -> Self {
-        let about = Self::of("disposal.replace").about("matter", matter);
-        about.about("person", person).about("successor", successor).about("reason", reason)
+        let about = Self::new("disposal.replace").with_line("matter", matter);
+        about.with_line("person", person).with_line("successor", successor).with_line("reason", reason)
     }
 
     /// Approves a removal to a classified carrier: what its receiver signs, and the key that they sign with.
     #[must_use]
     pub fn approve_removal(removal: RemovalId, statement: &[u8], receiver_key: &[u8]) -> Self {
-        Self::of("secret.approve").about("removal", removal).about_removal(statement, receiver_key)
+        Self::new("secret.approve").with_line("removal", removal).with_removal_lines(statement, receiver_key)
     }
 
     /// Executes a removal under these supervisors.
@@ -341,34 +354,35 @@ impl DecisionText {
         receiver_key: &[u8],
         supervisors: &[PrincipalId],
     ) -> Self {
-        Self::of("secret.execute")
-            .about("removal", removal)
-            .about_removal(statement, receiver_key)
-            .about_all("supervisor", supervisors)
+        Self::new("secret.execute")
+            .with_line("removal", removal)
+            .with_removal_lines(statement, receiver_key)
+            .with_lines("supervisor", supervisors)
     }
 
-    fn about_removal(self, statement: &[u8], receiver_key: &[u8]) -> Self {
-        self.about("statement", hex::encode(Sha256::digest(statement))).about("receiver-key", hex::encode(receiver_key))
+    fn with_removal_lines(self, statement: &[u8], receiver_key: &[u8]) -> Self {
+        self.with_line("statement", hex::encode(Sha256::digest(statement)))
+            .with_line("receiver-key", hex::encode(receiver_key))
     }
 
     /// Signs that nothing is left of what was removed.
     #[must_use]
     pub fn close_removal(removal: RemovalId) -> Self {
-        Self::of("disposal.sign").about("removal", removal)
+        Self::new("disposal.sign").with_line("removal", removal)
     }
 
     /// Says what became of a `disk`, of a node's `replica`, or of all media of a removed `node`.
     #[must_use]
-    pub fn close_lost((kind, id): (&'static str, impl Display), fate: MediumFate, reason: &str) -> Self {
+    pub fn close_lost_medium((kind, id): (&'static str, impl Display), fate: MediumFate, reason: &str) -> Self {
         let fate = fate.is_known().then_some(fate.name());
-        Self::of("disposal.close-lost").about(kind, id).about_all("fate", fate).about("reason", reason)
+        Self::new("disposal.close-lost").with_line(kind, id).with_lines("fate", fate).with_line("reason", reason)
     }
 
     /// Archives a case: its evidence is kept for a term from then on; none of months is for good.
     #[must_use]
     pub fn archive_case(case: &CaseId, date: UnixMillis, months: Option<u32>) -> Self {
         let months = months.map_or_else(|| "permanent".to_owned(), |months| months.to_string());
-        Self::of("case.archive").about("case", case).about("date", date.0).about("months", months)
+        Self::new("case.archive").with_line("case", case).with_line("date", date.0).with_line("months", months)
     }
 }
 
@@ -468,10 +482,10 @@ mod tests {
 
     #[test]
     fn an_assent_is_plain_text_of_one_line_for_each_value() {
-        let assent = DecisionText::of("hold.release").about("hold", "复议-7").about("reason", "案件\n已结\r");
+        let assent = DecisionText::new("hold.release").with_line("hold", "复议-7").with_line("reason", "案件\n已结\r");
         let key = "k-1".parse().expect("a key");
         assert_eq!(
-            assent.text(ClusterId::new([0xc1; 16]), &key, UnixMillis(7)),
+            assent.render_for_signing(ClusterId::new([0xc1; 16]), &key, UnixMillis(7)),
             format!(
                 "strongroom assent v1\ncluster {}\nkey k-1\ntime 7\nact hold.release\nhold 复议-7\nreason 案件 已结 \n",
                 "c1".repeat(16)
@@ -480,7 +494,7 @@ mod tests {
         let other = DecisionText::approve_disposal(BatchId(7), [(ItemId::new([1; 16]), "到期")]);
         assert!(
             other
-                .text(ClusterId::new([0; 16]), &key, UnixMillis(7))
+                .render_for_signing(ClusterId::new([0; 16]), &key, UnixMillis(7))
                 .ends_with(&format!("batch DSP-7\nitem {} 到期\n", "01".repeat(16)))
         );
     }

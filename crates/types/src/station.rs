@@ -36,7 +36,7 @@ named! {
 impl Trouble {
     /// Its cause and its remedy.
     #[must_use]
-    pub fn told(self) -> [Message; 2] {
+    pub fn cause_and_remedy(self) -> [Message; 2] {
         match self {
             Self::Foreign => [msg!("bay-foreign"), msg!("hint-bay-foreign")],
             Self::Unmountable => [msg!("bay-unmountable"), msg!("hint-bay-unmountable")],

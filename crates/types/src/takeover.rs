@@ -15,7 +15,7 @@ pub const DIGEST: &str = "old_digest";
 
 /// How to show the source of a time. What the sender of a taken-over item gave is the old system's claim.
 #[must_use]
-pub fn source<'a>(stored: &'a str, findings: &[String]) -> &'a str {
+pub fn time_source_to_show<'a>(stored: &'a str, findings: &[String]) -> &'a str {
     let is_claim = stored == Source::Typed.name() && findings.iter().any(|it| it == Finding::TakenOver.name());
     if is_claim { "old-system" } else { stored }
 }

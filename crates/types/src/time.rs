@@ -23,7 +23,7 @@ pub const DAY_MS: i64 = 24 * HOUR_MS;
 pub struct UnixMillis(pub i64);
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{}", self.to_message().english())]
+#[error("{}", self.to_message().render_english())]
 pub struct TimeError {
     text: String,
     flaw: Flaw,
@@ -58,7 +58,7 @@ impl UnixMillis {
 
     /// Milliseconds from `earlier` to this instant; negative if it is later.
     #[must_use]
-    pub const fn since_ms(self, earlier: Self) -> i64 {
+    pub const fn ms_since(self, earlier: Self) -> i64 {
         self.0.saturating_sub(earlier.0)
     }
 
@@ -66,20 +66,20 @@ impl UnixMillis {
     /// day where there is none), rounded up to the next local midnight. Never short, and over by at most a day.
     #[must_use]
     pub fn plus_months_rounded_up(self, months: u32) -> Self {
-        let Some(start) = self.in_china() else { return Self(i64::MAX) };
+        let Some(start) = self.to_beijing_datetime() else { return Self(i64::MAX) };
         let Ok(same_time) = start.checked_add(Span::new().months(i64::from(months))) else {
             return Self(i64::MAX);
         };
         let midnight = same_time.date().to_datetime(civil::Time::midnight());
         let end = if same_time == midnight { Ok(midnight) } else { midnight.checked_add(Span::new().days(1)) };
-        end.ok().and_then(Self::from_china).unwrap_or(Self(i64::MAX))
+        end.ok().and_then(Self::from_beijing_datetime).unwrap_or(Self(i64::MAX))
     }
 
-    fn in_china(self) -> Option<civil::DateTime> {
+    fn to_beijing_datetime(self) -> Option<civil::DateTime> {
         Some(CHINA.to_datetime(Timestamp::from_millisecond(self.0).ok()?))
     }
 
-    fn from_china(local: civil::DateTime) -> Option<Self> {
+    fn from_beijing_datetime(local: civil::DateTime) -> Option<Self> {
         Some(Self(CHINA.to_timestamp(local).ok()?.as_millisecond()))
     }
 }
@@ -87,7 +87,7 @@ impl UnixMillis {
 impl fmt::Display for UnixMillis {
     /// RFC 3339 in Beijing time to the millisecond; `never` for the end of what has no end.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.in_china() {
+        match self.to_beijing_datetime() {
             Some(local) => write!(f, "{local:.3}+08:00"),
             None => f.write_str("never"),
         }
@@ -132,7 +132,7 @@ impl<'b, C> minicbor::Decode<'b, C> for UnixMillis {
 mod tests {
     use super::*;
 
-    fn at(text: &str) -> UnixMillis {
+    fn parse_instant(text: &str) -> UnixMillis {
         text.parse().expect("a time")
     }
 
@@ -147,12 +147,16 @@ mod tests {
             // 16:00Z is the next day's midnight in Beijing.
             ("2026-05-31T16:00:00Z", 6, "2026-12-01T00:00:00"),
         ] {
-            assert_eq!(at(start).plus_months_rounded_up(months), at(end), "{start} + {months} months");
+            assert_eq!(
+                parse_instant(start).plus_months_rounded_up(months),
+                parse_instant(end),
+                "{start} + {months} months"
+            );
         }
     }
 
     /// Days of a month, written out a second time.
-    fn days_of(year: i64, month: i64) -> i64 {
+    fn days_in_month(year: i64, month: i64) -> i64 {
         let leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
         match month {
             2 => 28 + i64::from(leap),
@@ -165,22 +169,22 @@ mod tests {
     #[test]
     fn g5_for_every_date_of_a_century_no_floor_is_short_by_a_second_or_over_by_more_than_a_day() {
         // 2000-01-01T00:00 in Beijing, and the days since then of the first of each month.
-        let origin = at("2000-01-01T00:00:00").0;
+        let origin = parse_instant("2000-01-01T00:00:00").0;
         let mut firsts = Vec::new();
         let mut days = 0;
         for month in 0..12 * 203 {
             firsts.push(days);
-            days += days_of(2000 + month / 12, month % 12 + 1);
+            days += days_in_month(2000 + month / 12, month % 12 + 1);
         }
         let mut tried = 0_u32;
         for month in 0..12 * 101_i64 {
-            for day in 0..days_of(2000 + month / 12, month % 12 + 1) {
+            for day in 0..days_in_month(2000 + month / 12, month % 12 + 1) {
                 let first = firsts[usize::try_from(month).expect("small")];
                 for time_ms in [0, 1, 1000, DAY_MS / 2, DAY_MS - 1000, DAY_MS - 1] {
                     let start = UnixMillis(origin + (first + day) * DAY_MS + time_ms);
                     for months in [1, 6, 12, 24, 120, 1200] {
                         let to = month + months;
-                        let clamped = day.min(days_of(2000 + to / 12, to % 12 + 1) - 1);
+                        let clamped = day.min(days_in_month(2000 + to / 12, to % 12 + 1) - 1);
                         let same_day = firsts[usize::try_from(to).expect("small")] + clamped;
                         let least = origin + same_day * DAY_MS + time_ms;
                         let end = start.plus_months_rounded_up(u32::try_from(months).expect("small")).0;
@@ -204,12 +208,12 @@ mod tests {
     #[test]
     fn text_form_is_beijing_time() {
         assert_eq!(UnixMillis(0).to_string(), "1970-01-01T08:00:00.000+08:00");
-        assert_eq!(at("1970-01-01T08:00:00"), UnixMillis(0));
-        assert_eq!(at("1970-01-01T00:00:00Z"), UnixMillis(0));
+        assert_eq!(parse_instant("1970-01-01T08:00:00"), UnixMillis(0));
+        assert_eq!(parse_instant("1970-01-01T00:00:00Z"), UnixMillis(0));
         for text in
             ["2026/11/01 09:00", "2026/11/1 9:00", "2026-11-01 09:00:00", " 2026.11.01 9:00", "2026-11-01T09:00"]
         {
-            assert_eq!(at(text), at("2026-11-01T01:00:00Z"), "{text}");
+            assert_eq!(parse_instant(text), parse_instant("2026-11-01T01:00:00Z"), "{text}");
         }
         for bad in ["yesterday", "", "2026/13/01 09:00", "2026/11/01 25:00", "9:00", "11/1/2026 9:00"] {
             assert!(bad.parse::<UnixMillis>().is_err(), "{bad:?} was taken");

@@ -22,7 +22,7 @@ impl Timing {
     const SPEED_MAX: u32 = 10;
 
     /// The timers of a trial, by the value of [`Self::VARIABLE`]. Without a value they are those of production.
-    pub fn of_trial(value: Option<std::ffi::OsString>) -> Result<Self, Refusal> {
+    pub fn for_trial(value: Option<std::ffi::OsString>) -> Result<Self, Refusal> {
         let Some(value) = value.filter(|value| !value.is_empty()) else { return Ok(Self::PRODUCTION) };
         let (name, most) = (Self::VARIABLE, Self::SPEED_MAX);
         match value.to_str().and_then(|text| text.parse().ok()) {
@@ -33,7 +33,7 @@ impl Timing {
 
     /// How long a timer runs that takes `production` in a real cluster.
     #[must_use]
-    pub fn of(self, production: Duration) -> Duration {
+    pub fn scale_duration(self, production: Duration) -> Duration {
         production / self.speed
     }
 }
@@ -45,7 +45,9 @@ mod tests {
     #[test]
     fn a_speed_divides_timers_and_anything_else_is_refused() {
         let minute = |value: Option<&str>| {
-            Timing::of_trial(value.map(Into::into)).ok().map(|timing| timing.of(Duration::from_secs(60)).as_secs())
+            Timing::for_trial(value.map(Into::into))
+                .ok()
+                .map(|timing| timing.scale_duration(Duration::from_secs(60)).as_secs())
         };
         assert_eq!([None, Some(""), Some("1"), Some("3"), Some("10")].map(minute), [60, 60, 60, 20, 6].map(Some));
         assert_eq!(["0", "11", "-1", "1.5", "fast"].map(|value| minute(Some(value))), [None; 5]);

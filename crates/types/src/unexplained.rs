@@ -24,7 +24,7 @@ pub enum Unknown {
 impl Unknown {
     /// The name of its kind, for programs, and its number.
     #[must_use]
-    pub const fn code(self) -> (&'static str, u64) {
+    pub const fn kind_and_number(self) -> (&'static str, u64) {
         match self {
             Self::Act(number) => ("act", number),
             Self::Reason(number) => ("reason", number),
@@ -40,7 +40,7 @@ impl Unknown {
         matches!(self, Self::Act(_))
     }
 
-    fn words(self) -> Message {
+    fn describe(self) -> Message {
         match self {
             Self::Act(number) => msg!("the-unknown-act", number),
             Self::Reason(number) => msg!("the-unknown-reason", number),
@@ -57,7 +57,7 @@ pub struct Unexplained(BTreeMap<Unknown, BTreeSet<RecordSeq>>);
 
 impl Unexplained {
     /// Adds the unknown parts of one record.
-    pub fn note(&mut self, seq: RecordSeq, parts: impl IntoIterator<Item = Unknown>) {
+    pub fn add_record(&mut self, seq: RecordSeq, parts: impl IntoIterator<Item = Unknown>) {
         for part in parts {
             self.0.entry(part).or_default().insert(seq);
         }
@@ -69,15 +69,15 @@ impl Unexplained {
     }
 
     /// Each part, the first record that has it, and how many records do.
-    pub fn parts(&self) -> impl Iterator<Item = (Unknown, RecordSeq, usize)> {
+    pub fn part_summaries(&self) -> impl Iterator<Item = (Unknown, RecordSeq, usize)> {
         self.0.iter().filter_map(|(part, records)| Some((*part, *records.first()?, records.len())))
     }
 
     /// A line for each part.
-    pub fn lines(&self) -> impl Iterator<Item = Message> {
-        self.parts().map(|(part, first, count)| match count {
-            1 => msg!("unexplained-in-record", part = part.words(), record = first.0),
-            _ => msg!("unexplained-in-records", part = part.words(), record = first.0, count),
+    pub fn describe_parts(&self) -> impl Iterator<Item = Message> {
+        self.part_summaries().map(|(part, first, count)| match count {
+            1 => msg!("unexplained-in-record", part = part.describe(), record = first.0),
+            _ => msg!("unexplained-in-records", part = part.describe(), record = first.0, count),
         })
     }
 }

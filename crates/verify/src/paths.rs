@@ -1,4 +1,4 @@
-//! Finds out what each path is (a package, a receipt, a file with one, a certificate, a proof or a copied-out folder), and
+//! Finds out what each path is (a package, a receipt, a file with one, a certificate, a draw, a proof or a copied-out folder), and
 //! verifies it. Everything is looked at, also after something was found wrong.
 
 use std::collections::BTreeSet;
@@ -8,24 +8,27 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 use strongroom_client::report::Reporter;
 use strongroom_client::{Failure, copy_out, ingest};
-use strongroom_i18n::{text_file, visible_line};
+use strongroom_i18n::{escape_to_one_line, text_file};
 use strongroom_ledger::{PolicyFingerprint, VerifiedCheckpoint};
 use strongroom_package::agency::Signer;
 use strongroom_package::certificate::CertifiedDisposal;
 use strongroom_package::check::{BagRecordParser, Folder, ReaderInputs, Report};
+use strongroom_package::draw::Draw;
 use strongroom_package::removal::Removal;
 use strongroom_package::stamp::Authority;
 use strongroom_package::{
-    CertificateVerdict, FileDigests, Provable, ProvedButUnexplained, ReceiptVerdict, RecordReader, RemovalVerdict,
-    TrustSource,
+    CertificateVerdict, DrawVerdict, FileDigests, Provable, ProvedButUnexplained, ReceiptVerdict, RecordReader,
+    RemovalVerdict, TrustSource,
 };
 use strongroom_types::{Message, RecordSeq, Sha256Digest, ToMessage, Unexplained, msg, with_causes};
 
-use crate::receipts::{self, Conclusion, ProvedCertificate, original_of};
+use crate::receipts::{self, Conclusion, ProvedCertificate, original_path_for_receipt};
 use crate::{ledger, package};
 
 /// How the name of a certificate ends.
 const CERTIFICATE: &str = "certificate";
+/// How the name of a draw's proof ends.
+pub const DRAW: &str = "draw";
 
 /// The paths to verify, and the independent data to compare them with.
 #[derive(Debug, Default)]
@@ -50,9 +53,15 @@ pub struct VerifyRequest {
 }
 
 /// Reads every kind of record that is verified here.
-pub trait AnyRecordParser: BagRecordParser + RecordReader<CertifiedDisposal> + RecordReader<Removal> {}
+pub trait AnyRecordParser:
+    BagRecordParser + RecordReader<CertifiedDisposal> + RecordReader<Removal> + RecordReader<Draw>
+{
+}
 
-impl<R: BagRecordParser + RecordReader<CertifiedDisposal> + RecordReader<Removal>> AnyRecordParser for R {}
+impl<R: BagRecordParser + RecordReader<CertifiedDisposal> + RecordReader<Removal> + RecordReader<Draw>> AnyRecordParser
+    for R
+{
+}
 
 /// One thing that was looked at.
 pub struct CheckedPath {
@@ -62,11 +71,12 @@ pub struct CheckedPath {
 
 impl CheckedPath {
     /// The parts of its records that this program is too old to explain, if it has any. It is then neither valid nor forged.
-    pub fn unexplained(&self) -> Option<&Unexplained> {
+    pub fn unknown_parts(&self) -> Option<&Unexplained> {
         let unexplained = match self.outcome.as_ref().ok()? {
             VerifiedThing::Receipt(verdict) => &verdict.unexplained,
             VerifiedThing::Certificate(certified) => &certified.unexplained,
             VerifiedThing::Removal(certified) => &certified.unexplained,
+            VerifiedThing::Draw(certified) => &certified.unexplained,
             VerifiedThing::Unconcluded(certified) => &certified.unexplained,
             VerifiedThing::Package(report) => &report.unexplained,
             VerifiedThing::Sums(_) | VerifiedThing::Inclusion(..) => return None,
@@ -80,6 +90,7 @@ impl CheckedPath {
             Ok(VerifiedThing::Receipt(verdict)) => verdict.trust,
             Ok(VerifiedThing::Certificate(certified)) => certified.trust,
             Ok(VerifiedThing::Removal(certified)) => certified.trust,
+            Ok(VerifiedThing::Draw(certified)) => certified.trust,
             Ok(VerifiedThing::Unconcluded(certified)) => certified.trust,
             Ok(VerifiedThing::Package(report)) => report.trust,
             Ok(VerifiedThing::Sums(_) | VerifiedThing::Inclusion(..)) | Err(_) => return false,
@@ -96,7 +107,9 @@ pub enum VerifiedThing {
     Certificate(Box<ProvedCertificate<CertificateVerdict>>),
     /// A certificate of a removal to a classified carrier.
     Removal(Box<ProvedCertificate<RemovalVerdict>>),
-    /// A certificate of either kind, some of whose steps are unknown.
+    /// The proof of a draw, drawn again.
+    Draw(Box<ProvedCertificate<DrawVerdict>>),
+    /// A certificate or a draw, some of whose steps are unknown.
     Unconcluded(Box<ProvedCertificate<ProvedButUnexplained>>),
     /// A list of digests, and how many files it names.
     Sums(usize),
@@ -111,6 +124,7 @@ impl VerifiedThing {
             Self::Receipt(verdict) => vec![&verdict.checkpoint],
             Self::Certificate(certified) => vec![&certified.verdict.checkpoint],
             Self::Removal(certified) => vec![&certified.verdict.checkpoint],
+            Self::Draw(certified) => vec![&certified.verdict.checkpoint],
             Self::Unconcluded(certified) => vec![&certified.verdict.checkpoint],
             Self::Sums(_) => Vec::new(),
             Self::Package(report) => vec![&report.items_checkpoint, &report.checkpoint],
@@ -121,49 +135,66 @@ impl VerifiedThing {
 
 impl VerifyRequest {
     /// One outcome for each thing that was found.
-    pub fn run(&self, reporter: &dyn Reporter, records: &impl AnyRecordParser) -> Result<Vec<CheckedPath>, Failure> {
+    pub fn verify_all(
+        &self,
+        reporter: &dyn Reporter,
+        records: &impl AnyRecordParser,
+    ) -> Result<Vec<CheckedPath>, Failure> {
         let (policy, kept) = (self.policy.as_deref(), self.receipts.as_deref());
-        let elsewhere = self.checkpoint.as_deref().map(|path| ledger::Elsewhere::read(path, &self.consistency, policy));
+        let elsewhere = self
+            .checkpoint
+            .as_deref()
+            .map(|path| ledger::Elsewhere::read_checkpoint_and_proofs(path, &self.consistency, policy));
         let elsewhere = elsewhere.transpose()?;
-        let authority = self.authority_certificate.as_deref().map(read_authority).transpose()?;
-        let signer = self.agency_certificate.as_deref().map(read_signer).transpose()?;
+        let authority = self.authority_certificate.as_deref().map(read_timestamp_authority).transpose()?;
+        let signer = self.agency_certificate.as_deref().map(read_agency_certificate).transpose()?;
         let mut all = Vec::new();
-        let digests = self.digests()?;
+        let digests = self.parse_package_digests()?;
+        let needs_package =
+            self.fingerprint.is_some() || authority.is_some() || signer.is_some() || !digests.is_empty();
         for path in &self.paths {
-            let packages = packages_at(path);
+            let mut packages = find_packages_at_top_level(path);
+            let mut deeper = if Folder::is_package(path) { Vec::new() } else { find_packages_recursively(path) };
+            // Then nothing but packages is checked, so every other file of the folder fails, at any depth.
+            if needs_package || !packages.is_empty() {
+                packages.append(&mut deeper);
+                packages.sort();
+                packages.dedup();
+            }
             if packages.is_empty() {
-                let needs_package =
-                    self.fingerprint.is_some() || authority.is_some() || signer.is_some() || !digests.is_empty();
                 // An archive that has a receipt is itself an original.
-                if is_archive(path) && (needs_package || !has_receipt(path, kept)?) {
+                if is_zip_tar_or_iso(path) && (needs_package || !has_receipt(path, kept)?) {
                     let advice = msg!("hint-unpack-before-verifying");
-                    all.push(CheckedPath { path: path.clone(), outcome: Err(no_package(path).hint(advice)) });
+                    all.push(CheckedPath {
+                        path: path.clone(),
+                        outcome: Err(not_a_package_failure(path).or_hint(advice)),
+                    });
                     continue;
                 }
                 // A forger must not get past these options by making a package look like something else.
                 if needs_package {
-                    return Err(no_package(path));
+                    return Err(not_a_package_failure(path));
                 }
-                check(records, path, policy, kept, &mut all)?;
+                verify_path_by_kind(records, path, policy, kept, &mut all)?;
             }
-            all.extend(beside(path, &packages).into_iter().map(|other| {
+            all.extend(stray_files_beside_packages(path, &packages).into_iter().map(|other| {
                 let advice = msg!("hint-name-package-folder");
-                CheckedPath { outcome: Err(no_package(&other).hint(advice)), path: other }
+                CheckedPath { outcome: Err(not_a_package_failure(&other).or_hint(advice)), path: other }
             }));
-            for path in packages {
+            for path in packages.into_iter().chain(deeper) {
                 let given = ReaderInputs {
-                    policy: self.fingerprint(policy)?,
+                    policy: self.expected_policy_fingerprint(policy)?,
                     authority: authority.as_ref(),
                     signer: signer.as_ref(),
                 };
-                let outcome = package::check(reporter, records, &path, given, &digests)
+                let outcome = package::verify_against_inputs(reporter, records, &path, given, &digests)
                     .map(|report| VerifiedThing::Package(Box::new(report)));
                 all.push(CheckedPath { path, outcome });
             }
         }
         for checked in &mut all {
             if let (Some(elsewhere), Ok(found)) = (&elsewhere, &checked.outcome)
-                && let Err(failure) = elsewhere.compare(&checked.path, &found.checkpoints())
+                && let Err(failure) = elsewhere.check_same_ledger(&checked.path, &found.checkpoints())
             {
                 checked.outcome = Err(failure);
             }
@@ -171,122 +202,147 @@ impl VerifyRequest {
         Ok(all)
     }
 
-    fn digests(&self) -> Result<Vec<Sha256Digest>, Failure> {
+    fn parse_package_digests(&self) -> Result<Vec<Sha256Digest>, Failure> {
         let mistake = msg!("package-digest-malformed");
-        self.digests.iter().map(|typed| digits(typed).parse().map_err(|_| Failure::usage(mistake.clone()))).collect()
+        self.digests
+            .iter()
+            .map(|typed| normalize_typed_hex(typed).parse().map_err(|_| Failure::usage(mistake.clone())))
+            .collect()
     }
 
-    fn fingerprint(&self, policy: Option<&str>) -> Result<Option<PolicyFingerprint>, Failure> {
+    fn expected_policy_fingerprint(&self, policy: Option<&str>) -> Result<Option<PolicyFingerprint>, Failure> {
         match (&self.fingerprint, policy) {
-            (Some(typed), _) => {
-                digits(typed).parse().map(Some).map_err(|_| Failure::usage(msg!("policy-fingerprint-invalid")))
-            }
+            (Some(typed), _) => normalize_typed_hex(typed)
+                .parse()
+                .map(Some)
+                .map_err(|_| Failure::usage(msg!("policy-fingerprint-invalid"))),
             // A package holds the chain from the first policy to its own, so the oldest one vouches for every package.
-            (None, Some(_)) => Ok(Some(ledger::needed(policy)?[0].fingerprint())),
+            (None, Some(_)) => Ok(Some(ledger::parse_required_policies(policy)?[0].fingerprint())),
             (None, None) => Ok(None),
         }
     }
 }
 
 /// Hex digits as typed from a letter, without what groups them.
-fn digits(typed: &str) -> String {
+fn normalize_typed_hex(typed: &str) -> String {
     typed.replace(|c: char| c.is_whitespace() || matches!(c, '-' | ':'), "").to_ascii_lowercase()
 }
 
-fn no_package(path: &Path) -> Failure {
-    Failure::failed(msg!("folder-not-package", path = visible_line(&path.display().to_string())))
+fn not_a_package_failure(path: &Path) -> Failure {
+    Failure::failed(msg!("folder-not-package", path = escape_to_one_line(&path.display().to_string())))
 }
 
-fn is_archive(path: &Path) -> bool {
+fn is_zip_tar_or_iso(path: &Path) -> bool {
     let ending = path.extension().unwrap_or_default();
     path.is_file() && ["zip", "tar", "iso"].into_iter().any(|known| ending.eq_ignore_ascii_case(known))
 }
 
-fn is_paper(path: &Path) -> bool {
+fn is_pdf_file(path: &Path) -> bool {
     path.is_file() && path.extension().is_some_and(|ending| ending == "pdf")
 }
 
 fn has_receipt(path: &Path, kept: Option<&Path>) -> Result<bool, Failure> {
-    Ok(receipts::path_of(path).exists()
-        || kept.filter(|kept| kept.is_dir()).map_or(Ok(None), |kept| kept_receipt(path, kept))?.is_some())
+    Ok(receipts::receipt_path_for(path).exists()
+        || kept.filter(|kept| kept.is_dir()).map_or(Ok(None), |kept| find_receipt_by_digest(path, kept))?.is_some())
 }
 
-fn read_signer(path: &Path) -> Result<Signer, Failure> {
-    let bytes = text_file::read_pem(path).map_err(Failure::file("read", path))?;
-    Signer::read(&bytes).map_err(|error| Failure::caused_by(path.to_message(), with_causes!(error)))
+fn read_agency_certificate(path: &Path) -> Result<Signer, Failure> {
+    let bytes = text_file::read_pem_or_der(path).map_err(Failure::file_error_mapper("read", path))?;
+    Signer::from_der_or_pem(&bytes)
+        .map_err(|error| Failure::from_operation_and_cause(path.to_message(), with_causes!(error)))
 }
 
-fn read_authority(path: &Path) -> Result<Authority, Failure> {
-    let pem = text_file::read_pem(path).map_err(Failure::file("read", path))?;
-    Authority::from_pem(&pem).map_err(|error| Failure::caused_by(path.to_message(), with_causes!(error)))
+fn read_timestamp_authority(path: &Path) -> Result<Authority, Failure> {
+    let pem = text_file::read_pem_or_der(path).map_err(Failure::file_error_mapper("read", path))?;
+    Authority::from_pem(&pem).map_err(|error| Failure::from_operation_and_cause(path.to_message(), with_causes!(error)))
 }
 
 /// The package that a folder is, or those in it, as of a disc set. A folder with receipts is a copied-out one.
-fn packages_at(path: &Path) -> Vec<PathBuf> {
+fn find_packages_at_top_level(path: &Path) -> Vec<PathBuf> {
     if Folder::is_package(path) {
         return vec![path.to_owned()];
     }
     let mut inside: Vec<_> = fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
-    let has_receipts = inside.iter().any(|path| original_of(path).is_some());
+    let has_receipts = inside.iter().any(|path| original_path_for_receipt(path).is_some());
     inside.retain(|path| !has_receipts && Folder::is_package(path));
     inside.sort();
     inside
 }
 
-/// Files beside packages, other than their letters, labels and carriers. A reader would take them for checked.
-fn beside(folder: &Path, packages: &[PathBuf]) -> Vec<PathBuf> {
+/// The packages at any depth of a folder. Links are not followed, so the walk ends.
+fn find_packages_recursively(top: &Path) -> Vec<PathBuf> {
+    let (mut packages, mut folders) = (Vec::new(), vec![top.to_owned()]);
+    while let Some(folder) = folders.pop() {
+        let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+        for inner in entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir())).map(|entry| entry.path())
+        {
+            if Folder::is_package(&inner) { packages.push(inner) } else { folders.push(inner) }
+        }
+    }
+    packages.sort();
+    packages
+}
+
+/// Files beside packages, other than their letters, labels and carriers. A reader would take them for checked. A folder
+/// without any package is named as a whole.
+fn stray_files_beside_packages(folder: &Path, packages: &[PathBuf]) -> Vec<PathBuf> {
     if packages.is_empty() || Folder::is_package(folder) {
         return Vec::new();
     }
     let inside = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
-    let mut others: Vec<_> =
-        inside.filter(|path| !packages.contains(path) && !is_archive(path) && !is_paper(path)).collect();
+    let mut others = Vec::new();
+    for path in inside.filter(|path| !packages.contains(path) && !is_zip_tar_or_iso(path) && !is_pdf_file(path)) {
+        if packages.iter().any(|package| package.starts_with(&path)) {
+            others.extend(stray_files_beside_packages(&path, packages));
+        } else {
+            others.push(path);
+        }
+    }
     others.sort();
     others
 }
 
 /// Looks at one path. `kept` is the folder of receipts that lie elsewhere.
-fn check(
+fn verify_path_by_kind(
     records: &impl AnyRecordParser,
     path: &Path,
     policy: Option<&str>,
     kept: Option<&Path>,
     all: &mut Vec<CheckedPath>,
 ) -> Result<(), Failure> {
-    let metadata = fs::metadata(path).map_err(Failure::file("read", path))?;
+    let metadata = fs::metadata(path).map_err(Failure::file_error_mapper("read", path))?;
     if metadata.is_dir() {
-        return check_folder(records, path, policy, kept, all);
+        return verify_folder_contents(records, path, policy, kept, all);
     }
     // `--to` gives our files any name. One that has a receipt of its own is an original.
-    let is = |format: &str| !receipts::path_of(path).exists() && names_format(path, format);
+    let is = |format: &str| !receipts::receipt_path_for(path).exists() && starts_with_format_name(path, format);
     if path.extension().is_some_and(|extension| extension == CERTIFICATE)
-        || is(CertifiedDisposal::FORMAT)
-        || is(Removal::FORMAT)
+        || [CertifiedDisposal::FORMAT, Removal::FORMAT, Draw::FORMAT].into_iter().any(is)
     {
-        all.push(CheckedPath { path: path.to_owned(), outcome: check_certificate(records, path, policy) });
+        all.push(CheckedPath { path: path.to_owned(), outcome: verify_certificate_or_draw(records, path, policy) });
         return Ok(());
     }
     if path.extension().is_some_and(|extension| extension == "tlog-proof") {
-        let outcome =
-            ledger::inclusion(path, policy).map(|(seq, checkpoint)| VerifiedThing::Inclusion(seq, checkpoint));
+        let outcome = ledger::verify_inclusion_proof_file(path, policy)
+            .map(|(seq, checkpoint)| VerifiedThing::Inclusion(seq, checkpoint));
         all.push(CheckedPath { path: path.to_owned(), outcome });
         return Ok(());
     }
-    let (receipt, original) = match original_of(path) {
+    let (receipt, original) = match original_path_for_receipt(path) {
         Some(original) => (path.to_owned(), Some(original).filter(|original| original.exists())),
         None if is(strongroom_package::receipt::FORMAT) => (path.to_owned(), None),
-        None => (receipts::path_of(path), Some(path.to_owned())),
+        None => (receipts::receipt_path_for(path), Some(path.to_owned())),
     };
     let verify = |receipt: &Path| check_receipt(records, receipt, original.as_deref(), policy);
     let beside = if receipt.exists() {
         verify(&receipt)
     } else {
         Err(Failure::failed(msg!("file-receipt-not-found", path = path.display()))
-            .hint(msg!("hint-locate-or-fetch-receipt")))
+            .or_hint(msg!("hint-locate-or-fetch-receipt")))
     };
     // There may be none beside it, or that of another file, as where a camera has begun its numbers again.
     let elsewhere = match kept {
-        Some(kept) if beside.is_err() && receipt != path => kept_receipt(path, kept)?,
+        Some(kept) if beside.is_err() && receipt != path => find_receipt_by_digest(path, kept)?,
         Some(_) | None => None,
     };
     let outcome = elsewhere.map_or(beside, |receipt| verify(&receipt));
@@ -295,7 +351,7 @@ fn check(
 }
 
 /// Whether a file begins as JSON of this format does.
-fn names_format(path: &Path, format: &str) -> bool {
+fn starts_with_format_name(path: &Path, format: &str) -> bool {
     let mut head = Vec::new();
     let read =
         File::open(path).and_then(|file| std::io::Read::read_to_end(&mut std::io::Read::take(file, 128), &mut head));
@@ -303,10 +359,10 @@ fn names_format(path: &Path, format: &str) -> bool {
 }
 
 /// The receipt of a file in a folder of receipts, by the file's digest.
-fn kept_receipt(original: &Path, kept: &Path) -> Result<Option<PathBuf>, Failure> {
-    let mut file = File::open(original).map_err(Failure::file("read", original))?;
-    let digests = FileDigests::of(&mut file).map_err(Failure::file("read", original))?;
-    ingest::receipt_in(kept, &digests.blake3).map_err(Failure::file("read", kept))
+fn find_receipt_by_digest(original: &Path, kept: &Path) -> Result<Option<PathBuf>, Failure> {
+    let mut file = File::open(original).map_err(Failure::file_error_mapper("read", original))?;
+    let digests = FileDigests::from_reader(&mut file).map_err(Failure::file_error_mapper("read", original))?;
+    ingest::find_receipt_by_digest(kept, &digests.blake3).map_err(Failure::file_error_mapper("read", kept))
 }
 
 fn check_receipt(
@@ -315,26 +371,41 @@ fn check_receipt(
     file: Option<&Path>,
     policy: Option<&str>,
 ) -> Result<VerifiedThing, Failure> {
-    Ok(VerifiedThing::Receipt(Box::new(receipts::verify_files(records, receipt, file, policy)?)))
+    Ok(VerifiedThing::Receipt(Box::new(receipts::verify_receipt_and_original(records, receipt, file, policy)?)))
 }
 
-fn check_certificate(
+fn verify_certificate_or_draw(
     records: &impl AnyRecordParser,
     path: &Path,
     policy: Option<&str>,
 ) -> Result<VerifiedThing, Failure> {
     let bytes = text_file::read_up_to(path, strongroom_types::limits::LIST_FILE_BYTES_MAX)
-        .map(|text| receipts::trimmed(&text).into_bytes())
-        .map_err(Failure::file("read", path))?;
+        .map(|text| receipts::trim_line_ends(&text).into_bytes())
+        .map_err(Failure::file_error_mapper("read", path))?;
     let name = path.display().to_string();
-    let is_removal = serde_json::from_slice::<Value>(&bytes).is_ok_and(|form| form["format"] == Removal::FORMAT);
-    if is_removal {
-        return Ok(found(receipts::verify_proof::<Removal>(records, &name, &bytes, policy)?, VerifiedThing::Removal));
+    let form = serde_json::from_slice::<Value>(&bytes).unwrap_or_default();
+    if form["format"] == Draw::FORMAT {
+        return Ok(conclusion_to_verified_thing(
+            receipts::verify_certificate_or_draw_proof::<Draw>(records, &name, &bytes, policy)?,
+            VerifiedThing::Draw,
+        ));
     }
-    Ok(found(receipts::verify_proof::<CertifiedDisposal>(records, &name, &bytes, policy)?, VerifiedThing::Certificate))
+    if form["format"] == Removal::FORMAT {
+        return Ok(conclusion_to_verified_thing(
+            receipts::verify_certificate_or_draw_proof::<Removal>(records, &name, &bytes, policy)?,
+            VerifiedThing::Removal,
+        ));
+    }
+    Ok(conclusion_to_verified_thing(
+        receipts::verify_certificate_or_draw_proof::<CertifiedDisposal>(records, &name, &bytes, policy)?,
+        VerifiedThing::Certificate,
+    ))
 }
 
-fn found<V>(conclusion: Conclusion<V>, kind: fn(Box<ProvedCertificate<V>>) -> VerifiedThing) -> VerifiedThing {
+fn conclusion_to_verified_thing<V>(
+    conclusion: Conclusion<V>,
+    kind: fn(Box<ProvedCertificate<V>>) -> VerifiedThing,
+) -> VerifiedThing {
     match conclusion {
         Conclusion::Reached(certified) => kind(certified),
         Conclusion::Open(certified) => VerifiedThing::Unconcluded(certified),
@@ -342,7 +413,7 @@ fn found<V>(conclusion: Conclusion<V>, kind: fn(Box<ProvedCertificate<V>>) -> Ve
 }
 
 /// Every receipt in the folder with its file, the certificates and lists of digests that lie there, and all other footage.
-fn check_folder(
+fn verify_folder_contents(
     records: &impl AnyRecordParser,
     folder: &Path,
     policy: Option<&str>,
@@ -350,17 +421,22 @@ fn check_folder(
     all: &mut Vec<CheckedPath>,
 ) -> Result<(), Failure> {
     let mut paths = Vec::new();
-    for entry in fs::read_dir(folder).map_err(Failure::file("read", folder))? {
-        paths.push(entry.map_err(Failure::file("read", folder))?.path());
+    for entry in fs::read_dir(folder).map_err(Failure::file_error_mapper("read", folder))? {
+        paths.push(entry.map_err(Failure::file_error_mapper("read", folder))?.path());
     }
     paths.sort();
     let before = all.len();
     for receipt in paths.iter().filter(|path| path.is_file()) {
-        if receipt.extension().is_some_and(|end| end == CERTIFICATE) && !receipts::path_of(receipt).exists() {
-            all.push(CheckedPath { path: receipt.clone(), outcome: check_certificate(records, receipt, policy) });
+        if receipt.extension().is_some_and(|end| end == CERTIFICATE || end == DRAW)
+            && !receipts::receipt_path_for(receipt).exists()
+        {
+            all.push(CheckedPath {
+                path: receipt.clone(),
+                outcome: verify_certificate_or_draw(records, receipt, policy),
+            });
         }
-        let Some(original) = original_of(receipt) else { continue };
-        if ingest::is_kept_apart(receipt) {
+        let Some(original) = original_path_for_receipt(receipt) else { continue };
+        if ingest::has_digest_suffix(receipt) {
             all.push(CheckedPath { path: receipt.clone(), outcome: check_receipt(records, receipt, None, policy) });
             continue;
         }
@@ -375,17 +451,18 @@ fn check_folder(
     for (name, digest) in [("SHA256SUMS", Digest::Sha256), ("B3SUMS", Digest::Blake3)] {
         let path = folder.join(name);
         if path.is_file() {
-            all.push(CheckedPath { outcome: check_sums(&path, &with_receipts, digest), path });
+            all.push(CheckedPath { outcome: verify_checksum_list(&path, &with_receipts, digest), path });
         }
     }
-    let mut others = Vec::new();
-    for footage in other_footage(folder, &all[before..])? {
-        if let Err(failure) = check(records, &footage, policy, kept, &mut others) {
+    let (mut others, has_packages) = (Vec::new(), !find_packages_recursively(folder).is_empty());
+    for footage in find_unchecked_footage(folder, &all[before..], has_packages)? {
+        if let Err(failure) = verify_path_by_kind(records, &footage, policy, kept, &mut others) {
             others.push(CheckedPath { path: footage, outcome: Err(failure) });
         }
     }
-    let lacks_receipt = |other: &CheckedPath| other.outcome.is_err() && !receipts::path_of(&other.path).exists();
-    if all.len() == before && others.iter().all(lacks_receipt) {
+    let lacks_receipt =
+        |other: &CheckedPath| other.outcome.is_err() && !receipts::receipt_path_for(&other.path).exists();
+    if all.len() == before && !has_packages && others.iter().all(lacks_receipt) {
         return Err(Failure::failed(msg!("folder-nothing-to-verify", folder = folder.display())));
     }
     all.append(&mut others);
@@ -399,18 +476,19 @@ fn check_folder(
 
 /// What `ingest` would take from the folder and its subfolders, except what is `checked`. People clear a card when its
 /// folder verifies, so a file without a receipt must not pass unseen.
-fn other_footage(folder: &Path, checked: &[CheckedPath]) -> Result<Vec<PathBuf>, Failure> {
+fn find_unchecked_footage(folder: &Path, checked: &[CheckedPath], has_packages: bool) -> Result<Vec<PathBuf>, Failure> {
     let known: BTreeSet<&Path> = checked.iter().map(|one| one.path.as_path()).collect();
     let is_in_package = |path: &Path| path.ancestors().skip(1).take_while(|it| *it != folder).any(Folder::is_package);
-    let found = strongroom_card::look_at(&[folder.to_owned()], None, &mut |path, _| {
+    let found = strongroom_card::find_footage_filtered(&[folder.to_owned()], None, &mut |path, _| {
         !known.contains(path) && !is_in_package(path)
     });
     if let Some((_, why)) = found.unread.into_iter().next() {
         return Err(Failure::failed(why));
     }
     // Offices keep their papers and notes beside what the cluster handed out.
-    let is_handed_out = checked.iter().any(|one| !matches!(one.outcome, Ok(VerifiedThing::Receipt(_)) | Err(_)));
-    let footage = found.files.into_iter().filter(|it| !(is_handed_out && (it.is_companion || is_paper(&it.path))));
+    let is_handed_out =
+        has_packages || checked.iter().any(|one| !matches!(one.outcome, Ok(VerifiedThing::Receipt(_)) | Err(_)));
+    let footage = found.files.into_iter().filter(|it| !(is_handed_out && (it.is_companion || is_pdf_file(&it.path))));
     Ok(footage.map(|it| it.path).collect())
 }
 
@@ -422,8 +500,12 @@ enum Digest {
 
 /// Lines as `sha256sum` and `b3sum` write them: digest, two spaces, name. Anybody can write a list, so it may only name files whose
 /// receipts were looked at.
-fn check_sums(list: &Path, with_receipts: &BTreeSet<PathBuf>, digest: Digest) -> Result<VerifiedThing, Failure> {
-    let text = text_file::read(list).map_err(Failure::file("read", list))?;
+fn verify_checksum_list(
+    list: &Path,
+    with_receipts: &BTreeSet<PathBuf>,
+    digest: Digest,
+) -> Result<VerifiedThing, Failure> {
+    let text = text_file::read(list).map_err(Failure::file_error_mapper("read", list))?;
     let mut count = 0;
     for line in text.lines() {
         let (listed, name) = line.split_once("  ").ok_or_else(|| {
@@ -431,12 +513,12 @@ fn check_sums(list: &Path, with_receipts: &BTreeSet<PathBuf>, digest: Digest) ->
         })?;
         let path = list.parent().unwrap_or(list).join(name);
         if !with_receipts.contains(&path) || !path.is_file() {
-            let path = visible_line(&path.display().to_string());
+            let path = escape_to_one_line(&path.display().to_string());
             return Err(Failure::failed(msg!("listed-file-receipt-missing", path, list = list.display()))
-                .hint(msg!("hint-request-complete-package")));
+                .or_hint(msg!("hint-request-complete-package")));
         }
-        let mut file = File::open(&path).map_err(Failure::file("read", &path))?;
-        let digests = FileDigests::of(&mut file).map_err(Failure::file("read", &path))?;
+        let mut file = File::open(&path).map_err(Failure::file_error_mapper("read", &path))?;
+        let digests = FileDigests::from_reader(&mut file).map_err(Failure::file_error_mapper("read", &path))?;
         let found = match digest {
             Digest::Sha256 => digests.sha256.to_string(),
             Digest::Blake3 => digests.blake3.to_string(),
@@ -457,10 +539,10 @@ mod tests {
 
     #[test]
     fn the_receipt_of_a_file_is_found_by_name() {
-        assert_eq!(original_of(Path::new("/a/x.mp4.receipt")), Some(PathBuf::from("/a/x.mp4")));
-        assert_eq!(original_of(Path::new("/a/x.mp4")), None);
-        assert_eq!(original_of(Path::new("/a/.receipt")), None);
-        assert_eq!(receipts::path_of(Path::new("/a/x.mp4")), PathBuf::from("/a/x.mp4.receipt"));
+        assert_eq!(original_path_for_receipt(Path::new("/a/x.mp4.receipt")), Some(PathBuf::from("/a/x.mp4")));
+        assert_eq!(original_path_for_receipt(Path::new("/a/x.mp4")), None);
+        assert_eq!(original_path_for_receipt(Path::new("/a/.receipt")), None);
+        assert_eq!(receipts::receipt_path_for(Path::new("/a/x.mp4")), PathBuf::from("/a/x.mp4.receipt"));
     }
 
     #[test]
@@ -471,10 +553,10 @@ mod tests {
         let sum = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
         fs::write(&list, format!("{sum}  a\n")).expect("writes");
         let with_receipts = BTreeSet::from([folder.path().join("a")]);
-        assert!(matches!(check_sums(&list, &with_receipts, Digest::Sha256), Ok(VerifiedThing::Sums(1))));
-        assert!(check_sums(&list, &with_receipts, Digest::Blake3).is_err());
+        assert!(matches!(verify_checksum_list(&list, &with_receipts, Digest::Sha256), Ok(VerifiedThing::Sums(1))));
+        assert!(verify_checksum_list(&list, &with_receipts, Digest::Blake3).is_err());
         fs::write(folder.path().join("a"), b"abd").expect("writes");
-        assert!(check_sums(&list, &with_receipts, Digest::Sha256).is_err());
+        assert!(verify_checksum_list(&list, &with_receipts, Digest::Sha256).is_err());
     }
 
     #[test]
@@ -485,9 +567,21 @@ mod tests {
             fs::write(card.path().join(name), b"abc").expect("writes");
         }
         let mut all = Vec::new();
-        check(&CustodyRecordParser, card.path(), None, None, &mut all).expect("it can be looked at");
+        verify_path_by_kind(&CustodyRecordParser, card.path(), None, None, &mut all).expect("it can be looked at");
         let failed: Vec<_> = all.into_iter().filter(|one| one.outcome.is_err()).map(|one| one.path).collect();
         assert_eq!(failed, ["a.mp4", "DCIM/c.mp4", "b.jpg", "b.log"].map(|name| card.path().join(name)));
+    }
+
+    #[test]
+    fn a_file_that_was_cut_short_is_called_so() {
+        let folder = tempfile::tempdir().expect("a folder");
+        for name in ["DSP-1.certificate", "DRAW-1.draw", "a.mp4.receipt", "a.mp4"] {
+            fs::write(folder.path().join(name), b"{\n  \"format\": \"strongroom-").expect("writes");
+        }
+        let mut all = Vec::new();
+        verify_path_by_kind(&CustodyRecordParser, folder.path(), None, None, &mut all).expect("it can be looked at");
+        let causes: Vec<_> = all.iter().map(|one| one.outcome.as_ref().err()?.message().id()).collect();
+        assert_eq!(causes, [Some("proof-cut-short"); 3]);
     }
 
     #[test]
@@ -496,11 +590,11 @@ mod tests {
         let file = folder.path().join("a.mp4");
         fs::write(&file, b"abc").expect("writes");
         let mut all = Vec::new();
-        check(&CustodyRecordParser, &file, None, Some(&folder.path().join("receipts")), &mut all)
+        verify_path_by_kind(&CustodyRecordParser, &file, None, Some(&folder.path().join("receipts")), &mut all)
             .expect("it can be looked at");
         assert!(all[0].outcome.is_err());
         assert!(
-            check(&CustodyRecordParser, folder.path(), None, None, &mut all).is_err(),
+            verify_path_by_kind(&CustodyRecordParser, folder.path(), None, None, &mut all).is_err(),
             "an empty folder proves nothing"
         );
     }

@@ -27,29 +27,29 @@ pub enum Conclusion<V> {
 }
 
 /// The name of a file's receipt.
-pub fn path_of(file: &Path) -> PathBuf {
+pub fn receipt_path_for(file: &Path) -> PathBuf {
     let mut name = file.file_name().unwrap_or_default().to_owned();
     name.push(".receipt");
     file.with_file_name(name)
 }
 
 /// The text of a policy file.
-pub fn read_policy(path: &Path) -> Result<String, Failure> {
-    text_file::read(path).map(|text| trimmed(&text)).map_err(Failure::file("read the policy", path))
+pub fn read_policy_text(path: &Path) -> Result<String, Failure> {
+    text_file::read(path).map(|text| trim_line_ends(&text)).map_err(Failure::file_error_mapper("read the policy", path))
 }
 
 /// Without the spaces that mail adds at the ends of lines. No policy or proof has any.
-pub(crate) fn trimmed(text: &str) -> String {
+pub(crate) fn trim_line_ends(text: &str) -> String {
     text.trim_end().lines().flat_map(|line| [line.trim_end(), "\n"]).collect()
 }
 
 /// The policy that the context names, if it names one.
-pub fn policy_of(context: &Context) -> Result<Option<String>, Failure> {
-    context.policy.as_deref().map(read_policy).transpose()
+pub fn read_context_policy(context: &Context) -> Result<Option<String>, Failure> {
+    context.policy.as_deref().map(read_policy_text).transpose()
 }
 
 /// Accepts only a receipt that verifies under `policy`. Unknown facts do not matter to a sender, who compares the digests.
-pub fn verifier(
+pub fn build_receipt_verifier(
     records: impl RecordParser + Send + Sync + 'static,
     policy: Option<String>,
 ) -> impl Fn(&[u8]) -> Result<ReceiptFacts, Message> + Send + Sync + 'static {
@@ -82,31 +82,46 @@ pub fn verifier(
 }
 
 /// Verifies a receipt file, with the original where there is one.
-pub fn verify_files(
+pub fn verify_receipt_and_original(
     records: &impl RecordParser,
     receipt: &Path,
     original: Option<&Path>,
     policy: Option<&str>,
 ) -> Result<ReceiptVerdict, Failure> {
-    let bytes =
-        text_file::read(receipt).map(|text| trimmed(&text).into_bytes()).map_err(Failure::file("read", receipt))?;
-    let bytes = strongroom_package::receipt::Receipt::respelled(&bytes).unwrap_or(bytes);
-    let mut file = original.map(|path| File::open(path).map_err(Failure::file("read", path))).transpose()?;
+    let bytes = text_file::read(receipt)
+        .map(|text| trim_line_ends(&text).into_bytes())
+        .map_err(Failure::file_error_mapper("read", receipt))?;
+    let bytes = strongroom_package::receipt::Receipt::canonicalize_json(&bytes).unwrap_or(bytes);
+    let mut file =
+        original.map(|path| File::open(path).map_err(Failure::file_error_mapper("read", path))).transpose()?;
     let file = file.as_mut().map(|file| -> &mut dyn Read { file });
     let shown = original.unwrap_or(receipt).display();
-    verify_receipt(&bytes, file, policy, records)
-        .map_err(|error| Failure::caused_by(msg!("path-verification-failed", path = shown), with_causes!(error)))
+    verify_receipt(&bytes, file, policy, records).map_err(|error| {
+        failure_if_truncated(&receipt.display().to_string(), &bytes).unwrap_or_else(|| {
+            Failure::from_operation_and_cause(msg!("path-verification-failed", path = shown), with_causes!(error))
+        })
+    })
+}
+
+/// The failure of a file that ends before its JSON does. The parser's own words would tell a reader nothing.
+fn failure_if_truncated(name: &str, bytes: &[u8]) -> Option<Failure> {
+    // A line break at the end would be a fault of its own within a string that was cut.
+    let is_cut = serde_json::from_slice::<serde_json::Value>(bytes.trim_ascii_end()).is_err_and(|error| error.is_eof());
+    is_cut.then(|| Failure::failed(msg!("proof-cut-short", name)).or_hint(msg!("hint-get-another-copy")))
 }
 
 /// Verifies a certificate, or the proof of a draw.
-pub fn verify_proof<T: Provable>(
+pub fn verify_certificate_or_draw_proof<T: Provable>(
     records: &impl RecordReader<T>,
     name: &str,
     bytes: &[u8],
     policy: Option<&str>,
 ) -> Result<Conclusion<T::Verdict>, Failure> {
-    let bad = |error: ProofError| Failure::caused_by(msg!("receipt-verification-failed", name), with_causes!(error));
-    let proof = Proof::<T>::parse_canonical(bytes).map_err(bad)?;
+    let bad = |error: ProofError| {
+        Failure::from_operation_and_cause(msg!("receipt-verification-failed", name), with_causes!(error))
+    };
+    let proof = Proof::<T>::parse_canonical(bytes)
+        .map_err(|error| failure_if_truncated(name, bytes).unwrap_or_else(|| bad(error)))?;
     let verdict = match proof.verify(records) {
         Err(ProofError::Unconcluded(open)) => Err(*open),
         verdict => Ok(verdict.map_err(bad)?),
@@ -121,7 +136,7 @@ pub fn verify_proof<T: Provable>(
         }
         Some(_) => return Err(Failure::failed(msg!("named-receipt-policy-mismatch", name))),
     };
-    let unexplained = proof.unexplained(records);
+    let unexplained = proof.unknown_parts(records);
     Ok(match verdict {
         Ok(verdict) => Conclusion::Reached(Box::new(ProvedCertificate { verdict, trust, unexplained })),
         Err(verdict) => Conclusion::Open(Box::new(ProvedCertificate { verdict, trust, unexplained })),
@@ -129,7 +144,7 @@ pub fn verify_proof<T: Provable>(
 }
 
 /// How far a verdict can be believed, in the reader's language.
-pub fn trust_text(lang: Lang, trust: TrustSource) -> String {
+pub fn describe_trust(lang: Lang, trust: TrustSource) -> String {
     lang.render(&match trust {
         TrustSource::SelfConsistent { policy } => msg!("trust-self-consistent", policy),
         TrustSource::Trusted { policy, voter_changes: 0 } => msg!("trust-under-policy", policy),
@@ -141,7 +156,7 @@ pub fn trust_text(lang: Lang, trust: TrustSource) -> String {
 }
 
 /// Whether a policy from elsewhere was met.
-pub const fn trust_name(trust: TrustSource) -> &'static str {
+pub const fn trust_level_name(trust: TrustSource) -> &'static str {
     match trust {
         TrustSource::SelfConsistent { .. } | TrustSource::Unfollowed { .. } => "self-consistent",
         TrustSource::Trusted { .. } => "trusted",
@@ -149,6 +164,6 @@ pub const fn trust_name(trust: TrustSource) -> &'static str {
 }
 
 /// The file that a receipt's name speaks of.
-pub(crate) fn original_of(path: &Path) -> Option<PathBuf> {
+pub(crate) fn original_path_for_receipt(path: &Path) -> Option<PathBuf> {
     (path.extension()? == "receipt").then(|| path.with_extension(""))
 }

@@ -55,14 +55,16 @@ impl WitnessFolder {
         let has_cosigned = fs::read(path.join(CHECKPOINT)).is_ok_and(|note| note != NONE.as_bytes());
         if has_cosigned || path.join(KEY).exists() {
             return Err(Failure::failed(msg!("path-already-exists", path = path.display()))
-                .hint(msg!("hint-new-witness-folder")));
+                .or_hint(msg!("hint-new-witness-folder")));
         }
         if !path.is_dir() {
-            fs::create_dir(&path).map_err(Failure::file("write", &path))?;
+            fs::create_dir(&path).map_err(Failure::file_error_mapper("write", &path))?;
         }
-        File::open(path.join("..")).and_then(|above| above.sync_all()).map_err(Failure::file("write", &path))?;
-        pki::write_public(&path.join(POLICY), &policy.to_string())?;
-        pki::write_public(&path.join(CHECKPOINT), NONE)?;
+        File::open(path.join(".."))
+            .and_then(|above| above.sync_all())
+            .map_err(Failure::file_error_mapper("write", &path))?;
+        pki::write_certificate(&path.join(POLICY), &policy.to_string())?;
+        pki::write_certificate(&path.join(CHECKPOINT), NONE)?;
         // The key comes last: without it, the same command starts again.
         let seed = Zeroizing::new(hex::encode(seed));
         pki::write_secret(&path.join(KEY), Zeroizing::new(format!("{name} {}\n", *seed)).as_bytes())?;
@@ -71,55 +73,62 @@ impl WitnessFolder {
 
     pub fn open(path: PathBuf) -> Result<Self, Failure> {
         let file = path.join(KEY);
-        let text = Zeroizing::new(fs::read_to_string(&file).map_err(Failure::file("read", &file))?);
+        let text = Zeroizing::new(fs::read_to_string(&file).map_err(Failure::file_error_mapper("read", &file))?);
         let key = text.trim_end().split_once(' ').and_then(|(name, digits)| {
             let mut seed = Zeroizing::new([0; 32]);
             hex::decode_to_slice(digits, seed.as_mut_slice()).ok()?;
             CosignerKey::from_seed(name.parse().ok()?, seed).ok()
         });
-        Ok(Self { key: key.ok_or_else(|| damaged(&file))?, path, told: String::new() })
+        Ok(Self { key: key.ok_or_else(|| damaged_state_failure(&file))?, path, told: String::new() })
     }
 
     /// Keeps a second server out, for as long as the answer is held.
     pub fn lock(&self) -> Result<File, Failure> {
-        let file = File::open(self.path.join(KEY)).map_err(Failure::file("read", &self.path))?;
+        let file = File::open(self.path.join(KEY)).map_err(Failure::file_error_mapper("read", &self.path))?;
         file.try_lock().map_err(|_| Failure::failed(msg!("witness-already-running", path = self.path.display())))?;
         Ok(file)
     }
 
-    pub const fn key(&self) -> &VerifierKey {
+    pub const fn verifier_key(&self) -> &VerifierKey {
         self.key.verifier()
     }
 
-    pub fn policy(&self) -> Result<Policy, Failure> {
+    pub fn read_trusted_policy(&self) -> Result<Policy, Failure> {
         read_policy(&self.path.join(POLICY))
     }
 
-    pub fn trust(&self, policy: &Policy) -> Result<(), Failure> {
-        if self.policy()?.origin() != policy.origin() {
+    pub fn replace_trusted_policy(&self, policy: &Policy) -> Result<(), Failure> {
+        if self.read_trusted_policy()?.origin() != policy.origin() {
             return Err(Failure::failed(msg!("witness-cluster-mismatch")));
         }
-        Ok(pki::write_public(&self.path.join(POLICY), &policy.to_string())?)
+        Ok(pki::write_certificate(&self.path.join(POLICY), &policy.to_string())?)
     }
 
-    pub fn last(&self) -> Result<LastCosigned, Failure> {
+    pub fn read_last_cosigned(&self) -> Result<LastCosigned, Failure> {
         let file = self.path.join(CHECKPOINT);
-        let note = fs::read_to_string(&file).map_err(Failure::file("read", &file))?;
+        let note = fs::read_to_string(&file).map_err(Failure::file_error_mapper("read", &file))?;
         if note == NONE {
             return Ok(LastCosigned { head: TreeHead::EMPTY, at: None, note });
         }
-        let signed = SignedCheckpoint::parse_canonical(note.as_bytes()).map_err(|_| damaged(&file))?;
-        let own = signed.cosignatures().iter().find(|line| self.key().verifies_cosignature(signed.checkpoint(), line));
-        Ok(LastCosigned { head: signed.checkpoint().head(), at: Some(own.ok_or_else(|| damaged(&file))?.time()), note })
+        let signed = SignedCheckpoint::parse_canonical(note.as_bytes()).map_err(|_| damaged_state_failure(&file))?;
+        let own = signed
+            .cosignatures()
+            .iter()
+            .find(|line| self.verifier_key().verifies_cosignature(signed.checkpoint(), line));
+        Ok(LastCosigned {
+            head: signed.checkpoint().head(),
+            at: Some(own.ok_or_else(|| damaged_state_failure(&file))?.time()),
+            note,
+        })
     }
 
     /// The files of refusals, each with its reason.
-    pub fn refused(&self) -> Result<Vec<(String, String)>, Failure> {
+    pub fn list_refusal_files(&self) -> Result<Vec<(String, String)>, Failure> {
         let mut refused = Vec::new();
-        for entry in fs::read_dir(&self.path).map_err(Failure::file("read", &self.path))? {
-            let file = entry.map_err(Failure::file("read", &self.path))?.path();
+        for entry in fs::read_dir(&self.path).map_err(Failure::file_error_mapper("read", &self.path))? {
+            let file = entry.map_err(Failure::file_error_mapper("read", &self.path))?.path();
             if file.file_name().is_some_and(|name| name.to_string_lossy().starts_with(REFUSED)) {
-                let text = fs::read_to_string(&file).map_err(Failure::file("read", &file))?;
+                let text = fs::read_to_string(&file).map_err(Failure::file_error_mapper("read", &file))?;
                 refused.extend(text.lines().next().map(|why| (file.display().to_string(), why.to_owned())));
             }
         }
@@ -135,67 +144,79 @@ impl WitnessFolder {
             let mut folder = folder.lock().unwrap_or_else(PoisonError::into_inner);
             let answered = match asked {
                 WebRequest::Post("/add-checkpoint", request) => {
-                    folder.add_checkpoint(&*reporter, request, clock.wall())
+                    folder.answer_add_checkpoint(&*reporter, request, clock.wall())
                 }
-                WebRequest::Get(path) => folder.checkpoint_at(path),
-                WebRequest::Post(..) => Ok(Reply::text(404, "")),
+                WebRequest::Get(path) => folder.answer_checkpoint_request(path),
+                WebRequest::Post(..) => Ok(Reply::plain_text(404, "")),
             };
             answered.unwrap_or_else(|failure| {
                 reporter.note(&failure.render(reporter.lang()));
-                Reply::text(500, "")
+                Reply::plain_text(500, "")
             })
         };
         web::serve(listener, Arc::new(answer)).await;
     }
 
     /// The last checkpoint. Monitors ask for it under the SHA-256 of the log's origin.
-    fn checkpoint_at(&self, path: &str) -> Result<Reply, Failure> {
-        let origin = hex::encode(Sha256::digest(self.policy()?.origin().as_str()));
-        let last = self.last()?;
+    fn answer_checkpoint_request(&self, path: &str) -> Result<Reply, Failure> {
+        let origin = hex::encode(Sha256::digest(self.read_trusted_policy()?.origin().as_str()));
+        let last = self.read_last_cosigned()?;
         let is_there = last.at.is_some() && (path == "/checkpoint" || path == format!("/{origin}/checkpoint"));
-        Ok(if is_there { Reply::text(200, last.note) } else { Reply::text(404, "") })
+        Ok(if is_there { Reply::plain_text(200, last.note) } else { Reply::plain_text(404, "") })
     }
 
     /// Answers `add-checkpoint`. The files are read each time, so that memory never differs from them after a write has failed.
-    fn add_checkpoint(&mut self, reporter: &dyn Reporter, request: &[u8], now: UnixMillis) -> Result<Reply, Failure> {
-        let last = self.last()?;
-        let objection = match witness::decide(&self.policy()?, last.head, request) {
-            Ok(signed) => return self.cosign(signed, now),
+    fn answer_add_checkpoint(
+        &mut self,
+        reporter: &dyn Reporter,
+        request: &[u8],
+        now: UnixMillis,
+    ) -> Result<Reply, Failure> {
+        let last = self.read_last_cosigned()?;
+        let objection = match witness::verify_request(&self.read_trusted_policy()?, last.head, request) {
+            Ok(signed) => return self.cosign_and_store(signed, now),
             Err(objection) => objection,
         };
-        let (why, kind) = explained(objection, last.head.size);
-        if (kind.is_some() || objection == WitnessRefusal::NotSigned) && why.english() != self.told {
+        let (why, kind) = explain_refusal(objection, last.head.size);
+        if (kind.is_some() || objection == WitnessRefusal::NotSigned) && why.render_english() != self.told {
             reporter.note(&format!("{now} {}", reporter.lang().render(&why)));
             let file = kind.map(|kind| self.path.join(format!("{REFUSED}{:.10}-{kind}", now.to_string())));
             if let Some(file) = file.filter(|file| !file.exists()) {
-                let evidence =
-                    format!("{}\n{now}\n\n{}\n{}", why.frozen(), last.note, String::from_utf8_lossy(request));
-                pki::write_public(&file, &evidence)?;
+                let evidence = format!(
+                    "{}\n{now}\n\n{}\n{}",
+                    why.render_frozen_wording(),
+                    last.note,
+                    String::from_utf8_lossy(request)
+                );
+                pki::write_certificate(&file, &evidence)?;
             }
-            self.told = why.english();
+            self.told = why.render_english();
         }
-        Ok(match objection.status() {
-            409 => Reply { content_type: SIZE_TYPE.to_owned(), ..Reply::text(409, format!("{}\n", last.head.size)) },
-            status => Reply::text(status, format!("{}\n", why.english())),
+        Ok(match objection.http_status() {
+            409 => {
+                Reply { content_type: SIZE_TYPE.to_owned(), ..Reply::plain_text(409, format!("{}\n", last.head.size)) }
+            }
+            status => Reply::plain_text(status, format!("{}\n", why.render_english())),
         })
     }
 
-    fn cosign(&self, signed: SignedCheckpoint, now: UnixMillis) -> Result<Reply, Failure> {
+    fn cosign_and_store(&self, signed: SignedCheckpoint, now: UnixMillis) -> Result<Reply, Failure> {
         let line = self.key.cosign(signed.checkpoint(), now).map_err(|error| Failure::failed(argument!(error)))?;
         let kept = signed.with_cosignature(line.clone()).map_err(|error| Failure::failed(argument!(error)))?;
-        pki::write_public(&self.path.join(CHECKPOINT), &kept.to_string())?;
-        Ok(Reply::text(200, line.to_string()))
+        pki::write_certificate(&self.path.join(CHECKPOINT), &kept.to_string())?;
+        Ok(Reply::plain_text(200, line.to_string()))
     }
 }
 
 pub fn read_policy(file: &Path) -> Result<Policy, Failure> {
-    let text = text_file::read(file).map_err(Failure::file("read", file))?;
-    Policy::parse_canonical(&text)
-        .map_err(|error| Failure::caused_by(msg!("path-unreadable", path = file.display()), with_causes!(error)))
+    let text = text_file::read(file).map_err(Failure::file_error_mapper("read", file))?;
+    Policy::parse_canonical(&text).map_err(|error| {
+        Failure::from_operation_and_cause(msg!("path-unreadable", path = file.display()), with_causes!(error))
+    })
 }
 
 /// The objection as a message, and its kind if evidence of it is kept.
-fn explained(objection: WitnessRefusal, seen: u64) -> (Message, Option<&'static str>) {
+fn explain_refusal(objection: WitnessRefusal, seen: u64) -> (Message, Option<&'static str>) {
     match objection {
         WitnessRefusal::Malformed | WitnessRefusal::OtherOldSize => (msg!("witness-protocol-violation"), None),
         WitnessRefusal::OtherLog => (msg!("witness-cluster-mismatch"), None),
@@ -208,6 +229,6 @@ fn explained(objection: WitnessRefusal, seen: u64) -> (Message, Option<&'static 
     }
 }
 
-fn damaged(file: &Path) -> Failure {
-    Failure::failed(msg!("witness-state-damaged", path = file.display())).hint(msg!("hint-new-witness-folder"))
+fn damaged_state_failure(file: &Path) -> Failure {
+    Failure::failed(msg!("witness-state-damaged", path = file.display())).or_hint(msg!("hint-new-witness-folder"))
 }

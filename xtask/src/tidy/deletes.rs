@@ -36,7 +36,7 @@ const CALLS: [&str; 29] = [
     "fs::write(",
     "fallocate(",
     "FALLOC_FL_PUNCH_HOLE",
-    "punch(",
+    "punch_payloads_and_sync(",
     "delete_cf(",
     "delete_range",
     "drop_cf(",
@@ -59,7 +59,7 @@ pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut listed = BTreeMap::new();
     for (number, line) in (1..).zip(list.text.lines()).filter(|(_, line)| !line.is_empty() && !line.starts_with('#')) {
-        match parse(line) {
+        match parse_list_line(line) {
             Some((path, call, count)) => {
                 if listed.insert((path, call), (count, number)).is_some() {
                     findings.push(Finding::new(LIST, number, "listed twice"));
@@ -68,7 +68,7 @@ pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
             None => findings.push(Finding::new(LIST, number, "not of the form PATH | CALL | HOW OFTEN | REASON")),
         }
     }
-    for ((path, call), places) in found(files) {
+    for ((path, call), places) in find_delete_calls(files) {
         let (count, _) = listed.remove(&(path, call)).unwrap_or_default();
         // The first ones are taken for the listed ones: which of several is new, a reviewer sees.
         for line in places.into_iter().skip(count) {
@@ -76,16 +76,16 @@ pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
             findings.push(Finding::new(path, line, what));
         }
     }
-    findings.extend(stale(files, &list.text));
+    findings.extend(find_stale_entries(files, &list.text));
     findings
 }
 
 /// Lines that speak of more than there is.
-fn stale(files: &[SourceFile], list: &str) -> Vec<Finding> {
-    let found = found(files);
+fn find_stale_entries(files: &[SourceFile], list: &str) -> Vec<Finding> {
+    let found = find_delete_calls(files);
     let mut findings = Vec::new();
     for (number, line) in (1..).zip(list.lines()) {
-        let Some((path, call, count)) = parse(line).filter(|_| !line.starts_with('#')) else { continue };
+        let Some((path, call, count)) = parse_list_line(line).filter(|_| !line.starts_with('#')) else { continue };
         let is = found.get(&(path, call)).map_or(0, Vec::len);
         if is < count {
             findings.push(Finding::new(LIST, number, format!("there are {is} of {call} in {path}, not {count}")));
@@ -94,7 +94,7 @@ fn stale(files: &[SourceFile], list: &str) -> Vec<Finding> {
     findings
 }
 
-fn parse(line: &str) -> Option<(&str, &str, usize)> {
+fn parse_list_line(line: &str) -> Option<(&str, &str, usize)> {
     let mut parts = line.splitn(4, " | ");
     let (path, call, count) = (parts.next()?, parts.next()?, parts.next()?.parse().ok()?);
     parts.next().filter(|reason| reason.len() > 10)?;
@@ -102,15 +102,15 @@ fn parse(line: &str) -> Option<(&str, &str, usize)> {
 }
 
 /// Where each call stands in what is shipped.
-fn found(files: &[SourceFile]) -> BTreeMap<(&str, &str), Vec<usize>> {
+fn find_delete_calls(files: &[SourceFile]) -> BTreeMap<(&str, &str), Vec<usize>> {
     let mut found: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for file in files.iter().filter(|file| is_shipped(&file.path)) {
-        for (number, line) in (1..).zip(shipped_part(&file.text).lines()) {
+        for (number, line) in (1..).zip(code_without_tests(&file.text).lines()) {
             let code = line.split("//").next().unwrap_or_default();
             if code.trim_start().starts_with("fn ") || code.contains(" fn ") {
                 continue;
             }
-            for call in CALLS.iter().filter(|call| holds(code, call)) {
+            for call in CALLS.iter().filter(|call| contains_call(code, call)) {
                 found.entry((file.path.as_str(), *call)).or_default().push(number);
             }
         }
@@ -119,7 +119,7 @@ fn found(files: &[SourceFile]) -> BTreeMap<(&str, &str), Vec<usize>> {
 }
 
 /// Whether the code makes this call, and not one whose name only ends like it.
-fn holds(code: &str, call: &str) -> bool {
+fn contains_call(code: &str, call: &str) -> bool {
     code.match_indices(call).any(|(start, _)| {
         let before = code[..start].chars().next_back();
         !call.starts_with(char::is_alphanumeric) || !before.is_some_and(|c| c.is_alphanumeric() || c == '_')
@@ -133,7 +133,7 @@ fn is_shipped(path: &str) -> bool {
 }
 
 /// Without the tests, which stand at the end.
-fn shipped_part(text: &str) -> &str {
+fn code_without_tests(text: &str) -> &str {
     text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default()
 }
 
@@ -141,7 +141,7 @@ fn shipped_part(text: &str) -> &str {
 mod tests {
     use super::*;
 
-    fn findings(code: &str, list: &str) -> usize {
+    fn finding_count(code: &str, list: &str) -> usize {
         check(&[SourceFile::new("crates/a/src/lib.rs", code), SourceFile::new(LIST, list)]).len()
     }
 
@@ -168,7 +168,7 @@ mod tests {
             ("let names = my_rename(a);", "", 0),
             ("#[cfg(test)]\nmod tests {\nfs::remove_file(path);\n}", "", 0),
         ] {
-            assert_eq!(findings(code, list), expected, "{code:?} with {list:?}");
+            assert_eq!(finding_count(code, list), expected, "{code:?} with {list:?}");
         }
     }
 
@@ -179,10 +179,10 @@ mod tests {
             "crates/a/src/lib.rs | remove_file( | one | a draft that was never finished\n",
             "crates/a/src/lib.rs remove_file(\n",
         ] {
-            assert!(findings("", list) > 0, "{list:?}");
+            assert!(finding_count("", list) > 0, "{list:?}");
         }
         let twice = "crates/a/src/lib.rs | set_len( | 1 | cuts what was torn\n".repeat(2);
-        assert_eq!(findings("f.set_len(1)", &twice), 1);
+        assert_eq!(finding_count("f.set_len(1)", &twice), 1);
         assert_eq!(check(&[]).len(), 1, "without the list nothing is checked");
     }
 }

@@ -16,7 +16,7 @@ pub(super) fn check(files: &[SourceFile]) -> Result<Vec<Finding>> {
         return Ok(vec![Finding::new(LIST, 0, "the list of dependencies is missing")]);
     };
     let used: BTreeSet<&str> = workspace_dependencies(&manifest.text).collect();
-    let told: BTreeSet<&str> = told(&list.text).collect();
+    let told: BTreeSet<&str> = documented_names(&list.text).collect();
     let missing = used.difference(&told).map(|name| Finding::new(LIST, 0, format!("has no line for {name}")));
     let stale =
         told.difference(&used).map(|name| Finding::new(LIST, 0, format!("has a line for {name}, which is not used")));
@@ -35,7 +35,7 @@ fn workspace_dependencies(manifest: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Names in the first column of the tables: `| name | … |`, in backticks.
-fn told(list: &str) -> impl Iterator<Item = &str> {
+fn documented_names(list: &str) -> impl Iterator<Item = &str> {
     list.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next())
 }
 

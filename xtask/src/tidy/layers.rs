@@ -29,8 +29,9 @@ const LAYERS: &[(&str, Layer)] = &[
     ("strongroom-proto", Layer::At(3)),
     ("strongroom-codec", Layer::At(3)),
     ("strongroom-ledger", Layer::At(3)),
-    ("strongroom-custody", Layer::At(3)),
+    ("strongroom-record", Layer::At(3)),
     ("strongroom-topology", Layer::At(3)),
+    ("strongroom-custody", Layer::At(4)),
     ("strongroom-shardstore", Layer::At(4)),
     ("strongroom-package", Layer::At(4)),
     ("strongroom-i18n", Layer::At(4)),
@@ -73,10 +74,14 @@ const CLIENT_SIDE: [&str; 10] = [
     "strongroom-console",
 ];
 
-/// What the first may not depend on, directly or through other crates, though it stands lower.
-fn kept_apart() -> impl Iterator<Item = (&'static str, &'static str)> {
+/// What the first may not depend on, directly or through other crates, wherever the two stand.
+fn forbidden_dependencies() -> impl Iterator<Item = (&'static str, &'static str)> {
     let clients = CLIENT_SIDE.into_iter().flat_map(|name| [(name, "strongroom-custody"), (name, "rocksdb")]);
-    clients.chain([("strongroom-cli", "strongroom-node")])
+    // A disk must judge a permit without the rules, so that no change to them alters what it accepts.
+    let disk = ("strongroom-shardstore", "strongroom-custody");
+    // The rules make records, and know nothing of the tree that holds them, of shards, or of the wire.
+    let rules = ["strongroom-ledger", "strongroom-topology", "strongroom-codec", "strongroom-proto", "strongroom-card"];
+    clients.chain([disk, ("strongroom-cli", "strongroom-node")]).chain(rules.map(|used| ("strongroom-custody", used)))
 }
 
 pub(super) fn check(metadata: &Value) -> Result<Vec<Finding>> {
@@ -92,12 +97,12 @@ pub(super) fn check(metadata: &Value) -> Result<Vec<Finding>> {
             let for_tests = dependency["kind"].as_str() == Some("dev");
             // A path is ours even where the table does not know it; the package itself is then found above.
             if let Some(used_floor) = layer_of(used).filter(|_| !dependency["path"].is_null()) {
-                findings.extend(check_arrow((name, layer), (used, used_floor), for_tests));
+                findings.extend(check_dependency((name, layer), (used, used_floor), for_tests));
             }
         }
     }
-    for (from, to) in kept_apart() {
-        if let Some(way) = way(metadata, from, to, &mut BTreeSet::new()) {
+    for (from, to) in forbidden_dependencies() {
+        if let Some(way) = find_dependency_chain(metadata, from, to, &mut BTreeSet::new()) {
             findings.push(Finding::new(from, 0, format!("may not depend on {to}: {way}")));
         }
     }
@@ -105,19 +110,24 @@ pub(super) fn check(metadata: &Value) -> Result<Vec<Finding>> {
 }
 
 /// A chain of dependencies from one crate to another, without those of tests.
-fn way<'a>(metadata: &'a Value, from: &'a str, to: &str, seen: &mut BTreeSet<&'a str>) -> Option<String> {
+fn find_dependency_chain<'a>(
+    metadata: &'a Value,
+    from: &'a str,
+    to: &str,
+    seen: &mut BTreeSet<&'a str>,
+) -> Option<String> {
     if from == to {
         return Some(to.to_owned());
     }
     let package = metadata["packages"].as_array()?.iter().find(|package| package["name"] == from)?;
     let rest = package["dependencies"].as_array()?.iter().filter(|used| used["kind"] != "dev").find_map(|used| {
         let name = used["name"].as_str().filter(|name| seen.insert(name))?;
-        way(metadata, name, to, seen)
+        find_dependency_chain(metadata, name, to, seen)
     })?;
     Some(format!("{from} → {rest}"))
 }
 
-fn check_arrow(from: (&str, Layer), to: (&str, Layer), for_tests: bool) -> Option<Finding> {
+fn check_dependency(from: (&str, Layer), to: (&str, Layer), for_tests: bool) -> Option<Finding> {
     let allowed = match (from.1, to.1) {
         (Layer::Side, Layer::At(_) | Layer::Side) => true,
         (Layer::At(_), Layer::Side) => for_tests,
@@ -134,7 +144,7 @@ fn layer_of(name: &str) -> Option<Layer> {
 mod tests {
     use super::*;
 
-    fn found(package: &str, uses: &str, kind: Value) -> usize {
+    fn finding_count(package: &str, uses: &str, kind: Value) -> usize {
         let metadata = serde_json::json!({ "packages": [{
             "name": package,
             "dependencies": [{ "name": uses, "kind": kind, "path": "/somewhere" }],
@@ -147,16 +157,16 @@ mod tests {
         for (package, uses, kind, expected) in [
             ("strongroom-engine", "strongroom-custody", Value::Null, 0),
             ("strongroom-custody", "strongroom-engine", Value::Null, 1),
-            ("strongroom-custody", "strongroom-ledger", Value::Null, 1),
-            ("strongroom-custody", "strongroom-ledger", Value::from("dev"), 1),
-            ("strongroom-custody", "strongroom-ledger", Value::from("build"), 1),
+            ("strongroom-custody", "strongroom-package", Value::Null, 1),
+            ("strongroom-custody", "strongroom-package", Value::from("dev"), 1),
+            ("strongroom-custody", "strongroom-package", Value::from("build"), 1),
             ("strongroom-node", "strongroom-testkit", Value::from("dev"), 0),
             ("strongroom-node", "strongroom-testkit", Value::Null, 1),
             ("strongroom-testkit", "strongroom-cli", Value::Null, 0),
             ("strongroom-newcomer", "strongroom-types", Value::Null, 1),
             ("strongroom-engine", "tokio", Value::Null, 0),
         ] {
-            assert_eq!(found(package, uses, kind.clone()), expected, "{package} uses {uses} ({kind})");
+            assert_eq!(finding_count(package, uses, kind.clone()), expected, "{package} uses {uses} ({kind})");
         }
     }
 
@@ -177,7 +187,17 @@ mod tests {
             ]});
             assert_eq!(check(&metadata).expect("reads").len(), expected, "{client}, {below}, {uses} ({kind})");
         }
-        assert_eq!(found("strongroom-cli", "strongroom-node", Value::Null), 1);
+        assert_eq!(finding_count("strongroom-cli", "strongroom-node", Value::Null), 1);
+    }
+
+    #[test]
+    fn disks_and_rules_share_only_the_record() {
+        assert_eq!(finding_count("strongroom-shardstore", "strongroom-record", Value::Null), 0);
+        assert_eq!(finding_count("strongroom-custody", "strongroom-record", Value::Null), 0);
+        // One finding is for the layers, and one for the chain of dependencies.
+        assert_eq!(finding_count("strongroom-shardstore", "strongroom-custody", Value::Null), 2);
+        assert_eq!(finding_count("strongroom-record", "strongroom-custody", Value::Null), 1);
+        assert_eq!(finding_count("strongroom-custody", "strongroom-ledger", Value::Null), 1);
     }
 
     #[test]

@@ -13,16 +13,16 @@ pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
     for file in files {
         let is_code = file.path.starts_with("crates/") || file.path.starts_with("proto/");
         for (number, line) in (1..).zip(file.text.lines()) {
-            let mark = MARKS.iter().filter(|_| is_code).find(|mark| holds_word(line, mark));
+            let mark = MARKS.iter().filter(|_| is_code).find(|mark| contains_word(line, mark));
             findings.extend(mark.map(|mark| Finding::new(&file.path, number, format!("{mark} is left over"))));
-            let path = LOCAL_PATHS.iter().find(|path| holds_path(line, path));
+            let path = LOCAL_PATHS.iter().find(|path| contains_absolute_path(line, path));
             findings.extend(path.map(|path| Finding::new(&file.path, number, format!("{path} is one machine's path"))));
         }
     }
     findings
 }
 
-fn holds_word(line: &str, word: &str) -> bool {
+fn contains_word(line: &str, word: &str) -> bool {
     let is_part = |c: char| c.is_alphanumeric() || c == '_';
     line.match_indices(word).any(|(start, _)| {
         let before = line[..start].chars().next_back();
@@ -32,7 +32,7 @@ fn holds_word(line: &str, word: &str) -> bool {
 }
 
 /// An absolute path that starts with `path`; a longer path or address with it in the middle is another thing.
-fn holds_path(line: &str, path: &str) -> bool {
+fn contains_absolute_path(line: &str, path: &str) -> bool {
     line.match_indices(path).any(|(start, _)| {
         let before = line[..start].chars().next_back();
         let after = line[start + path.len()..].chars().next();

@@ -12,23 +12,25 @@ const DOCS: &str = concat!("do", "cs/");
 pub(super) fn check(files: &[SourceFile], paths: &[String]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for file in files {
-        let links = prose(file).flat_map(|(number, line)| links(line).into_iter().map(move |link| (number, link)));
+        let links = prose_lines(file)
+            .flat_map(|(number, line)| link_targets_in_line(line).into_iter().map(move |link| (number, link)));
         let links = links.map(|(number, link)| (number, resolve(&file.path, &link)));
         // The tests of these checks make up pages.
         let text = match file.text.split_once("#[cfg(test)]") {
             Some((code, _)) if file.path.starts_with("xtask/") => code,
             _ => &file.text,
         };
-        let named = (1..).zip(text.lines()).flat_map(|(number, line)| named(line).map(move |path| (number, path)));
+        let named =
+            (1..).zip(text.lines()).flat_map(|(number, line)| docs_paths_in_line(line).map(move |path| (number, path)));
         let targets: BTreeSet<(usize, String)> = links.chain(named).collect();
-        let broken = targets.iter().filter(|(_, target)| !exists(target, files, paths));
+        let broken = targets.iter().filter(|(_, target)| !target_exists(target, files, paths));
         findings.extend(broken.map(|(number, target)| Finding::new(&file.path, *number, format!("no such {target}"))));
     }
     findings
 }
 
 /// The numbered lines of a Markdown file outside its fenced blocks; none of any other file.
-fn prose(file: &SourceFile) -> impl Iterator<Item = (usize, &str)> {
+fn prose_lines(file: &SourceFile) -> impl Iterator<Item = (usize, &str)> {
     let text = if file.path.ends_with(".md") { file.text.as_str() } else { "" };
     let mut is_fenced = false;
     (1..).zip(text.lines()).filter(move |(_, line)| {
@@ -38,7 +40,7 @@ fn prose(file: &SourceFile) -> impl Iterator<Item = (usize, &str)> {
 }
 
 /// Targets of `[text](target)` and `src="target"` outside code spans, except URLs.
-fn links(line: &str) -> Vec<String> {
+fn link_targets_in_line(line: &str) -> Vec<String> {
     let text: String = line.split('`').step_by(2).collect();
     let between = |open, close| text.split(open).skip(1).filter_map(move |rest: &str| rest.split(close).next());
     between("](", ')').chain(between("src=\"", '"')).filter(|link| !link.contains(':')).map(str::to_owned).collect()
@@ -62,7 +64,7 @@ fn resolve(from: &str, link: &str) -> String {
 }
 
 /// Paths below `docs` in a line. The end of a URL or of a longer path is none, and neither is a pattern.
-fn named(line: &str) -> impl Iterator<Item = String> {
+fn docs_paths_in_line(line: &str) -> impl Iterator<Item = String> {
     let is_of_path = |c: char| c.is_ascii_alphanumeric() || "_-./#".contains(c);
     line.match_indices(DOCS).filter_map(move |(start, _)| {
         let (before, rest) = line.split_at(start);
@@ -72,17 +74,17 @@ fn named(line: &str) -> impl Iterator<Item = String> {
     })
 }
 
-fn exists(target: &str, files: &[SourceFile], paths: &[String]) -> bool {
+fn target_exists(target: &str, files: &[SourceFile], paths: &[String]) -> bool {
     let Some((path, anchor)) = target.split_once('#') else {
         let is_at_or_below = |rest: &str| rest.is_empty() || rest.starts_with('/');
         return paths.iter().any(|path| path.strip_prefix(target).is_some_and(is_at_or_below));
     };
-    let mut lines = files.iter().filter(|file| file.path == path).flat_map(prose);
-    lines.any(|(_, line)| line.starts_with('#') && slug(line) == anchor)
+    let mut lines = files.iter().filter(|file| file.path == path).flat_map(prose_lines);
+    lines.any(|(_, line)| line.starts_with('#') && heading_anchor(line) == anchor)
 }
 
 /// The anchor of a heading, as GitHub makes it.
-fn slug(heading: &str) -> String {
+fn heading_anchor(heading: &str) -> String {
     let words = heading.trim_start_matches('#').split("](").next().unwrap_or_default().trim().to_lowercase();
     words.replace(' ', "-").chars().filter(|c| c.is_alphanumeric() || "-_".contains(*c)).collect()
 }

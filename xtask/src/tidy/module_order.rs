@@ -11,16 +11,17 @@ const ORDERED: &[&str] = &[
     "crates/custody/src/field.rs",
     "crates/console/src/lib.rs",
     "crates/console/src/screens.rs",
+    "crates/console/src/screens/player.rs",
 ];
 
 pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
     let parents = files.iter().filter(|file| ORDERED.contains(&file.path.as_str()));
-    parents.flat_map(|parent| out_of_order(files, parent)).chain(same_numbers(files)).collect()
+    parents.flat_map(|parent| find_order_violations(files, parent)).chain(find_duplicate_table_numbers(files)).collect()
 }
 
-fn out_of_order(files: &[SourceFile], parent: &SourceFile) -> Vec<Finding> {
+fn find_order_violations(files: &[SourceFile], parent: &SourceFile) -> Vec<Finding> {
     let Some((folder, above)) = module_of(&parent.path) else { return Vec::new() };
-    let order: Vec<&str> = parent.text.lines().filter_map(declared).collect();
+    let order: Vec<&str> = parent.text.lines().filter_map(declared_module_name).collect();
     let place_of = |path: &[&str]| {
         let name = path.strip_prefix(above.as_slice())?.first()?;
         order.iter().position(|listed| listed == name)
@@ -29,7 +30,8 @@ fn out_of_order(files: &[SourceFile], parent: &SourceFile) -> Vec<Finding> {
     for file in files {
         let Some((_, module)) = module_of(&file.path).filter(|(own, _)| *own == folder) else { continue };
         let Some(own) = place_of(&module) else { continue };
-        let places: BTreeSet<_> = used(&file.text, &module).iter().filter_map(|path| place_of(path)).collect();
+        let places: BTreeSet<_> =
+            used_crate_paths(&file.text, &module).iter().filter_map(|path| place_of(path)).collect();
         for later in places.range(own + 1..) {
             let message = format!("{} uses {}, which stands on it", order[own], order[*later]);
             findings.push(Finding::new(&file.path, 0, message));
@@ -39,7 +41,7 @@ fn out_of_order(files: &[SourceFile], parent: &SourceFile) -> Vec<Finding> {
 }
 
 /// Tables are known by their numbers in what is stored; each stands beside its rows.
-fn same_numbers(files: &[SourceFile]) -> Vec<Finding> {
+fn find_duplicate_table_numbers(files: &[SourceFile]) -> Vec<Finding> {
     let (mut seen, mut findings) = (BTreeMap::new(), Vec::new());
     // The console stores nothing: its tables are those of pages.
     let storing = files.iter().filter(|file| !file.path.starts_with("crates/console/"));
@@ -62,14 +64,14 @@ fn module_of(path: &str) -> Option<(&str, Vec<&str>)> {
 }
 
 /// The name in a line such as `pub mod item;`.
-fn declared(line: &str) -> Option<&str> {
+fn declared_module_name(line: &str) -> Option<&str> {
     let (visibility, name) = line.strip_suffix(';')?.split_once("mod ")?;
     (visibility.is_empty() || visibility.starts_with("pub")).then_some(name)
 }
 
 /// The paths that begin with `crate::` or `super::`, also in braces, each from the crate's root. Tests may use what they like,
 /// and so may comments.
-fn used<'a>(text: &'a str, module: &[&'a str]) -> Vec<Vec<&'a str>> {
+fn used_crate_paths<'a>(text: &'a str, module: &[&'a str]) -> Vec<Vec<&'a str>> {
     let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or(text);
     let is_in_word = |letter: char| letter.is_alphanumeric() || letter == '_';
     let (mut found, mut path, mut braces) = (Vec::new(), None::<Vec<&str>>, Vec::new());
@@ -118,7 +120,7 @@ mod tests {
             ("apply.rs", "use crate::{base, item};\n", 0),
         ] {
             let file = SourceFile::new(&format!("crates/custody/src/{path}"), text);
-            assert_eq!(check(&[house_of(&house), file]).len(), expected, "{path} {text:?}");
+            assert_eq!(check(&[clone_source_file(&house), file]).len(), expected, "{path} {text:?}");
         }
     }
 
@@ -159,7 +161,7 @@ mod tests {
         assert_eq!(check(&[of("custody/src/item.rs", 1), of("engine/src/machine.rs", 1)]).len(), 1);
     }
 
-    fn house_of(house: &SourceFile) -> SourceFile {
+    fn clone_source_file(house: &SourceFile) -> SourceFile {
         SourceFile::new(&house.path, &house.text)
     }
 }

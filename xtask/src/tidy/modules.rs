@@ -4,22 +4,26 @@ use super::Finding;
 use crate::SourceFile;
 
 pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
-    files.iter().filter(|file| is_module(file) && !opens_well(&file.text)).map(finding).collect()
+    files
+        .iter()
+        .filter(|file| is_module(file) && !starts_with_doc_comment(&file.text))
+        .map(missing_doc_finding)
+        .collect()
 }
 
 fn is_module(file: &SourceFile) -> bool {
     let in_source =
         file.path.starts_with("xtask/src/") || (file.path.starts_with("crates/") && file.path.contains("/src/"));
     // Tests are told by the module that they test.
-    let is_test = file.name() == "tests.rs" || file.path.contains("/tests/");
+    let is_test = file.file_name() == "tests.rs" || file.path.contains("/tests/");
     in_source && file.path.ends_with(".rs") && !is_test
 }
 
-fn opens_well(text: &str) -> bool {
+fn starts_with_doc_comment(text: &str) -> bool {
     text.lines().next().and_then(|line| line.strip_prefix("//! ")).is_some_and(|rest| !rest.trim().is_empty())
 }
 
-fn finding(file: &SourceFile) -> Finding {
+fn missing_doc_finding(file: &SourceFile) -> Finding {
     Finding::new(&file.path, 1, "a module opens with //! and says what it is for")
 }
 

@@ -10,17 +10,17 @@ const PAGES: [&str; 2] = ["SECURITY.md", "docs/dev/fault-testing.md"];
 const TIERS: &str = ".config/nextest.toml";
 
 pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
-    let tests: BTreeSet<&str> = files.iter().flat_map(requirements::tests_of).map(|test| test.name).collect();
+    let tests: BTreeSet<&str> = files.iter().flat_map(requirements::tests_in_file).map(|test| test.name).collect();
     let mut findings = Vec::new();
     for page in files.iter().filter(|file| PAGES.contains(&file.path.as_str())) {
         for (number, line) in (1..).zip(page.text.lines()) {
-            let absent = named(line).filter(|name| !tests.contains(name));
+            let absent = test_names_in_line(line).filter(|name| !tests.contains(name));
             findings.extend(absent.map(|name| Finding::new(&page.path, number, format!("there is no test {name}"))));
         }
     }
     for tiers in files.iter().filter(|file| file.path == TIERS) {
         for (number, line) in (1..).zip(tiers.text.lines()) {
-            let absent = path_in(line).filter(|(module, name)| !has_test(files, module, name));
+            let absent = test_path_in_filter_line(line).filter(|(module, name)| !has_test(files, module, name));
             findings.extend(absent.map(|(at, name)| Finding::new(TIERS, number, format!("{at} has no test {name}"))));
         }
     }
@@ -28,7 +28,7 @@ pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
 }
 
 /// The module and the name of a test that stands alone in a line of a filter.
-fn path_in(line: &str) -> Option<(&str, &str)> {
+fn test_path_in_filter_line(line: &str) -> Option<(&str, &str)> {
     let path = line.trim_matches([' ', '|']);
     path.rsplit_once("::").filter(|_| path.chars().all(|c| c.is_ascii_alphanumeric() || "_:".contains(c)))
 }
@@ -40,11 +40,11 @@ fn has_test(files: &[SourceFile], module: &str, name: &str) -> bool {
         let below_root = ["/src", "/tests/cluster"].iter().find_map(|root| file.path.split_once(root));
         below_root.is_some_and(|(_, path)| own.iter().any(|own| own == path))
     };
-    files.iter().filter(is_module).flat_map(requirements::tests_of).any(|test| test.name == name)
+    files.iter().filter(is_module).flat_map(requirements::tests_in_file).any(|test| test.name == name)
 }
 
 /// Code spans that look like a test's name: three or more lower-case words joined by underscores.
-fn named(line: &str) -> impl Iterator<Item = &str> {
+fn test_names_in_line(line: &str) -> impl Iterator<Item = &str> {
     let is_of_name = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_';
     line.split('`').skip(1).step_by(2).filter(move |code| code.split('_').count() >= 3 && code.chars().all(is_of_name))
 }

@@ -36,20 +36,24 @@ struct Value<'a> {
 pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
     let is_code = |file: &&SourceFile| {
         let is_source = file.path.starts_with("crates/") && file.path.contains("/src/") && file.path.ends_with(".rs");
-        is_source && file.name() != "tests.rs"
+        is_source && file.file_name() != "tests.rs"
     };
-    let mut values: Vec<_> =
-        files.iter().filter(is_code).filter(|file| file.path.starts_with(LANGUAGE)).flat_map(values).collect();
-    let language = structs(&values);
+    let mut values: Vec<_> = files
+        .iter()
+        .filter(is_code)
+        .filter(|file| file.path.starts_with(LANGUAGE))
+        .flat_map(stored_public_fields)
+        .collect();
+    let language = profile_struct_names(&values);
     values.retain(|value| language.contains(value.of));
     let readers = files.iter().filter(is_code).filter(|file| !NO_READERS.contains(&file.path.as_str()));
     let readers: Vec<Vec<&str>> = readers.map(|file| tokens(&file.text)).collect();
-    let near = near(&language, &values, &readers);
+    let near = names_leading_to_structs(&language, &values, &readers);
     let is_cited =
         |value: &Value<'_>| CITED.iter().any(|(of, name)| *name == value.name && (of.is_empty() || *of == value.of));
     let is_read = |value: &Value<'_>| {
         let is_near = |reader: &Vec<&str>| reader.iter().any(|word| near[value.of].contains(word));
-        readers.iter().any(|reader| names_field(reader, value) && is_near(reader))
+        readers.iter().any(|reader| uses_field(reader, value) && is_near(reader))
     };
     let unread = values.iter().filter(|value| !is_cited(value) && !is_read(value));
     let finding = |value: &Value<'_>| {
@@ -64,7 +68,7 @@ pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
 }
 
 /// The structs that a profile is made of.
-fn structs<'a>(values: &[Value<'a>]) -> BTreeSet<&'a str> {
+fn profile_struct_names<'a>(values: &[Value<'a>]) -> BTreeSet<&'a str> {
     let (mut found, mut waiting) = (BTreeSet::new(), vec![ROOT]);
     while let Some(of) = waiting.pop() {
         let fields = values.iter().filter(|value| value.of == of);
@@ -76,14 +80,15 @@ fn structs<'a>(values: &[Value<'a>]) -> BTreeSet<&'a str> {
 }
 
 /// For each struct the words by which one comes to it: its name, the fields that hold it, the functions that give it.
-fn near<'a>(
+fn names_leading_to_structs<'a>(
     language: &BTreeSet<&'a str>,
     values: &[Value<'a>],
     readers: &[Vec<&'a str>],
 ) -> BTreeMap<&'a str, BTreeSet<&'a str>> {
     let mut near: BTreeMap<_, _> = language.iter().map(|of| (*of, BTreeSet::from([*of]))).collect();
     let holding = values.iter().flat_map(|value| words(value.holds).map(|held| (held, value.name)));
-    let giving = readers.iter().flat_map(|reader| (0..reader.len()).flat_map(|at| given(&reader[at..])));
+    let giving =
+        readers.iter().flat_map(|reader| (0..reader.len()).flat_map(|at| function_return_types(&reader[at..])));
     for (of, by) in holding.chain(giving) {
         if let Some(words) = near.get_mut(of) {
             words.insert(by);
@@ -93,7 +98,7 @@ fn near<'a>(
 }
 
 /// Where a function begins, each type that it gives, with its name.
-fn given<'a>(code: &[&'a str]) -> Vec<(&'a str, &'a str)> {
+fn function_return_types<'a>(code: &[&'a str]) -> Vec<(&'a str, &'a str)> {
     let ["fn", name, signature @ ..] = code else { return Vec::new() };
     let signature = signature.iter().take_while(|word| !["{", ";"].contains(*word)).copied().collect::<Vec<_>>();
     let arrow = signature.windows(2).position(|signs| signs == ["-", ">"]).unwrap_or(signature.len());
@@ -101,7 +106,7 @@ fn given<'a>(code: &[&'a str]) -> Vec<(&'a str, &'a str)> {
 }
 
 /// The public fields of a file's public structs that are stored.
-fn values(file: &SourceFile) -> Vec<Value<'_>> {
+fn stored_public_fields(file: &SourceFile) -> Vec<Value<'_>> {
     let (mut found, mut of) = (Vec::new(), None);
     for (line, text) in file.text.lines().enumerate() {
         if let Some(name) = text.strip_prefix("pub struct ").and_then(|rest| rest.strip_suffix(" {")) {
@@ -118,7 +123,7 @@ fn values(file: &SourceFile) -> Vec<Value<'_>> {
 }
 
 /// `.name` that is no call, or `name` where the struct is taken apart or put together.
-fn names_field(reader: &[&str], value: &Value<'_>) -> bool {
+fn uses_field(reader: &[&str], value: &Value<'_>) -> bool {
     let is_access = |window: &[&str]| window[0] == "." && window[1] == value.name && window[2] != "(";
     let is_taken_apart = |at: usize| {
         let is_defined = at > 0 && reader[at - 1] == "struct";
@@ -138,7 +143,8 @@ fn tokens(text: &str) -> Vec<&str> {
         for part in line.split('"').step_by(2) {
             let mut rest = part;
             while let Some(first) = rest.chars().next() {
-                let end = rest.find(|letter: char| !is_of_word(letter)).unwrap_or(rest.len()).max(first.len_utf8());
+                let end =
+                    rest.find(|letter: char| !is_word_character(letter)).unwrap_or(rest.len()).max(first.len_utf8());
                 if !first.is_whitespace() {
                     tokens.push(&rest[..end]);
                 }
@@ -150,10 +156,10 @@ fn tokens(text: &str) -> Vec<&str> {
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|letter: char| !is_of_word(letter)).filter(|word| !word.is_empty())
+    text.split(|letter: char| !is_word_character(letter)).filter(|word| !word.is_empty())
 }
 
-fn is_of_word(letter: char) -> bool {
+fn is_word_character(letter: char) -> bool {
     letter.is_alphanumeric() || letter == '_'
 }
 

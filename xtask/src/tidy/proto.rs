@@ -49,7 +49,7 @@ impl Checker<'_> {
         let package = found.map_or(String::new(), |declaration| declaration.word(1).to_owned());
         if package != expected || package.is_empty() {
             let line = found.map_or(0, |declaration| declaration.line);
-            self.find(line, format!("package {package:?} is not the folder {expected:?}"));
+            self.add_finding(line, format!("package {package:?} is not the folder {expected:?}"));
         }
         package
     }
@@ -79,9 +79,9 @@ impl Checker<'_> {
         for (position, value) in values.enumerate() {
             let zero = format!("{prefix}_UNSPECIFIED");
             if position == 0 && (value.word(0) != zero || value.word(2) != "0") {
-                self.find(value.line, format!("enum {name} starts with {zero} = 0"));
+                self.add_finding(value.line, format!("enum {name} starts with {zero} = 0"));
             } else if !value.word(0).starts_with(&format!("{prefix}_")) {
-                self.find(value.line, format!("{} does not start with {prefix}_", value.word(0)));
+                self.add_finding(value.line, format!("{} does not start with {prefix}_", value.word(0)));
             }
         }
     }
@@ -92,7 +92,7 @@ impl Checker<'_> {
         let types: Vec<&str> =
             declaration.words.windows(2).filter(|pair| pair[1] == ")").map(|pair| pair[0].as_str()).collect();
         if types != [format!("{name}Request"), format!("{name}Response")] {
-            self.find(declaration.line, format!("call {name} takes {name}Request and returns {name}Response"));
+            self.add_finding(declaration.line, format!("call {name} takes {name}Request and returns {name}Response"));
         }
         self.calls.push((name.to_owned(), declaration.line));
     }
@@ -100,22 +100,22 @@ impl Checker<'_> {
     fn check_field(&mut self, declaration: &Declaration) {
         let equals = declaration.words.iter().position(|word| word == "=");
         let Some(name) = equals.and_then(|equals| equals.checked_sub(1)).map(|name| declaration.word(name)) else {
-            self.find(declaration.line, format!("{:?} is no field", declaration.words.join(" ")));
+            self.add_finding(declaration.line, format!("{:?} is no field", declaration.words.join(" ")));
             return;
         };
         self.check_comment(declaration, "field", name);
         if !name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_') {
-            self.find(declaration.line, format!("field {name} is not lower_snake_case"));
+            self.add_finding(declaration.line, format!("field {name} is not lower_snake_case"));
         }
     }
 
     fn check_comment(&mut self, declaration: &Declaration, kind: &str, name: &str) {
         if !declaration.has_comment {
-            self.find(declaration.line, format!("{kind} {name} has no comment above it"));
+            self.add_finding(declaration.line, format!("{kind} {name} has no comment above it"));
         }
     }
 
-    fn find(&mut self, line: usize, what: String) {
+    fn add_finding(&mut self, line: usize, what: String) {
         self.findings.push(Finding::new(self.path, line, what));
     }
 }
@@ -172,14 +172,14 @@ mod tests {
         }
     "#;
 
-    fn found(text: &str) -> Vec<String> {
+    fn finding_texts(text: &str) -> Vec<String> {
         let file = SourceFile::new("proto/strongroom/item/v1/item_service.proto", text);
         check(&[file]).into_iter().map(|finding| finding.what).collect()
     }
 
     #[test]
     fn a_good_file_has_no_findings() {
-        assert_eq!(found(GOOD), [""; 0]);
+        assert_eq!(finding_texts(GOOD), [""; 0]);
     }
 
     #[test]
@@ -209,7 +209,7 @@ mod tests {
             ("message Inner {}", "message Inner {", "is not closed"),
         ] {
             assert!(GOOD.contains(from), "{from:?} is not in the sample");
-            let findings = found(&GOOD.replacen(from, to, 1));
+            let findings = finding_texts(&GOOD.replacen(from, to, 1));
             assert!(findings.iter().any(|what| what.contains(expected)), "{from:?} → {to:?}: {findings:?}");
         }
     }

@@ -26,22 +26,26 @@ struct Term<'a> {
 
 pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
     let glossary = files.iter().find(|file| file.path == GLOSSARY).map_or("", |file| file.text.as_str());
-    let terms: Vec<Term<'_>> = glossary.lines().filter_map(term).collect();
+    let terms: Vec<Term<'_>> = glossary.lines().filter_map(parse_glossary_entry).collect();
     if terms.iter().all(|term| term.refused.is_empty()) {
         return vec![Finding::new(GLOSSARY, 0, "no entry ends with `never` and a name")];
     }
     let mut findings = Vec::new();
-    for file in files.iter().filter(|file| is_read(&file.path)) {
+    for file in files.iter().filter(|file| is_checked_file(&file.path)) {
         // Tests stand at the end, and may play a person who types any name.
         let text = file.text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
         for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.is_ascii()) {
-            findings.extend(corrections(line, &terms).into_iter().map(|what| Finding::new(&file.path, number, what)));
+            findings.extend(
+                glossary_correction_messages(line, &terms)
+                    .into_iter()
+                    .map(|what| Finding::new(&file.path, number, what)),
+            );
         }
     }
     findings
 }
 
-fn term(line: &str) -> Option<Term<'_>> {
+fn parse_glossary_entry(line: &str) -> Option<Term<'_>> {
     let entry = line.strip_prefix("- **")?;
     let (named, never) = entry.rsplit_once(NEVER).unwrap_or((entry, ""));
     let names = chinese_words(named);
@@ -55,17 +59,17 @@ fn chinese_words(text: &str) -> Vec<&str> {
     text.split(|c: char| c.is_ascii() || c == '、').filter(|word| !word.is_empty()).collect()
 }
 
-fn is_read(path: &str) -> bool {
+fn is_checked_file(path: &str) -> bool {
     let is_source = path.starts_with("crates/") && path.contains("/src/") && !path.contains("/tests");
     let is_page = path.ends_with(".zh-CN.md") || READ.iter().any(|folder| path.starts_with(folder));
     (is_source || is_page) && !EXEMPT.contains(&path)
 }
 
-fn corrections(line: &str, terms: &[Term<'_>]) -> Vec<String> {
+fn glossary_correction_messages(line: &str, terms: &[Term<'_>]) -> Vec<String> {
     let mut corrections = Vec::new();
     for term in terms {
         for refused in &term.refused {
-            if holds(line, refused, terms) {
+            if uses_refused_name(line, refused, terms) {
                 corrections.push(format!("write {} for {refused}, as the glossary does", term.names[0]));
             }
         }
@@ -74,7 +78,7 @@ fn corrections(line: &str, terms: &[Term<'_>]) -> Vec<String> {
 }
 
 /// Whether the line has the refused name, and not just as a part of a longer name or of an ordinary word.
-fn holds(line: &str, refused: &str, terms: &[Term<'_>]) -> bool {
+fn uses_refused_name(line: &str, refused: &str, terms: &[Term<'_>]) -> bool {
     if !line.contains(refused) {
         return false;
     }
@@ -91,7 +95,7 @@ mod tests {
                            - **ops** 系统管理员: never 运维\n\
                            - **package** 证据材料包: never 资料包\n";
 
-    fn found(path: &str, text: &str) -> Vec<String> {
+    fn finding_texts(path: &str, text: &str) -> Vec<String> {
         let files = [SourceFile::new(GLOSSARY, ENTRIES), SourceFile::new(path, text)];
         check(&files).iter().map(ToString::to_string).collect()
     }
@@ -99,14 +103,14 @@ mod tests {
     #[test]
     fn a_refused_name_is_told_its_line_and_the_name_to_write() {
         let expected = "locales/zh.ftl:2: write 保管人 for 保管员, as the glossary does";
-        assert_eq!(found("locales/zh.ftl", "a = 保管人\nb = 请找保管员\n"), [expected]);
+        assert_eq!(finding_texts("locales/zh.ftl", "a = 保管人\nb = 请找保管员\n"), [expected]);
     }
 
     #[test]
     fn a_part_of_a_longer_word_is_no_refused_name() {
         for (text, expected) in [("系统管理员", 0), ("系统管理员和管理员", 1), ("资料包括录像", 0), ("运维的资料包", 2)]
         {
-            assert_eq!(found("locales/zh.ftl", text).len(), expected, "{text}");
+            assert_eq!(finding_texts("locales/zh.ftl", text).len(), expected, "{text}");
         }
     }
 
@@ -123,7 +127,7 @@ mod tests {
             ("profiles/a.toml", "运维", 0),
             (EXEMPT[0], "运维", 0),
         ] {
-            assert_eq!(found(path, text).len(), expected, "{path} {text:?}");
+            assert_eq!(finding_texts(path, text).len(), expected, "{path} {text:?}");
         }
     }
 

@@ -10,17 +10,17 @@ const ENDING: &str = ".zh-CN.md";
 const DIGEST_BYTES: usize = 8;
 
 pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
-    files.iter().filter_map(|file| stale(file, original(file, files)?)).collect()
+    files.iter().filter_map(|file| finding_if_stale(file, english_original(file, files)?)).collect()
 }
 
 /// The English page beside a translation. A page that is written in Chinese alone has none.
-fn original<'a>(translation: &SourceFile, files: &'a [SourceFile]) -> Option<&'a SourceFile> {
+fn english_original<'a>(translation: &SourceFile, files: &'a [SourceFile]) -> Option<&'a SourceFile> {
     let path = format!("{}.md", translation.path.strip_suffix(ENDING)?);
     files.iter().find(|file| file.path == path)
 }
 
-fn stale(translation: &SourceFile, original: &SourceFile) -> Option<Finding> {
-    let marker = marker(original);
+fn finding_if_stale(translation: &SourceFile, original: &SourceFile) -> Option<Finding> {
+    let marker = digest_marker(original);
     if translation.text.lines().last() == Some(marker.as_str()) {
         return None;
     }
@@ -29,10 +29,10 @@ fn stale(translation: &SourceFile, original: &SourceFile) -> Option<Finding> {
 }
 
 /// A comment that readers do not see, with the start of what `sha256sum` prints for the page.
-fn marker(original: &SourceFile) -> String {
+fn digest_marker(original: &SourceFile) -> String {
     let digest = Sha256::digest(&original.text);
     let digits: Vec<String> = digest.iter().take(DIGEST_BYTES).map(|byte| format!("{byte:02x}")).collect();
-    format!("<!-- translated from {} {} -->", original.name(), digits.concat())
+    format!("<!-- translated from {} {} -->", original.file_name(), digits.concat())
 }
 
 #[cfg(test)]
@@ -42,7 +42,7 @@ mod tests {
     /// With the SHA-256 of "abc", from FIPS 180.
     const MARKER: &str = "<!-- translated from a.md ba7816bf8f01cfea -->";
 
-    fn found(path: &str, english: &str, chinese: &str) -> Vec<String> {
+    fn finding_texts(path: &str, english: &str, chinese: &str) -> Vec<String> {
         let files = [SourceFile::new(path, english), SourceFile::new("docs/a.zh-CN.md", chinese)];
         check(&files).iter().map(ToString::to_string).collect()
     }
@@ -51,13 +51,13 @@ mod tests {
     fn a_translation_is_found_when_its_page_has_changed() {
         let translation = format!("甲\n\n{MARKER}\n");
         for (path, english, expected) in [("docs/a.md", "abc", 0), ("docs/a.md", "abd", 1), ("a.md", "abd", 0)] {
-            assert_eq!(found(path, english, &translation).len(), expected, "{path}: {english}");
+            assert_eq!(finding_texts(path, english, &translation).len(), expected, "{path}: {english}");
         }
     }
 
     #[test]
     fn a_translation_without_a_marker_is_told_the_page_and_the_line() {
         let what = "translate what has changed in docs/a.md, and then make this the last line";
-        assert_eq!(found("docs/a.md", "abc", "甲\n"), [format!("docs/a.zh-CN.md: {what}: {MARKER}")]);
+        assert_eq!(finding_texts("docs/a.md", "abc", "甲\n"), [format!("docs/a.zh-CN.md: {what}: {MARKER}")]);
     }
 }

@@ -39,15 +39,16 @@ impl City {
         let mut nodes = Vec::new();
         for id in (1..=NODES).map(NodeId) {
             let key = Ed25519KeyPair::generate().map_err(|error| anyhow!("could not make a key: {error}"))?;
-            let vkey = VerifierKey::new(origin.of_voter(id)?, KeyKind::Cosigner, key.public_key().as_ref().try_into()?);
+            let vkey =
+                VerifierKey::new(origin.for_voter(id)?, KeyKind::Cosigner, key.public_key().as_ref().try_into()?);
             let node = Registration {
                 id,
                 district: format!("d{}", id.0 % DISTRICTS).parse()?,
                 client_address: format!("{id}.example:7400"),
                 peer_address: format!("{id}.example:7401"),
-                peer_key: KeyHash::new(agency::drawn(&mut maker.random)),
+                peer_key: KeyHash::new(agency::random_bytes(&mut maker.random)),
                 labels: [].into(),
-                disks: (0..DISKS_PER_NODE).map(|_| DiskId::new(agency::drawn(&mut maker.random))).collect(),
+                disks: (0..DISKS_PER_NODE).map(|_| DiskId::new(agency::random_bytes(&mut maker.random))).collect(),
                 cosigner_vkey: vkey.to_string(),
                 clock_vkey: vkey.to_string(),
                 kind: if id.0 <= CATALOGUE_NODES { NodeKind::Catalogue } else { NodeKind::Storage },
@@ -64,35 +65,47 @@ impl City {
         let (tick, wall) = (clock::read(&maker.rows)?.ticks, now()?);
         let reading = |node| ClockReading { node, boot_id: [1; 16], boottime_ms: wall.0, wall, tick };
         let signed = self.0[..VOTERS].iter().map(|(node, key)| readings::sign(key, &reading(node.id)).into());
-        submit(maker, LEADER, strongroom_machine::Command::Tick(signed.collect())).map(drop)
+        submit_as_node(maker, LEADER, strongroom_machine::Command::Tick(signed.collect())).map(drop)
     }
 
     /// Executes the batches of a series, and confirms for every disk and replica that the cluster waits for.
-    pub(super) fn carry_out(&self, maker: &mut Maker, series: BatchId) -> Result<()> {
+    pub(super) fn execute_disposal_series(&self, maker: &mut Maker, series: BatchId) -> Result<()> {
         while BUSY_SERIES.read(&maker.rows, &series)?.is_some() {
-            report(maker, LEADER, Box::new(CarryOutSeries { series, disks: Vec::new(), replicas: Vec::new() }).into())?;
+            apply_custody_command_as_node(
+                maker,
+                LEADER,
+                Box::new(CarryOutSeries { series, disks: Vec::new(), replicas: Vec::new() }).into(),
+            )?;
         }
         let cluster = CLUSTER.read(&maker.rows, &())?.context("no cluster")?.cluster;
-        let order = joint::of(&maker.rows, series)?.context("the series is not attested jointly")?.through;
+        let order =
+            joint::find_covering_erasure(&maker.rows, series)?.context("the series is not attested jointly")?.through;
         for (node, key) in &self.0 {
             for &disk in &node.disks {
-                if !erasure::pending(&maker.rows, ErasureSite::Disk(disk), 1)?.is_empty() {
-                    let (shards, signature, vkey) = (maker.random.below(100_000), Vec::new().into(), String::new());
+                if !erasure::pending_orders_of_site(&maker.rows, ErasureSite::Disk(disk), 1)?.is_empty() {
+                    let (shards, signature, vkey) =
+                        (maker.random.next_below(100_000), Vec::new().into(), String::new());
                     let mut note = NoteErasure { disk, order, shards, payload_bytes: shards << 20, signature, vkey };
-                    note.signature =
-                        key.sign(&erasure::receipt_message(cluster, node.id, &note)).as_ref().to_vec().into();
-                    report(maker, node.id, Box::new(note).into())?;
+                    note.signature = key
+                        .sign(&erasure::disk_receipt_bytes_to_sign(cluster, node.id, &note))
+                        .as_ref()
+                        .to_vec()
+                        .into();
+                    apply_custody_command_as_node(maker, node.id, Box::new(note).into())?;
                 }
             }
-            if let Some((_, batch)) = erasure::pending(&maker.rows, ErasureSite::Replica(node.id), 1)?.pop() {
+            if let Some((_, batch)) =
+                erasure::pending_orders_of_site(&maker.rows, ErasureSite::Replica(node.id), 1)?.pop()
+            {
                 let mut word =
                     AttestKeys { batch, purged_to: order.0, signature: Vec::new().into(), vkey: String::new() };
-                word.signature = key.sign(&erasure::keys_message(cluster, node.id, &word)).as_ref().to_vec().into();
-                report(maker, node.id, Box::new(word).into())?;
+                word.signature =
+                    key.sign(&erasure::key_attestation_bytes_to_sign(cluster, node.id, &word)).as_ref().to_vec().into();
+                apply_custody_command_as_node(maker, node.id, Box::new(word).into())?;
             }
         }
         while !UNSWEPT.scan(&maker.rows, &(), None, 1)?.is_empty() {
-            report(maker, LEADER, SweepDisposed { limit: u32::MAX }.into())?;
+            apply_custody_command_as_node(maker, LEADER, SweepDisposed { limit: u32::MAX }.into())?;
         }
         Ok(())
     }
@@ -107,17 +120,17 @@ pub(super) fn open_volumes(maker: &mut Maker) -> Result<Vec<VolumeId>> {
         whole: false,
         mixes_districts: false,
     };
-    let answer = submit(maker, LEADER, ensure.into())?;
+    let answer = submit_as_node(maker, LEADER, ensure.into())?;
     let Answer::Topology(topology::Answer::Volumes(volumes)) = answer else { bail!("no volumes: {answer:?}") };
     Ok(volumes.iter().map(|volume| volume.id).collect())
 }
 
-pub(super) fn report(maker: &mut Maker, by: NodeId, command: Command) -> Result<()> {
-    submit(maker, by, command.into()).map(drop)
+pub(super) fn apply_custody_command_as_node(maker: &mut Maker, by: NodeId, command: Command) -> Result<()> {
+    submit_as_node(maker, by, command.into()).map(drop)
 }
 
-fn submit(maker: &mut Maker, by: NodeId, command: strongroom_machine::Command) -> Result<Answer> {
-    let seed = agency::drawn(&mut maker.random);
+fn submit_as_node(maker: &mut Maker, by: NodeId, command: strongroom_machine::Command) -> Result<Answer> {
+    let seed = agency::random_bytes(&mut maker.random);
     let envelope = CommandEnvelope { command, actor: Actor::Node(by), wall: now()?, seed, idempotency: None };
     Machine.apply(&mut maker.rows, &envelope)?.into_result().context("a node's command was refused")
 }

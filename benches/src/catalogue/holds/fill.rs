@@ -32,7 +32,7 @@ use crate::{
         disposal::DUE_AFTER_DAYS,
         making::Making,
     },
-    say,
+    print_progress,
 };
 
 pub(super) const QUERY_HOLDS: u64 = 1000;
@@ -45,64 +45,68 @@ const ITEM_BYTES: u64 = 64 << 10;
 const FIRST_TICKS: usize = 10;
 
 /// Makes `count` items, and lets the minimum of the old ones pass.
-pub(super) fn catalogue(mut load: BulkLoad, count: u64) -> Result<()> {
+pub(super) fn populate_catalogue(mut load: BulkLoad, count: u64) -> Result<()> {
     let (start, mut rows, mut random) = (Instant::now(), Making::default(), Random::new(1));
     VERSION.write(&mut rows, &(), &FIRST.0);
-    office::create(&mut rows)?;
+    office::create_trial_cluster(&mut rows)?;
     (0..FIRST_TICKS).try_for_each(|_| office::tick(&mut rows))?;
     for number in 0..agency::UNITS {
-        office::apply(&mut rows, Role::Security, agency::add_unit(number)?.into())?;
+        office::apply_as_role(&mut rows, Role::Security, agency::add_unit_command(number)?.into())?;
     }
     for number in 0..agency::DEVICES {
-        office::apply(&mut rows, Role::Custodian, agency::add_device(number)?.into())?;
+        office::apply_as_role(&mut rows, Role::Custodian, agency::add_device_command(number)?.into())?;
     }
     for first in (0..count / ITEMS_PER_CASE).map(|case| case * ITEMS_PER_CASE) {
-        let films = seal(&mut rows, first, &mut random)?;
-        protect(&mut rows, first, &films)?;
+        let films = seal_case_items_returning_films(&mut rows, first, &mut random)?;
+        bind_hold_and_restrict(&mut rows, first, &films)?;
         let done = first + ITEMS_PER_CASE;
-        if done == agency::old_items(count) {
-            office::pass_days(&mut rows, agency::OLDER_BY_DAYS)?;
+        if done == agency::old_item_count(count) {
+            office::advance_clock_days(&mut rows, agency::OLDER_BY_DAYS)?;
         }
-        load.add(&std::mem::take(&mut rows.new))?;
+        load.add_rows(&std::mem::take(&mut rows.new))?;
         if done * 20 / count > first * 20 / count {
-            say(&format!("holds: {done} of {count} items, {:.0?}", start.elapsed()));
+            print_progress(&format!("holds: {done} of {count} items, {:.0?}", start.elapsed()));
         }
     }
     // Version 5 places only 200 holds by query, but obeys all that it finds.
     VERSION.write(&mut rows, &(), &EARLIER.0);
     for number in 0..QUERY_HOLDS {
-        office::apply(&mut rows, Role::Legal, hold_by_query(number, count)?)?;
+        office::apply_as_role(&mut rows, Role::Legal, query_hold_command(number, count)?)?;
     }
     VERSION.write(&mut rows, &(), &FIRST.0);
-    office::pass_days(&mut rows, DUE_AFTER_DAYS - agency::OLDER_BY_DAYS)?;
-    load.add(&rows.new)?;
-    load.add(&rows.shared)?;
-    Ok(load.finish()?)
+    office::advance_clock_days(&mut rows, DUE_AFTER_DAYS - agency::OLDER_BY_DAYS)?;
+    load.add_rows(&rows.new)?;
+    load.add_rows(&rows.shared)?;
+    Ok(load.compact_and_close()?)
 }
 
 /// A hold as after a complaint about one of `count` items: on its officer, its party, or some days of its camera or unit.
-pub(super) fn hold_by_query(number: u64, count: u64) -> Result<Command> {
-    let item = Random::new(number).below(count);
-    let (camera, start) = (agency::device_of(item), agency::start_of(item));
+pub(super) fn query_hold_command(number: u64, count: u64) -> Result<Command> {
+    let item = Random::new(number).next_below(count);
+    let (camera, start) = (agency::device_number_of_item(item), agency::item_start_time(item));
     let labelled =
         |name: &str, value: String| HoldQuery { labels: [(name.to_owned(), value)].into(), ..HoldQuery::default() };
     let days =
         HoldQuery { from: Some(start.plus_ms(-DAY_MS)), to: Some(start.plus_ms(2 * DAY_MS)), ..HoldQuery::default() };
     let query = match number % 100 {
-        0..40 => labelled("officer", agency::officer(camera).0),
-        40..70 => labelled("party", agency::party(item).0),
-        70..99 => HoldQuery { device: Some(agency::device(camera).parse()?), ..days },
-        _ => HoldQuery { unit: Some(agency::unit(camera).parse()?), ..days },
+        0..40 => labelled("officer", agency::officer_name(camera).0),
+        40..70 => labelled("party", agency::party_name(item).0),
+        70..99 => HoldQuery { device: Some(agency::device_id(camera).parse()?), ..days },
+        _ => HoldQuery { unit: Some(agency::unit_id_of_device(camera).parse()?), ..days },
     };
-    Ok(agency::hold(&format!("complaint-{number}"), HoldScope { queries: vec![query], ..HoldScope::default() })?.into())
+    Ok(agency::place_hold_command(
+        &format!("complaint-{number}"),
+        HoldScope { queries: vec![query], ..HoldScope::default() },
+    )?
+    .into())
 }
 
 /// Seals the items of one case's turn, and answers the films among them.
-fn seal(rows: &mut dyn Rows, first: u64, random: &mut Random) -> Result<Vec<ItemId>> {
+fn seal_case_items_returning_films(rows: &mut dyn Rows, first: u64, random: &mut Random) -> Result<Vec<ItemId>> {
     let mut films = Vec::new();
     for number in first..first + ITEMS_PER_CASE {
         let is_companion = (number + 1).is_multiple_of(ITEMS_PER_COMPANION);
-        let mut seal = with_bytes(number - u64::from(is_companion), random)?;
+        let mut seal = nonempty_seal_command(number - u64::from(is_companion), random)?;
         if is_companion {
             let (about, companion_of) = (&mut seal.open.description, films.last().copied());
             about.facts = Some(Box::new(MediaFacts { is_companion, companion_of, ..MediaFacts::UNKNOWN }));
@@ -111,15 +115,16 @@ fn seal(rows: &mut dyn Rows, first: u64, random: &mut Random) -> Result<Vec<Item
         } else {
             films.push(seal.open.item);
         }
-        office::apply(rows, Role::Station, seal.into())?;
+        office::apply_as_role(rows, Role::Station, seal.into())?;
     }
     Ok(films)
 }
 
 /// An empty original would be in no index of bytes.
-fn with_bytes(number: u64, random: &mut Random) -> Result<SealOriginal> {
-    let mut seal = agency::original(number, random)?;
-    let (name, value) = (ChunkDigest::new(agency::drawn(random)), SubtreeValue::new(agency::drawn(random)));
+fn nonempty_seal_command(number: u64, random: &mut Random) -> Result<SealOriginal> {
+    let mut seal = agency::seal_empty_original_command(number, random)?;
+    let (name, value) =
+        (ChunkDigest::new(agency::random_bytes(random)), SubtreeValue::new(agency::random_bytes(random)));
     seal.end.size_bytes = ITEM_BYTES;
     seal.step.runs.push(ManifestRun {
         first: ChunkIndex(0),
@@ -133,18 +138,23 @@ fn with_bytes(number: u64, random: &mut Random) -> Result<SealOriginal> {
 }
 
 /// Binds a tenth of the films to a case, and holds and restricts some. The upgrade reads these decisions.
-fn protect(rows: &mut dyn Rows, first: u64, films: &[ItemId]) -> Result<()> {
+fn bind_hold_and_restrict(rows: &mut dyn Rows, first: u64, films: &[ItemId]) -> Result<()> {
     let items: Vec<_> = films.iter().copied().step_by(10).collect();
-    let (name, unit) = (agency::case(first), agency::unit(agency::device_of(first)).parse()?);
-    office::apply(rows, Role::Legal, OpenCase { case: name.parse()?, unit, title: name.clone() }.into())?;
+    let (name, unit) =
+        (agency::case_id_of_item(first), agency::unit_id_of_device(agency::device_number_of_item(first)).parse()?);
+    office::apply_as_role(rows, Role::Legal, OpenCase { case: name.parse()?, unit, title: name.clone() }.into())?;
     for (number, item) in items.iter().take(agency::HOLDS_PER_CASE).enumerate() {
         let scope = HoldScope { items: vec![*item], ..HoldScope::default() };
-        office::apply(rows, Role::Legal, agency::hold(&format!("{name}-{number}"), scope)?.into())?;
+        office::apply_as_role(
+            rows,
+            Role::Legal,
+            agency::place_hold_command(&format!("{name}-{number}"), scope)?.into(),
+        )?;
     }
-    office::apply(rows, Role::Legal, BindCase { case: name.parse()?, items }.into())?;
+    office::apply_as_role(rows, Role::Legal, BindCase { case: name.parse()?, items }.into())?;
     for item in films.iter().rev().take(RESTRICTIONS_PER_CASE) {
         let (kind, reason) = (Some(RestrictionKind::PersonalInformation), "当事人申请".to_owned());
-        office::apply(rows, Role::Legal, RestrictItem { item: *item, kind, reason }.into())?;
+        office::apply_as_role(rows, Role::Legal, RestrictItem { item: *item, kind, reason }.into())?;
     }
     Ok(())
 }

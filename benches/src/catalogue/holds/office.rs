@@ -26,11 +26,11 @@ const RECORD_COUNT: Table<(), u64> = Table::new(150, "record_count");
 const RECORDS: TableId = TableId(153);
 
 /// Creates a trial cluster without units.
-pub(super) fn create(rows: &mut dyn Rows) -> Result<()> {
+pub(super) fn create_trial_cluster(rows: &mut dyn Rows) -> Result<()> {
     let mut principals = Vec::new();
     for role in Role::ALL {
         let principal = role.name().parse()?;
-        principals.push(RegisterPrincipal { principal, key: key_of(role), roles: vec![role], unit: None });
+        principals.push(RegisterPrincipal { principal, key: role_key_hash(role), roles: vec![role], unit: None });
     }
     let cluster = ClusterRow {
         cluster: ClusterId::new([1; 16]),
@@ -44,31 +44,32 @@ pub(super) fn create(rows: &mut dyn Rows) -> Result<()> {
     let profiles = vec![include_str!("../../../../profiles/dev.toml").to_owned()];
     let create =
         CreateCluster { cluster, profiles, units: Vec::new(), devices: Vec::new(), principals, genesis: [1; 32] };
-    decide(rows, Actor::Node(NodeId(1)), &Box::new(create).into()).map(drop)
+    apply_as_actor(rows, Actor::Node(NodeId(1)), &Box::new(create).into()).map(drop)
 }
 
-pub(super) fn apply(rows: &mut dyn Rows, by: Role, command: Command) -> Result<Answer> {
-    decide(rows, Actor::Client(key_of(by)), &command)
+pub(super) fn apply_as_role(rows: &mut dyn Rows, by: Role, command: Command) -> Result<Answer> {
+    apply_as_actor(rows, Actor::Client(role_key_hash(by)), &command)
 }
 
-pub(super) fn pass_days(rows: &mut dyn Rows, days: i64) -> Result<()> {
-    apply(rows, Role::Ops, AdvanceClock { by_ms: days * DAY_MS, reason: "bench".to_owned() }.into()).map(drop)
+pub(super) fn advance_clock_days(rows: &mut dyn Rows, days: i64) -> Result<()> {
+    apply_as_role(rows, Role::Ops, AdvanceClock { by_ms: days * DAY_MS, reason: "bench".to_owned() }.into()).map(drop)
 }
 
 pub(super) fn tick(rows: &mut dyn Rows) -> Result<()> {
     let tick = clock::read(&*rows)?.ticks;
     let reading = |node| ClockReading { node: NodeId(node), boot_id: [1; 16], boottime_ms: 0, wall: WALL, tick };
-    decide(rows, Actor::Node(NodeId(1)), &Tick { readings: (1..=3).map(reading).collect(), voters: 3 }.into()).map(drop)
+    apply_as_actor(rows, Actor::Node(NodeId(1)), &Tick { readings: (1..=3).map(reading).collect(), voters: 3 }.into())
+        .map(drop)
 }
 
-pub(super) fn stopped(stop: Stop) -> anyhow::Error {
+pub(super) fn stop_to_error(stop: Stop) -> anyhow::Error {
     match stop {
         Stop::Refused(refusal) => anyhow!(refusal),
         Stop::Rows(error) => anyhow!(error),
     }
 }
 
-fn decide(rows: &mut dyn Rows, actor: Actor, command: &Command) -> Result<Answer> {
+fn apply_as_actor(rows: &mut dyn Rows, actor: Actor, command: &Command) -> Result<Answer> {
     let next = RECORD_COUNT.read(&*rows, &())?.unwrap_or_default();
     // Custody takes a signature as verified.
     let signature = Signature { public_key: vec![1].into(), value: vec![1].into(), at: WALL, passkey: None };
@@ -87,6 +88,6 @@ fn read_record(rows: &dyn Rows, seq: RecordSeq) -> Result<Option<Record>, RowErr
     record.transpose().map_err(|error| RowError::Store(error.to_string()))
 }
 
-fn key_of(role: Role) -> KeyHash {
+fn role_key_hash(role: Role) -> KeyHash {
     KeyHash::new(*blake3::hash(role.name().as_bytes()).as_bytes())
 }

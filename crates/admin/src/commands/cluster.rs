@@ -27,7 +27,7 @@ use std::path::PathBuf;
 use clap::Subcommand;
 use strongroom_client::Failure;
 use strongroom_i18n::cell::{self, Cell};
-use strongroom_i18n::units::{length, length_text};
+use strongroom_i18n::units::{format_duration, parse_duration_ms};
 use strongroom_i18n::{columns, fields, json, keys};
 use strongroom_proto::cluster::{
     AdvanceClockRequest, ListSamplesRequest, ListScrubsRequest, ListScrubsResponse, ListVoterChangesRequest, Outage,
@@ -36,6 +36,7 @@ use strongroom_proto::cluster::{
 };
 use strongroom_proto::{request, typed};
 use strongroom_terminal::output::Output;
+use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, UsualRole};
 use strongroom_terminal::shown;
 use strongroom_types::{Message, NodeId, RecordSeq, limits, msg, time::DAY_MS};
@@ -76,7 +77,7 @@ pub(crate) enum Cluster {
     Work,
     Clock,
     Samples {
-        #[arg(long = "for", value_name = "LENGTH", value_parser = length, default_value = "1h")]
+        #[arg(long = "for", value_name = "LENGTH", value_parser = parse_duration_ms, default_value = "1h")]
         span_ms: i64,
     },
     Quota {
@@ -143,6 +144,7 @@ pub(crate) enum Voter {
         dry_run: bool,
     },
     Approve {
+        #[arg(value_parser = parse::parse_record_number)]
         record: u64,
     },
     Withdraw(Withdrawal),
@@ -151,18 +153,18 @@ pub(crate) enum Voter {
 
 impl Cluster {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let ops = || globals.client(UsualRole::Ops);
+        let ops = || globals.connect_client(UsualRole::Ops);
         match self {
             Self::Create(create) => create.run(globals),
             Self::Inventory(questions) => questions.run(globals),
             Self::Deploy(deploy) => Box::pin(deploy.run(globals)).await,
             Self::Upgrade(upgrade) => Box::pin(upgrade.run(globals)).await,
-            Self::Rules { step } => Box::pin(rules::run(globals, &ops()?, step)).await,
+            Self::Rules { step } => Box::pin(rules::show_hold_or_commit_rules(globals, &ops()?, step)).await,
             Self::Keys(keys) => keys.run(globals).await,
             Self::Witness(witness) => witness.run(globals).await,
             Self::TimeAuthority(authority) => authority.run(globals).await,
             Self::Restore(restore) => Box::pin(restore.run(globals)).await,
-            Self::Orphans { step } => orphans::run(globals, step).await,
+            Self::Orphans { step } => orphans::list_adopt_or_dispose_orphans(globals, step).await,
             Self::SetKind(order) => order.run(globals, &ops()?).await,
             Self::TransferDisk(transfer) => transfer.run(globals).await,
             Self::Admit { request, keys_of } => admission::propose(globals, &ops()?, &request, keys_of).await,
@@ -170,22 +172,22 @@ impl Cluster {
             Self::Voter(voter) => voter.run(globals).await,
             Self::Machine(machine) => machine.run(globals, &ops()?).await,
             Self::Quota { step } => quota::run(globals, &ops()?, step).await,
-            Self::Maintenance { step } => maintenance::run(globals, &ops()?, step).await,
+            Self::Maintenance { step } => maintenance::list_announce_or_end_maintenance(globals, &ops()?, step).await,
             Self::Size(size) => size.run(globals),
-            Self::Line { step } => line::run(globals, &ops()?, step).await,
-            Self::Span { step } => span::run(globals, &ops()?, step).await,
-            Self::Work => line::work(globals, &ops()?).await,
+            Self::Line { step } => line::show_or_limit_district_links(globals, &ops()?, step).await,
+            Self::Span { step } => span::show_or_set_district_span(globals, &ops()?, step).await,
+            Self::Work => line::print_background_work(globals, &ops()?).await,
             Self::Status => status::show(globals.output(), &ops()?).await,
             Self::Clock => show_clock(globals.output(), &ops()?.ask(ShowClockRequest {}).await?),
             Self::Samples { span_ms } => {
                 let samples = ops()?.ask(ListSamplesRequest { span_ms }).await?.samples;
-                globals.output().rows(
+                globals.output().print_rows(
                     &samples,
                     &columns![it: Sample;
                         at: cell::time(it.at_unix_ms), shards: cell::size(it.used_bytes),
                         room_left: cell::size(it.free_bytes), ingest: cell::size(it.ingested_bytes),
                         still_to_move: cell::size(it.moving_bytes), bad_shards,
-                        clock_behind_wall: cell::span(it.clock_lag_ms), receipts_wait: cell::span(it.checkpoint_lag_ms),
+                        clock_behind_wall: cell::duration(it.clock_lag_ms), receipts_wait: cell::duration(it.checkpoint_lag_ms),
                         silent_nodes,
                     ],
                 )
@@ -196,12 +198,12 @@ impl Cluster {
                     Scrub::Start(Why { reason }) => request!(SteerScrubRequest { reason }),
                     Scrub::Pause(Pause { rest_ms, reason }) => request!(SteerScrubRequest { rest_ms, reason }),
                 };
-                show::recorded(globals, ops()?.ask(request).await?.record_seq)
+                show::print_record_seq(globals, ops()?.ask(request).await?.record_seq)
             }
             Self::AdvanceClock { days, reason } => {
                 let request = request!(AdvanceClockRequest { advance_ms: i64::from(days) * DAY_MS, reason });
                 let record = RecordSeq(ops()?.ask(request).await?.record_seq);
-                show::noted(globals.output(), &keys![days, record].json(), fields![record], [])
+                show::print_with_notes(globals.output(), &keys![days, record].to_json(), fields![record], [])
             }
         }
     }
@@ -209,8 +211,11 @@ impl Cluster {
 
 impl Voter {
     async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let client =
-            globals.client(if matches!(self, Self::Approve { .. }) { UsualRole::Security } else { UsualRole::Ops })?;
+        let client = globals.connect_client(if matches!(self, Self::Approve { .. }) {
+            UsualRole::Security
+        } else {
+            UsualRole::Ops
+        })?;
         let output = globals.output();
         let plan = async |request: PlanVoterRequest| {
             let planned = client.ask(request).await?;
@@ -221,17 +226,17 @@ impl Voter {
         };
         let request = match self {
             Self::List => {
-                return output.rows(
+                return output.print_rows(
                     &client.ask(ListVoterChangesRequest {}).await?.changes,
                     &columns![it: VoterChange;
-                        proposal: cell::record(it.record_seq), old_voter: cell::node(it.old_node_id),
-                        new_voter: cell::node(it.new_node_id), voters: nodes(&it.voter_node_ids),
+                        proposal: cell::record_from_wire(it.record_seq), old_voter: cell::node_from_wire(it.old_node_id),
+                        new_voter: cell::node_from_wire(it.new_node_id), voters: nodes_cell(&it.voter_node_ids),
                         state: cell::code("state", &it.state), reason, proposed_by, ended_by,
                     ],
                 );
             }
             Self::Approve { record } => {
-                return shown::done(
+                return shown::print_change_and_record(
                     globals,
                     "proposal",
                     record,
@@ -240,60 +245,69 @@ impl Voter {
             }
             Self::Withdraw(Withdrawal { record, reason }) => {
                 let request = request!(WithdrawVoterRequest { proposal_record_seq: record, reason });
-                return shown::done(globals, "proposal", record, client.ask(request).await?.record_seq);
+                return shown::print_change_and_record(
+                    globals,
+                    "proposal",
+                    record,
+                    client.ask(request).await?.record_seq,
+                );
             }
             Self::Replace { old, new, reason, dry_run } => {
                 let planned = plan(request!(PlanVoterRequest { old_node_id: old, new_node_id: new })).await?;
                 if dry_run {
-                    return show_plan(output, &planned);
+                    return show_voter_replacement_plan(output, &planned);
                 }
                 request!(ProposeVoterRequest { old_node_id: old, new_node_id: new, reason })
             }
             Self::Resize { voters, reason, dry_run } => {
                 let planned = plan(request!(PlanVoterRequest { voter_count: voters })).await?;
                 if dry_run {
-                    return show_plan(output, &planned);
+                    return show_voter_replacement_plan(output, &planned);
                 }
                 if !planned.reason.is_empty() {
-                    show_plan(output, &planned)?;
+                    show_voter_replacement_plan(output, &planned)?;
                     return Err(Failure::failed(msg!("cluster-change-not-proposed")));
                 }
                 request!(ProposeVoterRequest { voter_node_ids: planned.voters_after, reason })
             }
         };
         let record = client.ask(request).await?.record_seq;
-        shown::done(globals, "proposal", record, record)
+        shown::print_change_and_record(globals, "proposal", record, record)
     }
 }
 
-fn show_plan(output: Output, planned: &PlanVoterResponse) -> Result<(), Failure> {
-    let mut json = json::of(planned);
+fn show_voter_replacement_plan(output: Output, planned: &PlanVoterResponse) -> Result<(), Failure> {
+    let mut json = json::message_to_json(planned);
     json["possible"] = planned.reason.is_empty().into();
     let rows = [
-        (msg!("label-before-voter-replacement"), nodes(&planned.voters_before), hex::encode(&planned.policy_before)),
-        (msg!("label-after-voter-replacement"), nodes(&planned.voters_after), hex::encode(&planned.policy_after)),
+        (
+            msg!("label-before-voter-replacement"),
+            nodes_cell(&planned.voters_before),
+            hex::encode(&planned.policy_before),
+        ),
+        (msg!("label-after-voter-replacement"), nodes_cell(&planned.voters_after), hex::encode(&planned.policy_after)),
     ];
-    output.show(&json, |page| {
-        page.list(&rows, &columns![it: (Message, Cell, String); voter: it.0, nodes: it.1, policy: it.2]);
-        page.line("");
+    output.print_json_or_text(&json, |page| {
+        page.write_table(&rows, &columns![it: (Message, Cell, String); voter: it.0, nodes: it.1, policy: it.2]);
+        page.write_line("");
         if planned.reason.is_empty() {
-            page.print(msg!("voter-replacement-possible"));
+            page.write_message(msg!("voter-replacement-possible"));
         } else {
-            let message = typed::read(&planned.message, planned.message_typed.as_ref());
-            let remedy = typed::read(&planned.remedy, planned.remedy_typed.as_ref());
-            page.line(shown::refused(output.lang, [&planned.reason, &planned.rule], message, remedy));
+            let message = typed::message_from_wire(&planned.message, planned.message_typed.as_ref());
+            let remedy = typed::message_from_wire(&planned.remedy, planned.remedy_typed.as_ref());
+            page.write_line(shown::render_refusal_line(output.lang, [&planned.reason, &planned.rule], message, remedy));
         }
     })
 }
 
-fn nodes(ids: &[u64]) -> Cell {
-    cell::list(ids.iter().copied(), cell::node)
+fn nodes_cell(ids: &[u64]) -> Cell {
+    cell::list(ids.iter().copied(), cell::node_from_wire)
 }
 
 fn show_scrubs(output: Output, scrubs: &ListScrubsResponse) -> Result<(), Failure> {
-    output.show(&json::of(scrubs), |page| {
-        page.fields(fields![rests_until: cell::time(scrubs.rests_until_unix_ms)]);
-        page.sublist(&scrubs.scrubs, &columns![it: strongroom_proto::cluster::Scrub;
+    output.print_json_or_text(&json::message_to_json(scrubs), |page| {
+        page.write_fields(fields![rests_until: cell::time(scrubs.rests_until_unix_ms)]);
+        page.write_table_if_any(&scrubs.scrubs, &columns![it: strongroom_proto::cluster::Scrub;
             disk: it.disk_id, node, state: cell::code("state", &it.state), started: cell::time(it.began_unix_ms),
             shards_read, shards_on_disk, shards_missing: it.missing, shards_corrupt: it.corrupt, shards_extra: it.extra,
             shards_misplaced: it.misplaced, last_finished: cell::time(it.last_finished_unix_ms),
@@ -304,37 +318,37 @@ fn show_scrubs(output: Output, scrubs: &ListScrubsResponse) -> Result<(), Failur
 fn show_clock(output: Output, clock: &ShowClockResponse) -> Result<(), Failure> {
     let behind_ms = clock.wall_unix_ms.saturating_sub(clock.clock_unix_ms);
     let unexplained_ms = behind_ms.saturating_sub(clock.outages_ms).saturating_sub(clock.corrected_ms);
-    let mut json = json::of(clock);
+    let mut json = json::message_to_json(clock);
     json["behind_ms"] = behind_ms.into();
     json["unexplained_ms"] = unexplained_ms.into();
-    output.show(&json, |page| {
-        page.fields(fields![
+    output.print_json_or_text(&json, |page| {
+        page.write_fields(fields![
             compliance_clock: cell::time(clock.clock_unix_ms), wall_clock: cell::time(clock.wall_unix_ms),
-            clock_behind_wall: cell::span(behind_ms), recorded_outages: cell::span(clock.outages_ms),
-            corrected_by: cell::span(clock.corrected_ms), unexplained: cell::span(unexplained_ms),
-            set_ahead: cell::span(clock.trial_ms), waiting_correction: clock.waiting_correction_id,
+            clock_behind_wall: cell::duration(behind_ms), recorded_outages: cell::duration(clock.outages_ms),
+            corrected_by: cell::duration(clock.corrected_ms), unexplained: cell::duration(unexplained_ms),
+            set_ahead: cell::duration(clock.trial_ms), waiting_correction: clock.waiting_correction_id,
         ]);
-        page.sublist(
+        page.write_table_if_any(
             &clock.outages,
             &columns![it: Outage;
-                outage: cell::record(it.record_seq), recorded_length: cell::span(it.length_ms),
-                counted_length: cell::span(it.right_ms), compliance_clock: cell::time(it.clock_unix_ms),
+                outage: cell::record_from_wire(it.record_seq), recorded_length: cell::duration(it.length_ms),
+                counted_length: cell::duration(it.right_ms), compliance_clock: cell::time(it.clock_unix_ms),
                 wall_clock: cell::time(it.wall_unix_ms), correction: it.correction_id,
             ],
         );
-        page.line("");
+        page.write_line("");
         if !clock.trusted {
-            page.print(msg!("clock-untrusted-disposal-frozen"));
+            page.write_message(msg!("clock-untrusted-disposal-frozen"));
         }
         if unexplained_ms.unsigned_abs() >= strongroom_custody::keeping::jump::JUMP_MS_MIN {
-            page.line(what_fixes(output, clock, behind_ms, unexplained_ms));
+            page.write_line(describe_clock_remedy(output, clock, behind_ms, unexplained_ms));
         }
-        page.print(msg!("clock-never-ahead-of-majority"));
+        page.write_message(msg!("clock-never-ahead-of-majority"));
     })
 }
 
 /// The step that makes the clock trusted again, if the wall clocks are right as they are now.
-fn what_fixes(output: Output, clock: &ShowClockResponse, behind_ms: i64, unexplained_ms: i64) -> String {
+fn describe_clock_remedy(output: Output, clock: &ShowClockResponse, behind_ms: i64, unexplained_ms: i64) -> String {
     let waits = &clock.waiting_correction_id;
     if !waits.is_empty() {
         return output.lang.render(&msg!("hint-show-pending-correction")) + waits;
@@ -346,8 +360,8 @@ fn what_fixes(output: Output, clock: &ShowClockResponse, behind_ms: i64, unexpla
     // Either an outage was recorded too long, or one was not recorded.
     let is_false = |outage: &&Outage| outage.right_ms >= -unexplained_ms;
     let which = match clock.outages.iter().find(is_false).filter(|_| unexplained_ms < 0) {
-        Some(outage) => format!("{}={}", outage.record_seq, length_text(outage.right_ms + unexplained_ms)),
-        None => format!("--unrecorded={}", length_text(unexplained_ms)),
+        Some(outage) => format!("{}={}", outage.record_seq, format_duration(outage.right_ms + unexplained_ms)),
+        None => format!("--unrecorded={}", format_duration(unexplained_ms)),
     };
     format!("{told}strongroom correction propose outages {which} --reason …")
 }

@@ -53,28 +53,28 @@ impl Console {
             return Err(Failure::usage(msg!("console-gateway-with-trial")));
         }
         logging::start(LogFormat::from_env());
-        super::doctor::machine::log_faults();
-        if let Some(fault) = super::doctor::machine::ffmpeg_fault().await {
-            tracing::warn!(fault = fault.english(), "some footage cannot be played, cut or masked here");
+        super::doctor::machine::log_platform_faults();
+        if let Some(fault) = super::doctor::machine::describe_ffmpeg_faults().await {
+            tracing::warn!(fault = fault.render_english(), "some footage cannot be played, cut or masked here");
         }
         if has_gateways && certificate.is_none() && !listen.ip().is_loopback() {
             tracing::warn!("footage and logins travel to the gateway in the clear; give this console a certificate");
         }
-        let context = globals.context()?;
+        let context = globals.load_context()?;
         let tls = certificate.zip(key).map(|(certificate, key)| CertificateFiles::open(&certificate, &key));
         let usual = context.identity_names().find(|name| *name == "console").map(str::to_owned);
-        let policy = receipts::policy_of(&context)?;
+        let policy = receipts::read_context_policy(&context)?;
         let settings = Settings {
             origin,
             tls: tls.transpose().map_err(ClientError::from)?,
             gateways,
-            sso_secret: sso_secret.as_deref().map(read_secret).transpose()?,
+            sso_secret: sso_secret.as_deref().map(read_sso_secret).transpose()?,
             identity: globals.identity.clone().or(usual),
             trial_identities,
-            verify_receipt: Arc::new(receipts::verifier(CustodyRecordParser, policy.clone())),
+            verify_receipt: Arc::new(receipts::build_receipt_verifier(CustodyRecordParser, policy.clone())),
             packages: packages.unwrap_or_else(|| cache_folder().join("packages")),
             make_package: Arc::new(move |package, client, reporter, said| {
-                Handle::current().block_on(Box::pin(package.make(
+                Handle::current().block_on(Box::pin(package.make_bags(
                     client,
                     reporter,
                     &CustodyRecordParser,
@@ -86,24 +86,24 @@ impl Console {
         let listener = TcpListener::bind(listen).await;
         let listener =
             listener.map_err(|error| Failure::failed(msg!("address-listen-failed", address = listen, error)))?;
-        let served = Box::pin(strongroom_console::run(settings, context, listener, signals::told_to_end())).await;
+        let served =
+            Box::pin(strongroom_console::run(settings, context, listener, signals::wait_for_termination())).await;
         served.map_err(|error| match error {
             ConsoleError::Timing(refusal) => refusal.into(),
-            ConsoleError::Origin(origin) => {
-                Failure::usage(msg!("console-origin-lacks-passkeys", origin)).hint(msg!("hint-use-https-or-localhost"))
-            }
+            ConsoleError::Origin(origin) => Failure::usage(msg!("console-origin-lacks-passkeys", origin))
+                .or_hint(msg!("hint-use-https-or-localhost")),
             ConsoleError::NotLoopback => {
-                Failure::usage(msg!("console-loopback-only")).hint(msg!("hint-give-console-certificate"))
+                Failure::usage(msg!("console-loopback-only")).or_hint(msg!("hint-give-console-certificate"))
             }
             ConsoleError::Client(error) => error.into(),
-            ConsoleError::Tls(error) => Failure::caused_by(msg!("start-failed"), with_causes!(error)),
+            ConsoleError::Tls(error) => Failure::from_operation_and_cause(msg!("start-failed"), with_causes!(error)),
         })
     }
 }
 
-fn read_secret(path: &Path) -> Result<Zeroizing<String>, Failure> {
+fn read_sso_secret(path: &Path) -> Result<Zeroizing<String>, Failure> {
     let text = Zeroizing::new(read_text(path)?);
-    let secret = strongroom_net::openid::secret_in(&text).map(|secret| Zeroizing::new(secret.to_owned()));
+    let secret = strongroom_net::openid::parse_client_secret(&text).map(|secret| Zeroizing::new(secret.to_owned()));
     secret.ok_or_else(|| Failure::usage(msg!("console-sso-secret-invalid", path)))
 }
 

@@ -40,13 +40,13 @@ pub(crate) struct Demo {
 impl Demo {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let output = globals.output();
-        let stage = Stage::set(self.dir, self.keep)?;
-        let mut ended = std::pin::pin!(signals::told_to_end_or_left());
+        let stage = Stage::set_up(self.dir, self.keep)?;
+        let mut ended = std::pin::pin!(signals::wait_for_termination_or_hangup());
         tokio::select! {
-            told = Box::pin(perform(&stage, output)) => told?,
+            told = Box::pin(perform_demo(&stage, output)) => told?,
             () = &mut ended => return Err(Failure::failed(msg!("demo-interrupted"))),
         }
-        if has_visitor() && !stage.is_kept() {
+        if is_interactive() && !stage.is_kept() {
             output.warn(msg!("hint-end-and-delete-demo"));
             ended.await;
         }
@@ -54,42 +54,52 @@ impl Demo {
     }
 }
 
-async fn perform(stage: &Stage, output: Output) -> Result<(), Failure> {
+async fn perform_demo(stage: &Stage, output: Output) -> Result<(), Failure> {
     let (narrator, started) = (Narrator::new(output), Instant::now());
-    Box::pin(story::tell(stage, &narrator)).await?;
+    Box::pin(story::run_all_chapters(stage, &narrator)).await?;
     let took = Duration::from_secs(started.elapsed().as_secs());
-    if has_visitor() {
-        Box::pin(open_showroom(stage, &narrator)).await?;
+    if is_interactive() {
+        Box::pin(start_showroom_cluster(stage, &narrator)).await?;
     }
-    narrator.chapter(&msg!("demo-step-next"))?;
-    narrator.say(&msg!("demo-took", took))?;
-    narrator.say(&msg!("demo-pages"))?;
+    narrator.print_chapter_heading(&msg!("demo-step-next"))?;
+    narrator.print_line(&msg!("demo-took", took))?;
+    narrator.print_line(&msg!("demo-pages"))?;
     if !stage.is_kept() {
-        return narrator.say(&msg!("demo-how-to-keep"));
+        return narrator.print_line(&msg!("demo-how-to-keep"));
     }
-    narrator.say(&msg!("demo-kept"))?;
-    narrator.quote(pasted::export_context(&stage.cluster().join("context.toml").to_string_lossy()))?;
-    narrator.quote("strongroom item list\nstrongroom cluster status\nstrongroom ledger records")?;
-    stage.clusters().try_for_each(|cluster| {
-        narrator.quote(pasted::command(["dev", "down", "--delete", "--dir", &cluster.root().to_string_lossy()]))
+    narrator.print_line(&msg!("demo-kept"))?;
+    narrator
+        .print_indented(pasted::export_context_line(&stage.cluster_path().join("context.toml").to_string_lossy()))?;
+    narrator.print_indented("strongroom item list\nstrongroom cluster status\nstrongroom ledger records")?;
+    stage.existing_clusters().try_for_each(|cluster| {
+        narrator.print_indented(pasted::command_line([
+            "dev",
+            "down",
+            "--delete",
+            "--dir",
+            &cluster.root().to_string_lossy(),
+        ]))
     })
 }
 
 /// The showroom is a cluster of its own, because the story has set the clock of the first one years ahead.
-async fn open_showroom(stage: &Stage, narrator: &Narrator) -> Result<(), Failure> {
-    narrator.chapter(&msg!("demo-step-console"))?;
+async fn start_showroom_cluster(stage: &Stage, narrator: &Narrator) -> Result<(), Failure> {
+    narrator.print_chapter_heading(&msg!("demo-step-console"))?;
     stage.end_processes();
     let plan = Plan::new(3, 3, ErasureScheme::new(2, 1).expect("within bounds"), showroom::profiles())?;
-    let cluster = create::create(&stage.showroom(), &plan, &clock::system()?)?;
-    start::bring_up(&cluster, &narrator.output()).await?;
-    narrator.say(&msg!("dev-adding-samples"))?;
-    showroom::add(&cluster).await?;
-    console::bring_up(&cluster, &Passphrase::default().on_demand(narrator.output())).await?;
-    narrator.quote(console::origins(&cluster).into_iter().next().unwrap_or_default())?;
-    narrator.say(&msg!("demo-showroom-open"))?;
-    narrator.say(&msg!("demo-wall-screen", address = StationFolder::of(&cluster).wall().unwrap_or_default()))
+    let cluster = create::create(&stage.showroom_path(), &plan, &clock::clock_and_random()?)?;
+    start::start_and_wait(&cluster, &narrator.output()).await?;
+    narrator.print_line(&msg!("dev-adding-samples"))?;
+    showroom::populate_cluster(&cluster).await?;
+    console::start_consoles(&cluster, &Passphrase::default().lazy_provider(narrator.output())).await?;
+    narrator.print_indented(console::running_origins(&cluster).into_iter().next().unwrap_or_default())?;
+    narrator.print_line(&msg!("demo-showroom-open"))?;
+    narrator.print_line(&msg!(
+        "demo-wall-screen",
+        address = StationFolder::for_cluster(&cluster).wall_screen_url().unwrap_or_default()
+    ))
 }
 
-fn has_visitor() -> bool {
+fn is_interactive() -> bool {
     io::stdin().is_terminal() && io::stdout().is_terminal()
 }

@@ -10,7 +10,7 @@ use strongroom_client::{Client, Failure};
 use strongroom_devcluster::create::{self, Plan};
 use strongroom_devcluster::folder::{DevFolder, NodeFolder};
 use strongroom_devcluster::process::{self, Signal};
-use strongroom_devcluster::start::{UP_TIMEOUT, bring_up};
+use strongroom_devcluster::start::{UP_TIMEOUT, start_and_wait};
 use strongroom_devcluster::station::StationFolder;
 use strongroom_devcluster::{console, health, node, samples, showroom};
 use strongroom_i18n::cell::{self, Cell, Fields};
@@ -115,80 +115,86 @@ impl Dev {
                     (false, true) => Contents::Samples,
                     (false, false) => Contents::Nothing,
                 };
-                let cluster = up(&at.dir, &shape, contents, output).await?;
-                Box::pin(fill(&cluster, contents, output)).await?;
-                let station = StationFolder::of(&cluster);
+                let cluster = start_cluster(&at.dir, &shape, contents, output).await?;
+                Box::pin(add_sample_contents(&cluster, contents, output)).await?;
+                let station = StationFolder::for_cluster(&cluster);
                 if station.exists() {
-                    station.bring_up().await?;
+                    station.create_and_start().await?;
                 }
                 if !no_console {
-                    Box::pin(console::bring_up(&cluster, &Passphrase::default().on_demand(output))).await?;
+                    Box::pin(console::start_consoles(&cluster, &Passphrase::default().lazy_provider(output))).await?;
                 }
-                show_places(&cluster, output)
+                show_paths_and_addresses(&cluster, output)
             }
             Self::Status(at) => show_status(&DevFolder::open(&at.dir)?, output).await,
-            Self::Stop(which) => end(&which, Signal::Terminate, STOP_TIMEOUT, output).await,
-            Self::Kill(which) => end(&which, Signal::Kill, KILL_TIMEOUT, output).await,
-            Self::Start(which) => start_again(&which, output).await,
+            Self::Stop(which) => stop_nodes(&which, Signal::Terminate, STOP_TIMEOUT, output).await,
+            Self::Kill(which) => stop_nodes(&which, Signal::Kill, KILL_TIMEOUT, output).await,
+            Self::Start(which) => start_nodes(&which, output).await,
             Self::AddNode { at, district, can_vote, storage } => {
                 let kind = if storage { NodeKind::Storage } else { NodeKind::Catalogue };
                 add_node(&at.dir, node::NewNode { district, can_vote, kind }, output).await
             }
-            Self::Down { at, delete } => down(&at.dir, delete, output).await,
+            Self::Down { at, delete } => stop_cluster_and_maybe_delete(&at.dir, delete, output).await,
         }
     }
 }
 
-async fn up(dir: &Path, shape: &Shape, contents: Contents, output: Output) -> Result<DevFolder, Failure> {
+async fn start_cluster(dir: &Path, shape: &Shape, contents: Contents, output: Output) -> Result<DevFolder, Failure> {
     let cluster = if DevFolder::exists(dir) {
         let cluster = DevFolder::open(dir)?;
-        migration::where_due(cluster.nodes().map(|node| node.config()), output)?;
+        migration::migrate_if_needed(cluster.nodes().map(|node| node.config_file()), output)?;
         cluster
     } else {
-        let profiles = if contents == Contents::Showroom { showroom::profiles() } else { profiles(&shape.profiles)? };
+        let profiles =
+            if contents == Contents::Showroom { showroom::profiles() } else { read_profiles(&shape.profiles)? };
         let plan = Plan::new(shape.nodes, shape.districts, shape.scheme, profiles)?;
-        create::create(dir, &plan.with_storage_nodes(shape.storage_nodes), &clock::system()?)?
+        create::create(dir, &plan.with_storage_nodes(shape.storage_nodes), &clock::clock_and_random()?)?
     };
-    bring_up(&cluster, &output).await?;
+    start_and_wait(&cluster, &output).await?;
     Ok(cluster)
 }
 
-async fn fill(cluster: &DevFolder, contents: Contents, output: Output) -> Result<(), Failure> {
-    if contents == Contents::Showroom && !showroom::fits(cluster).await? {
+async fn add_sample_contents(cluster: &DevFolder, contents: Contents, output: Output) -> Result<(), Failure> {
+    if contents == Contents::Showroom && !showroom::has_needed_profile(cluster).await? {
         return Err(Failure::usage(msg!("dev-showroom-other-profile", path = cluster.root().display()))
-            .hint(msg!("hint-choose-empty-folder")));
+            .or_hint(msg!("hint-choose-empty-folder")));
     }
     if contents == Contents::Nothing
-        || Client::connect(&cluster.context()?, Some("ops"))?.show_status().await?.items > 0
+        || Client::connect(&cluster.load_context()?, Some("ops"))?.show_status().await?.items > 0
     {
         return Ok(());
     }
     output.warn(msg!("dev-adding-samples"));
-    let has_films =
-        if contents == Contents::Showroom { showroom::add(cluster).await? } else { samples::add(cluster).await? };
+    let has_films = if contents == Contents::Showroom {
+        showroom::populate_cluster(cluster).await?
+    } else {
+        samples::add_to_cluster(cluster).await?
+    };
     if !has_films {
         output.warn(msg!("demo-without-ffmpeg"));
     }
     Ok(())
 }
 
-fn profiles(files: &[PathBuf]) -> Result<Vec<(Profile, String)>, Failure> {
+fn read_profiles(files: &[PathBuf]) -> Result<Vec<(Profile, String)>, Failure> {
     if files.is_empty() {
         return Ok(create::default_profiles());
     }
-    files.iter().map(|file| profile_file::checked(file).map(|(text, profile)| (profile, text))).collect()
+    files.iter().map(|file| profile_file::read_checked(file).map(|(text, profile)| (profile, text))).collect()
 }
 
-async fn start_again(which: &Which, output: Output) -> Result<(), Failure> {
+async fn start_nodes(which: &Which, output: Output) -> Result<(), Failure> {
     let cluster = DevFolder::open(&which.dir)?;
     for name in &which.nodes {
         process::start(&cluster.node(name)?)?;
     }
-    if quorum_runs(&cluster) {
-        health::wait(&cluster, &which.nodes, UP_TIMEOUT).await?;
-        output.warn(output.lang.pair(output.lang.render(&msg!("label-nodes-in-service")), which.nodes.join(" ")));
+    if is_quorum_running(&cluster) {
+        health::wait_until_healthy(&cluster, &which.nodes, UP_TIMEOUT).await?;
+        output.warn(
+            output.lang.join_with_colon(output.lang.render(&msg!("label-nodes-in-service")), which.nodes.join(" ")),
+        );
     } else {
-        health::wait_opened(&cluster, &which.nodes, UP_TIMEOUT).await?;
+        health::wait_until_node_data_opened(&cluster, &which.nodes, UP_TIMEOUT).await?;
         output.warn(msg!("dev-nodes-started-without-quorum"));
     }
     Ok(())
@@ -196,97 +202,99 @@ async fn start_again(which: &Which, output: Output) -> Result<(), Failure> {
 
 async fn add_node(dir: &Path, new: node::NewNode, output: Output) -> Result<(), Failure> {
     let mut cluster = DevFolder::open(dir)?;
-    let machine = node::prepare(&cluster, &new, &clock::system()?)?;
-    let admitted = node::admit(&cluster.context()?, &machine).await?;
+    let machine = node::prepare_machine(&cluster, &new, &clock::clock_and_random()?)?;
+    let admitted = node::admit_machine(&cluster.load_context()?, &machine).await?;
     // After a restore only the present voters have the ledger's key.
-    let leader = health::status(&cluster).await?.map(|status| status.leader).filter(|leader| !leader.is_empty());
+    let leader =
+        health::fetch_cluster_status(&cluster).await?.map(|status| status.leader).filter(|leader| !leader.is_empty());
     let no_voter = || Failure::failed(msg!("dev-cluster-no-voter"));
     let keys_from = new.can_vote.then(|| leader.as_deref().ok_or_else(no_voter)).transpose()?;
-    let name = node::join(&mut cluster, machine, admitted, keys_from, &Passphrase::default().on_demand(output))?;
+    let name =
+        node::join_cluster(&mut cluster, machine, admitted, keys_from, &Passphrase::default().lazy_provider(output))?;
     process::start(&cluster.node(&name)?)?;
-    health::wait(&cluster, slice::from_ref(&name), UP_TIMEOUT).await?;
-    let node = Seen::of(cluster.node(&name)?, health::status(&cluster).await?.as_ref());
-    output.show(&node.keys().json(), |page| list(page, slice::from_ref(&node)))
+    health::wait_until_healthy(&cluster, slice::from_ref(&name), UP_TIMEOUT).await?;
+    let node = Seen::from_status(cluster.node(&name)?, health::fetch_cluster_status(&cluster).await?.as_ref());
+    output.print_json_or_text(&node.json_fields().to_json(), |page| print_node_table(page, slice::from_ref(&node)))
 }
 
-fn quorum_runs(cluster: &DevFolder) -> bool {
+fn is_quorum_running(cluster: &DevFolder) -> bool {
     let voters: Vec<NodeFolder<'_>> = cluster.nodes().filter(|node| node.node.voter).collect();
-    let running = voters.iter().filter(|node| process::running(*node).is_some()).count();
+    let running = voters.iter().filter(|node| process::running_pid(*node).is_some()).count();
     running > voters.len() / 2
 }
 
-async fn end(which: &Which, signal: Signal, patience: Duration, output: Output) -> Result<(), Failure> {
+async fn stop_nodes(which: &Which, signal: Signal, patience: Duration, output: Output) -> Result<(), Failure> {
     let cluster = DevFolder::open(&which.dir)?;
     for name in &which.nodes {
-        let ran = process::end(&cluster.node(name)?, signal, patience).await?;
+        let ran = process::stop_and_wait(&cluster.node(name)?, signal, patience).await?;
         let note = if ran { msg!("label-node-stopped") } else { msg!("label-node-was-not-running") };
-        show::warn_about(output, name, &note);
+        show::warn_with_subject(output, name, &note);
     }
     Ok(())
 }
 
-async fn down(dir: &Path, delete: bool, output: Output) -> Result<(), Failure> {
+async fn stop_cluster_and_maybe_delete(dir: &Path, delete: bool, output: Output) -> Result<(), Failure> {
     let cluster = DevFolder::open(dir)?;
     // A console keeps nothing, and a station may be ended at any moment.
-    process::kill_now([StationFolder::of(&cluster)].into_iter());
-    process::kill_now(console::all(&cluster));
+    process::kill_all([StationFolder::for_cluster(&cluster)].into_iter());
+    process::kill_all(console::all_consoles(&cluster));
     for node in cluster.nodes() {
         // One after the other would hold elections among those that are about to end.
-        if let Some(pid) = process::running(&node) {
-            process::signal(&node, pid, Signal::Terminate)?;
+        if let Some(pid) = process::running_pid(&node) {
+            process::send_signal(&node, pid, Signal::Terminate)?;
         }
     }
     for node in cluster.nodes() {
-        if process::end(&node, Signal::Terminate, STOP_TIMEOUT).await.is_err() {
-            process::end(&node, Signal::Kill, KILL_TIMEOUT).await?;
+        if process::stop_and_wait(&node, Signal::Terminate, STOP_TIMEOUT).await.is_err() {
+            process::stop_and_wait(&node, Signal::Kill, KILL_TIMEOUT).await?;
         }
     }
     if delete {
-        std::fs::remove_dir_all(cluster.root()).map_err(Failure::file("delete", cluster.root()))?;
+        std::fs::remove_dir_all(cluster.root()).map_err(Failure::file_error_mapper("delete", cluster.root()))?;
     }
     output.warn(if delete { msg!("label-cluster-stopped-and-deleted") } else { msg!("label-cluster-stopped") });
     Ok(())
 }
 
-fn show_places(cluster: &DevFolder, output: Output) -> Result<(), Failure> {
+fn show_paths_and_addresses(cluster: &DevFolder, output: Output) -> Result<(), Failure> {
     let context = cluster.context_file().display().to_string();
-    let nodes: Vec<_> = cluster.nodes().map(|node| Seen::of(node, None)).collect();
+    let nodes: Vec<_> = cluster.nodes().map(|node| Seen::from_status(node, None)).collect();
     let own = fields![policy: cluster.policy_file(), unit: create::UNIT, device: create::DEVICE];
-    output.show(&places(cluster, &nodes).and(own.clone()).json(), |page| {
-        page.fields(fields![cluster: cluster.file.cluster, data: cluster.root()].and(own));
-        page.line("");
-        list(page, &nodes);
-        page.line("");
-        if let Some(wall) = StationFolder::of(cluster).wall() {
-            page.line(output.lang.pair(output.lang.render(&msg!("label-wall-screen")), wall));
+    output.print_json_or_text(&cluster_json_fields(cluster, &nodes).followed_by(own.clone()).to_json(), |page| {
+        page.write_fields(fields![cluster: cluster.file.cluster, data: cluster.root()].followed_by(own));
+        page.write_line("");
+        print_node_table(page, &nodes);
+        page.write_line("");
+        if let Some(wall) = StationFolder::for_cluster(cluster).wall_screen_url() {
+            page.write_line(output.lang.join_with_colon(output.lang.render(&msg!("label-wall-screen")), wall));
         }
-        if let Some(origin) = console::origins(cluster).first() {
-            page.line(output.lang.pair(output.lang.render(&msg!("label-web-console")), origin));
-            page.print(msg!("hint-open-trial-console"));
-            page.line("");
+        if let Some(origin) = console::running_origins(cluster).first() {
+            page.write_line(output.lang.join_with_colon(output.lang.render(&msg!("label-web-console")), origin));
+            page.write_message(msg!("hint-open-trial-console"));
+            page.write_line("");
         }
-        page.line(pasted::export_context(&context));
+        page.write_line(pasted::export_context_line(&context));
     })
 }
 
 async fn show_status(cluster: &DevFolder, output: Output) -> Result<(), Failure> {
-    let status = health::status(cluster).await?;
-    let nodes: Vec<_> = cluster.nodes().map(|node| Seen::of(node, status.as_ref())).collect();
+    let status = health::fetch_cluster_status(cluster).await?;
+    let nodes: Vec<_> = cluster.nodes().map(|node| Seen::from_status(node, status.as_ref())).collect();
     let leader = status.as_ref().map(|status| &status.leader).filter(|leader| !leader.is_empty());
-    output.show(&places(cluster, &nodes).and(fields![leader]).json(), |page| {
-        list(page, &nodes);
+    output.print_json_or_text(&cluster_json_fields(cluster, &nodes).followed_by(fields![leader]).to_json(), |page| {
+        print_node_table(page, &nodes);
         if status.is_none() {
-            page.print(msg!("dev-no-node-reachable"));
+            page.write_message(msg!("dev-no-node-reachable"));
         }
     })
 }
 
 /// The keys of JSON that `up` and `status` share.
-fn places(cluster: &DevFolder, nodes: &[Seen<'_>]) -> Fields {
+fn cluster_json_fields(cluster: &DevFolder, nodes: &[Seen<'_>]) -> Fields {
     keys![
         dir: cluster.root(), cluster: cluster.file.cluster, context: cluster.context_file(),
-        consoles: console::origins(cluster), wall: StationFolder::of(cluster).wall(),
-        nodes: nodes.iter().map(Seen::keys).collect::<Vec<_>>(),
+        consoles: console::running_origins(cluster), wall: StationFolder::for_cluster(cluster).wall_screen_url(),
+        nodes: nodes.iter().map(Seen::json_fields).collect::<Vec<_>>(),
     ]
 }
 
@@ -299,22 +307,22 @@ struct Seen<'a> {
 }
 
 impl<'a> Seen<'a> {
-    fn of(folder: NodeFolder<'a>, status: Option<&ShowStatusResponse>) -> Self {
+    fn from_status(folder: NodeFolder<'a>, status: Option<&ShowStatusResponse>) -> Self {
         let seen = status.and_then(|status| status.nodes.iter().find(|seen| seen.name == folder.node.name));
         let state = seen.map(|seen| cell::code("state", &seen.state));
-        let raft_role = seen.map(|seen| cell::code("raft_role", seen.role()));
-        Self { pid: process::running(&folder), folder, state, raft_role }
+        let raft_role = seen.map(|seen| cell::code("raft_role", seen.raft_role_or_kind()));
+        Self { pid: process::running_pid(&folder), folder, state, raft_role }
     }
 
-    fn keys(&self) -> Fields {
+    fn json_fields(&self) -> Fields {
         let (Self { folder, pid, state, raft_role }, node) = (self, self.folder.node);
         keys![node; name, district, voter, client, peer, metrics]
-            .and(keys![running: pid.is_some(), pid, state, raft_role, log: folder.log()])
+            .followed_by(keys![running: pid.is_some(), pid, state, raft_role, log: folder.log_file()])
     }
 }
 
-fn list(page: &mut Page, nodes: &[Seen<'_>]) {
-    page.list(
+fn print_node_table(page: &mut Page, nodes: &[Seen<'_>]) {
+    page.write_table(
         nodes,
         &columns![it: Seen<'_>;
             node: it.folder.node.name, district: it.folder.node.district,

@@ -14,7 +14,7 @@ use strongroom_net::pki::personal::{self, PersonalKey};
 use strongroom_net::token::Uri;
 use strongroom_terminal::output::{Format, Output};
 use strongroom_terminal::passphrase;
-use strongroom_terminal::session::{Globals, own_folder};
+use strongroom_terminal::session::{Globals, user_config_folder};
 use strongroom_types::{Message, PrincipalId, msg};
 use zeroize::Zeroizing;
 
@@ -54,9 +54,9 @@ pub(crate) struct At {
 }
 
 impl At {
-    fn folder(self) -> Result<PathBuf, Failure> {
-        self.to.or_else(own_folder).ok_or_else(|| {
-            Failure::usage(msg!("identity-home-folder-missing")).hint(msg!("hint-pass-destination-folder"))
+    fn folder_or_default(self) -> Result<PathBuf, Failure> {
+        self.to.or_else(user_config_folder).ok_or_else(|| {
+            Failure::usage(msg!("identity-home-folder-missing")).or_hint(msg!("hint-pass-destination-folder"))
         })
     }
 }
@@ -65,65 +65,78 @@ impl Identity {
     pub(crate) fn run(self, globals: &Globals) -> Result<(), Failure> {
         let output = globals.output();
         match self {
-            Self::Protect { file } => protect(output, &file.map_or_else(|| key_file(globals), Ok)?),
+            Self::Protect { file } => set_key_passphrase(output, &file.map_or_else(|| key_file_path(globals), Ok)?),
             Self::Unlock => {
-                let path = key_file(globals)?;
+                let path = key_file_path(globals)?;
                 PersonalKey::open(&path, &Zeroizing::new(read_text(&path)?))?;
-                show::noted(output, &keys![file: path].json(), fields![file: path], [msg!("key-unlocked")])
+                show::print_with_notes(
+                    output,
+                    &keys![file: path].to_json(),
+                    fields![file: path],
+                    [msg!("key-unlocked")],
+                )
             }
             Self::Lock => {
-                let (context, mut count) = (globals.context()?, 0_u32);
+                let (context, mut count) = (globals.load_context()?, 0_u32);
                 for name in context.identity_names() {
                     let text = read_text(&context.identity(Some(name))?.1.key).map(Zeroizing::new);
-                    count += u32::from(text.is_ok_and(|text| personal::lock(&text)));
+                    count += u32::from(text.is_ok_and(|text| personal::forget_unlocked_key(&text)));
                 }
-                output.show(&keys![locked: count].json(), |page| page.print(msg!("keys-locked", count)))
+                output.print_json_or_text(&keys![locked: count].to_json(), |page| {
+                    page.write_message(msg!("keys-locked", count))
+                })
             }
             Self::New { name, at, token, no_passphrase } => {
-                let passphrase = || if no_passphrase { Ok(None) } else { new_passphrase(output) };
+                let passphrase = || if no_passphrase { Ok(None) } else { choose_new_passphrase(output) };
                 let uri = token.map(|text| text.parse::<Uri>()).transpose().map_err(PkiError::from)?;
                 let keeping = uri.as_ref().map_or(KeyStorage::File(&passphrase), KeyStorage::Token);
-                let drawn = welcome::begin(&at.folder()?, name.as_str(), &keeping)?;
+                let drawn = welcome::create_key_and_request(&at.folder_or_default()?, name.as_str(), &keeping)?;
                 let (request, fingerprint) = (drawn.request, drawn.fingerprint);
                 let (json, fields) = (
-                    keys![name, request, fingerprint].json(),
+                    keys![name, request, fingerprint].to_json(),
                     fields![person: name, key_request: request, fingerprint],
                 );
-                show::with_steps(output, &json, fields, [msg!("hint-send-identity-request")])
+                show::print_with_steps(output, &json, fields, [msg!("hint-send-identity-request")])
             }
             Self::Accept { file, at, compared } => {
-                let folder = at.folder()?;
-                let is_own = own_folder().as_ref() == Some(&folder);
+                let folder = at.folder_or_default()?;
+                let is_own = user_config_folder().as_ref() == Some(&folder);
                 let welcome = Welcome::read(&file)?;
                 let compare = |fingerprint: &str| {
-                    compared.check(globals, "cluster_fingerprint", fingerprint, &msg!("confirm-cluster-fingerprint"))
+                    compared.confirm_fingerprint(
+                        globals,
+                        "cluster_fingerprint",
+                        fingerprint,
+                        &msg!("confirm-cluster-fingerprint"),
+                    )
                 };
-                let context = welcome.accept(&folder, compare)?.display().to_string();
+                let context = welcome.install_identity(&folder, compare)?.display().to_string();
                 let (name, fingerprint) = (&welcome.name, welcome.place.fingerprint()?);
                 let next = if is_own {
                     msg!("hint-try-cluster-status")
                 } else {
-                    Message::text(pasted::export_context(&context))
+                    Message::text(pasted::export_context_line(&context))
                 };
                 let fields = fields![person: name, context, cluster_fingerprint: fingerprint];
-                show::with_steps(output, &keys![name, context, fingerprint].json(), fields, [next])
+                show::print_with_steps(output, &keys![name, context, fingerprint].to_json(), fields, [next])
             }
         }
     }
 }
 
-fn key_file(globals: &Globals) -> Result<PathBuf, Failure> {
-    Ok(globals.context()?.identity(globals.identity.as_deref())?.1.key.clone())
+fn key_file_path(globals: &Globals) -> Result<PathBuf, Failure> {
+    Ok(globals.load_context()?.identity(globals.identity.as_deref())?.1.key.clone())
 }
 
 /// None for an empty answer, and for a script that names none: those of earlier releases go on working.
-fn new_passphrase(output: Output) -> Result<Option<Zeroizing<String>>, Failure> {
+fn choose_new_passphrase(output: Output) -> Result<Option<Zeroizing<String>>, Failure> {
     let is_person = std::io::stdin().is_terminal() && std::io::stdout().is_terminal() && output.format == Format::Text;
-    let chosen = match personal::named_secret()? {
-        Some(named) => Some(passphrase::checked(named)?),
+    let chosen = match personal::read_passphrase_from_env_file()? {
+        Some(named) => Some(passphrase::refuse_if_too_short(named)?),
         None if is_person => {
-            let typed = Some(passphrase::ask(output, &msg!("label-new-key-passphrase"))?).filter(|it| !it.is_empty());
-            typed.map(|typed| passphrase::repeated(output, typed)).transpose()?
+            let typed = Some(passphrase::ask_passphrase(output, &msg!("label-new-key-passphrase"))?)
+                .filter(|it| !it.is_empty());
+            typed.map(|typed| passphrase::check_and_ask_to_repeat(output, typed)).transpose()?
         }
         None => None,
     };
@@ -134,15 +147,15 @@ fn new_passphrase(output: Output) -> Result<Option<Zeroizing<String>>, Failure> 
 }
 
 /// Gives a key file a passphrase, or another one.
-fn protect(output: Output, path: &Path) -> Result<(), Failure> {
+fn set_key_passphrase(output: Output, path: &Path) -> Result<(), Failure> {
     let text = Zeroizing::new(read_text(path)?);
     let PersonalKey::InFile(plain) = PersonalKey::open(path, &text)? else {
         return Err(Failure::usage(msg!("key-is-in-token", path)));
     };
-    let passphrase = new_passphrase(output)?.ok_or_else(|| Failure::usage(msg!("key-passphrase-not-given")))?;
+    let passphrase = choose_new_passphrase(output)?.ok_or_else(|| Failure::usage(msg!("key-passphrase-not-given")))?;
     // Replacing a link would leave the plain key where it points.
-    let path = std::fs::canonicalize(path).map_err(Failure::file("read", path))?;
-    welcome::protect(&path, &plain, &passphrase)?;
-    personal::lock(&text);
-    show::noted(output, &keys![file: path].json(), fields![file: path], [msg!("key-protected")])
+    let path = std::fs::canonicalize(path).map_err(Failure::file_error_mapper("read", path))?;
+    welcome::write_key_with_passphrase(&path, &plain, &passphrase)?;
+    personal::forget_unlocked_key(&text);
+    show::print_with_notes(output, &keys![file: path].to_json(), fields![file: path], [msg!("key-protected")])
 }

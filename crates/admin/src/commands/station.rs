@@ -19,7 +19,7 @@ use strongroom_station::board::Tile;
 use strongroom_station::config::{Config, USUAL_PATH};
 use strongroom_station::{ClusterConnection, mounter, wall};
 use strongroom_terminal::output::Output;
-use strongroom_terminal::runtime::{on_one_thread, on_threads};
+use strongroom_terminal::runtime::{block_on_multi_thread, block_on_single_thread};
 use strongroom_terminal::session::{Globals, UsualRole};
 use strongroom_terminal::shown;
 use strongroom_terminal::{clock, signals};
@@ -62,92 +62,96 @@ impl Station {
         let output = globals.output();
         match self {
             Self::Setup(setup) => setup.run(output),
-            Self::Check { card, config } => check::run(&card, config, output),
-            Self::Run(at) => on_threads(serve(Config::load(&at.config)?, globals)),
+            Self::Check { card, config } => check::preview_card_ingest(&card, config, output),
+            Self::Run(at) => block_on_multi_thread(serve(Config::load(&at.config)?, globals)),
             Self::Mount(at) => {
                 logging::start(LogFormat::from_env());
                 match mounter::run(Config::load(&at.config)?, clock::now)? {}
             }
-            Self::Status(at) => status(&Config::load(&at.config)?, output),
-            Self::List(of) => on_one_thread(list(of, globals)),
-            Self::Undocked(of) => on_one_thread(undocked(of, globals)),
+            Self::Status(at) => show_status(&Config::load(&at.config)?, output),
+            Self::List(of) => block_on_single_thread(print_stations(of, globals)),
+            Self::Undocked(of) => block_on_single_thread(print_undocked_cameras(of, globals)),
         }
     }
 }
 
 async fn serve(config: Config, globals: &Globals) -> Result<(), Failure> {
     logging::start(LogFormat::from_env());
-    super::doctor::machine::log_faults();
+    super::doctor::machine::log_platform_faults();
     if config.detect_blanks && programs::find("ffmpeg").is_none() {
         tracing::warn!("there is no ffmpeg, so films are sealed without the check for dark and silent stretches");
     }
-    let context = globals.context()?;
-    let policy = receipts::policy_of(&context)?;
+    let context = globals.load_context()?;
+    let policy = receipts::read_context_policy(&context)?;
     let settings = ClientSettings {
         patience: PATIENCE,
         nodes: Some(std::sync::Arc::clone(&globals.nodes)),
         ..ClientSettings::default()
     };
     let cluster = ClusterConnection {
-        client: Client::connect_with(&context, globals.identity_in(&context, UsualRole::Station), settings)?,
+        client: Client::connect_with(&context, globals.choose_identity(&context, UsualRole::Station), settings)?,
         has_policy: policy.is_some(),
-        verify: Box::new(receipts::verifier(CustodyRecordParser, policy)),
+        verify: Box::new(receipts::build_receipt_verifier(CustodyRecordParser, policy)),
         version: env!("CARGO_PKG_VERSION").to_owned(),
     };
     tokio::select! {
         ran = strongroom_station::run(config, cluster) => match ran? {},
-        () = signals::told_to_end() => {}
+        () = signals::wait_for_termination() => {}
     }
-    globals.remember_nodes();
+    globals.save_nodes_to_context();
     // Threads may hang on a card, and the station is made to be ended at any moment.
     std::process::exit(0)
 }
 
-fn status(config: &Config, output: Output) -> Result<(), Failure> {
-    let status = wall::status(config, output.data_lang())?;
-    output.show(&json!(status), |page| {
-        page.print(Joint::Semicolon.of(wall::header(&status).map(|(words, _)| words)));
-        status.error.iter().for_each(|error| page.line(error));
-        page.line("");
-        page.list(
+fn show_status(config: &Config, output: Output) -> Result<(), Failure> {
+    let status = wall::fetch_station_status(config, output.data_lang())?;
+    output.print_json_or_text(&json!(status), |page| {
+        page.write_message(Joint::Semicolon.join(wall::describe_header_indicators(&status).map(|(words, _)| words)));
+        status.error.iter().for_each(|error| page.write_line(error));
+        page.write_line("");
+        page.write_table(
             &status.bays,
-            &columns![it: Tile; bay, bay_state: it.words(), officer, device, progress: it.progress()],
+            &columns![it: Tile; bay, bay_state: it.describe_state(), officer, device, progress: it.describe_progress()],
         );
-        for (bay, advice) in status.bays.iter().flat_map(|tile| tile.advice().into_iter().map(|it| (&tile.bay, it))) {
-            page.line("");
-            page.print(msg!("station-bay-advice", bay, advice));
+        for (bay, advice) in
+            status.bays.iter().flat_map(|tile| tile.blank_footage_warnings().into_iter().map(|it| (&tile.bay, it)))
+        {
+            page.write_line("");
+            page.write_message(msg!("station-bay-advice", bay, advice));
         }
         let named = |tile: &Tile| format!("{} ({})", tile.bay, tile.device.as_deref().unwrap_or_default());
         let docked = status.bays.iter().map(|tile| (tile.bay.clone(), tile));
         let tiles = docked.chain(status.departed.iter().map(|tile| (named(tile), tile)));
         for (bay, told) in tiles.flat_map(|(bay, tile)| tile.troubles.iter().map(move |told| (bay.clone(), told))) {
-            page.line("");
-            page.print(msg!("station-bay-red", bay, cause = told.cause, remedy = told.remedy));
+            page.write_line("");
+            page.write_message(msg!("station-bay-red", bay, cause = told.cause, remedy = told.remedy));
             if !told.detail.is_empty() {
-                page.line(format!("  {}", told.detail));
+                page.write_line(format!("  {}", told.detail));
             }
         }
     })
 }
 
-async fn list(of: Of, globals: &Globals) -> Result<(), Failure> {
-    let listed = globals.client(UsualRole::Custodian)?.ask(request!(ListStationsRequest { unit_id: of.unit })).await?;
-    globals.output().rows(
+async fn print_stations(of: Of, globals: &Globals) -> Result<(), Failure> {
+    let listed =
+        globals.connect_client(UsualRole::Custodian)?.ask(request!(ListStationsRequest { unit_id: of.unit })).await?;
+    globals.output().print_rows(
         &listed.stations,
         &columns![it: strongroom_proto::station::Station;
             station, unit: it.report.as_ref().map(|report| &report.unit_id), last_heard: cell::time(it.heard_unix_ms),
             files_waiting: it.report.as_ref().map(|report| report.backlog_files),
             size: cell::size(it.report.as_ref().map(|report| report.backlog_bytes)),
             spool_room: cell::size(it.report.as_ref().map(|report| report.room_bytes)),
-            concerns: cell::sentences(&it.concerns, &it.concerns_typed),
+            concerns: cell::messages_from_wire(&it.concerns, &it.concerns_typed),
         ],
     )
 }
 
-async fn undocked(of: Of, globals: &Globals) -> Result<(), Failure> {
+async fn print_undocked_cameras(of: Of, globals: &Globals) -> Result<(), Failure> {
     let request = request!(ListUndockedRequest { unit_id: of.unit });
     let columns = columns![it: UndockedCamera;
         device: it.device_id, unit: it.unit_id, holder, since: cell::time(it.since_unix_ms),
     ];
-    shown::pages(globals, &globals.client(UsualRole::Custodian)?, request, usize::MAX, &columns).await
+    shown::fetch_and_print_rows(globals, &globals.connect_client(UsualRole::Custodian)?, request, usize::MAX, &columns)
+        .await
 }

@@ -50,13 +50,16 @@ impl Witness {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let folder = match self {
             Self::Run { folder, listen } => return serve(globals.output(), WitnessFolder::open(folder)?, listen).await,
-            Self::Init { folder, name, policy } => {
-                WitnessFolder::create(folder, &name, &read_policy(&policy)?, &Zeroizing::new(clock::system()?.draw()))?
-            }
+            Self::Init { folder, name, policy } => WitnessFolder::create(
+                folder,
+                &name,
+                &read_policy(&policy)?,
+                &Zeroizing::new(clock::clock_and_random()?.random_bytes()),
+            )?,
             Self::Show { folder } => WitnessFolder::open(folder)?,
             Self::Trust { folder, policy } => {
                 let folder = WitnessFolder::open(folder)?;
-                folder.trust(&read_policy(&policy)?)?;
+                folder.replace_trusted_policy(&read_policy(&policy)?)?;
                 folder
             }
         };
@@ -65,32 +68,34 @@ impl Witness {
 }
 
 fn show(output: Output, folder: &WitnessFolder) -> Result<(), Failure> {
-    let (policy, last, refused) = (folder.policy()?, folder.last()?, folder.refused()?);
+    let (policy, last, refused) =
+        (folder.read_trusted_policy()?, folder.read_last_cosigned()?, folder.list_refusal_files()?);
     let fields = fields![
-        key: cell::text(folder.key()), ledger: policy.origin().as_str(), policy: cell::text(policy.fingerprint()),
+        key: cell::text(folder.verifier_key()), ledger: policy.origin().as_str(), policy: cell::text(policy.fingerprint()),
         cosigned_size: last.head.size, cosigned_at: last.at,
     ];
     let evidence: Vec<_> = refused.iter().map(|(file, why)| fields![file, why]).collect();
-    output.show(&fields.clone().and(keys![refused: evidence]).json(), |page| {
-        page.fields(fields);
+    output.print_json_or_text(&fields.clone().followed_by(keys![refused: evidence]).to_json(), |page| {
+        page.write_fields(fields);
         for (file, why) in &refused {
-            page.line(format!("\n{file}"));
-            page.print(Message::prose(why));
+            page.write_line(format!("\n{file}"));
+            page.write_message(Message::english_prose(why));
         }
     })
 }
 
 async fn serve(output: Output, folder: WitnessFolder, listen: SocketAddr) -> Result<(), Failure> {
     let _only_one = folder.lock()?;
-    let (system, policy, last) = (clock::system()?, folder.policy()?, folder.last()?);
+    let (system, policy, last) =
+        (clock::clock_and_random()?, folder.read_trusted_policy()?, folder.read_last_cosigned()?);
     let not_listening = |error| Failure::failed(msg!("address-listen-failed", address = listen, error));
     let listener = TcpListener::bind(listen).await.map_err(not_listening)?;
     let address = format!("http://{}", listener.local_addr().map_err(not_listening)?);
-    output.fields(fields![address, ledger: policy.origin().as_str(), cosigned_size: last.head.size])?;
+    output.print_fields(fields![address, ledger: policy.origin().as_str(), cosigned_size: last.head.size])?;
 
     tokio::select! {
         () = folder.serve(listener, system.clock, Arc::new(output)) => {}
-        () = signals::told_to_end() => {}
+        () = signals::wait_for_termination() => {}
     }
     Ok(())
 }

@@ -21,9 +21,9 @@ use tokio::{
 };
 
 use super::{
-    ArchiveReader, LISTED_MAX, Object, SILENCE_MAX, Target, Upload, lacks,
-    silence::{Progress, Watch, unless_silent},
-    too_many, trouble,
+    ArchiveReader, LISTED_MAX, Object, SILENCE_MAX, Target, Upload, listing_too_long_refusal, probe_step_error_mapper,
+    silence::{Progress, Watch, with_stall_timeout},
+    wrong_state_refusal,
 };
 
 /// A hung share blocks its threads, and must not use up those that the node's own disks need.
@@ -79,46 +79,46 @@ impl Folder {
     }
 
     /// Does blocking work on the path of a name.
-    async fn at<T: Send + 'static>(
+    async fn run_at_path<T: Send + 'static>(
         &self,
         name: &str,
         work: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
     ) -> Result<T, Refusal> {
-        self.with_progress(name, |path, _| work(path)).await
+        self.run_with_progress(name, |path, _| work(path)).await
     }
 
     /// Waits for a thread. A queue behind reads that move is no standstill.
-    async fn thread(&self) -> io::Result<OwnedSemaphorePermit> {
+    async fn acquire_thread_permit(&self) -> io::Result<OwnedSemaphorePermit> {
         let mut turn = std::pin::pin!(Arc::clone(&self.threads).acquire_owned());
         loop {
-            let before = self.watch.moved_at();
+            let before = self.watch.last_progress_at();
             match tokio::time::timeout(QUEUE_POLL, &mut turn).await {
                 Ok(thread) => return thread.map_err(io::Error::other),
-                Err(_) if self.watch.moved_at() != before => Progress::current().note(),
+                Err(_) if self.watch.last_progress_at() != before => Progress::current().note(),
                 Err(_) => {}
             }
         }
     }
 
-    /// As [`Self::at`], for work that puts off the timeouts around it while it moves.
-    async fn with_progress<T: Send + 'static>(
+    /// As [`Self::run_at_path`], for work that puts off the timeouts around it while it moves.
+    async fn run_with_progress<T: Send + 'static>(
         &self,
         name: &str,
         work: impl FnOnce(&Path, &Progress) -> io::Result<T> + Send + 'static,
     ) -> Result<T, Refusal> {
         let path = self.root.join(name);
-        let done = unless_silent(SILENCE_MAX, async {
-            let thread = self.thread().await?;
-            let progress = self.watch.follow(async { Progress::current() }).await;
+        let done = with_stall_timeout(SILENCE_MAX, async {
+            let thread = self.acquire_thread_permit().await?;
+            let progress = self.watch.track_progress_of(async { Progress::current() }).await;
             tokio::task::spawn_blocking(move || (work(&path, &progress), drop(thread)).0).await?
         });
         done.await.unwrap_or_else(|| Err(ErrorKind::TimedOut.into())).map_err(|error| match error.kind() {
             ErrorKind::StorageFull | ErrorKind::QuotaExceeded => {
-                trouble(msg!("archive-full"), msg!("hint-archive-make-room"))
+                wrong_state_refusal(msg!("archive-full"), msg!("hint-archive-make-room"))
             }
             _ => {
-                let cause = msg!("archive-folder-failed", path = self.root, error = Message::of_error(&error));
-                let refusal = trouble(cause, msg!("hint-archive-mount-folder"));
+                let cause = msg!("archive-folder-failed", path = self.root, error = Message::from_error(&error));
+                let refusal = wrong_state_refusal(cause, msg!("hint-archive-mount-folder"));
                 if error.raw_os_error().is_some_and(|code| BAD_MEDIUM.contains(&code)) {
                     Refusal { reason: Reason::Corrupt, ..refusal }
                 } else {
@@ -136,9 +136,9 @@ impl ArchiveReader for Folder {
             prefix.rsplit_once('/').map(|(folder, start)| (folder.to_owned(), start.to_owned())).unwrap_or_default();
         self.check().await?;
         let inner = folder.clone();
-        let listing = self.at(&inner, move |path| {
+        let listing = self.run_at_path(&inner, move |path| {
             let mut found = Vec::new();
-            for entry in unless_missing(fs::read_dir(path))?.into_iter().flatten() {
+            for entry in missing_as_none(fs::read_dir(path))?.into_iter().flatten() {
                 if found.len() == LISTED_MAX {
                     break;
                 }
@@ -147,19 +147,19 @@ impl ArchiveReader for Folder {
                     continue;
                 };
                 let object = Object { name: format!("{folder}/{name}"), version: String::new() };
-                found.extend(unless_missing(entry.metadata())?.map(|facts| (object, facts.len())));
+                found.extend(missing_as_none(entry.metadata())?.map(|facts| (object, facts.len())));
             }
             found.sort();
             Ok(found)
         });
-        Some(listing.await?).filter(|found| found.len() < LISTED_MAX).ok_or_else(too_many)
+        Some(listing.await?).filter(|found| found.len() < LISTED_MAX).ok_or_else(listing_too_long_refusal)
     }
 
     async fn read(&self, object: &Object, offset_bytes: u64, size_bytes: usize) -> Result<Option<BytesMut>, Refusal> {
-        let reading = self.with_progress(&object.name, move |path, progress| {
+        let reading = self.run_with_progress(&object.name, move |path, progress| {
             let mut bytes = BytesMut::zeroed(size_bytes);
             let read = File::open(path).and_then(|file| read_in_pieces(&file, &mut bytes, offset_bytes, progress));
-            Ok(unless_missing(read)?.map(|()| bytes))
+            Ok(missing_as_none(read)?.map(|()| bytes))
         });
         let read = reading.await?;
         if read.is_none() {
@@ -172,15 +172,22 @@ impl ArchiveReader for Folder {
 #[async_trait]
 impl Target for Folder {
     async fn check(&self) -> Result<(), Refusal> {
-        self.at("", |root| fs::read_dir(root).map(drop)).await
+        self.run_at_path("", |root| fs::read_dir(root).map(drop)).await
     }
 
     async fn probe(&self, random: &str) -> Result<(), Refusal> {
         // A file system may keep tomorrow's time and not that of a long retention.
-        let (name, until) = (format!("probes/{random}"), self.clock.wall().plus_ms(crate::locks::AHEAD_MS_MAX));
-        let written =
-            self.put(&name, Bytes::from_static(b"probe"), until).await.map_err(lacks(msg!("to-write-and-lock-object")));
-        let deleted = self.at(&name, |path| fs::remove_file(path)).await.map_err(lacks(msg!("to-delete-object")));
+        let name = format!("probes/{random}");
+        let until = self.clock.wall().plus_ms(crate::locks::AHEAD_MS_MAX);
+        let written = self
+            .put(&name, Bytes::from_static(b"probe"), until)
+            .await
+            .map_err(probe_step_error_mapper(msg!("to-write-and-lock-object")));
+        // The probe's own file goes despite its lock, and also after a write that was not confirmed.
+        let deleted = self
+            .run_at_path(&name, |path| fs::remove_file(path))
+            .await
+            .map_err(probe_step_error_mapper(msg!("to-delete-object")));
         written.and(deleted)
     }
 
@@ -188,13 +195,15 @@ impl Target for Folder {
         let (folder, start) = prefix.rsplit_once('/').unwrap_or_default();
         let start = start.to_owned();
         let is_one = move |entry: fs::DirEntry| entry.file_name().as_encoded_bytes().starts_with(start.as_bytes());
-        self.at(folder, |path| Ok(unless_missing(fs::read_dir(path))?.into_iter().flatten().flatten().any(is_one)))
-            .await
+        self.run_at_path(folder, |path| {
+            Ok(missing_as_none(fs::read_dir(path))?.into_iter().flatten().flatten().any(is_one))
+        })
+        .await
     }
 
     async fn create(&self, name: &str, until: UnixMillis) -> Result<Box<dyn Upload>, Refusal> {
         let inner = PathBuf::from(format!("{name}.partial"));
-        let draft = self.at("", move |root| {
+        let draft = self.run_at_path("", move |root| {
             let mut path = root.to_owned();
             for folder in inner.parent().into_iter().flatten() {
                 let parent = File::open(&path)?;
@@ -209,25 +218,28 @@ impl Target for Folder {
             Ok(Draft { file: File::options().write(true).create_new(true).mode(0o640).open(&path)?, path })
         });
         let draft = Arc::new(draft.await?);
-        let unsynced = Unsynced::none(UNSYNCED_BYTES_FIRST);
+        let unsynced = Unsynced::empty(UNSYNCED_BYTES_FIRST);
         Ok(Box::new(Writing { folder: self.clone(), name: name.to_owned(), until, draft, size_bytes: 0, unsynced }))
     }
 
     async fn locked_until(&self, object: &Object) -> Result<Option<UnixMillis>, Refusal> {
-        self.at(&object.name, |path| Ok(unless_missing(fs::metadata(path))?.map(|facts| lock_of(&facts)))).await
+        self.run_at_path(&object.name, |path| {
+            Ok(missing_as_none(fs::metadata(path))?.map(|facts| lock_end_from_mtime(&facts)))
+        })
+        .await
     }
 
     async fn lock(&self, object: &Object, until: UnixMillis) -> Result<bool, Refusal> {
-        let locking = self.at(&object.name, move |path| match unless_missing(File::open(path))? {
-            Some(file) => lock(&file, until).map(|()| true),
+        let locking = self.run_at_path(&object.name, move |path| match missing_as_none(File::open(path))? {
+            Some(file) => extend_mtime_lock(&file, until).map(|()| true),
             None => Ok(false),
         });
         locking.await
     }
 
     async fn shorten(&self, object: &Object, until: UnixMillis) -> Result<(), Refusal> {
-        let shortening = self.at(&object.name, move |path| match unless_missing(File::open(path))? {
-            Some(file) => file.set_modified(time_of(until)).and_then(|()| file.sync_all()),
+        let shortening = self.run_at_path(&object.name, move |path| match missing_as_none(File::open(path))? {
+            Some(file) => file.set_modified(mtime_for_lock(until)).and_then(|()| file.sync_all()),
             None => Ok(()),
         });
         shortening.await
@@ -235,22 +247,23 @@ impl Target for Folder {
 
     async fn delete(&self, object: &Object) -> Result<bool, Refusal> {
         let now = self.clock.wall();
-        let deleting = self.at(&object.name, move |path| match unless_missing(fs::metadata(path))? {
-            Some(facts) if lock_of(&facts) >= now => Ok(false),
-            Some(_) => unless_missing(fs::remove_file(path)).and_then(|_| sync_folder_of(path)).map(|()| true),
-            None => Ok(true),
-        });
-        deleting.await
+        self.run_at_path(&object.name, move |path| delete_unless_locked(path, now)).await
     }
 }
 
 #[async_trait]
 impl Upload for Writing {
     async fn write(&mut self, bytes: Bytes) -> Result<(), Refusal> {
-        let (draft, unsynced) = (Arc::clone(&self.draft), self.unsynced);
+        let draft = Arc::clone(&self.draft);
+        let unsynced = self.unsynced;
         self.size_bytes += bytes.len() as u64;
-        let writing = self.folder.with_progress("", move |_, progress| {
-            unsynced.write(&bytes, |piece| (&draft.file).write_all(piece), || draft.file.sync_data(), progress)
+        let writing = self.folder.run_with_progress("", move |_, progress| {
+            unsynced.write_with_periodic_sync(
+                &bytes,
+                |piece| (&draft.file).write_all(piece),
+                || draft.file.sync_data(),
+                progress,
+            )
         });
         self.unsynced = writing.await?;
         Ok(())
@@ -258,29 +271,30 @@ impl Upload for Writing {
 
     async fn finish(self: Box<Self>) -> Result<Object, Refusal> {
         let Self { folder, name, until, draft, size_bytes, .. } = *self;
-        let finishing = folder.at(&name, move |path| {
+        let finishing = folder.run_at_path(&name, move |path| {
             // A network share resets the modification time when it flushes, so fsync before setting the lock.
             draft.file.sync_data()?;
-            lock(&draft.file, until)?;
+            extend_mtime_lock(&draft.file, until)?;
+            // Named before it is locked, the file would count as one whose lock has ended.
             fs::rename(&draft.path, path)?;
             drop(draft);
-            sync_folder_of(path)?;
+            sync_parent_folder(path)?;
             let facts = fs::metadata(path)?;
-            Ok(facts.len() == size_bytes && lock_of(&facts) >= until)
+            Ok(facts.len() == size_bytes && lock_end_from_mtime(&facts) >= until)
         });
         if !finishing.await? {
-            return Err(trouble(msg!("archive-write-unconfirmed"), msg!("hint-archive-keep-times")));
+            return Err(wrong_state_refusal(msg!("archive-write-unconfirmed"), msg!("hint-archive-keep-times")));
         }
         Ok(Object { name, version: String::new() })
     }
 }
 
 impl Unsynced {
-    fn none(bytes_max: usize) -> Self {
+    fn empty(bytes_max: usize) -> Self {
         Self { bytes: 0, bytes_max, since: Instant::now() }
     }
 
-    fn write(
+    fn write_with_periodic_sync(
         mut self,
         mut bytes: &[u8],
         write: impl Fn(&[u8]) -> io::Result<()>,
@@ -296,7 +310,7 @@ impl Unsynced {
                 progress.note();
                 let in_time = self.bytes as u128 * SYNC_TIME.as_millis() / self.since.elapsed().as_millis().max(1);
                 self =
-                    Self::none(usize::try_from(in_time).unwrap_or(usize::MAX).clamp(PIECE_BYTES, UNSYNCED_BYTES_MAX));
+                    Self::empty(usize::try_from(in_time).unwrap_or(usize::MAX).clamp(PIECE_BYTES, UNSYNCED_BYTES_MAX));
             }
         }
         Ok(self)
@@ -305,6 +319,7 @@ impl Unsynced {
 
 impl Drop for Draft {
     fn drop(&mut self) {
+        // This is the draft's own name, which the rename has freed. So a finished file is never removed here.
         let path = std::mem::take(&mut self.path);
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn_blocking(move || fs::remove_file(path));
@@ -320,26 +335,41 @@ fn read_in_pieces(file: &impl FileExt, bytes: &mut [u8], offset_bytes: u64, prog
     Ok(())
 }
 
-fn lock(file: &File, until: UnixMillis) -> io::Result<()> {
-    if lock_of(&file.metadata()?) < until {
-        file.set_modified(time_of(until))?;
+fn extend_mtime_lock(file: &File, until: UnixMillis) -> io::Result<()> {
+    if lock_end_from_mtime(&file.metadata()?) < until {
+        file.set_modified(mtime_for_lock(until))?;
     }
     file.sync_all()
 }
 
-fn time_of(until: UnixMillis) -> SystemTime {
+/// Answers whether the file is gone. In a share that is not mounted every file is, so a caller confirms the archive
+/// before it records a deletion.
+fn delete_unless_locked(path: &Path, now: UnixMillis) -> io::Result<bool> {
+    let Some(facts) = missing_as_none(fs::metadata(path))? else { return Ok(true) };
+    // A folder enforces no lock, so this check is all that keeps the file.
+    let is_locked = lock_end_from_mtime(&facts) >= now;
+    if is_locked {
+        return Ok(false);
+    }
+    missing_as_none(fs::remove_file(path))?;
+    // Otherwise a power cut could bring back keys that the ledger calls erased.
+    sync_parent_folder(path)?;
+    Ok(true)
+}
+
+fn mtime_for_lock(until: UnixMillis) -> SystemTime {
     UNIX_EPOCH + Duration::from_millis(until.plus_ms(TIME_STEP_MS).0.unsigned_abs())
 }
 
-fn lock_of(facts: &fs::Metadata) -> UnixMillis {
+fn lock_end_from_mtime(facts: &fs::Metadata) -> UnixMillis {
     UnixMillis(facts.mtime().saturating_mul(1000))
 }
 
-fn sync_folder_of(path: &Path) -> io::Result<()> {
+fn sync_parent_folder(path: &Path) -> io::Result<()> {
     File::open(path.with_file_name("."))?.sync_all()
 }
 
-fn unless_missing<T>(outcome: io::Result<T>) -> io::Result<Option<T>> {
+fn missing_as_none<T>(outcome: io::Result<T>) -> io::Result<Option<T>> {
     match outcome {
         Err(error) if [ErrorKind::NotFound, ErrorKind::UnexpectedEof].contains(&error.kind()) => Ok(None),
         other => other.map(Some),
@@ -381,7 +411,7 @@ mod tests {
                 let read = move || read_in_pieces(&Slow(byte_us), &mut vec![0; 4 << 20], 0, &progress);
                 tokio::task::spawn_blocking(read).await.unwrap().unwrap();
             };
-            assert_eq!(unless_silent(Duration::from_secs(30), reading).await.is_some(), arrives);
+            assert_eq!(with_stall_timeout(Duration::from_secs(30), reading).await.is_some(), arrives);
         }
     }
 
@@ -401,12 +431,14 @@ mod tests {
                         count.set(count.get() + 1);
                         Slow(byte_us).read_exact_at(&mut vec![0; cached.take()], 0)
                     };
-                    Unsynced::none(UNSYNCED_BYTES_FIRST).write(&vec![0; 80 << 20], write, sync, &progress).unwrap();
+                    Unsynced::empty(UNSYNCED_BYTES_FIRST)
+                        .write_with_periodic_sync(&vec![0; 80 << 20], write, sync, &progress)
+                        .unwrap();
                     count.get()
                 };
                 tokio::task::spawn_blocking(write).await.unwrap()
             };
-            let count = unless_silent(SILENCE_MAX, writing).await.expect("it moves");
+            let count = with_stall_timeout(SILENCE_MAX, writing).await.expect("it moves");
             assert!(syncs.contains(&count), "{count}");
         }
     }

@@ -9,7 +9,7 @@ use strongroom_types::{ArchiveSettings, Refusal, UnixMillis};
 use tokio::sync::OnceCell;
 
 use super::{ArchiveReader, Object, Target, Upload};
-use crate::run::ArchivingNode;
+use crate::node::ArchivingNode;
 
 pub(crate) struct LazyTarget {
     host: Arc<ArchivingNode>,

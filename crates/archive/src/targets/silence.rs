@@ -33,27 +33,31 @@ impl Progress {
 pub(crate) struct Watch(Arc<Mutex<Option<Instant>>>);
 
 impl Watch {
-    pub(crate) async fn follow<T>(&self, work: impl Future<Output = T>) -> T {
+    pub(crate) async fn track_progress_of<T>(&self, work: impl Future<Output = T>) -> T {
         let mut progress = Progress::current();
         progress.0.push(self.clone());
         PROGRESS.scope(progress, work).await
     }
 
-    pub(crate) fn moved_at(&self) -> Option<Instant> {
+    pub(crate) fn last_progress_at(&self) -> Option<Instant> {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Waits for `work`. None once the calls that are followed have stood still for `silence`.
-    pub(crate) async fn while_moving<T>(&self, silence: Duration, work: impl Future<Output = T>) -> Option<T> {
+    pub(crate) async fn await_while_progressing<T>(
+        &self,
+        silence: Duration,
+        work: impl Future<Output = T>,
+    ) -> Option<T> {
         let began = Instant::now();
-        transfer::before(|| self.moved_at().map_or(began, |at| at.max(began)) + silence, work).await
+        transfer::run_until_deadline(|| self.last_progress_at().map_or(began, |at| at.max(began)) + silence, work).await
     }
 }
 
 /// Waits for `work`. None if it has noted no [`Progress`] for `silence`.
-pub(crate) async fn unless_silent<T>(silence: Duration, work: impl Future<Output = T>) -> Option<T> {
+pub(crate) async fn with_stall_timeout<T>(silence: Duration, work: impl Future<Output = T>) -> Option<T> {
     let watch = Watch::default();
-    watch.while_moving(silence, watch.follow(Box::pin(work))).await
+    watch.await_while_progressing(silence, watch.track_progress_of(Box::pin(work))).await
 }
 
 #[cfg(test)]
@@ -69,8 +73,8 @@ mod tests {
                     Progress::current().note();
                 }
             };
-            let inner = unless_silent(Duration::from_secs(20), slow);
-            assert_eq!(unless_silent(Duration::from_secs(10), inner).await, expected);
+            let inner = with_stall_timeout(Duration::from_secs(20), slow);
+            assert_eq!(with_stall_timeout(Duration::from_secs(10), inner).await, expected);
         }
     }
 }

@@ -44,7 +44,7 @@ pub(crate) struct Memory {
 
 struct Writing(Memory, String, Vec<u8>, UnixMillis);
 
-fn object(name: &str) -> Object {
+fn unversioned_object(name: &str) -> Object {
     Object { name: name.to_owned(), version: String::new() }
 }
 
@@ -53,31 +53,36 @@ impl Memory {
         Self { state: Arc::new(Mutex::new(State { fault, ..State::default() })), clock, node: 0 }
     }
 
-    pub(crate) fn seen_by(&self, node: u64) -> Self {
+    pub(crate) fn view_for_node(&self, node: u64) -> Self {
         Self { node, ..self.clone() }
     }
 
-    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn lock_state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap()
     }
 
     pub(crate) fn open(&self) -> Result<Arc<dyn Target>, Refusal> {
-        if self.state().closed_to == Some(self.node) {
+        if self.lock_state().closed_to == Some(self.node) {
             return Err(Refusal::invalid(Message::text("no authorities")));
         }
         Ok(Arc::new(self.clone()))
     }
 
     /// What a restore would find now.
-    pub(crate) fn copy(&self) -> Self {
+    pub(crate) fn snapshot(&self) -> Self {
         let copy = Self::new(Arc::clone(&self.clock), None);
-        copy.state().objects = self.state().objects.clone();
+        copy.lock_state().objects = self.lock_state().objects.clone();
         copy
     }
 
-    fn call<T>(&self, verb: &'static str, name: &str, effect: impl FnOnce(&mut Objects) -> T) -> Result<T, Refusal> {
+    fn simulate_call<T>(
+        &self,
+        verb: &'static str,
+        name: &str,
+        effect: impl FnOnce(&mut Objects) -> T,
+    ) -> Result<T, Refusal> {
         let folder = ["heads", "meta", "packs", "tools"].into_iter().find(|folder| name.starts_with(folder));
-        let (mut state, step) = (self.state(), (verb, folder.unwrap_or_default()));
+        let (mut state, step) = (self.lock_state(), (verb, folder.unwrap_or_default()));
         let number = *state.calls.entry(step).and_modify(|count| *count += 1).or_insert(1);
         let hits =
             |fault: &Fault| fault.step == step && (fault.calls.0..fault.calls.0 + fault.calls.1).contains(&number);
@@ -92,21 +97,21 @@ impl Memory {
 #[async_trait]
 impl ArchiveReader for Memory {
     async fn list(&self, prefix: &str) -> Result<Vec<(Object, u64)>, Refusal> {
-        if self.state().is_crowded && prefix.starts_with("packs/") {
-            return Err(strongroom_archive::targets::too_many());
+        if self.lock_state().is_crowded && prefix.starts_with("packs/") {
+            return Err(strongroom_archive::targets::listing_too_long_refusal());
         }
-        self.call("list", prefix, |objects| {
+        self.simulate_call("list", prefix, |objects| {
             objects
                 .iter()
                 .filter(|(name, _)| name.starts_with(prefix))
-                .map(|(name, (bytes, _))| (object(name), bytes.len() as u64))
+                .map(|(name, (bytes, _))| (unversioned_object(name), bytes.len() as u64))
                 .collect()
         })
     }
 
     async fn read(&self, Object { name, .. }: &Object, offset: u64, size: usize) -> Result<Option<BytesMut>, Refusal> {
-        self.state().pack_reads.extend(name.starts_with("packs/").then(|| (self.node, name.clone())));
-        self.call("read", name, |objects| {
+        self.lock_state().pack_reads.extend(name.starts_with("packs/").then(|| (self.node, name.clone())));
+        self.simulate_call("read", name, |objects| {
             Some(objects.get(name)?.0.get(usize::try_from(offset).unwrap()..)?.get(..size)?.into())
         })
     }
@@ -115,7 +120,7 @@ impl ArchiveReader for Memory {
 #[async_trait]
 impl Target for Memory {
     async fn check(&self) -> Result<(), Refusal> {
-        self.call("check", "", |_| ())
+        self.simulate_call("check", "", |_| ())
     }
 
     async fn probe(&self, _: &str) -> Result<(), Refusal> {
@@ -123,29 +128,33 @@ impl Target for Memory {
     }
 
     async fn has_any(&self, prefix: &str) -> Result<bool, Refusal> {
-        self.call("has_any", prefix, |objects| objects.keys().any(|name| name.starts_with(prefix)))
+        self.simulate_call("has_any", prefix, |objects| objects.keys().any(|name| name.starts_with(prefix)))
     }
 
     async fn create(&self, name: &str, until: UnixMillis) -> Result<Box<dyn Upload>, Refusal> {
-        self.call("create", name, |_| {
+        self.simulate_call("create", name, |_| {
             Box::new(Writing(self.clone(), name.to_owned(), Vec::new(), until)) as Box<dyn Upload>
         })
     }
 
     async fn locked_until(&self, Object { name, .. }: &Object) -> Result<Option<UnixMillis>, Refusal> {
-        self.call("locked_until", name, |objects| Some(objects.get(name)?.1))
+        self.simulate_call("locked_until", name, |objects| Some(objects.get(name)?.1))
     }
 
     async fn lock(&self, Object { name, .. }: &Object, until: UnixMillis) -> Result<bool, Refusal> {
-        self.call("lock", name, |objects| objects.get_mut(name).map(|(_, lock)| *lock = until.max(*lock)).is_some())
+        self.simulate_call("lock", name, |objects| {
+            objects.get_mut(name).map(|(_, lock)| *lock = until.max(*lock)).is_some()
+        })
     }
 
     async fn shorten(&self, Object { name, .. }: &Object, until: UnixMillis) -> Result<(), Refusal> {
-        self.call("shorten", name, |objects| objects.get_mut(name).into_iter().for_each(|(_, lock)| *lock = until))
+        self.simulate_call("shorten", name, |objects| {
+            objects.get_mut(name).into_iter().for_each(|(_, lock)| *lock = until)
+        })
     }
 
     async fn delete(&self, Object { name, .. }: &Object) -> Result<bool, Refusal> {
-        self.call("delete", name, |objects| {
+        self.simulate_call("delete", name, |objects| {
             objects.retain(|other, (_, until)| other != name || *until >= self.clock.wall());
             !objects.contains_key(name)
         })
@@ -155,13 +164,13 @@ impl Target for Memory {
 #[async_trait]
 impl Upload for Writing {
     async fn write(&mut self, bytes: Bytes) -> Result<(), Refusal> {
-        self.0.call("write", &self.1, |_| self.2.extend(bytes))
+        self.0.simulate_call("write", &self.1, |_| self.2.extend(bytes))
     }
 
     async fn finish(self: Box<Self>) -> Result<Object, Refusal> {
         let Self(memory, name, bytes, until) = *self;
-        let before = memory.call("finish", &name, |objects| objects.insert(name.clone(), (bytes, until)))?;
+        let before = memory.simulate_call("finish", &name, |objects| objects.insert(name.clone(), (bytes, until)))?;
         assert!(before.is_none(), "{name} is written twice");
-        Ok(object(&name))
+        Ok(unversioned_object(&name))
     }
 }

@@ -13,9 +13,10 @@ use strongroom_proto::activity::{
     RecordExemptionRequest, RecordInterruptionRequest, SetMomentRequest, ShowActivityRequest, TriggerActivityRequest,
 };
 use strongroom_proto::request;
-use strongroom_terminal::clock::at;
+use strongroom_terminal::clock::unix_ms_or_now;
+use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, UsualRole};
-use strongroom_terminal::shown::{done, fetch};
+use strongroom_terminal::shown::{fetch_rows_warning_if_cut, print_change_and_record};
 use strongroom_types::{ActivityId, ItemId, PrincipalId, UnitId, UnixMillis, argument, message::MessageError, msg};
 
 #[derive(Debug, Subcommand)]
@@ -52,7 +53,7 @@ pub(crate) enum Activity {
     },
     ConfirmDelay {
         activity: ActivityId,
-        #[arg(long, value_name = "SEQ")]
+        #[arg(long, value_name = "SEQ", value_parser = parse::parse_record_number)]
         record: u64,
         #[arg(long, value_name = "TEXT")]
         refuse: Option<String>,
@@ -97,6 +98,7 @@ pub(crate) enum Activity {
     Exempt(Box<Exempt>),
     File {
         activity: ActivityId,
+        #[arg(value_parser = parse::parse_record_number)]
         number: u64,
         #[arg(long)]
         item: ItemId,
@@ -114,7 +116,7 @@ pub(crate) struct Open {
     unit: UnitId,
     #[arg(long, value_name = "TEXT")]
     kind: String,
-    #[arg(long = "officer", required = true, value_parser = officer, value_name = "NAME:NUMBER")]
+    #[arg(long = "officer", required = true, value_parser = parse_officer, value_name = "NAME:NUMBER")]
     officers: Vec<(String, String)>,
     #[arg(long, value_name = "TEXT")]
     place: String,
@@ -146,7 +148,7 @@ pub(crate) struct Correct {
     document_start: Option<UnixMillis>,
     #[arg(long, value_name = "TIME")]
     document_end: Option<UnixMillis>,
-    #[arg(long = "officer", value_parser = officer, value_name = "NAME:NUMBER")]
+    #[arg(long = "officer", value_parser = parse_officer, value_name = "NAME:NUMBER")]
     officers: Vec<(String, String)>,
     #[arg(long, value_name = "TEXT")]
     reason: String,
@@ -174,7 +176,7 @@ pub(crate) struct Interruption {
     cause: String,
     #[arg(long, default_value = "", value_name = "TEXT")]
     text: String,
-    #[arg(long, value_parser = voice_note, value_name = "ITEM@SECONDS")]
+    #[arg(long, value_parser = parse_voice_note, value_name = "ITEM@SECONDS")]
     voice_note: Option<(ItemId, u64)>,
     #[arg(long, value_name = "ITEM")]
     statement: Option<ItemId>,
@@ -213,11 +215,14 @@ impl Activity {
         } else {
             UsualRole::Recorder
         };
-        let client = globals.client(usual)?;
+        let client = globals.connect_client(usual)?;
         let (activity, record_seq) = match self {
-            Self::Show { activity } => return shown::show(globals, &report(&client, &activity).await?),
+            Self::Show { activity } => return shown::show_activity(globals, &fetch_report(&client, &activity).await?),
             Self::List(list) => {
-                return shown::list(globals, &fetch(globals, &client, list.request(), list.limit).await?);
+                return shown::print_list(
+                    globals,
+                    &fetch_rows_warning_if_cut(globals, &client, list.to_request(), list.limit).await?,
+                );
             }
             Self::Proposed => {
                 let listed = client.ask(ListVisitsRequest {}).await?;
@@ -225,41 +230,52 @@ impl Activity {
                 if listed.cut {
                     output.warn(msg!("visits-cut"));
                 }
-                return output.rows(&listed.visits, &shown::visits());
+                return output.print_rows(&listed.visits, &shown::visit_columns());
             }
             Self::Gaps { activity: Some(activity), .. } => {
-                return shown::gaps(globals, &[report(&client, &activity).await?], true);
+                return shown::print_gaps(globals, &[fetch_report(&client, &activity).await?], true);
             }
             Self::Gaps { activity: None, list } => {
-                let request = ListActivitiesRequest { with_gaps: true, ..list.request() };
-                return shown::gaps(globals, &fetch(globals, &client, request, list.limit).await?, false);
+                let request = ListActivitiesRequest { with_gaps: true, ..list.to_request() };
+                return shown::print_gaps(
+                    globals,
+                    &fetch_rows_warning_if_cut(globals, &client, request, list.limit).await?,
+                    false,
+                );
             }
             Self::Overdue(list) => {
-                let request = ListActivitiesRequest { overdue: true, ..list.request() };
-                let reports = fetch(globals, &client, request, list.limit).await?;
+                let request = ListActivitiesRequest { overdue: true, ..list.to_request() };
+                let reports = fetch_rows_warning_if_cut(globals, &client, request, list.limit).await?;
                 let request = request!(ListLateRequest { unit_id: list.unit, unlabelled: true });
-                let mut alone = fetch(globals, &client, request, list.limit).await?;
+                let mut alone = fetch_rows_warning_if_cut(globals, &client, request, list.limit).await?;
                 // A node of an earlier release answers with late activities.
                 alone.retain(|it| it.activity_id.is_empty() && (list.person.is_empty() || it.officers == list.person));
-                return shown::overdue(globals, &reports, &alone);
+                return shown::print_overdue_duties(globals, &reports, &alone);
             }
             Self::Late { month, unit, limit } => {
                 let request = request!(ListLateRequest { unit_id: unit, month });
-                return shown::late(globals, &fetch(globals, &client, request, limit).await?);
+                return shown::print_late_activities(
+                    globals,
+                    &fetch_rows_warning_if_cut(globals, &client, request, limit).await?,
+                );
             }
-            Self::Open(open) => (open.activity.clone(), client.ask(open.request()).await?.record_seq),
+            Self::Open(open) => (open.activity.clone(), client.ask(open.into_request()).await?.record_seq),
             Self::Phase { activity, name, place, started, ended } => {
                 let phase = request!(activity::Phase { name, place, started_unix_ms: started, ended_unix_ms: ended });
                 let request = request!(AddPhaseRequest { activity_id: &activity, phase });
                 (activity, client.ask(request).await?.record_seq)
             }
             Self::End { activity, at: when, what: moment, reason } => {
-                let request =
-                    request!(SetMomentRequest { activity_id: &activity, moment, at_unix_ms: at(when), reason });
+                let request = request!(SetMomentRequest {
+                    activity_id: &activity,
+                    moment,
+                    at_unix_ms: unix_ms_or_now(when),
+                    reason
+                });
                 (activity, client.ask(request).await?.record_seq)
             }
             Self::Return { activity, at: when, delay, reason } => {
-                let (moment, at_unix_ms) = (Moment::ReturnedToUnit.name(), at(when));
+                let (moment, at_unix_ms) = (Moment::ReturnedToUnit.name(), unix_ms_or_now(when));
                 let request = request!(SetMomentRequest { activity_id: &activity, moment, at_unix_ms, delay, reason });
                 (activity, client.ask(request).await?.record_seq)
             }
@@ -268,7 +284,7 @@ impl Activity {
                 let request = request!(AnswerDelayRequest { activity_id: &activity, number, refuse, reason });
                 (activity, client.ask(request).await?.record_seq)
             }
-            Self::Correct(correct) => (correct.activity.clone(), client.ask(correct.request()?).await?.record_seq),
+            Self::Correct(correct) => (correct.activity.clone(), client.ask(correct.into_request()?).await?.record_seq),
             Self::Attach { activity, item: item_id, phase, angle, detach: reason } => {
                 let detach = reason.is_some();
                 let request =
@@ -279,31 +295,31 @@ impl Activity {
                 let request = request!(TriggerActivityRequest { activity_id: &activity, code, basis });
                 (activity, client.ask(request).await?.record_seq)
             }
-            Self::Interruption(told) => (told.activity.clone(), client.ask(told.request()).await?.record_seq),
-            Self::Exempt(told) => (told.activity.clone(), client.ask(told.request()).await?.record_seq),
+            Self::Interruption(told) => (told.activity.clone(), client.ask(told.into_request()).await?.record_seq),
+            Self::Exempt(told) => (told.activity.clone(), client.ask(told.into_request()).await?.record_seq),
             Self::File { activity, number, item: item_id, reported_to, exemption } => {
                 let request =
                     request!(FileStatementRequest { activity_id: &activity, exemption, number, item_id, reported_to });
                 (activity, client.ask(request).await?.record_seq)
             }
         };
-        done(globals, "activity", activity, record_seq)
+        print_change_and_record(globals, "activity", activity, record_seq)
     }
 }
 
 impl Open {
-    fn request(self) -> OpenActivityRequest {
+    fn into_request(self) -> OpenActivityRequest {
         let (start, end) = (self.document_start, self.document_end);
         let told = request!(activity::Activity {
             activity_id: &self.activity,
             unit_id: &self.unit,
             kind: self.kind,
-            officers: officers(self.officers),
+            officers: officers_to_wire(self.officers),
             place: self.place,
-            started_unix_ms: at(self.started),
+            started_unix_ms: unix_ms_or_now(self.started),
             matter: self.matter,
             party: self.party,
-            document: self.document.map(|name| document(name, start, end)),
+            document: self.document.map(|name| document_to_wire(name, start, end)),
             angles: self.angles
         });
         request!(OpenActivityRequest { activity: told })
@@ -311,7 +327,7 @@ impl Open {
 }
 
 impl Correct {
-    fn request(self) -> Result<CorrectActivityRequest, Failure> {
+    fn into_request(self) -> Result<CorrectActivityRequest, Failure> {
         let started = match self.field.as_str() {
             "started_at" => {
                 let at = self.value.parse::<UnixMillis>().map_err(|error| Failure::usage(argument!(error)))?;
@@ -322,9 +338,9 @@ impl Correct {
         let named = (self.field == "document").then(|| self.value.clone());
         Ok(request!(CorrectActivityRequest {
             activity_id: &self.activity,
-            document: named.map(|name| document(name, self.document_start, self.document_end)),
+            document: named.map(|name| document_to_wire(name, self.document_start, self.document_end)),
             started_unix_ms: started,
-            officers: officers(self.officers),
+            officers: officers_to_wire(self.officers),
             field: self.field,
             value: self.value,
             reason: self.reason
@@ -333,7 +349,7 @@ impl Correct {
 }
 
 impl Interruption {
-    fn request(self) -> RecordInterruptionRequest {
+    fn into_request(self) -> RecordInterruptionRequest {
         let told = request!(activity::Interruption {
             activity_id: &self.activity,
             from_unix_ms: self.from,
@@ -351,7 +367,7 @@ impl Interruption {
 }
 
 impl Exempt {
-    fn request(self) -> RecordExemptionRequest {
+    fn into_request(self) -> RecordExemptionRequest {
         let told = request!(activity::Exemption {
             activity_id: &self.activity,
             cause: self.cause,
@@ -359,7 +375,7 @@ impl Exempt {
             legal_basis: self.legal_basis,
             consented_by: self.consented_by,
             consent_office: self.office,
-            consented_unix_ms: at(self.consented),
+            consented_unix_ms: unix_ms_or_now(self.consented),
             work_record_item_id: self.work_record,
             reported_to: self.reported_to
         });
@@ -368,32 +384,32 @@ impl Exempt {
 }
 
 impl List {
-    fn request(&self) -> ListActivitiesRequest {
+    fn to_request(&self) -> ListActivitiesRequest {
         request!(ListActivitiesRequest { unit_id: self.unit.clone(), person: &self.person })
     }
 }
 
-async fn report(client: &Client, activity: &ActivityId) -> Result<ActivityReport, Failure> {
+async fn fetch_report(client: &Client, activity: &ActivityId) -> Result<ActivityReport, Failure> {
     Ok(client.ask(request!(ShowActivityRequest { activity_id: activity })).await?.report.unwrap_or_default())
 }
 
-fn officers(officers: Vec<(String, String)>) -> Vec<activity::Officer> {
+fn officers_to_wire(officers: Vec<(String, String)>) -> Vec<activity::Officer> {
     officers.into_iter().map(|(name, certificate)| activity::Officer { name, certificate }).collect()
 }
 
-fn document(name: String, start: Option<UnixMillis>, end: Option<UnixMillis>) -> activity::Document {
+fn document_to_wire(name: String, start: Option<UnixMillis>, end: Option<UnixMillis>) -> activity::Document {
     activity::Document { name, start_unix_ms: start.map(|at| at.0), end_unix_ms: end.map(|at| at.0) }
 }
 
 /// `name:number`, cut at the last colon: no certificate number holds one.
-fn officer(text: &str) -> Result<(String, String), MessageError> {
+fn parse_officer(text: &str) -> Result<(String, String), MessageError> {
     let cut = text.rsplit_once([':', '：']).map(|(name, number)| (name.trim().to_owned(), number.trim().to_owned()));
     cut.filter(|(name, number)| !name.is_empty() && !number.is_empty())
         .ok_or_else(|| msg!("hint-write-name-and-number").into_error())
 }
 
 /// `item@seconds`, with up to three decimals.
-fn voice_note(text: &str) -> Result<(ItemId, u64), MessageError> {
+fn parse_voice_note(text: &str) -> Result<(ItemId, u64), MessageError> {
     let form = || msg!("hint-write-item-and-seconds").into_error();
     let (item, seconds) = text.split_once('@').ok_or_else(form)?;
     let (whole, decimals) = seconds.split_once('.').unwrap_or((seconds, ""));
@@ -411,20 +427,20 @@ mod tests {
 
     #[test]
     fn an_officer_is_a_name_and_a_number() {
-        assert_eq!(officer("张三:ZF001"), Ok(("张三".to_owned(), "ZF001".to_owned())));
-        assert_eq!(officer("阿依:古丽：ZF2"), Ok(("阿依:古丽".to_owned(), "ZF2".to_owned())));
-        assert!(officer("张三").is_err() && officer(":1").is_err() && officer("张三:").is_err());
+        assert_eq!(parse_officer("张三:ZF001"), Ok(("张三".to_owned(), "ZF001".to_owned())));
+        assert_eq!(parse_officer("阿依:古丽：ZF2"), Ok(("阿依:古丽".to_owned(), "ZF2".to_owned())));
+        assert!(parse_officer("张三").is_err() && parse_officer(":1").is_err() && parse_officer("张三:").is_err());
     }
 
     #[test]
     fn a_voice_note_is_so_far_into_an_item() {
         let item = "ab".repeat(16);
         for (seconds, ms) in [("0", 0), ("12", 12_000), ("12.5", 12_500), ("0.001", 1)] {
-            let (_, found) = voice_note(&format!("{item}@{seconds}")).expect(seconds);
+            let (_, found) = parse_voice_note(&format!("{item}@{seconds}")).expect(seconds);
             assert_eq!(found, ms);
         }
         for bad in ["", "@1", "12@1", &item, &format!("{item}@"), &format!("{item}@-1"), &format!("{item}@1.2345")] {
-            assert!(voice_note(bad).is_err(), "{bad} was taken");
+            assert!(parse_voice_note(bad).is_err(), "{bad} was taken");
         }
     }
 }

@@ -44,14 +44,14 @@ pub(crate) enum Correction {
 pub(crate) enum Propose {
     Extension {
         item: ItemId,
-        #[arg(long, value_name = "SEQ")]
+        #[arg(long, value_name = "SEQ", value_parser = parse::parse_record_number)]
         record: u64,
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
     Trigger {
         item: ItemId,
-        #[arg(long, value_name = "SEQ")]
+        #[arg(long, value_name = "SEQ", value_parser = parse::parse_record_number)]
         record: u64,
         #[arg(long, value_name = "TEXT")]
         reason: String,
@@ -64,7 +64,7 @@ pub(crate) enum Propose {
     },
     Archive {
         case: CaseId,
-        #[arg(long, value_name = "SEQ")]
+        #[arg(long, value_name = "SEQ", value_parser = parse::parse_record_number)]
         record: u64,
         #[arg(long, value_name = "TIME")]
         date: UnixMillis,
@@ -76,9 +76,9 @@ pub(crate) enum Propose {
         reason: String,
     },
     Outages {
-        #[arg(value_name = "RECORD=LENGTH", value_parser = parse::outage, required_unless_present = "unrecorded")]
+        #[arg(value_name = "RECORD=LENGTH", value_parser = parse::parse_outage_correction, required_unless_present = "unrecorded")]
         outages: Vec<(u64, i64)>,
-        #[arg(long, value_name = "LENGTH", value_parser = units::length, allow_hyphen_values = true)]
+        #[arg(long, value_name = "LENGTH", value_parser = units::parse_duration_ms, allow_hyphen_values = true)]
         unrecorded: Option<i64>,
         #[arg(long, value_name = "TEXT")]
         reason: String,
@@ -88,7 +88,7 @@ pub(crate) enum Propose {
 }
 
 impl Propose {
-    fn wire(self) -> (Kind, String) {
+    fn into_wire(self) -> (Kind, String) {
         let mark = |item: ItemId, record_seq| Mark { item_id: item.into(), record_seq };
         match self {
             Self::Extension { item, record, reason } => (Kind::Extension(mark(item, record)), reason),
@@ -110,7 +110,7 @@ impl Propose {
                 )
             }
             Self::Outages { outages, unrecorded, reason, dry_run: _ } => {
-                (Kind::Outages(wire_outages(&outages, unrecorded)), reason)
+                (Kind::Outages(outages_to_wire(&outages, unrecorded)), reason)
             }
         }
     }
@@ -118,26 +118,26 @@ impl Propose {
 
 impl Correction {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let (client, lang) = (globals.client(UsualRole::Legal)?, globals.output().lang);
+        let (client, lang) = (globals.connect_client(UsualRole::Legal)?, globals.output().lang);
         let correction = match self {
             Self::Propose(Propose::Outages { outages, unrecorded, dry_run: true, .. }) => {
-                let request = PlanOutagesRequest { outages: Some(wire_outages(&outages, unrecorded)) };
-                return show_plan(globals, &client.ask(request).await?);
+                let request = PlanOutagesRequest { outages: Some(outages_to_wire(&outages, unrecorded)) };
+                return show_outage_plan(globals, &client.ask(request).await?);
             }
             Self::Propose(propose) => {
-                let (mistake, reason) = propose.wire();
+                let (mistake, reason) = propose.into_wire();
                 let mistake = Mistake { kind: Some(mistake) };
                 let request = request!(ProposeCorrectionRequest { mistake, reason });
-                effect::decide(globals, &client, request).await?.correction
+                effect::preview_and_call_signed(globals, &client, request).await?.correction
             }
             Self::Approve { correction } => {
                 // A failure is left to the approval, so that the attempt is recorded.
                 if let Ok(shown) = client.ask(ShowCorrectionRequest { correction_id: correction.to_string() }).await {
                     let fields = correction_fields(lang, &shown.correction.unwrap_or_default());
-                    globals.output().warn_page(|page| page.fields(fields));
+                    globals.output().print_page_to_stderr(|page| page.write_fields(fields));
                 }
                 let request = request!(ApproveCorrectionRequest { correction_id: correction });
-                effect::decide(globals, &client, request).await?.correction
+                effect::preview_and_call_signed(globals, &client, request).await?.correction
             }
             Self::Withdraw { correction, reason } => {
                 client.ask(request!(WithdrawCorrectionRequest { correction_id: correction, reason })).await?.correction
@@ -146,42 +146,55 @@ impl Correction {
                 client.ask(ShowCorrectionRequest { correction_id: correction.to_string() }).await?.correction
             }
             Self::List => {
-                let all = shown::fetch(globals, &client, ListCorrectionsRequest::default(), usize::MAX).await?;
+                let all =
+                    shown::fetch_rows_warning_if_cut(globals, &client, ListCorrectionsRequest::default(), usize::MAX)
+                        .await?;
                 let columns = columns![it: WireCorrection;
-                    correction: it.correction_id, state: cell::code("state", it.state_word()), mistake: mistake(lang, it),
-                    proposed_by: it.proposed.as_ref().map(step), in_force_from: cell::time(it.in_force_unix_ms),
+                    correction: it.correction_id, state: cell::code("state", it.state_word()), mistake: describe_mistake(lang, it),
+                    proposed_by: it.proposed.as_ref().map(step_cell), in_force_from: in_force_time_cell(it),
                 ];
-                return shown::rows(globals, &all, &columns, correction_json);
+                return shown::print_rows_with_custom_json(globals, &all, &columns, correction_json);
             }
         };
         let it = correction.unwrap_or_default();
-        globals.output().show(&correction_json(&it), |page| page.fields(correction_fields(lang, &it)))
+        globals
+            .output()
+            .print_json_or_text(&correction_json(&it), |page| page.write_fields(correction_fields(lang, &it)))
     }
 }
 
 fn correction_fields(lang: Lang, it: &WireCorrection) -> Fields {
     fields![it;
-        correction: it.correction_id, state: cell::code("state", it.state_word()), mistake: mistake(lang, it),
-        reason, proposed_by: it.proposed.as_ref().map(step), approved_by: it.approved.as_ref().map(step),
-        withdrawn_by: it.withdrawn.as_ref().map(step), in_force_from: cell::time(it.in_force_unix_ms),
+        correction: it.correction_id, state: cell::code("state", it.state_word()), mistake: describe_mistake(lang, it),
+        reason, proposed_by: it.proposed.as_ref().map(step_cell), approved_by: it.approved.as_ref().map(step_cell),
+        withdrawn_by: it.withdrawn.as_ref().map(step_cell), in_force_from: in_force_time_cell(it),
     ]
 }
 
-fn step(step: &Step) -> Cell {
-    cell::step(&step.principal_id, &step.role, step.taken_at_unix_ms, step.record_seq)
+/// A withdrawn correction keeps the time that its approval had set, but never comes into force.
+fn in_force_time_cell(it: &WireCorrection) -> Cell {
+    if it.withdrawn.is_some() { Cell::Empty } else { cell::time(it.in_force_unix_ms) }
+}
+
+fn step_cell(step: &Step) -> Cell {
+    cell::signed_step(&step.principal_id, &step.role, step.taken_at_unix_ms, step.record_seq)
 }
 
 /// JSON has the mistake in words too.
 fn correction_json(correction: &WireCorrection) -> Value {
-    cells::json_with(correction, "mistake", mistake(Lang::En, correction).map(|mistake| mistake.english()))
+    cells::json_with_extra_key(
+        correction,
+        "mistake",
+        describe_mistake(Lang::En, correction).map(|mistake| mistake.render_english()),
+    )
 }
 
-fn mistake(lang: Lang, correction: &WireCorrection) -> Option<Message> {
+fn describe_mistake(lang: Lang, correction: &WireCorrection) -> Option<Message> {
     Some(mistake_message(lang, correction.mistake.as_ref()?.kind.as_ref()?))
 }
 
 /// A length of time, in whole seconds.
-fn seconds(ms: i64) -> Cell {
+fn whole_seconds_cell(ms: i64) -> Cell {
     Cell::Span(ms - ms % 1000)
 }
 
@@ -200,8 +213,8 @@ fn mistake_message(lang: Lang, mistake: &Kind) -> Message {
                 msg!("mistaken-archive-term", record, case, date, months = archive.term_months)
             }
         }
-        Kind::Outages(wrong) => Joint::Comma.of(wrong.outages.iter().map(|right| {
-            let length = seconds(right.right_ms).render(lang);
+        Kind::Outages(wrong) => Joint::Comma.join(wrong.outages.iter().map(|right| {
+            let length = whole_seconds_cell(right.right_ms).render(lang);
             match right.record_seq {
                 Some(record) => msg!("mistaken-outage", record, length),
                 None => msg!("mistaken-outage-unrecorded", length),
@@ -210,38 +223,38 @@ fn mistake_message(lang: Lang, mistake: &Kind) -> Message {
     }
 }
 
-fn wire_outages(outages: &[(u64, i64)], unrecorded: Option<i64>) -> Outages {
+fn outages_to_wire(outages: &[(u64, i64)], unrecorded: Option<i64>) -> Outages {
     let recorded =
         outages.iter().map(|(record, right_ms)| RightOutage { record_seq: Some(*record), right_ms: *right_ms });
     let unrecorded = unrecorded.map(|right_ms| RightOutage { record_seq: None, right_ms });
     Outages { outages: recorded.chain(unrecorded).collect() }
 }
 
-fn show_plan(globals: &Globals, planned: &PlanOutagesResponse) -> Result<(), Failure> {
+fn show_outage_plan(globals: &Globals, planned: &PlanOutagesResponse) -> Result<(), Failure> {
     let left_ms = |explained_ms: i64| planned.apart_ms.saturating_sub(explained_ms);
     let (before_ms, after_ms) = (planned.explained_before_ms, planned.explained_after_ms);
     let state = |explained_ms: i64| keys![explained_ms, unexplained_ms: left_ms(explained_ms)];
     let json = keys![
         behind_ms: planned.apart_ms, before: state(before_ms), after: state(after_ms), fits: planned.reason.is_empty(),
-        reason: shown::some(&planned.reason), rule: shown::some(&planned.rule), message: shown::some(&planned.message),
-        remedy: shown::some(&planned.remedy),
+        reason: shown::none_if_empty(&planned.reason), rule: shown::none_if_empty(&planned.rule), message: shown::none_if_empty(&planned.message),
+        remedy: shown::none_if_empty(&planned.remedy),
     ]
-    .json();
+    .to_json();
     let output = globals.output();
-    output.show(&json, |page| {
-        page.fields(fields![clock_behind_wall: seconds(planned.apart_ms)]);
+    output.print_json_or_text(&json, |page| {
+        page.write_fields(fields![clock_behind_wall: whole_seconds_cell(planned.apart_ms)]);
         let rows = [(msg!("label-before-correction"), before_ms), (msg!("label-after-correction"), after_ms)];
         let columns = columns![it: (Message, i64);
-            correction: it.0, explained_by_outages: seconds(it.1), unexplained: seconds(left_ms(it.1)),
+            correction: it.0, explained_by_outages: whole_seconds_cell(it.1), unexplained: whole_seconds_cell(left_ms(it.1)),
         ];
-        page.sublist(&rows, &columns);
-        page.line("");
+        page.write_table_if_any(&rows, &columns);
+        page.write_line("");
         if planned.reason.is_empty() {
-            page.print(msg!("outage-correction-possible"));
+            page.write_message(msg!("outage-correction-possible"));
         } else {
-            let message = typed::read(&planned.message, planned.message_typed.as_ref());
-            let remedy = typed::read(&planned.remedy, planned.remedy_typed.as_ref());
-            page.line(shown::refused(output.lang, [&planned.reason, &planned.rule], message, remedy));
+            let message = typed::message_from_wire(&planned.message, planned.message_typed.as_ref());
+            let remedy = typed::message_from_wire(&planned.remedy, planned.remedy_typed.as_ref());
+            page.write_line(shown::render_refusal_line(output.lang, [&planned.reason, &planned.rule], message, remedy));
         }
     })
 }

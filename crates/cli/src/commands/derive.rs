@@ -13,9 +13,10 @@ use clap::{Args, Subcommand};
 use strongroom_client::{Client, Failure, IngestOptions, IngestProgress};
 use strongroom_engine::receipt::CustodyRecordParser;
 use strongroom_film::ffmpeg::{
-    DerivationKind, DerivedFile, Film, Mask, MovingBox, Offset, Stretch, TrackChoice, digest_of,
+    DerivationKind, DerivedFile, Film, Mask, MovingBox, Offset, Stretch, TrackChoice, hash_file,
 };
-use strongroom_i18n::{cell, columns, keys};
+use strongroom_film::transcript::Transcript;
+use strongroom_i18n::{cell, columns, keys, text_file};
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_proto::request::ShowRequestRequest;
@@ -114,7 +115,7 @@ struct Derived {
 
 impl Derive {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let client = globals.client(UsualRole::Archivist)?;
+        let client = globals.connect_client(UsualRole::Archivist)?;
         let mask;
         let mut choice = TrackChoice::default();
         let (source, works) = match self {
@@ -133,50 +134,58 @@ impl Derive {
             }
             Self::Transcript { source, start, end, sound } => {
                 choice.sound = sound;
-                let original = source.original(globals.output(), &client).await?;
-                fs::create_dir_all(&source.to).map_err(Failure::file("create", &source.to))?;
+                let original = source.find_item_by_digest(globals.output(), &client).await?;
+                fs::create_dir_all(&source.to).map_err(Failure::file_error_mapper("create", &source.to))?;
                 let draft = Box::pin(async {
-                    let speech =
-                        Film::open(&source.file, &original, choice).await?.speech(start, end, &source.to).await?;
+                    let speech = Film::open(&source.file, &original, choice)
+                        .await?
+                        .extract_speech(start, end, &source.to)
+                        .await?;
                     speech.recognise(&globals.output()).await
                 });
-                let made = signals::unless_ended(draft).await?.made(&original.file_name, &source.to)?;
-                return show(globals, &[source.grant.bring_in(globals, &client, &original, made).await?]);
+                let made =
+                    signals::run_until_interrupted(draft).await?.write_to_folder(&original.file_name, &source.to)?;
+                return print_derived_items(
+                    globals,
+                    &[source.grant.ingest_derived_file(globals, &client, &original, made).await?],
+                );
             }
             Self::Import { file, from, method, tool, grant } => {
                 let (original, made) = (
-                    item(&client, from.into()).await?,
+                    fetch_item(&client, from.into()).await?,
                     DerivedFile { file, method, tool, part: None, notes: Vec::new() },
                 );
-                return show(globals, &[grant.bring_in(globals, &client, &original, made).await?]);
+                let sealed = grant.ingest_derived_file(globals, &client, &original, made).await?;
+                warn_of_transcript_overrun(globals.output(), &sealed, &original);
+                return print_derived_items(globals, &[sealed]);
             }
         };
-        let original = source.original(globals.output(), &client).await?;
+        let original = source.find_item_by_digest(globals.output(), &client).await?;
         let all = Box::pin(async {
             let (film, mut items) = (Film::open(&source.file, &original, choice).await?, Vec::new());
-            works.iter().try_for_each(|work| film.check(*work))?;
-            fs::create_dir_all(&source.to).map_err(Failure::file("create", &source.to))?;
+            works.iter().try_for_each(|work| film.check_requested_positions(*work))?;
+            fs::create_dir_all(&source.to).map_err(Failure::file_error_mapper("create", &source.to))?;
             for work in works {
-                let made = film.make(&globals.output(), work, &source.to).await?;
-                items.push(source.grant.bring_in(globals, &client, &original, made).await?);
+                let made = film.make_derived(&globals.output(), work, &source.to).await?;
+                items.push(source.grant.ingest_derived_file(globals, &client, &original, made).await?);
             }
             Ok(items)
         });
-        show(globals, &signals::unless_ended(all).await?)
+        print_derived_items(globals, &signals::run_until_interrupted(all).await?)
     }
 }
 
 impl CopiedOut {
     /// The item of the request that the file is, bit for bit.
-    async fn original(&self, output: Output, client: &Client) -> Result<Item, Failure> {
+    async fn find_item_by_digest(&self, output: Output, client: &Client) -> Result<Item, Failure> {
         let request = client
             .ask(ShowRequestRequest { request_id: self.grant.request.to_string() })
             .await?
             .request
             .unwrap_or_default();
-        let digest = digest_of(&output, &self.file)?;
+        let digest = hash_file(&output, &self.file)?;
         for id in request.item_ids {
-            match item(client, id).await {
+            match fetch_item(client, id).await {
                 Ok(item) if digest == item.blake3[..] => return Ok(item),
                 Err(failure) if failure.reason() != Some(Reason::Disposed) => return Err(failure),
                 Ok(_) | Err(_) => {}
@@ -187,25 +196,28 @@ impl CopiedOut {
             path = self.file.display(),
             request = self.grant.request
         ))
-        .hint(msg!("hint-name-copied-out-file")))
+        .or_hint(msg!("hint-name-copied-out-file")))
     }
 }
 
 impl Grant {
-    async fn bring_in(
+    async fn ingest_derived_file(
         &self,
         globals: &Globals,
         client: &Client,
         original: &Item,
         made: DerivedFile,
     ) -> Result<Derived, Failure> {
-        let (about, DerivedFile { file, method, part, .. }) = (made.about(original, self.request)?, made);
+        let (about, DerivedFile { file, method, part, .. }) = (made.description_to_seal(original, self.request)?, made);
 
-        let verify = receipts::verifier(CustodyRecordParser, receipts::policy_of(&globals.context()?)?);
+        let verify = receipts::build_receipt_verifier(
+            CustodyRecordParser,
+            receipts::read_context_policy(&globals.load_context()?)?,
+        );
         // Somebody sits in front of it, unlike a station.
         let patience = std::time::Duration::from_secs(120);
-        let options = IngestOptions { patience, ..IngestOptions::new(Arc::new(self.state.station()?)) };
-        let bar = globals.output().bar(&about.file_name, 0);
+        let options = IngestOptions { patience, ..IngestOptions::new(Arc::new(self.state.upload_state_folder()?)) };
+        let bar = globals.output().new_bytes_progress_bar(&about.file_name, 0);
         let progress = |progress: IngestProgress| {
             if let IngestProgress::Committed { arrived_bytes, total_bytes, .. } = progress {
                 bar.set_length(total_bytes);
@@ -216,9 +228,9 @@ impl Grant {
         bar.finish_and_clear();
         let done = done?;
         // The same work gives the same bytes, and those are the same item.
-        if let record @ 1.. = item(client, done.item.into()).await?.withdrawn_record_seq {
+        if let record @ 1.. = fetch_item(client, done.item.into()).await?.withdrawn_record_seq {
             let message = msg!("derivation-was-withdrawn", record);
-            return Err(Failure::failed(message).hint(msg!("hint-change-derived-item")));
+            return Err(Failure::failed(message).or_hint(msg!("hint-change-derived-item")));
         }
         Ok(Derived {
             item: done.item,
@@ -231,21 +243,33 @@ impl Grant {
     }
 }
 
-async fn item(client: &Client, item_id: Bytes) -> Result<Item, Failure> {
+/// A PDF has no lines to compare.
+fn warn_of_transcript_overrun(output: Output, sealed: &Derived, original: &Item) {
+    if sealed.method == Method::Transcript.name()
+        && let Ok(text) = text_file::read(&sealed.file)
+        && let Ok(transcript) = Transcript::parse_any_format(&text)
+        && let Some(warning) =
+            transcript.beyond_end_warning(original.recorded_end_unix_ms - original.recorded_start_unix_ms)
+    {
+        output.warn(warning);
+    }
+}
+
+async fn fetch_item(client: &Client, item_id: Bytes) -> Result<Item, Failure> {
     Ok(client.ask(ShowItemRequest { item_id }).await?.item.unwrap_or_default())
 }
 
-fn show(globals: &Globals, items: &[Derived]) -> Result<(), Failure> {
+fn print_derived_items(globals: &Globals, items: &[Derived]) -> Result<(), Failure> {
     let start = |it: &Derived| it.part.map(|(start, _)| start.to_string());
     let end = |it: &Derived| it.part.map(|(_, end)| end.to_string());
     let columns = columns![it: Derived;
         item, method: cell::code("method", &it.method), start: start(it), end: end(it), size: cell::size(it.size_bytes),
         file,
     ];
-    shown::rows(globals, items, &columns, |it| {
+    shown::print_rows_with_custom_json(globals, items, &columns, |it| {
         keys![it;
             item, derived_from: it.original, method, start: start(it), end: end(it), size_bytes, file,
         ]
-        .json()
+        .to_json()
     })
 }

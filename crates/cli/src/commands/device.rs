@@ -14,7 +14,7 @@ use strongroom_proto::device::{
     RestoreDeviceRequest, ReturnDeviceRequest, SendToRepairRequest, ShowDeviceRequest,
 };
 use strongroom_proto::{admin, device, request};
-use strongroom_terminal::clock::at;
+use strongroom_terminal::clock::unix_ms_or_now;
 use strongroom_terminal::session::{Globals, UsualRole};
 use strongroom_terminal::shown;
 use strongroom_types::{DeviceId, Message, PrincipalId, UnitId, UnixMillis, msg};
@@ -141,7 +141,7 @@ pub(crate) enum Device {
         to: UnitId,
         #[arg(long, value_name = "TEXT")]
         reason: String,
-        #[arg(long, value_parser = strongroom_terminal::parse::moment, value_name = "TIME")]
+        #[arg(long, value_parser = strongroom_terminal::parse::parse_instant_with_time, value_name = "TIME")]
         since: Option<UnixMillis>,
     },
     Correct {
@@ -179,7 +179,7 @@ pub(crate) struct Along {
 }
 
 impl Device {
-    const fn usual(&self) -> UsualRole {
+    const fn usual_role(&self) -> UsualRole {
         match self {
             Self::HandOver { .. } | Self::Return { .. } => UsualRole::Recorder,
             Self::ConfirmFault { .. } => UsualRole::UnitHead,
@@ -206,16 +206,18 @@ impl Device {
     }
 
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let client = globals.client(self.usual())?;
+        let client = globals.connect_client(self.usual_role())?;
         let (device, record_seq) = match self {
-            Self::Import(import) => return import.run(globals, &client, Register::Devices).await,
+            Self::Import(import) => {
+                return import.import_spreadsheet_into_register(globals, &client, Register::Devices).await;
+            }
             Self::List => {
                 let devices = client.ask(admin::ListDevicesRequest {}).await?.devices;
                 let columns = columns![it: admin::Device;
                     device: it.device_id, unit: it.unit_id, kind: cell::code("device_kind", &it.device_type),
                     brand_and_model: it.brand_model, asset_number: it.asset_no,
                 ];
-                return globals.output().rows(&devices, &columns);
+                return globals.output().print_rows(&devices, &columns);
             }
             Self::Equipment { unit } => {
                 let request = request!(ListProvisionsRequest { unit_id: unit });
@@ -223,7 +225,7 @@ impl Device {
                     unit: it.unit_id, kind: cell::codes("device_kind", &it.device_types), devices, officers, one_for,
                     at_least, article,
                 ];
-                return globals.output().rows(&client.ask(request).await?.provisions, &columns);
+                return globals.output().print_rows(&client.ask(request).await?.provisions, &columns);
             }
             Self::Show { device } => {
                 let shown = client.ask(ShowDeviceRequest { device_id: device.to_string() }).await?.device;
@@ -234,10 +236,10 @@ impl Device {
                 let columns = columns![it: device::DeviceEntry;
                     entry: it.number, when: cell::time(it.at_unix_ms), actor: it.by, what: cell::code("what", &it.kind),
                     place: cell::code("device_place", &it.place), holder,
-                    facts: facts::details(&it.details, &Default::default()),
+                    facts: facts::details_cell(&it.details, &Default::default()),
                     findings: cell::codes("findings", &it.findings),
                 ];
-                return shown::pages(globals, &client, request, limit, &columns).await;
+                return shown::fetch_and_print_rows(globals, &client, request, limit, &columns).await;
             }
             Self::NotCollected { unit } => {
                 let request = request!(ListDeviceStatesRequest { unit_id: unit, uncollected: true });
@@ -245,19 +247,27 @@ impl Device {
                     device: it.device_id, unit: it.unit_id, holder, since: cell::time(it.since_unix_ms),
                     collected: cell::time(it.collected_unix_ms), not_ingested: it.un_ingested,
                 ];
-                return shown::pages(globals, &client, request, usize::MAX, &columns).await;
+                return shown::fetch_and_print_rows(globals, &client, request, usize::MAX, &columns).await;
             }
             Self::Clearance { person, check: true } => {
                 let ties = client.ask(ListTiesRequest { principal_id: person.to_string() }).await?;
                 let columns = columns![it: device::Tie; device: it.device_id, state: cell::code("state", &it.kind)];
-                return globals.output().show(&cells::json_with(&ties, "person", person.as_str()), |page| {
-                    page.fields(fields![person, cleared: cell::time(ties.cleared_unix_ms)]);
-                    page.sublist(&ties.ties, &columns);
-                });
+                return globals.output().print_json_or_text(
+                    &cells::json_with_extra_key(&ties, "person", person.as_str()),
+                    |page| {
+                        page.write_fields(fields![person, cleared: cell::time(ties.cleared_unix_ms)]);
+                        page.write_table_if_any(&ties.ties, &columns);
+                    },
+                );
             }
             Self::Clearance { person, check: false } => {
                 let request = request!(ClearPersonRequest { principal_id: &person });
-                return shown::done(globals, "cleared", person, client.ask(request).await?.record_seq);
+                return shown::print_change_and_record(
+                    globals,
+                    "cleared",
+                    person,
+                    client.ask(request).await?.record_seq,
+                );
             }
             Self::Add { device, unit, kind, model, asset, accessories, custodian } => {
                 let added = request!(admin::Device {
@@ -294,13 +304,20 @@ impl Device {
                 (device, client.ask(request).await?.record_seq)
             }
             Self::ReportLoss { device, noticed, circumstances } => {
-                let request =
-                    request!(ReportLossRequest { device_id: &device, noticed_unix_ms: at(noticed), circumstances });
+                let request = request!(ReportLossRequest {
+                    device_id: &device,
+                    noticed_unix_ms: unix_ms_or_now(noticed),
+                    circumstances
+                });
                 (device, client.ask(request).await?.record_seq)
             }
             Self::ReportFault { device, found, fault, reported_to } => {
-                let request =
-                    request!(ReportFaultRequest { device_id: &device, found_unix_ms: at(found), fault, reported_to });
+                let request = request!(ReportFaultRequest {
+                    device_id: &device,
+                    found_unix_ms: unix_ms_or_now(found),
+                    fault,
+                    reported_to
+                });
                 (device, client.ask(request).await?.record_seq)
             }
             Self::ConfirmFault { device } => {
@@ -343,22 +360,22 @@ impl Device {
                 (device, client.ask(request).await?.record_seq)
             }
         };
-        shown::done(globals, "device", device, record_seq)
+        shown::print_change_and_record(globals, "device", device, record_seq)
     }
 }
 
 fn show(globals: &Globals, it: &device::DeviceState) -> Result<(), Failure> {
     let output = globals.output();
     let offer = (!it.offer_way.is_empty()).then(|| {
-        let to = shown::some(&it.offer_to).map_or_else(|| msg!("device-offer-to-store"), Message::text);
+        let to = shown::none_if_empty(&it.offer_to).map_or_else(|| msg!("device-offer-to-store"), Message::text);
         msg!("device-offer", way = cell::code("way", &it.offer_way).render(output.lang), from = it.offer_by, to)
     });
     let fields = fields![it;
         device: it.device_id, unit: it.unit_id, kind: cell::code("device_kind", &it.device_type),
         brand_and_model: it.brand_model, asset_number: it.asset_no, accessories, numbers, custodian,
         place: cell::code("device_place", &it.place), holder, since: cell::time(it.since_unix_ms), on_its_way: offer,
-        fault: it.fault_open, confirmed_fault: it.fault_confirmed, clock_offset: cell::span(it.clock_offset_ms),
+        fault: it.fault_open, confirmed_fault: it.fault_confirmed, clock_offset: cell::duration(it.clock_offset_ms),
         not_ingested: it.un_ingested, owing, collected: cell::time(it.collected_unix_ms),
     ];
-    output.answer(it, fields)
+    output.print_answer(it, fields)
 }

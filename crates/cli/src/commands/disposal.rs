@@ -20,11 +20,12 @@ use strongroom_proto::disposal::{
     SignDisposalRequest, Staying, Step, Verdict, WithdrawDisposalRequest,
 };
 use strongroom_proto::loss::{ResumeDisposalRequest, ShowFreezeRequest};
-use strongroom_proto::request;
+use strongroom_proto::{request, typed};
 use strongroom_terminal::output::Format;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, UsualRole};
-use strongroom_terminal::shown::{self, tell_of_more};
+use strongroom_terminal::shown::{self, warn_if_list_cut};
+use strongroom_types::states::{DisposalFate, ErasureState};
 use strongroom_types::{
     BatchId, DiskId, ItemId, Joint, MediumFate, Message, NodeId, PrincipalId, UnitId, UnixMillis, id::IdError, limits,
     msg,
@@ -33,6 +34,7 @@ use strongroom_types::{
 use crate::cells;
 use crate::effect;
 use crate::items;
+use crate::names::ItemNames;
 use crate::staying;
 
 #[derive(Debug, Subcommand)]
@@ -91,7 +93,7 @@ pub(crate) enum Disposal {
 
 #[derive(Debug, Args)]
 pub(crate) struct Propose {
-    #[arg(long = "item", required_unless_present_any = ["items_from", "dry_run", "due"], value_parser = item_with_basis,
+    #[arg(long = "item", required_unless_present_any = ["items_from", "dry_run", "due"], value_parser = parse_item_with_basis,
         value_name = "ITEM[=BASIS]")]
     items: Vec<(ItemId, String)>,
     #[arg(long, value_name = "FILE")]
@@ -100,7 +102,7 @@ pub(crate) struct Propose {
     due: bool,
     #[arg(long, requires = "due", value_name = "UNIT")]
     unit: Option<UnitId>,
-    #[arg(long, requires = "due", value_parser = parse::month, value_name = "MONTH")]
+    #[arg(long, requires = "due", value_parser = parse::parse_month_range, value_name = "MONTH")]
     month: Option<(UnixMillis, UnixMillis)>,
     #[arg(long, value_name = "SERIES")]
     add_to: Option<BatchId>,
@@ -114,30 +116,30 @@ pub(crate) struct Propose {
 
 impl Propose {
     /// The items that are named, each once, with their bases.
-    fn named(&mut self) -> Result<Vec<(ItemId, String)>, Failure> {
+    fn read_named_items(&mut self) -> Result<Vec<(ItemId, String)>, Failure> {
         let mut items = std::mem::take(&mut self.items);
         if let Some(path) = &self.items_from {
-            let lines = items::lines(path)?;
+            let lines = items::read_numbered_lines(path)?;
             let item = |(number, line): (usize, String)| {
-                item_with_basis(&line).map_err(|error| {
+                parse_item_with_basis(&line).map_err(|error| {
                     Failure::usage(msg!("item-list-line-invalid", path = path.display(), line = number, error))
                 })
             };
             items.extend(lines.into_iter().map(item).collect::<Result<Vec<_>, _>>()?);
         }
-        parse::once(items.iter().map(|(item, basis)| (item.to_string(), basis.clone())))?;
+        parse::collect_unique_pairs(items.iter().map(|(item, basis)| (item.to_string(), basis.clone())))?;
         let mut seen = HashSet::new();
         items.retain(|(item, _)| seen.insert(*item));
         Ok(items)
     }
 
     /// The selected items that are due, with what the rules say to each.
-    async fn due(&self, globals: &Globals, client: &Client) -> Result<Vec<PlannedItem>, Failure> {
+    async fn fetch_due_items(&self, globals: &Globals, client: &Client) -> Result<Vec<PlannedItem>, Failure> {
         let (from_unix_ms, to_unix_ms) = self.month.unzip();
         let due = request!(DueItems { unit_id: self.unit.clone(), from_unix_ms, to_unix_ms });
-        let bar = globals.output().counter("items", 0);
+        let bar = globals.output().new_count_progress_bar("items", 0);
         let planned = client
-            .plan_due(due, |count| {
+            .fetch_due_items(due, |count| {
                 bar.set_length(count as u64);
                 bar.set_position(count as u64);
             })
@@ -149,33 +151,38 @@ impl Propose {
     async fn propose(mut self, globals: &Globals, client: &Client) -> Result<disposal::Disposal, Failure> {
         let output = globals.output();
         let items = if self.due {
-            let planned = self.due(globals, client).await?;
-            let items = strongroom_client::disposable(&planned)?;
-            output.warn(due_found(&planned));
+            let planned = self.fetch_due_items(globals, client).await?;
+            let items = strongroom_client::disposable_items(&planned)?;
+            output.warn(describe_due_count(&planned));
             items
         } else {
-            self.named()?.into_iter().map(|(item, basis)| ProposedItem { item_id: item.into(), basis }).collect()
+            self.read_named_items()?
+                .into_iter()
+                .map(|(item, basis)| ProposedItem { item_id: item.into(), basis })
+                .collect()
         };
-        let bar = output.counter("proposed", items.len() as u64);
+        let bar = output.new_count_progress_bar("proposed", items.len() as u64);
         let request = request!(ProposeDisposalRequest { items, basis: self.basis, series_id: self.add_to });
         let proposed = client.propose_disposal(request, |count| bar.set_position(count as u64)).await;
         bar.finish_and_clear();
         let proposed = proposed?;
-        warn_of_staying(globals, client, &proposed.disposal_id).await;
+        warn_of_items_left_behind(globals, client, &proposed.disposal_id).await;
         Ok(proposed)
     }
 
     /// Shows the rules' verdict on each named item, or else on everything that is due.
-    async fn plan(mut self, globals: &Globals, client: &Client) -> Result<(), Failure> {
-        let mut items: Vec<Bytes> = self.named()?.into_iter().map(|(item, _)| item.into()).collect();
+    async fn preview_disposal_verdicts(mut self, globals: &Globals, client: &Client) -> Result<(), Failure> {
+        let mut items: Vec<Bytes> = self.read_named_items()?.into_iter().map(|(item, _)| item.into()).collect();
         let mut due = Vec::new();
         if self.due {
-            due = self.due(globals, client).await?;
-            globals.output().warn(due_found(&due));
-            tell_of_more(globals, due.len() > self.limit);
+            due = self.fetch_due_items(globals, client).await?;
+            globals.output().warn(describe_due_count(&due));
+            warn_if_list_cut(globals, due.len() > self.limit);
             items = due.iter().take(self.limit).map(|it| it.item_id.clone()).collect();
         } else if items.is_empty() {
-            let due = shown::fetch(globals, client, request!(ListItemsRequest { due: true }), self.limit).await?;
+            let due =
+                shown::fetch_rows_warning_if_cut(globals, client, request!(ListItemsRequest { due: true }), self.limit)
+                    .await?;
             items = due.into_iter().map(|item| item.item_id).collect();
         }
         let (mut planned, mut staying) = (Vec::new(), Staying::default());
@@ -191,7 +198,8 @@ impl Propose {
         let mut seen: HashSet<_> =
             planned.iter().chain(&due).filter(|it| is_eligible(it)).map(|it| it.item_id.to_vec()).collect();
         staying.items.retain(|it| seen.insert(it.item_id.to_vec()));
-        show_plan(globals, &planned, &staying)
+        let names = ItemNames::fetch(globals, client, planned.iter().map(|it| &it.item_id)).await;
+        show_plan(globals, &planned, &staying, &names)
     }
 }
 
@@ -211,7 +219,7 @@ pub(crate) struct CloseLost {
     reason: String,
 }
 
-fn item_with_basis(text: &str) -> Result<(ItemId, String), IdError> {
+fn parse_item_with_basis(text: &str) -> Result<(ItemId, String), IdError> {
     let (item, basis) = text.split_once('=').unwrap_or((text, ""));
     Ok((item.parse()?, basis.to_owned()))
 }
@@ -222,11 +230,13 @@ impl Disposal {
             Self::Execute { .. } | Self::Certificate { .. } => UsualRole::Archivist,
             _ => UsualRole::Legal,
         };
-        let client = globals.client(usual)?;
+        let client = globals.connect_client(usual)?;
         let batch = match self {
-            Self::Propose(propose) if propose.dry_run => return propose.plan(globals, &client).await,
+            Self::Propose(propose) if propose.dry_run => {
+                return propose.preview_disposal_verdicts(globals, &client).await;
+            }
             Self::Propose(propose) => Some(propose.propose(globals, &client).await?),
-            Self::Items { batch, to } => return series::write_items(globals, &client, batch, &to).await,
+            Self::Items { batch, to } => return series::write_item_list(globals, &client, batch, &to).await,
             Self::Approve { batch } => {
                 warn_before_approval(globals, &client, batch).await?;
                 client.approve_disposal(batch).await?.disposal
@@ -235,19 +245,24 @@ impl Disposal {
                 client.ask(request!(WithdrawDisposalRequest { disposal_id: batch, reason })).await?.disposal
             }
             Self::Execute { batch, supervisors } => {
-                warn_of_staying(globals, &client, &batch.to_string()).await;
-                client.decide(request!(ExecuteDisposalRequest { disposal_id: batch, supervisors })).await?.disposal
+                warn_of_items_left_behind(globals, &client, &batch.to_string()).await;
+                client
+                    .sign_and_ask(request!(ExecuteDisposalRequest { disposal_id: batch, supervisors }))
+                    .await?
+                    .disposal
             }
-            Self::Sign { batch } => client.decide(request!(SignDisposalRequest { disposal_id: batch })).await?.disposal,
+            Self::Sign { batch } => {
+                client.sign_and_ask(request!(SignDisposalRequest { disposal_id: batch })).await?.disposal
+            }
             Self::Show { batch } => return show(globals, &client, batch).await,
             Self::List { open, limit } => {
                 let request = request!(ListDisposalsRequest { open_only: open });
                 let columns = columns![it: disposal::Disposal;
                     batch: it.disposal_id, state: cell::code("state", it.state_word()),
                     proposed_by: it.proposal.as_ref().map(|step| &step.principal),
-                    items: it.item_count, units, basis,
+                    items: it.item_count, units, basis, cannot_go_on: cell::message_from_wire(&it.ended, &it.ended_typed),
                 ];
-                return shown::pages(globals, &client, request, limit, &columns).await;
+                return shown::fetch_and_print_rows(globals, &client, request, limit, &columns).await;
             }
             Self::Certificate { batch, to } => {
                 let batches = client.ask(ShowDisposalRequest { disposal_id: batch.to_string() }).await?.batches;
@@ -255,39 +270,59 @@ impl Disposal {
                     let folder = to.unwrap_or_else(|| format!("{batch}.certificates").into());
                     return series::write_certificates(globals, &client, (batch, &batches), &folder).await;
                 }
-                let certificate = client.disposal_certificate(&batch.to_string()).await?;
+                let certificate = client.fetch_disposal_certificate(&batch.to_string()).await?;
                 let path = to.unwrap_or_else(|| PathBuf::from(format!("{batch}.certificate")));
                 let what = ("batch", batch);
-                return shown::written(globals, what, "certificate", &path, &certificate, "strongroom verify");
+                return shown::write_new_file_and_report(
+                    globals,
+                    what,
+                    "certificate",
+                    &path,
+                    &certificate,
+                    "strongroom verify",
+                );
             }
-            Self::Resume { reason } => return resume(globals, &client, reason).await,
+            Self::Resume { reason } => return sign_resume_after_freeze(globals, &client, reason).await,
             Self::Replace { matter, person, successor, reason } => {
                 let request = request!(ReplacePersonRequest { matter_id: matter, person, successor, reason });
-                let answer = client.decide(request).await?;
+                let answer = client.sign_and_ask(request).await?;
                 let json = json!({ "record": answer.record_seq, "replaced": answer.replaced });
-                return globals.output().show(&json, |page| {
-                    page.fields(fields![record: Cell::Record(answer.record_seq)]);
-                    page.print(if answer.replaced { msg!("person-replaced") } else { msg!("replacement-signed") });
+                return globals.output().print_json_or_text(&json, |page| {
+                    page.write_fields(fields![record: Cell::Record(answer.record_seq)]);
+                    page.write_message(if answer.replaced {
+                        msg!("person-replaced")
+                    } else {
+                        msg!("replacement-signed")
+                    });
                 });
             }
             Self::CloseLost(lost) => {
-                let answer = client.decide(lost.request()?).await?;
+                let answer = client.sign_and_ask(lost.into_request()?).await?;
+                for replaced in
+                    typed::messages_from_wire(&answer.replaced_signatures, &answer.replaced_signatures_typed)
+                {
+                    globals.output().warn(replaced);
+                }
                 let json = json!({ "record": answer.record_seq, "decided": answer.decided });
-                return globals.output().show(&json, |page| {
-                    page.fields(fields![record: Cell::Record(answer.record_seq)]);
+                return globals.output().print_json_or_text(&json, |page| {
+                    page.write_fields(fields![record: Cell::Record(answer.record_seq)]);
                     if let Some(decided) = answer.decided {
-                        page.print(if decided { msg!("medium-closed") } else { msg!("medium-awaits-second-person") });
+                        page.write_message(if decided {
+                            msg!("medium-closed")
+                        } else {
+                            msg!("medium-awaits-second-person")
+                        });
                     }
                 });
             }
         };
         let batch = batch.unwrap_or_default();
-        globals.output().show(&json::of(&batch), |page| batch_page(page, &batch))
+        globals.output().print_json_or_text(&json::message_to_json(&batch), |page| print_batch(page, &batch))
     }
 }
 
 impl CloseLost {
-    fn request(self) -> Result<CloseLostRequest, Failure> {
+    fn into_request(self) -> Result<CloseLostRequest, Failure> {
         let lost = match (self.disk, self.replica, self.node) {
             (Some(disk), ..) => Lost::DiskId(disk.into()),
             (_, Some(node), _) => Lost::ReplicaNodeId(node.0),
@@ -304,18 +339,19 @@ impl CloseLost {
 }
 
 /// A failure is left to the step that this goes with: a proposal is made by then, and a refused attempt is recorded.
-async fn warn_of_staying(globals: &Globals, client: &Client, batch: &str) {
+async fn warn_of_items_left_behind(globals: &Globals, client: &Client, batch: &str) {
     if let Ok(shown) = client.ask(request!(ShowDisposalRequest { disposal_id: batch })).await {
-        staying::warn(globals.output(), shown.staying.as_ref());
+        staying::warn_of_staying_items(globals.output(), shown.staying.as_ref());
     }
 }
 
-/// Also names the listed items that are restricted or classified, or that something has come to keep since the proposal.
-/// A series lists them in its batches.
+/// Also names the listed items that are restricted or classified, that something has come to keep since the proposal, or
+/// that have an open rectification. A series lists them in its batches.
 async fn warn_before_approval(globals: &Globals, client: &Client, batch: BatchId) -> Result<(), Failure> {
     let Ok(shown) = client.ask(request!(ShowDisposalRequest { disposal_id: batch })).await else { return Ok(()) };
     let is_protected = |item: &DisposalItem| !item.restrictions.is_empty() || !item.classes.is_empty();
-    let is_notable = |item: &DisposalItem| item.kept.is_some() || is_protected(item);
+    let is_notable =
+        |item: &DisposalItem| item.kept.is_some() || item.rectify_by_unix_ms.is_some() || is_protected(item);
     let mut notable: Vec<_> = shown.items.into_iter().filter(is_notable).collect();
     for member in shown.batches {
         match client.ask(ShowDisposalRequest { disposal_id: member.disposal_id }).await {
@@ -330,33 +366,47 @@ async fn warn_before_approval(globals: &Globals, client: &Client, batch: BatchId
             item: it.item_id, restriction: cell::codes("restriction", &it.restrictions),
             class: cell::codes("class", &it.classes),
         ];
-        globals.output().warn_page(|page| {
-            page.print(msg!("disposal-has-protected-items", batch));
-            page.list(protected, &columns);
+        globals.output().print_page_to_stderr(|page| {
+            page.write_message(msg!("disposal-has-protected-items", batch));
+            page.write_table(protected, &columns);
         });
     }
     let kept: Vec<_> = notable.iter().filter(|item| item.kept.is_some()).collect();
     if !kept.is_empty() {
-        globals.output().warn_page(|page| {
-            page.print(msg!("disposal-has-kept-items", batch));
-            page.list(kept, &kept_columns());
+        globals.output().print_page_to_stderr(|page| {
+            page.write_message(msg!("disposal-has-kept-items", batch));
+            page.write_table(kept, &kept_item_columns());
         });
     }
-    staying::warn(globals.output(), shown.staying.as_ref());
+    let unrectified: Vec<_> = notable.iter().filter(|item| item.rectify_by_unix_ms.is_some()).collect();
+    if !unrectified.is_empty() {
+        globals.output().print_page_to_stderr(|page| {
+            page.write_message(msg!("disposal-has-unrectified-items", batch));
+            page.write_table(
+                unrectified,
+                &columns![it: DisposalItem; item: it.item_id, rectify_by: cell::period_end(it.rectify_by_unix_ms)],
+            );
+        });
+    }
+    staying::warn_of_staying_items(globals.output(), shown.staying.as_ref());
     Ok(())
 }
 
-fn kept_columns() -> Columns<'static, DisposalItem> {
-    columns![it: DisposalItem; item: it.item_id, must_stay: it.kept.as_ref().map(why)]
+fn kept_item_columns() -> Columns<'static, DisposalItem> {
+    columns![it: DisposalItem; item: it.item_id, must_stay: it.kept.as_ref().map(verdict_message_cell)]
 }
 
 async fn show(globals: &Globals, client: &Client, batch: BatchId) -> Result<(), Failure> {
     let shown = client.ask(request!(ShowDisposalRequest { disposal_id: batch })).await?;
     let items = columns![it: DisposalItem;
         item: it.item_id, unit: it.unit_id, fate: cell::code("fate", &it.fate), basis,
-        why: it.dropped.as_ref().map(why),
+        why: it.dropped.as_ref().map(verdict_message_cell),
         restriction: cell::codes("restriction", &it.restrictions), class: cell::codes("class", &it.classes),
+        rectify_by: cell::period_end(it.rectify_by_unix_ms),
     ];
+    let listed = shown.items.iter().filter(|it| it.fate() != Some(DisposalFate::Disposed));
+    let names = ItemNames::fetch(globals, client, listed.map(|it| &it.item_id)).await;
+    let items = names.append_name_column(items, |it| &it.item_id);
     let batches = columns![it: disposal::Disposal;
         batch: it.disposal_id, state: cell::code("state", it.state_word()), items: it.item_count,
         disposed: it.execution.as_ref().map(|done| done.disposed_count),
@@ -364,30 +414,32 @@ async fn show(globals: &Globals, client: &Client, batch: BatchId) -> Result<(), 
         withdrawn: it.withdrawn_reason,
     ];
     let parts = columns![it: DisposalPart;
-        node: cell::node(it.node_id), disk: cells::disk(&it.disk_id), state: cell::code("state", &it.state), shards,
-        record: cell::record(it.record_seq), fate: cell::code("medium_fate", &it.fate),
+        node: cell::node_from_wire(it.node_id), disk: cells::erasure_disk(&it.disk_id), state: cell::code("erasure_state", &it.state),
+        shards, record: cell::record_from_wire(it.record_seq), fate: cell::code("medium_fate", &it.fate),
     ];
-    globals.output().show(&json::of(&shown), |page| {
-        batch_page(page, &shown.disposal.clone().unwrap_or_default());
-        page.sublist(&shown.items, &items);
-        page.sublist(shown.items.iter().filter(|item| item.kept.is_some()), &kept_columns());
-        staying::print(page, shown.staying.as_ref());
-        page.sublist(&shown.batches, &batches);
-        page.sublist(&shown.parts, &parts);
-        let removed = shown.parts.iter().filter(|part| part.removed && part.state == "pending");
-        cells::removed_media(removed.map(|part| part.node_id)).into_iter().for_each(|advice| page.print(advice));
+    globals.output().print_json_or_text(&json::message_to_json(&shown), |page| {
+        print_batch(page, &shown.disposal.clone().unwrap_or_default());
+        page.write_table_if_any(&shown.items, &items);
+        page.write_table_if_any(shown.items.iter().filter(|item| item.kept.is_some()), &kept_item_columns());
+        staying::print_staying_items(page, shown.staying.as_ref());
+        page.write_table_if_any(&shown.batches, &batches);
+        page.write_table_if_any(&shown.parts, &parts);
+        let removed = shown.parts.iter().filter(|part| part.removed && part.state() == Some(ErasureState::Pending));
+        cells::removed_media_hint(removed.map(|part| part.node_id))
+            .into_iter()
+            .for_each(|advice| page.write_message(advice));
     })
 }
 
-fn batch_page(page: &mut Page, batch: &disposal::Disposal) {
-    let step = |step: &Step| cell::step(&step.principal, "", step.at_unix_ms, step.record_seq);
+fn print_batch(page: &mut Page, batch: &disposal::Disposal) {
+    let step = |step: &Step| cell::signed_step(&step.principal, "", step.at_unix_ms, step.record_seq);
     let proposed = fields![batch;
         batch: batch.disposal_id, state: cell::code("state", batch.state_word()), basis, items: batch.item_count,
         series: batch.series_id, units, proposed: batch.proposal.as_ref().map(step),
         not_before: cell::time(batch.not_before_unix_ms), approved: cell::list(&batch.approvals, step), withdrawn_by,
-        withdrawn: batch.withdrawn_reason,
+        withdrawn: batch.withdrawn_reason, cannot_go_on: cell::message_from_wire(&batch.ended, &batch.ended_typed),
     ];
-    page.fields(proposed.and(batch.execution.as_ref().map(|it| {
+    page.write_fields(proposed.followed_by(batch.execution.as_ref().map(|it| {
         fields![it;
             executed: it.step.as_ref().map(step), supervisors, disposed: it.disposed_count,
             dropped_out: it.dropped_count, disks_to_erase: it.disks_pending, replicas_with_keys: it.replicas_pending,
@@ -395,7 +447,7 @@ fn batch_page(page: &mut Page, batch: &disposal::Disposal) {
         ]
     })));
     if batch.batch_count != 0 {
-        page.fields(fields![batch; batches: batch.batch_count, batches_waiting, list_digest: batch.list_sha256]);
+        page.write_fields(fields![batch; batches: batch.batch_count, batches_waiting, list_digest: batch.list_sha256]);
     }
 }
 
@@ -403,7 +455,7 @@ fn is_eligible(it: &PlannedItem) -> bool {
     it.verdict.as_ref().is_none_or(|verdict| verdict.reason.is_empty())
 }
 
-fn due_found(planned: &[PlannedItem]) -> Message {
+fn describe_due_count(planned: &[PlannedItem]) -> Message {
     let count = planned.iter().filter(|it| is_eligible(it)).count();
     match planned.len() - count {
         0 => msg!("disposal-due-none-kept", count),
@@ -411,53 +463,55 @@ fn due_found(planned: &[PlannedItem]) -> Message {
     }
 }
 
-fn show_plan(globals: &Globals, planned: &[PlannedItem], staying: &Staying) -> Result<(), Failure> {
+fn show_plan(globals: &Globals, planned: &[PlannedItem], staying: &Staying, names: &ItemNames) -> Result<(), Failure> {
     let columns = columns![it: PlannedItem;
-        item: it.item_id, may_go: cells::flag("may_go", is_eligible(it)),
+        item: it.item_id, may_go: cells::yes_or_empty("may_go", is_eligible(it)),
         verdict: it.verdict.as_ref().map(|verdict| cell::code("verdict", &verdict.reason)),
-        rule: it.verdict.as_ref().map(|verdict| &verdict.rule), why: it.verdict.as_ref().map(why),
+        rule: it.verdict.as_ref().map(|verdict| &verdict.rule), why: it.verdict.as_ref().map(verdict_message_cell),
         restriction: cell::codes("restriction", &it.restrictions), class: cell::codes("class", &it.classes),
+        rectify_by: cell::period_end(it.rectify_by_unix_ms),
     ];
+    let columns = names.append_name_column(columns, |it| &it.item_id);
     let output = globals.output();
     if output.format == Format::Csv {
-        staying::warn(output, Some(staying));
-        return output.rows(planned, &columns);
+        staying::warn_of_staying_items(output, Some(staying));
+        return output.print_rows(planned, &columns);
     }
     let reasons: Vec<_> = planned.iter().flat_map(|it| it.reasons.iter().map(|one| (&it.item_id, one))).collect();
     let kept = columns![it: (&Bytes, &RetentionReason);
-        item: it.0, rule: it.1.rule, kept_until: cells::reason_end(it.1), open_question: it.1.waits,
-        must_stay: cell::sentence(&it.1.text_en, &it.1.text_en_typed),
+        item: it.0, rule: it.1.rule, kept_until: cells::retention_reason_end_cell(it.1), open_question: it.1.waits,
+        must_stay: cell::message_from_wire(&it.1.text_en, &it.1.text_en_typed),
     ];
     let json = |it: &PlannedItem| {
-        staying::json_beside(cells::json_with(it, "eligible", is_eligible(it)), &it.item_id, staying)
+        staying::add_staying_to_json(cells::json_with_extra_key(it, "eligible", is_eligible(it)), &it.item_id, staying)
     };
-    output.show(&planned.iter().map(json).collect(), |page| {
-        page.list(planned, &columns);
-        page.sublist(&reasons, &kept);
-        staying::print(page, Some(staying));
+    output.print_json_or_text(&planned.iter().map(json).collect(), |page| {
+        page.write_table(planned, &columns);
+        page.write_table_if_any(&reasons, &kept);
+        staying::print_staying_items(page, Some(staying));
     })
 }
 
-fn why(verdict: &Verdict) -> Cell {
-    cell::sentence(&verdict.message, &verdict.message_typed)
+fn verdict_message_cell(verdict: &Verdict) -> Cell {
+    cell::message_from_wire(&verdict.message, &verdict.message_typed)
 }
 
-async fn resume(globals: &Globals, client: &Client, reason: String) -> Result<(), Failure> {
+async fn sign_resume_after_freeze(globals: &Globals, client: &Client, reason: String) -> Result<(), Failure> {
     let freeze = client.ask(ShowFreezeRequest {}).await?;
     if !freeze.frozen {
         return Err(Failure::failed(msg!("disposal-is-not-frozen")));
     }
     if !freeze.awaited_node_ids.is_empty() {
-        let nodes = Joint::Comma.of(freeze.awaited_node_ids.iter().map(|node| NodeId(*node).to_string()));
+        let nodes = Joint::Comma.join(freeze.awaited_node_ids.iter().map(|node| NodeId(*node).to_string()));
         globals.output().warn(msg!("resume-gives-up-disks", nodes));
     }
     let request = request!(ResumeDisposalRequest { restore_record_seq: freeze.restore_record_seq, reason });
-    let record = effect::decide(globals, client, request).await?.record_seq;
+    let record = effect::preview_and_call_signed(globals, client, request).await?.record_seq;
     let frozen = client.ask(ShowFreezeRequest {}).await?.frozen;
     let json = serde_json::json!({ "record": record, "frozen": frozen });
-    globals.output().show(&json, |page| {
-        page.fields(fields![record: Cell::Record(record)]);
-        page.print(if frozen { msg!("disposal-resume-signed") } else { msg!("disposal-resumed") });
+    globals.output().print_json_or_text(&json, |page| {
+        page.write_fields(fields![record: Cell::Record(record)]);
+        page.write_message(if frozen { msg!("disposal-resume-signed") } else { msg!("disposal-resumed") });
     })
 }
 
@@ -469,8 +523,8 @@ mod tests {
     fn an_item_may_come_with_a_basis_of_its_own() {
         let id = "ab".repeat(16);
         let item: ItemId = id.parse().expect("an id");
-        assert_eq!(item_with_basis(&id), Ok((item, String::new())));
-        assert_eq!(item_with_basis(&format!("{id}=到期=二")), Ok((item, "到期=二".to_owned())));
-        assert!(item_with_basis("x").is_err());
+        assert_eq!(parse_item_with_basis(&id), Ok((item, String::new())));
+        assert_eq!(parse_item_with_basis(&format!("{id}=到期=二")), Ok((item, "到期=二".to_owned())));
+        assert!(parse_item_with_basis("x").is_err());
     }
 }

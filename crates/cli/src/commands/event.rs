@@ -29,7 +29,7 @@ pub(crate) enum Event {
 impl Event {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let usual = if matches!(self, Self::Syslog(_)) { UsualRole::Auditor } else { UsualRole::System };
-        let (client, output) = (globals.client(usual)?, globals.output());
+        let (client, output) = (globals.connect_client(usual)?, globals.output());
         let (mut after, limit) = match self {
             Self::Forward(forward) => return Box::pin(forward.run(output, &client)).await,
             Self::Syslog(syslog) => return Box::pin(syslog.run(output, &client)).await,
@@ -44,11 +44,10 @@ impl Event {
         }
         let columns = columns![it: Told;
             when: cell::time(it.at_unix_ms), event: cell::code("event", &it.kind), about: it.subject, cases: it.case_ids,
-            items: it.item_ids.len() as u64, record: cell::record(it.record_seq),
+            items: it.item_ids.len() as u64, record: cell::record_from_wire(it.record_seq),
         ];
-        let all =
-            json!({ "events": events.iter().map(json::of).collect::<Vec<_>>(), "cursor": after, "caught_up": is_all });
-        output.rows_as(&all, &events, &columns)?;
+        let all = json!({ "events": events.iter().map(json::message_to_json).collect::<Vec<_>>(), "cursor": after, "caught_up": is_all });
+        output.print_rows_with_json(&all, &events, &columns)?;
         output.warn(msg!("hint-feed-go-on", cursor = after));
         Ok(())
     }

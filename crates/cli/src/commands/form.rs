@@ -35,7 +35,7 @@ pub(crate) enum Form {
 struct Which {
     kind: String,
     subject: String,
-    #[arg(long, value_parser = parse::month)]
+    #[arg(long, value_parser = parse::parse_month_range)]
     month: Option<(UnixMillis, UnixMillis)>,
     #[arg(long)]
     unit: Option<UnitId>,
@@ -45,7 +45,7 @@ struct Which {
 pub(crate) struct Fill {
     #[command(flatten)]
     which: Which,
-    #[arg(long = "field", value_parser = parse::pair, value_name = "NAME=VALUE")]
+    #[arg(long = "field", value_parser = parse::parse_name_and_value, value_name = "NAME=VALUE")]
     fields: Vec<(String, String)>,
     #[arg(long)]
     draft: bool,
@@ -72,20 +72,20 @@ pub(crate) struct Attach {
 impl Form {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         match self {
-            Self::List => list(globals.output()),
+            Self::List => print_form_kinds(globals.output()),
             Self::Fill(fill) => Box::pin(fill.run(globals)).await,
             Self::Attach(attach) => Box::pin(attach.run(globals)).await,
             Self::Templates { to } => {
-                write(globals.output(), &to, &TEMPLATES.map(|(name, text)| (name.to_owned(), text.into())))
+                write_new_files(globals.output(), &to, &TEMPLATES.map(|(name, text)| (name.to_owned(), text.into())))
             }
         }
     }
 }
 
 impl Which {
-    fn parsed(self) -> Result<(Kind, FormSubject), Failure> {
+    fn parse_kind_and_subject(self) -> Result<(Kind, FormSubject), Failure> {
         let kind: Kind = self.kind.parse()?;
-        if self.month.is_some() && ![SubjectKind::Unit, SubjectKind::Device].contains(&kind.source()) {
+        if self.month.is_some() && ![SubjectKind::Unit, SubjectKind::Device].contains(&kind.subject_kind()) {
             return Err(Failure::usage(msg!("form-month-not-applicable")));
         }
         Ok((
@@ -97,29 +97,32 @@ impl Which {
 
 impl Fill {
     async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let ((kind, about), said) = (self.which.parsed()?, parse::once(self.fields)?);
+        let ((kind, about), said) = (self.which.parse_kind_and_subject()?, parse::collect_unique_pairs(self.fields)?);
         let printer = (!self.no_pdf).then(|| Printer::find(self.templates.as_deref())).transpose()?;
-        let facts = strongroom_forms::read(&globals.client(UsualRole::Legal)?, kind, &about).await?;
-        facts.check_said(kind, &said)?;
-        let draft = facts.form(kind, &said);
+        let facts =
+            strongroom_forms::fetch_form_facts(&globals.connect_client(UsualRole::Legal)?, kind, &about).await?;
+        facts.check_typed_fields(kind, &said)?;
+        let draft = facts.form_draft(kind, &said);
         let form = if self.draft { draft } else { draft.finalise()? };
         let files = match printer {
-            Some(printer) => printer.files(&form).await?,
-            None => vec![(form.file_name("csv"), form.csv()), (form.file_name("json"), form.json())],
+            Some(printer) => printer.render_files(&form).await?,
+            None => vec![(form.file_name("csv"), form.to_csv()), (form.file_name("json"), form.to_json())],
         };
-        write(globals.output(), &self.to, &files)
+        write_new_files(globals.output(), &self.to, &files)
     }
 }
 
 impl Attach {
     async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let ((kind, about), client) = (self.which.parsed()?, globals.client(UsualRole::Legal)?);
-        let facts = strongroom_forms::read(&client, kind, &about).await?;
-        let content = format!("{} {} 签字件", facts.form(kind, &FieldValues::new()).title(), about.subject);
-        let (unit, labels) = (convert::parsed("unit", &facts.unit)?, [("content".to_owned(), content.clone())].into());
-        let item = scans::paper(globals, &client, self.state.station()?, &self.scan, unit, labels).await?;
+        let ((kind, about), client) = (self.which.parse_kind_and_subject()?, globals.connect_client(UsualRole::Legal)?);
+        let facts = strongroom_forms::fetch_form_facts(&client, kind, &about).await?;
+        let content = format!("{} {} 签字件", facts.form_draft(kind, &FieldValues::new()).title(), about.subject);
+        let (unit, labels) =
+            (convert::parse_text("unit", &facts.unit)?, [("content".to_owned(), content.clone())].into());
+        let item =
+            scans::ingest_paper(globals, &client, self.state.upload_state_folder()?, &self.scan, unit, labels).await?;
         // Told first: the item is there, even if the case refuses it.
-        globals.output().fields(fields![item, content])?;
+        globals.output().print_fields(fields![item, content])?;
         if let Some(case) = self.case {
             client.ask(request!(BindCaseRequest { case_id: &case, item_ids: vec![item] })).await?;
         }
@@ -127,8 +130,8 @@ impl Attach {
     }
 }
 
-fn list(output: Output) -> Result<(), Failure> {
-    let source = |kind: Kind| match kind.source() {
+fn print_form_kinds(output: Output) -> Result<(), Failure> {
+    let source = |kind: Kind| match kind.subject_kind() {
         SubjectKind::Request => msg!("label-form-source-request"),
         SubjectKind::Case => msg!("label-form-source-case"),
         SubjectKind::Unit => msg!("label-form-source-unit"),
@@ -140,28 +143,32 @@ fn list(output: Output) -> Result<(), Failure> {
         SubjectKind::Hold => msg!("label-form-source-hold"),
     };
     let json =
-        |kind: &Kind| json!({ "kind": kind, "title": kind.title(), "about": kind.source(), "rule": kind.rule() });
+        |kind: &Kind| json!({ "kind": kind, "title": kind.title(), "about": kind.subject_kind(), "rule": kind.rule() });
     let columns = columns![it: Kind; code: it.name(), name: it.title(), about: source(*it), rule: it.rule()];
-    output.rows_as(&Kind::ALL.iter().map(json).collect(), Kind::ALL, &columns)
+    output.print_rows_with_json(&Kind::ALL.iter().map(json).collect(), Kind::ALL, &columns)
 }
 
 /// Replaces no file: the one that is there may have been signed, or changed by the agency.
-fn write(output: Output, folder: &Path, files: &[(String, Vec<u8>)]) -> Result<(), Failure> {
+fn write_new_files(output: Output, folder: &Path, files: &[(String, Vec<u8>)]) -> Result<(), Failure> {
     let files: Vec<_> = files.iter().map(|(name, bytes)| (folder.join(name), bytes)).collect();
     if let Some((path, _)) =
         files.iter().find(|(path, bytes)| path.exists() && !fs::read(path).is_ok_and(|old| old == **bytes))
     {
         let failure = Failure::failed(msg!("form-file-conflict", path = path.display()));
-        return Err(failure.hint(msg!("hint-move-conflicting-form")));
+        return Err(failure.or_hint(msg!("hint-move-conflicting-form")));
     }
-    fs::create_dir_all(folder).map_err(Failure::file("create", folder))?;
+    fs::create_dir_all(folder).map_err(Failure::file_error_mapper("create", folder))?;
     for (path, bytes) in files.iter().filter(|(path, _)| !path.exists()) {
         let written = tempfile::NamedTempFile::new_in(folder).and_then(|mut file| {
             file.write_all(bytes)?;
-            strongroom_files::file::put_new(file, path)
+            strongroom_files::file::persist_without_overwrite(file, path)
         });
-        written.map_err(Failure::file("write", path))?;
+        written.map_err(Failure::file_error_mapper("write", path))?;
     }
     let columns = columns![it: (PathBuf, &Vec<u8>); file: it.0];
-    output.rows_as(&files.iter().map(|file| columns.of(file).json()).collect(), &files, &columns)
+    output.print_rows_with_json(
+        &files.iter().map(|file| columns.fields_of_row(file).to_json()).collect(),
+        &files,
+        &columns,
+    )
 }

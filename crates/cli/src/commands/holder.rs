@@ -53,8 +53,11 @@ pub(crate) struct Copies {
 
 impl Holder {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let client =
-            globals.client(if matches!(self, Self::Close { .. }) { UsualRole::Legal } else { UsualRole::Custodian })?;
+        let client = globals.connect_client(if matches!(self, Self::Close { .. }) {
+            UsualRole::Legal
+        } else {
+            UsualRole::Custodian
+        })?;
         let (holder, record, next) = match self {
             Self::List => {
                 let columns = columns![it: WireHolder;
@@ -62,7 +65,14 @@ impl Holder {
                     to_erase, last_change: cell::time(it.reported_unix_ms), given_up: it.closed,
                     given_up_by: it.closed_by,
                 ];
-                return shown::pages(globals, &client, ListHoldersRequest::default(), usize::MAX, &columns).await;
+                return shown::fetch_and_print_rows(
+                    globals,
+                    &client,
+                    ListHoldersRequest::default(),
+                    usize::MAX,
+                    &columns,
+                )
+                .await;
             }
             Self::Copies { holder, ordered } => {
                 let request = request!(ListCopiesRequest { holder_id: holder, ordered_only: ordered });
@@ -72,34 +82,42 @@ impl Holder {
                     copy_standing: cell::code("copy_standing", &it.standing),
                     copy_order: cell::code("copy_order", it.order_word()), erasure_signed_by,
                 ];
-                return shown::pages(globals, &client, request, usize::MAX, &columns).await;
+                return shown::fetch_and_print_rows(globals, &client, request, usize::MAX, &columns).await;
             }
             Self::Release(Copies { holder, copies, reason }) => {
-                let request = request!(ReleaseCopiesRequest { holder_id: &holder, copies: sorted(copies), reason });
-                (holder, effect::decide(globals, &client, request).await?.record_seq, msg!("holder-follows-order"))
+                let request =
+                    request!(ReleaseCopiesRequest { holder_id: &holder, copies: sorted_unique(copies), reason });
+                (
+                    holder,
+                    effect::preview_and_call_signed(globals, &client, request).await?.record_seq,
+                    msg!("holder-follows-order"),
+                )
             }
             Self::Resend(Copies { holder, copies, reason }) => {
-                let request = request!(ResendCopiesRequest { holder_id: &holder, copies: sorted(copies), reason });
+                let request =
+                    request!(ResendCopiesRequest { holder_id: &holder, copies: sorted_unique(copies), reason });
                 (holder, client.ask(request).await?.record_seq, msg!("holder-follows-order"))
             }
             Self::Erase(Copies { holder, copies, reason }) => {
-                let request = request!(EraseCopiesRequest { holder_id: &holder, copies: sorted(copies), reason });
-                (holder, client.decide(request).await?.record_seq, msg!("holder-erases-after-both"))
+                let request =
+                    request!(EraseCopiesRequest { holder_id: &holder, copies: sorted_unique(copies), reason });
+                (holder, client.sign_and_ask(request).await?.record_seq, msg!("holder-erases-after-both"))
             }
             Self::Close { holder, reason } => {
-                let answer = client.decide(request!(CloseHolderRequest { holder_id: holder.clone(), reason })).await?;
+                let answer =
+                    client.sign_and_ask(request!(CloseHolderRequest { holder_id: holder.clone(), reason })).await?;
                 let next = if answer.closed { msg!("holder-closed") } else { msg!("holder-closing-signed") };
                 (holder, answer.record_seq, next)
             }
         };
-        globals.output().show(&json!({ "holder": holder, "record": record }), |page| {
-            page.fields(fields![holder_name: holder, record: Cell::Record(record)]);
-            page.print(next);
+        globals.output().print_json_or_text(&json!({ "holder": holder, "record": record }), |page| {
+            page.write_fields(fields![holder_name: holder, record: Cell::Record(record)]);
+            page.write_message(next);
         })
     }
 }
 
 /// In order, and each once.
-fn sorted(copies: Vec<ItemDigest>) -> Vec<ItemDigest> {
+fn sorted_unique(copies: Vec<ItemDigest>) -> Vec<ItemDigest> {
     BTreeSet::from_iter(copies).into_iter().collect()
 }

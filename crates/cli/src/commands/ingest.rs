@@ -22,7 +22,7 @@ use strongroom_client::{
 use strongroom_engine::receipt::CustodyRecordParser;
 use strongroom_files::file_name;
 use strongroom_i18n::text_file;
-use strongroom_i18n::units::short_size;
+use strongroom_i18n::units::format_short_size;
 use strongroom_media::{FileDescription, TypedValues};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::parse;
@@ -59,17 +59,17 @@ struct Run<'a> {
 impl Ingest {
     /// Does it. A file that fails does not keep the others from being tried.
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        parse::once(self.labels.clone())?;
+        parse::collect_unique_pairs(self.labels.clone())?;
         let output = globals.output();
-        let context = globals.context()?;
-        let policy = receipts::policy_of(&context)?;
+        let context = globals.load_context()?;
+        let policy = receipts::read_context_policy(&context)?;
         if policy.is_none() {
             output.warn(msg!("ingest-context-without-policy"));
         }
         let proofs = self.device_proof.as_ref().map(|(_, ending)| ending.as_str());
-        let found = card::look(&self.paths, proofs);
-        summary::skipped(output, &found.skipped);
-        let usual = IngestOptions::new(Arc::new(self.state.station()?));
+        let found = card::find_footage(&self.paths, proofs);
+        summary::report_skipped(output, &found.skipped);
+        let usual = IngestOptions::new(Arc::new(self.state.upload_state_folder()?));
         let batches = Batches::new();
         let options = IngestOptions {
             batches: Some(Arc::clone(&batches)),
@@ -79,13 +79,13 @@ impl Ingest {
             patience: self.patience.unwrap_or(usual.patience),
             ..usual
         };
-        let verify = receipts::verifier(CustodyRecordParser, policy);
+        let verify = receipts::build_receipt_verifier(CustodyRecordParser, policy);
         let client = Client::connect_with(
             &context,
-            globals.identity_in(&context, UsualRole::Station),
-            ClientSettings::of_command(),
+            globals.choose_identity(&context, UsualRole::Station),
+            ClientSettings::for_command(),
         )?;
-        let bar = output.bar(&summary::title(output, &found.files), found.size_bytes);
+        let bar = output.new_bytes_progress_bar(&summary::progress_bar_title(output, &found.files), found.size_bytes);
         let waiting_told_at = Mutex::default();
         let waited_in_vain = AtomicBool::new(false);
         let run = Run {
@@ -99,13 +99,13 @@ impl Ingest {
             waiting_told_at,
             waited_in_vain,
         };
-        let outcomes = run.all(found, output).await;
-        summary::outcomes(output, &self, &outcomes)?;
-        summary::failure(outcomes)
+        let outcomes = run.ingest_all(found, output).await;
+        summary::print_outcomes(output, &self, &outcomes)?;
+        summary::require_all_ingested(outcomes)
     }
 
     /// Describes a file from the command line and from its own content.
-    async fn original(
+    async fn describe_original(
         &self,
         found: &FoundFile,
         companion_of: Option<ItemId>,
@@ -113,12 +113,14 @@ impl Ingest {
     ) -> Result<OriginalDetails, Failure> {
         let typed = TypedValues { start: self.recorded_start, end: self.recorded_end, media_type: self.media_type };
         let (file, FoundFile { path, within, .. }) = (found.path.as_path(), found.clone());
-        let read =
-            tokio::task::spawn_blocking(move || card::describe(&path, &within, &typed).map_err(Failure::failed)).await;
+        let read = tokio::task::spawn_blocking(move || {
+            card::read_file_description(&path, &within, &typed).map_err(Failure::failed)
+        })
+        .await;
         let FileDescription { start, end, media_type, mut facts } =
             read.map_err(|_| Failure::failed(msg!("file-thread-died")))??;
         facts.companion_of = companion_of;
-        let (file_name, file_name_bytes) = file_name::of(file);
+        let (file_name, file_name_bytes) = file_name::display_name(file);
         let mut original = OriginalDetails {
             device: self.device.clone(),
             unit: self.unit.clone(),
@@ -130,37 +132,40 @@ impl Ingest {
             labels: self.labels.iter().cloned().collect::<BTreeMap<_, _>>(),
             media_type,
             facts: Some(facts),
-            device_proof: self.device_proof(file)?,
+            device_proof: self.read_device_proof(file)?,
             derived: None,
         };
         if self.detect_blanks {
-            Box::pin(blanks::detect(file, &mut original, output)).await.map_err(Failure::failed)?;
+            Box::pin(blanks::detect_dark_and_silent_spans(file, &mut original, output))
+                .await
+                .map_err(Failure::failed)?;
         }
         Ok(original)
     }
 
-    fn device_proof(&self, file: &Path) -> Result<Option<(String, Bytes)>, Failure> {
+    fn read_device_proof(&self, file: &Path) -> Result<Option<(String, Bytes)>, Failure> {
         let Some((scheme, ending)) = &self.device_proof else { return Ok(None) };
         let mut beside = file.as_os_str().to_owned();
         beside.push(ending);
         let beside = PathBuf::from(beside);
-        let value = text_file::read_bytes(&beside).map_err(Failure::file("read", &beside))?;
+        let value = text_file::read_bytes(&beside).map_err(Failure::file_error_mapper("read", &beside))?;
         Ok(Some((scheme.clone(), value.into())))
     }
 }
 
 impl Run<'_> {
     /// Several at once; answers in the order in which they were found.
-    async fn all(&self, found: FoundFiles, output: Output) -> Vec<Outcome> {
+    async fn ingest_all(&self, found: FoundFiles, output: Output) -> Vec<Outcome> {
         let (count, size_bytes) = (found.files.len() + found.unread.len(), found.size_bytes);
         let unread = found.unread.into_iter().map(|(file, why)| Outcome { file, ended: Err(Failure::failed(why)) });
         let mut outcomes: Vec<_> = (found.files.len()..).zip(unread).collect();
         let tell = |outcome: &Outcome| {
             if let (Err(failure), true) = (&outcome.ended, count > 1) {
                 self.bar.suspend(|| {
-                    output.warn(
-                        output.lang.pair(file_name::shown(&outcome.file), failure.render(output.lang).trim_end()),
-                    );
+                    output.warn(output.lang.join_with_colon(
+                        file_name::display_path(&outcome.file),
+                        failure.render(output.lang).trim_end(),
+                    ));
                 });
             }
         };
@@ -170,10 +175,13 @@ impl Run<'_> {
         let mut ticks = interval_at(Instant::now() + TELL_PERIOD, TELL_PERIOD);
         // Companions come last, because each names the item of its recording.
         for files in [recordings, companions] {
-            let items = &by_stem(outcomes.iter().map(|(_, outcome)| outcome));
-            let mut ended = futures::stream::iter(files)
-                .map(|(position, file)| async move { (position, Box::pin(self.one(&file, items)).await, file.path) })
-                .buffer_unordered(Batches::AT_ONCE_MAX);
+            let items = &group_by_file_stem(outcomes.iter().map(|(_, outcome)| outcome));
+            let mut ended =
+                futures::stream::iter(files)
+                    .map(|(position, file)| async move {
+                        (position, Box::pin(self.ingest_one(&file, items)).await, file.path)
+                    })
+                    .buffer_unordered(Batches::AT_ONCE_MAX);
             loop {
                 tokio::select! {
                     next = ended.next() => {
@@ -183,8 +191,8 @@ impl Run<'_> {
                         outcomes.push((position, outcome));
                     }
                     _ = ticks.tick(), if !io::stderr().is_terminal() => {
-                        let (done, sent) = (outcomes.len(), short_size(self.bar.position()));
-                        output.warn(msg!("ingest-progress", done, count, sent, size = short_size(size_bytes)));
+                        let (done, sent) = (outcomes.len(), format_short_size(self.bar.position()));
+                        output.warn(msg!("ingest-progress", done, count, sent, size = format_short_size(size_bytes)));
                     }
                 }
             }
@@ -194,14 +202,15 @@ impl Run<'_> {
         outcomes.into_iter().map(|(_, outcome)| outcome).collect()
     }
 
-    async fn one(&self, found: &FoundFile, earlier: &Stems) -> Result<IngestedItem, Failure> {
-        let total = std::fs::metadata(&found.path).map_err(Failure::file("read", &found.path))?.len();
-        let _room = self.batches.room(total).await;
+    async fn ingest_one(&self, found: &FoundFile, earlier: &Stems) -> Result<IngestedItem, Failure> {
+        let total = std::fs::metadata(&found.path).map_err(Failure::file_error_mapper("read", &found.path))?.len();
+        let _room = self.batches.wait_for_room(total).await;
         if self.waited_in_vain.load(Ordering::Relaxed) {
             return Err(Failure::failed(msg!("ingest-skipped-after-timeout")));
         }
-        let companion_of = if found.is_companion { recording_of(&found.path, earlier)? } else { None };
-        let (file, original) = (found.path.as_path(), self.asked.original(found, companion_of, self.output).await?);
+        let companion_of = if found.is_companion { find_recording_of_companion(&found.path, earlier)? } else { None };
+        let (file, original) =
+            (found.path.as_path(), self.asked.describe_original(found, companion_of, self.output).await?);
         let mut seen = 0;
         let mut see = |through: u64| {
             self.bar.inc(through.saturating_sub(seen));
@@ -213,7 +222,7 @@ impl Run<'_> {
                 IngestProgress::Hashing { done_bytes, .. } => see(done_bytes),
                 IngestProgress::Committed { arrived_bytes, .. } => see(arrived_bytes),
                 IngestProgress::Sealing => see(total),
-                IngestProgress::Waiting { reason } => self.tell_waiting(reason),
+                IngestProgress::Waiting { reason } => self.warn_of_cluster_wait(reason),
             })
             .await;
         see(total);
@@ -221,16 +230,17 @@ impl Run<'_> {
             self.waited_in_vain.store(true, Ordering::Relaxed);
         }
         let ingested = ingested.map_err(Failure::from).map_err(|failure| match failure.reason() {
-            // Only the state folder's memory of the file leads to this refusal.
+            // Only the state folder's memory of the file, or a receipt beside it, leads to this refusal.
             Some(Reason::Disposed) => failure.with_hint(msg!("hint-ingest-disposed-again")),
+            Some(Reason::Removed) => failure.with_hint(msg!("hint-ingest-removed-secret")),
             _ => failure,
         })?;
-        check_proof(original.device_proof.as_ref(), &ingested)?;
+        require_device_proof_stored(original.device_proof.as_ref(), &ingested)?;
         Ok(ingested)
     }
 
     /// Says now and then, for all files together, that the cluster is waited for.
-    fn tell_waiting(&self, reason: Option<Reason>) {
+    fn warn_of_cluster_wait(&self, reason: Option<Reason>) {
         let mut told_at = self.waiting_told_at.lock().unwrap_or_else(PoisonError::into_inner);
         if told_at.is_some_and(|at| at.elapsed() < TELL_WAITING_PERIOD) {
             return;
@@ -250,7 +260,7 @@ impl Run<'_> {
 /// Files by their names without endings, each with its path and, if it was sealed, its item.
 type Stems = BTreeMap<OsString, Vec<(PathBuf, Option<ItemId>)>>;
 
-fn by_stem<'a>(outcomes: impl Iterator<Item = &'a Outcome>) -> Stems {
+fn group_by_file_stem<'a>(outcomes: impl Iterator<Item = &'a Outcome>) -> Stems {
     let mut stems = Stems::new();
     for Outcome { file, ended } in outcomes {
         let outcome = (file.clone(), ended.as_ref().ok().map(|item| item.item));
@@ -260,18 +270,18 @@ fn by_stem<'a>(outcomes: impl Iterator<Item = &'a Outcome>) -> Stems {
 }
 
 /// The recording that a companion names. If that has failed, the companion waits for the next run.
-fn recording_of(companion: &Path, stems: &Stems) -> Result<Option<ItemId>, Failure> {
+fn find_recording_of_companion(companion: &Path, stems: &Stems) -> Result<Option<ItemId>, Failure> {
     let named =
         stems.get(&companion.file_stem().unwrap_or_default().to_ascii_lowercase()).map_or(&[][..], Vec::as_slice);
-    let found = strongroom_media::film_among(companion, named, |(path, _)| path);
+    let found = strongroom_media::find_companion_owner(companion, named, |(path, _)| path);
     found.map(|(_, item)| item.ok_or_else(|| Failure::failed(msg!("ingest-companion-waits")))).transpose()
 }
 
 /// A device's proof is sealed with its original or not at all. One that comes later must not be reported as stored.
-fn check_proof(given: Option<&(String, Bytes)>, ingested: &IngestedItem) -> Result<(), Failure> {
+fn require_device_proof_stored(given: Option<&(String, Bytes)>, ingested: &IngestedItem) -> Result<(), Failure> {
     if given.is_none() || ingested.sealed_as.device_proof.as_ref() == given {
         return Ok(());
     }
     let message = msg!("device-proof-not-stored", item = ingested.item);
-    Err(Failure::failed(message).hint(msg!("hint-ingest-proof-separately")))
+    Err(Failure::failed(message).or_hint(msg!("hint-ingest-proof-separately")))
 }

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use bytes::Bytes;
 use clap::{Args, Subcommand};
 use serde_json::Value;
-use strongroom_client::Failure;
+use strongroom_client::{Client, Failure};
 use strongroom_i18n::{cell, columns, fields, json};
 use strongroom_proto::inspection::{
     AnswerRectificationRequest, HeadResult, InspectionRef, ListTargetsRequest, RecordResultRequest, Rectification,
@@ -19,6 +20,7 @@ use strongroom_types::{ItemId, Message, PrincipalId, UnixMillis, msg};
 
 use crate::cells;
 use crate::items::Items;
+use crate::names::ItemNames;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Inspection {
@@ -35,7 +37,7 @@ pub(crate) enum Inspection {
         inspection: String,
         #[arg(long, value_name = "ITEM")]
         item: ItemId,
-        #[arg(long, value_name = "SEQ")]
+        #[arg(long, value_name = "SEQ", value_parser = parse::parse_record_number)]
         entry: u64,
         #[arg(long, value_name = "TEXT")]
         done: String,
@@ -55,7 +57,7 @@ pub(crate) struct Entered {
     inspection: String,
     #[arg(long, value_name = "ITEM")]
     item: ItemId,
-    #[arg(long = "head", value_name = "CODE=FOUND", value_parser = strongroom_terminal::parse::pair)]
+    #[arg(long = "head", value_name = "CODE=FOUND", value_parser = strongroom_terminal::parse::parse_name_and_value)]
     heads: Vec<(String, String)>,
     #[arg(long, default_value = "", value_name = "TEXT")]
     problem: String,
@@ -63,11 +65,11 @@ pub(crate) struct Entered {
     measure: Option<String>,
     #[arg(long, requires = "measure", value_name = "NAME")]
     responsible: Option<PrincipalId>,
-    #[arg(long, requires = "measure", value_parser = parse::end, value_name = "TIME")]
+    #[arg(long, requires = "measure", value_parser = parse::parse_period_end, value_name = "TIME")]
     due: Option<UnixMillis>,
     #[arg(long, default_value = "", value_name = "TEXT")]
     report_period: String,
-    #[arg(long, requires = "reason", value_name = "SEQ")]
+    #[arg(long, requires = "reason", value_name = "SEQ", value_parser = parse::parse_record_number)]
     corrects: Option<u64>,
     #[arg(long, default_value = "", value_name = "TEXT")]
     reason: String,
@@ -75,45 +77,59 @@ pub(crate) struct Entered {
 
 impl Inspection {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let client = globals.client(UsualRole::Inspector)?;
+        let client = globals.connect_client(UsualRole::Inspector)?;
         match self {
             Self::Target { items, complaint, reason } => {
-                let request = request!(TargetItemsRequest { item_ids: items.read()?, complaint: &complaint, reason });
-                shown::done(globals, "complaint", complaint, client.ask(request).await?.record_seq)
+                let request = request!(TargetItemsRequest {
+                    item_ids: items.read_at_least_one()?,
+                    complaint: &complaint,
+                    reason
+                });
+                shown::print_change_and_record(globals, "complaint", complaint, client.ask(request).await?.record_seq)
             }
             Self::List { limit } => {
-                let targets = shown::fetch(globals, &client, ListTargetsRequest::default(), limit).await?;
+                let targets =
+                    shown::fetch_rows_warning_if_cut(globals, &client, ListTargetsRequest::default(), limit).await?;
                 let columns = columns![it: Target;
                     when: cell::time(it.recorded_at_unix_ms), inspector, complaint, reason, items: it.item_ids,
-                    record: cell::record(it.record_seq),
+                    record: cell::record_from_wire(it.record_seq),
                 ];
-                shown::rows(globals, &targets, &columns, |target| cells::json_with(target, "way", "targeted"))
+                shown::print_rows_with_custom_json(globals, &targets, &columns, |target| {
+                    cells::json_with_extra_key(target, "way", "targeted")
+                })
             }
             Self::Result(entered) => {
                 let name = entered.inspection.clone();
-                shown::done(globals, "inspection", name, client.ask(entered.request()?).await?.record_seq)
+                shown::print_change_and_record(
+                    globals,
+                    "inspection",
+                    name,
+                    client.ask(entered.into_request()?).await?.record_seq,
+                )
             }
             Self::Rectified { inspection, item, entry, done } => {
                 let asked = request!(AnswerRectificationRequest {
-                    inspection: reference(&inspection)?,
+                    inspection: parse_reference(&inspection)?,
                     item_id: item,
                     entry_record_seq: entry,
                     done
                 });
-                shown::done(globals, "inspection", inspection, client.ask(asked).await?.record_seq)
+                shown::print_change_and_record(globals, "inspection", inspection, client.ask(asked).await?.record_seq)
             }
             Self::Sheet { inspection } => {
-                show_sheet(globals, &inspection, &client.sheet(reference(&inspection)?).await?)
+                show_sheet(globals, &client, &inspection, &client.fetch_sheet(parse_reference(&inspection)?).await?)
+                    .await
             }
         }
     }
 }
 
 impl Entered {
-    fn request(self) -> Result<RecordResultRequest, Failure> {
-        let inspection = reference(&self.inspection)?;
-        let heads =
-            strongroom_terminal::parse::once(self.heads)?.into_iter().map(|(code, found)| Ok((code, head(&found)?)));
+    fn into_request(self) -> Result<RecordResultRequest, Failure> {
+        let inspection = parse_reference(&self.inspection)?;
+        let heads = strongroom_terminal::parse::collect_unique_pairs(self.heads)?
+            .into_iter()
+            .map(|(code, found)| Ok((code, parse_met_or_not_met(&found)?)));
         let heads = heads.collect::<Result<BTreeMap<_, _>, Failure>>()?;
         let rectification = self.measure.zip(self.responsible).zip(self.due);
         Ok(request!(RecordResultRequest {
@@ -134,25 +150,25 @@ impl Entered {
 }
 
 /// `met` or `not met`, with a note after a colon.
-fn head(found: &str) -> Result<HeadResult, Failure> {
+fn parse_met_or_not_met(found: &str) -> Result<HeadResult, Failure> {
     let (word, note) = found.split_once([':', '：']).map_or((found, ""), |(word, note)| (word, note.trim()));
     let met = match word.trim() {
         "met" | "符合" => true,
         "not met" | "不符合" => false,
         other => {
             return Err(Failure::usage(msg!("inspection-result-invalid", text = Message::quoted(other)))
-                .hint(msg!("hint-inspection-result-syntax")));
+                .or_hint(msg!("hint-inspection-result-syntax")));
         }
     };
     Ok(HeadResult { met, note: note.to_owned() })
 }
 
-fn reference(text: &str) -> Result<InspectionRef, Failure> {
+fn parse_reference(text: &str) -> Result<InspectionRef, Failure> {
     match text.strip_prefix('#') {
         Some(seq) => {
             let wrong = |_| {
                 Failure::usage(msg!("inspection-reference-invalid", text = Message::quoted(text)))
-                    .hint(msg!("hint-inspection-reference-syntax"))
+                    .or_hint(msg!("hint-inspection-reference-syntax"))
             };
             Ok(InspectionRef { draw_id: String::new(), target_record_seq: seq.parse().map_err(wrong)? })
         }
@@ -162,17 +178,17 @@ fn reference(text: &str) -> Result<InspectionRef, Failure> {
 
 /// An entry of a sheet. An item without a result has an empty one.
 struct SheetRow {
-    item: String,
+    item: Bytes,
     found: String,
     entry: ResultEntry,
 }
 
-fn show_sheet(globals: &Globals, name: &str, sheet: &ShowSheetResponse) -> Result<(), Failure> {
+async fn show_sheet(globals: &Globals, client: &Client, name: &str, sheet: &ShowSheetResponse) -> Result<(), Failure> {
     let output = globals.output();
     let found = |head: &HeadResult| {
         let word =
             output.lang.render(&if head.met { msg!("label-inspection-met") } else { msg!("label-inspection-not-met") });
-        if head.note.is_empty() { word } else { output.lang.pair(word, &head.note) }
+        if head.note.is_empty() { word } else { output.lang.join_with_colon(word, &head.note) }
     };
     let results = |entry: &ResultEntry| {
         let heads = sheet.heads.iter().map(|head| (&head.words, entry.heads.get(&head.code).map(found)));
@@ -181,7 +197,7 @@ fn show_sheet(globals: &Globals, name: &str, sheet: &ShowSheetResponse) -> Resul
     };
     let mut rows = Vec::new();
     for SheetLine { item_id, entries } in &sheet.lines {
-        let row = |found, entry| SheetRow { item: hex::encode(item_id), found, entry };
+        let row = |found, entry| SheetRow { item: item_id.clone(), found, entry };
         if entries.is_empty() {
             rows.push(row(output.lang.render(&msg!("label-inspection-result-pending")), ResultEntry::default()));
         }
@@ -191,18 +207,22 @@ fn show_sheet(globals: &Globals, name: &str, sheet: &ShowSheetResponse) -> Resul
         item, found, problem: it.entry.problem,
         measure: it.entry.rectification.as_ref().map(|asked| &asked.measure),
         responsible: it.entry.rectification.as_ref().map(|asked| &asked.responsible),
-        due: cell::end(it.entry.rectification.as_ref().map(|asked| asked.due_unix_ms)),
+        due: cell::period_end(it.entry.rectification.as_ref().map(|asked| asked.due_unix_ms)),
         state: cell::code("state", &it.entry.state), report_period: it.entry.report_period,
-        record: cell::record(it.entry.record_seq),
+        record: cell::record_from_wire(it.entry.record_seq),
     ];
     let json = sheet_json(name, sheet);
     if output.format == Format::Csv {
-        return output.rows_as(&json, &rows, &columns);
+        return output.print_rows_with_json(&json, &rows, &columns);
     }
-    output.show(&json, |page| {
-        page.fields(fields![sheet; inspection: name, inspector, ratio: cells::percent(sheet.ratio_percent), seed]);
-        page.list(&rows, &columns);
-        page.print(match sheet.missing_count {
+    let names = ItemNames::fetch(globals, client, sheet.lines.iter().map(|line| &line.item_id)).await;
+    let columns = names.append_name_column(columns, |it| &it.item);
+    output.print_json_or_text(&json, |page| {
+        page.write_fields(
+            fields![sheet; inspection: name, inspector, ratio: cells::percent(sheet.ratio_percent), seed],
+        );
+        page.write_table(&rows, &columns);
+        page.write_message(match sheet.missing_count {
             0 => msg!("inspection-results-complete"),
             count => msg!("inspection-items-without-result", count),
         });
@@ -210,7 +230,7 @@ fn show_sheet(globals: &Globals, name: &str, sheet: &ShowSheetResponse) -> Resul
 }
 
 fn sheet_json(name: &str, sheet: &ShowSheetResponse) -> Value {
-    let mut json = json::of(sheet);
+    let mut json = json::message_to_json(sheet);
     json["form"] = "inspection_sheet".into();
     json["inspection"] = name.into();
     json["complete"] = (sheet.missing_count == 0).into();

@@ -5,6 +5,8 @@ mod find;
 mod refile;
 mod shown;
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
@@ -13,7 +15,8 @@ use strongroom_client::{Client, Failure, delete};
 use strongroom_custody::keeping::{Class, RestrictionKind};
 use strongroom_i18n::cell::{self, Cell, ToCell as _};
 use strongroom_i18n::{columns, fields};
-use strongroom_profile::words::Of;
+use strongroom_profile::words::{self, Of, Word};
+use strongroom_proto::admin::ListWordsRequest;
 use strongroom_proto::catalog::{
     ClassifyItemRequest, ExplainItemRequest, ExtendItemRequest, LabelActivityRequest, LabelItemRequest,
     ListItemRecordsRequest, ListItemsRequest, Record, ReleaseQuarantineRequest, RestrictItemRequest, RetentionReason,
@@ -23,9 +26,10 @@ use strongroom_proto::request;
 use strongroom_terminal::output::Format;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, UsualRole};
-use strongroom_terminal::shown::{done, fetch, tell_of_lost};
-use strongroom_types::{ActivityId, DeviceId, ItemId, UnitId, UnixMillis, msg};
+use strongroom_terminal::shown::{fetch_rows_warning_if_cut, print_change_and_record, warn_of_lost_items};
+use strongroom_types::{ActivityId, DeviceId, ItemId, Message, UnitId, UnixMillis, limits, msg};
 
+use crate::names::ItemNames;
 use crate::{cells, effect};
 
 /// A search that takes longer says why.
@@ -50,7 +54,7 @@ pub(crate) enum Item {
         item: ItemId,
     },
     Label {
-        #[arg(required = true, value_parser = labelled, value_name = "NAME=VALUE")]
+        #[arg(required = true, value_parser = parse_item_or_label, value_name = "NAME=VALUE")]
         what: Vec<Labelled>,
         #[arg(long)]
         activity: Option<ActivityId>,
@@ -61,7 +65,7 @@ pub(crate) enum Item {
     },
     Extend {
         item: ItemId,
-        #[arg(long, value_parser = parse::end, value_name = "TIME")]
+        #[arg(long, value_parser = parse::parse_period_end, value_name = "TIME")]
         until: UnixMillis,
         #[arg(long, value_name = "TEXT")]
         reason: String,
@@ -92,7 +96,7 @@ pub(crate) enum Item {
         #[arg(long, value_name = "KIND",
             value_parser = PossibleValuesParser::new(RestrictionKind::ALL.map(RestrictionKind::name)))]
         kind: Option<String>,
-        #[arg(long, value_name = "RECORD")]
+        #[arg(long, value_name = "RECORD", value_parser = parse::parse_record_number)]
         record: Option<u64>,
         #[arg(long, value_name = "TEXT")]
         reason: String,
@@ -131,9 +135,9 @@ pub(crate) struct List {
     activity: Option<ActivityId>,
     #[arg(long, value_name = "TIME")]
     from: Option<UnixMillis>,
-    #[arg(long, value_parser = parse::end, value_name = "TIME")]
+    #[arg(long, value_parser = parse::parse_period_end, value_name = "TIME")]
     to: Option<UnixMillis>,
-    #[arg(long, value_parser = parse::end, value_name = "TIME")]
+    #[arg(long, value_parser = parse::parse_period_end, value_name = "TIME")]
     due_before: Option<UnixMillis>,
     #[arg(long, default_value_t = 100, value_name = "COUNT")]
     limit: usize,
@@ -143,28 +147,34 @@ impl Item {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let usual =
             if matches!(self, Self::ReleaseQuarantine { .. }) { UsualRole::Custodian } else { UsualRole::Legal };
-        let client = globals.client(usual)?;
+        let client = globals.connect_client(usual)?;
         let (item, record_seq) = match self {
             Self::Show { item } => {
                 let shown = client.ask(ShowItemRequest { item_id: item.into() }).await?;
-                return shown::show(globals, &shown.item.unwrap_or_default());
+                let item = shown.item.unwrap_or_default();
+                return shown::show_item(globals, &item, &ItemNames::fetch(globals, &client, [&item.item_id]).await);
             }
-            Self::List(list) => return list.show(globals, &client, String::new()).await,
-            Self::Search { text, list } => return list.show(globals, &client, text).await,
-            Self::Find(find) => return find.show(globals, &client).await,
-            Self::Count(count) => return count.show(globals, &client).await,
-            Self::Due(due) => return due.show(globals, &client).await,
-            Self::Misfiled(misfiled) => return misfiled.show(globals, &client).await,
-            Self::Refile(refile) => return refile.sign(globals, &client).await,
-            Self::CorrectCamera(correct) => return correct.sign(globals, &client).await,
-            Self::Uploads => return find::uploads(globals, &client).await,
-            Self::Explain { item } => return explain(globals, &client, item).await,
-            Self::History { item } => return history(globals, &client, item).await,
+            Self::List(list) => return list.print_items(globals, &client, String::new()).await,
+            Self::Search { text, list } => return list.print_items(globals, &client, text).await,
+            Self::Find(find) => return find.search_and_print(globals, &client).await,
+            Self::Count(count) => return count.print_daily_counts(globals, &client).await,
+            Self::Due(due) => return due.print_due_items(globals, &client).await,
+            Self::Misfiled(misfiled) => return misfiled.print_items(globals, &client).await,
+            Self::Refile(refile) => return refile.sign_and_submit(globals, &client).await,
+            Self::CorrectCamera(correct) => return correct.sign_and_submit(globals, &client).await,
+            Self::Uploads => return find::print_unfinished_uploads(globals, &client).await,
+            Self::Explain { item } => return explain_retention(globals, &client, item).await,
+            Self::History { item } => return print_history(globals, &client, item).await,
             Self::Delete { item } => {
-                let context = globals.context()?;
-                return Err(delete::attempt(&context, globals.identity_in(&context, UsualRole::Legal), item).await?);
+                let context = globals.load_context()?;
+                return Err(delete::request_delete_for_refusal(
+                    &context,
+                    globals.choose_identity(&context, UsualRole::Legal),
+                    item,
+                )
+                .await?);
             }
-            Self::Label { what, activity } => return label(globals, &client, what, activity).await,
+            Self::Label { what, activity } => return set_labels(globals, &client, what, activity).await,
             Self::Correct(correct) => return correct.run(globals, &client).await,
             Self::Extend { item, until, reason } => {
                 let request = request!(ExtendItemRequest { item_id: item, until_unix_ms: until, reason });
@@ -172,37 +182,44 @@ impl Item {
             }
             Self::Trigger { item, code, basis, only_this } => {
                 let kept = client.ask(request!(TriggerItemRequest { item_id: item, code, basis, only_this })).await?;
-                return globals.output().show(&cells::json_with(&kept, "item", item.to_string()), |page| {
-                    page.fields(fields![item, kept_whole: kept.activity_ids, record: cell::record(kept.record_seq)]);
-                    page.print(match (kept.activity_ids.is_empty(), only_this) {
-                        (false, _) => msg!("trigger-keeps-whole-activity"),
-                        (true, true) => msg!("trigger-keeps-only-item"),
-                        (true, false) => msg!("trigger-keeps-item-without-activity"),
-                    });
-                });
+                return globals.output().print_json_or_text(
+                    &cells::json_with_extra_key(&kept, "item", item.to_string()),
+                    |page| {
+                        page.write_fields(
+                        fields![item, kept_whole: kept.activity_ids, record: cell::record_from_wire(kept.record_seq)],
+                    );
+                        page.write_message(match (kept.activity_ids.is_empty(), only_this) {
+                            (false, _) => msg!("trigger-keeps-whole-activity"),
+                            (true, true) => msg!("trigger-keeps-only-item"),
+                            (true, false) => msg!("trigger-keeps-item-without-activity"),
+                        });
+                    },
+                );
             }
             Self::Restrict { item, kind, reason } => {
                 let request = request!(RestrictItemRequest { item_id: item, kind, reason });
-                client.refuse_replacing_restriction(&request).await?;
+                client.refuse_restriction_downgrade(&request).await?;
                 let answer = client.ask(request).await?;
-                return globals.output().show(&cells::json_with(&answer, "item", item.to_string()), |page| {
-                    page.fields(
-                        fields![item, record: cell::record(answer.record_seq), also_restricted: answer.also_item_ids],
+                return globals.output().print_json_or_text(&cells::json_with_extra_key(&answer, "item", item.to_string()), |page| {
+                    page.write_fields(
+                        fields![item, record: cell::record_from_wire(answer.record_seq), also_restricted: answer.also_item_ids],
                     );
                 });
             }
             Self::Unrestrict { item, kind, record, reason } => {
-                let closed = restricted_with(&client, item).await;
+                let closed = fetch_restricted_siblings(&client, item).await;
                 let request = request!(UnrestrictItemRequest { item_id: item, kind, reason });
                 let request = UnrestrictItemRequest { restriction_record_seq: record, ..request };
-                let answer = effect::ask(globals, &client, request).await?;
-                let also_opened = those_with(&client, closed, str::is_empty).await;
-                let mut json = cells::json_with(&answer, "item", item.to_string());
+                let answer = effect::preview_and_call_unsigned(globals, &client, request).await?;
+                let also_opened = filter_by_restriction(&client, closed, str::is_empty).await;
+                let mut json = cells::json_with_extra_key(&answer, "item", item.to_string());
                 json["also_items"] = also_opened.iter().map(hex::encode).collect();
-                return globals.output().show(&json, |page| {
+                return globals.output().print_json_or_text(&json, |page| {
                     let still_restricted = !answer.restrictions.is_empty();
-                    page.fields(fields![item, record: cell::record(answer.record_seq), also_opened, still_restricted]);
-                    page.sublist(&answer.restrictions, &shown::restrictions());
+                    page.write_fields(
+                        fields![item, record: cell::record_from_wire(answer.record_seq), also_opened, still_restricted],
+                    );
+                    page.write_table_if_any(&answer.restrictions, &shown::restriction_columns());
                 });
             }
             Self::Withdraw { item, reason } => {
@@ -213,24 +230,27 @@ impl Item {
                     true => request!(ClassifyItemRequest { item_id: item, lifted_class: class, basis }),
                     false => request!(ClassifyItemRequest { item_id: item, class, basis }),
                 };
-                client.refuse_replacing_class(&request).await?;
-                (item, effect::ask(globals, &client, request).await?.record_seq)
+                client.refuse_secret_class_downgrade(&request).await?;
+                (item, effect::preview_and_call_unsigned(globals, &client, request).await?.record_seq)
             }
             Self::ReleaseQuarantine { item, reason } => {
                 let request = request!(ReleaseQuarantineRequest { item_id: item, reason });
-                let answer = effect::decide(globals, &client, request).await?;
-                return globals.output().show(&cells::json_with(&answer, "item", item.to_string()), |page| {
-                    let missing = cell::sentences(&answer.missing, &answer.missing_typed);
-                    page.fields(fields![item, record: cell::record(answer.record_seq), missing]);
-                });
+                let answer = effect::preview_and_call_signed(globals, &client, request).await?;
+                return globals.output().print_json_or_text(
+                    &cells::json_with_extra_key(&answer, "item", item.to_string()),
+                    |page| {
+                        let missing = cell::messages_from_wire(&answer.missing, &answer.missing_typed);
+                        page.write_fields(fields![item, record: cell::record_from_wire(answer.record_seq), missing]);
+                    },
+                );
             }
         };
-        done(globals, "item", item, record_seq)
+        print_change_and_record(globals, "item", item, record_seq)
     }
 }
 
 impl List {
-    async fn show(self, globals: &Globals, client: &Client, text: String) -> Result<(), Failure> {
+    async fn print_items(self, globals: &Globals, client: &Client, text: String) -> Result<(), Failure> {
         let is_scan = !text.is_empty();
         let request = request!(ListItemsRequest {
             unit_id: self.unit,
@@ -241,7 +261,7 @@ impl List {
             kept_until_max_unix_ms: self.due_before,
             text
         });
-        let mut fetching = std::pin::pin!(fetch(globals, client, request, self.limit));
+        let mut fetching = std::pin::pin!(fetch_rows_warning_if_cut(globals, client, request, self.limit));
         let items = match tokio::time::timeout(SCAN_TOLD_AFTER, &mut fetching).await {
             Ok(items) => items?,
             Err(_) => {
@@ -251,8 +271,9 @@ impl List {
                 fetching.await?
             }
         };
-        globals.output().rows(&items, &shown::list())?;
-        tell_of_lost(globals, items.iter().filter(|item| item.loss.is_some()).count());
+        let names = ItemNames::fetch(globals, client, items.iter().map(|item| &item.item_id)).await;
+        globals.output().print_rows(&items, &names.append_name_column(shown::list_columns(), |it| &it.item_id))?;
+        warn_of_lost_items(globals, items.iter().filter(|item| item.loss.is_some()).count());
         Ok(())
     }
 }
@@ -264,11 +285,11 @@ pub(crate) enum Labelled {
     Label(String, String),
 }
 
-fn labelled(text: &str) -> Result<Labelled, strongroom_types::message::MessageError> {
+fn parse_item_or_label(text: &str) -> Result<Labelled, strongroom_types::message::MessageError> {
     match text.parse::<ItemId>() {
         Ok(item) => Ok(Labelled::Item(item)),
         Err(error) if !text.contains(['=', '＝']) => Err(msg!("label-syntax-invalid", error).into_error()),
-        Err(_) => parse::pair(text).map(|(name, value)| Labelled::Label(name, value)),
+        Err(_) => parse::parse_name_and_value(text).map(|(name, value)| Labelled::Label(name, value)),
     }
 }
 
@@ -279,14 +300,14 @@ struct LabelSet {
 }
 
 /// The other restricted items of an item's recording. A failure is left to the step that follows.
-async fn restricted_with(client: &Client, item: ItemId) -> Vec<Bytes> {
+async fn fetch_restricted_siblings(client: &Client, item: ItemId) -> Vec<Bytes> {
     let shown = client.ask(ShowItemRequest { item_id: item.into() }).await.ok().and_then(|shown| shown.item);
     let others = shown.unwrap_or_default().recording_item_ids;
-    those_with(client, others, |restriction| !restriction.is_empty()).await
+    filter_by_restriction(client, others, |restriction| !restriction.is_empty()).await
 }
 
 /// The items that can be shown, and whose strongest restriction fits.
-async fn those_with(client: &Client, items: Vec<Bytes>, fits: fn(&str) -> bool) -> Vec<Bytes> {
+async fn filter_by_restriction(client: &Client, items: Vec<Bytes>, fits: fn(&str) -> bool) -> Vec<Bytes> {
     let mut found = Vec::new();
     for item_id in items {
         let shown = client.ask(ShowItemRequest { item_id }).await.ok().and_then(|shown| shown.item);
@@ -295,7 +316,7 @@ async fn those_with(client: &Client, items: Vec<Bytes>, fits: fn(&str) -> bool) 
     found
 }
 
-async fn label(
+async fn set_labels(
     globals: &Globals,
     client: &Client,
     what: Vec<Labelled>,
@@ -309,9 +330,19 @@ async fn label(
         }
     }
     if labels.is_empty() || items.len() + activity.iter().len() != 1 {
-        return Err(Failure::usage(msg!("label-needs-target-and-value")).hint(msg!("hint-item-label-syntax")));
+        return Err(Failure::usage(msg!("label-needs-target-and-value")).or_hint(msg!("hint-item-label-syntax")));
     }
-    parse::once(labels.clone())?;
+    let known = if labels.iter().all(|(name, _)| words::looks_like_code(name)) {
+        Vec::new()
+    } else {
+        fetch_label_words(client).await
+    };
+    // A refusal names the label as it was typed last, which the person knows, and not by its code.
+    let spellings: BTreeMap<_, _> =
+        labels.iter().map(|(name, _)| (words::stored_label_name(&known, name), name)).collect();
+    let respelled =
+        labels.iter().map(|(name, value)| (spellings[&words::stored_label_name(&known, name)].clone(), value.clone()));
+    parse::collect_unique_pairs(respelled)?;
     let (item, total) = (items.first(), labels.len());
     let mut rows: Vec<LabelSet> = Vec::new();
     for (name, value) in labels {
@@ -326,44 +357,70 @@ async fn label(
                 client.ask(request).await.map(|answer| answer.record_seq)
             }
         };
-        let record = answer.map_err(|error| Failure::from(error).after(rows.len(), total))?;
+        let record = answer.map_err(|error| Failure::from(error).with_partial_progress(rows.len(), total))?;
         rows.push(LabelSet { name, value, record });
     }
     let columns = columns![it: LabelSet;
-        item: item, activity: activity, label: cell::word(&[Of::Label], &it.name), value,
+        item: item, activity: activity, label: cell::agency_word(&[Of::Label], &it.name), value,
         record: Cell::Record(it.record),
     ];
     let (key, target) = item.map_or_else(|| ("activity", activity.to_cell()), |item| ("item", item.to_cell()));
-    let json = |it: &LabelSet| json!({ key: target.json(), "label": it.name, "value": it.value, "record": it.record });
+    let json =
+        |it: &LabelSet| json!({ key: target.to_json(), "label": it.name, "value": it.value, "record": it.record });
     match rows.as_slice() {
-        [one] => globals.output().show(&json(one), |page| page.fields(columns.of(one))),
-        all => globals.output().rows_as(&all.iter().map(json).collect(), all, &columns),
+        [one] => globals.output().print_json_or_text(&json(one), |page| page.write_fields(columns.fields_of_row(one))),
+        all => globals.output().print_rows_with_json(&all.iter().map(json).collect(), all, &columns),
     }
 }
 
-async fn explain(globals: &Globals, client: &Client, item: ItemId) -> Result<(), Failure> {
+/// The words under which the cluster takes a label besides its code. Where it cannot be asked, those of every agency.
+async fn fetch_label_words(client: &Client) -> Vec<Word> {
+    let agencies = client.ask(ListWordsRequest {}).await.map(|listed| listed.agencies).unwrap_or_default();
+    let own = agencies.into_iter().flat_map(|agency| agency.words).filter(|word| word.of == Of::Label.name());
+    let own = own.map(|word| Word { of: Of::Label, code: word.code, words: word.words, others: Vec::new() });
+    // The search and an item's name read these as one label, also where a profile has neither.
+    let read_alike = [("party", "当事人"), ("place", "地点")];
+    let read_alike = read_alike.map(|(code, words)| Word {
+        of: Of::Label,
+        code: code.into(),
+        words: words.into(),
+        others: Vec::new(),
+    });
+    own.chain(words::common_words()).chain(read_alike).collect()
+}
+
+/// Explains the start of an item's minimum retention, where that is shortly after its seal.
+async fn describe_late_retention_start(client: &Client, item: ItemId) -> Option<Message> {
+    let item = client.ask(ShowItemRequest { item_id: item.into() }).await.ok()?.item?;
+    let margin_ms = item.retention_start_unix_ms.saturating_sub(item.sealed_at_unix_ms);
+    (1..=2 * limits::CLOCK_GAP_MS_MAX).contains(&margin_ms).then(|| msg!("retention-starts-with-margin"))
+}
+
+async fn explain_retention(globals: &Globals, client: &Client, item: ItemId) -> Result<(), Failure> {
     let explained = client.ask(ExplainItemRequest { item_id: item.into() }).await?;
     let output = globals.output();
     let columns = columns![it: RetentionReason;
-        rule, why: cell::sentence(&it.text_en, &it.text_en_typed), kept_until: cells::reason_end(it),
-        record: cell::record(it.record_seq), open_question: it.waits,
+        rule, why: cell::message_from_wire(&it.text_en, &it.text_en_typed), kept_until: cells::retention_reason_end_cell(it),
+        record: cell::record_from_wire(it.record_seq), open_question: it.waits,
     ];
     if output.format == Format::Csv {
-        return output.rows(&explained.reasons, &columns);
+        return output.print_rows(&explained.reasons, &columns);
     }
-    output.show(&cells::json_with(&explained, "item", item.to_string()), |page| {
-        let removed = cell::list(&explained.removed, shown::removed);
+    let margin = if output.format == Format::Text { describe_late_retention_start(client, item).await } else { None };
+    output.print_json_or_text(&cells::json_with_extra_key(&explained, "item", item.to_string()), |page| {
+        let removed = cell::list(&explained.removed, shown::removal_cell);
         let kept_until = cells::kept_until(explained.kept_until_unix_ms, explained.waits);
-        page.fields(fields![item, removed, kept_until]);
-        page.sublist(&explained.reasons, &columns);
+        page.write_fields(fields![item, removed, kept_until]);
+        page.write_table_if_any(&explained.reasons, &columns);
+        margin.into_iter().for_each(|remark| page.write_message(remark));
     })
 }
 
-async fn history(globals: &Globals, client: &Client, item: ItemId) -> Result<(), Failure> {
+async fn print_history(globals: &Globals, client: &Client, item: ItemId) -> Result<(), Failure> {
     let records = client.ask(ListItemRecordsRequest { item_id: item.into() }).await?.records;
     let columns = columns![it: Record;
         seq: Cell::Record(it.seq), when: cell::time(it.wall_unix_ms), actor, act: cell::code("act", &it.act),
         result: cell::code("result", &it.result), rule,
     ];
-    globals.output().rows(&records, &columns)
+    globals.output().print_rows(&records, &columns)
 }

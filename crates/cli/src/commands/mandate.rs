@@ -11,7 +11,7 @@ use strongroom_proto::mandate::{
 use strongroom_proto::request;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, UsualRole};
-use strongroom_terminal::shown::{self, done};
+use strongroom_terminal::shown::{self, print_change_and_record};
 use strongroom_types::{PrincipalId, ProfileName, Role, UnitId, UnixMillis};
 
 use crate::act::Act;
@@ -27,7 +27,7 @@ pub(crate) enum Mandate {
     },
     Confirm {
         holder: PrincipalId,
-        #[arg(long, value_name = "RECORD")]
+        #[arg(long, value_name = "RECORD", value_parser = parse::parse_record_number)]
         record: u64,
     },
     Delegate {
@@ -43,7 +43,7 @@ pub(crate) enum Mandate {
     },
     Revoke {
         holder: PrincipalId,
-        #[arg(long, value_name = "RECORD")]
+        #[arg(long, value_name = "RECORD", value_parser = parse::parse_record_number)]
         record: u64,
         #[arg(long, value_name = "TEXT")]
         reason: String,
@@ -61,7 +61,7 @@ pub(crate) enum Mandate {
 pub(crate) struct Term {
     #[arg(long, value_name = "TIME")]
     from: Option<UnixMillis>,
-    #[arg(long, value_parser = parse::end, value_name = "TIME")]
+    #[arg(long, value_parser = parse::parse_period_end, value_name = "TIME")]
     until: UnixMillis,
     #[arg(long)]
     unit: Option<UnitId>,
@@ -70,7 +70,7 @@ pub(crate) struct Term {
 }
 
 impl Term {
-    fn scope(&self, acts: &[Act]) -> Scope {
+    fn to_scope(&self, acts: &[Act]) -> Scope {
         let acts: Vec<_> = acts.iter().map(|act| act.name()).collect();
         request!(Scope { acts, unit_id: self.unit.clone(), profile: self.profile.clone() })
     }
@@ -82,32 +82,32 @@ impl Mandate {
             Self::Appoint { .. } => UsualRole::Security,
             Self::Confirm { .. } | Self::Delegate { .. } | Self::Revoke { .. } | Self::List { .. } => UsualRole::Legal,
         };
-        let client = globals.client(usual)?;
+        let client = globals.connect_client(usual)?;
         let (holder, record_seq) = match self {
             Self::Appoint { holder, document, term } => {
                 let request = request!(AppointDeputyRequest {
                     holder: &holder,
-                    scope: term.scope(&[]),
+                    scope: term.to_scope(&[]),
                     from_unix_ms: term.from,
                     until_unix_ms: term.until,
                     document
                 });
-                (holder, client.decide(request).await?.record_seq)
+                (holder, client.sign_and_ask(request).await?.record_seq)
             }
             Self::Confirm { holder, record } => {
                 let request = request!(ConfirmAppointmentRequest { holder: &holder, mandate_record_seq: record });
-                (holder, client.decide(request).await?.record_seq)
+                (holder, client.sign_and_ask(request).await?.record_seq)
             }
             Self::Delegate { holder, acts, role, document, term } => {
                 let request = request!(DelegateRightRequest {
                     holder: &holder,
                     role,
-                    scope: term.scope(&acts),
+                    scope: term.to_scope(&acts),
                     from_unix_ms: term.from,
                     until_unix_ms: term.until,
                     document
                 });
-                (holder, client.decide(request).await?.record_seq)
+                (holder, client.sign_and_ask(request).await?.record_seq)
             }
             Self::Revoke { holder, record, reason } => {
                 let request = request!(RevokeMandateRequest { holder: &holder, mandate_record_seq: record, reason });
@@ -115,22 +115,22 @@ impl Mandate {
             }
             Self::List { holder, limit } => {
                 let request = request!(ListMandatesRequest { holder });
-                return shown::pages(globals, &client, request, limit, &columns()).await;
+                return shown::fetch_and_print_rows(globals, &client, request, limit, &columns()).await;
             }
         };
-        done(globals, "mandate.holder", holder, record_seq)
+        print_change_and_record(globals, "mandate.holder", holder, record_seq)
     }
 }
 
 fn columns() -> Columns<'static, WireMandate> {
-    fn acts(scope: &Scope) -> Cell {
+    fn covered_acts_cell(scope: &Scope) -> Cell {
         if scope.acts.is_empty() { cell::code("covers", "every act") } else { cell::codes("covers", &scope.acts) }
     }
     columns![it: WireMandate;
         number: it.record_seq, mandate_holder: it.holder, kind: cell::code("mandate_kind", &it.kind),
-        office: cell::code("role", &it.role), covers: it.scope.as_ref().map(acts),
+        office: cell::code("role", &it.role), covers: it.scope.as_ref().map(covered_acts_cell),
         unit: it.scope.as_ref().map(|scope| &scope.unit_id), profile: it.scope.as_ref().map(|scope| &scope.profile),
-        from: cell::time(it.from_unix_ms), good_until: cell::end(it.until_unix_ms),
+        from: cell::time(it.from_unix_ms), good_until: cell::period_end(it.until_unix_ms),
         state: cell::code("state", &it.state), given_by, mandate_document: it.document,
     ]
 }

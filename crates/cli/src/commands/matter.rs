@@ -13,6 +13,7 @@ use strongroom_proto::matter::{AnswerDoubtsRequest, Doubt, ListDoubtsRequest, Pl
 use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, UsualRole};
 use strongroom_terminal::shown;
+use strongroom_types::states::MatterPlan;
 use strongroom_types::{ActivityId, ItemId, msg};
 
 use crate::mapping::{self, Mapped};
@@ -62,17 +63,19 @@ impl Matter {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         match self {
             Self::Import { file, how, apply } => {
-                how.import(globals, &globals.client(UsualRole::System)?, &file, apply).await
+                how.import_spreadsheet(globals, &globals.connect_client(UsualRole::System)?, &file, apply).await
             }
-            Self::Watch { folder, how } => how.watch(globals, &globals.client(UsualRole::System)?, &folder).await,
+            Self::Watch { folder, how } => {
+                how.watch_folder(globals, &globals.connect_client(UsualRole::System)?, &folder).await
+            }
             Self::Doubts { limit } => {
                 let columns = columns![it: Doubt;
                     item: it.item_id, officers, recorded_start: cell::time(it.start_unix_ms), doubt: cell::code("doubt", &it.why),
                     activities: cell::list(&it.matters, |matter| cell::text(&matter.activity_id)),
                 ];
-                shown::pages(
+                shown::fetch_and_print_rows(
                     globals,
-                    &globals.client(UsualRole::Custodian)?,
+                    &globals.connect_client(UsualRole::Custodian)?,
                     ListDoubtsRequest::default(),
                     limit,
                     &columns,
@@ -81,22 +84,35 @@ impl Matter {
             }
             Self::Answer { items, activity, .. } => {
                 let request = request!(AnswerDoubtsRequest { item_ids: items, activity_id: activity.clone() });
-                let answer = globals.client(UsualRole::Custodian)?.ask(request).await?;
-                shown::done(globals, "activity", shown::or_empty(activity), answer.record_seq)
+                let answer = globals.connect_client(UsualRole::Custodian)?.ask(request).await?;
+                shown::print_change_and_record(
+                    globals,
+                    "activity",
+                    shown::to_string_or_empty(activity),
+                    answer.record_seq,
+                )
             }
         }
     }
 }
 
 impl Reading {
-    async fn import(&self, globals: &Globals, client: &Client, file: &Path, apply: bool) -> Result<(), Failure> {
-        let (output, bytes) = (globals.output(), text_file::read_bytes(file).map_err(Failure::file("read", file))?);
-        let mapping = self.mapped.over(Default::default())?;
+    async fn import_spreadsheet(
+        &self,
+        globals: &Globals,
+        client: &Client,
+        file: &Path,
+        apply: bool,
+    ) -> Result<(), Failure> {
+        let (output, bytes) =
+            (globals.output(), text_file::read_bytes(file).map_err(Failure::file_error_mapper("read", file))?);
+        let mapping = self.mapped.merge_over_earlier(Default::default())?;
         let Plan { mut rows, layout, unknown } =
-            Box::pin(matters::plan(client, &bytes, &mapping, self.trust_clocks)).await?;
-        let (bar, mut ended) = (output.counter("rows", rows.len() as u64), Ok(()));
+            Box::pin(matters::plan_matters(client, &bytes, &mapping, self.trust_clocks)).await?;
+        let (bar, mut ended) = (output.new_count_progress_bar("rows", rows.len() as u64), Ok(()));
         if apply {
-            ended = Box::pin(matters::enter(client, &mut rows, self.complete, |count| bar.inc(count as u64))).await;
+            ended =
+                Box::pin(matters::post_matters(client, &mut rows, self.complete, |count| bar.inc(count as u64))).await;
         }
         bar.finish_and_clear();
         let time = |unix_ms: i64| cell::time(Some(unix_ms).filter(|ms| *ms != 0));
@@ -105,49 +121,51 @@ impl Reading {
             start: time(it.matter.start_unix_ms), end: time(it.matter.end_unix_ms), case: it.matter.case_id,
             plan: cell::code("plan", &it.state), problem: it.problem.as_ref().map(|problem| output.lang.render(problem)),
             cards: cell::list(&it.matter.officers, |one| cell::text(&one.certificate)), unit: it.matter.unit_id,
-            note: it.note().map(|note| output.lang.render(&note)),
+            note: it.describe_remarks().map(|note| output.lang.render(&note)),
         ];
         // A terminal has no room for these.
         let json = |row: &Row| {
-            let (mut json, it) = (columns.of(row).json(), &row.matter);
+            let (mut json, it) = (columns.fields_of_row(row).to_json(), &row.matter);
             for (key, text) in [("kind", &it.kind), ("place", &it.place), ("party", &it.party), ("title", &it.title)] {
                 json[key] = text.as_str().into();
             }
             (json["opens_case"], json["namesakes"]) = (row.opens_case.into(), row.namesakes.clone().into());
             json
         };
-        output.rows_as(&rows.iter().map(json).collect(), &rows, &columns)?;
-        mapping::tell(output, &layout, &unknown);
+        output.print_rows_with_json(&rows.iter().map(json).collect(), &rows, &columns)?;
+        mapping::print_mapping(output, &layout, &unknown);
         ended?;
-        if !apply && rows.iter().any(|row| row.problem.is_none() && row.state != "present") {
+        if !apply && rows.iter().any(|row| row.problem.is_none() && row.planned_action() != Some(MatterPlan::Present)) {
             output.warn(msg!("hint-import-apply"));
         }
         match rows.iter().filter(|row| row.problem.is_some()).count() {
             0 => Ok(()),
             count => {
                 let hint = if self.complete { msg!("hint-matters-not-complete") } else { msg!("hint-import-again") };
-                Err(Failure::failed(msg!("import-bad-rows", count)).hint(hint))
+                Err(Failure::failed(msg!("import-bad-rows", count)).or_hint(hint))
             }
         }
     }
 
     /// Imports each spreadsheet that is dropped into a folder, the oldest first, and moves it to `done` or `failed` there.
     /// While the cluster is away, the files wait.
-    async fn watch(&self, globals: &Globals, client: &Client, folder: &Path) -> Result<(), Failure> {
+    async fn watch_folder(&self, globals: &Globals, client: &Client, folder: &Path) -> Result<(), Failure> {
         // With a wrong identity, every file would be moved to `failed`.
         client.ask(PlanMattersRequest::default()).await?;
         let (output, mut seen) = (globals.output(), Vec::new());
         loop {
-            let now = spreadsheets(folder)?;
+            let now = list_spreadsheets(folder)?;
             // A later file may correct an earlier one, so none passes one that is still being written.
             for (_, path, state) in now.iter().take_while(|look| seen.contains(*look)) {
                 output.warn(msg!("matters-importing", path = path.display()));
-                let outcome = self.import(globals, client, path, true).await;
+                let outcome = self.import_spreadsheet(globals, client, path, true).await;
                 if let Err(failure) = &outcome {
                     output.warn(failure.render(output.lang).trim_end());
                 }
                 // It was written again meanwhile, and is read again once it is still.
-                if std::fs::symlink_metadata(path).map(|now| FileState::of(&now)).ok().as_ref() != Some(state) {
+                if std::fs::symlink_metadata(path).map(|now| FileState::from_metadata(&now)).ok().as_ref()
+                    != Some(state)
+                {
                     break;
                 }
                 let kept = match outcome {
@@ -159,8 +177,8 @@ impl Reading {
                 };
                 let mut name = OsString::from(format!("{}-", client.now().0));
                 name.push(path.file_name().unwrap_or_default());
-                let moved = file::create_folder(&kept).and_then(|()| std::fs::rename(path, kept.join(name)));
-                moved.map_err(Failure::file("write", &kept))?;
+                let moved = file::create_folder_durably(&kept).and_then(|()| std::fs::rename(path, kept.join(name)));
+                moved.map_err(Failure::file_error_mapper("write", &kept))?;
             }
             seen = now;
             tokio::time::sleep(WATCH_PERIOD).await;
@@ -169,16 +187,16 @@ impl Reading {
 }
 
 /// With their times of change, oldest first. Excel's lock files begin with `~$`.
-fn spreadsheets(folder: &Path) -> Result<Vec<(Option<SystemTime>, PathBuf, FileState)>, Failure> {
+fn list_spreadsheets(folder: &Path) -> Result<Vec<(Option<SystemTime>, PathBuf, FileState)>, Failure> {
     let mut found = Vec::new();
-    for entry in std::fs::read_dir(folder).map_err(Failure::file("read", folder))? {
-        let entry = entry.map_err(Failure::file("read", folder))?;
+    for entry in std::fs::read_dir(folder).map_err(Failure::file_error_mapper("read", folder))? {
+        let entry = entry.map_err(Failure::file_error_mapper("read", folder))?;
         let name = entry.file_name().to_string_lossy().to_lowercase();
         if [".csv", ".xlsx", ".xls"].iter().any(|ending| name.ends_with(ending))
             && !name.starts_with(['~', '.'])
             && let Ok(metadata) = entry.metadata()
         {
-            found.push((metadata.modified().ok(), entry.path(), FileState::of(&metadata)));
+            found.push((metadata.modified().ok(), entry.path(), FileState::from_metadata(&metadata)));
         }
     }
     found.sort_by(|one, other| (one.0, &one.1).cmp(&(other.0, &other.1)));

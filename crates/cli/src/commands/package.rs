@@ -62,20 +62,24 @@ impl Package {
             Self::Make(make) => Box::pin(make.run(globals)).await,
             Self::ReadBack { image, drive } => {
                 let output = globals.output();
-                let size_bytes = strongroom_export::read_back(&output, &image, &drive)?;
-                output.show(&json!({ "identical": true, "size_bytes": size_bytes }), |page| {
-                    page.print(msg!("disc-matches-image"));
+                let size_bytes = strongroom_export::compare_disc_with_image(&output, &image, &drive)?;
+                output.print_json_or_text(&json!({ "identical": true, "size_bytes": size_bytes }), |page| {
+                    page.write_message(msg!("disc-matches-image"));
                 })
             }
             Self::AddSignature { package, signature, agency_certificate } => {
-                let signed =
-                    AgencySigner::new(&agency_certificate, SignatureSource::File(signature))?.sign(&package).await?;
-                globals.output().show(&json!({ "signer": signed.signer }), |page| {
-                    page.print(msg!("package-sm2-signer", signer = strongroom_i18n::visible_line(&signed.signer)));
-                    page.print(msg!("signature-not-in-carriers"));
+                let signed = AgencySigner::new(&agency_certificate, SignatureSource::File(signature))?
+                    .sign_package(&package)
+                    .await?;
+                globals.output().print_json_or_text(&json!({ "signer": signed.signer }), |page| {
+                    page.write_message(msg!(
+                        "package-sm2-signer",
+                        signer = strongroom_i18n::escape_to_one_line(&signed.signer)
+                    ));
+                    page.write_message(msg!("signature-not-in-carriers"));
                 })
             }
-            Self::Sign(sign) => sign.run(globals),
+            Self::Sign(sign) => sign.verify_package_and_sign_receipt(globals),
             Self::Receive(receive) => Box::pin(receive.run(globals)).await,
             Self::List(list) => list.run(globals).await,
         }
@@ -90,16 +94,25 @@ impl List {
             receiver: self.receiver,
             unsigned: self.unsigned
         });
-        let packages = shown::fetch(globals, &globals.client(UsualRole::Archivist)?, request, self.limit).await?;
+        let packages = shown::fetch_rows_warning_if_cut(
+            globals,
+            &globals.connect_client(UsualRole::Archivist)?,
+            request,
+            self.limit,
+        )
+        .await?;
         let disc = |it: &wire::Package| format!("{}/{}", it.bag, it.bags);
-        let signers = |it: &wire::Package| cell::list(&it.receipts, |receipt| cell::text(&receipt.signer));
+        let signers = |it: &wire::Package| {
+            let receipts = strongroom_i18n::hand_over::distinct_receipts(&it.receipts);
+            cell::list(&receipts, |receipt| cell::text(&receipt.signer))
+        };
         let columns = columns![it: wire::Package;
             request: it.request_id, disc: disc(it), receiver, items: it.item_ids.len(),
             when: cell::time(it.made_at_unix_ms), actor: it.made_by, signed_for_by: signers(it), digest,
         ];
-        shown::rows(globals, &packages, &columns, |package| {
-            let mut json = cells::json_with(package, "disc", disc(package));
-            json["signed_for_by"] = signers(package).json();
+        shown::print_rows_with_custom_json(globals, &packages, &columns, |package| {
+            let mut json = cells::json_with_extra_key(package, "disc", disc(package));
+            json["signed_for_by"] = signers(package).to_json();
             json
         })
     }

@@ -15,8 +15,9 @@ use strongroom_proto::identity::{DisownAssentRequest, ListAssentsRequest, ListPe
 use strongroom_proto::organisation::{LeavePrincipalRequest, ListTasksRequest, StayPrincipalRequest};
 use strongroom_proto::{admin, identity, organisation, request};
 use strongroom_terminal::output::Format;
+use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, UsualRole};
-use strongroom_terminal::shown::{done, pages};
+use strongroom_terminal::shown::{fetch_and_print_rows, print_change_and_record};
 use strongroom_types::{PrincipalId, Role, UnitId, UnixMillis, msg};
 
 use crate::import::Import;
@@ -81,6 +82,7 @@ pub(crate) enum Principal {
         limit: usize,
     },
     Disown {
+        #[arg(value_parser = parse::parse_record_number)]
         record: u64,
         #[arg(long, value_name = "TEXT")]
         reason: String,
@@ -89,9 +91,11 @@ pub(crate) enum Principal {
 
 impl Principal {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let client = globals.client(UsualRole::Security)?;
+        let client = globals.connect_client(UsualRole::Security)?;
         let principal = match self {
-            Self::Import(import) => return import.run(globals, &client, Register::People).await,
+            Self::Import(import) => {
+                return import.import_spreadsheet_into_register(globals, &client, Register::People).await;
+            }
             Self::Register { principal, certificate, passkey_only, roles, unit } => {
                 let request = request!(RegisterPrincipalRequest {
                     principal_id: &principal,
@@ -100,23 +104,30 @@ impl Principal {
                     roles,
                     unit_id: unit
                 });
-                let registered = client.decide(request).await?.principal;
-                certificate.map(|certificate| can_act_here(globals, &principal, &certificate)).transpose()?;
+                let registered = client.sign_and_ask(request).await?.principal;
+                certificate
+                    .map(|certificate| add_identity_to_context(globals, &principal, &certificate))
+                    .transpose()?;
                 registered
             }
             Self::Rotate { principal, certificate } => {
                 let (principal_id, certificate) = (principal.to_string(), read_certificate(&certificate)?);
-                client.decide(request!(RotatePrincipalRequest { principal_id, certificate })).await?.principal
+                client.sign_and_ask(request!(RotatePrincipalRequest { principal_id, certificate })).await?.principal
             }
             Self::SetCard { principal, card, reason } => {
                 let request = request!(SetCardRequest { principal_id: &principal, card, reason });
-                return done(globals, "person", principal, client.decide(request).await?.record_seq);
+                return print_change_and_record(
+                    globals,
+                    "person",
+                    principal,
+                    client.sign_and_ask(request).await?.record_seq,
+                );
             }
             Self::Revoke { principal, reason } => {
                 client.ask(request!(RevokePrincipalRequest { principal_id: &principal, reason })).await?.principal
             }
             Self::Leave { principal, on, to, reason: _, dry_run: true } => {
-                return tasks(globals, &client, Some(principal), Some(to), on).await;
+                return print_open_tasks(globals, &client, Some(principal), Some(to), on).await;
             }
             Self::Leave { principal, on, to, reason, dry_run: false } => {
                 let request = request!(LeavePrincipalRequest {
@@ -125,41 +136,43 @@ impl Principal {
                     to_principal_id: to,
                     reason
                 });
-                return done(globals, "person", principal, client.ask(request).await?.record_seq);
+                return print_change_and_record(globals, "person", principal, client.ask(request).await?.record_seq);
             }
             Self::Stay { principal, reason } => {
                 let request = request!(StayPrincipalRequest { principal_id: &principal, reason });
-                return done(globals, "person", principal, client.ask(request).await?.record_seq);
+                return print_change_and_record(globals, "person", principal, client.ask(request).await?.record_seq);
             }
-            Self::Tasks { principal } => return tasks(globals, &client, principal, None, None).await,
+            Self::Tasks { principal } => return print_open_tasks(globals, &client, principal, None, None).await,
             Self::People => {
-                return globals.output().rows(&client.ask(ListPeopleRequest {}).await?.people, &person_columns());
+                return globals.output().print_rows(&client.ask(ListPeopleRequest {}).await?.people, &person_columns());
             }
             Self::Whoami => {
                 let me = client.ask(WhoAmIRequest {}).await?;
-                let person = person_columns().of(&me.person.clone().unwrap_or_default());
-                return globals.output().answer(&me, person.and(fields![me; agency, when: cell::time(me.now_unix_ms)]));
+                let person = person_columns().fields_of_row(&me.person.clone().unwrap_or_default());
+                return globals
+                    .output()
+                    .print_answer(&me, person.followed_by(fields![me; agency, when: cell::time(me.now_unix_ms)]));
             }
             Self::Signed { disowned, limit } => {
                 let columns = columns![it: identity::SignedAssent;
-                    record: cell::record(it.record_seq), when: cell::time(it.at_unix_ms), person: it.principal_id,
+                    record: cell::record_from_wire(it.record_seq), when: cell::time(it.at_unix_ms), person: it.principal_id,
                     act: cell::code("act", &it.act), about: it.subject, console,
-                    disowned: cell::record(it.disowned_record_seq),
+                    disowned: cell::record_from_wire(it.disowned_record_seq),
                 ];
                 let request = request!(ListAssentsRequest { disowned });
-                return pages(globals, &client, request, limit, &columns).await;
+                return fetch_and_print_rows(globals, &client, request, limit, &columns).await;
             }
             Self::Disown { record, reason } => {
                 let request = request!(DisownAssentRequest { assent_record_seq: record, reason });
-                return done(globals, "disowned", record, client.ask(request).await?.record_seq);
+                return print_change_and_record(globals, "disowned", record, client.ask(request).await?.record_seq);
             }
             Self::List => {
                 let principals = client.ask(ListPrincipalsRequest {}).await?.principals;
-                return globals.output().rows(&principals, &principal_columns());
+                return globals.output().print_rows(&principals, &principal_columns());
             }
         };
         let principal = principal.unwrap_or_default();
-        globals.output().answer(&principal, principal_columns().of(&principal))
+        globals.output().print_answer(&principal, principal_columns().fields_of_row(&principal))
     }
 }
 
@@ -176,7 +189,7 @@ fn person_columns() -> Columns<'static, identity::Person> {
 }
 
 /// Shows a person's open tasks, and anything that prevents handing them to `to`.
-async fn tasks(
+async fn print_open_tasks(
     globals: &Globals,
     client: &Client,
     person: Option<PrincipalId>,
@@ -186,29 +199,29 @@ async fn tasks(
     let request = request!(ListTasksRequest { principal_id: person, to_principal_id: to, on_unix_ms: on });
     let (it, output) = (client.ask(request).await?, globals.output());
     let columns = columns![it: organisation::Task;
-        task: cell::code("task", &it.kind), about: it.subject, facts: output.lang.fact("facts", &it.details),
+        task: cell::code("task", &it.kind), about: it.subject, facts: output.lang.translate_fact("facts", &it.details),
         to_settle_first: it.settle_first,
     ];
     if output.format == Format::Csv {
-        return output.rows(&it.tasks, &columns);
+        return output.print_rows(&it.tasks, &columns);
     }
-    output.show(&json::of(&it), |page| {
-        page.fields(fields![it;
+    output.print_json_or_text(&json::message_to_json(&it), |page| {
+        page.write_fields(fields![it;
             person, leaves_on: cell::time(it.leaves_unix_ms), posts_go_to: it.successor_id,
-            would_be_refused: cell::sentence(&it.refusal, &it.refusal_typed),
+            would_be_refused: cell::message_from_wire(&it.refusal, &it.refusal_typed),
         ]);
-        page.sublist(&it.tasks, &columns);
+        page.write_table_if_any(&it.tasks, &columns);
     })
 }
 
 /// Adds a new principal to the context if their key is on this machine, so that they can act here.
-fn can_act_here(globals: &Globals, person: &PrincipalId, certificate: &Path) -> Result<(), Failure> {
-    let (context, key) = (globals.context()?, certificate.with_extension("key"));
+fn add_identity_to_context(globals: &Globals, person: &PrincipalId, certificate: &Path) -> Result<(), Failure> {
+    let (context, key) = (globals.load_context()?, certificate.with_extension("key"));
     let Some(path) = globals.context.as_deref().filter(|_| key.is_file()) else { return Ok(()) };
     if context.identity(Some(person.as_str())).is_err() {
-        let whole = |path: &Path| std::path::absolute(path).map_err(Failure::file("find", path));
+        let whole = |path: &Path| std::path::absolute(path).map_err(Failure::file_error_mapper("find", path));
         let files = IdentityFiles { certificate: whole(certificate)?, key: whole(&key)? };
-        Context::add(path, person.as_str(), files)?;
+        Context::add_identity(path, person.as_str(), files)?;
     }
     let output = globals.output();
     if output.format == Format::Text {
@@ -218,5 +231,5 @@ fn can_act_here(globals: &Globals, person: &PrincipalId, certificate: &Path) -> 
 }
 
 fn read_certificate(path: &Path) -> Result<Bytes, Failure> {
-    text_file::read_pem(path).map(Bytes::from).map_err(Failure::file("read the certificate", path))
+    text_file::read_pem_or_der(path).map(Bytes::from).map_err(Failure::file_error_mapper("read the certificate", path))
 }

@@ -20,10 +20,11 @@ use strongroom_proto::profile::{
 };
 use strongroom_proto::request;
 use strongroom_terminal::output::Output;
-use strongroom_terminal::profile_file::checked;
+use strongroom_terminal::parse;
+use strongroom_terminal::profile_file::read_checked;
 use strongroom_terminal::session::{Globals, UsualRole};
 use strongroom_terminal::shown;
-use strongroom_types::{Message, ProfileName, ToMessage, msg};
+use strongroom_types::{Message, ProfileName, ToMessage, UnixMillis, msg};
 
 use crate::cells;
 
@@ -48,7 +49,7 @@ pub(crate) enum Profile {
     },
     Approve {
         name: ProfileName,
-        #[arg(long, value_name = "SEQ")]
+        #[arg(long, value_name = "SEQ", value_parser = parse::parse_record_number)]
         record: u64,
     },
     Withdraw {
@@ -61,59 +62,64 @@ pub(crate) enum Profile {
 impl Profile {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         match self {
-            Self::List => list(globals).await,
-            Self::Show { name, proposed: true } => show_proposed(globals, &name).await,
+            Self::List => print_profiles(globals).await,
+            Self::Show { name, proposed: true } => show_proposed_toml(globals, &name).await,
             Self::Show { name, proposed: false } => {
-                let shown =
-                    globals.client(UsualRole::Security)?.ask(ShowProfileRequest { name: name.to_string() }).await?;
-                globals.output().show(&json::of(&shown), |page| {
-                    page.line(format!("# {}@{}", shown.name, shown.version));
-                    page.line(shown.toml.trim_end());
+                let shown = globals
+                    .connect_client(UsualRole::Security)?
+                    .ask(ShowProfileRequest { name: name.to_string() })
+                    .await?;
+                globals.output().print_json_or_text(&json::message_to_json(&shown), |page| {
+                    page.write_line(format!("# {}@{}", shown.name, shown.version));
+                    page.write_line(shown.toml.trim_end());
                 })
             }
             Self::Check { file, text } => {
-                let (_, profile) = checked(&file)?;
-                let text = text.as_deref().map(text::read).transpose()?;
-                let quotations = text.map(|text| quotations::compare(&profile, &text));
-                show_checked(globals.output(), &profile, quotations.as_deref())?;
-                text::verdict(&quotations.unwrap_or_default())
+                let (_, profile) = read_checked(&file)?;
+                let text = text.as_deref().map(text::read_regulation).transpose()?;
+                let quotations = text.map(|text| quotations::compare_with_regulation(&profile, &text));
+                print_check_report(globals.output(), &profile, quotations.as_deref())?;
+                text::require_quotations_found(&quotations.unwrap_or_default())
             }
             Self::Preview { file } => {
-                let (text, _) = checked(&file)?;
-                let it = globals.client(UsualRole::Security)?.ask(PreviewProfileRequest { toml: text }).await?;
+                let (text, _) = read_checked(&file)?;
+                let it = globals.connect_client(UsualRole::Security)?.ask(PreviewProfileRequest { toml: text }).await?;
                 let version = it.refusal.is_empty().then_some(it.version);
                 let columns = columns![it: UnitEffects;
                     unit: it.unit_id, lengthened: it.lengthened_count, left: it.left_count,
                     kept_without_an_end: it.unending_count, given_an_end: it.ending_count,
                 ];
-                globals.output().show(&cells::json_with(&it, "version", version), |page| {
-                    let would_be_refused = cell::sentence(&it.refusal, &it.refusal_typed);
-                    page.fields(fields![profile: it.name, version, would_be_refused]);
-                    page.sublist(&it.units, &columns);
+                globals.output().print_json_or_text(&cells::json_with_extra_key(&it, "version", version), |page| {
+                    let would_be_refused = cell::message_from_wire(&it.refusal, &it.refusal_typed);
+                    page.write_fields(fields![profile: it.name, version, would_be_refused]);
+                    page.write_table_if_any(&it.units, &columns);
                 })
             }
             Self::Propose { file } => {
-                let (text, _) = checked(&file)?;
+                let (text, _) = read_checked(&file)?;
                 let request = request!(ProposeProfileRequest { toml: text });
-                let proposal = globals.client(UsualRole::Security)?.decide(request).await?.proposal;
-                show_proposal(globals.output(), &proposal.unwrap_or_default())
+                let proposal = globals.connect_client(UsualRole::Security)?.sign_and_ask(request).await?.proposal;
+                print_proposal_summary(globals.output(), &proposal.unwrap_or_default())
             }
             Self::Approve { name, record } => {
-                let client = globals.client(UsualRole::Legal)?;
+                let client = globals.connect_client(UsualRole::Legal)?;
                 let request = request!(ApproveProfileRequest { name: &name, proposal_record_seq: record });
-                show_proposal(globals.output(), &client.decide(request).await?.proposal.unwrap_or_default())
+                print_proposal_summary(
+                    globals.output(),
+                    &client.sign_and_ask(request).await?.proposal.unwrap_or_default(),
+                )
             }
             Self::Withdraw { name, reason } => {
                 let request = request!(WithdrawProfileRequest { name: &name, reason });
-                let record_seq = globals.client(UsualRole::Security)?.ask(request).await?.record_seq;
-                shown::done(globals, "profile", name, record_seq)
+                let record_seq = globals.connect_client(UsualRole::Security)?.ask(request).await?.record_seq;
+                shown::print_change_and_record(globals, "profile", name, record_seq)
             }
         }
     }
 }
 
-async fn list(globals: &Globals) -> Result<(), Failure> {
-    let client = globals.client(UsualRole::Security)?;
+async fn print_profiles(globals: &Globals) -> Result<(), Failure> {
+    let client = globals.connect_client(UsualRole::Security)?;
     let profiles = client.ask(ListProfilesRequest {}).await?.profiles;
     let waiting = client.ask(ListProposalsRequest {}).await?.proposals;
     let proposal = |name: &str| waiting.iter().find(|proposal| proposal.name == name);
@@ -123,88 +129,90 @@ async fn list(globals: &Globals) -> Result<(), Failure> {
     let listed: Vec<_> = profiles.iter().cloned().chain(new).collect();
     let columns = columns![it: ProfileSummary;
         profile: it.name, version: Some(it.version).filter(|version| *version > 0), agency, regulation,
-        effective: it.effective_on, floor: cell::code("floor", &it.floor), waiting: proposal(&it.name).map(state),
+        effective: it.effective_on, floor: cell::code("floor", &it.floor), waiting: proposal(&it.name).map(describe_proposal_state),
     ];
-    shown::rows(globals, &listed, &columns, |it| {
-        let mut json = if it.version > 0 { json::of(it) } else { json!({ "name": it.name, "version": null }) };
+    shown::print_rows_with_custom_json(globals, &listed, &columns, |it| {
+        let mut json =
+            if it.version > 0 { json::message_to_json(it) } else { json!({ "name": it.name, "version": null }) };
         json["waiting"] = proposal(&it.name).map(proposal_json).into();
         json
     })
 }
 
-async fn show_proposed(globals: &Globals, name: &ProfileName) -> Result<(), Failure> {
-    let waiting = globals.client(UsualRole::Security)?.ask(ListProposalsRequest {}).await?.proposals;
+async fn show_proposed_toml(globals: &Globals, name: &ProfileName) -> Result<(), Failure> {
+    let waiting = globals.connect_client(UsualRole::Security)?.ask(ListProposalsRequest {}).await?.proposals;
     let Some(proposal) = waiting.iter().find(|proposal| proposal.name == name.as_str()) else {
         return Err(Failure::failed(msg!("profile-no-pending-version", profile = name)));
     };
     let output = globals.output();
     let mut json = proposal_json(proposal);
     json["toml"] = proposal.toml.clone().into();
-    output.show(&json, |page| {
+    output.print_json_or_text(&json, |page| {
         let name = format!("# {}@{}", proposal.name, proposal.version);
-        page.line(output.lang.pair(name, output.lang.render(&state(proposal))));
-        page.line(proposal.toml.trim_end());
+        page.write_line(output.lang.join_with_colon(name, output.lang.render(&describe_proposal_state(proposal))));
+        page.write_line(proposal.toml.trim_end());
     })
 }
 
-fn show_proposal(output: Output, proposal: &Proposal) -> Result<(), Failure> {
-    output.show(&proposal_json(proposal), |page| {
+fn print_proposal_summary(output: Output, proposal: &Proposal) -> Result<(), Failure> {
+    output.print_json_or_text(&proposal_json(proposal), |page| {
         let profile = format!("{}@{}", proposal.name, proposal.version);
-        page.fields(fields![profile, record: proposal.record_seq, state: state(proposal)]);
+        page.write_fields(fields![profile, record: proposal.record_seq, state: describe_proposal_state(proposal)]);
     })
 }
 
 /// Where a version that waits stands, in words.
-fn state(proposal: &Proposal) -> Message {
+fn describe_proposal_state(proposal: &Proposal) -> Message {
     let Proposal { version, proposed_by, approved_by, record_seq, .. } = proposal;
     match proposal.effective_at_unix_ms {
-        Some(at) => {
-            let time = shown::time(at);
-            msg!("profile-version-approved-by", version, person = approved_by, time)
-        }
+        Some(at) => msg!("profile-version-approved-by", version, person = approved_by, time = UnixMillis(at)),
         None => msg!("profile-version-proposed-by", version, person = proposed_by, record = record_seq),
     }
 }
 
 fn proposal_json(proposal: &Proposal) -> Value {
-    json::of(&Proposal { toml: String::new(), ..proposal.clone() })
+    json::message_to_json(&Proposal { toml: String::new(), ..proposal.clone() })
 }
 
-fn show_checked(output: Output, profile: &profile::Profile, quotations: Option<&[Quotation]>) -> Result<(), Failure> {
-    let (explained, left) = (explain::explained(profile), explain::left_open(profile));
-    let mut json = checked_json(profile, &explained, &left);
+fn print_check_report(
+    output: Output,
+    profile: &profile::Profile,
+    quotations: Option<&[Quotation]>,
+) -> Result<(), Failure> {
+    let (explained, left) = (explain::describe_stated_values(profile), explain::list_open_values(profile));
+    let mut json = check_report_json(profile, &explained, &left);
     if let Some(quotations) = quotations {
-        json["quotations"] = text::json(quotations);
+        json["quotations"] = text::quotations_json(quotations);
     }
-    output.show(&json, |page| {
-        page.fields(fields![profile; profile: profile.name, agency]);
-        page.line("");
+    output.print_json_or_text(&json, |page| {
+        page.write_fields(fields![profile; profile: profile.name, agency]);
+        page.write_line("");
         for StatedValue { place, text, source } in &explained {
-            page.line(output.lang.pair(place, output.lang.render(text)));
-            page.line(format!("    {}", cited(output, source)));
+            page.write_line(output.lang.join_with_colon(place, output.lang.render(text)));
+            page.write_line(format!("    {}", citation_line(output, source)));
         }
-        page.line("");
-        page.print(msg!("label-profile-left-open"));
+        page.write_line("");
+        page.write_message(msg!("label-profile-left-open"));
         for OpenValue { place, text, source } in &left {
-            page.line(output.lang.pair(place, output.lang.render(text)));
+            page.write_line(output.lang.join_with_colon(place, output.lang.render(text)));
             match source.as_ref().filter(|source| !source.rule.is_empty() || !source.note.is_empty()) {
-                Some(source) => page.line(format!("    {}", cited(output, source))),
-                None => page.line(format!("    {}", output.lang.render(&msg!("profile-topic-not-mentioned")))),
+                Some(source) => page.write_line(format!("    {}", citation_line(output, source))),
+                None => page.write_line(format!("    {}", output.lang.render(&msg!("profile-topic-not-mentioned")))),
             }
         }
         let Some(quotations) = quotations else { return };
         let found = quotations.iter().filter(|one| one.missing.is_none()).count();
-        page.line("");
-        page.print(msg!("profile-quotations-found", found, total = quotations.len()));
+        page.write_line("");
+        page.write_message(msg!("profile-quotations-found", found, total = quotations.len()));
         for (place, missing) in quotations.iter().filter_map(|one| Some((&one.place, one.missing.as_ref()?))) {
-            page.line(output.lang.pair(place, output.lang.render(&msg!("label-quotation-not-found"))));
-            page.line(format!("    {missing}"));
+            page.write_line(output.lang.join_with_colon(place, output.lang.render(&msg!("label-quotation-not-found"))));
+            page.write_line(format!("    {missing}"));
         }
     })
 }
 
 /// Rule, words and note of a value on one line.
-fn cited(output: Output, source: &profile::Source) -> String {
+fn citation_line(output: Output, source: &profile::Source) -> String {
     let interpreted = output.lang.render(&msg!("label-stricter-reading"));
     let parts = [
         source.rule.as_str(),
@@ -215,7 +223,7 @@ fn cited(output: Output, source: &profile::Source) -> String {
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
-fn checked_json(profile: &profile::Profile, explained: &[StatedValue], left: &[OpenValue]) -> Value {
+fn check_report_json(profile: &profile::Profile, explained: &[StatedValue], left: &[OpenValue]) -> Value {
     let acts: serde_json::Map<_, _> = profile
         .acts
         .iter()
@@ -231,8 +239,8 @@ fn checked_json(profile: &profile::Profile, explained: &[StatedValue], left: &[O
             "note": source.note,
         })
     };
-    let said = |line: &StatedValue| json!({ "place": line.place, "zh": Lang::Zh.render(&line.text), "en": line.text.english(), "source": source(&line.source) });
-    let open = |left: &OpenValue| json!({ "place": left.place, "zh": Lang::Zh.render(&left.text), "en": left.text.english(), "source": left.source.as_ref().map(source) });
+    let said = |line: &StatedValue| json!({ "place": line.place, "zh": Lang::Zh.render(&line.text), "en": line.text.render_english(), "source": source(&line.source) });
+    let open = |left: &OpenValue| json!({ "place": left.place, "zh": Lang::Zh.render(&left.text), "en": left.text.render_english(), "source": left.source.as_ref().map(source) });
     json!({
         "name": profile.name.as_str(),
         "agency": profile.agency,
@@ -249,7 +257,7 @@ fn rule_json(rule: &acts::ActRule) -> Value {
     json!({
         "purpose": rule.purpose.as_ref().map(|purpose| &purpose.code),
         "requesters": names(&rule.requesters),
-        "approvers": rule.approvers.to_message().frozen(),
+        "approvers": rule.approvers.to_message().render_frozen_wording(),
         "executors": names(&rule.executors),
         "fields": rule.fields,
         "register": rule.registered,
@@ -271,8 +279,8 @@ mod tests {
         let text =
             "name = \"city\"\nagency = \"局\"\n[floor]\nmonths = 0\nrule = \"x\"\n[standing-view]\nroles = [\"ops\"]\n";
         std::fs::write(&file, text).expect("writes");
-        let failure = checked(&file).expect_err("four mistakes");
-        let message = failure.message().english();
+        let failure = read_checked(&file).expect_err("four mistakes");
+        let message = failure.message().render_english();
         let lines: Vec<_> = message.lines().collect();
         let at = |line: &str| format!("{}:{line}", file.display());
         assert!(lines[0].starts_with(&at("4:10: floor.months: takes 1 to 1200")), "{lines:?}");

@@ -23,11 +23,11 @@ pub(crate) enum Receipt {
 impl Receipt {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let Self::Fetch { item, to } = self;
-        let policy = receipts::policy_of(&globals.context()?)?;
+        let policy = receipts::read_context_policy(&globals.load_context()?)?;
         let request = FetchReceiptRequest { item_id: item.into(), check_stored: false };
-        let receipt = globals.client(UsualRole::Station)?.ask(request).await?.receipt;
-        receipts::verifier(CustodyRecordParser, policy)(&receipt).map_err(Failure::failed)?;
+        let receipt = globals.connect_client(UsualRole::Station)?.ask(request).await?.receipt;
+        receipts::build_receipt_verifier(CustodyRecordParser, policy)(&receipt).map_err(Failure::failed)?;
         let path = to.unwrap_or_else(|| PathBuf::from(format!("{item}.receipt")));
-        shown::written(globals, ("item", item), "receipt", &path, &receipt, "strongroom verify")
+        shown::write_new_file_and_report(globals, ("item", item), "receipt", &path, &receipt, "strongroom verify")
     }
 }

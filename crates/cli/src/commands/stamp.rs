@@ -22,11 +22,11 @@ pub(crate) struct StampPackage {
 
 impl StampPackage {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let pem = text_file::read_pem(&self.authority_certificate)
-            .map_err(Failure::file("read", &self.authority_certificate))?;
-        let stamp = strongroom_export::stamp(&self.package, &self.authority, &pem).await?;
-        globals.output().show(&proofs::stamp(&stamp).json(), |page| {
-            page.print(msg!("timestamp-issued-by", time = stamp.time, signer = stamp.signer))
+        let pem = text_file::read_pem_or_der(&self.authority_certificate)
+            .map_err(Failure::file_error_mapper("read", &self.authority_certificate))?;
+        let stamp = strongroom_export::add_time_stamp(&self.package, &self.authority, &pem).await?;
+        globals.output().print_json_or_text(&proofs::stamp_cell(&stamp).to_json(), |page| {
+            page.write_message(msg!("timestamp-issued-by", time = stamp.time, signer = stamp.signer))
         })
     }
 }

@@ -56,12 +56,12 @@ pub(crate) struct Entered {
     document: String,
     #[arg(long, value_name = "TEXT")]
     reason: String,
-    #[arg(long, value_name = "SEQ")]
+    #[arg(long, value_name = "SEQ", value_parser = parse::parse_record_number)]
     corrects: Option<u64>,
 }
 
 impl Entered {
-    async fn run(self, globals: &Globals) -> Result<(), Failure> {
+    async fn record_consequence(self, globals: &Globals) -> Result<(), Failure> {
         let activity = self.activity.map(|activity| About::ActivityId(activity.to_string()));
         let request = request!(EnterConsequenceRequest {
             about: activity.or_else(|| self.item.map(|item| About::ItemId(item.into()))),
@@ -72,8 +72,8 @@ impl Entered {
             reason: self.reason,
             corrects_record_seq: self.corrects.unwrap_or_default()
         });
-        let record = globals.client(UsualRole::Legal)?.ask(request).await?.record_seq;
-        shown::done(globals, "person", self.person, record)
+        let record = globals.connect_client(UsualRole::Legal)?.ask(request).await?.record_seq;
+        shown::print_change_and_record(globals, "person", self.person, record)
     }
 }
 
@@ -82,7 +82,7 @@ impl Entered {
 pub(crate) struct Period {
     #[arg(long, value_name = "TIME")]
     from: Option<UnixMillis>,
-    #[arg(long, value_parser = parse::end, value_name = "TIME")]
+    #[arg(long, value_parser = parse::parse_period_end, value_name = "TIME")]
     to: Option<UnixMillis>,
     #[arg(long, default_value_t = 10_000, value_name = "COUNT")]
     limit: usize,
@@ -95,25 +95,27 @@ impl Trail {
             Self::Activity { activity, period } => (Subject::ActivityId(activity.to_string()), period),
             Self::Device { device, period } => (Subject::DeviceId(device.to_string()), period),
             Self::Person { person, period } => (Subject::PrincipalId(person.to_string()), period),
-            Self::Enter(entered) => return entered.run(globals).await,
+            Self::Enter(entered) => return entered.record_consequence(globals).await,
         };
         let request = request!(ListTrailRequest { subject, from_unix_ms: from, to_unix_ms: to });
-        let mut steps = shown::fetch(globals, &globals.client(UsualRole::Legal)?, request, limit).await?;
+        let mut steps =
+            shown::fetch_rows_warning_if_cut(globals, &globals.connect_client(UsualRole::Legal)?, request, limit)
+                .await?;
         // An open finding follows the record that it rests on.
         steps.sort_by_key(|step| (step.record_seq, !step.finding.is_empty()));
         let output = globals.output();
         let columns = columns![it: TrailStep;
-            record: cell::record(it.record_seq), when: cell::time(it.at_unix_ms), actor: it.by,
+            record: cell::record_from_wire(it.record_seq), when: cell::time(it.at_unix_ms), actor: it.by,
             act: cell::code("act", &it.act), result: cell::code("result", &it.result),
-            finding: cell::code("finding", &it.finding), rule, facts: step_facts(output.lang, it),
+            finding: cell::code("finding", &it.finding), rule, facts: step_facts_cell(output.lang, it),
         ];
-        output.rows(&steps, &columns)
+        output.print_rows(&steps, &columns)
     }
 }
 
-fn step_facts(lang: Lang, step: &TrailStep) -> Cell {
+fn step_facts_cell(lang: Lang, step: &TrailStep) -> Cell {
     if lang == Lang::Zh {
-        return facts::of_record(&step.facts, &step.facts_typed);
+        return facts::record_facts_cell(&step.facts, &step.facts_typed);
     }
     let pair = |(name, text): (&String, &String)| match name.as_str() {
         // In records these two are times, elsewhere they are who gives and who takes.

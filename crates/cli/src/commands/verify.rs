@@ -14,7 +14,7 @@ use strongroom_engine::receipt::CustodyRecordParser;
 use strongroom_files::file_name;
 use strongroom_i18n::cell::{self, Cell, Fields};
 use strongroom_i18n::table::Page;
-use strongroom_i18n::{fields, keys, visible_line};
+use strongroom_i18n::{escape_to_one_line, fields, keys};
 use strongroom_net::tls::TlsTime;
 use strongroom_package::certificate::{ArchiveKeysState, HolderCopiesState, LeftBehind};
 use strongroom_package::{CertificateVerdict, ReceiptVerdict, RemovalVerdict, TrustSource};
@@ -25,8 +25,8 @@ use strongroom_verify::paths::{CheckedPath, VerifiedThing, VerifyRequest};
 use strongroom_verify::receipts::{self, ProvedCertificate};
 use strongroom_verify::times;
 
-use crate::proofs;
 use crate::station::StationFolder;
+use crate::{drawn, proofs};
 
 /// How many findings of one package are printed. JSON has all.
 const FINDINGS_SHOWN: usize = 20;
@@ -61,8 +61,8 @@ pub(crate) struct Verify {
 impl Verify {
     /// Does it. Everything is looked at, also after something was found wrong.
     pub(crate) fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let policy = proofs::policy(globals, self.policy.as_deref())?;
-        let receipts = self.receipts.clone().or_else(|| Some(self.state.station().ok()?.receipts()));
+        let policy = proofs::load_policy(globals, self.policy.as_deref())?;
+        let receipts = self.receipts.clone().or_else(|| Some(self.state.upload_state_folder().ok()?.receipts_folder()));
         let output = globals.output();
         let Self { paths, fingerprint, digest: digests, checkpoint, consistency, authority_certificate, .. } = self;
         let asked = VerifyRequest {
@@ -76,49 +76,49 @@ impl Verify {
             authority_certificate,
             agency_certificate: self.agency_certificate,
         };
-        let all = asked.run(&output, &CustodyRecordParser)?;
+        let all = asked.verify_all(&output, &CustodyRecordParser)?;
         let bad = all.iter().filter(|checked| checked.outcome.is_err()).count();
-        let open = all.iter().filter_map(CheckedPath::unexplained).count();
-        let remarks = times::remarks(&all, TlsTime::system().now());
+        let open = all.iter().filter_map(CheckedPath::unknown_parts).count();
+        let remarks = times::time_remarks_per_path(&all, TlsTime::system().now());
         let with_remarks = |(checked, remarks): (&CheckedPath, &Vec<_>)| {
-            let mut json = json(checked);
+            let mut json = verdict_json(checked);
             if checked.outcome.is_ok() {
-                json = proofs::answered(json, &checked.unexplained().cloned().unwrap_or_default());
+                json = proofs::add_verdict_to_json(json, &checked.unknown_parts().cloned().unwrap_or_default());
             }
-            json["time_remarks"] = remarks.iter().map(Message::english).collect();
+            json["time_remarks"] = remarks.iter().map(Message::render_english).collect();
             json
         };
-        output.show(&all.iter().zip(&remarks).map(with_remarks).collect(), |page| {
+        output.print_json_or_text(&all.iter().zip(&remarks).map(with_remarks).collect(), |page| {
             // Of one everything is told; of many which they are, and how many.
             for (checked, remarks) in all.iter().zip(&remarks) {
-                show(checked, page, output, all.len() == 1);
-                remarks.iter().for_each(|remark| page.line(format!("! {}", output.lang.render(remark))));
+                print_verdict(checked, page, output, all.len() == 1);
+                remarks.iter().for_each(|remark| page.write_line(format!("! {}", output.lang.render(remark))));
             }
             if all.len() > 1 {
                 let (verified, failed) = (all.len() - bad - open, bad);
-                page.print(match open {
+                page.write_message(match open {
                     0 => msg!("verify-summary-counts", verified, failed),
                     undecided => msg!("verify-summary-counts-undecided", verified, failed, undecided),
                 });
             }
             if bad == 0 && asked.checkpoint.is_some() {
-                page.print(msg!("checkpoint-same-ledger"));
+                page.write_message(msg!("checkpoint-same-ledger"));
             }
             let (packages, others): (Vec<&CheckedPath>, Vec<&CheckedPath>) =
                 all.iter().partition(|checked| matches!(checked.outcome, Ok(VerifiedThing::Package(_))));
             if packages.iter().any(|checked| !asked.paths.contains(&checked.path)) {
-                page.print(msg!("verify-adjacent-files-unchecked"));
+                page.write_message(msg!("verify-adjacent-files-unchecked"));
             }
             if !packages.is_empty() && asked.digests.is_empty() {
-                page.print(msg!("hint-pass-package-digest"));
+                page.write_message(msg!("hint-pass-package-digest"));
             }
             if packages.into_iter().any(CheckedPath::is_self_consistent) {
-                page.print(msg!("verify-origin-needs-fingerprint"));
+                page.write_message(msg!("verify-origin-needs-fingerprint"));
             }
             if others.into_iter().any(CheckedPath::is_self_consistent) {
-                page.print(msg!("verify-origin-needs-policy"));
+                page.write_message(msg!("verify-origin-needs-policy"));
             }
-            page.print(msg!("verify-proof-starts-at-docking"));
+            page.write_message(msg!("verify-proof-starts-at-docking"));
         })?;
         match (bad, open) {
             (0, 0) => Ok(()),
@@ -128,13 +128,13 @@ impl Verify {
     }
 }
 
-fn show(checked: &CheckedPath, page: &mut Page, output: Output, whole: bool) {
-    let (path, lang) = (visible_line(&file_name::shown(&checked.path)), output.lang);
-    let unexplained = checked.unexplained().cloned().unwrap_or_default();
-    let heading = |page: &mut Page, valid: Message| proofs::heading(page, &path, valid, &unexplained);
+fn print_verdict(checked: &CheckedPath, page: &mut Page, output: Output, whole: bool) {
+    let (path, lang) = (escape_to_one_line(&file_name::display_path(&checked.path)), output.lang);
+    let unexplained = checked.unknown_parts().cloned().unwrap_or_default();
+    let heading = |page: &mut Page, valid: Message| proofs::print_verdict_heading(page, &path, valid, &unexplained);
     let ending = |page: &mut Page, trust: TrustSource| {
-        page.line(receipts::trust_text(lang, trust));
-        page.line("");
+        page.write_line(receipts::describe_trust(lang, trust));
+        page.write_line("");
     };
     match &checked.outcome {
         Ok(VerifiedThing::Receipt(verdict)) if !whole && unexplained.is_empty() => {
@@ -144,22 +144,22 @@ fn show(checked: &CheckedPath, page: &mut Page, output: Output, whole: bool) {
                     output.lang.render(&msg!("label-self-consistent-only"))
                 }
             };
-            page.line(format!("✓ {path}  {}  {trust}", verdict.facts.item));
+            page.write_line(format!("✓ {path}  {}  {trust}", verdict.facts.item));
         }
         Ok(VerifiedThing::Receipt(verdict)) => {
             let has_file = verdict.file.is_some();
             heading(page, if has_file { msg!("verify-original-matches") } else { msg!("verify-receipt-without-file") });
             if has_file && !unexplained.is_empty() {
-                page.print(msg!("verify-file-is-as-in-receipt"));
+                page.write_message(msg!("verify-file-is-as-in-receipt"));
             }
-            receipt_facts(page, verdict);
+            print_receipt_verdict(page, verdict);
             ending(page, verdict.trust);
         }
         Ok(VerifiedThing::Certificate(certified)) => {
             let verdict = &certified.verdict;
-            let is_whole = media::are_accounted_for(&verdict.closed)
+            let is_whole = media::are_all_fates_known(&verdict.closed)
                 && verdict.backups.is_none()
-                && verdict.holders.have_erased()
+                && verdict.holders.are_all_erased()
                 && verdict.archives.holding.is_none();
             heading(
                 page,
@@ -170,14 +170,14 @@ fn show(checked: &CheckedPath, page: &mut Page, output: Output, whole: bool) {
                     (false, _) => msg!("verify-disposal-partial"),
                 },
             );
-            certificate_facts(page, verdict);
+            print_certificate_verdict(page, verdict);
             ending(page, certified.trust);
         }
         Ok(VerifiedThing::Removal(certified)) => {
             let verdict = &certified.verdict;
-            let is_whole = media::are_accounted_for(&verdict.closed)
+            let is_whole = media::are_all_fates_known(&verdict.closed)
                 && verdict.archives.holding.is_none()
-                && verdict.holders.have_erased()
+                && verdict.holders.are_all_erased()
                 && !verdict.execution.parts.left.lists_incomplete;
             heading(
                 page,
@@ -188,39 +188,45 @@ fn show(checked: &CheckedPath, page: &mut Page, output: Output, whole: bool) {
                     (false, _) => msg!("verify-removal-partial"),
                 },
             );
-            removal_facts(page, output, verdict);
+            print_removal_verdict(page, output, verdict);
             ending(page, certified.trust);
         }
+        Ok(VerifiedThing::Draw(proved)) => {
+            drawn::print_verdict(page, &path, proved);
+            page.write_line("");
+        }
         Ok(VerifiedThing::Unconcluded(certified)) => {
-            proofs::show_unconcluded(page, &path, certified);
-            page.line("");
+            proofs::print_inconclusive_verdict(page, &path, certified);
+            page.write_line("");
         }
         Ok(VerifiedThing::Package(report)) => {
             heading(page, msg!("verify-package-intact"));
             if !unexplained.is_empty() {
-                page.print(msg!("verify-package-intact"));
+                page.write_message(msg!("verify-package-intact"));
             }
-            package::show(page, output, report);
+            package::print_report(page, output, report);
             ending(page, report.trust);
         }
         Ok(VerifiedThing::Inclusion(seq, checkpoint)) => {
             heading(page, msg!("verify-record-content-absent", record = seq));
-            page.line(receipts::trust_text(
+            page.write_line(receipts::describe_trust(
                 lang,
-                TrustSource::Trusted { policy: checkpoint.policy(), voter_changes: 0 },
+                TrustSource::Trusted { policy: checkpoint.policy_fingerprint(), voter_changes: 0 },
             ));
         }
         Ok(VerifiedThing::Sums(count)) => {
-            page.line(format!("✓ {}", output.lang.render(&msg!("verify-files-as-listed", path, count))));
+            page.write_line(format!("✓ {}", output.lang.render(&msg!("verify-files-as-listed", path, count))));
         }
-        Err(failure) => page.line(format!("✗ {}", failure.clone().shortened(FINDINGS_SHOWN).render(lang).trim_end())),
+        Err(failure) => {
+            page.write_line(format!("✗ {}", failure.clone().truncate_findings(FINDINGS_SHOWN).render(lang).trim_end()))
+        }
     }
 }
 
-fn receipt_facts(page: &mut Page, verdict: &ReceiptVerdict) {
+fn print_receipt_verdict(page: &mut Page, verdict: &ReceiptVerdict) {
     let facts = &verdict.facts;
     let lang = page.lang();
-    let cosigners = Joint::Comma.of(verdict.checkpoint.cosigned_by().iter().map(|by| {
+    let cosigners = Joint::Comma.join(verdict.checkpoint.cosigned_by().iter().map(|by| {
         let name = by.name.as_str().rsplit('/').next().unwrap_or_default();
         format!("{name} {}", Cell::Time(by.time).render(lang))
     }));
@@ -229,59 +235,61 @@ fn receipt_facts(page: &mut Page, verdict: &ReceiptVerdict) {
         .as_ref()
         .map(|(from, method, tool)| fields![derived_from: from, method: cell::code("method", method), tool]);
     let sealed = fields![facts;
-        size: Cell::ExactSize(facts.size_bytes), blake3, sha256, sealed_at, device, unit, record: verdict.seq,
-        checkpoint: verdict.checkpoint.head().size, cosigned_by: cosigners, cluster, trial,
+        size: Cell::ExactSize(facts.size_bytes), blake3, sha256, sealed_at, device: cell::device(&facts.device), unit,
+        record: verdict.seq, checkpoint: verdict.checkpoint.head().size, cosigned_by: cosigners, cluster, trial,
     ];
-    page.fields(fields![facts; item, file: facts.file_name].and(derived).and(sealed));
-    proofs::limits(facts).for_each(|limit| page.print(limit));
+    page.write_fields(fields![facts; item, file: facts.file_name].followed_by(derived).followed_by(sealed));
+    proofs::takeover_caveats(facts).for_each(|limit| page.write_message(limit));
 }
 
-fn certificate_facts(page: &mut Page, verdict: &CertificateVerdict) {
+fn print_certificate_verdict(page: &mut Page, verdict: &CertificateVerdict) {
     let disposed = fields![verdict;
         batch, items_disposed_of: verdict.disposed, items_that_dropped_out: verdict.dropped, disks_erased,
-        replicas_without_keys: verdict.replicas_clean, closed_as_lost: media::unknown_count(&verdict.closed),
+        replicas_without_keys: verdict.replicas_clean, closed_as_lost: media::count_unknown_fates(&verdict.closed),
     ];
     let proof = fields![
         backups_with_keys_at_least_until: verdict.backups, checkpoint: verdict.checkpoint.head().size,
         cluster: verdict.cluster,
     ];
-    page.fields(disposed.and(outside(&verdict.archives, &verdict.holders)).and(proof));
-    media::print(page, &verdict.closed);
+    page.write_fields(
+        disposed.followed_by(archive_and_holder_fields(&verdict.archives, &verdict.holders)).followed_by(proof),
+    );
+    media::print_fates(page, &verdict.closed);
     if !verdict.covers_removed {
-        page.print(msg!("verify-removed-media-unknown"));
+        page.write_message(msg!("verify-removed-media-unknown"));
     }
     if verdict.placed_only {
-        page.print(msg!("verify-placed-disks-only"));
+        page.write_message(msg!("verify-placed-disks-only"));
     }
     if let Some(batch) = verdict.attested_in {
-        page.print(msg!("verify-attested-in-other-batch", batch));
+        page.write_message(msg!("verify-attested-in-other-batch", batch));
     }
-    print_left(page, &verdict.left);
+    print_items_left_behind(page, &verdict.left);
     print_steps(page, &verdict.steps);
 }
 
-fn print_left(page: &mut Page, left: &LeftBehind) {
+fn print_items_left_behind(page: &mut Page, left: &LeftBehind) {
     if !left.staying.is_empty() {
-        page.print(msg!(
+        page.write_message(msg!(
             "verify-items-stayed",
-            items = Joint::Comma.of(left.staying.iter().map(|(item, _)| item.to_string()))
+            items = Joint::Comma.join(left.staying.iter().map(|(item, _)| item.to_string()))
         ));
     }
     if left.is_cut {
-        page.print(msg!("verify-more-items-stayed"));
+        page.write_message(msg!("verify-more-items-stayed"));
     }
     if left.lists_incomplete {
-        page.print(msg!("verify-lists-incomplete"));
+        page.write_message(msg!("verify-lists-incomplete"));
     }
 }
 
-fn left_json(left: &LeftBehind) -> Fields {
+fn left_behind_json(left: &LeftBehind) -> Fields {
     let stays = |(item, reason): &(ItemId, String)| Cell::Named(keys![item, reason]);
     keys![staying: cell::list(&left.staying, stays), more_staying: left.is_cut, lists_incomplete: left.lists_incomplete]
 }
 
 /// How far an erasure has reached the archives and the holders of copies.
-fn outside(archives: &ArchiveKeysState, holders: &HolderCopiesState) -> Fields {
+fn archive_and_holder_fields(archives: &ArchiveKeysState, holders: &HolderCopiesState) -> Fields {
     fields![
         archives_without_keys: archives.erased, archives_with_keys_at_least_until: archives.holding,
         archives_without_this_decision: archives.behind, holders_that_erased: holders.erased,
@@ -291,49 +299,50 @@ fn outside(archives: &ArchiveKeysState, holders: &HolderCopiesState) -> Fields {
 
 fn print_steps(page: &mut Page, steps: &[Step]) {
     for (step, by, at, seq) in steps {
-        page.print(msg!("verify-step-line", step, person = by, time = at, record = seq.0));
+        page.write_message(msg!("verify-step-line", step, person = by, time = at, record = seq.0));
     }
 }
 
-fn step((step, by, at, record): &Step) -> Cell {
+fn step_cell((step, by, at, record): &Step) -> Cell {
     Cell::Named(keys![step, by, at, record])
 }
 
-fn removal_facts(page: &mut Page, output: Output, verdict: &RemovalVerdict) {
+fn print_removal_verdict(page: &mut Page, output: Output, verdict: &RemovalVerdict) {
     let execution = &verdict.execution;
     let removed = fields![verdict;
         removal, carrier: execution.carrier, receiving_organ: execution.organ, receiver: execution.receiver,
         items: execution.items.len(), disks_erased, replicas_without_keys: verdict.replicas_clean,
-        closed_as_lost: media::unknown_count(&verdict.closed),
+        closed_as_lost: media::count_unknown_fates(&verdict.closed),
     ];
     let proof = fields![
         copies: execution.copies, checkpoint: verdict.checkpoint.head().size, cluster: execution.parts.cluster,
     ];
-    page.fields(removed.and(outside(&verdict.archives, &verdict.holders)).and(proof));
-    media::print(page, &verdict.closed);
+    page.write_fields(
+        removed.followed_by(archive_and_holder_fields(&verdict.archives, &verdict.holders)).followed_by(proof),
+    );
+    media::print_fates(page, &verdict.closed);
     if !execution.parts.covers_removed {
-        page.print(msg!("verify-removed-media-unknown"));
+        page.write_message(msg!("verify-removed-media-unknown"));
     }
     if execution.parts.placed_only {
-        page.print(msg!("verify-placed-disks-only"));
+        page.write_message(msg!("verify-placed-disks-only"));
     }
-    print_left(page, &execution.parts.left);
+    print_items_left_behind(page, &execution.parts.left);
     for (item, _, sha256, _) in &execution.items {
-        page.line(format!("  {item} sha256 {sha256}"));
+        page.write_line(format!("  {item} sha256 {sha256}"));
     }
-    let no_end = || output.lang.render(&msg!("label-no-end-date"));
     for item in &verdict.items {
         for one in &item.obligations {
-            let until = one.until_unix_ms.map_or_else(no_end, strongroom_terminal::shown::time);
-            let words = output.lang.pick(&one.text_en, &one.text_zh);
-            page.line(format!("  {} {}: {words} ({until}, #{})", item.item, one.by, one.record));
+            let until = cell::kept_until(one.until_unix_ms).render(output.lang);
+            let words = output.lang.pick_stored_sentence(&one.text_en, &one.text_zh);
+            page.write_line(format!("  {} {}: {words} ({until}, #{})", item.item, one.by, one.record));
         }
     }
     print_steps(page, &verdict.steps);
 }
 
-/// Like [`outside`], with the keys of JSON.
-fn outside_json(archives: &ArchiveKeysState, holders: &HolderCopiesState) -> Fields {
+/// Like [`archive_and_holder_fields`], with the keys of JSON.
+fn archive_and_holder_json(archives: &ArchiveKeysState, holders: &HolderCopiesState) -> Fields {
     fields![
         archives_erased: archives.erased, archives_holding: archives.holding, archives_behind: archives.behind,
         holders_erased: holders.erased, holders_pending: holders.pending, holders_closed: holders.closed,
@@ -345,26 +354,26 @@ fn removal_json(path: &str, ProvedCertificate { verdict, trust, .. }: &ProvedCer
     let removed = keys![verdict;
         removal, cluster: execution.parts.cluster, carrier: execution.carrier, organ: execution.organ,
         receiver: execution.receiver, copies: execution.copies, disks_erased, replicas_clean,
-        lost: verdict.closed.len(), closed_media: media::json(&verdict.closed),
+        lost: verdict.closed.len(), closed_media: media::fates_json_cell(&verdict.closed),
         placed_only: execution.parts.placed_only, covers_removed: execution.parts.covers_removed,
-        steps: cell::list(&verdict.steps, step),
+        steps: cell::list(&verdict.steps, step_cell),
     ];
     let item = |(item, size_bytes, sha256, blake3): &(ItemId, u64, Sha256Digest, ItemDigest)| {
-        let mut json = keys![item, size_bytes, sha256, blake3].json();
+        let mut json = keys![item, size_bytes, sha256, blake3].to_json();
         json["obligations"] = json!(verdict.items.iter().find(|of| of.item == *item).map(|of| &of.obligations));
         json
     };
-    let proof = proofs::verified(path, "removal-certificate", *trust, &verdict.checkpoint);
+    let proof = proofs::verified_json_fields(path, "removal-certificate", *trust, &verdict.checkpoint);
     let mut json = proof
-        .and(removed)
-        .and(left_json(&execution.parts.left))
-        .and(outside_json(&verdict.archives, &verdict.holders))
-        .json();
+        .followed_by(removed)
+        .followed_by(left_behind_json(&execution.parts.left))
+        .followed_by(archive_and_holder_json(&verdict.archives, &verdict.holders))
+        .to_json();
     json["items"] = execution.items.iter().map(item).collect();
     json
 }
 
-fn json(checked: &CheckedPath) -> Value {
+fn verdict_json(checked: &CheckedPath) -> Value {
     let path = checked.path.display().to_string();
     let fields = match &checked.outcome {
         Ok(VerifiedThing::Receipt(verdict)) => {
@@ -372,31 +381,35 @@ fn json(checked: &CheckedPath) -> Value {
             let sealed = fields![facts;
                 file: verdict.file.is_some(), item, file_name, size_bytes, blake3, sha256, sealed_at, device,
                 derived_from: facts.derived.as_ref().map(|(from, ..)| from),
-                unit, cluster, trial, record: verdict.seq, cosigned_by: proofs::cosigners(&verdict.checkpoint),
+                unit, cluster, trial, record: verdict.seq, cosigned_by: proofs::cosigners_cell(&verdict.checkpoint),
             ];
-            proofs::verified(&path, "receipt", verdict.trust, &verdict.checkpoint).and(sealed)
+            proofs::verified_json_fields(&path, "receipt", verdict.trust, &verdict.checkpoint).followed_by(sealed)
         }
         Ok(VerifiedThing::Certificate(certified)) => {
             let verdict = &certified.verdict;
             let disposed = keys![verdict;
                 batch, cluster, disposed, dropped, disks_erased, replicas_clean, lost: verdict.closed.len(), backups,
-                placed_only, covers_removed, attested_in, closed_media: media::json(&verdict.closed),
-                steps: cell::list(&verdict.steps, step),
+                placed_only, covers_removed, attested_in, closed_media: media::fates_json_cell(&verdict.closed),
+                steps: cell::list(&verdict.steps, step_cell),
             ];
-            let proof = proofs::verified(&path, "certificate", certified.trust, &verdict.checkpoint);
-            proof.and(disposed).and(left_json(&verdict.left)).and(outside_json(&verdict.archives, &verdict.holders))
+            let proof = proofs::verified_json_fields(&path, "certificate", certified.trust, &verdict.checkpoint);
+            proof
+                .followed_by(disposed)
+                .followed_by(left_behind_json(&verdict.left))
+                .followed_by(archive_and_holder_json(&verdict.archives, &verdict.holders))
         }
         Ok(VerifiedThing::Removal(certified)) => return removal_json(&path, certified),
         Ok(VerifiedThing::Unconcluded(certified)) => {
-            proofs::verified(&path, "unconcluded", certified.trust, &certified.verdict.checkpoint)
+            proofs::verified_json_fields(&path, "unconcluded", certified.trust, &certified.verdict.checkpoint)
         }
+        Ok(VerifiedThing::Draw(proved)) => drawn::verdict_json_fields(&path, proved),
         Ok(VerifiedThing::Package(report)) => package::json_fields(&path, report),
         Ok(VerifiedThing::Inclusion(record, checkpoint)) => keys![
             path, verified: true, kind: "tlog-proof", trust: "trusted", record, checkpoint_size: checkpoint.head().size,
-            cosigned_by: proofs::cosigners(checkpoint),
+            cosigned_by: proofs::cosigners_cell(checkpoint),
         ],
         Ok(VerifiedThing::Sums(files)) => keys![path, verified: true, kind: "sums", files],
-        Err(failure) => keys![path, verified: false, answer: "invalid", error: failure.message()],
+        Err(failure) => proofs::invalid_json_fields(&path, failure),
     };
-    fields.json()
+    fields.to_json()
 }

@@ -1,5 +1,5 @@
 //! `strongroom view`: one item, shown to a player on this machine: of an approved request, or where the regulation
-//! gives a standing view 常设查阅.
+//! gives a standing view 直接查阅.
 //!
 //! It serves for as long as the command runs: a player may be paused for hours and goes on, at another node where need be.
 
@@ -22,7 +22,7 @@ pub(crate) struct View {
     item: ItemId,
     #[arg(long, value_name = "TEXT", required_unless_present = "request", conflicts_with = "request")]
     reason: Option<String>,
-    #[arg(long = "field", value_parser = parse::pair, value_name = "NAME=VALUE", requires = "request")]
+    #[arg(long = "field", value_parser = parse::parse_name_and_value, value_name = "NAME=VALUE", requires = "request")]
     fields: Vec<(String, String)>,
 }
 
@@ -30,9 +30,10 @@ impl View {
     /// Serves the item until Ctrl-C.
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let output = globals.output();
-        let client = globals.client(if self.request.is_some() { UsualRole::Archivist } else { UsualRole::UnitHead })?;
+        let client =
+            globals.connect_client(if self.request.is_some() { UsualRole::Archivist } else { UsualRole::UnitHead })?;
         if let Some(request) = self.request {
-            crate::protected::warn_before(globals, &client, request).await?;
+            crate::protected::warn_if_request_has_protected_items(globals, &client, request).await?;
         }
         let key: IdempotencyKey =
             hex::encode(rand::random::<[u8; 16]>()).parse().expect("hexadecimal digits are a name");
@@ -42,22 +43,22 @@ impl View {
             request_id: self.request,
             item_id: self.item,
             reason: self.reason,
-            registered: parse::once(self.fields)?
+            registered: parse::collect_unique_pairs(self.fields)?
         });
         let begun = client.ask(request).await?;
         let session = SessionId::try_from(begun.session_id.as_ref())
-            .map_err(|error| Failure::caused_by(msg!("view-session-unreadable"), with_causes!(error)))?;
+            .map_err(|error| Failure::from_operation_and_cause(msg!("view-session-unreadable"), with_causes!(error)))?;
         let granted = begun.item.ok_or_else(|| Failure::failed(msg!("view-no-item-granted")))?;
         let server = Server::bind(client.clone(), session, self.item, &granted, Arc::new(output)).await?;
-        let address = server.address().to_owned();
+        let address = server.url().to_owned();
 
         let json = json!({ "address": address, "session": session.to_string(), "record": begun.record_seq });
-        output.show(&json, |page| page.line(&address))?;
+        output.print_json_or_text(&json, |page| page.write_line(&address))?;
         output.warn(msg!("hint-open-in-player"));
         tokio::select! {
             served = server.run() => served?,
             // A paused player keeps its connection for as long as it likes: nobody waits for it.
-            () = signals::told_to_end() => {}
+            () = signals::wait_for_termination() => {}
         }
         let end_key = format!("{key}-end").parse().expect("a name and a suffix are a name");
         client.end_session(&end_key, session, true).await?;

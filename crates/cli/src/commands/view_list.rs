@@ -9,7 +9,7 @@ use strongroom_proto::request::{
 };
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, UsualRole};
-use strongroom_terminal::shown::{self, done};
+use strongroom_terminal::shown::{self, print_change_and_record};
 use strongroom_types::{ItemId, PrincipalId, UnixMillis};
 
 use crate::cells;
@@ -22,12 +22,12 @@ pub(crate) enum ViewList {
         items: Vec<ItemId>,
         #[arg(long, value_name = "TEXT")]
         document: String,
-        #[arg(long, value_parser = parse::end, value_name = "TIME")]
+        #[arg(long, value_parser = parse::parse_period_end, value_name = "TIME")]
         until: UnixMillis,
     },
     Close {
         viewer: PrincipalId,
-        #[arg(long, value_name = "RECORD")]
+        #[arg(long, value_name = "RECORD", value_parser = parse::parse_record_number)]
         record: u64,
         #[arg(long, value_name = "TEXT")]
         result: String,
@@ -46,27 +46,29 @@ impl ViewList {
             Self::Give { .. } => UsualRole::UnitHead,
             Self::Close { .. } | Self::List { .. } => UsualRole::Legal,
         };
-        let client = globals.client(usual)?;
+        let client = globals.connect_client(usual)?;
         match self {
             Self::Give { viewer, items, document, until } => {
                 let request =
                     request!(GiveViewListRequest { viewer: &viewer, item_ids: items, document, until_unix_ms: until });
-                done(globals, "viewer", viewer, client.ask(request).await?.record_seq)
+                print_change_and_record(globals, "viewer", viewer, client.ask(request).await?.record_seq)
             }
             Self::Close { viewer, record, result } => {
                 let request = request!(CloseViewListRequest { viewer: &viewer, list_record_seq: record, result });
-                done(globals, "viewer", viewer, client.ask(request).await?.record_seq)
+                print_change_and_record(globals, "viewer", viewer, client.ask(request).await?.record_seq)
             }
             Self::List { viewer, limit } => {
                 let request = request!(ListViewListsRequest { viewer });
-                let lists = shown::fetch(globals, &client, request, limit).await?;
+                let lists = shown::fetch_rows_warning_if_cut(globals, &client, request, limit).await?;
                 let state = |it: &WireList| if it.open { "open" } else { "closed" };
                 let columns = columns![it: WireList;
                     number: it.record_seq, viewer, document, items: it.item_ids.len(), given_by,
-                    good_until: cell::end(it.until_unix_ms), state: cell::code("list_state", state(it)), closed_by,
+                    good_until: cell::period_end(it.until_unix_ms), state: cell::code("list_state", state(it)), closed_by,
                     result: cell::code("list_result", &it.result),
                 ];
-                shown::rows(globals, &lists, &columns, |it| cells::json_with(it, "state", state(it)))
+                shown::print_rows_with_custom_json(globals, &lists, &columns, |it| {
+                    cells::json_with_extra_key(it, "state", state(it))
+                })
             }
         }
     }

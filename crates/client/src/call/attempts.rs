@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use strongroom_net::channel::{is_connection_failure, tls_fault};
+use strongroom_net::channel::{is_connection_failure, tls_error_text};
 use strongroom_proto::status;
 use strongroom_types::{Message, Reason};
 use tokio::time::Instant;
@@ -23,9 +23,9 @@ pub(super) enum Verdict {
 }
 
 impl Verdict {
-    pub(super) fn of(status: &Status) -> Self {
-        if let Some(detail) = tls_fault(status) {
-            return Self::NotTrusted(Message::prose(detail));
+    pub(super) fn from_status(status: &Status) -> Self {
+        if let Some(detail) = tls_error_text(status) {
+            return Self::NotTrusted(Message::english_prose(detail));
         }
         // A node that answers `UNAVAILABLE` with a reason of ours is there.
         let local = std::error::Error::source(status).is_some() || status.details().is_empty();
@@ -52,10 +52,13 @@ pub(crate) struct Attempts {
     pub(super) distrusted: BTreeSet<String>,
     /// The last answer that asked to try again, and when it came.
     pub(super) put_off: Option<(Instant, Status)>,
+    has_told_of_wait: bool,
 }
 
 /// An older answer may be from a node that has stopped since.
 pub(super) const PUT_OFF_HOLDS: Duration = Duration::from_secs(15);
+/// An election is over sooner, and needs no word.
+const WAIT_TOLD_AFTER: Duration = Duration::from_secs(5);
 const PAUSE_FIRST: Duration = Duration::from_millis(50);
 pub(crate) const PAUSE_LONGEST: Duration = Duration::from_secs(2);
 /// The last attempt has this long.
@@ -71,11 +74,12 @@ impl Attempts {
             pause_longest: PAUSE_LONGEST,
             distrusted: BTreeSet::new(),
             put_off: None,
+            has_told_of_wait: false,
         }
     }
 
     /// Progress was made: patience begins anew.
-    pub(crate) fn refresh(&mut self) {
+    pub(crate) fn reset_patience(&mut self) {
         self.started = Instant::now();
         self.next_pause = PAUSE_FIRST;
         self.put_off = None;
@@ -85,19 +89,25 @@ impl Attempts {
         self.started.elapsed()
     }
 
+    /// True once, when the wait has become long and will go on.
+    pub(super) fn take_long_wait_notice(&mut self) -> bool {
+        let is_long = self.waited() >= WAIT_TOLD_AFTER && !self.patience_left().is_zero();
+        is_long && !std::mem::replace(&mut self.has_told_of_wait, true)
+    }
+
     /// Until patience ends.
     pub(crate) fn patience_left(&self) -> Duration {
         self.patience.saturating_sub(self.waited())
     }
 
     /// How long an attempt that begins now may take.
-    pub(crate) fn time_left(&self) -> Duration {
+    pub(crate) fn attempt_time_left(&self) -> Duration {
         self.patience.saturating_add(LAST_ATTEMPT).saturating_sub(self.waited())
     }
 
     /// False where patience has ended.
-    pub(crate) async fn pause(&mut self, unanswered: bool) -> bool {
-        if unanswered && self.free > 0 && !self.time_left().is_zero() {
+    pub(crate) async fn pause_before_retry(&mut self, unanswered: bool) -> bool {
+        if unanswered && self.free > 0 && !self.attempt_time_left().is_zero() {
             self.free -= 1;
             return true;
         }
@@ -121,8 +131,9 @@ mod tests {
 
     #[test]
     fn an_answer_is_told_from_a_failed_connection() {
-        let refused =
-            |reason| status::from_refusal(&Refusal::new(reason, Cite::NONE, Message::prose("x"), Message::none()));
+        let refused = |reason| {
+            status::from_refusal(&Refusal::new(reason, Cite::NONE, Message::english_prose("x"), Message::none()))
+        };
         for (status, expected) in [
             (refused(Reason::HoldActive), Verdict::Final),
             (refused(Reason::NotFound), Verdict::Final),
@@ -133,23 +144,32 @@ mod tests {
             (refused(Reason::Overloaded), Verdict::Later),
             (Status::unavailable("connection refused"), Verdict::Elsewhere),
             (Status::deadline_exceeded("x"), Verdict::Elsewhere),
-            (broken::ended_early(), Verdict::Elsewhere),
+            (broken::ended_early_status(), Verdict::Elsewhere),
             (Status::unimplemented("x"), Verdict::Final),
             (Status::from_error("broken pipe".into()), Verdict::Elsewhere),
         ] {
-            assert_eq!(Verdict::of(&status), expected, "{status:?}");
+            assert_eq!(Verdict::from_status(&status), expected, "{status:?}");
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_long_wait_is_told_once() {
+        let (mut attempts, mut told) = (Attempts::new(Duration::from_secs(30), 3), Vec::new());
+        while attempts.pause_before_retry(true).await {
+            told.extend(attempts.take_long_wait_notice().then(|| attempts.waited().as_secs()));
+        }
+        assert!(matches!(told[..], [5..=7]), "{told:?}");
     }
 
     #[tokio::test(start_paused = true)]
     async fn attempts_end_with_patience_and_begin_anew_with_progress() {
         let mut attempts = Attempts::new(Duration::from_secs(10), 3);
         let begun = Instant::now();
-        assert!(attempts.pause(true).await && attempts.pause(true).await);
+        assert!(attempts.pause_before_retry(true).await && attempts.pause_before_retry(true).await);
         assert_eq!(begun.elapsed(), Duration::ZERO, "the other nodes are tried at once");
-        while attempts.pause(true).await {}
+        while attempts.pause_before_retry(true).await {}
         assert_eq!(begun.elapsed().as_secs(), 10, "the last one begins when patience ends");
-        attempts.refresh();
-        assert!(attempts.pause(false).await);
+        attempts.reset_patience();
+        assert!(attempts.pause_before_retry(false).await);
     }
 }

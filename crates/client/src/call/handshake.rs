@@ -89,99 +89,100 @@ struct Api {
 
 impl Method {
     /// Those of its service and of itself.
-    fn names(self) -> (&'static str, &'static str) {
+    fn service_and_method(self) -> (&'static str, &'static str) {
         self.path[1..].split_once('/').expect("a path names a service and a method")
     }
 }
 
 impl Handshakes {
     /// The request as this node may get it. The error is a refusal if the node would not do what it says.
-    pub(super) async fn fit(
+    pub(super) async fn adapt_request_to_node(
         &self,
         endpoint: &Endpoint,
         method: Method,
         request: Bytes,
         gaps: &AnswerGaps,
     ) -> Result<Bytes, Status> {
-        let heard = match self.lately(endpoint) {
+        let heard = match self.cached_handshake(endpoint) {
             Some(heard) => heard,
-            None => self.hear(endpoint, check_health(endpoint).await?.metadata()),
+            None => self.learn_release_from_headers(endpoint, check_health(endpoint).await?.metadata()),
         };
         if heard.release >= Release::OWN {
             return Ok(request);
         }
         gaps.add(AnswerGap::EarlierNode);
         let mut api = heard.api.lock().await;
-        api.ask_for(endpoint, method.names().0).await?;
+        api.load_descriptor(endpoint, method.service_and_method().0).await?;
         if !api.methods.contains(method.path) {
-            return Err(status::from_refusal(&lacks_call(method)));
+            return Err(status::from_refusal(&missing_call_refusal(method)));
         }
         let mut types = BTreeSet::new();
-        shape::walk(method.request, &request, &mut |found| {
+        shape::visit_nested_fields(method.request, &request, &mut |found| {
             types.insert(found.within.name);
-            types.extend(found.value().map(|(enumeration, _)| enumeration.name));
+            types.extend(found.enum_value().map(|(enumeration, _)| enumeration.name));
         });
         for name in types {
-            api.ask_for(endpoint, name).await?;
+            api.load_descriptor(endpoint, name).await?;
         }
-        api.without_dispensable(method.request, &request, gaps).map_err(|refusal| status::from_refusal(&refusal))
+        api.drop_unsupported_fields(method.request, &request, gaps).map_err(|refusal| status::from_refusal(&refusal))
     }
 
     /// Asks a node of a later release for the names of the states in its answer. A state stays "unknown" if that fails.
-    pub(super) async fn answered(&self, endpoint: &Endpoint, method: Method, answer: &Response<Bytes>) {
-        let heard = self.hear(endpoint, answer.metadata());
+    pub(super) async fn learn_state_names(&self, endpoint: &Endpoint, method: Method, answer: &Response<Bytes>) {
+        let heard = self.learn_release_from_headers(endpoint, answer.metadata());
         if heard.release <= Release::OWN {
             return;
         }
         let mut unnamed = BTreeSet::new();
-        shape::walk(method.answer, answer.get_ref(), &mut |found| {
-            let unknown = found.value().filter(|(enumeration, value)| enumeration.known_word(*value).is_none());
+        shape::visit_nested_fields(method.answer, answer.get_ref(), &mut |found| {
+            let unknown =
+                found.enum_value().filter(|(enumeration, value)| enumeration.known_name_of_value(*value).is_none());
             unnamed.extend(unknown.map(|(enumeration, _)| enumeration.name));
         });
         for name in unnamed {
-            if let Err(status) = heard.api.lock().await.ask_for(endpoint, name).await {
+            if let Err(status) = heard.api.lock().await.load_descriptor(endpoint, name).await {
                 tracing::debug!(endpoint = %endpoint.address, error = status.message(), "states stay unnamed");
             }
         }
     }
 
     /// After a failure, the next answer may come from another process.
-    pub(super) fn forget(&self, endpoint: &Endpoint) {
-        self.all().remove(&endpoint.address);
+    pub(super) fn forget_endpoint(&self, endpoint: &Endpoint) {
+        self.lock_cache().remove(&endpoint.address);
     }
 
     /// The answer has the rules version, if the node names one.
-    pub(super) async fn greet(&self, endpoint: &Endpoint) -> Result<Response<Option<u32>>, Status> {
+    pub(super) async fn fetch_rules_version(&self, endpoint: &Endpoint) -> Result<Response<Option<u32>>, Status> {
         let answer = check_health(endpoint).await?;
-        self.hear(endpoint, answer.metadata());
+        self.learn_release_from_headers(endpoint, answer.metadata());
         let rules = answer.metadata().get(RULES_HEADER).and_then(|said| said.to_str().ok()?.parse().ok());
         Ok(answer.map(|_| rules))
     }
 
-    fn hear(&self, endpoint: &Endpoint, headers: &MetadataMap) -> Heard {
-        let release = Release::said_in(headers).ok().flatten().unwrap_or(Release::UNSAID);
-        let api = self.lately(endpoint).filter(|heard| heard.release == release).map(|heard| heard.api);
+    fn learn_release_from_headers(&self, endpoint: &Endpoint, headers: &MetadataMap) -> Heard {
+        let release = Release::from_headers(headers).ok().flatten().unwrap_or(Release::UNSAID);
+        let api = self.cached_handshake(endpoint).filter(|heard| heard.release == release).map(|heard| heard.api);
         let heard = Heard { release, at: Instant::now(), api: api.unwrap_or_default() };
-        self.all().insert(endpoint.address.clone(), heard.clone());
+        self.lock_cache().insert(endpoint.address.clone(), heard.clone());
         heard
     }
 
-    fn lately(&self, endpoint: &Endpoint) -> Option<Heard> {
-        self.all().get(&endpoint.address).filter(|heard| heard.at.elapsed() < TRUSTED_FOR).cloned()
+    fn cached_handshake(&self, endpoint: &Endpoint) -> Option<Heard> {
+        self.lock_cache().get(&endpoint.address).filter(|heard| heard.at.elapsed() < TRUSTED_FOR).cloned()
     }
 
-    fn all(&self) -> MutexGuard<'_, BTreeMap<String, Heard>> {
+    fn lock_cache(&self) -> MutexGuard<'_, BTreeMap<String, Heard>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Api {
     /// Takes in the file that describes this service, message or enumeration, if the node has one.
-    async fn ask_for(&mut self, endpoint: &Endpoint, name: &str) -> Result<(), Status> {
+    async fn load_descriptor(&mut self, endpoint: &Endpoint, name: &str) -> Result<(), Status> {
         if self.asked.contains(name) {
             return Ok(());
         }
-        match described(endpoint, name).await {
+        match fetch_descriptors(endpoint, name).await {
             Ok(files) => files.iter().for_each(|file| self.add_file(file)),
             Err(status) if status.code() == Code::NotFound => {}
             Err(status) => return Err(status),
@@ -210,19 +211,27 @@ impl Api {
     fn add_enumeration(&mut self, scope: &str, described: &EnumDescriptorProto) {
         let name = format!("{scope}.{}", described.name());
         self.numbers.extend(described.value.iter().map(|value| (name.clone(), value.number().into())));
-        if let (Some(own), Some(unspecified)) = (Enumeration::named(&name), described.value.first()) {
+        if let (Some(own), Some(unspecified)) = (Enumeration::by_name(&name), described.value.first()) {
             let shared = unspecified.name().trim_end_matches("UNSPECIFIED");
-            for value in described.value.iter().filter(|value| !own.has(value.number())) {
-                own.learn(value.number(), &value.name().trim_start_matches(shared).to_lowercase().replace('_', "-"));
+            for value in described.value.iter().filter(|value| !own.has_value(value.number())) {
+                own.learn_name_of_value(
+                    value.number(),
+                    &value.name().trim_start_matches(shared).to_lowercase().replace('_', "-"),
+                );
             }
         }
         self.asked.insert(name);
     }
 
-    fn without_dispensable(&self, shape: &'static Shape, request: &[u8], gaps: &AnswerGaps) -> Result<Bytes, Refusal> {
+    fn drop_unsupported_fields(
+        &self,
+        shape: &'static Shape,
+        request: &[u8],
+        gaps: &AnswerGaps,
+    ) -> Result<Bytes, Refusal> {
         let mut needed = None;
-        let fitted = shape::rewrite(shape, request, &mut |found| {
-            let Some(field) = found.field.filter(|_| !self.has(found)) else { return Edit::Keep };
+        let fitted = shape::rewrite_message(shape, request, &mut |found| {
+            let Some(field) = found.field.filter(|_| !self.knows_field(found)) else { return Edit::Keep };
             let name = format!("{}.{}", found.within.name, field.name);
             if !DISPENSABLE.contains(&name.as_str()) {
                 needed.get_or_insert(field.name);
@@ -232,21 +241,21 @@ impl Api {
             }
             Edit::Drop
         });
-        needed.map_or_else(|| Ok(fitted.into()), |field| Err(lacking(msg!("node-lacks-field", field))))
+        needed.map_or_else(|| Ok(fitted.into()), |field| Err(old_node_refusal(msg!("node-lacks-field", field))))
     }
 
-    fn has(&self, found: &Found<'_>) -> bool {
+    fn knows_field(&self, found: &Found<'_>) -> bool {
         let has = |name: &str, number: i64| self.numbers.contains(&(name.to_owned(), number));
         has(found.within.name, found.number.into())
-            && found.value().is_none_or(|(enumeration, value)| has(enumeration.name, value.into()))
+            && found.enum_value().is_none_or(|(enumeration, value)| has(enumeration.name, value.into()))
     }
 }
 
 async fn check_health(endpoint: &Endpoint) -> Result<Response<Bytes>, Status> {
-    rpc::ask_encoded(endpoint.channel.clone(), HEALTH_PATH, Request::new(Bytes::new())).await
+    rpc::call_unary_encoded(endpoint.channel.clone(), HEALTH_PATH, Request::new(Bytes::new())).await
 }
 
-async fn described(endpoint: &Endpoint, name: &str) -> Result<Vec<FileDescriptorProto>, Status> {
+async fn fetch_descriptors(endpoint: &Endpoint, name: &str) -> Result<Vec<FileDescriptorProto>, Status> {
     let message_request = Some(MessageRequest::FileContainingSymbol(name.to_owned()));
     let question = tokio_stream::once(ServerReflectionRequest { host: String::new(), message_request });
     let mut answers = ServerReflectionClient::new(endpoint.channel.clone()).server_reflection_info(question).await?;
@@ -257,21 +266,21 @@ async fn described(endpoint: &Endpoint, name: &str) -> Result<Vec<FileDescriptor
         }
         Some(MessageResponse::ErrorResponse(error)) => Err(Status::new(error.error_code.into(), error.error_message)),
         Some(MessageResponse::AllExtensionNumbersResponse(_) | MessageResponse::ListServicesResponse(_)) | None => {
-            Err(crate::broken::ended_early())
+            Err(crate::broken::ended_early_status())
         }
     }
 }
 
-pub(super) fn lacks_call(method: Method) -> Refusal {
-    lacking(msg!("node-lacks-call", call = method.names().1))
+pub(super) fn missing_call_refusal(method: Method) -> Refusal {
+    old_node_refusal(msg!("node-lacks-call", call = method.service_and_method().1))
 }
 
 /// Whether this module has made the refusal.
-pub(super) fn is_own(refusal: &Refusal) -> bool {
+pub(super) fn is_handshake_refusal(refusal: &Refusal) -> bool {
     matches!(refusal.message.id(), Some("node-lacks-call" | "node-lacks-field"))
 }
 
-fn lacking(message: Message) -> Refusal {
+fn old_node_refusal(message: Message) -> Refusal {
     Refusal::new(Reason::NoSuchAct, Cite::NONE, message, msg!("hint-upgrade-nodes-first"))
 }
 

@@ -11,14 +11,18 @@ use super::part::{self, Part, Wanted};
 use super::{CopyOutError, PART_ENDING};
 
 /// Writes the original to `to`, unless that is there already or no file in `folder` has its bytes.
-pub(super) fn take(folder: &Path, wanted: &Wanted, to: &Path) -> Result<(), CopyOutError> {
+pub(super) fn copy_matching_original(folder: &Path, wanted: &Wanted, to: &Path) -> Result<(), CopyOutError> {
     if to.exists() {
         return Ok(());
     }
-    for entry in fs::read_dir(folder).map_err(CopyOutError::file("read", folder))? {
-        let from = entry.map_err(CopyOutError::file("read", folder))?.path();
-        if from.is_file() && part::compare_file(&from, wanted).map_err(CopyOutError::file("read", &from))?.is_none() {
-            let differs = copy(&from, wanted, to).map_err(CopyOutError::file("write", to))?;
+    for entry in fs::read_dir(folder).map_err(CopyOutError::file_error_mapper("read", folder))? {
+        let from = entry.map_err(CopyOutError::file_error_mapper("read", folder))?.path();
+        if from.is_file()
+            && part::describe_file_mismatch(&from, wanted)
+                .map_err(CopyOutError::file_error_mapper("read", &from))?
+                .is_none()
+        {
+            let differs = copy_and_verify(&from, wanted, to).map_err(CopyOutError::file_error_mapper("write", to))?;
             return differs.map_or(Ok(()), |detail| Err(CopyOutError::WrongBytes { item: wanted.item, detail }));
         }
     }
@@ -26,8 +30,8 @@ pub(super) fn take(folder: &Path, wanted: &Wanted, to: &Path) -> Result<(), Copy
 }
 
 /// Writes over what a broken run has left, and verifies the copy like one from the cluster.
-fn copy(from: &Path, wanted: &Wanted, to: &Path) -> io::Result<Option<strongroom_types::Message>> {
-    let path = file::beside(to, PART_ENDING);
+fn copy_and_verify(from: &Path, wanted: &Wanted, to: &Path) -> io::Result<Option<strongroom_types::Message>> {
+    let path = file::with_suffix(to, PART_ENDING);
     io::copy(&mut File::open(from)?, &mut OpenOptions::new().write(true).create(true).truncate(false).open(&path)?)?;
-    Part::open(&path, wanted)?.finish(wanted, to)
+    Part::open(&path, wanted)?.verify_and_rename(wanted, to)
 }

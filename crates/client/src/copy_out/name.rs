@@ -23,24 +23,25 @@ const EXTENSION_CHARS_MAX: usize = 9;
 
 /// One name for each item, the same each time for the same grant.
 #[must_use]
-pub fn plan(items: &[GrantedItem]) -> Vec<String> {
+pub fn plan_names(items: &[GrantedItem]) -> Vec<String> {
     let mut taken = HashSet::new();
     items
         .iter()
         .map(|item| {
-            let plain = readable(item, "");
-            let name = if is_free(&taken, &plain) { plain } else { readable(item, &mark(&item.item_id)) };
-            taken.extend(footprint(&name));
+            let plain = readable_name(item, "");
+            let name =
+                if is_name_free(&taken, &plain) { plain } else { readable_name(item, &item_id_suffix(&item.item_id)) };
+            taken.extend(file_and_sidecar_names(&name));
             name
         })
         .collect()
 }
 
-/// The names of [`plan`] as a package has them. BagIt and `sha256sum` read `%` differently, so `~` stands for it; and
+/// The names of [`plan_names`] as a package has them. BagIt and `sha256sum` read `%` differently, so `~` stands for it; and
 /// accents are composed, so that a manifest fits on every file system. A number comes before a name that a disc could not
 /// tell from an earlier one.
 #[must_use]
-pub fn plan_for_package(items: &[GrantedItem]) -> Vec<String> {
+pub fn plan_package_names(items: &[GrantedItem]) -> Vec<String> {
     let mut beginnings = HashSet::new();
     let apart = |name: &String| {
         let name = ComposingNormalizer::new_nfc().normalize(name.trim_end()).replace('%', "~");
@@ -53,43 +54,43 @@ pub fn plan_for_package(items: &[GrantedItem]) -> Vec<String> {
         true => GrantedItem { device_id: "材料".to_owned(), ..item.clone() },
         false => item.clone(),
     };
-    plan(&items.iter().map(worded).collect::<Vec<_>>()).iter().map(apart).collect()
+    plan_names(&items.iter().map(worded).collect::<Vec<_>>()).iter().map(apart).collect()
 }
 
 /// The names that a file and its side files occupy.
-fn footprint(name: &str) -> [String; 4] {
+fn file_and_sidecar_names(name: &str) -> [String; 4] {
     let name = ComposingNormalizer::new_nfc().normalize(&name.to_lowercase()).into_owned();
     [format!("{name}.receipt"), format!("{name}.receipt{DRAFT}"), format!("{name}.part"), name]
 }
 
-fn is_free(taken: &HashSet<String>, name: &str) -> bool {
-    footprint(name).iter().all(|name| !taken.contains(name))
+fn is_name_free(taken: &HashSet<String>, name: &str) -> bool {
+    file_and_sidecar_names(name).iter().all(|name| !taken.contains(name))
 }
 
 /// Tells two items of one name apart: the item's whole id, since a few digits could be the same.
-fn mark(item: &Bytes) -> String {
+fn item_id_suffix(item: &Bytes) -> String {
     format!("~{}", hex::encode(item))
 }
 
-fn readable(item: &GrantedItem, mark: &str) -> String {
-    let (stem, extension) = split(&item.file_name);
+fn readable_name(item: &GrantedItem, mark: &str) -> String {
+    let (stem, extension) = split_extension(&item.file_name);
     let place = if item.order == 0 { String::new() } else { format!("{:02}_", item.order) };
     let (head, stem) = if item.display_name.is_empty() {
-        let device = cut(&escape(&item.device_id), DEVICE_CHARS_MAX);
-        (format!("{place}{device}_{}_", local_start(item.recorded_start_unix_ms)), escape(stem))
+        let device = cut_to_fit(&escape(&item.device_id), DEVICE_CHARS_MAX);
+        (format!("{place}{device}_{}_", format_china_time(item.recorded_start_unix_ms)), escape(stem))
     } else {
-        (place, escape_made(&item.display_name))
+        (place, escape_keeping_percent_codes(&item.display_name))
     };
     let room = NAME_CHARS_MAX.saturating_sub(head.chars().count() + extension.chars().count());
-    let name = format!("{head}{}{mark}{extension}", cut(&stem, room));
+    let name = format!("{head}{}{mark}{extension}", cut_to_fit(&stem, room));
     match name.chars().next() {
         // A leading dot hides the file, a leading dash is an option to the next program.
-        Some(first @ ('.' | '-')) => percent(first) + &name[1..],
+        Some(first @ ('.' | '-')) => percent_encode(first) + &name[1..],
         Some(_) | None => name,
     }
 }
 
-fn local_start(unix_ms: i64) -> String {
+fn format_china_time(unix_ms: i64) -> String {
     match Timestamp::from_millisecond(unix_ms) {
         Ok(instant) => CHINA.to_datetime(instant).strftime("%Y%m%dT%H%M%S").to_string(),
         Err(_) => "undated".to_owned(),
@@ -97,7 +98,7 @@ fn local_start(unix_ms: i64) -> String {
 }
 
 /// Stem and extension; anything odd behind the last dot belongs to the stem.
-fn split(file_name: &str) -> (&str, &str) {
+fn split_extension(file_name: &str) -> (&str, &str) {
     match file_name.rfind('.') {
         Some(dot)
             if dot > 0
@@ -114,24 +115,24 @@ fn split(file_name: &str) -> (&str, &str) {
 /// Each character as it may stand in a name.
 fn escape(text: &str) -> Vec<String> {
     let text = text.trim();
-    text.chars().map(|c| if is_plain(c) { c.to_string() } else { percent(c) }).collect()
+    text.chars().map(|c| if is_safe_character(c) { c.to_string() } else { percent_encode(c) }).collect()
 }
 
 /// The same of a name whose parts the cluster has escaped already: its `%2F` stays one.
-fn escape_made(name: &str) -> Vec<String> {
+fn escape_keeping_percent_codes(name: &str) -> Vec<String> {
     let mut units = Vec::new();
     let mut rest = name;
     while let Some(c) = rest.chars().next() {
         let is_escaped =
             c == '%' && rest.len() > 2 && rest.as_bytes()[1..3].iter().all(|digit| digit.is_ascii_hexdigit());
         let (unit, after) = rest.split_at(if is_escaped { 3 } else { c.len_utf8() });
-        units.push(if is_escaped || is_plain(c) { unit.to_owned() } else { percent(c) });
+        units.push(if is_escaped || is_safe_character(c) { unit.to_owned() } else { percent_encode(c) });
         rest = after;
     }
     units
 }
 
-fn is_plain(c: char) -> bool {
+fn is_safe_character(c: char) -> bool {
     let separates = matches!(c, '/' | '\\' | ':' | '*' | '?' | '"' | '<' | '>' | '|' | '%' | '~');
     let hides = matches!(c, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}');
     // In a disc image `;` becomes `_`, and a name ends at a character beyond U+FFFF. Composing makes `;` of U+037E.
@@ -139,13 +140,13 @@ fn is_plain(c: char) -> bool {
     !separates && !hides && !spoils_disc && !c.is_control()
 }
 
-fn percent(c: char) -> String {
+fn percent_encode(c: char) -> String {
     let mut bytes = [0; 4];
     c.encode_utf8(&mut bytes).bytes().map(|byte| format!("%{byte:02X}")).collect()
 }
 
 /// As many whole characters (escaped ones are whole too) as there is room for.
-fn cut(escaped: &[String], room: usize) -> String {
+fn cut_to_fit(escaped: &[String], room: usize) -> String {
     let mut text = String::new();
     let mut used = 0;
     for unit in escaped {
@@ -162,7 +163,7 @@ fn cut(escaped: &[String], room: usize) -> String {
 mod tests {
     use super::*;
 
-    fn granted(id: u8, device: &str, file_name: &str) -> GrantedItem {
+    fn granted_item(id: u8, device: &str, file_name: &str) -> GrantedItem {
         GrantedItem {
             item_id: Bytes::from(vec![id; 16]),
             device_id: device.to_owned(),
@@ -174,7 +175,7 @@ mod tests {
 
     #[test]
     fn a_name_reads_device_local_start_and_original_name() {
-        let name = |device, file| plan(&[granted(1, device, file)]).remove(0);
+        let name = |device, file| plan_names(&[granted_item(1, device, file)]).remove(0);
         assert_eq!(name("DSJ-00017", "执法 现场.MP4"), "DSJ-00017_20260301T093000_执法 现场.MP4");
         assert_eq!(name("D1", ".."), "D1_20260301T093000_");
         assert_eq!(name("D1", "../../etc/passwd"), "D1_20260301T093000_..%2F..%2Fetc%2Fpasswd");
@@ -189,7 +190,7 @@ mod tests {
         let named = |id, order, display_name: &str| GrantedItem {
             display_name: display_name.to_owned(),
             order,
-            ..granted(id, "D1", "MOV0007.MP4")
+            ..granted_item(id, "D1", "MOV0007.MP4")
         };
         let long = format!("{}%2F{}", "局".repeat(52), "局".repeat(9));
         let items = [
@@ -199,7 +200,7 @@ mod tests {
             named(4, 4, "CON?%zz"),
             named(5, 5, &long),
         ];
-        let names = plan(&items);
+        let names = plan_names(&items);
         assert_eq!(
             names[..4],
             [
@@ -214,32 +215,32 @@ mod tests {
 
     #[test]
     fn a_long_name_keeps_its_extension_and_is_cut_between_characters() {
-        let name = plan(&[granted(1, &"设备".repeat(40), &("现".repeat(100) + ".mp4"))]).remove(0);
+        let name = plan_names(&[granted_item(1, &"设备".repeat(40), &("现".repeat(100) + ".mp4"))]).remove(0);
         assert_eq!(name.chars().count(), NAME_CHARS_MAX);
         assert!(name.ends_with("现.mp4"), "{name}");
-        let escaped = plan(&[granted(1, "D", &"/".repeat(100))]).remove(0);
+        let escaped = plan_names(&[granted_item(1, "D", &"/".repeat(100))]).remove(0);
         assert!(escaped.chars().count() <= NAME_CHARS_MAX && escaped.ends_with("%2F"), "{escaped}");
     }
 
     #[test]
     fn no_two_files_of_a_copy_out_share_a_name() {
         let items = [
-            granted(1, "D", "a.mp4"),
-            granted(2, "D", "A.MP4"),
-            granted(3, "D", "a.mp4"),
-            granted(4, "D", "a.mp4.receipt"),
-            granted(5, "D", "a.mp4.part"),
-            granted(6, "D", "caf\u{e9}.mp4"),
-            granted(7, "D", "cafe\u{301}.mp4"),
-            granted(8, "D", "a.mp4.receipt.new"),
+            granted_item(1, "D", "a.mp4"),
+            granted_item(2, "D", "A.MP4"),
+            granted_item(3, "D", "a.mp4"),
+            granted_item(4, "D", "a.mp4.receipt"),
+            granted_item(5, "D", "a.mp4.part"),
+            granted_item(6, "D", "caf\u{e9}.mp4"),
+            granted_item(7, "D", "cafe\u{301}.mp4"),
+            granted_item(8, "D", "a.mp4.receipt.new"),
         ];
-        let names = plan(&items);
-        let mut all: Vec<String> = names.iter().flat_map(|name| footprint(name)).collect();
+        let names = plan_names(&items);
+        let mut all: Vec<String> = names.iter().flat_map(|name| file_and_sidecar_names(name)).collect();
         all.sort();
         all.dedup();
         assert_eq!(all.len(), 32, "{names:?}");
         assert_ne!(names[7], format!("{}.receipt.new", names[0]), "the draft of a receipt would overwrite it");
         assert_eq!(names[0], "D_20260301T093000_a.mp4", "the first keeps the plain name");
-        assert_eq!(plan(&items), names, "and a second run plans the same");
+        assert_eq!(plan_names(&items), names, "and a second run plans the same");
     }
 }

@@ -13,7 +13,7 @@ pub(super) const REQUEST_FILE: &str = "request.json";
 pub(super) const SUMS_FILE: &str = "SHA256SUMS";
 
 /// Writes `SHA256SUMS`, `B3SUMS` and `request.json`, the last one last: it says that the folder is complete.
-pub(super) fn write(
+pub(super) fn write_sums_and_request(
     folder: &Path,
     request: &Request,
     session: SessionId,
@@ -23,42 +23,42 @@ pub(super) fn write(
     let request = request_json(request, session, begun, items);
     let text = serde_json::to_string_pretty(&request).expect("a JSON value has a text form") + "\n";
     for (name, content) in [
-        (SUMS_FILE, sums(items, |item| item.sha256.to_string())),
-        ("B3SUMS", sums(items, |item| item.blake3.to_string())),
+        (SUMS_FILE, checksum_lines(items, |item| item.sha256.to_string())),
+        ("B3SUMS", checksum_lines(items, |item| item.blake3.to_string())),
         (REQUEST_FILE, text),
     ] {
         let path = folder.join(name);
-        file::replace(&path, content.as_bytes()).map_err(CopyOutError::file("write", &path))?;
+        file::replace_atomically(&path, content.as_bytes()).map_err(CopyOutError::file_error_mapper("write", &path))?;
     }
     Ok(())
 }
 
 /// Writes the statement that the receiver signs, `B3SUMS` and `SHA256SUMS`, the last one last: it says that the folder is
 /// complete. Answers where the statement is.
-pub(super) fn write_removal(
+pub(super) fn write_statement_and_sums(
     folder: &Path,
     removal: RemovalId,
     statement: &[u8],
     items: &[CopiedItem],
 ) -> Result<PathBuf, CopyOutError> {
     let path = folder.join(format!("{removal}.statement"));
-    file::replace(&path, statement).map_err(CopyOutError::file("write", &path))?;
+    file::replace_atomically(&path, statement).map_err(CopyOutError::file_error_mapper("write", &path))?;
     for (name, content) in [
-        ("B3SUMS", sums(items, |item| item.blake3.to_string())),
-        (SUMS_FILE, sums(items, |item| item.sha256.to_string())),
+        ("B3SUMS", checksum_lines(items, |item| item.blake3.to_string())),
+        (SUMS_FILE, checksum_lines(items, |item| item.sha256.to_string())),
     ] {
         let path = folder.join(name);
-        file::replace(&path, content.as_bytes()).map_err(CopyOutError::file("write", &path))?;
+        file::replace_atomically(&path, content.as_bytes()).map_err(CopyOutError::file_error_mapper("write", &path))?;
     }
     Ok(path)
 }
 
 /// Lines that `sha256sum -c` and `b3sum -c` take.
-fn sums(items: &[CopiedItem], digest: impl Fn(&CopiedItem) -> String) -> String {
-    items.iter().map(|item| format!("{}  {}\n", digest(item), name_of(item))).collect()
+fn checksum_lines(items: &[CopiedItem], digest: impl Fn(&CopiedItem) -> String) -> String {
+    items.iter().map(|item| format!("{}  {}\n", digest(item), file_name_of(item))).collect()
 }
 
-fn name_of(item: &CopiedItem) -> String {
+fn file_name_of(item: &CopiedItem) -> String {
     item.path.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }
 
@@ -80,7 +80,7 @@ fn request_json(request: &Request, session: SessionId, begun: RecordSeq, items: 
         .map(|item| {
             json!({
                 "item": item.item.to_string(),
-                "file": name_of(item),
+                "file": file_name_of(item),
                 "size_bytes": item.size_bytes,
                 "blake3": item.blake3.to_string(),
                 "sha256": item.sha256.to_string(),

@@ -42,10 +42,12 @@ impl Part {
         // A run that was given up may still be writing its last pieces: wait for it. Some file systems know no locks;
         // then the digests tell.
         let _ = file.lock();
-        if file.metadata()?.len() > wanted.size_bytes {
+        // No beginning of the item is longer than the item, so nothing of such a file can be used.
+        let is_too_long = file.metadata()?.len() > wanted.size_bytes;
+        if is_too_long {
             file.set_len(0)?;
         }
-        let sums = Sums::of(&mut file, wanted.compared)?;
+        let sums = Sums::hash_file(&mut file, wanted.compared)?;
         Ok(Self { path: path.to_owned(), file, sums })
     }
 
@@ -54,7 +56,7 @@ impl Part {
     }
 
     /// Appends what comes until the sender is gone.
-    pub(super) fn write_all(mut self, mut pieces: mpsc::Receiver<Bytes>) -> io::Result<Self> {
+    pub(super) fn append_from_channel(mut self, mut pieces: mpsc::Receiver<Bytes>) -> io::Result<Self> {
         self.file.seek(SeekFrom::Start(self.sums.bytes))?;
         // Hashing takes about as long as writing, and one thread for both would set the pace of a copy.
         std::thread::scope(|scope| {
@@ -72,38 +74,40 @@ impl Part {
 
     /// Gives the file its name if it is what was wanted; otherwise throws it away and says how it differs. On a card or a
     /// stick it is read back from the medium first: those lose bytes without a word.
-    pub(super) fn finish(mut self, wanted: &Wanted, path: &Path) -> io::Result<Option<Message>> {
+    pub(super) fn verify_and_rename(mut self, wanted: &Wanted, path: &Path) -> io::Result<Option<Message>> {
         self.file.sync_all()?;
-        let mut differs = self.sums.difference(wanted);
-        if differs.is_none() && file::is_on_card(&self.file.metadata()?) {
+        let mut differs = self.sums.describe_mismatch(wanted);
+        if differs.is_none() && file::is_on_card_or_disc(&self.file.metadata()?) {
             rustix::fs::fadvise(&self.file, 0, None, Advice::DontNeed)?;
-            differs = Sums::of(&mut self.file, wanted.compared)?.difference(wanted);
+            differs = Sums::hash_file(&mut self.file, wanted.compared)?.describe_mismatch(wanted);
         }
         if differs.is_some() {
+            // Left in place, the wrong bytes would be resumed by every later run.
             fs::remove_file(&self.path)?;
             return Ok(differs);
         }
+        // The name comes after the sync and the comparison, since people take a file with its name for the evidence.
         fs::rename(&self.path, path)?;
-        file::sync_folder(path)?;
+        file::sync_parent_folder(path)?;
         Ok(None)
     }
 }
 
 /// How a file differs from what was wanted; none where it does not.
-pub(super) fn compare_file(path: &Path, wanted: &Wanted) -> io::Result<Option<Message>> {
+pub(super) fn describe_file_mismatch(path: &Path, wanted: &Wanted) -> io::Result<Option<Message>> {
     let mut file = File::open(path)?;
     let size = file.metadata()?.len();
     if size != wanted.size_bytes {
         return Ok(Some(msg!("copy-out-size-mismatch", size, expected_size = wanted.size_bytes)));
     }
-    Ok(Sums::of(&mut file, wanted.compared)?.difference(wanted))
+    Ok(Sums::hash_file(&mut file, wanted.compared)?.describe_mismatch(wanted))
 }
 
 /// The same for bytes in memory.
-pub(super) fn compare_bytes(bytes: &[u8], wanted: &Wanted) -> Option<Message> {
+pub(super) fn describe_bytes_mismatch(bytes: &[u8], wanted: &Wanted) -> Option<Message> {
     let mut sums = Sums::new(wanted.compared);
     sums.update(bytes);
-    sums.difference(wanted)
+    sums.describe_mismatch(wanted)
 }
 
 struct Sums {
@@ -118,7 +122,7 @@ impl Sums {
         Self { bytes: 0, blake3: blake3::Hasher::new(), sha256 }
     }
 
-    fn of(file: &mut File, compared: DigestsToCompare) -> io::Result<Self> {
+    fn hash_file(file: &mut File, compared: DigestsToCompare) -> io::Result<Self> {
         let mut sums = Self::new(compared);
         if file.seek(SeekFrom::End(0))? == 0 {
             return Ok(sums);
@@ -139,7 +143,7 @@ impl Sums {
         self.bytes += piece.len() as u64;
     }
 
-    fn difference(&self, wanted: &Wanted) -> Option<Message> {
+    fn describe_mismatch(&self, wanted: &Wanted) -> Option<Message> {
         let blake3 = ItemDigest::new(self.blake3.finalize().into());
         let sha256 =
             self.sha256.clone().map(|sum| Sha256Digest::try_from(sum.finish().as_ref()).expect("SHA-256 has 32 bytes"));

@@ -11,7 +11,7 @@ use strongroom_files::together::{self, AtomicFile};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use super::{CopiedItem, CopyOutError, Fetch, PART_ENDING, RECEIPT_ENDING, part, stalled};
+use super::{CopiedItem, CopyOutError, Fetch, PART_ENDING, RECEIPT_ENDING, part, unreachable_as_stalled_error};
 
 /// Items and receipts. Two groups are in memory at most.
 const GROUP_FILES_MAX: usize = 64;
@@ -29,7 +29,8 @@ pub(super) struct Writer<'a> {
 
 impl<'a> Writer<'a> {
     pub(super) fn new(folder: &'a Path) -> Result<Self, CopyOutError> {
-        let is_on_card = file::is_on_card(&folder.metadata().map_err(CopyOutError::file("read", folder))?);
+        let is_on_card =
+            file::is_on_card_or_disc(&folder.metadata().map_err(CopyOutError::file_error_mapper("read", folder))?);
         Ok(Self { folder, is_on_card, group: Vec::new(), group_began: Instant::now(), writing: None })
     }
 
@@ -43,15 +44,15 @@ impl<'a> Writer<'a> {
         if self.group.len() < GROUP_FILES_MAX && self.group_began.elapsed() < GROUP_PERIOD {
             return Ok(());
         }
-        self.hand_over().await
+        self.start_group_write().await
     }
 
     /// Begins to write what was added.
-    pub(super) async fn hand_over(&mut self) -> Result<(), CopyOutError> {
+    pub(super) async fn start_group_write(&mut self) -> Result<(), CopyOutError> {
         if !self.group.is_empty() {
-            self.wait().await?;
+            self.await_group_write().await?;
             let group = std::mem::take(&mut self.group);
-            self.writing = Some(tokio::task::spawn_blocking(move || together::replace(&group)));
+            self.writing = Some(tokio::task::spawn_blocking(move || together::replace_all_atomically(&group)));
         }
         self.group_began = Instant::now();
         Ok(())
@@ -59,29 +60,35 @@ impl<'a> Writer<'a> {
 
     /// Returns when all that was added is durable.
     pub(super) async fn finish(mut self) -> Result<(), CopyOutError> {
-        self.hand_over().await?;
-        self.wait().await
+        self.start_group_write().await?;
+        self.await_group_write().await
     }
 
-    async fn wait(&mut self) -> Result<(), CopyOutError> {
+    async fn await_group_write(&mut self) -> Result<(), CopyOutError> {
         let Some(writing) = self.writing.take() else { return Ok(()) };
-        writing.await.unwrap_or_else(|died| Err(died.into())).map_err(CopyOutError::file("write", self.folder))
+        writing
+            .await
+            .unwrap_or_else(|died| Err(died.into()))
+            .map_err(CopyOutError::file_error_mapper("write", self.folder))
     }
 }
 
 impl Fetch<'_> {
     /// Whether no earlier run has left anything of this item.
-    pub(super) fn is_new(&self) -> bool {
-        !self.path.exists() && !file::beside(self.path, PART_ENDING).exists()
+    pub(super) fn has_no_earlier_files(&self) -> bool {
+        !self.path.exists() && !file::with_suffix(self.path, PART_ENDING).exists()
     }
 
     /// Returns the verified item and its receipt as files that are yet to be written.
-    pub(super) async fn in_memory(&self, receipt: Bytes) -> Result<(CopiedItem, Vec<AtomicFile>), CopyOutError> {
+    pub(super) async fn fetch_into_memory(
+        &self,
+        receipt: Bytes,
+    ) -> Result<(CopiedItem, Vec<AtomicFile>), CopyOutError> {
         let bytes = match self.read_verified().await {
             Err(CopyOutError::WrongBytes { .. }) => self.read_verified().await,
             outcome => outcome,
         }?;
-        let copied = self.copied((!receipt.is_empty()).then(|| file::beside(self.path, RECEIPT_ENDING)));
+        let copied = self.copied_item((!receipt.is_empty()).then(|| file::with_suffix(self.path, RECEIPT_ENDING)));
         let mut files = vec![AtomicFile { path: copied.path.clone(), draft_ending: PART_ENDING, bytes }];
         files.extend(copied.receipt.clone().map(|path| AtomicFile { path, draft_ending: file::DRAFT, bytes: receipt }));
         Ok((copied, files))
@@ -89,12 +96,12 @@ impl Fetch<'_> {
 
     async fn read_verified(&self) -> Result<Bytes, CopyOutError> {
         let (wanted, item) = (&self.wanted, self.wanted.item);
-        let mut reading = self.client.read(self.session, item, 0..wanted.size_bytes);
+        let mut reading = self.client.range_reader(self.session, item, 0..wanted.size_bytes);
         let mut bytes = Vec::with_capacity(usize::try_from(wanted.size_bytes).unwrap_or_default());
-        while let Some(piece) = reading.next().await.map_err(|error| stalled(error, wanted, 0))? {
+        while let Some(piece) = reading.next().await.map_err(|error| unreachable_as_stalled_error(error, wanted, 0))? {
             bytes.extend_from_slice(&piece);
         }
-        match part::compare_bytes(&bytes, wanted) {
+        match part::describe_bytes_mismatch(&bytes, wanted) {
             None => Ok(bytes.into()),
             Some(detail) => Err(CopyOutError::WrongBytes { item, detail }),
         }

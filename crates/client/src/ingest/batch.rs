@@ -24,7 +24,7 @@ use tokio::task::spawn_blocking;
 use super::reading::Reader;
 use super::receipt::Places;
 use super::station::{self, EntryName, Note, UploadStateFolder};
-use super::window::weight;
+use super::window::size_with_overhead;
 use super::{Batches, small};
 use crate::call::{Attempts, Client};
 use crate::error::ClientError;
@@ -56,18 +56,19 @@ pub(super) struct Verified {
     pub(super) kept: oneshot::Sender<Option<PathBuf>>,
 }
 
-pub(super) async fn run(client: &Client, batches: &Batches, members: Vec<Member>) -> Option<()> {
-    let (members, originals) = spawn_blocking(|| begin(members)).await.ok()??;
+pub(super) async fn ingest_batch(client: &Client, batches: &Batches, members: Vec<Member>) -> Option<()> {
+    let (members, originals) = spawn_blocking(|| prepare_requests_and_keys(members)).await.ok()??;
     let patience = members.iter().map(|member| member.patience / 2).min()?.min(PATIENCE);
-    let weight: u64 = members.iter().map(|member| weight(member.reader.size_bytes())).sum();
+    let weight: u64 = members.iter().map(|member| size_with_overhead(member.reader.size_bytes())).sum();
     // Like a film, a large batch goes to the node whose turn it is.
     let is_large = weight > strongroom_types::limits::SMALL_ORIGINAL_BYTES_MAX as u64;
-    let client = if is_large { client.for_upload().await } else { client.clone() }.within(&Attempts::new(patience, 1));
-    let flight = batches.begin();
-    let answer = client.change(IngestOriginalsRequest { originals }, None).await;
+    let client =
+        if is_large { client.for_upload().await } else { client.clone() }.with_deadline(&Attempts::new(patience, 1));
+    let flight = batches.begin_measurement();
+    let answer = client.call_mutating(IngestOriginalsRequest { originals }, None).await;
     let outcomes = answer.inspect_err(|error| tracing::debug!(%error, "a batch failed")).unwrap_or_default().outcomes;
     let has_sealed = outcomes.iter().any(|one| matches!(one.outcome, Some(Outcome::Sealed(_))));
-    batches.end(&flight, has_sealed.then_some(weight));
+    batches.end_measurement(&flight, has_sealed.then_some(weight));
     let (keep, mut coming) = mpsc::channel(members.len());
     for (member, one) in members.into_iter().zip(outcomes) {
         // The member may have stopped waiting.
@@ -82,33 +83,33 @@ pub(super) async fn run(client: &Client, batches: &Batches, members: Vec<Member>
     while let Some(one) = coming.recv().await {
         verified.push(one);
     }
-    spawn_blocking(|| finish(verified)).await.ok()?
+    spawn_blocking(|| write_receipts_and_entries(verified)).await.ok()?
 }
 
 /// Reads the originals, and makes their idempotency keys durable.
-fn begin(members: Vec<Member>) -> Option<(Vec<Member>, Vec<IngestOriginalRequest>)> {
+fn prepare_requests_and_keys(members: Vec<Member>) -> Option<(Vec<Member>, Vec<IngestOriginalRequest>)> {
     let mut notes = Vec::new();
     let read = members.into_iter().filter(|member| !member.answer.is_closed()).filter_map(|member| {
-        let (state, note) = member.station.plan(&member.name, member.fingerprint.clone()).ok()?;
+        let (state, note) = member.station.plan_upload(&member.name, member.fingerprint.clone()).ok()?;
         let key = format!("{}{}", state.key, member.key_ending);
-        let request = small::request(&member.reader, key, member.description.clone()).ok()?;
+        let request = small::read_into_request(&member.reader, key, member.description.clone()).ok()?;
         notes.extend(note);
         Some((member, request))
     });
     let read = read.unzip();
-    station::write_all(&notes).ok().map(|()| read)
+    station::write_entry_files(&notes).ok().map(|()| read)
 }
 
 /// The receipts come first, because a "sealed" entry says that its receipt was kept.
-fn finish(verified: Vec<Verified>) -> Option<()> {
+fn write_receipts_and_entries(verified: Vec<Verified>) -> Option<()> {
     let (mut receipts, mut notes, mut waiting) = (Vec::new(), Vec::new(), Vec::new());
     for Verified { places, blake3, receipt: bytes, note, kept } in verified {
-        let Ok(path) = places.vacant(&blake3) else { continue };
+        let Ok(path) = places.vacant_path(&blake3) else { continue };
         receipts.extend(path.clone().map(|path| together::AtomicFile { path, draft_ending: file::DRAFT, bytes }));
         notes.extend(note);
         waiting.push((kept, path));
     }
-    together::replace(&receipts).and_then(|()| station::write_all(&notes)).ok()?;
+    together::replace_all_atomically(&receipts).and_then(|()| station::write_entry_files(&notes)).ok()?;
     waiting.into_iter().for_each(|(kept, path)| drop(kept.send(path)));
     Some(())
 }

@@ -11,7 +11,7 @@ use tokio::sync::{Mutex, MutexGuard, Semaphore, watch};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::batch::{self, Member};
-use super::window::{ALONE_MAX, Flight, Window, weight};
+use super::window::{ALONE_MAX, Flight, Window, size_with_overhead};
 use crate::call::Client;
 
 /// How long a batch waits for the next original that is being read.
@@ -56,14 +56,14 @@ impl Batches {
         Arc::new(Self { state, entrance, probe, alone: Semaphore::new(ALONE_MAX) })
     }
 
-    /// Whether [`Self::room`] would not wait. There is room for eight originals, and for more while they go in batches.
+    /// Whether [`Self::wait_for_room`] would not wait. There is room for eight originals, and for more while they go in batches.
     #[must_use]
     pub fn has_room(&self) -> bool {
         self.state.borrow().has_room()
     }
 
     /// Waits until another original may begin.
-    pub async fn room(self: &Arc<Self>, size_bytes: u64) -> BatchSlot {
+    pub async fn wait_for_room(self: &Arc<Self>, size_bytes: u64) -> BatchSlot {
         let _first = self.entrance.lock().await;
         drop(self.state.subscribe().wait_for(State::has_room).await);
         self.state.send_modify(|state| state.rooms.push(size_bytes));
@@ -71,62 +71,62 @@ impl Batches {
     }
 
     /// While the line is unknown, one caller gets a guard and measures it, and the others wait briefly for that.
-    pub(super) async fn probe(&self) -> Option<MutexGuard<'_, ()>> {
-        let is_unknown = || self.state.borrow().window.bytes().is_none();
+    pub(super) async fn lock_if_speed_unknown(&self) -> Option<MutexGuard<'_, ()>> {
+        let is_unknown = || self.state.borrow().window.recent_window_size_bytes().is_none();
         if !is_unknown() {
             return None;
         }
         timeout(WAIT_MAX, self.probe.lock()).await.ok().filter(|_| is_unknown())
     }
 
-    pub(super) fn admits(&self, size_bytes: u64) -> bool {
-        self.state.borrow().window.admits()(size_bytes)
+    pub(super) fn may_batch_size(&self, size_bytes: u64) -> bool {
+        self.state.borrow().window.batchable_size_predicate()(size_bytes)
     }
 
-    pub(super) fn begin(&self) -> Flight {
-        self.state.borrow().window.begin()
+    pub(super) fn begin_measurement(&self) -> Flight {
+        self.state.borrow().window.begin_measurement()
     }
 
-    /// See [`Window::end`].
-    pub(super) fn end(&self, flight: &Flight, weight: Option<u64>) {
-        self.state.send_modify(|state| state.window.end(flight, weight));
+    /// See [`Window::end_measurement`].
+    pub(super) fn end_measurement(&self, flight: &Flight, weight: Option<u64>) {
+        self.state.send_modify(|state| state.window.end_measurement(flight, weight));
     }
 
-    pub(super) fn join(self: &Arc<Self>, client: &Client, member: Member) {
+    pub(super) fn enqueue(self: &Arc<Self>, client: &Client, member: Member) {
         let mut is_first = false;
         self.state.send_modify(|state| {
             is_first = state.waiting.is_empty();
             state.waiting.push(member);
         });
         if is_first {
-            tokio::spawn(Arc::clone(self).gather(client.clone()));
+            tokio::spawn(Arc::clone(self).dispatch_waiting_batches(client.clone()));
         }
     }
 
-    async fn gather(self: Arc<Self>, client: Client) {
+    async fn dispatch_waiting_batches(self: Arc<Self>, client: Client) {
         let mut has_more = true;
         while has_more {
-            self.until_due().await;
+            self.await_batch_due().await;
             let mut members = Vec::new();
             self.state.send_modify(|state| {
-                let count = state.fitting();
+                let count = state.next_batch_len();
                 members.extend(state.waiting.drain(..count));
                 state.batches_under_way += 1;
                 has_more = !state.waiting.is_empty();
             });
             let (batches, client) = (Arc::clone(&self), client.clone());
             tokio::spawn(async move {
-                batch::run(&client, &batches, members).await;
+                batch::ingest_batch(&client, &batches, members).await;
                 batches.state.send_modify(|state| state.batches_under_way -= 1);
             });
         }
     }
 
-    async fn until_due(&self) {
+    async fn await_batch_due(&self) {
         let (mut changes, latest) = (self.state.subscribe(), Instant::now() + WAIT_MAX);
         loop {
             let until = match &*changes.borrow_and_update() {
-                state if state.is_due() => return,
+                state if state.is_batch_due() => return,
                 state if state.batches_under_way > 0 => latest,
                 _ => latest.min(Instant::now() + QUIET),
             };
@@ -139,27 +139,28 @@ impl Batches {
 
 impl State {
     fn has_room(&self) -> bool {
-        let admits = self.window.admits();
+        let admits = self.window.batchable_size_predicate();
         let batched = || self.rooms.iter().copied().filter(|size_bytes| admits(*size_bytes));
         self.rooms.len() < ALONE_MAX
             || (self.rooms.len() < Batches::AT_ONCE_MAX.min(ALONE_MAX + batched().count())
-                && batched().map(weight).sum::<u64>() <= self.window.bytes().unwrap_or(0))
+                && batched().map(size_with_overhead).sum::<u64>()
+                    <= self.window.recent_window_size_bytes().unwrap_or(0))
     }
 
     /// How many of those who wait fit into one batch; at least one.
-    fn fitting(&self) -> usize {
-        let (half, mut bytes, mut weights) = (self.window.bytes().unwrap_or(0) / 2, 0, 0);
+    fn next_batch_len(&self) -> usize {
+        let (half, mut bytes, mut weights) = (self.window.recent_window_size_bytes().unwrap_or(0) / 2, 0, 0);
         let sizes = self.waiting.iter().take(limits::ORIGINALS_PER_CALL_MAX).map(|member| member.reader.size_bytes());
         let fitting = sizes.take_while(|size_bytes| {
-            (bytes, weights) = (bytes + size_bytes, weights + weight(*size_bytes));
+            (bytes, weights) = (bytes + size_bytes, weights + size_with_overhead(*size_bytes));
             bytes <= limits::ORIGINALS_BYTES_MAX as u64 && weights <= half
         });
         fitting.count().max(1)
     }
 
-    fn is_due(&self) -> bool {
+    fn is_batch_due(&self) -> bool {
         let count = self.waiting.len();
-        count >= limits::ORIGINALS_PER_CALL_MAX.min(self.rooms.len()) || count > self.fitting()
+        count >= limits::ORIGINALS_PER_CALL_MAX.min(self.rooms.len()) || count > self.next_batch_len()
     }
 }
 

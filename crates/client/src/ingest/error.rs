@@ -68,7 +68,7 @@ impl IngestError {
     pub fn is_outage(&self) -> bool {
         match self {
             Self::Client(ClientError::Unreachable { .. }) => true,
-            Self::Client(error) => error.is(Reason::NoLeader) || error.is(Reason::PromiseUnmet),
+            Self::Client(error) => error.is_refused_for(Reason::NoLeader) || error.is_refused_for(Reason::PromiseUnmet),
             Self::File { .. }
             | Self::FileChanged { .. }
             | Self::DigestMismatch { .. }
@@ -83,19 +83,19 @@ impl IngestError {
     }
 
     /// Whether it can come of an upload that an earlier run began: its bytes are gone, or the file had others then.
-    pub(super) fn is_of_an_earlier_upload(&self) -> bool {
+    pub(super) fn is_from_stale_upload(&self) -> bool {
         match self {
             Self::Client(error) => {
                 [Reason::UploadExpired, Reason::IdempotencyKeyReused, Reason::DigestMismatch, Reason::OriginalImmutable]
                     .into_iter()
-                    .any(|reason| error.is(reason))
+                    .any(|reason| error.is_refused_for(reason))
             }
             Self::DigestMismatch { .. } => true,
             Self::File { .. } | Self::FileChanged { .. } | Self::ReceiptRejected { .. } | Self::Stalled { .. } => false,
         }
     }
 
-    pub(super) fn file(doing: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
+    pub(super) fn file_error_mapper(doing: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
         move |source| Self::File { doing, path: path.to_owned(), source }
     }
 }

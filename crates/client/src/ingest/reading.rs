@@ -37,7 +37,7 @@ impl Digests {
     }
 
     /// Whether a receipt speaks of these bytes; the error says what differs.
-    pub(super) fn agree_with(&self, facts: &ReceiptFacts) -> Result<(), Message> {
+    pub(super) fn check_against_receipt(&self, facts: &ReceiptFacts) -> Result<(), Message> {
         if facts.size_bytes != self.size_bytes {
             return Err(msg!("receipt-size-mismatch", receipt_size = facts.size_bytes, file_size = self.size_bytes));
         }
@@ -60,7 +60,7 @@ pub(super) struct Sending {
 }
 
 impl Sending {
-    pub(super) fn from(offset: u64) -> Self {
+    pub(super) fn at_offset(offset: u64) -> Self {
         Self { sent_bytes: AtomicU64::new(offset), stopped: CancellationToken::new() }
     }
 
@@ -111,7 +111,7 @@ impl Reader {
         if !metadata.is_file() {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, msg!("ingest-not-regular-file").into_error()));
         }
-        let look = FileState::of(&metadata);
+        let look = FileState::from_metadata(&metadata);
         let core = Core {
             file,
             look,
@@ -121,10 +121,10 @@ impl Reader {
             blake3: blake3::Hasher::new(),
             sha256: options.sha256.then(|| digest::Context::new(&digest::SHA256)),
         };
-        Ok(Self { look, is_on_card: file::is_on_card(&metadata), core: Arc::new(Mutex::new(core)) })
+        Ok(Self { look, is_on_card: file::is_on_card_or_disc(&metadata), core: Arc::new(Mutex::new(core)) })
     }
 
-    pub(super) const fn look(&self) -> FileState {
+    pub(super) const fn file_state(&self) -> FileState {
         self.look
     }
 
@@ -142,45 +142,45 @@ impl Reader {
         self.is_on_card
     }
 
-    /// Its [`sample`](strongroom_card::sample). Blocks.
-    pub(super) fn sample(&self) -> io::Result<[u8; 32]> {
-        strongroom_card::sample(&self.core().file, self.look.size_bytes)
+    /// Its [`sample_digest`](strongroom_card::sample_digest). Blocks.
+    pub(super) fn sample_digest(&self) -> io::Result<[u8; 32]> {
+        strongroom_card::sample_digest(&self.lock_core().file, self.look.size_bytes)
     }
 
     pub(super) fn hashed_bytes(&self) -> u64 {
-        self.core().hashed_bytes
+        self.lock_core().hashed_bytes
     }
 
     /// Brings the digests up to `end`. Blocks.
-    pub(super) fn hash_to(&self, end: u64) -> io::Result<()> {
-        let mut core = self.core();
+    pub(super) fn hash_up_to(&self, end: u64) -> io::Result<()> {
+        let mut core = self.lock_core();
         let start = core.hashed_bytes;
         core.read_pieces(start, end, |_, _| Ok(()))
     }
 
     /// The whole file at once, for one that fits a message. Blocks.
     pub(super) fn read_all(&self) -> io::Result<Bytes> {
-        let mut core = self.core();
+        let mut core = self.lock_core();
         core.file.rewind()?;
         core.read_piece(0, self.look.size_bytes)
     }
 
     /// Sends the file from `offset` to its end, and asks for the seal of what was read when it got there with the file
     /// unchanged. Ends early without an error if the receiver has gone. Blocks, on a thread of the runtime's.
-    pub(super) fn send(
+    pub(super) fn stream_and_request_seal(
         &self,
         offset: u64,
         to: &mpsc::Sender<Outgoing>,
         sending: &Sending,
         seal: impl FnOnce(&Digests) -> SealRequest,
     ) -> io::Result<()> {
-        let mut core = self.core();
+        let mut core = self.lock_core();
         let put = |outgoing: Outgoing| {
             Handle::current().block_on(async {
                 tokio::select! {
                     biased;
-                    () = sending.stopped.cancelled() => Err(not_listening()),
-                    sent = to.send(outgoing) => sent.map_err(|_| not_listening()),
+                    () = sending.stopped.cancelled() => Err(broken_pipe_error()),
+                    sent = to.send(outgoing) => sent.map_err(|_| broken_pipe_error()),
                 }
             })
         };
@@ -202,12 +202,12 @@ impl Reader {
     }
 
     /// The digests, provided that everything was hashed and the file is still what it was.
-    pub(super) fn finish(&self) -> io::Result<Digests> {
-        self.core().digests(self.look.size_bytes)
+    pub(super) fn final_digests(&self) -> io::Result<Digests> {
+        self.lock_core().digests(self.look.size_bytes)
     }
 
     /// A thread that died while hashing leaves digests that fit nothing, which the cluster's would show.
-    fn core(&self) -> MutexGuard<'_, Core> {
+    fn lock_core(&self) -> MutexGuard<'_, Core> {
         self.core.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -217,7 +217,7 @@ impl Core {
         self.check_unchanged()?;
         let blake3 = ItemDigest::new(self.blake3.finalize().into());
         if self.hashed_bytes != size_bytes || self.expected.is_some_and(|expected| expected != blake3) {
-            return Err(changed());
+            return Err(file_changed_error());
         }
         Ok(Digests {
             size_bytes,
@@ -251,17 +251,17 @@ impl Core {
         let mut piece = Vec::with_capacity(usize::try_from(length).unwrap_or_default());
         (&mut self.file).take(length).read_to_end(&mut piece)?;
         if piece.len() as u64 != length {
-            return Err(changed());
+            return Err(file_changed_error());
         }
-        self.key.iter().for_each(|key| key.apply(offset, &mut piece));
+        self.key.iter().for_each(|key| key.apply_keystream(offset, &mut piece));
         let piece = Bytes::from(piece);
-        self.hash(offset, &piece);
+        self.hash_new_bytes(offset, &piece);
         Ok(piece)
     }
 
     /// Hashes what of the piece was not hashed before. Nothing is ever left out: reading begins at or before
     /// `hashed_bytes`.
-    fn hash(&mut self, offset: u64, piece: &Bytes) {
+    fn hash_new_bytes(&mut self, offset: u64, piece: &Bytes) {
         assert!(offset <= self.hashed_bytes, "bytes between {} and {offset} were not hashed", self.hashed_bytes);
         let known = self.hashed_bytes - offset;
         let Some(new) = usize::try_from(known).ok().and_then(|known| piece.get(known..)) else { return };
@@ -273,7 +273,7 @@ impl Core {
     }
 
     fn check_unchanged(&self) -> io::Result<()> {
-        if FileState::of(&self.file.metadata()?) == self.look { Ok(()) } else { Err(changed()) }
+        if FileState::from_metadata(&self.file.metadata()?) == self.look { Ok(()) } else { Err(file_changed_error()) }
     }
 }
 
@@ -281,15 +281,15 @@ impl Core {
 #[message("file-changed-during-read")]
 struct Changed;
 
-fn changed() -> io::Error {
+fn file_changed_error() -> io::Error {
     io::Error::other(Changed)
 }
 
 /// Whether reading failed because somebody wrote to the file.
-pub(super) fn is_change(error: &io::Error) -> bool {
+pub(super) fn is_file_changed_error(error: &io::Error) -> bool {
     error.get_ref().is_some_and(|inner| inner.is::<Changed>())
 }
 
-fn not_listening() -> io::Error {
+fn broken_pipe_error() -> io::Error {
     io::ErrorKind::BrokenPipe.into()
 }

@@ -17,7 +17,7 @@ use tonic::{Status, Streaming};
 
 use super::stream::PIECES_AHEAD;
 use super::wire::{self, Outgoing};
-use crate::broken::{self, ended_early};
+use crate::broken::{self, ended_early_status};
 use crate::call::{Attempts, Client};
 use crate::error::ClientError;
 
@@ -28,36 +28,39 @@ impl Client {
     /// Sends `pieces`, which are the `rest` of an original up to its end. True when all of it is durable and can be
     /// sealed; false where more or fewer bytes came, or the node needs earlier ones. After a node fails, the next call
     /// goes to another.
-    pub async fn relay(
+    pub async fn relay_upload(
         &self,
         item: ItemId,
         rest: Range<u64>,
         pieces: &mut (dyn Stream<Item = Bytes> + Send + Unpin),
     ) -> Result<bool, ClientError> {
-        let endpoint = self.endpoint()?;
+        let endpoint = self.current_endpoint()?;
         let channel = self.upload_channel(&endpoint)?;
         let (send, requests) = mpsc::channel(PIECES_AHEAD);
-        send.try_send(message(Sent::Header(UploadHeader { item_id: item.into() }))).expect("a new channel has room");
+        send.try_send(outgoing_message(Sent::Header(UploadHeader { item_id: item.into() })))
+            .expect("a new channel has room");
         let relayed = async {
-            let mut answers = in_time(wire::upload(channel, self.request(requests))).await??;
-            let Told::Accepted(accepted) = next(&mut answers).await? else { return Err(ended_early()) };
-            if !pass_on(rest, accepted.offset_bytes, pieces, send).await? {
+            let mut answers =
+                with_timeout(wire::open_upload_stream(channel, self.request_with_headers(requests))).await??;
+            let Told::Accepted(accepted) = next_answer(&mut answers).await? else { return Err(ended_early_status()) };
+            if !forward_pieces(rest, accepted.offset_bytes, pieces, send).await? {
                 return Ok(false);
             }
-            while !matches!(next(&mut answers).await?, Told::Received(_)) {}
+            while !matches!(next_answer(&mut answers).await?, Told::Received(_)) {}
             Ok::<bool, Status>(true)
         };
         match relayed.await {
             Ok(is_whole) => Ok(is_whole),
-            Err(status) => {
-                self.recover(&mut Attempts::new(Duration::ZERO, 1), &endpoint, &status).await.map(|()| false)
-            }
+            Err(status) => self
+                .prepare_retry_or_fail(&mut Attempts::new(Duration::ZERO, 1), &endpoint, &status)
+                .await
+                .map(|()| false),
         }
     }
 }
 
 /// Sends what lies behind `wanted`: the node may have more than the sender knew. False where the sender failed.
-async fn pass_on(
+async fn forward_pieces(
     rest: Range<u64>,
     wanted: u64,
     pieces: &mut (dyn Stream<Item = Bytes> + Send + Unpin),
@@ -67,7 +70,7 @@ async fn pass_on(
         return Ok(false);
     }
     let mut at = rest.start;
-    while let Ok(Some(mut piece)) = in_time(pieces.next()).await {
+    while let Ok(Some(mut piece)) = with_timeout(pieces.next()).await {
         if piece.len() as u64 > rest.end - at {
             return Ok(false);
         }
@@ -76,7 +79,8 @@ async fn pass_on(
         while !piece.is_empty() {
             let (offset_bytes, data) = (at, piece.split_to(piece.len().min(limits::SMALL_ORIGINAL_BYTES_MAX)));
             at += data.len() as u64;
-            if in_time(send.send(message(Sent::Data(UploadData { offset_bytes, data })))).await?.is_err() {
+            if with_timeout(send.send(outgoing_message(Sent::Data(UploadData { offset_bytes, data })))).await?.is_err()
+            {
                 // The node has ended the stream, and its answer says why.
                 return Ok(true);
             }
@@ -84,19 +88,19 @@ async fn pass_on(
     }
     if at == rest.end {
         // A node that had everything already does not wait for this.
-        let _ = in_time(send.send(Outgoing::Finished)).await?;
+        let _ = with_timeout(send.send(Outgoing::Finished)).await?;
     }
     Ok(at == rest.end)
 }
 
-fn message(part: Sent) -> Outgoing {
+fn outgoing_message(part: Sent) -> Outgoing {
     Outgoing::Message(UploadRequest { part: Some(part) })
 }
 
-async fn next(answers: &mut Streaming<UploadResponse>) -> Result<Told, Status> {
-    in_time(answers.message()).await??.and_then(|answer| answer.part).ok_or_else(ended_early)
+async fn next_answer(answers: &mut Streaming<UploadResponse>) -> Result<Told, Status> {
+    with_timeout(answers.message()).await??.and_then(|answer| answer.part).ok_or_else(ended_early_status)
 }
 
-async fn in_time<T>(work: impl Future<Output = T>) -> Result<T, Status> {
-    tokio::time::timeout(SILENCE_MAX, work).await.map_err(|_| broken::fell_silent())
+async fn with_timeout<T>(work: impl Future<Output = T>) -> Result<T, Status> {
+    tokio::time::timeout(SILENCE_MAX, work).await.map_err(|_| broken::silence_timeout_status())
 }

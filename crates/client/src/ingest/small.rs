@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use prost::Message as _;
-use strongroom_proto::convert::fixed;
+use strongroom_proto::convert::parse_fixed_bytes;
 use strongroom_proto::ingest::{IngestOriginalRequest, IngestOriginalResponse, OriginalDescription};
 use strongroom_types::{IdempotencyKey, ItemDigest, Message};
 use tokio::sync::{mpsc, oneshot};
@@ -13,8 +13,11 @@ use tokio::time::{Instant, timeout};
 use super::batch::{Member, Verified};
 use super::reading::Reader;
 use super::station::{self, Entry, EntryName, SealedOriginal};
-use super::window::weight;
-use super::{Batches, Ingest, IngestError, IngestOptions, IngestProgress, IngestedItem, Stored, item_of, wrong_answer};
+use super::window::size_with_overhead;
+use super::{
+    Batches, Ingest, IngestError, IngestOptions, IngestProgress, IngestedItem, Stored, item_from_receipt,
+    protocol_error,
+};
 
 /// With longer descriptions, a full batch might not fit into a message.
 const DESCRIPTION_BYTES_MAX: usize = 16 << 10;
@@ -25,44 +28,46 @@ impl Ingest<'_> {
         key: &IdempotencyKey,
         progress: &mut (impl FnMut(IngestProgress) + Send),
     ) -> Result<Stored, IngestError> {
-        let (key, description) = (key.to_string(), self.description());
-        let request = self.on_reader(|reader| request(reader, key, description)).await?;
+        let (key, description) = (key.to_string(), self.description_to_wire());
+        let request = self.run_on_reader_thread(|reader| read_into_request(reader, key, description)).await?;
         progress(IngestProgress::Sealing);
-        self.stored_by(self.ask(progress, request).await?)
+        self.check_digest_in_response(self.ask_through_outages(progress, request).await?)
     }
 
-    /// Like [`Self::alone`], but in a batch if the cluster and the line allow one.
-    pub(super) async fn among_others(
+    /// Like [`Self::ingest_unbatched`], but in a batch if the cluster and the line allow one.
+    pub(super) async fn ingest_batched_if_possible(
         &self,
         batches: &Arc<Batches>,
         name: &EntryName,
         progress: &mut (impl FnMut(IngestProgress) + Send),
     ) -> Result<IngestedItem, IngestError> {
-        let (began, size_bytes, description) = (Instant::now(), self.reader.size_bytes(), self.description());
+        let (began, size_bytes, description) = (Instant::now(), self.reader.size_bytes(), self.description_to_wire());
         let patience_left = || self.options.patience.saturating_sub(began.elapsed());
-        let _probe = batches.probe().await;
-        if batches.admits(size_bytes) && description.encoded_len() <= DESCRIPTION_BYTES_MAX {
+        let _probe = batches.lock_if_speed_unknown().await;
+        if batches.may_batch_size(size_bytes) && description.encoded_len() <= DESCRIPTION_BYTES_MAX {
             let (answer, answered) = oneshot::channel();
             let member = Member {
                 reader: self.reader.clone(),
                 station: Arc::clone(&self.options.station),
                 name: name.clone(),
                 description,
-                fingerprint: station::fingerprint(self.original),
+                fingerprint: station::description_digest(self.original),
                 // A stream is another request, and must not have the same key. The cluster still makes one item of both.
                 key_ending: if self.is_one_call { "" } else { "-whole" },
                 patience: self.options.patience,
                 answer,
             };
-            batches.join(self.client, member);
+            batches.enqueue(self.client, member);
             progress(IngestProgress::Sealing);
             match answered.await {
                 Ok(Ok((sealed, keep))) => {
-                    return self.keep_with_others(name, self.stored_by(sealed)?, keep, progress).await;
+                    return self
+                        .store_receipt_with_batch(name, self.check_digest_in_response(sealed)?, keep, progress)
+                        .await;
                 }
                 Ok(Err(error)) if !error.is_outage() => {
                     let error = IngestError::from(error);
-                    if !error.is_of_an_earlier_upload() {
+                    if !error.is_from_stale_upload() {
                         return Err(error);
                     }
                 }
@@ -72,13 +77,16 @@ impl Ingest<'_> {
         // When patience has ended, a last attempt gives the error.
         let _turn = timeout(patience_left(), batches.alone.acquire()).await;
         let options = &IngestOptions { patience: patience_left(), ..self.options.clone() };
-        let (job, flight) = (Ingest { options, ..self.clone() }, batches.begin());
-        let done = Box::pin(job.alone(name, progress)).await;
-        batches.end(&flight, (done.is_ok() && self.client.takes_batches()).then(|| weight(size_bytes)));
+        let (job, flight) = (Ingest { options, ..self.clone() }, batches.begin_measurement());
+        let done = Box::pin(job.ingest_unbatched(name, progress)).await;
+        batches.end_measurement(
+            &flight,
+            (done.is_ok() && self.client.cluster_accepts_batches()).then(|| size_with_overhead(size_bytes)),
+        );
         done
     }
 
-    async fn keep_with_others(
+    async fn store_receipt_with_batch(
         &self,
         name: &EntryName,
         stored: Stored,
@@ -88,12 +96,18 @@ impl Ingest<'_> {
         // Without a receipt, `keep` is dropped here, so that the others do not wait for this one.
         if let Some((receipt, keep)) = stored.receipt.clone().zip(Some(keep)) {
             let facts = self.check_receipt(stored.item, &receipt)?;
-            let sealed =
-                SealedOriginal::new(facts.item, facts.blake3, self.reader.look(), self.shown_path(), self.claims());
-            let (note, (kept, path)) = (self.options.station.note(name, &Entry::Sealed(sealed)), oneshot::channel());
+            let sealed = SealedOriginal::new(
+                facts.item,
+                facts.blake3,
+                self.reader.file_state(),
+                self.absolute_path_text(),
+                self.claim_digests(),
+            );
+            let (note, (kept, path)) =
+                (self.options.station.prepare_entry_file(name, &Entry::Sealed(sealed)), oneshot::channel());
             // The channel has room for every member. If it is closed, so is `path`.
             drop(keep.try_send(Verified {
-                places: self.places(),
+                places: self.receipt_locations(),
                 blake3: facts.blake3,
                 receipt: receipt.clone(),
                 note,
@@ -101,29 +115,32 @@ impl Ingest<'_> {
             }));
             drop(keep);
             if let Ok(path) = path.await {
-                return Ok(IngestedItem { already_ingested: stored.was_there, ..item_of(&facts, receipt, path) });
+                return Ok(IngestedItem {
+                    already_ingested: stored.was_there,
+                    ..item_from_receipt(&facts, receipt, path)
+                });
             }
         }
-        let done = Box::pin(self.keep_receipt(stored, progress)).await?;
-        self.remember(name, &done, self.claims()).await.map(|()| done)
+        let done = Box::pin(self.verify_and_store_receipt(stored, progress)).await?;
+        self.write_sealed_entry(name, &done, self.claim_digests()).await.map(|()| done)
     }
 
-    fn stored_by(&self, sealed: IngestOriginalResponse) -> Result<Stored, IngestError> {
-        let theirs = fixed::<ItemDigest>("blake3", &sealed.blake3).map_err(wrong_answer)?;
-        self.compare(Message::term("BLAKE3"), &theirs, &self.digests()?.blake3)?;
-        let item = fixed("item_id", &sealed.item_id).map_err(wrong_answer)?;
+    fn check_digest_in_response(&self, sealed: IngestOriginalResponse) -> Result<Stored, IngestError> {
+        let theirs = parse_fixed_bytes::<ItemDigest>("blake3", &sealed.blake3).map_err(protocol_error)?;
+        self.require_same_digest(Message::term("BLAKE3"), &theirs, &self.digests()?.blake3)?;
+        let item = parse_fixed_bytes("item_id", &sealed.item_id).map_err(protocol_error)?;
         let receipt = Some(sealed.receipt).filter(|receipt| !receipt.is_empty());
         Ok(Stored { item, receipt, was_there: sealed.was_there })
     }
 }
 
 /// Reads the whole original into its request. Blocks.
-pub(super) fn request(
+pub(super) fn read_into_request(
     reader: &Reader,
     idempotency_key: String,
     description: OriginalDescription,
 ) -> io::Result<IngestOriginalRequest> {
-    let (data, digests) = (reader.read_all()?, reader.finish()?);
+    let (data, digests) = (reader.read_all()?, reader.final_digests()?);
     let (blake3, sha256) = (digests.blake3.into(), digests.sha256_bytes());
     Ok(IngestOriginalRequest { idempotency_key, original: Some(description), data, blake3, sha256 })
 }

@@ -3,7 +3,7 @@
 //!
 //! An original is known by what it is, not by where it lies. A card that was unplugged comes back under another path and
 //! with other inode numbers, and one recording may lie in two folders. So the name of an entry is a digest of the cluster,
-//! the length and samples of the content; [`Reader::sample`](super::reading::Reader::sample) takes them.
+//! the length and samples of the content; [`Reader::sample_digest`](super::reading::Reader::sample_digest) takes them.
 //!
 //! ```text
 //!  begun: key ── upload, seal, receipt kept ──► sealed: item, BLAKE3, how the file looked ──► a later run does nothing
@@ -21,7 +21,7 @@ use strongroom_types::{ActivityId, ClusterId, IdempotencyKey, ItemDigest, ItemId
 use tokio::sync::OwnedMutexGuard;
 
 use super::{IngestError, OriginalDetails};
-use crate::call::new_key;
+use crate::call::new_idempotency_key;
 use strongroom_files::file::{self, FileState};
 
 /// A station's folder, and which originals it has in hand. Methods that use the folder block.
@@ -42,14 +42,14 @@ impl UploadStateFolder {
 
     /// For a caller with a journal of its own. It remembers nothing, and the same seed goes on with the same upload.
     #[must_use]
-    pub fn with_seed(seed: [u8; 32]) -> Self {
+    pub fn stateless_with_seed(seed: [u8; 32]) -> Self {
         Self { seed: Some(seed), ..Self::new(PathBuf::new()) }
     }
 
     /// Where the state of programs of this user belongs (XDG): `$XDG_STATE_HOME/strongroom`, or
     /// `$HOME/.local/state/strongroom`; none where neither is set.
     #[must_use]
-    pub fn usual_folder(variable: impl Fn(&str) -> Option<OsString>) -> Option<PathBuf> {
+    pub fn default_folder(variable: impl Fn(&str) -> Option<OsString>) -> Option<PathBuf> {
         let path = |name| variable(name).map(PathBuf::from).filter(|path| path.is_absolute());
         let state = path("XDG_STATE_HOME").or_else(|| Some(path("HOME")?.join(".local/state")));
         state.map(|state| state.join("strongroom"))
@@ -57,13 +57,13 @@ impl UploadStateFolder {
 
     /// Receipts of originals whose own folder takes none.
     #[must_use]
-    pub fn receipts(&self) -> PathBuf {
+    pub fn receipts_folder(&self) -> PathBuf {
         self.folder.join("receipts")
     }
 
     /// Waits until no other task of this process works on this original: two copies of one recording, sent at once,
     /// would be two items.
-    pub(super) async fn take(&self, name: &EntryName) -> OwnedMutexGuard<()> {
+    pub(super) async fn lock_original(&self, name: &EntryName) -> OwnedMutexGuard<()> {
         let lock = {
             let mut in_hand = self.in_hand.lock().unwrap_or_else(PoisonError::into_inner);
             Arc::clone(in_hand.entry(name.0.clone()).or_default())
@@ -72,41 +72,45 @@ impl UploadStateFolder {
     }
 
     /// The stored entry of an original.
-    pub(super) fn recall(&self, name: &EntryName) -> Result<Option<Entry>, IngestError> {
+    pub(super) fn read_entry(&self, name: &EntryName) -> Result<Option<Entry>, IngestError> {
         if self.seed.is_some() {
             return Ok(None);
         }
-        let path = self.path_of(name);
-        let there = file::read_durable(&path).map_err(IngestError::file("read", &path))?;
+        let path = self.entry_path(name);
+        let there = file::read_and_sync(&path).map_err(IngestError::file_error_mapper("read", &path))?;
         // One that does not parse is of no use to anybody: what it knew costs sending again.
         Ok(there.and_then(|bytes| serde_json::from_slice(&bytes).ok()))
     }
 
-    pub(super) fn remember(&self, name: &EntryName, entry: &Entry) -> Result<(), IngestError> {
-        self.write(self.note(name, entry))
+    pub(super) fn write_entry(&self, name: &EntryName, entry: &Entry) -> Result<(), IngestError> {
+        self.write_entry_file(self.prepare_entry_file(name, entry))
     }
 
     /// The file that would hold an entry; none for a station that remembers nothing.
-    pub(super) fn note(&self, name: &EntryName, entry: &Entry) -> Option<Note> {
+    pub(super) fn prepare_entry_file(&self, name: &EntryName, entry: &Entry) -> Option<Note> {
         let bytes = || serde_json::to_vec_pretty(entry).expect("strings and numbers have a JSON form");
-        self.seed.is_none().then(|| (self.path_of(name), bytes()))
+        self.seed.is_none().then(|| (self.entry_path(name), bytes()))
     }
 
-    fn write(&self, note: Option<Note>) -> Result<(), IngestError> {
+    fn write_entry_file(&self, note: Option<Note>) -> Result<(), IngestError> {
         let Some((path, bytes)) = note else { return Ok(()) };
-        file::create_folder(&self.originals())
-            .and_then(|()| file::replace(&path, &bytes))
-            .map_err(IngestError::file("write", &path))
+        file::create_folder_durably(&self.entries_folder())
+            .and_then(|()| file::replace_atomically(&path, &bytes))
+            .map_err(IngestError::file_error_mapper("write", &path))
     }
 
     /// The upload of this original under this description: as it was begun, or new and durable.
-    pub(super) fn begin(&self, name: &EntryName, description: String) -> Result<UploadState, IngestError> {
-        let (state, note) = self.plan(name, description)?;
-        self.write(note).map(|()| state)
+    pub(super) fn resume_or_begin_upload(
+        &self,
+        name: &EntryName,
+        description: String,
+    ) -> Result<UploadState, IngestError> {
+        let (state, note) = self.plan_upload(name, description)?;
+        self.write_entry_file(note).map(|()| state)
     }
 
-    /// Like [`Self::begin`], but the caller makes the note durable before it uses the key.
-    pub(super) fn plan(
+    /// Like [`Self::resume_or_begin_upload`], but the caller makes the note durable before it uses the key.
+    pub(super) fn plan_upload(
         &self,
         name: &EntryName,
         description: String,
@@ -116,43 +120,43 @@ impl UploadStateFolder {
                 blake3::keyed_hash(seed, description.as_bytes()).to_hex()[..32].parse().expect("digits are a name");
             return Ok((UploadState { key, item: None, continued: true }, None));
         }
-        if let Some(Entry::Begun { key, description: begun, item }) = self.recall(name)?
+        if let Some(Entry::Begun { key, description: begun, item }) = self.read_entry(name)?
             && begun == description
             && let Ok(key) = key.parse()
         {
             return Ok((UploadState { key, item: item.and_then(|item| item.parse().ok()), continued: true }, None));
         }
-        Ok(self.plan_anew(name, description))
+        Ok(self.plan_new_upload(name, description))
     }
 
     /// A new upload, whatever was begun before.
-    pub(super) fn begin_anew(&self, name: &EntryName, description: String) -> Result<UploadState, IngestError> {
-        let (state, note) = self.plan_anew(name, description);
-        self.write(note).map(|()| state)
+    pub(super) fn begin_new_upload(&self, name: &EntryName, description: String) -> Result<UploadState, IngestError> {
+        let (state, note) = self.plan_new_upload(name, description);
+        self.write_entry_file(note).map(|()| state)
     }
 
-    fn plan_anew(&self, name: &EntryName, description: String) -> (UploadState, Option<Note>) {
-        let key = new_key();
-        let note = self.note(name, &Entry::Begun { key: key.to_string(), description, item: None });
+    fn plan_new_upload(&self, name: &EntryName, description: String) -> (UploadState, Option<Note>) {
+        let key = new_idempotency_key();
+        let note = self.prepare_entry_file(name, &Entry::Begun { key: key.to_string(), description, item: None });
         (UploadState { key, item: None, continued: false }, note)
     }
 
     /// Notes as which item the cluster has an upload that was begun.
-    pub(super) fn note_item(&self, name: &EntryName, item: ItemId) -> Result<(), IngestError> {
-        match self.recall(name)? {
+    pub(super) fn store_item_id(&self, name: &EntryName, item: ItemId) -> Result<(), IngestError> {
+        match self.read_entry(name)? {
             Some(Entry::Begun { key, description, .. }) => {
-                self.remember(name, &Entry::Begun { key, description, item: Some(item.to_string()) })
+                self.write_entry(name, &Entry::Begun { key, description, item: Some(item.to_string()) })
             }
             Some(Entry::Sealed(_)) | None => Ok(()),
         }
     }
 
-    fn originals(&self) -> PathBuf {
+    fn entries_folder(&self) -> PathBuf {
         self.folder.join("originals")
     }
 
-    fn path_of(&self, name: &EntryName) -> PathBuf {
-        self.originals().join(format!("{}.json", name.0))
+    fn entry_path(&self, name: &EntryName) -> PathBuf {
+        self.entries_folder().join(format!("{}.json", name.0))
     }
 }
 
@@ -161,10 +165,10 @@ pub(super) type Note = (PathBuf, Vec<u8>);
 
 /// Makes the entries of a batch durable. One that a crash tears does not parse. Its original is then known by its
 /// receipt, or is sent again, and the cluster answers with the item that it has.
-pub(super) fn write_all(notes: &[Note]) -> std::io::Result<()> {
+pub(super) fn write_entry_files(notes: &[Note]) -> std::io::Result<()> {
     let folders: BTreeSet<_> = notes.iter().filter_map(|(path, _)| path.parent()).collect();
-    folders.into_iter().try_for_each(file::create_folder)?;
-    strongroom_files::together::overwrite(notes)
+    folders.into_iter().try_for_each(file::create_folder_durably)?;
+    strongroom_files::together::overwrite_all_in_place(notes)
 }
 
 /// Names what is remembered of one original in one cluster.
@@ -205,7 +209,7 @@ pub(super) struct SealedOriginal {
     pub(super) look: FileState,
     /// Where it lay, for people.
     pub(super) path: String,
-    /// The [`claims`] that the cluster got with it.
+    /// The [`claim_digests`] that the cluster got with it.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) said: BTreeSet<String>,
 }
@@ -216,7 +220,7 @@ impl SealedOriginal {
     }
 
     /// None where the entry was tampered with.
-    pub(super) fn ids(&self) -> Option<(ItemId, ItemDigest)> {
+    pub(super) fn item_and_digest(&self) -> Option<(ItemId, ItemDigest)> {
         Some((self.item.parse().ok()?, self.blake3.parse().ok()?))
     }
 }
@@ -231,13 +235,13 @@ pub(super) struct UploadState {
 
 impl UploadState {
     /// The seal is an operation of its own, and also the same after a restart.
-    pub(super) fn seal_key(&self) -> IdempotencyKey {
+    pub(super) fn idempotency_key_for_seal(&self) -> IdempotencyKey {
         format!("{}-seal", self.key).parse().expect("a name and a suffix are a name")
     }
 }
 
 /// A digest of what is said of an original.
-pub(super) fn fingerprint(original: &OriginalDetails) -> String {
+pub(super) fn description_digest(original: &OriginalDetails) -> String {
     let OriginalDetails {
         device,
         unit,
@@ -271,25 +275,28 @@ pub(super) fn fingerprint(original: &OriginalDetails) -> String {
 }
 
 /// What a sender says that can keep footage: its activity, each label, a mark, and a companion's name. As digests, because labels name people.
-pub(super) fn claims(original: &OriginalDetails) -> BTreeSet<String> {
+pub(super) fn claim_digests(original: &OriginalDetails) -> BTreeSet<String> {
     let stem = Path::new(&original.file_name).file_stem().unwrap_or_default().to_string_lossy();
     let is_marked = stem.to_ascii_uppercase().ends_with("_IMP")
         || original.facts.as_ref().is_some_and(|facts| facts.findings.contains(&Finding::Marked));
-    let labels = original.labels.iter().map(|(name, value)| claim(&["label", name, value]));
-    let others =
-        [original.activity.as_ref().map(activity_claim), is_marked.then(|| claim(&["mark"])), name_claim(original)];
+    let labels = original.labels.iter().map(|(name, value)| hash_claim(&["label", name, value]));
+    let others = [
+        original.activity.as_ref().map(activity_claim_digest),
+        is_marked.then(|| hash_claim(&["mark"])),
+        companion_name_claim_digest(original),
+    ];
     labels.chain(others.into_iter().flatten()).collect()
 }
 
 /// A companion finds its film by its name.
-pub(super) fn name_claim(original: &OriginalDetails) -> Option<String> {
-    original.facts.as_ref().is_some_and(|facts| facts.is_companion).then(|| claim(&["name", &original.file_name]))
+pub(super) fn companion_name_claim_digest(original: &OriginalDetails) -> Option<String> {
+    original.facts.as_ref().is_some_and(|facts| facts.is_companion).then(|| hash_claim(&["name", &original.file_name]))
 }
 
-pub(super) fn activity_claim(activity: &ActivityId) -> String {
-    claim(&["activity", activity.as_str()])
+pub(super) fn activity_claim_digest(activity: &ActivityId) -> String {
+    hash_claim(&["activity", activity.as_str()])
 }
 
-fn claim(parts: &[&str]) -> String {
+fn hash_claim(parts: &[&str]) -> String {
     blake3::hash(serde_json::json!(parts).to_string().as_bytes()).to_hex()[..16].to_owned()
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use strongroom_proto::convert::{fixed, required};
+use strongroom_proto::convert::{parse_fixed_bytes, require_field};
 use strongroom_proto::ingest::upload_request::Part as Sent;
 use strongroom_proto::ingest::upload_response::Part as Told;
 use strongroom_proto::ingest::{
@@ -20,8 +20,8 @@ use tonic::{Status, Streaming};
 use super::reading::{self, Sending};
 use super::station::{EntryName, UploadState};
 use super::wire::{self, Outgoing};
-use super::{Ingest, IngestError, IngestProgress, Stored, wrong_answer};
-use crate::broken::{self, ended_early};
+use super::{Ingest, IngestError, IngestProgress, Stored, protocol_error};
+use crate::broken::{self, ended_early_status};
 use crate::call::{Attempts, Client, Endpoint, PAUSE_LONGEST};
 use crate::error::ClientError;
 
@@ -51,7 +51,7 @@ impl Ingest<'_> {
             // By an attempt that died before its receipt was kept. The seal is asked for again: it answers with the receipt,
             // or says that the file had other bytes then.
             Uploaded::Sealed(item) => {
-                self.hash_to(total, progress).await?;
+                self.hash_up_to(total, progress).await?;
                 (item, None)
             }
         };
@@ -60,12 +60,16 @@ impl Ingest<'_> {
             None => {
                 let digests = self.digests()?;
                 progress(IngestProgress::Sealing);
-                self.ask(progress, seal_request(&state.seal_key(), item, &digests)).await?
+                self.ask_through_outages(progress, seal_request(&state.idempotency_key_for_seal(), item, &digests))
+                    .await?
             }
         };
         // The cluster may know the recording from another upload: then that is the item.
-        let known =
-            if sealed.item_id.is_empty() { item } else { fixed("item_id", &sealed.item_id).map_err(wrong_answer)? };
+        let known = if sealed.item_id.is_empty() {
+            item
+        } else {
+            parse_fixed_bytes("item_id", &sealed.item_id).map_err(protocol_error)?
+        };
         let receipt = Some(sealed.receipt).filter(|receipt| !receipt.is_empty());
         Ok(Stored { item: known, receipt, was_there: known != item })
     }
@@ -81,17 +85,17 @@ impl Ingest<'_> {
         let (mut known, mut was_gone) = (state.item, false);
         loop {
             // Asked anew for each stream: only the cluster knows what is committed, and whether it is sealed.
-            let open = match self.open(&self.client.within(&course.attempts), &state.key).await {
+            let open = match self.open_upload(&self.client.with_deadline(&course.attempts), &state.key).await {
                 // An outage is a stream that stays broken.
                 Err(IngestError::Client(error)) if error.is_outage() => {
-                    self.wait(error, &mut course, progress).await?;
+                    self.pause_or_give_up(error, &mut course, progress).await?;
                     continue;
                 }
                 open => open?,
             };
             if known.is_none() {
                 let (name, item) = (name.clone(), open.item);
-                self.aside(move |places| places.station.note_item(&name, item)).await?;
+                self.run_on_file_thread(move |places| places.station.store_item_id(&name, item)).await?;
             }
             // A cluster forgets its answer to a key sooner than an upload that makes progress, and opens another one then.
             let item = *known.get_or_insert(open.item);
@@ -100,17 +104,20 @@ impl Ingest<'_> {
             if open.sealed {
                 return Ok(Uploaded::Sealed(open.item));
             }
-            self.hash_to(open.committed_bytes, progress).await?;
-            course.note(Reached { committed_bytes: open.committed_bytes, sent_bytes: open.committed_bytes });
+            self.hash_up_to(open.committed_bytes, progress).await?;
+            course.update_progress(Reached { committed_bytes: open.committed_bytes, sent_bytes: open.committed_bytes });
             let before = course.reached;
-            let endpoint = self.client.endpoint()?;
-            match self.stream(&endpoint, &open, &state.seal_key(), &mut course, progress).await? {
+            let endpoint = self.client.current_endpoint()?;
+            match self
+                .stream_to_node(&endpoint, &open, &state.idempotency_key_for_seal(), &mut course, progress)
+                .await?
+            {
                 StreamEnd::Received(sealed) => return Ok(Uploaded::Received(open.item, sealed)),
                 // Not open any more: sealed by a run that died before its receipt came, or expired.
                 StreamEnd::Broken(status) if is_forgotten && to_refusal(&status).reason == Reason::NotFound => {
                     match self.wait_for_receipt(item, progress).await {
                         Ok(_) => return Ok(Uploaded::Sealed(item)),
-                        Err(IngestError::Client(error)) if error.is(Reason::NotFound) => known = None,
+                        Err(IngestError::Client(error)) if error.is_refused_for(Reason::NotFound) => known = None,
                         Err(error) => return Err(error),
                     }
                 }
@@ -120,37 +127,37 @@ impl Ingest<'_> {
                 }
                 StreamEnd::Broken(status) => {
                     if course.attempts.waited() >= QUIET_MAX {
-                        progress(IngestProgress::Waiting { reason: reason_of(&status) });
+                        progress(IngestProgress::Waiting { reason: refusal_reason(&status) });
                     }
-                    let recovered = self.client.recover(&mut course.attempts, &endpoint, &status).await;
-                    recovered.map_err(|error| self.gave_up(error, &course))?;
+                    let recovered = self.client.prepare_retry_or_fail(&mut course.attempts, &endpoint, &status).await;
+                    recovered.map_err(|error| self.gave_up_error(error, &course))?;
                     if course.reached != before {
                         // It has what came of a chunk that is not full: elsewhere that is sent again.
-                        self.client.turn_to(&endpoint);
+                        self.client.prefer_endpoint(&endpoint);
                     }
                 }
             }
         }
     }
 
-    async fn open(&self, client: &Client, key: &IdempotencyKey) -> Result<Open, IngestError> {
+    async fn open_upload(&self, client: &Client, key: &IdempotencyKey) -> Result<Open, IngestError> {
         let total = self.reader.size_bytes();
         let opened = client
             .ask(OpenUploadRequest {
                 idempotency_key: key.to_string(),
-                original: Some(self.description()),
+                original: Some(self.description_to_wire()),
                 size_bytes: Some(total),
             })
             .await?;
         if opened.committed_bytes > total {
-            return Err(too_much(opened.committed_bytes, total).into());
+            return Err(offset_past_end_error(opened.committed_bytes, total).into());
         }
-        let item = fixed("item_id", &opened.item_id).map_err(wrong_answer)?;
+        let item = parse_fixed_bytes("item_id", &opened.item_id).map_err(protocol_error)?;
         Ok(Open { item, committed_bytes: opened.committed_bytes, sealed: opened.sealed })
     }
 
     /// One stream at one node, to its end.
-    async fn stream(
+    async fn stream_to_node(
         &self,
         endpoint: &Endpoint,
         open: &Open,
@@ -163,26 +170,26 @@ impl Ingest<'_> {
         send.try_send(Outgoing::Message(header)).expect("a new channel has room");
         let channel = self.client.upload_channel(endpoint)?;
         course.attempts.pause_longest = PAUSE_LONGEST;
-        let begun = tokio::time::timeout(ACCEPT_MAX.min(course.attempts.time_left()), async {
-            let mut answers = wire::upload(channel, self.client.request(requests)).await?;
+        let begun = tokio::time::timeout(ACCEPT_MAX.min(course.attempts.attempt_time_left()), async {
+            let mut answers = wire::open_upload_stream(channel, self.client.request_with_headers(requests)).await?;
             let first = answers.message().await?;
             Ok::<_, Status>((answers, first))
         });
         let (answers, first) = match begun.await {
             Ok(Ok(begun)) => begun,
             Ok(Err(status)) => return Ok(StreamEnd::Broken(status)),
-            Err(_) => return Ok(StreamEnd::Broken(broken::timed_out(msg!("upload-not-accepted-in-time")))),
+            Err(_) => return Ok(StreamEnd::Broken(broken::timeout_status(msg!("upload-not-accepted-in-time")))),
         };
         let from = match first.and_then(|message| message.part) {
             Some(Told::Accepted(accepted)) => accepted.offset_bytes,
             Some(Told::Progress(_) | Told::Received(_) | Told::Sealed(_)) => {
                 return Err(ClientError::protocol(msg!("upload-acceptance-missing")).into());
             }
-            None => return Ok(StreamEnd::Broken(ended_early())),
+            None => return Ok(StreamEnd::Broken(ended_early_status())),
         };
         let total = self.reader.size_bytes();
         if from > total {
-            return Err(too_much(from, total).into());
+            return Err(offset_past_end_error(from, total).into());
         }
         course.attempts.pause_longest = STREAM_PAUSE_LONGEST;
         progress(IngestProgress::Committed {
@@ -191,14 +198,14 @@ impl Ingest<'_> {
             total_bytes: total,
         });
         // The node may have more than is committed: the beginning of a chunk, in its memory.
-        self.hash_to(from, progress).await?;
+        self.hash_up_to(from, progress).await?;
         let (item, key) = (open.item, seal_key.clone());
         let seal = move |digests: &reading::Digests| seal_request(&key, item, digests);
-        self.send_and_listen(from, seal, send, answers, course, progress).await
+        self.send_file_and_await_answers(from, seal, send, answers, course, progress).await
     }
 
     /// Reads, hashes and sends on a thread of its own, while this task listens.
-    async fn send_and_listen(
+    async fn send_file_and_await_answers(
         &self,
         from: u64,
         seal: impl FnOnce(&reading::Digests) -> SealRequest + Send + 'static,
@@ -207,26 +214,26 @@ impl Ingest<'_> {
         course: &mut Course,
         progress: &mut (impl FnMut(IngestProgress) + Send),
     ) -> Result<StreamEnd, IngestError> {
-        let sending = Arc::new(Sending::from(from));
+        let sending = Arc::new(Sending::at_offset(from));
         // This also stops the thread if this future is dropped.
         let _stop = sending.stop_when_dropped();
         let (reader, told) = (self.reader.clone(), Arc::clone(&sending));
-        let thread = tokio::task::spawn_blocking(move || reader.send(from, &send, &told, seal));
+        let thread = tokio::task::spawn_blocking(move || reader.stream_and_request_seal(from, &send, &told, seal));
         let total = self.reader.size_bytes();
-        let end = listen(&mut answers, total, &sending, course, progress).await;
+        let end = await_stream_end(&mut answers, total, &sending, course, progress).await;
         sending.stop();
         thread
             .await
             .map_err(|_| ClientError::protocol(msg!("ingest-reader-thread-died")))?
-            .map_err(|error| self.read_error(error))?;
+            .map_err(|error| self.map_read_error(error))?;
         let received = match end? {
             Listened::Broken(status) => return Ok(StreamEnd::Broken(status)),
             Listened::Received(received) => received,
         };
         let digests = self.digests()?;
-        let theirs = fixed::<ItemDigest>("blake3", &received.blake3).map_err(wrong_answer)?;
-        self.compare(msg!("the-file-length"), &received.size_bytes, &total)?;
-        self.compare(Message::term("BLAKE3"), &theirs, &digests.blake3)?;
+        let theirs = parse_fixed_bytes::<ItemDigest>("blake3", &received.blake3).map_err(protocol_error)?;
+        self.require_same_digest(msg!("the-file-length"), &received.size_bytes, &total)?;
+        self.require_same_digest(Message::term("BLAKE3"), &theirs, &digests.blake3)?;
         progress(IngestProgress::Sealing);
         // A node that cannot say now whether it is sealed is asked again by a call of its own.
         let sealed = match tokio::time::timeout(ACCEPT_MAX, answers.message()).await {
@@ -241,36 +248,39 @@ impl Ingest<'_> {
         item: ItemId,
         progress: &mut (impl FnMut(IngestProgress) + Send),
     ) -> Result<Bytes, IngestError> {
-        Ok(self.ask(progress, FetchReceiptRequest { item_id: item.into(), check_stored: false }).await?.receipt)
+        Ok(self
+            .ask_through_outages(progress, FetchReceiptRequest { item_id: item.into(), check_stored: false })
+            .await?
+            .receipt)
     }
 
     /// Asks until the cluster answers. An outage is waited for here as it is in the middle of an upload.
-    pub(super) async fn ask<Q: Call + Clone>(
+    pub(super) async fn ask_through_outages<Q: Call + Clone>(
         &self,
         progress: &mut (impl FnMut(IngestProgress) + Send),
         request: Q,
     ) -> Result<Q::Answer, IngestError> {
         let mut course = Course::new(self.options.patience);
         loop {
-            match self.client.within(&course.attempts).ask(request.clone()).await {
-                Err(error) if error.is_outage() => self.wait(error, &mut course, progress).await?,
+            match self.client.with_deadline(&course.attempts).ask(request.clone()).await {
+                Err(error) if error.is_outage() => self.pause_or_give_up(error, &mut course, progress).await?,
                 answer => return Ok(answer?),
             }
         }
     }
 
     /// Waits a little for a cluster that does not answer, and says so; an error when patience has ended.
-    async fn wait(
+    async fn pause_or_give_up(
         &self,
         error: ClientError,
         course: &mut Course,
         progress: &mut (impl FnMut(IngestProgress) + Send),
     ) -> Result<(), IngestError> {
         progress(IngestProgress::Waiting { reason: error.refusal().map(|refusal| refusal.reason) });
-        if course.attempts.pause(false).await { Ok(()) } else { Err(self.gave_up(error, course)) }
+        if course.attempts.pause_before_retry(false).await { Ok(()) } else { Err(self.gave_up_error(error, course)) }
     }
 
-    fn gave_up(&self, error: ClientError, Course { attempts, reached }: &Course) -> IngestError {
+    fn gave_up_error(&self, error: ClientError, Course { attempts, reached }: &Course) -> IngestError {
         match error {
             ClientError::Unreachable { detail, .. } if *reached != Reached::default() => IngestError::Stalled {
                 waited: attempts.waited(),
@@ -286,7 +296,7 @@ impl Ingest<'_> {
     }
 
     /// Brings the digests up to `end`, reading without sending.
-    pub(super) async fn hash_to(
+    pub(super) async fn hash_up_to(
         &self,
         end: u64,
         progress: &mut (impl FnMut(IngestProgress) + Send),
@@ -294,7 +304,7 @@ impl Ingest<'_> {
         let total_bytes = self.reader.size_bytes();
         while self.reader.hashed_bytes() < end {
             let next = end.min(self.reader.hashed_bytes() + limits::PROGRESS_BYTES);
-            self.on_reader(move |reader| reader.hash_to(next)).await?;
+            self.run_on_reader_thread(move |reader| reader.hash_up_to(next)).await?;
             progress(IngestProgress::Hashing { done_bytes: next, total_bytes });
         }
         Ok(())
@@ -337,7 +347,7 @@ impl Course {
     }
 
     /// Notes where the upload is. Farther than ever is progress, for which this answers true.
-    fn note(&mut self, now: Reached) -> bool {
+    fn update_progress(&mut self, now: Reached) -> bool {
         let farthest = Reached {
             committed_bytes: self.reached.committed_bytes.max(now.committed_bytes),
             sent_bytes: self.reached.sent_bytes.max(now.sent_bytes),
@@ -345,7 +355,7 @@ impl Course {
         let is_progress = farthest != self.reached;
         if is_progress {
             self.reached = farthest;
-            self.attempts.refresh();
+            self.attempts.reset_patience();
         }
         is_progress
     }
@@ -358,7 +368,7 @@ enum Listened {
 
 /// Listens until the node has everything, the stream breaks, or neither side has moved for too long. Bytes that are sent
 /// again are no progress, but they move.
-async fn listen(
+async fn await_stream_end(
     answers: &mut Streaming<UploadResponse>,
     total: u64,
     sending: &Sending,
@@ -372,18 +382,18 @@ async fn listen(
         let sent = sending.sent_bytes();
         if sent != sent_before {
             (moved, sent_before) = (Instant::now(), sent);
-            if course.note(Reached { sent_bytes: sent, ..course.reached }) {
+            if course.update_progress(Reached { sent_bytes: sent, ..course.reached }) {
                 patience = course.attempts.patience_left();
             }
         }
         match answer {
-            Ok(Ok(Some(message))) => match required("part", message.part).map_err(wrong_answer)? {
+            Ok(Ok(Some(message))) => match require_field("part", message.part).map_err(protocol_error)? {
                 Told::Progress(told) => {
                     if told.committed_bytes > total {
-                        return Err(too_much(told.committed_bytes, total).into());
+                        return Err(offset_past_end_error(told.committed_bytes, total).into());
                     }
                     moved = Instant::now();
-                    if course.note(Reached { committed_bytes: told.committed_bytes, ..course.reached }) {
+                    if course.update_progress(Reached { committed_bytes: told.committed_bytes, ..course.reached }) {
                         patience = course.attempts.patience_left();
                     }
                     let done_bytes = told.committed_bytes;
@@ -395,10 +405,10 @@ async fn listen(
                     return Err(ClientError::protocol(msg!("upload-response-out-of-order")).into());
                 }
             },
-            Ok(Ok(None)) => return Ok(Listened::Broken(ended_early())),
+            Ok(Ok(None)) => return Ok(Listened::Broken(ended_early_status())),
             Ok(Err(status)) => return Ok(Listened::Broken(status)),
             Err(_) if moved.elapsed() >= patience.min(STREAM_STALL_MAX) => {
-                return Ok(Listened::Broken(broken::timed_out(msg!("upload-stands-still"))));
+                return Ok(Listened::Broken(broken::timeout_status(msg!("upload-stands-still"))));
             }
             // The node is there, and what it waits for is the rest of the cluster.
             Err(_) if moved.elapsed() >= QUIET_MAX => progress(IngestProgress::Waiting { reason: None }),
@@ -418,10 +428,10 @@ fn seal_request(key: &IdempotencyKey, item: ItemId, digests: &reading::Digests) 
 }
 
 /// Why the cluster takes nothing at the moment, where it said so.
-fn reason_of(status: &Status) -> Option<Reason> {
+fn refusal_reason(status: &Status) -> Option<Reason> {
     (std::error::Error::source(status).is_none() && !status.details().is_empty()).then(|| to_refusal(status).reason)
 }
 
-fn too_much(bytes: u64, total: u64) -> ClientError {
+fn offset_past_end_error(bytes: u64, total: u64) -> ClientError {
     ClientError::protocol(msg!("upload-offset-past-end", received_bytes = bytes, total_bytes = total))
 }

@@ -34,28 +34,30 @@ pub(super) struct Flight {
 }
 
 /// What an original takes of the window.
-pub(super) const fn weight(size_bytes: u64) -> u64 {
+pub(super) const fn size_with_overhead(size_bytes: u64) -> u64 {
     size_bytes.saturating_add(EXTRA_BYTES)
 }
 
 impl Window {
     /// None if there is no recent measurement.
-    pub(super) fn bytes(&self) -> Option<u64> {
+    pub(super) fn recent_window_size_bytes(&self) -> Option<u64> {
         self.measured.filter(|(at, _)| at.elapsed() < GOOD_FOR).map(|(_, bytes)| bytes)
     }
 
     /// Whether an original of this size goes in a batch.
-    pub(super) fn admits(&self) -> impl Fn(u64) -> bool + use<> {
-        let weight_max = self.bytes().unwrap_or(0) / ALONE_MAX as u64;
-        move |size_bytes| size_bytes <= limits::SMALL_ORIGINAL_BYTES_MAX as u64 && weight(size_bytes) <= weight_max
+    pub(super) fn batchable_size_predicate(&self) -> impl Fn(u64) -> bool + use<> {
+        let weight_max = self.recent_window_size_bytes().unwrap_or(0) / ALONE_MAX as u64;
+        move |size_bytes| {
+            size_bytes <= limits::SMALL_ORIGINAL_BYTES_MAX as u64 && size_with_overhead(size_bytes) <= weight_max
+        }
     }
 
-    pub(super) fn begin(&self) -> Flight {
+    pub(super) fn begin_measurement(&self) -> Flight {
         Flight { began: Instant::now(), sealed_bytes: self.sealed_bytes }
     }
 
     /// Notes that a call has sealed this weight. A call that failed gives none, and closes the window.
-    pub(super) fn end(&mut self, flight: &Flight, weight: Option<u64>) {
+    pub(super) fn end_measurement(&mut self, flight: &Flight, weight: Option<u64>) {
         let bytes = weight.map_or(0, |weight| {
             self.sealed_bytes += weight;
             let took = flight.began.elapsed();
@@ -63,7 +65,7 @@ impl Window {
             let in_span =
                 u128::from(self.sealed_bytes - flight.sealed_bytes) * SPAN.as_millis() / took.as_millis().max(1);
             // A quick call with little in it does not show that the line is slow.
-            let least = if took < SPAN { self.bytes().unwrap_or(FIRST_BYTES) } else { 0 };
+            let least = if took < SPAN { self.recent_window_size_bytes().unwrap_or(FIRST_BYTES) } else { 0 };
             u64::try_from(in_span).unwrap_or(u64::MAX).clamp(least, BYTES_MAX)
         });
         self.measured = Some((Instant::now(), bytes));
@@ -77,27 +79,30 @@ mod tests {
     const PHOTO: u64 = 256 << 10;
 
     /// Eight photos go side by side.
-    async fn send(window: &mut Window, bits_per_second: u64) {
-        let flight = window.begin();
+    async fn simulate_eight_uploads(window: &mut Window, bits_per_second: u64) {
+        let flight = window.begin_measurement();
         tokio::time::advance(Duration::from_millis(8 * PHOTO * 8000 / bits_per_second)).await;
-        (0..8).for_each(|_| window.end(&flight, Some(weight(PHOTO))));
+        (0..8).for_each(|_| window.end_measurement(&flight, Some(size_with_overhead(PHOTO))));
     }
 
     #[tokio::test(start_paused = true)]
     async fn photos_go_in_batches_only_while_the_line_is_known_to_be_quick() {
         let mut window = Window::default();
-        assert!(!window.admits()(0));
+        assert!(!window.batchable_size_predicate()(0));
         for (bits_per_second, is_batched) in [(256_000, false), (10_000_000, true), (2_000_000, false), (1 << 30, true)]
         {
-            send(&mut window, bits_per_second).await;
-            assert_eq!(window.admits()(PHOTO), is_batched, "{bits_per_second}");
-            assert!(window.bytes().expect("measured") * 8 / bits_per_second <= 4, "{bits_per_second}");
+            simulate_eight_uploads(&mut window, bits_per_second).await;
+            assert_eq!(window.batchable_size_predicate()(PHOTO), is_batched, "{bits_per_second}");
+            assert!(
+                window.recent_window_size_bytes().expect("measured") * 8 / bits_per_second <= 4,
+                "{bits_per_second}"
+            );
         }
-        assert_eq!([1 << 20, (1 << 20) + 1].map(window.admits()), [true, false]);
-        window.end(&window.begin(), None);
-        assert!(!window.admits()(0), "after a failure");
-        send(&mut window, 1 << 30).await;
+        assert_eq!([1 << 20, (1 << 20) + 1].map(window.batchable_size_predicate()), [true, false]);
+        window.end_measurement(&window.begin_measurement(), None);
+        assert!(!window.batchable_size_predicate()(0), "after a failure");
+        simulate_eight_uploads(&mut window, 1 << 30).await;
         tokio::time::advance(GOOD_FOR).await;
-        assert!(!window.admits()(0), "after a pause");
+        assert!(!window.batchable_size_predicate()(0), "after a pause");
     }
 }

@@ -24,11 +24,11 @@ pub(super) enum Outgoing {
 }
 
 /// Begins an upload stream.
-pub(super) async fn upload(
+pub(super) async fn open_upload_stream(
     channel: Channel,
     messages: Request<mpsc::Receiver<Outgoing>>,
 ) -> Result<Streaming<UploadResponse>, Status> {
-    footage::upload(channel, messages.map(|messages| Body { messages, finished: false })).await
+    footage::open_upload_stream(channel, messages.map(|messages| Body { messages, finished: false })).await
 }
 
 struct Body {

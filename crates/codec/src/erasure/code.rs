@@ -31,21 +31,24 @@ pub(super) struct Code {
 
 impl Code {
     /// The code of a scheme, made once.
-    pub(super) fn of(scheme: ErasureScheme) -> &'static Self {
+    pub(super) fn for_scheme(scheme: ErasureScheme) -> &'static Self {
         static CODES: [OnceLock<Code>; SCHEMES] = [const { OnceLock::new() }; SCHEMES];
-        let at = (scheme.data() - 1) * usize::from(PARITY_SHARDS_MAX) + scheme.parity() - 1;
+        let at = (scheme.data_shards() - 1) * usize::from(PARITY_SHARDS_MAX) + scheme.parity_shards() - 1;
         CODES[at].get_or_init(|| Self::new(scheme))
     }
 
     fn new(scheme: ErasureScheme) -> Self {
-        let data = scheme.data();
+        let data = scheme.data_shards();
         // As the crate makes it: Vandermonde's matrix, times the inverse of its top. Its own encoder would need AVX2.
         let powers = |row: usize| {
             let base = u8::try_from(row).expect("schemes are far below 256 shards");
             (0..data).map(|column| galois_8::exp(base, column)).collect::<Row>()
         };
         let inverse = invert((0..data).map(powers).collect());
-        Self { data, rows: (0..scheme.total()).map(|row| times(&powers(row), &inverse)).collect() }
+        Self {
+            data,
+            rows: (0..scheme.total_shards()).map(|row| multiply_row_by_matrix(&powers(row), &inverse)).collect(),
+        }
     }
 
     /// Rows that give the parity shards from the data shards.
@@ -54,28 +57,28 @@ impl Code {
     }
 
     /// Rows that give the `wanted` shards from the k `present` ones.
-    pub(super) fn rows_from(&self, present: &[usize], wanted: &[usize]) -> Vec<Row> {
+    pub(super) fn reconstruction_rows(&self, present: &[usize], wanted: &[usize]) -> Vec<Row> {
         // present = G · data, so data = G⁻¹ · present, and shard w = row w · G⁻¹ · present.
         let inverse = invert(present.iter().map(|index| self.rows[*index].clone()).collect());
-        wanted.iter().map(|index| times(&self.rows[*index], &inverse)).collect()
+        wanted.iter().map(|index| multiply_row_by_matrix(&self.rows[*index], &inverse)).collect()
     }
 }
 
-fn unit(len: usize, one_at: usize) -> Row {
+fn unit_row(len: usize, one_at: usize) -> Row {
     let mut row = vec![0; len];
     row[one_at] = 1;
     row
 }
 
-fn times(row: &[u8], matrix: &[Row]) -> Row {
+fn multiply_row_by_matrix(row: &[u8], matrix: &[Row]) -> Row {
     let mut product = vec![0; row.len()];
     for (factor, other) in row.iter().zip(matrix) {
-        add_times(&mut product, *factor, other);
+        add_scaled_row(&mut product, *factor, other);
     }
     product
 }
 
-fn add_times(row: &mut [u8], factor: u8, other: &[u8]) {
+fn add_scaled_row(row: &mut [u8], factor: u8, other: &[u8]) {
     for (cell, other) in row.iter_mut().zip(other) {
         *cell ^= galois_8::mul(factor, *other);
     }
@@ -84,7 +87,7 @@ fn add_times(row: &mut [u8], factor: u8, other: &[u8]) {
 /// Gauss and Jordan. Any k different rows of a generator matrix are independent, so there always is an inverse.
 fn invert(mut matrix: Vec<Row>) -> Vec<Row> {
     let size = matrix.len();
-    let mut inverse: Vec<Row> = (0..size).map(|index| unit(size, index)).collect();
+    let mut inverse: Vec<Row> = (0..size).map(|index| unit_row(size, index)).collect();
     for column in 0..size {
         let pivot = (column..size).find(|row| matrix[*row][column] != 0).expect("any k different shards suffice");
         matrix.swap(column, pivot);
@@ -96,26 +99,32 @@ fn invert(mut matrix: Vec<Row>) -> Vec<Row> {
         let (pivot_row, pivot_inverse) = (matrix[column].clone(), inverse[column].clone());
         for row in (0..size).filter(|row| *row != column) {
             let factor = matrix[row][column];
-            add_times(&mut matrix[row], factor, &pivot_row);
-            add_times(&mut inverse[row], factor, &pivot_inverse);
+            add_scaled_row(&mut matrix[row], factor, &pivot_row);
+            add_scaled_row(&mut inverse[row], factor, &pivot_inverse);
         }
     }
     inverse
 }
 
 /// Overwrites each output with the sum of the inputs times its row. All are of one length.
-pub(super) fn combine(rows: &[Row], inputs: &[&[u8]], outputs: &mut [&mut [u8]]) {
+pub(super) fn multiply_into_shards(rows: &[Row], inputs: &[&[u8]], outputs: &mut [&mut [u8]]) {
     assert_eq!(rows.len(), outputs.len(), "a row for each output");
     let len = inputs[0].len();
     for start in (0..len).step_by(WINDOW_BYTES) {
         let window = start..(start + WINDOW_BYTES).min(len);
         for (row, output) in rows.iter().zip(outputs.iter_mut()) {
-            combine_window(row, inputs, &mut output[window.clone()], window.start, cpu::has_avx2());
+            multiply_window(
+                row,
+                inputs,
+                &mut output[window.clone()],
+                window.start,
+                cpu::may_run_simd_erasure_kernels(),
+            );
         }
     }
 }
 
-fn combine_window(row: &[u8], inputs: &[&[u8]], output: &mut [u8], start: usize, has_kernels: bool) {
+fn multiply_window(row: &[u8], inputs: &[&[u8]], output: &mut [u8], start: usize, has_kernels: bool) {
     assert_eq!(row.len(), inputs.len(), "a coefficient for each input");
     let window = start..start + output.len();
     for (position, (factor, input)) in row.iter().zip(inputs).enumerate() {
@@ -124,7 +133,7 @@ fn combine_window(row: &[u8], inputs: &[&[u8]], output: &mut [u8], start: usize,
             if position == 0 {
                 output.fill(0);
             }
-            add_times(output, *factor, input);
+            add_scaled_row(output, *factor, input);
         } else if position == 0 {
             galois_8::mul_slice(*factor, input, output);
         } else {
@@ -153,8 +162,8 @@ mod tests {
         let inputs = [&inputs[0][..], &inputs[1], &inputs[2]];
         for factor in 0..=255 {
             let (row, mut by_table, mut by_kernel) = ([factor, 1, !factor], [9; 256], [5; 256]);
-            combine_window(&row, &inputs, &mut by_table, 0, false);
-            combine_window(&row, &inputs, &mut by_kernel, 0, cpu::has_avx2());
+            multiply_window(&row, &inputs, &mut by_table, 0, false);
+            multiply_window(&row, &inputs, &mut by_kernel, 0, cpu::may_run_simd_erasure_kernels());
             assert_eq!(by_table, by_kernel, "{factor}");
         }
     }

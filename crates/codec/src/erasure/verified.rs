@@ -30,7 +30,7 @@ pub enum DecodeError {
     /// Fewer shards of the right length than k. More of them may help.
     #[error(
         "could not decode chunk {}: {scheme} needs {} shards, found {found} and {} of wrong length or index",
-        name.short(), scheme.data(), unfit.len()
+        name.short(), scheme.data_shards(), unfit.len()
     )]
     TooFew {
         name: ChunkDigest,
@@ -73,51 +73,59 @@ struct Shard {
 
 /// The chunk of `sealed_bytes` (> 0) that exactly k shards (index, bytes, the tag in its header) say they are of, in k
 /// pieces, and its tag; none where they do not agree in length, tag or padding. No data shard is copied. Not verified:
-/// [`crate::seal::open_pieces`] with the item's key does that.
+/// [`crate::seal::decrypt_chunk_pieces`] with the item's key does that.
 #[must_use]
-pub fn decode_agreed(
+pub fn decode_unverified_from_k_shards(
     scheme: ErasureScheme,
     shards: &[(ShardIndex, Bytes, GcmTag)],
     sealed_bytes: usize,
 ) -> Option<(Vec<Bytes>, GcmTag)> {
-    let (chosen, tag) = agreed(scheme, shards, sealed_bytes)?;
-    let data: Vec<Bytes> = (0..scheme.data()).map(|index| shard_from(scheme, &chosen, index)).collect();
-    Some((without_padding(&data, sealed_bytes)?, tag))
+    let (chosen, tag) = k_shards_if_consistent(scheme, shards, sealed_bytes)?;
+    let data: Vec<Bytes> =
+        (0..scheme.data_shards()).map(|index| given_or_computed_shard(scheme, &chosen, index)).collect();
+    Some((strip_zero_padding(&data, sealed_bytes)?, tag))
 }
 
 /// One shard of the chunk called `name`, and its tag, from exactly k others; none unless all of them are right. The quick way
 /// of repair: the chunk is named from its shards where they lie, and never put together.
 #[must_use]
-pub fn remake_agreed(
+pub fn rebuild_shard_and_verify(
     scheme: ErasureScheme,
     shards: &[(ShardIndex, Bytes, GcmTag)],
     sealed_bytes: usize,
     name: &ChunkDigest,
     wanted: ShardIndex,
 ) -> Option<(Bytes, GcmTag)> {
-    let wanted = Some(usize::from(wanted.0)).filter(|wanted| *wanted < scheme.total())?;
-    let (chosen, tag) = agreed(scheme, shards, sealed_bytes)?;
-    let data: Vec<Bytes> = (0..scheme.data()).map(|index| shard_from(scheme, &chosen, index)).collect();
-    let is_right =
-        Namer::of_pieces(without_padding(&data, sealed_bytes)?.iter().map(AsRef::as_ref)).with(&tag) == *name;
-    is_right.then(|| (data.get(wanted).cloned().unwrap_or_else(|| shard_from(scheme, &chosen, wanted)), tag))
+    let wanted = Some(usize::from(wanted.0)).filter(|wanted| *wanted < scheme.total_shards())?;
+    let (chosen, tag) = k_shards_if_consistent(scheme, shards, sealed_bytes)?;
+    let data: Vec<Bytes> =
+        (0..scheme.data_shards()).map(|index| given_or_computed_shard(scheme, &chosen, index)).collect();
+    let is_right = Namer::from_pieces(strip_zero_padding(&data, sealed_bytes)?.iter().map(AsRef::as_ref))
+        .digest_with_tag(&tag)
+        == *name;
+    is_right
+        .then(|| (data.get(wanted).cloned().unwrap_or_else(|| given_or_computed_shard(scheme, &chosen, wanted)), tag))
 }
 
 /// A shard as it was given, or else calculated.
-fn shard_from(scheme: ErasureScheme, chosen: &Chosen<'_>, index: usize) -> Bytes {
+fn given_or_computed_shard(scheme: ErasureScheme, chosen: &Chosen<'_>, index: usize) -> Bytes {
     if let Some((_, given)) = chosen.iter().find(|(at, _)| *at == index) {
         return Bytes::clone(given);
     }
     let (present, inputs): (Vec<usize>, Vec<&[u8]>) = chosen.iter().map(|(at, bytes)| (*at, &bytes[..])).unzip();
-    let mut shard = buffer::aligned(inputs[0].len());
+    let mut shard = buffer::aligned_with_capacity(inputs[0].len());
     shard.resize(inputs[0].len(), 0);
-    code::combine(&Code::of(scheme).rows_from(&present, &[index]), &inputs, &mut [&mut shard]);
+    code::multiply_into_shards(
+        &Code::for_scheme(scheme).reconstruction_rows(&present, &[index]),
+        &inputs,
+        &mut [&mut shard],
+    );
     shard.freeze()
 }
 
 /// The chunk's part of each data shard. None unless the rest is zeros: neither name nor tag covers the padding, and
 /// parity is made of that too.
-fn without_padding(data: &[Bytes], sealed_bytes: usize) -> Option<Vec<Bytes>> {
+fn strip_zero_padding(data: &[Bytes], sealed_bytes: usize) -> Option<Vec<Bytes>> {
     let cut = |(index, shard): (usize, &Bytes)| {
         let end = sealed_bytes.saturating_sub(index * shard.len()).min(shard.len());
         shard[end..].iter().all(|byte| *byte == 0).then(|| shard.slice(..end))
@@ -129,7 +137,7 @@ fn without_padding(data: &[Bytes], sealed_bytes: usize) -> Option<Vec<Bytes>> {
 type Chosen<'a> = Vec<(usize, &'a Bytes)>;
 
 /// The shards and their tag, where they are k different ones of the right length with one tag.
-fn agreed(
+fn k_shards_if_consistent(
     scheme: ErasureScheme,
     shards: &[(ShardIndex, Bytes, GcmTag)],
     sealed_bytes: usize,
@@ -139,9 +147,9 @@ fn agreed(
     let mut chosen: Chosen<'_> = shards.iter().map(|(index, bytes, _)| (usize::from(index.0), bytes)).collect();
     chosen.sort_unstable_by_key(|(index, _)| *index);
     chosen.dedup_by_key(|(index, _)| *index);
-    let agreed = chosen.len() == scheme.data()
+    let agreed = chosen.len() == scheme.data_shards()
         && chosen.len() == shards.len()
-        && chosen.iter().all(|(index, bytes)| *index < scheme.total() && bytes.len() == shard_bytes)
+        && chosen.iter().all(|(index, bytes)| *index < scheme.total_shards() && bytes.len() == shard_bytes)
         && shards.iter().all(|(_, _, other)| *other == tag);
     agreed.then_some((chosen, tag))
 }
@@ -154,11 +162,11 @@ pub fn decode_verified(
     sealed_bytes: usize,
     name: &ChunkDigest,
 ) -> Result<VerifiedChunk, DecodeError> {
-    decode_verified_within(scheme, shards, sealed_bytes, name, COMBINATIONS_MAX)
+    decode_verified_with_limit(scheme, shards, sealed_bytes, name, COMBINATIONS_MAX)
 }
 
 /// The same with another limit: repair and restore may take the time for all 4845 combinations of 16+4.
-pub fn decode_verified_within(
+pub fn decode_verified_with_limit(
     scheme: ErasureScheme,
     shards: Vec<(ShardIndex, Bytes, GcmTag)>,
     sealed_bytes: usize,
@@ -166,24 +174,24 @@ pub fn decode_verified_within(
     combinations_max: usize,
 ) -> Result<VerifiedChunk, DecodeError> {
     assert!(sealed_bytes > 0, "no chunk is empty");
-    let (shards, unfit) = sort_out(scheme, shards, sealed_bytes, name)?;
+    let (shards, unfit) = partition_plausible_shards(scheme, shards, sealed_bytes, name)?;
     let found = shards.len();
-    if found < scheme.data() {
+    if found < scheme.data_shards() {
         return Err(DecodeError::TooFew { name: *name, scheme, found, unfit });
     }
     let tags = tags_by_votes(&shards);
     let mut buffer = BytesMut::new();
     let mut tried = 0;
-    for combination in combinations(scheme.data(), found) {
+    for combination in subsets_by_fewest_replacements(scheme.data_shards(), found) {
         if tried == combinations_max {
             return Err(DecodeError::GaveUp { name: *name, scheme, found, tried });
         }
         tried += 1;
-        decode_into(&mut buffer, scheme, &pick(&shards, combination));
+        decode_into(&mut buffer, scheme, &pick_shards(&shards, combination));
         let namer = Namer::new(&buffer[..sealed_bytes]);
-        if let Some(tag) = tags.iter().find(|tag| namer.with(tag) == *name) {
+        if let Some(tag) = tags.iter().find(|tag| namer.digest_with_tag(tag) == *name) {
             let mut liars = unfit;
-            liars.extend(liars_among(&shards, combination, scheme, &mut buffer, sealed_bytes, *tag));
+            liars.extend(find_corrupt_shards(&shards, combination, scheme, &mut buffer, sealed_bytes, *tag));
             liars.sort_unstable();
             buffer.truncate(sealed_bytes);
             return Ok(VerifiedChunk { sealed: buffer, tag: *tag, liars });
@@ -193,7 +201,7 @@ pub fn decode_verified_within(
 }
 
 /// Shards that may be the chunk's, in the order of their indexes, and those that cannot be.
-fn sort_out(
+fn partition_plausible_shards(
     scheme: ErasureScheme,
     mut shards: Vec<(ShardIndex, Bytes, GcmTag)>,
     sealed_bytes: usize,
@@ -207,7 +215,7 @@ fn sort_out(
     let (mut fit, mut unfit) = (Vec::with_capacity(shards.len()), Vec::new());
     for (index, bytes, tag) in shards {
         let position = usize::from(index.0);
-        if position < scheme.total() && bytes.len() == shard_bytes {
+        if position < scheme.total_shards() && bytes.len() == shard_bytes {
             fit.push(Shard { index: position, bytes, tag });
         } else {
             unfit.push(index);
@@ -231,31 +239,32 @@ type Positions = u32;
 /// All choices of `chosen` out of `count`: first the first ones, then those with one of them replaced, then with two.
 ///
 /// Replacements vary slowest, so that one liar is found after at most `chosen` tries more.
-fn combinations(chosen: usize, count: usize) -> impl Iterator<Item = Positions> {
+fn subsets_by_fewest_replacements(chosen: usize, count: usize) -> impl Iterator<Item = Positions> {
     let spare = count - chosen;
     let first: Positions = (1 << chosen) - 1;
     (0..=spare.min(chosen)).flat_map(move |replaced| {
-        subsets(spare, replaced)
-            .flat_map(move |added| subsets(chosen, replaced).map(move |dropped| (first & !dropped) | (added << chosen)))
+        subsets_of_size(spare, replaced).flat_map(move |added| {
+            subsets_of_size(chosen, replaced).map(move |dropped| (first & !dropped) | (added << chosen))
+        })
     })
 }
 
 /// All sets of `size` out of `count` positions.
-fn subsets(count: usize, size: usize) -> impl Iterator<Item = Positions> {
+fn subsets_of_size(count: usize, size: usize) -> impl Iterator<Item = Positions> {
     (0..1 << count).filter(move |positions: &Positions| positions.count_ones() as usize == size)
 }
 
-fn holds(positions: Positions, position: usize) -> bool {
+fn contains_position(positions: Positions, position: usize) -> bool {
     (positions >> position) & 1 == 1
 }
 
-fn pick(shards: &[Shard], positions: Positions) -> Vec<(usize, &[u8])> {
-    let picked = shards.iter().enumerate().filter(|(position, _)| holds(positions, *position));
+fn pick_shards(shards: &[Shard], positions: Positions) -> Vec<(usize, &[u8])> {
+    let picked = shards.iter().enumerate().filter(|(position, _)| contains_position(positions, *position));
     picked.map(|(_, shard)| (shard.index, shard.bytes.as_ref())).collect()
 }
 
 /// Compares each shard with what the chunk in `buffer` (verified, padding behind it) is encoded to.
-fn liars_among(
+fn find_corrupt_shards(
     shards: &[Shard],
     used: Positions,
     scheme: ErasureScheme,
@@ -269,19 +278,20 @@ fn liars_among(
     let used_are_right = padding.iter().all(|byte| *byte == 0);
     padding.fill(0);
     let is_right = |position: usize, shard: &Shard| {
-        shard.tag == tag && ((used_are_right && holds(used, position)) || is_shard_of(scheme, buffer, shard))
+        shard.tag == tag
+            && ((used_are_right && contains_position(used, position)) || is_correct_shard(scheme, buffer, shard))
     };
     let wrong = shards.iter().enumerate().filter(|(position, shard)| !is_right(*position, shard));
     wrong.map(|(_, shard)| ShardIndex(u8::try_from(shard.index).expect("a scheme has at most 20 shards"))).collect()
 }
 
-fn is_shard_of(scheme: ErasureScheme, chunk: &[u8], shard: &Shard) -> bool {
+fn is_correct_shard(scheme: ErasureScheme, chunk: &[u8], shard: &Shard) -> bool {
     let data: Vec<&[u8]> = chunk.chunks_exact(shard.bytes.len()).collect();
-    let Some(parity) = shard.index.checked_sub(scheme.data()) else {
+    let Some(parity) = shard.index.checked_sub(scheme.data_shards()) else {
         return shard.bytes == data[shard.index];
     };
     let mut expected = vec![0; shard.bytes.len()];
-    code::combine(&Code::of(scheme).parity_rows()[parity..=parity], &data, &mut [&mut expected]);
+    code::multiply_into_shards(&Code::for_scheme(scheme).parity_rows()[parity..=parity], &data, &mut [&mut expected]);
     shard.bytes == expected
 }
 
@@ -294,7 +304,7 @@ mod tests {
     #[test]
     fn every_combination_comes_once_and_the_least_replaced_first() {
         for (chosen, count, expected) in [(1, 1, 1), (4, 4, 1), (1, 5, 5), (4, 6, 15), (2, 6, 15), (16, 20, 4845)] {
-            let all: Vec<Positions> = combinations(chosen, count).collect();
+            let all: Vec<Positions> = subsets_by_fewest_replacements(chosen, count).collect();
             assert_eq!(all.len(), expected, "{chosen} of {count}");
             assert_eq!(all.iter().collect::<BTreeSet<_>>().len(), expected);
             let replaced = |positions: &Positions| (positions >> chosen).count_ones();
@@ -306,12 +316,17 @@ mod tests {
     #[test]
     fn the_limit_covers_any_two_liars_in_any_scheme() {
         for (chosen, spare) in (1..=16).flat_map(|chosen| (2..=4).map(move |spare| (chosen, spare))) {
-            for liars in subsets(chosen + spare, 2) {
-                let honest = combinations(chosen, chosen + spare).position(|positions| positions & liars == 0);
+            for liars in subsets_of_size(chosen + spare, 2) {
+                let honest =
+                    subsets_by_fewest_replacements(chosen, chosen + spare).position(|positions| positions & liars == 0);
                 let tried = honest.expect("k honest shards are left") + 1;
                 assert!(tried <= COMBINATIONS_MAX, "{chosen}+{spare} with liars {liars:b} takes {tried}");
             }
         }
-        assert!([(4, 6), (6, 9), (8, 12)].iter().all(|(k, n)| combinations(*k, *n).count() <= COMBINATIONS_MAX));
+        assert!(
+            [(4, 6), (6, 9), (8, 12)]
+                .iter()
+                .all(|(k, n)| subsets_by_fewest_replacements(*k, *n).count() <= COMBINATIONS_MAX)
+        );
     }
 }

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 use strongroom_proto::catalog::Item;
 use strongroom_proto::ingest::Pause;
+use strongroom_types::MediaType;
 
 use crate::page_request::PageRequest;
 use crate::time;
@@ -17,7 +18,7 @@ impl Blank {
     pub(crate) const ALL: [Self; 2] = [Self::Dark, Self::Silent];
 
     /// None where that was not checked.
-    pub(crate) fn of(self, item: &Item) -> Option<&[Pause]> {
+    pub(crate) fn stretches_in_item(self, item: &Item) -> Option<&[Pause]> {
         let media = item.media.as_ref()?;
         let checked = match self {
             Self::Dark => &media.dark,
@@ -27,26 +28,29 @@ impl Blank {
     }
 
     /// Each stretch of an item, of either kind.
-    pub(crate) fn all_of(item: &Item) -> impl Iterator<Item = (Self, &Pause)> {
-        Self::ALL.into_iter().flat_map(|kind| kind.of(item).unwrap_or_default().iter().map(move |one| (kind, one)))
+    pub(crate) fn all_stretches_in_item(item: &Item) -> impl Iterator<Item = (Self, &Pause)> {
+        Self::ALL
+            .into_iter()
+            .flat_map(|kind| kind.stretches_in_item(item).unwrap_or_default().iter().map(move |one| (kind, one)))
     }
 
-    pub(crate) fn words(self, v: &PageRequest) -> &'static str {
+    pub(crate) fn label(self, v: &PageRequest) -> &'static str {
         match self {
-            Self::Dark => v.t("item-dark"),
-            Self::Silent => v.t("item-silent"),
+            Self::Dark => v.translate("item-dark"),
+            Self::Silent => v.translate("item-silent"),
         }
     }
 
     /// The stretches by their positions. It says so where there is none, and where nobody has looked.
-    pub(crate) fn fact(self, v: &PageRequest, item: &Item) -> Markup {
-        let can_have = item.media_type == "video" || (item.media_type == "audio" && self == Self::Silent);
-        html! { @match self.of(item) {
-            None if can_have && item.derived_from_item_id.is_empty() => span.dim { (v.t("item-not-checked")) },
+    pub(crate) fn stretches_html(self, v: &PageRequest, item: &Item) -> Markup {
+        let can_have = item.media_type() == Some(MediaType::Video)
+            || (item.media_type() == Some(MediaType::Audio) && self == Self::Silent);
+        html! { @match self.stretches_in_item(item) {
+            None if can_have && item.derived_from_item_id.is_empty() => span.dim { (v.translate("item-not-checked")) },
             None => {},
-            Some([]) => (v.t("item-none-found")),
+            Some([]) => (v.translate("item-none-found")),
             Some(found) => @for one in found {
-                div { (time::length(one.from_ms.into())) " – " (time::length(one.to_ms.into())) }
+                div { (time::format_length_hms(one.from_ms.into())) " – " (time::format_length_hms(one.to_ms.into())) }
             },
         } }
     }

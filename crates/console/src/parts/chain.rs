@@ -21,14 +21,14 @@ pub(crate) enum Progress {
 }
 
 /// The steps in a box of their own.
-pub(crate) fn chain(v: &PageRequest, steps: &[Step]) -> Markup {
+pub(crate) fn steps_box(v: &PageRequest, steps: &[Step]) -> Markup {
     html! {
         ol.box.chain { @for (number, step) in (1_u32..).zip(steps) {
             @let (class, mark, said) = match step.progress {
-                Progress::Done => ("done", "✓".to_owned(), v.t("ui-done")),
-                Progress::Now => ("now", number.to_string(), v.t("ui-now")),
-                Progress::Later => ("later", number.to_string(), v.t("ui-later")),
-                Progress::Ended => ("ended", "×".to_owned(), v.t("ui-ended")),
+                Progress::Done => ("done", "✓".to_owned(), v.translate("ui-done")),
+                Progress::Now => ("now", number.to_string(), v.translate("ui-now")),
+                Progress::Later => ("later", number.to_string(), v.translate("ui-later")),
+                Progress::Ended => ("ended", "×".to_owned(), v.translate("ui-ended")),
             };
             li class=(class) {
                 span.bead role="img" aria-label=(said) { (mark) }

@@ -4,7 +4,7 @@ use maud::{Markup, Render, html};
 use strongroom_i18n::cell::{Cell, Columns, Fields};
 use strongroom_i18n::pages;
 
-use super::detail::is_detail;
+use super::detail::is_only_detail_markup;
 use crate::page_request::PageRequest;
 use crate::{parts, time};
 
@@ -32,48 +32,54 @@ impl Table {
     }
 
     /// Typed columns, whose heads are entries of this screen.
-    pub(crate) fn of<Row>(v: &PageRequest, screen: &str, columns: &Columns<'_, Row>, rows: &[Row]) -> Self {
-        let heads: Vec<_> = columns.heads.iter().map(|name| pages::head(v.lang, screen, name)).collect();
-        Self::new(&heads)
-            .rows(rows.iter().map(|row| columns.of(row).0.iter().map(|(_, cell)| shown(v, cell)).collect()))
+    pub(crate) fn from_columns_and_rows<Row>(
+        v: &PageRequest,
+        screen: &str,
+        columns: &Columns<'_, Row>,
+        rows: &[Row],
+    ) -> Self {
+        let heads: Vec<_> = columns.heads.iter().map(|name| pages::column_head(v.lang, screen, name)).collect();
+        Self::new(&heads).with_rows(
+            rows.iter().map(|row| columns.fields_of_row(row).0.iter().map(|(_, cell)| render_cell(v, cell)).collect()),
+        )
     }
 
     /// The columns with these indexes are set to the right.
-    pub(crate) fn numbers(self, columns: &[usize]) -> Self {
+    pub(crate) fn right_align_columns(self, columns: &[usize]) -> Self {
         Self { numbers: columns.to_vec(), ..self }
     }
 
-    pub(crate) fn rows(mut self, rows: impl IntoIterator<Item = Vec<Markup>>) -> Self {
+    pub(crate) fn with_rows(mut self, rows: impl IntoIterator<Item = Vec<Markup>>) -> Self {
         self.rows.extend(rows);
         self
     }
 
-    /// Links to the next page and the first one, by the token that [`PageRequest::page`] gave.
-    pub(crate) fn next(self, v: &PageRequest, token: &[u8]) -> Self {
+    /// Links to the next page and the first one, by the token that [`PageRequest::fetch_list_page`] gave.
+    pub(crate) fn with_page_links(self, v: &PageRequest, token: &[u8]) -> Self {
         let pages = html! {
-            @if v.has("page") || !token.is_empty() {
+            @if v.has_param("page") || !token.is_empty() {
                 .buttons.end {
-                    @if v.has("page") { a.btn href=(v.here_with("page", "")) { (v.t("ui-first-page")) } }
+                    @if v.has_param("page") { a.btn href=(v.address_with_param("page", "")) { (v.translate("ui-first-page")) } }
                     @if !token.is_empty() {
-                        a.btn rel="next" href=(v.here_with("page", &hex::encode(token))) { (v.t("ui-next-page")) }
+                        a.btn rel="next" href=(v.address_with_param("page", &hex::encode(token))) { (v.translate("ui-next-page")) }
                     }
                 }
             }
         };
-        let unfinished = v.t("ui-list-unfinished");
+        let unfinished = v.translate("ui-list-unfinished");
         Self { pages, unfinished: (!token.is_empty()).then_some(unfinished), ..self }
     }
 
     /// The same links, for a list that is no table.
-    pub(crate) fn pages(v: &PageRequest, token: &[u8]) -> Markup {
-        Self::default().next(v, token).pages
+    pub(crate) fn page_links(v: &PageRequest, token: &[u8]) -> Markup {
+        Self::default().with_page_links(v, token).pages
     }
 
     /// The table; without rows the sentence `empty`, which says why and what comes next.
-    pub(crate) fn show(self, empty: &str) -> Markup {
+    pub(crate) fn into_html(self, empty: &str) -> Markup {
         let has_only_details = |column: &usize| {
             let mut filled = self.rows.iter().filter_map(|row| row.get(*column)).filter(|cell| !cell.0.is_empty());
-            filled.next().is_some_and(is_detail) && filled.all(is_detail)
+            filled.next().is_some_and(is_only_detail_markup) && filled.all(is_only_detail_markup)
         };
         let details: Vec<_> = (0..self.heads.len()).filter(has_only_details).collect();
         // A picture has no baseline to share with the other cells.
@@ -107,18 +113,18 @@ impl Facts {
         Self::default()
     }
 
-    pub(crate) fn fact(mut self, name: &str, value: impl Render) -> Self {
+    pub(crate) fn with_fact(mut self, name: &str, value: impl Render) -> Self {
         self.0.push((name.to_owned(), value.render()));
         self
     }
 
     /// Typed fields, whose names are entries of this screen.
-    pub(crate) fn of(v: &PageRequest, screen: &str, fields: &Fields) -> Self {
+    pub(crate) fn from_fields(v: &PageRequest, screen: &str, fields: &Fields) -> Self {
         Self(
             fields
                 .0
                 .iter()
-                .map(|(name, cell)| (pages::head(v.lang, screen, name).to_owned(), shown(v, cell)))
+                .map(|(name, cell)| (pages::column_head(v.lang, screen, name).to_owned(), render_cell(v, cell)))
                 .collect(),
         )
     }
@@ -128,18 +134,18 @@ impl Render for Facts {
     fn render(&self) -> Markup {
         let told = self.0.iter().filter(|(_, value)| !["", "<bdi></bdi>"].contains(&value.0.as_str()));
         html! { dl.facts { @for (name, value) in told {
-            @let class = is_detail(value).then_some("detail");
+            @let class = is_only_detail_markup(value).then_some("detail");
             dt class=[class] { (name) } dd class=[class] { (value) }
         } } }
     }
 }
 
-fn shown(v: &PageRequest, cell: &Cell) -> Markup {
+fn render_cell(v: &PageRequest, cell: &Cell) -> Markup {
     match cell {
-        Cell::Time(at) => time::at(v, at.0),
-        Cell::Record(seq) => parts::record(v, *seq),
-        Cell::Size(bytes) => parts::size(*bytes).render(),
-        Cell::Code(set, code) => v.value(set, code).render(),
+        Cell::Time(at) => time::short_time_html(v, at.0),
+        Cell::Record(seq) => parts::ledger_record_link(v, *seq),
+        Cell::Size(bytes) => parts::format_size(*bytes).render(),
+        Cell::Code(set, code) => v.translate_code(set, code).render(),
         other => Cell::render(other, v.lang).render(),
     }
 }

@@ -7,7 +7,7 @@ use strongroom_client::SignedCall as _;
 use strongroom_proto::identity::{OfferPasskeyRequest, ShowInvitationRequest, ShowInvitationResponse};
 use strongroom_proto::request;
 
-use super::keys::check_code;
+use super::keys::format_check_code;
 use crate::form::{Field, Form};
 use crate::handler::routes;
 use crate::page_request::PageRequest;
@@ -16,82 +16,86 @@ use crate::sign::{self, Text};
 use crate::words::t;
 
 routes! {
-    Public "/enrol" [] enrol;
+    Public "/enrol" [] enrol_passkey;
 }
 
-async fn enrol(v: &PageRequest) -> Answer {
-    let name = Field::text("name", v.t("enrol-name-of-key"));
-    Form::new(v.t("enrol-get-key"), "/login")
-        .about(v.t("enrol-help"))
-        .field(Field::text("code", v.t("enrol-invitation")).hint(v.t("enrol-invitation-help")))
-        .field(name.hint(v.t("enrol-key-name-help")))
-        .button(v.t("ui-next"))
-        .filled(v)?;
-    let code = v.get("code").replace([' ', '-'], "");
+async fn enrol_passkey(v: &PageRequest) -> Answer {
+    let name = Field::text("name", v.translate("enrol-name-of-key"));
+    Form::new(v.translate("enrol-get-key"), "/login")
+        .with_introduction(v.translate("enrol-help"))
+        .with_field(
+            Field::text("code", v.translate("enrol-invitation")).with_hint(v.translate("enrol-invitation-help")),
+        )
+        .with_field(name.with_hint(v.translate("enrol-key-name-help")))
+        .with_button_label(v.translate("ui-next"))
+        .show_until_filled(v)?;
+    let code = v.param("code").replace([' ', '-'], "");
     // The offer uses the invitation up, so a form that is sent again does not ask for it.
-    if v.has("_signature") {
-        let (offer, (key, assertion)) = (offer(v, code, v.text("person"))?, sign::signed(v)?);
-        let check = check_code(&Sha256::digest(&offer.public_key));
-        Box::pin(v.client.send_signed(offer, &key, &assertion)).await?;
-        return offered(v, &check);
+    if v.has_param("_signature") {
+        let (offer, (key, assertion)) =
+            (passkey_offer_from_form(v, code, v.param_line("person"))?, sign::parse_signature_from_form(v)?);
+        let check = format_check_code(&Sha256::digest(&offer.public_key));
+        Box::pin(v.client.send_passkey_signed(offer, &key, &assertion)).await?;
+        return verification_code_page(v, &check);
     }
-    let invitation = v.ask(ShowInvitationRequest { code: code.clone() }).await?;
-    if !v.has("_public_key") {
-        return make(v, &invitation);
+    let invitation = v.call_cluster(ShowInvitationRequest { code: code.clone() }).await?;
+    if !v.has_param("_public_key") {
+        return passkey_creation_page(v, &invitation);
     }
-    prove(v, &invitation.rp_id, &offer(v, code, invitation.principal_id.clone())?)
+    passkey_proof_page(v, &invitation.rp_id, &passkey_offer_from_form(v, code, invitation.principal_id.clone())?)
 }
 
-fn make(v: &PageRequest, invitation: &ShowInvitationResponse) -> Answer {
+fn passkey_creation_page(v: &PageRequest, invitation: &ShowInvitationResponse) -> Answer {
     let (person, known) =
         (&invitation.principal_id, invitation.credential_ids.iter().map(hex::encode).collect::<Vec<_>>());
-    Page::new(t!(v, "enrol-make-key-for", person)).asset("keys.js").show(html! {
+    Page::new(t!(v, "enrol-make-key-for", person)).with_asset("keys.js").into_answer(html! {
         form.box.stack method="post" action="/enrol" data-make data-rp=(invitation.rp_id) data-person=(person)
             data-credentials=(known.join(" ")) {
-            (v.key_field()) (carried(v))
-            p { (v.t("enrol-key-choice-help")) }
-            button.btn.go.tall { (v.t("enrol-make-key")) }
+            (v.form_key_input_html()) (carried_hidden_fields_html(v))
+            p { (v.translate("enrol-key-choice-help")) }
+            button.btn.go.tall { (v.translate("enrol-make-key")) }
             .note.amber role="alert" hidden {
-                (v.t("enrol-key-not-made"))
-                a href="/check" { (v.t("ui-check-computer-link")) }
+                (v.translate("enrol-key-not-made"))
+                a href="/check" { (v.translate("ui-check-computer-link")) }
             }
-            #cannot-make .note.amber role="alert" hidden { (v.t("enrol-browser-cannot-make-key")) }
-            noscript { .note.amber { (v.t("ui-key-needs-javascript")) } }
+            #cannot-make .note.amber role="alert" hidden { (v.translate("enrol-browser-cannot-make-key")) }
+            noscript { .note.amber { (v.translate("ui-key-needs-javascript")) } }
         }
     })
 }
 
-fn prove(v: &PageRequest, rp_id: &str, offer: &OfferPasskeyRequest) -> Answer {
-    let text = Text::of(v, &offer.assent()?);
+fn passkey_proof_page(v: &PageRequest, rp_id: &str, offer: &OfferPasskeyRequest) -> Answer {
+    let text = Text::from_assent(v, &offer.assent()?);
     let inside = html! {
-        (carried(v))
+        (carried_hidden_fields_html(v))
         input type="hidden" name="person" value=(offer.principal_id);
-        button.btn.sign.tall { (v.t("enrol-sign-with-new-key")) }
+        button.btn.sign.tall { (v.translate("enrol-sign-with-new-key")) }
     };
-    Page::new(v.t("enrol-try-new-key")).asset("sign.js").show(html! { .box.stack {
-        p { (v.t("enrol-prove-key")) }
-        (text.form_for(v, rp_id, std::slice::from_ref(&offer.credential_id), inside))
-        details { summary.small.dim { (v.t("ui-very-text-key-signs")) } (text) }
+    Page::new(v.translate("enrol-try-new-key")).with_asset("sign.js").into_answer(html! { .box.stack {
+        p { (v.translate("enrol-prove-key")) }
+        (text.passkey_form_for_credentials(v, rp_id, std::slice::from_ref(&offer.credential_id), inside))
+        details { summary.small.dim { (v.translate("ui-very-text-key-signs")) } (text) }
     } })
 }
 
-fn offered(v: &PageRequest, check: &str) -> Answer {
-    Page::new(v.t("enrol-tell-check-code")).show(html! { .box.stack {
+fn verification_code_page(v: &PageRequest, check: &str) -> Answer {
+    Page::new(v.translate("enrol-tell-check-code")).into_answer(html! { .box.stack {
         p { span.code #check-code { (check) } }
-        p { (v.t("enrol-next-steps")) }
-        .buttons { a.btn.go href="/login" { (v.t("enrol-go-to-login")) } }
+        p { (v.translate("enrol-next-steps")) }
+        .buttons { a.btn.go href="/login" { (v.translate("enrol-go-to-login")) } }
     } })
 }
 
-fn offer(v: &PageRequest, code: String, principal_id: String) -> Result<OfferPasskeyRequest, Stop> {
-    let read = |name| hex::decode(v.get(name)).ok().filter(|bytes| (1..=1024).contains(&bytes.len())).map(Bytes::from);
+fn passkey_offer_from_form(v: &PageRequest, code: String, principal_id: String) -> Result<OfferPasskeyRequest, Stop> {
+    let read =
+        |name| hex::decode(v.param(name)).ok().filter(|bytes| (1..=1024).contains(&bytes.len())).map(Bytes::from);
     let (Some(public_key), Some(credential_id)) = (read("_public_key"), read("_new_credential")) else {
-        return Err(v.mistake(v.t("enrol-key-missing")));
+        return Err(v.invalid_input_error(v.translate("enrol-key-missing")));
     };
-    Ok(request!(OfferPasskeyRequest { code, principal_id, public_key, credential_id, name: v.text("name") }))
+    Ok(request!(OfferPasskeyRequest { code, principal_id, public_key, credential_id, name: v.param_line("name") }))
 }
 
 /// The fields that go from step to step. A link cannot give the key, because its fields begin with `_`.
-fn carried(v: &PageRequest) -> Markup {
-    html! { @for name in ["code", "name", "_public_key", "_new_credential"] { input type="hidden" name=(name) value=(v.get(name)); } }
+fn carried_hidden_fields_html(v: &PageRequest) -> Markup {
+    html! { @for name in ["code", "name", "_public_key", "_new_credential"] { input type="hidden" name=(name) value=(v.param(name)); } }
 }

@@ -1,19 +1,19 @@
 //! Items as people remember them: by visit, in the order of recording, and with a picture where the person may view.
 
 use maud::{Markup, html};
-use strongroom_profile::{act::Act, words::Of};
+use strongroom_profile::words::Of;
 use strongroom_proto::activity::ActivityReport;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::search::{Hit, SearchItemsRequest};
+use strongroom_types::MediaType;
 use strongroom_types::Role;
 
-use super::player::{self, Scope};
-use super::previews;
+use super::player::Scope;
 use crate::icon::Icon;
-use crate::may;
 use crate::page_request::PageRequest;
-use crate::parts::described::{self, is_nameless};
+use crate::parts::described::{self, is_name_hidden};
 use crate::parts::{self, Tone, card, matter};
+use crate::previews::Sight;
 use crate::reply::Stop;
 use crate::time::{self, DAY_MS};
 use crate::words::t;
@@ -42,45 +42,44 @@ pub(super) struct Films {
 }
 
 impl Film {
-    pub(super) fn found(mut about: Hit) -> Self {
+    pub(super) fn from_hit(mut about: Hit) -> Self {
         Self { item: about.item.take().unwrap_or_default(), about, more: html! {}, is_free: false }
     }
 
     /// An item with what these reports say of its visit.
-    pub(super) fn of(item: Item, reports: &[ActivityReport]) -> Self {
-        Self::found(described::about(item, reports))
+    pub(super) fn from_item(item: Item, reports: &[ActivityReport]) -> Self {
+        Self::from_hit(described::build_search_hit(item, reports))
     }
 
-    pub(super) fn with(self, more: Markup) -> Self {
+    pub(super) fn with_extra_html(self, more: Markup) -> Self {
         Self { more, ..self }
     }
 
     /// Items without a visit go by camera and day. One whose words are hidden must not stand under its visit's names.
-    fn group(&self) -> (&str, &str, String) {
+    fn group_key(&self) -> (&str, &str, String) {
         match self.item.activity_ids.first() {
-            _ if is_nameless(&self.item) => ("", "", time::date(self.about.started_unix_ms)),
+            _ if is_name_hidden(&self.item) => ("", "", time::format_date(self.about.started_unix_ms)),
             Some(activity) => (activity, "", String::new()),
-            None => ("", &self.item.device_id, time::date(self.about.started_unix_ms)),
+            None => ("", &self.item.device_id, time::format_date(self.about.started_unix_ms)),
         }
     }
 }
 
 impl Films {
     /// The earliest visit comes first.
-    pub(super) async fn of(v: &PageRequest, mut films: Vec<Film>) -> Result<Self, Stop> {
+    pub(super) async fn from_films(v: &PageRequest, mut films: Vec<Film>) -> Result<Self, Stop> {
         films.sort_by_key(|film| (film.about.started_unix_ms, film.item.record_seq));
-        if v.may(Act::ViewBegin) && !films.is_empty() {
-            let ids: Vec<_> = films.iter().map(|film| film.item.item_id.clone()).collect();
-            let views = may::views(v, &ids, "").await?;
-            for (film, view) in films.iter_mut().zip(views) {
-                film.is_free = view.is_free() && film.item.size_bytes > 0;
-            }
+        let shown = films.iter().filter(|film| film.item.size_bytes > 0);
+        let ids: Vec<_> = shown.map(|film| film.item.item_id.clone()).collect();
+        v.load_card_visibility(&ids).await?;
+        for film in &mut films {
+            film.is_free = card::cached_visibility(v, &film.item) == Some(Sight::Free);
         }
         let mut visits: Vec<Vec<Film>> = Vec::new();
         for film in films {
-            v.note_found(Hit { item: Some(film.item.clone()), ..film.about.clone() });
-            let group = film.group();
-            match visits.iter().rposition(|visit| visit[0].group() == group) {
+            v.cache_hit(Hit { item: Some(film.item.clone()), ..film.about.clone() });
+            let group = film.group_key();
+            match visits.iter().rposition(|visit| visit[0].group_key() == group) {
                 Some(index) => visits[index].push(film),
                 None => visits.push(vec![film]),
             }
@@ -94,11 +93,11 @@ impl Films {
     }
 
     /// Gives each item and each visit a box, for the form around the list.
-    pub(super) fn with_ticks(self, has_ticks: bool) -> Self {
+    pub(super) fn with_checkboxes(self, has_ticks: bool) -> Self {
         Self { has_ticks, ..self }
     }
 
-    pub(super) fn played_as(self, playlist: Scope) -> Self {
+    pub(super) fn with_playlist(self, playlist: Scope) -> Self {
         Self { playlist: Some(playlist), ..self }
     }
 
@@ -107,34 +106,35 @@ impl Films {
     }
 
     /// Without items, the sentence `empty`.
-    pub(super) fn show(&self, v: &PageRequest, empty: &str) -> Markup {
+    pub(super) fn grouped_html(&self, v: &PageRequest, empty: &str) -> Markup {
         html! {
             @if self.visits.is_empty() { p.empty { (empty) } }
             .visits { @for visit in &self.visits {
-                .visit data-films=(visit.len()) { (self.heading(v, visit)) (self.cards(v, visit.iter())) }
+                .visit data-films=(visit.len()) { (self.visit_heading_html(v, visit)) (self.card_list_html(v, visit.iter())) }
             } }
         }
     }
 
     /// Without headings, for the page of one visit.
-    pub(super) fn show_as_one(&self, v: &PageRequest, empty: &str) -> Markup {
+    pub(super) fn ungrouped_html(&self, v: &PageRequest, empty: &str) -> Markup {
         let mut films: Vec<_> = self.visits.iter().flatten().collect();
         films.sort_by_key(|film| film.about.started_unix_ms);
-        html! { @if films.is_empty() { p.empty { (empty) } } @else { (self.cards(v, films.into_iter())) } }
+        html! { @if films.is_empty() { p.empty { (empty) } } @else { (self.card_list_html(v, films.into_iter())) } }
     }
 
-    fn heading(&self, v: &PageRequest, visit: &[Film]) -> Markup {
-        let (first, (activity, device, _)) = (&visit[0].about, visit[0].group());
+    fn visit_heading_html(&self, v: &PageRequest, visit: &[Film]) -> Markup {
+        let (first, (activity, device, _)) = (&visit[0].about, visit[0].group_key());
         let names: Vec<_> =
             [&first.party, &first.matter].into_iter().filter(|name| !name.is_empty()).cloned().collect();
         let title = match (activity, device) {
-            ("", "") => v.t("films-names-hidden").to_owned(),
-            ("", device) => t!(v, "films-in-no-visit", device = v.device(device)),
+            ("", "") => v.translate("films-names-hidden").to_owned(),
+            ("", device) => t!(v, "films-in-no-visit", device = v.device_name(device)),
             (activity, _) if names.is_empty() => activity.to_owned(),
             _ => names.join(" · "),
         };
-        let (address, marked) =
-            (matter::address_of("activity", activity), |text: &str| card::marked(text, &first.matches));
+        let (address, marked) = (matter::address_by_kind_and_id("activity", activity), |text: &str| {
+            card::highlight_matches(text, &first.matches)
+        });
         // A station may name an activity that nobody has opened yet. An opened one has officers and a place.
         let is_opened = !activity.is_empty() && !first.place.is_empty();
         html! { .heading {
@@ -144,47 +144,58 @@ impl Films {
             }
             span.small.dim {
                 span { (t!(v, "search-count-items", count = visit.len())) }
-                (time::at(v, first.started_unix_ms))
-                @if !activity.is_empty() { (marked(&first.place)) (marked(&v.join(first.officers.clone()))) }
+                (time::short_time_html(v, first.started_unix_ms))
+                @if !activity.is_empty() { (marked(&first.place)) (marked(&v.join_words(first.officers.clone()))) }
             }
             @if is_opened && self.playlist.is_none() && visit.iter().filter(|film| film.is_free).count() > 1 {
-                button.btn form="watch" formaction=(player::watch_address(&Scope::Visit(activity.to_owned()), &[])) { (Icon::Play) (v.t("player-watch-all")) }
+                button.btn form="watch" formaction=(Scope::Visit(activity.to_owned()).review_address(&[])) { (Icon::Play) (v.translate("player-watch-all")) }
             }
         } }
     }
 
-    fn cards<'a>(&self, v: &PageRequest, films: impl Iterator<Item = &'a Film>) -> Markup {
-        html! { ul.films { @for film in films { (self.card(v, film)) } } }
+    fn card_list_html<'a>(&self, v: &PageRequest, films: impl Iterator<Item = &'a Film>) -> Markup {
+        let is_closed = |film: &Film| card::cached_visibility(v, &film.item).is_none_or(|sight| sight == Sight::Closed);
+        html! { ul.films.wordy[self.visits.iter().flatten().all(is_closed)] { @for film in films { (self.card_html(v, film)) } } }
     }
 
-    fn card(&self, v: &PageRequest, film: &Film) -> Markup {
+    /// Where the view of an item begins that needs no request.
+    fn view_address(&self, item: &Item) -> String {
+        match &self.playlist {
+            Some(scope) => scope.review_address(&item.item_id),
+            None => Scope::Item(item.item_id.clone()).review_address(&[]),
+        }
+    }
+
+    fn card_html(&self, v: &PageRequest, film: &Film) -> Markup {
         let Film { item, about, more, is_free } = film;
         let more = html! {
-            @if item.activity_ids.is_empty() && !about.place.is_empty() { span.dim { (card::marked(&about.place, &about.matches)) } }
-            @for case in &about.case_ids { (matter::named(v, "case", case)) }
-            (marks(v, item)) (more)
+            @if item.activity_ids.is_empty() && !about.place.is_empty() { span.dim { (card::highlight_matches(&about.place, &about.matches)) } }
+            @for case in &about.case_ids { (matter::link_by_id(v, "case", case)) }
+            (status_tags(v, item)) (more)
         };
         html! { li.film data-row {
             @if self.has_ticks {
                 input.no-print type="checkbox" name="item" value=(hex::encode(&item.item_id))
-                    aria-label=(parts::item_name(v, item)) checked[v.has("all")];
+                    aria-label=(parts::item_name(v, item)) checked[v.has_param("all")];
             }
-            @if *is_free { (previews::button(v, item, self.playlist.as_ref())) } @else { (card::no_picture(item)) }
-            (card::words(v, item, &more))
+            @if *is_free { (card::play_button(v, item, &self.view_address(item), &card::preview_canvas_html(v, item))) }
+            @else { (card::thumbnail_or_placeholder(v, item)) }
+            (card::card_text_html(v, item, &more))
         } }
     }
 }
 
 /// For the first page: an officer's latest recordings, or those of the unit that the person looks after.
-pub(super) async fn recent(v: &PageRequest) -> Result<Markup, Stop> {
+pub(super) async fn recent_recordings_section(v: &PageRequest) -> Result<Markup, Stop> {
     let mine = v.me.roles.contains(&Role::Recorder);
     if !mine && ![Role::Custodian, Role::UnitHead].iter().any(|role| v.me.roles.contains(role)) {
         return Ok(html! {});
     }
     let from_unix_ms = Some(v.now().0 - RECENT_DAYS * DAY_MS);
-    let found =
-        v.ask(SearchItemsRequest { mine, from_unix_ms, page_size: RECENT_PAGE_ROWS, ..Default::default() }).await?;
-    let mut films = Films::of(v, found.hits.into_iter().map(Film::found).collect()).await?.latest_first();
+    let found = v
+        .call_cluster(SearchItemsRequest { mine, from_unix_ms, page_size: RECENT_PAGE_ROWS, ..Default::default() })
+        .await?;
+    let mut films = Films::from_films(v, found.hits.into_iter().map(Film::from_hit).collect()).await?.latest_first();
     let mut count = 0;
     films.visits.retain(|visit| {
         let has_room = count < RECENT_MIN;
@@ -193,19 +204,19 @@ pub(super) async fn recent(v: &PageRequest) -> Result<Markup, Stop> {
     });
     let (title, all) = if mine { ("films-my-recent", "films-all-mine") } else { ("films-recent", "films-all") };
     Ok(html! { @if !films.visits.is_empty() { section.box {
-        h2 { (v.t(title)) " " small { a href=(if mine { "/items?mine=yes" } else { "/items" }) { (v.t(all)) } } }
-        (films.show(v, ""))
+        h2 { (v.translate(title)) " " small { a href=(if mine { "/items?mine=yes" } else { "/items" }) { (v.translate(all)) } } }
+        (films.grouped_html(v, ""))
     } } })
 }
 
-fn marks(v: &PageRequest, item: &Item) -> Markup {
-    let missing = v.join(item.labels_missing.iter().map(|label| v.word(Of::Label, label)));
+fn status_tags(v: &PageRequest, item: &Item) -> Markup {
+    let missing = v.join_words(item.labels_missing.iter().map(|label| v.agency_word_for_code(Of::Label, label)));
     html! {
-        @if item.quarantined { (parts::tag(Tone::Amber, v.t("search-quarantine-tag"))) }
-        @if !item.hold_ids.is_empty() { (parts::tag(Tone::Blue, v.t("ui-on-hold"))) }
-        @if !["", "video"].contains(&item.media_type.as_str()) { (parts::tag(Tone::Plain, v.value("media type", &item.media_type))) }
-        @if !missing.is_empty() && item.media_type != "document" { (parts::tag(Tone::Amber, t!(v, "search-lacks-missing", missing))) }
-        (matter::findings(v, &item.findings))
-        @if item.viewed_unix_ms > 0 { (parts::tag(Tone::Green, v.t("player-opened"))) }
+        @if item.quarantined { (parts::tag_html(Tone::Amber, v.translate("search-quarantine-tag"))) }
+        @if !item.hold_ids.is_empty() { (parts::tag_html(Tone::Blue, v.translate("ui-on-hold"))) }
+        @if !item.media_type.is_empty() && item.media_type() != Some(MediaType::Video) { (parts::tag_html(Tone::Plain, v.translate_code("media type", &item.media_type))) }
+        @if !missing.is_empty() && item.media_type() != Some(MediaType::Document) { (parts::tag_html(Tone::Amber, t!(v, "search-lacks-missing", missing))) }
+        (matter::finding_tags(v, &item.findings))
+        @if item.viewed_unix_ms > 0 { (parts::tag_html(Tone::Green, v.translate("player-opened"))) }
     }
 }

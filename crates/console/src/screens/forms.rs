@@ -1,8 +1,14 @@
 //! 文书: the forms of a matter, as PDF.
 
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
 use maud::{Markup, html};
+use strongroom_client::Failure;
 use strongroom_film::transcript::Transcript;
 use strongroom_forms::{DISC_NO, FieldValues, FormError, FormSubject, Kind, Printer, SubjectKind};
+use strongroom_proto::case::ListCaseItemsRequest;
+use strongroom_proto::search::SearchItemsRequest;
 use strongroom_types::{ItemId, TypedTime};
 use tokio::sync::Semaphore;
 
@@ -11,24 +17,24 @@ use crate::handler::routes;
 use crate::page_request::PageRequest;
 use crate::parts::{self, Table, cells};
 use crate::reply::{Answer, Page, Reply, Stop};
-use crate::url::{address, segment};
+use crate::url::{encode_segment, with_query};
 use crate::words::t;
 
 routes! {
     Page "/forms" [RegisterShow] list;
-    Form "/forms/fill" [RegisterShow] fill;
+    Form "/forms/fill" [RegisterShow] (without_permission_check) download_filled_form;
 }
 
 /// Each print is a process. Further ones wait.
 static PRINTS: Semaphore = Semaphore::const_new(2);
 
-/// Leads from the page `/{of}/{about}` to its forms.
-pub(super) fn button(v: &PageRequest, of: &str, about: &str) -> Markup {
-    parts::button(v, &address("/forms", &[("of", of), ("about", about)]), v.t("forms-forms"))
+/// Leads from the page of a matter to its forms.
+pub(super) fn forms_button(v: &PageRequest, of: &str, about: &str) -> Markup {
+    parts::secondary_button(v, &with_query("/forms", &[("of", of), ("about", about)]), v.translate("forms-forms"))
 }
 
 async fn list(v: &PageRequest) -> Answer {
-    let (of, about) = (v.get("of"), v.get("about"));
+    let (of, about) = (v.param("of"), v.param("about"));
     let sources: &[SubjectKind] = match of {
         "requests" => &[SubjectKind::Request, SubjectKind::Case],
         "cases" => &[SubjectKind::Case],
@@ -38,109 +44,179 @@ async fn list(v: &PageRequest) -> Answer {
         "activities" => &[SubjectKind::Activity],
         "inspections" => &[SubjectKind::Inspection],
         "holds" => &[SubjectKind::Hold],
-        _ => return Err(v.mistake(v.t("forms-come-from-page-matter"))),
+        _ => return Err(v.invalid_input_error(v.translate("forms-come-from-page-matter"))),
     };
     let mut narrowed = vec![Field::hidden("of", of), Field::hidden("about", about)];
     let mut unit = String::new();
     match of {
-        "units" | "devices" => narrowed.push(Field::text("month", v.t("forms-month"))),
+        "units" | "devices" => narrowed.push(Field::text("month", v.translate("forms-month"))),
         "holds" => {
-            unit = [v.text("unit"), v.me.unit.clone()]
+            unit = [v.param_line("unit"), v.me.unit.clone()]
                 .into_iter()
-                .chain(v.units().into_iter().map(|(id, _)| id))
+                .chain(v.unit_choices().into_iter().map(|(id, _)| id))
                 .find(|id| !id.is_empty())
                 .unwrap_or_default();
-            narrowed.push(Field::choice("unit", v.t("forms-issued-by"), v.units()).preset(&unit));
+            narrowed.push(
+                Field::dropdown("unit", v.translate("forms-issued-by"), v.unit_choices()).with_initial_value(&unit),
+            );
         }
         _ => {}
     }
     // These name the digest of a package, and are written with it.
     let kinds = Kind::ALL.iter().filter(|kind| ![Kind::TransferLetter, Kind::DiscLabel].contains(kind));
+    // A case's forms list all its items, and some may be beyond the reach of a unit's people.
+    let is_beyond_reach = of == "cases" && !v.me.unit.is_empty() && has_case_items_beyond_reach(v, about).await?;
     let mut rows = Vec::new();
-    for kind in kinds.filter(|kind| sources.contains(&kind.source())) {
-        let to = address(
+    for kind in kinds.filter(|kind| sources.contains(&kind.subject_kind())) {
+        if is_beyond_reach {
+            let why = v.translate("forms-case-beyond-reach");
+            rows.push(cells![parts::matter::two_line_cell_html(kind.title(), why)]);
+            continue;
+        }
+        let to = with_query(
             "/forms/fill",
-            &[("kind", kind.name()), ("of", of), ("about", about), ("month", v.get("month")), ("unit", &unit)],
+            &[("kind", kind.name()), ("of", of), ("about", about), ("month", v.param("month")), ("unit", &unit)],
         );
         // An activity has a form only for what was entered, such as an interruption. Only a publication has its approval.
+        let may_be_refused = of == "activities" || *kind == Kind::PublishApproval;
         let whole = FormSubject { subject: about.to_owned(), period: None, unit: None };
-        let unfilled = match (of, *kind) {
-            ("activities", _) | (_, Kind::PublishApproval) => {
-                Box::pin(strongroom_forms::read(&v.client, *kind, &whole)).await.err()
-            }
-            _ => None,
+        let unfilled = if may_be_refused {
+            Box::pin(strongroom_forms::fetch_form_facts(&v.client, *kind, &whole)).await.err()
+        } else {
+            None
         };
-        rows.push(match unfilled {
-            Some(error) => cells![parts::matter::two_lines(kind.title(), v.failure(&error.into()))],
-            None => cells![parts::link(v, &to, kind.title())],
-        });
+        match unfilled {
+            None => rows.push(cells![parts::link_if_allowed(v, &to, kind.title())]),
+            Some(FormError::Client(error)) if error.is_outage() => return Err(error.into()),
+            Some(_) if *kind == Kind::PublishApproval => {}
+            Some(error) => {
+                let why = v.render_message(Failure::from(error).message());
+                rows.push(cells![parts::matter::two_line_cell_html(kind.title(), why)]);
+            }
+        }
     }
-    let table = Table::new(&[v.t("forms-form")]).rows(rows);
-    let page = Page::new(t!(v, "forms-forms-of-about", about)).crumb(format!("/{of}/{}", segment(about)), about);
-    page.show(html! { @if narrowed.len() > 2 { (form::filters(v, narrowed)) } .box { (table.show("")) } })
+    let table = Table::new(&[v.translate("forms-form")]).with_rows(rows);
+    let back = subject_address(of, about);
+    let about = subject_name(v, of, about);
+    let page = Page::new(t!(v, "forms-forms-of-about", about = about.as_str())).with_breadcrumb(back, about.as_str());
+    page.into_answer(
+        html! { @if narrowed.len() > 2 { (form::filter_row(v, narrowed)) } .box { (table.into_html("")) } },
+    )
 }
 
-async fn fill(v: &PageRequest) -> Answer {
-    let stop = |error| stop(v, error);
-    let period = match v.has("month").then(|| v.time("month")).transpose()? {
+/// A search leaves out what the person may not see. Asking for such an item would put a refusal into the ledger.
+async fn has_case_items_beyond_reach(v: &PageRequest, case: &str) -> Result<bool, Stop> {
+    let asked = ListCaseItemsRequest { case_id: case.to_owned(), ..Default::default() };
+    let bindings = Box::pin(v.client.list(asked, usize::MAX)).await?.rows;
+    let evidence = bindings.into_iter().filter(|one| one.correction_id.is_empty() && one.gone.is_empty());
+    let mut unseen: BTreeSet<Bytes> = evidence.map(|one| one.item_id).collect();
+    let mut page_token = Bytes::new();
+    while !unseen.is_empty() {
+        let asked = SearchItemsRequest { case_id: case.to_owned(), page_token, ..Default::default() };
+        let found = v.call_cluster(asked).await?;
+        for item in found.hits.iter().filter_map(|hit| hit.item.as_ref()) {
+            unseen.remove(&item.item_id);
+        }
+        if found.next_page_token.is_empty() {
+            // An index that is still being filled proves nothing, so the form itself decides then.
+            return Ok(!unseen.is_empty() && !found.indexing);
+        }
+        page_token = found.next_page_token;
+    }
+    Ok(false)
+}
+
+/// The page of what the forms are about.
+fn subject_address(of: &str, about: &str) -> String {
+    let screen = match of {
+        "activities" => "activity",
+        "cases" => "case",
+        "devices" => "device",
+        "holds" => "hold",
+        "units" => "unit",
+        _ => of,
+    };
+    format!("/{screen}/{}", encode_segment(about))
+}
+
+fn subject_name(v: &PageRequest, of: &str, about: &str) -> String {
+    match of {
+        "units" => v.unit_name(about),
+        "inspections" => t!(v, "inspection-inspection-id", id = about),
+        _ => about.to_owned(),
+    }
+}
+
+async fn download_filled_form(v: &PageRequest) -> Answer {
+    let stop = |error| form_error_to_stop(v, error);
+    let period = match v.has_param("month").then(|| v.parse_typed_time("month")).transpose()? {
         Some(month @ TypedTime::Month(from)) => Some((from, month.end())),
         Some(TypedTime::Day(_) | TypedTime::Instant(_)) => {
-            return Err(v.mistake(v.t("forms-month-missing")));
+            return Err(v.invalid_input_error(v.translate("forms-month-missing")));
         }
         None => None,
     };
-    let (kind, unit) = (v.parse::<Kind>("kind")?, v.has("unit").then(|| v.text("unit")));
+    let (kind, unit) = (v.parse_param::<Kind>("kind")?, v.has_param("unit").then(|| v.param_line("unit")));
     // Its subject names a file, which would be one of this machine.
-    if kind.source() == SubjectKind::Transcript {
-        return Err(v.mistake(v.t("forms-transcript-printed-where-written")));
+    if kind.subject_kind() == SubjectKind::Transcript {
+        return Err(v.invalid_input_error(v.translate("forms-transcript-printed-where-written")));
     }
-    let about = FormSubject { subject: v.text("about"), period, unit };
-    let facts = strongroom_forms::read(&v.client, kind, &about).await.map_err(stop)?;
-    let blank = facts.form(kind, &FieldValues::new());
-    let (open, input) = (blank.to_type(), |name: &str| format!("field-{name}"));
-    let needed = v.t("forms-final-needs-field");
+    let about = FormSubject { subject: v.param_line("about"), period, unit };
+    let facts = strongroom_forms::fetch_form_facts(&v.client, kind, &about).await.map_err(stop)?;
+    let blank = facts.form_draft(kind, &FieldValues::new());
+    let (open, input) = (blank.fields_to_type(), |name: &str| format!("field-{name}"));
+    let needed = v.translate("forms-final-needs-field");
     let discs: form::Choices =
         facts.disc_numbers().into_iter().map(|disc| (disc.to_owned(), disc.to_owned())).collect();
     let field = |(name, words): &(&str, &str)| match *name {
-        DISC_NO => Field::choice(&input(name), words, discs.clone()),
-        _ => Field::text(&input(name), words).required_as(needed),
+        DISC_NO => Field::dropdown(&input(name), words, discs.clone()),
+        _ => Field::text(&input(name), words).conditionally_required(needed),
     };
     let fields: Vec<_> = open.iter().map(field).collect();
-    Form::new(blank.title(), address("/forms", &[("of", v.get("of")), ("about", &about.subject)]))
-        .about(if fields.is_empty() { v.t("forms-nothing-missing") } else { v.t("forms-help") })
-        .fields(fields)
-        .field(Field::check("draft", v.t("forms-print-draft")).optional())
-        .button(v.t("forms-download-pdf"))
-        .filled(v)?;
-    let said: FieldValues = open.iter().map(|(name, _)| ((*name).to_owned(), v.text(&input(name)))).collect();
+    Form::new(blank.title(), with_query("/forms", &[("of", v.param("of")), ("about", &about.subject)]))
+        .with_introduction(if fields.is_empty() {
+            v.translate("forms-nothing-missing")
+        } else {
+            v.translate("forms-help")
+        })
+        .with_fields(fields)
+        .with_field(Field::checkbox("draft", v.translate("forms-print-draft")).optional())
+        .with_button_label(v.translate("forms-download-pdf"))
+        .show_until_filled(v)?;
+    let said: FieldValues = open.iter().map(|(name, _)| ((*name).to_owned(), v.param_line(&input(name)))).collect();
     if let Some(disc) = said.get(DISC_NO) {
-        facts.check_said(kind, &FieldValues::from([(DISC_NO.to_owned(), disc.clone())]))?;
+        facts.check_typed_fields(kind, &FieldValues::from([(DISC_NO.to_owned(), disc.clone())]))?;
     }
-    let draft = facts.form(kind, &said);
-    let empty = draft.to_type().iter().map(|(_, words)| *words).collect::<Vec<_>>().join("、");
-    let form = match v.has("draft") {
+    let draft = facts.form_draft(kind, &said);
+    let empty = draft.fields_to_type().iter().map(|(_, words)| *words).collect::<Vec<_>>().join("、");
+    let form = match v.has_param("draft") {
         true => draft,
         false if empty.is_empty() => draft.finalise().map_err(stop)?,
-        false => return Err(v.mistake(t!(v, "forms-please-fill-in-empty", empty))),
+        false => return Err(v.invalid_input_error(t!(v, "forms-please-fill-in-empty", empty))),
     };
-    download(v, &form).await
+    render_and_download_pdf(v, &form).await
 }
 
 /// The paper of a transcript. What a machine made prints as a draft.
-pub(super) async fn transcript(v: &PageRequest, item: ItemId, transcript: &Transcript) -> Answer {
-    let facts =
-        Box::pin(strongroom_forms::of_transcript(&v.client, item, transcript)).await.map_err(|error| stop(v, error))?;
-    let draft = facts.form(Kind::Transcript, &FieldValues::new());
-    download(v, &if transcript.is_draft { draft } else { draft.finalise().map_err(|error| stop(v, error))? }).await
+pub(super) async fn download_transcript_pdf(v: &PageRequest, item: ItemId, transcript: &Transcript) -> Answer {
+    let facts = Box::pin(strongroom_forms::fetch_facts_of_sealed(&v.client, item, transcript))
+        .await
+        .map_err(|error| form_error_to_stop(v, error))?;
+    let draft = facts.form_draft(Kind::Transcript, &FieldValues::new());
+    render_and_download_pdf(
+        v,
+        &if transcript.is_draft { draft } else { draft.finalise().map_err(|error| form_error_to_stop(v, error))? },
+    )
+    .await
 }
 
-fn stop(v: &PageRequest, error: FormError) -> Stop {
-    if let FormError::Client(error) = error { error.into() } else { v.failed(&error.into()) }
+fn form_error_to_stop(v: &PageRequest, error: FormError) -> Stop {
+    if let FormError::Client(error) = error { error.into() } else { v.stop_from_failure(&error.into()) }
 }
 
-async fn download(v: &PageRequest, form: &strongroom_forms::Form) -> Answer {
-    let stop = |error| stop(v, error);
+async fn render_and_download_pdf(v: &PageRequest, form: &strongroom_forms::Form) -> Answer {
+    let stop = |error| form_error_to_stop(v, error);
     let (printer, _turn) = (Printer::find(None).map_err(stop)?, PRINTS.acquire().await);
-    let pdf = printer.pdf(form).await.map_err(stop)?;
+    let pdf = printer.render_pdf(form).await.map_err(stop)?;
     Ok(Reply::download(&form.file_name("pdf"), "application/pdf", pdf))
 }

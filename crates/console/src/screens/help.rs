@@ -16,60 +16,68 @@ use crate::words::t;
 use crate::{refused, url};
 
 routes! {
-    Page "/why" [HelpAsk] why;
-    Post "/help" [HelpAsk] ask;
-    Form "/help/{record}" [HelpClose] answer;
+    Page "/why" [HelpAsk] explain_refusal_or_redirect;
+    Post "/help" [HelpAsk] (without_permission_check) ask_for_help;
+    Form "/help/{record}" [HelpClose] (without_permission_check) answer_help_request;
 }
 
 /// The refusal that the action at an address would get. A helper who may take the action is led to it.
-async fn why(v: &PageRequest) -> Answer {
-    let address = url::local(v.get("of"));
-    if let View::Refused(refusal) = may::verdict(v, address).await? {
+async fn explain_refusal_or_redirect(v: &PageRequest) -> Answer {
+    let address = url::local_address_or_home(v.param("of"));
+    if let View::Refused(refusal) = may::fetch_verdict_for_address(v, address).await? {
         if refusal.reason != Reason::OutsideUnit {
             // The refusal can then call its items by their names.
-            v.items_in(&refusal.message.english()).await;
+            v.fetch_items_named_in_text(&refusal.message.render_english()).await;
         }
-        return Ok(match refused::reply(v, &ClientError::Refused(*refusal)).await {
-            Reply::Page(page) => Page::new(v.t("may-not-possible")).reply(page.body),
+        return Ok(match refused::error_reply(v, &ClientError::Refused(*refusal)).await {
+            Reply::Page(page) => Page::new(v.translate("may-not-possible")).into_reply(page.body),
             raw @ Reply::Raw(_) => raw,
         });
     }
     // An action without a form has its button on the page above it.
     let path = address.split('?').next().unwrap_or_default();
-    let above = path.rsplit_once('/').map_or("/", |(above, _)| url::local(above));
+    let above = path.rsplit_once('/').map_or("/", |(above, _)| url::local_address_or_home(above));
     Ok(Reply::redirect(if v.console.has_page(path) { address } else { above }))
 }
 
-async fn ask(v: &PageRequest) -> Answer {
-    let (to, text) = (v.text("to"), format!("{} {}", v.text("words"), v.text("matter")).trim().to_owned());
-    v.ask(AskHelpRequest { to: to.clone(), text: text.clone(), page: v.text("about"), ..Default::default() }).await?;
+async fn ask_for_help(v: &PageRequest) -> Answer {
+    let (to, text) =
+        (v.param_line("to"), format!("{} {}", v.param_line("words"), v.param_line("matter")).trim().to_owned());
+    v.call_cluster(AskHelpRequest {
+        to: to.clone(),
+        text: text.clone(),
+        page: v.param_line("about"),
+        ..Default::default()
+    })
+    .await?;
     let told = t!(v, "help-sent", to);
-    Page::new(v.t("help-you-asked-for-help")).show(html! {
-        (parts::note(Tone::Green, told))
-        .box { p { (parts::typed(&text)) } .buttons { (parts::main_button(v, "/", v.t("help-to-inbox"))) } }
+    Page::new(v.translate("help-you-asked-for-help")).into_answer(html! {
+        (parts::callout(Tone::Green, told))
+        .box { p { (parts::user_text_html(&text)) } .buttons { (parts::main_button(v, "/", v.translate("help-to-inbox"))) } }
     })
 }
 
-async fn answer(v: &PageRequest) -> Answer {
+async fn answer_help_request(v: &PageRequest) -> Answer {
     let is_it = |entry: &InboxEntry| {
-        matches!(Kind::from_name(&entry.kind), Some(Kind::Help | Kind::ReadAnswer)) && entry.subject == v.get("record")
+        matches!(Kind::from_name(&entry.kind), Some(Kind::Help | Kind::ReadAnswer))
+            && entry.subject == v.param("record")
     };
-    let Some(note) = v.ask(ListInboxRequest {}).await?.entries.into_iter().find(is_it) else {
-        return Err(v.mistake(v.t("help-note-gone")));
+    let Some(note) = v.call_cluster(ListInboxRequest {}).await?.entries.into_iter().find(is_it) else {
+        return Err(v.invalid_input_error(v.translate("help-note-gone")));
     };
     // Looking up another unit's item would be a refusal in the reader's name.
-    let items = if v.me.unit.is_empty() { v.items_in(&note.text).await } else { Vec::new() };
+    let items = if v.me.unit.is_empty() { v.fetch_items_named_in_text(&note.text).await } else { Vec::new() };
     // Anybody can write a note, so its link leads nowhere but to this console.
-    let page = url::local(&note.detail);
+    let page = url::local_address_or_home(&note.detail);
     Form::new(t!(v, "help-note-from", from = note.from), "/")
-        .about(matter::taken(v, &note.text, note.since_unix_ms(), note.record_seq()))
-        .about(html! {
-            @if !items.is_empty() { (parts::items(v, &items)) }
-            @if page != "/" { (parts::button(v, page, &t!(v, "help-open-page-sent", from = note.from))) }
+        .with_introduction(matter::step_signer_html(v, &note.text, note.since_unix_ms(), note.record_seq()))
+        .with_introduction(html! {
+            @if !items.is_empty() { (parts::item_cards(v, &items)) }
+            @if page != "/" { (parts::secondary_button(v, page, &t!(v, "help-open-page-sent", from = note.from))) }
         })
-        .field(Field::area("answer", v.t("ui-answer")).optional())
-        .button(v.t("help-close-note"))
-        .filled(v)?;
-    let (note_record_seq, answer) = (note.record_seq(), v.text("answer"));
-    v.submit(CloseHelpRequest { from: note.from, note_record_seq, answer, ..Default::default() }, "/").await
+        .with_field(Field::text_area("answer", v.translate("ui-answer")).optional())
+        .with_button_label(v.translate("help-close-note"))
+        .show_until_filled(v)?;
+    let (note_record_seq, answer) = (note.record_seq(), v.param_line("answer"));
+    v.call_and_redirect(CloseHelpRequest { from: note.from, note_record_seq, answer, ..Default::default() }, "/").await
 }

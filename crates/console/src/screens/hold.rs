@@ -12,223 +12,266 @@ use crate::form::{Field, Form};
 use crate::handler::routes;
 use crate::page_request::PageRequest;
 use crate::parts::Tone;
-use crate::parts::matter::{self, Steps, address_of, named, table, taken, two_lines};
+use crate::parts::matter::{
+    self, Steps, address_by_kind_and_id, link_by_id, step_signer_html, table_with_translated_heads, two_line_cell_html,
+};
 use crate::parts::{self, Facts, cells};
 use crate::reply::{Answer, Page, Stop};
 use crate::sign::Signing;
+use crate::subject::{Subject, Values};
 use crate::words::t;
 use crate::{pick, time, url};
 
 routes! {
     Page "/holds" [HoldList] list;
-    Form "/holds/new" [HoldPlace] place;
+    Form "/holds/new" [HoldPlace] (with_subject_resolver permission_subject_for_address) place_hold;
     Page "/hold/{id}" [HoldShow] show;
-    Form "/hold/{id}/release" [HoldRelease] release;
+    Form "/hold/{id}/release" [HoldRelease] (with_object_param "id") release;
 }
 
 /// Conditions of a search that a hold takes as labels, with their words.
 const LABELS: [(&str, &str); 3] = [("officer", "ui-officer"), ("party", "ui-party"), ("place", "ui-place")];
 
 async fn list(v: &PageRequest) -> Answer {
-    let (holds, next) = v.page(ListHoldsRequest { released_too: v.has("released"), ..Default::default() }).await?;
+    let (holds, next) =
+        v.fetch_list_page(ListHoldsRequest { released_too: v.has_param("released"), ..Default::default() }).await?;
     let rows = holds.iter().map(|hold| {
         cells![
-            two_lines(named(v, "hold", &hold.hold_id), &hold.reason),
-            two_lines(&hold.authority, &hold.document),
-            covered(v, hold),
-            taken(v, &hold.placed_by, hold.placed_at_unix_ms, hold.record_seq),
-            matter::state(v, "state", hold.state_word()),
+            two_line_cell_html(link_by_id(v, "hold", &hold.hold_id), &hold.reason),
+            two_line_cell_html(&hold.authority, &hold.document),
+            scope_html(v, hold),
+            step_signer_html(v, &hold.placed_by, hold.placed_at_unix_ms, hold.record_seq),
+            matter::state_tag(v, "state", hold.state_word()),
         ]
     });
-    let table = table(v, "hold-heads").rows(rows).next(v, &next);
-    Page::new(v.t("ui-holds"))
-        .action(match v.has("released") {
-            true => parts::button(v, "/holds", v.t("hold-only-standing-ones")),
-            false => parts::button(v, "/holds?released=yes", v.t("hold-released-ones-too")),
+    let table = table_with_translated_heads(v, "hold-heads").with_rows(rows).with_page_links(v, &next);
+    Page::new(v.translate("ui-holds"))
+        .with_actions(match v.has_param("released") {
+            true => parts::secondary_button(v, "/holds", v.translate("hold-only-standing-ones")),
+            false => parts::secondary_button(v, "/holds?released=yes", v.translate("hold-released-ones-too")),
         })
-        .action(parts::main_button(v, "/holds/new", v.t("hold-place-hold")))
-        .show(html! { .box { (table.show(v.t("hold-none"))) } })
+        .with_actions(parts::main_button(v, "/holds/new", v.translate("hold-place-hold")))
+        .into_answer(html! { .box { (table.into_html(v.translate("hold-none"))) } })
 }
 
 async fn show(v: &PageRequest) -> Answer {
-    let shown = v.ask(ShowHoldRequest { hold_id: v.text("id"), with_coverage: true }).await?;
-    let (hold, items) = (shown.hold.unwrap_or_default(), v.items(&shown.item_ids).await);
+    let shown = v.call_cluster(ShowHoldRequest { hold_id: v.param_line("id"), with_coverage: true }).await?;
+    let (hold, items) = (shown.hold.unwrap_or_default(), v.fetch_items_for_cards(&shown.item_ids).await);
     let coverage = match &hold.coverage {
-        Some(found) => coverage(v, found).await,
+        Some(found) => coverage_html(v, found).await,
         None => html! {},
     };
     let by = |role: &str| hold.release_steps.iter().find(|step| step.role == role);
     let mut offices = [Role::Legal, Role::Head];
     offices.sort_by_key(|role| by(role.name()).map_or(u64::MAX, |step| step.record_seq));
-    let placed = taken(v, &hold.placed_by, hold.placed_at_unix_ms, hold.record_seq);
-    let mut steps = Steps::default().step(v.t("hold-step-placed"), Some(placed), "");
+    let placed = step_signer_html(v, &hold.placed_by, hold.placed_at_unix_ms, hold.record_seq);
+    let mut steps = Steps::default().add_step(v.translate("hold-step-placed"), Some(placed), "");
     for role in offices {
-        let step = by(role.name()).map(|step| taken(v, &step.principal_id, step.taken_at_unix_ms, step.record_seq));
-        steps = steps.step(
-            &t!(v, "hold-released-by-role", role = v.role(role.name())),
+        let step =
+            by(role.name()).map(|step| step_signer_html(v, &step.principal_id, step.taken_at_unix_ms, step.record_seq));
+        steps = steps.add_step(
+            &t!(v, "hold-released-by-role", role = v.role_display_name(role.name())),
             step,
-            v.t("hold-when-matter-is-over"),
+            v.translate("hold-when-matter-is-over"),
         );
     }
-    let widen = url::address(
+    let widen = url::with_query(
         "/holds/new",
         &[("hold", &hold.hold_id), ("authority", &hold.authority), ("document", &hold.document)],
     );
-    let facts = facts(v, &hold).fact(
-        v.t("hold-removed"),
-        html! { @for item in &hold.removed_items { (named(v, "removals", &item.removal_id)) " " } },
+    let facts = summary_facts(v, &hold).with_fact(
+        v.translate("hold-removed"),
+        html! { @for item in &hold.removed_items { (link_by_id(v, "removals", &item.removal_id)) " " } },
     );
     Page::new(&hold.hold_id)
-        .crumb("/holds", v.t("ui-holds"))
-        .action(super::forms::button(v, "holds", &hold.hold_id))
-        .beside(matter::state(v, "state", hold.state_word()))
-        .action(html! { @if hold.state() != HoldState::Released {
-            (parts::sign_button(v, &format!("{}/release", back(v)), v.t("hold-release")))
-            (parts::button(v, &widen, v.t("hold-widen")))
+        .with_breadcrumb("/holds", v.translate("ui-holds"))
+        .with_actions(super::forms::forms_button(v, "holds", &hold.hold_id))
+        .with_html_beside_title(matter::state_tag(v, "state", hold.state_word()))
+        .with_actions(html! { @if hold.state() != HoldState::Released {
+            (parts::sign_button(v, &format!("{}/release", hold_page_address(v)), v.translate("hold-release")))
+            (parts::secondary_button(v, &widen, v.translate("hold-widen")))
         } })
-        .action(parts::print_button(v))
-        .show(html! {
-            (steps.show(v))
-            .split { .box { (facts) } (parts::section(v.t("hold-rule"), parts::law(v, Rule::G3.id(), ""))) }
+        .with_actions(parts::print_button(v))
+        .into_answer(html! {
+            (steps.into_html(v))
+            .split { .box { (facts) } (parts::section_html(v.translate("hold-rule"), parts::rule_quote_html(v, Rule::G3.id(), ""))) }
             @if !items.is_empty() {
-                (parts::section(&t!(v, "hold-named-items-of", count = items.len(), items = hold.items), parts::items(v, &items)))
+                (parts::section_html(&t!(v, "hold-named-items-of", count = items.len(), items = hold.items), parts::item_cards(v, &items)))
             }
             (coverage)
         })
 }
 
-async fn coverage(v: &PageRequest, found: &Coverage) -> Markup {
-    let items = v.items(&found.item_ids).await;
+async fn coverage_html(v: &PageRequest, found: &Coverage) -> Markup {
+    let items = v.fetch_items_for_cards(&found.item_ids).await;
     let widenings = found.widenings.iter().map(|one| {
-        let taken = taken(v, &one.placed_by, one.placed_at_unix_ms, one.record_seq);
-        cells![parts::typed(&one.document), parts::typed(&one.reason), taken]
+        let taken = step_signer_html(v, &one.placed_by, one.placed_at_unix_ms, one.record_seq);
+        cells![parts::user_text_html(&one.document), parts::user_text_html(&one.reason), taken]
     });
     html! {
         @if !found.widenings.is_empty() {
-            (parts::section(v.t("hold-widenings"), table(v, "hold-widening-heads").rows(widenings).show("")))
+            (parts::section_html(v.translate("hold-widenings"), table_with_translated_heads(v, "hold-widening-heads").with_rows(widenings).into_html("")))
         }
-        @if found.widenings_cut { (parts::note(Tone::Amber, v.render(&msg!("hold-widenings-cut")))) }
-        (parts::section(v.t("hold-covered-now"), html! {
-            p { (v.render(&msg!("hold-covers-items", count = found.item_count, listed = items.len()))) }
-            @if found.items_cut { (parts::note(Tone::Amber, v.render(&msg!("hold-items-cut")))) }
-            @if !items.is_empty() { (parts::items(v, &items)) }
+        @if found.widenings_cut { (parts::callout(Tone::Amber, v.render_message(&msg!("hold-widenings-cut")))) }
+        (parts::section_html(v.translate("hold-covered-now"), html! {
+            p { (v.render_message(&msg!("hold-covers-items", count = found.item_count, listed = items.len()))) }
+            @if found.items_cut { (parts::callout(Tone::Amber, v.render_message(&msg!("hold-items-cut")))) }
+            @if !items.is_empty() { (parts::item_cards(v, &items)) }
         }))
     }
 }
 
-async fn place(v: &PageRequest) -> Answer {
-    let title = v.t("ui-place-hold");
-    let item_ids = v.item_ids()?;
-    let mut form = Form::new(title, "/holds")
-        .field(Field::text("hold", v.t("hold-name-of-matter")).hint(v.t("hold-name-help")))
-        .field(Field::text("authority", v.t("hold-who-asks-for-it")))
-        .field(Field::text("document", v.t("hold-number-of-their-letter")).optional())
-        .field(Field::reason(v));
-    if item_ids.is_empty() {
-        let (cases, devices) = (super::case::choices(v).await?, super::device::choices(v).await?);
-        form = form
-            .about(v.t("hold-scope-help"))
-            .field(Field::suggest("case", v.t("ui-case"), cases).optional())
-            .field(Field::text("q", v.t("ui-words")).optional())
-            .fields(LABELS.map(|(name, words)| Field::text(name, v.t(words)).optional()))
-            .field(Field::choice("unit", v.t("ui-unit"), v.units()).optional())
-            .field(Field::choice("device", v.t("ui-device"), devices).optional())
-            .field(Field::date("from", v.t("hold-recorded-from")).optional())
-            .field(Field::date("to", v.t("hold-recorded-until")).optional());
+/// The link that widens a hold fills in who has asked for it, and leaves the reason to be typed.
+fn permission_subject_for_address(address: &Values) -> Subject {
+    let widens = !address.get("authority").is_empty() && address.get("reason").is_empty();
+    if widens {
+        Subject::ITEMS.with_object_param("hold").with_fixed_detail("widen")
     } else {
-        let items = v.items(&item_ids).await;
-        form = form.about(parts::items(v, &items)).field(Field::check("only", v.t("hold-only-these-items")));
+        Subject::ITEMS.with_object_param("case")
     }
-    form.button(v.t("hold-count-what-it-covers")).filled(v)?;
-    let queries = query(v)?.into_iter().collect();
+}
+
+async fn place_hold(v: &PageRequest) -> Answer {
+    let title = v.translate("ui-place-hold");
+    let item_ids = v.parse_item_ids()?;
+    let mut form = Form::new(title, "/holds")
+        .with_field(Field::text("hold", v.translate("hold-name-of-matter")).with_hint(v.translate("hold-name-help")))
+        .with_field(Field::text("authority", v.translate("hold-who-asks-for-it")))
+        .with_field(Field::text("document", v.translate("hold-number-of-their-letter")).optional())
+        .with_field(Field::reason_text_area(v));
+    if item_ids.is_empty() {
+        let (cases, devices) = (super::case::open_case_choices(v).await?, super::device::device_choices(v).await?);
+        form = form
+            .with_introduction(v.translate("hold-scope-help"))
+            .with_field(Field::text_with_suggestions("case", v.translate("ui-case"), cases).optional())
+            .with_field(Field::text("q", v.translate("ui-words")).optional())
+            .with_fields(LABELS.map(|(name, words)| Field::text(name, v.translate(words)).optional()))
+            .with_field(Field::dropdown("unit", v.translate("ui-unit"), v.unit_choices()).optional())
+            .with_field(Field::dropdown("device", v.translate("ui-device"), devices).optional())
+            .with_field(Field::date("from", v.translate("hold-recorded-from")).optional())
+            .with_field(Field::date("to", v.translate("hold-recorded-until")).optional());
+    } else {
+        let items = v.fetch_items_for_cards(&item_ids).await;
+        form = form
+            .with_introduction(parts::item_cards(v, &items))
+            .with_field(Field::checkbox("only", v.translate("hold-only-these-items")));
+    }
+    form.with_button_label(v.translate("hold-count-what-it-covers")).show_until_filled(v)?;
+    let queries = query_from_form(v)?.into_iter().collect();
     // The form for items has no field for a case, so only a link could have named one.
-    let case_ids = if item_ids.is_empty() { v.all("case") } else { Vec::new() };
-    let scope = Some(Scope { item_ids, case_ids, queries, only_items: v.has("only") });
-    if !matter::is_confirmed(v) {
-        let counts = v.ask(PreviewHoldRequest { scope }).await?.counts.unwrap_or_default();
+    let case_ids = if item_ids.is_empty() { v.param_values("case") } else { Vec::new() };
+    let scope = Some(Scope { item_ids, case_ids, queries, only_items: v.has_param("only") });
+    if !matter::is_form_confirmed(v) {
+        let counts = v.call_cluster(PreviewHoldRequest { scope }).await?.counts.unwrap_or_default();
         let facts = Facts::new()
-            .fact(v.t("hold-matter"), v.get("hold"))
-            .fact(v.t("hold-items-covered"), format!("{}{}", if counts.at_least { "≥ " } else { "" }, counts.matched))
-            .fact(v.t("hold-held-already"), counts.already_held);
-        return matter::preview(
+            .with_fact(v.translate("hold-matter"), v.param("hold"))
+            .with_fact(
+                v.translate("hold-items-covered"),
+                format!("{}{}", if counts.at_least { "≥ " } else { "" }, counts.matched),
+            )
+            .with_fact(v.translate("hold-held-already"), counts.already_held);
+        return matter::confirmation_page(
             v,
             title,
             "/holds",
             html! {
                 (facts)
-                @if counts.matched == 0 && !counts.at_least { (parts::note(Tone::Amber, v.render(&msg!("hold-matches-nothing")))) }
-                @for item in &counts.gone_item_ids { (parts::note(Tone::Amber, v.render(&msg!("item-left-out-as-gone", item = hex::encode(item))))) }
-                p { (v.t("hold-place-help")) }
+                @if counts.matched == 0 && !counts.at_least && counts.gone_item_ids.is_empty() { (parts::callout(Tone::Amber, v.render_message(&msg!("hold-matches-nothing")))) }
+                @for item in &counts.gone_item_ids { (parts::callout(Tone::Amber, v.render_message(&msg!("hold-item-gone", item = hex::encode(item))))) }
+                p { (v.translate("hold-place-help")) }
             },
         );
     }
     let (hold_id, authority, document, reason) =
-        (v.text("hold"), v.text("authority"), v.text("document"), v.text("reason"));
+        (v.param_line("hold"), v.param_line("authority"), v.param_line("document"), v.param_line("reason"));
     let request = PlaceHoldRequest { hold_id, authority, document, reason, scope, ..Default::default() };
-    v.submit(request, &address_of("hold", &v.text("hold"))).await
+    v.call_and_redirect(request, &address_by_kind_and_id("hold", &v.param_line("hold"))).await
 }
 
 /// The conditions of the form, if it has any. Somebody of one unit holds within that unit.
-fn query(v: &PageRequest) -> Result<Option<Query>, Stop> {
+fn query_from_form(v: &PageRequest) -> Result<Option<Query>, Stop> {
     let query = Query {
-        unit_id: if v.has("unit") { v.text("unit") } else { v.me.unit.clone() },
-        device_id: v.text("device"),
-        text: v.text("q"),
+        unit_id: if v.has_param("unit") { v.param_line("unit") } else { v.me.unit.clone() },
+        device_id: v.param_line("device"),
+        text: v.param_line("q"),
         labels: LABELS
             .iter()
-            .filter(|(name, _)| v.has(name))
-            .map(|(name, _)| ((*name).to_owned(), v.text(name)))
+            .filter(|(name, _)| v.has_param(name))
+            .map(|(name, _)| ((*name).to_owned(), v.param_line(name)))
             .collect(),
-        from_unix_ms: pick::instant(v, "from")?,
-        to_unix_ms: pick::day_end(v, "to")?,
+        from_unix_ms: pick::parse_optional_instant(v, "from")?,
+        to_unix_ms: pick::parse_optional_day_end(v, "to")?,
         ..Default::default()
     };
-    let is_given = !query.labels.is_empty() || ["q", "unit", "device", "from", "to"].iter().any(|name| v.has(name));
-    Ok((!v.has("item") && is_given).then_some(query))
+    let is_given =
+        !query.labels.is_empty() || ["q", "unit", "device", "from", "to"].iter().any(|name| v.has_param(name));
+    Ok((!v.has_param("item") && is_given).then_some(query))
 }
 
 async fn release(v: &PageRequest) -> Answer {
-    let hold = read(v).await?;
+    let hold = fetch_hold(v).await?;
     let title = t!(v, "hold-release-hold", hold = hold.hold_id);
-    Form::new(&title, back(v))
-        .about(facts(v, &hold))
-        .field(Field::reason(v).preset(&hold.release_reason))
-        .button(v.t("ui-go-on-to-sign"))
-        .filled(v)?;
-    let request = ReleaseHoldRequest { hold_id: v.text("id"), reason: v.text("reason"), ..Default::default() };
-    Signing::new(title, back(v)).about(facts(v, &hold)).effect_of(&request).submit(v, request).await
+    Form::new(&title, hold_page_address(v))
+        .with_introduction(summary_facts(v, &hold))
+        .with_field(Field::reason_text_area(v).with_initial_value(&hold.release_reason))
+        .with_button_label(v.translate("ui-go-on-to-sign"))
+        .show_until_filled(v)?;
+    let request =
+        ReleaseHoldRequest { hold_id: v.param_line("id"), reason: v.param_line("reason"), ..Default::default() };
+    Signing::new(title, hold_page_address(v))
+        .with_context(summary_facts(v, &hold))
+        .with_effect_preview(&request)
+        .submit_and_redirect(v, request)
+        .await
 }
 
-fn facts(v: &PageRequest, hold: &Hold) -> Facts {
+fn summary_facts(v: &PageRequest, hold: &Hold) -> Facts {
     Facts::new()
-        .fact(v.t("hold-asked-for-by"), &hold.authority)
-        .fact(v.t("hold-letter"), &hold.document)
-        .fact(v.t("ui-reason"), &hold.reason)
-        .fact(v.t("hold-covers"), covered(v, hold))
-        .fact(v.t("hold-why-released"), &hold.release_reason)
+        .with_fact(v.translate("hold-asked-for-by"), &hold.authority)
+        .with_fact(v.translate("hold-letter"), &hold.document)
+        .with_fact(v.translate("ui-reason"), &hold.reason)
+        .with_fact(v.translate("hold-covers"), scope_html(v, hold))
+        .with_fact(v.translate("hold-why-released"), &hold.release_reason)
 }
 
-fn covered(v: &PageRequest, hold: &Hold) -> Markup {
+/// The mask would read as "all footage".
+fn search_words_text(v: &PageRequest, words: &str) -> String {
+    if words == strongroom_proto::MASKED_WORDS {
+        v.translate("hold-words-withheld").to_owned()
+    } else {
+        words.to_owned()
+    }
+}
+
+fn scope_html(v: &PageRequest, hold: &Hold) -> Markup {
     let conditions = |query: &Query| {
-        let mut told = vec![v.unit(&query.unit_id), query.device_id.clone(), query.activity_id.clone()];
-        told.extend((!query.text.is_empty()).then(|| v.lang.pair(v.t("ui-words"), &query.text)));
-        told.extend(query.labels.iter().map(|(name, value)| v.lang.pair(v.word(Of::Label, name), value)));
-        told.extend(query.from_unix_ms.map(|from| t!(v, "ui-from", from = time::date(from))));
-        told.extend(query.to_unix_ms.map(|to| t!(v, "ui-until-to", to = time::until(v, Some(to)))));
-        v.join(told.into_iter().filter(|one| !one.is_empty()))
+        let mut told = vec![v.unit_name(&query.unit_id), query.device_id.clone(), query.activity_id.clone()];
+        told.extend(
+            (!query.text.is_empty())
+                .then(|| v.lang.join_with_colon(v.translate("ui-words"), search_words_text(v, &query.text))),
+        );
+        told.extend(query.labels.iter().map(|(name, value)| {
+            v.lang.join_with_colon(v.agency_word_for_code(Of::Label, name), search_words_text(v, value))
+        }));
+        told.extend(query.from_unix_ms.map(|from| t!(v, "ui-from", from = time::format_date(from))));
+        told.extend(query.to_unix_ms.map(|to| t!(v, "ui-until-to", to = time::format_last_day(v, Some(to)))));
+        v.join_words(told.into_iter().filter(|one| !one.is_empty()))
     };
     html! {
         @if hold.items > 0 { div { (t!(v, "hold-named-items", items = hold.items)) } }
         @if hold.activities > 0 { div { (t!(v, "hold-whole-activities", activities = hold.activities)) } }
-        @for case in &hold.case_ids { div { (v.t("hold-case")) (named(v, "case", case)) } }
+        @for case in &hold.case_ids { div { (v.translate("hold-case")) (link_by_id(v, "case", case)) } }
         @for query in &hold.queries { div { (conditions(query)) } }
     }
 }
 
-async fn read(v: &PageRequest) -> Result<Hold, Stop> {
-    Ok(v.ask(ShowHoldRequest { hold_id: v.text("id"), ..Default::default() }).await?.hold.unwrap_or_default())
+async fn fetch_hold(v: &PageRequest) -> Result<Hold, Stop> {
+    Ok(v.call_cluster(ShowHoldRequest { hold_id: v.param_line("id"), ..Default::default() })
+        .await?
+        .hold
+        .unwrap_or_default())
 }
 
-fn back(v: &PageRequest) -> String {
-    address_of("hold", v.get("id"))
+fn hold_page_address(v: &PageRequest) -> String {
+    address_by_kind_and_id("hold", v.param("id"))
 }

@@ -5,7 +5,7 @@ use strongroom_client::SignedCall as _;
 use strongroom_proto::identity::ShowConsolesRequest;
 
 use crate::handler::routes;
-use crate::login::{BROWSER, browser, token};
+use crate::login::{BROWSER, derive_login_token, ensure_browser_cookie};
 use crate::page_request::PageRequest;
 use crate::parts::{self, Tone};
 use crate::reply::{Answer, Page, Reply};
@@ -21,48 +21,50 @@ routes! {
 const PAGE: &str = "_page";
 
 async fn log_in(v: &PageRequest) -> Answer {
-    if !v.is_sent() {
-        return page(v).await;
+    if !v.is_submitted() {
+        return show_login_page(v).await;
     }
-    v.notes().back = Some(v.here().to_owned());
-    let (token, (key, assertion)) = (token(v.cookie(BROWSER), v.get(PAGE)), sign::signed(v)?);
-    Box::pin(v.client.send_signed(token.opening(), &key, &assertion)).await?;
+    v.lock_notes().back = Some(v.current_address().to_owned());
+    let (token, (key, assertion)) =
+        (derive_login_token(v.cookie(BROWSER), v.param(PAGE)), sign::parse_signature_from_form(v)?);
+    Box::pin(v.client.send_passkey_signed(token.open_login_request(), &key, &assertion)).await?;
     v.begin_login(&token);
-    Ok(Reply::redirect(v.get("next")))
+    Ok(Reply::redirect(v.param("next")))
 }
 
-async fn page(v: &PageRequest) -> Answer {
-    let shown = v.ask(ShowConsolesRequest {}).await?;
+async fn show_login_page(v: &PageRequest) -> Answer {
+    let shown = v.call_cluster(ShowConsolesRequest {}).await?;
     let (rp_id, provider) = (shown.rp_id, shown.provider.filter(|_| v.console.sso_secret.is_some()));
-    let (browser, page) = (browser(v), guard::random());
-    let text = Text::of(v, &token(&browser, &page).opening().assent()?);
+    let (browser, page) = (ensure_browser_cookie(v), guard::random_token());
+    let text = Text::from_assent(v, &derive_login_token(&browser, &page).open_login_request().assent()?);
     let button = html! {
         input type="hidden" name=(PAGE) value=(page);
-        button.btn.go.tall { (v.t("login-with-key")) }
+        button.btn.go.tall { (v.translate("login-with-key")) }
     };
-    let stories = super::trial::stories(v).await;
-    Page::new(v.t("login-log-in")).asset("sign.js").show(html! {
+    Box::pin(super::trial::preload_agency_words(v)).await;
+    let stories = super::trial::demo_stories_html(v).await;
+    Page::new(v.translate("login-log-in")).with_asset("sign.js").into_answer(html! {
         (stories)
-        (super::trial::door(v))
+        (super::trial::identity_buttons(v))
         .box.stack {
             @if rp_id.is_empty() {
-                (parts::note(Tone::Amber, v.t("login-console-not-listed")))
+                (parts::callout(Tone::Amber, v.translate("login-console-not-listed")))
             } @else {
                 @if let Some(provider) = provider {
-                    a.btn.go.tall #sign-on href=(url::address("/login/sso", &[("next", v.get("next"))])) {
+                    a.btn.go.tall #sign-on href=(url::with_query("/login/sso", &[("next", v.param("next"))])) {
                         (t!(v, "login-with-provider", name = provider.name))
                     }
                     @if !v.cookie(crate::guard::LEAVE).is_empty() {
                         a.btn #sign-off href="/login/sso?leave=yes" { (t!(v, "login-leave-provider", name = provider.name)) }
                     }
                 }
-                p { (v.t("login-key-help")) }
-                (text.form(v, &rp_id, button))
-                details { summary.small.dim { (v.t("ui-very-text-key-signs")) } (text) }
+                p { (v.translate("login-key-help")) }
+                (text.passkey_form_html(v, &rp_id, button))
+                details { summary.small.dim { (v.translate("ui-very-text-key-signs")) } (text) }
             }
             .buttons {
-                a.btn href="/enrol" { (v.t("login-i-have-invitation")) }
-                a.btn href="/check" { (v.t("ui-check-computer")) }
+                a.btn href="/enrol" { (v.translate("login-i-have-invitation")) }
+                a.btn href="/check" { (v.translate("ui-check-computer")) }
             }
         }
     })

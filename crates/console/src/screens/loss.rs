@@ -10,7 +10,7 @@ use strongroom_proto::loss::{
 use crate::form::{Field, Form};
 use crate::handler::routes;
 use crate::page_request::PageRequest;
-use crate::parts::matter::{self, named, table, taken, two_lines};
+use crate::parts::matter::{self, link_by_id, step_signer_html, table_with_translated_heads, two_line_cell_html};
 use crate::parts::{self, Facts, Tone, cells};
 use crate::reply::{Answer, Page};
 use crate::sign::Signing;
@@ -20,37 +20,40 @@ use crate::{pick, time};
 routes! {
     Page "/losses" [LossList] list;
     Form "/losses/write-off" [LossWriteOff] write_off;
-    Form "/losses/resume-disposal" [DisposalResume] resume;
+    Form "/losses/resume-disposal" [DisposalResume] resume_disposal;
 }
 
 /// Items that one signature covers: few enough to be read on the page that is signed.
 const SIGNED_MAX: usize = 100;
 
 async fn list(v: &PageRequest) -> Answer {
-    let (losses, next) = v.page(ListLossesRequest { written_off_too: true, ..Default::default() }).await?;
-    lost_items(v, &losses).await;
-    let freeze = v.ask(ShowFreezeRequest {}).await?;
-    let mut page = Page::new(v.t("ui-losses"));
-    if losses.iter().any(|loss| is_my_turn(v, loss)) {
-        page = page.action(parts::sign_button(v, "/losses/write-off", v.t("loss-write-off")));
+    let (losses, next) = v.fetch_list_page(ListLossesRequest { written_off_too: true, ..Default::default() }).await?;
+    fetch_items_for_loss_cards(v, &losses).await;
+    let freeze = v.call_cluster(ShowFreezeRequest {}).await?;
+    let mut page = Page::new(v.translate("ui-losses"));
+    if losses.iter().any(|loss| awaits_my_write_off_signature(v, loss)) {
+        page = page.with_actions(parts::sign_button(v, "/losses/write-off", v.translate("loss-write-off")));
     }
-    page.show(html! {
-        (matter::tabs(v, super::disposal::TABS))
+    page.into_answer(html! {
+        (matter::tab_links_html(v, super::disposal::TABS))
         @if freeze.frozen {
-            (parts::note(Tone::Amber, html! {
-                (frozen(v, freeze.state_at_unix_ms)) " "
-                (parts::sign_button(v, "/losses/resume-disposal", v.t("loss-resume-disposal")))
+            (parts::callout(Tone::Amber, html! {
+                (describe_freeze(v, freeze.state_at_unix_ms)) " "
+                (parts::sign_button(v, "/losses/resume-disposal", v.translate("loss-resume-disposal")))
             }))
         }
-        .box { p.dim { (explanation(v)) } (rows(v, &losses).next(v, &next).show(v.t("loss-no-loss-found"))) }
+        .box {
+            @if !losses.is_empty() { p.dim { (help_text(v)) } }
+            (loss_table(v, &losses).with_page_links(v, &next).into_html(v.translate("loss-no-loss-found")))
+        }
     })
 }
 
 async fn write_off(v: &PageRequest) -> Answer {
     let (mut losses, mut request) = (Vec::new(), ListLossesRequest { page_size: 1000, ..Default::default() });
     while losses.len() < SIGNED_MAX {
-        let page = v.ask(request.clone()).await?;
-        losses.extend(page.losses.into_iter().filter(|loss| is_my_turn(v, loss)));
+        let page = v.call_cluster(request.clone()).await?;
+        losses.extend(page.losses.into_iter().filter(|loss| awaits_my_write_off_signature(v, loss)));
         request.page_token = page.next_page_token;
         if request.page_token.is_empty() {
             break;
@@ -62,92 +65,103 @@ async fn write_off(v: &PageRequest) -> Answer {
     losses.retain(|loss| Some(loss.signatures.len()) == most);
     losses.truncate(SIGNED_MAX);
     let is_cut = losses.len() < waiting || !request.page_token.is_empty();
-    let Some(first) = losses.first() else { return v.done("/losses") };
-    let title = v.t("loss-write-off-lost-items");
-    let about = |losses: &[Loss]| html! { p { (explanation(v)) } (rows(v, losses).show("")) };
-    let choices = pick::of_items(v, &lost_items(v, &losses).await);
+    let Some(first) = losses.first() else { return v.redirect_with_done_notice("/losses") };
+    let title = v.translate("loss-write-off-lost-items");
+    let about = |losses: &[Loss]| html! { p { (help_text(v)) } (loss_table(v, losses).into_html("")) };
+    let choices = pick::item_choices(v, &fetch_items_for_loss_cards(v, &losses).await);
     // A held item is written off only where somebody ticks it, and the cluster refuses one that an archive has.
     let free = losses
         .iter()
         .filter(|loss| loss.hold_ids.is_empty() && loss.archived_in.is_empty() && loss.damaged_in.is_empty())
         .map(|loss| hex::encode(&loss.item_id));
     Form::new(title, "/losses")
-        .about(about(&losses))
-        .about(html! { @if is_cut { (parts::note(Tone::Plain, v.t("loss-list-cut"))) } })
-        .field(free.fold(Field::several("item", v.t("ui-items"), choices), Field::preset))
-        .field(Field::reason(v).preset(&first.reason))
-        .button(v.t("ui-go-on-to-sign"))
-        .filled(v)?;
-    let item_ids = v.item_ids()?;
+        .with_introduction(about(&losses))
+        .with_introduction(html! { @if is_cut { (parts::callout(Tone::Plain, v.translate("loss-list-cut"))) } })
+        .with_field(free.fold(Field::multi_select("item", v.translate("ui-items"), choices), Field::with_initial_value))
+        .with_field(Field::reason_text_area(v).with_initial_value(&first.reason))
+        .with_button_label(v.translate("ui-go-on-to-sign"))
+        .show_until_filled(v)?;
+    let item_ids = v.parse_item_ids()?;
     losses.retain(|loss| item_ids.contains(&loss.item_id));
     if losses.len() != item_ids.len() {
-        return Err(v.mistake(v.t("loss-list-changed")));
+        return Err(v.invalid_input_error(v.translate("loss-list-changed")));
     }
-    let request = WriteOffLossesRequest { item_ids, reason: v.text("reason"), ..Default::default() };
-    Signing::new(title, "/losses").about(about(&losses)).submit(v, request).await
+    let request = WriteOffLossesRequest { item_ids, reason: v.param_line("reason"), ..Default::default() };
+    Signing::new(title, "/losses").with_context(about(&losses)).submit_and_redirect(v, request).await
 }
 
-async fn resume(v: &PageRequest) -> Answer {
-    let freeze = v.ask(ShowFreezeRequest {}).await?;
+async fn resume_disposal(v: &PageRequest) -> Answer {
+    let freeze = v.call_cluster(ShowFreezeRequest {}).await?;
     if !freeze.frozen {
-        return v.done("/losses");
+        return v.redirect_with_done_notice("/losses");
     }
-    let title = v.t("loss-resume-disposal");
+    let title = v.translate("loss-resume-disposal");
     let about = || {
         let facts = Facts::new()
-            .fact(v.t("loss-restore"), parts::record(v, freeze.restore_record_seq))
-            .fact(v.t("loss-signed"), signatures(v, &freeze.signatures));
-        html! { p { (frozen(v, freeze.state_at_unix_ms)) } (facts) }
+            .with_fact(v.translate("loss-restore"), parts::ledger_record_link(v, freeze.restore_record_seq))
+            .with_fact(v.translate("loss-signed"), signatures_html(v, &freeze.signatures));
+        html! { p { (describe_freeze(v, freeze.state_at_unix_ms)) } (facts) }
     };
-    Form::new(title, "/losses").about(about()).field(Field::reason(v)).button(v.t("ui-go-on-to-sign")).filled(v)?;
-    let (restore_record_seq, reason) = (freeze.restore_record_seq, v.text("reason"));
+    Form::new(title, "/losses")
+        .with_introduction(about())
+        .with_field(Field::reason_text_area(v))
+        .with_button_label(v.translate("ui-go-on-to-sign"))
+        .show_until_filled(v)?;
+    let (restore_record_seq, reason) = (freeze.restore_record_seq, v.param_line("reason"));
     let request = ResumeDisposalRequest { restore_record_seq, reason, ..Default::default() };
-    Signing::new(title, "/losses").about(about()).effect_of(&request).submit(v, request).await
+    Signing::new(title, "/losses")
+        .with_context(about())
+        .with_effect_preview(&request)
+        .submit_and_redirect(v, request)
+        .await
 }
 
-fn rows(v: &PageRequest, losses: &[Loss]) -> parts::Table {
+fn loss_table(v: &PageRequest, losses: &[Loss]) -> parts::Table {
     let row = |loss: &Loss| {
         cells![
-            two_lines(parts::item_with_id(v, &loss.item_id), v.unit(&loss.unit_id)),
-            two_lines(
-                parts::loss_tag(v, loss),
-                format!("{} / {}", parts::size(loss.lost_bytes), parts::size(loss.size_bytes))
+            two_line_cell_html(parts::item_card_by_id(v, &loss.item_id), v.unit_name(&loss.unit_id)),
+            two_line_cell_html(
+                parts::lost_or_damaged_tag(v, loss),
+                format!("{} / {}", parts::format_size(loss.lost_bytes), parts::format_size(loss.size_bytes))
             ),
             html! {
-                @for case in &loss.case_ids { div { (named(v, "case", case)) } }
-                (parts::matter::holds(v, &loss.hold_ids))
+                @for case in &loss.case_ids { div { (link_by_id(v, "case", case)) } }
+                (parts::matter::hold_links(v, &loss.hold_ids))
             },
-            two_lines(time::at(v, loss.found_at_unix_ms), parts::record(v, loss.record_seq)),
-            html! { (signatures(v, &loss.signatures)) (parts::typed(&loss.reason)) },
+            two_line_cell_html(
+                time::short_time_html(v, loss.found_at_unix_ms),
+                parts::ledger_record_link(v, loss.record_seq)
+            ),
+            html! { (signatures_html(v, &loss.signatures)) (parts::user_text_html(&loss.reason)) },
         ]
     };
-    table(v, "loss-heads").rows(losses.iter().map(row))
+    table_with_translated_heads(v, "loss-heads").with_rows(losses.iter().map(row))
 }
 
-/// Their entries, which the cards of [`rows`] need.
-async fn lost_items(v: &PageRequest, losses: &[Loss]) -> Vec<Item> {
-    v.items(&Vec::from_iter(losses.iter().map(|loss| loss.item_id.clone()))).await
+/// Their entries, which the cards of [`loss_table`] need.
+async fn fetch_items_for_loss_cards(v: &PageRequest, losses: &[Loss]) -> Vec<Item> {
+    v.fetch_items_for_cards(&Vec::from_iter(losses.iter().map(|loss| loss.item_id.clone()))).await
 }
 
-fn signatures(v: &PageRequest, signed: &[OfficeSignature]) -> Markup {
-    html! { @for one in signed { div { (taken(v, &one.principal_id, one.taken_at_unix_ms, one.record_seq)) } } }
+fn signatures_html(v: &PageRequest, signed: &[OfficeSignature]) -> Markup {
+    html! { @for one in signed { div { (step_signer_html(v, &one.principal_id, one.taken_at_unix_ms, one.record_seq)) } } }
 }
 
-fn is_my_turn(v: &PageRequest, loss: &Loss) -> bool {
-    !loss.written_off && is_open_to_me(v, &loss.signatures)
+fn awaits_my_write_off_signature(v: &PageRequest, loss: &Loss) -> bool {
+    !loss.written_off && may_add_my_signature(v, &loss.signatures)
 }
 
 /// Whether the visitor has not signed, and holds an office that has not.
-fn is_open_to_me(v: &PageRequest, signed: &[OfficeSignature]) -> bool {
+fn may_add_my_signature(v: &PageRequest, signed: &[OfficeSignature]) -> bool {
     let offices = Act::LossWriteOff.roles().iter().filter(|role| v.me.roles.contains(role));
     signed.iter().all(|one| one.principal_id != v.me.name)
         && offices.into_iter().any(|role| signed.iter().all(|one| one.role != role.name()))
 }
 
-fn explanation(v: &PageRequest) -> &'static str {
-    v.t("loss-help")
+fn help_text(v: &PageRequest) -> &'static str {
+    v.translate("loss-help")
 }
 
-fn frozen(v: &PageRequest, state_at_ms: i64) -> String {
-    t!(v, "loss-restored-note", state_at = time::full(state_at_ms))
+fn describe_freeze(v: &PageRequest, state_at_ms: i64) -> String {
+    t!(v, "loss-restored-note", state_at = time::format_date_time(state_at_ms))
 }

@@ -2,19 +2,29 @@
 //!
 //! The watermark, and that the address of the footage opens in no tab, only deter. Whoever films the screen or reads the
 //! browser's traffic has a copy, and the ledger has who looked.
+//!
+//! Each module uses only those listed before it.
 
-mod cameras;
+pub(super) mod judged;
+mod lines;
+mod seat;
+mod tracks;
+
 mod desk;
 mod media;
 mod playlist;
 mod stage;
-mod tracks;
-pub(super) mod verdict;
-mod watch;
+mod ways;
+
+mod cameras;
 mod words;
 
+mod entries;
+mod watch;
+
+pub(super) mod verdict;
+
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::body::Body;
 use futures::future::join_all;
@@ -24,94 +34,74 @@ use strongroom_client::Failure;
 use strongroom_film::ffmpeg::viewing::ProbedFile;
 use strongroom_proto::access::EndSessionRequest;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
-use strongroom_proto::convert;
-use strongroom_types::{DeviceId, ErrorKind, Reason};
+use strongroom_types::DeviceId;
 
 use self::cameras::Tile;
-use self::playlist::Ways;
+use self::seat::{AFTER_LEAVING, HEARTBEAT, SILENCE_MAX, Seat, end_view_if_refused};
+use self::ways::Ways;
 use crate::handler::routes;
 use crate::page_request::PageRequest;
 use crate::parts::{self, Facts, matter};
 use crate::reply::{Answer, Page, Reply, Stop};
+use crate::viewings::sitting::Film;
 pub(super) use crate::viewings::sitting::Scope;
-use crate::viewings::sitting::{Film, Sitting};
 use crate::viewings::{Purpose, Shown, Viewing};
 use crate::words::t;
 use crate::{streaming, time};
-pub(super) use cameras::gap_lines;
-pub(super) use media::{FILMS, PICTURES, position, range, stream, turn, while_open};
-pub(super) use playlist::of_case;
+pub(super) use cameras::gaps_html;
+pub(super) use media::{
+    FILMS, PICTURES, acquire_conversion_permit, requested_position_seconds, serve_range, serve_transcoded_stream,
+    stream_while_view_is_open,
+};
+pub(super) use playlist::fetch_case_item_ids;
 pub(super) use stage::Stage;
 pub(super) use tracks::{
-    chosen, fields as track_fields, links as track_links, notes as track_notes, query as choice_query,
+    chosen_tracks_query_string as choice_query, track_choice_fields as track_fields, track_notes_html as track_notes,
+    track_switch_links_html as track_links, with_chosen_tracks,
 };
-pub(super) use watch::{address as watch_address, button as watch};
-pub(super) use words::read as read_transcript;
+pub(super) use watch::button as watch;
+pub(super) use words::read_transcript_in_logged_view as read_transcript;
 
 routes! {
-    Form "/transcripts" [ViewBegin] words::search;
-    Form "/view/{item}" [ViewBegin] watch::view;
-    Form "/review/{of}/{id}" [ViewBegin] watch::review;
-    Page "/viewing/{session}" [SessionRead] player;
-    Page "/viewing/{session}/footage" [SessionRead] media::original;
-    Page "/viewing/{session}/converted" [SessionRead] media::converted;
-    Page "/viewing/{session}/picture" [SessionRead] media::picture;
-    Post "/viewing/{session}/label" [ItemLabel] desk::label;
-    Put "/viewing/{session}/alive" [SessionRead] alive;
-    Post "/viewing/{session}/mark" [ItemLabel] desk::mark;
-    Post "/viewing/{session}/verdict" [InspectionResult ItemLabel] verdict::give;
-    Post "/viewing/{session}/end" [SessionEnd] end;
+    Form "/transcripts" [ViewBegin] (without_permission_check) words::search_transcripts;
+    Form "/view/{item}" [ViewBegin] (with_grant_param "request") watch::begin_single_view;
+    Form "/review/{of}/{id}" [ViewBegin] (with_subject_resolver watch::permission_subject_for_address) watch::begin_review;
+    Page "/viewing/{session}" [SessionRead] show_player;
+    Page "/viewing/{session}/footage" [SessionRead] media::serve_original;
+    Page "/viewing/{session}/converted" [SessionRead] media::serve_transcoded;
+    Page "/viewing/{session}/picture" [SessionRead] media::serve_picture;
+    Post "/viewing/{session}/label" [ItemLabel] (without_permission_check) desk::save_labels;
+    Put "/viewing/{session}/alive" [SessionRead] keep_sitting_alive;
+    Post "/viewing/{session}/mark" [ItemLabel] (without_permission_check) desk::add_time_mark;
+    Post "/viewing/{session}/verdict" [InspectionResult ItemLabel] (without_permission_check) verdict::record_verdict;
+    Post "/viewing/{session}/end" [SessionEnd] (without_permission_check) end_sitting;
 }
 
-/// A page gives a sign of life this often.
-const HEARTBEAT: Duration = Duration::from_secs(10);
-/// In a hidden tab the browser lets it do so only once a minute.
-const SILENCE_MAX: Duration = Duration::from_secs(90);
-/// A page that has gone may only be loading again.
-const AFTER_LEAVING: Duration = Duration::from_secs(20);
-
-/// The view that the path names, in its sitting.
-struct Seat {
-    viewing: Arc<Viewing>,
-    sitting: Arc<Sitting>,
-}
-
-impl Seat {
-    fn of(v: &PageRequest) -> Result<Self, Stop> {
-        let viewing = streaming::viewing(v, Purpose::View)?;
-        let sitting = viewing.sitting.clone().ok_or_else(|| v.mistake(v.t("streaming-ended")))?;
-        Ok(Self { viewing, sitting })
-    }
-
-    fn address(&self) -> String {
-        format!("/viewing/{}", self.viewing.session)
-    }
-
-    fn keep_for(&self, v: &PageRequest, lasts: Duration) {
-        watch::views(v, &self.sitting).iter().for_each(|one| v.console.viewings.keep_for(one.session, lasts));
-    }
-}
-
-async fn player(v: &PageRequest) -> Answer {
+async fn show_player(v: &PageRequest) -> Answer {
     // The browser's Back leads here after a view has ended, and then nothing was filled in wrongly.
-    let Ok(seat) = Seat::of(v) else {
-        let page = Page { status: StatusCode::UNPROCESSABLE_ENTITY, ..Page::new(v.t("player-ended")) };
-        return page.show(html! { .box.refusal role="alert" { p { (v.t("streaming-ended")) } } });
+    let Ok(seat) = Seat::from_request(v) else {
+        let page = Page { status: StatusCode::UNPROCESSABLE_ENTITY, ..Page::new(v.translate("player-ended")) };
+        return page.into_answer(html! { .box.refusal role="alert" { p { (v.translate("streaming-ended")) } } });
     };
-    seat.keep_for(v, v.console.timing.of(SILENCE_MAX));
+    seat.keep_views_open_for_duration(v, v.console.timing.scale_duration(SILENCE_MAX));
     let (Seat { viewing, sitting }, here) = (&seat, seat.address());
     let (playlist, item_id) = (&sitting.playlist, viewing.items[0].item_id.clone());
-    let lead = playlist.find(&item_id).ok_or_else(|| v.mistake(v.t("player-not-in-playlist")))?;
+    let lead =
+        playlist.find_film(&item_id).ok_or_else(|| v.invalid_input_error(v.translate("player-not-in-playlist")))?;
     // The film starts when this page has come, so the calls are made while the file is probed.
     let around = Box::pin(async {
-        let (entry, ways) = tokio::try_join!(v.ask(ShowItemRequest { item_id }), Ways::ask(v, playlist))?;
-        let (item, ways) = (entry.item.unwrap_or_default(), ways.with_open(v, sitting));
-        playlist::note_progress(playlist, &item);
-        v.note_found(parts::described::about(item.clone(), &Vec::from_iter(playlist.visits.get(&lead.visit).cloned())));
-        let verdict = Box::pin(verdict::panel(v, &seat, &ways, &item)).await?;
+        let (entry, ways) =
+            tokio::try_join!(v.call_cluster(ShowItemRequest { item_id }), Ways::fetch_permissions(v, playlist))?;
+        let (item, ways) = (entry.item.unwrap_or_default(), ways.with_open_views(v, sitting));
+        playlist::update_progress_from_item(playlist, &item);
+        v.cache_hit(parts::described::build_search_hit(
+            item.clone(),
+            &Vec::from_iter(playlist.visits.get(&lead.visit).cloned()),
+        ));
+        let verdict = Box::pin(verdict::panel_html(v, &seat, &ways, &item)).await?;
         Ok::<_, Stop>((item, ways, verdict))
     });
-    let (shown, around) = tokio::join!(Box::pin(with_tracks(v, viewing)), around);
+    let (shown, around) = tokio::join!(Box::pin(check_and_probe_item(v, viewing)), around);
     let (shown, (item, ways, verdict)) = (shown?, around?);
     let probed =
         if let Ok(Shown::Media(probed @ ProbedFile { is_still: false, .. })) = &shown { Some(probed) } else { None };
@@ -119,23 +109,24 @@ async fn player(v: &PageRequest) -> Answer {
     let with = v
         .console
         .viewings
-        .of(&v.me.name)
+        .for_person(&v.me.name)
         .into_iter()
-        .find(|one| one.purpose == Purpose::View && one.session.to_string() == v.get("with"));
-    let chosen = v.all("camera").into_iter().chain(with.iter().map(|one| one.items[0].device_id.clone())).collect();
-    let open: Vec<_> = watch::views(v, sitting).into_iter().chain(with).collect();
-    let tiles = cameras::tiles(v, playlist, lead, chosen)?;
+        .find(|one| one.purpose == Purpose::View && one.session.to_string() == v.param("with"));
+    let chosen =
+        v.param_values("camera").into_iter().chain(with.iter().map(|one| one.items[0].device_id.clone())).collect();
+    let open: Vec<_> = seat::views_of_sitting(v, sitting).into_iter().chain(with).collect();
+    let tiles = cameras::build_camera_tiles(v, playlist, lead, chosen)?;
     let pictures: Vec<_> = tiles
         .iter()
         .map(|tile| async {
             match &shown {
-                Ok(shown) if tile.named.item.item_id == item.item_id => media::element(v, viewing, shown, None),
-                Ok(_) | Err(_) => Box::pin(follower(v, &open, &ways, lead, tile)).await,
+                Ok(shown) if tile.named.item.item_id == item.item_id => media::media_element(v, viewing, shown, None),
+                Ok(_) | Err(_) => Box::pin(extra_camera_tile_html(v, &open, &ways, lead, tile)).await,
             }
         })
         .collect();
     let pictures = join_all(pictures).await;
-    let transcript = Box::pin(words::beside(v, sitting, lead)).await?;
+    let transcript = Box::pin(words::transcript_panel_html(v, sitting, lead)).await?;
 
     let stage = Stage {
         record_seq: viewing.record_seq,
@@ -143,47 +134,47 @@ async fn player(v: &PageRequest) -> Answer {
             @let is_lead = tile.named.item.item_id == item.item_id;
             figure.lead[is_lead] data-camera=(tile.named.item.device_id) data-from=(tile.lasts.start) data-to=(tile.lasts.end) {
                 figcaption {
-                    span { (parts::typed(&cameras::name(v, playlist, tile.named))) @if is_lead { " · " (time::written(lead.from_ms, "%Y-%m-%d %H:%M")) } }
-                    @if tiles.len() > 1 && tile.film.is_some() { button.sound type="button" { (v.t("player-sound")) } }
+                    span { (parts::user_text_html(&cameras::describe_camera(v, playlist, tile.named))) @if is_lead { " · " (time::format_time(lead.from_ms, "%Y-%m-%d %H:%M")) } }
+                    @if tiles.len() > 1 && tile.film.is_some() { button.sound type="button" { (v.translate("player-sound")) } }
                 }
                 (picture)
             }
         }).collect(),
-        failure: shown.as_ref().err().map(|failure| v.failure(failure)),
+        failure: shown.as_ref().err().map(|failure| v.describe_failure(failure)),
         is_film: probed.is_some(),
         is_converted: !matches!(shown, Ok(Shown::Media(ProbedFile { playable_as: Some(_), .. }) | Shown::Transcript(_))),
         from_ms: (item.device_id != DeviceId::DESK).then_some(lead.from_ms),
-        above: html! { @if let Some(probed) = probed { (tracks::notes(v, &probed.tracks)) (tracks::search(v, &probed.tracks)) (tracks::links(v, &probed.tracks)) } },
+        above: html! { @if let Some(probed) = probed { (tracks::track_notes_html(v, &probed.tracks)) (tracks::partial_search_note_html(v, &probed.tracks)) (tracks::track_switch_links_html(v, &probed.tracks)) } },
         below: html! {
-            (cameras::timeline(v, sitting, &ways, (lead, &item), &tiles))
+            (cameras::timeline_html(v, sitting, &ways, (lead, &item), &tiles))
             (transcript)
-            @if let (Ok(shown), 1) = (&shown, tiles.len()) { (desk::strip(v, &here, shown)) }
+            @if let (Ok(shown), 1) = (&shown, tiles.len()) { (desk::thumbnail_strip(v, &here, shown)) }
         },
         beside: html! {
             (verdict)
-            (playlist::show(v, sitting, &ways, lead))
-            #notes .stack { (desk::labels(v, &here, &item)) @if probed.is_some() { (desk::marks(v, &here, &item)) } }
-            (this_view(v, &seat, &item))
+            (entries::playlist_html(v, sitting, &ways, lead))
+            #notes .stack { (desk::missing_labels_form(v, &here, &item)) @if probed.is_some() { (desk::time_marks_html(v, &here, &item)) } }
+            (view_details_html(v, &seat, &item))
         },
         address: here,
     };
-    stage.show(
+    stage.render_player_page(
         v,
-        Page::new(&playlist.title).action(parts::post_button(
+        Page::new(&playlist.title).with_actions(parts::post_button(
             v,
             &format!("{}/end", seat.address()),
-            v.t("player-end-viewing"),
+            v.translate("player-end-viewing"),
         )),
     )
 }
 
 /// How the item is shown with the tracks that are asked for, or why it cannot be. Stops if it may no longer be read.
-async fn with_tracks(v: &PageRequest, viewing: &Arc<Viewing>) -> Result<Result<Shown, Failure>, Stop> {
-    check(v, viewing).await?;
-    match media::shown(v, viewing).await {
+async fn check_and_probe_item(v: &PageRequest, viewing: &Arc<Viewing>) -> Result<Result<Shown, Failure>, Stop> {
+    end_view_if_refused(v, viewing).await?;
+    match media::detect_item_format(v, viewing).await {
         Ok(Shown::Media(probed)) => {
-            let probed = chosen(v, probed)?;
-            let checked = Box::pin(probed.check_conversion()).await;
+            let probed = with_chosen_tracks(v, probed)?;
+            let checked = Box::pin(probed.check_convertible()).await;
             Ok(checked.map(|()| Shown::Media(probed)))
         }
         other => Ok(other.cloned()),
@@ -191,73 +182,71 @@ async fn with_tracks(v: &PageRequest, viewing: &Arc<Viewing>) -> Result<Result<S
 }
 
 /// The picture of a further camera, or why it has none.
-async fn follower(v: &PageRequest, open: &[Arc<Viewing>], ways: &Ways, lead: &Film, tile: &Tile<'_>) -> Markup {
+async fn extra_camera_tile_html(
+    v: &PageRequest,
+    open: &[Arc<Viewing>],
+    ways: &Ways,
+    lead: &Film,
+    tile: &Tile<'_>,
+) -> Markup {
     let Some(film) = tile.film else {
         return html! { .blank {
-            p { (v.t("player-camera-has-nothing")) }
-            @if tile.lasts.end < i64::MAX { p { (t!(v, "player-camera-resumes", time = cameras::clock(tile.lasts.end))) } }
+            p { (v.translate("player-camera-has-nothing")) }
+            @if tile.lasts.end < i64::MAX { p { (t!(v, "player-camera-resumes", time = cameras::format_time_of_day(tile.lasts.end))) } }
         } };
     };
     let Some(viewing) = open.iter().find(|one| one.items[0].item_id == film.item.item_id) else {
-        return html! { .blank { p { (v.t("player-camera-not-opened")) } (ways.why_not(v, film)) } };
+        return html! { .blank { p { (v.translate("player-camera-not-opened")) } (ways.why_not_openable_html(v, film)) } };
     };
-    match media::shown(v, viewing).await {
+    match media::detect_item_format(v, viewing).await {
         Ok(shown @ Shown::Media(ProbedFile { is_still: false, .. })) => {
-            media::element(v, viewing, shown, Some(film.from_ms.saturating_sub(lead.from_ms)))
+            media::media_element(v, viewing, shown, Some(film.from_ms.saturating_sub(lead.from_ms)))
         }
         other => {
-            html! { .blank { p { (v.t("player-item-cannot-shown")) @if let Err(failure) = other { (v.failure(&failure)) } } } }
+            html! { .blank { p { (v.translate("player-item-cannot-shown")) @if let Err(failure) = other { (v.describe_failure(&failure)) } } } }
         }
     }
 }
 
-fn this_view(v: &PageRequest, Seat { viewing, .. }: &Seat, item: &Item) -> Markup {
+fn view_details_html(v: &PageRequest, Seat { viewing, .. }: &Seat, item: &Item) -> Markup {
     let basis = match viewing.request.as_str() {
-        "" => html! { (v.t("player-view-without-request")) },
-        request => matter::named(v, "requests", request),
+        "" => html! { (v.translate("player-view-without-request")) },
+        request => matter::link_by_id(v, "requests", request),
     };
     let facts = Facts::new()
-        .fact(v.t("player-item"), parts::item_link(v, item))
-        .fact(v.t("ui-basis"), basis)
-        .fact(v.t("ui-reason"), parts::typed(&viewing.reason))
-        .fact(v.t("ui-began"), html! { (time::at(v, viewing.began.0)) " " (parts::record(v, viewing.record_seq)) });
-    parts::section(v.t("player-this-view"), html! { (facts) p.small.dim { (v.t("player-screen-only")) } })
+        .with_fact(v.translate("player-item"), parts::item_link(v, item))
+        .with_fact(v.translate("ui-basis"), basis)
+        .with_fact(v.translate("ui-reason"), parts::user_text_html(&viewing.reason))
+        .with_fact(
+            v.translate("ui-began"),
+            html! { (time::short_time_html(v, viewing.began.0)) " " (parts::ledger_record_link(v, viewing.record_seq)) },
+        );
+    parts::section_html(
+        v.translate("player-this-view"),
+        html! { (facts) p.small.dim { (v.translate("player-screen-only")) } },
+    )
 }
 
-async fn alive(v: &PageRequest) -> Answer {
-    let seat = Seat::of(v)?;
-    seat.keep_for(v, if v.has("leaving") { AFTER_LEAVING } else { v.console.timing.of(SILENCE_MAX) });
+async fn keep_sitting_alive(v: &PageRequest) -> Answer {
+    let seat = Seat::from_request(v)?;
+    seat.keep_views_open_for_duration(
+        v,
+        if v.has_param("leaving") { AFTER_LEAVING } else { v.console.timing.scale_duration(SILENCE_MAX) },
+    );
     // An outage ends no view: nothing can be read meanwhile.
-    if !v.has("leaving") && tokio::time::timeout(HEARTBEAT, check(v, &seat.viewing)).await.is_ok() {
-        streaming::viewing(v, Purpose::View)?;
+    if !v.has_param("leaving") && tokio::time::timeout(HEARTBEAT, end_view_if_refused(v, &seat.viewing)).await.is_ok() {
+        streaming::require_open_viewing(v, Purpose::View)?;
     }
     Ok(Reply::raw(StatusCode::NO_CONTENT, &[], Body::empty()))
 }
 
-/// Reads a byte under the view, and ends the view if that is refused: a page shows what was read earlier, too.
-async fn check(v: &PageRequest, viewing: &Arc<Viewing>) -> Result<(), Stop> {
-    let granted = &viewing.items[0];
-    let item = convert::fixed("item_id", &granted.item_id)?;
-    let Err(error) = Box::pin(v.client.read(viewing.session, item, 0..granted.size_bytes.min(1)).next()).await else {
-        return Ok(());
-    };
-    let ends = |reason: Reason| reason.kind() == ErrorKind::RefusedByPolicy || reason == Reason::NotFound;
-    if error.refusal().is_some_and(|refusal| ends(refusal.reason)) {
-        Box::pin(v.console.viewings.end(Arc::clone(viewing))).await;
-    } else if error.refusal().is_some() && !error.is_outage() {
-        // The session has passed. Of lost bytes the player tells.
-        return Ok(());
-    }
-    Err(error.into())
-}
-
-async fn end(v: &PageRequest) -> Answer {
-    let sitting = Seat::of(v)?.sitting;
-    for viewing in watch::views(v, &sitting) {
+async fn end_sitting(v: &PageRequest) -> Answer {
+    let sitting = Seat::from_request(v)?.sitting;
+    for viewing in seat::views_of_sitting(v, &sitting) {
         // The client draws the keys, because a second try has fewer views to end.
         let ending = EndSessionRequest { session_id: viewing.session.into(), complete: true, ..Default::default() };
         Box::pin(v.client.ask(ending)).await?;
-        v.console.viewings.forget(viewing.session);
+        v.console.viewings.forget_session(viewing.session);
     }
-    v.done(&watch::back(&sitting.scope))
+    v.redirect_with_done_notice(&seat::scope_page_address(&sitting.scope))
 }

@@ -8,7 +8,9 @@ use strongroom_proto::search::SearchItemsRequest;
 use crate::form::{Field, Form};
 use crate::handler::routes;
 use crate::page_request::PageRequest;
-use crate::parts::matter::{self, address_of, table, taken, two_lines};
+use crate::parts::matter::{
+    self, address_by_kind_and_id, step_signer_html, table_with_translated_heads, two_line_cell_html,
+};
 use crate::parts::{self, Tone, cells};
 use crate::reply::{Answer, Page, Stop};
 use crate::sign::Signing;
@@ -20,53 +22,53 @@ routes! {
 }
 
 async fn list(v: &PageRequest) -> Answer {
-    let (hits, next) = v.page(SearchItemsRequest { quarantined: true, ..Default::default() }).await?;
-    v.describe_found(&hits).await;
+    let (hits, next) = v.fetch_list_page(SearchItemsRequest { quarantined: true, ..Default::default() }).await?;
+    v.prepare_cards_from_hits(&hits).await;
     let mut rows = Vec::new();
     for hit in hits {
         let item = hit.item.unwrap_or_default();
-        let first = first_step(v, &item).await?.unwrap_or_default();
-        let address = address_of("quarantine", &hex::encode(&item.item_id));
+        let first = fetch_last_release_record(v, &item).await?.unwrap_or_default();
+        let address = address_by_kind_and_id("quarantine", &hex::encode(&item.item_id));
         rows.push(cells![
-            two_lines(parts::item(v, &item), matter::findings(v, &item.findings)),
-            two_lines(v.device(&item.device_id), v.unit(&item.unit_id)),
-            taken(v, &item.sent_by, item.sealed_at_unix_ms, item.record_seq),
-            taken(v, &first.actor, first.wall_unix_ms, first.seq),
+            two_line_cell_html(parts::item_card(v, &item), matter::finding_tags(v, &item.findings)),
+            two_line_cell_html(v.device_name(&item.device_id), v.unit_name(&item.unit_id)),
+            step_signer_html(v, &item.sent_by, item.sealed_at_unix_ms, item.record_seq),
+            step_signer_html(v, &first.actor, first.wall_unix_ms, first.seq),
             match first.actor == v.me.name {
-                true => parts::tag(Tone::Amber, v.t("quarantine-waits-for-other-office")),
-                false => parts::sign_button(v, &address, v.t("ui-release")),
+                true => parts::tag_html(Tone::Amber, v.translate("quarantine-waits-for-other-office")),
+                false => parts::sign_button(v, &address, v.translate("ui-release")),
             },
         ]);
     }
-    let table = table(v, "quarantine-heads").rows(rows).next(v, &next);
-    Page::new(v.t("ui-quarantine")).show(html! {
-        (matter::tabs(v, super::disposal::TABS))
-        .box { p.dim { (explanation(v)) } (table.show(v.t("quarantine-nothing-is-in-quarantine"))) }
+    let table = table_with_translated_heads(v, "quarantine-heads").with_rows(rows).with_page_links(v, &next);
+    Page::new(v.translate("ui-quarantine")).into_answer(html! {
+        (matter::tab_links_html(v, super::disposal::TABS))
+        .box { p.dim { (help_text(v)) } (table.into_html(v.translate("quarantine-nothing-is-in-quarantine"))) }
     })
 }
 
 async fn release(v: &PageRequest) -> Answer {
-    let (title, item_id) = (v.t("quarantine-release-from-quarantine"), v.item_id("item")?);
-    let items = v.items(std::slice::from_ref(&item_id)).await;
+    let (title, item_id) = (v.translate("quarantine-release-from-quarantine"), v.parse_item_id("item")?);
+    let items = v.fetch_items_for_cards(std::slice::from_ref(&item_id)).await;
     Form::new(title, "/quarantine")
-        .about(parts::items(v, &items))
-        .about(explanation(v))
-        .field(Field::area("reason", v.t("quarantine-what-you-found-out")))
-        .button(v.t("ui-go-on-to-sign"))
-        .filled(v)?;
-    let request = ReleaseQuarantineRequest { item_id, reason: v.text("reason"), ..Default::default() };
-    Signing::new(title, "/quarantine").effect_of(&request).submit(v, request).await
+        .with_introduction(parts::item_cards(v, &items))
+        .with_introduction(help_text(v))
+        .with_field(Field::text_area("reason", v.translate("quarantine-what-you-found-out")))
+        .with_button_label(v.translate("ui-go-on-to-sign"))
+        .show_until_filled(v)?;
+    let request = ReleaseQuarantineRequest { item_id, reason: v.param_line("reason"), ..Default::default() };
+    Signing::new(title, "/quarantine").with_effect_preview(&request).submit_and_redirect(v, request).await
 }
 
-async fn first_step(v: &PageRequest, item: &Item) -> Result<Option<Record>, Stop> {
-    if !v.may(Act::ItemRecords) {
+async fn fetch_last_release_record(v: &PageRequest, item: &Item) -> Result<Option<Record>, Stop> {
+    if !v.has_role_for_act(Act::ItemRecords) {
         return Ok(None);
     }
-    let records = v.ask(ListItemRecordsRequest { item_id: item.item_id.clone() }).await?.records;
+    let records = v.call_cluster(ListItemRecordsRequest { item_id: item.item_id.clone() }).await?.records;
     // The newest: an earlier one was disowned.
-    Ok(records.into_iter().rfind(|record| record.act == Act::QuarantineRelease.name() && record.result == "done"))
+    Ok(records.into_iter().rfind(|record| record.act == Act::QuarantineRelease.name() && record.was_carried_out()))
 }
 
-fn explanation(v: &PageRequest) -> String {
-    t!(v, "quarantine-help", custodian = v.role("custodian"), unit_head = v.role("unit-head"))
+fn help_text(v: &PageRequest) -> String {
+    t!(v, "quarantine-help", custodian = v.role_display_name("custodian"), unit_head = v.role_display_name("unit-head"))
 }

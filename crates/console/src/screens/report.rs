@@ -20,20 +20,20 @@ use crate::page_request::PageRequest;
 use crate::parts::{self, filter, sheet::Sheet};
 use crate::reply::{Answer, Page, Reply, Stop};
 use crate::time;
-use crate::url::address;
+use crate::url::with_query;
 
 routes! {
-    Page "/reports" [RegisterShow] first;
+    Page "/reports" [RegisterShow] redirect_to_default_report;
     Page "/reports/overview" [FiguresShow] overview::show;
-    Page "/reports/month" [FiguresShow] figures::month;
-    Page "/reports/counted" [FiguresShow] counted::show;
+    Page "/reports/month" [FiguresShow] figures::show_monthly_report;
+    Page "/reports/counted" [FiguresShow] counted::show_entries_behind_figure;
     Page "/reports/issued" [FiguresShow] issued::show;
-    Form "/reports/issue" [ReportIssue] issued::issue;
-    Page "/reports/uses" [RegisterShow] registers::uses;
-    Page "/reports/interruptions" [ActivityShow] registers::interruptions;
-    Page "/reports/exemptions" [ActivityShow] registers::exemptions;
-    Page "/reports/devices" [DeviceList] registers::devices;
-    Page "/reports/trail" [TrailShow] trail::show;
+    Form "/reports/issue" [ReportIssue] (with_object_param "month", with_number_param "corrects") issued::issue_report;
+    Page "/reports/uses" [RegisterShow] registers::list_footage_uses;
+    Page "/reports/interruptions" [ActivityShow] registers::list_interruptions;
+    Page "/reports/exemptions" [ActivityShow] registers::list_exemptions;
+    Page "/reports/devices" [DeviceList] registers::list_devices;
+    Page "/reports/trail" [TrailShow] trail::show_audit_trail;
 }
 
 const CALL_ROWS: u32 = 1000;
@@ -47,42 +47,44 @@ struct Month {
 }
 
 impl Month {
-    fn asked(v: &PageRequest) -> Result<Self, Stop> {
-        let name = if v.has("month") { v.text("month") } else { time::written(v.now().0, "%Y-%m") };
-        Calendar::parse(&name).map(Self::of).map_err(|_| v.mistake(v.t("ui-month-unreadable")))
+    fn from_request(v: &PageRequest) -> Result<Self, Stop> {
+        let name = if v.has_param("month") { v.param_line("month") } else { time::format_time(v.now().0, "%Y-%m") };
+        Calendar::parse(&name)
+            .map(Self::from_calendar_month)
+            .map_err(|_| v.invalid_input_error(v.translate("ui-month-unreadable")))
     }
 
-    fn of(calendar: Calendar) -> Self {
+    fn from_calendar_month(calendar: Calendar) -> Self {
         Self { name: calendar.name(), from: calendar.start().0, to: calendar.end().0, calendar }
     }
 
-    fn before(&self) -> Result<Self, Stop> {
-        Ok(Self::of(self.calendar.before()?))
+    fn previous(&self) -> Result<Self, Stop> {
+        Ok(Self::from_calendar_month(self.calendar.previous()?))
     }
 
     /// Its figures as they stand now, summed.
-    async fn count(&self, v: &PageRequest, unit: &str) -> Result<Vec<Counted>, Stop> {
-        let request = strongroom_i18n::figures::request(self.calendar, unit);
+    async fn fetch_figures(&self, v: &PageRequest, unit: &str) -> Result<Vec<Counted>, Stop> {
+        let request = strongroom_i18n::figures::monthly_sums_request(self.calendar, unit);
         Ok(Box::pin(v.client.list(request, usize::MAX)).await?.rows)
     }
 
     /// The address of a page about this month and the unit that is asked for.
     fn address(&self, v: &PageRequest, path: &str) -> String {
-        address(path, &[("month", &self.name), ("unit", v.get("unit")), ("by", v.get("by"))])
+        with_query(path, &[("month", &self.name), ("unit", v.param("unit")), ("by", v.param("by"))])
     }
 
-    fn title(&self, v: &PageRequest, what: &str) -> String {
-        format!("{what} {} {}", self.name, v.unit(if v.has("unit") { v.get("unit") } else { &v.me.unit }))
+    fn report_title(&self, v: &PageRequest, what: &str) -> String {
+        format!("{what} {} {}", self.name, v.unit_name(if v.has_param("unit") { v.param("unit") } else { &v.me.unit }))
             .trim()
             .to_owned()
     }
 
-    fn field(&self, v: &PageRequest) -> Markup {
-        filter::input("month", "month", v.t("report-month"), &self.name)
+    fn month_input_html(&self, v: &PageRequest) -> Markup {
+        filter::labelled_input("month", "month", v.translate("report-month"), &self.name)
     }
 }
 
-async fn first(v: &PageRequest) -> Answer {
+async fn redirect_to_default_report(v: &PageRequest) -> Answer {
     if v.me.roles.contains(&strongroom_types::Role::Head) {
         return Ok(Reply::redirect("/reports/overview"));
     }
@@ -90,57 +92,57 @@ async fn first(v: &PageRequest) -> Answer {
 }
 
 /// The sheet as a page with its conditions, or as the file that is asked for.
-fn answer(v: &PageRequest, sheet: &Sheet, more: &Markup) -> Answer {
-    if v.has("format") {
-        return sheet.download(v);
+fn show_or_download_sheet(v: &PageRequest, sheet: &Sheet, more: &Markup) -> Answer {
+    if v.has_param("format") {
+        return sheet.download_reply(v);
     }
-    page(v, &sheet.title).action(Sheet::buttons(v)).show(html! {
-        (conditions(v, more))
-        .box.sheet { (sheet.table(v).show(v.t("report-empty"))) }
+    new_report_page(v, &sheet.title).with_actions(Sheet::download_buttons(v)).into_answer(html! {
+        (tabs_and_filters_html(v, more))
+        .box.sheet { (sheet.to_table(v).into_html(v.translate("report-empty"))) }
     })
 }
 
-fn page(v: &PageRequest, title: &str) -> Page {
-    Page::new(title).asset("lists.css").asset("report.css").action(parts::print_button(v))
+fn new_report_page(v: &PageRequest, title: &str) -> Page {
+    Page::new(title).with_asset("lists.css").with_asset("report.css").with_actions(parts::print_button(v))
 }
 
 /// The tabs, and the choice of a unit with more conditions.
-fn conditions(v: &PageRequest, more: &Markup) -> Markup {
+fn tabs_and_filters_html(v: &PageRequest, more: &Markup) -> Markup {
     html! {
-        (tabs(v))
-        form.box.conditions.no-print action=(v.path()) { .line { (filter::unit(v)) (more) button.btn.go { (v.t("ui-show")) } } }
+        (tabs_html(v))
+        form.box.conditions.no-print action=(v.path()) { .line { (filter::unit_select_html(v)) (more) button.btn.go { (v.translate("ui-show")) } } }
     }
 }
 
-fn tabs(v: &PageRequest) -> Markup {
+fn tabs_html(v: &PageRequest) -> Markup {
     let tabs = [
-        ("/reports/overview", v.t("report-overview")),
-        ("/reports/month", v.t("report-monthly-report")),
-        ("/reports/issued", v.t("report-issued-reports")),
-        ("/reports/uses", v.t("report-viewings-and-copies")),
-        ("/reports/interruptions", v.t("report-interruptions")),
-        ("/reports/exemptions", v.t("report-exemptions")),
-        ("/reports/devices", v.t("report-devices")),
+        ("/reports/overview", v.translate("report-overview")),
+        ("/reports/month", v.translate("report-monthly-report")),
+        ("/reports/issued", v.translate("report-issued-reports")),
+        ("/reports/uses", v.translate("report-viewings-and-copies")),
+        ("/reports/interruptions", v.translate("report-interruptions")),
+        ("/reports/exemptions", v.translate("report-exemptions")),
+        ("/reports/devices", v.translate("report-devices")),
     ];
-    let kept = ["month", "unit"].map(|name| (name, v.get(name)));
+    let kept = ["month", "unit"].map(|name| (name, v.param(name)));
     html! {
-        nav.tabs aria-label=(v.t("report-registers-and-reports")) {
+        nav.tabs aria-label=(v.translate("report-registers-and-reports")) {
             @for (path, words) in tabs.into_iter().filter(|(path, _)| v.may_open(path)) {
-                a href=(address(path, &kept)) aria-current=[(v.path() == path).then_some("page")] { (words) }
+                a href=(with_query(path, &kept)) aria-current=[(v.path() == path).then_some("page")] { (words) }
             }
         }
     }
 }
 
 /// Shows `take` the rows of a list, without keeping them, for as long as it answers that it wants more.
-async fn walk<Q: Paged>(
+async fn for_each_row_while<Q: Paged>(
     v: &PageRequest,
     mut request: Q,
     take: &mut (dyn FnMut(Q::Row) -> bool + Send),
 ) -> Result<(), Stop> {
     request.turn_to(CALL_ROWS, Bytes::new());
     loop {
-        let (rows, next) = Q::rows(v.ask(request.clone()).await?);
+        let (rows, next) = Q::rows(v.call_cluster(request.clone()).await?);
         if !rows.into_iter().all(&mut *take) || next.is_empty() {
             return Ok(());
         }
@@ -149,10 +151,10 @@ async fn walk<Q: Paged>(
 }
 
 /// The unit that is asked for, or else all that the person's rights reach.
-fn units(v: &PageRequest) -> Vec<String> {
-    if v.has("unit") {
-        vec![v.text("unit")]
+fn requested_units(v: &PageRequest) -> Vec<String> {
+    if v.has_param("unit") {
+        vec![v.param_line("unit")]
     } else {
-        filter::units(v).iter().map(|unit| unit.unit_id.clone()).collect()
+        filter::units_in_reach(v).iter().map(|unit| unit.unit_id.clone()).collect()
     }
 }

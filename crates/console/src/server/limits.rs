@@ -27,16 +27,16 @@ pub(super) struct Seats(HashMap<IpAddr, Seat>);
 
 impl Seats {
     /// None where this address has its share.
-    pub(super) fn take(&mut self, from: IpAddr) -> Option<Seat> {
-        self.take_while(from, FREE_PER_HELD)
+    pub(super) fn take_within_share(&mut self, from: IpAddr) -> Option<Seat> {
+        self.take_if_enough_free(from, FREE_PER_HELD)
     }
 
     /// For a gateway, which may have them all.
-    pub(super) fn take_any(&mut self, from: IpAddr) -> Option<Seat> {
-        self.take_while(from, 0)
+    pub(super) fn take_ignoring_share(&mut self, from: IpAddr) -> Option<Seat> {
+        self.take_if_enough_free(from, 0)
     }
 
-    fn take_while(&mut self, from: IpAddr, free_per_held: usize) -> Option<Seat> {
+    fn take_if_enough_free(&mut self, from: IpAddr, free_per_held: usize) -> Option<Seat> {
         let held = |seat: &Seat| Arc::strong_count(seat) - 1;
         self.0.retain(|_, seat| held(seat) > 0);
         let free = CONNECTIONS_MAX - self.0.values().map(held).sum::<usize>();
@@ -106,7 +106,8 @@ mod tests {
     #[test]
     fn greedy_addresses_leave_room_for_others_and_all_stay_within_the_bound() {
         let mut seats = Seats::default();
-        let mut grab = |last: u8| std::iter::from_fn(|| seats.take([10, 0, 0, last].into())).collect::<Vec<_>>();
+        let mut grab =
+            |last: u8| std::iter::from_fn(|| seats.take_within_share([10, 0, 0, last].into())).collect::<Vec<_>>();
         let held: Vec<_> = (0..99).map(&mut grab).collect();
         assert_eq!((held[0].len(), held[1].len(), held.concat().len()), (180, 144, CONNECTIONS_MAX));
         assert!(held[12].len() >= 6, "a browser opens six");

@@ -63,8 +63,8 @@ impl Drafting {
         let draft = async move {
             let Order { client, session, granted, original, choice, start, end, .. } = &*asked;
             let (source, unheard) = (SessionItem { client, session: *session, granted }, Job::new(lang));
-            let film = source.fetch(&unheard, (original, *choice), for_original.path()).await?;
-            let speech = film.speech(*start, *end, for_sound.path()).await?;
+            let film = source.download_film(&unheard, (original, *choice), for_original.path()).await?;
+            let speech = film.extract_speech(*start, *end, for_sound.path()).await?;
             drop((film, for_original, turn));
             let _turns = (place, RECOGNISERS.acquire().await);
             speech.recognise(&told).await
@@ -79,19 +79,19 @@ impl Drafting {
     }
 
     /// None until the recogniser has its turn.
-    pub(crate) fn percent(&self) -> Option<u64> {
-        let told = self.job.told();
+    pub(crate) fn progress_percent(&self) -> Option<u64> {
+        let told = self.job.progress_snapshot();
         (100 * told.done).checked_div(told.total)
     }
 
     /// Fails unless this reader may read the original now.
-    pub(crate) async fn check(&self, reader: &Client) -> Result<(), ClientError> {
-        let item = convert::fixed("item_id", &self.order.granted.item_id).map_err(ClientError::Refused)?;
-        Box::pin(reader.read(self.order.session, item, 0..1).next()).await.map(drop)
+    pub(crate) async fn check_may_read_original(&self, reader: &Client) -> Result<(), ClientError> {
+        let item = convert::parse_fixed_bytes("item_id", &self.order.granted.item_id).map_err(ClientError::Refused)?;
+        Box::pin(reader.range_reader(self.order.session, item, 0..1).next()).await.map(drop)
     }
 
     /// Whether it must go. The console asks in its own name, because a job outlasts a login.
-    pub(crate) async fn has_ended(&self, console: &Client) -> bool {
+    pub(crate) async fn must_be_dropped(&self, console: &Client) -> bool {
         let asked = CheckPreviewsRequest { item_ids: vec![self.order.granted.item_id.clone()] };
         match Box::pin(console.ask(asked)).await {
             Ok(answer) if !answer.erased_item_ids.is_empty() => return true,
@@ -104,13 +104,13 @@ impl Drafting {
         if self.has_lost_login.load(Ordering::Relaxed) {
             return false;
         }
-        let Err(error) = self.check(&self.order.client).await else { return false };
-        self.has_lost_login.store(error.is(Reason::LoginEnded), Ordering::Relaxed);
-        is_final(&error) && !error.is(Reason::LoginEnded)
+        let Err(error) = self.check_may_read_original(&self.order.client).await else { return false };
+        self.has_lost_login.store(error.is_refused_for(Reason::LoginEnded), Ordering::Relaxed);
+        is_final_refusal(&error) && !error.is_refused_for(Reason::LoginEnded)
     }
 }
 
 /// Whether the cluster has refused for good, and has not merely failed to answer.
-pub(crate) fn is_final(error: &ClientError) -> bool {
+pub(crate) fn is_final_refusal(error: &ClientError) -> bool {
     error.refusal().is_some_and(|refusal| refusal.reason.kind() != ErrorKind::TryAgain) && !error.is_outage()
 }

@@ -9,6 +9,8 @@ use bytes::Bytes;
 use strongroom_proto::{activity::ActivityReport, case::Case, catalog::Item, request::Request, request::RequestState};
 use strongroom_types::DeviceId;
 
+use crate::url;
+
 /// What is reviewed.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) enum Scope {
@@ -69,23 +71,38 @@ pub(crate) struct Film {
     pub(crate) to_ms: i64,
 }
 
+impl Scope {
+    /// The address at which its review begins. `first` is an item's id, and may be empty.
+    pub(crate) fn review_address(&self, first: &[u8]) -> String {
+        let (of, id) = match self {
+            Self::Item(id) => ("item", hex::encode(id)),
+            Self::Visit(id) => ("visit", id.clone()),
+            Self::Case(id) => ("case", id.clone()),
+            Self::Request(id) => ("request", id.clone()),
+            Self::Inspection(id) => ("inspection", id.clone()),
+            Self::List(seq) => ("list", seq.to_string()),
+        };
+        url::with_query(&format!("/review/{of}/{}", url::encode_segment(id)), &[("item", &hex::encode(first))])
+    }
+}
+
 impl Playlist {
-    pub(crate) fn find(&self, item_id: &[u8]) -> Option<&Film> {
+    pub(crate) fn find_film(&self, item_id: &[u8]) -> Option<&Film> {
         self.films.iter().find(|film| film.item.item_id == item_id)
     }
 
     /// A case's papers and derived items get no verdict.
     pub(crate) fn awaits_verdict(&self, item: &Item) -> bool {
         let takes_one = self.case.case_id.is_empty() || item.device_id != DeviceId::DESK;
-        takes_one && !self.progress().verdicts.contains_key(&item.item_id)
+        takes_one && !self.lock_progress().verdicts.contains_key(&item.item_id)
     }
 
     /// Whether opening a film spends a use of a grant.
-    pub(crate) fn spends_uses(&self) -> bool {
+    pub(crate) fn spends_grant_uses(&self) -> bool {
         self.request.act() == strongroom_proto::request::Act::View && self.request.state() != RequestState::Pending
     }
 
-    pub(crate) fn progress(&self) -> MutexGuard<'_, Progress> {
+    pub(crate) fn lock_progress(&self) -> MutexGuard<'_, Progress> {
         self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -102,7 +119,7 @@ mod tests {
             ..Item::default()
         });
         let playlist = Playlist { case: Case { case_id: "C-1".to_owned(), ..Case::default() }, ..Playlist::default() };
-        playlist.progress().verdicts.insert(items[0].item_id.clone(), false);
+        playlist.lock_progress().verdicts.insert(items[0].item_id.clone(), false);
         assert_eq!(items.map(|item| playlist.awaits_verdict(&item)), [false, true, false]);
     }
 }

@@ -1,6 +1,6 @@
 //! Where each item is in each archive, and which items wait.
 //!
-//! No rule has to remember these tables: [`crate::apply()`] sees which items a command seals, loses or takes out, and `follow`
+//! No rule has to remember these tables: [`crate::apply_and_assert_invariants()`] sees which items a command seals, loses or takes out, and `follow`
 //! brings them in line.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -102,25 +102,25 @@ pub struct PackRow {
 impl CopyRow {
     /// How many of its chunks are in packs.
     #[must_use]
-    pub fn chunks(&self) -> u64 {
+    pub fn packed_chunk_count(&self) -> u64 {
         self.extents.last().map_or(0, |last| last.first + last.chunks)
     }
 
     /// Every place of a chunk, the suspect ones last.
-    pub fn places(&self, chunk: u64) -> impl Iterator<Item = &PackExtent> {
+    pub fn extents_of_chunk(&self, chunk: u64) -> impl Iterator<Item = &PackExtent> {
         self.extents
             .iter()
             .chain(&self.suspect)
             .filter(move |extent| (extent.first..extent.first + extent.chunks).contains(&chunk))
     }
 
-    pub(super) const fn chunks_needed(&self) -> u64 {
+    pub(super) const fn total_chunk_count(&self) -> u64 {
         self.size_bytes.div_ceil(limits::CHUNK_BYTES as u64)
     }
 
     /// Whether its copy was found missing or changed and is not replaced yet, or it was lost before it had one.
     #[must_use]
-    pub fn is_missing(&self) -> bool {
+    pub fn is_lost_or_damaged(&self) -> bool {
         self.state == CopyState::Lost || !self.suspect.is_empty()
     }
 
@@ -132,7 +132,7 @@ impl CopyRow {
 }
 
 impl CopyCounts {
-    fn change(&mut self, row: &CopyRow, sign: i64) {
+    fn add_or_subtract_copy(&mut self, row: &CopyRow, sign: i64) {
         let bytes = sign * i64::try_from(row.size_bytes).unwrap_or_default();
         let add = |count: &mut u64, more: i64| *count = count.saturating_add_signed(more);
         match row.state {
@@ -151,13 +151,13 @@ impl CopyCounts {
 }
 
 /// The names of the archives that have all chunks of an item, or had them: what was missing once may be back.
-pub fn complete_in(rows: &dyn Rows, item: ItemId) -> Result<Vec<String>, RowError> {
+pub fn archives_with_all_chunks(rows: &dyn Rows, item: ItemId) -> Result<Vec<String>, RowError> {
     let mut names = Vec::new();
     for archive in ArchiveRegister::read(rows)?.archives {
         let copy = COPIES.read(rows, &(archive.id, item))?;
         // Chunks are copied in order.
         names.extend(
-            copy.filter(|copy| copy.places(copy.chunks_needed().saturating_sub(1)).next().is_some())
+            copy.filter(|copy| copy.extents_of_chunk(copy.total_chunk_count().saturating_sub(1)).next().is_some())
                 .map(|_| archive.name),
         );
     }
@@ -165,7 +165,7 @@ pub fn complete_in(rows: &dyn Rows, item: ItemId) -> Result<Vec<String>, RowErro
 }
 
 /// The names of the archives in which the copy of an item was found missing or changed.
-pub fn damaged_in(rows: &dyn Rows, item: ItemId) -> Result<Vec<String>, RowError> {
+pub fn archives_with_damaged_copy(rows: &dyn Rows, item: ItemId) -> Result<Vec<String>, RowError> {
     let mut names = Vec::new();
     for archive in ArchiveRegister::read(rows)?.archives {
         let copy = COPIES.read(rows, &(archive.id, item))?;
@@ -175,13 +175,13 @@ pub fn damaged_in(rows: &dyn Rows, item: ItemId) -> Result<Vec<String>, RowError
 }
 
 /// The items that a command may have sealed, lost, recovered or taken out. From rules version 5 on, any change of standing counts.
-pub(crate) fn touched(changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>) -> BTreeSet<ItemId> {
+pub(crate) fn changed_items(changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>) -> BTreeSet<ItemId> {
     let of_items = changes.keys().filter(|(table, _)| [ITEMS.id, LOSSES.id].contains(table));
     of_items.filter_map(|(_, key)| ItemId::try_from(key.as_slice()).ok()).collect()
 }
 
 /// Done after the changes of a command are written. `seq` is its first record.
-pub(crate) fn follow(
+pub(crate) fn update_archives_after_command(
     rows: &mut dyn Rows,
     items: &BTreeSet<ItemId>,
     (seq, wall): (RecordSeq, UnixMillis),
@@ -193,7 +193,7 @@ pub(crate) fn follow(
     for archive in &mut register.archives {
         let mut is_any_gone = false;
         for item in items {
-            is_any_gone |= !align(rows, archive, *item, wall)?;
+            is_any_gone |= !update_item_rows(rows, archive, *item, wall)?;
         }
         // Its metadata holds the key of every item, copied or not.
         if is_any_gone {
@@ -210,13 +210,14 @@ pub(crate) fn follow(
 }
 
 /// Queues the next page of the items from before each archive, and sweeps a page of a removed one. Every tick does.
-pub(crate) fn catch_up(decision: &mut Decision<'_>) -> Result<(), RowError> {
-    let (rows, wall) = (&mut *decision.rows, decision.wall);
+pub(crate) fn backfill_and_sweep_next_page(decision: &mut Decision<'_>) -> Result<(), RowError> {
+    let rows = &mut *decision.rows;
+    let wall = decision.wall;
     let mut register = ArchiveRegister::read(rows)?;
-    if register.removed.is_empty() && register.archives.iter().all(ArchiveRow::is_listed) {
+    if register.removed.is_empty() && register.archives.iter().all(ArchiveRow::is_backfill_complete) {
         return Ok(());
     }
-    for archive in register.archives.iter_mut().filter(|archive| !archive.is_listed()) {
+    for archive in register.archives.iter_mut().filter(|archive| !archive.is_backfill_complete()) {
         let after = match &archive.listed {
             Some(IndexCoverage::Through(key)) => Some(key.as_slice()),
             Some(IndexCoverage::All) | None => None,
@@ -225,11 +226,13 @@ pub(crate) fn catch_up(decision: &mut Decision<'_>) -> Result<(), RowError> {
         let last = page.get(limits::PAGE_ROWS_MAX - 1);
         archive.listed = Some(last.map_or(IndexCoverage::All, |(key, _)| IndexCoverage::Through(key.clone().into())));
         for item in page.iter().filter_map(|(key, _)| ItemId::try_from(key.as_slice()).ok()) {
-            align(rows, archive, item, wall)?;
+            update_item_rows(rows, archive, item, wall)?;
         }
     }
     if let Some(id) = register.removed.last().copied() {
-        let (from, to, mut swept) = (id.to_bytes(), RecordSeq(id.0 + 1).to_bytes(), 0);
+        let from = id.to_bytes();
+        let to = RecordSeq(id.0 + 1).to_bytes();
+        let mut swept = 0;
         for table in [COPIES.id, QUEUE.id, GROUPED.id, GROUPS.id, PACKS.id] {
             for (key, _) in rows.scan(table, &from, std::ops::Bound::Excluded(&to), limits::PAGE_ROWS_MAX)? {
                 rows.remove(table, &key);
@@ -243,36 +246,43 @@ pub(crate) fn catch_up(decision: &mut Decision<'_>) -> Result<(), RowError> {
 }
 
 /// Gives an item the rows that it should have. Answers whether it exists.
-fn align(rows: &mut dyn Rows, archive: &mut ArchiveRow, id: ItemId, wall: UnixMillis) -> Result<bool, RowError> {
+fn update_item_rows(
+    rows: &mut dyn Rows,
+    archive: &mut ArchiveRow,
+    id: ItemId,
+    wall: UnixMillis,
+) -> Result<bool, RowError> {
     let known = COPIES.read(rows, &(archive.id, id))?;
     let Some(item) = ITEMS.read(rows, &id)? else {
-        put(rows, archive, id, None, wall)?;
+        write_or_remove_copy(rows, archive, id, None, wall)?;
         return Ok(false);
     };
     let row = known.unwrap_or_else(|| {
         archive.counts.last_number += 1;
-        let (number, size_bytes) = (archive.counts.last_number, item.original.size_bytes);
+        let number = archive.counts.last_number;
+        let size_bytes = item.original.size_bytes;
         CopyRow { number, since: wall, size_bytes, extents: Vec::new(), state: CopyState::Queued, suspect: Vec::new() }
     });
-    put(rows, archive, id, Some(row), wall)?;
+    write_or_remove_copy(rows, archive, id, Some(row), wall)?;
     Ok(true)
 }
 
 /// Writes or removes the row of an item, with the state that follows from its extents, and everything that is derived from it.
-pub(super) fn put(
+pub(super) fn write_or_remove_copy(
     rows: &mut dyn Rows,
     archive: &mut ArchiveRow,
     item: ItemId,
     mut new: Option<CopyRow>,
     wall: UnixMillis,
 ) -> Result<(), RowError> {
-    let (id, old) = (archive.id, COPIES.read(rows, &(archive.id, item))?);
-    if archive.waiting() == 0 {
+    let id = archive.id;
+    let old = COPIES.read(rows, &(archive.id, item))?;
+    if archive.waiting_count() == 0 {
         archive.waiting_since = wall;
     }
     if let Some(row) = &mut new {
         row.state = match row.state {
-            _ if row.chunks() < row.chunks_needed() => incomplete(rows, item)?,
+            _ if row.packed_chunk_count() < row.total_chunk_count() => state_of_incomplete_copy(rows, item)?,
             CopyState::Copied(copy) => CopyState::Copied(copy),
             CopyState::Queued | CopyState::Lost | CopyState::Withheld => {
                 archive.counts.last_copy += 1;
@@ -285,9 +295,9 @@ pub(super) fn put(
         return Ok(());
     }
     if let Some(old) = &old {
-        archive.counts.change(old, -1);
+        archive.counts.add_or_subtract_copy(old, -1);
         QUEUE.remove(rows, &(id, old.number));
-        regroup(rows, id, old, None)?;
+        update_group_membership(rows, id, old, None)?;
         let is_left = |extent: &&PackExtent| {
             new.as_ref().is_none_or(|new| !new.extents.contains(extent) && !new.suspect.contains(extent))
         };
@@ -301,19 +311,21 @@ pub(super) fn put(
         COPIES.remove(rows, &(id, item));
         return Ok(());
     };
-    archive.counts.change(&new, 1);
+    archive.counts.add_or_subtract_copy(&new, 1);
     if new.state == CopyState::Queued {
         QUEUE.write(rows, &(id, new.number), &item);
     }
     COPIES.write(rows, &(id, item), &new);
-    regroup(rows, id, &new, Some(item))
+    update_group_membership(rows, id, &new, Some(item))
 }
 
 /// The fate of an item whose chunks are not all in packs.
-fn incomplete(rows: &dyn Rows, item: ItemId) -> Result<CopyState, RowError> {
-    Ok(match standing::of(rows, item)? {
+fn state_of_incomplete_copy(rows: &dyn Rows, item: ItemId) -> Result<CopyState, RowError> {
+    Ok(match standing::item_status(rows, item)? {
         Some(ItemStatus::Lost(_)) => CopyState::Lost,
-        Some(ItemStatus::Stored(AllowedReaders::Secret(_))) if Rules::read(rows)?.knows_standings() => {
+        Some(ItemStatus::Stored(AllowedReaders::Secret(_)))
+            if Rules::read(rows)?.tracks_item_status_and_holder_copies() =>
+        {
             CopyState::Withheld
         }
         Some(ItemStatus::Stored(AllowedReaders::Secret(_) | AllowedReaders::Restricted | AllowedReaders::None)) => {
@@ -325,7 +337,12 @@ fn incomplete(rows: &dyn Rows, item: ItemId) -> Result<CopyState, RowError> {
 }
 
 /// Puts a complete copy into its group, or takes it out.
-fn regroup(rows: &mut dyn Rows, archive: RecordSeq, row: &CopyRow, item: Option<ItemId>) -> Result<(), RowError> {
+fn update_group_membership(
+    rows: &mut dyn Rows,
+    archive: RecordSeq,
+    row: &CopyRow,
+    item: Option<ItemId>,
+) -> Result<(), RowError> {
     let (CopyState::Copied(_), group) = (row.state, row.number / GROUP_ITEMS) else { return Ok(()) };
     match item {
         Some(item) => GROUPED.write(rows, &(archive, group, row.number), &item),

@@ -37,13 +37,13 @@ pub struct RecordDrill {
     pub report: Sha256Digest,
 }
 
-pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordDrill) -> Result<RecordSeq, Stop> {
+pub(crate) fn record_drill(decision: &mut Decision<'_>, command: &RecordDrill) -> Result<RecordSeq, Stop> {
     decision.authorize_agency_wide(Act::ArchiveDrill)?;
-    if !(decision.cluster()?.created_at..=decision.wall.plus_ms(AHEAD_MS_MAX)).contains(&command.at) {
+    if !(decision.read_cluster_row()?.created_at..=decision.wall.plus_ms(AHEAD_MS_MAX)).contains(&command.at) {
         return Err(Refusal::invalid(msg!("drill-time-impossible")).into());
     }
     let mut register = ArchiveRegister::read(&*decision.rows)?;
-    let archive = register.by_id(command.archive)?;
+    let archive = register.find_by_id(command.archive)?;
     let (last, state) = match command.has_passed {
         true => (&mut archive.drills.passed_at, "passed"),
         false => (&mut archive.drills.failed_at, "failed"),
@@ -57,5 +57,5 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordDrill) -> Resu
         (Fact::Sha256, command.report.as_bytes().as_slice().into()),
     ];
     register.write(decision.rows);
-    Ok(decision.record(Act::ArchiveDrill, Rule::C3, Vec::new(), facts.into()))
+    Ok(decision.append_record(Act::ArchiveDrill, Rule::C3, Vec::new(), facts.into()))
 }

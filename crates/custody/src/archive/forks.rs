@@ -67,7 +67,7 @@ impl Fork {
 
     /// Whether a state with so many records, of this time, is none that came after this.
     #[must_use]
-    pub fn covers(&self, records: u64, at: UnixMillis) -> bool {
+    pub fn is_tip_at_or_after(&self, records: u64, at: UnixMillis) -> bool {
         (records, at) <= (self.tip.records, self.tip.at)
     }
 }
@@ -75,10 +75,13 @@ impl Fork {
 /// The forks after a listing that showed these. One that is no longer there stays until it is given up: it was deleted, or lies at
 /// a place that the archive has left, and people have to know that.
 #[must_use]
-pub fn after(known: &BTreeMap<String, Fork>, tips: &BTreeMap<String, OtherHistoryHead>) -> BTreeMap<String, Fork> {
+pub fn forks_after_listing(
+    known: &BTreeMap<String, Fork>,
+    tips: &BTreeMap<String, OtherHistoryHead>,
+) -> BTreeMap<String, Fork> {
     let mut forks = known.clone();
     forks.retain(|history, fork| match tips.get(history) {
-        Some(tip) => fork.covers(tip.records, tip.at),
+        Some(tip) => fork.is_tip_at_or_after(tip.records, tip.at),
         None => !fork.is_discarded(),
     });
     for (history, tip) in tips {
@@ -90,21 +93,21 @@ pub fn after(known: &BTreeMap<String, Fork>, tips: &BTreeMap<String, OtherHistor
 }
 
 /// Takes what a listing showed, and answers the histories that are new.
-pub(super) fn note(archive: &mut ArchiveRow, tips: &BTreeMap<String, OtherHistoryHead>) -> Vec<String> {
-    let forks = after(&archive.forks, tips);
+pub(super) fn update_from_listing(archive: &mut ArchiveRow, tips: &BTreeMap<String, OtherHistoryHead>) -> Vec<String> {
+    let forks = forks_after_listing(&archive.forks, tips);
     let new = forks.keys().filter(|history| !archive.forks.contains_key(*history)).cloned().collect();
     archive.forks = forks;
     new
 }
 
 /// An archive with a history that is not given up.
-pub fn standing(rows: &dyn Rows) -> Result<Option<String>, RowError> {
+pub fn find_archive_with_open_fork(rows: &dyn Rows) -> Result<Option<String>, RowError> {
     let mut archives = ArchiveRegister::read(rows)?.archives.into_iter();
     Ok(archives.find(|row| !row.forks.values().all(Fork::is_discarded)).map(|row| row.name))
 }
 
 /// A restore voids these signatures, as it does all approvals.
-pub(crate) fn void(rows: &mut dyn Rows) -> Result<(), Stop> {
+pub(crate) fn void_discard_signatures(rows: &mut dyn Rows) -> Result<(), Stop> {
     let mut register = ArchiveRegister::read(rows)?;
     if register.archives.iter().any(|row| !row.forks.is_empty()) {
         register.archives.iter_mut().flat_map(|row| row.forks.values_mut()).for_each(|fork| fork.signatures.clear());
@@ -113,11 +116,11 @@ pub(crate) fn void(rows: &mut dyn Rows) -> Result<(), Stop> {
     Ok(())
 }
 
-pub(crate) fn discard(decision: &mut Decision<'_>, command: &DiscardHistory) -> Result<RecordSeq, Stop> {
+pub(crate) fn sign_discard(decision: &mut Decision<'_>, command: &DiscardHistory) -> Result<RecordSeq, Stop> {
     let by = decision.authorize_agency_wide(Act::ArchiveDiscard)?;
     check_reason(&command.reason)?;
     let mut register = ArchiveRegister::read(&*decision.rows)?;
-    let fork = register.named(&command.archive)?.forks.get_mut(&command.history);
+    let fork = register.find_by_name(&command.archive)?.forks.get_mut(&command.history);
     let Some(fork) = fork.filter(|fork| fork.tip.records == command.records && !fork.is_discarded()) else {
         return Err(Refusal::not_found(msg!(
             "the-archive-history",
@@ -125,7 +128,7 @@ pub(crate) fn discard(decision: &mut Decision<'_>, command: &DiscardHistory) -> 
         ))
         .into());
     };
-    let decided = two_person::sign(decision, &by, &mut fork.signatures)?;
+    let decided = two_person::add_legal_or_head_signature(decision, &by, &mut fork.signatures)?;
     let facts = facts!(
         ..decided,
         Archive = &command.archive,
@@ -134,5 +137,5 @@ pub(crate) fn discard(decision: &mut Decision<'_>, command: &DiscardHistory) -> 
         ReasonGiven = &command.reason
     );
     register.write(decision.rows);
-    Ok(decision.record(Act::ArchiveDiscard, Rule::C4, Vec::new(), facts))
+    Ok(decision.append_record(Act::ArchiveDiscard, Rule::C4, Vec::new(), facts))
 }

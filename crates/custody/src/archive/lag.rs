@@ -45,7 +45,11 @@ pub struct UnarchivedDecisions {
 }
 
 /// Done after a command. `seq` is the first of its records.
-pub(crate) fn follow(rows: &mut dyn Rows, seq: RecordSeq, records: &[Record]) -> Result<(), RowError> {
+pub(crate) fn count_unarchived_urgent_decision(
+    rows: &mut dyn Rows,
+    seq: RecordSeq,
+    records: &[Record],
+) -> Result<(), RowError> {
     let Some(urgent) = records.iter().find(|record| record.refused.is_none() && URGENT.contains(&record.act)) else {
         return Ok(());
     };

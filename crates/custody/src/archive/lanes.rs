@@ -43,20 +43,20 @@ pub struct ReadPacks {
 }
 
 /// Begins a read-back in the place of any other.
-pub(super) fn begin(archive: &mut ArchiveRow, seq: RecordSeq) {
+pub(super) fn begin_read_back(archive: &mut ArchiveRow, seq: RecordSeq) {
     archive.verification = Some(ReadBack { seq, ..ReadBack::default() });
     archive.lanes.clear();
 }
 
 /// Divides what is left of the open read-back, unless that was done.
-pub(super) fn divide(archive: &mut ArchiveRow, count: u64) {
+pub(super) fn divide_read_back_into_lanes(archive: &mut ArchiveRow, count: u64) {
     if let Some(open) = archive.verification.filter(|known| known.finished_at.is_none() && archive.lanes.is_empty()) {
         archive.lanes = (0..count).map(|_| ReadBackLane::After(open.after)).collect();
     }
 }
 
 /// Takes a stretch that continues its lane. Another node may have been faster.
-pub(super) fn advance(archive: &mut ArchiveRow, read: &ReadPacks) {
+pub(super) fn advance_lane(archive: &mut ArchiveRow, read: &ReadPacks) {
     let lane = usize::try_from(read.lane).ok().and_then(|index| archive.lanes.get_mut(index));
     if let (Some(open), Some(lane)) = (&mut archive.verification, lane)
         && (open.seq, open.is_routine) == (read.seq, read.is_routine)

@@ -78,7 +78,7 @@ pub enum ArchiveEvent {
 }
 
 impl ArchiveEvent {
-    pub(crate) const fn first_rules(&self) -> Rules {
+    pub(crate) const fn min_rules_version(&self) -> Rules {
         if matches!(self, Self::Divided(_) | Self::Read(_)) {
             return Rules(6);
         }
@@ -135,28 +135,28 @@ impl ArchiveEvent {
 /// The content of a note's record: its items, and a fact beside the archive's name.
 type Recorded = Option<(Vec<ItemId>, Vec<(Fact, Value)>)>;
 
-pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteArchive) -> Result<u32, Stop> {
-    decision.node()?;
+pub(crate) fn apply_archive_note(decision: &mut Decision<'_>, command: &NoteArchive) -> Result<u32, Stop> {
+    decision.require_calling_node()?;
     if !command.note.is_within_limits() {
         return Err(Refusal::invalid(msg!("archive-note-invalid")).into());
     }
     let mut register = ArchiveRegister::read(&*decision.rows)?;
-    let archive = register.by_id(command.archive)?;
-    if let Some((items, facts)) = take(decision, archive, &command.note)? {
+    let archive = register.find_by_id(command.archive)?;
+    if let Some((items, facts)) = apply_event(decision, archive, &command.note)? {
         let facts = BTreeMap::from_iter(facts.into_iter().chain([(Fact::Archive, archive.name.as_str().into())]));
-        if command.note.act() == Act::ArchiveDamage && decision.rules.knows_histories() {
+        if command.note.act() == Act::ArchiveDamage && decision.rules.knows_cluster_histories() {
             archive.damaged_at = Some(decision.wall);
         }
-        decision.record(command.note.act(), Rule::C4, items, facts);
+        decision.append_record(command.note.act(), Rule::C4, items, facts);
     }
     register.write(decision.rows);
     Ok(1)
 }
 
-fn take(decision: &mut Decision<'_>, archive: &mut ArchiveRow, note: &ArchiveEvent) -> Result<Recorded, Stop> {
+fn apply_event(decision: &mut Decision<'_>, archive: &mut ArchiveRow, note: &ArchiveEvent) -> Result<Recorded, Stop> {
     let id = archive.id;
     match note {
-        ArchiveEvent::Packed(pack, extents) => packed(decision, archive, pack, extents)?,
+        ArchiveEvent::Packed(pack, extents) => store_pack_and_extents(decision, archive, pack, extents)?,
         ArchiveEvent::Locked(packs) => {
             for (pack, until) in packs {
                 let Some(row) = PACKS.read(&*decision.rows, &(id, *pack))? else { continue };
@@ -182,7 +182,7 @@ fn take(decision: &mut Decision<'_>, archive: &mut ArchiveRow, note: &ArchiveEve
             }
         }
         ArchiveEvent::Forks(tips) => {
-            let new = forks::note(archive, tips);
+            let new = forks::update_from_listing(archive, tips);
             return Ok((!new.is_empty()).then(|| (Vec::new(), vec![(Fact::History, new.join(" ").into())])));
         }
         ArchiveEvent::Copied(count) => return Ok(Some((Vec::new(), vec![(Fact::Count, (*count).into())]))),
@@ -197,7 +197,7 @@ fn take(decision: &mut Decision<'_>, archive: &mut ArchiveRow, note: &ArchiveEve
             archive.erasures.retain(|erasure| erasure.last >= *before);
             // The batches of a long series share an entry with whatever was erased between them.
             if let Some(shared) = archive.erasures.first_mut().filter(|erasure| erasure.first < *before)
-                && decision.rules.erases_archives_past_series()
+                && decision.rules.counts_archive_erasure_mid_series()
             {
                 shared.first = *before;
                 erased = Some(RecordSeq(before.0 - 1));
@@ -205,19 +205,21 @@ fn take(decision: &mut Decision<'_>, archive: &mut ArchiveRow, note: &ArchiveEve
             return Ok(erased.map(|order| (Vec::new(), vec![(Fact::Order, order.0.into())])));
         }
         ArchiveEvent::Trouble(work, why) => {
-            let key = (decision.node()?, *work);
+            let key = (decision.require_calling_node()?, *work);
             archive.troubles.remove(&key);
-            if let Some(why) = why.clone().filter(|_| archive.troubles.len() < TROUBLES_MAX) {
+            if let Some(why) = why.clone()
+                && archive.troubles.len() < TROUBLES_MAX
+            {
                 archive.troubles.insert(key, why);
             }
         }
-        ArchiveEvent::Damaged(pack, items) => return damaged(decision, archive, *pack, items),
+        ArchiveEvent::Damaged(pack, items) => return mark_pack_copies_suspect(decision, archive, *pack, items),
         ArchiveEvent::MetadataDamaged => {
             archive.rewrites += 1;
             return Ok(Some((Vec::new(), Vec::new())));
         }
-        ArchiveEvent::Divided(count) => lanes::divide(archive, *count),
-        ArchiveEvent::Read(stretch) => lanes::advance(archive, stretch),
+        ArchiveEvent::Divided(count) => lanes::divide_read_back_into_lanes(archive, *count),
+        ArchiveEvent::Read(stretch) => lanes::advance_lane(archive, stretch),
         ArchiveEvent::Verified(_) if archive.lanes.iter().any(|lane| *lane != ReadBackLane::Done) => {}
         ArchiveEvent::Verified(now) => {
             let is_open = |known: &ReadBack| {
@@ -225,7 +227,8 @@ fn take(decision: &mut Decision<'_>, archive: &mut ArchiveRow, note: &ArchiveEve
             };
             let Some(known) = archive.verification.as_mut().filter(|known| is_open(known)) else { return Ok(None) };
             // A node that recovers reads beside the one that stood in for it, and lacks what that one has found.
-            let damaged = if decision.rules.knows_histories() { now.damaged.max(known.damaged) } else { now.damaged };
+            let damaged =
+                if decision.rules.knows_cluster_histories() { now.damaged.max(known.damaged) } else { now.damaged };
             let now = ReadBack { finished_at: now.finished_at.map(|_| decision.wall), damaged, ..*now };
             *known = now;
             archive.lanes.clear();
@@ -239,7 +242,7 @@ fn take(decision: &mut Decision<'_>, archive: &mut ArchiveRow, note: &ArchiveEve
 }
 
 /// Takes the extents that continue their items. Another node may have been faster, and an item may be gone.
-fn packed(
+fn store_pack_and_extents(
     decision: &mut Decision<'_>,
     archive: &mut ArchiveRow,
     pack: &PackRow,
@@ -252,10 +255,11 @@ fn packed(
     let mut items = Vec::new();
     for (item, extent) in pack.items.iter().zip(extents) {
         let Some(mut row) = COPIES.read(&*decision.rows, &(archive.id, *item))? else { continue };
-        let fits = extent.first == row.chunks() && (1..=row.chunks_needed() - row.chunks()).contains(&extent.chunks);
+        let fits = extent.first == row.packed_chunk_count()
+            && (1..=row.total_chunk_count() - row.packed_chunk_count()).contains(&extent.chunks);
         if fits && extent.pack == pack.id {
             row.extents.push(*extent);
-            copies::put(decision.rows, archive, *item, Some(row), decision.wall)?;
+            copies::write_or_remove_copy(decision.rows, archive, *item, Some(row), decision.wall)?;
             items.push(*item);
         }
     }
@@ -263,7 +267,7 @@ fn packed(
     Ok(())
 }
 
-fn damaged(
+fn mark_pack_copies_suspect(
     decision: &mut Decision<'_>,
     archive: &mut ArchiveRow,
     pack: PackId,
@@ -275,10 +279,16 @@ fn damaged(
         let Some(mut row) = known.filter(|row| row.extents.iter().any(|extent| extent.pack == pack)) else { continue };
         found.push(*item);
         row.suspect.append(&mut row.extents);
-        copies::put(decision.rows, archive, *item, Some(CopyRow { since: decision.wall, ..row }), decision.wall)?;
+        copies::write_or_remove_copy(
+            decision.rows,
+            archive,
+            *item,
+            Some(CopyRow { since: decision.wall, ..row }),
+            decision.wall,
+        )?;
     }
     if let Some(open) = archive.verification.as_mut().filter(|known| known.finished_at.is_none())
-        && decision.rules.knows_histories()
+        && decision.rules.knows_cluster_histories()
     {
         // Whichever job has found them, the read-back no longer meets them.
         open.damaged = open.damaged.saturating_add(found.len() as u64);

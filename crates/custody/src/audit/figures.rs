@@ -14,9 +14,9 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        cluster::{RECORDS_INDEXED, newest_first},
+        cluster::{RECORDS_INDEXED, newest_first_key},
         record::{Fact, Record},
-        scan::each,
+        scan::for_each_row,
         step::Stop,
     },
     field::{
@@ -55,17 +55,17 @@ pub struct FigureEntry {
 }
 
 /// The figures of an activity and of its recordings, as they stand at `now`.
-pub fn of_activity(
+pub fn activity_figures(
     rows: &(impl Rows + ?Sized),
     activity: &ActivityRow,
     now: UnixMillis,
 ) -> Result<Vec<FigureEntry>, Stop> {
-    let report = report::of(rows, activity, now)?;
+    let report = report::build_report(rows, activity, now)?;
     let one = |figure| FigureEntry {
         figure,
         detail: String::new(),
         unit: Some(activity.unit.clone()),
-        person: late::recording_officer(activity).to_owned(),
+        person: late::first_officer_or_opener(activity).to_owned(),
         at: activity.started_at,
         seq: activity.seq,
         activity: Some(activity.id.clone()),
@@ -74,24 +74,27 @@ pub fn of_activity(
         request: None,
         due: None,
     };
-    let films = repeats::first_of_each(RecordingDeadlines::of_activity(activity, &report).collect());
-    let mut counted = vec![one(Figure::Activities), one(fate(report.preservation, !films.is_empty()))];
-    if late::is_missing(&report) {
+    let films = repeats::drop_repeated_recordings(RecordingDeadlines::all_for_activity(activity, &report).collect());
+    let mut counted =
+        vec![one(Figure::Activities), one(recording_status_figure(report.preservation, !films.is_empty()))];
+    if late::is_footage_overdue(&report) {
         counted
             .push(FigureEntry { due: report.ingest_due.as_ref().map(|due| due.earliest), ..one(Figure::NotBroughtIn) });
     }
     for film in &films {
-        let started = film.times.corrected(film.item.description.recorded_start);
-        let is_backfilled = !film.item.is_uncounted() && !activity::backfill(activity, started).is_empty();
-        let backfilled = is_backfilled.then(|| FigureEntry { at: started, ..of_film(film, Figure::Backfilled) });
+        let started = film.times.corrected_time(film.item.description.recorded_start);
+        let is_backfilled =
+            !film.item.is_left_out_of_reports() && !activity::late_recording_finding(activity, started).is_empty();
+        let backfilled =
+            is_backfilled.then(|| FigureEntry { at: started, ..recording_figure_entry(film, Figure::Backfilled) });
         let here = |it| FigureEntry { unit: Some(activity.unit.clone()), activity: Some(activity.id.clone()), ..it };
-        counted.extend(deadlines(rows, film)?.into_iter().chain(backfilled).map(here));
+        counted.extend(deadline_figures(rows, film)?.into_iter().chain(backfilled).map(here));
     }
     // In a gap no camera ran. Of several people who filmed, the last to stop is not the one to blame.
     let only = films.first().map(|film| film.person).filter(|first| films.iter().all(|film| film.person == *first));
-    let person = only.filter(|person| !person.is_empty()).unwrap_or_else(|| late::recording_officer(activity));
+    let person = only.filter(|person| !person.is_empty()).unwrap_or_else(|| late::first_officer_or_opener(activity));
     // Where nothing was recorded at all, that is said already.
-    for gap in report.gaps.iter().filter(|gap| !films.is_empty() && gap.is_open()) {
+    for gap in report.gaps.iter().filter(|gap| !films.is_empty() && gap.is_unexplained()) {
         let detail = format!("{} – {}", gap.from, gap.to);
         let figure = if gap.is_unknown { Figure::CoverageUnknown } else { Figure::Gaps };
         counted.push(FigureEntry { detail, at: gap.from, person: person.to_owned(), ..one(figure) });
@@ -104,21 +107,21 @@ pub fn of_activity(
 }
 
 /// The figures of a recording without an activity.
-pub fn of_item(
+pub fn unassigned_item_figures(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
     item: &ItemRow,
     now: UnixMillis,
 ) -> Result<Vec<FigureEntry>, Stop> {
-    let Some(alone) = repeats::unassigned_once(rows, id, item, now)? else { return Ok(Vec::new()) };
-    let film = RecordingDeadlines::alone(id, item, &alone);
+    let Some(alone) = repeats::unassigned_status_unless_repeat(rows, id, item, now)? else { return Ok(Vec::new()) };
+    let film = RecordingDeadlines::for_unassigned_item(id, item, &alone);
     let marks = [Figure::Unassigned].into_iter().chain(alone.is_undated.then_some(Figure::Undated));
-    let marks = marks.map(|figure| FigureEntry { at: film.began, ..of_film(&film, figure) });
-    Ok(marks.chain(deadlines(rows, &film)?).collect())
+    let marks = marks.map(|figure| FigureEntry { at: film.began, ..recording_figure_entry(&film, figure) });
+    Ok(marks.chain(deadline_figures(rows, &film)?).collect())
 }
 
 /// The fate of the recording that an activity has to have: one figure for each activity.
-const fn fate(preservation: PreservationStatus, is_recorded: bool) -> Figure {
+const fn recording_status_figure(preservation: PreservationStatus, is_recorded: bool) -> Figure {
     match preservation {
         _ if is_recorded => Figure::Recorded,
         PreservationStatus::Exempt => Figure::Exempt,
@@ -131,7 +134,7 @@ const fn fate(preservation: PreservationStatus, is_recorded: bool) -> Figure {
     }
 }
 
-fn of_film(film: &RecordingDeadlines<'_>, figure: Figure) -> FigureEntry {
+fn recording_figure_entry(film: &RecordingDeadlines<'_>, figure: Figure) -> FigureEntry {
     FigureEntry {
         figure,
         detail: String::new(),
@@ -148,23 +151,25 @@ fn of_film(film: &RecordingDeadlines<'_>, figure: Figure) -> FigureEntry {
 }
 
 /// How a recording met its two deadlines.
-fn deadlines(rows: &(impl Rows + ?Sized), film: &RecordingDeadlines<'_>) -> Result<Vec<FigureEntry>, RowError> {
+fn deadline_figures(rows: &(impl Rows + ?Sized), film: &RecordingDeadlines<'_>) -> Result<Vec<FigureEntry>, RowError> {
     let about = &film.item.description;
     // The officer owes the footage to the station (R-003-5a), which may be the one that delayed it.
-    let was_docked = match film.ingest_due.filter(|_| film.came_late()) {
-        Some(due) => history::was_docked(rows, &about.device, &(film.times.corrected(about.recorded_end)..=due))?,
+    let was_docked = match film.ingest_due.filter(|_| film.was_ingested_late()) {
+        Some(due) => {
+            history::was_docked_within(rows, &about.device, &(film.times.corrected_time(about.recorded_end)..=due))?
+        }
         None => false,
     };
-    let ingest = |figure| FigureEntry { due: film.ingest_due, ..of_film(film, figure) };
+    let ingest = |figure| FigureEntry { due: film.ingest_due, ..recording_figure_entry(film, figure) };
     let label = |figure| FigureEntry {
         at: film.times.labelled_at.unwrap_or(film.item.sealed_at),
         seq: film.times.labelled_seq.unwrap_or(film.item.seq),
         due: film.label_due,
-        ..of_film(film, figure)
+        ..recording_figure_entry(film, figure)
     };
     let counted = [
         (film.ingest == Timeliness::OnTime).then(|| ingest(Figure::OnTime)),
-        film.came_late().then(|| ingest(Figure::Late)),
+        film.was_ingested_late().then(|| ingest(Figure::Late)),
         was_docked.then(|| ingest(Figure::DockedInTime)),
         (film.label == Timeliness::Late).then(|| label(Figure::LabelledLate)),
         film.has_labels_overdue().then(|| label(Figure::Unlabelled)),
@@ -173,14 +178,14 @@ fn deadlines(rows: &(impl Rows + ?Sized), film: &RecordingDeadlines<'_>) -> Resu
 }
 
 /// At most `limit` records of faults and losses of devices, from `seq` back.
-pub fn incidents(rows: &dyn Rows, seq: RecordSeq, limit: usize) -> Result<Vec<RecordSeq>, Stop> {
+pub fn list_device_incident_seqs(rows: &dyn Rows, seq: RecordSeq, limit: usize) -> Result<Vec<RecordSeq>, Stop> {
     if RECORDS_INDEXED.read(rows, &())?.is_some() {
-        let after = newest_first(seq.0.saturating_add(1)).to_bytes();
+        let after = newest_first_key(seq.0.saturating_add(1)).to_bytes();
         let found = DEVICE_INCIDENTS.scan(rows, &(), Some(after.as_slice()), limit)?;
         return Ok(found.into_iter().map(|(_, seq)| seq).collect());
     }
     let mut found = Vec::new();
-    each(&DEVICE_ENTRIES, rows, |entry| {
+    for_each_row(&DEVICE_ENTRIES, rows, |entry| {
         found.extend((entry.what.is_incident() && entry.seq <= seq).then_some(entry.seq));
         Ok(())
     })?;
@@ -189,13 +194,17 @@ pub fn incidents(rows: &dyn Rows, seq: RecordSeq, limit: usize) -> Result<Vec<Re
 }
 
 /// The figures of a record.
-pub fn of_record(rows: &(impl Rows + ?Sized), seq: RecordSeq, record: &Record) -> Result<Vec<FigureEntry>, RowError> {
-    let act = || record.text(Fact::RequestAct).unwrap_or_default().to_owned();
+pub fn figures_of_record(
+    rows: &(impl Rows + ?Sized),
+    seq: RecordSeq,
+    record: &Record,
+) -> Result<Vec<FigureEntry>, RowError> {
+    let act = || record.fact_as_text(Fact::RequestAct).unwrap_or_default().to_owned();
     let (figure, detail) = match (record.refused, record.act) {
         // A refused caller whose key belongs to no registered person is not counted.
         (Some(_), _) if record.stamp.principal.is_none() => return Ok(Vec::new()),
         (Some(reason), _) if reason.kind() == ErrorKind::RefusedByPolicy => {
-            let refusal = told(rows, seq, record, Figure::Refusals, reason.name().to_owned())?;
+            let refusal = entry_from_record(rows, seq, record, Figure::Refusals, reason.name().to_owned())?;
             let is_unapproved = [Act::ViewBegin, Act::CopyOutBegin].contains(&record.act)
                 && [Reason::ApprovalMissing, Reason::OutsideGrant, Reason::GrantEnded].contains(&reason);
             let unapproved = is_unapproved.then(|| FigureEntry { figure: Figure::Unapproved, ..refusal.clone() });
@@ -207,24 +216,24 @@ pub fn of_record(rows: &(impl Rows + ?Sized), seq: RecordSeq, record: &Record) -
         (None, Act::RequestReject) => (Figure::Rejected, String::new()),
         (None, Act::ViewBegin) => (Figure::Views, String::new()),
         (None, Act::CopyOutBegin) => (Figure::HandedOut, act()),
-        (None, Act::DeviceReportFault) => return incident(rows, seq, record, Figure::Faults),
-        (None, Act::DeviceReportLoss) => return incident(rows, seq, record, Figure::Losses),
+        (None, Act::DeviceReportFault) => return incident_figure(rows, seq, record, Figure::Faults),
+        (None, Act::DeviceReportLoss) => return incident_figure(rows, seq, record, Figure::Losses),
         (None, Act::DrawRecord) => (Figure::Draws, String::new()),
-        (None, Act::InspectionResult) => return results(rows, seq, record),
+        (None, Act::InspectionResult) => return inspection_result_figures(rows, seq, record),
         (None, _) => return Ok(Vec::new()),
     };
-    Ok(vec![told(rows, seq, record, figure, detail)?])
+    Ok(vec![entry_from_record(rows, seq, record, figure, detail)?])
 }
 
 /// A fault or a loss counts for whoever had the device, and not for the custodian who entered it.
-fn incident(
+fn incident_figure(
     rows: &(impl Rows + ?Sized),
     seq: RecordSeq,
     record: &Record,
     figure: Figure,
 ) -> Result<Vec<FigureEntry>, RowError> {
-    let one = told(rows, seq, record, figure, String::new())?;
-    let person = match (record.text(Fact::Holder), &one.device) {
+    let one = entry_from_record(rows, seq, record, figure, String::new())?;
+    let person = match (record.fact_as_text(Fact::Holder), &one.device) {
         (Some(holder), _) => Some(holder.to_owned()),
         (None, Some(device)) => history::holder_at(rows, device, record.wall)?.map(|holder| holder.to_string()),
         (None, None) => None,
@@ -234,29 +243,33 @@ fn incident(
 
 /// A checked film counts once, and has failed if it failed under any head. Its newest result counts, at the time of its
 /// first: a correction changes the month that was wrong.
-fn results(rows: &(impl Rows + ?Sized), seq: RecordSeq, record: &Record) -> Result<Vec<FigureEntry>, RowError> {
-    let of = match named_in(record, Fact::Draw) {
+fn inspection_result_figures(
+    rows: &(impl Rows + ?Sized),
+    seq: RecordSeq,
+    record: &Record,
+) -> Result<Vec<FigureEntry>, RowError> {
+    let of = match parse_fact(record, Fact::Draw) {
         Some(draw) => Some(InspectionId::Draw(draw)),
-        None => record.number(Fact::Entry).map(|target| InspectionId::Target(RecordSeq(target))),
+        None => record.fact_as_number(Fact::Entry).map(|target| InspectionId::Target(RecordSeq(target))),
     };
     let (Some(of), Some(item)) = (of, record.items.first()) else { return Ok(Vec::new()) };
-    let entries = inspection::entries(rows, of, *item)?;
+    let entries = inspection::read_item_results(rows, of, *item)?;
     let Some(newest) = entries.last().filter(|_| entries[0].seq == seq) else {
         return Ok(Vec::new());
     };
     let failed: Vec<_> = newest.heads.iter().filter(|(_, found)| !found.met).map(|(head, _)| head.as_str()).collect();
     let figure = if failed.is_empty() { Figure::Met } else { Figure::NotMet };
-    let film = trace::read(rows, *item)?.map(|found| found.item);
-    let visit = film.as_ref().map(|film| activity::first_of(rows, *item, film)).transpose()?.flatten();
+    let film = trace::read_item_or_trace(rows, *item)?.map(|found| found.item);
+    let visit = film.as_ref().map(|film| activity::first_activity_of_item(rows, *item, film)).transpose()?.flatten();
     Ok(vec![FigureEntry {
-        person: late::answerable(&activity::times(rows, *item)?, visit.as_ref()).to_owned(),
+        person: late::answerable_person(&activity::item_times(rows, *item)?, visit.as_ref()).to_owned(),
         activity: visit.map(|row| row.id),
         device: film.map(|film| film.description.device),
-        ..told(rows, newest.seq, record, figure, failed.join(","))?
+        ..entry_from_record(rows, newest.seq, record, figure, failed.join(","))?
     }])
 }
 
-fn told(
+fn entry_from_record(
     rows: &(impl Rows + ?Sized),
     seq: RecordSeq,
     record: &Record,
@@ -266,36 +279,36 @@ fn told(
     Ok(FigureEntry {
         figure,
         detail,
-        unit: unit_of(rows, record)?,
+        unit: unit_of_record(rows, record)?,
         person: record.stamp.principal.as_ref().map(ToString::to_string).unwrap_or_default(),
         at: record.wall,
         seq,
-        activity: named_in(record, Fact::Activity),
+        activity: parse_fact(record, Fact::Activity),
         item: record.items.first().copied().filter(|_| record.items.len() == 1),
-        device: named_in(record, Fact::Device),
-        request: named_in(record, Fact::Request),
+        device: parse_fact(record, Fact::Device),
+        request: parse_fact(record, Fact::Request),
         due: None,
     })
 }
 
 /// The unit that a record counts for: the unit of its footage, else the unit that it names or draws from, else the unit
 /// of the person who acted.
-pub fn unit_of(rows: &(impl Rows + ?Sized), record: &Record) -> Result<Option<UnitId>, RowError> {
+pub fn unit_of_record(rows: &(impl Rows + ?Sized), record: &Record) -> Result<Option<UnitId>, RowError> {
     if let Some(item) = record.items.first()
         && let Some(unit) = item::unit_of(rows, *item)?
     {
         return Ok(Some(unit));
     }
-    if let Some(unit) = named_in(record, Fact::Unit) {
+    if let Some(unit) = parse_fact(record, Fact::Unit) {
         return Ok(Some(unit));
     }
-    if let Some(device) = named_in(record, Fact::Device)
+    if let Some(device) = parse_fact(record, Fact::Device)
         && let Some(row) = DEVICES.read(rows, &device)?
     {
         return Ok(Some(row.unit));
     }
-    if let Some(draw) = named_in::<DrawId>(record, Fact::Draw)
-        && let Some(row) = DRAWS.read(rows, &newest_first(draw.0))?
+    if let Some(draw) = parse_fact::<DrawId>(record, Fact::Draw)
+        && let Some(row) = DRAWS.read(rows, &newest_first_key(draw.0))?
         && row.query.unit.is_some()
     {
         return Ok(row.query.unit);
@@ -304,6 +317,6 @@ pub fn unit_of(rows: &(impl Rows + ?Sized), record: &Record) -> Result<Option<Un
     Ok(PRINCIPALS.read(rows, principal)?.and_then(|row| row.unit))
 }
 
-fn named_in<T: std::str::FromStr>(record: &Record, fact: Fact) -> Option<T> {
-    record.text(fact)?.parse().ok()
+fn parse_fact<T: std::str::FromStr>(record: &Record, fact: Fact) -> Option<T> {
+    record.fact_as_text(fact)?.parse().ok()
 }

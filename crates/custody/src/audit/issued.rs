@@ -20,7 +20,7 @@ use crate::{
         subtable::{Number, Subtable},
     },
     registers::{
-        access::{whole_agency, within_unit},
+        access::{require_agency_wide, require_within_unit},
         decision::Decision,
         unit,
     },
@@ -88,28 +88,28 @@ pub struct ReportEdition {
     pub corrects: Option<RecordSeq>,
     #[n(6)]
     pub reason: String,
-    /// Of its [`text`].
+    /// Of its [`render_report_tsv`].
     #[n(7)]
     pub digest: Sha256Digest,
 }
 
 /// The editions of all reports on a month, oldest first.
-pub fn editions(rows: &dyn Rows, month: Month) -> Result<Vec<ReportEdition>, RowError> {
-    EDITIONS.values(rows, &month.start())
+pub fn read_editions(rows: &dyn Rows, month: Month) -> Result<Vec<ReportEdition>, RowError> {
+    EDITIONS.values_under_prefix(rows, &month.start())
 }
 
-pub fn lines(rows: &dyn Rows, edition: RecordSeq) -> Result<Vec<FigureLine>, RowError> {
+pub fn read_figure_lines(rows: &dyn Rows, edition: RecordSeq) -> Result<Vec<FigureLine>, RowError> {
     let missing = || RowError::Corrupt { table: LINES.table.name, detail: format!("edition {edition} is missing") };
     LINES.read(rows, edition)?.ok_or_else(missing)
 }
 
 #[must_use]
-pub fn is_over(month: Month, now: UnixMillis) -> bool {
+pub fn is_month_over(month: Month, now: UnixMillis) -> bool {
     month.end() <= now
 }
 
 /// What is sealed: a table with tabs between its cells. Refuses one that is too long.
-pub fn text(month: Month, lines: &[FigureLine]) -> Result<String, Refusal> {
+pub fn render_report_tsv(month: Month, lines: &[FigureLine]) -> Result<String, Refusal> {
     let escaped =
         |text: &str| text.replace('\\', "\\\\").replace('\t', "\\t").replace('\n', "\\n").replace('\r', "\\r");
     let month = month.name();
@@ -129,23 +129,23 @@ pub fn text(month: Month, lines: &[FigureLine]) -> Result<String, Refusal> {
     Ok(text)
 }
 
-pub(crate) fn issue(decision: &mut Decision<'_>, command: &IssueReport) -> Result<RecordSeq, Stop> {
+pub(crate) fn issue_report(decision: &mut Decision<'_>, command: &IssueReport) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::ReportIssue)?;
     match &command.unit {
-        Some(id) => within_unit(&who, &unit::known(&*decision.rows, id)?.id)?,
-        None => whole_agency(&who)?,
+        Some(id) => require_within_unit(&who, &unit::read_live_or_ended(&*decision.rows, id)?.id)?,
+        None => require_agency_wide(&who)?,
     }
-    let month = Month::of(command.month)?;
-    if !is_over(month, decision.wall) {
+    let month = Month::containing(command.month)?;
+    if !is_month_over(month, decision.wall) {
         refuse!(WrongState, RULE, msg!("report-month-not-over", month = month.name()), msg!("hint-issue-report-later"));
     }
-    let number = next_number(&*decision.rows, month, command)?;
-    let digest = sha256(text(month, &command.lines)?.as_bytes());
+    let number = check_and_number_edition(&*decision.rows, month, command)?;
+    let digest = sha256(render_report_tsv(month, &command.lines)?.as_bytes());
     let mut facts = facts!(From = month.start(), To = month.end(), Digest = digest.as_slice());
-    facts.extend(Fact::Unit.optional(command.unit.as_ref().map(UnitId::as_str)));
-    facts.extend(Fact::Corrects.optional(command.corrects.map(|seq| seq.0)));
-    facts.extend(Fact::ReasonGiven.optional(command.corrects.map(|_| command.reason.as_str())));
-    let seq = decision.record(Act::ReportIssue, RULE, Vec::new(), facts);
+    facts.extend(Fact::Unit.pair_with_value_if_some(command.unit.as_ref().map(UnitId::as_str)));
+    facts.extend(Fact::Corrects.pair_with_value_if_some(command.corrects.map(|seq| seq.0)));
+    facts.extend(Fact::ReasonGiven.pair_with_value_if_some(command.corrects.map(|_| command.reason.as_str())));
+    let seq = decision.append_record(Act::ReportIssue, RULE, Vec::new(), facts);
     let edition = ReportEdition {
         seq,
         number,
@@ -162,8 +162,8 @@ pub(crate) fn issue(decision: &mut Decision<'_>, command: &IssueReport) -> Resul
 }
 
 /// A further edition names the newest one, says why, and differs from it in the month's own figures.
-fn next_number(rows: &dyn Rows, month: Month, command: &IssueReport) -> Result<u32, Stop> {
-    let Some(newest) = editions(rows, month)?.into_iter().rfind(|edition| edition.unit == command.unit) else {
+fn check_and_number_edition(rows: &dyn Rows, month: Month, command: &IssueReport) -> Result<u32, Stop> {
+    let Some(newest) = read_editions(rows, month)?.into_iter().rfind(|edition| edition.unit == command.unit) else {
         if command.corrects.is_some() || !command.reason.is_empty() {
             refuse!(NotFound, RULE, msg!("report-not-issued", month = month.name()), msg!("hint-issue-report-first"));
         }
@@ -175,7 +175,7 @@ fn next_number(rows: &dyn Rows, month: Month, command: &IssueReport) -> Result<u
     }
     check_reason(&command.reason)?;
     let own = |line: &FigureLine| (line.count > 0).then(|| FigureLine { month_before: 0, ..line.clone() });
-    if lines(rows, newest.seq)?.iter().filter_map(own).eq(command.lines.iter().filter_map(own)) {
+    if read_figure_lines(rows, newest.seq)?.iter().filter_map(own).eq(command.lines.iter().filter_map(own)) {
         refuse!(WrongState, RULE, msg!("report-unchanged", month = month.name()), msg!("hint-correct-entries-first"));
     }
     if newest.number >= EDITIONS_MAX {

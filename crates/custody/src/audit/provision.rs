@@ -7,10 +7,10 @@ use strongroom_profile::equipment::{DeviceType, Ratio};
 use strongroom_types::{Role, UnitId, rows::Rows};
 
 use crate::{
-    base::{check::every, step::Stop},
+    base::{check::all_rows, step::Stop},
     field::device::{self, row::DeviceLocation},
     registers::{access::PRINCIPALS, equipment::DEVICES, unit::UNITS},
-    rulebook::in_force::profile_of,
+    rulebook::in_force::profile_of_unit,
 };
 
 /// One ratio, and what a unit has.
@@ -25,23 +25,26 @@ pub struct EquipmentProvision {
 }
 
 /// A line for each ratio of each unit that `asked` lets in.
-pub fn of_units(rows: &(impl Rows + ?Sized), asked: impl Fn(&UnitId) -> bool) -> Result<Vec<EquipmentProvision>, Stop> {
+pub fn count_equipment_by_unit(
+    rows: &(impl Rows + ?Sized),
+    asked: impl Fn(&UnitId) -> bool,
+) -> Result<Vec<EquipmentProvision>, Stop> {
     let mut devices: BTreeMap<(UnitId, DeviceType), u64> = BTreeMap::new();
-    for device in every(&DEVICES, rows)?.into_iter().filter(|device| asked(&device.unit)) {
-        if !matches!(device::custody(rows, &device.id)?.place, DeviceLocation::Lost(_)) {
+    for device in all_rows(&DEVICES, rows)?.into_iter().filter(|device| asked(&device.unit)) {
+        if !matches!(device::read_custody_row(rows, &device.id)?.place, DeviceLocation::Lost(_)) {
             *devices.entry((device.unit, device.device_type)).or_default() += 1;
         }
     }
     let mut officers: BTreeMap<UnitId, u64> = BTreeMap::new();
-    for person in every(&PRINCIPALS, rows)? {
+    for person in all_rows(&PRINCIPALS, rows)? {
         let records = person.revoked_at.is_none() && person.roles.contains(&Role::Recorder);
         if let Some(unit) = person.unit.filter(|_| records) {
             *officers.entry(unit).or_default() += 1;
         }
     }
     let mut told = Vec::new();
-    for unit in every(&UNITS, rows)?.into_iter().filter(|unit| unit.ended.is_none() && asked(&unit.id)) {
-        for ratio in profile_of(rows, &unit.id)?.equipment {
+    for unit in all_rows(&UNITS, rows)?.into_iter().filter(|unit| unit.ended.is_none() && asked(&unit.id)) {
+        for ratio in profile_of_unit(rows, &unit.id)?.equipment {
             let of_kinds = ratio.kinds.iter().filter_map(|kind| devices.get(&(unit.id.clone(), *kind)));
             let (devices, officers) = (of_kinds.sum(), officers.get(&unit.id).copied().unwrap_or_default());
             told.push(EquipmentProvision { unit: unit.id.clone(), ratio, devices, officers });

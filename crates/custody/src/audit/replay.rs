@@ -24,7 +24,7 @@ use crate::{
         version_1::Version,
     },
     base::{
-        cluster::newest_first,
+        cluster::newest_first_key,
         record::{Fact, Record, Value},
         rules::Rules,
     },
@@ -65,7 +65,7 @@ pub struct DigestComparison {
 impl DigestComparison {
     /// Whether they are the same.
     #[must_use]
-    pub fn agrees(&self) -> bool {
+    pub fn digests_match(&self) -> bool {
         (self.recorded, self.recorded_rows) == (self.replayed, self.replayed_rows)
     }
 }
@@ -93,7 +93,7 @@ pub struct RowDifference {
 
 impl Replay {
     /// Follows the next record, which was appended at compliance time `t`. A digest is compared and followed by nothing.
-    pub fn follow(
+    pub fn apply_record(
         &mut self,
         seq: RecordSeq,
         t: UnixMillis,
@@ -102,13 +102,13 @@ impl Replay {
         let said = Said { seq, t, record };
         let failed = |what| ReplayError { seq, act: record.act, what };
         if let Some(reason) = record.refused {
-            self.drop_out(&said, reason).map_err(failed)?;
+            self.replay_dropped_batch_item(&said, reason).map_err(failed)?;
             return Ok(None);
         }
-        self.passkeys.follow(record).map_err(failed)?;
-        self.version.follow(seq, record);
+        self.passkeys.apply_record(record).map_err(failed)?;
+        self.version.apply_record(seq, record);
         if record.act == Act::LedgerDigest {
-            return self.compare(&said).map(Some).map_err(failed);
+            return self.compare_digest(&said).map(Some).map_err(failed);
         }
         if let Some((_, step)) = STEPS.iter().find(|(act, _)| *act == record.act) {
             step(self, &said).map_err(failed)?;
@@ -124,15 +124,15 @@ impl Replay {
 
     /// How many rows there are, and their sum.
     #[must_use]
-    pub const fn sum(&self) -> &RowHashSum {
+    pub const fn row_hash_sum(&self) -> &RowHashSum {
         &self.sum
     }
 
     /// The first digest that agrees only as one of data version 1, where no migration has followed it. At the end of a ledger
     /// this is a difference: a later version must not leave those rows out.
     #[must_use]
-    pub fn unmigrated(&self) -> Option<RecordSeq> {
-        self.version.first().map(|(_, since)| since)
+    pub fn first_unmigrated_digest(&self) -> Option<RecordSeq> {
+        self.version.version_1_sum_and_seq().map(|(_, since)| since)
     }
 
     pub(crate) const fn rows(&self) -> &MemoryRows {
@@ -169,44 +169,44 @@ impl Replay {
 
     /// One item of a batch drops out at its execution, which has a record of its own behind that of the execution. A
     /// whole command that is refused changes nothing.
-    fn drop_out(&mut self, said: &Said<'_>, reason: Reason) -> Result<(), Message> {
+    fn replay_dropped_batch_item(&mut self, said: &Said<'_>, reason: Reason) -> Result<(), Message> {
         if said.record.act != Act::DisposalExecute {
             return Ok(());
         }
         let Some((batch, left)) = self.dropping else { return Ok(()) };
         self.dropping = left.checked_sub(1).filter(|left| *left > 0).map(|left| (batch, left));
-        let item = said.item()?;
-        self.remove(&DISPOSAL_BY_ITEM, &item)?;
-        self.put(&DISPOSAL_ITEMS, &(batch, item), &KeptFate { fate: reason.name().to_owned() })
+        let item = said.require_single_item()?;
+        self.remove_row(&DISPOSAL_BY_ITEM, &item)?;
+        self.write_row(&DISPOSAL_ITEMS, &(batch, item), &KeptFate { fate: reason.name().to_owned() })
     }
 
-    fn compare(&self, said: &Said<'_>) -> Result<DigestComparison, Message> {
-        let sum = self.version.first().map_or(&self.sum, |(sum, _)| sum);
+    fn compare_digest(&self, said: &Said<'_>) -> Result<DigestComparison, Message> {
+        let sum = self.version.version_1_sum_and_seq().map_or(&self.sum, |(sum, _)| sum);
         Ok(DigestComparison {
             seq: said.seq,
             t: said.t,
-            recorded: said.digest(Fact::Digest)?,
-            recorded_rows: said.number(Fact::Count)?,
+            recorded: said.require_digest(Fact::Digest)?,
+            recorded_rows: said.require_number(Fact::Count)?,
             replayed: sum.hash.digest(),
             replayed_rows: sum.rows,
         })
     }
 
-    fn put<K: Key, V>(&mut self, table: &Table<K, V>, key: &K, value: &V) -> Result<(), Message>
+    fn write_row<K: Key, V>(&mut self, table: &Table<K, V>, key: &K, value: &V) -> Result<(), Message>
     where
         V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
     {
-        self.change(table.id, &key.to_bytes(), Some(encode(value)))
+        self.set_or_remove_raw_row(table.id, &key.to_bytes(), Some(encode(value)))
     }
 
-    fn remove<K: Key, V>(&mut self, table: &Table<K, V>, key: &K) -> Result<(), Message> {
-        self.change(table.id, &key.to_bytes(), None)
+    fn remove_row<K: Key, V>(&mut self, table: &Table<K, V>, key: &K) -> Result<(), Message> {
+        self.set_or_remove_raw_row(table.id, &key.to_bytes(), None)
     }
 
-    fn change(&mut self, table: TableId, key: &[u8], new: Option<Vec<u8>>) -> Result<(), Message> {
+    fn set_or_remove_raw_row(&mut self, table: TableId, key: &[u8], new: Option<Vec<u8>>) -> Result<(), Message> {
         let old = self.rows.read(table, key).map_err(|error| error.to_message())?;
-        let change = |sum: &mut RowHashSum| sum.change(table, key, old.as_deref(), new.as_deref());
-        self.version.change(&self.sum, table, change);
+        let change = |sum: &mut RowHashSum| sum.apply_row_change(table, key, old.as_deref(), new.as_deref());
+        self.version.apply_row_change(&self.sum, table, change);
         change(&mut self.sum);
         match new {
             Some(new) => self.rows.write(table, key, new),
@@ -216,45 +216,50 @@ impl Replay {
     }
 
     /// A row that earlier records made.
-    fn known<K: Key, V>(&self, table: &Table<K, V>, key: &K, what: impl ToMessage) -> Result<V, Message>
+    fn require_row<K: Key, V>(&self, table: &Table<K, V>, key: &K, what: impl ToMessage) -> Result<V, Message>
     where
         V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
     {
-        self.row(table, key)?.ok_or_else(|| msg!("replay-subject-unknown", subject = what))
+        self.read_row(table, key)?.ok_or_else(|| msg!("replay-subject-unknown", subject = what))
     }
 
-    fn row<K: Key, V>(&self, table: &Table<K, V>, key: &K) -> Result<Option<V>, Message>
+    fn read_row<K: Key, V>(&self, table: &Table<K, V>, key: &K) -> Result<Option<V>, Message>
     where
         V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
     {
         table.read(&self.rows, key).map_err(|error: RowError| error.to_message())
     }
 
-    fn keeping(&self, item: ItemId) -> Result<KeepingRow, Message> {
-        Ok(self.row(&KEEPING, &item)?.unwrap_or_default())
+    fn read_keeping_row(&self, item: ItemId) -> Result<KeepingRow, Message> {
+        Ok(self.read_row(&KEEPING, &item)?.unwrap_or_default())
     }
 
     /// Activities that an item was ever part of.
-    fn activities(&self, item: ItemId) -> Result<Vec<ActivityId>, Message> {
-        let sent_with = self.row(&ITEMS, &item)?.and_then(|row| row.activity);
+    fn activities_of_item(&self, item: ItemId) -> Result<Vec<ActivityId>, Message> {
+        let sent_with = self.read_row(&ITEMS, &item)?.and_then(|row| row.activity);
         let attached =
             ACTIVITIES_BY_ITEM.scan(&self.rows, &item, None, usize::MAX).map_err(|error| error.to_message())?;
         Ok(sent_with.into_iter().chain(attached.into_iter().map(|(_, activity)| activity)).collect())
     }
 
-    fn case(&self, case: &CaseId) -> Result<KeptCase, Message> {
-        self.known(&CASES, case, msg!("the-case", case))
+    fn require_case(&self, case: &CaseId) -> Result<KeptCase, Message> {
+        self.require_row(&CASES, case, msg!("the-case", case))
     }
 
     /// Whether a correction is in force at compliance time `t`.
-    fn in_force(&self, id: Option<CorrectionId>, t: UnixMillis) -> Result<bool, Message> {
+    fn is_correction_in_force(&self, id: Option<CorrectionId>, t: UnixMillis) -> Result<bool, Message> {
         let Some(id) = id else { return Ok(false) };
-        let row = self.row(&CORRECTIONS, &newest_first(id.0))?;
+        let row = self.read_row(&CORRECTIONS, &newest_first_key(id.0))?;
         Ok(row.is_some_and(|row| row.withdrawn.is_none() && row.in_force.is_some_and(|from| from <= t)))
     }
 
     /// Lets what is mistaken name `to` where it names `from`. What another correction is about stays as it is.
-    fn mark(&mut self, mistake: &Mistake, from: Option<CorrectionId>, to: Option<CorrectionId>) -> Result<(), Message> {
+    fn replace_correction_id_on_mistake(
+        &mut self,
+        mistake: &Mistake,
+        from: Option<CorrectionId>,
+        to: Option<CorrectionId>,
+    ) -> Result<(), Message> {
         let unset = || msg!("replay-correction-target-unset");
         let change = |named: &mut Option<CorrectionId>| {
             if *named == from {
@@ -263,37 +268,37 @@ impl Replay {
         };
         match mistake {
             Mistake::Extension(item, seq) => {
-                let mut row = self.keeping(*item)?;
+                let mut row = self.read_keeping_row(*item)?;
                 change(&mut row.extensions.iter_mut().find(|one| one.seq == *seq).ok_or_else(unset)?.corrected);
-                self.put(&KEEPING, item, &row)
+                self.write_row(&KEEPING, item, &row)
             }
             Mistake::Trigger(item, seq) => {
-                let mut row = self.keeping(*item)?;
+                let mut row = self.read_keeping_row(*item)?;
                 if let Some(one) = row.triggers.iter_mut().find(|one| one.seq == *seq) {
                     change(&mut one.corrected);
-                    return self.put(&KEEPING, item, &row);
+                    return self.write_row(&KEEPING, item, &row);
                 }
                 let mut found = Err(unset());
-                for activity in self.activities(*item)? {
-                    let mut row = self.row(&ACTIVITY_KEEPING, &activity)?.unwrap_or_default();
+                for activity in self.activities_of_item(*item)? {
+                    let mut row = self.read_row(&ACTIVITY_KEEPING, &activity)?.unwrap_or_default();
                     if let Some(one) = row.triggers.iter_mut().find(|one| one.seq == *seq) {
                         change(&mut one.corrected);
                         found = Ok(());
-                        self.put(&ACTIVITY_KEEPING, &activity, &row)?;
+                        self.write_row(&ACTIVITY_KEEPING, &activity, &row)?;
                     }
                 }
                 found
             }
             Mistake::Binding(case, item) => {
                 let key = (case.clone(), *item);
-                let mut row = self.row(&CASE_ITEMS, &key)?.ok_or_else(unset)?;
+                let mut row = self.read_row(&CASE_ITEMS, &key)?.ok_or_else(unset)?;
                 change(&mut row.corrected);
-                self.put(&CASE_ITEMS, &key, &row)
+                self.write_row(&CASE_ITEMS, &key, &row)
             }
             Mistake::Archive(case, seq, _) => {
-                let mut row = self.case(case)?;
+                let mut row = self.require_case(case)?;
                 change(&mut row.archives.iter_mut().find(|one| one.seq == *seq).ok_or_else(unset)?.corrected);
-                self.put(&CASES, case, &row)
+                self.write_row(&CASES, case, &row)
             }
             Mistake::Outages(_) => Ok(()),
         }
@@ -303,11 +308,12 @@ impl Replay {
 /// The rules version that this record puts in force, if it is later than this program's. Such rules may keep other rows for
 /// the same records.
 #[must_use]
-pub fn later_rules(record: &Record) -> Option<Unknown> {
-    let state = record.message(Fact::State).filter(|_| record.act == Act::NodeChange && record.refused.is_none())?;
+pub fn find_unsupported_rules_version(record: &Record) -> Option<Unknown> {
+    let state =
+        record.fact_as_message(Fact::State).filter(|_| record.act == Act::NodeChange && record.refused.is_none())?;
     state.id().filter(|id| ["state-rules-first", "state-rules-raised"].contains(id))?;
     let version = |part: &Message| if let Message::Number(number) = part { u64::try_from(*number).ok() } else { None };
-    let newest = state.parts().into_iter().filter_map(version).max()?;
+    let newest = state.self_and_nested_parts().into_iter().filter_map(version).max()?;
     (newest > Rules::NEWEST.0.into()).then_some(Unknown::Rules(newest))
 }
 
@@ -319,83 +325,89 @@ struct Said<'a> {
 }
 
 impl Said<'_> {
-    fn item(&self) -> Result<ItemId, Message> {
+    fn require_single_item(&self) -> Result<ItemId, Message> {
         match self.record.items.as_slice() {
             [item] => Ok(*item),
             items => Err(msg!("replay-item-count-wrong", count = items.len())),
         }
     }
 
-    fn by(&self) -> Result<PrincipalId, Message> {
+    fn require_actor(&self) -> Result<PrincipalId, Message> {
         self.record.stamp.principal.clone().ok_or_else(|| msg!("replay-actor-missing"))
     }
 
-    fn text(&self, fact: Fact) -> Result<&str, Message> {
-        self.record.text(fact).ok_or_else(|| missing(fact))
+    fn require_text(&self, fact: Fact) -> Result<&str, Message> {
+        self.record.fact_as_text(fact).ok_or_else(|| missing_fact_message(fact))
     }
 
-    fn name<T: std::str::FromStr>(&self, fact: Fact) -> Result<T, Message> {
-        parsed(self.text(fact)?, Message::term(fact.name()))
+    fn require_parsed<T: std::str::FromStr>(&self, fact: Fact) -> Result<T, Message> {
+        parse_fact(self.require_text(fact)?, Message::term(fact.name()))
     }
 
     /// The names of a list, one a line; none where the fact is not there.
-    fn names<T: std::str::FromStr>(&self, fact: Fact) -> Result<Vec<T>, Message> {
+    fn parse_list<T: std::str::FromStr>(&self, fact: Fact) -> Result<Vec<T>, Message> {
         self.record
-            .text(fact)
+            .fact_as_text(fact)
             .into_iter()
             .flat_map(str::lines)
-            .map(|line| parsed(line, Message::term(fact.name())))
+            .map(|line| parse_fact(line, Message::term(fact.name())))
             .collect()
     }
 
-    fn number(&self, fact: Fact) -> Result<u64, Message> {
-        self.record.number(fact).ok_or_else(|| missing(fact))
+    fn require_number(&self, fact: Fact) -> Result<u64, Message> {
+        self.record.fact_as_number(fact).ok_or_else(|| missing_fact_message(fact))
     }
 
-    fn time(&self, fact: Fact) -> Result<UnixMillis, Message> {
-        self.record.time(fact).ok_or_else(|| missing(fact))
+    fn require_time(&self, fact: Fact) -> Result<UnixMillis, Message> {
+        self.record.fact_as_time(fact).ok_or_else(|| missing_fact_message(fact))
     }
 
-    fn digest(&self, fact: Fact) -> Result<[u8; 32], Message> {
-        self.record.bytes(fact).and_then(|bytes| bytes.try_into().ok()).ok_or_else(|| missing(fact))
+    fn require_digest(&self, fact: Fact) -> Result<[u8; 32], Message> {
+        self.record
+            .fact_as_bytes(fact)
+            .and_then(|bytes| bytes.try_into().ok())
+            .ok_or_else(|| missing_fact_message(fact))
     }
 
     /// Whether a fact is there and says yes.
-    fn flag(&self, fact: Fact) -> bool {
+    fn is_flag_set(&self, fact: Fact) -> bool {
         self.record.facts.get(&fact) == Some(&Value::Flag(true))
     }
 
     /// The name and version of a profile.
-    fn profile(&self) -> Result<(ProfileName, u64), Message> {
-        versioned(self.text(Fact::Profile)?)
+    fn require_profile_version(&self) -> Result<(ProfileName, u64), Message> {
+        parse_profile_version(self.require_text(Fact::Profile)?)
     }
 
-    fn archive(&self) -> Result<CaseArchiving, Message> {
-        Ok(CaseArchiving { date: self.time(Fact::ArchiveDate)?, term: term(self.text(Fact::Term)?)? })
+    fn require_case_archiving(&self) -> Result<CaseArchiving, Message> {
+        Ok(CaseArchiving {
+            date: self.require_time(Fact::ArchiveDate)?,
+            term: parse_case_file_term(self.require_text(Fact::Term)?)?,
+        })
     }
 
-    fn correction(&self) -> Result<CorrectionId, Message> {
-        Ok(CorrectionId(self.number(Fact::Correction)?))
+    fn require_correction_id(&self) -> Result<CorrectionId, Message> {
+        Ok(CorrectionId(self.require_number(Fact::Correction)?))
     }
 }
 
-fn missing(fact: Fact) -> Message {
+fn missing_fact_message(fact: Fact) -> Message {
     msg!("replay-fact-missing", fact = fact.name())
 }
 
-fn parsed<T: std::str::FromStr>(text: &str, what: Message) -> Result<T, Message> {
+fn parse_fact<T: std::str::FromStr>(text: &str, what: Message) -> Result<T, Message> {
     text.parse().map_err(|_| msg!("replay-value-invalid", text = Message::quoted(text), kind = what))
 }
 
-fn versioned(text: &str) -> Result<(ProfileName, u64), Message> {
+fn parse_profile_version(text: &str) -> Result<(ProfileName, u64), Message> {
     let (name, version) =
         text.rsplit_once('@').ok_or_else(|| msg!("replay-profile-version-invalid", text = Message::quoted(text)))?;
-    Ok((parsed(name, Message::term("profile"))?, parsed(version, Message::term("version"))?))
+    Ok((parse_fact(name, Message::term("profile"))?, parse_fact(version, Message::term("version"))?))
 }
 
-fn term(text: &str) -> Result<CaseFileTerm, Message> {
+fn parse_case_file_term(text: &str) -> Result<CaseFileTerm, Message> {
     match text.strip_suffix(" months") {
-        Some(months) => Ok(CaseFileTerm::Months(parsed(months, msg!("the-number-of-months"))?)),
+        Some(months) => Ok(CaseFileTerm::Months(parse_fact(months, msg!("the-number-of-months"))?)),
         None if text == CaseFileTerm::Permanent.to_string() => Ok(CaseFileTerm::Permanent),
         None => Err(msg!("replay-term-invalid", text = Message::quoted(text))),
     }

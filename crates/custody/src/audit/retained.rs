@@ -34,66 +34,68 @@ use crate::{
     },
 };
 
-pub const UNITS: Table<UnitId, KeptUnit> = of(&unit::UNITS);
+pub const UNITS: Table<UnitId, KeptUnit> = retype_table_values(&unit::UNITS);
 
 /// Versions of profiles.
-pub const PROFILES: Table<(ProfileName, u64), KeptProfile> = of(&in_force::PROFILES);
+pub const PROFILES: Table<(ProfileName, u64), KeptProfile> = retype_table_values(&in_force::PROFILES);
 
-pub const ITEMS: Table<ItemId, KeptItem> = of(&item::ITEMS);
+pub const ITEMS: Table<ItemId, KeptItem> = retype_table_values(&item::ITEMS);
 
 /// The keeping of single items: extensions, triggers, restriction and class.
-pub const KEEPING: Table<ItemId, KeepingRow> = of(&keeping::KEEPING);
+pub const KEEPING: Table<ItemId, KeepingRow> = retype_table_values(&keeping::KEEPING);
 
-pub const CASES: Table<CaseId, KeptCase> = of(&case::CASES);
+pub const CASES: Table<CaseId, KeptCase> = retype_table_values(&case::CASES);
 
-pub const CASE_ITEMS: Table<(CaseId, ItemId), BindingRow> = of(&case::CASE_ITEMS);
+pub const CASE_ITEMS: Table<(CaseId, ItemId), BindingRow> = retype_table_values(&case::CASE_ITEMS);
 
 /// The index by which an item's cases are found.
-pub const CASES_BY_ITEM: Table<(ItemId, CaseId), CaseId> = of(&case::CASES_BY_ITEM);
+pub const CASES_BY_ITEM: Table<(ItemId, CaseId), CaseId> = retype_table_values(&case::CASES_BY_ITEM);
 
-pub const HOLDS: Table<HoldId, KeptHold> = of(&hold::HOLDS);
+pub const HOLDS: Table<HoldId, KeptHold> = retype_table_values(&hold::HOLDS);
 
 /// Items that a hold names.
-pub const HOLDS_BY_ITEM: Table<(ItemId, HoldId), HoldId> = of(&hold::HOLDS_BY_ITEM);
+pub const HOLDS_BY_ITEM: Table<(ItemId, HoldId), HoldId> = retype_table_values(&hold::HOLDS_BY_ITEM);
 
 /// Cases that a hold names.
-pub const HOLDS_BY_CASE: Table<(CaseId, HoldId), HoldId> = of(&hold::HOLDS_BY_CASE);
+pub const HOLDS_BY_CASE: Table<(CaseId, HoldId), HoldId> = retype_table_values(&hold::HOLDS_BY_CASE);
 
 /// Activities that a hold covers whole.
-pub const HOLDS_BY_ACTIVITY: Table<(ActivityId, HoldId), HoldId> = of(&hold::HOLDS_BY_ACTIVITY);
+pub const HOLDS_BY_ACTIVITY: Table<(ActivityId, HoldId), HoldId> = retype_table_values(&hold::HOLDS_BY_ACTIVITY);
 
 /// The index by which an item's further activities are found.
-pub const ACTIVITIES_BY_ITEM: Table<(ItemId, ActivityId), ActivityId> = of(&shared::ACTIVITIES_BY_ITEM);
+pub const ACTIVITIES_BY_ITEM: Table<(ItemId, ActivityId), ActivityId> =
+    retype_table_values(&shared::ACTIVITIES_BY_ITEM);
 
 /// Footage that a paper is about.
-pub const ITEMS_BY_PAPER: Table<(ItemId, ItemId), ItemId> = of(&paper::ITEMS_BY_PAPER);
+pub const ITEMS_BY_PAPER: Table<(ItemId, ItemId), ItemId> = retype_table_values(&paper::ITEMS_BY_PAPER);
 
 /// Activities that a paper is about.
-pub const ACTIVITIES_BY_PAPER: Table<(ItemId, ActivityId), ActivityId> = of(&paper::ACTIVITIES_BY_PAPER);
+pub const ACTIVITIES_BY_PAPER: Table<(ItemId, ActivityId), ActivityId> =
+    retype_table_values(&paper::ACTIVITIES_BY_PAPER);
 
 /// The long-term triggers of whole activities.
-pub const ACTIVITY_KEEPING: Table<ActivityId, ActivityKeepingRow> = of(&shared::ACTIVITY_KEEPING);
+pub const ACTIVITY_KEEPING: Table<ActivityId, ActivityKeepingRow> = retype_table_values(&shared::ACTIVITY_KEEPING);
 
 /// Holds by query that stand.
-pub const QUERY_HOLDS: Table<HoldId, HoldId> = of(&hold::QUERY_HOLDS);
+pub const QUERY_HOLDS: Table<HoldId, HoldId> = retype_table_values(&hold::QUERY_HOLDS);
 
-pub const CORRECTIONS: Table<u64, KeptCorrection> = of(&correction::CORRECTIONS);
+pub const CORRECTIONS: Table<u64, KeptCorrection> = retype_table_values(&correction::CORRECTIONS);
 
 /// Floors of each profile.
-pub const PROFILE_VERSIONS: Table<ProfileName, VersionsRow> = of(&minimum_retention::PROFILE_VERSIONS);
+pub const PROFILE_VERSIONS: Table<ProfileName, VersionsRow> = retype_table_values(&minimum_retention::PROFILE_VERSIONS);
 
-pub const DISPOSALS: Table<u64, KeptBatch> = of(&disposal::DISPOSALS);
+pub const DISPOSALS: Table<u64, KeptBatch> = retype_table_values(&disposal::DISPOSALS);
 
-pub const DISPOSAL_ITEMS: Table<(BatchId, ItemId), KeptFate> = of(&disposal::DISPOSAL_ITEMS);
+pub const DISPOSAL_ITEMS: Table<(BatchId, ItemId), KeptFate> = retype_table_values(&disposal::DISPOSAL_ITEMS);
 
 /// Items that went.
-pub const TOMBSTONES: Table<ItemId, KeptTombstone> = of(&tombstone::TOMBSTONES);
+pub const TOMBSTONES: Table<ItemId, KeptTombstone> = retype_table_values(&tombstone::TOMBSTONES);
 
 /// Items in a batch that is not decided.
-pub const DISPOSAL_BY_ITEM: Table<ItemId, BatchId> = of(&disposal::DISPOSAL_BY_ITEM);
+pub const DISPOSAL_BY_ITEM: Table<ItemId, BatchId> = retype_table_values(&disposal::DISPOSAL_BY_ITEM);
 
 /// Cases that changed hands.
-pub const CASE_TRANSFERS: Table<(CaseId, RecordSeq), KeptTransfer> = of(&transfer::CASE_TRANSFERS);
+pub const CASE_TRANSFERS: Table<(CaseId, RecordSeq), KeptTransfer> = retype_table_values(&transfer::CASE_TRANSFERS);
 
 /// Every table that counts, by number.
 pub const TABLES: [TableId; 23] = [
@@ -223,7 +225,7 @@ pub struct KeptHold {
     pub items: u64,
     #[n(3)]
     pub cases: Vec<CaseId>,
-    /// Queries in the words of records ([`query::told`]), each once.
+    /// Queries in the words of records ([`query::describe_query`]), each once.
     #[n(4)]
     pub queries: Vec<String>,
     #[n(5)]
@@ -318,38 +320,40 @@ pub struct KeptTransfer {
 }
 
 /// The part of a stored row that decides retention; none where it says nothing, or its table does not count.
-pub fn of_row(table: TableId, bytes: &[u8]) -> Result<Option<Vec<u8>>, RowError> {
+pub fn retention_relevant_bytes(table: TableId, bytes: &[u8]) -> Result<Option<Vec<u8>>, RowError> {
     Ok(match table.0 {
-        n if n == UNITS.id.0 => Some(encode(&unit(&unit::UNITS.decode(bytes)?))),
-        n if n == PROFILES.id.0 => Some(encode(&profile(&in_force::PROFILES.decode(bytes)?))),
-        n if n == ITEMS.id.0 => Some(encode(&item(&item::ITEMS.decode(bytes)?))),
-        n if n == CASES.id.0 => Some(encode(&case(&case::CASES.decode(bytes)?))),
-        n if n == HOLDS.id.0 => Some(encode(&hold(&hold::HOLDS.decode(bytes)?))),
-        n if n == CORRECTIONS.id.0 => correction(correction::CORRECTIONS.decode(bytes)?).map(|kept| encode(&kept)),
-        n if n == DISPOSALS.id.0 => Some(encode(&batch(&disposal::DISPOSALS.decode(bytes)?))),
-        n if n == DISPOSAL_ITEMS.id.0 => Some(encode(&fate(&disposal::DISPOSAL_ITEMS.decode(bytes)?))),
-        n if n == TOMBSTONES.id.0 => tombstone(&tombstone::TOMBSTONES.decode(bytes)?).map(|kept| encode(&kept)),
-        n if n == CASE_TRANSFERS.id.0 => transfer(&transfer::CASE_TRANSFERS.decode(bytes)?).map(|kept| encode(&kept)),
+        n if n == UNITS.id.0 => Some(encode(&kept_unit(&unit::UNITS.decode(bytes)?))),
+        n if n == PROFILES.id.0 => Some(encode(&kept_profile(&in_force::PROFILES.decode(bytes)?))),
+        n if n == ITEMS.id.0 => Some(encode(&kept_item(&item::ITEMS.decode(bytes)?))),
+        n if n == CASES.id.0 => Some(encode(&kept_case(&case::CASES.decode(bytes)?))),
+        n if n == HOLDS.id.0 => Some(encode(&kept_hold(&hold::HOLDS.decode(bytes)?))),
+        n if n == CORRECTIONS.id.0 => kept_correction(correction::CORRECTIONS.decode(bytes)?).map(|kept| encode(&kept)),
+        n if n == DISPOSALS.id.0 => Some(encode(&kept_batch(&disposal::DISPOSALS.decode(bytes)?))),
+        n if n == DISPOSAL_ITEMS.id.0 => Some(encode(&kept_fate(&disposal::DISPOSAL_ITEMS.decode(bytes)?))),
+        n if n == TOMBSTONES.id.0 => kept_tombstone(&tombstone::TOMBSTONES.decode(bytes)?).map(|kept| encode(&kept)),
+        n if n == CASE_TRANSFERS.id.0 => {
+            kept_transfer(&transfer::CASE_TRANSFERS.decode(bytes)?).map(|kept| encode(&kept))
+        }
         // Auditors of earlier releases know only the newest restriction, and must come to the same digest.
         n if n == KEEPING.id.0 => match KEEPING.decode(bytes)? {
             KeepingRow { restrictions: None, .. } => Some(bytes.to_vec()),
             row => Some(encode(&KeepingRow { restrictions: None, ..row })),
         },
         // These count whole.
-        _ if counts(table) => Some(bytes.to_vec()),
+        _ if affects_retention(table) => Some(bytes.to_vec()),
         _ => None,
     })
 }
 
 /// Whether rows of this table count.
 #[must_use]
-pub fn counts(table: TableId) -> bool {
+pub fn affects_retention(table: TableId) -> bool {
     TABLES.contains(&table)
 }
 
 /// The name of a table that counts, where people read it.
 #[must_use]
-pub fn name(table: TableId) -> &'static str {
+pub fn table_name(table: TableId) -> &'static str {
     let names = [
         (UNITS.id, UNITS.name),
         (PROFILES.id, PROFILES.name),
@@ -380,29 +384,29 @@ pub fn name(table: TableId) -> &'static str {
 
 /// A stored key (the table's number, then the key) in words.
 #[must_use]
-pub fn key_words(stored: &[u8]) -> String {
+pub fn describe_key(stored: &[u8]) -> String {
     let Some((table, key)) = stored.split_first() else { return String::new() };
     let table = TableId(*table);
-    let item = |bytes: &[u8]| ItemId::try_from(bytes).map_or_else(|_| plain(bytes), |item| item.to_string());
+    let item = |bytes: &[u8]| ItemId::try_from(bytes).map_or_else(|_| printable_key(bytes), |item| item.to_string());
     let (first, last) = (key.split_at_checked(16), key.len().checked_sub(16).and_then(|at| key.split_at_checked(at)));
     let told = match (first, last) {
         (Some((head, rest)), _) if table == ITEMS_BY_PAPER.id => format!("{} {}", item(head), item(rest)),
         (Some((head, rest)), _)
             if [CASES_BY_ITEM.id, HOLDS_BY_ITEM.id, ACTIVITIES_BY_ITEM.id, ACTIVITIES_BY_PAPER.id].contains(&table) =>
         {
-            format!("{} {}", item(head), plain(rest))
+            format!("{} {}", item(head), printable_key(rest))
         }
         (_, Some((rest, tail))) if [CASE_ITEMS.id, DISPOSAL_ITEMS.id].contains(&table) => {
-            format!("{} {}", plain(rest), item(tail))
+            format!("{} {}", printable_key(rest), item(tail))
         }
         _ if [ITEMS.id, KEEPING.id, TOMBSTONES.id, DISPOSAL_BY_ITEM.id].contains(&table) => item(key),
-        _ => plain(key),
+        _ => printable_key(key),
     };
-    format!("{} {told}", name(table))
+    format!("{} {told}", table_name(table))
 }
 
 /// Names as they are, with a space between them; other bytes in hexadecimal.
-fn plain(bytes: &[u8]) -> String {
+fn printable_key(bytes: &[u8]) -> String {
     let text = std::str::from_utf8(bytes).ok().filter(|text| !text.chars().any(|c| c.is_control() && c != '\0'));
     match text {
         Some(text) => text.trim_end_matches('\0').replace('\0', " "),
@@ -412,31 +416,33 @@ fn plain(bytes: &[u8]) -> String {
 
 /// One row, in words that a person can compare.
 #[must_use]
-pub fn words(table: TableId, value: &[u8]) -> Message {
-    fn told<V: std::fmt::Debug + for<'b> minicbor::Decode<'b, ()>>(value: &[u8]) -> Message {
+pub fn describe_row(table: TableId, value: &[u8]) -> Message {
+    fn describe_decoded_row<V: std::fmt::Debug + for<'b> minicbor::Decode<'b, ()>>(value: &[u8]) -> Message {
         minicbor::decode::<V>(value)
             .map_or_else(|_| msg!("retained-row-undecodable"), |row| Message::text(format_args!("{row:?}")))
     }
     match table.0 {
-        n if n == UNITS.id.0 => told::<KeptUnit>(value),
-        n if n == PROFILES.id.0 => told::<KeptProfile>(value),
-        n if n == ITEMS.id.0 => told::<KeptItem>(value),
-        n if n == KEEPING.id.0 => told::<KeepingRow>(value),
-        n if n == CASES.id.0 => told::<KeptCase>(value),
-        n if n == CASE_ITEMS.id.0 => told::<BindingRow>(value),
-        n if n == CASES_BY_ITEM.id.0 => told::<CaseId>(value),
-        n if n == HOLDS.id.0 => told::<KeptHold>(value),
-        n if n == CORRECTIONS.id.0 => told::<KeptCorrection>(value),
-        n if n == PROFILE_VERSIONS.id.0 => told::<VersionsRow>(value),
-        n if n == DISPOSALS.id.0 => told::<KeptBatch>(value),
-        n if n == DISPOSAL_ITEMS.id.0 => told::<KeptFate>(value),
-        n if n == TOMBSTONES.id.0 => told::<KeptTombstone>(value),
-        n if n == DISPOSAL_BY_ITEM.id.0 => told::<BatchId>(value),
-        n if n == CASE_TRANSFERS.id.0 => told::<KeptTransfer>(value),
-        n if [ACTIVITIES_BY_ITEM.id.0, ACTIVITIES_BY_PAPER.id.0].contains(&n) => told::<ActivityId>(value),
-        n if n == ITEMS_BY_PAPER.id.0 => told::<ItemId>(value),
-        n if n == ACTIVITY_KEEPING.id.0 => told::<ActivityKeepingRow>(value),
-        _ => told::<HoldId>(value),
+        n if n == UNITS.id.0 => describe_decoded_row::<KeptUnit>(value),
+        n if n == PROFILES.id.0 => describe_decoded_row::<KeptProfile>(value),
+        n if n == ITEMS.id.0 => describe_decoded_row::<KeptItem>(value),
+        n if n == KEEPING.id.0 => describe_decoded_row::<KeepingRow>(value),
+        n if n == CASES.id.0 => describe_decoded_row::<KeptCase>(value),
+        n if n == CASE_ITEMS.id.0 => describe_decoded_row::<BindingRow>(value),
+        n if n == CASES_BY_ITEM.id.0 => describe_decoded_row::<CaseId>(value),
+        n if n == HOLDS.id.0 => describe_decoded_row::<KeptHold>(value),
+        n if n == CORRECTIONS.id.0 => describe_decoded_row::<KeptCorrection>(value),
+        n if n == PROFILE_VERSIONS.id.0 => describe_decoded_row::<VersionsRow>(value),
+        n if n == DISPOSALS.id.0 => describe_decoded_row::<KeptBatch>(value),
+        n if n == DISPOSAL_ITEMS.id.0 => describe_decoded_row::<KeptFate>(value),
+        n if n == TOMBSTONES.id.0 => describe_decoded_row::<KeptTombstone>(value),
+        n if n == DISPOSAL_BY_ITEM.id.0 => describe_decoded_row::<BatchId>(value),
+        n if n == CASE_TRANSFERS.id.0 => describe_decoded_row::<KeptTransfer>(value),
+        n if [ACTIVITIES_BY_ITEM.id.0, ACTIVITIES_BY_PAPER.id.0].contains(&n) => {
+            describe_decoded_row::<ActivityId>(value)
+        }
+        n if n == ITEMS_BY_PAPER.id.0 => describe_decoded_row::<ItemId>(value),
+        n if n == ACTIVITY_KEEPING.id.0 => describe_decoded_row::<ActivityKeepingRow>(value),
+        _ => describe_decoded_row::<HoldId>(value),
     }
 }
 
@@ -444,7 +450,7 @@ pub fn words(table: TableId, value: &[u8]) -> Message {
 pub type StoredRow = (Vec<u8>, Vec<u8>);
 
 /// Up to `limit` rows that count, with stored keys (table, then key) behind `after`.
-pub fn page(rows: &(impl Rows + ?Sized), after: &[u8], limit: usize) -> Result<Vec<StoredRow>, RowError> {
+pub fn read_page(rows: &(impl Rows + ?Sized), after: &[u8], limit: usize) -> Result<Vec<StoredRow>, RowError> {
     let mut found = Vec::new();
     let mut tables = TABLES;
     tables.sort_unstable();
@@ -460,7 +466,7 @@ pub fn page(rows: &(impl Rows + ?Sized), after: &[u8], limit: usize) -> Result<V
             let Some((newest, _)) = stored.last() else { break };
             behind = Some(newest.clone());
             for (key, value) in stored {
-                if let Some(kept) = of_row(table, &value)? {
+                if let Some(kept) = retention_relevant_bytes(table, &value)? {
                     found.push(([&[table.0], key.as_slice()].concat(), kept));
                 }
             }
@@ -469,7 +475,7 @@ pub fn page(rows: &(impl Rows + ?Sized), after: &[u8], limit: usize) -> Result<V
     Ok(found)
 }
 
-const fn of<K, V, S>(table: &Table<K, S>) -> Table<K, V>
+const fn retype_table_values<K, V, S>(table: &Table<K, S>) -> Table<K, V>
 where
     K: strongroom_types::rows::Key,
     V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
@@ -477,15 +483,15 @@ where
     Table::new(table.id.0, table.name)
 }
 
-fn unit(row: &UnitRow) -> KeptUnit {
+fn kept_unit(row: &UnitRow) -> KeptUnit {
     KeptUnit { profile: row.profile.clone(), ended: row.ended.clone() }
 }
 
-fn profile(row: &ProfileRow) -> KeptProfile {
+fn kept_profile(row: &ProfileRow) -> KeptProfile {
     KeptProfile { text: sha256(row.toml.as_bytes()), seq: row.seq }
 }
 
-fn item(row: &ItemRow) -> KeptItem {
+fn kept_item(row: &ItemRow) -> KeptItem {
     let mut labels = Vec::new();
     for (name, values) in &row.labels {
         let later = values.iter().filter(|value| value.seq != row.seq);
@@ -496,7 +502,7 @@ fn item(row: &ItemRow) -> KeptItem {
         let first = values.iter().find(|value| value.seq == row.seq)?;
         Some((name.clone(), first.value.clone()))
     });
-    let as_sealed = row.as_sealed();
+    let as_sealed = row.description_as_sealed();
     KeptItem {
         retention: row.retention.clone(),
         seq: row.seq,
@@ -513,13 +519,13 @@ fn item(row: &ItemRow) -> KeptItem {
     }
 }
 
-fn case(row: &CaseRow) -> KeptCase {
+fn kept_case(row: &CaseRow) -> KeptCase {
     KeptCase { seq: row.seq, items: row.items, state: row.state.clone(), archives: row.archives.clone() }
 }
 
-fn hold(row: &HoldRow) -> KeptHold {
+fn kept_hold(row: &HoldRow) -> KeptHold {
     let mut queries: Vec<String> = Vec::new();
-    for query in row.queries.iter().map(query::told) {
+    for query in row.queries.iter().map(query::describe_query) {
         if !queries.contains(&query) {
             queries.push(query);
         }
@@ -540,7 +546,7 @@ fn hold(row: &HoldRow) -> KeptHold {
 }
 
 /// None for outages: they decide only what the clock is compared with, and keep no item.
-fn correction(row: CorrectionRow) -> Option<KeptCorrection> {
+fn kept_correction(row: CorrectionRow) -> Option<KeptCorrection> {
     match row.mistake {
         Mistake::Outages(_) => return None,
         Mistake::Extension(..) | Mistake::Trigger(..) | Mistake::Binding(..) | Mistake::Archive(..) => {}
@@ -554,7 +560,7 @@ fn correction(row: CorrectionRow) -> Option<KeptCorrection> {
     })
 }
 
-fn batch(row: &BatchRow) -> KeptBatch {
+fn kept_batch(row: &BatchRow) -> KeptBatch {
     KeptBatch {
         seq: row.seq,
         not_before: row.not_before,
@@ -565,7 +571,7 @@ fn batch(row: &BatchRow) -> KeptBatch {
     }
 }
 
-fn fate(row: &BatchItemRow) -> KeptFate {
+fn kept_fate(row: &BatchItemRow) -> KeptFate {
     let fate = match &row.fate {
         ItemFate::Listed => "listed",
         ItemFate::Disposed => "disposed",
@@ -574,7 +580,7 @@ fn fate(row: &BatchItemRow) -> KeptFate {
     KeptFate { fate: fate.to_owned() }
 }
 
-fn tombstone(row: &Tombstone) -> Option<KeptTombstone> {
+fn kept_tombstone(row: &Tombstone) -> Option<KeptTombstone> {
     match row {
         Tombstone::Disposed(item) => Some(KeptTombstone { batch: Some(item.batch), seq: item.disposed_by }),
         Tombstone::Removed(item) => Some(KeptTombstone { batch: None, seq: item.removed_by }),
@@ -583,7 +589,7 @@ fn tombstone(row: &Tombstone) -> Option<KeptTombstone> {
     }
 }
 
-fn transfer(row: &TransferRow) -> Option<KeptTransfer> {
+fn kept_transfer(row: &TransferRow) -> Option<KeptTransfer> {
     let receipt = row.state.receipt()?;
     Some(KeptTransfer { to: row.to.clone(), profile: receipt.profile.clone(), version: receipt.version })
 }
@@ -596,8 +602,8 @@ mod tests {
     #[test]
     fn every_table_that_counts_has_a_name() {
         for table in TABLES {
-            assert_ne!(name(table), "other", "{table:?}");
+            assert_ne!(table_name(table), "other", "{table:?}");
         }
-        assert_eq!(name(REQUESTS.id), "other");
+        assert_eq!(table_name(REQUESTS.id), "other");
     }
 }

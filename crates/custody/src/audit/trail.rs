@@ -37,38 +37,38 @@ pub struct Trail {
 
 /// The trail of an item: its own records, those of its activity, and those of its device while it was recorded and until it
 /// was brought in.
-pub fn of_item(rows: &(impl Rows + ?Sized), id: ItemId, now: UnixMillis) -> Result<Trail, Stop> {
+pub fn item_trail(rows: &(impl Rows + ?Sized), id: ItemId, now: UnixMillis) -> Result<Trail, Stop> {
     let mut trail = Trail::default();
     trail.add_item(rows, id)?;
     let Some(item) = ITEMS.read(rows, &id)? else { return Ok(trail) };
-    trail.open = figures::of_item(rows, id, &item, now)?;
+    trail.open = figures::unassigned_item_figures(rows, id, &item, now)?;
     for activity in shared::current_activities(rows, id, &item)? {
         let Some(activity) = ACTIVITIES.read(rows, &activity)? else { continue };
         trail.add_activity(rows, &activity)?;
-        let open = figures::of_activity(rows, &activity, now)?;
+        let open = figures::activity_figures(rows, &activity, now)?;
         trail.open.extend(open.into_iter().filter(|one| one.item.is_none_or(|item| item == id)));
     }
-    trail.open.retain(|one| one.figure.stands_open());
+    trail.open.retain(|one| one.figure.is_activity_shortcoming());
     Ok(trail)
 }
 
 /// The trail of an activity, with every item that was ever attached to it and the devices that recorded them.
-pub fn of_activity(rows: &(impl Rows + ?Sized), row: &ActivityRow, now: UnixMillis) -> Result<Trail, Stop> {
+pub fn activity_trail(rows: &(impl Rows + ?Sized), row: &ActivityRow, now: UnixMillis) -> Result<Trail, Stop> {
     let mut trail = Trail::default();
     trail.add_activity(rows, row)?;
-    for (item, _) in activity::recordings(rows, row)?.rows {
+    for (item, _) in activity::read_attached_items(rows, row)?.rows {
         trail.add_item(rows, item)?;
     }
-    trail.open = figures::of_activity(rows, row, now)?;
-    trail.open.retain(|one| one.figure.stands_open());
+    trail.open = figures::activity_figures(rows, row, now)?;
+    trail.open.retain(|one| one.figure.is_activity_shortcoming());
     Ok(trail)
 }
 
 impl Trail {
     fn add_activity(&mut self, rows: &(impl Rows + ?Sized), row: &ActivityRow) -> Result<(), Stop> {
-        let (interruptions, exemptions) = interruption::of_activity(rows, row)?;
+        let (interruptions, exemptions) = interruption::read_interruptions_and_exemptions(rows, row)?;
         self.records.insert(row.seq);
-        self.records.extend(consequence::of_activity(rows, &row.id)?);
+        self.records.extend(consequence::record_seqs_for_activity(rows, &row.id)?);
         self.records.extend(row.phases.iter().map(|phase| phase.seq));
         self.records.extend(row.moments.values().flatten().map(|value| value.seq));
         self.records.extend(row.corrections.iter().map(|correction| correction.seq));
@@ -90,14 +90,14 @@ impl Trail {
                     || RowError::Corrupt { table: RECORDS_BY_ITEM.name, detail: "a key is too short".to_owned() };
                 self.records.insert(RecordSeq(seq.ok_or_else(corrupt)?));
             }
-            self.refuse_long()?;
+            self.check_record_limit()?;
             if are_last {
                 break;
             }
             after = found.into_iter().next_back().map(|(key, ())| key);
         }
         let Some(row) = ITEMS.read(rows, &id)? else { return Ok(()) };
-        let started = activity::times(rows, id)?.corrected(row.description.recorded_start);
+        let started = activity::item_times(rows, id)?.corrected_time(row.description.recorded_start);
         self.add_device(rows, &row.description.device, started, row.sealed_at)
     }
 
@@ -110,20 +110,20 @@ impl Trail {
         from: UnixMillis,
         to: UnixMillis,
     ) -> Result<(), Stop> {
-        let (count, low) = device::history::first_after(rows, device, from)?;
-        self.records.extend(device::history::last_move_before(rows, device, low)?.map(|entry| entry.seq));
+        let (count, low) = device::history::entry_count_and_first_after(rows, device, from)?;
+        self.records.extend(device::history::last_move_before_entry(rows, device, low)?.map(|entry| entry.seq));
         for number in low..count {
-            let entry = device::history::entry(rows, device, number)?;
+            let entry = device::history::read_entry(rows, device, number)?;
             if entry.at > to {
                 break;
             }
             self.records.insert(entry.seq);
-            self.refuse_long()?;
+            self.check_record_limit()?;
         }
         Ok(())
     }
 
-    fn refuse_long(&self) -> Result<(), Refusal> {
+    fn check_record_limit(&self) -> Result<(), Refusal> {
         if self.records.len() <= RECORDS_MAX {
             return Ok(());
         }
@@ -138,7 +138,7 @@ impl Trail {
 
 /// Whether a record speaks of somebody or something by this name: as who acted, or in one of its facts.
 #[must_use]
-pub fn speaks_of(record: &Record, name: &str) -> bool {
+pub fn record_mentions_name(record: &Record, name: &str) -> bool {
     record.stamp.principal.as_ref().is_some_and(|principal| principal.as_str() == name)
         || record.facts.values().any(|value| matches!(value, Value::Text(text) if text == name))
 }

@@ -16,13 +16,13 @@ pub const RECORDS_INDEXED: Table<(), ()> = Table::new(249, "records_indexed");
 pub(crate) const NUMBERS_LEFT_OUT: Table<(), u64> = Table::new(116, "numbers_left_out");
 
 /// The number of the next request, batch, removal, correction or draw. No two papers of a cluster share one.
-pub(crate) fn number_after(rows: &(impl Rows + ?Sized), newest: u64) -> Result<u64, RowError> {
+pub(crate) fn next_serial_number(rows: &(impl Rows + ?Sized), newest: u64) -> Result<u64, RowError> {
     Ok(newest.max(NUMBERS_LEFT_OUT.read(rows, &())?.unwrap_or(0)) + 1)
 }
 
 /// A key part that sorts the greatest number first.
 #[must_use]
-pub const fn newest_first(number: u64) -> u64 {
+pub const fn newest_first_key(number: u64) -> u64 {
     u64::MAX - number
 }
 
@@ -59,4 +59,11 @@ pub struct ClusterRow {
     /// First line of every checkpoint.
     #[n(5)]
     pub origin: String,
+}
+
+pub(crate) fn update_counters(rows: &mut dyn Rows, change: impl FnOnce(&mut CountersRow)) -> Result<(), RowError> {
+    let mut counters = COUNTERS.read(rows, &())?.unwrap_or_default();
+    change(&mut counters);
+    COUNTERS.write(rows, &(), &counters);
+    Ok(())
 }

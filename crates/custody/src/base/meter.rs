@@ -25,7 +25,7 @@ impl<'a> Meter<'a> {
         self.cost.get()
     }
 
-    fn add(&self, rows: usize, bytes: usize) {
+    fn add_read_cost(&self, rows: usize, bytes: usize) {
         self.cost.set(self.cost.get() + SEEK_COST + rows + bytes / BYTES_A_ROW);
     }
 }
@@ -33,13 +33,13 @@ impl<'a> Meter<'a> {
 impl Rows for Meter<'_> {
     fn read(&self, table: TableId, key: &[u8]) -> Result<Option<Vec<u8>>, RowError> {
         let value = self.rows.read(table, key)?;
-        self.add(0, value.as_ref().map_or(0, Vec::len));
+        self.add_read_cost(0, value.as_ref().map_or(0, Vec::len));
         Ok(value)
     }
 
     fn scan(&self, table: TableId, from: &[u8], to: Bound<&[u8]>, limit: usize) -> Result<Vec<StoredRow>, RowError> {
         let found = self.rows.scan(table, from, to, limit)?;
-        self.add(found.len(), found.iter().map(|(key, value)| key.len() + value.len()).sum());
+        self.add_read_cost(found.len(), found.iter().map(|(key, value)| key.len() + value.len()).sum());
         Ok(found)
     }
 

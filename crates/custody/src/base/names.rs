@@ -46,12 +46,12 @@ macro_rules! names {
 names!(CaseId: Case, DeviceId: Device, UnitId: Unit, PrincipalId: Principal, ActivityId: Activity, HoldId: Hold);
 
 /// The registered spelling of a name. It stays as it is where it is registered itself, or looks like none or several.
-pub fn registered<N: RegisteredName, V>(
+pub fn registered_spelling<N: RegisteredName, V>(
     rows: &(impl Rows + ?Sized),
     table: &Table<N, V>,
     name: &N,
 ) -> Result<N, RowError> {
-    let other = match spellings(rows, N::REGISTER, &name.to_string())?.as_slice() {
+    let other = match read_spellings(rows, N::REGISTER, &name.to_string())?.as_slice() {
         [only] if *only != name.to_string() && rows.read(table.id, &name.to_bytes())?.is_none() => only.parse().ok(),
         _ => None,
     };
@@ -60,15 +60,15 @@ pub fn registered<N: RegisteredName, V>(
 
 /// A refusal for a name that is not there, with the registered spelling as its remedy, if there is one.
 #[must_use]
-pub fn with_spelling(rows: &(impl Rows + ?Sized), refusal: Refusal) -> Refusal {
+pub fn with_spelling_hint(rows: &(impl Rows + ?Sized), refusal: Refusal) -> Refusal {
     let hint = |(argument, value): &(std::borrow::Cow<'static, str>, Message)| {
         let (register, Message::Text(given)) = (Register::from_name(argument)?, value) else { return None };
-        match spellings(rows, register, given).ok()?.as_slice() {
+        match read_spellings(rows, register, given).ok()?.as_slice() {
             [name] if **name != **given => Some(msg!("hint-name-registered-as", given = Message::quoted(given), name)),
             _ => None,
         }
     };
-    let parts = if refusal.reason == Reason::NotFound { refusal.message.parts() } else { Vec::new() };
+    let parts = if refusal.reason == Reason::NotFound { refusal.message.self_and_nested_parts() } else { Vec::new() };
     let found = parts.into_iter().find_map(|part| {
         if let Message::Phrase(phrase) = part { phrase.arguments.iter().find_map(hint) } else { None }
     });
@@ -76,7 +76,7 @@ pub fn with_spelling(rows: &(impl Rows + ?Sized), refusal: Refusal) -> Refusal {
 }
 
 /// The names that look alike, at most `limit` groups, and whether every name was compared.
-pub fn look_alikes(rows: &dyn Rows, limit: usize) -> Result<(Vec<LookAlikeNames>, bool), RowError> {
+pub fn list_look_alikes(rows: &dyn Rows, limit: usize) -> Result<(Vec<LookAlikeNames>, bool), RowError> {
     let mut groups = Vec::new();
     for (key, register) in LOOK_ALIKES.scan(rows, &(), None, limit)? {
         let names = rows.read(SPELLINGS.id, &key)?.map(|names| SPELLINGS.decode(&names)).transpose()?;
@@ -92,30 +92,31 @@ pub fn look_alikes(rows: &dyn Rows, limit: usize) -> Result<(Vec<LookAlikeNames>
 pub type LookAlikeNames = (Register, Vec<String>);
 
 /// Files a new name. Refuses one that hides a character, or looks like another.
-pub(crate) fn claim<N: RegisteredName>(rows: &mut dyn Rows, rules: Rules, name: &N) -> Result<(), Stop> {
-    if !rules.folds_names() {
+pub(crate) fn claim_name<N: RegisteredName>(rows: &mut dyn Rows, rules: Rules, name: &N) -> Result<(), Stop> {
+    if !rules.normalises_names() {
         return Ok(());
     }
     let name = name.to_string();
-    if let Some(other) = spellings(rows, N::REGISTER, &name)?.into_iter().find(|other| *other != name) {
+    if let Some(other) = read_spellings(rows, N::REGISTER, &name)?.into_iter().find(|other| *other != name) {
         let message = msg!("name-looks-like-another", given = Message::quoted(&name), name = Message::quoted(&other));
         refuse!(AlreadyExists, Cite::NONE, message, msg!("hint-use-registered-name", name = other));
     }
-    if let Some(hidden) = text::hidden_in(&name) {
-        let (code, name) = (format!("U+{:04X}", u32::from(hidden)), name.replace(text::is_invisible, ""));
+    if let Some(hidden) = text::find_invisible_character(&name) {
+        let code = format!("U+{:04X}", u32::from(hidden));
+        let name = name.replace(text::is_invisible, "");
         let message = msg!("name-has-invisible-character", name = Message::quoted(name), code);
         refuse!(InvalidArgument, Cite::NONE, message, msg!("hint-type-name-by-hand"));
     }
-    Ok(change(rows, N::REGISTER, &name, true)?)
+    Ok(add_or_remove_spelling(rows, N::REGISTER, &name, true)?)
 }
 
 /// Frees a name that nothing has any more.
-pub(crate) fn release<N: RegisteredName>(rows: &mut dyn Rows, rules: Rules, name: &N) -> Result<(), RowError> {
-    if rules.folds_names() { change(rows, N::REGISTER, &name.to_string(), false) } else { Ok(()) }
+pub(crate) fn release_name<N: RegisteredName>(rows: &mut dyn Rows, rules: Rules, name: &N) -> Result<(), RowError> {
+    if rules.normalises_names() { add_or_remove_spelling(rows, N::REGISTER, &name.to_string(), false) } else { Ok(()) }
 }
 
 /// Files the next page of a register's older names. Every tick does.
-pub(crate) fn catch_up(rows: &mut dyn Rows, register: Register, table: TableId) -> Result<(), RowError> {
+pub(crate) fn backfill_next_page(rows: &mut dyn Rows, register: Register, table: TableId) -> Result<(), RowError> {
     let from = match FILED.read(rows, &(register as u64))? {
         Some(None) => return Ok(()),
         Some(Some(last)) => [last.as_slice(), &[0]].concat(),
@@ -123,12 +124,19 @@ pub(crate) fn catch_up(rows: &mut dyn Rows, register: Register, table: TableId) 
     };
     let page = rows.scan(table, &from, Bound::Unbounded, limits::PAGE_ROWS_MAX)?;
     FILED.write(rows, &(register as u64), &page.get(limits::PAGE_ROWS_MAX - 1).map(|(last, _)| last.clone().into()));
-    page.iter()
-        .try_for_each(|(key, _)| change(rows, register, String::from_utf8_lossy(key).trim_end_matches('\0'), true))
+    page.iter().try_for_each(|(key, _)| {
+        add_or_remove_spelling(rows, register, String::from_utf8_lossy(key).trim_end_matches('\0'), true)
+    })
 }
 
-pub(crate) fn change(rows: &mut dyn Rows, register: Register, name: &str, is_there: bool) -> Result<(), RowError> {
-    let (form, mut all) = (form_of(register, name), spellings(rows, register, name)?);
+pub(crate) fn add_or_remove_spelling(
+    rows: &mut dyn Rows,
+    register: Register,
+    name: &str,
+    is_there: bool,
+) -> Result<(), RowError> {
+    let form = normal_form_key(register, name);
+    let mut all = read_spellings(rows, register, name)?;
     if all.len() > 1 {
         LOOK_ALIKES.remove(rows, &form);
     }
@@ -146,10 +154,14 @@ pub(crate) fn change(rows: &mut dyn Rows, register: Register, name: &str, is_the
     Ok(())
 }
 
-pub(crate) fn spellings(rows: &(impl Rows + ?Sized), register: Register, name: &str) -> Result<Vec<String>, RowError> {
-    Ok(SPELLINGS.read(rows, &form_of(register, name))?.unwrap_or_default())
+pub(crate) fn read_spellings(
+    rows: &(impl Rows + ?Sized),
+    register: Register,
+    name: &str,
+) -> Result<Vec<String>, RowError> {
+    Ok(SPELLINGS.read(rows, &normal_form_key(register, name))?.unwrap_or_default())
 }
 
-fn form_of(register: Register, name: &str) -> Form {
-    (register as u64, NameDigest::new(sha256(text::folded(name).as_bytes())))
+fn normal_form_key(register: Register, name: &str) -> Form {
+    (register as u64, NameDigest::new(sha256(text::fold_lookalikes(name).as_bytes())))
 }

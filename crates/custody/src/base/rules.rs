@@ -98,8 +98,15 @@
 //! - Two people correct the camera of an item. A camera's move can be backdated.
 //! - A person's card can be added or replaced. A replaced card still names its holder in matters.
 //! - A lost slot is rebuilt behind the line that has least to carry. New volumes mix the districts.
+//! - Whoever is to approve a request gets the previews of its items.
 //! - Each item of an approved viewing has the uses of the profile.
 //! - A recording that was sent again meets its activity's deadline by its first seal.
+//! - An item that joins an activity brings its long-term questions along, so a visit is asked about once.
+//! - A request lists its executors' views of masked copies.
+//! - A register does not take the first of several officers for the one who recorded.
+//! - A register keeps a recording's labelled place, people and model beside what is typed. Its fields can be named by any form's words.
+//! - The refusal of a colleague's recording, and that of an approval which is not needed any more, give their real causes.
+//! - A removal names no station and no device for the copy of an item that no device recorded.
 //!
 //! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.
 
@@ -119,7 +126,7 @@ pub struct Rules(pub u32);
 
 impl Rules {
     /// The first version whose replicas can decode these roles.
-    pub(crate) fn knowing(roles: &[strongroom_types::Role]) -> Self {
+    pub(crate) fn first_version_with_roles(roles: &[strongroom_types::Role]) -> Self {
         Self(if roles.contains(&strongroom_types::Role::System) { 5 } else { 1 })
     }
 
@@ -128,7 +135,7 @@ impl Rules {
 
     /// Whether these rules store a recording's dark and silent stretches.
     #[must_use]
-    pub const fn knows_blanks(self) -> bool {
+    pub const fn stores_dark_and_silent_spans(self) -> bool {
         self.0 >= 6
     }
 
@@ -140,31 +147,31 @@ impl Rules {
 
     /// Whether these rules know media facts, and go by the time of a recording where earlier ones went by its seal.
     #[must_use]
-    pub const fn knows_media(self) -> bool {
+    pub const fn knows_media_facts(self) -> bool {
         self.0 >= 3
     }
 
     /// Whether these rules know the service of stations, which enters dockings late after an outage.
     #[must_use]
-    pub const fn knows_stations(self) -> bool {
+    pub const fn knows_station_service(self) -> bool {
         self.0 >= 4
     }
 
     /// Whether these rules compare names and labels by their normal form, and refuse a hold on an unknown unit or device.
     #[must_use]
-    pub const fn folds_names(self) -> bool {
+    pub const fn normalises_names(self) -> bool {
         self.0 >= 4
     }
 
     /// Whether these rules take https addresses, and passkey signatures and time-stamps in every form that their standards allow.
     #[must_use]
-    pub const fn takes_standard_forms(self) -> bool {
+    pub const fn accepts_https_and_signature_forms(self) -> bool {
         self.0 >= 4
     }
 
     /// Whether the labels of a case review are the legal office's alone.
     #[must_use]
-    pub const fn knows_verdicts(self) -> bool {
+    pub const fn reserves_verdicts_for_legal(self) -> bool {
         self.0 >= 4
     }
 
@@ -182,97 +189,109 @@ impl Rules {
 
     /// Whether the hold on a copy names the receiver of the approved request, before what its executor typed.
     #[must_use]
-    pub const fn holds_for_approved_receiver(self) -> bool {
+    pub const fn hold_names_approved_receiver(self) -> bool {
         self.0 >= 4
     }
 
     /// Whether these rules remember the latest repairs, and drop reports that are older.
     #[must_use]
-    pub const fn remembers_repairs(self) -> bool {
+    pub const fn drops_reports_older_than_repair(self) -> bool {
         self.0 >= 5
     }
 
     /// Whether every part goes by [`crate::keeping::standing`], and holders register their copies.
     #[must_use]
-    pub const fn knows_standings(self) -> bool {
+    pub const fn tracks_item_status_and_holder_copies(self) -> bool {
         self.0 >= 5
     }
 
     /// Whether these rules tell the histories of a cluster apart, and re-encode narrow footage.
     #[must_use]
-    pub const fn knows_histories(self) -> bool {
+    pub const fn knows_cluster_histories(self) -> bool {
         self.0 >= 5
     }
 
     /// Whether an announced length must fit its quotas, and the default quota the disks.
     #[must_use]
-    pub const fn fits_quotas(self) -> bool {
+    pub const fn checks_upload_size_against_quota(self) -> bool {
         self.0 >= 5
     }
 
     /// Whether a jump of most voters' wall clocks leaves a record.
     #[must_use]
-    pub const fn records_jumps(self) -> bool {
+    pub const fn records_clock_jumps(self) -> bool {
         self.0 >= 5
     }
 
     /// Whether a recording that is gone still counts for its activity and its month.
     #[must_use]
-    pub const fn leaves_traces(self) -> bool {
+    pub const fn counts_gone_items_in_reports(self) -> bool {
         self.0 >= 5
+    }
+
+    /// Whether a register's line keeps a recording's label, such as its place, where the cluster knows no other value.
+    #[must_use]
+    pub const fn fills_register_fields_from_labels(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether a field of a register can be named by the words that any form has for it.
+    #[must_use]
+    pub const fn knows_field_words_of_all_forms(self) -> bool {
+        self.0 >= 7
     }
 
     /// Whether a field of the papers that go with a copy can be named by its words.
     #[must_use]
-    pub const fn knows_words_of_papers(self) -> bool {
+    pub const fn accepts_paper_field_aliases(self) -> bool {
         self.0 >= 5
     }
 
     /// Whether whoever had a camera may view the visit that they confirm, and can say that a recording is not theirs.
     #[must_use]
-    pub const fn knows_holders_visits(self) -> bool {
+    pub const fn lets_camera_holders_view_visits(self) -> bool {
         self.0 >= 5
     }
 
     /// Whether these rules know chapters of a recording, and count the tracks of a masked copy.
     #[must_use]
-    pub const fn knows_tracks(self) -> bool {
+    pub const fn knows_chapters_and_tracks(self) -> bool {
         self.0 >= 5
     }
 
     /// Whether a new node may have the host names of a lost one.
     #[must_use]
-    pub const fn frees_lost_names(self) -> bool {
+    pub const fn frees_lost_node_host_names(self) -> bool {
         self.0 >= 5
     }
 
     /// Whether logins, views, copies and refusals name the caller's address.
     #[must_use]
-    pub const fn names_sources(self) -> bool {
+    pub const fn records_caller_addresses(self) -> bool {
         self.0 >= 5
     }
 
     /// Whether a time-stamp may use SM2 and SM3.
     #[must_use]
-    pub const fn takes_sm2(self) -> bool {
+    pub const fn accepts_sm2_timestamps(self) -> bool {
         self.0 >= 5
     }
 
     /// Whether a recording is kept and restricted as a whole, restrictions add up, and open questions keep items.
     #[must_use]
-    pub const fn protects_recordings(self) -> bool {
+    pub const fn protects_whole_recordings(self) -> bool {
         self.0 >= 6
     }
 
     /// Whether a signature that waits for a second one ends with its signer's access.
     #[must_use]
-    pub const fn drops_revoked_signatures(self) -> bool {
+    pub const fn drops_revoked_persons_signatures(self) -> bool {
         self.0 >= 6
     }
 
     /// Whether the register of devices decides whose footage it is, and not the sender.
     #[must_use]
-    pub const fn files_by_register(self) -> bool {
+    pub const fn attributes_by_device_register(self) -> bool {
         self.0 >= 6
     }
 
@@ -284,73 +303,79 @@ impl Rules {
 
     /// Whether tagging goes by officers' cards, lets a person's attachment wait, and follows mergers and withdrawn labels.
     #[must_use]
-    pub const fn guards_bindings(self) -> bool {
+    pub const fn tags_activities_by_officer_card(self) -> bool {
         self.0 >= 6
     }
 
     /// Whether items of one name are numbered in the order of recording, and not of labelling.
     #[must_use]
-    pub const fn numbers_by_time(self) -> bool {
+    pub const fn numbers_items_by_recording_time(self) -> bool {
         self.0 >= 6
     }
 
     /// Whether a password at the OpenID provider opens only one login.
     #[must_use]
-    pub const fn spends_sign_ons(self) -> bool {
+    pub const fn allows_one_login_per_sign_on(self) -> bool {
         self.0 >= 6
     }
 
     /// Whether archives are written in their second format, and several nodes share a read-back.
     #[must_use]
-    pub const fn scales_archives(self) -> bool {
+    pub const fn uses_second_archive_format(self) -> bool {
         self.0 >= 6
     }
 
     /// Whether an erasure waits only for the disks on which its items were placed, and can be attested jointly.
     #[must_use]
-    pub const fn erases_by_placement(self) -> bool {
+    pub const fn awaits_only_placed_disks(self) -> bool {
         self.0 >= 6
     }
 
     /// Whether classes are a set, and two restrictions with the same words stay two.
     #[must_use]
-    pub const fn adds_protections_up(self) -> bool {
+    pub const fn accumulates_protections(self) -> bool {
         self.0 >= 7
     }
 
     /// Whether all that kept a removed item goes on keeping the rest of its recording.
     #[must_use]
-    pub const fn keeps_beyond_removal(self) -> bool {
+    pub const fn protects_rest_of_removed_recording(self) -> bool {
         self.0 >= 7
     }
 
     /// Whether the cluster decides what a companion is, and ties it by all that it learns.
     #[must_use]
-    pub const fn ties_by_every_name(self) -> bool {
+    pub const fn ties_companions_by_every_name(self) -> bool {
         self.0 >= 7
     }
 
     /// Whether a camera's seal reaches footage that is filed under the camera later.
     #[must_use]
-    pub const fn looks_up_camera_seals(self) -> bool {
+    pub const fn applies_camera_seal_to_later_footage(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether a camera's number is known also in full-width characters.
+    #[must_use]
+    pub const fn reads_full_width_numbers(self) -> bool {
         self.0 >= 7
     }
 
     /// Whether [`crate::registers::validity`] ends every kind of decision, and every read asks for its right again.
     #[must_use]
-    pub const fn ends_decisions_alike(self) -> bool {
+    pub const fn ends_all_decisions_by_validity(self) -> bool {
         self.0 >= 7
     }
 
     /// Whether a binding or an extension is not defeated by a correction that waits.
     #[must_use]
-    pub const fn yields_to_later_acts(self) -> bool {
+    pub const fn lets_later_acts_beat_corrections(self) -> bool {
         self.0 >= 7
     }
 
     /// Whether a unit reaches the evidence of its own case that was refiled to another.
     #[must_use]
-    pub const fn reaches_refiled_evidence(self) -> bool {
+    pub const fn lets_unit_see_refiled_evidence(self) -> bool {
         self.0 >= 7
     }
 
@@ -362,7 +387,7 @@ impl Rules {
 
     /// Whether a correction that is only proposed leaves the view of an own case open.
     #[must_use]
-    pub const fn keeps_views_until_corrected(self) -> bool {
+    pub const fn allows_case_view_until_corrected(self) -> bool {
         self.0 >= 6
     }
 
@@ -374,55 +399,55 @@ impl Rules {
 
     /// Whether a hold that a rule places is entered in the register of names.
     #[must_use]
-    pub const fn files_names_of_rule_holds(self) -> bool {
+    pub const fn registers_automatic_hold_names(self) -> bool {
         self.0 >= 6
     }
 
     /// Whether a hold or a trigger on an item reaches an activity that is named later.
     #[must_use]
-    pub const fn reaches_later_activities(self) -> bool {
+    pub const fn extends_holds_to_later_activities(self) -> bool {
         self.0 >= 6
     }
 
     /// Whether a hold matches all that the catalogue has shown, by the search's words.
     #[must_use]
-    pub const fn holds_all_that_was_shown(self) -> bool {
+    pub const fn matches_holds_on_past_values(self) -> bool {
         self.0 >= 6
     }
 
     /// Whether no camera can be registered under another's number.
     #[must_use]
-    pub const fn keeps_numbers_from_names(self) -> bool {
+    pub const fn refuses_camera_number_as_name(self) -> bool {
         self.0 >= 6
     }
 
     /// Whether footage follows its camera's number.
     #[must_use]
-    pub const fn follows_camera_numbers(self) -> bool {
+    pub const fn files_footage_by_camera_number(self) -> bool {
         self.0 >= 5
     }
 
     /// Whether the cluster reads an important mark from a file's name.
     #[must_use]
-    pub const fn marks_by_name(self) -> bool {
+    pub const fn reads_important_mark_from_name(self) -> bool {
         self.0 >= 5
     }
 
     /// Whether the cluster finds the recordings whose time cannot be true.
     #[must_use]
-    pub const fn finds_undated(self) -> bool {
+    pub const fn detects_undated_recordings(self) -> bool {
         self.0 >= 5
     }
 
     /// Whether a derived item, or a paper about other footage, cannot pass for a signed form.
     #[must_use]
-    pub const fn checks_signed_forms(self) -> bool {
+    pub const fn refuses_wrong_item_as_signed_form(self) -> bool {
         self.0 >= 5
     }
 
     /// Whether a package loses its plan with its first item.
     #[must_use]
-    pub const fn erases_package_plans(self) -> bool {
+    pub const fn drops_package_plan_with_first_item(self) -> bool {
         self.0 >= 5
     }
 
@@ -434,20 +459,20 @@ impl Rules {
 
     /// Whether a hold beyond the limit leaves a refusal's record, and a small upload that only lacks its shards leaves none.
     #[must_use]
-    pub const fn records_true_causes(self) -> bool {
+    pub const fn records_hold_limit_refusals(self) -> bool {
         self.0 >= 6
     }
 
     /// Whether an archive counts an erasure as done although an earlier series is still being executed.
     #[must_use]
-    pub const fn erases_archives_past_series(self) -> bool {
+    pub const fn counts_archive_erasure_mid_series(self) -> bool {
         self.0 >= 7
     }
 
     /// Whether a disk that was closed as lost joins a joint attestation if it returns before a supervisor signs,
     /// and is awaited again after any report.
     #[must_use]
-    pub const fn attests_returned_disks(self) -> bool {
+    pub const fn lets_returned_disk_join_attestation(self) -> bool {
         self.0 >= 7
     }
 
@@ -465,61 +490,97 @@ impl Rules {
 
     /// Whether every disk is asked after a restore what it has erased, and an item that it names counts as no loss.
     #[must_use]
-    pub const fn asks_disks_after_restore(self) -> bool {
+    pub const fn asks_disks_of_erasures_after_restore(self) -> bool {
         self.0 >= 7
     }
 
     /// Whether a sender who asks about a file of a removed secret is recorded as having it.
     #[must_use]
-    pub const fn sights_checked_files(self) -> bool {
+    pub const fn records_senders_of_removed_secrets(self) -> bool {
         self.0 >= 7
     }
 
     /// Whether a companion that comes back after its disposal is marked so, and known without its film.
     #[must_use]
-    pub const fn knows_returned_companions(self) -> bool {
+    pub const fn marks_companions_back_after_disposal(self) -> bool {
         self.0 >= 7
     }
 
     /// Whether the node that receives a file completes its description, unless the sender has looked into it.
     #[must_use]
-    pub const fn completes_descriptions(self) -> bool {
+    pub const fn completes_descriptions_on_receipt(self) -> bool {
         self.0 >= 7
     }
 
     /// Whether a node may have the shards of small originals erased that it could not seal.
     #[must_use]
-    pub const fn abandons_originals(self) -> bool {
+    pub const fn erases_unsealed_originals(self) -> bool {
         self.0 >= 7
     }
 
     /// Whether a gap is unknown where a recording of unknown length or time may cover it.
     #[must_use]
-    pub const fn knows_unknown_gaps(self) -> bool {
+    pub const fn supports_uncertain_gaps(self) -> bool {
         self.0 >= 7
     }
 
     /// Whether a card that comes again under an item's earlier camera is that item.
     #[must_use]
-    pub const fn corrects_cameras(self) -> bool {
+    pub const fn matches_resent_item_by_old_camera(self) -> bool {
         self.0 >= 7
     }
 
     /// Whether the rebuild of a lost slot may be planned behind any line, and volumes are placed for that.
     #[must_use]
-    pub const fn spreads_rebuilds(self) -> bool {
+    pub const fn spreads_rebuilds_across_districts(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether somebody who is to approve a request gets the previews of its items.
+    #[must_use]
+    pub const fn allows_previews_for_approvers(self) -> bool {
         self.0 >= 7
     }
 
     /// Whether the uses of a viewing are counted for each of its items.
     #[must_use]
-    pub const fn views_every_item(self) -> bool {
+    pub const fn counts_view_uses_per_item(self) -> bool {
         self.0 >= 7
     }
 
     /// Whether a recording that was sent again meets its activity's deadline by its first seal.
     #[must_use]
-    pub const fn dates_by_first_seal(self) -> bool {
+    pub const fn meets_deadline_by_first_seal(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether an item that joins an activity brings its long-term questions along.
+    #[must_use]
+    pub const fn moves_item_questions_to_activity(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether a request lists its executors' views of masked copies.
+    #[must_use]
+    pub const fn lists_masked_copy_views(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether a colleague's recording and a surplus approval have refusals of their own.
+    #[must_use]
+    pub const fn has_specific_refusal_causes(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether a register says that it does not know which of several officers recorded.
+    #[must_use]
+    pub const fn reports_unknown_recorder(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether a removal names no station and no device for the copy of an item that no device recorded.
+    #[must_use]
+    pub const fn lists_desk_copies_as_files(self) -> bool {
         self.0 >= 7
     }
 
@@ -528,10 +589,10 @@ impl Rules {
         Ok(Self(VERSION.read(rows, &())?.unwrap_or(1)))
     }
 
-    /// A message as the value of a fact. [`crate::Record::message`] reads it back.
+    /// A message as the value of a fact. [`crate::Record::fact_as_message`] reads it back.
     #[must_use]
-    pub fn fact(self, message: &Message) -> Value {
-        match self.stored(message) {
+    pub fn message_as_fact(self, message: &Message) -> Value {
+        match self.message_for_storage(message) {
             Message::Prose(sentence) => Value::Text(sentence.into()),
             typed => Value::Bytes(encode(&typed).into()),
         }
@@ -539,15 +600,21 @@ impl Rules {
 
     /// A refusal as a row holds it.
     #[must_use]
-    pub fn refusal(self, refusal: Refusal) -> Refusal {
-        Refusal { message: self.stored(&refusal.message), remedy: self.stored(&refusal.remedy), ..refusal }
+    pub fn refusal_for_storage(self, refusal: Refusal) -> Refusal {
+        Refusal {
+            message: self.message_for_storage(&refusal.message),
+            remedy: self.message_for_storage(&refusal.remedy),
+            ..refusal
+        }
     }
 
-    fn stored(self, message: &Message) -> Message {
+    fn message_for_storage(self, message: &Message) -> Message {
         if self.0 < 2 {
-            return Message::prose(message.frozen());
+            return Message::english_prose(message.render_frozen_wording());
         }
         // An update of a library can reword its errors.
-        message.clone().map(&|part| if matches!(part, Message::Prose(_)) { msg!("not-recorded") } else { part })
+        message
+            .clone()
+            .map_nested_parts(&|part| if matches!(part, Message::Prose(_)) { msg!("not-recorded") } else { part })
     }
 }

@@ -8,7 +8,7 @@ use strongroom_types::{
 use crate::base::step::Stop;
 
 /// The rows under a prefix, each with its stored key. A page is read only when it is needed. Stop at the first error.
-pub(crate) fn keyed<K: Key, V>(
+pub(crate) fn rows_with_keys<K: Key, V>(
     table: &Table<K, V>,
     rows: &(impl Rows + ?Sized),
     prefix: &impl Key,
@@ -16,11 +16,11 @@ pub(crate) fn keyed<K: Key, V>(
 where
     V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
 {
-    keyed_after(table, rows, prefix, None)
+    rows_with_keys_after(table, rows, prefix, None)
 }
 
-/// Like [`keyed`], of the rows whose stored keys come after this one.
-pub(crate) fn keyed_after<K: Key, V>(
+/// Like [`rows_with_keys`], of the rows whose stored keys come after this one.
+pub(crate) fn rows_with_keys_after<K: Key, V>(
     table: &Table<K, V>,
     rows: &(impl Rows + ?Sized),
     prefix: &impl Key,
@@ -29,7 +29,8 @@ pub(crate) fn keyed_after<K: Key, V>(
 where
     V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
 {
-    let (mut page, mut is_last) = (Vec::new().into_iter(), false);
+    let mut page = Vec::new().into_iter();
+    let mut is_last = false;
     std::iter::from_fn(move || {
         if page.as_slice().is_empty() && !is_last {
             match table.scan(rows, prefix, after.as_deref(), limits::PAGE_ROWS_MAX) {
@@ -46,7 +47,7 @@ where
 }
 
 /// Every value under a prefix.
-pub(crate) fn values<K: Key, V>(
+pub(crate) fn values_under_prefix<K: Key, V>(
     table: &Table<K, V>,
     rows: &(impl Rows + ?Sized),
     prefix: &impl Key,
@@ -54,11 +55,11 @@ pub(crate) fn values<K: Key, V>(
 where
     V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
 {
-    keyed(table, rows, prefix).map(|row| Ok(row?.1)).collect()
+    rows_with_keys(table, rows, prefix).map(|row| Ok(row?.1)).collect()
 }
 
 /// Looks at every row of a table, without keeping them.
-pub(crate) fn each<K: Key, V>(
+pub(crate) fn for_each_row<K: Key, V>(
     table: &Table<K, V>,
     rows: &(impl Rows + ?Sized),
     mut look: impl FnMut(V) -> Result<(), Stop>,
@@ -66,13 +67,13 @@ pub(crate) fn each<K: Key, V>(
 where
     V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
 {
-    keyed(table, rows, &()).try_for_each(|row| look(row?.1))
+    rows_with_keys(table, rows, &()).try_for_each(|row| look(row?.1))
 }
 
 /// Every row of a register: these are small.
-pub fn every<K: Key, V>(table: &Table<K, V>, rows: &(impl Rows + ?Sized)) -> Result<Vec<V>, Stop>
+pub fn all_rows<K: Key, V>(table: &Table<K, V>, rows: &(impl Rows + ?Sized)) -> Result<Vec<V>, Stop>
 where
     V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
 {
-    Ok(values(table, rows, &())?)
+    Ok(values_under_prefix(table, rows, &())?)
 }

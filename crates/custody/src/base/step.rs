@@ -18,8 +18,8 @@ pub struct RoleStepRow {
 
 impl RoleStepRow {
     /// Whether a second step can still follow this one. After that time the first office has to sign again.
-    pub(crate) fn stands(&self, now: UnixMillis) -> bool {
-        now.since_ms(self.at) < limits::SECOND_STEP_MS
+    pub(crate) fn may_still_take_second_step(&self, now: UnixMillis) -> bool {
+        now.ms_since(self.at) < limits::SECOND_STEP_MS
     }
 }
 

@@ -78,7 +78,11 @@ impl<K: Key, V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>> Subtabl
     }
 
     /// Every value under a prefix.
-    pub(crate) fn values(&self, rows: &(impl Rows + ?Sized), prefix: &impl Key) -> Result<Vec<V>, RowError> {
-        scan::values(&self.table, rows, &(self.number, prefix))
+    pub(crate) fn values_under_prefix(
+        &self,
+        rows: &(impl Rows + ?Sized),
+        prefix: &impl Key,
+    ) -> Result<Vec<V>, RowError> {
+        scan::values_under_prefix(&self.table, rows, &(self.number, prefix))
     }
 }

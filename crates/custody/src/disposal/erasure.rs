@@ -9,8 +9,7 @@
 //! An order is named by its record. A disk follows the orders one after the other, and a row says how far it is, so
 //! that a disk that was away goes on where it stopped. Orders come from executed disposals, from uploads that expired,
 //! from streams that were superseded, from slots that went elsewhere, and from executed removals
-//! ([`crate::disposal::removal`]). Each record commits to
-//! its list in the same way ([`EraseList`]), and says of which kind it is.
+//! ([`removal`]). Each record commits to its list in the same way ([`EraseList`]), and says of which kind it is.
 //!
 //! Every disk follows every order, but an execution waits only for the disks on which its items were placed. A series,
 //! and whatever has many parts, is attested jointly ([`joint`]). Media that have left the cluster ([`removed`]) are awaited
@@ -19,7 +18,6 @@
 pub mod attestation;
 pub mod closing;
 pub mod joint;
-mod permit;
 pub mod purged;
 pub mod released;
 pub mod removed;
@@ -56,8 +54,8 @@ pub use row::{
     SiteErasureRow, SiteErasureState, SweepDisposed,
 };
 
-pub(crate) use closing::close_lost;
-pub use permit::{NoPermit, PermittedErasure, permitted};
+pub(crate) use closing::sign_close_as_lost;
+pub use strongroom_record::permit::{NoPermit, PermittedErasure, parse_permitted_erasure};
 
 /// Orders to every disk, by their record.
 pub const ERASE_ORDERS: Table<RecordSeq, EraseOrderRow> = Table::new(63, "erase_orders");
@@ -89,34 +87,34 @@ pub(crate) struct Awaited<'a> {
 
 /// The bytes that a node signs when a disk of it has erased.
 #[must_use]
-pub fn receipt_message(cluster: ClusterId, node: NodeId, note: &NoteErasure) -> Vec<u8> {
+pub fn disk_receipt_bytes_to_sign(cluster: ClusterId, node: NodeId, note: &NoteErasure) -> Vec<u8> {
     [RECEIPT_DOMAIN, &encode(&(cluster, node, note.disk, note.order, note.shards, note.payload_bytes))].concat()
 }
 
 /// The bytes that a node signs when its replica holds no key of a batch any more.
 #[must_use]
-pub fn keys_message(cluster: ClusterId, node: NodeId, word: &AttestKeys) -> Vec<u8> {
+pub fn key_attestation_bytes_to_sign(cluster: ClusterId, node: NodeId, word: &AttestKeys) -> Vec<u8> {
     [KEYS_DOMAIN, &encode(&(cluster, node, word.batch, word.purged_to))].concat()
 }
 
 /// Orders after `after`, in order.
-pub fn orders(
+pub fn orders_after(
     rows: &(impl Rows + ?Sized),
     after: Option<RecordSeq>,
     limit: usize,
 ) -> Result<Vec<(RecordSeq, EraseOrderRow)>, RowError> {
     let after = after.map(|seq| seq.to_bytes());
     let stored = ERASE_ORDERS.scan(rows, &(), after.as_deref(), limit)?;
-    stored.into_iter().map(|(key, row)| Ok((RecordSeq(last_number(ERASE_ORDERS.name, &key)?), row))).collect()
+    stored.into_iter().map(|(key, row)| Ok((RecordSeq(parse_trailing_number(ERASE_ORDERS.name, &key)?), row))).collect()
 }
 
 /// The last order that a disk has followed.
-pub fn followed(rows: &(impl Rows + ?Sized), disk: DiskId) -> Result<Option<RecordSeq>, RowError> {
+pub fn last_order_completed_by_disk(rows: &(impl Rows + ?Sized), disk: DiskId) -> Result<Option<RecordSeq>, RowError> {
     DISK_PROGRESS.read(rows, &disk)
 }
 
 /// Each keeper's part in a batch: disks by id, then replicas.
-pub fn parts(
+pub fn read_site_rows_page(
     rows: &(impl Rows + ?Sized),
     batch: BatchId,
     after: Option<ErasureSite>,
@@ -124,14 +122,17 @@ pub fn parts(
 ) -> Result<Vec<(ErasureSite, SiteErasureRow)>, RowError> {
     let after = after.map(|keeper| (batch, keeper).to_bytes());
     let stored = PARTS.scan(rows, &batch, after.as_deref(), limit)?;
-    stored.into_iter().map(|(key, row)| Ok((keeper_of(&key[8..])?, row))).collect()
+    stored.into_iter().map(|(key, row)| Ok((parse_site_key(&key[8..])?, row))).collect()
 }
 
 /// All parts of a batch: one for each disk and replica.
-pub fn all_parts(rows: &(impl Rows + ?Sized), batch: BatchId) -> Result<Vec<(ErasureSite, SiteErasureRow)>, RowError> {
+pub fn read_all_site_rows(
+    rows: &(impl Rows + ?Sized),
+    batch: BatchId,
+) -> Result<Vec<(ErasureSite, SiteErasureRow)>, RowError> {
     let mut all: Vec<(ErasureSite, SiteErasureRow)> = Vec::new();
     loop {
-        let page = parts(rows, batch, all.last().map(|(keeper, _)| *keeper), limits::PAGE_ROWS_MAX)?;
+        let page = read_site_rows_page(rows, batch, all.last().map(|(keeper, _)| *keeper), limits::PAGE_ROWS_MAX)?;
         if page.is_empty() {
             return Ok(all);
         }
@@ -140,94 +141,104 @@ pub fn all_parts(rows: &(impl Rows + ?Sized), batch: BatchId) -> Result<Vec<(Era
 }
 
 /// A keeper's open orders and their batches, oldest first.
-pub fn pending(
+pub fn pending_orders_of_site(
     rows: &(impl Rows + ?Sized),
     keeper: ErasureSite,
     limit: usize,
 ) -> Result<Vec<(RecordSeq, BatchId)>, RowError> {
     let stored = PARTS_PENDING.scan(rows, &keeper, None, limit)?;
-    stored.into_iter().map(|(key, batch)| Ok((RecordSeq(last_number(PARTS_PENDING.name, &key)?), batch))).collect()
+    stored
+        .into_iter()
+        .map(|(key, batch)| Ok((RecordSeq(parse_trailing_number(PARTS_PENDING.name, &key)?), batch)))
+        .collect()
 }
 
 /// The facts by which a record commits to a list.
-pub(crate) fn permit_facts(decision: &Decision<'_>, root: Fact, list: &EraseList) -> Result<Facts, Stop> {
-    let cluster = decision.cluster()?.cluster;
+pub(crate) fn erase_list_commitment_facts(
+    decision: &Decision<'_>,
+    root: Fact,
+    list: &EraseList,
+) -> Result<Facts, Stop> {
+    let cluster = decision.read_cluster_row()?.cluster;
     Ok(BTreeMap::from([
         (Fact::Cluster, cluster.as_bytes().as_slice().into()),
-        (root, list.root().as_bytes().as_slice().into()),
+        (root, list.merkle_root().as_bytes().as_slice().into()),
         (Fact::EraseCount, list.count().into()),
     ]))
 }
 
 /// Orders every disk to erase what record `seq` commits to.
-pub(crate) fn order(
+pub(crate) fn write_erase_order(
     rows: &mut dyn Rows,
     seq: RecordSeq,
     batch: Option<BatchId>,
     list: EraseList,
 ) -> Result<(), RowError> {
-    write_order(rows, seq, &EraseOrderRow { batch, list, removal: None })
+    write_order_row(rows, seq, &EraseOrderRow { batch, list, removal: None })
 }
 
-/// As [`order`], of a removal.
-pub(crate) fn order_removal(
+/// As [`write_erase_order`], of a removal.
+pub(crate) fn write_removal_erase_order(
     rows: &mut dyn Rows,
     seq: RecordSeq,
     removal: RemovalId,
     list: EraseList,
 ) -> Result<(), RowError> {
-    write_order(rows, seq, &EraseOrderRow { batch: Some(removal::number(removal)), list, removal: Some(removal) })
+    write_order_row(
+        rows,
+        seq,
+        &EraseOrderRow { batch: Some(removal::to_batch_id(removal)), list, removal: Some(removal) },
+    )
 }
 
-fn write_order(rows: &mut dyn Rows, seq: RecordSeq, row: &EraseOrderRow) -> Result<(), RowError> {
+fn write_order_row(rows: &mut dyn Rows, seq: RecordSeq, row: &EraseOrderRow) -> Result<(), RowError> {
     ERASE_ORDERS.write(rows, &seq, row);
-    released::ordered(rows, seq, &row.list)
+    released::remember_released_slots(rows, seq, &row.list)
 }
 
 /// The execution of the series, batch or removal that has a number.
-pub fn execution(rows: &dyn Rows, number: BatchId) -> Result<Option<Box<ExecutionRow>>, Stop> {
-    Ok(match removal::numbered(rows, number)? {
+pub fn read_execution(rows: &dyn Rows, number: BatchId) -> Result<Option<Box<ExecutionRow>>, Stop> {
+    Ok(match removal::find_by_number(rows, number)? {
         Some(row) => row.execution,
-        None => disposal::read(rows, number)?.execution,
+        None => disposal::read_batch(rows, number)?.execution,
     })
 }
 
 /// The next number of the sequence that batches and removals share.
-pub(crate) fn next_number(rows: &dyn Rows) -> Result<u64, RowError> {
+pub(crate) fn next_batch_or_removal_number(rows: &dyn Rows) -> Result<u64, RowError> {
     let batch = DISPOSALS.scan(rows, &(), None, 1)?.first().map_or(0, |(_, row)| row.id.0);
     let removal = REMOVALS.scan(rows, &(), None, 1)?.first().map_or(0, |(_, row)| row.id.0);
-    crate::base::cluster::number_after(rows, batch.max(removal))
+    crate::base::cluster::next_serial_number(rows, batch.max(removal))
 }
 
 impl Awaited<'_> {
     /// Has an execution wait for them, or the execution of its series in its place.
-    pub(crate) fn expect(
+    pub(crate) fn register_pending_confirmations(
         self,
         decision: &mut Decision<'_>,
-        (number, execution): (BatchId, &mut ExecutionRow),
+        number: BatchId,
+        execution: &mut ExecutionRow,
         series: Option<(BatchId, &mut ExecutionRow)>,
     ) -> Result<(), RowError> {
         let count = self.disks.len() + self.replicas.len();
         let earlier = series.as_ref().map_or(0, |(_, all)| (all.disks_pending + all.replicas_pending) as usize);
-        let is_joint = decision.rules.erases_by_placement()
-            && (series.is_some() || count > joint::SINGLE_PARTS_MAX)
-            && earlier + count <= joint::PARTS_MAX;
+        let saves_records = series.is_some() || count > joint::SINGLE_PARTS_MAX;
+        let fits_one_record = earlier + count <= joint::PARTS_MAX;
+        let is_joint = decision.rules.awaits_only_placed_disks() && saves_records && fits_one_record;
         execution.joint = is_joint.then_some(execution.step.seq);
-        match series.filter(|_| is_joint) {
-            Some((series, all)) => {
-                all.joint = execution.joint;
-                self.add_parts(decision.rows, series, all)
-            }
-            None => self.add_parts(decision.rows, number, execution),
+        if is_joint && let Some((series, all)) = series {
+            all.joint = execution.joint;
+            return self.write_site_rows(decision.rows, series, all);
         }
+        self.write_site_rows(decision.rows, number, execution)
     }
 
     /// Says in the execution's record whom it waits for. The two counts are those of the records to come.
-    pub(crate) fn tell(self, decision: &Decision<'_>, execution: &ExecutionRow, facts: &mut Facts) {
+    pub(crate) fn add_scope_facts(self, decision: &Decision<'_>, execution: &ExecutionRow, facts: &mut Facts) {
         let all = SiteCounts { disks: self.disks.len() as u64, replicas: self.replicas.len() as u64 };
         let (scope, records) = match execution.joint {
             Some(_) => (AwaitedSites::Joint(all), SiteCounts::default()),
-            None if decision.rules.erases_by_placement() => (AwaitedSites::Placed, all),
+            None if decision.rules.awaits_only_placed_disks() => (AwaitedSites::Placed, all),
             None => (AwaitedSites::Everybody, all),
         };
         // Verifiers up to 0.2.0 cannot count a joint attestation. With 0 here they accept it as erased by nobody, and with
@@ -235,14 +246,19 @@ impl Awaited<'_> {
         if execution.joint.is_none() || !decision.rules.omits_counts_of_joint_erasures() {
             facts.extend([(Fact::DiskCount, records.disks.into()), (Fact::ReplicaCount, records.replicas.into())]);
         }
-        scope.add_to(facts);
+        scope.add_to_facts(facts);
         if decision.rules.accounts_for_removed_media() {
-            attestation::add_removed_media(facts);
+            attestation::add_removed_media_fact(facts);
         }
     }
 
     /// Gives each a part under `number`. The execution does not wait for one that was closed as lost before.
-    fn add_parts(self, rows: &mut dyn Rows, number: BatchId, execution: &mut ExecutionRow) -> Result<(), RowError> {
+    fn write_site_rows(
+        self,
+        rows: &mut dyn Rows,
+        number: BatchId,
+        execution: &mut ExecutionRow,
+    ) -> Result<(), RowError> {
         let disks = self.disks.iter().map(|of| (ErasureSite::Disk(of.disk), of.node));
         let replicas = self.replicas.iter().map(|node| (ErasureSite::Replica(*node), *node));
         for (keeper, node) in disks.chain(replicas) {
@@ -258,7 +274,7 @@ impl Awaited<'_> {
                 }
                 PARTS_PENDING.write(rows, &(keeper, execution.step.seq), &number);
             } else if execution.joint.is_some() {
-                joint::note_lost(rows, number, keeper)?;
+                joint::allow_late_attestation(rows, number, keeper)?;
             }
             PARTS.write(rows, &(number, keeper), &SiteErasureRow { node, state });
         }
@@ -267,26 +283,40 @@ impl Awaited<'_> {
 }
 
 /// Notes how far a disk has followed its orders. What it did for a batch is a record, or part of a joint attestation.
-pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteErasure) -> Result<RecordSeq, Stop> {
-    let node = decision.node()?;
+pub(crate) fn note_disk_progress(decision: &mut Decision<'_>, command: &NoteErasure) -> Result<RecordSeq, Stop> {
+    let node = decision.require_calling_node()?;
     let Some(order) = ERASE_ORDERS.read(&*decision.rows, &command.order)? else {
         return Err(Refusal::not_found(msg!("the-erase-order", order = command.order)).into());
     };
     let keeper = ErasureSite::Disk(command.disk);
-    let joint = order.batch.map(|batch| joint::of(&*decision.rows, batch)).transpose()?.flatten();
+    let joint = order.batch.map(|batch| joint::find_covering_erasure(&*decision.rows, batch)).transpose()?.flatten();
     // This comes first, because the disk may have gone past a series' last order before that was known to be the last.
-    if let Some(joint) = joint.filter(|joint| (joint.through, joint.waiting) == (command.order, 0)) {
+    if let Some(joint) = joint
+        && joint.is_final_order(command.order)
+    {
         let NoteErasure { shards: count, payload_bytes, signature, vkey, .. } = command.clone();
-        joint::attest(decision.rows, joint, keeper, &Attestation { node, count, payload_bytes, signature, vkey })?;
+        joint::store_awaited_attestation(
+            decision.rows,
+            joint,
+            keeper,
+            &Attestation { node, count, payload_bytes, signature, vkey },
+        )?;
     }
-    if followed(&*decision.rows, command.disk)?.is_some_and(|done| done >= command.order) {
+    let is_repeated =
+        last_order_completed_by_disk(&*decision.rows, command.disk)?.is_some_and(|done| done >= command.order);
+    if is_repeated {
         // A disk that returns may have followed every order already.
-        if decision.rules.attests_returned_disks() && closing::is_closed_member(&*decision.rows, keeper)? {
+        if decision.rules.lets_returned_disk_join_attestation()
+            && closing::is_lost_but_in_cluster(&*decision.rows, keeper)?
+        {
             LOST.remove(decision.rows, &keeper);
         }
         return Ok(command.order);
     }
-    if let Some(skipped) = first_owed_receipt(&*decision.rows, keeper)?.filter(|first| *first < command.order) {
+    // A report covers all earlier orders, so it must not pass one that still needs a record of its own.
+    if let Some(skipped) = first_order_owing_receipt(&*decision.rows, keeper)?
+        && skipped < command.order
+    {
         refuse!(
             OutOfOrder,
             Rule::C4,
@@ -297,27 +327,32 @@ pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteErasure) -> Result
     DISK_PROGRESS.write(decision.rows, &command.disk, &command.order);
     // A disk that erases is not lost.
     LOST.remove(decision.rows, &keeper);
-    released::followed(decision.rows, command.disk, command.order)?;
-    if let Some(batch) = order.batch.filter(|_| joint.is_none()) {
-        note_batch(decision, node, command, batch)?;
+    released::forget_erased_places(decision.rows, command.disk, command.order)?;
+    if joint.is_none()
+        && let Some(batch) = order.batch
+    {
+        record_disk_erasure(decision, node, command, batch)?;
     }
     Ok(command.order)
 }
 
 /// The first order that waits for a record of this disk.
-fn first_owed_receipt(rows: &dyn Rows, keeper: ErasureSite) -> Result<Option<RecordSeq>, RowError> {
-    for row in scan::keyed(&PARTS_PENDING, rows, &keeper) {
+fn first_order_owing_receipt(rows: &dyn Rows, keeper: ErasureSite) -> Result<Option<RecordSeq>, RowError> {
+    for row in scan::rows_with_keys(&PARTS_PENDING, rows, &keeper) {
         let (key, number) = row?;
-        if joint::of(rows, number)?.is_none() {
-            return Ok(Some(RecordSeq(last_number(PARTS_PENDING.name, &key)?)));
+        if joint::find_covering_erasure(rows, number)?.is_none() {
+            return Ok(Some(RecordSeq(parse_trailing_number(PARTS_PENDING.name, &key)?)));
         }
     }
     Ok(None)
 }
 
 /// Records that shards had outlived their erasure: a certificate may have said otherwise meanwhile.
-pub(crate) fn note_again(decision: &mut Decision<'_>, command: &NoteErasedAgain) -> Result<RecordSeq, Stop> {
-    let node = decision.node()?;
+pub(crate) fn record_erasure_of_leftover_shards(
+    decision: &mut Decision<'_>,
+    command: &NoteErasedAgain,
+) -> Result<RecordSeq, Stop> {
+    let node = decision.require_calling_node()?;
     let order = ERASE_ORDERS.read(&*decision.rows, &command.order)?;
     let order = order.ok_or_else(|| Refusal::not_found(msg!("the-erase-order", order = command.order)))?;
     let mut facts = facts!(
@@ -326,11 +361,16 @@ pub(crate) fn note_again(decision: &mut Decision<'_>, command: &NoteErasedAgain)
         Disk = command.disk.as_bytes().as_slice(),
         Shards = command.shards
     );
-    facts.extend(order.batch.map(|batch| named(&*decision.rows, batch)).transpose()?);
-    Ok(decision.record(Act::DisposalEraseAgain, Rule::C4, Vec::new(), facts))
+    facts.extend(order.batch.map(|batch| batch_or_removal_fact(&*decision.rows, batch)).transpose()?);
+    Ok(decision.append_record(Act::DisposalEraseAgain, Rule::C4, Vec::new(), facts))
 }
 
-fn note_batch(decision: &mut Decision<'_>, node: NodeId, command: &NoteErasure, batch: BatchId) -> Result<(), Stop> {
+fn record_disk_erasure(
+    decision: &mut Decision<'_>,
+    node: NodeId,
+    command: &NoteErasure,
+    batch: BatchId,
+) -> Result<(), Stop> {
     let seq = decision.next_seq();
     let state = SiteErasureState::Erased { seq, shards: command.shards, payload_bytes: command.payload_bytes };
     let keeper = ErasureSite::Disk(command.disk);
@@ -338,10 +378,10 @@ fn note_batch(decision: &mut Decision<'_>, node: NodeId, command: &NoteErasure, 
         // Nothing of the batch was placed on this disk.
         return Ok(());
     }
-    finish(decision.rows, batch, keeper, &SiteErasureRow { node, state })?;
+    mark_site_finished(decision.rows, batch, keeper, &SiteErasureRow { node, state })?;
     let facts = BTreeMap::from([
-        (Fact::Cluster, decision.cluster()?.cluster.as_bytes().as_slice().into()),
-        named(&*decision.rows, batch)?,
+        (Fact::Cluster, decision.read_cluster_row()?.cluster.as_bytes().as_slice().into()),
+        batch_or_removal_fact(&*decision.rows, batch)?,
         (Fact::Order, command.order.0.into()),
         (Fact::Node, node.to_string().into()),
         (Fact::Disk, command.disk.as_bytes().as_slice().into()),
@@ -350,77 +390,95 @@ fn note_batch(decision: &mut Decision<'_>, node: NodeId, command: &NoteErasure, 
         (Fact::Signature, command.signature.as_slice().into()),
         (Fact::SignerKey, command.vkey.as_str().into()),
     ]);
-    decision.record(Act::DisposalErase, Rule::C4, Vec::new(), facts);
+    decision.append_record(Act::DisposalErase, Rule::C4, Vec::new(), facts);
     Ok(())
 }
 
-/// Orders disks to erase what slots that went elsewhere left on them. The topology says which places those are: there, nothing
-/// is that a row names.
-pub(crate) fn release(decision: &mut Decision<'_>, command: &ReleaseSlots) -> Result<RecordSeq, Stop> {
-    decision.node()?;
-    let list = command.list.clone().filter(|list| list.targets().iter().all(EraseTarget::is_left_place));
+/// Orders disks to erase the places that moved slots have left. `strongroom_machine` takes the list from the topology,
+/// so no row names a shard there. A list with any other target is refused: this act needs no person's approval.
+pub(crate) fn order_released_slots_erased(
+    decision: &mut Decision<'_>,
+    command: &ReleaseSlots,
+) -> Result<RecordSeq, Stop> {
+    decision.require_calling_node()?;
+    let list = command.list.clone().filter(|list| list.targets().iter().all(EraseTarget::is_vacated_slot));
     let list = list.ok_or_else(|| Refusal::not_found(msg!("the-vacated-slot-location")))?;
-    let facts = permit_facts(decision, Fact::EraseRoot, &list)?;
+    let facts = erase_list_commitment_facts(decision, Fact::EraseRoot, &list)?;
     let seq = decision.next_seq();
-    order(decision.rows, seq, None, list)?;
-    decision.record(Act::SlotRelease, Rule::C4, Vec::new(), facts);
+    write_erase_order(decision.rows, seq, None, list)?;
+    decision.append_record(Act::SlotRelease, Rule::C4, Vec::new(), facts);
     Ok(seq)
 }
 
 /// Takes a replica's word that it holds no key of a batch any more.
-pub(crate) fn attest(decision: &mut Decision<'_>, command: &AttestKeys) -> Result<RecordSeq, Stop> {
-    let node = decision.node()?;
+pub(crate) fn record_key_erasure_attestation(
+    decision: &mut Decision<'_>,
+    command: &AttestKeys,
+) -> Result<RecordSeq, Stop> {
+    // The replica is the caller's own, and `strongroom_machine` has verified the node's signature.
+    let node = decision.require_calling_node()?;
     let keeper = ErasureSite::Replica(node);
     let Some(part) = PARTS.read(&*decision.rows, &(command.batch, keeper))? else {
         return Err(Refusal::not_found(msg!("the-replica-awaited-by-batch", node, batch = command.batch)).into());
     };
-    if let Some(joint) = joint::of(&*decision.rows, command.batch)? {
+    if let Some(joint) = joint::find_covering_erasure(&*decision.rows, command.batch)? {
         let AttestKeys { purged_to: count, signature, vkey, .. } = command.clone();
-        joint::attest(decision.rows, joint, keeper, &Attestation { node, count, payload_bytes: 0, signature, vkey })?;
+        joint::store_awaited_attestation(
+            decision.rows,
+            joint,
+            keeper,
+            &Attestation { node, count, payload_bytes: 0, signature, vkey },
+        )?;
         LOST.remove(decision.rows, &keeper);
-        purged::note(decision, node, joint.through)?;
+        purged::advance_purged_mark(decision, node, joint.through)?;
         return Ok(joint.through);
     }
     if let SiteErasureState::KeysGone { seq, .. } = part.state {
+        // The node repeats itself, because the first answer was lost.
         return Ok(seq);
     }
-    if let Some(executed) = execution(&*decision.rows, command.batch)? {
-        purged::note(decision, node, executed.step.seq)?;
+    if let Some(executed) = read_execution(&*decision.rows, command.batch)? {
+        purged::advance_purged_mark(decision, node, executed.step.seq)?;
     }
     let seq = decision.next_seq();
     let state = SiteErasureState::KeysGone { seq, purged_to: command.purged_to };
-    finish(decision.rows, command.batch, keeper, &SiteErasureRow { state, ..part })?;
+    mark_site_finished(decision.rows, command.batch, keeper, &SiteErasureRow { state, ..part })?;
     LOST.remove(decision.rows, &keeper);
     let facts = BTreeMap::from([
-        (Fact::Cluster, decision.cluster()?.cluster.as_bytes().as_slice().into()),
-        named(&*decision.rows, command.batch)?,
+        (Fact::Cluster, decision.read_cluster_row()?.cluster.as_bytes().as_slice().into()),
+        batch_or_removal_fact(&*decision.rows, command.batch)?,
         (Fact::Node, node.to_string().into()),
         (Fact::LogIndex, command.purged_to.into()),
         (Fact::Signature, command.signature.as_slice().into()),
         (Fact::SignerKey, command.vkey.as_str().into()),
     ]);
-    decision.record(Act::DisposalAttest, Rule::C4, Vec::new(), facts);
+    decision.append_record(Act::DisposalAttest, Rule::C4, Vec::new(), facts);
     Ok(seq)
 }
 
 /// Writes what a keeper came to, and takes it off what its batch waits for where it was on it.
-fn finish(rows: &mut dyn Rows, batch: BatchId, keeper: ErasureSite, part: &SiteErasureRow) -> Result<(), Stop> {
+fn mark_site_finished(
+    rows: &mut dyn Rows,
+    batch: BatchId,
+    keeper: ErasureSite,
+    part: &SiteErasureRow,
+) -> Result<(), Stop> {
     PARTS.write(rows, &(batch, keeper), part);
-    if let Some(mut row) = removal::numbered(rows, batch)? {
-        if count_down(rows, keeper, row.execution.as_deref_mut())? {
-            removal::write(rows, &row);
+    if let Some(mut row) = removal::find_by_number(rows, batch)? {
+        if remove_site_from_pending(rows, keeper, row.execution.as_deref_mut())? {
+            removal::write_removal(rows, &row);
         }
         return Ok(());
     }
-    let mut row = disposal::read(rows, batch)?;
-    if count_down(rows, keeper, row.execution.as_deref_mut())? {
-        disposal::write(rows, &row);
+    let mut row = disposal::read_batch(rows, batch)?;
+    if remove_site_from_pending(rows, keeper, row.execution.as_deref_mut())? {
+        disposal::write_batch(rows, &row);
     }
     Ok(())
 }
 
 /// Takes a keeper off what an execution waits for; whether it was on it.
-fn count_down(
+fn remove_site_from_pending(
     rows: &mut dyn Rows,
     keeper: ErasureSite,
     execution: Option<&mut ExecutionRow>,
@@ -439,8 +497,8 @@ fn count_down(
 }
 
 /// The fact by which a record names the batch or the removal that has a number.
-fn named(rows: &dyn Rows, number: BatchId) -> Result<(Fact, Value), RowError> {
-    Ok(match removal::numbered(rows, number)? {
+fn batch_or_removal_fact(rows: &dyn Rows, number: BatchId) -> Result<(Fact, Value), RowError> {
+    Ok(match removal::find_by_number(rows, number)? {
         Some(removal) => (Fact::Removal, removal.id.into()),
         None => (Fact::Batch, number.into()),
     })
@@ -448,16 +506,17 @@ fn named(rows: &dyn Rows, number: BatchId) -> Result<(Fact, Value), RowError> {
 
 /// Removes a bounded number of the rows that disposed items and expired uploads left. It leaves no record: what
 /// went was recorded by the execution or the expiry.
-pub(crate) fn sweep(decision: &mut Decision<'_>, command: &SweepDisposed) -> Result<u32, Stop> {
-    decision.node()?;
+pub(crate) fn sweep_leftover_rows(decision: &mut Decision<'_>, command: &SweepDisposed) -> Result<u32, Stop> {
+    decision.require_calling_node()?;
     let mut left = usize::try_from(command.limit).unwrap_or(usize::MAX).min(limits::SWEEP_ROWS_MAX);
     let mut swept = 0;
     for (key, ()) in UNSWEPT.scan(&*decision.rows, &(), None, left)? {
-        let item = last_item(UNSWEPT.name, &key)?;
-        let steps = manifest::sweep(decision.rows, item, left)?;
+        let item = parse_trailing_item_id(UNSWEPT.name, &key)?;
+        let steps = manifest::remove_steps(decision.rows, item, left)?;
         swept += u32::try_from(steps).expect("at most SWEEP_ROWS_MAX");
         left -= steps;
         if left == 0 {
+            // The manifest may have more rows, so the item stays listed for the next sweep.
             break;
         }
         UNSWEPT.remove(decision.rows, &item);
@@ -466,22 +525,22 @@ pub(crate) fn sweep(decision: &mut Decision<'_>, command: &SweepDisposed) -> Res
 }
 
 /// The item id at the end of a key.
-pub(crate) fn last_item(table: &'static str, key: &[u8]) -> Result<ItemId, RowError> {
+pub(crate) fn parse_trailing_item_id(table: &'static str, key: &[u8]) -> Result<ItemId, RowError> {
     let tail = key.len().checked_sub(16).map_or(key, |start| &key[start..]);
     ItemId::try_from(tail).map_err(|error| RowError::Corrupt { table, detail: error.to_string() })
 }
 
-fn last_number(table: &'static str, key: &[u8]) -> Result<u64, RowError> {
+fn parse_trailing_number(table: &'static str, key: &[u8]) -> Result<u64, RowError> {
     let number = key.last_chunk::<8>().copied().map(u64::from_be_bytes);
     number.ok_or_else(|| RowError::Corrupt { table, detail: "a key without its number".to_owned() })
 }
 
 /// The keeper that bytes are the key of.
-fn keeper_of(key: &[u8]) -> Result<ErasureSite, RowError> {
+fn parse_site_key(key: &[u8]) -> Result<ErasureSite, RowError> {
     let corrupt = |detail: String| RowError::Corrupt { table: PARTS.name, detail };
     match key {
         [0, disk @ ..] => DiskId::try_from(disk).map(ErasureSite::Disk).map_err(|error| corrupt(error.to_string())),
-        [1, ..] => Ok(ErasureSite::Replica(NodeId(last_number(PARTS.name, key)?))),
+        [1, ..] => Ok(ErasureSite::Replica(NodeId(parse_trailing_number(PARTS.name, key)?))),
         _ => Err(corrupt("a key that names no disk and no replica".to_owned())),
     }
 }

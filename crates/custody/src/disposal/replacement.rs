@@ -12,7 +12,7 @@ use crate::{
     },
     disposal::{self, BatchState, ExecutionRow, removal, series},
     registers::{
-        access::{self, different_person, within_unit},
+        access::{self, require_different_person, require_within_unit},
         decision::Decision,
         two_person,
     },
@@ -39,56 +39,69 @@ pub struct ReplacePerson {
 }
 
 /// Answers with the record, and whether this was the second step.
-pub(crate) fn replace(decision: &mut Decision<'_>, command: &ReplacePerson) -> Result<(RecordSeq, bool), Stop> {
+pub(crate) fn sign_person_replacement(
+    decision: &mut Decision<'_>,
+    command: &ReplacePerson,
+) -> Result<(RecordSeq, bool), Stop> {
     let by = decision.authorize(Act::DisposalReplace)?;
     check_reason(&command.reason)?;
-    different_person(&by.id, &command.successor, msg!("replacement-names-decider"))?;
+    require_different_person(&by.id, &command.successor, msg!("replacement-names-decider"))?;
     let key = (command.matter, command.person.clone());
     let first = match PROPOSED.read(&*decision.rows, &key)?.filter(|(said, _)| said.successor == command.successor) {
-        Some((_, first)) => two_person::counts(&*decision.rows, &first, decision.wall)?.then_some(first),
+        Some((_, first)) => {
+            two_person::is_first_signature_valid(&*decision.rows, &first, decision.wall)?.then_some(first)
+        }
         None => None,
     };
-    let (seq, mut signatures) = (decision.next_seq(), Vec::from_iter(first.clone()));
-    let decided = two_person::sign(decision, &by, &mut signatures)?;
+    let seq = decision.next_seq();
+    let mut signatures = Vec::from_iter(first.clone());
+    let decided = two_person::add_legal_or_head_signature(decision, &by, &mut signatures)?;
     let facts = facts!(..decided, Before = &command.person, After = &command.successor, ReasonGiven = &command.reason);
     match &signatures[..] {
         [only] => PROPOSED.write(decision.rows, &key, &(command.clone(), only.clone())),
         _ => PROPOSED.remove(decision.rows, &key),
     }
     let record = |decision: &mut Decision<'_>, about: (Fact, Value)| {
-        decision.record(Act::DisposalReplace, Rule::C4, Vec::new(), facts.clone().into_iter().chain([about]).collect())
+        decision.append_record(
+            Act::DisposalReplace,
+            Rule::C4,
+            Vec::new(),
+            facts.clone().into_iter().chain([about]).collect(),
+        )
     };
-    if let Some(mut row) = removal::numbered(&*decision.rows, command.matter)? {
-        row.units.iter().try_for_each(|unit| within_unit(&by, unit))?;
+    if let Some(mut row) = removal::find_by_number(&*decision.rows, command.matter)? {
+        row.units.iter().try_for_each(|unit| require_within_unit(&by, unit))?;
         if row.is_open() && row.executor == command.person {
-            removal::check_successor(&*decision.rows, &row, &command.successor)?;
+            removal::check_replacement_executor(&*decision.rows, &row, &command.successor)?;
             row.executor = command.successor.clone();
         } else {
-            in_execution(decision, (&row.units, &row.proposer), row.execution.as_deref_mut(), command)?;
+            replace_supervisor(decision, (&row.units, &row.proposer), row.execution.as_deref_mut(), command)?;
         }
         record(decision, (Fact::Removal, row.id.into()));
         if first.is_some() {
-            removal::write(decision.rows, &row);
+            removal::write_removal(decision.rows, &row);
         }
         return Ok((seq, first.is_some()));
     }
-    let row = disposal::read(&*decision.rows, command.matter)?;
-    series::refuse_member(&row)?;
-    row.units.iter().try_for_each(|unit| within_unit(&by, unit))?;
-    let members =
-        first.as_ref().map(|_| series::members_in(&*decision.rows, &row, &BatchState::Executed)).transpose()?;
+    let row = disposal::read_batch(&*decision.rows, command.matter)?;
+    series::refuse_batch_of_series(&row)?;
+    row.units.iter().try_for_each(|unit| require_within_unit(&by, unit))?;
+    let members = first
+        .as_ref()
+        .map(|_| series::member_batches_in_state(&*decision.rows, &row, &BatchState::Executed))
+        .transpose()?;
     for mut row in [row].into_iter().chain(members.into_iter().flatten()) {
-        in_execution(decision, (&row.units, &row.proposer), row.execution.as_deref_mut(), command)?;
+        replace_supervisor(decision, (&row.units, &row.proposer), row.execution.as_deref_mut(), command)?;
         record(decision, (Fact::Batch, row.id.into()));
         if first.is_some() {
-            disposal::write(decision.rows, &row);
+            disposal::write_batch(decision.rows, &row);
         }
     }
     Ok((seq, first.is_some()))
 }
 
 /// Replaces a supervisor, by the record that comes next.
-fn in_execution(
+fn replace_supervisor(
     decision: &Decision<'_>,
     among: (&[UnitId], &PrincipalId),
     execution: Option<&mut ExecutionRow>,
@@ -98,7 +111,8 @@ fn in_execution(
         execution.supervisors.contains(person) && execution.signatures.iter().all(|step| step.by != *person)
     };
     let Some(execution) = execution.filter(awaits) else {
-        let (message, remedy) = (msg!("replacement-person-not-awaited", person), msg!("hint-replace-awaited-person"));
+        let message = msg!("replacement-person-not-awaited", person);
+        let remedy = msg!("hint-replace-awaited-person");
         refuse!(WrongState, Rule::C4, message, remedy);
     };
     if execution.replaced.len() >= REPLACED_MAX {
@@ -106,10 +120,10 @@ fn in_execution(
         refuse!(WrongState, Rule::C4, message, Message::none());
     }
     for supervisor in &execution.supervisors {
-        different_person(successor, supervisor, msg!("disposal-supervisors-same-person"))?;
+        require_different_person(successor, supervisor, msg!("disposal-supervisors-same-person"))?;
     }
     disposal::check_supervisor(decision, among, &execution.step.by, successor)?;
-    access::refuse_leaving(&*decision.rows, successor)?;
+    access::refuse_leaving_person(&*decision.rows, successor)?;
     execution.supervisors.iter_mut().filter(|name| *name == person).for_each(|name| name.clone_from(successor));
     execution.replaced.push(decision.next_seq());
     Ok(())

@@ -1,8 +1,10 @@
 //! Stored rows of batches, and the commands that change them. Field numbers are stored and never reused.
 
-use strongroom_types::{BatchId, DiskId, ItemId, NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis};
+use strongroom_types::{
+    BatchId, DiskId, ItemId, NodeId, PrincipalId, Reason, RecordSeq, Refusal, Sha256Digest, UnitId, UnixMillis,
+};
 
-use crate::{base::step::DisposalStepRow, disposal::series};
+use crate::base::step::DisposalStepRow;
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ProposeDisposal {
@@ -107,7 +109,7 @@ pub struct BatchRow {
     pub series: Option<BatchId>,
     /// Present where this row is a series. It has no items of its own then, and counts those of its batches.
     #[n(12)]
-    pub list: Option<Box<series::SeriesRow>>,
+    pub list: Option<Box<SeriesRow>>,
     /// Why the cluster could not execute this batch of a series. No person has withdrawn it then.
     #[n(13)]
     pub spared: Option<Reason>,
@@ -238,9 +240,25 @@ impl BatchRow {
     }
 
     /// Everybody who took a step of it, with what the step was.
-    pub(crate) fn people(&self) -> impl Iterator<Item = (&PrincipalId, &'static str)> {
+    pub(crate) fn participants_and_their_steps(&self) -> impl Iterator<Item = (&PrincipalId, &'static str)> {
         std::iter::once((&self.proposer, "proposed"))
             .chain(self.approvals.iter().map(|step| (&step.by, "approved")))
             .chain(self.execution.iter().map(|execution| (&execution.step.by, "executed")))
     }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct SeriesRow {
+    /// In the order of their proposals.
+    #[n(0)]
+    pub batches: Vec<BatchId>,
+    /// Binds every item with its basis: [`strongroom_types::DecisionText::extend_series_digest`].
+    #[n(1)]
+    pub digest: Option<Sha256Digest>,
+    /// How many of the batches the cluster has executed or withdrawn.
+    #[n(2)]
+    pub taken: u32,
+    /// Who withdrew those that were not executed by then, and why.
+    #[n(3)]
+    pub stopped: Option<(PrincipalId, String)>,
 }

@@ -14,7 +14,7 @@ use crate::{
         scan,
         step::Stop,
     },
-    disposal::{self, erasure::last_item},
+    disposal::{self, erasure::parse_trailing_item_id},
     item::{ITEMS, bytes, recording::Recording, trace},
     keeping::{
         case::{self, CASE_ITEMS},
@@ -49,31 +49,33 @@ named! {
 }
 
 /// What stays beside these items, which may be gone already, the closest ties first. Also says whether the list is cut.
-pub fn of(rows: &dyn Rows, going: &[ItemId]) -> Result<(Vec<StayingItem>, bool), RowError> {
-    let mut list = List::of_recordings(rows, going)?;
-    let (mut activities, mut cases, t) = (BTreeMap::new(), BTreeMap::new(), clock::read(rows)?.t);
+pub fn related_items_that_stay(rows: &dyn Rows, going: &[ItemId]) -> Result<(Vec<StayingItem>, bool), RowError> {
+    let mut list = List::from_recordings(rows, going)?;
+    let mut activities = BTreeMap::new();
+    let mut cases = BTreeMap::new();
+    let t = clock::read(rows)?.t;
     for id in going {
-        let Some(counted) = trace::read(rows, *id)? else { continue };
+        let Some(counted) = trace::read_item_or_trace(rows, *id)? else { continue };
         activities.extend(shared::current_activities(rows, *id, &counted.item)?.into_iter().map(|it| (it, *id)));
-        for (case, binding) in case::ever_of_item(rows, *id)? {
-            cases.extend((!correction::in_force(rows, binding.corrected, t)?).then_some((case.id, *id)));
+        for (case, binding) in case::all_bindings_of_item(rows, *id)? {
+            cases.extend((!correction::is_in_force(rows, binding.corrected, t)?).then_some((case.id, *id)));
         }
     }
     for (activity, beside) in &activities {
-        for row in scan::keyed(&ACTIVITY_ITEMS, rows, activity) {
+        for row in scan::rows_with_keys(&ACTIVITY_ITEMS, rows, activity) {
             let (key, attached) = row?;
             if attached.detached.is_none()
-                && !list.add(last_item(ACTIVITY_ITEMS.name, &key)?, *beside, Tie::Activity)?
+                && !list.add_unless_full(parse_trailing_item_id(ACTIVITY_ITEMS.name, &key)?, *beside, Tie::Activity)?
             {
                 return Ok((list.found, true));
             }
         }
     }
     for (case, beside) in &cases {
-        for row in scan::keyed(&CASE_ITEMS, rows, case) {
+        for row in scan::rows_with_keys(&CASE_ITEMS, rows, case) {
             let (key, binding) = row?;
-            let is_bound = !correction::in_force(rows, binding.corrected, t)?;
-            if is_bound && !list.add(last_item(CASE_ITEMS.name, &key)?, *beside, Tie::Case)? {
+            let is_bound = !correction::is_in_force(rows, binding.corrected, t)?;
+            if is_bound && !list.add_unless_full(parse_trailing_item_id(CASE_ITEMS.name, &key)?, *beside, Tie::Case)? {
                 return Ok((list.found, true));
             }
         }
@@ -82,19 +84,20 @@ pub fn of(rows: &dyn Rows, going: &[ItemId]) -> Result<(Vec<StayingItem>, bool),
 }
 
 /// What the record of an execution says of the recordings' members that stay, so that a certificate proves it too.
-pub(super) fn facts(decision: &Decision<'_>, gone: &[ItemId]) -> Result<Facts, RowError> {
-    if !decision.rules.protects_recordings() {
+pub(super) fn staying_items_facts(decision: &Decision<'_>, gone: &[ItemId]) -> Result<Facts, RowError> {
+    if !decision.rules.protects_whole_recordings() {
         return Ok(Facts::new());
     }
-    let list = List::of_recordings(&*decision.rows, gone)?;
+    let list = List::from_recordings(&*decision.rows, gone)?;
     let line = |one: &StayingItem| {
         (format!("stays.{}", one.item), one.why.as_ref().map_or("not-proposed", |why| why.reason.name()).to_owned())
     };
     let cut = list.is_cut.then(|| ("stays.more".to_owned(), "yes".to_owned()));
     // Only a removal gets here while the indexes are being filled.
-    let behind = bytes::is_behind(&*decision.rows)?.then(|| ("indexes".to_owned(), "incomplete".to_owned()));
+    let behind =
+        bytes::is_any_backfill_pending(&*decision.rows)?.then(|| ("indexes".to_owned(), "incomplete".to_owned()));
     let lines = list.found.iter().map(line).chain(cut).chain(behind).collect();
-    Ok(Fact::Form.optional(check::form(&lines)).into_iter().collect())
+    Ok(Fact::Form.pair_with_value_if_some(check::render_form_fields(&lines)).into_iter().collect())
 }
 
 struct List<'a> {
@@ -106,25 +109,27 @@ struct List<'a> {
 }
 
 impl<'a> List<'a> {
-    fn of_recordings(rows: &'a dyn Rows, going: &[ItemId]) -> Result<Self, RowError> {
+    fn from_recordings(rows: &'a dyn Rows, going: &[ItemId]) -> Result<Self, RowError> {
         let seen = going.iter().copied().collect();
         let mut list = Self { rows, keepers: ReasonsToKeep::load(rows)?, seen, found: Vec::new(), is_cut: false };
         for id in going {
-            let recording: std::rc::Rc<Recording> = list.keepers.recording(*id)?;
-            recording.stored().try_for_each(|member| list.add(member, *id, Tie::Recording).map(drop))?;
+            let recording: std::rc::Rc<Recording> = list.keepers.load_recording_cached(*id)?;
+            recording
+                .stored_members()
+                .try_for_each(|member| list.add_unless_full(member, *id, Tie::Recording).map(drop))?;
         }
         Ok(list)
     }
 
     /// False once the list is full.
-    fn add(&mut self, item: ItemId, beside: ItemId, tie: Tie) -> Result<bool, RowError> {
+    fn add_unless_full(&mut self, item: ItemId, beside: ItemId, tie: Tie) -> Result<bool, RowError> {
         if self.seen.insert(item)
             && let Some(row) = ITEMS.read(self.rows, &item)?
         {
             self.is_cut = self.found.len() == LISTED_MAX;
             if !self.is_cut {
-                let kept = self.keepers.refuse(item, &row, self.keepers.now());
-                let why = match kept.and_then(|()| disposal::refuse_in_batch(self.rows, item)) {
+                let kept = self.keepers.refuse_if_kept(item, &row, self.keepers.now());
+                let why = match kept.and_then(|()| disposal::refuse_if_in_open_batch(self.rows, item)) {
                     Ok(()) => None,
                     Err(Stop::Refused(refusal)) => Some(refusal),
                     Err(Stop::Rows(error)) => return Err(error),

@@ -20,10 +20,10 @@ use crate::{
         device::{self, row::DeviceLocation},
         gaps::RecordedSpan,
     },
-    item::{Description, ItemRow, refuse_quarantined, sealed, trace},
+    item::{Description, ItemRow, read_sealed, refuse_quarantined, trace},
     keeping::shared::{ACTIVITY_ITEMS, ActivityAttachmentRow, current_activities},
     registers::{
-        access::{self, PrincipalRow, within_unit},
+        access::{self, PrincipalRow, require_within_unit},
         decision::Decision,
         unit,
     },
@@ -43,19 +43,19 @@ pub const ACTIVITIES_BY_UNIT: Table<(UnitId, u64), ActivityId> = Table::new(54, 
 /// number. And either they opened the activity before that, or another person named them as an officer of it. This
 /// stops people from claiming footage as their own afterwards. Whoever had the camera by the custodian's register claims
 /// nothing, so an activity of theirs counts whenever the item came into it.
-pub fn own_of(
+pub fn find_own_activity_of_item(
     rows: &(impl Rows + ?Sized),
     who: &PrincipalId,
     id: ItemId,
     item: &ItemRow,
 ) -> Result<Option<ActivityId>, RowError> {
-    let has_recorded = times(rows, id)?.user.as_ref() == Some(who) && !is_disowned(item, who);
-    if has_recorded && Rules::read(rows)?.knows_holders_visits() {
+    let has_recorded = item_times(rows, id)?.user.as_ref() == Some(who) && !is_item_disowned_by(item, who);
+    if has_recorded && Rules::read(rows)?.lets_camera_holders_view_visits() {
         for number in current_activities(rows, id, item)? {
             let Some(row) = ACTIVITIES.read(rows, &number)? else { continue };
             // A system's word counts once a person has attached the recording.
             let attached_by = ACTIVITY_ITEMS.read(rows, &(number.clone(), id))?.and_then(|attached| attached.by);
-            let is_by_system = access::is_system(rows, attached_by.as_ref().unwrap_or(&row.opened_by))?;
+            let is_by_system = access::is_external_system(rows, attached_by.as_ref().unwrap_or(&row.opened_by))?;
             let is_theirs = row.opened_by == *who || row.officers.iter().any(|officer| officer.name == who.as_str());
             if is_theirs && !is_by_system {
                 return Ok(Some(number));
@@ -72,17 +72,37 @@ pub fn own_of(
         || row.corrections.iter().any(|correction| correction.field == "officers" && correction.by == *who);
     let is_officer = row.officers.iter().any(|officer| officer.name == who.as_str())
         && !officers_by_themselves
-        && !access::is_system(rows, &row.opened_by)?;
+        && !access::is_external_system(rows, &row.opened_by)?;
     let opened_before = row.opened_by == *who && row.seq < item.seq;
     let own = row.unit == item.description.unit && attached.detached.is_none() && (opened_before || is_officer);
     Ok(own.then(|| number.clone()))
 }
 
+/// An activity of the item that names this person as an officer. That alone does not make the item their own work.
+pub(crate) fn item_activity_naming_officer(
+    rows: &(impl Rows + ?Sized),
+    who: &PrincipalId,
+    id: ItemId,
+    item: &ItemRow,
+) -> Result<Option<ActivityId>, RowError> {
+    for number in current_activities(rows, id, item)? {
+        let Some(row) = ACTIVITIES.read(rows, &number)? else { continue };
+        if row.opened_by == *who || row.officers.iter().any(|officer| officer.name == who.as_str()) {
+            return Ok(Some(number));
+        }
+    }
+    Ok(None)
+}
+
 /// The first activity that an item is a recording of. A station may have named one of another unit.
-pub fn first_of(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Option<ActivityRow>, RowError> {
+pub fn first_activity_of_item(
+    rows: &(impl Rows + ?Sized),
+    id: ItemId,
+    item: &ItemRow,
+) -> Result<Option<ActivityRow>, RowError> {
     for number in current_activities(rows, id, item)? {
         if let Some(row) = ACTIVITIES.read(rows, &number)?
-            && recording_of(rows, &row, id)?.is_some()
+            && recorded_span_of_item(rows, &row, id)?.is_some()
         {
             return Ok(Some(row));
         }
@@ -92,25 +112,25 @@ pub fn first_of(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Resu
 
 /// Whether this person's last word on the item is that it is not theirs.
 #[must_use]
-pub fn is_disowned(item: &ItemRow, who: &PrincipalId) -> bool {
+pub fn is_item_disowned_by(item: &ItemRow, who: &PrincipalId) -> bool {
     let last = item.labels.get(DISOWNED).and_then(|values| values.iter().rfind(|label| label.by == *who));
     last.is_some_and(|label| !label.value.trim().is_empty())
 }
 
-pub fn times(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<ItemTimesRow, RowError> {
+pub fn item_times(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<ItemTimesRow, RowError> {
     Ok(ITEM_TIMES.read(rows, &item)?.unwrap_or_default())
 }
 
 /// Notes that a device was sealed which recorded this activity. The record that is appended next explains what is
 /// missing.
-pub(crate) fn note_sealed(
+pub(crate) fn note_sealed_camera_on_activity(
     decision: &mut Decision<'_>,
     unit: &UnitId,
     id: &ActivityId,
     device: &DeviceId,
 ) -> Result<(), Stop> {
     let mut row = read(&*decision.rows, id)?;
-    if !unit::same(&*decision.rows, unit, &row.unit)? {
+    if !unit::is_same_unit(&*decision.rows, unit, &row.unit)? {
         return Err(
             Refusal::invalid(msg!("activity-device-unit-mismatch", activity = id, unit = row.unit, device)).into()
         );
@@ -126,9 +146,13 @@ pub(crate) fn note_sealed(
 }
 
 /// The activity, if it is of the caller's unit.
-pub(crate) fn own(decision: &Decision<'_>, who: &PrincipalRow, id: &ActivityId) -> Result<ActivityRow, Stop> {
+pub(crate) fn read_if_in_callers_unit(
+    decision: &Decision<'_>,
+    who: &PrincipalRow,
+    id: &ActivityId,
+) -> Result<ActivityRow, Stop> {
     let row = read(&*decision.rows, id)?;
-    within_unit(who, &row.unit)?;
+    require_within_unit(who, &row.unit)?;
     Ok(row)
 }
 
@@ -153,14 +177,16 @@ pub struct ActivityItems {
     pub whole: bool,
 }
 
-pub fn recordings(rows: &(impl Rows + ?Sized), activity: &ActivityRow) -> Result<ActivityItems, RowError> {
+pub fn read_attached_items(rows: &(impl Rows + ?Sized), activity: &ActivityRow) -> Result<ActivityItems, RowError> {
     let page = ACTIVITY_ITEMS.scan(rows, &activity.id, None, limits::ACTIVITY_ITEMS_MAX)?;
     let mut attached = ActivityItems { whole: page.len() < limits::ACTIVITY_ITEMS_MAX, ..ActivityItems::default() };
     for (key, row) in page {
         let start = key.len().saturating_sub(16);
         let id = ItemId::try_from(&key[start..])
             .map_err(|error| RowError::Corrupt { table: ACTIVITY_ITEMS.name, detail: error.to_string() })?;
-        if let Some((recording, timed)) = recorded(rows, activity, id)?.filter(|_| row.detached.is_none()) {
+        if let Some((recording, timed)) =
+            item_span_and_unpaused_parts(rows, activity, id)?.filter(|_| row.detached.is_none())
+        {
             attached.recordings.push(recording);
             attached.timed.extend(timed);
         }
@@ -170,74 +196,79 @@ pub fn recordings(rows: &(impl Rows + ?Sized), activity: &ActivityRow) -> Result
 }
 
 /// An item as a recording of an activity; none if it does not belong to it.
-pub fn recording_of(
+pub fn recorded_span_of_item(
     rows: &(impl Rows + ?Sized),
     activity: &ActivityRow,
     item: ItemId,
 ) -> Result<Option<RecordedSpan>, RowError> {
     match ACTIVITY_ITEMS.read(rows, &(activity.id.clone(), item))? {
-        Some(row) if row.detached.is_none() => Ok(recorded(rows, activity, item)?.map(|(recording, _)| recording)),
+        Some(row) if row.detached.is_none() => {
+            Ok(item_span_and_unpaused_parts(rows, activity, item)?.map(|(recording, _)| recording))
+        }
         Some(_) | None => Ok(None),
     }
 }
 
 /// With the times in which it has film or sound. Items of another unit, items in quarantine, companions, papers from a
 /// desk and what was taken over do not count.
-fn recorded(
+fn item_span_and_unpaused_parts(
     rows: &(impl Rows + ?Sized),
     activity: &ActivityRow,
     id: ItemId,
 ) -> Result<Option<(RecordedSpan, Vec<RecordedSpan>)>, RowError> {
-    let Some(trace::ItemForReports { item, .. }) = trace::read(rows, id)? else { return Ok(None) };
+    let Some(trace::ItemForReports { item, .. }) = trace::read_item_or_trace(rows, id)? else { return Ok(None) };
     if item.quarantined
         || item.description.device.is_desk()
         || item.description.is_companion()
-        || item.description.is_taken_over()
-        || !was_in_unit(rows, &item, activity)?
+        || item.description.is_from_old_store()
+        || !was_item_in_activity_unit(rows, &item, activity)?
     {
         return Ok(None);
     }
-    let times = times(rows, id)?;
-    let start = times.corrected(item.description.recorded_start);
+    let times = item_times(rows, id)?;
+    let start = times.corrected_time(item.description.recorded_start);
     // The device's clock was set back while it recorded: the length is unknown, so only the start counts.
-    let end = times.corrected(item.description.recorded_end).max(start);
+    let end = times.corrected_time(item.description.recorded_end).max(start);
     let (whole, about) = (RecordedSpan { item: id, start, end }, &item.description);
-    Ok(Some((whole, if about.has_length() { whole.without(about.pauses()) } else { Vec::new() })))
+    Ok(Some((whole, if about.is_video_or_audio() { whole.without_pauses(about.pauses()) } else { Vec::new() })))
 }
 
 /// Whether an item is of an activity's unit, or was before it was refiled.
-pub(super) fn was_in_unit(
+pub(super) fn was_item_in_activity_unit(
     rows: &(impl Rows + ?Sized),
     item: &ItemRow,
     activity: &ActivityRow,
 ) -> Result<bool, RowError> {
-    item.units().try_fold(false, |was, own| Ok(was || unit::same(rows, own, &activity.unit)?))
+    item.past_and_present_units().try_fold(false, |was, own| Ok(was || unit::is_same_unit(rows, own, &activity.unit)?))
 }
 
 /// A finding if the recording began after the activity's end 事后补录. The earliest end that was ever given counts.
 #[must_use]
-pub fn backfill(activity: &ActivityRow, started: UnixMillis) -> Vec<String> {
-    let ended = activity.moments_of(Moment::ActivityEnded).iter().map(|value| value.at).min();
+pub fn late_recording_finding(activity: &ActivityRow, started: UnixMillis) -> Vec<String> {
+    let ended = activity.times_given_for(Moment::ActivityEnded).iter().map(|value| value.at).min();
     if ended.is_some_and(|ended| started > ended) { vec!["SUSPECTED_BACKFILL".to_owned()] } else { Vec::new() }
 }
 
-pub(crate) fn facts(id: &ActivityId, unit: &UnitId) -> Facts {
+pub(crate) fn activity_facts(id: &ActivityId, unit: &UnitId) -> Facts {
     facts!(Activity = id.as_str(), Unit = unit.as_str())
 }
 
 /// The clock offset and the officer of a recording.
-pub(crate) fn times_at_seal(rows: &(impl Rows + ?Sized), about: &Description) -> Result<ItemTimesRow, RowError> {
+pub(crate) fn clock_offset_and_officer_at_seal(
+    rows: &(impl Rows + ?Sized),
+    about: &Description,
+) -> Result<ItemTimesRow, RowError> {
     // The register here says nothing of a camera's life under another system.
-    if about.is_taken_over() {
+    if about.is_from_old_store() {
         return Ok(ItemTimesRow::default());
     }
-    if Rules::read(rows)?.knows_media() {
-        let clock = device::history::clock_of(rows, &about.device, about.recorded_start)?;
+    if Rules::read(rows)?.knows_media_facts() {
+        let clock = device::history::clock_offset_for_recording(rows, &about.device, about.recorded_start)?;
         let times = ItemTimesRow { clock, ..ItemTimesRow::default() };
-        let user = device::history::holder_at(rows, &about.device, times.corrected(about.recorded_start))?;
+        let user = device::history::holder_at(rows, &about.device, times.corrected_time(about.recorded_start))?;
         return Ok(ItemTimesRow { user, ..times });
     }
-    let device = device::custody(rows, &about.device)?;
+    let device = device::read_custody_row(rows, &about.device)?;
     let user = match device.place {
         DeviceLocation::Person(holder) => Some(holder),
         DeviceLocation::Store | DeviceLocation::Repair(_) | DeviceLocation::Lost(_) | DeviceLocation::Sealed(..) => {
@@ -247,7 +278,7 @@ pub(crate) fn times_at_seal(rows: &(impl Rows + ?Sized), about: &Description) ->
     Ok(ItemTimesRow { clock: device.clock, user, ..ItemTimesRow::default() })
 }
 
-pub(super) fn room(present: usize, most: usize, what: Message) -> Result<(), Refusal> {
+pub(super) fn check_below_limit(present: usize, most: usize, what: Message) -> Result<(), Refusal> {
     if present < most {
         return Ok(());
     }
@@ -255,15 +286,15 @@ pub(super) fn room(present: usize, most: usize, what: Message) -> Result<(), Ref
 }
 
 /// Refuses another record if the activity has as many as it takes.
-pub(crate) fn room_for(present: &[RecordSeq], most: usize, what: Message) -> Result<(), Refusal> {
-    room(present.len(), most, what)
+pub(crate) fn check_room_for_record(present: &[RecordSeq], most: usize, what: Message) -> Result<(), Refusal> {
+    check_below_limit(present.len(), most, what)
 }
 
 /// A statement must be a sealed item of the same unit.
-pub(crate) fn check_statement(decision: &Decision<'_>, activity: &ActivityRow, id: ItemId) -> Result<(), Stop> {
-    let item = sealed(&*decision.rows, id)?;
+pub(crate) fn check_statement_item(decision: &Decision<'_>, activity: &ActivityRow, id: ItemId) -> Result<(), Stop> {
+    let item = read_sealed(&*decision.rows, id)?;
     refuse_quarantined(id, &item)?;
-    if unit::same(&*decision.rows, &item.description.unit, &activity.unit)? {
+    if unit::is_same_unit(&*decision.rows, &item.description.unit, &activity.unit)? {
         return Ok(());
     }
     refuse!(

@@ -7,10 +7,10 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{cluster::newest_first, record::Fact, step::Stop},
-    field::device::{DEVICES_OF, custody, finding_fact, row::Tie},
+    base::{cluster::newest_first_key, record::Fact, step::Stop},
+    field::device::{DEVICES_OF, add_findings_fact, read_custody_row, row::Tie},
     registers::{
-        access::{PRINCIPALS, different_person, within_unit},
+        access::{PRINCIPALS, require_different_person, require_within_unit},
         decision::Decision,
         equipment::DEVICES,
     },
@@ -47,18 +47,18 @@ pub struct ClearPerson {
 /// Devices that a refusal names.
 const SHOWN_MAX: usize = 10;
 
-pub(crate) fn clear(decision: &mut Decision<'_>, command: &ClearPerson) -> Result<RecordSeq, Stop> {
+pub(crate) fn record_clearance(decision: &mut Decision<'_>, command: &ClearPerson) -> Result<RecordSeq, Stop> {
     let custodian = decision.authorize(Act::DeviceClearance)?;
     let person = &command.person;
-    different_person(&custodian.id, person, msg!("clearance-same-person"))?;
+    require_different_person(&custodian.id, person, msg!("clearance-same-person"))?;
     let row = PRINCIPALS
         .read(decision.rows, person)?
         .ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = person)))?;
     if let Some(unit) = &row.unit {
-        within_unit(&custodian, unit)?;
+        require_within_unit(&custodian, unit)?;
     }
     let rule = custody_rule(decision.rows, row.unit.as_ref())?;
-    let found = refuse_owing(decision.rows, person, msg!("to-be-cleared"))?;
+    let found = require_nothing_owed(decision.rows, person, msg!("to-be-cleared"))?;
     let mut facts = facts!(Principal = person.as_str());
     if !found.is_empty() {
         let names: Vec<_> = found.iter().map(|(device, _)| device.as_str()).collect();
@@ -68,38 +68,44 @@ pub(crate) fn clear(decision: &mut Decision<'_>, command: &ClearPerson) -> Resul
     let (lost, sealed): (Vec<_>, Vec<_>) = (of(Tie::Lost), of(Tie::Sealed));
     let findings = [(lost.is_empty(), "DEVICE_LOST"), (sealed.is_empty(), "DEVICE_SEALED_SECRET")];
     let findings: Vec<_> = findings.iter().filter(|(none, _)| !none).map(|(_, name)| (*name).to_owned()).collect();
-    finding_fact(&mut facts, &findings);
-    let seq = decision.record(Act::DeviceClearance, &rule, Vec::new(), facts);
+    add_findings_fact(&mut facts, &findings);
+    let seq = decision.append_record(Act::DeviceClearance, &rule, Vec::new(), facts);
     let row = ClearanceRow { by: custodian.id, at: decision.wall, seq, lost, sealed };
-    CLEARANCES.write(decision.rows, &(person.clone(), newest_first(seq.0)), &row);
+    CLEARANCES.write(decision.rows, &(person.clone(), newest_first_key(seq.0)), &row);
     Ok(seq)
 }
 
 /// Refuses if the person owes a device or recordings. Else gives their devices that were lost or sealed.
-pub(crate) fn refuse_owing(
+pub(crate) fn require_nothing_owed(
     rows: &(impl Rows + ?Sized),
     person: &PrincipalId,
     what: Message,
 ) -> Result<Vec<(DeviceId, Tie)>, Stop> {
-    let ties = ties(rows, person)?;
-    let owed: Vec<_> = ties.iter().filter(|(_, tie)| tie.is_owed()).collect();
+    let ties = device_ties_of_person(rows, person)?;
+    let owed: Vec<_> = ties.iter().filter(|(_, tie)| tie.is_outstanding_obligation()).collect();
     if !owed.is_empty() {
         let device = DEVICES.read(rows, &owed[0].0)?.map(|device| device.unit);
-        let told = owed.iter().take(SHOWN_MAX).map(|(device, tie)| owing(rows, person, device, *tie));
+        let told = owed.iter().take(SHOWN_MAX).map(|(device, tie)| describe_device_debts(rows, person, device, *tie));
         let told = told.collect::<Result<Vec<_>, _>>()?;
-        return Err(outstanding(person, (told, owed.len()), what, &custody_rule(rows, device.as_ref())?).into());
+        return Err(outstanding_devices_refusal(
+            person,
+            (told, owed.len()),
+            what,
+            &custody_rule(rows, device.as_ref())?,
+        )
+        .into());
     }
     Ok(ties)
 }
 
 /// A person's ties to devices.
-pub fn ties(rows: &(impl Rows + ?Sized), person: &PrincipalId) -> Result<Vec<(DeviceId, Tie)>, Stop> {
+pub fn device_ties_of_person(rows: &(impl Rows + ?Sized), person: &PrincipalId) -> Result<Vec<(DeviceId, Tie)>, Stop> {
     let found = DEVICES_OF.scan(rows, person, None, limits::DEVICES_OF_PERSON_MAX)?;
-    found.into_iter().map(|(key, tie)| Ok((device_of(person, &key)?, tie))).collect()
+    found.into_iter().map(|(key, tie)| Ok((parse_device_from_key(person, &key)?, tie))).collect()
 }
 
 /// The device in a key of [`DEVICES_OF`].
-fn device_of(person: &PrincipalId, key: &[u8]) -> Result<DeviceId, strongroom_types::rows::RowError> {
+fn parse_device_from_key(person: &PrincipalId, key: &[u8]) -> Result<DeviceId, strongroom_types::rows::RowError> {
     let corrupt = || strongroom_types::rows::RowError::Corrupt {
         table: DEVICES_OF.name,
         detail: "a key does not hold two names".to_owned(),
@@ -111,18 +117,23 @@ fn device_of(person: &PrincipalId, key: &[u8]) -> Result<DeviceId, strongroom_ty
 /// The unit's rule on who has which device; the general rule for the whole agency.
 fn custody_rule(rows: &(impl Rows + ?Sized), unit: Option<&UnitId>) -> Result<Source, Stop> {
     match unit {
-        Some(unit) => in_force::rule_of(rows, unit, Topic::DeviceCustody),
-        None => Ok(Cite::from(Topic::DeviceCustody.general()).into()),
+        Some(unit) => in_force::unit_citation_for_topic(rows, unit, Topic::DeviceCustody),
+        None => Ok(Cite::from(Topic::DeviceCustody.general_rule()).into()),
     }
 }
 
 /// A person's debts on a device, in words.
-fn owing(rows: &(impl Rows + ?Sized), person: &PrincipalId, device: &DeviceId, tie: Tie) -> Result<Message, RowError> {
+fn describe_device_debts(
+    rows: &(impl Rows + ?Sized),
+    person: &PrincipalId,
+    device: &DeviceId,
+    tie: Tie,
+) -> Result<Message, RowError> {
     Ok(match tie {
         Tie::Holds => msg!("clearance-device-not-returned", device),
         Tie::OwesRecordings => msg!("clearance-recordings-not-ingested", device),
         Tie::OwesAccessories => {
-            let all = custody(rows, device)?.accessories;
+            let all = read_custody_row(rows, device)?.accessories;
             let names: Vec<_> = all.iter().filter(|one| one.with == *person).map(|one| one.name.as_str()).collect();
             msg!("clearance-accessories-not-returned", accessories = names.join("、"), device)
         }
@@ -131,12 +142,17 @@ fn owing(rows: &(impl Rows + ?Sized), person: &PrincipalId, device: &DeviceId, t
     })
 }
 
-fn outstanding(person: &PrincipalId, (shown, count): (Vec<Message>, usize), what: Message, rule: &Source) -> Refusal {
+fn outstanding_devices_refusal(
+    person: &PrincipalId,
+    (shown, count): (Vec<Message>, usize),
+    what: Message,
+    rule: &Source,
+) -> Refusal {
     let more = if count > SHOWN_MAX { msg!("list-and-more", count = count - SHOWN_MAX) } else { Message::none() };
     Refusal::new(
         Reason::DevicesOutstanding,
         rule,
-        msg!("clearance-devices-outstanding", person, action = what, outstanding = Joint::Semicolon.of(shown), more),
+        msg!("clearance-devices-outstanding", person, action = what, outstanding = Joint::Semicolon.join(shown), more),
         msg!("hint-settle-outstanding-devices"),
     )
 }

@@ -7,8 +7,9 @@ use strongroom_profile::{
     Profile,
     parts::{self, Field, Start},
 };
+pub use strongroom_types::states::Timeliness;
 use strongroom_types::{
-    RecordSeq, UnixMillis, named,
+    RecordSeq, UnixMillis,
     time::{CHINA_MS, DAY_MS, HOUR_MS, MINUTE_MS},
 };
 
@@ -67,25 +68,26 @@ pub struct LabelDue {
 }
 
 #[must_use]
-pub fn of_profile(profile: &Profile) -> IngestDeadlines {
+pub fn from_profile(profile: &Profile) -> IngestDeadlines {
     let hours = |hours: &u32| i64::from(*hours);
-    let (ingest, labels) = (profile.ingest.as_ref(), profile.labels.as_ref());
+    let ingest = profile.ingest.as_ref();
+    let labels = profile.labels.as_ref();
     let exception = |stated: &parts::DeadlineException| DelayException {
         code: stated.code.clone(),
-        start: moment(stated.start),
+        start: event_for_deadline_start(stated.start),
         hours: hours(&stated.hours),
     };
     let label = labels.and_then(|labels| labels.deadline.as_ref()).and_then(|deadline| match deadline.due {
         parts::Due::Hours(until) => Some(LabelDue {
-            start: moment(deadline.start),
+            start: event_for_deadline_start(deadline.start),
             hours: i64::from(until),
             warn_hours: deadline.warn_hours.iter().map(hours).collect(),
         }),
         parts::Due::SameDay => None,
     });
     IngestDeadlines {
-        start: ingest.map_or(Moment::ActivityEnded, |ingest| moment(ingest.deadline.start)),
-        warn_start: ingest.and_then(|ingest| ingest.deadline.warn_start).map(moment),
+        start: ingest.map_or(Moment::ActivityEnded, |ingest| event_for_deadline_start(ingest.deadline.start)),
+        warn_start: ingest.and_then(|ingest| ingest.deadline.warn_start).map(event_for_deadline_start),
         due: ingest.map(|ingest| match ingest.deadline.due {
             parts::Due::SameDay => TimeAllowed::SameDay(ingest.evening.as_ref().map(|evening| EveningDeadline {
                 after: i64::from(evening.after_minute),
@@ -96,11 +98,11 @@ pub fn of_profile(profile: &Profile) -> IngestDeadlines {
         exceptions: ingest.iter().flat_map(|ingest| &ingest.exceptions).map(exception).collect(),
         label,
         labels_required: labels.map_or_else(Vec::new, |labels| labels.required.clone()),
-        rule: profile.ingest_rule().rule.to_owned(),
+        rule: profile.ingest_citation().rule.to_owned(),
     }
 }
 
-const fn moment(start: Start) -> Moment {
+const fn event_for_deadline_start(start: Start) -> Moment {
     match start {
         Start::ActivityEnd => Moment::ActivityEnded,
         Start::WorkDayEnd => Moment::WorkDayEnded,
@@ -128,42 +130,29 @@ pub struct Deadline {
     pub assumed: bool,
 }
 
-named! {
-    /// How something stands to its deadline.
-    pub enum Timeliness {
-        /// The text sets no time.
-        0 Open = "open",
-        /// Not done, and there is time left.
-        1 Due = "due",
-        /// Not done, and a warning is shown.
-        2 Warned = "warned",
-        3 OnTime = "on_time",
-        /// Done after the deadline.
-        4 Late = "late",
-        /// Not done, and the deadline has passed.
-        5 Overdue = "overdue",
-    }
-}
-
 /// When footage of an activity must be ingested; none if the text sets no time. `recorded` is the end of its last
 /// recording. It counts as long as the end of the activity is not entered.
 #[must_use]
-pub fn ingest(rules: &IngestDeadlines, activity: &ActivityRow, recorded: Option<UnixMillis>) -> Option<Deadline> {
+pub fn ingest_deadline(
+    rules: &IngestDeadlines,
+    activity: &ActivityRow,
+    recorded: Option<UnixMillis>,
+) -> Option<Deadline> {
     let due = rules.due?;
     let starts: Vec<_> = [Some(rules.start), rules.warn_start].into_iter().flatten().collect();
-    let usual = counted(activity, &starts, recorded, |at| usual_due(due, at));
-    if let Some(exception) = excepted(rules, activity) {
+    let usual = deadline_from_moments(activity, &starts, recorded, |at| due_without_exception(due, at));
+    if let Some(exception) = applicable_exception(rules, activity) {
         // By the regulation, this deadline replaces the usual one. The usual one is shown beside it as `first`.
         let hours = |at: UnixMillis| at.plus_ms(exception.hours * HOUR_MS);
         return Some(Deadline {
             first: usual.first,
             usual: usual.earliest,
-            ..counted(activity, &[exception.start], recorded, hours)
+            ..deadline_from_moments(activity, &[exception.start], recorded, hours)
         });
     }
     let warnings = match (rules.warn_start, due) {
         (Some(start), TimeAllowed::Hours(hours)) => {
-            activity.moments_of(start).last().map(|value| value.at.plus_ms(hours * HOUR_MS)).into_iter().collect()
+            activity.times_given_for(start).last().map(|value| value.at.plus_ms(hours * HOUR_MS)).into_iter().collect()
         }
         (Some(_) | None, _) => Vec::new(),
     };
@@ -172,17 +161,28 @@ pub fn ingest(rules: &IngestDeadlines, activity: &ActivityRow, recorded: Option<
 
 /// When items of an activity must be labelled; none if the text sets no time.
 #[must_use]
-pub fn label(rules: &IngestDeadlines, activity: &ActivityRow, recorded: Option<UnixMillis>) -> Option<Deadline> {
+pub fn label_deadline(
+    rules: &IngestDeadlines,
+    activity: &ActivityRow,
+    recorded: Option<UnixMillis>,
+) -> Option<Deadline> {
     let due = rules.label.as_ref()?;
     let after = |hours: i64| move |at: UnixMillis| at.plus_ms(hours * HOUR_MS);
-    let warnings = due.warn_hours.iter().map(|hours| counted(activity, &[due.start], recorded, after(*hours)).current);
+    let warnings = due
+        .warn_hours
+        .iter()
+        .map(|hours| deadline_from_moments(activity, &[due.start], recorded, after(*hours)).current);
     let warnings = warnings.collect();
-    Some(Deadline { warnings, ..counted(activity, &[due.start], recorded, after(due.hours)) })
+    Some(Deadline { warnings, ..deadline_from_moments(activity, &[due.start], recorded, after(due.hours)) })
 }
 
 /// When an item without an activity must be ingested and labelled: as if an activity had ended with it.
 #[must_use]
-pub fn of_item(rules: &IngestDeadlines, ended: UnixMillis, seq: RecordSeq) -> (Option<Deadline>, Option<Deadline>) {
+pub fn unassigned_item_deadlines(
+    rules: &IngestDeadlines,
+    ended: UnixMillis,
+    seq: RecordSeq,
+) -> (Option<Deadline>, Option<Deadline>) {
     let at = |due| Deadline {
         first: due,
         current: due,
@@ -193,14 +193,14 @@ pub fn of_item(rules: &IngestDeadlines, ended: UnixMillis, seq: RecordSeq) -> (O
         assumed: true,
     };
     (
-        rules.due.map(|due| at(usual_due(due, ended))),
+        rules.due.map(|due| at(due_without_exception(due, ended))),
         rules.label.as_ref().map(|due| at(ended.plus_ms(due.hours * HOUR_MS))),
     )
 }
 
 /// State at `now` of something that was done at `done`, or is not done yet.
 #[must_use]
-pub fn standing(deadline: Option<&Deadline>, done: Option<UnixMillis>, now: UnixMillis) -> Timeliness {
+pub fn timeliness_at(deadline: Option<&Deadline>, done: Option<UnixMillis>, now: UnixMillis) -> Timeliness {
     match (deadline, done) {
         (None, _) => Timeliness::Open,
         (Some(deadline), Some(done)) if done <= deadline.earliest => Timeliness::OnTime,
@@ -211,32 +211,32 @@ pub fn standing(deadline: Option<&Deadline>, done: Option<UnixMillis>, now: Unix
     }
 }
 
-fn usual_due(due: TimeAllowed, at: UnixMillis) -> UnixMillis {
+fn due_without_exception(due: TimeAllowed, at: UnixMillis) -> UnixMillis {
     match due {
-        TimeAllowed::SameDay(evening) => end_of_day(at, evening),
+        TimeAllowed::SameDay(evening) => same_day_deadline(at, evening),
         TimeAllowed::Hours(hours) => at.plus_ms(hours * HOUR_MS),
     }
 }
 
 /// The exception, if the newest return to the unit gives a reason that the profile has one for and the head has confirmed.
-fn excepted<'a>(rules: &'a IngestDeadlines, activity: &ActivityRow) -> Option<&'a DelayException> {
+fn applicable_exception<'a>(rules: &'a IngestDeadlines, activity: &ActivityRow) -> Option<&'a DelayException> {
     let delay =
-        activity.moments_of(Moment::ReturnedToUnit).last()?.delay.as_ref().filter(|delay| delay.is_confirmed())?;
+        activity.times_given_for(Moment::ReturnedToUnit).last()?.delay.as_ref().filter(|delay| delay.is_confirmed())?;
     rules.exceptions.iter().find(|exception| exception.code == delay.code)
 }
 
 /// A deadline, counted from the first of the events `starts` that was entered, or else from the entered end of the
 /// activity. If neither was entered, it is counted from the end of the last recording. Without a recording, the
 /// activity counts as over at the end of the day on which it began.
-fn counted(
+fn deadline_from_moments(
     activity: &ActivityRow,
     starts: &[Moment],
     recorded: Option<UnixMillis>,
     due: impl Fn(UnixMillis) -> UnixMillis,
 ) -> Deadline {
     let ended = starts.iter().chain([&Moment::ActivityEnded]);
-    let entered = ended.map(|start| (start, activity.moments_of(*start))).find(|(_, values)| !values.is_empty());
-    let known = || recorded.unwrap_or_else(|| end_of_day(activity.started_at, None).plus_ms(-1));
+    let entered = ended.map(|start| (start, activity.times_given_for(*start))).find(|(_, values)| !values.is_empty());
+    let known = || recorded.unwrap_or_else(|| same_day_deadline(activity.started_at, None).plus_ms(-1));
     let (times, seq): (Vec<_>, _) = match entered {
         Some((_, values)) => (values.iter().map(|value| value.at).collect(), values.last().map(|value| value.seq)),
         None => (vec![known()], None),
@@ -256,7 +256,7 @@ fn counted(
 }
 
 /// Midnight in Beijing after `at`, or later where the profile says so of what ends in the evening.
-fn end_of_day(at: UnixMillis, evening: Option<EveningDeadline>) -> UnixMillis {
+fn same_day_deadline(at: UnixMillis, evening: Option<EveningDeadline>) -> UnixMillis {
     let local = at.0.saturating_add(CHINA_MS);
     let midnight = (local.div_euclid(DAY_MS) + 1).saturating_mul(DAY_MS).saturating_sub(CHINA_MS);
     let is_late = |evening: &EveningDeadline| local.rem_euclid(DAY_MS) > evening.after * MINUTE_MS;
@@ -279,8 +279,8 @@ mod tests {
             ("1969-12-31T20:00:00", "1970-01-01T00:00:00", "1970-01-01T00:00:00"),
         ] {
             let at = |text: &str| text.parse::<UnixMillis>().expect("a time");
-            assert_eq!(end_of_day(at(ended), None), at(midnight), "R-000-19: {ended}");
-            assert_eq!(end_of_day(at(ended), evening), at(with_evening), "{ended}");
+            assert_eq!(same_day_deadline(at(ended), None), at(midnight), "R-000-19: {ended}");
+            assert_eq!(same_day_deadline(at(ended), evening), at(with_evening), "{ended}");
         }
     }
 }

@@ -12,7 +12,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{check::required, record::Fact, step::Stop},
+    base::{check::require_text, record::Fact, step::Stop},
     field::{
         activity::{
             self, ACTIVITIES,
@@ -20,8 +20,8 @@ use crate::{
         },
         notice_list::NoticeRow,
     },
-    registers::{access::different_person, decision::Decision},
-    rulebook::in_force::profile_of,
+    registers::{access::require_different_person, decision::Decision},
+    rulebook::in_force::profile_of_unit,
 };
 
 /// Confirms a reason for delay, or refuses it.
@@ -39,7 +39,11 @@ pub struct AnswerDelay {
 
 /// The reason for delay that a return to the unit gives, by its code or its words in the profile, or an explanation. On the
 /// first return, `reason` may give it too, because there is no correction that it could be the reason for.
-pub(super) fn given(profile: &Profile, command: &SetMoment, is_first: bool) -> Result<Option<Delay>, Refusal> {
+pub(super) fn parse_delay_reason(
+    profile: &Profile,
+    command: &SetMoment,
+    is_first: bool,
+) -> Result<Option<Delay>, Refusal> {
     let known: Vec<_> = profile.ingest.iter().flat_map(|ingest| &ingest.exceptions).collect();
     let named = |said: &str| {
         let found = known.iter().find(|one| one.code == said.trim() || one.words == said.trim());
@@ -59,23 +63,23 @@ pub(super) fn given(profile: &Profile, command: &SetMoment, is_first: bool) -> R
     let Some(first) = known.first() else { return Ok(Some(explained(said))) };
     named(said).map(Some).ok_or_else(|| {
         let told: Vec<_> = known.iter().map(|one| format!("{} {}", one.code, one.words)).collect();
-        let list = msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(told));
+        let list = msg!("hint-choose-one-of", choices = Joint::Semicolon.join_terms(told));
         Refusal::new(
             Reason::InvalidArgument,
             &first.source,
             msg!("delay-reason-unknown", profile = profile.name, reason = Message::quoted(said)),
-            Joint::Semicolon.of([list, msg!("hint-explain-other-delay")]),
+            Joint::Semicolon.join([list, msg!("hint-explain-other-delay")]),
         )
     })
 }
 
-pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerDelay) -> Result<RecordSeq, Stop> {
+pub(crate) fn confirm_or_reject_delay(decision: &mut Decision<'_>, command: &AnswerDelay) -> Result<RecordSeq, Stop> {
     let head = decision.authorize(Act::ActivityDelay)?;
-    let mut row = activity::own(decision, &head, &command.activity)?;
-    let profile = profile_of(decision.rows, &row.unit)?;
-    let rule = profile.ingest_rule();
+    let mut row = activity::read_if_in_callers_unit(decision, &head, &command.activity)?;
+    let profile = profile_of_unit(decision.rows, &row.unit)?;
+    let rule = profile.ingest_citation();
     if let Some(why) = &command.refused {
-        required(msg!("the-delay-refusal-reason"), why, rule)?;
+        require_text(msg!("the-delay-refusal-reason"), why, rule)?;
     }
     // A head who changed the list of officers may have been on it before.
     let is_officer = row.officers.iter().any(|officer| officer.name == head.id.as_str())
@@ -87,32 +91,34 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerDelay) -> Resu
         return Err(Refusal::not_found(what).into());
     };
     let late = if is_officer { &head.id } else { by };
-    different_person(&head.id, late, msg!("delay-confirm-same-person"))?;
+    require_different_person(&head.id, late, msg!("delay-confirm-same-person"))?;
     if let Some(answer) = &delay.answer {
         let message = msg!("delay-already-answered", person = answer.by, time = answer.at);
         refuse!(WrongState, rule, message, msg!("hint-record-another-return"));
     }
-    let mut facts = activity::facts(&row.id, &row.unit);
+    let mut facts = activity::activity_facts(&row.id, &row.unit);
     facts.insert(Fact::Entry, command.delay.0.into());
-    facts.insert(Fact::Cause, delay.said().into());
+    facts.insert(Fact::Cause, delay.code_or_words().into());
     facts.insert(Fact::State, if command.refused.is_some() { "refused" } else { "confirmed" }.into());
-    facts.extend(Fact::ReasonGiven.optional(command.refused.as_ref()));
-    let (at, seq, refused) = (decision.wall, decision.next_seq(), command.refused.clone());
+    facts.extend(Fact::ReasonGiven.pair_with_value_if_some(command.refused.as_ref()));
+    let at = decision.wall;
+    let seq = decision.next_seq();
+    let refused = command.refused.clone();
     delay.answer = Some(DelayAnswer { by: head.id, at, seq, refused });
     ACTIVITIES.write(decision.rows, &row.id, &row);
-    Ok(decision.record(Act::ActivityDelay, rule, Vec::new(), facts))
+    Ok(decision.append_record(Act::ActivityDelay, rule, Vec::new(), facts))
 }
 
 /// The command that confirms it.
-pub(super) fn confirmation(activity: &ActivityId, delay: RecordSeq) -> String {
+pub(super) fn cli_command_to_confirm(activity: &ActivityId, delay: RecordSeq) -> String {
     format!("strongroom activity confirm-delay {activity} --record {}", delay.0)
 }
 
 /// Whether the reason that a notice asks about is still to be answered.
-pub(super) fn waits(rows: &(impl Rows + ?Sized), notice: &NoticeRow) -> Result<bool, RowError> {
+pub(super) fn awaits_answer(rows: &(impl Rows + ?Sized), notice: &NoticeRow) -> Result<bool, RowError> {
     let row = notice.activity.as_ref().map(|activity| ACTIVITIES.read(rows, activity)).transpose()?.flatten();
     let delay = row.as_ref().and_then(|row| {
-        row.moments_of(Moment::ReturnedToUnit).iter().find(|value| value.seq == notice.seq)?.delay.as_ref()
+        row.times_given_for(Moment::ReturnedToUnit).iter().find(|value| value.seq == notice.seq)?.delay.as_ref()
     });
     Ok(delay.is_some_and(|delay| delay.answer.is_none()))
 }

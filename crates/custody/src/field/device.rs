@@ -31,13 +31,13 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        cluster::newest_first,
+        cluster::newest_first_key,
         record::{Fact, Facts},
         step::Stop,
     },
     field::device::row::{DeviceCustodyRow, DeviceEntry, DeviceEvent, DeviceLocation, LocationInterval, Tie},
     registers::{
-        access::{PrincipalRow, within_unit},
+        access::{PrincipalRow, require_within_unit},
         decision::Decision,
         equipment::{DEVICES, DeviceRow},
     },
@@ -63,20 +63,32 @@ pub const DEVICE_INCIDENTS: Table<u64, RecordSeq> = Table::new(248, "device_inci
 pub const DEVICES_OF: Table<(PrincipalId, DeviceId), Tie> = Table::new(47, "devices_of");
 
 /// Begins the register of a new device.
-pub(crate) fn begin(decision: &mut Decision<'_>, id: &DeviceId, by: Option<PrincipalId>, keeper: Option<PrincipalId>) {
-    let mut row = DeviceCustodyRow { custodian: keeper, ..unseen(decision.wall) };
-    append(decision, id, &mut row, (by, DeviceEvent::Registered), Some(DeviceLocation::Store), Vec::new());
-    write(decision.rows, id, &row);
+pub(crate) fn create_custody_row(
+    decision: &mut Decision<'_>,
+    id: &DeviceId,
+    by: Option<PrincipalId>,
+    keeper: Option<PrincipalId>,
+) {
+    let mut row = DeviceCustodyRow { custodian: keeper, ..new_custody_row(decision.wall) };
+    append_register_entry(
+        decision,
+        id,
+        &mut row,
+        (by, DeviceEvent::Registered),
+        Some(DeviceLocation::Store),
+        Vec::new(),
+    );
+    write_custody_row(decision.rows, id, &row);
 }
 
-pub fn custody(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<DeviceCustodyRow, RowError> {
+pub fn read_custody_row(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<DeviceCustodyRow, RowError> {
     // Early clusters registered devices without this row: they count as in the store from the beginning.
-    Ok(DEVICE_CUSTODY.read(rows, id)?.unwrap_or_else(|| unseen(UnixMillis(0))))
+    Ok(DEVICE_CUSTODY.read(rows, id)?.unwrap_or_else(|| new_custody_row(UnixMillis(0))))
 }
 
 /// The periods that a device spent in one place, from its entries in order. Each begins where the one before ends.
 #[must_use]
-pub fn intervals<'a>(entries: impl IntoIterator<Item = &'a DeviceEntry>) -> Vec<LocationInterval> {
+pub fn location_intervals<'a>(entries: impl IntoIterator<Item = &'a DeviceEntry>) -> Vec<LocationInterval> {
     let mut intervals: Vec<LocationInterval> = Vec::new();
     for entry in entries {
         let Some(place) = &entry.moved_to else { continue };
@@ -88,22 +100,22 @@ pub fn intervals<'a>(entries: impl IntoIterator<Item = &'a DeviceEntry>) -> Vec<
     intervals
 }
 
-pub(crate) fn write(rows: &mut dyn Rows, id: &DeviceId, row: &DeviceCustodyRow) {
+pub(crate) fn write_custody_row(rows: &mut dyn Rows, id: &DeviceId, row: &DeviceCustodyRow) {
     DEVICE_CUSTODY.write(rows, id, row);
 }
 
 /// Appends an entry without a move or a finding. It refers to the record that is appended next.
-pub(crate) fn enter(
+pub(crate) fn append_plain_entry(
     decision: &mut Decision<'_>,
     id: &DeviceId,
     row: &mut DeviceCustodyRow,
     by: Option<PrincipalId>,
     what: DeviceEvent,
 ) {
-    append(decision, id, row, (by, what), None, Vec::new());
+    append_register_entry(decision, id, row, (by, what), None, Vec::new());
 }
 
-fn append(
+fn append_register_entry(
     decision: &mut Decision<'_>,
     id: &DeviceId,
     row: &mut DeviceCustodyRow,
@@ -114,13 +126,13 @@ fn append(
     let entry = DeviceEntry { at: decision.wall, by, seq: decision.next_seq(), what, moved_to, findings };
     DEVICE_ENTRIES.write(decision.rows, &(id.clone(), row.entries), &entry);
     if entry.what.is_incident() {
-        DEVICE_INCIDENTS.write(decision.rows, &newest_first(entry.seq.0), &entry.seq);
+        DEVICE_INCIDENTS.write(decision.rows, &newest_first_key(entry.seq.0), &entry.seq);
     }
     row.entries += 1;
 }
 
 /// Moves a device: one interval ends and the next begins at the same time.
-pub(super) fn move_to(
+pub(super) fn move_to_location(
     decision: &mut Decision<'_>,
     id: &DeviceId,
     row: &mut DeviceCustodyRow,
@@ -128,7 +140,7 @@ pub(super) fn move_to(
     to: DeviceLocation,
     findings: Vec<String>,
 ) {
-    append(decision, id, row, entry, Some(to.clone()), findings);
+    append_register_entry(decision, id, row, entry, Some(to.clone()), findings);
     let before = std::mem::replace(&mut row.place, to);
     row.since = decision.wall;
     let holders = [&before, &row.place].into_iter().filter_map(|place| match place {
@@ -141,13 +153,13 @@ pub(super) fn move_to(
         | DeviceLocation::Sealed(None, _) => None,
     });
     for person in holders.chain(&row.owing).chain(row.accessories.iter().map(|one| &one.with)) {
-        tie(decision.rows, person, id, row);
+        update_person_device_tie(decision.rows, person, id, row);
     }
 }
 
 /// Notes how many recordings on the device are not ingested. If there are any, the giver owes them, or else the holder.
 /// If there are none, nobody owes any.
-pub(super) fn looked(
+pub(super) fn set_uningested_count_and_who_owes(
     decision: &mut Decision<'_>,
     id: &DeviceId,
     row: &mut DeviceCustodyRow,
@@ -157,7 +169,7 @@ pub(super) fn looked(
     row.un_ingested = Some(un_ingested);
     if un_ingested == 0 {
         for person in std::mem::take(&mut row.owing) {
-            tie(decision.rows, &person, id, row);
+            update_person_device_tie(decision.rows, &person, id, row);
         }
         return Ok(());
     }
@@ -178,13 +190,18 @@ pub(super) fn looked(
             );
         }
         row.owing.push(person.clone());
-        tie(decision.rows, &person, id, row);
+        update_person_device_tie(decision.rows, &person, id, row);
     }
     Ok(())
 }
 
 /// Stores what ties a person to a device now.
-pub(super) fn tie(rows: &mut dyn Rows, person: &PrincipalId, id: &DeviceId, row: &DeviceCustodyRow) {
+pub(super) fn update_person_device_tie(
+    rows: &mut dyn Rows,
+    person: &PrincipalId,
+    id: &DeviceId,
+    row: &DeviceCustodyRow,
+) {
     let owes = row.owing.contains(person);
     let with = |holder: &Option<PrincipalId>| owes || holder.as_ref() == Some(person);
     let tie = match &row.place {
@@ -206,7 +223,7 @@ pub(super) fn tie(rows: &mut dyn Rows, person: &PrincipalId, id: &DeviceId, row:
 }
 
 /// A device in the store that nobody has checked yet.
-const fn unseen(since: UnixMillis) -> DeviceCustodyRow {
+const fn new_custody_row(since: UnixMillis) -> DeviceCustodyRow {
     DeviceCustodyRow {
         place: DeviceLocation::Store,
         since,
@@ -222,28 +239,32 @@ const fn unseen(since: UnixMillis) -> DeviceCustodyRow {
     }
 }
 
-pub(super) fn own(
+pub(super) fn read_if_in_callers_unit(
     decision: &Decision<'_>,
     who: &PrincipalRow,
     id: &DeviceId,
 ) -> Result<(DeviceRow, DeviceCustodyRow), Stop> {
     let device =
         DEVICES.read(&*decision.rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-device", device = id)))?;
-    within_unit(who, &device.unit)?;
-    let row = custody(&*decision.rows, id)?;
+    require_within_unit(who, &device.unit)?;
+    let row = read_custody_row(&*decision.rows, id)?;
     Ok((device, row))
 }
 
-/// As [`own`], but a station reaches every camera.
-fn docked(decision: &Decision<'_>, who: &PrincipalRow, id: &DeviceId) -> Result<(DeviceRow, DeviceCustodyRow), Stop> {
+/// As [`read_if_in_callers_unit`], but a station reaches every camera.
+fn read_for_docking(
+    decision: &Decision<'_>,
+    who: &PrincipalRow,
+    id: &DeviceId,
+) -> Result<(DeviceRow, DeviceCustodyRow), Stop> {
     let rows = &*decision.rows;
     match DEVICES.read(rows, id)? {
-        Some(device) if units::serves(rows, who, id)? => Ok((device, custody(rows, id)?)),
-        Some(_) | None => own(decision, who, id),
+        Some(device) if units::may_ingest_from_camera(rows, who, id)? => Ok((device, read_custody_row(rows, id)?)),
+        Some(_) | None => read_if_in_callers_unit(decision, who, id),
     }
 }
 
-pub(super) fn wrong_place<'a>(
+pub(super) fn wrong_state_refusal<'a>(
     id: &DeviceId,
     row: &DeviceCustodyRow,
     what: Message,
@@ -261,11 +282,11 @@ pub(super) fn wrong_place<'a>(
     )
 }
 
-pub(super) fn facts(id: &DeviceId, device: &DeviceRow) -> Facts {
+pub(super) fn device_facts(id: &DeviceId, device: &DeviceRow) -> Facts {
     facts!(Device = id.as_str(), Unit = device.unit.as_str())
 }
 
-pub(crate) fn finding_fact(facts: &mut Facts, findings: &[String]) {
+pub(crate) fn add_findings_fact(facts: &mut Facts, findings: &[String]) {
     if !findings.is_empty() {
         facts.insert(Fact::Finding, findings.join(" ").into());
     }

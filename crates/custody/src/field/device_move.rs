@@ -32,15 +32,15 @@ pub struct MoveDevice {
 }
 
 /// The custodian gives the device away, and the head of its new unit is told.
-pub(crate) fn give(decision: &mut Decision<'_>, command: &MoveDevice) -> Result<RecordSeq, Stop> {
+pub(crate) fn give_device_to_unit(decision: &mut Decision<'_>, command: &MoveDevice) -> Result<RecordSeq, Stop> {
     let (custodian, MoveDevice { device: id, to, reason, since }) = (decision.authorize(Act::DeviceMove)?, command);
     check_reason(reason)?;
-    let (device, mut row) = device::own(decision, &custodian, id)?;
+    let (device, mut row) = device::read_if_in_callers_unit(decision, &custodian, id)?;
     let rows = &*decision.rows;
-    let rule = in_force::rule_of(rows, &device.unit, Topic::DeviceCustody)?;
-    keeper::require(rows, &custodian, &device.unit, &row, decision.wall)?;
-    unit::live(rows, to)?;
-    if unit::same(rows, &device.unit, to)? {
+    let rule = in_force::unit_citation_for_topic(rows, &device.unit, Topic::DeviceCustody)?;
+    keeper::refuse_if_other_custodian_named(rows, &custodian, &device.unit, &row, decision.wall)?;
+    unit::read_live(rows, to)?;
+    if unit::is_same_unit(rows, &device.unit, to)? {
         refuse!(
             WrongState,
             &rule,
@@ -48,19 +48,20 @@ pub(crate) fn give(decision: &mut Decision<'_>, command: &MoveDevice) -> Result<
             msg!("hint-no-action-needed")
         );
     }
-    let moves = units::moves(rows, id)?;
+    let moves = units::read_unit_moves(rows, id)?;
     if moves.len() >= MOVES_MAX {
         return Err(Refusal::invalid(msg!("device-too-many-moves", max = MOVES_MAX)).into());
     }
     if let Some(since) = since {
-        let earliest = moves.last().map_or(owner::registered_at(rows, id)?, units::Move::at);
+        let earliest = moves.last().map_or(owner::device_registration_time(rows, id)?, units::Move::moved_at);
         if !(earliest..=decision.wall).contains(since) {
             let message = msg!("device-move-time-invalid", device = id, time = *since, earliest);
             refuse!(InvalidArgument, &rule, message, msg!("hint-give-time-of-move"));
         }
     }
-    let works_there =
-        |person: &PrincipalId| access::principal(rows, person).map(|row| row.is_some_and(|row| row.covers(to)));
+    let works_there = |person: &PrincipalId| {
+        access::read_principal(rows, person).map(|row| row.is_some_and(|row| row.covers_unit(to)))
+    };
     let may_go = match &row.place {
         DeviceLocation::Store => true,
         // Anybody else could no longer return it.
@@ -68,15 +69,15 @@ pub(crate) fn give(decision: &mut Decision<'_>, command: &MoveDevice) -> Result<
         DeviceLocation::Repair(_) | DeviceLocation::Lost(_) | DeviceLocation::Sealed(..) => false,
     };
     if !may_go || row.offer.is_some() {
-        return Err(device::wrong_place(id, &row, msg!("device-move-not-in-store"), &rule).into());
+        return Err(device::wrong_state_refusal(id, &row, msg!("device-move-not-in-store"), &rule).into());
     }
     if row.custodian.as_ref().map(works_there).transpose()? == Some(false) {
         row.custodian = None;
-        device::write(decision.rows, id, &row);
+        device::write_custody_row(decision.rows, id, &row);
     }
-    let mut facts = facts!(..device::facts(id, &device), ToUnit = to, ReasonGiven = reason);
-    facts.extend(Fact::From.optional(*since));
-    units::change(decision, device, to, Some(custodian.id), *since)?;
-    notice_list::give(decision, to, "DEVICE_RECEIVED", None, Some(id))?;
-    Ok(decision.record(Act::DeviceMove, &rule, Vec::new(), facts))
+    let mut facts = facts!(..device::device_facts(id, &device), ToUnit = to, ReasonGiven = reason);
+    facts.extend(Fact::From.pair_with_value_if_some(*since));
+    units::change_unit(decision, device, to, Some(custodian.id), *since)?;
+    notice_list::add_notice(decision, to, "DEVICE_RECEIVED", None, Some(id))?;
+    Ok(decision.append_record(Act::DeviceMove, &rule, Vec::new(), facts))
 }

@@ -9,8 +9,8 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_text, refuse_future, required},
-        cluster::newest_first,
+        check::{check_text_length, refuse_future_time, require_text},
+        cluster::newest_first_key,
         record::Fact,
         step::Stop,
     },
@@ -19,13 +19,16 @@ use crate::{
             self, ACTIVITIES,
             row::{ActivityRow, FiledStatement, Moment},
         },
-        device::finding_fact,
+        device::add_findings_fact,
         notice_list,
     },
     keeping::paper,
     registers::decision::Decision,
     rulebook::in_force,
 };
+
+/// The finding of an exemption, and of its activity, until the work record is filed.
+pub const WORK_RECORD_MISSING: &str = "WORK_RECORD_MISSING";
 
 /// Exemptions of a unit, newest first.
 pub const EXEMPTIONS: Table<(UnitId, u64), ExemptionRow> = Table::new(53, "exemptions");
@@ -116,23 +119,27 @@ pub struct RecordExemption {
     pub cause: String,
 }
 
-pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordExemption) -> Result<RecordSeq, Stop> {
+pub(crate) fn record_exemption(decision: &mut Decision<'_>, command: &RecordExemption) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::ActivityExempt)?;
-    let mut activity = activity::own(decision, &who, &command.activity)?;
-    let profile = in_force::profile_of(&*decision.rows, &activity.unit)?;
-    let cause_words = check_asked(&profile, command)?;
-    refuse_future(command.consented_at, decision.wall)?;
-    activity::room_for(&activity.exemptions, limits::ACTIVITY_EXEMPTIONS_MAX, Message::term("exemptions"))?;
+    let mut activity = activity::read_if_in_callers_unit(decision, &who, &command.activity)?;
+    let profile = in_force::profile_of_unit(&*decision.rows, &activity.unit)?;
+    let cause_words = check_fields_and_cause(&profile, command)?;
+    refuse_future_time(command.consented_at, decision.wall)?;
+    activity::check_room_for_record(
+        &activity.exemptions,
+        limits::ACTIVITY_EXEMPTIONS_MAX,
+        Message::term("exemptions"),
+    )?;
     if let Some(work_record) = command.work_record {
-        activity::check_statement(decision, &activity, work_record)?;
-        paper::about_activity(decision.rows, work_record, &activity.id);
+        activity::check_statement_item(decision, &activity, work_record)?;
+        paper::link_to_activity(decision.rows, work_record, &activity.id);
     }
-    let findings = exemption_findings(command, &activity, &who.id, decision.wall);
+    let findings = findings_for_exemption(command, &activity, &who.id, decision.wall);
     // One notice for each exemption is enough: it names the first finding, and the row has all of them.
     if let Some(finding) = findings.first() {
-        notice_list::give(decision, &activity.unit, finding, Some(&command.activity), None)?;
+        notice_list::add_notice(decision, &activity.unit, finding, Some(&command.activity), None)?;
     }
-    let mut facts = activity::facts(&activity.id, &activity.unit);
+    let mut facts = activity::activity_facts(&activity.id, &activity.unit);
     facts.insert(Fact::Cause, command.cause.as_str().into());
     facts.insert(Fact::ReasonGiven, command.text.as_str().into());
     facts.insert(Fact::LegalBasis, command.legal_basis.as_str().into());
@@ -140,9 +147,9 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordExemption) -> 
     facts.insert(Fact::Role, command.consent_office.name().into());
     facts.insert(Fact::At, command.consented_at.into());
     facts.insert(Fact::ReportedTo, command.reported_to.as_str().into());
-    finding_fact(&mut facts, &findings);
+    add_findings_fact(&mut facts, &findings);
     let items = command.work_record.into_iter().collect();
-    let seq = decision.record(Act::ActivityExempt, profile.exemption_rule(), items, facts);
+    let seq = decision.append_record(Act::ActivityExempt, profile.exemption_citation(), items, facts);
     let row = ExemptionRow {
         activity: command.activity.clone(),
         text: command.text.clone(),
@@ -160,7 +167,7 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordExemption) -> 
         cause: command.cause.clone(),
         cause_words,
     };
-    EXEMPTIONS.write(decision.rows, &(activity.unit.clone(), newest_first(seq.0)), &row);
+    EXEMPTIONS.write(decision.rows, &(activity.unit.clone(), newest_first_key(seq.0)), &row);
     activity.exemptions.push(seq);
     ACTIVITIES.write(decision.rows, &command.activity, &activity);
     Ok(seq)
@@ -168,8 +175,8 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordExemption) -> 
 
 /// Checks that the regulation lists the reason, and that everything it asks for is filled in. Gives its words for the
 /// reason. If a regulation has no exemptions, every one is refused.
-fn check_asked(profile: &Profile, command: &RecordExemption) -> Result<String, Refusal> {
-    let rule = profile.exemption_rule();
+fn check_fields_and_cause(profile: &Profile, command: &RecordExemption) -> Result<String, Refusal> {
+    let rule = profile.exemption_citation();
     let Some(asked) = &profile.exemption else {
         refuse!(
             InvalidArgument,
@@ -184,24 +191,24 @@ fn check_asked(profile: &Profile, command: &RecordExemption) -> Result<String, R
             InvalidArgument,
             rule,
             msg!("exemption-cause-unknown", profile = profile.name, cause = Message::quoted(&command.cause)),
-            msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known))
+            msg!("hint-choose-one-of", choices = Joint::Semicolon.join_terms(known))
         );
     };
-    required(msg!("the-reason"), &command.text, rule)?;
-    check_text(msg!("the-exemption-legal-basis"), &command.legal_basis)?;
+    require_text(msg!("the-reason"), &command.text, rule)?;
+    check_text_length(msg!("the-exemption-legal-basis"), &command.legal_basis)?;
     if asked.required.iter().any(|field| field.name == "legal_basis") {
-        required(msg!("the-exemption-legal-basis"), &command.legal_basis, rule)?;
+        require_text(msg!("the-exemption-legal-basis"), &command.legal_basis, rule)?;
     }
-    required_person(Message::term("consented-by"), &command.consented_by, &asked.consent, rule)?;
+    require_official_named(Message::term("consented-by"), &command.consented_by, &asked.consent, rule)?;
     // A work record that comes later says then to whom it was reported.
     let reported: &[NamedOfficial] = if command.work_record.is_some() { asked.report_to.as_slice() } else { &[] };
-    required_person(Message::term("reported-to"), &command.reported_to, reported, rule)?;
+    require_official_named(Message::term("reported-to"), &command.reported_to, reported, rule)?;
     Ok(reason.words.clone())
 }
 
 /// Refuses an empty name of somebody, where the text says who it is.
-fn required_person(what: Message, name: &str, people: &[NamedOfficial], rule: Cite<'_>) -> Result<(), Refusal> {
-    check_text(what.clone(), name)?;
+fn require_official_named(what: Message, name: &str, people: &[NamedOfficial], rule: Cite<'_>) -> Result<(), Refusal> {
+    check_text_length(what.clone(), name)?;
     if people.is_empty() || !name.trim().is_empty() {
         return Ok(());
     }
@@ -210,14 +217,14 @@ fn required_person(what: Message, name: &str, people: &[NamedOfficial], rule: Ci
     refuse!(FieldMissing, rule, msg!("input-empty", input = what), remedy)
 }
 
-fn exemption_findings(
+fn findings_for_exemption(
     command: &RecordExemption,
     activity: &ActivityRow,
     by: &PrincipalId,
     now: UnixMillis,
 ) -> Vec<String> {
     let mut findings = Vec::new();
-    let ended = activity.moment(Moment::ActivityEnded);
+    let ended = activity.newest_time_for(Moment::ActivityEnded);
     if ended.is_some_and(|ended| now > ended || command.consented_at > ended) {
         findings.push("EXEMPTION_LATE".to_owned());
     }

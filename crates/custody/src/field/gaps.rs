@@ -19,7 +19,7 @@ pub struct RecordedSpan {
 impl RecordedSpan {
     /// Its parts between these pauses.
     #[must_use]
-    pub fn without(self, pauses: &[Pause]) -> Vec<Self> {
+    pub fn without_pauses(self, pauses: &[Pause]) -> Vec<Self> {
         let at = |ms: u32| self.start.plus_ms(ms.into()).min(self.end);
         let starts = [self.start].into_iter().chain(pauses.iter().map(|pause| at(pause.to_ms)));
         let ends = pauses.iter().map(|pause| at(pause.from_ms)).chain([self.end]);
@@ -62,13 +62,13 @@ pub enum PossibleSpan {
 impl Gap {
     /// Whether nothing explains it yet.
     #[must_use]
-    pub const fn is_open(&self) -> bool {
+    pub const fn is_unexplained(&self) -> bool {
         self.closed_by.is_none()
     }
 }
 
 /// Whether these recordings may cover all of these gaps. One of unknown time can cover no more than its length.
-pub fn may_be_covered<'a>(gaps: impl IntoIterator<Item = &'a Gap>, possible: &[PossibleSpan]) -> bool {
+pub fn may_recordings_cover_gaps<'a>(gaps: impl IntoIterator<Item = &'a Gap>, possible: &[PossibleSpan]) -> bool {
     let is_reached = |gap: &&Gap| {
         possible.iter().any(|span| match *span {
             PossibleSpan::From { start, until } => start <= gap.from && until.is_none_or(|until| gap.from < until),
@@ -80,14 +80,14 @@ pub fn may_be_covered<'a>(gaps: impl IntoIterator<Item = &'a Gap>, possible: &[P
         PossibleSpan::Anywhere { length_ms } => length_ms,
     });
     let missing =
-        gaps.into_iter().filter(|gap| !is_reached(gap)).map(|gap| gap.to.since_ms(gap.from) - GAP_TOLERANCE_MS);
+        gaps.into_iter().filter(|gap| !is_reached(gap)).map(|gap| gap.to.ms_since(gap.from) - GAP_TOLERANCE_MS);
     missing.fold(0, i64::saturating_add) <= lengths.fold(0, i64::saturating_add)
 }
 
 /// Every gap longer than `tolerance_ms` between `started` and `ended`. Without an end, there is no gap after the last
 /// recording yet. A time that any one device recorded is no gap.
 #[must_use]
-pub fn find(
+pub fn find_gaps(
     started: UnixMillis,
     ended: Option<UnixMillis>,
     recordings: &[RecordedSpan],
@@ -96,11 +96,13 @@ pub fn find(
 ) -> Vec<Gap> {
     let mut sorted = recordings.to_vec();
     sorted.sort_by_key(|recording| (recording.start, recording.end, recording.item));
-    let (mut gaps, mut seen_until, mut last) = (Vec::new(), started, None);
+    let mut gaps = Vec::new();
+    let mut seen_until = started;
+    let mut last = None;
     let mut note = |from: UnixMillis, to: UnixMillis, after, before| {
         let to = ended.map_or(to, |ended| to.min(ended));
-        if to.since_ms(from) > tolerance_ms {
-            let closed_by = closing(covered, from, to, tolerance_ms);
+        if to.ms_since(from) > tolerance_ms {
+            let closed_by = find_covering_interruption(covered, from, to, tolerance_ms);
             gaps.push(Gap { from, to, after, before, closed_by, is_unknown: false });
         }
     };
@@ -118,9 +120,14 @@ pub fn find(
 }
 
 /// The times of a record may be off by the tolerance, because people write down full minutes.
-fn closing(covered: &[ExplainedSpan], from: UnixMillis, to: UnixMillis, tolerance_ms: i64) -> Option<RecordSeq> {
+fn find_covering_interruption(
+    covered: &[ExplainedSpan],
+    from: UnixMillis,
+    to: UnixMillis,
+    tolerance_ms: i64,
+) -> Option<RecordSeq> {
     let covers =
-        |record: &&ExplainedSpan| record.from.since_ms(from) <= tolerance_ms && to.since_ms(record.to) <= tolerance_ms;
+        |record: &&ExplainedSpan| record.from.ms_since(from) <= tolerance_ms && to.ms_since(record.to) <= tolerance_ms;
     covered.iter().rev().find(covers).map(|record| record.seq)
 }
 
@@ -128,7 +135,7 @@ fn closing(covered: &[ExplainedSpan], from: UnixMillis, to: UnixMillis, toleranc
 mod tests {
     use super::*;
 
-    fn recordings(times: &[(i64, i64)]) -> Vec<RecordedSpan> {
+    fn spans_from_seconds(times: &[(i64, i64)]) -> Vec<RecordedSpan> {
         let recording = |(number, (start, end)): (usize, &(i64, i64))| RecordedSpan {
             item: ItemId::new([u8::try_from(number).expect("few"); 16]),
             start: UnixMillis(start * 1000),
@@ -137,9 +144,9 @@ mod tests {
         times.iter().enumerate().map(recording).collect()
     }
 
-    fn found(ended: Option<i64>, times: &[(i64, i64)]) -> Vec<(i64, i64)> {
+    fn find_gaps_in_seconds(ended: Option<i64>, times: &[(i64, i64)]) -> Vec<(i64, i64)> {
         let ended = ended.map(|ended| UnixMillis(ended * 1000));
-        let gaps = find(UnixMillis(0), ended, &recordings(times), &[], GAP_TOLERANCE_MS);
+        let gaps = find_gaps(UnixMillis(0), ended, &spans_from_seconds(times), &[], GAP_TOLERANCE_MS);
         gaps.into_iter().map(|gap| (gap.from.0 / 1000, gap.to.0 / 1000)).collect()
     }
 
@@ -161,7 +168,7 @@ mod tests {
             ("recorded after the end", Some(50), &[(0, 30), (90, 99)], &[(30, 50)]),
         ];
         for (name, ended, times, expected) in cases {
-            assert_eq!(found(ended, times), expected, "R-000-11, R-000-13: {name}");
+            assert_eq!(find_gaps_in_seconds(ended, times), expected, "R-000-11, R-000-13: {name}");
         }
     }
 
@@ -180,10 +187,10 @@ mod tests {
             ("its end only", record(60, 90), true),
             ("something else", record(200, 300), true),
         ] {
-            let times = recordings(&[(0, 40), (90, 100)]);
-            let gaps = find(UnixMillis(0), Some(UnixMillis(100_000)), &times, &[covered], GAP_TOLERANCE_MS);
+            let times = spans_from_seconds(&[(0, 40), (90, 100)]);
+            let gaps = find_gaps(UnixMillis(0), Some(UnixMillis(100_000)), &times, &[covered], GAP_TOLERANCE_MS);
             assert_eq!(gaps.len(), 1, "{name}");
-            assert_eq!(gaps[0].is_open(), open, "R-000-13: {name}");
+            assert_eq!(gaps[0].is_unexplained(), open, "R-000-13: {name}");
         }
     }
 
@@ -191,7 +198,7 @@ mod tests {
     fn two_records_close_a_gap_only_where_one_of_them_covers_it() {
         let half = |from: i64, to: i64| ExplainedSpan { seq: RecordSeq(1), from: UnixMillis(from), to: UnixMillis(to) };
         let covered = [half(0, 50_000), half(50_000, 100_000)];
-        let gaps = find(UnixMillis(0), Some(UnixMillis(100_000)), &[], &covered, GAP_TOLERANCE_MS);
-        assert!(gaps[0].is_open(), "R-000-13: each gap has its one explanation");
+        let gaps = find_gaps(UnixMillis(0), Some(UnixMillis(100_000)), &[], &covered, GAP_TOLERANCE_MS);
+        assert!(gaps[0].is_unexplained(), "R-000-13: each gap has its one explanation");
     }
 }

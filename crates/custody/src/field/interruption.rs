@@ -13,8 +13,8 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_text, refuse_future, required},
-        cluster::newest_first,
+        check::{check_text_length, refuse_future_time, require_text},
+        cluster::newest_first_key,
         record::{Fact, Facts},
         step::Stop,
     },
@@ -43,77 +43,78 @@ struct Asked {
 }
 
 impl Asked {
-    const fn stated(&self) -> Option<&InterruptionRule> {
+    const fn stated_rule(&self) -> Option<&InterruptionRule> {
         self.profile.interruption.as_ref()
     }
 
-    fn rule(&self) -> Cite<'_> {
-        self.profile.interruption_rule()
+    fn rule_to_cite(&self) -> Cite<'_> {
+        self.profile.interruption_citation()
     }
 
     /// Whether the regulation accepts this cause without an explanation (R-000-12).
-    fn is_gap(&self, cause: &str) -> bool {
-        self.stated().is_some_and(|stated| named(&stated.gaps, cause).is_some())
+    fn is_cause_self_explaining(&self, cause: &str) -> bool {
+        self.stated_rule().is_some_and(|stated| find_cause(&stated.gaps, cause).is_some())
     }
 
-    fn voice_note(&self) -> bool {
-        self.stated().is_none_or(|stated| stated.voice_note)
+    fn accepts_voice_note(&self) -> bool {
+        self.stated_rule().is_none_or(|stated| stated.voice_note)
     }
 
-    fn statement(&self) -> bool {
-        self.stated().is_none_or(|stated| stated.statement)
+    fn accepts_statement(&self) -> bool {
+        self.stated_rule().is_none_or(|stated| stated.statement)
     }
 
     /// To whom it is reported, in the words of the regulation; none if nobody is told.
-    fn report(&self) -> Option<&str> {
-        self.stated().map_or(Some("WHOM"), |stated| stated.report_to.as_ref().map(|person| person.words.as_str()))
+    fn report_recipient_title(&self) -> Option<&str> {
+        self.stated_rule().map_or(Some("WHOM"), |stated| stated.report_to.as_ref().map(|person| person.words.as_str()))
     }
 
     /// Who keeps the report, in the same way.
-    fn keeper(&self) -> Option<&str> {
-        self.stated().map_or(Some("CUSTODIAN"), |stated| stated.kept_by.as_ref().map(|person| person.words.as_str()))
+    fn report_custodian_title(&self) -> Option<&str> {
+        self.stated_rule()
+            .map_or(Some("CUSTODIAN"), |stated| stated.kept_by.as_ref().map(|person| person.words.as_str()))
     }
 
     /// The regulation's words for this cause. If it lists no causes, any cause is accepted, and there are no words.
-    fn words_of(&self, cause: &str) -> Result<String, Refusal> {
-        let Some(stated) = self.stated() else { return Ok(String::new()) };
-        if let Some(code) = named(&stated.causes, cause).or_else(|| named(&stated.gaps, cause)) {
+    fn look_up_cause_words_or_refuse(&self, cause: &str) -> Result<String, Refusal> {
+        let Some(stated) = self.stated_rule() else { return Ok(String::new()) };
+        if let Some(code) = find_cause(&stated.causes, cause).or_else(|| find_cause(&stated.gaps, cause)) {
             return Ok(code.words.clone());
         }
         let known = stated.causes.iter().chain(&stated.gaps);
         let known: Vec<_> = known.map(|known| format!("{} {}", known.code, known.words)).collect();
         Err(Refusal::new(
             Reason::InvalidArgument,
-            self.rule(),
+            self.rule_to_cite(),
             msg!("interruption-cause-unknown", profile = self.profile.name, cause = Message::quoted(cause)),
-            msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known)),
+            msg!("hint-choose-one-of", choices = Joint::Semicolon.join_terms(known)),
         ))
     }
 
-    fn not_explained(&self, what: Message) -> Refusal {
+    fn unexplained_refusal(&self, what: Message) -> Refusal {
         let voice = msg!("the-voice-note-option");
         let report = self
-            .report()
+            .report_recipient_title()
             .map_or_else(Message::none, |whom| msg!("the-reported-to-option", recipient = Message::term(whom)));
         let written = msg!("the-statement-option", report_option = report);
         let keeper = self
-            .keeper()
+            .report_custodian_title()
             .map_or_else(Message::none, |keeper| msg!("the-kept-by-option", custodian = Message::term(keeper)));
-        let give = match (self.voice_note(), self.statement()) {
+        let give = match (self.accepts_voice_note(), self.accepts_statement()) {
             (true, true) => msg!("the-voice-note-or-statement", voice_note = voice, statement = written),
             (true, false) => voice,
             (false, _) => written,
         };
         Refusal::new(
             Reason::StatementMissing,
-            self.rule(),
+            self.rule_to_cite(),
             msg!("interruption-not-explained", problem = what),
             msg!("hint-explain-interruption", options = give, custodian_option = keeper),
         )
     }
 }
 
-fn named<'a>(codes: &'a [CodeWithWords], cause: &str) -> Option<&'a CodeWithWords> {
+fn find_cause<'a>(codes: &'a [CodeWithWords], cause: &str) -> Option<&'a CodeWithWords> {
     codes.iter().find(|code| code.code == cause)
 }
 
@@ -199,7 +200,7 @@ pub struct RecordInterruption {
 impl RecordInterruption {
     /// Items that it names, each once.
     #[must_use]
-    pub fn items(&self) -> Vec<ItemId> {
+    pub fn referenced_items(&self) -> Vec<ItemId> {
         let mut items: Vec<_> = self.statement.into_iter().chain(self.voice_note.map(|note| note.item)).collect();
         items.dedup();
         items
@@ -207,38 +208,46 @@ impl RecordInterruption {
 }
 
 /// Records an interruption if everything that it needs is given. Until then the gap stays open.
-pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordInterruption) -> Result<RecordSeq, Stop> {
+pub(crate) fn record_interruption(
+    decision: &mut Decision<'_>,
+    command: &RecordInterruption,
+) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::ActivityInterruption)?;
-    let mut activity = activity::own(decision, &who, &command.activity)?;
-    check_text(Message::term("reported-to"), &command.reported_to)?;
+    let mut activity = activity::read_if_in_callers_unit(decision, &who, &command.activity)?;
+    check_text_length(Message::term("reported-to"), &command.reported_to)?;
     if command.to <= command.from {
         return Err(Refusal::invalid(msg!("interruption-times-reversed")).into());
     }
-    refuse_future(command.to, decision.wall)?;
-    let asked = Asked { profile: in_force::profile_of(&*decision.rows, &activity.unit)? };
-    required(msg!("the-interruption-cause"), &command.cause, asked.rule())?;
-    check_text(msg!("the-interruption-cause"), &command.cause)?;
-    let cause_words = asked.words_of(&command.cause)?;
+    refuse_future_time(command.to, decision.wall)?;
+    let asked = Asked { profile: in_force::profile_of_unit(&*decision.rows, &activity.unit)? };
+    require_text(msg!("the-interruption-cause"), &command.cause, asked.rule_to_cite())?;
+    check_text_length(msg!("the-interruption-cause"), &command.cause)?;
+    let cause_words = asked.look_up_cause_words_or_refuse(&command.cause)?;
     if command.cause == OTHER || cause_words.is_empty() {
-        required(msg!("the-interruption-cause-description"), &command.text, asked.rule())?;
+        require_text(msg!("the-interruption-cause-description"), &command.text, asked.rule_to_cite())?;
     }
-    check_text(msg!("the-interruption-text"), &command.text)?;
-    activity::room_for(&activity.interruptions, limits::ACTIVITY_INTERRUPTIONS_MAX, Message::term("interruptions"))?;
+    check_text_length(msg!("the-interruption-text"), &command.text)?;
+    activity::check_room_for_record(
+        &activity.interruptions,
+        limits::ACTIVITY_INTERRUPTIONS_MAX,
+        Message::term("interruptions"),
+    )?;
     if let Some(statement) = command.statement {
-        activity::check_statement(decision, &activity, statement)?;
+        activity::check_statement_item(decision, &activity, statement)?;
     }
     if let Some(keeper) = &command.kept_by {
-        check_keeper(decision, &asked, keeper)?;
+        check_is_custodian(decision, &asked, keeper)?;
     }
-    if !asked.is_gap(&command.cause) {
+    if !asked.is_cause_self_explaining(&command.cause) {
         check_explanation(decision, &asked, &activity, command)?;
     }
     // An item that is also the voice note is a recording, and no paper.
     if let Some(statement) = command.statement.filter(|item| command.voice_note.is_none_or(|note| note.item != *item)) {
-        paper::about_activity(decision.rows, statement, &activity.id);
+        paper::link_to_activity(decision.rows, statement, &activity.id);
     }
     let facts = interruption_facts(command, &activity);
-    let seq = decision.record(Act::ActivityInterruption, asked.rule(), command.items(), facts);
+    let seq =
+        decision.append_record(Act::ActivityInterruption, asked.rule_to_cite(), command.referenced_items(), facts);
     let row = InterruptionRow {
         activity: command.activity.clone(),
         from: command.from,
@@ -255,20 +264,20 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordInterruption) 
         cause: command.cause.clone(),
         cause_words,
     };
-    INTERRUPTIONS.write(decision.rows, &(activity.unit.clone(), newest_first(seq.0)), &row);
+    INTERRUPTIONS.write(decision.rows, &(activity.unit.clone(), newest_first_key(seq.0)), &row);
     activity.interruptions.push(seq);
     ACTIVITIES.write(decision.rows, &command.activity, &activity);
     Ok(seq)
 }
 
-fn check_keeper(decision: &Decision<'_>, asked: &Asked, id: &PrincipalId) -> Result<(), Stop> {
+fn check_is_custodian(decision: &Decision<'_>, asked: &Asked, id: &PrincipalId) -> Result<(), Stop> {
     let row = PRINCIPALS.read(&*decision.rows, id)?;
     if row.is_some_and(|row| row.roles.contains(&Role::Custodian) && row.revoked_at.is_none()) {
         return Ok(());
     }
     refuse!(
         InvalidArgument,
-        asked.rule(),
+        asked.rule_to_cite(),
         msg!("interruption-keeper-not-custodian", person = id),
         msg!("hint-name-report-custodian")
     )
@@ -284,12 +293,12 @@ fn check_explanation(
 ) -> Result<(), Stop> {
     if let Some(note) = command.voice_note {
         check_voice_note(decision, asked, activity, command, note)?;
-        if asked.voice_note() {
+        if asked.accepts_voice_note() {
             return Ok(());
         }
     }
-    let refuse = |what| Err(asked.not_explained(what).into());
-    match (asked.voice_note(), asked.statement()) {
+    let refuse = |what| Err(asked.unexplained_refusal(what).into());
+    match (asked.accepts_voice_note(), asked.accepts_statement()) {
         (true, false) => return refuse(msg!("interruption-voice-note-missing")),
         (true, true) if command.statement.is_none() => {
             return refuse(msg!("interruption-explanation-missing"));
@@ -299,10 +308,13 @@ fn check_explanation(
         }
         (_, _) => {}
     }
-    if asked.report().is_some() && command.reported_to.trim().is_empty() {
+    if asked.report_recipient_title().is_some() && command.reported_to.trim().is_empty() {
         return refuse(msg!("interruption-report-recipient-missing"));
     }
-    if asked.keeper().is_some() && command.kept_by.is_none() && !resumed(decision, activity, command.to)? {
+    if asked.report_custodian_title().is_some()
+        && command.kept_by.is_none()
+        && !has_recording_resumed(decision, activity, command.to)?
+    {
         return refuse(msg!("interruption-report-custodian-missing"));
     }
     Ok(())
@@ -315,30 +327,37 @@ fn check_voice_note(
     command: &RecordInterruption,
     note: VoiceNote,
 ) -> Result<(), Stop> {
-    let recording = activity::recording_of(&*decision.rows, activity, note.item)?.ok_or_else(|| {
+    let recording = activity::recorded_span_of_item(&*decision.rows, activity, note.item)?.ok_or_else(|| {
         Refusal::new(
             Reason::InvalidArgument,
-            asked.rule(),
+            asked.rule_to_cite(),
             msg!("voice-note-outside-activity", item = note.item, activity = activity.id),
             msg!("hint-attach-item-to-activity"),
         )
     })?;
-    let length_ms = u64::try_from(recording.end.since_ms(recording.start)).unwrap_or(0);
+    let length_ms = u64::try_from(recording.end.ms_since(recording.start)).unwrap_or(0);
     if recording.end <= command.to || note.offset_ms > length_ms {
-        refuse!(InvalidArgument, asked.rule(), msg!("voice-note-outside-recording"), msg!("hint-locate-voice-note"));
+        refuse!(
+            InvalidArgument,
+            asked.rule_to_cite(),
+            msg!("voice-note-outside-recording"),
+            msg!("hint-locate-voice-note")
+        );
     }
     Ok(())
 }
 
 /// Whether anything was recorded after `at`.
-fn resumed(decision: &Decision<'_>, activity: &ActivityRow, at: UnixMillis) -> Result<bool, Stop> {
-    let recordings = activity::recordings(&*decision.rows, activity)?;
+fn has_recording_resumed(decision: &Decision<'_>, activity: &ActivityRow, at: UnixMillis) -> Result<bool, Stop> {
+    let recordings = activity::read_attached_items(&*decision.rows, activity)?;
     let begins_after = |recording: &RecordedSpan| recording.start.plus_ms(GAP_TOLERANCE_MS) >= at;
-    Ok(if decision.rules.knows_media() { recordings.timed } else { recordings.recordings }.iter().any(begins_after))
+    Ok(if decision.rules.knows_media_facts() { recordings.timed } else { recordings.recordings }
+        .iter()
+        .any(begins_after))
 }
 
 fn interruption_facts(command: &RecordInterruption, activity: &ActivityRow) -> Facts {
-    let mut facts = activity::facts(&activity.id, &activity.unit);
+    let mut facts = activity::activity_facts(&activity.id, &activity.unit);
     facts.insert(Fact::From, command.from.into());
     facts.insert(Fact::To, command.to.into());
     facts.insert(Fact::Cause, command.cause.as_str().into());
@@ -347,17 +366,18 @@ fn interruption_facts(command: &RecordInterruption, activity: &ActivityRow) -> F
     if let Some(note) = command.voice_note {
         facts.insert(Fact::VoiceNoteMs, note.offset_ms.into());
     }
-    facts.extend(Fact::KeptBy.optional(command.kept_by.as_ref()));
+    facts.extend(Fact::KeptBy.pair_with_value_if_some(command.kept_by.as_ref()));
     facts
 }
 
 /// Interruptions and exemptions of an activity, oldest first.
-pub fn of_activity(
+pub fn read_interruptions_and_exemptions(
     rows: &(impl Rows + ?Sized),
     activity: &ActivityRow,
 ) -> Result<(Vec<InterruptionRow>, Vec<ExemptionRow>), Stop> {
-    let key = |seq: &RecordSeq| (activity.unit.clone(), newest_first(seq.0));
-    let (mut interruptions, mut exemptions) = (Vec::new(), Vec::new());
+    let key = |seq: &RecordSeq| (activity.unit.clone(), newest_first_key(seq.0));
+    let mut interruptions = Vec::new();
+    let mut exemptions = Vec::new();
     for seq in &activity.interruptions {
         interruptions.extend(INTERRUPTIONS.read(rows, &key(seq))?);
     }

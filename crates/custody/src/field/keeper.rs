@@ -18,7 +18,7 @@ use crate::{
         row::{DeviceCustodyRow, DeviceEvent},
     },
     registers::{
-        access::{self, PrincipalRow, within_unit},
+        access::{self, PrincipalRow, require_within_unit},
         decision::Decision,
         equipment::DEVICES,
         unit,
@@ -70,18 +70,22 @@ pub struct NameKeeper {
 impl CustodiansRow {
     /// The custodian who is responsible at `at`.
     #[must_use]
-    pub fn custodian(&self, at: UnixMillis) -> Option<&CustodianTerm> {
+    pub fn custodian_at(&self, at: UnixMillis) -> Option<&CustodianTerm> {
         let begun = self.terms.iter().filter(|term| term.until.is_none() && term.from <= at);
         begun.max_by_key(|term| (term.from, term.seq))
     }
 
-    pub fn deputies(&self, at: UnixMillis) -> impl Iterator<Item = &CustodianTerm> {
+    pub fn deputies_at(&self, at: UnixMillis) -> impl Iterator<Item = &CustodianTerm> {
         self.terms.iter().filter(move |term| term.from <= at && term.until.is_some_and(|until| at < until))
     }
 
     /// Terms of this person that run at `at` or begin later.
-    pub fn held_by(&self, person: &PrincipalId, at: UnixMillis) -> impl Iterator<Item = &CustodianTerm> {
-        let custodian = self.custodian(at).map(|term| term.seq);
+    pub fn current_and_future_terms_of(
+        &self,
+        person: &PrincipalId,
+        at: UnixMillis,
+    ) -> impl Iterator<Item = &CustodianTerm> {
+        let custodian = self.custodian_at(at).map(|term| term.seq);
         self.terms.iter().filter(move |term| {
             let matters = match term.until {
                 Some(until) => at < until,
@@ -92,8 +96,8 @@ impl CustodiansRow {
     }
 
     /// Removes terms that no longer matter at `at`.
-    fn prune(&mut self, at: UnixMillis) {
-        let custodian = self.custodian(at).map(|term| term.seq);
+    fn remove_ended_terms(&mut self, at: UnixMillis) {
+        let custodian = self.custodian_at(at).map(|term| term.seq);
         self.terms.retain(|term| match term.until {
             Some(until) => at < until,
             None => term.from > at || Some(term.seq) == custodian,
@@ -101,25 +105,25 @@ impl CustodiansRow {
     }
 }
 
-pub(crate) fn name(decision: &mut Decision<'_>, command: &NameKeeper) -> Result<RecordSeq, Stop> {
+pub(crate) fn appoint_custodian(decision: &mut Decision<'_>, command: &NameKeeper) -> Result<RecordSeq, Stop> {
     let head = decision.authorize(Act::KeeperName)?;
-    within_unit(&head, &command.unit)?;
-    unit::known(decision.rows, &command.unit)?;
-    let rule = in_force::rule_of(decision.rows, &command.unit, Topic::Custodian)?;
-    check_keeper(decision.rows, &command.principal, &command.unit)?;
-    let from = check_dates(command, decision.wall, &rule)?;
-    let mut facts = facts(command, from);
+    require_within_unit(&head, &command.unit)?;
+    unit::read_live_or_ended(decision.rows, &command.unit)?;
+    let rule = in_force::unit_citation_for_topic(decision.rows, &command.unit, Topic::Custodian)?;
+    check_may_be_custodian(decision.rows, &command.principal, &command.unit)?;
+    let from = checked_term_start(command, decision.wall, &rule)?;
+    let mut facts = appointment_facts(command, from);
     match &command.device {
-        Some(device) => name_for_device(decision, command, device, head.id)?,
-        None => name_for_unit(decision, command, from)?,
+        Some(device) => set_device_custodian(decision, command, device, head.id)?,
+        None => add_unit_custodian_term(decision, command, from)?,
     }
     facts.insert(Fact::Role, if command.until.is_some() { "deputy" } else { "custodian" }.into());
-    Ok(decision.record(Act::KeeperName, &rule, Vec::new(), facts))
+    Ok(decision.append_record(Act::KeeperName, &rule, Vec::new(), facts))
 }
 
-fn name_for_unit(decision: &mut Decision<'_>, command: &NameKeeper, from: UnixMillis) -> Result<(), Stop> {
+fn add_unit_custodian_term(decision: &mut Decision<'_>, command: &NameKeeper, from: UnixMillis) -> Result<(), Stop> {
     let mut row = KEEPERS.read(decision.rows, &command.unit)?.unwrap_or_default();
-    row.prune(decision.wall);
+    row.remove_ended_terms(decision.wall);
     if row.terms.len() >= limits::KEEPER_TERMS_MAX {
         return Err(Refusal::invalid(msg!("custodian-too-many-terms", max = limits::KEEPER_TERMS_MAX)).into());
     }
@@ -130,7 +134,7 @@ fn name_for_unit(decision: &mut Decision<'_>, command: &NameKeeper, from: UnixMi
 }
 
 /// Names the custodian of one device (R-004-9). This takes effect at once and has no end date.
-fn name_for_device(
+fn set_device_custodian(
     decision: &mut Decision<'_>,
     command: &NameKeeper,
     id: &DeviceId,
@@ -140,19 +144,19 @@ fn name_for_device(
         return Err(Refusal::invalid(msg!("device-custodian-term-not-allowed")).into());
     }
     let device = DEVICES.read(decision.rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-device", device = id)))?;
-    if !unit::same(&*decision.rows, &device.unit, &command.unit)? {
+    if !unit::is_same_unit(&*decision.rows, &device.unit, &command.unit)? {
         return Err(Refusal::invalid(msg!("device-in-other-unit", device = id, unit = device.unit)).into());
     }
-    let mut custody = device::custody(decision.rows, id)?;
+    let mut custody = device::read_custody_row(decision.rows, id)?;
     custody.custodian = Some(command.principal.clone());
-    device::enter(decision, id, &mut custody, Some(by), DeviceEvent::Custodian(command.principal.clone()));
-    device::write(decision.rows, id, &custody);
+    device::append_plain_entry(decision, id, &mut custody, Some(by), DeviceEvent::Custodian(command.principal.clone()));
+    device::write_custody_row(decision.rows, id, &custody);
     Ok(())
 }
 
 /// Refuses a custodian's step with this device if somebody else was named for it.
 /// Refuses with `NOT_YOUR_STEP` where another person was named.
-pub(crate) fn require(
+pub(crate) fn refuse_if_other_custodian_named(
     rows: &(impl Rows + ?Sized),
     who: &PrincipalRow,
     unit: &UnitId,
@@ -160,27 +164,28 @@ pub(crate) fn require(
     now: UnixMillis,
 ) -> Result<(), Stop> {
     let keepers = KEEPERS.read(rows, unit)?.unwrap_or_default();
-    let custodian = custody.custodian.as_ref().or_else(|| keepers.custodian(now).map(|term| &term.principal));
+    let custodian = custody.custodian.as_ref().or_else(|| keepers.custodian_at(now).map(|term| &term.principal));
     let Some(custodian) = custodian else { return Ok(()) };
-    if *custodian == who.id || keepers.deputies(now).any(|term| term.principal == who.id) {
+    if *custodian == who.id || keepers.deputies_at(now).any(|term| term.principal == who.id) {
         return Ok(());
     }
     refuse!(
         NotYourStep,
-        &in_force::rule_of(rows, unit, Topic::Custodian)?,
+        &in_force::unit_citation_for_topic(rows, unit, Topic::Custodian)?,
         msg!("device-wrong-custodian", person = who.id, custodian),
         msg!("hint-ask-custodian-or-deputy", custodian)
     )
 }
 
-pub(crate) fn check_keeper(rows: &(impl Rows + ?Sized), id: &PrincipalId, unit: &UnitId) -> Result<(), Stop> {
-    let row = access::principal(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = id)))?;
-    within_unit(&row, unit)?;
-    access::refuse_leaving(rows, id)?;
+pub(crate) fn check_may_be_custodian(rows: &(impl Rows + ?Sized), id: &PrincipalId, unit: &UnitId) -> Result<(), Stop> {
+    let row =
+        access::read_principal(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = id)))?;
+    require_within_unit(&row, unit)?;
+    access::refuse_leaving_person(rows, id)?;
     if row.revoked_at.is_some() || !row.roles.contains(&Role::Custodian) {
         refuse!(
             InvalidArgument,
-            &in_force::rule_of(rows, unit, Topic::Custodian)?,
+            &in_force::unit_citation_for_topic(rows, unit, Topic::Custodian)?,
             msg!("custodian-role-missing", person = id),
             msg!("hint-register-custodian")
         );
@@ -189,7 +194,7 @@ pub(crate) fn check_keeper(rows: &(impl Rows + ?Sized), id: &PrincipalId, unit: 
 }
 
 /// A custodian answers for nothing that happened before they were named, so a term cannot begin in the past.
-fn check_dates(command: &NameKeeper, now: UnixMillis, rule: &Source) -> Result<UnixMillis, Refusal> {
+fn checked_term_start(command: &NameKeeper, now: UnixMillis, rule: &Source) -> Result<UnixMillis, Refusal> {
     let from = command.from.unwrap_or(now);
     if from < now {
         refuse!(
@@ -205,9 +210,9 @@ fn check_dates(command: &NameKeeper, now: UnixMillis, rule: &Source) -> Result<U
     }
 }
 
-fn facts(command: &NameKeeper, from: UnixMillis) -> Facts {
+fn appointment_facts(command: &NameKeeper, from: UnixMillis) -> Facts {
     let mut facts = facts!(Unit = &command.unit, Principal = &command.principal, From = from);
-    facts.extend(Fact::ValidUntil.optional(command.until));
-    facts.extend(Fact::Device.optional(command.device.as_ref()));
+    facts.extend(Fact::ValidUntil.pair_with_value_if_some(command.until));
+    facts.extend(Fact::Device.pair_with_value_if_some(command.device.as_ref()));
     facts
 }

@@ -31,10 +31,15 @@ pub const UNKNOWN: &str = "不明";
 pub(crate) const OF_SPAN: [&str; 3] = ["inspect_date", "rec_start", "rec_end"];
 
 /// The known labels of an item, under the names that profiles have for them.
-pub fn of(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<BTreeMap<&'static str, String>, RowError> {
-    let (about, times) = (&item.description, activity::times(rows, id)?);
+pub fn known_labels(
+    rows: &(impl Rows + ?Sized),
+    id: ItemId,
+    item: &ItemRow,
+) -> Result<BTreeMap<&'static str, String>, RowError> {
+    let about = &item.description;
+    let times = activity::item_times(rows, id)?;
     let mut known: BTreeMap<_, _> =
-        of_span([about.recorded_start, about.recorded_end].map(|at| times.corrected(at))).collect();
+        date_and_time_labels([about.recorded_start, about.recorded_end].map(|at| times.corrected_time(at))).collect();
     known.insert("device_no", about.device.to_string());
     if let Some(unit) = UNITS.read(rows, &about.unit)? {
         known.insert("department", unit.full_name);
@@ -42,16 +47,18 @@ pub fn of(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<BTr
     if let Some(user) = &times.user {
         known.extend([("officer", user.to_string()), ("user_identity", user.to_string())]);
     }
-    if let Some(claimed) = about.labels.get(takeover::OFFICER).filter(|_| about.is_taken_over()) {
+    if let Some(claimed) = about.labels.get(takeover::OFFICER)
+        && about.is_from_old_store()
+    {
         known.extend([("officer", claimed.clone()), ("user_identity", claimed.clone())]);
     }
-    let activities = if Rules::read(rows)?.knows_media() {
-        if about.has_length() && about.length_ms().is_none() {
+    let activities = if Rules::read(rows)?.knows_media_facts() {
+        if about.is_video_or_audio() && about.length_ms().is_none() {
             known.insert("rec_end", UNKNOWN.to_owned());
         }
         shared::current_activities(rows, id, item)?
     } else {
-        shared::activities_of(rows, id, item)?.into_iter().collect()
+        shared::all_activities_of_item(rows, id, item)?.into_iter().collect()
     };
     for activity in activities {
         let Some(row) = ACTIVITIES.read(rows, &activity)? else { continue };
@@ -63,7 +70,7 @@ pub fn of(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<BTr
     Ok(known)
 }
 
-pub(crate) fn of_span(span: [UnixMillis; 2]) -> impl Iterator<Item = (&'static str, String)> {
+pub(crate) fn date_and_time_labels(span: [UnixMillis; 2]) -> impl Iterator<Item = (&'static str, String)> {
     let [start, end] = span.map(|at| at.to_string());
     OF_SPAN.into_iter().zip([start.chars().take("2026-03-01".len()).collect(), start, end])
 }
@@ -79,7 +86,7 @@ pub struct UntypedLabels {
 
 /// The labels that the profile requires and that were not typed, neither under the field's name nor under its words. A
 /// value such as 无特定相对人 counts as typed, a blank does not.
-pub fn untyped(
+pub fn missing_required_labels(
     rows: &(impl Rows + ?Sized),
     rules: &IngestDeadlines,
     id: ItemId,
@@ -90,10 +97,10 @@ pub fn untyped(
     let mut fields = rules.labels_required.iter().filter(|field| !has(&field.name) && !has(&field.words)).peekable();
     let mut untyped = UntypedLabels::default();
     let about = &item.description;
-    if fields.peek().is_none() || about.derived.is_some() || about.is_companion() || about.is_taken_over() {
+    if fields.peek().is_none() || about.derived.is_some() || about.is_companion() || about.is_from_old_store() {
         return Ok(untyped);
     }
-    let mut known = of(rows, id, item)?;
+    let mut known = known_labels(rows, id, item)?;
     for field in fields {
         match known.remove(field.name.as_str()) {
             Some(value) => drop(untyped.known.insert(field.name.clone(), value)),
@@ -105,7 +112,7 @@ pub fn untyped(
 
 /// Whether somebody may have to label an item: it never had all its labels, or a case system has taken one back. Reports
 /// still count it as labelled then, since nobody here is at fault, and it opens no view.
-pub(crate) fn may_lack(rows: &dyn Rows, item: &ItemRow, times: &ItemTimesRow) -> Result<bool, RowError> {
+pub(crate) fn may_lack_labels(rows: &dyn Rows, item: &ItemRow, times: &ItemTimesRow) -> Result<bool, RowError> {
     let mut blanks =
         item.labels.values().filter_map(|values| values.last()).filter(|it| it.value.is_empty()).peekable();
     if times.labelled_at.is_none() || blanks.peek().is_none() {

@@ -21,7 +21,7 @@ pub struct RecordingDeadlines<'a> {
     pub id: ItemId,
     pub item: &'a ItemRow,
     pub times: &'a ItemTimesRow,
-    /// See [`answerable`].
+    /// See [`answerable_person`].
     pub person: &'a str,
     /// It counts in the month of this instant.
     pub began: UnixMillis,
@@ -33,14 +33,16 @@ pub struct RecordingDeadlines<'a> {
 
 impl<'a> RecordingDeadlines<'a> {
     /// The recordings that count for an activity.
-    pub fn of_activity(activity: &'a ActivityRow, report: &'a ActivityReport) -> impl Iterator<Item = Self> {
+    pub fn all_for_activity(activity: &'a ActivityRow, report: &'a ActivityReport) -> impl Iterator<Item = Self> {
         report.items.iter().filter(|one| one.counts).map(|one| {
-            let due = |due: &Option<Deadline>| due.as_ref().filter(|_| !one.item.is_uncounted()).map(|it| it.earliest);
+            let due = |due: &Option<Deadline>| {
+                due.as_ref().filter(|_| !one.item.is_left_out_of_reports()).map(|it| it.earliest)
+            };
             Self {
                 id: one.id,
                 item: &one.item,
                 times: &one.times,
-                person: answerable(&one.times, Some(activity)),
+                person: answerable_person(&one.times, Some(activity)),
                 began: activity.earliest_start,
                 ingest: one.ingest,
                 ingest_due: due(&report.ingest_due),
@@ -51,14 +53,15 @@ impl<'a> RecordingDeadlines<'a> {
     }
 
     #[must_use]
-    pub fn alone(id: ItemId, item: &'a ItemRow, alone: &'a UnassignedStatus) -> Self {
+    pub fn for_unassigned_item(id: ItemId, item: &'a ItemRow, alone: &'a UnassignedStatus) -> Self {
         let UnassignedStatus { ref times, started, ingest, ingest_due, label, label_due, .. } = *alone;
-        let (person, began) = (answerable(times, None), started.unwrap_or(item.sealed_at));
+        let person = answerable_person(times, None);
+        let began = started.unwrap_or(item.sealed_at);
         Self { id, item, times, person, began, ingest, ingest_due, label, label_due }
     }
 
     #[must_use]
-    pub fn came_late(&self) -> bool {
+    pub fn was_ingested_late(&self) -> bool {
         self.ingest == Timeliness::Late
     }
 
@@ -71,7 +74,7 @@ impl<'a> RecordingDeadlines<'a> {
 /// Whom a recording counts for: whoever held the camera when it began, by the register, or else its activity's only
 /// officer. Otherwise it is empty, because people are appraised by this, and the order of their names proves nothing.
 #[must_use]
-pub fn answerable<'a>(times: &'a ItemTimesRow, activity: Option<&'a ActivityRow>) -> &'a str {
+pub fn answerable_person<'a>(times: &'a ItemTimesRow, activity: Option<&'a ActivityRow>) -> &'a str {
     match (&times.user, activity.map(|row| row.officers.as_slice())) {
         (Some(holder), _) => holder.as_str(),
         (None, Some([only])) => &only.name,
@@ -81,13 +84,13 @@ pub fn answerable<'a>(times: &'a ItemTimesRow, activity: Option<&'a ActivityRow>
 
 /// Whom an activity as a whole counts for: the officer whom it names as the one who records, or else whoever opened it.
 #[must_use]
-pub fn recording_officer(activity: &ActivityRow) -> &str {
+pub fn first_officer_or_opener(activity: &ActivityRow) -> &str {
     activity.officers.first().map_or(activity.opened_by.as_str(), |first| &first.name)
 }
 
 /// Whether nothing of an activity has come, although its deadline has passed.
 #[must_use]
-pub fn is_missing(report: &ActivityReport) -> bool {
+pub fn is_footage_overdue(report: &ActivityReport) -> bool {
     report.ingest == Timeliness::Overdue
 }
 
@@ -117,25 +120,29 @@ named! {
 impl ActivityPastDeadline {
     /// The month of Beijing that it belongs to, such as `2026-12`: that in which it could have come in time last.
     #[must_use]
-    pub fn month(&self) -> String {
+    pub fn due_month(&self) -> String {
         Month::name_at(self.due.plus_ms(-1))
     }
 }
 
 /// Whether an activity's footage is late at `now`, and how; none where it came in time, or may still.
-pub fn of(
+pub fn activity_lateness(
     rows: &(impl Rows + ?Sized),
     activity: &ActivityRow,
     now: UnixMillis,
 ) -> Result<Option<ActivityPastDeadline>, Stop> {
-    Ok(of_report(activity, &report::of(rows, activity, now)?, now))
+    Ok(lateness_from_report(activity, &report::build_report(rows, activity, now)?, now))
 }
 
 /// The same, of an activity whose report was made at `now`.
 #[must_use]
-pub fn of_report(activity: &ActivityRow, report: &ActivityReport, now: UnixMillis) -> Option<ActivityPastDeadline> {
+pub fn lateness_from_report(
+    activity: &ActivityRow,
+    report: &ActivityReport,
+    now: UnixMillis,
+) -> Option<ActivityPastDeadline> {
     let due = report.ingest_due.as_ref()?.usual;
-    let came = report::last_came(&report.items);
+    let came = report::last_arrival_time(&report.items);
     let state = match report.ingest {
         Timeliness::Late => LateState::Late,
         Timeliness::Overdue => LateState::Overdue,
@@ -144,6 +151,6 @@ pub fn of_report(activity: &ActivityRow, report: &ActivityReport, now: UnixMilli
         Timeliness::Due | Timeliness::Warned if now > due => LateState::Excused,
         Timeliness::OnTime | Timeliness::Due | Timeliness::Warned | Timeliness::Open => return None,
     };
-    let returned = activity.moments_of(Moment::ReturnedToUnit).last();
+    let returned = activity.times_given_for(Moment::ReturnedToUnit).last();
     Some(ActivityPastDeadline { state, due, came, delay: returned.filter(|value| value.delay.is_some()).cloned() })
 }

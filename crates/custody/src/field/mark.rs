@@ -21,28 +21,32 @@ pub(super) const OPEN_MARKS: Table<ItemId, RecordSeq> = Table::new(132, "open_ma
 pub const FINDING: &str = Finding::Marked.name();
 
 /// Whether a sender brings a mark. Stations know the marks of each model; the usual one counts whoever brings the file.
-pub(crate) fn is_on(said: &Description, rules: Rules) -> bool {
+pub(crate) fn is_marked_by_sender(said: &Description, rules: Rules) -> bool {
     let stem = said.file_name.rsplit_once('.').map_or(said.file_name.as_str(), |(stem, _)| stem);
     let is_named_so = stem.to_ascii_uppercase().ends_with("_IMP") && !said.is_companion() && !said.device.is_desk();
-    said.findings().any(|finding| finding == Finding::Marked) || (is_named_so && rules.marks_by_name())
+    said.sender_reported_findings().any(|finding| finding == Finding::Marked)
+        || (is_named_so && rules.reads_important_mark_from_name())
 }
 
 /// Whether a sender has brought a mark for this item before.
-pub(crate) fn is_set(item: &ItemRow) -> bool {
+pub(crate) fn is_item_marked(item: &ItemRow) -> bool {
     item.findings.iter().any(|finding| finding == FINDING)
 }
 
 /// Marks the item and asks the head. The record that is appended next is the cause.
-pub(crate) fn set(decision: &mut Decision<'_>, (id, item): (ItemId, &mut ItemRow)) -> Result<(), Stop> {
+pub(crate) fn mark_item_and_notify_head(
+    decision: &mut Decision<'_>,
+    (id, item): (ItemId, &mut ItemRow),
+) -> Result<(), Stop> {
     let seq = decision.next_seq();
-    if !is_set(item) {
+    if !is_item_marked(item) {
         item.findings.push(FINDING.to_owned());
     }
     OPEN_MARKS.write(decision.rows, &id, &seq);
-    notice_list::give_of_item(decision, (id, &item.description), FINDING)
+    notice_list::add_item_notice(decision, (id, &item.description), FINDING)
 }
 
 /// The notice about the item's mark, while it waits for an answer.
-pub(crate) fn open(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<RecordSeq>, RowError> {
+pub(crate) fn find_unanswered_notice(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<RecordSeq>, RowError> {
     OPEN_MARKS.read(rows, &item)
 }

@@ -147,12 +147,12 @@ named! {
 }
 
 /// Whether any system has posted a matter.
-pub(crate) fn is_in_use(rows: &(impl Rows + ?Sized)) -> Result<bool, RowError> {
+pub(crate) fn has_any_system_posted(rows: &(impl Rows + ?Sized)) -> Result<bool, RowError> {
     Ok(SYSTEMS.read(rows, &())?.is_some())
 }
 
 /// Whether a person has attached the recording to this matter so recently that it is not bound yet.
-pub(crate) fn binding_waits(
+pub(crate) fn is_case_binding_pending(
     rows: &(impl Rows + ?Sized),
     activity: &ActivityId,
     item: ItemId,

@@ -90,19 +90,24 @@ impl<'b, C> minicbor::Decode<'b, C> for NameRow {
 }
 
 /// Numbers an item among those of the same name, if it has a new name or a new start.
-pub(crate) fn number(rows: &mut dyn Rows, id: ItemId, item: &ItemRow, profile: &Profile) -> Result<(), RowError> {
-    let Some(name) = made(&*rows, id, item, profile)? else { return Ok(()) };
+pub(crate) fn assign_name_number(
+    rows: &mut dyn Rows,
+    id: ItemId,
+    item: &ItemRow,
+    profile: &Profile,
+) -> Result<(), RowError> {
+    let Some(name) = base_name(&*rows, id, item, profile)? else { return Ok(()) };
     let name = NameDigest::new(Sha256::digest(name).into());
-    let place = (activity::times(&*rows, id)?.corrected(item.description.recorded_start), item.seq, id);
+    let place = (activity::item_times(&*rows, id)?.corrected_time(item.description.recorded_start), item.seq, id);
     let mut row = NAME_COUNTS.read(rows, &name)?.unwrap_or_default();
     if NAME_NUMBERS.read(rows, &id)?.is_some_and(|given| given.name == name) {
         let Some(moved) = row.movable.iter_mut().find(|it| it.2 == id && **it != place) else { return Ok(()) };
         *moved = place;
     } else {
-        fix_number(rows, id)?;
+        freeze_name_number(rows, id)?;
         row.count += 1;
         NAME_NUMBERS.write(rows, &id, &NameNumber { name, number: row.count });
-        if Rules::read(&*rows)?.numbers_by_time() && row.movable.len() < MOVABLE_MAX {
+        if Rules::read(&*rows)?.numbers_items_by_recording_time() && row.movable.len() < MOVABLE_MAX {
             row.movable.push(place);
         }
     }
@@ -119,7 +124,7 @@ pub(crate) fn number(rows: &mut dyn Rows, id: ItemId, item: &ItemRow, profile: &
 }
 
 /// From now on no other item takes this item's number.
-pub(crate) fn fix_number(rows: &mut dyn Rows, id: ItemId) -> Result<(), RowError> {
+pub(crate) fn freeze_name_number(rows: &mut dyn Rows, id: ItemId) -> Result<(), RowError> {
     let Some(NameNumber { name, .. }) = NAME_NUMBERS.read(rows, &id)? else { return Ok(()) };
     let mut row = NAME_COUNTS.read(rows, &name)?.unwrap_or_default();
     if let Some(index) = row.movable.iter().position(|(.., movable)| *movable == id) {
@@ -130,19 +135,19 @@ pub(crate) fn fix_number(rows: &mut dyn Rows, id: ItemId) -> Result<(), RowError
 }
 
 /// The name without its number; none if the profile makes no names, or a part is missing.
-fn made(
+fn base_name(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
     item: &ItemRow,
     profile: &Profile,
 ) -> Result<Option<String>, RowError> {
     let (Some(naming), None) = (&profile.naming, &item.description.derived) else { return Ok(None) };
-    let recorded = activity::times(rows, id)?.corrected(item.description.recorded_start);
-    Ok(filled(&naming.format, &parts_of_name(rows, item, recorded)?))
+    let recorded = activity::item_times(rows, id)?.corrected_time(item.description.recorded_start);
+    Ok(fill_template(&naming.format, &parts_of_name(rows, item, recorded)?))
 }
 
 /// The name with its number. The first item of a name shows none.
-fn numbered(rows: &(impl Rows + ?Sized), id: ItemId, name: String) -> Result<String, RowError> {
+fn name_with_number(rows: &(impl Rows + ?Sized), id: ItemId, name: String) -> Result<String, RowError> {
     Ok(match NAME_NUMBERS.read(rows, &id)? {
         Some(NameNumber { number: number @ 2.., .. }) => format!("{name}-{number:02}"),
         Some(_) | None => name,
@@ -156,26 +161,31 @@ pub struct ItemNamer {
 }
 
 impl ItemNamer {
-    pub fn of(&mut self, rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<NameAndFolders, Stop> {
+    pub fn name_and_folders(
+        &mut self,
+        rows: &(impl Rows + ?Sized),
+        id: ItemId,
+        item: &ItemRow,
+    ) -> Result<NameAndFolders, Stop> {
         let name = &item.retention.profile;
         if !self.profiles.contains_key(name) {
             self.profiles.insert(name.clone(), newest_profile(rows, name)?.1.profile.clone());
         }
         let Some(profile) = self.profiles.get(name) else { return Ok(NameAndFolders::default()) };
-        let rules = deadline::of_profile(profile);
-        let recorded = activity::times(rows, id)?.corrected(item.description.recorded_start);
-        let labels = known::untyped(rows, &rules, id, item)?;
+        let rules = deadline::from_profile(profile);
+        let recorded = activity::item_times(rows, id)?.corrected_time(item.description.recorded_start);
+        let labels = known::missing_required_labels(rows, &rules, id, item)?;
         Ok(NameAndFolders {
-            display_name: match made(rows, id, item, profile)? {
-                Some(name) => Some(numbered(rows, id, name)?),
+            display_name: match base_name(rows, id, item, profile)? {
+                Some(name) => Some(name_with_number(rows, id, name)?),
                 None => None,
             },
             folders: match &profile.layout {
                 Some(layout) => {
-                    let cases = cases(rows, id)?;
+                    let cases = case_folder_names(rows, id)?;
                     cases
                         .into_iter()
-                        .filter_map(|case| filled(&layout.path, &parts_of_folder(case, recorded)))
+                        .filter_map(|case| fill_template(&layout.path, &parts_of_folder(case, recorded)))
                         .collect()
                 }
                 None => Vec::new(),
@@ -191,7 +201,7 @@ fn parts_of_name(
     item: &ItemRow,
     recorded: UnixMillis,
 ) -> Result<BTreeMap<String, String>, RowError> {
-    let mut parts = BTreeMap::from([("inspect_date".to_owned(), date(recorded).concat())]);
+    let mut parts = BTreeMap::from([("inspect_date".to_owned(), year_month_day(recorded).concat())]);
     if let Some(unit) = UNITS.read(rows, &item.description.unit)? {
         parts.insert("unit".to_owned(), unit.full_name);
     }
@@ -206,17 +216,17 @@ fn parts_of_name(
 }
 
 fn parts_of_folder(case: String, recorded: UnixMillis) -> BTreeMap<String, String> {
-    let [year, month, day] = date(recorded);
+    let [year, month, day] = year_month_day(recorded);
     let parts = [("year", year), ("month", month), ("day", day), ("case", case)];
     parts.map(|(name, text)| (name.to_owned(), text)).into()
 }
 
 /// Cases that the item belongs to, or [`NO_CASE`].
-fn cases(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Vec<String>, RowError> {
+fn case_folder_names(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Vec<String>, RowError> {
     let t = clock::read(rows)?.t;
     let mut cases = Vec::new();
-    for (case, binding) in case::ever_of_item(rows, id)? {
-        if !correction::in_force(rows, binding.corrected, t)? {
+    for (case, binding) in case::all_bindings_of_item(rows, id)? {
+        if !correction::is_in_force(rows, binding.corrected, t)? {
             cases.push(case.id.to_string());
         }
     }
@@ -227,19 +237,20 @@ fn cases(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Vec<String>, RowErro
 }
 
 /// Year, month and day in Beijing.
-fn date(at: UnixMillis) -> [String; 3] {
+fn year_month_day(at: UnixMillis) -> [String; 3] {
     let text = at.to_string();
     let mut parts = text.split(['-', 'T']).map(str::to_owned);
     [(); 3].map(|()| parts.next().unwrap_or_default())
 }
 
 /// Fills in the parts that stand in braces; none if one is missing.
-fn filled(format: &str, parts: &BTreeMap<String, String>) -> Option<String> {
-    let (mut text, mut rest) = (String::new(), format);
+fn fill_template(format: &str, parts: &BTreeMap<String, String>) -> Option<String> {
+    let mut text = String::new();
+    let mut rest = format;
     while let Some((before, after)) = rest.split_once('{') {
         let (name, after) = after.split_once('}')?;
         text.push_str(before);
-        text.push_str(&escaped(parts.get(name)?));
+        text.push_str(&escape_part(parts.get(name)?));
         rest = after;
     }
     text.push_str(rest);
@@ -247,7 +258,7 @@ fn filled(format: &str, parts: &BTreeMap<String, String>) -> Option<String> {
 }
 
 /// Replaces characters that could end a part or a path by their number, so that no part can pass for two.
-fn escaped(part: &str) -> String {
+fn escape_part(part: &str) -> String {
     let mut text = String::new();
     for (at, character) in part.char_indices() {
         let hidden = at == 0 && character == '.';
@@ -276,14 +287,14 @@ mod tests {
             ("两行\n", "局+两行%0A"),
             ("{a}", "局+{a}"),
         ] {
-            assert_eq!(filled("{a}+{b}", &parts(party)).as_deref(), Some(expected));
+            assert_eq!(fill_template("{a}+{b}", &parts(party)).as_deref(), Some(expected));
         }
-        assert_eq!(filled("{a}+{c}", &parts("x")), None, "a part is missing");
+        assert_eq!(fill_template("{a}+{c}", &parts("x")), None, "a part is missing");
     }
 
     #[test]
     fn a_day_is_that_of_beijing() {
         let at: UnixMillis = "2026-02-28T16:30:00Z".parse().expect("a time");
-        assert_eq!(date(at), ["2026", "03", "01"]);
+        assert_eq!(year_month_day(at), ["2026", "03", "01"]);
     }
 }

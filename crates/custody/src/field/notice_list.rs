@@ -5,13 +5,16 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{cluster::newest_first, step::Stop},
+    base::{cluster::newest_first_key, step::Stop},
     item::Description,
     registers::{decision::Decision, unit},
 };
 
 /// Notices to the head of a unit, newest first.
 pub const NOTICES: Table<(UnitId, u64), NoticeRow> = Table::new(55, "notices");
+
+/// The finding of a notice that only asks about long-term triggers.
+pub(crate) const LONG_TERM_TO_DECIDE: &str = "LONG_TERM_TO_DECIDE";
 
 /// A notice, numbered by the record that caused it.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -87,7 +90,7 @@ pub struct Acknowledgement {
 }
 
 /// Adds a notice. The record that is appended next is its cause.
-pub(crate) fn give(
+pub(crate) fn add_notice(
     decision: &mut Decision<'_>,
     unit: &UnitId,
     finding: &str,
@@ -95,56 +98,56 @@ pub(crate) fn give(
     device: Option<&DeviceId>,
 ) -> Result<(), Stop> {
     let (activity, device) = (activity.cloned(), device.cloned());
-    let row = NoticeRow { activity, device, ..about_nothing(decision, unit, finding)? };
-    NOTICES.write(decision.rows, &(row.unit.clone(), newest_first(row.seq.0)), &row);
+    let row = NoticeRow { activity, device, ..new_notice_row(decision, unit, finding)? };
+    NOTICES.write(decision.rows, &(row.unit.clone(), newest_first_key(row.seq.0)), &row);
     Ok(())
 }
 
 /// Adds a notice about a request, for the head of the agency. The record that is appended next is its cause.
-pub(crate) fn give_of_request(
+pub(crate) fn add_request_notice(
     decision: &mut Decision<'_>,
     unit: &UnitId,
     finding: &str,
     request: RequestId,
 ) -> Result<(), Stop> {
-    let row = NoticeRow { request: Some(request), ..about_nothing(decision, unit, finding)? };
-    NOTICES.write(decision.rows, &(row.unit.clone(), newest_first(row.seq.0)), &row);
+    let row = NoticeRow { request: Some(request), ..new_notice_row(decision, unit, finding)? };
+    NOTICES.write(decision.rows, &(row.unit.clone(), newest_first_key(row.seq.0)), &row);
     Ok(())
 }
 
 /// Adds a notice about an item. The record that is appended next is its cause.
-pub(crate) fn give_of_item(
+pub(crate) fn add_item_notice(
     decision: &mut Decision<'_>,
     (item, about): (ItemId, &Description),
     finding: &str,
 ) -> Result<(), Stop> {
     let (item, device) = (Some(item), Some(about.device.clone()));
-    let row = NoticeRow { item, device, ..about_nothing(decision, &about.unit, finding)? };
-    NOTICES.write(decision.rows, &(row.unit.clone(), newest_first(row.seq.0)), &row);
+    let row = NoticeRow { item, device, ..new_notice_row(decision, &about.unit, finding)? };
+    NOTICES.write(decision.rows, &(row.unit.clone(), newest_first_key(row.seq.0)), &row);
     Ok(())
 }
 
 /// Adds a notice about the binding of an activity's item. The record that is appended next is its cause.
-pub(crate) fn give_of_binding(
+pub(crate) fn add_case_binding_notice(
     decision: &mut Decision<'_>,
     unit: &UnitId,
     finding: &str,
     (activity, item, case): (&ActivityId, ItemId, &CaseId),
 ) -> Result<(), Stop> {
     let (activity, item, case) = (Some(activity.clone()), Some(item), Some(case.clone()));
-    let row = NoticeRow { activity, item, case, ..about_nothing(decision, unit, finding)? };
-    NOTICES.write(decision.rows, &(row.unit.clone(), newest_first(row.seq.0)), &row);
+    let row = NoticeRow { activity, item, case, ..new_notice_row(decision, unit, finding)? };
+    NOTICES.write(decision.rows, &(row.unit.clone(), newest_first_key(row.seq.0)), &row);
     Ok(())
 }
 
 /// Asks the head of a unit. Returns by which unit and record the notice is known.
-pub(crate) fn ask(
+pub(crate) fn add_trigger_question(
     decision: &mut Decision<'_>,
     unit: &UnitId,
     question: TriggerQuestion,
 ) -> Result<(UnitId, RecordSeq), Stop> {
-    let mut row = about_nothing(decision, unit, "LONG_TERM_TO_DECIDE")?;
-    let key = (row.unit.clone(), newest_first(row.seq.0));
+    let mut row = new_notice_row(decision, unit, LONG_TERM_TO_DECIDE)?;
+    let key = (row.unit.clone(), newest_first_key(row.seq.0));
     if let Some(asked) = NOTICES.read(decision.rows, &key)? {
         row = asked;
         row.further.push(question);
@@ -155,10 +158,10 @@ pub(crate) fn ask(
     Ok((row.unit, row.seq))
 }
 
-fn about_nothing(decision: &Decision<'_>, unit: &UnitId, finding: &str) -> Result<NoticeRow, Stop> {
+fn new_notice_row(decision: &Decision<'_>, unit: &UnitId, finding: &str) -> Result<NoticeRow, Stop> {
     Ok(NoticeRow {
         // The unit may have ended: then its successor's head is told.
-        unit: unit::current(&*decision.rows, unit)?.id,
+        unit: unit::current_successor(&*decision.rows, unit)?.id,
         finding: finding.to_owned(),
         activity: None,
         device: None,

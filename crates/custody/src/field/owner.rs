@@ -34,7 +34,7 @@ pub(crate) const UNCERTAIN: &str = "UNIT_UNCERTAIN";
 pub struct OwningUnitFinder(RefCell<BTreeMap<DeviceId, Option<Camera>>>);
 
 /// The unit of an original that arrives now. None where the register does not tell.
-pub(crate) fn of_new(
+pub(crate) fn unit_of_new_original(
     rows: &dyn Rows,
     about: &Description,
     sender: &PrincipalId,
@@ -42,11 +42,14 @@ pub(crate) fn of_new(
 ) -> Result<Option<UnitId>, RowError> {
     let Some(camera) = Camera::read(rows, &about.device)? else { return Ok(None) };
     // A case takes only its own unit's items, whoever's cameras filmed it.
-    if about.is_taken_over() && about.labels.contains_key(takeover::CASE) {
+    if about.is_from_old_store() && about.labels.contains_key(takeover::CASE) {
         return Ok(None);
     }
     if about.is_companion() {
-        for film in derived::recording_of(about).into_iter().chain(companion::namesakes(rows, about)?) {
+        for film in derived::film_named_by_companion(about)
+            .into_iter()
+            .chain(companion::find_namesake_films_or_companions(rows, about)?)
+        {
             if let Some(film) = ITEMS.read(rows, &film)?.filter(|film| film.description.device == about.device) {
                 return Ok(Some(film.description.unit));
             }
@@ -54,45 +57,65 @@ pub(crate) fn of_new(
     }
     // Most cameras have only ever had one unit, and finding the true time reads many dockings.
     let today = camera.unit_at(rows, now)?;
-    if !about.is_taken_over() && camera.units().all(|unit| *unit == today) {
+    if !about.is_from_old_store() && camera.past_and_present_units().all(|unit| *unit == today) {
         return Ok(Some(today));
     }
-    by_time(rows, &camera, about, believed(rows, &camera, about, started(rows, about, sender, now)?)?, now)
+    unit_at_time(
+        rows,
+        &camera,
+        about,
+        credible_start_time(rows, &camera, about, predict_corrected_start(rows, about, sender, now)?)?,
+        now,
+    )
 }
 
 /// Whether an original that arrives now gets the finding [`UNCERTAIN`].
-pub(crate) fn is_uncertain(
+pub(crate) fn is_unit_uncertain(
     rows: &dyn Rows,
     about: &Description,
     sender: &PrincipalId,
     now: UnixMillis,
 ) -> Result<bool, RowError> {
     let has_moved = Camera::read(rows, &about.device)?.is_some_and(|camera| camera.has_moved());
-    if !has_moved || about.is_companion() || about.is_taken_over() {
+    if !has_moved || about.is_companion() || about.is_from_old_store() {
         return Ok(false);
     }
-    let earliest = earliest(rows, &about.device)?;
+    let earliest = earliest_credible_time(rows, &about.device)?;
     Ok(about.facts.as_ref().is_some_and(|facts| facts.start_source == Source::Unknown)
-        || started(rows, about, sender, now)?.is_none_or(|at| at < earliest))
+        || predict_corrected_start(rows, about, sender, now)?.is_none_or(|at| at < earliest))
 }
 
 impl OwningUnitFinder {
     /// The unit that a stored item belongs to, if it is filed under another.
-    pub fn misfiled(&self, rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<Option<UnitId>, RowError> {
-        let (about, mut units) = (&item.description, Vec::new());
-        let camera = self.camera(rows, &about.device, item)?;
+    pub fn find_right_unit_if_misfiled(
+        &self,
+        rows: &dyn Rows,
+        id: ItemId,
+        item: &ItemRow,
+    ) -> Result<Option<UnitId>, RowError> {
+        let about = &item.description;
+        let mut units = Vec::new();
+        let camera = self.camera_as_of_seal(rows, &about.device, item)?;
         if camera.is_none() && about.derived.is_none() {
             return Ok(None);
         }
-        for whole in derived::wholes(rows, id, &trace::ItemForReports { item: item.clone(), gone: None })? {
+        for whole in derived::films_or_original_of(rows, id, &trace::ItemForReports { item: item.clone(), gone: None })?
+        {
             units.extend(ITEMS.read(rows, &whole)?.map(|whole| whole.description.unit));
         }
-        if let Some(camera) = camera.filter(|_| units.is_empty()) {
-            let started = believed(rows, &camera, about, unassigned::started(item, &activity::times(rows, id)?))?;
-            units.extend(by_time(rows, &camera, about, started, item.sealed_at)?);
+        if let Some(camera) = camera
+            && units.is_empty()
+        {
+            let started = credible_start_time(
+                rows,
+                &camera,
+                about,
+                unassigned::corrected_start(item, &activity::item_times(rows, id)?),
+            )?;
+            units.extend(unit_at_time(rows, &camera, about, started, item.sealed_at)?);
         }
         for unit in &units {
-            if unit::same(rows, unit, &about.unit)? {
+            if unit::is_same_unit(rows, unit, &about.unit)? {
                 return Ok(None);
             }
         }
@@ -100,49 +123,59 @@ impl OwningUnitFinder {
     }
 
     /// Whether the register gives an item no further unit, whatever its time. That is so for most.
-    pub(crate) fn is_settled(&self, rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<bool, RowError> {
+    pub(crate) fn has_item_only_one_owning_unit(
+        &self,
+        rows: &(impl Rows + ?Sized),
+        item: &ItemRow,
+    ) -> Result<bool, RowError> {
         let about = &item.description;
-        let camera = self.camera(rows, &about.device, item)?;
-        Ok(item.filed_before.is_empty() && camera.iter().flat_map(Camera::units).all(|unit| *unit == about.unit))
+        let camera = self.camera_as_of_seal(rows, &about.device, item)?;
+        Ok(item.filed_before.is_empty()
+            && camera.iter().flat_map(Camera::past_and_present_units).all(|unit| *unit == about.unit))
     }
 
     /// Every unit whose holds and minimum cover an item: those that it was filed under, and those that had its camera at
     /// any of the times that it has shown. So misfiled footage is safe before anybody has found it. A backdated move takes
     /// no unit away, because one custodian enters it.
-    pub(crate) fn ever(
+    pub(crate) fn all_owning_units(
         &self,
         rows: &(impl Rows + ?Sized),
         item: &ItemRow,
         times: &[UnixMillis],
     ) -> Result<BTreeSet<UnitId>, RowError> {
-        let mut units: BTreeSet<_> = item.units().cloned().collect();
+        let mut units: BTreeSet<_> = item.past_and_present_units().cloned().collect();
         for device in item.filed_before.iter().chain([&item.description.device]) {
-            let Some(camera) = self.camera(rows, device, item)? else { continue };
+            let Some(camera) = self.camera_as_of_seal(rows, device, item)? else { continue };
             if item.findings.iter().any(|finding| finding == UNCERTAIN) {
-                units.extend(camera.units().cloned());
+                units.extend(camera.past_and_present_units().cloned());
             }
             for at in times {
-                units.extend(camera.units_shown_for(rows, item.sealed_at.min(*at))?);
-                units.extend(by_time(rows, &camera, &item.description, Some(*at), item.sealed_at)?);
-                if camera.has_moved() && *at < earliest(rows, device)? {
-                    units.extend(by_time(rows, &camera, &item.description, None, item.sealed_at)?);
-                    units.extend(camera.units_shown_for(rows, item.sealed_at)?);
+                units.extend(camera.units_before_backdating(rows, item.sealed_at.min(*at))?);
+                units.extend(unit_at_time(rows, &camera, &item.description, Some(*at), item.sealed_at)?);
+                if camera.has_moved() && *at < earliest_credible_time(rows, device)? {
+                    units.extend(unit_at_time(rows, &camera, &item.description, None, item.sealed_at)?);
+                    units.extend(camera.units_before_backdating(rows, item.sealed_at)?);
                 }
             }
         }
         Ok(units)
     }
 
-    fn camera(&self, rows: &(impl Rows + ?Sized), id: &DeviceId, item: &ItemRow) -> Result<Option<Camera>, RowError> {
+    fn camera_as_of_seal(
+        &self,
+        rows: &(impl Rows + ?Sized),
+        id: &DeviceId,
+        item: &ItemRow,
+    ) -> Result<Option<Camera>, RowError> {
         let mut known = self.0.borrow_mut();
         if !known.contains_key(id) {
             known.insert(id.clone(), Camera::read(rows, id)?);
         }
-        Ok(known[id].clone().map(|camera| camera.before(item.seq, item.sealed_at)))
+        Ok(known[id].clone().map(|camera| camera.rewind_to_seal(item.seq, item.sealed_at)))
     }
 }
 
-fn by_time(
+fn unit_at_time(
     rows: &(impl Rows + ?Sized),
     camera: &Camera,
     about: &Description,
@@ -150,14 +183,14 @@ fn by_time(
     came_at: UnixMillis,
 ) -> Result<Option<UnitId>, RowError> {
     // The register says nothing of a camera's life under another system.
-    if about.is_taken_over() && started < Some(registered_at(rows, &about.device)?) {
+    if about.is_from_old_store() && started < Some(device_registration_time(rows, &about.device)?) {
         return Ok(None);
     }
     camera.unit_at(rows, started.map_or(came_at, |at| at.min(came_at))).map(Some)
 }
 
 /// The start, unless it is the factory date of a camera that has moved. A person's correction is believed.
-fn believed(
+fn credible_start_time(
     rows: &dyn Rows,
     camera: &Camera,
     about: &Description,
@@ -166,28 +199,30 @@ fn believed(
     if !camera.has_moved() || about.facts.as_ref().is_some_and(|facts| facts.start_source == Source::Correction) {
         return Ok(started);
     }
-    let earliest = earliest(rows, &about.device)?;
+    let earliest = earliest_credible_time(rows, &about.device)?;
     Ok(started.filter(|at| *at >= earliest))
 }
 
 /// A clock that falls back to its factory date shows a time before the camera was registered.
-fn earliest(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<UnixMillis, RowError> {
-    Ok(registered_at(rows, id)?.plus_ms(-DAY_MS))
+fn earliest_credible_time(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<UnixMillis, RowError> {
+    Ok(device_registration_time(rows, id)?.plus_ms(-DAY_MS))
 }
 
-/// What [`unassigned::started`] will say of it once it is sealed.
-fn started(
+/// What [`unassigned::corrected_start`] will say of it once it is sealed.
+fn predict_corrected_start(
     rows: &dyn Rows,
     about: &Description,
     sender: &PrincipalId,
     now: UnixMillis,
 ) -> Result<Option<UnixMillis>, RowError> {
-    let at = activity::times_at_seal(rows, about)?.corrected(about.recorded_start);
-    Ok((unassigned::is_plausible(at, now) && undated::of(rows, about, sender, now)?.is_none()).then_some(at))
+    let at = activity::clock_offset_and_officer_at_seal(rows, about)?.corrected_time(about.recorded_start);
+    Ok((unassigned::is_start_plausible(at, now)
+        && undated::detect_impossible_time(rows, about, sender, now)?.is_none())
+    .then_some(at))
 }
 
 /// Early clusters registered devices without an entry.
-pub(super) fn registered_at(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<UnixMillis, RowError> {
+pub(super) fn device_registration_time(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<UnixMillis, RowError> {
     let first = DEVICE_ENTRIES.read(rows, &(id.clone(), 0))?;
     Ok(first.filter(|entry| entry.what == DeviceEvent::Registered).map_or(UnixMillis(0), |entry| entry.at))
 }

@@ -14,26 +14,26 @@ use crate::{
 
 /// The recordings of one activity, each by the item that came first.
 #[must_use]
-pub fn first_of_each(films: Vec<RecordingDeadlines<'_>>) -> Vec<RecordingDeadlines<'_>> {
+pub fn drop_repeated_recordings(films: Vec<RecordingDeadlines<'_>>) -> Vec<RecordingDeadlines<'_>> {
     let is_repeat = |film: &RecordingDeadlines<'_>| {
-        films.iter().any(|other| other.item.seq < film.item.seq && film.item.repeats(other.item))
+        films.iter().any(|other| other.item.seq < film.item.seq && film.item.is_repeat_of(other.item))
     };
     films.iter().filter(|film| !is_repeat(film)).copied().collect()
 }
 
-/// As [`unassigned::of`], but none if another item counts for the recording: one in an activity, or one that came earlier.
-pub fn unassigned_once(
+/// As [`unassigned::status_if_unassigned`], but none if another item counts for the recording: one in an activity, or one that came earlier.
+pub fn unassigned_status_unless_repeat(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
     item: &ItemRow,
     now: UnixMillis,
 ) -> Result<Option<UnassignedStatus>, Stop> {
-    let Some(alone) = unassigned::of(rows, id, item, now)? else { return Ok(None) };
-    for twin in bytes::items_with(rows, item.original.blake3)?.into_iter().filter(|twin| *twin != id) {
-        let Some(trace::ItemForReports { item: other, .. }) = trace::read(rows, twin)? else { continue };
-        if item.repeats(&other)
-            && (activity::first_of(rows, twin, &other)?.is_some()
-                || (other.seq < item.seq && unassigned::of(rows, twin, &other, now)?.is_some()))
+    let Some(alone) = unassigned::status_if_unassigned(rows, id, item, now)? else { return Ok(None) };
+    for twin in bytes::items_with_blake3(rows, item.original.blake3)?.into_iter().filter(|twin| *twin != id) {
+        let Some(trace::ItemForReports { item: other, .. }) = trace::read_item_or_trace(rows, twin)? else { continue };
+        if item.is_repeat_of(&other)
+            && (activity::first_activity_of_item(rows, twin, &other)?.is_some()
+                || (other.seq < item.seq && unassigned::status_if_unassigned(rows, twin, &other, now)?.is_some()))
         {
             return Ok(None);
         }

@@ -105,20 +105,24 @@ pub struct ActivityReport {
 
 impl ActivityReport {
     /// The recordings that still lack labels.
-    pub(crate) fn unlabelled(&self) -> impl Iterator<Item = &ItemReport> {
+    pub(crate) fn unlabelled_items(&self) -> impl Iterator<Item = &ItemReport> {
         self.items.iter().filter(|item| item.counts && item.gone.is_none() && item.times.labelled_at.is_none())
     }
 }
 
-pub fn of(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: UnixMillis) -> Result<ActivityReport, Stop> {
-    let rules = deadline::of_profile(&in_force::row_of(rows, &activity.unit)?.profile);
-    let (interruptions, exemptions) = interruption::of_activity(rows, activity)?;
-    let attached = activity::recordings(rows, activity)?;
+pub fn build_report(
+    rows: &(impl Rows + ?Sized),
+    activity: &ActivityRow,
+    now: UnixMillis,
+) -> Result<ActivityReport, Stop> {
+    let rules = deadline::from_profile(&in_force::shared_profile_of_unit(rows, &activity.unit)?.profile);
+    let (interruptions, exemptions) = interruption::read_interruptions_and_exemptions(rows, activity)?;
+    let attached = activity::read_attached_items(rows, activity)?;
     let (recordings, timed) = (attached.recordings, attached.timed);
     // The end of a log says nothing of the activity.
     let recorded = timed.iter().map(|film| film.end).chain(recordings.iter().map(|any| any.start)).max();
     let (ingest_due, label_due) =
-        (deadline::ingest(&rules, activity, recorded), deadline::label(&rules, activity, recorded));
+        (deadline::ingest_deadline(&rules, activity, recorded), deadline::label_deadline(&rules, activity, recorded));
     let due = (ingest_due.as_ref(), label_due.as_ref());
     let counts: BTreeSet<ItemId> = recordings.iter().map(|recording| recording.item).collect();
     let mut items = Vec::new();
@@ -127,14 +131,15 @@ pub fn of(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: UnixMillis) 
     }
     // Where the times of a recording are lost, nobody can say that there was a gap, or that a document differs.
     let is_untimed = items.iter().any(|item| item.counts && item.gone == Some(GoneItemTrace::Untimed));
-    let mut gaps = if is_untimed { Vec::new() } else { gaps_of(activity, &timed, &interruptions) };
-    let possible = if Rules::read(rows)?.knows_unknown_gaps() { possible_spans(&items) } else { Vec::new() };
-    gaps.iter_mut().for_each(|gap| gap.is_unknown = gaps::may_be_covered([&*gap], &possible));
-    let preservation = preservation(activity, &recordings, &gaps, &exemptions, attached.whole);
-    let ingest = whole_standing(ingest_due.as_ref(), &items, explained(activity, &exemptions), now);
-    let missing_angles = missing_angles(activity, &items);
-    let mut findings = activity.findings();
-    if !is_untimed && document_differs(activity, &timed, &possible) {
+    let mut gaps = if is_untimed { Vec::new() } else { find_activity_gaps(activity, &timed, &interruptions) };
+    let possible =
+        if Rules::read(rows)?.supports_uncertain_gaps() { spans_of_uncertain_films(&items) } else { Vec::new() };
+    gaps.iter_mut().for_each(|gap| gap.is_unknown = gaps::may_recordings_cover_gaps([&*gap], &possible));
+    let preservation = preservation_status(activity, &recordings, &gaps, &exemptions, attached.whole);
+    let ingest = overall_timeliness(ingest_due.as_ref(), &items, is_absence_explained(activity, &exemptions), now);
+    let missing_angles = missing_camera_angles(activity, &items);
+    let mut findings = activity.derive_findings();
+    if !is_untimed && document_times_differ(activity, &timed, &possible) {
         findings.push("DOCUMENT_TIME_MISMATCH".to_owned());
     }
     add_findings(&mut findings, activity, &exemptions, &missing_angles, (preservation, &gaps, &possible));
@@ -157,21 +162,28 @@ pub fn of(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: UnixMillis) 
     })
 }
 
-fn gaps_of(activity: &ActivityRow, recordings: &[RecordedSpan], interruptions: &[InterruptionRow]) -> Vec<Gap> {
+fn find_activity_gaps(
+    activity: &ActivityRow,
+    recordings: &[RecordedSpan],
+    interruptions: &[InterruptionRow],
+) -> Vec<Gap> {
     let mut covered: Vec<_> =
         interruptions.iter().map(|row| ExplainedSpan { seq: row.seq, from: row.from, to: row.to }).collect();
     // A sealed device is never read, so its recordings may cover every gap; the activity gets a finding for it.
     let whole = |seq| ExplainedSpan { seq, from: activity.started_at, to: UnixMillis(i64::MAX / 2) };
     covered.splice(0..0, activity.sealed.iter().map(|(_, seq)| whole(*seq)));
-    let ended = activity.moment(Moment::ActivityEnded);
-    gaps::find(activity.started_at, ended, recordings, &covered, GAP_TOLERANCE_MS)
+    let ended = activity.newest_time_for(Moment::ActivityEnded);
+    gaps::find_gaps(activity.started_at, ended, recordings, &covered, GAP_TOLERANCE_MS)
 }
 
 /// Of the films and sounds whose length or time is unknown. An empty file has recorded nothing.
-fn possible_spans(items: &[ItemReport]) -> Vec<PossibleSpan> {
-    let films =
-        || items.iter().filter(|it| it.counts && it.item.description.has_length() && it.item.original.size_bytes > 0);
-    let start_of = |film: &ItemReport| film.times.corrected(film.item.description.recorded_start);
+fn spans_of_uncertain_films(items: &[ItemReport]) -> Vec<PossibleSpan> {
+    let films = || {
+        items
+            .iter()
+            .filter(|it| it.counts && it.item.description.is_video_or_audio() && it.item.original.size_bytes > 0)
+    };
+    let start_of = |film: &ItemReport| film.times.corrected_time(film.item.description.recorded_start);
     let span_of = |film: &ItemReport| {
         let (about, start) = (&film.item.description, start_of(film));
         if film.times.undated_at.is_some() || start < DEVICE_TIME_MIN {
@@ -191,27 +203,28 @@ fn item_report(
     (rules, (ingest_due, label_due)): (&IngestDeadlines, (Option<&Deadline>, Option<&Deadline>)),
     now: UnixMillis,
 ) -> Result<Option<ItemReport>, RowError> {
-    let Some(trace::ItemForReports { item, gone }) = trace::read(rows, id)? else { return Ok(None) };
-    let mut times = activity::times(rows, id)?;
+    let Some(trace::ItemForReports { item, gone }) = trace::read_item_or_trace(rows, id)? else { return Ok(None) };
+    let mut times = activity::item_times(rows, id)?;
     let stopped_at = if let Some(GoneItemTrace::Traced { unlabelled_at }) = gone { unlabelled_at } else { None };
     let lacks_labels = || match gone {
-        None => known::untyped(rows, rules, id, &item).map(|untyped| !untyped.missing.is_empty()),
+        None => known::missing_required_labels(rows, rules, id, &item).map(|untyped| !untyped.missing.is_empty()),
         Some(_) => Ok(stopped_at.is_some()),
     };
     if times.labelled_at.is_none() && !lacks_labels()? {
         // The opening of the activity said what was missing.
         times.labelled_at = Some(item.sealed_at.max(activity.opened_at));
     }
-    let [ingest_due, label_due] = [ingest_due, label_due].map(|due| due.filter(|_| !item.is_uncounted()));
-    let is_sealed_late = deadline::standing(ingest_due, Some(item.sealed_at), now) == Timeliness::Late;
-    let came = if is_sealed_late { first_seal(rows, &item)? } else { item.sealed_at };
-    let ingest = deadline::standing(ingest_due, Some(came), now);
-    let label = deadline::standing(label_due, times.labelled_at, stopped_at.unwrap_or(now));
-    let mut findings = activity::backfill(activity, times.corrected(item.description.recorded_start));
+    let [ingest_due, label_due] = [ingest_due, label_due].map(|due| due.filter(|_| !item.is_left_out_of_reports()));
+    let is_sealed_late = deadline::timeliness_at(ingest_due, Some(item.sealed_at), now) == Timeliness::Late;
+    let came = if is_sealed_late { first_sealed_at(rows, &item)? } else { item.sealed_at };
+    let ingest = deadline::timeliness_at(ingest_due, Some(came), now);
+    let label = deadline::timeliness_at(label_due, times.labelled_at, stopped_at.unwrap_or(now));
+    let mut findings =
+        activity::late_recording_finding(activity, times.corrected_time(item.description.recorded_start));
     if ingest == Timeliness::Late {
         findings.push(super::intake::LATE.to_owned());
     }
-    if !activity::was_in_unit(rows, &item, activity)? {
+    if !activity::was_item_in_activity_unit(rows, &item, activity)? {
         findings.push("ACTIVITY_OF_OTHER_UNIT".to_owned());
     }
     for finding in &item.findings {
@@ -223,11 +236,11 @@ fn item_report(
 }
 
 /// A recording that is sent again with a forgotten label has been here since it first came.
-fn first_seal(rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<UnixMillis, RowError> {
+fn first_sealed_at(rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<UnixMillis, RowError> {
     let mut first = item.sealed_at;
-    if Rules::read(rows)?.dates_by_first_seal() {
-        for twin in bytes::items_with(rows, item.original.blake3)? {
-            if let Some(other) = trace::read(rows, twin)?.filter(|other| item.repeats(&other.item)) {
+    if Rules::read(rows)?.meets_deadline_by_first_seal() {
+        for twin in bytes::items_with_blake3(rows, item.original.blake3)? {
+            if let Some(other) = trace::read_item_or_trace(rows, twin)?.filter(|other| item.is_repeat_of(&other.item)) {
                 first = first.min(other.item.sealed_at);
             }
         }
@@ -236,49 +249,54 @@ fn first_seal(rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<UnixMillis,
 }
 
 /// The facts that reports have to remember of an item that is about to go.
-pub(crate) fn going(rows: &dyn Rows, id: ItemId, item: &ItemRow, now: UnixMillis) -> Result<Going, Stop> {
-    let rules = deadline::of_profile(&in_force::row_of(rows, &item.description.unit)?.profile);
+pub(crate) fn report_facts_of_departing_item(
+    rows: &dyn Rows,
+    id: ItemId,
+    item: &ItemRow,
+    now: UnixMillis,
+) -> Result<Going, Stop> {
+    let rules = deadline::from_profile(&in_force::shared_profile_of_unit(rows, &item.description.unit)?.profile);
     Ok(Going {
-        unlabelled_at: (!known::untyped(rows, &rules, id, item)?.missing.is_empty()).then_some(now),
-        is_unassigned: unassigned::of(rows, id, item, now)?.is_some(),
+        unlabelled_at: (!known::missing_required_labels(rows, &rules, id, item)?.missing.is_empty()).then_some(now),
+        is_unassigned: unassigned::status_if_unassigned(rows, id, item, now)?.is_some(),
     })
 }
 
 /// Whether something explains why there is no recording.
-fn explained(activity: &ActivityRow, exemptions: &[ExemptionRow]) -> bool {
+fn is_absence_explained(activity: &ActivityRow, exemptions: &[ExemptionRow]) -> bool {
     !exemptions.is_empty() || !activity.sealed.is_empty()
 }
 
 /// Late as soon as one item is late. Without items it is not done, unless something explains it.
-fn whole_standing(due: Option<&Deadline>, items: &[ItemReport], explained: bool, now: UnixMillis) -> Timeliness {
-    match last_came(items) {
+fn overall_timeliness(due: Option<&Deadline>, items: &[ItemReport], explained: bool, now: UnixMillis) -> Timeliness {
+    match last_arrival_time(items) {
         None if explained => Timeliness::OnTime,
         // It has only footage that came back after its disposal, and that has no deadline.
         None if items.iter().any(|item| item.counts) => Timeliness::Open,
-        newest => deadline::standing(due, newest, now),
+        newest => deadline::timeliness_at(due, newest, now),
     }
 }
 
 /// When the last recording that has a deadline came.
-pub(super) fn last_came(items: &[ItemReport]) -> Option<UnixMillis> {
-    items.iter().filter(|item| item.counts && !item.item.is_uncounted()).map(|item| item.came).max()
+pub(super) fn last_arrival_time(items: &[ItemReport]) -> Option<UnixMillis> {
+    items.iter().filter(|item| item.counts && !item.item.is_left_out_of_reports()).map(|item| item.came).max()
 }
 
-fn preservation(
+fn preservation_status(
     activity: &ActivityRow,
     recordings: &[RecordedSpan],
     gaps: &[Gap],
     exemptions: &[ExemptionRow],
     whole: bool,
 ) -> PreservationStatus {
-    let open = gaps.iter().filter(|gap| gap.is_open()).count();
+    let open = gaps.iter().filter(|gap| gap.is_unexplained()).count();
     if !whole {
         PreservationStatus::TooManyItems
     } else if recordings.is_empty() && !exemptions.is_empty() {
         PreservationStatus::Exempt
     } else if recordings.is_empty() && !activity.sealed.is_empty() {
         PreservationStatus::Sealed
-    } else if activity.moment(Moment::ActivityEnded).is_none() {
+    } else if activity.newest_time_for(Moment::ActivityEnded).is_none() {
         PreservationStatus::InProgress
     } else if recordings.is_empty() {
         PreservationStatus::NoFootage
@@ -289,7 +307,7 @@ fn preservation(
     }
 }
 
-fn missing_angles(activity: &ActivityRow, items: &[ItemReport]) -> Vec<String> {
+fn missing_camera_angles(activity: &ActivityRow, items: &[ItemReport]) -> Vec<String> {
     let there: BTreeSet<&str> =
         items.iter().filter(|item| item.counts).filter_map(|item| item.attached.angle.as_deref()).collect();
     activity.angles.iter().filter(|angle| !there.contains(angle.as_str())).cloned().collect()
@@ -306,7 +324,7 @@ fn add_findings(
         findings.push("ANGLE_MISSING".to_owned());
     }
     if exemptions.iter().any(|exemption| !exemption.has_work_record()) {
-        findings.push("WORK_RECORD_MISSING".to_owned());
+        findings.push(super::exemption::WORK_RECORD_MISSING.to_owned());
     }
     for finding in exemptions.iter().flat_map(|exemption| &exemption.findings) {
         if !findings.contains(finding) {
@@ -316,9 +334,9 @@ fn add_findings(
     match preservation {
         PreservationStatus::NoFootage => findings.push("NO_FOOTAGE_NO_EXEMPTION".to_owned()),
         PreservationStatus::Gaps(_) => {
-            let open = || gaps.iter().filter(|gap| gap.is_open());
+            let open = || gaps.iter().filter(|gap| gap.is_unexplained());
             // Each gap may be unknown, while it is certain that not all of them were recorded.
-            findings.extend((!gaps::may_be_covered(open(), possible)).then(|| "GAP_OPEN".to_owned()));
+            findings.extend((!gaps::may_recordings_cover_gaps(open(), possible)).then(|| "GAP_OPEN".to_owned()));
             findings.extend(open().any(|gap| gap.is_unknown).then(|| "COVERAGE_UNKNOWN".to_owned()));
         }
         PreservationStatus::InProgress
@@ -333,12 +351,12 @@ fn add_findings(
 }
 
 /// Both values stay as they are; the difference is a finding.
-fn document_differs(activity: &ActivityRow, recordings: &[RecordedSpan], possible: &[PossibleSpan]) -> bool {
+fn document_times_differ(activity: &ActivityRow, recordings: &[RecordedSpan], possible: &[PossibleSpan]) -> bool {
     let Some(document) = &activity.document else { return false };
     let start = recordings.iter().map(|recording| recording.start).min();
     let end = recordings.iter().map(|recording| recording.end).max();
     let far = |said: Option<UnixMillis>, seen: Option<UnixMillis>| match (said, seen) {
-        (Some(said), Some(seen)) => said.since_ms(seen).unsigned_abs() > DOCUMENT_TOLERANCE_MS,
+        (Some(said), Some(seen)) => said.ms_since(seen).unsigned_abs() > DOCUMENT_TOLERANCE_MS,
         (_, _) => false,
     };
     let is_start_known = !possible.iter().any(|span| matches!(span, PossibleSpan::Anywhere { .. }));

@@ -4,7 +4,7 @@ use strongroom_profile::act::Act;
 use strongroom_types::{ActivityId, ItemId, Message, RecordSeq, Refusal, limits, msg};
 
 use crate::{
-    base::{check::required, cluster::newest_first, record::Fact, step::Stop},
+    base::{check::require_text, cluster::newest_first_key, record::Fact, step::Stop},
     field::{activity, exemption::EXEMPTIONS, interruption::INTERRUPTIONS},
     keeping::paper,
     registers::decision::Decision,
@@ -40,43 +40,44 @@ pub struct FileStatement {
     pub reported_to: String,
 }
 
-pub(crate) fn file(decision: &mut Decision<'_>, command: &FileStatement) -> Result<RecordSeq, Stop> {
+pub(crate) fn file_statement(decision: &mut Decision<'_>, command: &FileStatement) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::ActivityFile)?;
-    let activity = activity::own(decision, &who, &command.activity)?;
-    let profile = in_force::profile_of(&*decision.rows, &activity.unit)?;
+    let activity = activity::read_if_in_callers_unit(decision, &who, &command.activity)?;
+    let profile = in_force::profile_of_unit(&*decision.rows, &activity.unit)?;
     let rule = match command.of {
-        StatementSubject::Interruption => profile.interruption_rule(),
-        StatementSubject::Exemption => profile.exemption_rule(),
+        StatementSubject::Interruption => profile.interruption_citation(),
+        StatementSubject::Exemption => profile.exemption_citation(),
     };
-    required(Message::term("reported-to"), &command.reported_to, rule)?;
-    activity::check_statement(decision, &activity, command.item)?;
-    paper::about_activity(decision.rows, command.item, &activity.id);
-    let (seq, at) = (decision.next_seq(), decision.wall);
+    require_text(Message::term("reported-to"), &command.reported_to, rule)?;
+    activity::check_statement_item(decision, &activity, command.item)?;
+    paper::link_to_activity(decision.rows, command.item, &activity.id);
+    let seq = decision.next_seq();
+    let at = decision.wall;
     let filed = FiledStatement { item: command.item, reported_to: command.reported_to.clone(), by: who.id, at, seq };
-    let key = (activity.unit.clone(), newest_first(command.number.0));
+    let key = (activity.unit.clone(), newest_first_key(command.number.0));
     let unknown =
         || Refusal::not_found(msg!("the-activity-record", record = command.number, activity = command.activity));
     match command.of {
         StatementSubject::Interruption => {
             let row = INTERRUPTIONS.read(decision.rows, &key)?.filter(|row| row.activity == command.activity);
             let mut row = row.ok_or_else(unknown)?;
-            push_filed(&mut row.filed, filed)?;
+            push_statement_within_limit(&mut row.filed, filed)?;
             INTERRUPTIONS.write(decision.rows, &key, &row);
         }
         StatementSubject::Exemption => {
             let row = EXEMPTIONS.read(decision.rows, &key)?.filter(|row| row.activity == command.activity);
             let mut row = row.ok_or_else(unknown)?;
-            push_filed(&mut row.filed, filed)?;
+            push_statement_within_limit(&mut row.filed, filed)?;
             EXEMPTIONS.write(decision.rows, &key, &row);
         }
     }
-    let mut facts = activity::facts(&activity.id, &activity.unit);
+    let mut facts = activity::activity_facts(&activity.id, &activity.unit);
     facts.insert(Fact::Entry, command.number.0.into());
     facts.insert(Fact::ReportedTo, command.reported_to.as_str().into());
-    Ok(decision.record(Act::ActivityFile, rule, vec![command.item], facts))
+    Ok(decision.append_record(Act::ActivityFile, rule, vec![command.item], facts))
 }
 
-fn push_filed(filed: &mut Vec<FiledStatement>, new: FiledStatement) -> Result<(), Refusal> {
+fn push_statement_within_limit(filed: &mut Vec<FiledStatement>, new: FiledStatement) -> Result<(), Refusal> {
     if filed.len() >= limits::STATEMENTS_MAX {
         return Err(Refusal::invalid(msg!("statement-limit-reached", max = limits::STATEMENTS_MAX)));
     }

@@ -6,18 +6,19 @@
 use std::collections::BTreeSet;
 
 use strongroom_profile::act::Act;
+pub use strongroom_types::states::Concern;
 use strongroom_types::{
-    DeviceId, Joint, Message, PrincipalId, Refusal, UnitId, UnixMillis, limits, msg, named,
+    DeviceId, Joint, Message, PrincipalId, Refusal, UnitId, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
     station::{CLOCK_OFFSET_MS_MAX, ROOM_HOURS_MIN, TROUBLES_MAX, Trouble},
     time::HOUR_MS,
 };
 
 use crate::{
-    base::{check::every, step::Stop},
+    base::{check::all_rows, step::Stop},
     field::device::{self, history, row::DeviceLocation},
     registers::{
-        access::{PRINCIPALS, within_unit},
+        access::{PRINCIPALS, require_within_unit},
         decision::Decision,
         equipment::DeviceRow,
         unit,
@@ -72,27 +73,15 @@ pub struct StationRow {
     pub heard_at: UnixMillis,
     #[n(2)]
     pub report: ReportStation,
-    /// Looked up by `holders::stations`, and never stored.
+    /// Looked up by `holders::list_unclosed_stations`, and never stored.
     #[cbor(skip)]
     pub revoked_at: Option<UnixMillis>,
 }
 
-named! {
-    /// Why a station needs somebody, the worst first.
-    pub enum Concern {
-        0 Revoked = "revoked",
-        1 Silent = "silent",
-        2 Backlog = "backlog",
-        3 Room = "room",
-        4 RedBays = "red-bays",
-        5 Clock = "clock",
-    }
-}
-
-pub(crate) fn report(decision: &mut Decision<'_>, command: &ReportStation) -> Result<u32, Stop> {
+pub(crate) fn record_station_report(decision: &mut Decision<'_>, command: &ReportStation) -> Result<u32, Stop> {
     let station = decision.authorize(Act::StationReport)?;
-    within_unit(&station, &command.unit)?;
-    unit::known(&*decision.rows, &command.unit)?;
+    require_within_unit(&station, &command.unit)?;
+    unit::read_live_or_ended(&*decision.rows, &command.unit)?;
     let mut texts = command.troubles.iter().flat_map(|(bay, trouble)| [bay, trouble]).chain([&command.version]);
     if command.troubles.len() > TROUBLES_MAX || texts.any(|text| text.len() > limits::NAME_BYTES_MAX) {
         let message = msg!("station-report-too-long", troubles = TROUBLES_MAX, bytes = limits::NAME_BYTES_MAX);
@@ -104,9 +93,9 @@ pub(crate) fn report(decision: &mut Decision<'_>, command: &ReportStation) -> Re
 }
 
 /// The stations that have ever reported, and are not revoked.
-pub fn in_service(rows: &(impl Rows + ?Sized)) -> Result<Vec<StationRow>, Stop> {
+pub fn list_in_service(rows: &(impl Rows + ?Sized)) -> Result<Vec<StationRow>, Stop> {
     let mut stations = Vec::new();
-    for row in every(&STATIONS, rows)? {
+    for row in all_rows(&STATIONS, rows)? {
         if PRINCIPALS.read(rows, &row.station)?.is_some_and(|station| station.revoked_at.is_none()) {
             stations.push(row);
         }
@@ -115,11 +104,11 @@ pub fn in_service(rows: &(impl Rows + ?Sized)) -> Result<Vec<StationRow>, Stop> 
 }
 
 /// The units that these stations serve. Elsewhere nobody has to record dockings, so their absence says nothing.
-pub fn served(rows: &(impl Rows + ?Sized), stations: &[StationRow]) -> Result<BTreeSet<UnitId>, Stop> {
+pub fn served_units(rows: &(impl Rows + ?Sized), stations: &[StationRow]) -> Result<BTreeSet<UnitId>, Stop> {
     let mut units = BTreeSet::new();
     for row in stations {
-        let unit = unit::current(rows, &row.report.unit)?.id;
-        units.extend(unit::formers(rows, &unit)?);
+        let unit = unit::current_successor(rows, &row.report.unit)?.id;
+        units.extend(unit::former_units(rows, &unit)?);
         units.insert(unit);
     }
     Ok(units)
@@ -127,19 +116,21 @@ pub fn served(rows: &(impl Rows + ?Sized), stations: &[StationRow]) -> Result<BT
 
 /// The holder of a camera that has not been docked for three days, and since when. Outside the `served` units, only a camera
 /// that has docked elsewhere is missed.
-pub fn undocked(
+pub fn holder_if_docking_overdue(
     rows: &(impl Rows + ?Sized),
     camera: &DeviceRow,
     served: &BTreeSet<UnitId>,
     now: UnixMillis,
 ) -> Result<Option<(PrincipalId, UnixMillis)>, RowError> {
-    let DeviceLocation::Person(holder) = device::custody(rows, &camera.id)?.place else { return Ok(None) };
-    let is_expected = served.contains(&camera.unit) || (!served.is_empty() && history::has_docked(rows, &camera.id)?);
+    let DeviceLocation::Person(holder) = device::read_custody_row(rows, &camera.id)?.place else { return Ok(None) };
+    let is_expected =
+        served.contains(&camera.unit) || (!served.is_empty() && history::has_recent_docking_entry(rows, &camera.id)?);
     if !is_expected {
         return Ok(None);
     }
-    let since = history::docked_or_issued(rows, &camera.id)?.filter(|_| camera.device_type.records());
-    Ok(since.filter(|since| now.since_ms(*since) > UNDOCKED_MS).map(|since| (holder, since)))
+    let since =
+        history::last_docked_or_issued_at(rows, &camera.id)?.filter(|_| camera.device_type.is_recording_device());
+    Ok(since.filter(|since| now.ms_since(*since) > UNDOCKED_MS).map(|since| (holder, since)))
 }
 
 impl StationRow {
@@ -155,18 +146,18 @@ impl StationRow {
     pub fn concerns(&self, now: UnixMillis) -> Vec<(Concern, Message)> {
         let report = &self.report;
         let silence_ms = if report.backlog_files > 0 { SILENCE_WITH_BACKLOG_MS } else { SILENCE_MS };
-        let red = |(bay, name): &(String, String)| match Trouble::from_name(name).map(Trouble::told) {
+        let red = |(bay, name): &(String, String)| match Trouble::from_name(name).map(Trouble::cause_and_remedy) {
             Some([cause, remedy]) => msg!("station-bay-red", bay, cause, remedy),
-            None => Joint::Colon.of([bay.as_str(), name]),
+            None => Joint::Colon.join([bay.as_str(), name]),
         };
         let told = |concern| match concern {
             Concern::Revoked => self.revoked_at.map(|since| msg!("station-revoked", since)),
             Concern::Silent => {
-                (now.since_ms(self.heard_at) > silence_ms).then(|| msg!("station-silent", since = self.heard_at))
+                (now.ms_since(self.heard_at) > silence_ms).then(|| msg!("station-silent", since = self.heard_at))
             }
             Concern::Backlog => self
                 .backlog_since()
-                .filter(|since| self.heard_at.since_ms(*since) > BACKLOG_MS)
+                .filter(|since| self.heard_at.ms_since(*since) > BACKLOG_MS)
                 .map(|since| msg!("station-backlog-old", count = report.backlog_files, since)),
             Concern::Room => {
                 report.room_hours.filter(|hours| *hours < ROOM_HOURS_MIN).map(|hours| msg!("station-room-short", hours))

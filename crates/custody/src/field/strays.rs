@@ -6,6 +6,7 @@ use strongroom_profile::act::Act;
 use strongroom_types::{
     DeviceId, ItemId, Rule, limits,
     rows::{Key as _, RowError, Rows, Table},
+    text,
 };
 
 use crate::{
@@ -20,9 +21,8 @@ use crate::{
         envelope, ties,
     },
     item::{
-        Description, ITEMS, ItemRow, bytes, companion, index,
+        Description, ITEMS, ItemRow, bytes, companion, index, read_sealed,
         recording::{self, RECORDINGS},
-        sealed,
     },
     registers::{decision::Decision, equipment::DEVICES},
 };
@@ -39,53 +39,53 @@ const SETTLED: Subtable<ItemId, ()> = Subtable::new(Number::CamerasCorrected, "c
 pub(crate) const FILINGS_MAX: usize = 16;
 
 /// The device that a sender means: itself if it is registered, and else the one that has it as a number.
-pub(crate) fn meant(rows: &dyn Rows, said: &DeviceId) -> Result<DeviceId, RowError> {
-    let device = match number(rows, said)? {
-        Some(number) => numbers::device_of(rows, &number)?,
+pub(crate) fn resolve_device(rows: &dyn Rows, said: &DeviceId) -> Result<DeviceId, RowError> {
+    let device = match unregistered_camera_number(rows, said)? {
+        Some(number) => numbers::find_device_by_number(rows, &number)?,
         None => None,
     };
     Ok(device.unwrap_or_else(|| said.clone()))
 }
 
 /// Remembers an item if its device is not registered.
-pub(crate) fn note(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
-    let Some(number) = number(rows, sealed_with(item))? else { return Ok(()) };
+pub(crate) fn index_if_camera_unregistered(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
+    let Some(number) = unregistered_camera_number(rows, device_at_seal(item))? else { return Ok(()) };
     STRAYS.write(rows, &(number.clone(), id), &id);
-    if numbers::device_of(rows, &number)?.is_some() {
+    if numbers::find_device_by_number(rows, &number)?.is_some() {
         TO_REFILE.write(rows, &number, &(number.clone(), None));
     }
     Ok(())
 }
 
-pub(crate) fn forget(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
-    if let Some(number) = number(rows, sealed_with(item))? {
+pub(crate) fn remove_item_from_index(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
+    if let Some(number) = unregistered_camera_number(rows, device_at_seal(item))? {
         STRAYS.remove(rows, &(number, id));
     }
     Ok(())
 }
 
 /// The item follows its number no more. Else one custodian could undo what two people have decided.
-pub(crate) fn settle(rows: &mut dyn Rows, id: ItemId) {
+pub(crate) fn stop_auto_refiling_item(rows: &mut dyn Rows, id: ItemId) {
     SETTLED.write(rows, id, &());
 }
 
 /// Files what has come under these numbers so far.
-pub(crate) fn registered(decision: &mut Decision<'_>, numbers: &[DeviceId]) -> Result<(), Stop> {
-    if decision.rules.follows_camera_numbers() {
+pub(crate) fn start_refiling_numbers(decision: &mut Decision<'_>, numbers: &[DeviceId]) -> Result<(), Stop> {
+    if decision.rules.files_footage_by_camera_number() {
         numbers.iter().for_each(|number| TO_REFILE.write(decision.rows, number, &(number.clone(), None)));
     }
-    refile_page(decision)
+    refile_next_page(decision)
 }
 
 /// Files a page of items under their cameras. Every tick does.
-pub(crate) fn refile_page(decision: &mut Decision<'_>) -> Result<(), Stop> {
+pub(crate) fn refile_next_page(decision: &mut Decision<'_>) -> Result<(), Stop> {
     let mut left = limits::PAGE_ROWS_MAX;
     for (_, (number, after)) in TO_REFILE.scan(&*decision.rows, &(), None, left)? {
         let after = after.map(|item| (&number, item).to_bytes());
         let page = STRAYS.scan(&*decision.rows, &number, after.as_deref(), left)?;
         let items: Vec<_> = page.into_iter().map(|(_, item)| item).collect();
-        if let Some(device) = numbers::device_of(&*decision.rows, &number)? {
-            refile(decision, (&number, &device), &items)?;
+        if let Some(device) = numbers::find_device_by_number(&*decision.rows, &number)? {
+            refile_items_under_camera(decision, (&number, &device), &items)?;
         }
         if items.len() == left {
             TO_REFILE.write(decision.rows, &number, &(number.clone(), items.last().copied()));
@@ -98,53 +98,69 @@ pub(crate) fn refile_page(decision: &mut Decision<'_>) -> Result<(), Stop> {
 }
 
 /// Refuses a disposal while a hold on a camera does not reach all of its footage.
-pub(crate) fn refuse_waiting(rows: &(impl Rows + ?Sized)) -> Result<(), Stop> {
-    if TO_REFILE.scan(rows, &(), None, 1)?.is_empty() { Ok(()) } else { Err(bytes::behind().into()) }
+pub(crate) fn refuse_while_refiling(rows: &(impl Rows + ?Sized)) -> Result<(), Stop> {
+    if TO_REFILE.scan(rows, &(), None, 1)?.is_empty() { Ok(()) } else { Err(bytes::catching_up_refusal().into()) }
 }
 
-fn refile(decision: &mut Decision<'_>, (number, device): (&DeviceId, &DeviceId), items: &[ItemId]) -> Result<(), Stop> {
-    let (rows, mut refiled, mut gone) = (&mut *decision.rows, Vec::new(), Vec::new());
+fn refile_items_under_camera(
+    decision: &mut Decision<'_>,
+    (number, device): (&DeviceId, &DeviceId),
+    items: &[ItemId],
+) -> Result<(), Stop> {
+    let rows = &mut *decision.rows;
+    let mut refiled = Vec::new();
+    let mut gone = Vec::new();
     for id in items {
         let Some(mut item) = ITEMS.read(rows, id)? else {
             gone.push(*id);
             continue;
         };
         let is_filed = item.description.device == *device || item.filed_before.len() >= FILINGS_MAX;
-        if is_filed || meant(rows, sealed_with(&item))? != *device || SETTLED.read(rows, *id)?.is_some() {
+        if is_filed || resolve_device(rows, device_at_seal(&item))? != *device || SETTLED.read(rows, *id)?.is_some() {
             continue;
         }
-        file_under(rows, (*id, &mut item), device)?;
-        let times = activity::times(rows, *id)?.remembering(decision.rules, &item.description);
-        let user = history::holder_at(rows, device, times.corrected(item.description.recorded_start))?;
-        ITEM_TIMES.write(rows, id, &ItemTimesRow { user: user.filter(|_| !item.description.is_taken_over()), ..times });
-        if decision.rules.protects_recordings() && !decision.rules.ties_by_every_name() {
-            companion::earlier::tie(rows, *id, &Description { device: device.clone(), ..item.as_sealed() }, None)?;
+        set_item_camera(rows, (*id, &mut item), device)?;
+        let times =
+            activity::item_times(rows, *id)?.with_shown_values_added_to_history(decision.rules, &item.description);
+        let user = history::holder_at(rows, device, times.corrected_time(item.description.recorded_start))?;
+        ITEM_TIMES.write(
+            rows,
+            id,
+            &ItemTimesRow { user: user.filter(|_| !item.description.is_from_old_store()), ..times },
+        );
+        if decision.rules.protects_whole_recordings() && !decision.rules.ties_companions_by_every_name() {
+            companion::earlier::index_and_tie_to_film(
+                rows,
+                *id,
+                &Description { device: device.clone(), ..item.description_as_sealed() },
+                None,
+            )?;
         }
         refiled.push(*id);
     }
     if !refiled.is_empty() {
         let facts = facts!(Before = number, Device = device);
-        decision.record(Act::ItemRefile, Rule::C1, refiled.clone(), facts);
+        decision.append_record(Act::ItemRefile, Rule::C1, refiled.clone(), facts);
     }
-    if decision.rules.looks_up_camera_seals() {
+    if decision.rules.applies_camera_seal_to_later_footage() {
         for id in refiled {
-            let item = sealed(&*decision.rows, id)?;
-            envelope::restrict(decision, (id, &item), device)?;
+            let item = read_sealed(&*decision.rows, id)?;
+            envelope::restrict_if_camera_sealed(decision, (id, &item), device)?;
         }
     }
-    if decision.rules.ties_by_every_name() {
-        gone.into_iter().try_for_each(|id| ties::file_gone(decision, id, Some(device)))?;
+    if decision.rules.ties_companions_by_every_name() {
+        gone.into_iter().try_for_each(|id| ties::index_and_link_gone_item(decision, id, Some(device)))?;
     }
     Ok(())
 }
 
 /// Gives an item another camera, and rewrites the indexes that do not follow by themselves.
-pub(crate) fn file_under(
+pub(crate) fn set_item_camera(
     rows: &mut dyn Rows,
     (id, item): (ItemId, &mut ItemRow),
     device: &DeviceId,
 ) -> Result<(), RowError> {
-    let content = |item: &ItemRow| recording::content(&item.description, &item.original);
+    let content = |item: &ItemRow| recording::content_and_device_digest(&item.description, &item.original);
     index::remove(rows, id, item);
     if let Some(digest) = content(item)
         && RECORDINGS.read(rows, &digest)? == Some(id)
@@ -162,14 +178,17 @@ pub(crate) fn file_under(
     Ok(())
 }
 
-fn sealed_with(item: &ItemRow) -> &DeviceId {
+fn device_at_seal(item: &ItemRow) -> &DeviceId {
     item.filed_before.first().unwrap_or(&item.description.device)
 }
 
 /// None for a registered device and for a desk. A station puts `usb-` before a serial number.
-fn number(rows: &dyn Rows, said: &DeviceId) -> Result<Option<DeviceId>, RowError> {
-    if said.is_desk() || !Rules::read(rows)?.follows_camera_numbers() || DEVICES.read(rows, said)?.is_some() {
+fn unregistered_camera_number(rows: &dyn Rows, said: &DeviceId) -> Result<Option<DeviceId>, RowError> {
+    let rules = Rules::read(rows)?;
+    if said.is_desk() || !rules.files_footage_by_camera_number() || DEVICES.read(rows, said)?.is_some() {
         return Ok(None);
     }
-    Ok(said.as_str().strip_prefix("usb-").unwrap_or(said.as_str()).to_ascii_uppercase().parse().ok())
+    let typed = said.as_str().strip_prefix("usb-").unwrap_or(said.as_str());
+    let narrow = |letter| if rules.reads_full_width_numbers() { text::to_half_width(letter) } else { letter };
+    Ok(typed.chars().map(narrow).collect::<String>().to_ascii_uppercase().parse().ok())
 }

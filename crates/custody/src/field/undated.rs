@@ -33,21 +33,29 @@ pub(crate) struct Undated {
 
 /// Judges what a station brings from a camera that it has docked. A recording cannot be older than a docking that left nothing
 /// on the card untaken.
-pub(crate) fn of(
+pub(crate) fn detect_impossible_time(
     rows: &dyn Rows,
     about: &Description,
     sender: &PrincipalId,
     now: UnixMillis,
 ) -> Result<Option<Undated>, RowError> {
-    let is_from_elsewhere =
-        about.findings().any(|found| [Finding::ViaFolder, Finding::FoundDeleted, Finding::TakenOver].contains(&found));
-    if !Rules::read(rows)?.finds_undated() || about.is_companion() || about.is_paper() || is_from_elsewhere {
+    let is_from_elsewhere = about
+        .sender_reported_findings()
+        .any(|found| [Finding::ViaFolder, Finding::FoundDeleted, Finding::TakenOver].contains(&found));
+    if !Rules::read(rows)?.detects_undated_recordings()
+        || about.is_companion()
+        || about.is_paper_document()
+        || is_from_elsewhere
+    {
         return Ok(None);
     }
-    let camera = device::custody(rows, &about.device)?;
-    let (mut is_docked_here, mut finished, mut read_whole_at, mut holders) = (false, Vec::new(), None, Vec::new());
+    let camera = device::read_custody_row(rows, &about.device)?;
+    let mut is_docked_here = false;
+    let mut finished = Vec::new();
+    let mut read_whole_at = None;
+    let mut holders = Vec::new();
     for number in (camera.entries.saturating_sub(ENTRIES_BACK_MAX)..camera.entries).rev() {
-        let entry = history::entry(rows, &about.device, number)?;
+        let entry = history::read_entry(rows, &about.device, number)?;
         match &entry.what {
             DeviceEvent::DockingFinished(docking, 0, _) => finished.push(docking.clone()),
             DeviceEvent::Docked(docking) if docking.at_station.as_ref().is_some_and(|at| finished.contains(&at.id)) => {
@@ -69,10 +77,10 @@ pub(crate) fn of(
     if !is_docked_here {
         return Ok(None);
     }
-    let times = activity::times_at_seal(rows, about)?;
+    let times = activity::clock_offset_and_officer_at_seal(rows, about)?;
     let earliest = read_whole_at.map_or(DEVICE_TIME_MIN, |at| at.plus_ms(-TOLERANCE_MS));
-    let is_possible = times.corrected(about.recorded_end.max(about.recorded_start)) >= earliest
-        && (DEVICE_TIME_MIN..=now.plus_ms(TOLERANCE_MS)).contains(&times.corrected(about.recorded_start));
+    let is_possible = times.corrected_time(about.recorded_end.max(about.recorded_start)) >= earliest
+        && (DEVICE_TIME_MIN..=now.plus_ms(TOLERANCE_MS)).contains(&times.corrected_time(about.recorded_start));
     holders.extend(read_whole_at.map(|at| history::holder_at(rows, &about.device, at)).transpose()?.flatten());
     let user = match camera.place {
         DeviceLocation::Person(holder) if holders.iter().all(|other| *other == holder) || read_whole_at.is_none() => {

@@ -8,7 +8,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_reason, names},
+        check::{check_reason, join_names},
         rules::Rules,
         scan,
         step::Stop,
@@ -75,19 +75,20 @@ impl Verb {
     }
 }
 
-pub(crate) fn order(decision: &mut Decision<'_>, command: &OrderCopies) -> Result<RecordSeq, Stop> {
+pub(crate) fn order_action_on_copies(decision: &mut Decision<'_>, command: &OrderCopies) -> Result<RecordSeq, Stop> {
     let by = decision.authorize(command.verb.act())?;
     check_reason(&command.reason)?;
     if !(1..=ORDERED_MAX).contains(&command.copies.len()) {
         return Err(Refusal::invalid(msg!("copies-count-invalid", max = ORDERED_MAX)).into());
     }
-    let (mut holder, mut items) = (holders::read(&*decision.rows, &command.holder)?, Vec::new());
-    holder.check_reach(&by)?;
+    let mut holder = holders::read(&*decision.rows, &command.holder)?;
+    let mut items = Vec::new();
+    holder.check_within_unit(&by)?;
     for blake3 in &command.copies {
         let found = COPIES.read(&*decision.rows, &(holder.id.clone(), *blake3))?;
         let named = msg!("the-held-copy", copy = blake3.to_string(), holder = holder.id.to_string());
         let mut copy = found.ok_or_else(|| Refusal::not_found(named.clone()))?;
-        let standing = standing::of_bytes(&*decision.rows, *blake3)?;
+        let standing = standing::status_of_bytes(&*decision.rows, *blake3)?;
         let refuse =
             |message| Err(Refusal::new(Reason::WrongState, Rule::C4, message, msg!("hint-list-held-copies")).into());
         match (command.verb, copy.order) {
@@ -96,10 +97,11 @@ pub(crate) fn order(decision: &mut Decision<'_>, command: &OrderCopies) -> Resul
             }
             (Verb::Release, Some(CopyOrder::Withhold)) => {
                 if let Some((ItemStatus::Stored(AllowedReaders::Secret(record)), item)) = standing {
-                    let (message, remedy) = (msg!("item-is-secret", item, record), msg!("hint-end-secrecy-of-item"));
+                    let message = msg!("item-is-secret", item, record);
+                    let remedy = msg!("hint-end-secrecy-of-item");
                     refuse!(WrongState, Rule::B10, message, remedy);
                 }
-                check_owners(&*decision.rows, &by, &copy)?;
+                check_rights_over_camera_units(&*decision.rows, &by, &copy)?;
                 bytes::SUSPECT.write(decision.rows, blake3, &false);
                 copy.is_released = true;
             }
@@ -114,80 +116,80 @@ pub(crate) fn order(decision: &mut Decision<'_>, command: &OrderCopies) -> Resul
                     }
                     Some((ItemStatus::Stored(_) | ItemStatus::Removed(_), _)) => {}
                     Some((ItemStatus::Disposed(_), _)) | None => {
-                        check_owners(&*decision.rows, &by, &copy)?;
-                        refuse_needed(&*decision.rows, &holder, &copy, &named)?;
+                        check_rights_over_camera_units(&*decision.rows, &by, &copy)?;
+                        refuse_erasing_held_copy(&*decision.rows, &holder, &copy, &named)?;
                     }
                 }
                 sign_erasure(decision, &by, &mut copy)?;
             }
         }
         items.extend(standing.map(|(_, item)| item));
-        holders::put(decision.rows, &mut holder, *blake3, Some(copy))?;
+        holders::write_or_remove_copy(decision.rows, &mut holder, *blake3, Some(copy))?;
     }
     let digests: Vec<_> = command.copies.iter().map(ItemDigest::to_string).collect();
     let facts = facts!(Holder = holder.id.to_string(), FieldValue = digests.join(" "), ReasonGiven = &command.reason);
-    Ok(decision.record(command.verb.act(), Rule::C4, items, facts))
+    Ok(decision.append_record(command.verb.act(), Rule::C4, items, facts))
 }
 
-pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseHolder) -> Result<RecordSeq, Stop> {
+pub(crate) fn sign_holder_closure(decision: &mut Decision<'_>, command: &CloseHolder) -> Result<RecordSeq, Stop> {
     let by = decision.authorize(Act::HolderClose)?;
     check_reason(&command.reason)?;
     let mut row = holders::read(&*decision.rows, &command.holder)?;
-    row.check_reach(&by)?;
-    if row.is_closed() {
+    row.check_within_unit(&by)?;
+    if row.is_given_up() {
         let message = msg!("holder-closed-already", holder = row.id.to_string());
         refuse!(WrongState, Rule::C4, message, msg!("hint-no-action-needed"));
     }
     if let [first] = &row.closed_by[..]
-        && !validity::counts(&*decision.rows, Stage::Incomplete, first)?
+        && !validity::is_step_still_valid(&*decision.rows, Stage::Incomplete, first)?
     {
         row.closed_by.clear();
     }
     match row.closed_by.first() {
-        Some(first) => access::different_person(&by.id, &first.by, msg!("lost-closure-same-person"))?,
+        Some(first) => access::require_different_person(&by.id, &first.by, msg!("lost-closure-same-person"))?,
         None => row.reason.clone_from(&command.reason),
     }
-    row.closed_by.push(decision.disposal_step(&by.id));
+    row.closed_by.push(decision.new_disposal_step(&by.id));
     HOLDERS.write(decision.rows, &row.id, &row);
     let people: Vec<_> = row.closed_by.iter().map(|step| step.by.clone()).collect();
     let facts = facts!(
         Holder = row.id.to_string(),
         ReasonGiven = &command.reason,
-        DecidedBy = names(&people),
-        State = if row.is_closed() { "closed" } else { "called lost" }
+        DecidedBy = join_names(&people),
+        State = if row.is_given_up() { "closed" } else { "called lost" }
     );
-    Ok(decision.record(Act::HolderClose, Rule::C4, Vec::new(), facts))
+    Ok(decision.append_record(Act::HolderClose, Rule::C4, Vec::new(), facts))
 }
 
 /// Every unit that a copy's camera has had. Its time is by a clock that nobody has checked, and cannot tell which.
-fn camera_units(rows: &dyn Rows, copy: &CopyRow) -> Result<Vec<UnitId>, Stop> {
+fn past_and_present_camera_units(rows: &dyn Rows, copy: &CopyRow) -> Result<Vec<UnitId>, Stop> {
     let Some(said) = &copy.said.device else { return Ok(Vec::new()) };
-    let camera = Camera::read(rows, &strays::meant(rows, said)?)?;
-    Ok(camera.iter().flat_map(Camera::units).cloned().collect())
+    let camera = Camera::read(rows, &strays::resolve_device(rows, said)?)?;
+    Ok(camera.iter().flat_map(Camera::past_and_present_units).cloned().collect())
 }
 
 /// A station has footage of any unit, which is not for the station's unit to decide on.
-fn check_owners(rows: &dyn Rows, by: &PrincipalRow, copy: &CopyRow) -> Result<(), Stop> {
-    Ok(camera_units(rows, copy)?.iter().try_for_each(|unit| access::within_unit(by, unit))?)
+fn check_rights_over_camera_units(rows: &dyn Rows, by: &PrincipalRow, copy: &CopyRow) -> Result<(), Stop> {
+    Ok(past_and_present_camera_units(rows, copy)?.iter().try_for_each(|unit| access::require_within_unit(by, unit))?)
 }
 
 /// Refuses to erase the only copy while a hold would cover its item, or while a restore may have lost that hold.
-fn refuse_needed(rows: &dyn Rows, holder: &HolderRow, copy: &CopyRow, named: &Message) -> Result<(), Stop> {
+fn refuse_erasing_held_copy(rows: &dyn Rows, holder: &HolderRow, copy: &CopyRow, named: &Message) -> Result<(), Stop> {
     freeze::refuse_frozen(rows)?;
-    let camera = copy.said.device.as_ref().map(|said| strays::meant(rows, said)).transpose()?;
-    let mut units = camera_units(rows, copy)?;
-    if Rules::read(rows)?.files_by_register() {
+    let camera = copy.said.device.as_ref().map(|said| strays::resolve_device(rows, said)).transpose()?;
+    let mut units = past_and_present_camera_units(rows, copy)?;
+    if Rules::read(rows)?.attributes_by_device_register() {
         units.extend(holder.unit.clone());
     }
     let mut owners = Vec::new();
     for owner in &units {
         owners.push(owner.clone());
-        owners.extend(unit::formers(rows, &unit::current(rows, owner)?.id)?);
-        owners.extend(unit::ends(rows, owner)?.into_iter().flat_map(|end| end.successors));
+        owners.extend(unit::former_units(rows, &unit::current_successor(rows, owner)?.id)?);
+        owners.extend(unit::succession_chain(rows, owner)?.into_iter().flat_map(|end| end.successors));
     }
     let would_cover = |query: &HoldQuery| {
         let is_camera = |held: &DeviceId| {
-            camera.iter().chain(&copy.said.device).any(|own| text::look_alike(own.as_str(), held.as_str()))
+            camera.iter().chain(&copy.said.device).any(|own| text::are_lookalikes(own.as_str(), held.as_str()))
         };
         query.activity.is_none()
             && query.labels.is_empty()
@@ -199,7 +201,7 @@ fn refuse_needed(rows: &dyn Rows, holder: &HolderRow, copy: &CopyRow, named: &Me
                 .zip(holder.unit.as_ref())
                 .is_none_or(|(held, own)| held == own || owners.contains(held))
     };
-    let Some(hold) = hold::by_query(rows)?.into_iter().find(|hold| hold.queries.iter().any(would_cover)) else {
+    let Some(hold) = hold::holds_with_query(rows)?.into_iter().find(|hold| hold.queries.iter().any(would_cover)) else {
         return Ok(());
     };
     let message = msg!("held-copy-under-hold", copy = named.clone(), hold = hold.id);
@@ -207,14 +209,14 @@ fn refuse_needed(rows: &dyn Rows, holder: &HolderRow, copy: &CopyRow, named: &Me
 }
 
 /// Takes back a person's step that they have not signed.
-pub(crate) fn disown(rows: &mut dyn Rows, holder: &HolderId, step: RecordSeq) -> Result<(), Stop> {
+pub(crate) fn drop_disowned_signature(rows: &mut dyn Rows, holder: &HolderId, step: RecordSeq) -> Result<(), Stop> {
     let mut row = holders::read(&*rows, holder)?;
     row.closed_by.retain(|signed| signed.seq != step);
     HOLDERS.write(rows, holder, &row);
-    for blake3 in scan::values(&ORDERED, &*rows, holder)? {
+    for blake3 in scan::values_under_prefix(&ORDERED, &*rows, holder)? {
         let copy = COPIES.read(&*rows, &(holder.clone(), blake3))?;
         if let Some(copy) = copy.filter(|copy| copy.erasure_begun.as_ref().is_some_and(|first| first.seq == step)) {
-            holders::put(rows, &mut row, blake3, Some(CopyRow { erasure_begun: None, ..copy }))?;
+            holders::write_or_remove_copy(rows, &mut row, blake3, Some(CopyRow { erasure_begun: None, ..copy }))?;
         }
     }
     Ok(())
@@ -223,13 +225,20 @@ pub(crate) fn disown(rows: &mut dyn Rows, holder: &HolderId, step: RecordSeq) ->
 /// Takes one of the two steps. An office that signed long ago has to sign again.
 fn sign_erasure(decision: &Decision<'_>, by: &PrincipalRow, copy: &mut CopyRow) -> Result<(), Stop> {
     let act = Act::HolderErase;
-    let Some(first) = two_person::counting(&*decision.rows, copy.erasure_begun.take(), decision.wall)? else {
-        copy.erasure_begun = Some(decision.role_step(&by.id, by.role_for(act)));
+    let Some(first) = two_person::valid_first_signature(&*decision.rows, copy.erasure_begun.take(), decision.wall)?
+    else {
+        copy.erasure_begun = Some(decision.new_role_step(&by.id, by.role_for(act)));
         return Ok(());
     };
     let same_person = msg!("copy-erasure-needs-two-offices");
-    let no_office = |open: &[Role]| access::role_refused(by, Message::term(act.name()), open, Rule::C4);
-    let second = two_person::office_step(decision, by, (act.roles(), Some(&first)), same_person, no_office)?;
+    let no_office = |open: &[Role]| access::role_refusal(by, Message::term(act.name()), open, Rule::C4);
+    let second = two_person::check_and_build_next_office_step(
+        decision,
+        by,
+        (act.roles(), Some(&first)),
+        same_person,
+        no_office,
+    )?;
     copy.order = Some(CopyOrder::Discard(second.seq));
     Ok(())
 }

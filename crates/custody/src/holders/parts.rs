@@ -31,27 +31,27 @@ named! {
 }
 
 /// The holders that had to erase by this record.
-pub fn of(rows: &dyn Rows, order: RecordSeq) -> Result<Vec<(HolderRow, PartState)>, Stop> {
+pub fn holder_states_for_order(rows: &dyn Rows, order: RecordSeq) -> Result<Vec<(HolderRow, PartState)>, Stop> {
     let part = |(id, left): (HolderId, u64)| {
         let holder = holders::read(rows, &id)?;
         let state = match left {
             0 => PartState::Erased,
-            _ if holder.is_closed() => PartState::Closed,
+            _ if holder.is_given_up() => PartState::Closed,
             _ => PartState::Pending,
         };
         Ok((holder, state))
     };
-    scan::values(&PARTS, rows, &order)?.into_iter().map(part).collect()
+    scan::values_under_prefix(&PARTS, rows, &order)?.into_iter().map(part).collect()
 }
 
 /// Facts about holders for the record that closes an execution. A station of these units that registers no copies may
 /// have any.
-pub(crate) fn told(decision: &Decision<'_>, order: RecordSeq, units: &[UnitId]) -> Result<Facts, Stop> {
+pub(crate) fn holder_facts(decision: &Decision<'_>, order: RecordSeq, units: &[UnitId]) -> Result<Facts, Stop> {
     let (rows, mut told) = (&*decision.rows, BTreeMap::<Fact, Vec<String>>::new());
-    if !decision.rules.knows_standings() {
+    if !decision.rules.tracks_item_status_and_holder_copies() {
         return Ok(BTreeMap::new());
     }
-    for (holder, state) in of(rows, order)? {
+    for (holder, state) in holder_states_for_order(rows, order)? {
         let (fact, text) = match state {
             PartState::Erased => (Fact::HoldersErased, holder.id.to_string()),
             PartState::Pending => (Fact::HoldersPending, format!("{} ({})", holder.id, holder.reported_at)),
@@ -59,11 +59,11 @@ pub(crate) fn told(decision: &Decision<'_>, order: RecordSeq, units: &[UnitId]) 
         };
         told.entry(fact).or_default().push(text);
     }
-    for row in holders::stations(rows, decision.wall)? {
-        if holders::of_principal(rows, &row.station)?.is_empty() {
+    for row in holders::list_unclosed_stations(rows, decision.wall)? {
+        if holders::holders_of_principal(rows, &row.station)?.is_empty() {
             let mut serves = false;
             for own in units {
-                serves |= unit::same(rows, own, &row.report.unit)?;
+                serves |= unit::is_same_unit(rows, own, &row.report.unit)?;
             }
             told.entry(Fact::HoldersPending).or_default().extend(serves.then(|| row.station.to_string()));
         }
@@ -76,17 +76,23 @@ pub(crate) fn told(decision: &Decision<'_>, order: RecordSeq, units: &[UnitId]) 
 }
 
 /// Refuses to close a removal while a holder has its secret.
-pub(crate) fn refuse_pending(rows: &dyn Rows, order: RecordSeq) -> Result<(), Stop> {
-    let pending = of(rows, order)?.into_iter().filter(|(_, state)| *state == PartState::Pending);
+pub(crate) fn refuse_pending_holders(rows: &dyn Rows, order: RecordSeq) -> Result<(), Stop> {
+    let pending = holder_states_for_order(rows, order)?.into_iter().filter(|(_, state)| *state == PartState::Pending);
     let names: Vec<_> = pending.map(|(holder, _)| holder.id.to_string()).collect();
     if names.is_empty() {
         return Ok(());
     }
-    let message = msg!("holders-have-not-erased", holders = Joint::Comma.of(names.iter().take(20).map(String::as_str)));
+    let message =
+        msg!("holders-have-not-erased", holders = Joint::Comma.join(names.iter().take(20).map(String::as_str)));
     refuse!(DisposalIncomplete, Rule::B10, message, msg!("hint-wait-or-close-holder"))
 }
 
-pub(super) fn count(rows: &mut dyn Rows, order: RecordSeq, holder: &HolderId, more: i64) -> Result<(), RowError> {
+pub(super) fn adjust_copies_left_to_erase(
+    rows: &mut dyn Rows,
+    order: RecordSeq,
+    holder: &HolderId,
+    more: i64,
+) -> Result<(), RowError> {
     let key = (order, holder.clone());
     let left = PARTS.read(rows, &key)?.map_or(0, |(_, left)| left).saturating_add_signed(more);
     PARTS.write(rows, &key, &(holder.clone(), left));

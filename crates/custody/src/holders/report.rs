@@ -73,30 +73,31 @@ pub struct SecretSighting {
 }
 
 impl HeldCopy {
-    pub(super) const fn is_telling(&self) -> bool {
-        bytes::are_telling(self.size_bytes, self.is_companion)
+    pub(super) const fn is_digest_enough_to_identify(&self) -> bool {
+        bytes::are_enough_to_identify(self.size_bytes, self.is_companion)
     }
 }
 
-pub(crate) fn report(decision: &mut Decision<'_>, command: &ReportCopies) -> Result<u32, Stop> {
+pub(crate) fn apply_copies_report(decision: &mut Decision<'_>, command: &ReportCopies) -> Result<u32, Stop> {
     let by = decision.authorize(Act::HolderReport)?;
     let count = command.held.len() + command.erased.len();
     if count > limits::PAGE_ROWS_MAX {
         return Err(Refusal::invalid(msg!("copies-too-many", max = limits::PAGE_ROWS_MAX)).into());
     }
-    let mut holder = reporting(decision, &by, command.store)?;
-    let (mut erased_count, mut items) = (0_u64, Vec::new());
+    let mut holder = open_or_reopen_holder(decision, &by, command.store)?;
+    let mut erased_count = 0_u64;
+    let mut items = Vec::new();
     for blake3 in &command.erased {
         let copy = COPIES.read(&*decision.rows, &(holder.id.clone(), *blake3))?;
         if let Some(CopyOrder::Erase(_) | CopyOrder::Discard(_)) = copy.and_then(|copy| copy.order) {
             erased_count += 1;
-            items.extend(standing::of_bytes(&*decision.rows, *blake3)?.map(|(_, item)| item));
+            items.extend(standing::status_of_bytes(&*decision.rows, *blake3)?.map(|(_, item)| item));
         }
-        holders::put(decision.rows, &mut holder, *blake3, None)?;
+        holders::write_or_remove_copy(decision.rows, &mut holder, *blake3, None)?;
     }
     if erased_count > 0 {
         let facts = facts!(Holder = holder.id.to_string(), Count = erased_count);
-        decision.record(Act::HolderErased, Rule::C4, items, facts);
+        decision.append_record(Act::HolderErased, Rule::C4, items, facts);
     }
     for said in &command.held {
         let copy = match COPIES.read(&*decision.rows, &(holder.id.clone(), said.blake3))? {
@@ -104,18 +105,18 @@ pub(crate) fn report(decision: &mut Decision<'_>, command: &ReportCopies) -> Res
                 let said = HeldCopy { is_suspect: said.is_suspect || known.said.is_suspect, ..said.clone() };
                 CopyRow { said, order: known.order.filter(|order| *order != CopyOrder::Resend), ..known }
             }
-            None => first_seen(decision, &by, said)?,
+            None => new_copy_row_noting_sighting(decision, &by, said)?,
         };
-        if said.is_suspect && said.is_telling() && !copy.is_released {
+        if said.is_suspect && said.is_digest_enough_to_identify() && !copy.is_released {
             bytes::SUSPECT.write(decision.rows, &said.blake3, &true);
         }
-        holders::put(decision.rows, &mut holder, said.blake3, Some(copy))?;
+        holders::write_or_remove_copy(decision.rows, &mut holder, said.blake3, Some(copy))?;
     }
     Ok(u32::try_from(count).expect("at most a page"))
 }
 
 /// Tells the secrecy office that somebody has the bytes of a removed item.
-pub(crate) fn sight(
+pub(crate) fn record_secret_sighting(
     decision: &mut Decision<'_>,
     item: ItemId,
     by: &PrincipalId,
@@ -123,7 +124,7 @@ pub(crate) fn sight(
 ) -> Result<(), Stop> {
     let mut facts = facts!(Principal = by);
     facts.extend(device.map(|device| (Fact::Device, device.into())));
-    let seq = decision.record(Act::SecretSighted, Rule::B10, vec![item], facts);
+    let seq = decision.append_record(Act::SecretSighted, Rule::B10, vec![item], facts);
     let unit = item::unit_of(&*decision.rows, item)?;
     let row = SecretSighting { item, unit, by: by.clone(), device: device.cloned(), at: decision.wall, seq };
     let device = device.cloned().unwrap_or_else(|| DeviceId::DESK.parse().expect("it is a name"));
@@ -132,26 +133,41 @@ pub(crate) fn sight(
 }
 
 /// Takes the refused check of a file as a sighting. Such a sender knows the file's receipt, and so uploads nothing.
-pub(crate) fn sight_checked(decision: &mut Decision<'_>, item: ItemId, by: &PrincipalId) -> Result<(), Stop> {
+pub(crate) fn record_sighting_if_item_removed(
+    decision: &mut Decision<'_>,
+    item: ItemId,
+    by: &PrincipalId,
+) -> Result<(), Stop> {
     let rows = &*decision.rows;
-    let is_removed = matches!(standing::of(rows, item)?, Some(ItemStatus::Removed(_)));
-    let Some(was) = trace::read(rows, item)?.filter(|_| is_removed).map(|gone| gone.item) else { return Ok(()) };
+    let is_removed = matches!(standing::item_status(rows, item)?, Some(ItemStatus::Removed(_)));
+    let Some(was) = trace::read_item_or_trace(rows, item)?.filter(|_| is_removed).map(|gone| gone.item) else {
+        return Ok(());
+    };
     // A station also checks the copy in its spool, which the removal lists and has erased.
-    let is_registered = holders::of_bytes(rows, was.original.blake3)?.iter().any(|holder| holder.principal == *by);
+    let is_registered =
+        holders::holders_of_bytes(rows, was.original.blake3)?.iter().any(|holder| holder.principal == *by);
     // An auditor checks receipts without their files.
-    let roles = crate::registers::access::principal(rows, by)?.map(|who| who.roles).unwrap_or_default();
+    let roles = crate::registers::access::read_principal(rows, by)?.map(|who| who.roles).unwrap_or_default();
     let may_upload = Act::ItemSeal.roles().iter().any(|role| roles.contains(role));
-    if is_registered || !may_upload || !bytes::are_telling(was.original.size_bytes, was.description.is_companion()) {
+    if is_registered
+        || !may_upload
+        || !bytes::are_enough_to_identify(was.original.size_bytes, was.description.is_companion())
+    {
         return Ok(());
     }
-    sight(decision, item, by, None)
+    record_secret_sighting(decision, item, by, None)
 }
 
-fn first_seen(decision: &mut Decision<'_>, by: &PrincipalRow, said: &HeldCopy) -> Result<CopyRow, Stop> {
-    let (mut is_suspect, seq) = (said.is_suspect, decision.next_seq());
-    if said.is_telling() {
-        if let Some((ItemStatus::Removed(_), item)) = standing::of_bytes(&*decision.rows, said.blake3)? {
-            sight(decision, item, &by.id, said.device.as_ref())?;
+fn new_copy_row_noting_sighting(
+    decision: &mut Decision<'_>,
+    by: &PrincipalRow,
+    said: &HeldCopy,
+) -> Result<CopyRow, Stop> {
+    let mut is_suspect = said.is_suspect;
+    let seq = decision.next_seq();
+    if said.is_digest_enough_to_identify() {
+        if let Some((ItemStatus::Removed(_), item)) = standing::status_of_bytes(&*decision.rows, said.blake3)? {
+            record_secret_sighting(decision, item, &by.id, said.device.as_ref())?;
         }
         // No station sends a copy that one station has withheld.
         is_suspect |= bytes::SUSPECT.read(&*decision.rows, &said.blake3)? == Some(true);
@@ -169,8 +185,8 @@ fn first_seen(decision: &mut Decision<'_>, by: &PrincipalRow, said: &HeldCopy) -
 }
 
 /// The caller's folder of this name. One that was given up is open again.
-fn reporting(decision: &mut Decision<'_>, by: &PrincipalRow, store: [u8; 16]) -> Result<HolderRow, Stop> {
-    let folders = holders::of_principal(&*decision.rows, &by.id)?;
+fn open_or_reopen_holder(decision: &mut Decision<'_>, by: &PrincipalRow, store: [u8; 16]) -> Result<HolderRow, Stop> {
+    let folders = holders::holders_of_principal(&*decision.rows, &by.id)?;
     let known = folders.iter().find(|row| row.store == store);
     if known.is_none() && folders.len() >= FOLDERS_MAX {
         let message = msg!("holder-too-many-folders", principal = by.id, max = FOLDERS_MAX);

@@ -13,17 +13,17 @@ use crate::{
         removal::{ExecuteRemoval, REMOVALS, RemovalState, RemovalStep, StepRemoval},
     },
     field::owner::OwningUnitFinder,
-    inbox::{Desk, Entry, LIST_COST_MAX, TYPED, name_in},
+    inbox::{Desk, Entry, LIST_COST_MAX, TYPED, parse_name_key},
     ingest::{
         camera::{self, CorrectCamera},
-        quarantine::{ReleaseQuarantine, first_release},
+        quarantine::{ReleaseQuarantine, first_release_signature},
         refiling::{self, RefileItems},
     },
     item::{
         ITEMS,
         loss::{self, OPEN_LOSSES},
     },
-    keeping::transfer::within_item,
+    keeping::transfer::check_rights_over_item,
     keeping::{
         case::{ArchiveCase, CASES, CaseFileTerm, CaseState},
         correction::{self, ApproveCorrection, CORRECTIONS},
@@ -39,7 +39,7 @@ use crate::{
         voters,
     },
     pending::{self, Group},
-    registers::access::whole_agency,
+    registers::access::require_agency_wide,
     registers::freeze,
     registers::two_person,
     registers::validity::{self, Stage},
@@ -47,6 +47,7 @@ use crate::{
         self, ApproveRequest, REQUESTS_DUE, RequestRow, RequestState, RequestStatus,
         approval::{self, AttestPaper, ConfirmOral},
         mandate::{ConfirmMandate, MANDATES},
+        reading,
         session::{BeginSession, SessionRight},
     },
     search::{
@@ -59,20 +60,20 @@ use strongroom_types::{msg, rows::Key};
 /// Every request that is pending or granted has an end that is still to come, so the others are never read. Nor are
 /// the grants that were used. The soonest ends come first. A new request ends last, so if those take half of what the
 /// list may read, the rest goes to the newest.
-pub(super) fn requests(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    let (mut seen, open) = (BTreeSet::new(), pending::requests(desk.rows)?);
+pub(super) fn add_entries_for_all_requests(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    let (mut seen, open) = (BTreeSet::new(), pending::open_request_ids(desk.rows)?);
     if open.as_ref().is_some_and(BTreeSet::is_empty) {
         return Ok(());
     }
-    let (is_indexed, mut is_long) = (pending::is_whole(desk.rows, request::REQUESTS.id)?, false);
-    desk.walk(REQUESTS_DUE.id, Vec::new(), &mut |desk, key, _| {
-        let (_, id) = request::due_of(key)?;
+    let (is_indexed, mut is_long) = (pending::is_table_indexed(desk.rows, request::REQUESTS.id)?, false);
+    desk.walk_raw_rows(REQUESTS_DUE.id, Vec::new(), &mut |desk, key, _| {
+        let (_, id) = request::parse_due_key(key)?;
         let is_open = match &open {
             Some(open) => open.contains(&id),
-            None => !is_indexed || pending::lists_request(desk.rows, id)?,
+            None => !is_indexed || pending::is_request_indexed(desk.rows, id)?,
         };
         if is_open && seen.insert(id) {
-            request(desk, &request::read(desk.rows, id)?)?;
+            add_entries_for_request(desk, &request::read(desk.rows, id)?)?;
         }
         is_long = is_indexed && open.is_none() && desk.meter.cost() > super::LIST_COST_MAX / 2;
         Ok(!is_long)
@@ -81,22 +82,22 @@ pub(super) fn requests(desk: &mut Desk<'_>) -> Result<(), Stop> {
         return Ok(());
     }
     let newest = pending::OpenTaskKey::new(request::REQUESTS.id, None, &[]).to_bytes();
-    desk.walk(pending::PENDING.id, newest, &mut |desk, key, _| {
-        if let Some(id) = pending::request_in(key).filter(|id| seen.insert(*id)) {
-            request(desk, &request::read(desk.rows, id)?)?;
+    desk.walk_raw_rows(pending::PENDING.id, newest, &mut |desk, key, _| {
+        if let Some(id) = pending::request_id_from_key(key).filter(|id| seen.insert(*id)) {
+            add_entries_for_request(desk, &request::read(desk.rows, id)?)?;
         }
         Ok(true)
     })
 }
 
-pub(super) fn request(desk: &mut Desk<'_>, row: &RequestRow) -> Result<(), Stop> {
+pub(super) fn add_entries_for_request(desk: &mut Desk<'_>, row: &RequestRow) -> Result<(), Stop> {
     let orals = row.approvals.iter().filter_map(|approval| approval.oral.as_ref());
     let confirm_by = orals.filter(|oral| oral.confirmed.is_none()).map(|oral| oral.confirm_by).min();
     let is_open = match row.state {
         RequestState::Pending => true,
         // Once everything was handed out or shown, further uses are a right and no task.
         RequestState::Approved(until) => {
-            desk.now < until && (confirm_by.is_some() || request::open::unused(row).is_some())
+            desk.now < until && (confirm_by.is_some() || request::open::unused_session_right(row).is_some())
         }
         RequestState::Rejected(..)
         | RequestState::Withdrawn(..)
@@ -106,7 +107,7 @@ pub(super) fn request(desk: &mut Desk<'_>, row: &RequestRow) -> Result<(), Stop>
     if !is_open {
         return Ok(());
     }
-    let (request, rule) = (row.id, request::rule_of_row(desk.rows, row)?);
+    let (request, rule) = (row.id, request::act_rule_of_request(desk.rows, row)?);
     let entry = |kind, due, roles| Entry {
         text: row.fields.get("reason").cloned().unwrap_or_default(),
         detail: row.act.name().to_owned(),
@@ -118,35 +119,55 @@ pub(super) fn request(desk: &mut Desk<'_>, row: &RequestRow) -> Result<(), Stop>
         seq: row.steps.last().map(|step| step.seq),
         ..Entry::new(kind, &request)
     };
-    if let Some(due) = confirm_by {
-        desk.try_step(entry(Kind::ConfirmOral, due, Vec::new()), ConfirmOral { request }.into())?;
-    }
-    let standing = request::standing(row, &rule, desk.now);
-    if standing == RequestStatus::Pending {
-        let (due, open) = (request::decide_by(row, &rule), rule.approvers.open_roles(&request::roles_given(row)));
-        desk.try_step(entry(Kind::ApproveRequest, due, open), ApproveRequest { request }.into())?;
-        if let Some(paper) = &row.paper {
-            desk.try_step(entry(Kind::AttestPaper, due, Vec::new()), AttestPaper { request, paper: paper.seq }.into())?;
-        }
-    } else if let (RequestStatus::Approved, RequestState::Approved(until)) = (standing, request::state(row, &rule))
-        && let Some(under) = request::open::unused(row)
-        // The rule asks this after the register, which a try leaves empty.
-        && approval::refuse_unconfirmed(row, &rule, desk.now).is_ok()
+    if row.requester == desk.who.id
+        && let Some(why) = reading::why_unusable(desk.rows, row)?
     {
-        desk.try_step(entry(Kind::CarryOut, until, rule.executors), begin(under))?;
+        // It is nobody else's turn any more, so its requester would wait in vain.
+        let ended = Entry { concern: why.message, due: None, ..entry(Kind::NoteEndedRequest, desk.now, Vec::new()) };
+        desk.add_entry(ended, Act::RequestSubmit);
+        return Ok(());
+    }
+    if let Some(due) = confirm_by {
+        desk.add_entry_by_dry_run(entry(Kind::ConfirmOral, due, Vec::new()), ConfirmOral { request }.into())?;
+    }
+    let standing = request::status_at(row, &rule, desk.now);
+    if standing == RequestStatus::Pending {
+        let (due, open) =
+            (request::decision_deadline(row, &rule), rule.approvers.roles_still_needed(&request::approved_roles(row)));
+        desk.add_entry_by_dry_run(entry(Kind::ApproveRequest, due, open), ApproveRequest { request }.into())?;
+        if let Some(paper) = &row.paper {
+            desk.add_entry_by_dry_run(
+                entry(Kind::AttestPaper, due, Vec::new()),
+                AttestPaper { request, paper: paper.seq }.into(),
+            )?;
+        }
+    } else if let (RequestStatus::Approved, RequestState::Approved(until)) = (standing, request::effective_state(row, &rule))
+        && let Some(under) = request::open::unused_session_right(row)
+        // The rule asks this after the register, which a try leaves empty.
+        && approval::refuse_overdue_oral_approval(row, &rule, desk.now).is_ok()
+    {
+        desk.add_entry_by_dry_run(
+            entry(Kind::CarryOut, until, rule.executors),
+            build_session_command_for_dry_run(under),
+        )?;
     }
     Ok(())
 }
 
 /// One entry for all lost items that wait for this person's office. It is overdue from the start, and so stands at the top.
-pub(super) fn losses(desk: &mut Desk<'_>) -> Result<(), Stop> {
+pub(super) fn add_lost_items_entry(desk: &mut Desk<'_>) -> Result<(), Stop> {
     let mut entry = Entry::new(Kind::WriteOffLoss, &"");
-    desk.each(&OPEN_LOSSES, &(), |desk, _, id| {
-        let (Some(row), Some(item)) = (loss::of(desk.rows, id)?, ITEMS.read(desk.rows, &id)?) else {
+    desk.for_each_row(&OPEN_LOSSES, &(), |desk, _, id| {
+        let (Some(row), Some(item)) =
+            (loss::loss_unless_explained_by_erasure(desk.rows, id)?, ITEMS.read(desk.rows, &id)?)
+        else {
             return Ok(());
         };
-        let is_signed = row.signatures.iter().any(|step| step.by == desk.who.id || !desk.has(other_office(step.role)));
-        if !is_signed && within_item(desk.rows, desk.who, id, &item).is_ok() {
+        let is_signed = row
+            .signatures
+            .iter()
+            .any(|step| step.by == desk.who.id || !desk.has_role(other_approving_office(step.role)));
+        if !is_signed && check_rights_over_item(desk.rows, desk.who, id, &item).is_ok() {
             entry.items += 1;
             entry.since = Some(entry.since.map_or(row.found_at, |since| since.min(row.found_at)));
         }
@@ -154,75 +175,85 @@ pub(super) fn losses(desk: &mut Desk<'_>) -> Result<(), Stop> {
     })?;
     if entry.items > 0 {
         let concern = msg!("items-lost", count = entry.items);
-        desk.add(Entry { due: entry.since, concern, rule: Rule::G1.id().to_owned(), ..entry }, Act::LossWriteOff);
+        desk.add_entry(Entry { due: entry.since, concern, rule: Rule::G1.id().to_owned(), ..entry }, Act::LossWriteOff);
     }
     Ok(())
 }
 
-const fn other_office(role: Role) -> Role {
+const fn other_approving_office(role: Role) -> Role {
     if matches!(role, Role::Legal) { Role::Head } else { Role::Legal }
 }
 
-pub(super) fn frozen(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    let Some(row) = freeze::in_force(desk.rows)? else { return Ok(()) };
-    let mut entry =
-        Entry { concern: row.concern(), due: Some(row.state_at), ..Entry::new(Kind::ResumeDisposal, &row.restore) };
+pub(super) fn add_resume_disposal_entry(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    let Some(row) = freeze::current_freeze(desk.rows)? else { return Ok(()) };
+    let mut entry = Entry {
+        concern: row.frozen_message(),
+        due: Some(row.state_at),
+        ..Entry::new(Kind::ResumeDisposal, &row.restore)
+    };
     if let Some(first) = row.signatures.first() {
-        entry = Entry { roles: vec![other_office(first.role)], ..entry.begun(&first.by, first.at, first.seq) };
+        entry = Entry {
+            roles: vec![other_approving_office(first.role)],
+            ..entry.with_initiator(&first.by, first.at, first.seq)
+        };
     }
-    desk.try_step(entry, ResumeDisposal { restore: row.restore, reason: TYPED.to_owned() }.into())
+    desk.add_entry_by_dry_run(entry, ResumeDisposal { restore: row.restore, reason: TYPED.to_owned() }.into())
 }
 
-pub(super) fn holds(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    desk.each_open(&HOLDS, (None, &()), |desk, _, row| {
+pub(super) fn add_hold_release_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.for_each_open_row(&HOLDS, (None, &()), |desk, _, row| {
         let HoldState::Releasing(first, text) = row.state else { return Ok(()) };
         let due = first.at.plus_ms(limits::SECOND_STEP_MS);
-        if !two_person::counts(desk.rows, &first, desk.now)? {
+        if !two_person::is_first_signature_valid(desk.rows, &first, desk.now)? {
             return Ok(());
         }
-        let entry = Entry::new(Kind::ReleaseHold, &row.id).begun(&first.by, first.at, first.seq);
-        let roles = others(Act::HoldRelease, first.role);
+        let entry = Entry::new(Kind::ReleaseHold, &row.id).with_initiator(&first.by, first.at, first.seq);
+        let roles = offices_yet_to_decide(Act::HoldRelease, first.role);
         let entry = Entry { text, unit: row.unit, items: row.items, due: Some(due), roles, ..entry };
-        desk.try_step(entry, ReleaseHold { hold: row.id, reason: TYPED.to_owned() }.into())
+        desk.add_entry_by_dry_run(entry, ReleaseHold { hold: row.id, reason: TYPED.to_owned() }.into())
     })
 }
 
-pub(super) fn corrections(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    desk.each_open(&CORRECTIONS, (None, &()), |desk, _, row| {
+pub(super) fn add_correction_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.for_each_open_row(&CORRECTIONS, (None, &()), |desk, _, row| {
         let first = row.proposed;
-        let entry = Entry::new(Kind::ApproveCorrection, &row.id).begun(&first.by, first.at, first.seq);
-        let entry = Entry { text: row.reason, roles: others(Act::CorrectionApprove, first.role), ..entry };
+        let entry = Entry::new(Kind::ApproveCorrection, &row.id).with_initiator(&first.by, first.at, first.seq);
+        let entry =
+            Entry { text: row.reason, roles: offices_yet_to_decide(Act::CorrectionApprove, first.role), ..entry };
         // It keeps the case's items until somebody withdraws it.
-        if let Some(ending) = validity::ending(desk.rows, Stage::Incomplete, [&first])?
-            && Rules::read(desk.rows)?.ends_decisions_alike()
-            && correction::lengthens(desk.rows, &row.mistake)?
+        if let Some(ending) = validity::why_decision_ended(desk.rows, Stage::Incomplete, [&first])?
+            && Rules::read(desk.rows)?.ends_all_decisions_by_validity()
+            && correction::only_lengthens_retention(desk.rows, &row.mistake)?
         {
-            desk.add(Entry { concern: ending.message(), ..entry }, Act::CorrectionApprove);
+            desk.add_entry(Entry { concern: ending.message(), ..entry }, Act::CorrectionApprove);
             return Ok(());
         }
-        desk.try_step(entry, ApproveCorrection { correction: row.id }.into())
+        desk.add_entry_by_dry_run(entry, ApproveCorrection { correction: row.id }.into())
     })
 }
 
-pub(super) fn cameras(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    desk.each(&camera::BEGUN.table, &camera::BEGUN.number, |desk, _, (item, device, first)| {
-        if !two_person::counts(desk.rows, &first, desk.now)? || ITEMS.read(desk.rows, &item)?.is_none() {
+pub(super) fn add_camera_correction_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.for_each_row(&camera::BEGUN.table, &camera::BEGUN.number, |desk, _, (item, device, first)| {
+        if !two_person::is_first_signature_valid(desk.rows, &first, desk.now)?
+            || ITEMS.read(desk.rows, &item)?.is_none()
+        {
             return Ok(());
         }
-        let entry = Entry::new(Kind::CorrectCamera, &item).begun(&first.by, first.at, first.seq);
-        let (due, roles) = (Some(first.at.plus_ms(limits::SECOND_STEP_MS)), others(Act::ItemCorrectCamera, first.role));
+        let entry = Entry::new(Kind::CorrectCamera, &item).with_initiator(&first.by, first.at, first.seq);
+        let (due, roles) =
+            (Some(first.at.plus_ms(limits::SECOND_STEP_MS)), offices_yet_to_decide(Act::ItemCorrectCamera, first.role));
         let entry = Entry { text: device.to_string(), due, roles, ..entry };
-        desk.try_step(entry, CorrectCamera { device, items: vec![item], reason: TYPED.to_owned() }.into())
+        desk.add_entry_by_dry_run(entry, CorrectCamera { device, items: vec![item], reason: TYPED.to_owned() }.into())
     })
 }
 
 /// One entry for each first signature, with those of its items that are still misfiled.
-pub(super) fn refilings(desk: &mut Desk<'_>) -> Result<(), Stop> {
+pub(super) fn add_refiling_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
     let (owners, mut waiting) = (OwningUnitFinder::default(), BTreeMap::new());
-    desk.each(&refiling::BEGUN.table, &refiling::BEGUN.number, |desk, _, (id, to, first)| {
-        if two_person::counts(desk.rows, &first, desk.now)?
-            && let Some(item) = ITEMS.read(desk.rows, &id)?.filter(|item| desk.who.covers(&item.description.unit))
-            && owners.misfiled(desk.rows, id, &item)?.as_ref() == Some(&to)
+    desk.for_each_row(&refiling::BEGUN.table, &refiling::BEGUN.number, |desk, _, (id, to, first)| {
+        if two_person::is_first_signature_valid(desk.rows, &first, desk.now)?
+            && let Some(item) = ITEMS.read(desk.rows, &id)?.filter(|item| desk.who.covers_unit(&item.description.unit))
+            && owners.find_right_unit_if_misfiled(desk.rows, id, &item)?.as_ref() == Some(&to)
         {
             let (.., count) = waiting.entry(first.seq).or_insert((id, to, first, 0));
             *count += 1;
@@ -230,16 +261,17 @@ pub(super) fn refilings(desk: &mut Desk<'_>) -> Result<(), Stop> {
         Ok(())
     })?;
     for (id, to, first, items) in waiting.into_values().take(limits::INBOX_ENTRIES_MAX) {
-        let entry = Entry::new(Kind::RefileItems, &to).begun(&first.by, first.at, first.seq);
-        let (due, roles) = (Some(first.at.plus_ms(limits::SECOND_STEP_MS)), others(Act::RefilingSign, first.role));
+        let entry = Entry::new(Kind::RefileItems, &to).with_initiator(&first.by, first.at, first.seq);
+        let (due, roles) =
+            (Some(first.at.plus_ms(limits::SECOND_STEP_MS)), offices_yet_to_decide(Act::RefilingSign, first.role));
         let step = RefileItems { to, items: vec![id], reason: TYPED.to_owned() };
-        desk.try_step(Entry { items, due, roles, ..entry }, step.into())?;
+        desk.add_entry_by_dry_run(Entry { items, due, roles, ..entry }, step.into())?;
     }
     Ok(())
 }
 
-pub(super) fn disposals(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    desk.each_open(&DISPOSALS, (None, &()), |desk, _, row| {
+pub(super) fn add_disposal_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.for_each_open_row(&DISPOSALS, (None, &()), |desk, _, row| {
         let (batch, (supervisors, disks, replicas)) = (row.id, Default::default());
         let (kind, roles, step) = match row.state {
             BatchState::Proposed => (Kind::ApproveDisposal, vec![Role::Legal], ApproveDisposal { batch }.into()),
@@ -252,19 +284,21 @@ pub(super) fn disposals(desk: &mut Desk<'_>) -> Result<(), Stop> {
             BatchState::Executed => (Kind::SignDisposal, Vec::new(), SignDisposal { batch }.into()),
             BatchState::Closed | BatchState::Withdrawn(..) => return Ok(()),
         };
-        let entry = Entry::new(kind, &batch).begun(&row.proposer, row.proposed_at, row.seq);
-        desk.try_step(Entry { text: row.basis, items: row.items.into(), roles, ..entry }, step)
+        let entry = Entry::new(kind, &batch).with_initiator(&row.proposer, row.proposed_at, row.seq);
+        desk.add_entry_by_dry_run(Entry { text: row.basis, items: row.items.into(), roles, ..entry }, step)
     })
 }
 
-pub(super) fn removals(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    desk.each(&REMOVALS, &(), |desk, _, row| {
+pub(super) fn add_removal_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.for_each_row(&REMOVALS, &(), |desk, _, row| {
         let (removal, (supervisors, disks, replicas, copies)) = (row.id, Default::default());
         let step = |step| Command::from(StepRemoval { removal, step });
         let (kind, roles, step) = match row.state {
             RemovalState::Proposed => (Kind::ApproveRemoval, vec![Role::Secrecy], step(RemovalStep::Approve)),
             RemovalState::SecrecyApproved => (Kind::ApproveRemoval, vec![Role::Head], step(RemovalStep::Approve)),
-            RemovalState::Approved => (Kind::HandOverRemoval, Vec::new(), begin(SessionRight::Removal(removal))),
+            RemovalState::Approved => {
+                (Kind::HandOverRemoval, Vec::new(), build_session_command_for_dry_run(SessionRight::Removal(removal)))
+            }
             RemovalState::Signed => {
                 let execute = ExecuteRemoval { removal, supervisors, disks, replicas, copies };
                 (Kind::ExecuteRemoval, Vec::new(), Box::new(execute).into())
@@ -273,111 +307,128 @@ pub(super) fn removals(desk: &mut Desk<'_>) -> Result<(), Stop> {
             RemovalState::Closed | RemovalState::Withdrawn(..) => return Ok(()),
         };
         // Without its basis: an inbox stands open on a screen all day.
-        let entry = Entry::new(kind, &removal).begun(&row.proposer, row.proposed_at, row.seq);
-        desk.try_step(Entry { items: row.items.into(), roles, ..entry }, step)
+        let entry = Entry::new(kind, &removal).with_initiator(&row.proposer, row.proposed_at, row.seq);
+        desk.add_entry_by_dry_run(Entry { items: row.items.into(), roles, ..entry }, step)
     })
 }
 
-pub(super) fn proposals(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    desk.each(&PROPOSALS, &(), |desk, _, row| {
+pub(super) fn add_profile_and_unit_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.for_each_row(&PROPOSALS, &(), |desk, _, row| {
         if row.approval.is_some() {
             return Ok(());
         }
-        let entry =
-            Entry::new(Kind::ApproveProfile, &row.profile.name).begun(&row.proposed_by, row.proposed_at, row.seq);
-        desk.try_step(entry, ApproveProfile { profile: row.profile.name, proposal: row.seq }.into())
+        let entry = Entry::new(Kind::ApproveProfile, &row.profile.name).with_initiator(
+            &row.proposed_by,
+            row.proposed_at,
+            row.seq,
+        );
+        desk.add_entry_by_dry_run(entry, ApproveProfile { profile: row.profile.name, proposal: row.seq }.into())
     })?;
-    desk.each(&UNIT_CHANGES, &(), |desk, _, row| {
+    desk.for_each_row(&UNIT_CHANGES, &(), |desk, _, row| {
         if row.effective_at().is_some() {
             return Ok(());
         }
-        let entry = Entry::new(Kind::ApproveUnits, &row.seq.0).begun(&row.proposed_by, row.proposed_at, row.seq);
-        desk.try_step(Entry { text: row.basis, ..entry }, ApproveUnitChange { proposal: row.seq }.into())
+        let entry =
+            Entry::new(Kind::ApproveUnits, &row.seq.0).with_initiator(&row.proposed_by, row.proposed_at, row.seq);
+        desk.add_entry_by_dry_run(Entry { text: row.basis, ..entry }, ApproveUnitChange { proposal: row.seq }.into())
     })
 }
 
-pub(super) fn mandates(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    desk.each(&MANDATES, &(), |desk, key, row| {
+pub(super) fn add_mandate_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.for_each_row(&MANDATES, &(), |desk, key, row| {
         for one in row.mandates {
-            let Some(holder) = name_in(key).filter(|_| one.state_name(desk.now) == "unconfirmed") else { continue };
+            let Some(holder) = parse_name_key(key).filter(|_| one.state_name(desk.now) == "unconfirmed") else {
+                continue;
+            };
             let step = ConfirmMandate { holder, mandate: one.seq };
-            let entry = Entry::new(Kind::ConfirmMandate, &step.holder).begun(&one.given_by, one.at, one.seq);
-            desk.try_step(Entry { text: one.document, unit: one.scope.unit, ..entry }, step.into())?;
+            let entry = Entry::new(Kind::ConfirmMandate, &step.holder).with_initiator(&one.given_by, one.at, one.seq);
+            desk.add_entry_by_dry_run(Entry { text: one.document, unit: one.scope.unit, ..entry }, step.into())?;
         }
         Ok(())
     })
 }
 
-pub(super) fn machines(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    if let Some(row) = voters::waiting(desk.rows)? {
-        let entry = Entry::new(Kind::ApproveVoter, &row.seq.0).begun(&row.proposed_by, row.proposed_at, row.seq);
+pub(super) fn add_voter_and_node_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    if let Some(row) = voters::waiting_change(desk.rows)? {
+        let entry =
+            Entry::new(Kind::ApproveVoter, &row.seq.0).with_initiator(&row.proposed_by, row.proposed_at, row.seq);
         let entry = Entry { text: row.reason, ..entry };
         // Its command cannot be tried here: it carries who votes now, which custody does not know.
-        let may = Act::VoterApprove.roles().iter().any(|role| desk.has(*role)) && whole_agency(desk.who).is_ok();
+        let may =
+            Act::VoterApprove.roles().iter().any(|role| desk.has_role(*role)) && require_agency_wide(desk.who).is_ok();
         if may && desk.who.id != row.proposed_by {
-            desk.add(Entry { needs_signature: true, ..entry }, Act::VoterApprove);
+            desk.add_entry(Entry { needs_signature: true, ..entry }, Act::VoterApprove);
         } else {
-            desk.wait(entry, Act::VoterApprove);
+            desk.add_waiting_entry(entry, Act::VoterApprove);
         }
     }
-    if let Some(row) = rotation::newest(desk.rows)?.filter(|row| row.state == ClusterKeyRotationState::Waits) {
+    if let Some(row) = rotation::newest_rotation(desk.rows)?.filter(|row| row.state == ClusterKeyRotationState::Waits) {
         let entry = Entry::new(Kind::ApproveKeys, &row.seq.0);
         let entry = Entry { text: row.reason, from: Some(row.proposed_by), seq: Some(row.seq), ..entry };
-        desk.try_step(entry, ApproveKeys { rotation: row.seq }.into())?;
+        desk.add_entry_by_dry_run(entry, ApproveKeys { rotation: row.seq }.into())?;
     }
-    desk.each(&ADMISSIONS, &(), |desk, _, row| {
+    desk.for_each_row(&ADMISSIONS, &(), |desk, _, row| {
         if row.end.is_some() {
             return Ok(());
         }
-        let entry = Entry::new(Kind::ApproveNode, &row.node).begun(&row.proposed_by, row.proposed_at, row.seq);
-        desk.try_step(entry, Box::new(ApproveNode { admission: row.seq, candidate: Candidate::default() }).into())
+        let entry = Entry::new(Kind::ApproveNode, &row.node).with_initiator(&row.proposed_by, row.proposed_at, row.seq);
+        desk.add_entry_by_dry_run(
+            entry,
+            Box::new(ApproveNode { admission: row.seq, candidate: Candidate::default() }).into(),
+        )
     })
 }
 
-pub(super) fn quarantine(desk: &mut Desk<'_>) -> Result<(), Stop> {
+pub(super) fn add_quarantine_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
     let query = Query { quarantined: true, ..Query::default() };
     let page = PageRequest {
         cost_max: LIST_COST_MAX / 2,
         ..PageRequest::new(IndexPosition::default(), 4 * limits::INBOX_ENTRIES_MAX)
     };
-    let found = search::find(desk.rows, desk.who, &query, page)?;
+    let found = search::find_items(desk.rows, desk.who, &query, page)?;
     desk.is_cut = found.next.is_some();
     for card in found.hits.into_iter().map(|hit| hit.card) {
-        if !desk.goes_on() {
+        if !desk.may_continue_else_mark_cut() {
             break;
         }
-        let mut entry =
-            Entry { text: card.texts(Field::Device).collect(), ..Entry::new(Kind::ReleaseQuarantine, &card.item) };
-        if let Some(first) = first_release(desk.rows, card.item)? {
+        let mut entry = Entry {
+            text: card.field_texts(Field::Device).collect(),
+            ..Entry::new(Kind::ReleaseQuarantine, &card.item)
+        };
+        if let Some(first) = first_release_signature(desk.rows, card.item)? {
             entry = Entry {
-                roles: others(Act::QuarantineRelease, first.role),
-                ..entry.begun(&first.by, first.at, first.seq)
+                roles: offices_yet_to_decide(Act::QuarantineRelease, first.role),
+                ..entry.with_initiator(&first.by, first.at, first.seq)
             };
         }
-        desk.try_step(entry, ReleaseQuarantine { item: card.item, reason: TYPED.to_owned() }.into())?;
+        desk.add_entry_by_dry_run(entry, ReleaseQuarantine { item: card.item, reason: TYPED.to_owned() }.into())?;
     }
     Ok(())
 }
 
-pub(super) fn transfers(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    desk.each(&CASE_OFFERS, &(), |desk, _, row| {
-        let entry = Entry::new(Kind::TakeCase, &row.case).begun(&row.offered.by, row.offered.at, row.offered.seq);
+pub(super) fn add_case_transfer_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.for_each_row(&CASE_OFFERS, &(), |desk, _, row| {
+        let entry =
+            Entry::new(Kind::TakeCase, &row.case).with_initiator(&row.offered.by, row.offered.at, row.offered.seq);
         let entry = Entry { text: row.reason, unit: Some(row.from), items: row.items, ..entry };
-        desk.try_step(entry, AnswerCase { case: row.case, offer: row.offered.seq, declined: None }.into())
+        desk.add_entry_by_dry_run(entry, AnswerCase { case: row.case, offer: row.offered.seq, declined: None }.into())
     })
 }
 
-pub(super) fn cases(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    let groups = match desk.who.unit.is_some() && pending::is_whole(desk.rows, CASES.id)? {
-        true => search::units(desk.rows, desk.who, None)?.into_iter().map(|unit| Some(Group::Of(unit))).collect(),
+pub(super) fn add_case_archiving_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    let groups = match desk.who.unit.is_some() && pending::is_table_indexed(desk.rows, CASES.id)? {
+        true => search::resolve_units_to_search(desk.rows, desk.who, None)?
+            .into_iter()
+            .map(|unit| Some(Group::Of(unit)))
+            .collect(),
         false => vec![None],
     };
     groups.into_iter().try_for_each(|group| {
-        desk.each_open(&CASES, (group, &()), |desk, _, row| {
+        desk.for_each_open_row(&CASES, (group, &()), |desk, _, row| {
             let CaseState::Closed(_, seq) = row.state else { return Ok(()) };
             let entry = Entry::new(Kind::ArchiveCase, &row.id);
             let entry = Entry { text: row.title, unit: Some(row.unit), items: row.items, seq: Some(seq), ..entry };
-            desk.try_step(
+            desk.add_entry_by_dry_run(
                 entry,
                 ArchiveCase { case: row.id, date: desk.now, term: Some(CaseFileTerm::Permanent) }.into(),
             )
@@ -385,11 +436,11 @@ pub(super) fn cases(desk: &mut Desk<'_>) -> Result<(), Stop> {
     })
 }
 
-fn begin(under: SessionRight) -> Command {
+fn build_session_command_for_dry_run(under: SessionRight) -> Command {
     BeginSession { session: SessionId::new(*b"tried, not begun"), under, registered: BTreeMap::new() }.into()
 }
 
 /// The offices of an act that have not spoken yet.
-fn others(act: Act, spoken: Role) -> Vec<Role> {
+fn offices_yet_to_decide(act: Act, spoken: Role) -> Vec<Role> {
     act.roles().iter().copied().filter(|role| *role != spoken).collect()
 }

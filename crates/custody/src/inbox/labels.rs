@@ -24,38 +24,39 @@ struct Deadlines {
 }
 
 /// Officers are told of their own items and custodians of all. The head of a unit is told of those that are overdue.
-pub(super) fn missing(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    let Some(role) = [Role::Custodian, Role::UnitHead, Role::Recorder].into_iter().find(|role| desk.has(*role)) else {
+pub(super) fn add_missing_label_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    let Some(role) = [Role::Custodian, Role::UnitHead, Role::Recorder].into_iter().find(|role| desk.has_role(*role))
+    else {
         return Ok(());
     };
-    let (mut rest, mut deadlines) = find(desk, role)?;
+    let (mut rest, mut deadlines) = find_unlabelled_deadlines(desk, role)?;
     for (month, dues) in &deadlines.overdue {
-        add(desk, role, month, dues.len() as u64, dues);
+        add_label_entry(desk, role, month, dues.len() as u64, dues);
     }
     if role != Role::UnitHead {
-        add(desk, role, "", rest, &deadlines.ahead);
-    } else if desk.has(Role::Recorder) {
-        (rest, deadlines) = find(desk, Role::Recorder)?;
-        add(desk, Role::Recorder, "", rest, &deadlines.ahead);
+        add_label_entry(desk, role, "", rest, &deadlines.ahead);
+    } else if desk.has_role(Role::Recorder) {
+        (rest, deadlines) = find_unlabelled_deadlines(desk, Role::Recorder)?;
+        add_label_entry(desk, Role::Recorder, "", rest, &deadlines.ahead);
     }
     Ok(())
 }
 
-fn add(desk: &mut Desk<'_>, role: Role, month: &str, items: u64, dues: &[UnixMillis]) {
+fn add_label_entry(desk: &mut Desk<'_>, role: Role, month: &str, items: u64, dues: &[UnixMillis]) {
     if items > 0 {
         let (due, roles) = (dues.iter().copied().min(), vec![role]);
-        desk.add(Entry { items, due, roles, ..Entry::new(Kind::LabelItems, &month) }, Act::ItemLabel);
+        desk.add_entry(Entry { items, due, roles, ..Entry::new(Kind::LabelItems, &month) }, Act::ItemLabel);
     }
 }
 
 /// How many items are not known to be overdue, and the deadlines.
-fn find(desk: &mut Desk<'_>, role: Role) -> Result<(u64, Deadlines), Stop> {
+fn find_unlabelled_deadlines(desk: &mut Desk<'_>, role: Role) -> Result<(u64, Deadlines), Stop> {
     let page = PageRequest {
         cost_max: 2 * LIST_COST_MAX,
         ..PageRequest::new(IndexPosition::default(), limits::PAGE_ROWS_MAX)
     };
     let query = Query { unlabelled: true, mine: role == Role::Recorder, ..Query::default() };
-    let found = search::find(desk.rows, desk.who, &query, page)?;
+    let found = search::find_items(desk.rows, desk.who, &query, page)?;
     desk.is_cut |= found.next.is_some();
     let mut left: BTreeSet<ItemId> = found.hits.iter().map(|hit| hit.card.item).collect();
     let (mut deadlines, cost_max) = (Deadlines::default(), desk.meter.cost() + LIST_COST_MAX);
@@ -68,25 +69,26 @@ fn find(desk: &mut Desk<'_>, role: Role) -> Result<(u64, Deadlines), Stop> {
             desk.is_cut = true;
             break;
         }
-        let item = item::sealed(desk.rows, id)?;
-        if let Some(row) = activity::first_of(desk.rows, id, &item)? {
-            let (report, is_told) = (report::of(desk.rows, &row, desk.now)?, work::tells_of_labels(desk, &row));
-            for film in RecordingDeadlines::of_activity(&row, &report).filter(|film| left.remove(&film.id)) {
+        let item = item::read_sealed(desk.rows, id)?;
+        if let Some(row) = activity::first_activity_of_item(desk.rows, id, &item)? {
+            let (report, is_told) =
+                (report::build_report(desk.rows, &row, desk.now)?, work::is_told_of_overdue_labels(desk, &row));
+            for film in RecordingDeadlines::all_for_activity(&row, &report).filter(|film| left.remove(&film.id)) {
                 if is_told {
                     deadlines.overdue_count += u64::from(film.has_labels_overdue());
                 } else {
-                    deadlines.note(&film, desk.now);
+                    deadlines.add_label_deadline(&film, desk.now);
                 }
             }
-        } else if let Some(alone) = unassigned::of(desk.rows, id, &item, desk.now)? {
-            deadlines.note(&RecordingDeadlines::alone(id, &item, &alone), desk.now);
+        } else if let Some(alone) = unassigned::status_if_unassigned(desk.rows, id, &item, desk.now)? {
+            deadlines.add_label_deadline(&RecordingDeadlines::for_unassigned_item(id, &item, &alone), desk.now);
         }
     }
     Ok((found.count.saturating_sub(deadlines.overdue_count), deadlines))
 }
 
 impl Deadlines {
-    fn note(&mut self, film: &RecordingDeadlines<'_>, now: UnixMillis) {
+    fn add_label_deadline(&mut self, film: &RecordingDeadlines<'_>, now: UnixMillis) {
         if film.has_labels_overdue() {
             self.overdue_count += 1;
             self.overdue.entry(Month::name_at(film.began)).or_default().extend(film.label_due);

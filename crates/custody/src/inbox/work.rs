@@ -16,14 +16,14 @@ use crate::{
         deadline::Deadline,
         delay::AnswerDelay,
         device::{
-            DEVICE_CUSTODY,
+            DEVICE_CUSTODY, history,
             row::{AnswerOffer, ConfirmFault, DeviceLocation, RestoreDevice},
         },
         late::{self, RecordingDeadlines},
         notice::{self, AcknowledgeNotice, NOTICES},
         report::{self, PreservationStatus},
     },
-    inbox::{Desk, Entry, LIST_COST_MAX, TYPED, name_in},
+    inbox::{Desk, Entry, LIST_COST_MAX, TYPED, parse_name_key},
     inspection::{
         self, AnswerRectification, INSPECTION_RESULTS, InspectionId,
         draw::{DRAWS, TARGETS, row::DrawState},
@@ -49,20 +49,20 @@ use crate::{
 /// No act ends the alarm of a disowned signature. It is shown so long after it was raised, and stays in its own list.
 const DISOWNED_MS: i64 = 90 * 24 * 3600 * 1000;
 
-pub(super) fn notes(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    desk.each(&HELP_NOTES, &desk.who.id, |desk, _, row| {
+pub(super) fn add_help_note_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.for_each_row(&HELP_NOTES, &desk.who.id, |desk, _, row| {
         let kind = if row.is_answer { Kind::ReadAnswer } else { Kind::Help };
-        let entry = Entry::new(kind, &row.seq.0).begun(&row.by, row.at, row.seq);
-        desk.add(Entry { text: row.text, detail: row.page, ..entry }, Act::HelpClose);
+        let entry = Entry::new(kind, &row.seq.0).with_initiator(&row.by, row.at, row.seq);
+        desk.add_entry(Entry { text: row.text, detail: row.page, ..entry }, Act::HelpClose);
         Ok(())
     })
 }
 
-pub(super) fn reviews(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    desk.each(&VIEW_LISTS, &desk.who.id, |desk, _, row| {
+pub(super) fn add_viewing_list_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.for_each_row(&VIEW_LISTS, &desk.who.id, |desk, _, row| {
         if row.is_open(desk.now) {
-            let entry = Entry::new(Kind::ReviewList, &row.seq.0).begun(&row.given_by, row.at, row.seq);
-            desk.add(
+            let entry = Entry::new(Kind::ReviewList, &row.seq.0).with_initiator(&row.given_by, row.at, row.seq);
+            desk.add_entry(
                 Entry { text: row.document, items: row.items.len() as u64, due: Some(row.until), ..entry },
                 Act::ListClose,
             );
@@ -71,21 +71,21 @@ pub(super) fn reviews(desk: &mut Desk<'_>) -> Result<(), Stop> {
     })
 }
 
-pub(super) fn devices(desk: &mut Desk<'_>) -> Result<(), Stop> {
+pub(super) fn add_device_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
     let mut uncollected = Vec::new();
-    desk.each(&DEVICE_CUSTODY, &(), |desk, key, row| {
-        let Some(device) = name_in::<DeviceId>(key) else { return Ok(()) };
+    desk.for_each_row(&DEVICE_CUSTODY, &(), |desk, key, row| {
+        let Some(device) = parse_name_key::<DeviceId>(key) else { return Ok(()) };
         if let Some(offer) = row.offer {
             let entry = Entry { from: Some(offer.by), since: Some(offer.at), ..Entry::new(Kind::TakeDevice, &device) };
-            desk.try_step(entry, AnswerOffer { device: device.clone(), declined: None }.into())?;
+            desk.add_entry_by_dry_run(entry, AnswerOffer { device: device.clone(), declined: None }.into())?;
         } else if let DeviceLocation::Person(holder) = row.place
-            && desk.has(Role::Custodian)
-            && row.since < search::day_of(desk.now)
+            && desk.has_role(Role::Custodian)
+            && row.since < search::start_of_beijing_day(desk.now)
         {
             uncollected.push((row.since, device.clone(), holder));
         }
         let Some(fault) = row.fault.filter(|fault| !fault.confirmed) else { return Ok(()) };
-        desk.try_step(
+        desk.add_entry_by_dry_run(
             Entry { from: Some(fault.by), ..Entry::new(Kind::ConfirmFault, &device) },
             ConfirmFault { device }.into(),
         )
@@ -93,12 +93,12 @@ pub(super) fn devices(desk: &mut Desk<'_>) -> Result<(), Stop> {
     // Where officers keep their devices overnight there are many. They must not push out what somebody waits for.
     uncollected.sort();
     for (since, device, holder) in uncollected {
-        if desk.goes_on()
-            && let Some(row) = DEVICES.read(desk.rows, &device)?.filter(|row| desk.who.covers(&row.unit))
-            && in_force::row_of(desk.rows, &row.unit)?.profile.collects_devices_daily()
+        if desk.may_continue_else_mark_cut()
+            && let Some(row) = DEVICES.read(desk.rows, &device)?.filter(|row| desk.who.covers_unit(&row.unit))
+            && in_force::shared_profile_of_unit(desk.rows, &row.unit)?.profile.collects_devices_daily()
         {
             let entry = Entry { roles: vec![Role::Custodian], ..Entry::new(Kind::CollectDevice, &device) };
-            desk.add(
+            desk.add_entry(
                 Entry { from: Some(holder), unit: Some(row.unit), since: Some(since), ..entry },
                 Act::DeviceAccept,
             );
@@ -107,22 +107,25 @@ pub(super) fn devices(desk: &mut Desk<'_>) -> Result<(), Stop> {
     Ok(())
 }
 
-pub(super) fn sealed_devices(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    desk.each(&DEVICE_CUSTODY, &(), |desk, key, row| {
-        let (DeviceLocation::Sealed(..), Some(device)) = (row.place, name_in::<DeviceId>(key)) else { return Ok(()) };
+pub(super) fn add_sealed_device_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.for_each_row(&DEVICE_CUSTODY, &(), |desk, key, row| {
+        let Some(device) = parse_name_key::<DeviceId>(key) else { return Ok(()) };
+        if !history::is_sealed_under_current_rules(desk.rows, &device, &row.place)? {
+            return Ok(());
+        }
         let entry = Entry { since: Some(row.since), ..Entry::new(Kind::OpenSealedDevice, &device) };
-        desk.try_step(entry, RestoreDevice { device, note: TYPED.to_owned() }.into())
+        desk.add_entry_by_dry_run(entry, RestoreDevice { device, note: TYPED.to_owned() }.into())
     })
 }
 
-pub(super) fn notices(desk: &mut Desk<'_>) -> Result<(), Stop> {
+pub(super) fn add_notice_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
     // The head of the agency may answer every notice, but is told only of those about requests.
     let groups = [(Role::Head, Group::Requests), (Role::UnitHead, Group::All)];
-    let groups: Vec<_> = groups.into_iter().filter(|(role, _)| desk.has(*role)).collect();
-    let units = search::units(desk.rows, desk.who, None)?;
+    let groups: Vec<_> = groups.into_iter().filter(|(role, _)| desk.has_role(*role)).collect();
+    let units = search::resolve_units_to_search(desk.rows, desk.who, None)?;
     for (group, unit) in groups.iter().flat_map(|(_, group)| units.iter().map(move |unit| (group, unit))) {
-        desk.each_open(&NOTICES, (Some(group.clone()), unit), |desk, _, row| {
-            if !notice::waits(desk.rows, &row)? {
+        desk.for_each_open_row(&NOTICES, (Some(group.clone()), unit), |desk, _, row| {
+            if !notice::awaits_review(desk.rows, &row)? {
                 return Ok(());
             }
             let (entry, step) = match row.activity {
@@ -141,22 +144,25 @@ pub(super) fn notices(desk: &mut Desk<'_>) -> Result<(), Stop> {
                     (Entry { text, detail: row.finding, ..Entry::new(Kind::ReadNotice, &row.seq.0) }, step.into())
                 }
             };
-            desk.try_step(Entry { unit: Some(row.unit), since: Some(row.at), seq: Some(row.seq), ..entry }, step)
+            desk.add_entry_by_dry_run(
+                Entry { unit: Some(row.unit), since: Some(row.at), seq: Some(row.seq), ..entry },
+                step,
+            )
         })?;
     }
     Ok(())
 }
 
-pub(super) fn activities(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    if ![Role::Recorder, Role::Custodian, Role::UnitHead].into_iter().any(|role| desk.has(role)) {
+pub(super) fn add_recent_activity_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    if ![Role::Recorder, Role::Custodian, Role::UnitHead].into_iter().any(|role| desk.has_role(role)) {
         return Ok(());
     }
-    for unit in search::units(desk.rows, desk.who, None)? {
-        desk.walk_open(ACTIVITIES_BY_UNIT.id, Some(&Group::All), unit.to_bytes(), &mut |desk, _, id| {
+    for unit in search::resolve_units_to_search(desk.rows, desk.who, None)? {
+        desk.walk_open_raw_rows(ACTIVITIES_BY_UNIT.id, Some(&Group::All), unit.to_bytes(), &mut |desk, _, id| {
             let row = activity::read(desk.rows, &ACTIVITIES_BY_UNIT.decode(id)?)?;
-            let is_recent = is_recent(desk, &row);
+            let is_recent = is_recent_activity(desk, &row);
             if is_recent {
-                open_ends(desk, &row)?;
+                add_entries_for_activity(desk, &row)?;
             }
             Ok(is_recent)
         })?;
@@ -164,53 +170,57 @@ pub(super) fn activities(desk: &mut Desk<'_>) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Whether [`activities`] tells this person of an activity's overdue labels.
-pub(super) fn tells_of_labels(desk: &Desk<'_>, row: &ActivityRow) -> bool {
-    is_recent(desk, row) && (is_officer(desk, row) || desk.has(Role::UnitHead))
+/// Whether [`add_recent_activity_entries`] tells this person of an activity's overdue labels.
+pub(super) fn is_told_of_overdue_labels(desk: &Desk<'_>, row: &ActivityRow) -> bool {
+    is_recent_activity(desk, row) && (is_officer_of_activity(desk, row) || desk.has_role(Role::UnitHead))
 }
 
-const fn is_recent(desk: &Desk<'_>, row: &ActivityRow) -> bool {
-    desk.now.since_ms(row.opened_at) < ACTIVITIES_MS
+const fn is_recent_activity(desk: &Desk<'_>, row: &ActivityRow) -> bool {
+    desk.now.ms_since(row.opened_at) < ACTIVITIES_MS
 }
 
-fn is_officer(desk: &Desk<'_>, row: &ActivityRow) -> bool {
+fn is_officer_of_activity(desk: &Desk<'_>, row: &ActivityRow) -> bool {
     row.opened_by == desk.who.id || row.officers.iter().any(|officer| officer.name == desk.who.id.as_str())
 }
 
 /// Its officers are told at once. The custodian is told of footage that is overdue, the head of the unit of gaps and overdue labels.
-fn open_ends(desk: &mut Desk<'_>, row: &ActivityRow) -> Result<(), Stop> {
-    let (is_own, keeps, leads) = (is_officer(desk, row), desk.has(Role::Custodian), desk.has(Role::UnitHead));
+fn add_entries_for_activity(desk: &mut Desk<'_>, row: &ActivityRow) -> Result<(), Stop> {
+    let (is_own, keeps, leads) =
+        (is_officer_of_activity(desk, row), desk.has_role(Role::Custodian), desk.has_role(Role::UnitHead));
     if !(is_own || keeps || leads) {
         return Ok(());
     }
-    let report = report::of(desk.rows, row, desk.now)?;
+    let report = report::build_report(desk.rows, row, desk.now)?;
     let entry = |kind, due: Option<&Deadline>| Entry {
         text: format!("{} {}", row.place, row.matter).trim().to_owned(),
         unit: Some(row.unit.clone()),
         due: due.map(|due| due.earliest),
-        ..Entry::new(kind, &row.id).begun(&row.opened_by, row.started_at, row.seq)
+        ..Entry::new(kind, &row.id).with_initiator(&row.opened_by, row.started_at, row.seq)
     };
-    let is_overdue = late::is_missing(&report);
+    let is_overdue = late::is_footage_overdue(&report);
     if (is_own && report.preservation == PreservationStatus::NoFootage) || (is_overdue && (is_own || keeps)) {
-        desk.add(entry(Kind::BringIn, report.ingest_due.as_ref()), Act::ActivityAttach);
+        desk.add_entry(entry(Kind::BringIn, report.ingest_due.as_ref()), Act::ActivityAttach);
     }
-    let overdue: BTreeSet<_> = RecordingDeadlines::of_activity(row, &report)
+    let overdue: BTreeSet<_> = RecordingDeadlines::all_for_activity(row, &report)
         .filter(RecordingDeadlines::has_labels_overdue)
         .map(|it| it.id)
         .collect();
-    let items = report.unlabelled().filter(|item| is_own || (leads && overdue.contains(&item.id))).count() as u64;
+    let items = report.unlabelled_items().filter(|item| is_own || (leads && overdue.contains(&item.id))).count() as u64;
     if items > 0 {
-        let due = report.label_due.as_ref().filter(|_| report.unlabelled().any(|one| !one.item.is_uncounted()));
-        desk.add(Entry { items, ..entry(Kind::LabelActivity, due) }, Act::ItemLabel);
+        let due = report
+            .label_due
+            .as_ref()
+            .filter(|_| report.unlabelled_items().any(|one| !one.item.is_left_out_of_reports()));
+        desk.add_entry(Entry { items, ..entry(Kind::LabelActivity, due) }, Act::ItemLabel);
     }
     if matches!(report.preservation, PreservationStatus::Gaps(_)) && (is_own || leads) {
-        desk.add(entry(Kind::ExplainGaps, None), Act::ActivityInterruption);
+        desk.add_entry(entry(Kind::ExplainGaps, None), Act::ActivityInterruption);
     }
     Ok(())
 }
 
-pub(super) fn appraisal(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    let now = match disposal::now(desk.rows) {
+pub(super) fn add_expired_items_entry(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    let now = match disposal::require_trusted_now(desk.rows) {
         // While the clock is not trusted, nothing can be proposed.
         Err(Stop::Refused(_)) => return Ok(()),
         now => now?,
@@ -219,95 +229,116 @@ pub(super) fn appraisal(desk: &mut Desk<'_>) -> Result<(), Stop> {
         cost_max: LIST_COST_MAX,
         ..PageRequest::new(IndexPosition::default(), limits::DISPOSAL_ITEMS_MAX)
     };
-    let (found, next) = due::list(desk.rows, &search::units(desk.rows, desk.who, None)?, now, page)?;
+    let (found, next) =
+        due::list_expiring_items(desk.rows, &search::resolve_units_to_search(desk.rows, desk.who, None)?, now, page)?;
     desk.is_cut = next.is_some();
     if let Some(first) = found.iter().min_by_key(|one| one.until) {
-        let (items, since, due) = (found.len() as u64, Some(first.until), Some(first.decide_by()));
-        desk.add(Entry { items, since, due, ..Entry::new(Kind::Appraise, &"") }, Act::DisposalPropose);
+        let (items, since, due) = (found.len() as u64, Some(first.until), Some(first.review_deadline()));
+        desk.add_entry(Entry { items, since, due, ..Entry::new(Kind::Appraise, &"") }, Act::DisposalPropose);
     }
     Ok(())
 }
 
-pub(super) fn inspections(desk: &mut Desk<'_>) -> Result<(), Stop> {
+pub(super) fn add_inspection_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
     let mut own = Vec::new();
-    desk.each(&DRAWS, &(), |desk, _, row| {
+    desk.for_each_row(&DRAWS, &(), |desk, _, row| {
         if row.inspector == desk.who.id && matches!(row.state, DrawState::Completed(..)) {
             own.push((row.seq, InspectionId::Draw(row.id), row.recorded_at, row.reason));
         }
         Ok(())
     })?;
-    desk.each(&TARGETS, &(), |desk, _, row| {
+    desk.for_each_row(&TARGETS, &(), |desk, _, row| {
         // It keeps its items until they have results, so somebody else must take it over.
-        let is_left = access::principal(desk.rows, &row.inspector)?.is_some_and(|it| it.revoked_at.is_some());
-        if row.inspector == desk.who.id || (is_left && access::reaches(desk.who, row.unit.as_ref()).is_ok()) {
+        let is_left = access::read_principal(desk.rows, &row.inspector)?.is_some_and(|it| it.revoked_at.is_some());
+        if row.inspector == desk.who.id
+            || (is_left && access::check_rights_over_unit_or_agency(desk.who, row.unit.as_ref()).is_ok())
+        {
             own.push((row.seq, InspectionId::Target(row.seq), row.recorded_at, row.reason));
         }
         Ok(())
     })?;
     own.sort_by_key(|(seq, ..)| *seq);
-    while let Some((seq, of, at, text)) = own.pop().filter(|_| desk.goes_on()) {
-        let items = inspection::sheet(desk.rows, of)?.missing() as u64;
+    while let Some((seq, of, at, text)) = own.pop().filter(|_| desk.may_continue_else_mark_cut()) {
+        let items = inspection::build_sheet(desk.rows, of)?.missing_result_count() as u64;
         if items > 0 {
-            let entry = Entry::new(Kind::EnterResults, &number(of)).begun(&desk.who.id, at, seq);
-            desk.add(Entry { text, items, ..entry }, Act::InspectionResult);
+            let entry = Entry::new(Kind::EnterResults, &format_inspection_id(of)).with_initiator(&desk.who.id, at, seq);
+            desk.add_entry(Entry { text, items, ..entry }, Act::InspectionResult);
         }
     }
     Ok(())
 }
 
-pub(super) fn rectifications(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    desk.each_open(&INSPECTION_RESULTS, (None, &()), |desk, key, row| {
-        let (Some(asked), None, Some((of, item))) = (row.rectification, row.answered, result_of(key)) else {
+pub(super) fn add_rectification_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.for_each_open_row(&INSPECTION_RESULTS, (None, &()), |desk, key, row| {
+        let (Some(asked), None, Some((of, item))) = (row.rectification, row.answered, parse_inspection_result_key(key))
+        else {
             return Ok(());
         };
         let (me, is_late) = (&desk.who.id, desk.now > asked.due);
-        let entry = Entry::new(Kind::Rectify, &number(of)).begun(&row.by, row.at, row.seq);
-        let entry = Entry { text: asked.measure, item: Some(item), due: Some(asked.due), rule: row.rule, ..entry };
-        if asked.responsible == *me || (is_late && desk.has(Role::UnitHead)) {
-            desk.try_step(entry, AnswerRectification { of, item, entry: row.seq, done: TYPED.to_owned() }.into())?;
+        let entry = Entry::new(Kind::Rectify, &format_inspection_id(of)).with_initiator(&row.by, row.at, row.seq);
+        let entry = Entry {
+            text: asked.measure,
+            problem: row.problem,
+            item: Some(item),
+            due: Some(asked.due),
+            rule: row.rule,
+            ..entry
+        };
+        if asked.responsible == *me || (is_late && desk.has_role(Role::UnitHead)) {
+            desk.add_entry_by_dry_run(
+                entry,
+                AnswerRectification { of, item, entry: row.seq, done: TYPED.to_owned() }.into(),
+            )?;
         } else if is_late && row.by == *me {
-            desk.add(
+            desk.add_entry(
                 Entry { kind: Kind::UrgeRectification, from: Some(asked.responsible), ..entry },
                 Act::InspectionResult,
             );
         } else {
-            desk.wait(entry, Act::InspectionRectify);
+            desk.add_waiting_entry(entry, Act::InspectionRectify);
         }
         Ok(())
     })
 }
 
-pub(super) fn leaves(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    desk.each(&LEAVES_DUE, &(), |desk, _, person| {
-        if let Some(row) = access::waiting(desk.rows, &person)?
-            && reaches(desk, &person)?
+pub(super) fn add_leaving_person_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.for_each_row(&LEAVES_DUE, &(), |desk, _, person| {
+        if let Some(row) = access::pending_leave(desk.rows, &person)?
+            && has_rights_over_person(desk, &person)?
         {
-            let entry = Entry::new(Kind::PrepareLeave, &person).begun(&row.noted.by, row.noted.at, row.noted.seq);
-            desk.add(Entry { text: row.reason, due: Some(row.on), ..entry }, Act::PrincipalLeave);
+            let entry =
+                Entry::new(Kind::PrepareLeave, &person).with_initiator(&row.noted.by, row.noted.at, row.noted.seq);
+            desk.add_entry(Entry { text: row.reason, due: Some(row.on), ..entry }, Act::PrincipalLeave);
         }
         Ok(())
     })
 }
 
-pub(super) fn passkeys(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    if [Role::Security, Role::Head, Role::UnitHead].into_iter().any(|role| desk.has(role)) {
-        return desk.each(&PASSKEYS, &(), |desk, _, row| one_passkey(desk, row));
+pub(super) fn add_entries_for_all_passkeys(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    if [Role::Security, Role::Head, Role::UnitHead].into_iter().any(|role| desk.has_role(role)) {
+        return desk.for_each_row(&PASSKEYS, &(), |desk, _, row| add_entry_for_passkey(desk, row));
     }
-    passkey::of_person(desk.rows, &desk.who.id)?.into_iter().try_for_each(|row| one_passkey(desk, row))
+    passkey::passkeys_of_person(desk.rows, &desk.who.id)?
+        .into_iter()
+        .try_for_each(|row| add_entry_for_passkey(desk, row))
 }
 
-fn one_passkey(desk: &mut Desk<'_>, row: PasskeyRow) -> Result<(), Stop> {
+fn add_entry_for_passkey(desk: &mut Desk<'_>, row: PasskeyRow) -> Result<(), Stop> {
     let entry = |kind| Entry { text: row.name.clone(), ..Entry::new(kind, &row.person) };
-    let begun = |kind| entry(kind).begun(&row.person, row.at, row.seq);
+    let begun = |kind| entry(kind).with_initiator(&row.person, row.at, row.seq);
     let (person, key) = (row.person.clone(), row.key);
     match row.state {
-        PasskeyState::Offered => desk.try_step(begun(Kind::RegisterPasskey), RegisterPasskey { person, key }.into())?,
+        PasskeyState::Offered => {
+            desk.add_entry_by_dry_run(begun(Kind::RegisterPasskey), RegisterPasskey { person, key }.into())?
+        }
         PasskeyState::Unconfirmed => {
             let entry = Entry { roles: vec![Role::Head, Role::Security], ..begun(Kind::ConfirmPasskey) };
-            desk.try_step(entry, ConfirmPasskey { person, key }.into())?;
+            desk.add_entry_by_dry_run(entry, ConfirmPasskey { person, key }.into())?;
         }
-        PasskeyState::Registered if row.copied.is_some() && desk.has(Role::Security) && reaches(desk, &person)? => {
-            desk.add(Entry { seq: row.copied, ..entry(Kind::CheckPasskey) }, Act::PasskeyRegister);
+        PasskeyState::Registered
+            if row.copied.is_some() && desk.has_role(Role::Security) && has_rights_over_person(desk, &person)? =>
+        {
+            desk.add_entry(Entry { seq: row.copied, ..entry(Kind::CheckPasskey) }, Act::PasskeyRegister);
         }
         PasskeyState::Registered | PasskeyState::Revoked => {}
     }
@@ -315,46 +346,48 @@ fn one_passkey(desk: &mut Desk<'_>, row: PasskeyRow) -> Result<(), Stop> {
 }
 
 /// New certificates of people who end retention or confirm the keys of others: is there such a person, and is it theirs?
-pub(super) fn certificates(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    let Some(role) = watcher(desk) else { return Ok(()) };
-    let is_office = |role: &Role| *role == Role::UnitHead || (role.is_person() && role.is_guarded());
-    desk.each(&SPONSORS, &(), |desk, key, row| {
-        if let Some(id) =
-            name_in::<PrincipalId>(key).filter(|id| row.is_new(desk.now) && ![id, &row.by].contains(&&desk.who.id))
-            && let Some(person) = access::principal(desk.rows, &id)?
+pub(super) fn add_new_certificate_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    let Some(role) = key_oversight_role(desk) else { return Ok(()) };
+    let is_office = |role: &Role| *role == Role::UnitHead || (role.is_person() && role.is_privileged());
+    desk.for_each_row(&SPONSORS, &(), |desk, key, row| {
+        if let Some(id) = parse_name_key::<PrincipalId>(key)
+            .filter(|id| row.is_recent(desk.now) && ![id, &row.by].contains(&&desk.who.id))
+            && let Some(person) = access::read_principal(desk.rows, &id)?
             && person.revoked_at.is_none()
             && person.roles.iter().any(is_office)
-            && access::reaches(desk.who, person.unit.as_ref()).is_ok()
+            && access::check_rights_over_unit_or_agency(desk.who, person.unit.as_ref()).is_ok()
         {
-            let entry = Entry::new(Kind::CheckCertificate, &id).begun(&row.by, row.at, row.seq);
-            desk.add(Entry { due: Some(row.at.plus_ms(NEW_MS)), roles: vec![role], ..entry }, Act::AssentList);
+            let entry = Entry::new(Kind::CheckCertificate, &id).with_initiator(&row.by, row.at, row.seq);
+            desk.add_entry(Entry { due: Some(row.at.plus_ms(NEW_MS)), roles: vec![role], ..entry }, Act::AssentList);
         }
         Ok(())
     })
 }
 
 /// The role in which somebody watches over the keys of others.
-fn watcher(desk: &Desk<'_>) -> Option<Role> {
-    [Role::Head, Role::Security, Role::Auditor].into_iter().find(|role| desk.has(*role))
+fn key_oversight_role(desk: &Desk<'_>) -> Option<Role> {
+    [Role::Head, Role::Security, Role::Auditor].into_iter().find(|role| desk.has_role(*role))
 }
 
-pub(super) fn disowned(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    let Some(role) = watcher(desk) else { return Ok(()) };
-    desk.each(&DISOWNED, &(), |desk, _, row| {
-        if desk.now.since_ms(row.disowned_at.unwrap_or(row.at)) < DISOWNED_MS && reaches(desk, &row.by)? {
-            let entry = Entry::new(Kind::CheckDisowned, &row.by).begun(&row.by, row.at, row.seq);
+pub(super) fn add_disowned_signature_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    let Some(role) = key_oversight_role(desk) else { return Ok(()) };
+    desk.for_each_row(&DISOWNED, &(), |desk, _, row| {
+        if desk.now.ms_since(row.disowned_at.unwrap_or(row.at)) < DISOWNED_MS && has_rights_over_person(desk, &row.by)?
+        {
+            let entry = Entry::new(Kind::CheckDisowned, &row.by).with_initiator(&row.by, row.at, row.seq);
             // It is overdue from the start, and so stands at the top.
-            desk.add(Entry { text: row.subject, due: Some(row.at), roles: vec![role], ..entry }, Act::AssentList);
+            desk.add_entry(Entry { text: row.subject, due: Some(row.at), roles: vec![role], ..entry }, Act::AssentList);
         }
         Ok(())
     })
 }
 
-fn reaches(desk: &Desk<'_>, person: &PrincipalId) -> Result<bool, Stop> {
-    Ok(access::principal(desk.rows, person)?.is_some_and(|row| access::reaches(desk.who, row.unit.as_ref()).is_ok()))
+fn has_rights_over_person(desk: &Desk<'_>, person: &PrincipalId) -> Result<bool, Stop> {
+    Ok(access::read_principal(desk.rows, person)?
+        .is_some_and(|row| access::check_rights_over_unit_or_agency(desk.who, row.unit.as_ref()).is_ok()))
 }
 
-fn number(of: InspectionId) -> String {
+fn format_inspection_id(of: InspectionId) -> String {
     match of {
         InspectionId::Draw(draw) => draw.to_string(),
         InspectionId::Target(seq) => seq.0.to_string(),
@@ -362,7 +395,7 @@ fn number(of: InspectionId) -> String {
 }
 
 /// Decodes a key of [`INSPECTION_RESULTS`].
-fn result_of(key: &[u8]) -> Option<(InspectionId, ItemId)> {
+fn parse_inspection_result_key(key: &[u8]) -> Option<(InspectionId, ItemId)> {
     let number = u64::from_be_bytes(*key.get(8..)?.first_chunk()?);
     let both = [InspectionId::Draw(DrawId(number)), InspectionId::Target(RecordSeq(number))];
     let of = both.into_iter().find(|of| key.starts_with(&of.to_bytes()))?;

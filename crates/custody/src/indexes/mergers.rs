@@ -23,7 +23,7 @@ const UNITS_TO_REFILE: Subtable<UnitId, (UnitId, Option<ByteVec>)> =
 
 const CARDS_PER_TICK: usize = 200;
 
-pub(super) fn follow(_: &dyn Rows, changes: &Changes, _: Rules) -> Result<Update, RowError> {
+pub(super) fn plan_refiling_for_ended_units(_: &dyn Rows, changes: &Changes, _: Rules) -> Result<Update, RowError> {
     let mut ended = Vec::new();
     for value in changes.iter().filter(|((table, _), _)| *table == UNITS.id).flat_map(|(_, value)| value) {
         let row = UNITS.decode(value)?;
@@ -31,21 +31,21 @@ pub(super) fn follow(_: &dyn Rows, changes: &Changes, _: Rules) -> Result<Update
     }
     Ok(Box::new(move |rows, _| {
         for one in &ended {
-            for other in scan::values(&UNITS, rows, &())? {
-                if unit::same(rows, one, &other.id)? {
+            for other in scan::values_under_prefix(&UNITS, rows, &())? {
+                if unit::is_same_unit(rows, one, &other.id)? {
                     UNITS_TO_REFILE.write(rows, other.id.clone(), &(other.id, None));
                 }
             }
         }
-        if ended.is_empty() { Ok(()) } else { fill(rows) }
+        if ended.is_empty() { Ok(()) } else { reindex_next_page_of_ended_units(rows) }
     }))
 }
 
-pub(super) fn fill(rows: &mut dyn Rows) -> Result<(), RowError> {
+pub(super) fn reindex_next_page_of_ended_units(rows: &mut dyn Rows) -> Result<(), RowError> {
     let mut left = CARDS_PER_TICK;
-    for (unit, after) in UNITS_TO_REFILE.values(rows, &())? {
+    for (unit, after) in UNITS_TO_REFILE.values_under_prefix(rows, &())? {
         let mut page = CARDS.scan(rows, &unit, after.as_ref().map(|key| key.as_slice()), left)?;
-        filing::refresh(rows, &page.iter().map(|(_, card)| card.item).collect())?;
+        filing::reindex_items(rows, &page.iter().map(|(_, card)| card.item).collect())?;
         left -= page.len();
         if left == 0 {
             UNITS_TO_REFILE.write(rows, unit.clone(), &(unit, page.pop().map(|(key, _)| key.into())));

@@ -27,12 +27,12 @@ pub struct Progress {
 impl Progress {
     pub const WHOLE: u32 = 1_000_000;
 
-    fn after(done: usize, steps: usize) -> Option<Self> {
+    fn from_steps_done(done: usize, steps: usize) -> Option<Self> {
         let [done, steps] = [done, steps].map(|count| u32::try_from(count).expect("an index reads a few tables"));
         (done < steps).then_some(Self { step: done + 1, steps, millionths: None })
     }
 
-    fn at_item(self, key: Option<&ByteVec>) -> Self {
+    fn with_fraction_from_key(self, key: Option<&ByteVec>) -> Self {
         let position = key.and_then(|key| key.first_chunk()).map_or(0, |first| u32::from_be_bytes(*first));
         Self { millionths: u32::try_from((u64::from(position) * u64::from(Self::WHOLE)) >> u32::BITS).ok(), ..self }
     }
@@ -41,48 +41,48 @@ impl Progress {
 /// None where the index is whole.
 pub(super) type Unfinished = Result<Option<Progress>, RowError>;
 
-pub(super) fn of_items(at: Option<IndexCoverage>) -> Option<Progress> {
+pub(super) fn items_progress(at: Option<IndexCoverage>) -> Option<Progress> {
     let key = match at {
         Some(IndexCoverage::All) => return None,
         Some(IndexCoverage::Through(key)) => Some(key),
         None => None,
     };
-    Some(Progress::after(0, 1)?.at_item(key.as_ref()))
+    Some(Progress::from_steps_done(0, 1)?.with_fraction_from_key(key.as_ref()))
 }
 
-pub(super) fn of_bytes(rows: &dyn Rows) -> Unfinished {
-    let after = |done| Progress::after(done, 5);
+pub(super) fn bytes_progress(rows: &dyn Rows) -> Unfinished {
+    let after = |done| Progress::from_steps_done(done, 5);
     Ok(match CAUGHT_UP.read(rows, &())?.unwrap_or(BackfillPosition::Tombstones(None)) {
-        BackfillPosition::Tombstones(key) => after(0).map(|it| it.at_item(key.as_ref())),
+        BackfillPosition::Tombstones(key) => after(0).map(|it| it.with_fraction_from_key(key.as_ref())),
         BackfillPosition::Requests(_) => after(1),
         BackfillPosition::Lists(_) => after(2),
         BackfillPosition::Plans(_) => after(3),
-        BackfillPosition::Items(key) => after(4).map(|it| it.at_item(key.as_ref())),
+        BackfillPosition::Items(key) => after(4).map(|it| it.with_fraction_from_key(key.as_ref())),
         BackfillPosition::All => None,
     })
 }
 
-pub(super) fn of_recordings(rows: &dyn Rows) -> Unfinished {
+pub(super) fn recordings_progress(rows: &dyn Rows) -> Unfinished {
     let (done, key) = match FILLED.read(rows, ())? {
         Some(Filled::All) => return Ok(None),
         Some(Filled::Before(done, key)) => (usize::from(done), Some(key)),
         None => (0, None),
     };
-    Ok(Progress::after(done, SOURCES.len())
-        .map(|it| if done < SOURCES_BY_ITEM { it.at_item(key.as_ref()) } else { it }))
+    Ok(Progress::from_steps_done(done, SOURCES.len())
+        .map(|it| if done < SOURCES_BY_ITEM { it.with_fraction_from_key(key.as_ref()) } else { it }))
 }
 
-pub(super) fn of_names(rows: &dyn Rows) -> Unfinished {
+pub(super) fn names_progress(rows: &dyn Rows) -> Unfinished {
     let filed = names::FILED.scan(rows, &(), None, Register::ALL.len())?;
-    Ok(Progress::after(filed.iter().filter(|(_, after)| after.is_none()).count(), Register::ALL.len()))
+    Ok(Progress::from_steps_done(filed.iter().filter(|(_, after)| after.is_none()).count(), Register::ALL.len()))
 }
 
-pub(super) fn of_starts(rows: &dyn Rows) -> Unfinished {
-    Ok(Progress::after((starts::FILED.read(rows, &())? == Some(IndexCoverage::All)).into(), 1))
+pub(super) fn starts_progress(rows: &dyn Rows) -> Unfinished {
+    Ok(Progress::from_steps_done((starts::FILED.read(rows, &())? == Some(IndexCoverage::All)).into(), 1))
 }
 
 /// Recent activities are left out: they are listed again after ordinary commands too.
-pub(super) fn of_tasks(rows: &dyn Rows) -> Unfinished {
+pub(super) fn pending_tasks_progress(rows: &dyn Rows) -> Unfinished {
     let done = pending::FILED.read(rows, &())?.unwrap_or_default().tables;
-    Ok(Progress::after(done.into(), pending::BackfillProgress::ALL_BUT_ACTIVITIES.tables.into()))
+    Ok(Progress::from_steps_done(done.into(), pending::BackfillProgress::ALL_BUT_ACTIVITIES.tables.into()))
 }

@@ -70,12 +70,12 @@ struct Touched {
     changed: BTreeSet<ItemId>,
 }
 
-pub(super) fn follow(before: &dyn Rows, changes: &Changes, rules: Rules) -> Result<Update, RowError> {
+pub(super) fn plan_update(before: &dyn Rows, changes: &Changes, rules: Rules) -> Result<Update, RowError> {
     let mut touched = Touched::default();
     for ((table, key), value) in changes {
-        value.iter().try_for_each(|value| touched.note(*table, key, value))?;
+        value.iter().try_for_each(|value| touched.add_changed_row(*table, key, value))?;
         // A seal has tied its new item already.
-        if rules.ties_by_every_name()
+        if rules.ties_companions_by_every_name()
             && [ITEMS.id, ITEM_TIMES.id].contains(table)
             && let Some(item) = key.first_chunk()
             && before.read(ITEMS.id, key)?.is_some()
@@ -83,33 +83,36 @@ pub(super) fn follow(before: &dyn Rows, changes: &Changes, rules: Rules) -> Resu
             touched.changed.insert(ItemId::new(*item));
         }
     }
-    Ok(Box::new(|rows, entry| touched.file(rows, (entry.seq, entry.wall))))
+    Ok(Box::new(|rows, entry| touched.update_index(rows, (entry.seq, entry.wall))))
 }
 
-pub(super) fn fill(decision: &mut Decision<'_>) -> Result<(), Stop> {
+pub(super) fn fill_next_page(decision: &mut Decision<'_>) -> Result<(), Stop> {
     let mut at = FILLED.read(&*decision.rows, ())?.unwrap_or_else(|| Filled::Before(0, Vec::new().into()));
     // A recording is known only once its items are filed by their bytes.
     if at == Filled::All || CAUGHT_UP.read(&*decision.rows, &())? != Some(BackfillPosition::All) {
         return Ok(());
     }
-    let (mut touched, mut left) = (Touched::default(), ROWS_PER_TICK);
+    let mut touched = Touched::default();
+    let mut left = ROWS_PER_TICK;
     while let (Filled::Before(source, from), 1..) = (&at, left) {
         let (table, prefix) = SOURCES[usize::from(*source)];
         let mut page = decision.rows.scan(table, prefix.max(from), Bound::Unbounded, left)?;
         page.retain(|(key, _)| key.starts_with(prefix));
         let mut last = None;
         for (key, value) in &page {
-            if let Some(item) = key.first_chunk().filter(|_| table == KEEPING.id) {
-                overwritten::restore(decision, ItemId::new(*item))?;
-                if bears_on_reading(&keeping::read(&*decision.rows, ItemId::new(*item))?) {
+            if let Some(item) = key.first_chunk()
+                && table == KEEPING.id
+            {
+                overwritten::restore_restrictions(decision, ItemId::new(*item))?;
+                if has_restriction_or_class(&keeping::read(&*decision.rows, ItemId::new(*item))?) {
                     left = left.saturating_sub(ROWS_PER_RESTRICTED);
-                    companion::earlier::tie_gone(decision, ItemId::new(*item))?;
+                    companion::earlier::tie_gone_recording_members(decision, ItemId::new(*item))?;
                 }
             }
             if table == ACTIVITY_KEEPING.id {
-                trace_triggers(decision, &ACTIVITY_KEEPING.decode(value)?.triggers)?;
+                index_triggers_by_source_item(decision, &ACTIVITY_KEEPING.decode(value)?.triggers)?;
             }
-            touched.note(table, key, value)?;
+            touched.add_changed_row(table, key, value)?;
             left = left.saturating_sub(1);
             if left == 0 {
                 last = Some(key);
@@ -124,14 +127,14 @@ pub(super) fn fill(decision: &mut Decision<'_>) -> Result<(), Stop> {
     }
     FILLED.write(decision.rows, (), &at);
     let now = (decision.next_seq(), decision.wall);
-    Ok(touched.file(decision.rows, now)?)
+    Ok(touched.update_index(decision.rows, now)?)
 }
 
 /// Under earlier rules, only the record of a trigger says through which item it was set.
-fn trace_triggers(decision: &mut Decision<'_>, triggers: &[TriggerRow]) -> Result<(), RowError> {
+fn index_triggers_by_source_item(decision: &mut Decision<'_>, triggers: &[TriggerRow]) -> Result<(), RowError> {
     for trigger in triggers {
         let Some(record) = (decision.ledger)(&*decision.rows, trigger.seq)? else { continue };
-        let activity = record.text(Fact::Activity).and_then(|all| all.lines().next()?.parse().ok());
+        let activity = record.fact_as_text(Fact::Activity).and_then(|all| all.lines().next()?.parse().ok());
         if let Some((item, activity)) = record.items.first().zip(activity) {
             TRIGGERED_THROUGH.write(decision.rows, (*item, trigger.seq), &(trigger.seq, activity));
         }
@@ -140,7 +143,7 @@ fn trace_triggers(decision: &mut Decision<'_>, triggers: &[TriggerRow]) -> Resul
 }
 
 impl Touched {
-    fn note(&mut self, table: TableId, key: &[u8], value: &[u8]) -> Result<(), RowError> {
+    fn add_changed_row(&mut self, table: TableId, key: &[u8], value: &[u8]) -> Result<(), RowError> {
         let is_sibling = table == SHARED.id && key.first() == Some(&(SIBLINGS.number as u8));
         let (item, reach) = if is_sibling || [KEEPING.id, COMPANIONS.id, DERIVED_ITEMS.id].contains(&table) {
             (key.last_chunk(), Reach::Recording)
@@ -148,7 +151,9 @@ impl Touched {
             (key.first_chunk(), Reach::Itself)
         } else if [HOLDS_BY_ITEM.id, ACTIVITIES_BY_ITEM.id].contains(&table) {
             (key.first_chunk(), Reach::Nobody)
-        } else if let Some(key) = key.strip_prefix(&[TRIGGERED_THROUGH.number as u8]).filter(|_| table == SHARED.id) {
+        } else if let Some(key) = key.strip_prefix(&[TRIGGERED_THROUGH.number as u8])
+            && table == SHARED.id
+        {
             (key.first_chunk(), Reach::Nobody)
         } else {
             self.targets.extend((table == TARGETS.id).then(|| TARGETS.decode(value)).transpose()?);
@@ -161,10 +166,10 @@ impl Touched {
         Ok(())
     }
 
-    fn file(mut self, rows: &mut dyn Rows, now: (RecordSeq, UnixMillis)) -> Result<(), RowError> {
+    fn update_index(mut self, rows: &mut dyn Rows, now: (RecordSeq, UnixMillis)) -> Result<(), RowError> {
         for id in &self.changed {
             if let Some(item) = ITEMS.read(rows, id)?
-                && ties::file(rows, *id, &item)?
+                && ties::index_and_link_item(rows, *id, &item)?
             {
                 self.items.insert(*id, Reach::Recording);
             }
@@ -172,47 +177,49 @@ impl Touched {
         for row in &self.targets {
             row.items.iter().for_each(|item| TARGETS_BY_ITEM.write(rows, (*item, row.seq), &row.seq));
         }
-        let (mut members, mut protected) = (BTreeSet::new(), BTreeSet::new());
-        let (mut recording, mut is_decided) = (Recording::default(), false);
+        let mut members = BTreeSet::new();
+        let mut protected = BTreeSet::new();
+        let mut recording = Recording::default();
+        let mut is_decided = false;
         for (id, mut reach) in self.items {
-            if !recording.is_of(id) {
-                (recording, is_decided) = (Recording::of(rows, id)?, false);
+            if !recording.is_item_or_its_copy(id) {
+                (recording, is_decided) = (Recording::load(rows, id)?, false);
                 for member in recording.members() {
-                    is_decided |= bears_on_reading(&keeping::read(rows, member)?);
+                    is_decided |= has_restriction_or_class(&keeping::read(rows, member)?);
                 }
                 while is_decided
                     && reach != Reach::Nobody
-                    && let Some(grown) = ties::grow(rows, id, &recording)?
+                    && let Some(grown) = ties::link_more_recording_members(rows, id, &recording)?
                 {
                     (recording, reach) = (grown, Reach::Recording);
                 }
                 members.extend(recording.members());
             }
             let is_reached = |member: &ItemId| reach == Reach::Recording || (reach == Reach::Itself && *member == id);
-            protected.extend(recording.stored().filter(|member| is_decided && is_reached(member)));
+            protected.extend(recording.stored_members().filter(|member| is_decided && is_reached(member)));
         }
-        members.into_iter().try_for_each(|member| list(rows, member))?;
-        filing::refresh(rows, &protected)?;
-        copies::follow(rows, &protected, now)?;
-        holders::follow(rows, &protected)
+        members.into_iter().try_for_each(|member| index_item_protections(rows, member))?;
+        filing::reindex_items(rows, &protected)?;
+        copies::update_archives_after_command(rows, &protected, now)?;
+        holders::update_copy_orders(rows, &protected)
     }
 }
 
-pub(super) const fn bears_on_reading(row: &KeepingRow) -> bool {
+pub(super) const fn has_restriction_or_class(row: &KeepingRow) -> bool {
     row.restrictions.is_some() || row.last_restriction.is_some() || row.class.is_some()
 }
 
 /// Lists an item for what people have decided about it.
-fn list(rows: &mut dyn Rows, id: ItemId) -> Result<(), RowError> {
+fn index_item_protections(rows: &mut dyn Rows, id: ItemId) -> Result<(), RowError> {
     let said = keeping::read(rows, id)?;
-    let set = said.restricted();
-    let is_restored = !set.restored.is_empty() || !said.classed().restored.is_empty();
+    let set = said.own_restrictions();
+    let is_restored = !set.restored.is_empty() || !said.own_confidentiality_classes().restored.is_empty();
     if is_restored || set.own.iter().any(|own| own.kind == RestrictionKind::SuspectedSecret) {
         TO_DECIDE.write(rows, id, &id);
     } else if said.restrictions.is_some() {
         TO_DECIDE.remove(rows, id);
     }
-    if !shared::triggers_through(rows, id)?.is_empty() || !HOLDS_BY_ITEM.scan(rows, &id, None, 1)?.is_empty() {
+    if !shared::all_triggers_of_item(rows, id)?.is_empty() || !HOLDS_BY_ITEM.scan(rows, &id, None, 1)?.is_empty() {
         for activity in shared::activities_of_recording(rows, id)? {
             NAMED_BY_ACTIVITY.write(rows, (activity, id), &id);
         }

@@ -8,10 +8,10 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
-use super::recordings::bears_on_reading;
+use super::recordings::has_restriction_or_class;
 use crate::{
     base::step::Stop,
-    disposal::erasure::last_item,
+    disposal::erasure::parse_trailing_item_id,
     field::{envelope, ties},
     item::{
         bytes::{FILLED, Filled, REVIEWED, TIES_FILED},
@@ -28,7 +28,7 @@ const ROWS_PER_TICK: usize = 500;
 const RESTRICTED_PER_TICK: usize = 20;
 
 /// Restores what was overwritten on the next page of items, and ties their recordings.
-pub(super) fn decisions(decision: &mut Decision<'_>) -> Result<(), Stop> {
+pub(super) fn restore_protections_next_page(decision: &mut Decision<'_>) -> Result<(), Stop> {
     let after = match REVIEWED.read(&*decision.rows, ())? {
         Some(IndexCoverage::All) => return Ok(()),
         Some(IndexCoverage::Through(key)) => Some(Vec::from(key)),
@@ -39,13 +39,13 @@ pub(super) fn decisions(decision: &mut Decision<'_>) -> Result<(), Stop> {
         return Ok(());
     }
     if after.is_none() {
-        voiding::after_upgrade(decision)?;
+        voiding::void_decisions_after_upgrade(decision)?;
     }
     let page = KEEPING.scan(&*decision.rows, &(), after.as_deref(), ROWS_PER_TICK)?;
     let mut last = page.get(ROWS_PER_TICK - 1).map(|(key, _)| key);
-    let restricted = page.iter().filter(|(_, row)| bears_on_reading(row));
+    let restricted = page.iter().filter(|(_, row)| has_restriction_or_class(row));
     for ((key, _), count) in restricted.zip(1..) {
-        review(decision, last_item(KEEPING.name, key)?)?;
+        restore_protections_and_ties(decision, parse_trailing_item_id(KEEPING.name, key)?)?;
         if count == RESTRICTED_PER_TICK {
             last = Some(key);
             break;
@@ -60,28 +60,31 @@ pub(super) fn decisions(decision: &mut Decision<'_>) -> Result<(), Stop> {
 }
 
 /// Ties the next page of the catalogue.
-pub(super) fn ties(decision: &mut Decision<'_>) -> Result<(), Stop> {
-    if !is_reviewed(&*decision.rows)? {
+pub(super) fn tie_next_page_of_items(decision: &mut Decision<'_>) -> Result<(), Stop> {
+    if !is_finished(&*decision.rows)? {
         return Ok(());
     }
-    for (id, item) in index::next_page(decision.rows, &TIES_FILED.table, &(TIES_FILED.number, ()))? {
-        ties::file(decision.rows, id, &item)?;
-        item.description.activity.iter().try_for_each(|activity| spellings::note(decision.rows, activity))?;
+    for (id, item) in index::take_next_backfill_page(decision.rows, &TIES_FILED.table, &(TIES_FILED.number, ()))? {
+        ties::index_and_link_item(decision.rows, id, &item)?;
+        item.description
+            .activity
+            .iter()
+            .try_for_each(|activity| spellings::store_unopened_spelling(decision.rows, activity))?;
         // Earlier rules asked only about the camera that an item came under.
         for camera in item.filed_before.iter().chain([&item.description.device]).skip(1) {
-            envelope::restrict(decision, (id, &item), camera)?;
+            envelope::restrict_if_camera_sealed(decision, (id, &item), camera)?;
         }
     }
     Ok(())
 }
 
-fn review(decision: &mut Decision<'_>, id: ItemId) -> Result<(), Stop> {
-    restriction::merged::restore(decision, id)?;
-    class::overwritten::restore(decision, id)?;
-    ties::file_gone(decision, id, None)?;
-    Ok(ties::complete(decision, &[id])?)
+fn restore_protections_and_ties(decision: &mut Decision<'_>, id: ItemId) -> Result<(), Stop> {
+    restriction::merged::restore_restrictions(decision, id)?;
+    class::overwritten::restore_classes(decision, id)?;
+    ties::index_and_link_gone_item(decision, id, None)?;
+    Ok(ties::link_all_recording_members(decision, &[id])?)
 }
 
-fn is_reviewed(rows: &dyn Rows) -> Result<bool, RowError> {
+fn is_finished(rows: &dyn Rows) -> Result<bool, RowError> {
     Ok(REVIEWED.read(rows, ())? == Some(IndexCoverage::All))
 }

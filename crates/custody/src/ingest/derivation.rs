@@ -4,12 +4,12 @@ use strongroom_profile::{act::Act, derived::Method};
 use strongroom_types::{ItemId, Joint, Message, Refusal, Rule, limits, msg, rows::Rows};
 
 use crate::{
-    base::{check::check_given, rules::Rules, step::Stop},
+    base::{check::check_required_field, rules::Rules, step::Stop},
     disposal,
     item::{
         Description, ItemRow,
         derived::{self, DERIVED_ITEMS},
-        sealed,
+        read_sealed,
     },
     keeping::{paper, withdrawal},
     registers::access::PrincipalRow,
@@ -21,10 +21,15 @@ const SOUND_CODECS: [&str; 13] =
     ["aac", "ac3", "adpcm", "alac", "amr", "eac3", "ec3", "flac", "mp2", "mp3", "opus", "pcm", "vorbis"];
 
 /// Asked when an upload opens and again at its seal. An original passes.
-pub(super) fn check(rows: &dyn Rows, maker: &PrincipalRow, description: &Description) -> Result<(), Stop> {
+pub(super) fn check_maker_and_original(
+    rows: &dyn Rows,
+    maker: &PrincipalRow,
+    description: &Description,
+) -> Result<(), Stop> {
     let Some(derivation) = &description.derived else { return Ok(()) };
-    let (from, request) = (derivation.from, request::read(rows, derivation.request)?);
-    check_given(Message::term("tool"), &derivation.tool, Rule::G1)?;
+    let from = derivation.from;
+    let request = request::read(rows, derivation.request)?;
+    check_required_field(Message::term("tool"), &derivation.tool, Rule::G1)?;
     let mut handed = request.steps.iter().filter(|step| step.act == Act::CopyOutBegin);
     let had_it = handed.any(|step| request.requester == maker.id || step.by.as_ref() == Some(&maker.id));
     if !had_it || !request.items.contains(&from) {
@@ -32,7 +37,7 @@ pub(super) fn check(rows: &dyn Rows, maker: &PrincipalRow, description: &Descrip
         let remedy = msg!("hint-derive-after-copy-out");
         refuse!(OutsideGrant, Rule::G8, message, remedy);
     }
-    let original = sealed(rows, from)?.description;
+    let original = read_sealed(rows, from)?.description;
     if let Some(earlier) = original.derived {
         let message = msg!("derivation-source-not-original", item = from, original = earlier.from);
         refuse!(InvalidArgument, Rule::G1, message, msg!("hint-derive-from-original"));
@@ -42,38 +47,44 @@ pub(super) fn check(rows: &dyn Rows, maker: &PrincipalRow, description: &Descrip
     if is_as_recorded || description.unit != original.unit {
         return Err(Refusal::invalid(msg!("derivation-description-invalid")).into());
     }
-    if derivation.method == Method::Masked && Rules::read(rows)?.knows_tracks() {
-        refuse_further_tracks(description.facts.as_ref().map_or(&[], |facts| &facts.codecs))?;
+    if derivation.method == Method::Masked && Rules::read(rows)?.knows_chapters_and_tracks() {
+        refuse_multiple_tracks(description.facts.as_ref().map_or(&[], |facts| &facts.codecs))?;
     }
-    if derived::made_of(rows, from)?.len() >= limits::PAGE_ROWS_MAX {
+    if derived::items_derived_from(rows, from)?.len() >= limits::PAGE_ROWS_MAX {
         return Err(Refusal::invalid(msg!("derivation-limit-reached", max = limits::PAGE_ROWS_MAX)).into());
     }
-    disposal::refuse_in_batch(rows, from)
+    disposal::refuse_if_in_open_batch(rows, from)
 }
 
 /// Most players show the first track of each kind, so nobody would notice that another was not masked.
-fn refuse_further_tracks(codecs: &[String]) -> Result<(), Refusal> {
+fn refuse_multiple_tracks(codecs: &[String]) -> Result<(), Refusal> {
     let sounds = codecs.iter().filter(|codec| SOUND_CODECS.iter().any(|sound| codec.starts_with(sound))).count();
     if sounds <= 1 && codecs.len() - sounds <= 1 {
         return Ok(());
     }
-    let message = msg!("masked-copy-has-further-tracks", codecs = Joint::Comma.of(codecs));
+    let message = msg!("masked-copy-has-further-tracks", codecs = Joint::Comma.join(codecs));
     refuse!(InvalidArgument, Rule::G8, message, msg!("hint-export-one-track"))
 }
 
 /// Ties an item that is being sealed to its original, if it has one.
-pub(super) fn note_seal(rows: &mut dyn Rows, maker: &PrincipalRow, id: ItemId, item: &ItemRow) -> Result<(), Stop> {
+pub(super) fn check_and_tie_to_original(
+    rows: &mut dyn Rows,
+    maker: &PrincipalRow,
+    id: ItemId,
+    item: &ItemRow,
+) -> Result<(), Stop> {
     let Some(from) = item.description.derived.as_ref().map(|derivation| derivation.from) else { return Ok(()) };
-    check(&*rows, maker, &item.description)?;
-    if sealed(&*rows, from)?.original == item.original {
+    check_maker_and_original(&*rows, maker, &item.description)?;
+    if read_sealed(&*rows, from)?.original == item.original {
         let message = msg!("derivation-same-as-original", original = from);
         refuse!(InvalidArgument, Rule::G1, message, msg!("hint-name-derived-file"));
     }
-    if let Some(record) = withdrawal::of_bytes(&*rows, item.original.blake3)? {
-        let (message, remedy) = (msg!("derivation-was-withdrawn", record), msg!("hint-change-derived-item"));
+    if let Some(record) = withdrawal::withdrawal_of_bytes(&*rows, item.original.blake3)? {
+        let message = msg!("derivation-was-withdrawn", record);
+        let remedy = msg!("hint-change-derived-item");
         refuse!(Restricted, Rule::G8, message, remedy);
     }
     DERIVED_ITEMS.write(rows, &(from, id), &id);
-    paper::about_items(rows, id, &[from]);
+    paper::link_to_items(rows, id, &[from]);
     Ok(())
 }

@@ -8,12 +8,12 @@ use strongroom_profile::{
 use strongroom_types::{ActivityId, Cite, ItemId, Message, PrincipalId, RecordSeq, Refusal, Role, Rule, limits, msg};
 
 use crate::{
-    base::{check::check_text, record::Facts, step::Stop},
+    base::{check::check_text_length, record::Facts, step::Stop},
     field::{activity, intake, long_term, naming, notice_list},
-    item::{ITEMS, ItemRow, LabelValue, refuse_quarantined, sealed},
-    keeping::transfer::within_item,
+    item::{ITEMS, ItemRow, LabelValue, read_sealed, refuse_quarantined},
+    keeping::transfer::check_rights_over_item,
     registers::{
-        access::{PrincipalRow, role_refused},
+        access::{PrincipalRow, role_refusal},
         decision::Decision,
     },
     rulebook::in_force::{self, newest_profile},
@@ -44,41 +44,41 @@ pub struct LabelActivity {
 }
 
 /// Appends a label's new value; the old ones stay and are shown.
-pub(crate) fn label(decision: &mut Decision<'_>, command: &LabelItem) -> Result<RecordSeq, Stop> {
+pub(crate) fn label_item(decision: &mut Decision<'_>, command: &LabelItem) -> Result<RecordSeq, Stop> {
     let principal = decision.authorize(Act::ItemLabel)?;
     check_label_name(&command.name)?;
-    refuse_verdict(decision, &principal, &command.name)?;
-    check_text(Message::text(&command.name), &command.value)?;
-    let item = sealed(decision.rows, command.item)?;
-    within_item(decision.rows, &principal, command.item, &item)?;
+    check_role_for_reserved_label(decision, &principal, &command.name)?;
+    check_text_length(Message::text(&command.name), &command.value)?;
+    let item = read_sealed(decision.rows, command.item)?;
+    check_rights_over_item(decision.rows, &principal, command.item, &item)?;
     refuse_quarantined(command.item, &item)?;
     let (_, row) = newest_profile(decision.rows, &item.retention.profile)?;
-    if decision.rules.knows_holders_visits() && command.name == DISOWNED {
-        if *activity::times(decision.rows, command.item)?.user.as_ref().unwrap_or(&item.sent_by) != principal.id {
+    if decision.rules.lets_camera_holders_view_visits() && command.name == DISOWNED {
+        if *activity::item_times(decision.rows, command.item)?.user.as_ref().unwrap_or(&item.sent_by) != principal.id {
             return Err(Refusal::invalid(msg!("disown-by-holder-only")).into());
         }
         if !command.value.trim().is_empty() {
-            notice_list::give_of_item(decision, (command.item, &item.description), "RECORDING_DISOWNED")?;
+            notice_list::add_item_notice(decision, (command.item, &item.description), "RECORDING_DISOWNED")?;
         }
     }
     let said = Said { by: principal.id, name: &command.name, value: &command.value };
-    append(decision, command.item, item, &said, &row.profile)?;
-    let facts = facts(&said);
-    Ok(decision.record(Act::ItemLabel, row.profile.labels_rule(), vec![command.item], facts))
+    append_label_value(decision, command.item, item, &said, &row.profile)?;
+    let facts = label_facts(&said);
+    Ok(decision.append_record(Act::ItemLabel, row.profile.labels_citation(), vec![command.item], facts))
 }
 
 /// One decision for all recordings of an activity, and one record, which stands in the history of each.
 pub(crate) fn label_activity(decision: &mut Decision<'_>, command: &LabelActivity) -> Result<RecordSeq, Stop> {
     let principal = decision.authorize(Act::ItemLabel)?;
     check_label_name(&command.name)?;
-    refuse_verdict(decision, &principal, &command.name)?;
-    check_text(Message::text(&command.name), &command.value)?;
-    if decision.rules.knows_holders_visits() && command.name == DISOWNED {
+    check_role_for_reserved_label(decision, &principal, &command.name)?;
+    check_text_length(Message::text(&command.name), &command.value)?;
+    if decision.rules.lets_camera_holders_view_visits() && command.name == DISOWNED {
         return Err(Refusal::invalid(msg!("disown-by-holder-only")).into());
     }
-    let activity = activity::own(decision, &principal, &command.activity)?;
-    let profile = in_force::profile_of(decision.rows, &activity.unit)?;
-    let recordings = activity::recordings(decision.rows, &activity)?;
+    let activity = activity::read_if_in_callers_unit(decision, &principal, &command.activity)?;
+    let profile = in_force::profile_of_unit(decision.rows, &activity.unit)?;
+    let recordings = activity::read_attached_items(decision.rows, &activity)?;
     let mut items = Vec::new();
     for recording in &recordings.recordings {
         items.extend(ITEMS.read(decision.rows, &recording.item)?.map(|_| recording.item));
@@ -89,26 +89,30 @@ pub(crate) fn label_activity(decision: &mut Decision<'_>, command: &LabelActivit
         } else {
             (msg!("label-activity-too-many-items", activity = activity.id), msg!("hint-label-items-individually"))
         };
-        refuse!(WrongState, profile.labels_rule(), message, remedy);
+        refuse!(WrongState, profile.labels_citation(), message, remedy);
     }
     let said = Said { by: principal.id, name: &command.name, value: &command.value };
     for id in &items {
-        let item = sealed(decision.rows, *id)?;
-        append(decision, *id, item, &said, &profile)?;
+        let item = read_sealed(decision.rows, *id)?;
+        append_label_value(decision, *id, item, &said, &profile)?;
     }
-    let facts = facts!(..facts(&said), Activity = activity.id.as_str());
-    Ok(decision.record(Act::ItemLabel, profile.labels_rule(), items, facts))
+    let facts = facts!(..label_facts(&said), Activity = activity.id.as_str());
+    Ok(decision.append_record(Act::ItemLabel, profile.labels_citation(), items, facts))
 }
 
 /// Forms print these labels as the verdict of a case review (R-003-5d), so whoever recorded must not write them.
-pub(super) fn refuse_verdict(decision: &Decision<'_>, by: &PrincipalRow, name: &str) -> Result<(), Refusal> {
-    if decision.rules.knows_verdicts() && name.starts_with(VERDICT) && !by.roles.contains(&Role::Legal) {
-        return Err(role_refused(by, msg!("to-enter-verdict"), &[Role::Legal], Cite::id("R-003-5d")));
+pub(super) fn check_role_for_reserved_label(
+    decision: &Decision<'_>,
+    by: &PrincipalRow,
+    name: &str,
+) -> Result<(), Refusal> {
+    if decision.rules.reserves_verdicts_for_legal() && name.starts_with(VERDICT) && !by.roles.contains(&Role::Legal) {
+        return Err(role_refusal(by, msg!("to-enter-verdict"), &[Role::Legal], Cite::from_rule_id("R-003-5d")));
     }
     // This label ends the custodian's task to make the disc.
     let is_disc = name == strongroom_profile::words::DISC;
-    if decision.rules.knows_verdicts() && is_disc && !by.roles.contains(&Role::Custodian) {
-        return Err(role_refused(by, msg!("to-enter-disc"), &[Role::Custodian], Rule::C5));
+    if decision.rules.reserves_verdicts_for_legal() && is_disc && !by.roles.contains(&Role::Custodian) {
+        return Err(role_refusal(by, msg!("to-enter-disc"), &[Role::Custodian], Rule::C5));
     }
     Ok(())
 }
@@ -120,7 +124,7 @@ struct Said<'a> {
     value: &'a str,
 }
 
-fn append(
+fn append_label_value(
     decision: &mut Decision<'_>,
     id: ItemId,
     mut item: ItemRow,
@@ -137,11 +141,11 @@ fn append(
     }
     values.push(LabelValue { value: said.value.to_owned(), by: said.by.clone(), seq });
     ITEMS.write(decision.rows, &id, &item);
-    intake::note_label(decision.rows, id, &item, decision.wall, seq)?;
-    naming::number(decision.rows, id, &item, profile)?;
-    long_term::look_at_item(decision, (id, &item), &[said.value], profile)
+    intake::mark_labelled_if_complete(decision.rows, id, &item, decision.wall, seq)?;
+    naming::assign_name_number(decision.rows, id, &item, profile)?;
+    long_term::raise_item_trigger_questions(decision, (id, &item), &[said.value], profile)
 }
 
-fn facts(said: &Said<'_>) -> Facts {
+fn label_facts(said: &Said<'_>) -> Facts {
     facts!(LabelName = said.name, LabelValue = said.value)
 }

@@ -13,8 +13,8 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_reason, names},
-        cluster::newest_first,
+        check::{check_reason, join_names},
+        cluster::newest_first_key,
         step::{RoleStepRow, Stop},
         subtable::{Number, Subtable},
     },
@@ -28,12 +28,11 @@ use crate::{
         owner::OwningUnitFinder,
     },
     item::{
-        ITEMS, ITEMS_BY_UNIT, ItemRow, Refiling, derived, index, quota,
+        ITEMS, ITEMS_BY_UNIT, ItemRow, Refiling, derived, index, quota, read_sealed,
         recording::{self, RECORDINGS},
-        sealed,
     },
     registers::{
-        access::{PrincipalRow, within_unit},
+        access::{PrincipalRow, require_within_unit},
         decision::Decision,
         two_person, unit,
     },
@@ -58,24 +57,32 @@ pub struct RefileItems {
 }
 
 /// The signature that waits for a second one, while it counts.
-pub fn begun(rows: &dyn Rows, id: ItemId, to: &UnitId, now: UnixMillis) -> Result<Option<RoleStepRow>, RowError> {
+pub fn first_signature(
+    rows: &dyn Rows,
+    id: ItemId,
+    to: &UnitId,
+    now: UnixMillis,
+) -> Result<Option<RoleStepRow>, RowError> {
     let first = BEGUN.read(rows, id)?.filter(|(_, unit, _)| unit == to);
-    two_person::counting(rows, first.map(|(.., step)| step), now)
+    two_person::valid_first_signature(rows, first.map(|(.., step)| step), now)
 }
 
 /// Returns the record of the signature, and whether all the items have moved.
 pub(crate) fn sign(decision: &mut Decision<'_>, command: &RefileItems) -> Result<(RecordSeq, bool), Stop> {
-    let (by, to) = (decision.authorize(Act::RefilingSign)?, &command.to);
+    let by = decision.authorize(Act::RefilingSign)?;
+    let to = &command.to;
     check_reason(&command.reason)?;
     if !(1..=limits::BATCH_ITEMS_MAX).contains(&command.items.len()) {
         return Err(Refusal::invalid(msg!("refiling-item-count", max = limits::BATCH_ITEMS_MAX)).into());
     }
-    let (named, owners) = (command.items.iter().copied().collect::<BTreeSet<_>>(), OwningUnitFinder::default());
-    let (mut decided, mut people) = (Vec::new(), BTreeSet::new());
+    let named = command.items.iter().copied().collect::<BTreeSet<_>>();
+    let owners = OwningUnitFinder::default();
+    let mut decided = Vec::new();
+    let mut people = BTreeSet::new();
     for &id in &named {
-        check(&*decision.rows, &owners, &by, id, to)?;
-        let mut signatures = Vec::from_iter(begun(&*decision.rows, id, to, decision.wall)?);
-        two_person::sign(decision, &by, &mut signatures)?;
+        check_item_refilable(&*decision.rows, &owners, &by, id, to)?;
+        let mut signatures = Vec::from_iter(first_signature(&*decision.rows, id, to, decision.wall)?);
+        two_person::add_legal_or_head_signature(decision, &by, &mut signatures)?;
         if let [first] = &signatures[..] {
             BEGUN.write(decision.rows, id, &(id, to.clone(), first.clone()));
         } else {
@@ -85,25 +92,31 @@ pub(crate) fn sign(decision: &mut Decision<'_>, command: &RefileItems) -> Result
     }
     let is_done = decided.len() == named.len();
     let facts = facts!(ToUnit = to, ReasonGiven = &command.reason);
-    let seq = decision.record(Act::RefilingSign, RULE, named.into_iter().collect(), facts);
-    let people = names(&Vec::from_iter(people));
-    decided.into_iter().try_for_each(|id| carry_out(decision, &owners, (id, to), &people))?;
+    let seq = decision.append_record(Act::RefilingSign, RULE, named.into_iter().collect(), facts);
+    let people = join_names(&Vec::from_iter(people));
+    decided.into_iter().try_for_each(|id| refile_item_with_parts(decision, &owners, (id, to), &people))?;
     Ok((seq, is_done))
 }
 
 /// Takes back a first signature that its owner has disowned.
-pub(crate) fn disown(rows: &mut dyn Rows, seq: RecordSeq) -> Result<(), Stop> {
-    for (id, ..) in BEGUN.values(rows, &())?.into_iter().filter(|(.., step)| step.seq == seq) {
+pub(crate) fn drop_disowned_signature(rows: &mut dyn Rows, seq: RecordSeq) -> Result<(), Stop> {
+    for (id, ..) in BEGUN.values_under_prefix(rows, &())?.into_iter().filter(|(.., step)| step.seq == seq) {
         BEGUN.remove(rows, id);
     }
     Ok(())
 }
 
-fn check(rows: &dyn Rows, owners: &OwningUnitFinder, by: &PrincipalRow, id: ItemId, to: &UnitId) -> Result<(), Stop> {
-    let item = sealed(rows, id)?;
-    within_unit(by, &item.description.unit)?;
-    let message = match owners.misfiled(rows, id, &item)? {
-        Some(unit) if unit == *to => return disposal::refuse_in_batch(rows, id),
+fn check_item_refilable(
+    rows: &dyn Rows,
+    owners: &OwningUnitFinder,
+    by: &PrincipalRow,
+    id: ItemId,
+    to: &UnitId,
+) -> Result<(), Stop> {
+    let item = read_sealed(rows, id)?;
+    require_within_unit(by, &item.description.unit)?;
+    let message = match owners.find_right_unit_if_misfiled(rows, id, &item)? {
+        Some(unit) if unit == *to => return disposal::refuse_if_in_open_batch(rows, id),
         Some(unit) => msg!("item-belongs-to-other-unit", item = id, unit),
         None => msg!("item-not-misfiled", item = id, unit = item.description.unit),
     };
@@ -111,42 +124,49 @@ fn check(rows: &dyn Rows, owners: &OwningUnitFinder, by: &PrincipalRow, id: Item
 }
 
 /// Moves an item with its companions and derived items, under one record.
-fn carry_out(
+fn refile_item_with_parts(
     decision: &mut Decision<'_>,
     owners: &OwningUnitFinder,
     (named, to): (ItemId, &UnitId),
     people: &str,
 ) -> Result<(), Stop> {
-    let (seq, profile) = (decision.next_seq(), unit::current(&*decision.rows, to)?.profile);
+    let seq = decision.next_seq();
+    let profile = unit::current_successor(&*decision.rows, to)?.profile;
     let (version, _) = newest_profile(decision.rows, &profile)?;
-    let before = sealed(&*decision.rows, named)?.description.unit;
-    let (mut open, mut moved) = (vec![named], Vec::new());
+    let before = read_sealed(&*decision.rows, named)?.description.unit;
+    let mut open = vec![named];
+    let mut moved = Vec::new();
     while let Some(id) = open.pop() {
         let Some(item) = ITEMS.read(&*decision.rows, &id)? else { continue };
-        if owners.misfiled(&*decision.rows, id, &item)?.as_ref() == Some(to) {
-            disposal::refuse_in_batch(&*decision.rows, id)?;
+        if owners.find_right_unit_if_misfiled(&*decision.rows, id, &item)?.as_ref() == Some(to) {
+            disposal::refuse_if_in_open_batch(&*decision.rows, id)?;
             let refiling = Refiling { from: item.description.unit.clone(), profile: profile.clone(), version, seq };
-            pass_questions(decision.rows, (id, &item), to)?;
-            file(decision.rows, (id, item), to, refiling)?;
-            open.extend(derived::showing(&*decision.rows, id)?);
+            move_questions_to_unit(decision.rows, (id, &item), to)?;
+            write_refiled_item(decision.rows, (id, item), to, refiling)?;
+            open.extend(derived::derived_items_and_companions(&*decision.rows, id)?);
             moved.push(id);
         }
     }
     if !moved.is_empty() {
         let facts = facts!(Unit = before, ToUnit = to, Profile = format!("{profile}@{version}"), DecidedBy = people);
-        decision.record(Act::RefilingApply, RULE, moved, facts);
+        decision.append_record(Act::RefilingApply, RULE, moved, facts);
     }
     Ok(())
 }
 
 /// Rewrites the item, and the indexes that do not follow by themselves.
-fn file(rows: &mut dyn Rows, (id, mut item): (ItemId, ItemRow), to: &UnitId, refiling: Refiling) -> Result<(), Stop> {
-    let listed = |item: &ItemRow| (item.description.unit.clone(), newest_first(item.seq.0));
-    let content = |item: &ItemRow| recording::content(&item.description, &item.original);
+fn write_refiled_item(
+    rows: &mut dyn Rows,
+    (id, mut item): (ItemId, ItemRow),
+    to: &UnitId,
+    refiling: Refiling,
+) -> Result<(), Stop> {
+    let listed = |item: &ItemRow| (item.description.unit.clone(), newest_first_key(item.seq.0));
+    let content = |item: &ItemRow| recording::content_and_device_digest(&item.description, &item.original);
     BEGUN.remove(rows, id);
     ITEMS_BY_UNIT.remove(rows, &listed(&item));
     index::remove(rows, id, &item);
-    quota::note_gone(rows, id, &item)?;
+    quota::subtract_from_stored_bytes(rows, id, &item)?;
     if let Some(digest) = content(&item)
         && RECORDINGS.read(rows, &digest)? == Some(id)
     {
@@ -159,29 +179,30 @@ fn file(rows: &mut dyn Rows, (id, mut item): (ItemId, ItemRow), to: &UnitId, ref
 
     ITEMS_BY_UNIT.write(rows, &listed(&item), &id);
     index::add(rows, id, &item);
-    quota::note_sealed(rows, id, &item)?;
+    quota::add_to_stored_bytes(rows, id, &item)?;
     if let Some(digest) = content(&item)
         && RECORDINGS.read(rows, &digest)?.is_none()
     {
         RECORDINGS.write(rows, &digest, &id);
     }
     let (_, profile) = newest_profile(rows, &item.retention.profile)?;
-    Ok(naming::number(rows, id, &item, &profile.profile)?)
+    Ok(naming::assign_name_number(rows, id, &item, &profile.profile)?)
 }
 
 /// Open questions keep an item, and only those who can see it can answer them.
-fn pass_questions(rows: &mut dyn Rows, (id, item): (ItemId, &ItemRow), to: &UnitId) -> Result<(), Stop> {
+fn move_questions_to_unit(rows: &mut dyn Rows, (id, item): (ItemId, &ItemRow), to: &UnitId) -> Result<(), Stop> {
     let from = &item.description.unit;
     if let Some(doubt) = DOUBTS.read(rows, &(from.clone(), id))? {
         DOUBTS.remove(rows, &(from.clone(), id));
         DOUBTS.write(rows, &(to.clone(), id), &doubt);
     }
-    let (heir, prompts) = (unit::current(rows, to)?.id, long_term::unanswered(rows, None, Some(id))?);
+    let heir = unit::current_successor(rows, to)?.id;
+    let prompts = long_term::notice_seqs_with_open_triggers(rows, None, Some(id))?;
     // A notice went to whoever had the unit's powers at the time.
     let told: Vec<_> =
-        unit::ends(rows, from)?.into_iter().flat_map(|end| end.successors).chain([from.clone()]).collect();
-    for seq in prompts.iter().copied().chain(mark::open(rows, id)?) {
-        for key in told.iter().map(|unit| (unit.clone(), newest_first(seq.0))) {
+        unit::succession_chain(rows, from)?.into_iter().flat_map(|end| end.successors).chain([from.clone()]).collect();
+    for seq in prompts.iter().copied().chain(mark::find_unanswered_notice(rows, id)?) {
+        for key in told.iter().map(|unit| (unit.clone(), newest_first_key(seq.0))) {
             let notice = NOTICES.read(rows, &key)?;
             // A question about an activity stays with that activity.
             let is_own = |row: &NoticeRow| row.questions().iter().all(|question| question.activity.is_none());

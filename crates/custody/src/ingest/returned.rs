@@ -24,16 +24,18 @@ use crate::{
 };
 
 /// The refusal of a removed secret. The sighting is recorded.
-pub(super) fn turn_away(
+pub(super) fn refuse_returned_secret_and_record(
     decision: &mut Decision<'_>,
     (about, original): (&Description, &ReceivedOriginal),
     by: &PrincipalId,
 ) -> Result<Option<Refusal>, Stop> {
-    if !is_known_by_bytes(decision, about, original) {
-        return Ok(None);
-    }
-    let Some((item, was)) = standing::removed_with(&*decision.rows, original.blake3)? else { return Ok(None) };
-    report::sight(decision, item, by, Some(&about.device))?;
+    let removed = if are_bytes_enough_to_identify(decision, about, original) {
+        standing::find_removed_item_with_bytes(&*decision.rows, original.blake3)?
+    } else {
+        companions::find_matching_removed_item(decision, about, original)?
+    };
+    let Some((item, was)) = removed else { return Ok(None) };
+    report::record_secret_sighting(decision, item, by, Some(&about.device))?;
     Ok(Some(was.refusal(item)))
 }
 
@@ -45,38 +47,39 @@ pub(super) fn restrict_if_suspect(
     film: Option<ItemId>,
 ) -> Result<(), Stop> {
     if let Some(film) = film
-        && let Some(ItemStatus::Removed(_)) = standing::of(&*decision.rows, film)?
+        && let Some(ItemStatus::Removed(_)) = standing::item_status(&*decision.rows, film)?
     {
-        restriction::suspect(decision, id, &format!("= {film}"), &item.sent_by)?;
+        restriction::restrict_as_suspected_secret(decision, id, &format!("= {film}"), &item.sent_by)?;
     }
     let camera = &item.description.device;
     if bytes::SUSPECT.read(&*decision.rows, &item.original.blake3)? == Some(true) {
-        restriction::suspect(decision, id, &format!("= {camera}"), &item.sent_by)?;
+        restriction::restrict_as_suspected_secret(decision, id, &format!("= {camera}"), &item.sent_by)?;
     }
-    envelope::restrict(decision, (id, item), camera)
+    envelope::restrict_if_camera_sealed(decision, (id, item), camera)
 }
 
 /// When the retention of these bytes began, if they were disposed of and no first copy of the footage is left. It begins `now`
 /// beside a copy that two people chose to keep, since that may be held, and may turn out to be lost.
-pub(super) fn first_kept(
+pub(super) fn earlier_retention_start(
     decision: &Decision<'_>,
     (about, original): (&Description, &ReceivedOriginal),
     now: UnixMillis,
 ) -> Result<Option<UnixMillis>, Stop> {
     // A companion or a derived item stays as long as its footage.
     let is_footage = |about: &Description| !about.is_companion() && !about.device.is_desk();
-    if !is_known_by_bytes(decision, about, original) || !is_footage(about) {
+    if !are_bytes_enough_to_identify(decision, about, original) || !is_footage(about) {
         return Ok(None);
     }
-    let (rows, mut start) = (&*decision.rows, None);
-    for id in bytes::items_with(rows, original.blake3)? {
+    let rows = &*decision.rows;
+    let mut start = None;
+    for id in bytes::items_with_blake3(rows, original.blake3)? {
         match ITEMS.read(rows, &id)? {
-            Some(item) if item.has_returned() => {
+            Some(item) if item.has_returned_after_disposal() => {
                 start = start.max(Some(if item.quarantined { item.retention.start } else { now }));
             }
             Some(item) if is_footage(&item.description) => return Ok(None),
             Some(_) => {}
-            None => match tombstone::tombstone(rows, id)? {
+            None => match tombstone::read_tombstone(rows, id)? {
                 Some(Tombstone::Disposed(was)) => start = start.max(Some(was.retention.start)),
                 Some(Tombstone::Removed(_) | Tombstone::Expired(..)) | None => {}
             },
@@ -86,26 +89,26 @@ pub(super) fn first_kept(
 }
 
 /// When the retention of a companion began that comes back after its film went. A new term would keep the returned film as long.
-pub(super) fn with_film(
+pub(super) fn companion_retention_start(
     decision: &Decision<'_>,
     about: &Description,
     original: &ReceivedOriginal,
 ) -> Result<Option<UnixMillis>, Stop> {
     let rows = &*decision.rows;
-    if !about.is_companion() || !decision.rules.protects_recordings() {
+    if !about.is_companion() || !decision.rules.protects_whole_recordings() {
         return Ok(None);
     }
-    let films = match derived::recording_of(about) {
-        Some(film) if companion::may_accompany(rows, about, film)? => vec![film],
-        Some(_) | None => companion::namesakes(rows, about)?,
+    let films = match derived::film_named_by_companion(about) {
+        Some(film) if companion::is_valid_film_for_companion(rows, about, film)? => vec![film],
+        Some(_) | None => companion::find_namesake_films_or_companions(rows, about)?,
     };
     let mut start = None;
     for film in films {
-        if ITEMS.read(rows, &film)?.is_some_and(|row| !row.is_sealed_again()) {
+        if ITEMS.read(rows, &film)?.is_some_and(|row| !row.is_resealed_after_disposal()) {
             continue;
         }
-        for member in Recording::of(rows, film)?.members() {
-            if let Some(Tombstone::Disposed(was)) = tombstone::tombstone(rows, member)?
+        for member in Recording::load(rows, film)?.members() {
+            if let Some(Tombstone::Disposed(was)) = tombstone::read_tombstone(rows, member)?
                 && was.original == *original
             {
                 start = start.max(Some(was.retention.start));
@@ -115,6 +118,7 @@ pub(super) fn with_film(
     Ok(start)
 }
 
-fn is_known_by_bytes(decision: &Decision<'_>, about: &Description, original: &ReceivedOriginal) -> bool {
-    decision.rules.knows_standings() && bytes::are_telling(original.size_bytes, about.is_companion())
+fn are_bytes_enough_to_identify(decision: &Decision<'_>, about: &Description, original: &ReceivedOriginal) -> bool {
+    decision.rules.tracks_item_status_and_holder_copies()
+        && bytes::are_enough_to_identify(original.size_bytes, about.is_companion())
 }

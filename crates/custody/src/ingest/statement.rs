@@ -11,7 +11,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_given, refuse_future},
+        check::{check_required_field, refuse_future_time},
         record::{Fact, Facts},
         rules::Rules,
         step::Stop,
@@ -21,13 +21,13 @@ use crate::{
         device::units::Camera,
         mark, naming, ties,
     },
-    ingest::{seal::media_form, upload::check_description},
+    ingest::{seal::render_media_facts, upload::check_description},
     item::{
         DEVICE_TIME_MIN, Description, EarlierDescription, ITEMS, ItemRow, ReceivedOriginal, bytes, companion, index,
+        read_sealed,
         recording::{self, RECORDINGS},
-        sealed,
     },
-    keeping::{shared, transfer::within_item},
+    keeping::{shared, transfer::check_rights_over_item},
     registers::decision::Decision,
     rulebook::in_force::newest_profile,
 };
@@ -56,20 +56,22 @@ pub struct CorrectItem {
     pub blanks: Option<Blanks>,
 }
 
-pub(crate) fn correct(decision: &mut Decision<'_>, command: &CorrectItem) -> Result<RecordSeq, Stop> {
+pub(crate) fn correct_item_description(decision: &mut Decision<'_>, command: &CorrectItem) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::ItemCorrect)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::G4)?;
-    let (id, mut item) = (command.item, sealed(decision.rows, command.item)?);
-    within_item(decision.rows, &who, id, &item)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::G4)?;
+    let id = command.item;
+    let mut item = read_sealed(decision.rows, command.item)?;
+    check_rights_over_item(decision.rows, &who, id, &item)?;
     if item.statements.iter().filter(|statement| statement.is_replaced).count() >= STATEMENTS_MAX {
         return Err(Refusal::invalid(msg!("item-correction-limit", item = id, max = STATEMENTS_MAX)).into());
     }
-    command.start.map_or(Ok(()), |start| refuse_future(start, decision.wall))?;
-    let about = corrected(&item.description, command)?;
+    command.start.map_or(Ok(()), |start| refuse_future_time(start, decision.wall))?;
+    let about = corrected_description(&item.description, command)?;
 
     index::remove(decision.rows, id, &item);
     let before = std::mem::replace(&mut item.description, about);
-    item.statements.push(EarlierDescription { is_replaced: true, ..statement(&before, &who.id, decision.next_seq()) });
+    item.statements
+        .push(EarlierDescription { is_replaced: true, ..to_history_entry(&before, &who.id, decision.next_seq()) });
     let has_lost_pauses = before.pauses() != item.description.pauses();
     for finding in [CORRECTED].into_iter().chain(has_lost_pauses.then_some(Finding::PausesNotChecked.name())) {
         if !item.findings.iter().any(|known| known == finding) {
@@ -78,25 +80,26 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &CorrectItem) -> Res
     }
     if command.blanks.is_some() {
         item.findings.retain(|finding| ![DARK_STRETCH, SILENT_STRETCH].contains(&finding.as_str()));
-        let found = item.description.blanks().filter(|(_, found)| !found.is_empty());
+        let found = item.description.dark_and_silent_spans().filter(|(_, found)| !found.is_empty());
         item.findings.extend(found.map(|(finding, _)| finding.to_owned()));
     }
     ITEMS.write(decision.rows, &id, &item);
     index::add(decision.rows, id, &item);
     if item.description.recorded_start != before.recorded_start {
-        let ItemTimesRow { clock, user, .. } = activity::times_at_seal(decision.rows, &item.description)?;
+        let ItemTimesRow { clock, user, .. } =
+            activity::clock_offset_and_officer_at_seal(decision.rows, &item.description)?;
         let times = ItemTimesRow {
             clock,
             user,
             undated_at: None,
-            ..activity::times(decision.rows, id)?.remembering(decision.rules, &before)
+            ..activity::item_times(decision.rows, id)?.with_shown_values_added_to_history(decision.rules, &before)
         };
         ITEM_TIMES.write(decision.rows, &id, &times);
         let (_, profile) = newest_profile(decision.rows, &item.retention.profile)?;
-        naming::number(decision.rows, id, &item, &profile.profile)?;
+        naming::assign_name_number(decision.rows, id, &item, &profile.profile)?;
     }
 
-    let mut facts = facts(&item.description);
+    let mut facts = description_facts(&item.description);
     let was = format!(
         "{} – {} {}",
         before.recorded_start,
@@ -105,26 +108,27 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &CorrectItem) -> Res
     );
     facts.insert(Fact::Before, was.trim_end().into());
     // The record of the seal, or of an earlier correction, has the stretches that these replace.
-    let form = item.description.facts.as_deref().filter(|_| command.blanks.is_some()).and_then(media_form);
+    let form = item.description.facts.as_deref().filter(|_| command.blanks.is_some()).and_then(render_media_facts);
     facts.extend(form.map(|form| (Fact::Form, form.into())));
     facts.insert(Fact::ReasonGiven, command.reason.as_str().into());
-    Ok(decision.record(Act::ItemCorrect, Rule::G4, vec![id], facts))
+    Ok(decision.append_record(Act::ItemCorrect, Rule::G4, vec![id], facts))
 }
 
-fn corrected(before: &Description, command: &CorrectItem) -> Result<Description, Refusal> {
+fn corrected_description(before: &Description, command: &CorrectItem) -> Result<Description, Refusal> {
     let start = command.start.unwrap_or(before.recorded_start);
     let end = command.end.unwrap_or_else(|| {
         command.start.map_or(before.recorded_end, |start| start.plus_ms(before.length_ms().unwrap_or(0)))
     });
     let media_type = command.media_type.or(before.media_type);
-    let (is_moved, is_retyped) = (start != before.recorded_start, media_type != before.media_type);
+    let is_moved = start != before.recorded_start;
+    let is_retyped = media_type != before.media_type;
     let is_retimed = is_moved || end != before.recorded_end;
     let mut facts = before.facts.clone().unwrap_or_else(|| Box::new(MediaFacts::UNKNOWN));
     let blanks = command.blanks.clone().filter(|new| (&new.dark, &new.silent) != (&facts.dark, &facts.silent));
     if !is_retimed && !is_retyped && blanks.is_none() {
         return Err(Refusal::invalid(msg!("item-correction-changes-nothing", item = command.item)));
     }
-    if is_retimed && (start < DEVICE_TIME_MIN || !(0..=LENGTH_MS_MAX).contains(&end.since_ms(start))) {
+    if is_retimed && (start < DEVICE_TIME_MIN || !(0..=LENGTH_MS_MAX).contains(&end.ms_since(start))) {
         return Err(Refusal::invalid(msg!("item-correction-times-invalid")));
     }
     // A paper is kept by what it is about, and needs no labels.
@@ -134,7 +138,7 @@ fn corrected(before: &Description, command: &CorrectItem) -> Result<Description,
     if let Some(Blanks { dark, silent }) = blanks {
         (facts.dark, facts.silent) = (dark, silent);
     }
-    let is_resized = end.since_ms(start) != before.recorded_end.since_ms(before.recorded_start);
+    let is_resized = end.ms_since(start) != before.recorded_end.ms_since(before.recorded_start);
     for (is_changed, source) in [
         (is_moved, &mut facts.start_source),
         (is_resized, &mut facts.length_source),
@@ -155,27 +159,33 @@ fn corrected(before: &Description, command: &CorrectItem) -> Result<Description,
 
 /// The item that has these bytes of this device. An upload that brings another activity, label or signature is not that
 /// item, because holds and proofs go by those.
-pub(super) fn same_recording(
+pub(super) fn find_same_recording(
     rows: &(impl Rows + ?Sized),
     said: &Description,
     original: &ReceivedOriginal,
 ) -> Result<Option<ItemId>, RowError> {
-    let id = recording::content(said, original).map(|digest| RECORDINGS.read(rows, &digest)).transpose()?.flatten();
+    let id = recording::content_and_device_digest(said, original)
+        .map(|digest| RECORDINGS.read(rows, &digest))
+        .transpose()?
+        .flatten();
     if let Some((id, item)) = id.zip(id.map(|id| ITEMS.read(rows, &id)).transpose()?.flatten())
-        && repeats(rows, said, (id, &item))?
+        && upload_adds_nothing_new(rows, said, (id, &item))?
     {
         return Ok(Some(id));
     }
-    if !bytes::are_telling(original.size_bytes, said.is_companion()) || Camera::read(rows, &said.device)?.is_none() {
+    if !bytes::are_enough_to_identify(original.size_bytes, said.is_companion())
+        || Camera::read(rows, &said.device)?.is_none()
+    {
         return Ok(None);
     }
     // It may be misfiled, have come with another time before its camera moved, or have had its camera corrected.
-    for id in bytes::items_with(rows, original.blake3)? {
+    for id in bytes::items_with_blake3(rows, original.blake3)? {
         let Some(item) = ITEMS.read(rows, &id)?.filter(|item| item.original == *original) else { continue };
         let is_elsewhere = item.description.unit != said.unit || !item.refilings.is_empty();
-        let was_its_camera = item.filed_before.contains(&said.device) && Rules::read(rows)?.corrects_cameras();
+        let was_its_camera =
+            item.filed_before.contains(&said.device) && Rules::read(rows)?.matches_resent_item_by_old_camera();
         let is_same = was_its_camera || is_elsewhere && item.description.device == said.device;
-        if is_same && repeats(rows, said, (id, &item))? {
+        if is_same && upload_adds_nothing_new(rows, said, (id, &item))? {
             return Ok(Some(id));
         }
     }
@@ -183,8 +193,12 @@ pub(super) fn same_recording(
 }
 
 /// Whether an upload of an item's bytes says nothing that the item could not take.
-fn repeats(rows: &(impl Rows + ?Sized), said: &Description, (id, item): (ItemId, &ItemRow)) -> Result<bool, RowError> {
-    let activities = shared::activities_of(rows, id, item)?;
+fn upload_adds_nothing_new(
+    rows: &(impl Rows + ?Sized),
+    said: &Description,
+    (id, item): (ItemId, &ItemRow),
+) -> Result<bool, RowError> {
+    let activities = shared::all_activities_of_item(rows, id, item)?;
     let has_label = |(name, text): (&String, &String)| {
         item.labels.get(name).is_some_and(|values| values.iter().any(|label| label.value == *text))
     };
@@ -192,43 +206,44 @@ fn repeats(rows: &(impl Rows + ?Sized), said: &Description, (id, item): (ItemId,
         && said.labels.iter().all(has_label)
         && (said.device_proof.is_none() || said.device_proof == item.description.device_proof);
     let has_room = item.statements.iter().filter(|statement| !statement.is_replaced).count() < STATEMENTS_MAX;
-    Ok(adds_nothing && (has_room || is_known(item, said)))
+    Ok(adds_nothing && (has_room || has_same_name_and_times(item, said)))
 }
 
 /// Appends the name, the times and the mark under which an item's recording has come again, if they are new.
-pub(super) fn note_repeat(
+pub(super) fn record_repeated_upload(
     decision: &mut Decision<'_>,
     (id, mut item): (ItemId, ItemRow),
     said: &Description,
     by: &PrincipalId,
 ) -> Result<(), Stop> {
-    let (is_known, brings_mark) = (is_known(&item, said), mark::is_on(said, decision.rules) && !mark::is_set(&item));
+    let is_known = has_same_name_and_times(&item, said);
+    let brings_mark = mark::is_marked_by_sender(said, decision.rules) && !mark::is_item_marked(&item);
     if !is_known || brings_mark {
-        let mut facts = facts!(..facts(said), FileName = said.file_name.as_str());
+        let mut facts = facts!(..description_facts(said), FileName = said.file_name.as_str());
         if brings_mark {
-            mark::set(decision, (id, &mut item))?;
+            mark::mark_item_and_notify_head(decision, (id, &mut item))?;
             facts.insert(Fact::Finding, mark::FINDING.into());
         }
-        let seq = decision.record(Act::ItemRepeat, Rule::C1, vec![id], facts);
-        item.statements.extend((!is_known).then(|| statement(said, by, seq)));
+        let seq = decision.append_record(Act::ItemRepeat, Rule::C1, vec![id], facts);
+        item.statements.extend((!is_known).then(|| to_history_entry(said, by, seq)));
         ITEMS.write(decision.rows, &id, &item);
     }
-    if decision.rules.ties_by_every_name() {
-        ties::hear(decision.rows, (id, &item), said)?;
-    } else if decision.rules.protects_recordings() {
-        companion::earlier::tie_repeated(decision.rows, id, said)?;
+    if decision.rules.ties_companions_by_every_name() {
+        ties::link_companion_as_sender_says(decision.rows, (id, &item), said)?;
+    } else if decision.rules.protects_whole_recordings() {
+        companion::earlier::tie_reuploaded_companion(decision.rows, id, said)?;
     }
     Ok(())
 }
 
-fn is_known(item: &ItemRow, said: &Description) -> bool {
+fn has_same_name_and_times(item: &ItemRow, said: &Description) -> bool {
     let others = item.statements.iter().map(|statement| (&statement.file_name, statement.start, statement.end));
     let [own, new] =
         [&item.description, said].map(|about| (&about.file_name, about.recorded_start, about.recorded_end));
     others.chain([own]).any(|known| known == new)
 }
 
-fn statement(about: &Description, by: &PrincipalId, seq: RecordSeq) -> EarlierDescription {
+fn to_history_entry(about: &Description, by: &PrincipalId, seq: RecordSeq) -> EarlierDescription {
     let Description { recorded_start: start, recorded_end: end, media_type, .. } = *about;
     EarlierDescription {
         is_replaced: false,
@@ -241,7 +256,7 @@ fn statement(about: &Description, by: &PrincipalId, seq: RecordSeq) -> EarlierDe
     }
 }
 
-fn facts(about: &Description) -> Facts {
+fn description_facts(about: &Description) -> Facts {
     let times = [(Fact::RecordedStart, about.recorded_start.into()), (Fact::RecordedEnd, about.recorded_end.into())];
     times.into_iter().chain(about.media_type.map(|known| (Fact::MediaType, known.name().into()))).collect()
 }

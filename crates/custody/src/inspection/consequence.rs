@@ -14,15 +14,15 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_given, check_text},
+        check::{check_required_field, check_text_length},
         record::Fact,
         step::Stop,
     },
     field::activity,
-    item::sealed,
-    keeping::transfer::within_item,
-    registers::{access::within_unit, decision::Decision},
-    rulebook::in_force::{newest_profile, profile_of},
+    item::read_sealed,
+    keeping::transfer::check_rights_over_item,
+    registers::{access::require_within_unit, decision::Decision},
+    rulebook::in_force::{newest_profile, profile_of_unit},
 };
 
 /// Consequences by what they are about and their record.
@@ -80,7 +80,10 @@ impl EnterConsequence {
 }
 
 /// Records of what was decided after a fault in this activity.
-pub fn of_activity(rows: &(impl Rows + ?Sized), activity: &ActivityId) -> Result<Vec<RecordSeq>, RowError> {
+pub fn record_seqs_for_activity(
+    rows: &(impl Rows + ?Sized),
+    activity: &ActivityId,
+) -> Result<Vec<RecordSeq>, RowError> {
     let found = CONSEQUENCES.scan(rows, &FaultSubject::Activity(activity.clone()), None, limits::PAGE_ROWS_MAX)?;
     let seq = |(key, ()): (Vec<u8>, ())| match key.last_chunk() {
         Some(seq) => Ok(RecordSeq(u64::from_be_bytes(*seq))),
@@ -89,25 +92,25 @@ pub fn of_activity(rows: &(impl Rows + ?Sized), activity: &ActivityId) -> Result
     found.into_iter().map(seq).collect()
 }
 
-pub(crate) fn enter(decision: &mut Decision<'_>, command: &EnterConsequence) -> Result<RecordSeq, Stop> {
+pub(crate) fn record_consequence(decision: &mut Decision<'_>, command: &EnterConsequence) -> Result<RecordSeq, Stop> {
     let by = decision.authorize(Act::ConsequenceEnter)?;
     let profile = match &command.about {
         FaultSubject::Item(id) => {
-            let item = sealed(&*decision.rows, *id)?;
-            within_item(&*decision.rows, &by, *id, &item)?;
+            let item = read_sealed(&*decision.rows, *id)?;
+            check_rights_over_item(&*decision.rows, &by, *id, &item)?;
             newest_profile(&*decision.rows, &item.retention.profile)?.1.profile.clone()
         }
         FaultSubject::Activity(id) => {
             let unit = activity::read(&*decision.rows, id)?.unit;
-            within_unit(&by, &unit)?;
-            profile_of(&*decision.rows, &unit)?
+            require_within_unit(&by, &unit)?;
+            profile_of_unit(&*decision.rows, &unit)?
         }
     };
-    let cite = cite(&profile);
-    check_given(msg!("the-consequence-person"), &command.person, cite)?;
-    check_given(msg!("the-reason"), &command.reason, cite)?;
-    check_given(msg!("the-consequence-decider"), &command.decided_by, cite)?;
-    check_text(msg!("the-document"), &command.document)?;
+    let cite = rule_to_cite(&profile);
+    check_required_field(msg!("the-consequence-person"), &command.person, cite)?;
+    check_required_field(msg!("the-reason"), &command.reason, cite)?;
+    check_required_field(msg!("the-consequence-decider"), &command.decided_by, cite)?;
+    check_text_length(msg!("the-document"), &command.document)?;
     if let Some(seq) = command.corrects
         && CONSEQUENCES.read(&*decision.rows, &(command.about.clone(), seq))?.is_none()
     {
@@ -115,24 +118,24 @@ pub(crate) fn enter(decision: &mut Decision<'_>, command: &EnterConsequence) -> 
     }
     let mut facts = facts!(Principal = &command.person, DecidedBy = &command.decided_by, ReasonGiven = &command.reason);
     if !command.sanction.trim().is_empty() || command.corrects.is_none() {
-        facts.insert(Fact::Sanction, sanction(&profile, &command.sanction)?.into());
+        facts.insert(Fact::Sanction, resolve_sanction_wording(&profile, &command.sanction)?.into());
     }
     if !command.document.is_empty() {
         facts.insert(Fact::Document, command.document.as_str().into());
     }
-    facts.extend(Fact::Corrects.optional(command.corrects.map(|seq| seq.0)));
+    facts.extend(Fact::Corrects.pair_with_value_if_some(command.corrects.map(|seq| seq.0)));
     if let FaultSubject::Activity(activity) = &command.about {
         facts.insert(Fact::Activity, activity.into());
     }
     CONSEQUENCES.write(decision.rows, &(command.about.clone(), decision.next_seq()), &());
-    Ok(decision.record(Act::ConsequenceEnter, cite, command.item().into_iter().collect(), facts))
+    Ok(decision.append_record(Act::ConsequenceEnter, cite, command.item().into_iter().collect(), facts))
 }
 
 /// The sanction in the words of the text. Where the text names none, the office's own words are taken.
-fn sanction(profile: &Profile, said: &str) -> Result<String, Refusal> {
-    check_given(msg!("the-consequence-sanction"), said, cite(profile))?;
+fn resolve_sanction_wording(profile: &Profile, said: &str) -> Result<String, Refusal> {
+    check_required_field(msg!("the-consequence-sanction"), said, rule_to_cite(profile))?;
     let Some(stated) = &profile.accountability else { return Ok(said.to_owned()) };
-    let code = words::code(&words::of(profile), Of::Sanction, said)?;
+    let code = words::resolve_code(&words::profile_words(profile), Of::Sanction, said)?;
     if let Some(known) = stated.sanctions.iter().find(|known| known.code == code) {
         return Ok(known.words.clone());
     }
@@ -141,11 +144,11 @@ fn sanction(profile: &Profile, said: &str) -> Result<String, Refusal> {
         InvalidArgument,
         &stated.source,
         msg!("consequence-sanction-unknown", profile = profile.name, sanction = Message::quoted(said)),
-        msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known))
+        msg!("hint-choose-one-of", choices = Joint::Semicolon.join_terms(known))
     )
 }
 
-fn cite(profile: &Profile) -> Cite<'_> {
+fn rule_to_cite(profile: &Profile) -> Cite<'_> {
     let stated = profile.accountability.as_ref().map(|stated| &stated.source);
     let source = stated.or_else(|| profile.open.get("accountability")).filter(|source| !source.rule.is_empty());
     source.map_or_else(|| Rule::B10.into(), Cite::from)

@@ -66,16 +66,16 @@ pub(crate) enum Filled {
 
 /// Whether two files with the same bytes are the same recording.
 #[must_use]
-pub const fn are_telling(size_bytes: u64, is_companion: bool) -> bool {
+pub const fn are_enough_to_identify(size_bytes: u64, is_companion: bool) -> bool {
     size_bytes >= if is_companion { TELLING_BYTES_MIN } else { 1 }
 }
 
 /// The items that have or had these bytes; at most a page.
-pub fn items_with(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Vec<ItemId>, RowError> {
-    first_with(rows, blake3, limits::PAGE_ROWS_MAX)
+pub fn items_with_blake3(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Vec<ItemId>, RowError> {
+    items_with_blake3_up_to_limit(rows, blake3, limits::PAGE_ROWS_MAX)
 }
 
-pub(super) fn first_with(
+pub(super) fn items_with_blake3_up_to_limit(
     rows: &(impl Rows + ?Sized),
     blake3: ItemDigest,
     limit: usize,
@@ -84,21 +84,21 @@ pub(super) fn first_with(
 }
 
 /// The same for a BLAKE3 or a SHA-256 in hexadecimal; none for any other text.
-pub(crate) fn items_with_digest(rows: &(impl Rows + ?Sized), text: &str) -> Result<Vec<ItemId>, RowError> {
+pub(crate) fn items_with_hex_digest(rows: &(impl Rows + ?Sized), text: &str) -> Result<Vec<ItemId>, RowError> {
     let (Ok(blake3), Ok(sha256)) = (text.parse(), text.parse::<Sha256Digest>()) else { return Ok(Vec::new()) };
     let by_sha256 = ITEMS_BY_SHA256.scan(rows, &sha256, None, limits::PAGE_ROWS_MAX)?;
-    Ok(items_with(rows, blake3)?.into_iter().chain(by_sha256.into_iter().map(|(_, item)| item)).collect())
+    Ok(items_with_blake3(rows, blake3)?.into_iter().chain(by_sha256.into_iter().map(|(_, item)| item)).collect())
 }
 
 /// Files a sealed item by its bytes, and a companion under its recording.
-pub(crate) fn add_sealed(rows: &mut dyn Rows, id: ItemId, item: &super::ItemRow) {
-    add(rows, id, &item.original);
-    if let Some(recording) = derived::recording_of(&item.description) {
+pub(crate) fn index_digests_and_link_companion(rows: &mut dyn Rows, id: ItemId, item: &super::ItemRow) {
+    index_by_digests(rows, id, &item.original);
+    if let Some(recording) = derived::film_named_by_companion(&item.description) {
         derived::COMPANIONS.write(rows, &(recording, id), &id);
     }
 }
 
-pub(crate) fn add(rows: &mut dyn Rows, item: ItemId, original: &super::ReceivedOriginal) {
+pub(crate) fn index_by_digests(rows: &mut dyn Rows, item: ItemId, original: &super::ReceivedOriginal) {
     if original.size_bytes > 0 {
         ITEMS_BY_BYTES.write(rows, &(original.blake3, item), &item);
         ITEMS_BY_SHA256.write(rows, &(original.sha256, item), &item);
@@ -106,23 +106,23 @@ pub(crate) fn add(rows: &mut dyn Rows, item: ItemId, original: &super::ReceivedO
 }
 
 /// Whether the cluster cannot tell yet all that keeps an item, or where its copies are.
-pub(crate) fn is_behind(rows: &(impl Rows + ?Sized)) -> Result<bool, RowError> {
+pub(crate) fn is_any_backfill_pending(rows: &(impl Rows + ?Sized)) -> Result<bool, RowError> {
     let rules = Rules::read(rows)?;
-    Ok((rules.knows_standings() && CAUGHT_UP.read(rows, &())? != Some(BackfillPosition::All))
-        || (rules.protects_recordings() && FILLED.read(rows, ())? != Some(Filled::All))
-        || lacks_ties(rows)?)
+    Ok((rules.tracks_item_status_and_holder_copies() && CAUGHT_UP.read(rows, &())? != Some(BackfillPosition::All))
+        || (rules.protects_whole_recordings() && FILLED.read(rows, ())? != Some(Filled::All))
+        || is_tie_backfill_pending(rows)?)
 }
 
 /// Whether items from before rules version 7 may still lack a tie.
-pub(crate) fn lacks_ties(rows: &(impl Rows + ?Sized)) -> Result<bool, RowError> {
-    Ok(Rules::read(rows)?.ties_by_every_name() && TIES_FILED.read(rows, ())? != Some(IndexCoverage::All))
+pub(crate) fn is_tie_backfill_pending(rows: &(impl Rows + ?Sized)) -> Result<bool, RowError> {
+    Ok(Rules::read(rows)?.ties_companions_by_every_name() && TIES_FILED.read(rows, ())? != Some(IndexCoverage::All))
 }
 
 /// Refuses an erasure meanwhile.
-pub(crate) fn refuse_behind(rows: &(impl Rows + ?Sized)) -> Result<(), Stop> {
-    if is_behind(rows)? { Err(behind().into()) } else { Ok(()) }
+pub(crate) fn refuse_during_backfill(rows: &(impl Rows + ?Sized)) -> Result<(), Stop> {
+    if is_any_backfill_pending(rows)? { Err(catching_up_refusal().into()) } else { Ok(()) }
 }
 
-pub(crate) fn behind() -> Refusal {
+pub(crate) fn catching_up_refusal() -> Refusal {
     Refusal::new(Reason::Overloaded, Rule::C4, msg!("catalogue-catching-up"), msg!("hint-wait-for-catch-up"))
 }

@@ -50,58 +50,69 @@ pub struct Derivation {
 }
 
 /// The items that were made of an original; at most a page.
-pub fn made_of(rows: &(impl Rows + ?Sized), original: ItemId) -> Result<Vec<ItemId>, RowError> {
+pub fn items_derived_from(rows: &(impl Rows + ?Sized), original: ItemId) -> Result<Vec<ItemId>, RowError> {
     Ok(DERIVED_ITEMS.scan(rows, &original, None, limits::PAGE_ROWS_MAX)?.into_iter().map(|(_, item)| item).collect())
 }
 
 /// The items that show what this one shows: what was made of it, and its companions; at most a page of each.
-pub(crate) fn showing(rows: &(impl Rows + ?Sized), original: ItemId) -> Result<Vec<ItemId>, RowError> {
+pub(crate) fn derived_items_and_companions(
+    rows: &(impl Rows + ?Sized),
+    original: ItemId,
+) -> Result<Vec<ItemId>, RowError> {
     let companions = COMPANIONS.scan(rows, &original, None, limits::PAGE_ROWS_MAX)?;
-    Ok(made_of(rows, original)?.into_iter().chain(companions.into_iter().map(|(_, item)| item)).collect())
+    Ok(items_derived_from(rows, original)?.into_iter().chain(companions.into_iter().map(|(_, item)| item)).collect())
 }
 
 /// The item whose restriction and class this one has.
-pub(crate) fn source(rows: &(impl Rows + ?Sized), about: &Description) -> Result<Option<ItemId>, RowError> {
-    Ok(match (&about.derived, recording_of(about)) {
+pub(crate) fn protection_source_item(
+    rows: &(impl Rows + ?Sized),
+    about: &Description,
+) -> Result<Option<ItemId>, RowError> {
+    Ok(match (&about.derived, film_named_by_companion(about)) {
         (Some(derived), _) => Some(derived.from),
-        (None, Some(recording)) => Rules::read(rows)?.knows_standings().then_some(recording),
+        (None, Some(recording)) => Rules::read(rows)?.tracks_item_status_and_holder_copies().then_some(recording),
         (None, None) => None,
     })
 }
 
 /// The recording that a companion belongs to.
-pub(crate) fn recording_of(about: &Description) -> Option<ItemId> {
+pub(crate) fn film_named_by_companion(about: &Description) -> Option<ItemId> {
     about.facts.as_ref()?.companion_of
 }
 
 /// Every companion and derived item of a film, stored or gone.
-pub(super) fn parts(rows: &(impl Rows + ?Sized), whole: ItemId) -> Result<Vec<ItemId>, RowError> {
-    Ok([scan::values(&DERIVED_ITEMS, rows, &whole)?, scan::values(&COMPANIONS, rows, &whole)?].concat())
+pub(super) fn parts_of_film(rows: &(impl Rows + ?Sized), whole: ItemId) -> Result<Vec<ItemId>, RowError> {
+    Ok([
+        scan::values_under_prefix(&DERIVED_ITEMS, rows, &whole)?,
+        scan::values_under_prefix(&COMPANIONS, rows, &whole)?,
+    ]
+    .concat())
 }
 
 /// The films or the original of a part; none for any other item.
-pub(crate) fn wholes(
+pub(crate) fn films_or_original_of(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
     counted: &ItemForReports,
 ) -> Result<Vec<ItemId>, RowError> {
     let about = &counted.item.description;
-    let tied = if may_be_tied(counted) { WHOLES.values(rows, &id)? } else { Vec::new() };
-    Ok(source(rows, about)?.into_iter().chain(tied).collect())
+    let tied = if may_be_tied_companion(counted) { WHOLES.values_under_prefix(rows, &id)? } else { Vec::new() };
+    Ok(protection_source_item(rows, about)?.into_iter().chain(tied).collect())
 }
 
-/// Those of a part's [`wholes`] that it most likely belongs to: the one that its sender named, or else the nearest in
+/// Those of a part's [`films_or_original_of`] that it most likely belongs to: the one that its sender named, or else the nearest in
 /// time, with all that began then. A doubtful tie protects, and must open nothing.
-pub(crate) fn likely_wholes(
+pub(crate) fn likeliest_films_or_original(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
     counted: &ItemForReports,
 ) -> Result<Vec<ItemId>, RowError> {
-    let (about, mut starts) = (&counted.item.description, Vec::new());
-    for whole in wholes(rows, id, counted)? {
-        starts.extend(trace::read(rows, whole)?.map(|it| (whole, it.item.description.recorded_start)));
+    let about = &counted.item.description;
+    let mut starts = Vec::new();
+    for whole in films_or_original_of(rows, id, counted)? {
+        starts.extend(trace::read_item_or_trace(rows, whole)?.map(|it| (whole, it.item.description.recorded_start)));
     }
-    let named = source(rows, about)?;
+    let named = protection_source_item(rows, about)?;
     let best =
         starts.iter().min_by_key(|(whole, start)| (Some(*whole) != named, start.0.abs_diff(about.recorded_start.0)));
     let best = best.map(|(_, start)| *start);
@@ -109,25 +120,25 @@ pub(crate) fn likely_wholes(
 }
 
 /// The companions that share a name with this one, where there may be no film to join them.
-pub(super) fn siblings(
+pub(super) fn sibling_companions(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
     counted: &ItemForReports,
 ) -> Result<Vec<ItemId>, RowError> {
-    if may_be_tied(counted) { SIBLINGS.values(rows, &id) } else { Ok(Vec::new()) }
+    if may_be_tied_companion(counted) { SIBLINGS.values_under_prefix(rows, &id) } else { Ok(Vec::new()) }
 }
 
 /// What is gone has no name to tell by.
-fn may_be_tied(counted: &ItemForReports) -> bool {
+fn may_be_tied_companion(counted: &ItemForReports) -> bool {
     counted.gone.is_some() || ending::may_be_companion(&counted.item)
 }
 
-pub(crate) fn is_tied(rows: &dyn Rows, whole: ItemId, part: ItemId) -> Result<bool, RowError> {
+pub(crate) fn is_part_tied_to_whole(rows: &dyn Rows, whole: ItemId, part: ItemId) -> Result<bool, RowError> {
     Ok(COMPANIONS.read(rows, &(whole, part))?.is_some())
 }
 
 /// Ties a part to its film or original for good.
-pub(crate) fn tie(rows: &mut dyn Rows, whole: ItemId, part: ItemId) {
+pub(crate) fn tie_part_to_whole(rows: &mut dyn Rows, whole: ItemId, part: ItemId) {
     COMPANIONS.write(rows, &(whole, part), &part);
     WHOLES.write(rows, (part, whole), &whole);
 }

@@ -14,17 +14,23 @@ use crate::{
     },
 };
 
-pub(super) fn quarantine_beside(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Refusal>, RowError> {
-    if !Rules::read(rows)?.protects_recordings() {
+pub(super) fn recording_quarantine_refusal(
+    rows: &(impl Rows + ?Sized),
+    id: ItemId,
+) -> Result<Option<Refusal>, RowError> {
+    if !Rules::read(rows)?.protects_whole_recordings() {
         return Ok(None);
     }
-    let own = trace::read(rows, id)?.map(|own| derived::wholes(rows, id, &own)).transpose()?.unwrap_or_default();
+    let own = trace::read_item_or_trace(rows, id)?
+        .map(|own| derived::films_or_original_of(rows, id, &own))
+        .transpose()?
+        .unwrap_or_default();
     let (mut shut, mut is_admitted) = (None, false);
     for (other, _) in
-        Recording::of(rows, id)?.iter().filter(|(other, it)| *other != id && it.kin != MemberRelation::Part)
+        Recording::load(rows, id)?.iter().filter(|(other, it)| *other != id && it.kin != MemberRelation::Part)
     {
         let Some(row) = ITEMS.read(rows, &other)? else { continue };
-        if row.was_erased() {
+        if row.was_erased_before_restore() {
             return Ok(Some(quarantine_refusal(other, &row)));
         }
         match (own.contains(&other), row.quarantined) {

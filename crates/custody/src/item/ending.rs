@@ -15,11 +15,11 @@ pub(crate) enum Ending {
 }
 
 impl Ending {
-    pub(crate) fn of(file_name: &str) -> Self {
-        if COMPANION_ENDINGS.contains(&letters(file_name).as_str()) {
+    pub(crate) fn from_file_name(file_name: &str) -> Self {
+        if COMPANION_ENDINGS.contains(&lowercase_ending(file_name).as_str()) {
             return Self::Companion;
         }
-        match MediaType::of_name(file_name) {
+        match MediaType::from_file_name(file_name) {
             Some(MediaType::Document) | None => Self::Other,
             Some(_) => Self::Footage,
         }
@@ -27,17 +27,17 @@ impl Ending {
 }
 
 /// The ending in small letters, without its dot.
-pub(crate) fn letters(file_name: &str) -> String {
+pub(crate) fn lowercase_ending(file_name: &str) -> String {
     file_name.rsplit_once('.').map_or("", |(_, ending)| ending).to_ascii_lowercase()
 }
 
 /// Whether an item's sender or its name calls it a companion.
-pub(crate) fn is_plain_companion(item: &ItemRow) -> bool {
-    item.description.is_companion() || Ending::of(&item.description.file_name) == Ending::Companion
+pub(crate) fn is_companion_by_sender_or_name(item: &ItemRow) -> bool {
+    item.description.is_companion() || Ending::from_file_name(&item.description.file_name) == Ending::Companion
 }
 
 /// False for most films, which saves looking for their ties. A later statement can have changed name or type.
 pub(crate) fn may_be_companion(item: &ItemRow) -> bool {
     let about = &item.description;
-    about.is_companion() || !item.statements.is_empty() || Ending::of(&about.file_name) != Ending::Footage
+    about.is_companion() || !item.statements.is_empty() || Ending::from_file_name(&about.file_name) != Ending::Footage
 }

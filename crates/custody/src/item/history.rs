@@ -13,9 +13,13 @@ use crate::{
 };
 
 /// The records of these acts that were not refused, oldest first. It reads every record of the item.
-pub(crate) fn of(decision: &Decision<'_>, id: ItemId, acts: &[Act]) -> Result<Vec<(RecordSeq, Record)>, RowError> {
+pub(crate) fn accepted_records_of_acts(
+    decision: &Decision<'_>,
+    id: ItemId,
+    acts: &[Act],
+) -> Result<Vec<(RecordSeq, Record)>, RowError> {
     let mut found = Vec::new();
-    for listed in scan::keyed(&RECORDS_BY_ITEM, &*decision.rows, &id) {
+    for listed in scan::rows_with_keys(&RECORDS_BY_ITEM, &*decision.rows, &id) {
         let seq = RecordSeq(listed?.0.last_chunk().map_or(0, |seq| u64::from_be_bytes(*seq)));
         let record = (decision.ledger)(&*decision.rows, seq)?;
         found.extend(record.filter(|it| it.refused.is_none() && acts.contains(&it.act)).map(|it| (seq, it)));
@@ -25,5 +29,5 @@ pub(crate) fn of(decision: &Decision<'_>, id: ItemId, acts: &[Act]) -> Result<Ve
 
 /// The person who took a step, or in whose name a tick took it.
 pub(crate) fn author(record: &Record) -> Option<PrincipalId> {
-    record.stamp.principal.clone().or_else(|| record.text(Fact::Principal)?.parse().ok())
+    record.stamp.principal.clone().or_else(|| record.fact_as_text(Fact::Principal)?.parse().ok())
 }

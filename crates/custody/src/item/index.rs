@@ -14,7 +14,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::cluster::newest_first,
+    base::cluster::newest_first_key,
     item::{ITEMS, ItemRow},
 };
 
@@ -64,11 +64,11 @@ pub struct Period {
 
 impl RecordedItem {
     #[must_use]
-    pub const fn of(item: ItemId, row: &ItemRow) -> Self {
+    pub const fn from_row(item: ItemId, row: &ItemRow) -> Self {
         Self { item, start: row.description.recorded_start, end: row.description.recorded_end }
     }
 
-    const fn group(&self) -> u64 {
+    const fn usual_or_long_bucket(&self) -> u64 {
         if self.end.0.saturating_sub(self.start.0) > USUAL_MS_MAX { LONG } else { USUAL }
     }
 }
@@ -81,43 +81,43 @@ impl Period {
 
     /// For a row of [`ITEMS_BY_TIME`] that is outside the period: a key up to which all further rows are outside too.
     #[must_use]
-    pub fn outside_through(&self, key: &[u8], recorded: &RecordedItem) -> Option<Vec<u8>> {
+    pub fn key_to_skip_through(&self, key: &[u8], recorded: &RecordedItem) -> Option<Vec<u8>> {
         let is_over_by = |from: UnixMillis| recorded.start.0 < from.0.saturating_sub(USUAL_MS_MAX);
         let start = match self.to {
-            _ if recorded.group() == USUAL && self.from.is_some_and(is_over_by) => UnixMillis(i64::MIN),
+            _ if recorded.usual_or_long_bucket() == USUAL && self.from.is_some_and(is_over_by) => UnixMillis(i64::MIN),
             Some(to) if recorded.start >= to => to,
             Some(_) | None => return None,
         };
         let mut through = key[..key.len().checked_sub(TIME_KEY_BYTES)?].to_vec();
-        (recorded.group(), latest_first(start), u64::MAX).write_to(&mut through);
+        (recorded.usual_or_long_bucket(), latest_first_key(start), u64::MAX).write_to(&mut through);
         Some(through)
     }
 }
 
 /// Whether every item is in the indexes, so that lists may rely on them.
-pub fn is_whole(rows: &(impl Rows + ?Sized)) -> Result<bool, RowError> {
+pub fn is_backfill_complete(rows: &(impl Rows + ?Sized)) -> Result<bool, RowError> {
     Ok(INDEXED.read(rows, &())? == Some(IndexCoverage::All))
 }
 
 pub(crate) fn add(rows: &mut dyn Rows, item: ItemId, row: &ItemRow) {
-    let recorded = RecordedItem::of(item, row);
+    let recorded = RecordedItem::from_row(item, row);
     ITEMS_BY_DEVICE.write(rows, &device_key(row), &recorded);
     ITEMS_BY_TIME.write(rows, &time_key(&recorded, row), &recorded);
 }
 
 pub(crate) fn remove(rows: &mut dyn Rows, item: ItemId, row: &ItemRow) {
     ITEMS_BY_DEVICE.remove(rows, &device_key(row));
-    ITEMS_BY_TIME.remove(rows, &time_key(&RecordedItem::of(item, row), row));
+    ITEMS_BY_TIME.remove(rows, &time_key(&RecordedItem::from_row(item, row), row));
 }
 
 /// Adds the next page of items that were sealed before the indexes existed. Every tick does.
-pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
-    next_page(rows, &INDEXED, &())?.iter().for_each(|(item, row)| add(rows, *item, row));
+pub(crate) fn backfill_next_page(rows: &mut dyn Rows) -> Result<(), RowError> {
+    take_next_backfill_page(rows, &INDEXED, &())?.iter().for_each(|(item, row)| add(rows, *item, row));
     Ok(())
 }
 
 /// The next items that an index lacks. From now on, `progress` says that it has them.
-pub(crate) fn next_page<K: Key>(
+pub(crate) fn take_next_backfill_page<K: Key>(
     rows: &mut dyn Rows,
     progress: &Table<K, IndexCoverage>,
     key: &K,
@@ -138,13 +138,16 @@ pub(crate) fn next_page<K: Key>(
 }
 
 fn device_key(row: &ItemRow) -> (DeviceId, UnitId, u64) {
-    (row.description.device.clone(), row.description.unit.clone(), newest_first(row.seq.0))
+    (row.description.device.clone(), row.description.unit.clone(), newest_first_key(row.seq.0))
 }
 
 fn time_key(recorded: &RecordedItem, row: &ItemRow) -> (UnitId, TimeKey) {
-    (row.description.unit.clone(), (recorded.group(), latest_first(recorded.start), newest_first(row.seq.0)))
+    (
+        row.description.unit.clone(),
+        (recorded.usual_or_long_bucket(), latest_first_key(recorded.start), newest_first_key(row.seq.0)),
+    )
 }
 
-const fn latest_first(at: UnixMillis) -> UnixMillis {
+const fn latest_first_key(at: UnixMillis) -> UnixMillis {
     UnixMillis(!at.0)
 }

@@ -69,8 +69,10 @@ impl ChunkRanges {
 
     /// Those that an original of this size has. The work is bounded by that size, whatever ranges a command names.
     #[must_use]
-    pub fn within(&self, size_bytes: u64) -> BTreeSet<ChunkIndex> {
-        let (count, mut next, mut found) = (size_bytes.div_ceil(limits::CHUNK_BYTES as u64), 0, BTreeSet::new());
+    pub fn chunks_within_size(&self, size_bytes: u64) -> BTreeSet<ChunkIndex> {
+        let count = size_bytes.div_ceil(limits::CHUNK_BYTES as u64);
+        let mut next = 0;
+        let mut found = BTreeSet::new();
         for (first, end) in &self.0 {
             found.extend((next.max(*first)..count.min(*end)).map(ChunkIndex));
             next = next.max(*end);
@@ -86,7 +88,7 @@ impl ChunkRanges {
 
     /// How many bytes they are of an original of this size.
     #[must_use]
-    pub fn bytes(&self, size_bytes: u64) -> u64 {
+    pub fn byte_count(&self, size_bytes: u64) -> u64 {
         self.byte_ranges(size_bytes).map(|(first, end)| end.saturating_sub(first)).sum()
     }
 }
@@ -105,31 +107,32 @@ impl FromIterator<ChunkIndex> for ChunkRanges {
 }
 
 /// Whether a chunk is marked as lost.
-pub fn is_lost(rows: &(impl Rows + ?Sized), item: ItemId, chunk: ChunkIndex) -> Result<bool, RowError> {
+pub fn is_chunk_lost(rows: &(impl Rows + ?Sized), item: ItemId, chunk: ChunkIndex) -> Result<bool, RowError> {
     Ok(LOSSES.read(rows, &item)?.is_some_and(|row| row.chunks.contains(chunk)))
 }
 
 /// Whether an item's bytes are missing because it was erased before a restore. That is no loss of evidence.
-pub fn is_erasure(rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<bool, RowError> {
-    Ok(item.was_erased() && Rules::read(rows)?.asks_disks_after_restore())
+pub fn is_explained_by_erasure(rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<bool, RowError> {
+    Ok(item.was_erased_before_restore() && Rules::read(rows)?.asks_disks_of_erasures_after_restore())
 }
 
-/// An item's loss as people are told of it: none for an [erasure](is_erasure).
-pub fn of(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<LossRow>, RowError> {
+/// An item's loss as people are told of it: none for an [erasure](is_explained_by_erasure).
+pub fn loss_unless_explained_by_erasure(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<LossRow>, RowError> {
     let Some(row) = LOSSES.read(rows, &id)? else { return Ok(None) };
-    let is_erased = ITEMS.read(rows, &id)?.map_or(Ok(false), |item| is_erasure(rows, &item))?;
+    let is_erased = ITEMS.read(rows, &id)?.map_or(Ok(false), |item| is_explained_by_erasure(rows, &item))?;
     Ok((!is_erased).then_some(row))
 }
 
 /// Up to `limit` items whose loss is not written off.
-pub fn open(rows: &(impl Rows + ?Sized), limit: usize) -> Result<Vec<ItemId>, RowError> {
-    let (mut items, mut after) = (Vec::new(), None::<Vec<u8>>);
+pub fn list_not_written_off(rows: &(impl Rows + ?Sized), limit: usize) -> Result<Vec<ItemId>, RowError> {
+    let mut items = Vec::new();
+    let mut after = None::<Vec<u8>>;
     while items.len() < limit {
         let page = OPEN_LOSSES.scan(rows, &(), after.as_deref(), limits::PAGE_ROWS_MAX.min(limit - items.len()))?;
         let Some((last, _)) = page.last() else { break };
         after = Some(last.clone());
         for (_, item) in page {
-            items.extend(of(rows, item)?.map(|row| row.item));
+            items.extend(loss_unless_explained_by_erasure(rows, item)?.map(|row| row.item));
         }
     }
     Ok(items)
@@ -163,12 +166,12 @@ mod tests {
     fn chunks_join_into_ranges_and_the_last_one_may_be_short() {
         let chunks: ChunkRanges = [4, 0, 1, 4].map(ChunkIndex).into_iter().collect();
         assert_eq!(chunks, ChunkRanges(vec![(0, 2), (4, 5)]));
-        assert_eq!(chunks.bytes(4 * CHUNK + 7), 2 * CHUNK + 7);
+        assert_eq!(chunks.byte_count(4 * CHUNK + 7), 2 * CHUNK + 7);
     }
 
     #[test]
     fn absurd_ranges_are_cut_to_the_original() {
         let absurd = ChunkRanges(vec![(1, u64::MAX), (0, u64::MAX), (9, 2)]);
-        assert_eq!(absurd.within(3 * CHUNK), [1, 2].map(ChunkIndex).into());
+        assert_eq!(absurd.chunks_within_size(3 * CHUNK), [1, 2].map(ChunkIndex).into());
     }
 }

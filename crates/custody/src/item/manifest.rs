@@ -47,13 +47,13 @@ pub struct ManifestRun {
 impl ManifestRun {
     /// Whether this chunk is one of the run.
     #[must_use]
-    pub fn holds(&self, chunk: ChunkIndex) -> bool {
+    pub fn holds_chunk(&self, chunk: ChunkIndex) -> bool {
         chunk.0.checked_sub(self.first.0).is_some_and(|position| position < self.chunks.len() as u64)
     }
 
     /// The run of one of its chunks alone.
     #[must_use]
-    pub fn only(&self, chunk: ChunkIndex) -> Option<Self> {
+    pub fn run_of_single_chunk(&self, chunk: ChunkIndex) -> Option<Self> {
         let entry = *self.chunks.get(usize::try_from(chunk.0.checked_sub(self.first.0)?).ok()?)?;
         let absent = self.absent.iter().copied().filter(|absent| absent.chunk == chunk).collect();
         Some(Self { first: chunk, chunks: vec![entry], absent, ..*self })
@@ -85,7 +85,7 @@ impl CommittedChunks {
 }
 
 /// Writes a committed step.
-pub(crate) fn write(rows: &mut dyn Rows, item: ItemId, first: ChunkIndex, step: &CommittedChunks) {
+pub(crate) fn write_step(rows: &mut dyn Rows, item: ItemId, first: ChunkIndex, step: &CommittedChunks) {
     if step.runs.is_empty() {
         return;
     }
@@ -96,17 +96,18 @@ pub(crate) fn write(rows: &mut dyn Rows, item: ItemId, first: ChunkIndex, step: 
 }
 
 /// Replaces the places of single chunks in the steps of an item. Each of `moved` is the run of one chunk.
-pub(crate) fn relocate(rows: &mut dyn Rows, item: ItemId, steps: Vec<CommittedChunks>, moved: &[ManifestRun]) {
-    let (mut left, mut kept) = (BTreeSet::new(), BTreeSet::new());
+pub(crate) fn relocate_chunks(rows: &mut dyn Rows, item: ItemId, steps: Vec<CommittedChunks>, moved: &[ManifestRun]) {
+    let mut left = BTreeSet::new();
+    let mut kept = BTreeSet::new();
     for step in steps {
-        if !step.runs.iter().any(|run| moved.iter().any(|one| run.holds(one.first))) {
+        if !step.runs.iter().any(|run| moved.iter().any(|one| run.holds_chunk(one.first))) {
             kept.extend(step.runs.iter().map(|run| run.volume));
             continue;
         }
         let mut runs = Vec::<ManifestRun>::new();
         for old in &step.runs {
             left.insert(old.volume);
-            for one in (old.first.0..).map_while(|chunk| old.only(ChunkIndex(chunk))) {
+            for one in (old.first.0..).map_while(|chunk| old.run_of_single_chunk(ChunkIndex(chunk))) {
                 let one = moved.iter().find(|new| new.first == one.first).cloned().unwrap_or(one);
                 let place = |run: &ManifestRun| (run.epoch, run.volume, run.placement_epoch);
                 kept.insert(one.volume);
@@ -119,13 +120,13 @@ pub(crate) fn relocate(rows: &mut dyn Rows, item: ItemId, steps: Vec<CommittedCh
                 }
             }
         }
-        write(rows, item, step.runs[0].first, &CommittedChunks { runs });
+        write_step(rows, item, step.runs[0].first, &CommittedChunks { runs });
     }
     left.difference(&kept).for_each(|volume| VOLUME_ITEMS.remove(rows, &(*volume, item)));
 }
 
 /// Removes up to `limit` steps of an item that is gone, and says how many there were.
-pub(crate) fn sweep(rows: &mut dyn Rows, item: ItemId, limit: usize) -> Result<usize, RowError> {
+pub(crate) fn remove_steps(rows: &mut dyn Rows, item: ItemId, limit: usize) -> Result<usize, RowError> {
     let steps = MANIFEST.scan(rows, &item, None, limit)?;
     for (key, step) in &steps {
         rows.remove(MANIFEST.id, key);
@@ -135,7 +136,7 @@ pub(crate) fn sweep(rows: &mut dyn Rows, item: ItemId, limit: usize) -> Result<u
 }
 
 /// Up to `limit` items with chunks in a volume, by id, after the one given.
-pub fn in_volume(
+pub fn items_in_volume(
     rows: &(impl Rows + ?Sized),
     volume: VolumeId,
     after: Option<ItemId>,
@@ -176,10 +177,10 @@ mod chunk_entries {
         if !rest.is_empty() {
             return Err(minicbor::decode::Error::message("chunk entries are 64 bytes each").at(position));
         }
-        Ok(entries.iter().map(entry).collect())
+        Ok(entries.iter().map(decode_chunk_entry).collect())
     }
 
-    fn entry(bytes: &[u8; 64]) -> ChunkEntry {
+    fn decode_chunk_entry(bytes: &[u8; 64]) -> ChunkEntry {
         let (halves, _) = bytes.as_chunks::<32>();
         ChunkEntry { name: ChunkDigest::new(halves[0]), value: SubtreeValue::new(halves[1]) }
     }

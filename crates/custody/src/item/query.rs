@@ -10,13 +10,13 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{check::check_text, names, rules::Rules, step::Stop},
+    base::{check::check_text_length, names, rules::Rules, step::Stop},
     item::{
         ItemRow, LabelValue, index,
-        words::{Field, wanted},
+        words::{Field, parse_search_words},
     },
     registers::{
-        access::{PrincipalRow, within_unit},
+        access::{PrincipalRow, require_within_unit},
         equipment::DEVICES,
         unit,
     },
@@ -52,23 +52,23 @@ pub struct HoldQuery {
 
 impl HoldQuery {
     /// Whether it covers an item, by the activity that it was sent with.
-    pub fn covers(&self, rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<bool, RowError> {
-        self.matches(rows, item, item.description.activity.iter(), str::eq)
+    pub fn covers_item(&self, rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<bool, RowError> {
+        self.matches_item_using_comparator(rows, item, item.description.activity.iter(), str::eq)
     }
 
     /// Whether it covers an item of these activities before rules version 6. Where clocks disagree about when it was recorded, or a name or a label
     /// is spelled in another way, it does.
-    pub(crate) fn covers_within<'a>(
+    pub(crate) fn covers_under_earlier_rules<'a>(
         &self,
         rows: &(impl Rows + ?Sized),
         item: &ItemRow,
         activities: impl IntoIterator<Item = &'a ActivityId> + Copy,
     ) -> Result<bool, RowError> {
-        let by = |same: Same| self.matches(rows, item, activities.into_iter(), same);
-        Ok(by(text::look_alike)? && (by(str::eq)? || Rules::read(rows)?.folds_names()))
+        let by = |same: Same| self.matches_item_using_comparator(rows, item, activities.into_iter(), same);
+        Ok(by(text::are_lookalikes)? && (by(str::eq)? || Rules::read(rows)?.normalises_names()))
     }
 
-    fn matches<'a>(
+    fn matches_item_using_comparator<'a>(
         &self,
         rows: &(impl Rows + ?Sized),
         item: &ItemRow,
@@ -76,12 +76,12 @@ impl HoldQuery {
         same: Same,
     ) -> Result<bool, RowError> {
         let covers = self.unit.as_ref().is_none_or(|unit| item.description.unit == *unit)
-            && self.fits(item, span(item, []), activities, same);
+            && self.fits_device_and_time(item, widest_time_span(item, []), activities, same);
         if !covers {
             return Ok(false);
         }
         for (name, text) in &self.labels {
-            if !is_labelled(rows, item, (name, text), same)? {
+            if !was_ever_labelled(rows, item, (name, text), same)? {
                 return Ok(false);
             }
         }
@@ -89,15 +89,15 @@ impl HoldQuery {
     }
 
     /// Whether device, activity and time fit.
-    pub(crate) fn fits<'a>(
+    pub(crate) fn fits_device_and_time<'a>(
         &self,
         item: &ItemRow,
         (earliest, latest): (UnixMillis, UnixMillis),
         activities: impl IntoIterator<Item = &'a ActivityId>,
         same: Same,
     ) -> bool {
-        let (mut devices, mut activities) =
-            (item.filed_before.iter().chain([&item.description.device]), activities.into_iter());
+        let mut devices = item.filed_before.iter().chain([&item.description.device]);
+        let mut activities = activities.into_iter();
         self.from.is_none_or(|from| latest >= from)
             && self.to.is_none_or(|to| earliest < to)
             && self.device.as_ref().is_none_or(|wanted| devices.any(|own| same(own.as_str(), wanted.as_str())))
@@ -110,7 +110,7 @@ impl HoldQuery {
 }
 
 /// The earliest and the latest of an item's seal, all that was stated of its times, and `more`.
-pub(crate) fn span(item: &ItemRow, more: impl IntoIterator<Item = UnixMillis>) -> (UnixMillis, UnixMillis) {
+pub(crate) fn widest_time_span(item: &ItemRow, more: impl IntoIterator<Item = UnixMillis>) -> (UnixMillis, UnixMillis) {
     let others = item.statements.iter().flat_map(|statement| [statement.start, statement.end]);
     let times = others.chain([item.description.recorded_start, item.description.recorded_end]).chain(more);
     times.fold((item.sealed_at, item.sealed_at), |(min, max), at| (min.min(at), max.max(at)))
@@ -120,7 +120,7 @@ pub(crate) fn span(item: &ItemRow, more: impl IntoIterator<Item = UnixMillis>) -
 type Same = fn(&str, &str) -> bool;
 
 /// Whether an item was ever labelled so, under this name or another that its agency has for the same.
-pub(crate) fn is_labelled(
+pub(crate) fn was_ever_labelled(
     rows: &(impl Rows + ?Sized),
     item: &ItemRow,
     (name, text): (&str, &str),
@@ -132,12 +132,12 @@ pub(crate) fn is_labelled(
         return Ok(!under.is_empty());
     }
     let words = match newest_profile(rows, &item.retention.profile) {
-        Ok((_, row)) => words::of(&row.profile),
-        Err(Stop::Refused(_)) => words::common(),
+        Ok((_, row)) => words::profile_words(&row.profile),
+        Err(Stop::Refused(_)) => words::common_words(),
         Err(Stop::Rows(error)) => return Err(error),
     };
-    let meant = words::label(&words, name);
-    Ok(under.into_iter().any(|own| words::label(&words, own) == meant))
+    let meant = words::stored_label_name(&words, name);
+    Ok(under.into_iter().any(|own| words::stored_label_name(&words, own) == meant))
 }
 
 pub(crate) fn check_query(by: &PrincipalRow, query: &HoldQuery) -> Result<(), Refusal> {
@@ -149,14 +149,14 @@ pub(crate) fn check_query(by: &PrincipalRow, query: &HoldQuery) -> Result<(), Re
     }
     for (name, text) in &query.labels {
         check_label_name(name)?;
-        check_text(Message::text(name), text)?;
+        check_text_length(Message::text(name), text)?;
     }
     if query.from.zip(query.to).is_some_and(|(from, to)| from >= to) {
         return Err(Refusal::invalid(msg!("query-times-reversed")));
     }
     match (&by.unit, &query.unit) {
         (None, _) => Ok(()),
-        (Some(_), Some(unit)) => within_unit(by, unit),
+        (Some(_), Some(unit)) => require_within_unit(by, unit),
         (Some(own), None) => refuse!(
             OutsideUnit,
             Rule::C5,
@@ -167,17 +167,17 @@ pub(crate) fn check_query(by: &PrincipalRow, query: &HoldQuery) -> Result<(), Re
 }
 
 /// Refuses a unit or a device that neither the register nor any footage knows, and words that no search takes.
-pub fn check_names(rows: &dyn Rows, query: &HoldQuery) -> Result<(), Stop> {
-    check_text(msg!("the-search-words"), &query.text)?;
-    if !query.text.is_empty() && wanted(rows, &[(&query.text, &Field::ALL)])?.is_empty() {
+pub fn check_units_devices_and_words(rows: &dyn Rows, query: &HoldQuery) -> Result<(), Stop> {
+    check_text_length(msg!("the-search-words"), &query.text)?;
+    if !query.text.is_empty() && parse_search_words(rows, &[(&query.text, &Field::ALL)])?.is_empty() {
         return Err(Refusal::invalid(msg!("query-condition-missing")).into());
     }
     if let Some(unit) = &query.unit {
-        unit::known(rows, unit)?;
+        unit::read_live_or_ended(rows, unit)?;
     }
     if let Some(device) = query.device.as_ref().filter(|device| !device.is_desk())
-        && DEVICES.read(rows, &names::registered(rows, &DEVICES, device)?)?.is_none()
-        && index::is_whole(rows)?
+        && DEVICES.read(rows, &names::registered_spelling(rows, &DEVICES, device)?)?.is_none()
+        && index::is_backfill_complete(rows)?
         && index::ITEMS_BY_DEVICE.scan(rows, device, None, 1)?.is_empty()
     {
         return Err(Refusal::not_found(msg!("the-device", device)).into());
@@ -187,7 +187,7 @@ pub fn check_names(rows: &dyn Rows, query: &HoldQuery) -> Result<(), Stop> {
 
 /// A query in one line, as records and people see it.
 #[must_use]
-pub fn told(query: &HoldQuery) -> String {
+pub fn describe_query(query: &HoldQuery) -> String {
     let mut parts = Vec::new();
     let mut part =
         |name: &str, value: String| parts.push(format!("{name}={}", value.replace('\\', "\\\\").replace('\n', "\\n")));

@@ -157,7 +157,7 @@ impl QuotaHolder {
 impl DefaultQuotasRow {
     /// The quota of a holder whose own is `own`.
     #[must_use]
-    pub fn quota(&self, holder: &QuotaHolder, own: Quota) -> Quota {
+    pub fn effective_quota(&self, holder: &QuotaHolder, own: Quota) -> Quota {
         let (usual, share) = match holder {
             QuotaHolder::Principal(_) => (
                 self.principals,
@@ -173,30 +173,31 @@ impl DefaultQuotasRow {
 }
 
 impl QuotaAccountRow {
-    fn standing(self, defaults: &DefaultQuotasRow, now: UnixMillis) -> QuotaUsage {
-        let today_bytes = if self.day == day_of(now) { self.day_bytes } else { 0 };
-        QuotaUsage { quota: defaults.quota(&self.holder, self.own), today_bytes, account: self }
+    fn usage_at(self, defaults: &DefaultQuotasRow, now: UnixMillis) -> QuotaUsage {
+        let today_bytes = if self.day == beijing_day_number(now) { self.day_bytes } else { 0 };
+        QuotaUsage { quota: defaults.effective_quota(&self.holder, self.own), today_bytes, account: self }
     }
 }
 
 impl QuotaUsage {
     /// Says so where most of a quota is used.
     #[must_use]
-    pub fn concern(&self) -> Option<Message> {
-        self.beyond(WARN_PERCENT, 0)
+    pub fn near_limit_warning(&self) -> Option<Message> {
+        self.excess_message(WARN_PERCENT, 0)
     }
 
     /// An original that is longer than the daily quota would never fit, so it comes in over several days.
-    fn too_small_for(&self, size_bytes: u64) -> Option<Message> {
+    fn too_small_for_upload_message(&self, size_bytes: u64) -> Option<Message> {
         let stored = self.quota.stored_bytes.map(|max| max.saturating_sub(self.account.stored_bytes));
         let daily =
             self.quota.daily_bytes.filter(|max| size_bytes <= *max).map(|max| max.saturating_sub(self.today_bytes));
         let left_bytes = stored.into_iter().chain(daily).min().filter(|left| *left < size_bytes)?;
-        let (left_mib, size_mib) = (left_bytes >> 20, size_bytes.div_ceil(1 << 20));
+        let left_mib = left_bytes >> 20;
+        let size_mib = size_bytes.div_ceil(1 << 20);
         Some(msg!("quota-too-small", holder = self.account.holder.to_message(), left_mib, size_mib))
     }
 
-    fn beyond(&self, percent_max: u128, unsealed_bytes: u64) -> Option<Message> {
+    fn excess_message(&self, percent_max: u128, unsealed_bytes: u64) -> Option<Message> {
         let reached = |used: u64, max: Option<u64>| {
             let percent = (100 * u128::from(used)).checked_div(u128::from(max?)).unwrap_or(100);
             (percent >= percent_max).then(|| u64::try_from(percent).unwrap_or(u64::MAX))
@@ -211,17 +212,17 @@ impl QuotaUsage {
 }
 
 /// Every account: principals by name, then units.
-pub fn standings(rows: &dyn Rows, now: UnixMillis) -> Result<Vec<QuotaUsage>, RowError> {
+pub fn all_usages(rows: &dyn Rows, now: UnixMillis) -> Result<Vec<QuotaUsage>, RowError> {
     let defaults = DEFAULTS.read(rows, &())?.unwrap_or_default();
     Ok(ACCOUNTS
         .scan(rows, &(), None, usize::MAX)?
         .into_iter()
-        .map(|(_, account)| account.standing(&defaults, now))
+        .map(|(_, account)| account.usage_at(&defaults, now))
         .collect())
 }
 
 /// Refuses more bytes from a sender who, or whose unit, has no quota left for them (`QUOTA_EXCEEDED`).
-pub fn check(
+pub fn refuse_if_exceeded(
     rows: &dyn Rows,
     (sender, about): (&PrincipalId, &Description),
     coming: IncomingBytes,
@@ -229,13 +230,13 @@ pub fn check(
 ) -> Result<(), Stop> {
     let defaults = DEFAULTS.read(rows, &())?.unwrap_or_default();
     // A unit whose cameras are over its quota can still file its papers.
-    for holder in holders(sender, about).into_iter().take(if about.device.is_desk() { 1 } else { 2 }) {
-        let standing = account(rows, holder)?.standing(&defaults, now);
+    for holder in quota_holders(sender, about).into_iter().take(if about.device.is_desk() { 1 } else { 2 }) {
+        let standing = read_account(rows, holder)?.usage_at(&defaults, now);
         let refused = match coming {
             IncomingBytes::Announced(size_bytes) => {
-                standing.beyond(100, 0).or_else(|| standing.too_small_for(size_bytes))
+                standing.excess_message(100, 0).or_else(|| standing.too_small_for_upload_message(size_bytes))
             }
-            IncomingBytes::After(unsealed_bytes) => standing.beyond(100, unsealed_bytes),
+            IncomingBytes::After(unsealed_bytes) => standing.excess_message(100, unsealed_bytes),
         };
         if let Some(message) = refused {
             refuse!(QuotaExceeded, Cite::NONE, message, msg!("hint-quota-raise"));
@@ -255,13 +256,13 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetQuota) -> Result<Rec
         }
         QuotaHolder::Unit(None) => DEFAULTS.write(decision.rows, &(), &DefaultQuotasRow { units: *quota, ..defaults }),
         QuotaHolder::Principal(Some(name)) => {
-            access::principal(&*decision.rows, name)?
+            access::read_principal(&*decision.rows, name)?
                 .ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = name)))?;
-            change(decision.rows, [holder.clone()], |account| account.own = *quota)?;
+            change_accounts(decision.rows, [holder.clone()], |account| account.own = *quota)?;
         }
         QuotaHolder::Unit(Some(name)) => {
-            unit::known(&*decision.rows, name)?;
-            change(decision.rows, [holder.clone()], |account| account.own = *quota)?;
+            unit::read_live_or_ended(&*decision.rows, name)?;
+            change_accounts(decision.rows, [holder.clone()], |account| account.own = *quota)?;
         }
     }
     let whose = if matches!(holder, QuotaHolder::Unit(_)) { Fact::Unit } else { Fact::Principal };
@@ -269,15 +270,16 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetQuota) -> Result<Rec
         BTreeMap::from([(whose, Value::from(holder.kind_and_name().1)), (Fact::ReasonGiven, reason.as_str().into())]);
     facts.extend(quota.stored_bytes.map(|bytes| (Fact::StoredBytesMax, bytes.into())));
     facts.extend(quota.daily_bytes.map(|bytes| (Fact::DailyBytesMax, bytes.into())));
-    Ok(decision.record(Act::QuotaSet, Rule::C5, Vec::new(), facts))
+    Ok(decision.append_record(Act::QuotaSet, Rule::C5, Vec::new(), facts))
 }
 
 /// It leaves no record: the room is no act.
-pub(crate) fn note_room(decision: &mut Decision<'_>, command: &NoteRoom) -> Result<u32, Stop> {
-    decision.node()?;
+pub(crate) fn store_cluster_free_bytes(decision: &mut Decision<'_>, command: &NoteRoom) -> Result<u32, Stop> {
+    decision.require_calling_node()?;
     let defaults = DEFAULTS.read(&*decision.rows, &())?.unwrap_or_default();
     let half = DAILY_BYTES_LEAST.max(command.free_bytes / 2);
-    let tight_daily_bytes = (decision.rules.fits_quotas() && half < DAILY_BYTES_MIN).then_some(half);
+    let tight_daily_bytes =
+        (decision.rules.checks_upload_size_against_quota() && half < DAILY_BYTES_MIN).then_some(half);
     DEFAULTS.write(
         decision.rows,
         &(),
@@ -287,7 +289,7 @@ pub(crate) fn note_room(decision: &mut Decision<'_>, command: &NoteRoom) -> Resu
 }
 
 /// Counts bytes that have reached the disks.
-pub(crate) fn note_sent(
+pub(crate) fn add_to_daily_bytes(
     decision: &mut Decision<'_>,
     (sender, about): (&PrincipalId, &Description),
     bytes: u64,
@@ -295,49 +297,51 @@ pub(crate) fn note_sent(
     if !decision.rules.knows_quotas() {
         return Ok(());
     }
-    let day = day_of(decision.wall);
+    let day = beijing_day_number(decision.wall);
     // A takeover must not use up the day of its unit's stations.
-    let whose = holders(sender, about).into_iter().take(if about.is_taken_over() { 1 } else { 2 });
-    change(decision.rows, whose, |account| {
+    let whose = quota_holders(sender, about).into_iter().take(if about.is_from_old_store() { 1 } else { 2 });
+    change_accounts(decision.rows, whose, |account| {
         let before = if account.day == day { account.day_bytes } else { 0 };
         (account.day, account.day_bytes) = (day, before.saturating_add(bytes));
     })
 }
 
-pub(crate) fn note_sealed(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
-    if is_counted(rows, id)? { count(rows, item, u64::saturating_add) } else { Ok(()) }
+pub(crate) fn add_to_stored_bytes(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
+    if is_item_backfilled(rows, id)? { adjust_stored_bytes(rows, item, u64::saturating_add) } else { Ok(()) }
 }
 
-pub(crate) fn note_gone(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
-    if is_counted(rows, id)? { count(rows, item, u64::saturating_sub) } else { Ok(()) }
+pub(crate) fn subtract_from_stored_bytes(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
+    if is_item_backfilled(rows, id)? { adjust_stored_bytes(rows, item, u64::saturating_sub) } else { Ok(()) }
 }
 
 /// Counts the next page of the items that were sealed under earlier rules. Every tick does.
-pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
+pub(crate) fn backfill_next_page(rows: &mut dyn Rows) -> Result<(), RowError> {
     if !Rules::read(rows)?.knows_quotas() {
         return Ok(());
     }
-    index::next_page(rows, &COUNTED, &())?.iter().try_for_each(|(_, item)| count(rows, item, u64::saturating_add))
+    index::take_next_backfill_page(rows, &COUNTED, &())?
+        .iter()
+        .try_for_each(|(_, item)| adjust_stored_bytes(rows, item, u64::saturating_add))
 }
 
-/// An item that [`catch_up`] has yet to reach is left to it.
-fn is_counted(rows: &dyn Rows, id: ItemId) -> Result<bool, RowError> {
+/// An item that [`backfill_next_page`] has yet to reach is left to it.
+fn is_item_backfilled(rows: &dyn Rows, id: ItemId) -> Result<bool, RowError> {
     Ok(COUNTED.read(rows, &())?.is_some_and(|counted| match counted {
         IndexCoverage::All => true,
         IndexCoverage::Through(last) => id.as_bytes()[..] <= last[..],
     }))
 }
 
-fn count(rows: &mut dyn Rows, item: &ItemRow, with: fn(u64, u64) -> u64) -> Result<(), RowError> {
-    let whose = holders(&item.sent_by, &item.description);
-    change(rows, whose, |account| account.stored_bytes = with(account.stored_bytes, item.original.size_bytes))
+fn adjust_stored_bytes(rows: &mut dyn Rows, item: &ItemRow, with: fn(u64, u64) -> u64) -> Result<(), RowError> {
+    let whose = quota_holders(&item.sent_by, &item.description);
+    change_accounts(rows, whose, |account| account.stored_bytes = with(account.stored_bytes, item.original.size_bytes))
 }
 
-fn holders(sender: &PrincipalId, about: &Description) -> [QuotaHolder; 2] {
+fn quota_holders(sender: &PrincipalId, about: &Description) -> [QuotaHolder; 2] {
     [QuotaHolder::Principal(Some(sender.clone())), QuotaHolder::Unit(Some(about.unit.clone()))]
 }
 
-fn account(rows: &dyn Rows, holder: QuotaHolder) -> Result<QuotaAccountRow, RowError> {
+fn read_account(rows: &dyn Rows, holder: QuotaHolder) -> Result<QuotaAccountRow, RowError> {
     let stored = ACCOUNTS.read(rows, &holder)?;
     Ok(stored.unwrap_or_else(|| QuotaAccountRow {
         holder,
@@ -348,19 +352,19 @@ fn account(rows: &dyn Rows, holder: QuotaHolder) -> Result<QuotaAccountRow, RowE
     }))
 }
 
-fn change(
+fn change_accounts(
     rows: &mut dyn Rows,
     holders: impl IntoIterator<Item = QuotaHolder>,
     how: impl Fn(&mut QuotaAccountRow),
 ) -> Result<(), RowError> {
     for holder in holders {
-        let mut row = account(rows, holder)?;
+        let mut row = read_account(rows, holder)?;
         how(&mut row);
         ACCOUNTS.write(rows, &row.holder, &row);
     }
     Ok(())
 }
 
-const fn day_of(at: UnixMillis) -> i64 {
+const fn beijing_day_number(at: UnixMillis) -> i64 {
     at.plus_ms(CHINA_MS).0.div_euclid(DAY_MS)
 }

@@ -15,12 +15,12 @@ pub use members::{Member, MemberRelation, Recording};
 const RECORDING_DOMAIN: &[u8] = b"strongroom recording 1\n";
 const CONTENT_DOMAIN: &[u8] = b"strongroom content 1\n";
 
-/// Sealed items by what makes their recordings known again: [`recording`], and from rules version 3 on [`content`].
+/// Sealed items by what makes their recordings known again: [`content_and_description_digest`], and from rules version 3 on [`content_and_device_digest`].
 pub const RECORDINGS: Table<RecordingDigest, ItemId> = Table::new(59, "recordings");
 
 /// The digest of a device's bytes, whatever was said of them. Empty files, papers and derived items have none.
 #[must_use]
-pub fn content(description: &Description, original: &ReceivedOriginal) -> Option<RecordingDigest> {
+pub fn content_and_device_digest(description: &Description, original: &ReceivedOriginal) -> Option<RecordingDigest> {
     let known_by = encode(&(original, &description.device, &description.unit));
     let digest = blake3::Hasher::new().update(CONTENT_DOMAIN).update(&known_by).finalize();
     (original.size_bytes > 0 && !description.device.is_desk()).then(|| RecordingDigest::new(*digest.as_bytes()))
@@ -29,7 +29,7 @@ pub fn content(description: &Description, original: &ReceivedOriginal) -> Option
 /// The digest of the bytes and of all that the sender said of them: device, unit, file name, times, activity, labels and
 /// the device's signature.
 #[must_use]
-pub fn recording(description: &Description, original: &ReceivedOriginal) -> RecordingDigest {
+pub fn content_and_description_digest(description: &Description, original: &ReceivedOriginal) -> RecordingDigest {
     let Description { device, unit, file_name, file_name_bytes, recorded_start, recorded_end, .. } = description;
     let Description { activity, labels, device_proof, .. } = description;
     let bytes = (original.size_bytes, original.blake3, original.sha256);

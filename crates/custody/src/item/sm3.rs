@@ -32,34 +32,37 @@ pub struct NoteSm3 {
 }
 
 /// The digest of an item, once it is recorded.
-pub fn of(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<Sm3Row>, RowError> {
+pub fn recorded_digest(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<Sm3Row>, RowError> {
     DIGESTS.read(rows, &item)
 }
 
 /// Whether an item still waits for its digest.
-pub fn is_awaited(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<bool, RowError> {
+pub fn is_digest_pending(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<bool, RowError> {
     Ok(QUEUE.read(rows, &item)?.is_some())
 }
 
 /// The next item that waits.
-pub fn next(rows: &(impl Rows + ?Sized), after: Option<ItemId>) -> Result<Option<ItemId>, RowError> {
+pub fn next_queued_item(rows: &(impl Rows + ?Sized), after: Option<ItemId>) -> Result<Option<ItemId>, RowError> {
     let after = after.map(|item| Key::to_bytes(&item));
     Ok(QUEUE.scan(rows, &(), after.as_deref(), 1)?.pop().map(|(_, (item, _))| item))
 }
 
-pub(crate) fn queue(rows: &mut dyn Rows, item: ItemId, rule: &str) {
+pub(crate) fn queue_item(rows: &mut dyn Rows, item: ItemId, rule: &str) {
     QUEUE.write(rows, &item, &(item, rule.to_owned()));
 }
 
 /// For an item that leaves the catalogue.
-pub(crate) fn forget(rows: &mut dyn Rows, item: ItemId) {
+pub(crate) fn forget_item(rows: &mut dyn Rows, item: ItemId) {
     QUEUE.remove(rows, &item);
     DIGESTS.remove(rows, &item);
 }
 
-pub(crate) fn note(decision: &mut Decision<'_>, &NoteSm3 { item, digest }: &NoteSm3) -> Result<RecordSeq, Stop> {
-    decision.node()?;
-    let original = item::sealed(&*decision.rows, item)?.original;
+pub(crate) fn record_digest(
+    decision: &mut Decision<'_>,
+    &NoteSm3 { item, digest }: &NoteSm3,
+) -> Result<RecordSeq, Stop> {
+    decision.require_calling_node()?;
+    let original = item::read_sealed(&*decision.rows, item)?.original;
     let Some((_, rule)) = QUEUE.read(&*decision.rows, &item)? else {
         refuse!(WrongState, Rule::C6, msg!("item-sm3-not-pending", item), Message::none());
     };
@@ -67,5 +70,5 @@ pub(crate) fn note(decision: &mut Decision<'_>, &NoteSm3 { item, digest }: &Note
     QUEUE.remove(decision.rows, &item);
     DIGESTS.write(decision.rows, &item, &row);
     let facts = facts!(Sm3 = digest.as_slice(), Sha256 = original.sha256.as_bytes().as_slice());
-    Ok(decision.record(Act::ItemSm3, &rule, vec![item], facts))
+    Ok(decision.append_record(Act::ItemSm3, &rule, vec![item], facts))
 }

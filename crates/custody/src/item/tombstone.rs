@@ -2,7 +2,7 @@
 
 use strongroom_types::{
     ActivityId, BatchId, DeviceId, ItemId, Message, Reason, RecordSeq, Refusal, RemovalId, Rule, UnitId, UnixMillis,
-    msg, named,
+    msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -11,6 +11,8 @@ use crate::{
     item::{ItemRow, ReceivedOriginal},
     rulebook::minimum_retention::Retention,
 };
+
+pub use strongroom_record::permit::PermitKind;
 
 /// Tombstones of items and uploads that are gone.
 pub const TOMBSTONES: Table<ItemId, Tombstone> = Table::new(62, "tombstones");
@@ -99,7 +101,7 @@ pub struct DisposedItem {
 }
 
 impl Tombstone {
-    pub(crate) fn disposed(item: &ItemRow, batch: BatchId, step: &DisposalStepRow) -> Self {
+    pub(crate) fn for_disposed_item(item: &ItemRow, batch: BatchId, step: &DisposalStepRow) -> Self {
         Self::Disposed(Box::new(DisposedItem {
             unit: item.description.unit.clone(),
             device: item.description.device.clone(),
@@ -125,7 +127,7 @@ impl Tombstone {
 
     /// Its length and digests; none of an upload.
     #[must_use]
-    pub const fn original(&self) -> Option<ReceivedOriginal> {
+    pub const fn size_and_digests(&self) -> Option<ReceivedOriginal> {
         match self {
             Self::Disposed(was) => Some(was.original),
             Self::Expired(..) => None,
@@ -135,7 +137,7 @@ impl Tombstone {
 
     /// The record by which it went, which is also the order to erase its shards.
     #[must_use]
-    pub const fn record(&self) -> RecordSeq {
+    pub const fn erasing_record_seq(&self) -> RecordSeq {
         match self {
             Self::Disposed(was) => was.disposed_by,
             Self::Expired(_, seq) => *seq,
@@ -145,7 +147,7 @@ impl Tombstone {
 
     /// Its fate, in a few words.
     #[must_use]
-    pub fn told(&self) -> Message {
+    pub fn describe_fate(&self) -> Message {
         match self {
             Self::Disposed(was) => msg!("tombstone-disposed", batch = was.batch),
             Self::Expired(..) => msg!("tombstone-upload-expired"),
@@ -191,27 +193,13 @@ impl Tombstone {
     }
 }
 
-named! {
-    /// The kind of a permit to erase. A disk checks that a permit is of the kind that it was ordered under.
-    pub enum PermitKind {
-        /// An executed disposal.
-        0 Disposal = "disposal",
-        /// An executed removal, with what the receiver signed.
-        1 Removal = "removal",
-        /// An upload that expired, or a stream that was superseded.
-        2 Debris = "debris",
-        /// A place that a slot left when it went elsewhere.
-        3 Release = "release",
-    }
-}
-
 /// The tombstone of an item or upload that is gone.
-pub fn tombstone(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Tombstone>, RowError> {
+pub fn read_tombstone(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Tombstone>, RowError> {
     TOMBSTONES.read(rows, &id)
 }
 
 /// Leaves a tombstone, and the rows behind it to be swept.
-pub(crate) fn bury(rows: &mut dyn Rows, id: ItemId, tombstone: &Tombstone) {
+pub(crate) fn write_tombstone(rows: &mut dyn Rows, id: ItemId, tombstone: &Tombstone) {
     TOMBSTONES.write(rows, &id, tombstone);
     UNSWEPT.write(rows, &id, &());
 }

@@ -11,7 +11,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{cluster::newest_first, rules::Rules},
+    base::{cluster::newest_first_key, rules::Rules},
     item::{
         Description, ITEMS, ItemRow, RETURNED, Refiling,
         tombstone::{self, Tombstone},
@@ -78,14 +78,14 @@ pub(crate) struct Going {
 }
 
 /// None for an id that never was an item.
-pub fn read(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<ItemForReports>, RowError> {
+pub fn read_item_or_trace(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<ItemForReports>, RowError> {
     if let Some(item) = ITEMS.read(rows, &id)? {
         return Ok(Some(ItemForReports { item, gone: None }));
     }
-    if !Rules::read(rows)?.leaves_traces() {
+    if !Rules::read(rows)?.counts_gone_items_in_reports() {
         return Ok(None);
     }
-    let (unit, device, original, sealed_at, seq, retention) = match tombstone::tombstone(rows, id)? {
+    let (unit, device, original, sealed_at, seq, retention) = match tombstone::read_tombstone(rows, id)? {
         Some(Tombstone::Disposed(it)) => (it.unit, it.device, it.original, it.sealed_at, it.sealed_by, it.retention),
         Some(Tombstone::Removed(it)) => (it.unit, it.device, it.original, it.sealed_at, it.sealed_by, it.retention),
         Some(Tombstone::Expired(..)) | None => return Ok(None),
@@ -132,7 +132,7 @@ pub fn read(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<ItemForRep
     Ok(Some(ItemForReports { item, gone: Some(gone) }))
 }
 
-pub(crate) fn leave(rows: &mut dyn Rows, id: ItemId, item: &ItemRow, going: &Going) {
+pub(crate) fn write_trace(rows: &mut dyn Rows, id: ItemId, item: &ItemRow, going: &Going) {
     let about = &item.description;
     if about.device.is_desk() {
         return;
@@ -142,19 +142,21 @@ pub(crate) fn leave(rows: &mut dyn Rows, id: ItemId, item: &ItemRow, going: &Goi
         start: about.recorded_start,
         end: about.recorded_end,
         // The name goes, and with it what its ending said of a length.
-        media_type: about.media_type.or_else(|| MediaType::of_name(&about.file_name).filter(|kind| kind.has_length())),
+        media_type: about
+            .media_type
+            .or_else(|| MediaType::from_file_name(&about.file_name).filter(|kind| kind.has_duration())),
         start_source: facts.start_source,
         length_source: facts.length_source,
         pauses: facts.pauses,
         is_companion: facts.is_companion,
         quarantined: item.quarantined,
         unlabelled_at: going.unlabelled_at,
-        is_taken_over: about.is_taken_over(),
-        is_sealed_again: item.is_sealed_again(),
+        is_taken_over: about.is_from_old_store(),
+        is_sealed_again: item.is_resealed_after_disposal(),
         refilings: item.refilings.clone(),
     };
     TRACES.write(rows, &id, &trace);
     if going.is_unassigned {
-        UNASSIGNED_TRACES.write(rows, &(about.unit.clone(), newest_first(item.seq.0)), &id);
+        UNASSIGNED_TRACES.write(rows, &(about.unit.clone(), newest_first_key(item.seq.0)), &id);
     }
 }

@@ -6,7 +6,7 @@ use strongroom_types::{ItemId, Refusal, limits, msg, named, rows::Rows};
 
 use crate::{base::step::Stop, item::bytes};
 
-pub(crate) use word::{Letters, Word, plain};
+pub(crate) use word::{CharacterMask, Word, fold_character};
 
 /// Fewer digits of an id would be met by chance.
 const ID_DIGITS_MIN: usize = 8;
@@ -53,18 +53,21 @@ impl Field {
     pub(crate) const OF_OFFICER: &[Self] = &[Self::Officer, Self::User, Self::Certificate];
 
     /// Nearly every item has another such text. They are found only as a whole, which keeps the list of texts short.
-    pub(crate) const fn is_found_whole(self) -> bool {
+    pub(crate) const fn matches_only_whole_text(self) -> bool {
         matches!(self, Self::File | Self::Activity)
     }
 
     /// Whether the catalogue shows it of a restricted item too.
-    pub(crate) const fn is_never_guarded(self) -> bool {
+    pub(crate) const fn is_shown_when_restricted(self) -> bool {
         matches!(self, Self::Device)
     }
 
     /// The fields in which the search looks for what a label of this name says. None if it has no such condition.
-    pub(crate) fn searched_as(label: &str) -> Option<&'static [Self]> {
-        match [Self::of_label(label), Self::of_label(&strongroom_types::text::folded(label))].into_iter().min()? {
+    pub(crate) fn search_fields_for_label(label: &str) -> Option<&'static [Self]> {
+        match [Self::from_label(label), Self::from_label(&strongroom_types::text::fold_lookalikes(label))]
+            .into_iter()
+            .min()?
+        {
             Self::Officer | Self::User | Self::Certificate => Some(Self::OF_OFFICER),
             Self::Party => Some(&[Self::Party]),
             Self::Place => Some(&[Self::Place]),
@@ -75,7 +78,7 @@ impl Field {
         }
     }
 
-    pub(crate) fn of_label(name: &str) -> Self {
+    pub(crate) fn from_label(name: &str) -> Self {
         match name {
             "officer" | "officers" | "执法人员" | strongroom_types::takeover::OFFICER => Self::Officer,
             "party" | "当事人" => Self::Party,
@@ -88,24 +91,30 @@ impl Field {
 
 impl Wanted {
     /// Whether it is the item's digest, or the beginning of its id.
-    pub(crate) fn names(&self, item: ItemId) -> bool {
+    pub(crate) fn matches_id_or_digest(&self, item: ItemId) -> bool {
         self.ids.is_some_and(|[first, last]| (first..=last).contains(&item)) || self.digested.contains(&item)
     }
 
-    pub(crate) fn is_in(&self, SearchText { field, text }: &SearchText) -> bool {
+    pub(crate) fn matches_text(&self, SearchText { field, text }: &SearchText) -> bool {
         self.fields.contains(field)
-            && if field.is_found_whole() { self.word.is_all_of(text) } else { self.word.is_in(text) }
+            && if field.matches_only_whole_text() { self.word.equals_whole_text(text) } else { self.word.is_in(text) }
     }
 
-    /// Like [`Self::is_in`], but a part of a file's name or of an activity's number is enough, as it is for a list of items.
-    pub(crate) fn is_part_of(&self, line: &SearchText, letters: Letters) -> bool {
-        self.word.may_be_in(letters) && self.fields.contains(&line.field) && self.word.is_in(&line.text)
+    /// Like [`Self::matches_text`], but a part of a file's name or of an activity's number is enough, as it is for a list of items.
+    pub(crate) fn matches_part_of_text(&self, line: &SearchText, letters: CharacterMask) -> bool {
+        self.word.may_be_in_text_with_letters(letters)
+            && self.fields.contains(&line.field)
+            && self.word.is_in(&line.text)
     }
 }
 
 /// The words of these texts, each with the fields that its text is meant for.
-pub(crate) fn wanted(rows: &(impl Rows + ?Sized), typed: &[(&str, &'static [Field])]) -> Result<Vec<Wanted>, Stop> {
-    let (mut words, max) = (Vec::new(), limits::SEARCH_WORDS_MAX);
+pub(crate) fn parse_search_words(
+    rows: &(impl Rows + ?Sized),
+    typed: &[(&str, &'static [Field])],
+) -> Result<Vec<Wanted>, Stop> {
+    let mut words = Vec::new();
+    let max = limits::SEARCH_WORDS_MAX;
     for &(text, fields) in typed {
         let text = text.replace(strongroom_types::text::is_invisible, "");
         for typed in text.split(|c: char| c.is_whitespace() || matches!(c, '，' | '、')).filter(|word| !word.is_empty())
@@ -115,18 +124,18 @@ pub(crate) fn wanted(rows: &(impl Rows + ?Sized), typed: &[(&str, &'static [Fiel
             }
             let word = Word::new(typed)?;
             let digits = Some(word.text()).filter(|text| text.len() >= ID_DIGITS_MIN && fields == Field::ALL);
-            let digested = bytes::items_with_digest(rows, digits.as_deref().unwrap_or_default())?;
-            words.push(Wanted { word, fields, ids: digits.as_deref().and_then(ids_beginning), digested });
+            let digested = bytes::items_with_hex_digest(rows, digits.as_deref().unwrap_or_default())?;
+            words.push(Wanted { word, fields, ids: digits.as_deref().and_then(id_range_for_prefix), digested });
         }
     }
     Ok(words)
 }
 
-pub(crate) fn line(field: Field, text: &str) -> SearchText {
+pub(crate) fn truncated_search_text(field: Field, text: &str) -> SearchText {
     SearchText { field, text: text.trim_ascii().chars().take(limits::CARD_LINE_CHARS_MAX).collect() }
 }
 
 /// The first and the last id that begin with these digits.
-pub(crate) fn ids_beginning(digits: &str) -> Option<[ItemId; 2]> {
+pub(crate) fn id_range_for_prefix(digits: &str) -> Option<[ItemId; 2]> {
     Some([format!("{digits:0<32}").parse().ok()?, format!("{digits:f<32}").parse().ok()?])
 }

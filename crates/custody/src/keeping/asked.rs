@@ -11,7 +11,12 @@ pub(crate) const ASKED: Table<(ItemId, RequestId), (RequestId, UnixMillis)> = Ta
 pub(crate) const ON_LISTS: Table<(ItemId, RecordSeq), (RecordSeq, UnixMillis)> = Table::new(219, "items_on_lists");
 
 /// Notes until when a list is open, or that it is closed.
-pub(crate) fn list(rows: &mut dyn Rows, items: &[ItemId], list: RecordSeq, until: Option<UnixMillis>) {
+pub(crate) fn update_viewing_list_index(
+    rows: &mut dyn Rows,
+    items: &[ItemId],
+    list: RecordSeq,
+    until: Option<UnixMillis>,
+) {
     for item in items {
         match until {
             Some(until) => ON_LISTS.write(rows, &(*item, list), &(list, until)),

@@ -20,21 +20,21 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::check_given,
+        check::check_required_field,
         clock, names,
         record::{Fact, Facts, Value},
         rules::Rules,
         scan,
         step::Stop,
     },
-    item::{refuse_quarantined, sealed},
+    item::{read_sealed, refuse_quarantined},
     keeping::{
         case::number::FormerNumber,
         correction::{self, CorrectionEffect},
-        transfer::within_item,
+        transfer::check_rights_over_item,
     },
     registers::{
-        access::{self, PrincipalRow, within_unit},
+        access::{self, PrincipalRow, require_within_unit},
         decision::Decision,
         unit,
     },
@@ -184,13 +184,14 @@ pub struct CaseArchivingRow {
 impl CaseArchivingRow {
     /// End of `archive`, entered when this was; none where it has none.
     #[must_use]
-    pub fn end(&self, archive: CaseArchiving) -> Option<UnixMillis> {
+    pub fn term_end_if_archived_as(&self, archive: CaseArchiving) -> Option<UnixMillis> {
         archive.term.end(archive.date.max(self.entered))
     }
 
     /// Whether it would end later with this date and term.
-    pub(crate) fn is_shorter_than(&self, other: CaseArchiving) -> bool {
-        self.end(self.archive).is_some_and(|own| self.end(other).is_none_or(|end| own < end))
+    pub(crate) fn ends_earlier_than(&self, other: CaseArchiving) -> bool {
+        self.term_end_if_archived_as(self.archive)
+            .is_some_and(|own| self.term_end_if_archived_as(other).is_none_or(|end| own < end))
     }
 }
 
@@ -314,7 +315,7 @@ pub fn read(rows: &(impl Rows + ?Sized), id: &CaseId) -> Result<CaseRow, Stop> {
     if let Some(row) = CASES.read(rows, id)? {
         return Ok(row);
     }
-    let current = number::current(rows, id)?;
+    let current = number::current_number(rows, id)?;
     if current == *id {
         return Err(Refusal::not_found(msg!("the-case", case = id)).into());
     }
@@ -323,13 +324,17 @@ pub fn read(rows: &(impl Rows + ?Sized), id: &CaseId) -> Result<CaseRow, Stop> {
 }
 
 /// Until when a case keeps its items at time `t`; none where it has no end.
-pub fn until(rows: &(impl Rows + ?Sized), case: &CaseRow, t: UnixMillis) -> Result<Option<UnixMillis>, RowError> {
+pub fn retention_end(
+    rows: &(impl Rows + ?Sized),
+    case: &CaseRow,
+    t: UnixMillis,
+) -> Result<Option<UnixMillis>, RowError> {
     if !matches!(case.state, CaseState::Archived) {
         return Ok(None);
     }
     let mut longest = UnixMillis(i64::MIN);
     for archived in &case.archives {
-        match archived_until(rows, archived, t)? {
+        match archive_term_end(rows, archived, t)? {
             Some(until) => longest = longest.max(until),
             None => return Ok(None),
         }
@@ -337,19 +342,19 @@ pub fn until(rows: &(impl Rows + ?Sized), case: &CaseRow, t: UnixMillis) -> Resu
     Ok(Some(longest))
 }
 
-fn archived_until(
+fn archive_term_end(
     rows: &(impl Rows + ?Sized),
     archived: &CaseArchivingRow,
     t: UnixMillis,
 ) -> Result<Option<UnixMillis>, RowError> {
-    let corrected = correction::archive_in_force(rows, archived.corrected, t)?;
-    Ok(archived.end(corrected.unwrap_or(archived.archive)))
+    let corrected = correction::corrected_archiving_in_force(rows, archived.corrected, t)?;
+    Ok(archived.term_end_if_archived_as(corrected.unwrap_or(archived.archive)))
 }
 
 /// Every case that an item was ever bound to, and its binding.
-pub fn ever_of_item(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<(CaseRow, BindingRow)>, RowError> {
+pub fn all_bindings_of_item(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<(CaseRow, BindingRow)>, RowError> {
     let mut cases = Vec::new();
-    for listed in scan::keyed(&CASES_BY_ITEM, rows, &item) {
+    for listed in scan::rows_with_keys(&CASES_BY_ITEM, rows, &item) {
         let (_, case) = listed?;
         let missing =
             || RowError::Corrupt { table: CASES_BY_ITEM.name, detail: format!("case {case} is listed but not there") };
@@ -361,16 +366,20 @@ pub fn ever_of_item(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<(Ca
 
 /// A case that this person opened, that is not archived, and to which another person bound the item. A binding by this
 /// person does not count: people cannot open footage to themselves.
-pub fn own_of(rows: &(impl Rows + ?Sized), who: &PrincipalId, item: ItemId) -> Result<Option<CaseId>, RowError> {
+pub fn find_own_unarchived_case_of_item(
+    rows: &(impl Rows + ?Sized),
+    who: &PrincipalId,
+    item: ItemId,
+) -> Result<Option<CaseId>, RowError> {
     for (_, id) in CASES_BY_ITEM.scan(rows, &item, None, limits::PAGE_ROWS_MAX)? {
         let binding = CASE_ITEMS.read(rows, &(id.clone(), item))?;
         let case = CASES.read(rows, &id)?;
         let corrected = binding.as_ref().and_then(|binding| binding.corrected);
         let is_taken_back = corrected.is_some()
-            && (!Rules::read(rows)?.keeps_views_until_corrected()
-                || correction::in_force(rows, corrected, clock::read(rows)?.t)?);
+            && (!Rules::read(rows)?.allows_case_view_until_corrected()
+                || correction::is_in_force(rows, corrected, clock::read(rows)?.t)?);
         let bound = match binding.filter(|binding| binding.by != *who && !is_taken_back) {
-            Some(binding) => !access::is_system(rows, &binding.by)?,
+            Some(binding) => !access::is_external_system(rows, &binding.by)?,
             None => false,
         };
         if bound && case.is_some_and(|case| case.opened_by == *who && case.state != CaseState::Archived) {
@@ -382,9 +391,9 @@ pub fn own_of(rows: &(impl Rows + ?Sized), who: &PrincipalId, item: ItemId) -> R
 
 pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenCase) -> Result<RecordSeq, Stop> {
     let by = decision.authorize(Act::CaseOpen)?;
-    within_unit(&by, &command.unit)?;
-    check_given(msg!("the-case-title"), &command.title, Rule::G6)?;
-    unit::live(decision.rows, &command.unit)?;
+    require_within_unit(&by, &command.unit)?;
+    check_required_field(msg!("the-case-title"), &command.title, Rule::G6)?;
+    unit::read_live(decision.rows, &command.unit)?;
     if CASES.read(decision.rows, &command.case)?.is_some() {
         refuse!(
             AlreadyExists,
@@ -393,7 +402,7 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenCase) -> Result<Re
             msg!("hint-bind-to-existing-case")
         );
     }
-    names::claim(decision.rows, decision.rules, &command.case)?;
+    names::claim_name(decision.rows, decision.rules, &command.case)?;
     let seq = decision.next_seq();
     let row = CaseRow {
         id: command.case.clone(),
@@ -407,26 +416,26 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenCase) -> Result<Re
         formers: Vec::new(),
     };
     CASES.write(decision.rows, &command.case, &row);
-    let facts = facts(&row, &[(Fact::Unit, row.unit.as_str().into()), (Fact::Title, row.title.as_str().into())]);
-    Ok(decision.record(Act::CaseOpen, Rule::G6, Vec::new(), facts))
+    let facts = case_facts(&row, &[(Fact::Unit, row.unit.as_str().into()), (Fact::Title, row.title.as_str().into())]);
+    Ok(decision.append_record(Act::CaseOpen, Rule::G6, Vec::new(), facts))
 }
 
 /// Binds items. One that is bound already stays as it is, so that a list can be given again. A correction that
 /// waits to take such a binding back is withdrawn, because it would undo this one too.
-pub(crate) fn bind(decision: &mut Decision<'_>, command: &BindCase) -> Result<RecordSeq, Stop> {
-    let (by, mut row) = subject(decision, Act::CaseBind, &command.case)?;
-    check_list(&command.items)?;
+pub(crate) fn bind_items(decision: &mut Decision<'_>, command: &BindCase) -> Result<RecordSeq, Stop> {
+    let (by, mut row) = authorize_and_read_case(decision, Act::CaseBind, &command.case)?;
+    check_item_list(&command.items)?;
     let t = clock::read(decision.rows)?.t;
     let seq = decision.next_seq();
-    let (mut bound, (items, gone)) = (Vec::new(), super::gone::set_apart(decision, &command.items, false)?);
+    let (mut bound, (items, gone)) = (Vec::new(), super::gone::split_off_gone_items(decision, &command.items, false)?);
     for id in &items {
-        let item = sealed(decision.rows, *id)?;
-        within_item(decision.rows, &by, *id, &item)?;
+        let item = read_sealed(decision.rows, *id)?;
+        check_rights_over_item(decision.rows, &by, *id, &item)?;
         refuse_quarantined(*id, &item)?;
         let key = (command.case.clone(), *id);
         let before = CASE_ITEMS.read(decision.rows, &key)?;
         if let Some(binding) = &before
-            && !correction::in_force(decision.rows, binding.corrected, t)?
+            && !correction::is_in_force(decision.rows, binding.corrected, t)?
         {
             continue;
         }
@@ -437,38 +446,41 @@ pub(crate) fn bind(decision: &mut Decision<'_>, command: &BindCase) -> Result<Re
     }
     CASES.write(decision.rows, &command.case, &row);
     let count = Value::from(bound.len() as u64);
-    let facts = facts(&row, &[(Fact::Count, count)]);
-    decision.record(Act::CaseBind, Rule::G6, items.clone(), facts);
-    if decision.rules.yields_to_later_acts() {
-        items.iter().try_for_each(|item| withdraw_correction(decision, &by, (&row.id, *item), seq))?;
+    let facts = case_facts(&row, &[(Fact::Count, count)]);
+    decision.append_record(Act::CaseBind, Rule::G6, items.clone(), facts);
+    if decision.rules.lets_later_acts_beat_corrections() {
+        items.iter().try_for_each(|item| withdraw_unbinding_correction(decision, &by, (&row.id, *item), seq))?;
     }
-    super::gone::record(decision, Act::CaseBind, gone);
+    super::gone::record_left_out_items(decision, Act::CaseBind, gone);
     Ok(seq)
 }
 
-fn withdraw_correction(
+fn withdraw_unbinding_correction(
     decision: &mut Decision<'_>,
     by: &PrincipalRow,
     (case, item): (&CaseId, ItemId),
     bound_again: RecordSeq,
 ) -> Result<(), Stop> {
     let named = CASE_ITEMS.read(&*decision.rows, &(case.clone(), item))?.and_then(|binding| binding.corrected);
-    let CorrectionEffect::Proposed(waiting) = correction::effect(&*decision.rows, named)? else { return Ok(()) };
+    let CorrectionEffect::Proposed(waiting) = correction::read_pending_or_effective_state(&*decision.rows, named)?
+    else {
+        return Ok(());
+    };
     // Two offices have overruled what a system says.
     if !by.is_person() {
         return Ok(());
     }
-    let step = decision.role_step(&by.id, by.role_for(Act::CaseBind));
-    correction::end(decision, *waiting, step, &format!("{} {bound_again}", Act::CaseBind.name()))
+    let step = decision.new_role_step(&by.id, by.role_for(Act::CaseBind));
+    correction::withdraw_and_record(decision, *waiting, step, &format!("{} {bound_again}", Act::CaseBind.name()))
 }
 
 pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseCase) -> Result<RecordSeq, Stop> {
-    let (_, mut row) = subject(decision, Act::CaseClose, &command.case)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::G6)?;
+    let (_, mut row) = authorize_and_read_case(decision, Act::CaseClose, &command.case)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::G6)?;
     if !matches!(row.state, CaseState::Open(_)) {
-        return Err(wrong_state(&row, msg!("hint-close-only-open-case")).into());
+        return Err(wrong_state_refusal(&row, msg!("hint-close-only-open-case")).into());
     }
-    if command.outcome == Outcome::Mistaken && holds_items(decision.rows, &row.id)? {
+    if command.outcome == Outcome::Mistaken && has_bound_items(decision.rows, &row.id)? {
         refuse!(
             WrongState,
             Rule::G6,
@@ -478,47 +490,47 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseCase) -> Result<
     }
     let more =
         [(Fact::Outcome, Value::from(command.outcome.name())), (Fact::ReasonGiven, command.reason.as_str().into())];
-    let seq = decision.record(Act::CaseClose, Rule::G6, Vec::new(), facts(&row, &more));
+    let seq = decision.append_record(Act::CaseClose, Rule::G6, Vec::new(), case_facts(&row, &more));
     row.state = CaseState::Closed(command.outcome, seq);
     CASES.write(decision.rows, &command.case, &row);
     Ok(seq)
 }
 
 pub(crate) fn archive(decision: &mut Decision<'_>, command: &ArchiveCase) -> Result<RecordSeq, Stop> {
-    let (by, mut row) = subject(decision, Act::CaseArchive, &command.case)?;
+    let (by, mut row) = authorize_and_read_case(decision, Act::CaseArchive, &command.case)?;
     if matches!(row.state, CaseState::Closed(Outcome::Mistaken, _)) {
-        return Err(wrong_state(&row, msg!("hint-reopen-mistaken-case")).into());
+        return Err(wrong_state_refusal(&row, msg!("hint-reopen-mistaken-case")).into());
     }
     let archive = CaseArchiving { date: command.date, term: checked_term(command.term)? };
     if matches!(row.state, CaseState::Archived) {
-        return Err(wrong_state(&row, msg!("hint-correct-case-archiving")).into());
+        return Err(wrong_state_refusal(&row, msg!("hint-correct-case-archiving")).into());
     }
     if row.archives.len() >= limits::CASE_ARCHIVES_MAX {
         let max = limits::CASE_ARCHIVES_MAX;
         return Err(Refusal::invalid(msg!("case-archive-limit", max)).into());
     }
-    let entered = clock::read(decision.rows)?.start(decision.wall);
+    let entered = clock::read(decision.rows)?.safe_term_start_time(decision.wall);
     let seq = decision.next_seq();
     let archived = CaseArchivingRow { archive, entered, by: by.id, seq, corrected: None };
     let mut more = archive_facts(&archive);
-    if let Some(until) = archived.end(archive) {
+    if let Some(until) = archived.term_end_if_archived_as(archive) {
         more.push((Fact::Until, until.into()));
     }
     row.archives.push(archived);
     row.state = CaseState::Archived;
     CASES.write(decision.rows, &command.case, &row);
-    let facts = facts(&row, &more);
-    Ok(decision.record(Act::CaseArchive, Rule::G6, Vec::new(), facts))
+    let facts = case_facts(&row, &more);
+    Ok(decision.append_record(Act::CaseArchive, Rule::G6, Vec::new(), facts))
 }
 
 pub(crate) fn reopen(decision: &mut Decision<'_>, command: &ReopenCase) -> Result<RecordSeq, Stop> {
-    let (_, mut row) = subject(decision, Act::CaseReopen, &command.case)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::G6)?;
+    let (_, mut row) = authorize_and_read_case(decision, Act::CaseReopen, &command.case)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::G6)?;
     if matches!(row.state, CaseState::Open(_)) {
-        return Err(wrong_state(&row, msg!("hint-case-needs-no-reopening")).into());
+        return Err(wrong_state_refusal(&row, msg!("hint-case-needs-no-reopening")).into());
     }
-    let facts = facts(&row, &[(Fact::ReasonGiven, command.reason.as_str().into())]);
-    let seq = decision.record(Act::CaseReopen, Rule::G6, Vec::new(), facts);
+    let facts = case_facts(&row, &[(Fact::ReasonGiven, command.reason.as_str().into())]);
+    let seq = decision.append_record(Act::CaseReopen, Rule::G6, Vec::new(), facts);
     row.state = CaseState::Open(seq);
     CASES.write(decision.rows, &command.case, &row);
     Ok(seq)
@@ -540,7 +552,7 @@ pub(crate) fn archive_facts(archive: &CaseArchiving) -> Vec<(Fact, Value)> {
 }
 
 /// A list of items that one command takes: some, not too many, each once.
-pub(crate) fn check_list(items: &[ItemId]) -> Result<(), Refusal> {
+pub(crate) fn check_item_list(items: &[ItemId]) -> Result<(), Refusal> {
     let max = limits::BATCH_ITEMS_MAX;
     if items.is_empty() || items.len() > max {
         return Err(Refusal::invalid(msg!("command-item-count", max, count = items.len())));
@@ -554,28 +566,32 @@ pub(crate) fn check_list(items: &[ItemId]) -> Result<(), Refusal> {
 }
 
 /// Whether anything is bound to a case, and no correction in force takes it back.
-fn holds_items(rows: &(impl Rows + ?Sized), case: &CaseId) -> Result<bool, RowError> {
+fn has_bound_items(rows: &(impl Rows + ?Sized), case: &CaseId) -> Result<bool, RowError> {
     let t = clock::read(rows)?.t;
-    for binding in scan::keyed(&CASE_ITEMS, rows, case) {
-        if !correction::in_force(rows, binding?.1.corrected, t)? {
+    for binding in scan::rows_with_keys(&CASE_ITEMS, rows, case) {
+        if !correction::is_in_force(rows, binding?.1.corrected, t)? {
             return Ok(true);
         }
     }
     Ok(false)
 }
 
-fn subject(decision: &mut Decision<'_>, act: Act, id: &CaseId) -> Result<(PrincipalRow, CaseRow), Stop> {
+fn authorize_and_read_case(
+    decision: &mut Decision<'_>,
+    act: Act,
+    id: &CaseId,
+) -> Result<(PrincipalRow, CaseRow), Stop> {
     let by = decision.authorize(act)?;
     let row = read(decision.rows, id)?;
-    within_unit(&by, &row.unit)?;
+    require_within_unit(&by, &row.unit)?;
     Ok((by, row))
 }
 
-fn facts(row: &CaseRow, more: &[(Fact, Value)]) -> Facts {
+fn case_facts(row: &CaseRow, more: &[(Fact, Value)]) -> Facts {
     [(Fact::Case, row.id.as_str().into())].into_iter().chain(more.iter().cloned()).collect()
 }
 
-fn wrong_state(row: &CaseRow, remedy: Message) -> Refusal {
+fn wrong_state_refusal(row: &CaseRow, remedy: Message) -> Refusal {
     Refusal::new(
         Reason::WrongState,
         Rule::G6,

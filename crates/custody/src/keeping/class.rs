@@ -1,6 +1,6 @@
 //! Classes 密级 add up: giving an item one takes none away. Only the legal office ends one, or with `open` all.
 //!
-//! [`keeping::in_effect`] says which of them reach an item.
+//! [`keeping::protection_in_effect`] says which of them reach an item.
 
 mod earlier;
 pub(crate) mod overwritten;
@@ -12,7 +12,7 @@ use strongroom_types::{ItemId, Joint, Message, PrincipalId, RecordSeq, Role, Rul
 
 use crate::{
     base::{
-        check::{check_given, form},
+        check::{check_required_field, render_form_fields},
         record::{Fact, Facts},
         rules::Rules,
         step::Stop,
@@ -59,14 +59,14 @@ pub struct ClassifyItem {
 }
 
 impl ClassifyItem {
-    pub(crate) const fn first_rules(&self) -> Rules {
+    pub(crate) const fn min_rules_version(&self) -> Rules {
         Rules(if self.lifts { 7 } else { 1 })
     }
 }
 
 impl Classes {
     /// Whether a class that another member was given by this row has been ended here since.
-    pub(crate) fn overrules(&self, set: &ConfidentialityRow) -> bool {
+    pub(crate) fn has_lifted_inherited_class(&self, set: &ConfidentialityRow) -> bool {
         self.released_from.contains(&set.seq)
             || self.lifted.iter().any(|(class, seq)| *class == set.class && *seq > set.seq)
     }
@@ -76,44 +76,46 @@ impl Classes {
         self.own.push(set);
     }
 
-    fn end_own(&mut self, class: Class) {
+    fn remove_own_class(&mut self, class: Class) {
         self.own.retain(|own| own.class != class);
         self.restored.retain(|(restored, ..)| *restored != class);
     }
 
-    fn lift(&mut self, class: Class, seq: RecordSeq) {
-        self.end_own(class);
+    fn lift_class(&mut self, class: Class, seq: RecordSeq) {
+        self.remove_own_class(class);
         self.lifted.retain(|(lifted, _)| *lifted != class);
         self.lifted.push((class, seq));
     }
 }
 
 pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> Result<RecordSeq, Stop> {
-    if !decision.rules.adds_protections_up() {
+    if !decision.rules.accumulates_protections() {
         return earlier::classify(decision, command);
     }
     let id = command.item;
-    let (by, item, _) = keeping::subject(decision, Act::ItemClassify, id)?;
-    check_given(msg!("the-basis"), &command.basis, Rule::G11)?;
+    let (by, item, _) = keeping::authorize_and_read_item(decision, Act::ItemClassify, id)?;
+    check_required_field(msg!("the-basis"), &command.basis, Rule::G11)?;
     // The upgrade may not have reached this item, and would pass over it afterwards.
-    overwritten::restore(decision, id)?;
+    overwritten::restore_classes(decision, id)?;
 
-    let before = of(&*decision.rows, id)?;
-    let ended = ended(command, &before)?;
+    let before = effective_classes(&*decision.rows, id)?;
+    let ended = classes_to_end(command, &before)?;
     if let Some(strongest) = ended.first() {
         if !by.roles.contains(&Role::Legal) {
             let what = msg!("to-lower-item-class", item = id, class = Message::term(strongest.name()));
-            return Err(access::role_refused(&by, what, &[Role::Legal], Rule::G11).into());
+            return Err(access::role_refusal(&by, what, &[Role::Legal], Rule::G11).into());
         }
-        restriction::within_copies(&*decision.rows, &by, id)?;
+        restriction::check_rights_over_copies(&*decision.rows, &by, id)?;
     }
 
-    let (mut set, seq) = (keeping::read(&*decision.rows, id)?.classed(), decision.next_seq());
-    ended.iter().for_each(|class| set.end_own(*class));
+    let mut set = keeping::read(&*decision.rows, id)?.own_confidentiality_classes();
+    let seq = decision.next_seq();
+    ended.iter().for_each(|class| set.remove_own_class(*class));
     let mut secrets = Vec::new();
-    for other in Recording::of(&*decision.rows, id)?.members().filter(|other| *other != id) {
-        let theirs = keeping::read(&*decision.rows, other)?.classed().own;
-        let reaching: Vec<_> = theirs.iter().filter(|one| ended.contains(&one.class) && !set.overrules(one)).collect();
+    for other in Recording::load(&*decision.rows, id)?.members().filter(|other| *other != id) {
+        let theirs = keeping::read(&*decision.rows, other)?.own_confidentiality_classes().own;
+        let reaching: Vec<_> =
+            theirs.iter().filter(|one| ended.contains(&one.class) && !set.has_lifted_inherited_class(one)).collect();
         set.released_from.extend(reaching.iter().map(|one| one.seq));
         secrets.extend(theirs.iter().filter(|one| one.class == Class::StateSecret).map(|one| one.seq));
     }
@@ -122,28 +124,33 @@ pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> R
     }
     write(decision.rows, id, set)?;
     if ended.contains(&Class::StateSecret) {
-        let may_differ =
-            restriction::may_differ(&*decision.rows, (id, item.clone()), &Recording::of(&*decision.rows, id)?)?;
+        let may_differ = restriction::may_differ_from_film(
+            &*decision.rows,
+            (id, item.clone()),
+            &Recording::load(&*decision.rows, id)?,
+        )?;
         let mut row = keeping::read(&*decision.rows, id)?;
-        row.restrictions.iter_mut().for_each(|set| set.note_release(&secrets, may_differ));
+        row.restrictions.iter_mut().for_each(|set| set.note_if_released_as_same_as_film(&secrets, may_differ));
         KEEPING.write(decision.rows, &id, &row);
-        refuse_secret_beside(decision, command, &item, may_differ)?;
+        refuse_if_recording_still_secret(decision, command, &item, may_differ)?;
     }
-    record(decision, id, &before, (&by.id, &command.basis), Facts::new())
+    record_change(decision, id, &before, (&by.id, &command.basis), Facts::new())
 }
 
 /// Refuses the end of a state secret that is written already, if the item shows what another still keeps secret.
-fn refuse_secret_beside(
+fn refuse_if_recording_still_secret(
     decision: &Decision<'_>,
     command: &ClassifyItem,
     item: &ItemRow,
     may_differ: bool,
 ) -> Result<(), Stop> {
-    let (rows, id) = (&*decision.rows, command.item);
-    let recording = Recording::of(rows, id)?;
+    let rows = &*decision.rows;
+    let id = command.item;
+    let recording = Recording::load(rows, id)?;
     let is_derived = item.description.derived.is_some();
     if !may_differ
-        && let Some(original) = restriction::closed_whole(rows, &recording, RestrictionsAndClass::is_state_secret)?
+        && let Some(original) =
+            restriction::find_protected_film_or_original(rows, &recording, RestrictionsAndClass::is_state_secret)?
     {
         let message = msg!("secret-is-of-original", item = id, original);
         refuse!(WrongState, Rule::G11, message, msg!("hint-lift-on-original", original));
@@ -154,8 +161,12 @@ fn refuse_secret_beside(
         return Ok(());
     }
     for other in recording.members() {
-        let was_classed = keeping::read(rows, other)?.classed().own.iter().any(|set| set.class == Class::StateSecret);
-        if was_classed && keeping::in_effect(rows, other)?.is_state_secret() {
+        let was_classed = keeping::read(rows, other)?
+            .own_confidentiality_classes()
+            .own
+            .iter()
+            .any(|set| set.class == Class::StateSecret);
+        if was_classed && keeping::protection_in_effect(rows, other)?.is_state_secret() {
             let message = msg!("secret-is-of-member", item = id, other);
             refuse!(WrongState, Rule::G11, message, msg!("hint-end-secret-of-member", other));
         }
@@ -164,18 +175,18 @@ fn refuse_secret_beside(
 }
 
 /// The classes that count for an item, the strongest first.
-fn of(rows: &dyn Rows, id: ItemId) -> Result<Vec<Class>, Stop> {
-    Ok(keeping::in_effect(rows, id)?.classes.iter().map(|set| set.class).collect())
+fn effective_classes(rows: &dyn Rows, id: ItemId) -> Result<Vec<Class>, Stop> {
+    Ok(keeping::protection_in_effect(rows, id)?.classes.iter().map(|set| set.class).collect())
 }
 
 /// Which of an item's classes a command ends.
-fn ended(command: &ClassifyItem, before: &[Class]) -> Result<Vec<Class>, Stop> {
+fn classes_to_end(command: &ClassifyItem, before: &[Class]) -> Result<Vec<Class>, Stop> {
     if !command.lifts {
         return Ok(if command.class == Class::Open { before.to_vec() } else { Vec::new() });
     }
     if !before.contains(&command.class) {
         let has = if before.is_empty() { &[Class::Open] } else { before };
-        let classes = Joint::Comma.terms(has.iter().map(|class| class.name()));
+        let classes = Joint::Comma.join_terms(has.iter().map(|class| class.name()));
         let message =
             msg!("item-lacks-class", item = command.item, class = Message::term(command.class.name()), classes);
         refuse!(WrongState, Rule::G11, message, msg!("hint-name-class-of-item"));
@@ -185,21 +196,21 @@ fn ended(command: &ClassifyItem, before: &[Class]) -> Result<Vec<Class>, Stop> {
 
 fn write(rows: &mut dyn Rows, id: ItemId, set: Classes) -> Result<(), Stop> {
     let mut row = keeping::read(rows, id)?;
-    row.restrictions = Some(Restrictions { classes: Some(set), ..row.restricted() });
+    row.restrictions = Some(Restrictions { classes: Some(set), ..row.own_restrictions() });
     KEEPING.write(rows, &id, &row);
     Ok(())
 }
 
 /// Records a change that is written already. `before` and `after` name the strongest class, so that a reader who knows
 /// only one class takes no addition for a lowering. The form has them all where there are several.
-fn record(
+fn record_change(
     decision: &mut Decision<'_>,
     id: ItemId,
     before: &[Class],
     (by, basis): (&PrincipalId, &str),
     more: Facts,
 ) -> Result<RecordSeq, Stop> {
-    let after = of(&*decision.rows, id)?;
+    let after = effective_classes(&*decision.rows, id)?;
     let strongest = |classes: &[Class]| classes.first().copied().unwrap_or(Class::Open);
     let mut facts = facts!(..more, Before = strongest(before).name(), After = strongest(&after).name(), Basis = basis);
     if before.len() > 1 || after.len() > 1 {
@@ -207,9 +218,9 @@ fn record(
         let lines =
             [("classes.before", before), ("classes.after", &after)].into_iter().filter(|(_, it)| !it.is_empty());
         let lines: BTreeMap<_, _> = lines.map(|(name, classes)| (name.to_owned(), names(classes))).collect();
-        facts.extend(Fact::Form.optional(form(&lines)));
+        facts.extend(Fact::Form.pair_with_value_if_some(render_form_fields(&lines)));
     }
-    let seq = decision.record(Act::ItemClassify, Rule::G11, vec![id], facts);
+    let seq = decision.append_record(Act::ItemClassify, Rule::G11, vec![id], facts);
 
     let mut row = keeping::read(&*decision.rows, id)?;
     row.class = Some(ConfidentialityRow { class: strongest(&after), basis: basis.to_owned(), by: by.clone(), seq });

@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// The rule with the approvals that the classes of these items add to it.
-pub(crate) fn raised(
+pub(crate) fn with_class_approvals(
     rows: &(impl Rows + ?Sized),
     profile: &Profile,
     mut rule: ActRule,
@@ -25,8 +25,8 @@ pub(crate) fn raised(
 ) -> Result<ActRule, RowError> {
     for item in items {
         for class in classes_of(rows, *item)? {
-            if let Some(added) = stated(profile, class).and_then(|stated| stated.approvers.clone()) {
-                rule.approvers = rule.approvers.and(added);
+            if let Some(added) = class_rule(profile, class).and_then(|stated| stated.approvers.clone()) {
+                rule.approvers = rule.approvers.merge_requiring_both(added);
             }
         }
     }
@@ -35,15 +35,15 @@ pub(crate) fn raised(
 
 /// Refuses an act that the class of one of these items forbids. If the profile does not mention the class of an item,
 /// the item can be published only if that class is open. A withdrawn item allows no act. Refuses with `RESTRICTED`.
-pub(crate) fn refuse_forbidden(
+pub(crate) fn refuse_forbidden_act(
     rows: &(impl Rows + ?Sized),
     profile: &Profile,
     act: RequestAct,
     items: &[ItemId],
 ) -> Result<(), Stop> {
     for item in items {
-        keeping::withdrawal::refuse(rows, *item)?;
-        let forbidding = |class: Class| match stated(profile, class) {
+        keeping::withdrawal::refuse_withdrawn(rows, *item)?;
+        let forbidding = |class: Class| match class_rule(profile, class) {
             Some(stated) if stated.refuses.contains(&act) => Some((class, Cite::from(&stated.source))),
             None if class != Class::Open && act == RequestAct::Publish => Some((class, Rule::G11.into())),
             Some(_) | None => None,
@@ -67,12 +67,12 @@ pub(crate) fn refuse_forbidden(
 
 /// The strongest first. An item without any is open.
 fn classes_of(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<Class>, RowError> {
-    let classes: Vec<_> = keeping::in_effect(rows, item)?.classes.iter().map(|set| set.class).collect();
+    let classes: Vec<_> = keeping::protection_in_effect(rows, item)?.classes.iter().map(|set| set.class).collect();
     Ok(if classes.is_empty() { vec![Class::Open] } else { classes })
 }
 
 /// A profile's rule for a class. Profiles write its code with an underscore.
-fn stated(profile: &Profile, class: Class) -> Option<&Confidentiality> {
+fn class_rule(profile: &Profile, class: Class) -> Option<&Confidentiality> {
     let code = class.name().replace('-', "_");
     profile.confidentiality.iter().find(|stated| stated.code == code)
 }

@@ -17,15 +17,15 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::check_given,
+        check::check_required_field,
         clock,
-        cluster::newest_first,
+        cluster::newest_first_key,
         record::{Fact, Facts},
         rules::Rules,
         scan,
         step::{RoleStepRow, Stop},
     },
-    item::{sealed, tombstone},
+    item::{read_sealed, tombstone},
     keeping::{
         self, KEEPING, KeepingRow,
         case::{self, CASE_ITEMS, CASES, CaseArchiving, CaseRow},
@@ -33,14 +33,14 @@ use crate::{
         shared::{self, ACTIVITIES_BY_ITEM, ACTIVITY_KEEPING},
     },
     registers::{
-        access::{self, PrincipalRow, whole_agency, within_unit},
+        access::{self, PrincipalRow, require_agency_wide, require_within_unit},
         decision::Decision,
         two_person::{self, LEGAL_AND_HEAD},
         validity::{self, Stage},
     },
 };
 
-/// Corrections by number, newest first: the key is [`newest_first`] of the number.
+/// Corrections by number, newest first: the key is [`newest_first_key`] of the number.
 pub const CORRECTIONS: Table<u64, CorrectionRow> = Table::new(28, "corrections");
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -125,7 +125,7 @@ impl Mistake {
 
     /// The record that set what is mistaken, where it is named by it.
     #[must_use]
-    pub const fn record(&self) -> Option<RecordSeq> {
+    pub const fn mistaken_record_seq(&self) -> Option<RecordSeq> {
         match self {
             Self::Extension(_, seq) | Self::Trigger(_, seq) | Self::Archive(_, seq, _) => Some(*seq),
             Self::Binding(..) | Self::Outages(_) => None,
@@ -180,7 +180,7 @@ named! {
 
 /// Where a correction stands at compliance time `t`.
 #[must_use]
-pub fn standing(row: &CorrectionRow, t: UnixMillis) -> CorrectionStatus {
+pub fn state_at(row: &CorrectionRow, t: UnixMillis) -> CorrectionStatus {
     let waits = |approved: &CorrectionApprovalRow| match row.mistake {
         Mistake::Extension(..) | Mistake::Trigger(..) | Mistake::Binding(..) | Mistake::Archive(..) => {
             t < approved.in_force
@@ -198,7 +198,7 @@ pub fn standing(row: &CorrectionRow, t: UnixMillis) -> CorrectionStatus {
 /// The correction of this number.
 pub fn read(rows: &(impl Rows + ?Sized), id: CorrectionId) -> Result<CorrectionRow, Stop> {
     CORRECTIONS
-        .read(rows, &newest_first(id.0))?
+        .read(rows, &newest_first_key(id.0))?
         .ok_or_else(|| Refusal::not_found(msg!("the-correction", correction = id)).into())
 }
 
@@ -211,10 +211,13 @@ pub enum CorrectionEffect {
     InForce(CorrectionId),
 }
 
-pub fn effect(rows: &(impl Rows + ?Sized), named: Option<CorrectionId>) -> Result<CorrectionEffect, RowError> {
-    let row = named.map(|id| CORRECTIONS.read(rows, &newest_first(id.0))).transpose()?;
+pub fn read_pending_or_effective_state(
+    rows: &(impl Rows + ?Sized),
+    named: Option<CorrectionId>,
+) -> Result<CorrectionEffect, RowError> {
+    let row = named.map(|id| CORRECTIONS.read(rows, &newest_first_key(id.0))).transpose()?;
     let Some(row) = row.flatten() else { return Ok(CorrectionEffect::None) };
-    Ok(match standing(&row, clock::read(rows)?.t) {
+    Ok(match state_at(&row, clock::read(rows)?.t) {
         CorrectionStatus::Proposed | CorrectionStatus::Approved => CorrectionEffect::Proposed(Box::new(row)),
         CorrectionStatus::InForce => CorrectionEffect::InForce(row.id),
         CorrectionStatus::Withdrawn => CorrectionEffect::None,
@@ -222,30 +225,34 @@ pub fn effect(rows: &(impl Rows + ?Sized), named: Option<CorrectionId>) -> Resul
 }
 
 /// Whether the correction that a row names takes effect at `t`. In doubt it does not, and the row goes on keeping.
-pub(crate) fn in_force(rows: &(impl Rows + ?Sized), id: Option<CorrectionId>, t: UnixMillis) -> Result<bool, RowError> {
-    Ok(in_force_row(rows, id, t)?.is_some())
+pub(crate) fn is_in_force(
+    rows: &(impl Rows + ?Sized),
+    id: Option<CorrectionId>,
+    t: UnixMillis,
+) -> Result<bool, RowError> {
+    Ok(row_if_in_force(rows, id, t)?.is_some())
 }
 
 /// The right archive date and term of a case, if a correction of them is in force at `t`.
-pub(crate) fn archive_in_force(
+pub(crate) fn corrected_archiving_in_force(
     rows: &(impl Rows + ?Sized),
     id: Option<CorrectionId>,
     t: UnixMillis,
 ) -> Result<Option<CaseArchiving>, RowError> {
-    Ok(in_force_row(rows, id, t)?.and_then(|row| match row.mistake {
+    Ok(row_if_in_force(rows, id, t)?.and_then(|row| match row.mistake {
         Mistake::Archive(_, _, right) => Some(right),
         Mistake::Extension(..) | Mistake::Trigger(..) | Mistake::Binding(..) | Mistake::Outages(_) => None,
     }))
 }
 
-fn in_force_row(
+fn row_if_in_force(
     rows: &(impl Rows + ?Sized),
     id: Option<CorrectionId>,
     t: UnixMillis,
 ) -> Result<Option<CorrectionRow>, RowError> {
     let Some(id) = id else { return Ok(None) };
-    let row = CORRECTIONS.read(rows, &newest_first(id.0))?;
-    Ok(row.filter(|row| standing(row, t) == CorrectionStatus::InForce))
+    let row = CORRECTIONS.read(rows, &newest_first_key(id.0))?;
+    Ok(row.filter(|row| state_at(row, t) == CorrectionStatus::InForce))
 }
 
 pub(crate) fn propose(
@@ -253,12 +260,12 @@ pub(crate) fn propose(
     command: &ProposeCorrection,
 ) -> Result<(CorrectionId, RecordSeq), Stop> {
     let by = decision.authorize(Act::CorrectionPropose)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::C1)?;
-    reaches(decision.rows, &by, &command.mistake)?;
-    refuse_unfit(decision.rows, &command.mistake)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::C1)?;
+    check_rights_over_mistake(decision.rows, &by, &command.mistake)?;
+    check_outage_correction_fits(decision.rows, &command.mistake)?;
     let id = next_id(decision.rows)?;
-    let before = mark(decision, &command.mistake, id)?;
-    let proposed = two_person::any_office_step(decision, &by, &LEGAL_AND_HEAD);
+    let before = mark_corrected_row(decision, &command.mistake, id)?;
+    let proposed = two_person::new_step_in_any_office(decision, &by, &LEGAL_AND_HEAD);
     let row = CorrectionRow {
         id,
         mistake: command.mistake.clone(),
@@ -269,16 +276,23 @@ pub(crate) fn propose(
         effected: None,
     };
     write(decision.rows, &row);
-    let mut facts = facts!(..facts(&row), Before = decision.rules.fact(&before), ReasonGiven = &command.reason);
+    let mut facts = facts!(
+        ..correction_facts(&row),
+        Before = decision.rules.message_as_fact(&before),
+        ReasonGiven = &command.reason
+    );
     match &row.mistake {
         Mistake::Extension(..) | Mistake::Trigger(..) | Mistake::Binding(..) => {}
         Mistake::Archive(_, _, right) => facts.extend(case::archive_facts(right)),
         Mistake::Outages(right) => {
-            facts.insert(Fact::After, decision.rules.fact(&outage::told(right, |one| Ok(one.right_ms))?));
+            facts.insert(
+                Fact::After,
+                decision.rules.message_as_fact(&outage::describe_outages(right, |one| Ok(one.right_ms))?),
+            );
         }
     }
-    facts.extend(Fact::Corrects.optional(row.mistake.record().map(|corrects| corrects.0)));
-    record(decision, Act::CorrectionPropose, &row, facts);
+    facts.extend(Fact::Corrects.pair_with_value_if_some(row.mistake.mistaken_record_seq().map(|corrects| corrects.0)));
+    record_correction(decision, Act::CorrectionPropose, &row, facts);
     Ok((id, row.proposed.seq))
 }
 
@@ -287,24 +301,30 @@ pub(crate) fn approve(
     command: &ApproveCorrection,
 ) -> Result<(CorrectionId, RecordSeq), Stop> {
     let by = decision.authorize(Act::CorrectionApprove)?;
-    let mut row = deciding(decision, &by, command.correction)?;
+    let mut row = read_correction_within_reach(decision, &by, command.correction)?;
     if row.approved.is_some() || row.withdrawn.is_some() {
-        return Err(wrong_state(decision, &row, msg!("hint-approve-only-proposed-correction"))?.into());
+        return Err(wrong_state_refusal(decision, &row, msg!("hint-approve-only-proposed-correction"))?.into());
     }
-    validity::refuse_ended(&*decision.rows, Stage::Incomplete, [&row.proposed])?;
+    validity::refuse_ended_decision(&*decision.rows, Stage::Incomplete, [&row.proposed])?;
     let offices = (&LEGAL_AND_HEAD[..], Some(&row.proposed));
-    let step = two_person::office_step(decision, &by, offices, msg!("correction-approve-same-person"), |open| {
-        let message = msg!("correction-approve-same-office", correction = row.id, role = row.proposed.role);
-        let remedy = msg!("hint-correction-needs-approval", role = Message::term(open[0]));
-        Refusal::new(Reason::ApprovalMissing, row.mistake.rule(), message, remedy)
-    })?;
-    refuse_unfit(decision.rows, &row.mistake)?;
+    let step = two_person::check_and_build_next_office_step(
+        decision,
+        &by,
+        offices,
+        msg!("correction-approve-same-person"),
+        |open| {
+            let message = msg!("correction-approve-same-office", correction = row.id, role = row.proposed.role);
+            let remedy = msg!("hint-correction-needs-approval", role = Message::term(open[0]));
+            Refusal::new(Reason::ApprovalMissing, row.mistake.rule(), message, remedy)
+        },
+    )?;
+    check_outage_correction_fits(decision.rows, &row.mistake)?;
     let in_force = clock::read(decision.rows)?.t.plus_ms(limits::CORRECTION_MS);
     let seq = step.seq;
     row.approved = Some(CorrectionApprovalRow { step, in_force });
     write(decision.rows, &row);
-    let facts = facts!(..facts(&row), InForce = in_force);
-    record(decision, Act::CorrectionApprove, &row, facts);
+    let facts = facts!(..correction_facts(&row), InForce = in_force);
+    record_correction(decision, Act::CorrectionApprove, &row, facts);
     Ok((row.id, seq))
 }
 
@@ -313,19 +333,20 @@ pub(crate) fn withdraw(
     command: &WithdrawCorrection,
 ) -> Result<(CorrectionId, RecordSeq), Stop> {
     let by = decision.authorize(Act::CorrectionWithdraw)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::C1)?;
-    let row = deciding(decision, &by, command.correction)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::C1)?;
+    let row = read_correction_within_reach(decision, &by, command.correction)?;
     let t = clock::read(decision.rows)?.t;
-    if matches!(standing(&row, t), CorrectionStatus::Withdrawn | CorrectionStatus::InForce) {
-        return Err(wrong_state(decision, &row, msg!("hint-set-corrected-value-again"))?.into());
+    if matches!(state_at(&row, t), CorrectionStatus::Withdrawn | CorrectionStatus::InForce) {
+        return Err(wrong_state_refusal(decision, &row, msg!("hint-set-corrected-value-again"))?.into());
     }
-    let (id, step) = (row.id, two_person::any_office_step(decision, &by, &LEGAL_AND_HEAD));
+    let id = row.id;
+    let step = two_person::new_step_in_any_office(decision, &by, &LEGAL_AND_HEAD);
     let seq = step.seq;
-    end(decision, row, step, &command.reason).map(|()| (id, seq))
+    withdraw_and_record(decision, row, step, &command.reason).map(|()| (id, seq))
 }
 
 /// Withdraws a correction that is not in force, by the record that comes next.
-pub(crate) fn end(
+pub(crate) fn withdraw_and_record(
     decision: &mut Decision<'_>,
     mut row: CorrectionRow,
     step: RoleStepRow,
@@ -333,26 +354,26 @@ pub(crate) fn end(
 ) -> Result<(), Stop> {
     row.withdrawn = Some(step);
     write(decision.rows, &row);
-    match unmark(decision, &row) {
+    match unmark_corrected_row(decision, &row) {
         // What it named may be gone, and a revocation must not fail for that.
-        Err(Stop::Refused(_)) if decision.rules.ends_decisions_alike() => {}
+        Err(Stop::Refused(_)) if decision.rules.ends_all_decisions_by_validity() => {}
         unmarked => unmarked?,
     }
-    let facts = facts!(..facts(&row), ReasonGiven = reason);
-    record(decision, Act::CorrectionWithdraw, &row, facts);
+    let facts = facts!(..correction_facts(&row), ReasonGiven = reason);
+    record_correction(decision, Act::CorrectionWithdraw, &row, facts);
     Ok(())
 }
 
 /// Whether a correction only keeps footage for longer.
-pub(crate) fn lengthens(rows: &dyn Rows, mistake: &Mistake) -> Result<bool, RowError> {
+pub(crate) fn only_lengthens_retention(rows: &dyn Rows, mistake: &Mistake) -> Result<bool, RowError> {
     let Mistake::Archive(case, seq, right) = mistake else { return Ok(false) };
     let mut archives = CASES.read(rows, case)?.into_iter().flat_map(|case| case.archives);
-    Ok(archives.any(|archived| archived.seq == *seq && archived.is_shorter_than(*right)))
+    Ok(archives.any(|archived| archived.seq == *seq && archived.ends_earlier_than(*right)))
 }
 
 /// Names the correction in the row that it corrects. Returns what that row says, in words.
-fn mark(decision: &mut Decision<'_>, mistake: &Mistake, id: CorrectionId) -> Result<Message, Stop> {
-    let (before, standing) = edit(decision, mistake, Renamed { from: None, to: Some(id) })?;
+fn mark_corrected_row(decision: &mut Decision<'_>, mistake: &Mistake, id: CorrectionId) -> Result<Message, Stop> {
+    let (before, standing) = edit_correction_mark_on_row(decision, mistake, Renamed { from: None, to: Some(id) })?;
     match standing {
         None => Ok(before),
         Some(earlier) => refuse!(
@@ -364,8 +385,8 @@ fn mark(decision: &mut Decision<'_>, mistake: &Mistake, id: CorrectionId) -> Res
     }
 }
 
-fn unmark(decision: &mut Decision<'_>, row: &CorrectionRow) -> Result<(), Stop> {
-    edit(decision, &row.mistake, Renamed { from: Some(row.id), to: None }).map(|_| ())
+fn unmark_corrected_row(decision: &mut Decision<'_>, row: &CorrectionRow) -> Result<(), Stop> {
+    edit_correction_mark_on_row(decision, &row.mistake, Renamed { from: Some(row.id), to: None }).map(|_| ())
 }
 
 /// The correction that a mistaken row names, and the one that it comes to name.
@@ -377,7 +398,7 @@ struct Renamed {
 
 impl Renamed {
     /// Changes a row that names `from`. Returns what another names instead, which stays.
-    fn apply(self, named: &mut Option<CorrectionId>) -> Option<CorrectionId> {
+    fn replace_correction_id(self, named: &mut Option<CorrectionId>) -> Option<CorrectionId> {
         if *named != self.from {
             return *named;
         }
@@ -388,32 +409,43 @@ impl Renamed {
 
 /// Finds the mistaken row, changes which correction it names, and writes it. Returns what the row says, and the correction that
 /// stands in the way, where one does.
-fn edit(
+fn edit_correction_mark_on_row(
     decision: &mut Decision<'_>,
     mistake: &Mistake,
     change: Renamed,
 ) -> Result<(Message, Option<CorrectionId>), Stop> {
     match mistake {
         Mistake::Extension(item, seq) => edit_keeping(decision, *item, |row| {
-            let one = row.extensions.iter_mut().find(|one| one.seq == *seq).ok_or_else(|| unset("extension", *seq))?;
-            Ok((msg!("correction-target-kept-until", time = one.until), change.apply(&mut one.corrected)))
+            let one = row
+                .extensions
+                .iter_mut()
+                .find(|one| one.seq == *seq)
+                .ok_or_else(|| target_not_found_refusal("extension", *seq))?;
+            Ok((
+                msg!("correction-target-kept-until", time = one.until),
+                change.replace_correction_id(&mut one.corrected),
+            ))
         }),
-        Mistake::Trigger(item, seq) => edit_trigger(decision, *item, *seq, change),
+        Mistake::Trigger(item, seq) => edit_trigger_correction_mark(decision, *item, *seq, change),
         Mistake::Binding(case, item) => {
             let key = (case.clone(), *item);
             let mut row = CASE_ITEMS
                 .read(decision.rows, &key)?
                 .ok_or_else(|| Refusal::not_found(msg!("the-case-binding", item, case)))?;
-            let standing = change.apply(&mut row.corrected);
+            let standing = change.replace_correction_id(&mut row.corrected);
             CASE_ITEMS.write(decision.rows, &key, &row);
             Ok((msg!("correction-target-bound-by-record", record = row.seq), standing))
         }
         Mistake::Archive(case, seq, right) => {
             case::checked_term(Some(right.term))?;
             let mut row: CaseRow = case::read(decision.rows, case)?;
-            let one = row.archives.iter_mut().find(|one| one.seq == *seq).ok_or_else(|| unset("archiving", *seq))?;
+            let one = row
+                .archives
+                .iter_mut()
+                .find(|one| one.seq == *seq)
+                .ok_or_else(|| target_not_found_refusal("archiving", *seq))?;
             let told = msg!("correction-target-archived", date = one.archive.date, term = one.archive.term);
-            let standing = change.apply(&mut one.corrected);
+            let standing = change.replace_correction_id(&mut one.corrected);
             CASES.write(decision.rows, case, &row);
             Ok((told, standing))
         }
@@ -422,10 +454,10 @@ fn edit(
                 Some(seq) => outage::read(&*decision.rows, seq).map(|row| row.right_ms),
                 None => Ok(0),
             };
-            let told = outage::told(right, counts_ms)?;
+            let told = outage::describe_outages(right, counts_ms)?;
             // One correction of them waits at a time: the next is planned with what it came to.
             let mut waits = OUTAGE_CORRECTION.read(decision.rows, &())?;
-            let standing = change.apply(&mut waits);
+            let standing = change.replace_correction_id(&mut waits);
             match waits {
                 Some(id) => OUTAGE_CORRECTION.write(decision.rows, &(), &id),
                 None => OUTAGE_CORRECTION.remove(decision.rows, &()),
@@ -437,7 +469,7 @@ fn edit(
 
 /// A trigger of the item alone, or of its activities: then it is taken back for each of them that no other correction has
 /// taken it back for.
-fn edit_trigger(
+fn edit_trigger_correction_mark(
     decision: &mut Decision<'_>,
     item: ItemId,
     seq: RecordSeq,
@@ -445,42 +477,45 @@ fn edit_trigger(
 ) -> Result<(Message, Option<CorrectionId>), Stop> {
     let mut row = keeping::read(decision.rows, item)?;
     if let Some(one) = row.triggers.iter_mut().find(|one| one.seq == seq) {
-        let changed = (msg!("the-trigger", trigger = Message::term(&one.code)), change.apply(&mut one.corrected));
+        let changed =
+            (msg!("the-trigger", trigger = Message::term(&one.code)), change.replace_correction_id(&mut one.corrected));
         KEEPING.write(decision.rows, &item, &row);
         return Ok(changed);
     }
-    let (mut code, mut changed, mut standing) = (None, Vec::new(), None);
-    for activity in activities_through(decision.rows, item)? {
+    let mut code = None;
+    let mut changed = Vec::new();
+    let mut standing = None;
+    for activity in activities_reached_via_item(decision.rows, item)? {
         let mut row = shared::read(decision.rows, &activity)?;
         let Some(one) = row.triggers.iter_mut().find(|one| one.seq == seq) else { continue };
         code = Some(one.code.clone());
-        match change.apply(&mut one.corrected) {
+        match change.replace_correction_id(&mut one.corrected) {
             None => changed.push(activity.to_string()),
             other => standing = other,
         }
         ACTIVITY_KEEPING.write(decision.rows, &activity, &row);
     }
-    let code = code.ok_or_else(|| unset("trigger", seq))?;
+    let code = code.ok_or_else(|| target_not_found_refusal("trigger", seq))?;
     let standing = standing.filter(|_| changed.is_empty());
     Ok((
         msg!(
             "correction-target-activity-trigger",
             trigger = Message::term(code),
-            activities = Joint::Comma.of(changed)
+            activities = Joint::Comma.join(changed)
         ),
         standing,
     ))
 }
 
 /// The activities whose triggers a correction reaches through this item. Once it is removed, those are the ones that records
-/// have attached it to ([`super::gone::keep_activity`]).
-fn activities_through(rows: &dyn Rows, item: ItemId) -> Result<BTreeSet<ActivityId>, Stop> {
-    let attached = BTreeSet::from_iter(scan::values(&ACTIVITIES_BY_ITEM, rows, &item)?);
-    let is_gone = tombstone::tombstone(rows, item)?.is_some();
-    if is_gone && !attached.is_empty() && Rules::read(rows)?.ends_decisions_alike() {
+/// have attached it to ([`super::gone::attach_removed_to_activity`]).
+fn activities_reached_via_item(rows: &dyn Rows, item: ItemId) -> Result<BTreeSet<ActivityId>, Stop> {
+    let attached = BTreeSet::from_iter(scan::values_under_prefix(&ACTIVITIES_BY_ITEM, rows, &item)?);
+    let is_gone = tombstone::read_tombstone(rows, item)?.is_some();
+    if is_gone && !attached.is_empty() && Rules::read(rows)?.ends_all_decisions_by_validity() {
         return Ok(attached);
     }
-    Ok(shared::as_spelt(rows, item, &sealed(rows, item)?)?)
+    Ok(shared::activities_as_spelt(rows, item, &read_sealed(rows, item)?)?)
 }
 
 fn edit_keeping<T>(
@@ -494,86 +529,99 @@ fn edit_keeping<T>(
     Ok(changed)
 }
 
-fn unset(what: &str, seq: RecordSeq) -> Refusal {
+fn target_not_found_refusal(what: &str, seq: RecordSeq) -> Refusal {
     Refusal::not_found(msg!("the-correction-target", target = Message::term(what), record = seq))
 }
 
 /// Refuses to correct a mistake outside the caller's unit. The clock belongs to the whole agency.
-fn reaches(rows: &dyn Rows, by: &PrincipalRow, mistake: &Mistake) -> Result<(), Stop> {
+fn check_rights_over_mistake(rows: &dyn Rows, by: &PrincipalRow, mistake: &Mistake) -> Result<(), Stop> {
     let unit = match mistake {
         Mistake::Extension(item, seq) | Mistake::Trigger(item, seq)
-            if let Some(unit) = set_on_gone(rows, *item, *seq)? =>
+            if let Some(unit) = unit_of_gone_item_marked_by_record(rows, *item, *seq)? =>
         {
             unit
         }
         Mistake::Trigger(item, seq) => {
-            refuse_others_trigger(rows, by, *item, *seq)?;
-            match tombstone::tombstone(rows, *item)? {
+            refuse_other_units_trigger(rows, by, *item, *seq)?;
+            match tombstone::read_tombstone(rows, *item)? {
                 Some(was) => was.unit().clone(),
-                None => sealed(rows, *item)?.description.unit,
+                None => read_sealed(rows, *item)?.description.unit,
             }
         }
-        Mistake::Extension(item, _) => sealed(rows, *item)?.description.unit,
+        Mistake::Extension(item, _) => read_sealed(rows, *item)?.description.unit,
         Mistake::Binding(case, _) | Mistake::Archive(case, ..) => case::read(rows, case)?.unit,
-        Mistake::Outages(_) => return Ok(whole_agency(by)?),
+        Mistake::Outages(_) => return Ok(require_agency_wide(by)?),
     };
-    Ok(within_unit(by, &unit)?)
+    Ok(require_within_unit(by, &unit)?)
 }
 
 /// The unit of an item that is gone, if this record set something on it that still keeps the rest of its recording.
-fn set_on_gone(rows: &dyn Rows, item: ItemId, seq: RecordSeq) -> Result<Option<UnitId>, RowError> {
+fn unit_of_gone_item_marked_by_record(
+    rows: &dyn Rows,
+    item: ItemId,
+    seq: RecordSeq,
+) -> Result<Option<UnitId>, RowError> {
     let row = keeping::read(rows, item)?;
     let mut set = row.extensions.iter().map(|one| one.seq).chain(row.triggers.iter().map(|one| one.seq));
-    let keeps = set.any(|set| set == seq) && Rules::read(rows)?.protects_recordings();
-    Ok(tombstone::tombstone(rows, item)?.filter(|_| keeps).map(|was| was.unit().clone()))
+    let keeps = set.any(|set| set == seq) && Rules::read(rows)?.protects_whole_recordings();
+    Ok(tombstone::read_tombstone(rows, item)?.filter(|_| keeps).map(|was| was.unit().clone()))
 }
 
 /// A station may name an activity of another unit. A trigger of that activity can be taken back only by people whose
 /// rights reach the unit of the person who set it, as with a hold.
-fn refuse_others_trigger(rows: &dyn Rows, by: &PrincipalRow, item: ItemId, seq: RecordSeq) -> Result<(), Stop> {
-    for activity in activities_through(rows, item)? {
+fn refuse_other_units_trigger(rows: &dyn Rows, by: &PrincipalRow, item: ItemId, seq: RecordSeq) -> Result<(), Stop> {
+    for activity in activities_reached_via_item(rows, item)? {
         let row = shared::read(rows, &activity)?;
         let Some(trigger) = row.triggers.iter().find(|one| one.seq == seq) else { continue };
-        match access::principal(rows, &trigger.by)?.and_then(|setter| setter.unit) {
-            Some(unit) => within_unit(by, &unit)?,
-            None => whole_agency(by)?,
+        match access::read_principal(rows, &trigger.by)?.and_then(|setter| setter.unit) {
+            Some(unit) => require_within_unit(by, &unit)?,
+            None => require_agency_wide(by)?,
         }
     }
     Ok(())
 }
 
-fn refuse_unfit(rows: &dyn Rows, mistake: &Mistake) -> Result<(), Stop> {
+fn check_outage_correction_fits(rows: &dyn Rows, mistake: &Mistake) -> Result<(), Stop> {
     match mistake {
         Mistake::Extension(..) | Mistake::Trigger(..) | Mistake::Binding(..) | Mistake::Archive(..) => Ok(()),
-        Mistake::Outages(right) => Ok(outage::refuse_unfit(&clock::read(rows)?, outage::plan(rows, right)?)?),
+        Mistake::Outages(right) => Ok(outage::check_plan_fits_clocks(
+            &clock::read(rows)?,
+            outage::compute_effect_of_corrections(rows, right)?,
+        )?),
     }
 }
 
-fn deciding(decision: &mut Decision<'_>, by: &PrincipalRow, id: CorrectionId) -> Result<CorrectionRow, Stop> {
+fn read_correction_within_reach(
+    decision: &mut Decision<'_>,
+    by: &PrincipalRow,
+    id: CorrectionId,
+) -> Result<CorrectionRow, Stop> {
     let row = read(decision.rows, id)?;
     if let Some(item) = row.mistake.item() {
-        decision.about(item);
+        decision.note_item(item);
     }
-    let gone = row.mistake.item().map(|item| tombstone::tombstone(&*decision.rows, item)).transpose()?.flatten();
-    match gone.filter(|_| matches!(row.mistake, Mistake::Trigger(..)) && decision.rules.ends_decisions_alike()) {
-        Some(was) => within_unit(by, was.unit())?,
-        None => reaches(decision.rows, by, &row.mistake)?,
+    let gone = row.mistake.item().map(|item| tombstone::read_tombstone(&*decision.rows, item)).transpose()?.flatten();
+    match gone
+        .filter(|_| matches!(row.mistake, Mistake::Trigger(..)) && decision.rules.ends_all_decisions_by_validity())
+    {
+        Some(was) => require_within_unit(by, was.unit())?,
+        None => check_rights_over_mistake(decision.rows, by, &row.mistake)?,
     }
     Ok(row)
 }
 
-fn record(decision: &mut Decision<'_>, act: Act, row: &CorrectionRow, facts: Facts) {
-    decision.record(act, row.mistake.rule(), row.mistake.item().into_iter().collect(), facts);
+fn record_correction(decision: &mut Decision<'_>, act: Act, row: &CorrectionRow, facts: Facts) {
+    decision.append_record(act, row.mistake.rule(), row.mistake.item().into_iter().collect(), facts);
 }
 
-fn facts(row: &CorrectionRow) -> Facts {
+fn correction_facts(row: &CorrectionRow) -> Facts {
     let mut facts = facts!(Correction = row.id.0, Mistake = row.mistake.name());
-    facts.extend(Fact::Case.optional(row.mistake.case()));
+    facts.extend(Fact::Case.pair_with_value_if_some(row.mistake.case()));
     facts
 }
 
-fn wrong_state(decision: &Decision<'_>, row: &CorrectionRow, remedy: Message) -> Result<Refusal, RowError> {
-    let state = standing(row, clock::read(&*decision.rows)?.t).name();
+fn wrong_state_refusal(decision: &Decision<'_>, row: &CorrectionRow, remedy: Message) -> Result<Refusal, RowError> {
+    let state = state_at(row, clock::read(&*decision.rows)?.t).name();
     Ok(Refusal::new(
         Reason::WrongState,
         row.mistake.rule(),
@@ -583,10 +631,10 @@ fn wrong_state(decision: &Decision<'_>, row: &CorrectionRow, remedy: Message) ->
 }
 
 pub(crate) fn write(rows: &mut dyn Rows, row: &CorrectionRow) {
-    CORRECTIONS.write(rows, &newest_first(row.id.0), row);
+    CORRECTIONS.write(rows, &newest_first_key(row.id.0), row);
 }
 
 fn next_id(rows: &dyn Rows) -> Result<CorrectionId, RowError> {
     let newest = CORRECTIONS.scan(rows, &(), None, 1)?;
-    Ok(CorrectionId(crate::base::cluster::number_after(rows, newest.first().map_or(0, |(_, row)| row.id.0))?))
+    Ok(CorrectionId(crate::base::cluster::next_serial_number(rows, newest.first().map_or(0, |(_, row)| row.id.0))?))
 }

@@ -24,7 +24,7 @@ use crate::{
     keeping::{
         hold::{HOLDS, HoldRow, HoldScope},
         shared::{self, ACTIVITIES_BY_ITEM, ACTIVITY_ITEMS},
-        transfer::within_item,
+        transfer::check_rights_over_item,
     },
     registers::{access::PrincipalRow, decision::Decision},
 };
@@ -71,19 +71,22 @@ pub struct InheritedObligation {
 }
 
 /// What kept an item when it was removed. None if it was not removed.
-pub(crate) fn obligations(
+pub(crate) fn obligations_of_removed_item(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
 ) -> Result<Option<Vec<InheritedObligation>>, RowError> {
-    let Some(Tombstone::Removed(was)) = tombstone::tombstone(rows, id)? else { return Ok(None) };
+    let Some(Tombstone::Removed(was)) = tombstone::read_tombstone(rows, id)? else { return Ok(None) };
     Ok(REMOVAL_ITEMS.read(rows, &(was.removal, id))?.map(|listed| listed.obligations))
 }
 
 /// Those of these items that were disposed of or removed, each with what became of it.
-pub fn among(rows: &(impl Rows + ?Sized), items: &[ItemId]) -> Result<BTreeMap<ItemId, Refusal>, RowError> {
+pub fn gone_items_with_refusals(
+    rows: &(impl Rows + ?Sized),
+    items: &[ItemId],
+) -> Result<BTreeMap<ItemId, Refusal>, RowError> {
     let mut gone = BTreeMap::new();
     for item in items {
-        match tombstone::tombstone(rows, *item)? {
+        match tombstone::read_tombstone(rows, *item)? {
             Some(was @ (Tombstone::Disposed(_) | Tombstone::Removed(_))) => {
                 drop(gone.insert(*item, was.refusal(*item)))
             }
@@ -94,17 +97,22 @@ pub fn among(rows: &(impl Rows + ?Sized), items: &[ItemId]) -> Result<BTreeMap<I
 }
 
 /// The activities of the items of a hold that are gone, as far as `who` reaches them. Their other items are held all the same.
-pub fn activities(
+pub fn activities_of_gone_scope_items(
     rows: &(impl Rows + ?Sized),
     scope: &HoldScope,
     who: Option<&PrincipalRow>,
 ) -> Result<BTreeSet<ActivityId>, RowError> {
     let mut activities = BTreeSet::new();
-    if scope.whole_activities && scope.items.len() <= limits::BATCH_ITEMS_MAX && Rules::read(rows)?.knows_standings() {
+    if scope.whole_activities
+        && scope.items.len() <= limits::BATCH_ITEMS_MAX
+        && Rules::read(rows)?.tracks_item_status_and_holder_copies()
+    {
         for item in &scope.items {
-            if tombstone::tombstone(rows, *item)?.is_some_and(|was| who.is_none_or(|who| who.covers(was.unit()))) {
+            if tombstone::read_tombstone(rows, *item)?
+                .is_some_and(|was| who.is_none_or(|who| who.covers_unit(was.unit())))
+            {
                 activities.extend(tombstone::SENT_WITH.read(rows, item)?);
-                activities.extend(scan::values(&ACTIVITIES_BY_ITEM, rows, item)?);
+                activities.extend(scan::values_under_prefix(&ACTIVITIES_BY_ITEM, rows, item)?);
             }
         }
     }
@@ -113,23 +121,29 @@ pub fn activities(
 
 /// The items of a hold, and what stays of the recordings of those that are gone, as far as `who` reaches that. If nothing
 /// does, a stored item of their activities stands in for them.
-pub fn with_rest(rows: &dyn Rows, scope: &HoldScope, who: &PrincipalRow) -> Result<Vec<ItemId>, RowError> {
+pub fn scope_items_plus_surviving_members(
+    rows: &dyn Rows,
+    scope: &HoldScope,
+    who: &PrincipalRow,
+) -> Result<Vec<ItemId>, RowError> {
     let mut all = scope.items.clone();
-    if all.len() > limits::BATCH_ITEMS_MAX || !Rules::read(rows)?.keeps_beyond_removal() {
+    if all.len() > limits::BATCH_ITEMS_MAX || !Rules::read(rows)?.protects_rest_of_removed_recording() {
         return Ok(all);
     }
     let is_reached = |id: ItemId| -> Result<bool, RowError> {
-        Ok(ITEMS.read(rows, &id)?.is_some_and(|row| within_item(rows, who, id, &row).is_ok()))
+        Ok(ITEMS.read(rows, &id)?.is_some_and(|row| check_rights_over_item(rows, who, id, &row).is_ok()))
     };
-    let (gone, mut named) = (among(rows, &all)?, BTreeSet::from_iter(all.clone()));
+    let gone = gone_items_with_refusals(rows, &all)?;
+    let mut named = BTreeSet::from_iter(all.clone());
     for id in gone.keys() {
-        for member in Recording::of(rows, *id)?.stored() {
+        for member in Recording::load(rows, *id)?.stored_members() {
             if is_reached(member)? && named.insert(member) {
                 all.push(member);
             }
         }
     }
-    for activity in activities(rows, scope, Some(who))?.iter().filter(|_| named.len() == gone.len()) {
+    for activity in activities_of_gone_scope_items(rows, scope, Some(who))?.iter().filter(|_| named.len() == gone.len())
+    {
         for (key, _) in ACTIVITY_ITEMS.scan(rows, activity, None, limits::ACTIVITY_ITEMS_MAX)? {
             if let Some(id) = key.last_chunk().map(|id| ItemId::new(*id))
                 && is_reached(id)?
@@ -142,15 +156,35 @@ pub fn with_rest(rows: &dyn Rows, scope: &HoldScope, who: &PrincipalRow) -> Resu
     Ok(all)
 }
 
+/// Whether `who` reaches a disposed item among these. Its footage may come back, and so is worth a hold. That of a removed item
+/// is turned away.
+pub(super) fn has_disposed_item_within_reach(
+    rows: &dyn Rows,
+    items: &[ItemId],
+    who: &PrincipalRow,
+) -> Result<bool, RowError> {
+    if items.len() > limits::BATCH_ITEMS_MAX || !Rules::read(rows)?.protects_rest_of_removed_recording() {
+        return Ok(false);
+    }
+    for item in items {
+        if let Some(was @ Tombstone::Disposed(_)) = tombstone::read_tombstone(rows, *item)?
+            && who.covers_unit(was.unit())
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 /// Notes those of a hold's items that are gone, as far as `who` reaches them.
-pub(super) fn hold(
+pub(super) fn index_hold_on_gone_items(
     rows: &mut dyn Rows,
     hold: &HoldId,
     who: &PrincipalRow,
     items: impl Iterator<Item = ItemId>,
 ) -> Result<(), RowError> {
     for item in items {
-        if tombstone::tombstone(&*rows, item)?.is_some_and(|was| who.covers(was.unit())) {
+        if tombstone::read_tombstone(&*rows, item)?.is_some_and(|was| who.covers_unit(was.unit())) {
             HOLDS_ON_GONE.write(rows, (item, hold.clone()), &(item, hold.clone()));
         }
     }
@@ -158,29 +192,29 @@ pub(super) fn hold(
 }
 
 /// The holds that stand, and that named this item when it was gone.
-pub(crate) fn holds(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<HoldRow>, RowError> {
+pub(crate) fn holds_naming_gone_item(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<HoldRow>, RowError> {
     let mut holds = Vec::new();
-    for (_, hold) in HOLDS_ON_GONE.values(rows, &item)? {
-        holds.extend(HOLDS.read(rows, &hold)?.filter(HoldRow::stands));
+    for (_, hold) in HOLDS_ON_GONE.values_under_prefix(rows, &item)? {
+        holds.extend(HOLDS.read(rows, &hold)?.filter(HoldRow::is_in_force));
     }
     Ok(holds)
 }
 
 /// The items that this hold named when they were gone.
-pub fn held_by(rows: &(impl Rows + ?Sized), hold: &HoldId) -> Result<Vec<ItemId>, RowError> {
-    let all = HOLDS_ON_GONE.values(rows, &())?;
+pub fn gone_items_named_by_hold(rows: &(impl Rows + ?Sized), hold: &HoldId) -> Result<Vec<ItemId>, RowError> {
+    let all = HOLDS_ON_GONE.values_under_prefix(rows, &())?;
     Ok(all.into_iter().filter(|(_, by)| by == hold).map(|(item, _)| item).collect())
 }
 
 /// The items that are left, and the others. A list of which nothing is left stays whole, and is refused, unless the command has
 /// more to keep.
-pub(super) fn set_apart(
+pub(super) fn split_off_gone_items(
     decision: &Decision<'_>,
     items: &[ItemId],
     keeps_more: bool,
 ) -> Result<(Vec<ItemId>, BTreeMap<ItemId, Refusal>), RowError> {
-    if decision.rules.knows_standings() && items.len() <= limits::BATCH_ITEMS_MAX {
-        let gone = among(&*decision.rows, items)?;
+    if decision.rules.tracks_item_status_and_holder_copies() && items.len() <= limits::BATCH_ITEMS_MAX {
+        let gone = gone_items_with_refusals(&*decision.rows, items)?;
         let left: Vec<_> = items.iter().copied().filter(|item| !gone.contains_key(item)).collect();
         if keeps_more || !left.is_empty() {
             return Ok((left, gone));
@@ -189,16 +223,16 @@ pub(super) fn set_apart(
     Ok((items.to_vec(), BTreeMap::new()))
 }
 
-pub(super) fn record(decision: &mut Decision<'_>, act: Act, gone: BTreeMap<ItemId, Refusal>) {
-    gone.into_iter().for_each(|(item, refusal)| decision.record_left_out(act, &refusal, item, BTreeMap::new()));
+pub(super) fn record_left_out_items(decision: &mut Decision<'_>, act: Act, gone: BTreeMap<ItemId, Refusal>) {
+    gone.into_iter().for_each(|(item, refusal)| decision.record_left_out_item(act, &refusal, item, BTreeMap::new()));
 }
 
 /// Records that a removed item belongs to the activity that it was sent with, if a trigger keeps that activity.
 ///
 /// Auditors' programs forget the activity with the item, and could not follow a correction of that trigger which names the item.
-pub(crate) fn keep_activity(decision: &mut Decision<'_>, item: ItemId) -> Result<(), RowError> {
+pub(crate) fn attach_removed_to_activity(decision: &mut Decision<'_>, item: ItemId) -> Result<(), RowError> {
     let rows = &*decision.rows;
-    let (Some(was), Some(activity)) = (tombstone::tombstone(rows, item)?, tombstone::SENT_WITH.read(rows, &item)?)
+    let (Some(was), Some(activity)) = (tombstone::read_tombstone(rows, item)?, tombstone::SENT_WITH.read(rows, &item)?)
     else {
         return Ok(());
     };
@@ -208,6 +242,6 @@ pub(crate) fn keep_activity(decision: &mut Decision<'_>, item: ItemId) -> Result
     }
     ACTIVITIES_BY_ITEM.write(decision.rows, &key, &activity);
     let facts = facts!(Activity = activity.as_str(), Unit = was.unit().as_str(), State = "attached");
-    decision.record(Act::ActivityAttach, Rule::B10, vec![item], facts);
+    decision.append_record(Act::ActivityAttach, Rule::B10, vec![item], facts);
     Ok(())
 }

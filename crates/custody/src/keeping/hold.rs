@@ -20,7 +20,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_given, check_text},
+        check::{check_required_field, check_text_length},
         names,
         record::{Fact, Facts},
         rules::Rules,
@@ -28,12 +28,12 @@ use crate::{
         step::{RoleStepRow, Stop},
     },
     item::{
-        query::{HoldQuery, check_names, check_query, told},
-        sealed,
+        query::{HoldQuery, check_query, check_units_devices_and_words, describe_query},
+        read_sealed,
     },
-    keeping::{case, gone, shared, transfer::within_item},
+    keeping::{case, gone, shared, transfer::check_rights_over_item},
     registers::{
-        access::{PrincipalRow, within_unit},
+        access::{PrincipalRow, require_within_unit},
         decision::Decision,
         two_person::{self, LEGAL_AND_HEAD},
     },
@@ -115,7 +115,7 @@ pub enum HoldState {
 impl HoldRow {
     /// Whether it forbids disposal.
     #[must_use]
-    pub const fn stands(&self) -> bool {
+    pub const fn is_in_force(&self) -> bool {
         match self.state {
             HoldState::Standing | HoldState::Releasing(..) => true,
             HoldState::Released(..) => false,
@@ -141,7 +141,7 @@ pub struct HoldScope {
 impl HoldScope {
     /// The first rules that know all its conditions.
     #[must_use]
-    pub fn first_rules(&self) -> Rules {
+    pub fn min_rules_version(&self) -> Rules {
         Rules(if self.queries.iter().all(|query| query.text.is_empty()) { 1 } else { 6 })
     }
 
@@ -188,41 +188,45 @@ pub fn read(rows: &(impl Rows + ?Sized), id: &HoldId) -> Result<HoldRow, Stop> {
 }
 
 /// The holds in force that have a query. Any of them may match any item, so read them once for many items.
-pub fn by_query(rows: &(impl Rows + ?Sized)) -> Result<Vec<HoldRow>, RowError> {
+pub fn holds_with_query(rows: &(impl Rows + ?Sized)) -> Result<Vec<HoldRow>, RowError> {
     let ids = QUERY_HOLDS.scan(rows, &(), None, limits::QUERY_HOLDS_MAX)?;
-    ids.into_iter().map(|(_, id)| listed(rows, &id)).collect()
+    ids.into_iter().map(|(_, id)| read_indexed_hold(rows, &id)).collect()
 }
 
 /// Holds that stand and name an item, one of these activities, or one of these cases.
-pub(crate) fn naming<'a>(
+pub(crate) fn holds_on_item_activity_or_case<'a>(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
     activities: &BTreeSet<ActivityId>,
     cases: impl IntoIterator<Item = &'a CaseId>,
 ) -> Result<Vec<HoldRow>, RowError> {
-    let mut named = BTreeSet::from_iter(scan::values(&HOLDS_BY_ITEM, rows, &id)?);
+    let mut named = BTreeSet::from_iter(scan::values_under_prefix(&HOLDS_BY_ITEM, rows, &id)?);
     for activity in activities {
-        named.extend(scan::values(&HOLDS_BY_ACTIVITY, rows, activity)?);
+        named.extend(scan::values_under_prefix(&HOLDS_BY_ACTIVITY, rows, activity)?);
     }
     for case in cases {
-        named.extend(scan::values(&HOLDS_BY_CASE, rows, case)?);
+        named.extend(scan::values_under_prefix(&HOLDS_BY_CASE, rows, case)?);
     }
-    let holds = named.iter().map(|id| listed(rows, id)).collect::<Result<Vec<_>, _>>()?;
-    Ok(holds.into_iter().filter(HoldRow::stands).collect())
+    let holds = named.iter().map(|id| read_indexed_hold(rows, id)).collect::<Result<Vec<_>, _>>()?;
+    Ok(holds.into_iter().filter(HoldRow::is_in_force).collect())
 }
 
 /// The hold as of `now`: a first signature for its release is dropped if that signature no longer counts. The release
 /// and the readers share this function, so that nobody is shown a signature that the release would ignore.
-pub fn as_it_counts(rows: &(impl Rows + ?Sized), row: HoldRow, now: UnixMillis) -> Result<HoldRow, RowError> {
+pub fn without_lapsed_release_signature(
+    rows: &(impl Rows + ?Sized),
+    row: HoldRow,
+    now: UnixMillis,
+) -> Result<HoldRow, RowError> {
     Ok(match &row.state {
-        HoldState::Releasing(first, _) if !two_person::counts(rows, first, now)? => {
+        HoldState::Releasing(first, _) if !two_person::is_first_signature_valid(rows, first, now)? => {
             HoldRow { state: HoldState::Standing, ..row }
         }
         HoldState::Standing | HoldState::Releasing(..) | HoldState::Released(..) => row,
     })
 }
 
-fn listed(rows: &(impl Rows + ?Sized), id: &HoldId) -> Result<HoldRow, RowError> {
+fn read_indexed_hold(rows: &(impl Rows + ?Sized), id: &HoldId) -> Result<HoldRow, RowError> {
     HOLDS
         .read(rows, id)?
         .ok_or_else(|| RowError::Corrupt { table: HOLDS.name, detail: format!("hold {id} is listed but is not there") })
@@ -230,49 +234,52 @@ fn listed(rows: &(impl Rows + ?Sized), id: &HoldId) -> Result<HoldRow, RowError>
 
 pub(crate) fn place(decision: &mut Decision<'_>, command: &PlaceHold) -> Result<(HoldRow, RecordSeq), Stop> {
     let by = decision.authorize(Act::HoldPlace)?;
-    check_given(msg!("the-hold-authority"), &command.authority, Rule::G3)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::G3)?;
-    check_text(msg!("the-document"), &command.document)?;
+    check_required_field(msg!("the-hold-authority"), &command.authority, Rule::G3)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::G3)?;
+    check_text_length(msg!("the-document"), &command.document)?;
     if command.hold.as_str().starts_with(OF_REQUEST) {
         let message = msg!("hold-name-reserved", hold = command.hold);
         return Err(Refusal::invalid(message).into());
     }
+    command.scope.refuse_empty()?;
     // Set erased items apart before checking the scope, so that one erased item does not prevent the hold on the rest.
     // Their activities are looked up first, while the scope still names those items.
-    let of_gone = gone::activities(&*decision.rows, &command.scope, Some(&by))?;
-    let keeps_more = !command.scope.cases.is_empty() || !command.scope.queries.is_empty();
-    let items = gone::with_rest(&*decision.rows, &command.scope, &by)?;
-    let (items, gone) = gone::set_apart(decision, &items, keeps_more)?;
+    let of_gone = gone::activities_of_gone_scope_items(&*decision.rows, &command.scope, Some(&by))?;
+    let keeps_more = !command.scope.cases.is_empty()
+        || !command.scope.queries.is_empty()
+        || gone::has_disposed_item_within_reach(&*decision.rows, &command.scope.items, &by)?;
+    let items = gone::scope_items_plus_surviving_members(&*decision.rows, &command.scope, &by)?;
+    let (items, gone) = gone::split_off_gone_items(decision, &items, keeps_more)?;
     let command = &PlaceHold { scope: HoldScope { items, ..command.scope.clone() }, ..command.clone() };
     check_scope(decision, &by, &command.scope)?;
     let seq = decision.next_seq();
     let mut row = match HOLDS.read(decision.rows, &command.hold)? {
-        Some(row) => widened(&by, command, row)?,
+        Some(row) => check_may_widen(&by, command, row)?,
         None => {
-            names::claim(decision.rows, decision.rules, &command.hold)?;
-            standing(command, &by.id, by.unit.clone(), decision)
+            names::claim_name(decision.rows, decision.rules, &command.hold)?;
+            new_hold_row(command, &by.id, by.unit.clone(), decision)
         }
     };
-    if decision.rules.adds_protections_up()
+    if decision.rules.accumulates_protections()
         && by.unit.is_none()
-        && !unit::is_within(&*decision.rows, row.unit.as_ref(), &command.scope)?
+        && !unit::is_scope_within_unit(&*decision.rows, row.unit.as_ref(), &command.scope, gone.keys().copied())?
     {
         row.unit = None;
     }
-    let activities = &activities_of(&*decision.rows, &command.scope)? | &of_gone;
-    cover(decision, &mut row, &command.scope, &activities)?;
-    let mut facts = placed_facts(command);
+    let activities = &activities_of_scope(&*decision.rows, &command.scope)? | &of_gone;
+    add_scope(decision, &mut row, &command.scope, &activities)?;
+    let mut facts = placement_facts(command);
     if !activities.is_empty() {
-        facts.insert(Fact::Activity, shared::lines(&activities).into());
+        facts.insert(Fact::Activity, shared::join_activity_names(&activities).into());
     }
-    decision.record(Act::HoldPlace, Rule::G3, command.scope.items.clone(), facts);
-    if decision.rules.keeps_beyond_removal() {
-        gone::hold(decision.rows, &row.id, &by, gone.keys().copied())?;
+    decision.append_record(Act::HoldPlace, Rule::G3, command.scope.items.clone(), facts);
+    if decision.rules.protects_rest_of_removed_recording() {
+        gone::index_hold_on_gone_items(decision.rows, &row.id, &by, gone.keys().copied())?;
     }
-    gone::record(decision, Act::HoldPlace, gone);
+    gone::record_left_out_items(decision, Act::HoldPlace, gone);
     // Cancel a pending release: its first signer did not know what the hold covers now.
     if let HoldState::Releasing(first, _) = &row.state {
-        keep(decision, &row.id, first.seq)?;
+        cancel_release(decision, &row.id, first.seq)?;
         row.state = HoldState::Standing;
     }
     Ok((row, seq))
@@ -286,16 +293,16 @@ pub(crate) fn place_by_rule(
     rule: Cite<'_>,
 ) -> Result<(), Stop> {
     let found = HOLDS.read(&*decision.rows, &command.hold)?;
-    if found.is_none() && decision.rules.files_names_of_rule_holds() {
-        names::change(decision.rows, names::Register::Hold, command.hold.as_str(), true)?;
+    if found.is_none() && decision.rules.registers_automatic_hold_names() {
+        names::add_or_remove_spelling(decision.rows, names::Register::Hold, command.hold.as_str(), true)?;
     }
-    let mut row = found.unwrap_or_else(|| standing(command, by, None, decision));
-    cover(decision, &mut row, &command.scope, &BTreeSet::new())?;
-    decision.record(Act::HoldPlace, rule, command.scope.items.clone(), placed_facts(command));
+    let mut row = found.unwrap_or_else(|| new_hold_row(command, by, None, decision));
+    add_scope(decision, &mut row, &command.scope, &BTreeSet::new())?;
+    decision.append_record(Act::HoldPlace, rule, command.scope.items.clone(), placement_facts(command));
     Ok(())
 }
 
-fn standing(command: &PlaceHold, by: &PrincipalId, unit: Option<UnitId>, decision: &Decision<'_>) -> HoldRow {
+fn new_hold_row(command: &PlaceHold, by: &PrincipalId, unit: Option<UnitId>, decision: &Decision<'_>) -> HoldRow {
     HoldRow {
         id: command.hold.clone(),
         authority: command.authority.clone(),
@@ -314,11 +321,12 @@ fn standing(command: &PlaceHold, by: &PrincipalId, unit: Option<UnitId>, decisio
 }
 
 /// Takes one of the two steps of a release. The hold stays in force until the second office has signed.
-pub(crate) fn release(decision: &mut Decision<'_>, command: &ReleaseHold) -> Result<(HoldRow, RecordSeq), Stop> {
+pub(crate) fn sign_release(decision: &mut Decision<'_>, command: &ReleaseHold) -> Result<(HoldRow, RecordSeq), Stop> {
     let by = decision.authorize(Act::HoldRelease)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::C1)?;
-    let mut row = as_it_counts(&*decision.rows, read(decision.rows, &command.hold)?, decision.wall)?;
-    reaches(&by, &row)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::C1)?;
+    let mut row =
+        without_lapsed_release_signature(&*decision.rows, read(decision.rows, &command.hold)?, decision.wall)?;
+    check_rights_over_hold(&by, &row)?;
     let seq = decision.next_seq();
     row.state = match row.state {
         HoldState::Released(..) => {
@@ -331,35 +339,42 @@ pub(crate) fn release(decision: &mut Decision<'_>, command: &ReleaseHold) -> Res
         }
         HoldState::Releasing(first, why) => {
             let offices = (&LEGAL_AND_HEAD[..], Some(&first));
-            let second = two_person::office_step(decision, &by, offices, msg!("hold-release-same-person"), |open| {
-                let message = msg!("hold-release-same-office", role = first.role, hold = row.id);
-                let remedy = msg!("hint-hold-needs-second-release", role = Message::term(open[0]));
-                Refusal::new(Reason::ApprovalMissing, Rule::C1, message, remedy)
-            })?;
+            let second = two_person::check_and_build_next_office_step(
+                decision,
+                &by,
+                offices,
+                msg!("hold-release-same-person"),
+                |open| {
+                    let message = msg!("hold-release-same-office", role = first.role, hold = row.id);
+                    let remedy = msg!("hint-hold-needs-second-release", role = Message::term(open[0]));
+                    Refusal::new(Reason::ApprovalMissing, Rule::C1, message, remedy)
+                },
+            )?;
             HoldState::Released(first, second, why)
         }
-        HoldState::Standing => {
-            HoldState::Releasing(two_person::any_office_step(decision, &by, &LEGAL_AND_HEAD), command.reason.clone())
-        }
+        HoldState::Standing => HoldState::Releasing(
+            two_person::new_step_in_any_office(decision, &by, &LEGAL_AND_HEAD),
+            command.reason.clone(),
+        ),
     };
-    let done = !row.stands();
+    let done = !row.is_in_force();
     if done && !row.queries.is_empty() {
         QUERY_HOLDS.remove(decision.rows, &row.id);
     }
     HOLDS.write(decision.rows, &row.id, &row);
     let facts = facts!(Hold = &row.id, ReasonGiven = &command.reason, State = state_name(&row));
-    decision.record(Act::HoldRelease, Rule::C1, Vec::new(), facts);
+    decision.append_record(Act::HoldRelease, Rule::C1, Vec::new(), facts);
     Ok((row, seq))
 }
 
 /// Cancels a pending release, but only if `step` is the record of its first signature: a newer release is left alone.
-pub(crate) fn keep(decision: &mut Decision<'_>, hold: &HoldId, step: RecordSeq) -> Result<(), Stop> {
+pub(crate) fn cancel_release(decision: &mut Decision<'_>, hold: &HoldId, step: RecordSeq) -> Result<(), Stop> {
     let mut row = read(decision.rows, hold)?;
     if matches!(&row.state, HoldState::Releasing(first, _) if first.seq == step) {
         row.state = HoldState::Standing;
         HOLDS.write(decision.rows, hold, &row);
         let facts = facts!(Hold = hold.as_str(), State = state_name(&row));
-        decision.record(Act::HoldKeep, Rule::C1, Vec::new(), facts);
+        decision.append_record(Act::HoldKeep, Rule::C1, Vec::new(), facts);
     }
     Ok(())
 }
@@ -376,19 +391,19 @@ pub const fn state_name(row: &HoldRow) -> &'static str {
 
 /// The releases that are missing before a hold ends, each with the role that can give it.
 #[must_use]
-pub fn still_missing(row: &HoldRow) -> Vec<Message> {
+pub fn describe_missing_releases(row: &HoldRow) -> Vec<Message> {
     let first = match &row.state {
         HoldState::Standing => None,
         HoldState::Releasing(first, _) => Some(first),
         HoldState::Released(..) => return Vec::new(),
     };
-    let missing = two_person::open_offices(&LEGAL_AND_HEAD, first);
+    let missing = two_person::offices_yet_to_sign(&LEGAL_AND_HEAD, first);
     missing.map(|role| msg!("the-release-by-role", role = Message::term(role))).collect()
 }
 
-fn widened(by: &PrincipalRow, command: &PlaceHold, row: HoldRow) -> Result<HoldRow, Refusal> {
-    reaches(by, &row)?;
-    if !row.stands() {
+fn check_may_widen(by: &PrincipalRow, command: &PlaceHold, row: HoldRow) -> Result<HoldRow, Refusal> {
+    check_rights_over_hold(by, &row)?;
+    if !row.is_in_force() {
         refuse!(
             AlreadyExists,
             Rule::G3,
@@ -413,16 +428,16 @@ fn widened(by: &PrincipalRow, command: &PlaceHold, row: HoldRow) -> Result<HoldR
 }
 
 /// Activities that a scope covers whole. Refuses with `NOT_FOUND` where an item is not there.
-pub fn activities_of(rows: &(impl Rows + ?Sized), scope: &HoldScope) -> Result<BTreeSet<ActivityId>, Stop> {
+pub fn activities_of_scope(rows: &(impl Rows + ?Sized), scope: &HoldScope) -> Result<BTreeSet<ActivityId>, Stop> {
     let mut activities = BTreeSet::new();
     for item in scope.items.iter().filter(|_| scope.whole_activities) {
-        activities.extend(shared::activities_of(rows, *item, &sealed(rows, *item)?)?);
+        activities.extend(shared::all_activities_of_item(rows, *item, &read_sealed(rows, *item)?)?);
     }
     Ok(activities)
 }
 
 /// Adds a scope to a hold. Nothing is taken out, because one person could then bypass the release by two offices.
-fn cover(
+fn add_scope(
     decision: &mut Decision<'_>,
     row: &mut HoldRow,
     scope: &HoldScope,
@@ -440,10 +455,10 @@ fn cover(
         if HOLDS_BY_ITEM.read(decision.rows, &key)?.is_none() {
             HOLDS_BY_ITEM.write(decision.rows, &key, &row.id);
             row.items += 1;
-            if !scope.whole_activities && decision.rules.reaches_later_activities() {
+            if !scope.whole_activities && decision.rules.extends_holds_to_later_activities() {
                 shared::ONLY_THIS.write(decision.rows, (*item, row.seq), &());
             }
-        } else if scope.whole_activities && decision.rules.reaches_later_activities() {
+        } else if scope.whole_activities && decision.rules.extends_holds_to_later_activities() {
             shared::ONLY_THIS.remove(decision.rows, (*item, row.seq));
         }
     }
@@ -464,14 +479,15 @@ fn cover(
         return Err(Refusal::invalid(msg!("hold-scope-too-large", max)).into());
     }
     if first_query && !row.queries.is_empty() {
-        // `by_query` reads a limited number of holds, so a hold beyond that limit would silently keep nothing.
+        // `holds_with_query` reads a limited number of holds, so a hold beyond that limit would silently keep nothing.
         let max =
             if decision.rules.allows_more_query_holds() { limits::QUERY_HOLDS_MAX } else { QUERY_HOLDS_BEFORE_6_MAX };
         let standing = QUERY_HOLDS.scan(decision.rows, &(), None, max)?.len();
         if standing >= max {
             let message = msg!("hold-by-query-limit", count = standing);
             let remedy = msg!("hint-avoid-hold-by-query");
-            let reason = if decision.rules.records_true_causes() { Reason::WrongState } else { Reason::Overloaded };
+            let reason =
+                if decision.rules.records_hold_limit_refusals() { Reason::WrongState } else { Reason::Overloaded };
             return Err(Refusal::new(reason, Rule::G3, message, remedy).into());
         }
         QUERY_HOLDS.write(decision.rows, &row.id, &row.id);
@@ -481,29 +497,28 @@ fn cover(
 }
 
 fn check_scope(decision: &Decision<'_>, by: &PrincipalRow, scope: &HoldScope) -> Result<(), Stop> {
-    scope.refuse_empty()?;
     if !scope.items.is_empty() {
-        case::check_list(&scope.items)?;
+        case::check_item_list(&scope.items)?;
     }
     for item in &scope.items {
-        within_item(&*decision.rows, by, *item, &sealed(&*decision.rows, *item)?)?;
+        check_rights_over_item(&*decision.rows, by, *item, &read_sealed(&*decision.rows, *item)?)?;
     }
     for id in &scope.cases {
-        within_unit(by, &case::read(&*decision.rows, id)?.unit)?;
+        require_within_unit(by, &case::read(&*decision.rows, id)?.unit)?;
     }
     for query in &scope.queries {
         check_query(by, query)?;
-        if decision.rules.folds_names() {
-            check_names(&*decision.rows, query)?;
+        if decision.rules.normalises_names() {
+            check_units_devices_and_words(&*decision.rows, query)?;
         }
     }
     Ok(())
 }
 
 /// Refuses a person whose rights do not cover the hold's unit. A hold without a unit needs agency-wide rights.
-pub fn reaches(by: &PrincipalRow, row: &HoldRow) -> Result<(), Refusal> {
+pub fn check_rights_over_hold(by: &PrincipalRow, row: &HoldRow) -> Result<(), Refusal> {
     match (&row.unit, &by.unit) {
-        (Some(unit), _) => within_unit(by, unit),
+        (Some(unit), _) => require_within_unit(by, unit),
         (None, None) => Ok(()),
         (None, Some(own)) => refuse!(
             OutsideUnit,
@@ -514,7 +529,7 @@ pub fn reaches(by: &PrincipalRow, row: &HoldRow) -> Result<(), Refusal> {
     }
 }
 
-fn placed_facts(command: &PlaceHold) -> Facts {
+fn placement_facts(command: &PlaceHold) -> Facts {
     let mut facts = facts!(Hold = &command.hold, Authority = &command.authority, ReasonGiven = &command.reason);
     if !command.document.is_empty() {
         facts.insert(Fact::Document, command.document.as_str().into());
@@ -524,7 +539,7 @@ fn placed_facts(command: &PlaceHold) -> Facts {
         facts.insert(Fact::Case, cases.join("\n").into());
     }
     if !command.scope.queries.is_empty() {
-        let told: Vec<_> = command.scope.queries.iter().map(told).collect();
+        let told: Vec<_> = command.scope.queries.iter().map(describe_query).collect();
         facts.insert(Fact::Query, told.join("\n").into());
     }
     facts

@@ -37,27 +37,27 @@ pub struct ClockJumpRow {
 }
 
 /// The jump of the last days, if there was one.
-pub fn recent(rows: &dyn Rows) -> Result<Option<ClockJumpRow>, RowError> {
+pub fn recent_clock_jump(rows: &dyn Rows) -> Result<Option<ClockJumpRow>, RowError> {
     let t = clock::read(rows)?.t;
-    Ok(JUMP.read(rows, &())?.filter(|row| t.since_ms(row.t) < NEWS_MS))
+    Ok(JUMP.read(rows, &())?.filter(|row| t.ms_since(row.t) < NEWS_MS))
 }
 
 /// Done after a tick that found no outage, with the clock as it was before.
-pub(crate) fn follow(decision: &mut Decision<'_>, before: &ClockRow) -> Result<(), RowError> {
+pub(crate) fn record_clock_jump_if_any(decision: &mut Decision<'_>, before: &ClockRow) -> Result<(), RowError> {
     let after = clock::read(decision.rows)?;
-    let by_ms = after.unexplained_ms().saturating_sub(before.unexplained_ms());
-    if !decision.rules.records_jumps() || before.ticks == 0 || by_ms.unsigned_abs() < JUMP_MS_MIN {
+    let by_ms = after.unexplained_drift_ms().saturating_sub(before.unexplained_drift_ms());
+    if !decision.rules.records_clock_jumps() || before.ticks == 0 || by_ms.unsigned_abs() < JUMP_MS_MIN {
         return Ok(());
     }
     let facts = facts!(From = before.wall, To = after.wall);
-    let seq = decision.record(Act::ClockJump, Rule::C2, Vec::new(), facts);
+    let seq = decision.append_record(Act::ClockJump, Rule::C2, Vec::new(), facts);
     let is_undone = |row: &ClockJumpRow| {
         row.back.is_none() && row.by_ms.saturating_add(by_ms).unsigned_abs() < row.by_ms.unsigned_abs() / 2
     };
     // Voters that boot with their clocks ahead record that as an outage, and setting them right is the first jump.
     let outage = OUTAGES.scan(&*decision.rows, &(), None, 1)?.pop().map(|(_, outage)| outage).filter(|outage| {
         by_ms < 0
-            && after.t.since_ms(outage.t) < NEWS_MS
+            && after.t.ms_since(outage.t) < NEWS_MS
             && outage.right_ms.unsigned_abs() + JUMP_MS_MIN > by_ms.unsigned_abs()
     });
     let row = match (JUMP.read(&*decision.rows, &())?.filter(is_undone), outage) {

@@ -17,14 +17,14 @@ use strongroom_types::{
 use crate::{
     base::{
         clock::{self, CLOCK, ClockRow},
-        cluster::newest_first,
+        cluster::newest_first_key,
         step::Stop,
     },
     keeping::correction::{self, Mistake},
     registers::decision::Decision,
 };
 
-/// Recorded outages of the compliance clock, newest first: [`newest_first`] of the record's sequence.
+/// Recorded outages of the compliance clock, newest first: [`newest_first_key`] of the record's sequence.
 pub const OUTAGES: Table<u64, OutageRow> = Table::new(70, "outages");
 
 /// The correction of outages that waits, where one does.
@@ -77,7 +77,10 @@ pub struct OutageCorrectionPlan {
 
 /// The effect of these corrections, to, whether they fit or not.
 /// Refuses with `INVALID_ARGUMENT` or `NOT_FOUND` where they name no outages, one twice, or lengths that there are not.
-pub fn plan(rows: &(impl Rows + ?Sized), right: &[CorrectedOutage]) -> Result<OutageCorrectionPlan, Stop> {
+pub fn compute_effect_of_corrections(
+    rows: &(impl Rows + ?Sized),
+    right: &[CorrectedOutage],
+) -> Result<OutageCorrectionPlan, Stop> {
     let distinct: BTreeSet<_> = right.iter().map(|one| one.outage).collect();
     if !(1..=limits::OUTAGES_CORRECTED_MAX).contains(&right.len()) || distinct.len() != right.len() {
         let max = limits::OUTAGES_CORRECTED_MAX;
@@ -98,13 +101,13 @@ pub fn plan(rows: &(impl Rows + ?Sized), right: &[CorrectedOutage]) -> Result<Ou
     if by_ms == 0 {
         return Err(Refusal::invalid(msg!("outage-correction-unchanged")).into());
     }
-    let before_ms = clock::read(rows)?.explained_ms();
+    let before_ms = clock::read(rows)?.explained_drift_ms();
     Ok(OutageCorrectionPlan { before_ms, after_ms: before_ms.saturating_add(by_ms) })
 }
 
 /// Refuses what does not make the sum fit the wall clocks of a majority as they are now (`CLOCK_UNTRUSTED`).
-pub fn refuse_unfit(clock: &ClockRow, planned: OutageCorrectionPlan) -> Result<(), Refusal> {
-    let apart_ms = clock.wall.since_ms(clock.t);
+pub fn check_plan_fits_clocks(clock: &ClockRow, planned: OutageCorrectionPlan) -> Result<(), Refusal> {
+    let apart_ms = clock.wall.ms_since(clock.t);
     if apart_ms < -limits::CLOCK_APART_MS_MAX {
         refuse!(
             ClockUntrusted,
@@ -118,8 +121,8 @@ pub fn refuse_unfit(clock: &ClockRow, planned: OutageCorrectionPlan) -> Result<(
         return Ok(());
     }
     let minutes = |ms: i64| ms / 60_000;
-    let (least, most) =
-        (apart_ms.saturating_sub(limits::CLOCK_APART_MS_MAX), apart_ms.saturating_add(limits::CLOCK_APART_MS_MAX));
+    let least = apart_ms.saturating_sub(limits::CLOCK_APART_MS_MAX);
+    let most = apart_ms.saturating_add(limits::CLOCK_APART_MS_MAX);
     refuse!(
         ClockUntrusted,
         Rule::C2,
@@ -136,36 +139,36 @@ pub fn refuse_unfit(clock: &ClockRow, planned: OutageCorrectionPlan) -> Result<(
 /// The outage that this record found.
 pub fn read(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> Result<OutageRow, Stop> {
     OUTAGES
-        .read(rows, &newest_first(seq.0))?
+        .read(rows, &newest_first_key(seq.0))?
         .ok_or_else(|| Refusal::not_found(msg!("the-recorded-outage", record = seq)).into())
 }
 
 /// Records an outage that a tick found.
-pub(crate) fn found(decision: &mut Decision<'_>, length_ms: i64) -> Result<(), RowError> {
+pub(crate) fn record_outage(decision: &mut Decision<'_>, length_ms: i64) -> Result<(), RowError> {
     let clock = clock::read(decision.rows)?;
     let facts = facts!(OutageMs = length_ms.unsigned_abs());
-    let seq = decision.record(Act::ClockOutage, Rule::C2, Vec::new(), facts);
+    let seq = decision.append_record(Act::ClockOutage, Rule::C2, Vec::new(), facts);
     let row = OutageRow { seq, length_ms, t: clock.t, wall: clock.wall, right_ms: length_ms, corrected: None };
-    OUTAGES.write(decision.rows, &newest_first(seq.0), &row);
+    OUTAGES.write(decision.rows, &newest_first_key(seq.0), &row);
     Ok(())
 }
 
 /// Puts the correction that waits in force, where its time has come and it fits. Every tick of the clock does this; one
 /// that does not fit any more waits on, and can be withdrawn.
-pub(crate) fn take_effect(decision: &mut Decision<'_>) -> Result<(), Stop> {
+pub(crate) fn apply_due_correction(decision: &mut Decision<'_>) -> Result<(), Stop> {
     let Some(id) = OUTAGE_CORRECTION.read(decision.rows, &())? else { return Ok(()) };
     let mut row = correction::read(decision.rows, id)?;
     let clock = clock::read(decision.rows)?;
     let is_due = row.approved.as_ref().is_some_and(|approved| clock.t >= approved.in_force);
     let Mistake::Outages(right) = &row.mistake else { return Ok(()) };
-    let planned = plan(decision.rows, right)?;
-    if !is_due || refuse_unfit(&clock, planned).is_err() {
+    let planned = compute_effect_of_corrections(decision.rows, right)?;
+    if !is_due || check_plan_fits_clocks(&clock, planned).is_err() {
         return Ok(());
     }
     for one in right {
         let Some(seq) = one.outage else { continue };
         let outage = OutageRow { right_ms: one.right_ms, corrected: Some(id), ..read(decision.rows, seq)? };
-        OUTAGES.write(decision.rows, &newest_first(seq.0), &outage);
+        OUTAGES.write(decision.rows, &newest_first_key(seq.0), &outage);
     }
     let corrected_ms = planned.after_ms - clock.outages_ms;
     CLOCK.write(decision.rows, &(), &ClockRow { corrected_ms, ..clock });
@@ -175,13 +178,13 @@ pub(crate) fn take_effect(decision: &mut Decision<'_>) -> Result<(), Stop> {
         Before = format!("{} ms", planned.before_ms),
         After = format!("{} ms", planned.after_ms)
     );
-    row.effected = Some(decision.record(Act::ClockCorrect, Rule::C2, Vec::new(), facts));
+    row.effected = Some(decision.append_record(Act::ClockCorrect, Rule::C2, Vec::new(), facts));
     correction::write(decision.rows, &row);
     Ok(())
 }
 
 /// Outages with their lengths, one a line, as records tell them.
-pub(crate) fn told(
+pub(crate) fn describe_outages(
     right: &[CorrectedOutage],
     length_ms: impl Fn(&CorrectedOutage) -> Result<i64, Stop>,
 ) -> Result<Message, Stop> {
@@ -190,5 +193,5 @@ pub(crate) fn told(
             one.outage.map_or_else(|| msg!("outage-without-record"), |seq| msg!("the-ledger-record", record = seq));
         Ok(msg!("outage-duration-line", outage = name, milliseconds = length_ms(one)?))
     };
-    Ok(Joint::Line.of(right.iter().map(line).collect::<Result<Vec<_>, Stop>>()?))
+    Ok(Joint::Line.join(right.iter().map(line).collect::<Result<Vec<_>, Stop>>()?))
 }

@@ -19,26 +19,26 @@ pub const ITEMS_BY_PAPER: Table<(ItemId, ItemId), ItemId> = Table::new(33, "item
 pub const ACTIVITIES_BY_PAPER: Table<(ItemId, ActivityId), ActivityId> = Table::new(34, "activities_by_paper");
 
 /// Notes what a signed form is about.
-pub(crate) fn about_items(rows: &mut (impl Rows + ?Sized), paper: ItemId, items: &[ItemId]) {
+pub(crate) fn link_to_items(rows: &mut (impl Rows + ?Sized), paper: ItemId, items: &[ItemId]) {
     for item in items {
         ITEMS_BY_PAPER.write(rows, &(paper, *item), item);
     }
 }
 
 /// Notes which activity a statement or work record is about: everything that is ever part of it.
-pub(crate) fn about_activity(rows: &mut (impl Rows + ?Sized), paper: ItemId, activity: &ActivityId) {
+pub(crate) fn link_to_activity(rows: &mut (impl Rows + ?Sized), paper: ItemId, activity: &ActivityId) {
     ACTIVITIES_BY_PAPER.write(rows, &(paper, activity.clone()), activity);
 }
 
 /// Activities that a paper is about; none where the item is no such paper.
-pub(crate) fn activities(rows: &(impl Rows + ?Sized), paper: ItemId) -> Result<Vec<ActivityId>, RowError> {
-    scan::values(&ACTIVITIES_BY_PAPER, rows, &paper)
+pub(crate) fn activities_of_paper(rows: &(impl Rows + ?Sized), paper: ItemId) -> Result<Vec<ActivityId>, RowError> {
+    scan::values_under_prefix(&ACTIVITIES_BY_PAPER, rows, &paper)
 }
 
 /// Items that a paper is about; none where the item is no paper.
-pub(crate) fn footage(rows: &(impl Rows + ?Sized), paper: ItemId) -> Result<BTreeSet<ItemId>, RowError> {
-    let mut items: BTreeSet<_> = scan::values(&ITEMS_BY_PAPER, rows, &paper)?.into_iter().collect();
-    for activity in activities(rows, paper)? {
+pub(crate) fn footage_of_paper(rows: &(impl Rows + ?Sized), paper: ItemId) -> Result<BTreeSet<ItemId>, RowError> {
+    let mut items: BTreeSet<_> = scan::values_under_prefix(&ITEMS_BY_PAPER, rows, &paper)?.into_iter().collect();
+    for activity in activities_of_paper(rows, paper)? {
         for (key, _) in ACTIVITY_ITEMS.scan(rows, &activity, None, limits::ACTIVITY_ITEMS_MAX)? {
             let id = key.last_chunk().copied().map(ItemId::new);
             let corrupt = || RowError::Corrupt { table: ACTIVITY_ITEMS.name, detail: "a key is too short".to_owned() };

@@ -52,9 +52,9 @@ pub enum Given<'a> {
 }
 
 impl RestrictionsAndClass {
-    /// Whether what people wrote about the item is only for those who pass [`super::sees_restricted`].
+    /// Whether what people wrote about the item is only for those who pass [`super::may_see_restricted_text`].
     #[must_use]
-    pub fn is_guarded(&self) -> bool {
+    pub fn is_text_hidden(&self) -> bool {
         !self.restrictions.is_empty() || self.is_state_secret() || self.is_removed
     }
 
@@ -63,52 +63,58 @@ impl RestrictionsAndClass {
     }
 
     #[must_use]
-    pub fn strongest(&self) -> Option<RestrictionKind> {
+    pub fn strongest_restriction(&self) -> Option<RestrictionKind> {
         self.restrictions.iter().map(|(_, restriction)| restriction.kind).max()
     }
 
     /// The records of its suspected secrets.
-    pub(crate) fn suspicions(&self) -> impl Iterator<Item = RecordSeq> {
+    pub(crate) fn suspected_secret_seqs(&self) -> impl Iterator<Item = RecordSeq> {
         self.restrictions.iter().filter(|(_, one)| one.kind == RestrictionKind::SuspectedSecret).map(|(_, one)| one.seq)
     }
 
     /// The records of its restrictions and of its classes of a state secret, which a decision about it must know of.
-    pub(crate) fn records(&self) -> impl Iterator<Item = RecordSeq> {
+    pub(crate) fn restriction_and_secret_seqs(&self) -> impl Iterator<Item = RecordSeq> {
         self.secrets.iter().copied().chain(self.restrictions.iter().map(|(_, restriction)| restriction.seq))
     }
 
     /// One of those that reached the `item` after a decision was given, which ends that decision.
     #[must_use]
-    pub fn unknown_to(&self, item: ItemId, given: Given<'_>) -> Option<RecordSeq> {
-        self.records().find(|record| match given {
+    pub fn find_restriction_after_decision(&self, item: ItemId, given: Given<'_>) -> Option<RecordSeq> {
+        self.restriction_and_secret_seqs().find(|record| match given {
             Given::Knowing(known) => !known.contains(&(item, *record)),
             Given::In(seq) => seq < *record,
         })
     }
 
-    pub(crate) fn cited(&self) -> Option<&RestrictionRow> {
+    pub(crate) fn cited_restriction(&self) -> Option<&RestrictionRow> {
         self.restrictions.first().map(|(_, restriction)| restriction)
     }
 }
 
 /// The protection of an item, also of one that is gone.
-pub fn in_effect(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<RestrictionsAndClass, RowError> {
-    if !Rules::read(rows)?.protects_recordings() {
-        return earlier::with_original(rows, item);
+pub fn protection_in_effect(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<RestrictionsAndClass, RowError> {
+    if !Rules::read(rows)?.protects_whole_recordings() {
+        return earlier::protection_with_original(rows, item);
     }
-    let recording = Recording::of(rows, item)?;
+    let recording = Recording::load(rows, item)?;
     let is_stored = recording.member(item).is_some_and(|own| own.is_stored);
-    Ok(RestrictionsAndClass { is_removed: !is_stored && is_removed(rows, item)?, ..within(rows, &recording)? })
+    Ok(RestrictionsAndClass {
+        is_removed: !is_stored && is_removed(rows, item)?,
+        ..protection_in_recording(rows, &recording)?
+    })
 }
 
 /// The restrictions that a decision about these items knows of if it is given now. None under rules that do not note that.
-pub(crate) fn known_now(rows: &dyn Rows, items: &[ItemId]) -> Result<Option<Vec<(ItemId, RecordSeq)>>, RowError> {
-    if !Rules::read(rows)?.ends_decisions_alike() {
+pub(crate) fn current_restriction_seqs(
+    rows: &dyn Rows,
+    items: &[ItemId],
+) -> Result<Option<Vec<(ItemId, RecordSeq)>>, RowError> {
+    if !Rules::read(rows)?.ends_all_decisions_by_validity() {
         return Ok(None);
     }
     let mut known = Vec::new();
     for item in items {
-        known.extend(in_effect(rows, *item)?.records().map(|record| (*item, record)));
+        known.extend(protection_in_effect(rows, *item)?.restriction_and_secret_seqs().map(|record| (*item, record)));
     }
     Ok(Some(known))
 }
@@ -117,22 +123,27 @@ pub(crate) fn known_now(rows: &dyn Rows, items: &[ItemId]) -> Result<Option<Vec<
 ///
 /// A part shows what its film does. So a release that it was given before the film arrived counts only once the film has one.
 /// That also holds if a second film then puts the part in doubt, because an upload must open nothing.
-pub(crate) fn within(rows: &(impl Rows + ?Sized), recording: &Recording) -> Result<RestrictionsAndClass, RowError> {
-    let own = as_decided(rows, recording, &OnWholes::default())?;
+pub(crate) fn protection_in_recording(
+    rows: &(impl Rows + ?Sized),
+    recording: &Recording,
+) -> Result<RestrictionsAndClass, RowError> {
+    let own = combine_member_protections(rows, recording, &OnWholes::default())?;
     if own.released_from.is_empty() && !own.is_released_from_secret {
         return Ok(own);
     }
-    let only = restriction::any_may_differ(rows, recording)?.then(|| released_as_alike(rows, recording)).transpose()?;
+    let only = restriction::may_any_copy_differ_from_film(rows, recording)?
+        .then(|| releases_assuming_same_as_film(rows, recording))
+        .transpose()?;
     if only.as_ref().is_some_and(Vec::is_empty) {
         return Ok(own);
     }
     let mut on_wholes = OnWholes { only, ..OnWholes::default() };
-    for whole in recording.stored_wholes() {
-        let theirs = as_decided(rows, &Recording::of(rows, whole)?, &OnWholes::default())?;
+    for whole in recording.stored_films_and_originals() {
+        let theirs = combine_member_protections(rows, &Recording::load(rows, whole)?, &OnWholes::default())?;
         on_wholes.restrictions.extend(theirs.restrictions.iter().map(|(_, restriction)| restriction.seq));
         on_wholes.is_state_secret |= theirs.is_state_secret();
     }
-    as_decided(rows, recording, &on_wholes)
+    combine_member_protections(rows, recording, &on_wholes)
 }
 
 /// What closes an item's films and originals, and so counts for the item whatever it was released from.
@@ -145,20 +156,23 @@ struct OnWholes {
 }
 
 impl OnWholes {
-    fn can_overrule(&self, record: RecordSeq) -> bool {
+    fn can_overrule_release_in_record(&self, record: RecordSeq) -> bool {
         self.only.as_ref().is_none_or(|only| only.contains(&record))
     }
 }
 
-fn released_as_alike(rows: &(impl Rows + ?Sized), recording: &Recording) -> Result<Vec<RecordSeq>, RowError> {
+fn releases_assuming_same_as_film(
+    rows: &(impl Rows + ?Sized),
+    recording: &Recording,
+) -> Result<Vec<RecordSeq>, RowError> {
     let mut records = Vec::new();
-    for copy in recording.members().filter(|member| recording.is_of(*member)) {
-        records.extend(KEEPING.read(rows, &copy)?.into_iter().flat_map(|row| row.restricted().released_as_alike));
+    for copy in recording.members().filter(|member| recording.is_item_or_its_copy(*member)) {
+        records.extend(KEEPING.read(rows, &copy)?.into_iter().flat_map(|row| row.own_restrictions().released_as_alike));
     }
     Ok(records)
 }
 
-fn as_decided(
+fn combine_member_protections(
     rows: &(impl Rows + ?Sized),
     recording: &Recording,
     on_wholes: &OnWholes,
@@ -169,25 +183,29 @@ fn as_decided(
         decided.push(Decided {
             id,
             member,
-            restrictions: row.restricted(),
-            classes: row.classed(),
+            restrictions: row.own_restrictions(),
+            classes: row.own_confidentiality_classes(),
             last_class: row.class,
         });
     }
     if decided.is_empty() {
         return Ok(RestrictionsAndClass::default());
     }
-    if !Rules::read(rows)?.adds_protections_up() {
-        return earlier::within(rows, recording);
+    if !Rules::read(rows)?.accumulates_protections() {
+        return earlier::protection_in_recording(rows, recording);
     }
 
-    let (mut restrictions, mut released_from, mut classes) = (Vec::new(), Vec::new(), Vec::new());
+    let mut restrictions = Vec::new();
+    let mut released_from = Vec::new();
+    let mut classes = Vec::new();
     let mut is_released_from_secret = false;
     for source in &decided {
-        let is_ended = |ends: &dyn Fn(&Decided) -> bool| is_ended_between(rows, (recording, &decided), source, ends);
+        let is_ended = |ends: &dyn Fn(&Decided) -> bool| {
+            is_lifted_between_source_and_item(rows, (recording, &decided), source, ends)
+        };
         for restriction in &source.restrictions.own {
-            let is_on_whole =
-                on_wholes.restrictions.contains(&restriction.seq) && on_wholes.can_overrule(restriction.seq);
+            let is_on_whole = on_wholes.restrictions.contains(&restriction.seq)
+                && on_wholes.can_overrule_release_in_record(restriction.seq);
             if !is_on_whole && is_ended(&|other| other.restrictions.released_from.contains(&restriction.seq))? {
                 released_from.push(restriction.seq);
             } else {
@@ -199,17 +217,18 @@ fn as_decided(
             if source.member.kin == MemberRelation::Part && !is_secret {
                 continue;
             }
-            let is_on_whole = is_secret && on_wholes.is_state_secret && on_wholes.can_overrule(set.seq);
-            if !is_on_whole && is_ended(&|other| other.classes.overrules(set))? {
+            let is_on_whole =
+                is_secret && on_wholes.is_state_secret && on_wholes.can_overrule_release_in_record(set.seq);
+            if !is_on_whole && is_ended(&|other| other.classes.has_lifted_inherited_class(set))? {
                 is_released_from_secret |= is_secret;
             } else {
-                classes.push(in_force_since(set, &decided));
+                classes.push(class_dated_from_restoration(set, &decided));
             }
         }
     }
     restrictions.sort_by_key(|(_, restriction)| Reverse((restriction.kind, restriction.seq)));
     classes.sort_by_key(|set| Reverse((set.class, set.seq)));
-    let secrets = secrets_among(&classes);
+    let secrets = state_secret_seqs(&classes);
     classes.dedup_by_key(|set| set.class);
     let said =
         decided.iter().filter(|one| one.member.kin != MemberRelation::Part).filter_map(|one| one.last_class.as_ref());
@@ -226,7 +245,7 @@ fn as_decided(
     })
 }
 
-fn secrets_among(classes: &[ConfidentialityRow]) -> Vec<RecordSeq> {
+fn state_secret_seqs(classes: &[ConfidentialityRow]) -> Vec<RecordSeq> {
     classes.iter().filter(|set| set.class == Class::StateSecret).map(|set| set.seq).collect()
 }
 
@@ -243,7 +262,7 @@ struct Decided {
 ///
 /// Only a decision about a copy of the source, or about an item nearer than it, counts. A companion of several films
 /// shows any of them, so each film that the source reaches must be free of it.
-fn is_ended_between(
+fn is_lifted_between_source_and_item(
     rows: &(impl Rows + ?Sized),
     (recording, decided): (&Recording, &[Decided]),
     source: &Decided,
@@ -255,12 +274,12 @@ fn is_ended_between(
         return Ok(true);
     }
     for nearer in ended.iter().filter(|other| other.kin < source.member.kin) {
-        if are_companions_below(rows, recording, source, nearer)? {
+        if are_both_tied_via_companions(rows, recording, source, nearer)? {
             continue;
         }
         let mut is_reached = false;
         for (beside, _) in recording.iter().filter(|(_, member)| member.kin == nearer.kin && !has_ended(member)) {
-            is_reached |= Recording::of(rows, beside)?.member(source.id).is_some();
+            is_reached |= Recording::load(rows, beside)?.member(source.id).is_some();
         }
         if !is_reached {
             return Ok(true);
@@ -271,26 +290,26 @@ fn is_ended_between(
 
 /// Whether the item and the `source` both hang on companions of this `film`. One may be a cut or a longer copy of the
 /// other, so a decision about the film says nothing of the item.
-fn are_companions_below(
+fn are_both_tied_via_companions(
     rows: &(impl Rows + ?Sized),
     recording: &Recording,
     source: &Decided,
     film: &Member,
 ) -> Result<bool, RowError> {
-    if source.member.kin != MemberRelation::Part || !has_companion_below(rows, recording, film.kin)? {
+    if source.member.kin != MemberRelation::Part || !has_companion_closer_than_film(rows, recording, film.kin)? {
         return Ok(false);
     }
-    let theirs = Recording::of(rows, source.id)?;
-    has_companion_below(rows, &theirs, theirs.member(film.copy_of).map_or(MemberRelation::Part, |it| it.kin))
+    let theirs = Recording::load(rows, source.id)?;
+    has_companion_closer_than_film(rows, &theirs, theirs.member(film.copy_of).map_or(MemberRelation::Part, |it| it.kin))
 }
 
-fn has_companion_below(
+fn has_companion_closer_than_film(
     rows: &(impl Rows + ?Sized),
     recording: &Recording,
     film: MemberRelation,
 ) -> Result<bool, RowError> {
     for (id, member) in recording.iter().filter(|(_, member)| member.kin < film) {
-        let Some(about) = trace::read(rows, id)?.map(|it| it.item.description) else { continue };
+        let Some(about) = trace::read_item_or_trace(rows, id)?.map(|it| it.item.description) else { continue };
         // The trace of a derived item says only that it was made at a desk.
         let is_derived =
             about.derived.is_some() || (!member.is_stored && about.device.is_desk() && !about.is_companion());
@@ -302,25 +321,30 @@ fn has_companion_below(
 }
 
 /// A class that an upgrade has restored counts from that record, because approvers could not know of it before.
-fn in_force_since(set: &ConfidentialityRow, decided: &[Decided]) -> ConfidentialityRow {
+fn class_dated_from_restoration(set: &ConfidentialityRow, decided: &[Decided]) -> ConfidentialityRow {
     let restored = decided.iter().flat_map(|one| &one.classes.restored).filter(|(class, ..)| *class == set.class);
     ConfidentialityRow { seq: restored.map(|(_, seq, _)| *seq).fold(set.seq, RecordSeq::max), ..set.clone() }
 }
 
 /// The suspicions that the item has been released from, each with a stored member that it still concerns.
-pub(crate) fn suspected_beside(
+pub(crate) fn suspicions_left_on_members(
     rows: &(impl Rows + ?Sized),
     recording: &Recording,
     own: &RestrictionsAndClass,
 ) -> Result<BTreeMap<RecordSeq, ItemId>, RowError> {
     let mut found = BTreeMap::new();
-    for other in recording.stored().filter(|other| !own.released_from.is_empty() && !recording.is_of(*other)) {
-        let theirs = in_effect(rows, other)?;
-        found.extend(theirs.suspicions().filter(|seq| own.released_from.contains(seq)).map(|seq| (seq, other)));
+    for other in recording
+        .stored_members()
+        .filter(|other| !own.released_from.is_empty() && !recording.is_item_or_its_copy(*other))
+    {
+        let theirs = protection_in_effect(rows, other)?;
+        found.extend(
+            theirs.suspected_secret_seqs().filter(|seq| own.released_from.contains(seq)).map(|seq| (seq, other)),
+        );
     }
     Ok(found)
 }
 
 fn is_removed(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<bool, RowError> {
-    Ok(matches!(tombstone::tombstone(rows, item)?, Some(Tombstone::Removed(_))))
+    Ok(matches!(tombstone::read_tombstone(rows, item)?, Some(Tombstone::Removed(_))))
 }

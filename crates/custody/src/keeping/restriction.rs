@@ -1,6 +1,6 @@
 //! Restrictions 限制处理 add up: each has its own reason and record, and is lifted alone, by an office that may lift its kind.
 //!
-//! [`keeping::in_effect`] says which of them reach an item.
+//! [`keeping::protection_in_effect`] says which of them reach an item.
 
 pub(crate) mod merged;
 pub(crate) mod overwritten;
@@ -15,21 +15,20 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_given, form},
+        check::{check_required_field, render_form_fields},
         record::{Fact, Facts},
         rules::Rules,
         step::Stop,
         subtable::{Number, Subtable},
     },
     item::{
-        ITEMS, ItemRow, derived, ending,
+        ITEMS, ItemRow, derived, ending, read_sealed,
         recording::{Member, MemberRelation, Recording},
-        sealed,
         trace::ItemForReports,
     },
     keeping::{
         self, KEEPING, RestrictionKind, RestrictionRow, RestrictionsAndClass, class::Classes, protection,
-        transfer::within_item, twins,
+        transfer::check_rights_over_item, twins,
     },
     registers::{
         access::{self, PrincipalRow},
@@ -69,7 +68,7 @@ pub struct Restrictions {
 
 impl Restrictions {
     /// Notes whether whoever releases the item from these records knows that it may differ from its film.
-    pub(super) fn note_release(&mut self, records: &[RecordSeq], may_differ: bool) {
+    pub(super) fn note_if_released_as_same_as_film(&mut self, records: &[RecordSeq], may_differ: bool) {
         self.released_as_alike.retain(|record| !records.contains(record));
         self.released_as_alike.extend(records.iter().filter(|_| !may_differ));
     }
@@ -101,56 +100,66 @@ pub struct LiftRestriction {
     pub reason: String,
 }
 
-impl RestrictionKind {
-    /// The offices that may lift it. Legal also lowers the class of a state secret, so it may clear a suspicion.
-    #[must_use]
-    pub const fn lifted_by(self) -> &'static [Role] {
-        match self {
-            Self::PersonalInformation | Self::NonDuty => &CUSTODIAN_AND_LEGAL,
-            Self::SuspectedSecret => &[Role::Secrecy, Role::Legal],
-        }
+/// The offices that may lift a restriction. Legal also lowers the class of a state secret, so it may clear a suspicion.
+pub(crate) const fn roles_that_may_lift(kind: RestrictionKind) -> &'static [Role] {
+    match kind {
+        RestrictionKind::PersonalInformation | RestrictionKind::NonDuty => &CUSTODIAN_AND_LEGAL,
+        RestrictionKind::SuspectedSecret => &[Role::Secrecy, Role::Legal],
     }
 }
 
 impl RestrictItem {
-    pub(crate) const fn act(&self) -> Act {
+    pub(crate) const fn restrict_or_unrestrict_act(&self) -> Act {
         if self.kind.is_some() { Act::ItemRestrict } else { Act::ItemUnrestrict }
     }
 }
 
-pub(crate) fn restrict(decision: &mut Decision<'_>, command: &RestrictItem) -> Result<RecordSeq, Stop> {
+pub(crate) fn restrict_or_lift(decision: &mut Decision<'_>, command: &RestrictItem) -> Result<RecordSeq, Stop> {
     let RestrictItem { item, kind, reason } = command.clone();
     let Some(kind) = kind else { return lift(decision, &LiftRestriction { item, kind: None, record: None, reason }) };
-    let (by, _, row) = keeping::subject(decision, Act::ItemRestrict, item)?;
-    check_given(msg!("the-reason"), &reason, Rule::C1)?;
+    let (by, _, row) = keeping::authorize_and_read_item(decision, Act::ItemRestrict, item)?;
+    check_required_field(msg!("the-reason"), &reason, Rule::C1)?;
     // Each kind has room of its own, so that nothing stands in the way of a first suspicion.
-    keeping::room(row.restricted().own.iter().filter(|own| own.kind == kind).count(), "restrictions")?;
-    let seq = add(decision, item, kind, Said { by: &by.id, reason: &reason, rule: Rule::C1, facts: Facts::new() })?;
+    keeping::check_item_mark_limit(
+        row.own_restrictions().own.iter().filter(|own| own.kind == kind).count(),
+        "restrictions",
+    )?;
+    let seq = add_and_record(
+        decision,
+        item,
+        kind,
+        Said { by: &by.id, reason: &reason, rule: Rule::C1, facts: Facts::new() },
+    )?;
     if kind == RestrictionKind::SuspectedSecret {
-        twins::share_secret(decision, item, &by.id)?;
+        twins::spread_secret_to_twins(decision, item, &by.id)?;
     }
     Ok(seq)
 }
 
 /// Restricts an item by a rule as a suspected state secret, unless it has that suspicion already.
-pub(crate) fn suspect(decision: &mut Decision<'_>, id: ItemId, reason: &str, by: &PrincipalId) -> Result<(), Stop> {
+pub(crate) fn restrict_as_suspected_secret(
+    decision: &mut Decision<'_>,
+    id: ItemId,
+    reason: &str,
+    by: &PrincipalId,
+) -> Result<(), Stop> {
     let kind = RestrictionKind::SuspectedSecret;
-    let adds_up = decision.rules.adds_protections_up();
+    let adds_up = decision.rules.accumulates_protections();
     let is_same = |own: &RestrictionRow| own.kind == kind && (own.reason == reason || !adds_up);
-    if !keeping::read(&*decision.rows, id)?.restricted().own.iter().any(is_same) {
+    if !keeping::read(&*decision.rows, id)?.own_restrictions().own.iter().any(is_same) {
         // The record of a tick has no person of its own.
-        add(decision, id, kind, Said { by, reason, rule: Rule::B10, facts: facts!(Principal = by) })?;
+        add_and_record(decision, id, kind, Said { by, reason, rule: Rule::B10, facts: facts!(Principal = by) })?;
     }
     Ok(())
 }
 
 /// Refuses a recording that a certificate calls removed as a secret. The two who can release a quarantine do not answer for secrets,
 /// so no request opens it until its restriction is lifted.
-pub(crate) fn refuse_removed(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(), Stop> {
-    if !Rules::read(rows)?.asks_disks_after_restore() {
+pub(crate) fn refuse_removed_before_restore(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(), Stop> {
+    if !Rules::read(rows)?.asks_disks_of_erasures_after_restore() {
         return Ok(());
     }
-    for (_, restriction) in keeping::in_effect(rows, id)?.restrictions {
+    for (_, restriction) in keeping::protection_in_effect(rows, id)?.restrictions {
         let shown_by = restriction.reason.strip_prefix("= ").and_then(|name| name.parse::<RemovalId>().ok());
         if let (RestrictionKind::SuspectedSecret, Some(removal)) = (restriction.kind, shown_by) {
             let message = msg!("item-removed-before-restore", item = id, removal);
@@ -161,22 +170,30 @@ pub(crate) fn refuse_removed(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<
 }
 
 pub(crate) fn lift(decision: &mut Decision<'_>, command: &LiftRestriction) -> Result<RecordSeq, Stop> {
-    if !decision.rules.protects_recordings() {
-        decision.authorize_among(Act::ItemUnrestrict, &CUSTODIAN_AND_LEGAL)?;
+    if !decision.rules.protects_whole_recordings() {
+        decision.authorize_for_roles(Act::ItemUnrestrict, &CUSTODIAN_AND_LEGAL)?;
     }
     let id = command.item;
-    let (by, item, row) = keeping::subject(decision, Act::ItemUnrestrict, id)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::C1)?;
+    let (by, item, row) = keeping::authorize_and_read_item(decision, Act::ItemUnrestrict, id)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::C1)?;
     let said = Said { by: &by.id, reason: &command.reason, rule: Rule::C1, facts: Facts::new() };
-    if !decision.rules.protects_recordings() {
-        let only = row.last_restriction.ok_or_else(|| not_restricted(id))?;
-        return save(decision, id, Restrictions::default(), (Act::ItemUnrestrict, Some(only.kind), None), said);
+    if !decision.rules.protects_whole_recordings() {
+        let only = row.last_restriction.ok_or_else(|| not_restricted_refusal(id))?;
+        return write_and_record(
+            decision,
+            id,
+            Restrictions::default(),
+            (Act::ItemUnrestrict, Some(only.kind), None),
+            said,
+        );
     }
 
-    let recording = Recording::of(&*decision.rows, id)?;
-    let standing = protection::within(&*decision.rows, &recording)?.restrictions;
+    let recording = Recording::load(&*decision.rows, id)?;
+    let standing = protection::protection_in_recording(&*decision.rows, &recording)?.restrictions;
     let is_absent = |record: &RecordSeq| !standing.is_empty() && standing.iter().all(|(_, one)| one.seq != *record);
-    if let Some(record) = command.record.filter(is_absent).filter(|_| decision.rules.adds_protections_up()) {
+    if let Some(record) = command.record.filter(is_absent)
+        && decision.rules.accumulates_protections()
+    {
         refuse!(
             WrongState,
             Rule::C1,
@@ -184,16 +201,16 @@ pub(crate) fn lift(decision: &mut Decision<'_>, command: &LiftRestriction) -> Re
             msg!("hint-see-restrictions")
         );
     }
-    let (source, lifted) = chosen(command, &recording, standing)?;
-    if !by.roles.iter().any(|role| lifted.kind.lifted_by().contains(role)) {
+    let (source, lifted) = select_restriction_to_lift(command, &recording, standing)?;
+    if !by.roles.iter().any(|role| roles_that_may_lift(lifted.kind).contains(role)) {
         let what = msg!("to-lift-restriction", kind = Message::term(lifted.kind.name()));
-        return Err(access::role_refused(&by, what, lifted.kind.lifted_by(), Rule::B10).into());
+        return Err(access::role_refusal(&by, what, roles_that_may_lift(lifted.kind), Rule::B10).into());
     }
-    let may_differ = may_differ(&*decision.rows, (id, item), &recording)?;
+    let may_differ = may_differ_from_film(&*decision.rows, (id, item), &recording)?;
     let (on, set) = match recording.member(source).expect("a restriction comes from a member") {
         Member { kin: MemberRelation::Same, is_stored: true, .. } => {
-            within_item(&*decision.rows, &by, source, &sealed(&*decision.rows, source)?)?;
-            let mut set = keeping::read(&*decision.rows, source)?.restricted();
+            check_rights_over_item(&*decision.rows, &by, source, &read_sealed(&*decision.rows, source)?)?;
+            let mut set = keeping::read(&*decision.rows, source)?.own_restrictions();
             set.own.retain(|own| own.seq != lifted.seq);
             set.restored.retain(|(seq, _)| *seq != lifted.seq);
             (source, set)
@@ -203,23 +220,23 @@ pub(crate) fn lift(decision: &mut Decision<'_>, command: &LiftRestriction) -> Re
             refuse!(WrongState, Rule::C1, message, msg!("hint-lift-on-original", original = source));
         }
         Member { kin: MemberRelation::Same | MemberRelation::Whole(_) | MemberRelation::Part, .. } => {
-            within_copies(&*decision.rows, &by, id)?;
-            let mut set = row.restricted();
-            keeping::room(set.released_from.len(), "restrictions")?;
+            check_rights_over_copies(&*decision.rows, &by, id)?;
+            let mut set = row.own_restrictions();
+            keeping::check_item_mark_limit(set.released_from.len(), "restrictions")?;
             set.released_from.push(lifted.seq);
-            if decision.rules.adds_protections_up() {
-                set.note_release(&[lifted.seq], may_differ);
+            if decision.rules.accumulates_protections() {
+                set.note_if_released_as_same_as_film(&[lifted.seq], may_differ);
             }
             (id, set)
         }
     };
     let step = (Act::ItemUnrestrict, Some(lifted.kind), set.own.iter().map(|own| own.kind).max());
-    let seq = save(decision, on, set, step, Said { facts: facts!(Entry = lifted.seq.0), ..said })?;
+    let seq = write_and_record(decision, on, set, step, Said { facts: facts!(Entry = lifted.seq.0), ..said })?;
 
-    let has_it = |whole: &RestrictionsAndClass| whole.records().any(|record| record == lifted.seq);
+    let has_it = |whole: &RestrictionsAndClass| whole.restriction_and_secret_seqs().any(|record| record == lifted.seq);
     if !may_differ
-        && decision.rules.adds_protections_up()
-        && let Some(original) = closed_whole(&*decision.rows, &recording, has_it)?
+        && decision.rules.accumulates_protections()
+        && let Some(original) = find_protected_film_or_original(&*decision.rows, &recording, has_it)?
     {
         let message = msg!("restriction-is-of-original", item = id, original);
         refuse!(WrongState, Rule::C1, message, msg!("hint-lift-on-original", original));
@@ -228,13 +245,13 @@ pub(crate) fn lift(decision: &mut Decision<'_>, command: &LiftRestriction) -> Re
 }
 
 /// A stored film or original that is closed. A part shows what that does, so it is not opened before it.
-pub(super) fn closed_whole(
+pub(super) fn find_protected_film_or_original(
     rows: &dyn Rows,
     recording: &Recording,
     is_closed: impl Fn(&RestrictionsAndClass) -> bool,
 ) -> Result<Option<ItemId>, Stop> {
-    for whole in recording.stored_wholes() {
-        if is_closed(&keeping::in_effect(rows, whole)?) {
+    for whole in recording.stored_films_and_originals() {
+        if is_closed(&keeping::protection_in_effect(rows, whole)?) {
             return Ok(Some(whole));
         }
     }
@@ -242,7 +259,7 @@ pub(super) fn closed_whole(
 }
 
 /// Whether a part may not show what its film does: it is masked, or the cluster has tied it in doubt.
-pub(super) fn may_differ(
+pub(super) fn may_differ_from_film(
     rows: &(impl Rows + ?Sized),
     (id, item): (ItemId, ItemRow),
     recording: &Recording,
@@ -251,23 +268,29 @@ pub(super) fn may_differ(
     if let Some(derived) = &item.description.derived {
         let mut methods = vec![Some(derived.method)];
         // Calling the same bytes masked masks nothing.
-        for copy in recording.stored().filter(|copy| recording.is_of(*copy) && rules.adds_protections_up()) {
+        for copy in recording
+            .stored_members()
+            .filter(|copy| recording.is_item_or_its_copy(*copy) && rules.accumulates_protections())
+        {
             methods.push(ITEMS.read(rows, &copy)?.and_then(|row| row.description.derived).map(|it| it.method));
         }
         return Ok(methods.iter().all(|method| *method == Some(Method::Masked)));
     }
-    let is_plain = ending::is_plain_companion(&item);
-    let wholes = derived::wholes(rows, id, &ItemForReports { item, gone: None })?;
+    let is_plain = ending::is_companion_by_sender_or_name(&item);
+    let wholes = derived::films_or_original_of(rows, id, &ItemForReports { item, gone: None })?;
     let films: BTreeSet<_> =
         wholes.into_iter().filter_map(|whole| recording.member(whole)).map(|it| it.copy_of).collect();
-    Ok(rules.ties_by_every_name() && !films.is_empty() && (!is_plain || films.len() > 1))
+    Ok(rules.ties_companions_by_every_name() && !films.is_empty() && (!is_plain || films.len() > 1))
 }
 
 /// The same for the item whose recording this is, or for one of its copies, since a release counts for them all.
-pub(super) fn any_may_differ(rows: &(impl Rows + ?Sized), recording: &Recording) -> Result<bool, RowError> {
-    for copy in recording.stored().filter(|copy| recording.is_of(*copy)) {
+pub(super) fn may_any_copy_differ_from_film(
+    rows: &(impl Rows + ?Sized),
+    recording: &Recording,
+) -> Result<bool, RowError> {
+    for copy in recording.stored_members().filter(|copy| recording.is_item_or_its_copy(*copy)) {
         if let Some(item) = ITEMS.read(rows, &copy)?
-            && may_differ(rows, (copy, item), recording)?
+            && may_differ_from_film(rows, (copy, item), recording)?
         {
             return Ok(true);
         }
@@ -276,14 +299,14 @@ pub(super) fn any_may_differ(rows: &(impl Rows + ?Sized), recording: &Recording)
 }
 
 /// A decision that narrows an item's protection counts for its copies too, so it takes rights over all of them.
-pub(super) fn within_copies(rows: &dyn Rows, by: &PrincipalRow, id: ItemId) -> Result<(), Stop> {
-    let recording = Recording::of(rows, id)?;
-    let mut copies = recording.stored().filter(|copy| recording.is_of(*copy));
-    copies.try_for_each(|copy| within_item(rows, by, copy, &sealed(rows, copy)?))
+pub(super) fn check_rights_over_copies(rows: &dyn Rows, by: &PrincipalRow, id: ItemId) -> Result<(), Stop> {
+    let recording = Recording::load(rows, id)?;
+    let mut copies = recording.stored_members().filter(|copy| recording.is_item_or_its_copy(*copy));
+    copies.try_for_each(|copy| check_rights_over_item(rows, by, copy, &read_sealed(rows, copy)?))
 }
 
 /// The restriction that a command means. Nothing is guessed: where several fit, or none, the refusal lists them all.
-fn chosen(
+fn select_restriction_to_lift(
     command: &LiftRestriction,
     recording: &Recording,
     all: Vec<(ItemId, RestrictionRow)>,
@@ -298,18 +321,19 @@ fn chosen(
         return Ok(only.clone());
     }
     if all.is_empty() {
-        return Err(not_restricted(command.item));
+        return Err(not_restricted_refusal(command.item));
     }
     let told = |(item, one): (ItemId, RestrictionRow)| {
         msg!("the-restriction-on-item", kind = Message::term(one.kind.name()), item, record = one.seq)
     };
-    let restrictions = Joint::Semicolon.of(all.into_iter().map(told));
+    let restrictions = Joint::Semicolon.join(all.into_iter().map(told));
     let message = msg!("restriction-not-named", item = command.item, restrictions);
     refuse!(WrongState, Rule::C1, message, msg!("hint-name-restriction"))
 }
 
-fn not_restricted(item: ItemId) -> Refusal {
-    let (message, remedy) = (msg!("item-not-restricted", item), msg!("hint-no-action-needed"));
+fn not_restricted_refusal(item: ItemId) -> Refusal {
+    let message = msg!("item-not-restricted", item);
+    let remedy = msg!("hint-no-action-needed");
     Refusal::new(strongroom_types::Reason::WrongState, Rule::C1, message, remedy)
 }
 
@@ -321,10 +345,15 @@ struct Said<'a> {
     facts: Facts,
 }
 
-fn add(decision: &mut Decision<'_>, id: ItemId, kind: RestrictionKind, said: Said<'_>) -> Result<RecordSeq, Stop> {
-    let mut set = keeping::read(&*decision.rows, id)?.restricted();
+fn add_and_record(
+    decision: &mut Decision<'_>,
+    id: ItemId,
+    kind: RestrictionKind,
+    said: Said<'_>,
+) -> Result<RecordSeq, Stop> {
+    let mut set = keeping::read(&*decision.rows, id)?.own_restrictions();
     let before = set.own.iter().map(|own| own.kind).max();
-    if !decision.rules.adds_protections_up() {
+    if !decision.rules.accumulates_protections() {
         set.own.retain(|own| own.kind != kind || own.reason != said.reason);
     }
     set.own.push(RestrictionRow {
@@ -333,10 +362,10 @@ fn add(decision: &mut Decision<'_>, id: ItemId, kind: RestrictionKind, said: Sai
         by: said.by.clone(),
         seq: decision.next_seq(),
     });
-    save(decision, id, set, (Act::ItemRestrict, before, Some(kind)), said)
+    write_and_record(decision, id, set, (Act::ItemRestrict, before, Some(kind)), said)
 }
 
-fn save(
+fn write_and_record(
     decision: &mut Decision<'_>,
     id: ItemId,
     set: Restrictions,
@@ -346,13 +375,15 @@ fn save(
     let name = |kind: Option<RestrictionKind>| kind.map_or("none", RestrictionKind::name);
     let mut facts = facts!(..said.facts, Before = name(before), After = name(after), ReasonGiven = said.reason);
     let mut row = keeping::read(&*decision.rows, id)?;
-    if decision.rules.protects_recordings() {
+    if decision.rules.protects_whole_recordings() {
         let standing = set.own.iter().map(|own| (format!("restriction.{}", own.seq.0), own.kind.name().to_owned()));
-        facts.extend(Fact::Form.optional(form(&standing.collect()).filter(|_| set.own.len() > 1)));
+        facts.extend(
+            Fact::Form.pair_with_value_if_some(render_form_fields(&standing.collect()).filter(|_| set.own.len() > 1)),
+        );
         facts.insert(Fact::Count, (set.own.len() as u64).into());
         row.restrictions = Some(set);
     }
-    let seq = decision.record(act, said.rule, vec![id], facts);
+    let seq = decision.append_record(act, said.rule, vec![id], facts);
     row.last_restriction =
         after.map(|kind| RestrictionRow { kind, reason: said.reason.to_owned(), by: said.by.clone(), seq });
     KEEPING.write(decision.rows, &id, &row);

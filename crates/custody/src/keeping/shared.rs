@@ -83,34 +83,34 @@ pub struct Detachment {
 }
 
 /// Activities that an item was ever part of, in all their spellings.
-pub fn activities_of(
+pub fn all_activities_of_item(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
     item: &ItemRow,
 ) -> Result<BTreeSet<ActivityId>, RowError> {
-    let mut activities = as_spelt(rows, id, item)?;
+    let mut activities = activities_as_spelt(rows, id, item)?;
     for activity in activities.clone() {
-        activities.extend(spellings::others(rows, &activity)?);
+        activities.extend(spellings::other_spellings(rows, &activity)?);
     }
     Ok(activities)
 }
 
 /// The same without their other spellings. A trigger is set on these and corrected on these, because auditors know no others.
-pub(crate) fn as_spelt(
+pub(crate) fn activities_as_spelt(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
     item: &ItemRow,
 ) -> Result<BTreeSet<ActivityId>, RowError> {
-    let attached = scan::values(&ACTIVITIES_BY_ITEM, rows, &id)?;
+    let attached = scan::values_under_prefix(&ACTIVITIES_BY_ITEM, rows, &id)?;
     Ok(item.description.activity.iter().cloned().chain(attached).collect())
 }
 
 /// Activities that any member of an item's recording was ever part of, as the members spell them.
 pub fn activities_of_recording(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<BTreeSet<ActivityId>, RowError> {
     let mut activities = BTreeSet::new();
-    for member in Recording::of(rows, id)?.members() {
-        if let Some(counted) = trace::read(rows, member)? {
-            activities.extend(as_spelt(rows, member, &counted.item)?);
+    for member in Recording::load(rows, id)?.members() {
+        if let Some(counted) = trace::read_item_or_trace(rows, member)? {
+            activities.extend(activities_as_spelt(rows, member, &counted.item)?);
         }
     }
     Ok(activities)
@@ -123,7 +123,7 @@ pub fn current_activities(
     item: &ItemRow,
 ) -> Result<Vec<ActivityId>, RowError> {
     let mut current = Vec::new();
-    for activity in as_spelt(rows, id, item)? {
+    for activity in activities_as_spelt(rows, id, item)? {
         if ACTIVITY_ITEMS.read(rows, &(activity.clone(), id))?.is_some_and(|row| row.detached.is_none()) {
             current.push(activity);
         }
@@ -137,15 +137,15 @@ pub fn read(rows: &(impl Rows + ?Sized), activity: &ActivityId) -> Result<Activi
 }
 
 /// The triggers that were set on an item, whether they are stored with it or with its activities.
-pub(crate) fn triggers_through(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Vec<TriggerRow>, RowError> {
+pub(crate) fn all_triggers_of_item(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Vec<TriggerRow>, RowError> {
     let mut triggers = keeping::read(rows, id)?.triggers;
-    for (seq, first) in TRIGGERED_THROUGH.values(rows, &id)? {
+    for (seq, first) in TRIGGERED_THROUGH.values_under_prefix(rows, &id)? {
         let mut activities = BTreeSet::from([first]);
         // A correction may have ended it in one activity and left it in another.
-        if Rules::read(rows)?.adds_protections_up()
-            && let Some(counted) = trace::read(rows, id)?
+        if Rules::read(rows)?.accumulates_protections()
+            && let Some(counted) = trace::read_item_or_trace(rows, id)?
         {
-            activities.extend(activities_of(rows, id, &counted.item)?);
+            activities.extend(all_activities_of_item(rows, id, &counted.item)?);
         }
         for activity in activities {
             triggers.extend(read(rows, &activity)?.triggers.into_iter().find(|one| one.seq == seq));
@@ -164,22 +164,24 @@ pub(crate) fn set_trigger(
     let mut repeats = BTreeMap::new();
     for activity in &activities {
         let standing = read(&*rows, activity)?.triggers;
-        if let Err(refusal) = refuse_repeat(rules, &standing, trigger, msg!("the-activity", activity)) {
+        if let Err(refusal) = refuse_repeated_trigger(rules, &standing, trigger, msg!("the-activity", activity)) {
             repeats.insert(activity.clone(), refusal);
         }
     }
-    if let Some((_, refusal)) = repeats.last_key_value().filter(|_| repeats.len() == activities.len()) {
+    if let Some((_, refusal)) = repeats.last_key_value()
+        && repeats.len() == activities.len()
+    {
         return Err(refusal.clone().into());
     }
 
     // Each activity gets it, so that it stands there when an earlier one is corrected.
     let set: BTreeSet<_> = activities
         .into_iter()
-        .filter(|activity| rules.adds_protections_up() || !repeats.contains_key(activity))
+        .filter(|activity| rules.accumulates_protections() || !repeats.contains_key(activity))
         .collect();
     for activity in &set {
         let mut row = read(&*rows, activity)?;
-        keeping::room(row.triggers.len(), "triggers")?;
+        keeping::check_item_mark_limit(row.triggers.len(), "triggers")?;
         row.triggers.push(trigger.clone());
         ACTIVITY_KEEPING.write(rows, activity, &row);
     }
@@ -187,7 +189,7 @@ pub(crate) fn set_trigger(
 }
 
 /// Refuses a trigger that says again what a standing one says. A second complaint is a trigger of its own.
-pub(super) fn refuse_repeat(
+pub(super) fn refuse_repeated_trigger(
     rules: Rules,
     standing: &[TriggerRow],
     trigger: &TriggerRow,
@@ -195,7 +197,7 @@ pub(super) fn refuse_repeat(
 ) -> Result<(), Refusal> {
     let is_same = |set: &&TriggerRow| {
         let says_the_same = (&set.basis, &set.by) == (&trigger.basis, &trigger.by);
-        set.code == trigger.code && set.corrected.is_none() && (says_the_same || !rules.adds_protections_up())
+        set.code == trigger.code && set.corrected.is_none() && (says_the_same || !rules.accumulates_protections())
     };
     let Some(same) = standing.iter().find(is_same) else { return Ok(()) };
     refuse!(
@@ -207,6 +209,6 @@ pub(super) fn refuse_repeat(
 }
 
 /// Names of activities as records have them, one a line.
-pub(super) fn lines(activities: &BTreeSet<ActivityId>) -> String {
+pub(super) fn join_activity_names(activities: &BTreeSet<ActivityId>) -> String {
     activities.iter().map(ActivityId::as_str).collect::<Vec<_>>().join("\n")
 }

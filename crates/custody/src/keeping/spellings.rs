@@ -19,28 +19,31 @@ use crate::base::{
 const SENT: Subtable<(NameDigest, ActivityId), ActivityId> = Subtable::new(Number::SentSpellings, "sent_spellings");
 
 /// Notes the activity that an item was sent with.
-pub(crate) fn note(rows: &mut dyn Rows, activity: &ActivityId) -> Result<(), RowError> {
-    if Rules::read(rows)?.ties_by_every_name() && !opened(rows, activity)?.contains(activity) {
-        SENT.write(rows, (form(activity), activity.clone()), activity);
+pub(crate) fn store_unopened_spelling(rows: &mut dyn Rows, activity: &ActivityId) -> Result<(), RowError> {
+    if Rules::read(rows)?.ties_companions_by_every_name() && !opened_spellings(rows, activity)?.contains(activity) {
+        SENT.write(rows, (normal_form_digest(activity), activity.clone()), activity);
     }
     Ok(())
 }
 
 /// The other names of this activity. Two that were both opened, before such names were refused, stay apart.
-pub(super) fn others(rows: &(impl Rows + ?Sized), activity: &ActivityId) -> Result<BTreeSet<ActivityId>, RowError> {
-    let mut others = BTreeSet::from_iter(SENT.values(rows, &form(activity))?);
+pub(super) fn other_spellings(
+    rows: &(impl Rows + ?Sized),
+    activity: &ActivityId,
+) -> Result<BTreeSet<ActivityId>, RowError> {
+    let mut others = BTreeSet::from_iter(SENT.values_under_prefix(rows, &normal_form_digest(activity))?);
     if others.remove(activity) {
-        let opened = opened(rows, activity)?;
+        let opened = opened_spellings(rows, activity)?;
         others.extend(opened.iter().filter(|_| !opened.contains(activity)).cloned());
     }
     Ok(others)
 }
 
-fn opened(rows: &(impl Rows + ?Sized), activity: &ActivityId) -> Result<Vec<ActivityId>, RowError> {
-    let spellings = names::spellings(rows, Register::Activity, activity.as_str())?;
+fn opened_spellings(rows: &(impl Rows + ?Sized), activity: &ActivityId) -> Result<Vec<ActivityId>, RowError> {
+    let spellings = names::read_spellings(rows, Register::Activity, activity.as_str())?;
     Ok(spellings.iter().filter_map(|name| name.parse().ok()).collect())
 }
 
-fn form(activity: &ActivityId) -> NameDigest {
-    NameDigest::new(sha256(text::folded(activity.as_str()).as_bytes()))
+fn normal_form_digest(activity: &ActivityId) -> NameDigest {
+    NameDigest::new(sha256(text::fold_lookalikes(activity.as_str()).as_bytes()))
 }

@@ -44,11 +44,11 @@ pub enum AllowedReaders {
 }
 
 /// None for an id that was never sealed.
-pub fn of(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<ItemStatus>, RowError> {
-    with_limit(rows, id, || limit(rows, id))
+pub fn item_status(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<ItemStatus>, RowError> {
+    status_with_given_readers(rows, id, || reader_limit_of_item(rows, id))
 }
 
-fn with_limit(
+fn status_with_given_readers(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
     limit: impl FnOnce() -> Result<AllowedReaders, RowError>,
@@ -61,7 +61,7 @@ fn with_limit(
             ItemStatus::Stored(limit)
         }));
     }
-    Ok(match tombstone::tombstone(rows, id)? {
+    Ok(match tombstone::read_tombstone(rows, id)? {
         Some(Tombstone::Disposed(was)) => Some(ItemStatus::Disposed(was.disposed_by)),
         Some(Tombstone::Removed(was)) => Some(ItemStatus::Removed(was.removed_by)),
         Some(Tombstone::Expired(..)) | None => None,
@@ -69,29 +69,36 @@ fn with_limit(
 }
 
 /// The standing of some bytes, with the item that has it. None for bytes that were never sealed.
-pub fn of_bytes(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Option<(ItemStatus, ItemId)>, RowError> {
-    let (mut greatest, mut last) = (None, (Recording::default(), AllowedReaders::None));
-    let has_recordings = Rules::read(rows)?.protects_recordings();
-    for id in bytes::items_with(rows, blake3)? {
+pub fn status_of_bytes(
+    rows: &(impl Rows + ?Sized),
+    blake3: ItemDigest,
+) -> Result<Option<(ItemStatus, ItemId)>, RowError> {
+    let mut greatest = None;
+    let mut last = (Recording::default(), AllowedReaders::None);
+    let has_recordings = Rules::read(rows)?.protects_whole_recordings();
+    for id in bytes::items_with_blake3(rows, blake3)? {
         // Copies share their limit, and finding it reads them all.
         let shared = || {
-            if !last.0.is_of(id) {
-                last = (if has_recordings { Recording::of(rows, id)? } else { Recording::default() }, limit(rows, id)?);
+            if !last.0.is_item_or_its_copy(id) {
+                last = (
+                    if has_recordings { Recording::load(rows, id)? } else { Recording::default() },
+                    reader_limit_of_item(rows, id)?,
+                );
             }
             Ok(last.1)
         };
-        greatest = greatest.max(with_limit(rows, id, shared)?.map(|standing| (standing, id)));
+        greatest = greatest.max(status_with_given_readers(rows, id, shared)?.map(|standing| (standing, id)));
     }
     Ok(greatest)
 }
 
 /// A removed item that had these bytes, even if another still has them.
-pub(crate) fn removed_with(
+pub(crate) fn find_removed_item_with_bytes(
     rows: &(impl Rows + ?Sized),
     blake3: ItemDigest,
 ) -> Result<Option<(ItemId, Tombstone)>, RowError> {
-    for id in bytes::items_with(rows, blake3)? {
-        if let Some(was @ Tombstone::Removed(_)) = tombstone::tombstone(rows, id)? {
+    for id in bytes::items_with_blake3(rows, blake3)? {
+        if let Some(was @ Tombstone::Removed(_)) = tombstone::read_tombstone(rows, id)? {
             return Ok(Some((id, was)));
         }
     }
@@ -99,8 +106,8 @@ pub(crate) fn removed_with(
 }
 
 /// An item that is made of a secret, or lies beside it, is one too, whatever restriction it has of its own.
-pub fn limit(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<AllowedReaders, RowError> {
-    let said = keeping::in_effect(rows, id)?;
+pub fn reader_limit_of_item(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<AllowedReaders, RowError> {
+    let said = keeping::protection_in_effect(rows, id)?;
     let restricted = said.restrictions.iter().map(|(_, restriction)| match restriction.kind {
         RestrictionKind::SuspectedSecret => AllowedReaders::Secret(restriction.seq),
         RestrictionKind::PersonalInformation | RestrictionKind::NonDuty => AllowedReaders::Restricted,
@@ -110,7 +117,7 @@ pub fn limit(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<AllowedReaders, 
 }
 
 /// The items whose standing these changes may alter under rules version 5.
-pub(crate) fn touched(
+pub(crate) fn affected_items(
     before: &dyn Rows,
     changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>,
 ) -> Result<BTreeSet<ItemId>, RowError> {
@@ -119,7 +126,7 @@ pub(crate) fn touched(
         let Ok(item) = ItemId::try_from(key.as_slice()) else { continue };
         items.insert(item);
         if *table == KEEPING.id {
-            items.extend(derived::showing(before, item)?);
+            items.extend(derived::derived_items_and_companions(before, item)?);
         }
     }
     Ok(items)

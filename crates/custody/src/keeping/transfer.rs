@@ -16,7 +16,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_given, check_text},
+        check::{check_required_field, check_text_length},
         clock,
         record::{Fact, Facts},
         rules::Rules,
@@ -29,7 +29,7 @@ use crate::{
         correction,
     },
     registers::{
-        access::{PrincipalRow, different_person, within_unit},
+        access::{PrincipalRow, require_different_person, require_within_unit},
         decision::Decision,
         two_person, unit,
         validity::{self, Stage},
@@ -158,11 +158,11 @@ pub struct AnswerCase {
 pub(crate) fn offer(decision: &mut Decision<'_>, command: &OfferCase) -> Result<RecordSeq, Stop> {
     let giver = decision.authorize(Act::CaseOffer)?;
     let case = case::read(decision.rows, &command.case)?;
-    within_unit(&giver, &case.unit)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::B10)?;
-    check_text(msg!("the-document"), &command.document)?;
-    unit::live(decision.rows, &command.to)?;
-    if unit::same(&*decision.rows, &case.unit, &command.to)? {
+    require_within_unit(&giver, &case.unit)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::B10)?;
+    check_text_length(msg!("the-document"), &command.document)?;
+    unit::read_live(decision.rows, &command.to)?;
+    if unit::is_same_unit(&*decision.rows, &case.unit, &command.to)? {
         return Err(Refusal::invalid(msg!("case-already-in-unit", case = case.id, unit = command.to)).into());
     }
     if let Some(open) = CASE_OFFERS.read(decision.rows, &case.id)? {
@@ -180,27 +180,28 @@ pub(crate) fn offer(decision: &mut Decision<'_>, command: &OfferCase) -> Result<
             msg!("hint-accept-or-decline-case")
         );
     }
-    check_room(decision.rows, &case.id)?;
+    check_offer_limit(decision.rows, &case.id)?;
     let row = TransferRow {
         case: case.id.clone(),
-        from: unit::current(decision.rows, &case.unit)?.id,
+        from: unit::current_successor(decision.rows, &case.unit)?.id,
         to: command.to.clone(),
         reason: command.reason.clone(),
         document: command.document.clone(),
         items: case.items,
-        offered: two_person::any_office_step(decision, &giver, &OFFICES),
+        offered: two_person::new_step_in_any_office(decision, &giver, &OFFICES),
         state: TransferState::Offered,
     };
     CASE_OFFERS.write(decision.rows, &case.id, &row);
-    let mut facts = facts!(..facts(&row), Role = row.offered.role.name(), ReasonGiven = &row.reason, Count = row.items);
+    let mut facts =
+        facts!(..transfer_facts(&row), Role = row.offered.role.name(), ReasonGiven = &row.reason, Count = row.items);
     if !row.document.is_empty() {
         facts.insert(Fact::Document, row.document.as_str().into());
     }
-    Ok(decision.record(Act::CaseOffer, Rule::B10, Vec::new(), facts))
+    Ok(decision.append_record(Act::CaseOffer, Rule::B10, Vec::new(), facts))
 }
 
 /// The other side's step. Only the receiver takes a case; either side ends an offer.
-pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerCase) -> Result<RecordSeq, Stop> {
+pub(crate) fn accept_or_decline_offer(decision: &mut Decision<'_>, command: &AnswerCase) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::CaseAccept)?;
     let mut case = case::read(decision.rows, &command.case)?;
     let Some(mut row) = CASE_OFFERS.read(decision.rows, &case.id)? else {
@@ -224,21 +225,22 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerCase) -> Resul
             msg!("hint-reread-case-transfer")
         );
     }
-    let mut facts = facts(&row);
-    let taken = two_person::any_office_step(decision, &who, &OFFICES);
+    let mut facts = transfer_facts(&row);
+    let taken = two_person::new_step_in_any_office(decision, &who, &OFFICES);
     facts.insert(Fact::Role, taken.role.name().into());
     match &command.declined {
         Some(why) => {
-            check_given(msg!("the-reason"), why, Rule::B10)?;
-            within_unit(&who, &row.to).or_else(|refusal| within_unit(&who, &row.from).map_err(|_| refusal))?;
+            check_required_field(msg!("the-reason"), why, Rule::B10)?;
+            require_within_unit(&who, &row.to)
+                .or_else(|refusal| require_within_unit(&who, &row.from).map_err(|_| refusal))?;
             facts.insert(Fact::ReasonGiven, why.as_str().into());
             row.state = TransferState::Declined(taken, why.clone());
         }
         None => {
-            within_unit(&who, &row.to)?;
-            different_person(&who.id, &row.offered.by, msg!("case-transfer-same-person"))?;
-            validity::refuse_ended(&*decision.rows, Stage::Incomplete, [&row.offered])?;
-            let receiver = unit::current(decision.rows, &row.to)?;
+            require_within_unit(&who, &row.to)?;
+            require_different_person(&who.id, &row.offered.by, msg!("case-transfer-same-person"))?;
+            validity::refuse_ended_decision(&*decision.rows, Stage::Incomplete, [&row.offered])?;
+            let receiver = unit::current_successor(decision.rows, &row.to)?;
             let (version, _) = newest_profile(decision.rows, &receiver.profile)?;
             facts.insert(Fact::Count, case.items.into());
             facts.insert(Fact::Profile, format!("{}@{version}", receiver.profile).into());
@@ -251,12 +253,12 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerCase) -> Resul
     facts.insert(Fact::State, row.state.name().into());
     CASE_OFFERS.remove(decision.rows, &case.id);
     CASE_TRANSFERS.write(decision.rows, &(case.id, decision.next_seq()), &row);
-    Ok(decision.record(Act::CaseAccept, Rule::B10, Vec::new(), facts))
+    Ok(decision.append_record(Act::CaseAccept, Rule::B10, Vec::new(), facts))
 }
 
 /// Gives a case to a part of its unit that was divided, under the record that comes next. An offer of the old unit's
 /// ends with it.
-pub(crate) fn divide(
+pub(crate) fn give_case_to_successor(
     decision: &mut Decision<'_>,
     case: &mut CaseRow,
     to: &UnitId,
@@ -269,7 +271,7 @@ pub(crate) fn divide(
         CASE_OFFERS.remove(decision.rows, &case.id);
         CASE_TRANSFERS.write(decision.rows, &(case.id.clone(), open.offered.seq), &open);
     }
-    let profile = unit::known(decision.rows, to)?.profile;
+    let profile = unit::read_live_or_ended(decision.rows, to)?.profile;
     let (version, _) = newest_profile(decision.rows, &profile)?;
     let taken = RoleStepRow { at: decision.wall, seq, ..approved };
     let receipt = TransferAnswer { taken, items: case.items, profile, version };
@@ -289,55 +291,62 @@ pub(crate) fn divide(
 }
 
 /// Every offer of a case, oldest first; the one that waits comes last.
-pub fn of_case(rows: &(impl Rows + ?Sized), case: &CaseId) -> Result<Vec<TransferRow>, RowError> {
-    let mut transfers = scan::values(&CASE_TRANSFERS, rows, case)?;
+pub fn offers_of_case(rows: &(impl Rows + ?Sized), case: &CaseId) -> Result<Vec<TransferRow>, RowError> {
+    let mut transfers = scan::values_under_prefix(&CASE_TRANSFERS, rows, case)?;
     transfers.extend(CASE_OFFERS.read(rows, case)?);
     Ok(transfers)
 }
 
 /// Refuses what concerns an item that this person's unit neither made nor handles (`OUTSIDE_UNIT`).
-pub fn within_item(
+pub fn check_rights_over_item(
     rows: &(impl Rows + ?Sized),
     principal: &PrincipalRow,
     id: ItemId,
     item: &ItemRow,
 ) -> Result<(), Stop> {
-    reaches_item(rows, principal, id, &item.description.unit)
+    check_rights_over_item_of_unit(rows, principal, id, &item.description.unit)
 }
 
-/// Like [`within_item`], of an item that may be gone and was of `unit`. Refuses with `OUTSIDE_UNIT`.
-pub fn reaches_item(
+/// Like [`check_rights_over_item`], of an item that may be gone and was of `unit`. Refuses with `OUTSIDE_UNIT`.
+pub fn check_rights_over_item_of_unit(
     rows: &(impl Rows + ?Sized),
     principal: &PrincipalRow,
     id: ItemId,
     unit: &UnitId,
 ) -> Result<(), Stop> {
-    match within_unit(principal, unit) {
+    match require_within_unit(principal, unit) {
         Ok(()) => Ok(()),
-        Err(_) if handles(rows, principal, id)? => Ok(()),
+        Err(_) if is_item_in_own_unit_case(rows, principal, id)? => Ok(()),
         Err(refusal) => Err(refusal.into()),
     }
 }
 
 /// Whether the item, or its film or original, is evidence of a case that this person's unit has: one that was handed to it,
 /// or its own if the item has been refiled from there.
-fn handles(rows: &(impl Rows + ?Sized), principal: &PrincipalRow, id: ItemId) -> Result<bool, RowError> {
+fn is_item_in_own_unit_case(
+    rows: &(impl Rows + ?Sized),
+    principal: &PrincipalRow,
+    id: ItemId,
+) -> Result<bool, RowError> {
     let t = clock::read(rows)?.t;
-    let mut cases = case::ever_of_item(rows, id)?;
-    let (rules, mut was_own) = (Rules::read(rows)?, false);
-    if let (true, Some(counted)) = (rules.protects_recordings(), trace::read(rows, id)?) {
-        was_own = rules.reaches_refiled_evidence() && counted.item.units().any(|unit| principal.covers(unit));
-        let wholes = match rules.ties_by_every_name() {
-            true => derived::likely_wholes(rows, id, &counted)?,
-            false => derived::wholes(rows, id, &counted)?,
+    let mut cases = case::all_bindings_of_item(rows, id)?;
+    let rules = Rules::read(rows)?;
+    let mut was_own = false;
+    if let (true, Some(counted)) = (rules.protects_whole_recordings(), trace::read_item_or_trace(rows, id)?) {
+        was_own = rules.lets_unit_see_refiled_evidence()
+            && counted.item.past_and_present_units().any(|unit| principal.covers_unit(unit));
+        let wholes = match rules.ties_companions_by_every_name() {
+            true => derived::likeliest_films_or_original(rows, id, &counted)?,
+            false => derived::films_or_original_of(rows, id, &counted)?,
         };
         for whole in wholes {
-            cases.extend(case::ever_of_item(rows, whole)?);
+            cases.extend(case::all_bindings_of_item(rows, whole)?);
         }
     }
     for (case, binding) in cases {
-        if principal.covers(&case.unit) && !correction::in_force(rows, binding.corrected, t)? {
-            let changed_hands = of_case(rows, &case.id)?.iter().any(|transfer| transfer.state.receipt().is_some());
+        if principal.covers_unit(&case.unit) && !correction::is_in_force(rows, binding.corrected, t)? {
+            let changed_hands =
+                offers_of_case(rows, &case.id)?.iter().any(|transfer| transfer.state.receipt().is_some());
             if changed_hands || was_own {
                 return Ok(true);
             }
@@ -347,14 +356,14 @@ fn handles(rows: &(impl Rows + ?Sized), principal: &PrincipalRow, id: ItemId) ->
 }
 
 /// Refuses one offer too many. Reading a case reads all its offers, and only a mistake makes more than a few.
-fn check_room(rows: &(impl Rows + ?Sized), case: &CaseId) -> Result<(), Stop> {
+fn check_offer_limit(rows: &(impl Rows + ?Sized), case: &CaseId) -> Result<(), Stop> {
     let max = limits::CASE_TRANSFERS_MAX;
-    if of_case(rows, case)?.len() < max {
+    if offers_of_case(rows, case)?.len() < max {
         return Ok(());
     }
     Err(Refusal::invalid(msg!("case-transfer-limit", max)).into())
 }
 
-fn facts(row: &TransferRow) -> Facts {
+fn transfer_facts(row: &TransferRow) -> Facts {
     facts!(Case = &row.case, Unit = &row.from, ToUnit = &row.to, Proposal = row.offered.seq.0)
 }

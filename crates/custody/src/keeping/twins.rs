@@ -17,20 +17,23 @@ use crate::{
     item::{ITEMS, ItemRow, bytes},
     keeping::{
         self, Class, ConfidentialityRow, KEEPING, RestrictionKind,
-        restriction::suspect,
+        restriction::restrict_as_suspected_secret,
         standing::{self, ItemStatus},
     },
     registers::decision::Decision,
 };
 
 /// The item and its twins that are not gone. A short companion has no twins.
-pub(crate) fn with(rows: &dyn Rows, id: ItemId) -> Result<Vec<(ItemId, ItemRow)>, RowError> {
-    let is_telling = |item: &ItemRow| bytes::are_telling(item.original.size_bytes, item.description.is_companion());
-    let (Some(item), true) = (ITEMS.read(rows, &id)?.filter(is_telling), Rules::read(rows)?.knows_standings()) else {
+pub(crate) fn item_and_identical_copies(rows: &dyn Rows, id: ItemId) -> Result<Vec<(ItemId, ItemRow)>, RowError> {
+    let is_telling =
+        |item: &ItemRow| bytes::are_enough_to_identify(item.original.size_bytes, item.description.is_companion());
+    let (Some(item), true) =
+        (ITEMS.read(rows, &id)?.filter(is_telling), Rules::read(rows)?.tracks_item_status_and_holder_copies())
+    else {
         return Ok(Vec::new());
     };
     let mut twins = Vec::new();
-    for twin in bytes::items_with(rows, item.original.blake3)?.into_iter().filter(|twin| *twin != id) {
+    for twin in bytes::items_with_blake3(rows, item.original.blake3)?.into_iter().filter(|twin| *twin != id) {
         twins.extend(ITEMS.read(rows, &twin)?.map(|row| (twin, row)));
     }
     twins.push((id, item));
@@ -39,37 +42,43 @@ pub(crate) fn with(rows: &dyn Rows, id: ItemId) -> Result<Vec<(ItemId, ItemRow)>
 
 /// Gives an item and its twins the restriction and the class of a state secret that any item with their bytes has or had. Each
 /// gets a record that names that item.
-pub(crate) fn share_secret(decision: &mut Decision<'_>, id: ItemId, by: &PrincipalId) -> Result<(), Stop> {
-    if decision.rules.protects_recordings() {
+pub(crate) fn spread_secret_to_twins(decision: &mut Decision<'_>, id: ItemId, by: &PrincipalId) -> Result<(), Stop> {
+    if decision.rules.protects_whole_recordings() {
         return Ok(());
     }
-    let twins = with(&*decision.rows, id)?;
+    let twins = item_and_identical_copies(&*decision.rows, id)?;
     let Some(blake3) = twins.last().map(|(_, row)| row.original.blake3) else { return Ok(()) };
-    let all = bytes::items_with(&*decision.rows, blake3)?;
+    let all = bytes::items_with_blake3(&*decision.rows, blake3)?;
     for source in all.iter().filter(|_| all.len() > 1) {
-        let said = keeping::in_effect(&*decision.rows, *source)?;
+        let said = keeping::protection_in_effect(&*decision.rows, *source)?;
         let is_classed = said.class.as_ref().is_some_and(|set| set.class == Class::StateSecret);
-        let is_suspected = said.cited().is_some_and(|set| set.kind == RestrictionKind::SuspectedSecret);
-        let is_removed = matches!(standing::of(&*decision.rows, *source)?, Some(ItemStatus::Removed(_)));
+        let is_suspected = said.cited_restriction().is_some_and(|set| set.kind == RestrictionKind::SuspectedSecret);
+        let is_removed = matches!(standing::item_status(&*decision.rows, *source)?, Some(ItemStatus::Removed(_)));
         let reason = format!("= {source}");
         for (twin, _) in twins.iter().filter(|(twin, _)| twin != source) {
             if is_classed {
-                classify(decision, *twin, &reason, by)?;
+                classify_as_state_secret(decision, *twin, &reason, by)?;
             }
             if is_suspected || is_removed {
-                suspect(decision, *twin, &reason, by)?;
+                restrict_as_suspected_secret(decision, *twin, &reason, by)?;
             }
         }
     }
     Ok(())
 }
 
-fn classify(decision: &mut Decision<'_>, id: ItemId, basis: &str, by: &PrincipalId) -> Result<(), Stop> {
-    let (mut row, class) = (keeping::read(&*decision.rows, id)?, Class::StateSecret);
+fn classify_as_state_secret(
+    decision: &mut Decision<'_>,
+    id: ItemId,
+    basis: &str,
+    by: &PrincipalId,
+) -> Result<(), Stop> {
+    let mut row = keeping::read(&*decision.rows, id)?;
+    let class = Class::StateSecret;
     let before = row.class.map_or(Class::Open, |set| set.class);
     if before != class {
         let said = [(Fact::Before, before.name()), (Fact::After, class.name()), (Fact::Basis, basis)];
-        let seq = decision.record(Act::ItemClassify, Rule::G11, vec![id], facts(said, by));
+        let seq = decision.append_record(Act::ItemClassify, Rule::G11, vec![id], facts_with_principal(said, by));
         row.class = Some(ConfidentialityRow { class, basis: basis.to_owned(), by: by.clone(), seq });
         KEEPING.write(decision.rows, &id, &row);
     }
@@ -77,6 +86,6 @@ fn classify(decision: &mut Decision<'_>, id: ItemId, basis: &str, by: &Principal
 }
 
 /// The record of a tick has no person of its own.
-fn facts(said: [(Fact, &str); 3], by: &PrincipalId) -> Facts {
+fn facts_with_principal(said: [(Fact, &str); 3], by: &PrincipalId) -> Facts {
     said.into_iter().chain([(Fact::Principal, by.as_str())]).map(|(fact, text)| (fact, text.into())).collect()
 }

@@ -139,12 +139,12 @@ pub struct WithdrawNode {
 
 /// The node that this record proposed.
 pub fn read(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> Result<AdmissionRow, Stop> {
-    two_person::read(rows, seq)
+    two_person::read_proposal(rows, seq)
 }
 
 /// The highest number that was ever given to a node that was proposed; 0 before the first.
-pub fn last_number(rows: &(impl Rows + ?Sized)) -> Result<u64, RowError> {
-    for admission in scan::keyed(&ADMISSIONS, rows, &()) {
+pub fn highest_node_number(rows: &(impl Rows + ?Sized)) -> Result<u64, RowError> {
+    for admission in scan::rows_with_keys(&ADMISSIONS, rows, &()) {
         let (_, row) = admission?;
         if !row.renews {
             return Ok(row.node.0);
@@ -153,9 +153,9 @@ pub fn last_number(rows: &(impl Rows + ?Sized)) -> Result<u64, RowError> {
     Ok(0)
 }
 
-pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeNode) -> Result<RecordSeq, Stop> {
+pub(crate) fn propose_node(decision: &mut Decision<'_>, command: &ProposeNode) -> Result<RecordSeq, Stop> {
     two_person::propose(decision, Act::NodePropose, |decision, proposed_by| {
-        refuse_impossible(&command.candidate)?;
+        refuse_if_candidate_invalid(&command.candidate)?;
         let newest = ADMISSIONS.scan(&*decision.rows, &(), None, limits::PAGE_ROWS_MAX)?;
         if let Some((_, row)) = newest.iter().find(|(_, row)| row.end.is_none() && row.request == command.request) {
             let message = msg!("admission-already-proposed", node = row.node, record = row.seq);
@@ -171,27 +171,27 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeNode) -> Res
             end: None,
             renews: command.keys_of.is_some(),
         };
-        Ok((row, facts(&command.candidate, command.keys_of.is_some())))
+        Ok((row, candidate_facts(&command.candidate, command.keys_of.is_some())))
     })
 }
 
-pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveNode) -> Result<RecordSeq, Stop> {
+pub(crate) fn approve_node(decision: &mut Decision<'_>, command: &ApproveNode) -> Result<RecordSeq, Stop> {
     let same_person = msg!("admission-approve-same-person");
     two_person::approve(decision, Act::NodeApprove, command.admission, same_person, |row: &AdmissionRow| {
-        refuse_impossible(&command.candidate)?;
-        Ok(facts(&command.candidate, row.renews))
+        refuse_if_candidate_invalid(&command.candidate)?;
+        Ok(candidate_facts(&command.candidate, row.renews))
     })
 }
 
-pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawNode) -> Result<RecordSeq, Stop> {
+pub(crate) fn withdraw_node_proposal(decision: &mut Decision<'_>, command: &WithdrawNode) -> Result<RecordSeq, Stop> {
     two_person::withdraw::<AdmissionRow>(decision, Act::NodeWithdraw, command.admission, &command.reason)
 }
 
-fn refuse_impossible(candidate: &Candidate) -> Result<(), Refusal> {
+fn refuse_if_candidate_invalid(candidate: &Candidate) -> Result<(), Refusal> {
     candidate.refused.clone().map_or(Ok(()), Err)
 }
 
-fn facts(candidate: &Candidate, renews: bool) -> Facts {
+fn candidate_facts(candidate: &Candidate, renews: bool) -> Facts {
     let mut facts = facts!(
         Node = NodeId(candidate.node).to_string(),
         District = candidate.district.as_str(),

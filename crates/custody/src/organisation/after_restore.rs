@@ -10,7 +10,7 @@ use strongroom_types::{PrincipalId, RecordSeq, Rule, UnixMillis, msg, rows::Rows
 
 use crate::{
     base::{
-        check::{check_reason, every},
+        check::{all_rows, check_reason},
         cluster::{COUNTERS, NUMBERS_LEFT_OUT},
         record::{Fact, Value},
         scan,
@@ -44,31 +44,35 @@ pub struct ResumeDisposal {
 }
 
 /// Freezes disposal, and voids approvals and grants in the name of a person who signed the restore.
-pub(super) fn void(
+pub(super) fn freeze_disposal_and_void_grants(
     decision: &mut Decision<'_>,
     (restore, state_at): (RecordSeq, UnixMillis),
     by: &PrincipalId,
 ) -> Result<(), Stop> {
     FREEZE.write(decision.rows, &(), &FreezeRow { restore, state_at, signatures: Vec::new() });
-    void_disposals(decision, restore)?;
+    void_disposal_and_removal_approvals(decision, restore)?;
     let reason = format!("{} {restore}", Act::ClusterRestore.name());
     let mut requests = BTreeSet::new();
-    for (key, ()) in scan::keyed(&REQUESTS_DUE, &*decision.rows, &()).collect::<Result<Vec<_>, _>>()? {
-        requests.insert(request::due_of(&key)?.1);
+    for (key, ()) in scan::rows_with_keys(&REQUESTS_DUE, &*decision.rows, &()).collect::<Result<Vec<_>, _>>()? {
+        requests.insert(request::parse_due_key(&key)?.1);
     }
     for id in requests {
         let row = request::read(&*decision.rows, id)?;
         if row.state != RequestState::Pending || !row.approvals.is_empty() {
-            request::disown(decision, by, &RevokeRequest { request: id, reason: reason.clone() })?;
+            request::revoke_for_disowned_signature(
+                decision,
+                by,
+                &RevokeRequest { request: id, reason: reason.clone() },
+            )?;
         }
     }
     let at = decision.wall;
-    let lists = scan::keyed(&VIEW_LISTS, &*decision.rows, &()).collect::<Result<Vec<_>, _>>()?;
+    let lists = scan::rows_with_keys(&VIEW_LISTS, &*decision.rows, &()).collect::<Result<Vec<_>, _>>()?;
     for (key, mut row) in lists.into_iter().filter(|(_, row)| row.is_open(at)) {
         row.closed = Some(ListClosed { by: by.clone(), at, result: reason.clone(), seq: restore });
         decision.rows.write(VIEW_LISTS.id, &key, strongroom_types::rows::encode(&row));
     }
-    for (key, mut row) in scan::keyed(&MANDATES, &*decision.rows, &()).collect::<Result<Vec<_>, _>>()? {
+    for (key, mut row) in scan::rows_with_keys(&MANDATES, &*decision.rows, &()).collect::<Result<Vec<_>, _>>()? {
         for mandate in row.mandates.iter_mut().filter(|mandate| mandate.revoked.is_none() && at < mandate.until) {
             mandate.revoked = Some(MandateEnd { by: by.clone(), at, reason: reason.clone(), seq: restore });
         }
@@ -78,42 +82,54 @@ pub(super) fn void(
 }
 
 /// Lets numbers go on at a later million, at least half a million ahead: papers of the lost histories carry those between.
-pub(super) fn leave_numbers_out(rows: &mut dyn Rows, lost_histories: u8) -> Result<(), Stop> {
+pub(super) fn skip_serial_numbers(rows: &mut dyn Rows, lost_histories: u8) -> Result<(), Stop> {
     const MILLION: u64 = 1_000_000;
     // Corrections and draws are far fewer than either.
-    let newest = disposal::erasure::next_number(rows)?.max(COUNTERS.read(rows, &())?.unwrap_or_default().requests);
+    let newest = disposal::erasure::next_batch_or_removal_number(rows)?
+        .max(COUNTERS.read(rows, &())?.unwrap_or_default().requests);
     NUMBERS_LEFT_OUT.write(rows, &(), &(((newest + MILLION / 2) / MILLION + u64::from(lost_histories)) * MILLION));
     Ok(())
 }
 
 /// Takes batches and removals back to their proposal. A removal that its receiver has signed for only waits for the freeze.
-fn void_disposals(decision: &mut Decision<'_>, restore: RecordSeq) -> Result<(), Stop> {
+fn void_disposal_and_removal_approvals(decision: &mut Decision<'_>, restore: RecordSeq) -> Result<(), Stop> {
     let facts = |about| BTreeMap::from([about, (Fact::State, "proposed".into()), (Fact::Entry, restore.0.into())]);
-    for row in every(&DISPOSALS, &*decision.rows)? {
+    for row in all_rows(&DISPOSALS, &*decision.rows)? {
         if matches!(row.state, BatchState::LegalApproved | BatchState::Approved) {
-            decision.record(Act::DisposalVoid, Rule::C4, Vec::new(), facts((Fact::Batch, Value::from(row.id))));
-            disposal::write(decision.rows, &BatchRow { state: BatchState::Proposed, approvals: Vec::new(), ..row });
+            decision.append_record(Act::DisposalVoid, Rule::C4, Vec::new(), facts((Fact::Batch, Value::from(row.id))));
+            disposal::write_batch(
+                decision.rows,
+                &BatchRow { state: BatchState::Proposed, approvals: Vec::new(), ..row },
+            );
         }
     }
-    for row in every(&REMOVALS, &*decision.rows)? {
+    for row in all_rows(&REMOVALS, &*decision.rows)? {
         if matches!(row.state, RemovalState::SecrecyApproved | RemovalState::Approved) {
-            decision.record(Act::DisposalVoid, Rule::C4, Vec::new(), facts((Fact::Removal, Value::from(row.id))));
+            decision.append_record(
+                Act::DisposalVoid,
+                Rule::C4,
+                Vec::new(),
+                facts((Fact::Removal, Value::from(row.id))),
+            );
             let row = RemovalRow { state: RemovalState::Proposed, approvals: Vec::new(), handed: None, ..row };
-            removal::write(decision.rows, &row);
+            removal::write_removal(decision.rows, &row);
         }
     }
     Ok(())
 }
 
-pub(crate) fn resume(decision: &mut Decision<'_>, command: &ResumeDisposal) -> Result<RecordSeq, Stop> {
+pub(crate) fn sign_disposal_resumption(
+    decision: &mut Decision<'_>,
+    command: &ResumeDisposal,
+) -> Result<RecordSeq, Stop> {
     let by = decision.authorize_agency_wide(Act::DisposalResume)?;
     check_reason(&command.reason)?;
-    let Some(mut row) = freeze::in_force(&*decision.rows)?.filter(|row| row.restore == command.restore) else {
+    let Some(mut row) = freeze::current_freeze(&*decision.rows)?.filter(|row| row.restore == command.restore) else {
         let message = msg!("disposal-not-frozen", record = command.restore);
         refuse!(WrongState, Rule::C4, message, msg!("hint-see-cluster-status"));
     };
-    let decided = two_person::sign(decision, &by, &mut row.signatures)?;
+    let decided = two_person::add_legal_or_head_signature(decision, &by, &mut row.signatures)?;
     FREEZE.write(decision.rows, &(), &row);
     let facts = facts!(..decided, Entry = row.restore.0, ReasonGiven = &command.reason);
-    Ok(decision.record(Act::DisposalResume, Rule::C4, Vec::new(), facts))
+    Ok(decision.append_record(Act::DisposalResume, Rule::C4, Vec::new(), facts))
 }

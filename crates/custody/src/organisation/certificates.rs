@@ -38,14 +38,20 @@ pub struct NoteCertificate {
     pub until: UnixMillis,
 }
 
-pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteCertificate) -> Result<RecordSeq, Stop> {
-    decision.node()?;
+pub(crate) fn record_node_certificate_renewal(
+    decision: &mut Decision<'_>,
+    command: &NoteCertificate,
+) -> Result<RecordSeq, Stop> {
+    decision.require_calling_node()?;
     let facts = facts!(Node = command.node.to_string(), Key = command.key.as_bytes().as_slice(), To = command.until);
-    Ok(decision.record(Act::CertificateRenew, Rule::C3, Vec::new(), facts))
+    Ok(decision.append_record(Act::CertificateRenew, Rule::C3, Vec::new(), facts))
 }
 
-pub(crate) fn note_authorities(decision: &mut Decision<'_>, command: &NoteAuthorities) -> Result<RecordSeq, Stop> {
-    let node = decision.node()?;
+pub(crate) fn record_trusted_authorities(
+    decision: &mut Decision<'_>,
+    command: &NoteAuthorities,
+) -> Result<RecordSeq, Stop> {
+    let node = decision.require_calling_node()?;
     if command.trusted.len() > AUTHORITIES_MAX {
         return Err(Refusal::invalid(msg!("node-too-many-authorities", max = AUTHORITIES_MAX)).into());
     }
@@ -53,5 +59,5 @@ pub(crate) fn note_authorities(decision: &mut Decision<'_>, command: &NoteAuthor
     let trusted = command.trusted.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
     let mut facts = facts!(Node = node.to_string(), After = trusted);
     facts.extend(command.issuer.map(|issuer| (Fact::Key, issuer.as_bytes().as_slice().into())));
-    Ok(decision.record(Act::AuthorityChange, Rule::C3, Vec::new(), facts))
+    Ok(decision.append_record(Act::AuthorityChange, Rule::C3, Vec::new(), facts))
 }

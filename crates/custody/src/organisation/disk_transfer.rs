@@ -24,13 +24,14 @@ pub struct TransferDisk {
     pub impossible: Option<Refusal>,
 }
 
-pub(crate) fn transfer(decision: &mut Decision<'_>, command: &TransferDisk) -> Result<RecordSeq, Stop> {
-    let (_, mut facts) = orphans::sign(decision, Act::DiskTransfer, &[(command.disk, command.to)], &command.reason)?;
+pub(crate) fn sign_disk_transfer(decision: &mut Decision<'_>, command: &TransferDisk) -> Result<RecordSeq, Stop> {
+    let (_, mut facts) =
+        orphans::add_signature(decision, Act::DiskTransfer, &[(command.disk, command.to)], &command.reason)?;
     if let Some(refusal) = &command.impossible {
         return Err(refusal.clone().into());
     }
-    closing::refusal_of_return(&*decision.rows, command.disk)?.map_or(Ok(()), Err)?;
+    closing::disk_return_refusal(&*decision.rows, command.disk)?.map_or(Ok(()), Err)?;
     facts.insert(Fact::Disk, command.disk.as_bytes().as_slice().into());
     facts.insert(Fact::Node, command.to.to_string().into());
-    Ok(decision.record(Act::DiskTransfer, Rule::C3, Vec::new(), facts))
+    Ok(decision.append_record(Act::DiskTransfer, Rule::C3, Vec::new(), facts))
 }

@@ -10,7 +10,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_given, required, sha256},
+        check::{check_required_field, require_text, sha256},
         record::Facts,
         step::Stop,
     },
@@ -100,14 +100,14 @@ pub struct InvitationRow {
 }
 
 /// The invitation with this code, where it can still be used.
-pub fn invitation(rows: &dyn Rows, code: &Sha256Digest, now: UnixMillis) -> Result<InvitationRow, Stop> {
-    INVITATIONS.read(rows, code)?.filter(|row| now < row.until).ok_or_else(not_invited)
+pub fn usable_invitation(rows: &dyn Rows, code: &Sha256Digest, now: UnixMillis) -> Result<InvitationRow, Stop> {
+    INVITATIONS.read(rows, code)?.filter(|row| now < row.until).ok_or_else(invalid_invitation_refusal)
 }
 
-pub(crate) fn invite(decision: &mut Decision<'_>, command: &InvitePasskey) -> Result<RecordSeq, Stop> {
+pub(crate) fn invite_to_enrol_passkey(decision: &mut Decision<'_>, command: &InvitePasskey) -> Result<RecordSeq, Stop> {
     let security = decision.authorize(Act::PasskeyInvite)?;
-    let person = access::active(decision, &command.person)?;
-    access::reaches(&security, person.unit.as_ref())?;
+    let person = access::read_active_principal(decision, &command.person)?;
+    access::check_rights_over_unit_or_agency(&security, person.unit.as_ref())?;
     if !person.is_person() {
         return Err(Refusal::invalid(msg!("passkey-owner-is-machine", principal = person.id)).into());
     }
@@ -119,17 +119,17 @@ pub(crate) fn invite(decision: &mut Decision<'_>, command: &InvitePasskey) -> Re
         InvitationRow { person: person.id, until: decision.wall.plus_ms(INVITATION_MS), seq: decision.next_seq() };
     INVITATIONS.write(decision.rows, &command.code, &row);
     let facts = facts!(Principal = row.person, ValidUntil = row.until);
-    Ok(decision.record(Act::PasskeyInvite, Rule::C5, Vec::new(), facts))
+    Ok(decision.append_record(Act::PasskeyInvite, Rule::C5, Vec::new(), facts))
 }
 
-pub(crate) fn offer(decision: &mut Decision<'_>, command: &OfferPasskey) -> Result<RecordSeq, Stop> {
+pub(crate) fn submit_new_passkey(decision: &mut Decision<'_>, command: &OfferPasskey) -> Result<RecordSeq, Stop> {
     decision.authorize(Act::PasskeyOffer)?;
-    let touch = decision.touched()?;
-    let invited = invitation(decision.rows, &command.code, decision.wall)?;
+    let touch = decision.require_passkey_signature()?;
+    let invited = usable_invitation(decision.rows, &command.code, decision.wall)?;
     if invited.person != command.person {
-        return Err(not_invited());
+        return Err(invalid_invitation_refusal());
     }
-    required(Message::term("name"), &command.name, Rule::C5)?;
+    require_text(Message::term("name"), &command.name, Rule::C5)?;
     if !(1..=PART_BYTES_MAX).contains(&command.credential.len()) {
         return Err(Refusal::invalid(msg!("passkey-id-size", max = PART_BYTES_MAX)).into());
     }
@@ -159,30 +159,38 @@ pub(crate) fn offer(decision: &mut Decision<'_>, command: &OfferPasskey) -> Resu
         copied: None,
         officer: None,
     };
-    let facts = write(decision, row, PasskeyState::Offered);
-    Ok(decision.record(Act::PasskeyOffer, Rule::C5, Vec::new(), facts))
+    let facts = write_state_and_build_facts(decision, row, PasskeyState::Offered);
+    Ok(decision.append_record(Act::PasskeyOffer, Rule::C5, Vec::new(), facts))
 }
 
-pub(crate) fn register(decision: &mut Decision<'_>, command: &RegisterPasskey) -> Result<RecordSeq, Stop> {
+pub(crate) fn register_submitted_passkey(
+    decision: &mut Decision<'_>,
+    command: &RegisterPasskey,
+) -> Result<RecordSeq, Stop> {
     let security = decision.authorize(Act::PasskeyRegister)?;
-    let person = access::active(decision, &command.person)?;
-    access::reaches(&security, person.unit.as_ref())?;
-    let row = read(decision.rows, &command.key)?;
+    let person = access::read_active_principal(decision, &command.person)?;
+    access::check_rights_over_unit_or_agency(&security, person.unit.as_ref())?;
+    let row = read_passkey(decision.rows, &command.key)?;
     if row.person != person.id || row.state != PasskeyState::Offered {
         let message = msg!("passkey-not-awaiting-registration", passkey = row.key.short(), person = person.id);
         refuse!(WrongState, Rule::C5, message, msg!("hint-invite-person-again"));
     }
     if let Some(unit) = &person.unit {
-        notice_list::give(decision, unit, "PASSKEY_REGISTERED", None, None)?;
+        notice_list::add_notice(decision, unit, "PASSKEY_REGISTERED", None, None)?;
     }
-    let facts = write(decision, PasskeyRow { officer: Some(security.key), ..row }, PasskeyState::Unconfirmed);
-    Ok(decision.record(Act::PasskeyRegister, Rule::C5, Vec::new(), facts))
+    let facts = write_state_and_build_facts(
+        decision,
+        PasskeyRow { officer: Some(security.key), ..row },
+        PasskeyState::Unconfirmed,
+    );
+    Ok(decision.append_record(Act::PasskeyRegister, Rule::C5, Vec::new(), facts))
 }
 
-pub(crate) fn confirm(decision: &mut Decision<'_>, command: &ConfirmPasskey) -> Result<RecordSeq, Stop> {
+pub(crate) fn confirm_passkey(decision: &mut Decision<'_>, command: &ConfirmPasskey) -> Result<RecordSeq, Stop> {
     let by = decision.authorize(Act::PasskeyConfirm)?;
-    let (person, row) = (access::active(decision, &command.person)?, read(decision.rows, &command.key)?);
-    may_confirm(&by, &person)?;
+    let person = access::read_active_principal(decision, &command.person)?;
+    let row = read_passkey(decision.rows, &command.key)?;
+    check_may_confirm(&by, &person)?;
     let wrong = |message: Message| {
         Stop::from(Refusal::new(Reason::WrongState, Rule::C5, message, msg!("hint-invite-person-again")))
     };
@@ -190,23 +198,23 @@ pub(crate) fn confirm(decision: &mut Decision<'_>, command: &ConfirmPasskey) -> 
     else {
         return Err(wrong(msg!("passkey-not-awaiting-confirmation", passkey = row.key.short(), person = person.id)));
     };
-    let officer = access::identify(&*decision.rows, &officer).map_err(|stop| match stop {
+    let officer = access::identify_principal(&*decision.rows, &officer).map_err(|stop| match stop {
         Stop::Refused(_) => wrong(msg!("passkey-registrar-certificate-ended")),
         Stop::Rows(_) => stop,
     })?;
-    access::different_person(&by.id, &officer.id, msg!("passkey-confirm-same-person"))?;
-    sponsor::independent(decision, &officer.id, &by.id)?;
-    let facts = write(decision, row, PasskeyState::Registered);
-    Ok(decision.record(Act::PasskeyConfirm, Rule::C5, Vec::new(), facts))
+    access::require_different_person(&by.id, &officer.id, msg!("passkey-confirm-same-person"))?;
+    sponsor::refuse_common_sponsor(decision, &officer.id, &by.id)?;
+    let facts = write_state_and_build_facts(decision, row, PasskeyState::Registered);
+    Ok(decision.append_record(Act::PasskeyConfirm, Rule::C5, Vec::new(), facts))
 }
 
 /// Refuses somebody who is not a second person for the passkeys of `person`. The owner is one: to sign, they need a key that counts already.
 /// Refuses with `NOT_YOUR_STEP` or `OUTSIDE_UNIT`.
-pub fn may_confirm(by: &PrincipalRow, person: &PrincipalRow) -> Result<(), Refusal> {
+pub fn check_may_confirm(by: &PrincipalRow, person: &PrincipalRow) -> Result<(), Refusal> {
     let has = |role| by.roles.contains(&role);
-    let is_guarded = person.roles.iter().any(|role| role.is_guarded());
+    let is_guarded = person.roles.iter().any(|role| role.is_privileged());
     if by.id == person.id || has(Role::Head) || has(Role::Security) || (has(Role::UnitHead) && !is_guarded) {
-        return access::reaches(by, person.unit.as_ref());
+        return access::check_rights_over_unit_or_agency(by, person.unit.as_ref());
     }
     refuse!(
         NotYourStep,
@@ -216,13 +224,13 @@ pub fn may_confirm(by: &PrincipalRow, person: &PrincipalRow) -> Result<(), Refus
     )
 }
 
-pub(crate) fn revoke(decision: &mut Decision<'_>, command: &RevokePasskey) -> Result<RecordSeq, Stop> {
+pub(crate) fn revoke_passkey(decision: &mut Decision<'_>, command: &RevokePasskey) -> Result<RecordSeq, Stop> {
     let by = decision.authorize(Act::PasskeyRevoke)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::G9)?;
-    let row = read(decision.rows, &command.key)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::G9)?;
+    let row = read_passkey(decision.rows, &command.key)?;
     if row.person != by.id {
         if !by.roles.contains(&Role::Security) {
-            return Err(access::role_refused(
+            return Err(access::role_refusal(
                 &by,
                 Message::term(Act::PasskeyRevoke.name()),
                 &[Role::Security],
@@ -230,49 +238,52 @@ pub(crate) fn revoke(decision: &mut Decision<'_>, command: &RevokePasskey) -> Re
             )
             .into());
         }
-        access::reaches(&by, PRINCIPALS.read(decision.rows, &row.person)?.and_then(|owner| owner.unit).as_ref())?;
+        access::check_rights_over_unit_or_agency(
+            &by,
+            PRINCIPALS.read(decision.rows, &row.person)?.and_then(|owner| owner.unit).as_ref(),
+        )?;
     }
     if row.state == PasskeyState::Revoked {
         let message = msg!("passkey-already-revoked", passkey = row.key.short());
         refuse!(WrongState, Rule::C5, message, msg!("hint-ask-for-passkey-invitation"));
     }
-    end(decision, row, &command.reason)
+    revoke_and_record(decision, row, &command.reason)
 }
 
 /// Revokes the passkeys of somebody who gets another certificate: whoever had the old one may have confirmed them.
-pub(crate) fn revoke_all(decision: &mut Decision<'_>, person: &PrincipalId) -> Result<(), Stop> {
-    for row in passkey::of_person(decision.rows, person)? {
-        end(decision, row, Act::PrincipalRotate.name())?;
+pub(crate) fn revoke_passkeys_of_person(decision: &mut Decision<'_>, person: &PrincipalId) -> Result<(), Stop> {
+    for row in passkey::passkeys_of_person(decision.rows, person)? {
+        revoke_and_record(decision, row, Act::PrincipalRotate.name())?;
     }
     Ok(())
 }
 
 /// Revokes a passkey that made a disowned signature, or that rests on one.
-pub(crate) fn disown(decision: &mut Decision<'_>, key: &KeyHash, reason: &str) -> Result<(), Stop> {
+pub(crate) fn revoke_disowned_passkey(decision: &mut Decision<'_>, key: &KeyHash, reason: &str) -> Result<(), Stop> {
     let row = PASSKEYS.read(decision.rows, key)?.filter(|row| row.state != PasskeyState::Revoked);
-    row.map_or(Ok(()), |row| end(decision, row, reason).map(drop))
+    row.map_or(Ok(()), |row| revoke_and_record(decision, row, reason).map(drop))
 }
 
-fn end(decision: &mut Decision<'_>, row: PasskeyRow, reason: &str) -> Result<RecordSeq, Stop> {
+fn revoke_and_record(decision: &mut Decision<'_>, row: PasskeyRow, reason: &str) -> Result<RecordSeq, Stop> {
     let mut own = PASSKEYS_BY_PERSON.read(decision.rows, &row.person)?.unwrap_or_default();
     own.retain(|key| *key != row.key);
     PASSKEYS_BY_PERSON.write(decision.rows, &row.person, &own);
-    let facts = facts!(..write(decision, row, PasskeyState::Revoked), ReasonGiven = reason);
-    Ok(decision.record(Act::PasskeyRevoke, Rule::C5, Vec::new(), facts))
+    let facts = facts!(..write_state_and_build_facts(decision, row, PasskeyState::Revoked), ReasonGiven = reason);
+    Ok(decision.append_record(Act::PasskeyRevoke, Rule::C5, Vec::new(), facts))
 }
 
-fn read(rows: &dyn Rows, key: &KeyHash) -> Result<PasskeyRow, Stop> {
+fn read_passkey(rows: &dyn Rows, key: &KeyHash) -> Result<PasskeyRow, Stop> {
     PASSKEYS.read(rows, key)?.ok_or_else(|| Refusal::not_found(msg!("the-passkey", passkey = key.short())).into())
 }
 
 /// Writes a passkey in its new state, and gives the facts for the record that follows.
-fn write(decision: &mut Decision<'_>, row: PasskeyRow, state: PasskeyState) -> Facts {
+fn write_state_and_build_facts(decision: &mut Decision<'_>, row: PasskeyRow, state: PasskeyState) -> Facts {
     let row = PasskeyRow { state, at: decision.wall, seq: decision.next_seq(), ..row };
     PASSKEYS.write(decision.rows, &row.key, &row);
     facts!(Principal = row.person, Key = row.key.as_bytes().as_slice(), State = state.name())
 }
 
-fn not_invited() -> Stop {
+fn invalid_invitation_refusal() -> Stop {
     let message = msg!("passkey-invitation-invalid");
     Refusal::new(Reason::NotFound, Rule::C5, message, msg!("hint-ask-for-passkey-invitation")).into()
 }

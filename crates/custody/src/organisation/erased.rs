@@ -55,35 +55,36 @@ pub enum ErasureEvidence {
 }
 
 /// Answers how many of the items are in quarantine for this now.
-pub(crate) fn quarantine(decision: &mut Decision<'_>, command: &QuarantineErased) -> Result<u32, Stop> {
+pub(crate) fn quarantine_erased_items(decision: &mut Decision<'_>, command: &QuarantineErased) -> Result<u32, Stop> {
     let certificate = match command.shown_by {
-        ErasureEvidence::Disks => decision.node().map(|_| None)?,
-        ErasureEvidence::Disposal(batch) => Some((batch.to_string(), comparer(decision)?)),
-        ErasureEvidence::Removal(removal) => Some((removal.to_string(), comparer(decision)?)),
+        ErasureEvidence::Disks => decision.require_calling_node().map(|_| None)?,
+        ErasureEvidence::Disposal(batch) => Some((batch.to_string(), authorize_certificate_check(decision)?)),
+        ErasureEvidence::Removal(removal) => Some((removal.to_string(), authorize_certificate_check(decision)?)),
     };
-    certificate.iter().try_for_each(|(_, by)| access::whole_agency(by))?;
-    check_count(command.items.len())?;
-    let (mut found, mut new) = (Vec::new(), Vec::new());
+    certificate.iter().try_for_each(|(_, by)| access::require_agency_wide(by))?;
+    check_item_count(command.items.len())?;
+    let mut found = Vec::new();
+    let mut new = Vec::new();
     for id in BTreeSet::from_iter(&command.items) {
         let Some(item) = ITEMS.read(&*decision.rows, id)? else { continue };
         if !freeze::is_before_restore(&*decision.rows, item.seq)? {
             continue;
         }
         found.push(*id);
-        if !item.was_erased() {
-            mark(decision.rows, *id, item);
+        if !item.was_erased_before_restore() {
+            quarantine_as_erased(decision.rows, *id, item);
             new.push(*id);
         }
     }
     if !new.is_empty() || certificate.is_some() {
         // Not as a batch or a removal: the restored metadata may know another matter by that number.
         let facts = BTreeMap::from_iter(certificate.iter().map(|(name, _)| (Fact::ReasonGiven, name.as_str().into())));
-        decision.record(Act::ItemQuarantine, Rule::C4, new, facts);
+        decision.append_record(Act::ItemQuarantine, Rule::C4, new, facts);
     }
     if let (ErasureEvidence::Removal(_), Some((name, by))) = (command.shown_by, &certificate) {
         for id in &found {
-            restriction::suspect(decision, *id, &format!("= {name}"), &by.id)?;
-            twins::share_secret(decision, *id, &by.id)?;
+            restriction::restrict_as_suspected_secret(decision, *id, &format!("= {name}"), &by.id)?;
+            twins::spread_secret_to_twins(decision, *id, &by.id)?;
         }
     }
     Ok(u32::try_from(found.len()).expect("at most a page"))
@@ -93,9 +94,9 @@ pub(crate) fn quarantine(decision: &mut Decision<'_>, command: &QuarantineErased
 ///
 /// One disk is enough: the erasure may have reached no other. A node that lies shuts footage away only until two people
 /// release it, and the record names that node.
-pub(crate) fn report(decision: &mut Decision<'_>, command: &ReportErased) -> Result<u32, Stop> {
-    decision.node()?;
-    check_count(command.items.len())?;
+pub(crate) fn quarantine_from_disk_report(decision: &mut Decision<'_>, command: &ReportErased) -> Result<u32, Stop> {
+    decision.require_calling_node()?;
+    check_item_count(command.items.len())?;
     let freeze = freeze::FREEZE.read(&*decision.rows, &())?;
     let restore = freeze.ok_or_else(|| Refusal::not_found(msg!("the-cluster-restore")))?.restore;
     let mut new = Vec::new();
@@ -105,24 +106,25 @@ pub(crate) fn report(decision: &mut Decision<'_>, command: &ReportErased) -> Res
             continue;
         }
         SHOWN.write(decision.rows, *id, &restore);
-        if !item.was_erased() {
-            mark(decision.rows, *id, item);
+        if !item.was_erased_before_restore() {
+            quarantine_as_erased(decision.rows, *id, item);
             new.push(*id);
         }
     }
     if command.is_last {
-        unanswered::note(decision.rows, command.disk, restore);
+        unanswered::note_disk_answered(decision.rows, command.disk, restore);
     }
     let count = u32::try_from(new.len()).expect("at most a page");
     if count > 0 {
-        decision.record(Act::ItemQuarantine, Rule::C4, new, facts!(Disk = command.disk.as_bytes().as_slice()));
+        decision.append_record(Act::ItemQuarantine, Rule::C4, new, facts!(Disk = command.disk.as_bytes().as_slice()));
     }
     Ok(count)
 }
 
 /// Whoever restores the cluster may compare certificates too, until the freeze ends. The record names them.
-fn comparer(decision: &Decision<'_>) -> Result<access::PrincipalRow, Stop> {
-    let is_restoring = decision.rules.asks_disks_after_restore() && freeze::in_force(&*decision.rows)?.is_some();
+fn authorize_certificate_check(decision: &Decision<'_>) -> Result<access::PrincipalRow, Stop> {
+    let is_restoring =
+        decision.rules.asks_disks_of_erasures_after_restore() && freeze::current_freeze(&*decision.rows)?.is_some();
     match decision.authorize(Act::OrphanAdopt) {
         Ok(by) if is_restoring => Ok(by),
         Err(stop @ Stop::Rows(_)) => Err(stop),
@@ -130,7 +132,7 @@ fn comparer(decision: &Decision<'_>) -> Result<access::PrincipalRow, Stop> {
     }
 }
 
-fn mark(rows: &mut dyn Rows, id: ItemId, mut item: ItemRow) {
+fn quarantine_as_erased(rows: &mut dyn Rows, id: ItemId, mut item: ItemRow) {
     item.findings.retain(|finding| finding != ERASED);
     item.findings.push(ERASED.to_owned());
     item.quarantined = true;
@@ -138,7 +140,7 @@ fn mark(rows: &mut dyn Rows, id: ItemId, mut item: ItemRow) {
     crate::ingest::quarantine::QUARANTINE_RELEASES.remove(rows, &id);
 }
 
-fn check_count(count: usize) -> Result<(), Refusal> {
+fn check_item_count(count: usize) -> Result<(), Refusal> {
     if count > limits::PAGE_ROWS_MAX {
         return Err(Refusal::invalid(msg!("loss-item-count-invalid", max = limits::PAGE_ROWS_MAX, count)));
     }

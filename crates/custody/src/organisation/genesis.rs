@@ -45,8 +45,8 @@ pub struct CreateCluster {
 }
 
 /// Refused the second time: existing state must never be overwritten.
-pub(crate) fn create(decision: &mut Decision<'_>, command: &CreateCluster) -> Result<RecordSeq, Stop> {
-    decision.node()?;
+pub(crate) fn create_cluster(decision: &mut Decision<'_>, command: &CreateCluster) -> Result<RecordSeq, Stop> {
+    decision.require_calling_node()?;
     if CLUSTER.read(decision.rows, &())?.is_some() {
         refuse!(AlreadyExists, Rule::C3, msg!("cluster-already-created"), Message::none());
     }
@@ -57,16 +57,16 @@ pub(crate) fn create(decision: &mut Decision<'_>, command: &CreateCluster) -> Re
     INDEXED.write(decision.rows, &(), &IndexCoverage::All);
     RECORDS_INDEXED.write(decision.rows, &(), &());
     FILED.write(decision.rows, &(), &IndexCoverage::All);
-    if decision.rules.knows_standings() {
+    if decision.rules.tracks_item_status_and_holder_copies() {
         CAUGHT_UP.write(decision.rows, &(), &BackfillPosition::All);
         crate::pending::FILED.write(decision.rows, &(), &crate::pending::BackfillProgress::ALL);
         crate::starts::FILED.write(decision.rows, &(), &IndexCoverage::All);
     }
-    if decision.rules.ties_by_every_name() {
+    if decision.rules.ties_companions_by_every_name() {
         REVIEWED.write(decision.rows, (), &IndexCoverage::All);
         TIES_FILED.write(decision.rows, (), &IndexCoverage::All);
     }
-    if decision.rules.protects_recordings() {
+    if decision.rules.protects_whole_recordings() {
         FILLED.write(decision.rows, (), &Filled::All);
         companion::FILED.write(decision.rows, (), &IndexCoverage::All);
         quota::COUNTED.write(decision.rows, &(), &IndexCoverage::All);
@@ -82,28 +82,28 @@ pub(crate) fn create(decision: &mut Decision<'_>, command: &CreateCluster) -> Re
         Digest = command.genesis.as_slice(),
         Policy = command.cluster.policy_digest.as_slice()
     );
-    let seq = decision.record(Act::ClusterCreate, Rule::C3, Vec::new(), facts);
+    let seq = decision.append_record(Act::ClusterCreate, Rule::C3, Vec::new(), facts);
     for toml in &command.profiles {
-        write_profile(decision, toml)?;
+        activate_first_profile(decision, toml)?;
     }
     for unit in &command.units {
-        register::write_unit(decision, unit)?;
+        register::check_and_write_unit(decision, unit)?;
     }
     for device in &command.devices {
-        register::write_device(decision, device, None)?;
+        register::check_and_write_device(decision, device, None)?;
     }
     for principal in &command.principals {
-        register::write_principal(decision, principal)?;
+        register::check_and_write_principal(decision, principal)?;
     }
     Ok(seq)
 }
 
-fn write_profile(decision: &mut Decision<'_>, toml: &str) -> Result<(), Stop> {
+fn activate_first_profile(decision: &mut Decision<'_>, toml: &str) -> Result<(), Stop> {
     let profile = Profile::from_toml(toml).map_err(|error| Refusal::invalid(argument!(error)))?;
     let key = (profile.name.clone(), 1);
     if PROFILES.read(decision.rows, &key)?.is_some() {
         return Err(Refusal::invalid(msg!("profile-given-twice", profile = profile.name)).into());
     }
-    proposal::activate(decision, toml.to_owned(), profile, 1)?;
+    proposal::activate_version(decision, toml.to_owned(), profile, 1)?;
     Ok(())
 }

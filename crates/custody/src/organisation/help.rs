@@ -7,7 +7,7 @@ use strongroom_types::{Cite, Message, PrincipalId, RecordSeq, Refusal, Rule, Uni
 
 use crate::{
     base::{
-        check::{check_given, check_text},
+        check::{check_required_field, check_text_length},
         step::Stop,
     },
     registers::{access, decision::Decision},
@@ -59,9 +59,9 @@ pub struct CloseHelp {
 
 pub(crate) fn ask(decision: &mut Decision<'_>, command: &AskHelp) -> Result<RecordSeq, Stop> {
     let (by, AskHelp { to, text, page }) = (decision.authorize(Act::HelpAsk)?.id, command.clone());
-    check_given(msg!("the-reason"), &text, Cite::NONE)?;
-    check_text(Message::term("page"), &page)?;
-    let helper = access::principal(&*decision.rows, &to)?;
+    check_required_field(msg!("the-reason"), &text, Cite::NONE)?;
+    check_text_length(Message::term("page"), &page)?;
+    let helper = access::read_principal(&*decision.rows, &to)?;
     if !helper.is_some_and(|helper| helper.is_person() && helper.revoked_at.is_none()) {
         return Err(Refusal::not_found(msg!("the-principal", principal = to)).into());
     }
@@ -71,7 +71,7 @@ pub(crate) fn ask(decision: &mut Decision<'_>, command: &AskHelp) -> Result<Reco
         refuse!(WrongState, Rule::C5, message, msg!("hint-contact-note-recipient"));
     }
     let facts = facts!(Principal = to.as_str(), ReasonGiven = text.as_str());
-    let seq = decision.record(Act::HelpAsk, Rule::C5, Vec::new(), facts);
+    let seq = decision.append_record(Act::HelpAsk, Rule::C5, Vec::new(), facts);
     let note = NoteRow { by: by.clone(), at: decision.wall, seq, text, page, is_answer: false };
     HELP_NOTES.write(decision.rows, &(to, by, seq), &note);
     Ok(seq)
@@ -79,14 +79,14 @@ pub(crate) fn ask(decision: &mut Decision<'_>, command: &AskHelp) -> Result<Reco
 
 pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseHelp) -> Result<RecordSeq, Stop> {
     let (by, CloseHelp { from, note, answer }) = (decision.authorize(Act::HelpClose)?.id, command.clone());
-    check_text(msg!("the-reason"), &answer)?;
+    check_text_length(msg!("the-reason"), &answer)?;
     let key = (by.clone(), from.clone(), note);
     let Some(row) = HELP_NOTES.read(&*decision.rows, &key)? else {
         refuse!(NotFound, Cite::NONE, msg!("help-note-not-in-inbox"), Message::none());
     };
     HELP_NOTES.remove(decision.rows, &key);
     let facts = facts!(Principal = from.as_str(), Entry = note.0, ReasonGiven = answer.as_str());
-    let seq = decision.record(Act::HelpClose, Rule::C5, Vec::new(), facts);
+    let seq = decision.append_record(Act::HelpClose, Rule::C5, Vec::new(), facts);
     if !answer.trim().is_empty() {
         let note = NoteRow { by: by.clone(), at: decision.wall, seq, text: answer, page: row.page, is_answer: true };
         HELP_NOTES.write(decision.rows, &(from, by, seq), &note);

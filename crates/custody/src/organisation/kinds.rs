@@ -27,7 +27,7 @@ pub struct SetKind {
     pub impossible: Option<Refusal>,
 }
 
-pub(crate) fn set(decision: &mut Decision<'_>, command: &SetKind) -> Result<RecordSeq, Stop> {
+pub(crate) fn record_node_kind_change(decision: &mut Decision<'_>, command: &SetKind) -> Result<RecordSeq, Stop> {
     decision.authorize_agency_wide(Act::NodeKind)?;
     check_reason(&command.reason)?;
     if let Some(refusal) = &command.impossible {
@@ -36,5 +36,5 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetKind) -> Result<Reco
     let names: Vec<_> = command.nodes.iter().map(NodeId::to_string).collect();
     let kind = if command.storage { "storage" } else { "catalogue" };
     let facts = facts!(Node = names.join(" "), State = kind, ReasonGiven = &command.reason);
-    Ok(decision.record(Act::NodeKind, Rule::C3, Vec::new(), facts))
+    Ok(decision.append_record(Act::NodeKind, Rule::C3, Vec::new(), facts))
 }

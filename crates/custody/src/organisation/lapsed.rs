@@ -4,7 +4,7 @@
 
 use std::ops::Bound;
 
-use strongroom_types::rows::{RowError, Rows, prefix_end};
+use strongroom_types::rows::{RowError, Rows, first_key_after_prefix};
 
 use crate::{
     base::clock,
@@ -16,10 +16,10 @@ use crate::{
 const PART_ROWS_MAX: usize = 1024;
 
 /// Removes what is over in this tick's part.
-pub(crate) fn sweep(rows: &mut dyn Rows) -> Result<(), RowError> {
+pub(crate) fn remove_expired_rows(rows: &mut dyn Rows) -> Result<(), RowError> {
     let clock = clock::read(rows)?;
     let from = [clock.ticks.to_le_bytes()[0]];
-    let end = prefix_end(&from);
+    let end = first_key_after_prefix(&from);
     let end = end.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
     for (key, row) in rows.scan(LOGINS.id, &from, end, PART_ROWS_MAX)? {
         if !LOGINS.decode(&row)?.is_recent(&clock) {
@@ -27,7 +27,7 @@ pub(crate) fn sweep(rows: &mut dyn Rows) -> Result<(), RowError> {
         }
     }
     for (key, row) in rows.scan(INVITATIONS.id, &from, end, PART_ROWS_MAX)? {
-        if INVITATIONS.decode(&row)?.until <= clock.now() {
+        if INVITATIONS.decode(&row)?.until <= clock.wall_at_last_tick() {
             rows.remove(INVITATIONS.id, &key);
         }
     }
@@ -35,7 +35,7 @@ pub(crate) fn sweep(rows: &mut dyn Rows) -> Result<(), RowError> {
 }
 
 /// Ends every login. Restored rows do not know who has logged out since, and their clock stands at the hour of the backup.
-pub(crate) fn end_logins(rows: &mut dyn Rows) -> Result<(), RowError> {
+pub(crate) fn end_all_logins(rows: &mut dyn Rows) -> Result<(), RowError> {
     let mut after = None::<Vec<u8>>;
     while let Some((key, _)) = LOGINS.scan(rows, &(), after.as_deref(), 1)?.pop() {
         forget_login(rows, &key);

@@ -19,10 +19,10 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_given, every},
+        check::{all_rows, check_required_field},
         clock,
         record::Fact,
-        scan::each,
+        scan::for_each_row,
         step::{RoleStepRow, Stop},
     },
     disposal::{
@@ -32,19 +32,19 @@ use crate::{
     field::{
         clearance,
         device::{
-            self, finding_fact,
+            self, add_findings_fact,
             row::{DeviceEvent, Tie},
         },
         keeper::{CustodianTerm, KEEPERS},
         notice_list,
     },
     item::unit_of,
-    keeping::transfer::reaches_item,
-    organisation::{place, unit_change::not_past},
+    keeping::transfer::check_rights_over_item_of_unit,
+    organisation::{place, unit_change::effective_time_or_now},
     registers::{
         access::{
-            self, DepartedRow, LEAVES, LeaveRow, PRINCIPALS, PrincipalRow, different_person, refuse_leaving, waiting,
-            within_unit,
+            self, DepartedRow, LEAVES, LeaveRow, PRINCIPALS, PrincipalRow, pending_leave, refuse_leaving_person,
+            require_different_person, require_within_unit,
         },
         decision::Decision,
         equipment::DEVICES,
@@ -98,13 +98,13 @@ pub struct StayPrincipal {
     pub reason: String,
 }
 
-pub(crate) fn leave(decision: &mut Decision<'_>, command: &LeavePrincipal) -> Result<RecordSeq, Stop> {
+pub(crate) fn schedule_departure(decision: &mut Decision<'_>, command: &LeavePrincipal) -> Result<RecordSeq, Stop> {
     let security = decision.authorize(Act::PrincipalLeave)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::B10)?;
-    let person = access::active(decision, &command.person)?;
-    access::reaches(&security, person.unit.as_ref())?;
-    place::refuse_ending_by_console(decision, &person)?;
-    let on = check(decision.rows, &security.id, &person, command, decision.wall)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::B10)?;
+    let person = access::read_active_principal(decision, &command.person)?;
+    access::check_rights_over_unit_or_agency(&security, person.unit.as_ref())?;
+    place::refuse_console_revoking_privileged(decision, &person)?;
+    let on = check_leave_and_resolve_date(decision.rows, &security.id, &person, command, decision.wall)?;
     let seq = decision.next_seq();
     let noted = RoleStepRow { by: security.id, role: Role::Security, at: decision.wall, seq };
     let row = LeaveRow {
@@ -118,35 +118,35 @@ pub(crate) fn leave(decision: &mut Decision<'_>, command: &LeavePrincipal) -> Re
     LEAVES.write(decision.rows, &row.person, &row);
     LEAVES_DUE.write(decision.rows, &(on, row.person.clone()), &row.person);
     let facts = facts!(Principal = &row.person, Receiver = &row.to, EffectiveAt = on, ReasonGiven = &row.reason);
-    decision.record(Act::PrincipalLeave, Rule::B10, Vec::new(), facts);
+    decision.append_record(Act::PrincipalLeave, Rule::B10, Vec::new(), facts);
     Ok(seq)
 }
 
-pub(crate) fn stay(decision: &mut Decision<'_>, command: &StayPrincipal) -> Result<RecordSeq, Stop> {
+pub(crate) fn cancel_departure(decision: &mut Decision<'_>, command: &StayPrincipal) -> Result<RecordSeq, Stop> {
     let security = decision.authorize(Act::PrincipalLeave)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::G9)?;
-    let person = access::active(decision, &command.person)?;
-    access::reaches(&security, person.unit.as_ref())?;
-    let row = waiting(decision.rows, &command.person)?
+    check_required_field(msg!("the-reason"), &command.reason, Rule::G9)?;
+    let person = access::read_active_principal(decision, &command.person)?;
+    access::check_rights_over_unit_or_agency(&security, person.unit.as_ref())?;
+    let row = pending_leave(decision.rows, &command.person)?
         .ok_or_else(|| Refusal::not_found(msg!("the-leave-date", person = command.person)))?;
     LEAVES.remove(decision.rows, &row.person);
     LEAVES_DUE.remove(decision.rows, &(row.on, row.person.clone()));
     let facts = facts!(Principal = &row.person, State = "stays", ReasonGiven = &command.reason);
-    Ok(decision.record(Act::PrincipalLeave, Rule::B10, Vec::new(), facts))
+    Ok(decision.append_record(Act::PrincipalLeave, Rule::B10, Vec::new(), facts))
 }
 
 /// Checks that this person can leave and name that successor. Gives the date.
-fn check(
+fn check_leave_and_resolve_date(
     rows: &(impl Rows + ?Sized),
     by: &PrincipalId,
     person: &PrincipalRow,
     command: &LeavePrincipal,
     now: UnixMillis,
 ) -> Result<UnixMillis, Stop> {
-    different_person(by, &person.id, msg!("leave-recorded-by-self"))?;
-    different_person(&person.id, &command.to, msg!("leave-successor-same-person"))?;
-    let on = not_past(command.on, now, msg!("leave-date-in-past"))?;
-    if let Some(row) = waiting(rows, &person.id)? {
+    require_different_person(by, &person.id, msg!("leave-recorded-by-self"))?;
+    require_different_person(&person.id, &command.to, msg!("leave-successor-same-person"))?;
+    let on = effective_time_or_now(command.on, now, msg!("leave-date-in-past"))?;
+    if let Some(row) = pending_leave(rows, &person.id)? {
         refuse!(
             WrongState,
             Rule::B10,
@@ -154,8 +154,8 @@ fn check(
             msg!("hint-cancel-leave-first", person = person.id)
         );
     }
-    clearance::refuse_owing(rows, &person.id, Message::term("leave"))?;
-    let tasks = tasks(rows, person)?;
+    clearance::require_nothing_owed(rows, &person.id, Message::term("leave"))?;
+    let tasks = open_tasks(rows, person)?;
     if let Some(batch) = tasks.batches.first() {
         refuse!(
             WrongState,
@@ -181,7 +181,7 @@ fn check(
         );
     }
     check_successor(rows, person, &command.to, &tasks)?;
-    refuse_empty_office(rows, person)?;
+    refuse_last_holder_of_role(rows, person)?;
     Ok(on)
 }
 
@@ -192,29 +192,29 @@ fn check_successor(
     id: &PrincipalId,
     tasks: &Tasks,
 ) -> Result<(), Stop> {
-    let known = access::principal(rows, id)?.filter(|known| known.revoked_at.is_none());
+    let known = access::read_principal(rows, id)?.filter(|known| known.revoked_at.is_none());
     let to = known.ok_or_else(|| Refusal::not_found(msg!("the-unrevoked-principal", principal = id)))?;
-    refuse_leaving(rows, id)?;
+    refuse_leaving_person(rows, id)?;
     match &person.unit {
-        Some(unit) => within_unit(&to, unit)?,
-        None => access::whole_agency(&to)?,
+        Some(unit) => require_within_unit(&to, unit)?,
+        None => access::require_agency_wide(&to)?,
     }
     let posts = !tasks.posts.is_empty() || !tasks.device_posts.is_empty();
     if posts && !to.roles.contains(&Role::Custodian) {
         let what = msg!("to-take-over-custodian-posts", person = person.id);
-        return Err(access::role_refused(&to, what.clone(), &[Role::Custodian], Rule::C5).into());
+        return Err(access::role_refusal(&to, what.clone(), &[Role::Custodian], Rule::C5).into());
     }
     Ok(())
 }
 
 /// Refuses if nobody else holds a role that decides: what waits for this role would wait for ever.
-fn refuse_empty_office(rows: &(impl Rows + ?Sized), person: &PrincipalRow) -> Result<(), Stop> {
+fn refuse_last_holder_of_role(rows: &(impl Rows + ?Sized), person: &PrincipalRow) -> Result<(), Stop> {
     let mut empty: Vec<Role> = OFFICES.into_iter().filter(|role| person.roles.contains(role)).collect();
-    for other in every(&PRINCIPALS, rows)? {
+    for other in all_rows(&PRINCIPALS, rows)? {
         if empty.is_empty() {
             return Ok(());
         }
-        if other.id == person.id || other.revoked_at.is_some() || waiting(rows, &other.id)?.is_some() {
+        if other.id == person.id || other.revoked_at.is_some() || pending_leave(rows, &other.id)?.is_some() {
             continue;
         }
         if other.unit.is_none() || other.unit == person.unit {
@@ -232,7 +232,7 @@ fn refuse_empty_office(rows: &(impl Rows + ?Sized), person: &PrincipalRow) -> Re
 }
 
 /// Ends the access of people whose date has come. Runs at every tick of the clock.
-pub(crate) fn take_effect(decision: &mut Decision<'_>) -> Result<(), Stop> {
+pub(crate) fn apply_due_leaves(decision: &mut Decision<'_>) -> Result<(), Stop> {
     // The date is of the wall clock. An outage sets the compliance clock behind for good: by that, access would last
     // longer.
     let now = decision.wall;
@@ -243,29 +243,33 @@ pub(crate) fn take_effect(decision: &mut Decision<'_>) -> Result<(), Stop> {
             break;
         }
         LEAVES_DUE.remove(decision.rows, &(row.on, person.clone()));
-        end(decision, row)?;
+        end_access_and_hand_over(decision, row)?;
     }
     Ok(())
 }
 
 /// Ends the access even if something has come up since the leave was registered; that becomes a finding.
-fn end(decision: &mut Decision<'_>, mut row: LeaveRow) -> Result<(), Stop> {
+fn end_access_and_hand_over(decision: &mut Decision<'_>, mut row: LeaveRow) -> Result<(), Stop> {
     let corrupt = || RowError::Corrupt { table: PRINCIPALS.name, detail: format!("{} is not there", row.person) };
     let mut person = PRINCIPALS.read(decision.rows, &row.person)?.ok_or_else(corrupt)?;
     let mut findings = Vec::new();
-    if clearance::ties(decision.rows, &row.person)?.iter().any(|(_, tie)| tie.is_owed()) {
+    if clearance::device_ties_of_person(decision.rows, &row.person)?
+        .iter()
+        .any(|(_, tie)| tie.is_outstanding_obligation())
+    {
         findings.push("DEVICES_OUTSTANDING".to_owned());
     }
     let stands = PRINCIPALS.read(decision.rows, &row.to)?.is_some_and(|to| to.revoked_at.is_none());
-    let (mut posts, mut devices) = (0, 0);
+    let mut posts = 0;
+    let mut devices = 0;
     if stands {
         posts = hand_over_posts(decision, &row)?;
-        devices = hand_over_devices(decision, &row)?;
+        devices = hand_over_device_custodian_posts(decision, &row)?;
     } else {
         findings.push("SUCCESSOR_GONE".to_owned());
     }
     if let (Some(unit), false) = (&person.unit, findings.is_empty()) {
-        notice_list::give(decision, unit, &findings.join(" "), None, None)?;
+        notice_list::add_notice(decision, unit, &findings.join(" "), None, None)?;
     }
     if person.revoked_at.is_none() {
         person.revoked_at = Some(decision.wall);
@@ -278,16 +282,17 @@ fn end(decision: &mut Decision<'_>, mut row: LeaveRow) -> Result<(), Stop> {
         Count = posts + devices,
         Proposal = row.noted.seq.0
     );
-    finding_fact(&mut facts, &findings);
-    let ended = mandate::of_leaver(decision.rows, &row.person, decision.wall)?;
+    add_findings_fact(&mut facts, &findings);
+    let ended = mandate::mandates_ending_with_leaver(decision.rows, &row.person, decision.wall)?;
     if !ended.is_empty() {
         let line = |(holder, mandate): &(PrincipalId, Mandate)| format!("{holder} {}", mandate.seq);
         facts.insert(Fact::MandatesEnded, ended.iter().map(line).collect::<Vec<_>>().join("\n").into());
     }
-    let seq = decision.record(Act::PrincipalLeft, Rule::B10, Vec::new(), facts);
+    let seq = decision.append_record(Act::PrincipalLeft, Rule::B10, Vec::new(), facts);
     for (holder, mandate) in &ended {
-        let (by, reason) = (row.noted.by.clone(), row.reason.clone());
-        mandate::end(decision.rows, holder, mandate.seq, MandateEnd { by, at: decision.wall, reason, seq })?;
+        let by = row.noted.by.clone();
+        let reason = row.reason.clone();
+        mandate::mark_revoked(decision.rows, holder, mandate.seq, MandateEnd { by, at: decision.wall, reason, seq })?;
     }
     let mandates = ended.len() as u64;
     row.left = Some(DepartedRow { at: decision.wall, seq, posts, devices, findings, mandates });
@@ -296,11 +301,12 @@ fn end(decision: &mut Decision<'_>, mut row: LeaveRow) -> Result<(), Stop> {
 }
 
 fn hand_over_posts(decision: &mut Decision<'_>, row: &LeaveRow) -> Result<u64, Stop> {
-    let (now, seq) = (decision.wall, decision.next_seq());
+    let now = decision.wall;
+    let seq = decision.next_seq();
     let mut moved = 0;
-    for unit in every(&UNITS, &*decision.rows)? {
+    for unit in all_rows(&UNITS, &*decision.rows)? {
         let Some(mut keepers) = KEEPERS.read(decision.rows, &unit.id)? else { continue };
-        let held: Vec<_> = keepers.held_by(&row.person, now).cloned().collect();
+        let held: Vec<_> = keepers.current_and_future_terms_of(&row.person, now).cloned().collect();
         if held.is_empty() {
             continue;
         }
@@ -319,23 +325,23 @@ fn hand_over_posts(decision: &mut Decision<'_>, row: &LeaveRow) -> Result<u64, S
     Ok(moved)
 }
 
-fn hand_over_devices(decision: &mut Decision<'_>, row: &LeaveRow) -> Result<u64, Stop> {
+fn hand_over_device_custodian_posts(decision: &mut Decision<'_>, row: &LeaveRow) -> Result<u64, Stop> {
     let mut moved = 0;
-    for id in kept_by(&*decision.rows, &row.person)? {
-        let mut custody = device::custody(decision.rows, &id)?;
+    for id in devices_with_custodian(&*decision.rows, &row.person)? {
+        let mut custody = device::read_custody_row(decision.rows, &id)?;
         custody.custodian = Some(row.to.clone());
-        device::enter(decision, &id, &mut custody, None, DeviceEvent::Custodian(row.to.clone()));
-        device::write(decision.rows, &id, &custody);
+        device::append_plain_entry(decision, &id, &mut custody, None, DeviceEvent::Custodian(row.to.clone()));
+        device::write_custody_row(decision.rows, &id, &custody);
         moved += 1;
     }
     Ok(moved)
 }
 
 /// Devices that name this person as their own custodian.
-fn kept_by(rows: &(impl Rows + ?Sized), person: &PrincipalId) -> Result<Vec<DeviceId>, Stop> {
+fn devices_with_custodian(rows: &(impl Rows + ?Sized), person: &PrincipalId) -> Result<Vec<DeviceId>, Stop> {
     let mut kept = Vec::new();
-    for row in every(&DEVICES, rows)? {
-        if device::custody(rows, &row.id)?.custodian.as_ref() == Some(person) {
+    for row in all_rows(&DEVICES, rows)? {
+        if device::read_custody_row(rows, &row.id)?.custodian.as_ref() == Some(person) {
             kept.push(row.id);
         }
     }
@@ -361,21 +367,23 @@ pub struct Tasks {
     pub successor_of: Vec<PrincipalId>,
 }
 
-pub fn tasks(rows: &(impl Rows + ?Sized), person: &PrincipalRow) -> Result<Tasks, Stop> {
+pub fn open_tasks(rows: &(impl Rows + ?Sized), person: &PrincipalRow) -> Result<Tasks, Stop> {
     let id = &person.id;
     let now = clock::read(rows)?.wall;
     let mut tasks = Tasks {
-        devices: clearance::ties(rows, id)?,
-        device_posts: kept_by(rows, id)?,
-        mandates: mandate::of_leaver(rows, id, now)?,
+        devices: clearance::device_ties_of_person(rows, id)?,
+        device_posts: devices_with_custodian(rows, id)?,
+        mandates: mandate::mandates_ending_with_leaver(rows, id, now)?,
         ..Tasks::default()
     };
-    for unit in every(&UNITS, rows)? {
+    for unit in all_rows(&UNITS, rows)? {
         if let Some(keepers) = KEEPERS.read(rows, &unit.id)? {
-            tasks.posts.extend(keepers.held_by(id, now).map(|term| (unit.id.clone(), term.clone())));
+            tasks
+                .posts
+                .extend(keepers.current_and_future_terms_of(id, now).map(|term| (unit.id.clone(), term.clone())));
         }
     }
-    each(&DISPOSALS, rows, |batch| {
+    for_each_row(&DISPOSALS, rows, |batch| {
         if let (BatchState::Executed, Some(execution)) = (&batch.state, &batch.execution) {
             let signed = execution.signatures.iter().any(|step| step.by == *id);
             if execution.supervisors.contains(id) && !signed && batch.series.is_none() {
@@ -384,7 +392,7 @@ pub fn tasks(rows: &(impl Rows + ?Sized), person: &PrincipalRow) -> Result<Tasks
         }
         Ok(())
     })?;
-    each(&REMOVALS, rows, |removal| {
+    for_each_row(&REMOVALS, rows, |removal| {
         let unsigned = |execution: &ExecutionRow| {
             execution.supervisors.contains(id) && execution.signatures.iter().all(|step| step.by != *id)
         };
@@ -394,7 +402,7 @@ pub fn tasks(rows: &(impl Rows + ?Sized), person: &PrincipalRow) -> Result<Tasks
         }
         Ok(())
     })?;
-    for row in every(&LEAVES, rows)? {
+    for row in all_rows(&LEAVES, rows)? {
         if row.to == *id && row.left.is_none() {
             tasks.successor_of.push(row.person);
         }
@@ -403,16 +411,16 @@ pub fn tasks(rows: &(impl Rows + ?Sized), person: &PrincipalRow) -> Result<Tasks
 }
 
 /// Pending requests that this person could decide now. Others with the role can too.
-pub fn decidable(rows: &(impl Rows + ?Sized), person: &PrincipalRow) -> Result<Vec<RequestId>, Stop> {
+pub fn decidable_requests(rows: &(impl Rows + ?Sized), person: &PrincipalRow) -> Result<Vec<RequestId>, Stop> {
     let mut found = Vec::new();
-    each(&REQUESTS, rows, |row| {
+    for_each_row(&REQUESTS, rows, |row| {
         let spoken = row.approvals.iter().any(|approval| approval.approver == person.id);
         if row.state != RequestState::Pending || row.requester == person.id || spoken {
             return Ok(());
         }
         let given: Vec<_> = row.approvals.iter().map(|approval| approval.role).collect();
-        let open = request::rule_of_row(rows, &row)?.approvers.open_roles(&given);
-        if open.iter().any(|role| person.roles.contains(role)) && reaches_all(rows, person, &row.items)? {
+        let open = request::act_rule_of_request(rows, &row)?.approvers.roles_still_needed(&given);
+        if open.iter().any(|role| person.roles.contains(role)) && has_rights_over_items(rows, person, &row.items)? {
             found.push(row.id);
         }
         Ok(())
@@ -420,14 +428,14 @@ pub fn decidable(rows: &(impl Rows + ?Sized), person: &PrincipalRow) -> Result<V
     Ok(found)
 }
 
-fn reaches_all(
+fn has_rights_over_items(
     rows: &(impl Rows + ?Sized),
     person: &PrincipalRow,
     items: &[strongroom_types::ItemId],
 ) -> Result<bool, Stop> {
     for id in items {
         let Some(unit) = unit_of(rows, *id)? else { continue };
-        match reaches_item(rows, person, *id, &unit) {
+        match check_rights_over_item_of_unit(rows, person, *id, &unit) {
             Ok(()) => {}
             Err(Stop::Refused(_)) => return Ok(false),
             Err(error @ Stop::Rows(_)) => return Err(error),
@@ -437,15 +445,15 @@ fn reaches_all(
 }
 
 /// Why a leave would be refused now; none if it would not. Nothing is written.
-pub fn against(
+pub fn preview_refusal(
     rows: &(impl Rows + ?Sized),
     by: &PrincipalId,
     command: &LeavePrincipal,
 ) -> Result<Option<Refusal>, Stop> {
-    let known = access::principal(rows, &command.person)?.filter(|known| known.revoked_at.is_none());
+    let known = access::read_principal(rows, &command.person)?.filter(|known| known.revoked_at.is_none());
     let person =
         known.ok_or_else(|| Refusal::not_found(msg!("the-unrevoked-principal", principal = command.person)))?;
-    match check(rows, by, &person, command, clock::read(rows)?.wall) {
+    match check_leave_and_resolve_date(rows, by, &person, command, clock::read(rows)?.wall) {
         Ok(_) => Ok(None),
         Err(Stop::Refused(refusal)) => Ok(Some(refusal)),
         Err(error @ Stop::Rows(_)) => Err(error),

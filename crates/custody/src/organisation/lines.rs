@@ -10,7 +10,7 @@ use strongroom_types::{
     message::MessageError,
     msg,
     rows::{RowError, Rows},
-    text::narrow,
+    text::to_half_width,
     time::{CHINA_MS, DAY_MS, MINUTE_MS},
 };
 
@@ -70,8 +70,8 @@ pub struct BandwidthLimit {
 
 impl BandwidthLimit {
     #[must_use]
-    pub fn applies(&self, now: UnixMillis) -> bool {
-        self.hours.is_none_or(|hours| hours.contain(now))
+    pub fn applies_at(&self, now: UnixMillis) -> bool {
+        self.hours.is_none_or(|hours| hours.contains_time(now))
     }
 }
 
@@ -85,7 +85,7 @@ pub struct Hours {
 }
 
 impl Hours {
-    fn contain(self, now: UnixMillis) -> bool {
+    fn contains_time(self, now: UnixMillis) -> bool {
         let minute = now.plus_ms(CHINA_MS).0.rem_euclid(DAY_MS) / MINUTE_MS;
         let [from, to] = [self.from_minute, self.to_minute].map(i64::from);
         if from < to { (from..to).contains(&minute) } else { !(to..from).contains(&minute) }
@@ -101,7 +101,7 @@ impl FromStr for Hours {
             let (hour, minute) = (hour.parse::<u8>().ok()?, minute.parse::<u8>().ok().filter(|minute| *minute < 60)?);
             Some(u16::from(hour) * 60 + u16::from(minute))
         };
-        let plain: String = text.chars().map(narrow).collect();
+        let plain: String = text.chars().map(to_half_width).collect();
         match plain.split_once('-').and_then(|(from, to)| minute(from.trim()).zip(minute(to.trim()))) {
             Some((from_minute @ ..DAY_MINUTES, to_minute @ ..=DAY_MINUTES)) if from_minute != to_minute => {
                 Ok(Self { from_minute, to_minute })
@@ -113,24 +113,25 @@ impl FromStr for Hours {
 
 impl fmt::Display for Hours {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (from, to) = (self.from_minute, self.to_minute);
+        let from = self.from_minute;
+        let to = self.to_minute;
         write!(f, "{:02}:{:02}-{:02}:{:02}", from / 60, from % 60, to / 60, to % 60)
     }
 }
 
 /// Every limit, by district.
-pub fn limits(rows: &dyn Rows) -> Result<Vec<(DistrictName, BandwidthLimit)>, RowError> {
-    LIMITS.values(rows, &())
+pub fn read_bandwidth_limits(rows: &dyn Rows) -> Result<Vec<(DistrictName, BandwidthLimit)>, RowError> {
+    LIMITS.values_under_prefix(rows, &())
 }
 
-pub(crate) fn limit(decision: &mut Decision<'_>, command: &LimitLine) -> Result<RecordSeq, Stop> {
+pub(crate) fn set_bandwidth_limit(decision: &mut Decision<'_>, command: &LimitLine) -> Result<RecordSeq, Stop> {
     decision.authorize_agency_wide(Act::LineLimit)?;
     let LimitLine { district, limit, reason, known } = command;
     check_reason(reason)?;
     // A limit can still be removed after its district's last node has gone.
     let is_limited = LIMITS.read(&*decision.rows, district.clone())?.is_some();
     if !is_limited && !known.contains(district) {
-        let remedy = msg!("hint-known-districts", districts = Joint::Comma.of(known.iter().map(Message::text)));
+        let remedy = msg!("hint-known-districts", districts = Joint::Comma.join(known.iter().map(Message::text)));
         return Err(Refusal { remedy, ..Refusal::not_found(msg!("the-district", district)) }.into());
     }
     let mut facts = facts!(District = district.as_str(), ReasonGiven = reason);
@@ -146,10 +147,10 @@ pub(crate) fn limit(decision: &mut Decision<'_>, command: &LimitLine) -> Result<
         None if is_limited => LIMITS.remove(decision.rows, district.clone()),
         None => refuse!(WrongState, Cite::NONE, msg!("line-not-limited", district), msg!("hint-see-lines")),
     }
-    Ok(decision.record(Act::LineLimit, Rule::C3, Vec::new(), facts))
+    Ok(decision.append_record(Act::LineLimit, Rule::C3, Vec::new(), facts))
 }
 
-pub(crate) fn set_span(decision: &mut Decision<'_>, command: &SetSpan) -> Result<RecordSeq, Stop> {
+pub(crate) fn record_volume_district_span(decision: &mut Decision<'_>, command: &SetSpan) -> Result<RecordSeq, Stop> {
     decision.authorize_agency_wide(Act::VolumeSpan)?;
     check_reason(&command.reason)?;
     if let Some(refusal) = &command.impossible {
@@ -157,5 +158,5 @@ pub(crate) fn set_span(decision: &mut Decision<'_>, command: &SetSpan) -> Result
     }
     let mut facts = facts!(ReasonGiven = &command.reason);
     facts.extend(command.districts.map(|districts| (Fact::DistrictCount, u64::from(districts).into())));
-    Ok(decision.record(Act::VolumeSpan, Rule::C3, Vec::new(), facts))
+    Ok(decision.append_record(Act::VolumeSpan, Rule::C3, Vec::new(), facts))
 }

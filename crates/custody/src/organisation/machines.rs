@@ -8,7 +8,7 @@ use strongroom_profile::act::Act;
 use strongroom_types::{DiskId, NodeId, RecordSeq, Refusal, Rule, msg};
 
 use crate::{
-    base::{check::check_given, record::Fact, step::Stop},
+    base::{check::check_required_field, record::Fact, step::Stop},
     registers::decision::Decision,
 };
 
@@ -72,7 +72,7 @@ impl MachineChange {
     }
 
     /// The new state, as a record names it.
-    pub(crate) const fn state(self) -> &'static str {
+    pub(crate) const fn state_name(self) -> &'static str {
         match self {
             Self::Drain => "draining",
             Self::Undrain => "in-service",
@@ -86,17 +86,17 @@ impl MachineChange {
     }
 }
 
-pub(crate) fn change(decision: &mut Decision<'_>, command: &ChangeMachine) -> Result<RecordSeq, Stop> {
+pub(crate) fn change_service_state(decision: &mut Decision<'_>, command: &ChangeMachine) -> Result<RecordSeq, Stop> {
     let act = command.change.act();
     decision.authorize_agency_wide(act)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::C3)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::C3)?;
     if let Some(refusal) = &command.impossible {
         return Err(refusal.clone().into());
     }
     if matches!(command.change, MachineChange::PauseRebalance(ms) if ms > REBALANCE_BACKOFF_MS_MAX) {
         return Err(Refusal::invalid(msg!("rebalance-pause-too-long")).into());
     }
-    let mut facts = facts!(State = command.change.state(), ReasonGiven = &command.reason);
+    let mut facts = facts!(State = command.change.state_name(), ReasonGiven = &command.reason);
     if command.node != NodeId(0) {
         facts.insert(Fact::Node, command.node.to_string().into());
     }
@@ -107,5 +107,5 @@ pub(crate) fn change(decision: &mut Decision<'_>, command: &ChangeMachine) -> Re
         let until = decision.wall.plus_ms(i64::try_from(ms).unwrap_or(i64::MAX));
         facts.insert(Fact::Until, until.into());
     }
-    Ok(decision.record(act, Rule::C3, Vec::new(), facts))
+    Ok(decision.append_record(act, Rule::C3, Vec::new(), facts))
 }

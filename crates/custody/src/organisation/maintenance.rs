@@ -51,7 +51,7 @@ pub struct AnnounceMaintenance {
 }
 
 /// When the maintenance ends that a node is in at this time.
-pub fn end_of(rows: &dyn Rows, node: NodeId, now: UnixMillis) -> Result<Option<UnixMillis>, RowError> {
+pub fn current_maintenance_end(rows: &dyn Rows, node: NodeId, now: UnixMillis) -> Result<Option<UnixMillis>, RowError> {
     Ok(MAINTENANCES.read(rows, &node)?.filter(|row| (row.from..row.until).contains(&now)).map(|row| row.until))
 }
 
@@ -71,7 +71,7 @@ pub(crate) fn announce(decision: &mut Decision<'_>, command: &AnnounceMaintenanc
         let until = from.plus_ms(length_ms);
         if !(1..=LENGTH_MS_MAX).contains(&length_ms)
             || until <= decision.wall
-            || from.since_ms(decision.wall) > AHEAD_MS_MAX
+            || from.ms_since(decision.wall) > AHEAD_MS_MAX
         {
             return Err(Refusal::invalid(msg!("maintenance-time-invalid")).into());
         }
@@ -90,5 +90,5 @@ pub(crate) fn announce(decision: &mut Decision<'_>, command: &AnnounceMaintenanc
         command.nodes.iter().for_each(|node| MAINTENANCES.remove(decision.rows, node));
         facts.insert(Fact::To, decision.wall.into());
     }
-    Ok(decision.record(Act::NodeMaintenance, Rule::C3, Vec::new(), facts))
+    Ok(decision.append_record(Act::NodeMaintenance, Rule::C3, Vec::new(), facts))
 }

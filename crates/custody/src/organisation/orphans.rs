@@ -15,7 +15,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_given, names, sha256},
+        check::{check_required_field, join_names, sha256},
         record::{Fact, Facts},
         step::Stop,
     },
@@ -70,24 +70,24 @@ pub struct DisposeOrphans {
 }
 
 /// Whether one person has signed a decision of this act, and the second has not.
-pub fn awaits_second(rows: &dyn Rows, act: Act) -> Result<bool, RowError> {
-    Ok(FIRST_SIGNED.read(rows, &signed_key(act))?.is_some())
+pub fn awaits_second_signature(rows: &dyn Rows, act: Act) -> Result<bool, RowError> {
+    Ok(FIRST_SIGNED.read(rows, &first_signature_key(act))?.is_some())
 }
 
 /// Whether a disk still has to be looked through.
-pub fn is_due(rows: &dyn Rows, node: NodeId, disk: DiskId) -> Result<bool, RowError> {
-    Ok(restore::last(rows)?.map(|row| row.seq) > SEARCHED.read(rows, &(node, disk))?)
+pub fn is_disk_search_due(rows: &dyn Rows, node: NodeId, disk: DiskId) -> Result<bool, RowError> {
+    Ok(restore::last_restore(rows)?.map(|row| row.seq) > SEARCHED.read(rows, &(node, disk))?)
 }
 
 /// Whether the metadata knows an item: as sealed, under way or gone.
-pub fn is_known(rows: &dyn Rows, item: ItemId) -> Result<bool, RowError> {
+pub fn is_item_known(rows: &dyn Rows, item: ItemId) -> Result<bool, RowError> {
     Ok(ITEMS.read(rows, &item)?.is_some()
         || UPLOADS.read(rows, &item)?.is_some()
         || TOMBSTONES.read(rows, &item)?.is_some())
 }
 
 /// As many slots as one decision takes. Those of a volume come together.
-pub fn slots(rows: &dyn Rows) -> Result<Vec<OrphanSlot>, RowError> {
+pub fn slots_for_next_decision(rows: &dyn Rows) -> Result<Vec<OrphanSlot>, RowError> {
     let mut slots: Vec<_> =
         ORPHAN_SLOTS.scan(rows, &(), None, ORPHANS_MAX)?.into_iter().map(|(_, slot)| slot).collect();
     if let Some(last) = slots.get(ORPHANS_MAX - 1).copied() {
@@ -97,8 +97,9 @@ pub fn slots(rows: &dyn Rows) -> Result<Vec<OrphanSlot>, RowError> {
 }
 
 /// As many items as one decision takes. A small original is stored a moment before it is sealed: it may have been noted, and is left out.
-pub fn items(rows: &dyn Rows) -> Result<Vec<ItemId>, RowError> {
-    let (mut items, mut after) = (Vec::new(), None::<Vec<u8>>);
+pub fn items_for_next_decision(rows: &dyn Rows) -> Result<Vec<ItemId>, RowError> {
+    let mut items = Vec::new();
+    let mut after = None::<Vec<u8>>;
     loop {
         let page = ORPHAN_ITEMS.scan(rows, &(), after.as_deref(), ORPHANS_MAX - items.len())?;
         if page.is_empty() {
@@ -106,16 +107,17 @@ pub fn items(rows: &dyn Rows) -> Result<Vec<ItemId>, RowError> {
         }
         for (key, item) in page {
             after = Some(key);
-            if !is_known(rows, item)? {
+            if !is_item_known(rows, item)? {
                 items.push(item);
             }
         }
     }
 }
 
-pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteOrphans) -> Result<RecordSeq, Stop> {
-    let (node, NoteOrphans { disk, slots, items, is_last }) = (decision.node()?, command);
-    let restored = restore::last(&*decision.rows)?.ok_or_else(|| Refusal::not_found(msg!("the-cluster-restore")))?;
+pub(crate) fn record_found_orphans(decision: &mut Decision<'_>, command: &NoteOrphans) -> Result<RecordSeq, Stop> {
+    let (node, NoteOrphans { disk, slots, items, is_last }) = (decision.require_calling_node()?, command);
+    let restored =
+        restore::last_restore(&*decision.rows)?.ok_or_else(|| Refusal::not_found(msg!("the-cluster-restore")))?;
     if slots.len().max(items.len()) > ORPHANS_MAX || slots.iter().any(|slot| (slot.node, slot.disk) != (node, *disk)) {
         return Err(Refusal::invalid(msg!("orphan-report-invalid", max = ORPHANS_MAX)).into());
     }
@@ -130,14 +132,14 @@ pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteOrphans) -> Result
     }
     let count = (slots.len() + items.len()) as u64;
     let facts = facts!(Disk = disk.as_bytes().as_slice(), Count = count);
-    Ok(decision.record(Act::OrphanNote, Rule::C3, Vec::new(), facts))
+    Ok(decision.append_record(Act::OrphanNote, Rule::C3, Vec::new(), facts))
 }
 
-pub(crate) fn adopt(decision: &mut Decision<'_>, command: &AdoptOrphans) -> Result<RecordSeq, Stop> {
-    let (is_second, mut facts) = sign(decision, Act::OrphanAdopt, &command.slots, &command.reason)?;
+pub(crate) fn sign_adoption(decision: &mut Decision<'_>, command: &AdoptOrphans) -> Result<RecordSeq, Stop> {
+    let (is_second, mut facts) = add_signature(decision, Act::OrphanAdopt, &command.slots, &command.reason)?;
     for slot in &command.slots {
         if ORPHAN_SLOTS.read(&*decision.rows, &(slot.volume, slot.node))? != Some(*slot) {
-            return Err(not_listed(slot));
+            return Err(not_orphaned_refusal(slot));
         }
     }
     if let Some(refusal) = &command.impossible {
@@ -147,30 +149,31 @@ pub(crate) fn adopt(decision: &mut Decision<'_>, command: &AdoptOrphans) -> Resu
         command.slots.iter().for_each(|slot| ORPHAN_SLOTS.remove(decision.rows, &(slot.volume, slot.node)));
     }
     facts.insert(Fact::Moved, command.slots.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ").into());
-    Ok(decision.record(Act::OrphanAdopt, Rule::C3, Vec::new(), facts))
+    Ok(decision.append_record(Act::OrphanAdopt, Rule::C3, Vec::new(), facts))
 }
 
-pub(crate) fn dispose(decision: &mut Decision<'_>, command: &DisposeOrphans) -> Result<RecordSeq, Stop> {
-    let (is_second, mut facts) = sign(decision, Act::OrphanDispose, &command.items, &command.reason)?;
+pub(crate) fn sign_disposal(decision: &mut Decision<'_>, command: &DisposeOrphans) -> Result<RecordSeq, Stop> {
+    let (is_second, mut facts) = add_signature(decision, Act::OrphanDispose, &command.items, &command.reason)?;
     for item in &command.items {
         // Whatever a node has noted: what the metadata knows goes by a disposal alone.
-        if ORPHAN_ITEMS.read(&*decision.rows, item)?.is_none() || is_known(&*decision.rows, *item)? {
-            return Err(not_listed(item));
+        if ORPHAN_ITEMS.read(&*decision.rows, item)?.is_none() || is_item_known(&*decision.rows, *item)? {
+            return Err(not_orphaned_refusal(item));
         }
     }
     freeze::refuse_frozen(&*decision.rows)?;
+    // The first signature's record commits to no list, so no disk takes it for a permit.
     if is_second {
         let list = EraseList::new(command.items.iter().copied().map(EraseTarget::Item)).expect("they were counted");
-        facts.extend(erasure::permit_facts(decision, Fact::EraseRoot, &list)?);
+        facts.extend(erasure::erase_list_commitment_facts(decision, Fact::EraseRoot, &list)?);
         let seq = decision.next_seq();
-        erasure::order(decision.rows, seq, None, list)?;
+        erasure::write_erase_order(decision.rows, seq, None, list)?;
         command.items.iter().for_each(|item| ORPHAN_ITEMS.remove(decision.rows, item));
     }
-    Ok(decision.record(Act::OrphanDispose, Rule::C3, command.items.clone(), facts))
+    Ok(decision.append_record(Act::OrphanDispose, Rule::C3, command.items.clone(), facts))
 }
 
 /// Takes a signature under a list. Answers whether another person has signed the same list before, and the facts for the record.
-pub(super) fn sign<T: minicbor::Encode<()>>(
+pub(super) fn add_signature<T: minicbor::Encode<()>>(
     decision: &mut Decision<'_>,
     act: Act,
     list: &[T],
@@ -180,9 +183,10 @@ pub(super) fn sign<T: minicbor::Encode<()>>(
     if !(1..=ORPHANS_MAX).contains(&list.len()) {
         return Err(Refusal::invalid(msg!("orphan-decision-count", max = ORPHANS_MAX)).into());
     }
-    access::whole_agency(&by)?;
-    check_given(msg!("the-reason"), reason, Rule::C3)?;
-    let (key, digest) = (signed_key(act), sha256(&encode(&list)));
+    access::require_agency_wide(&by)?;
+    check_required_field(msg!("the-reason"), reason, Rule::C3)?;
+    let key = first_signature_key(act);
+    let digest = sha256(&encode(&list));
     let mut facts = facts!(ReasonGiven = reason);
     let first = match FIRST_SIGNED.read(&*decision.rows, &key)? {
         Some((first, signed)) if signed == digest && !validity::has_lost_access(&*decision.rows, &first)? => first,
@@ -195,17 +199,17 @@ pub(super) fn sign<T: minicbor::Encode<()>>(
         Act::DiskTransfer => msg!("disk-transfer-needs-two-people"),
         _ => msg!("orphan-decision-needs-two-people"),
     };
-    access::different_person(&by.id, &first, steps)?;
+    access::require_different_person(&by.id, &first, steps)?;
     FIRST_SIGNED.remove(decision.rows, &key);
-    facts.insert(Fact::DecidedBy, names(&[first, by.id]).into());
+    facts.insert(Fact::DecidedBy, join_names(&[first, by.id]).into());
     Ok((true, facts))
 }
 
-fn signed_key(act: Act) -> u64 {
+fn first_signature_key(act: Act) -> u64 {
     u64::from(act == Act::OrphanDispose) + 2 * u64::from(act == Act::DiskTransfer)
 }
 
-fn not_listed(stray: &dyn std::fmt::Display) -> Stop {
+fn not_orphaned_refusal(stray: &dyn std::fmt::Display) -> Stop {
     Refusal::new(
         Reason::WrongState,
         Rule::C3,

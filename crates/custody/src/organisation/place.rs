@@ -11,7 +11,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{clock, cluster::newest_first, step::Stop},
+    base::{clock, cluster::newest_first_key, step::Stop},
     disposal::{DISPOSALS, removal::REMOVALS},
     keeping::{
         correction::CORRECTIONS,
@@ -74,18 +74,18 @@ pub enum SigningPlace {
 impl SigningPlace {
     /// Whether a passkey may sign at this console.
     #[must_use]
-    pub fn allows(&self, console: &ConsoleAddress) -> bool {
+    pub fn allows_console(&self, console: &ConsoleAddress) -> bool {
         match self {
             Self::Anywhere => true,
-            Self::ApartFrom(first) => first.is_apart_from(console),
+            Self::ApartFrom(first) => first.has_other_host_and_certificate(console),
             Self::Nowhere => false,
         }
     }
 
     /// Refuses what a passkey signed in the wrong place, and remembers the console of a first step.
-    pub(crate) fn check(&self, decision: &mut Decision<'_>, act: Act) -> Result<(), Stop> {
-        if decision.touch.as_ref().is_some_and(|touch| !self.allows(&touch.console)) {
-            return Err(self.refusal().into());
+    pub(crate) fn check_and_note_console(&self, decision: &mut Decision<'_>, act: Act) -> Result<(), Stop> {
+        if decision.touch.as_ref().is_some_and(|touch| !self.allows_console(&touch.console)) {
+            return Err(self.wrong_place_refusal().into());
         }
         if FIRST_STEPS.contains(&act) {
             decision.note_console();
@@ -93,7 +93,7 @@ impl SigningPlace {
         Ok(())
     }
 
-    fn refusal(&self) -> Refusal {
+    fn wrong_place_refusal(&self) -> Refusal {
         match self {
             Self::ApartFrom(first) => Refusal::new(
                 Reason::SignElsewhere,
@@ -112,53 +112,63 @@ impl SigningPlace {
 }
 
 /// Revoking and leaving are final and not signed: a lying console could lock out everybody who can put an end to it.
-pub(crate) fn refuse_ending_by_console(decision: &Decision<'_>, whom: &PrincipalRow) -> Result<(), Refusal> {
-    let is_guarded = whom.roles.iter().any(|role| role.is_guarded());
-    if decision.login.is_some() && is_guarded { Err(SigningPlace::Nowhere.refusal()) } else { Ok(()) }
+pub(crate) fn refuse_console_revoking_privileged(decision: &Decision<'_>, whom: &PrincipalRow) -> Result<(), Refusal> {
+    let is_guarded = whom.roles.iter().any(|role| role.is_privileged());
+    if decision.login.is_some() && is_guarded { Err(SigningPlace::Nowhere.wrong_place_refusal()) } else { Ok(()) }
 }
 
 /// Where the assent with this act, subject and roles may be signed now.
-pub fn of(rows: &dyn Rows, act: &str, subject: &str, roles: &[String]) -> Result<SigningPlace, RowError> {
+pub fn signing_place(rows: &dyn Rows, act: &str, subject: &str, roles: &[String]) -> Result<SigningPlace, RowError> {
     let Some(&act) = Act::ALL.iter().find(|known| known.name() == act) else { return Ok(SigningPlace::Anywhere) };
     let given: Vec<Role> = match act {
         Act::PrincipalRegister => roles.iter().filter_map(|role| role.parse().ok()).collect(),
         Act::PrincipalRotate => {
-            named(subject, |id| PRINCIPALS.read(rows, &id))?.map(|row| row.roles).unwrap_or_default()
+            parse_subject_and_read(subject, |id| PRINCIPALS.read(rows, &id))?.map(|row| row.roles).unwrap_or_default()
         }
         _ => Vec::new(),
     };
-    if BY_CERTIFICATE.contains(&act) || given.iter().any(|role| role.is_guarded()) {
+    if BY_CERTIFICATE.contains(&act) || given.iter().any(|role| role.is_privileged()) {
         return Ok(SigningPlace::Nowhere);
     }
-    let Some(first) = first_step(rows, act, subject)? else { return Ok(SigningPlace::Anywhere) };
+    let Some(first) = find_first_step_seq(rows, act, subject)? else { return Ok(SigningPlace::Anywhere) };
     Ok(STEPS_THROUGH.read(rows, &first)?.map_or(SigningPlace::Anywhere, SigningPlace::ApartFrom))
 }
 
 /// The record of the step that this one would be the second to.
-fn first_step(rows: &dyn Rows, act: Act, subject: &str) -> Result<Option<RecordSeq>, RowError> {
+fn find_first_step_seq(rows: &dyn Rows, act: Act, subject: &str) -> Result<Option<RecordSeq>, RowError> {
     Ok(match act {
-        Act::DisposalApprove => named(subject, |BatchId(id)| DISPOSALS.read(rows, &newest_first(id)))?
-            .and_then(|row| row.approvals.first().map(|step| step.seq)),
-        Act::SecretApprove => named(subject, |RemovalId(id)| REMOVALS.read(rows, &newest_first(id)))?
-            .and_then(|row| row.approvals.first().map(|step| step.seq)),
-        Act::CorrectionApprove => {
-            named(subject, |CorrectionId(id)| CORRECTIONS.read(rows, &newest_first(id)))?.map(|row| row.proposed.seq)
+        Act::DisposalApprove => {
+            parse_subject_and_read(subject, |BatchId(id)| DISPOSALS.read(rows, &newest_first_key(id)))?
+                .and_then(|row| row.approvals.first().map(|step| step.seq))
         }
-        Act::DisposalResume => freeze::in_force(rows)?.and_then(|row| Some(row.signatures.first()?.seq)),
-        Act::ProfileApprove => named(subject, |name| PROPOSALS.read(rows, &name))?.map(|row| row.seq),
-        Act::PasskeyRegister => named(subject, |key| PASSKEYS.read(rows, &key))?.map(|row| row.invited),
-        Act::HoldRelease => match named(subject, |id| HOLDS.read(rows, &id))?.map(|row| row.state) {
+        Act::SecretApprove => {
+            parse_subject_and_read(subject, |RemovalId(id)| REMOVALS.read(rows, &newest_first_key(id)))?
+                .and_then(|row| row.approvals.first().map(|step| step.seq))
+        }
+        Act::CorrectionApprove => {
+            parse_subject_and_read(subject, |CorrectionId(id)| CORRECTIONS.read(rows, &newest_first_key(id)))?
+                .map(|row| row.proposed.seq)
+        }
+        Act::DisposalResume => freeze::current_freeze(rows)?.and_then(|row| Some(row.signatures.first()?.seq)),
+        Act::ProfileApprove => parse_subject_and_read(subject, |name| PROPOSALS.read(rows, &name))?.map(|row| row.seq),
+        Act::PasskeyRegister => {
+            parse_subject_and_read(subject, |key| PASSKEYS.read(rows, &key))?.map(|row| row.invited)
+        }
+        Act::HoldRelease => match parse_subject_and_read(subject, |id| HOLDS.read(rows, &id))?.map(|row| row.state) {
             // No command's time is before the clock's, so a step that has lapsed here has lapsed for the hold too.
-            Some(HoldState::Releasing(first, _)) => {
-                crate::registers::two_person::counts(rows, &first, clock::read(rows)?.now())?.then_some(first.seq)
-            }
+            Some(HoldState::Releasing(first, _)) => crate::registers::two_person::is_first_signature_valid(
+                rows,
+                &first,
+                clock::read(rows)?.wall_at_last_tick(),
+            )?
+            .then_some(first.seq),
             Some(HoldState::Standing | HoldState::Released(..)) | None => None,
         },
         _ => None,
     })
 }
 
-fn named<K: std::str::FromStr, V>(
+fn parse_subject_and_read<K: std::str::FromStr, V>(
     subject: &str,
     read: impl FnOnce(K) -> Result<Option<V>, RowError>,
 ) -> Result<Option<V>, RowError> {

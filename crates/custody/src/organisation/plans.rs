@@ -11,7 +11,7 @@ use strongroom_profile::act::Act;
 use strongroom_types::{DiskId, NodeId, RecordSeq, Refusal, Rule, msg};
 
 use crate::{
-    base::{check::check_given, record::Facts, step::Stop},
+    base::{check::check_required_field, record::Facts, step::Stop},
     organisation::machines::MachineChange,
     registers::decision::Decision,
 };
@@ -64,29 +64,29 @@ pub struct PlannedClass {
 
 impl ApplyPlan {
     /// The plan, as a record names it.
-    fn told(&self) -> String {
+    fn describe(&self) -> String {
         let classes = self
             .classes
             .iter()
             .map(|class| [&class.name, &class.promise, &class.scheme].map(String::as_str).join(" ").replace("  ", " "));
         let changes = self.changes.iter().map(|planned| match (planned.node, planned.disk) {
-            (NodeId(0), _) => planned.change.state().to_owned(),
-            (node, None) => format!("{node}: {}", planned.change.state()),
-            (node, Some(disk)) => format!("{node} {}: {}", disk.short(), planned.change.state()),
+            (NodeId(0), _) => planned.change.state_name().to_owned(),
+            (node, None) => format!("{node}: {}", planned.change.state_name()),
+            (node, Some(disk)) => format!("{node} {}: {}", disk.short(), planned.change.state_name()),
         });
         classes.chain(changes).collect::<Vec<_>>().join("; ")
     }
 }
 
-pub(crate) fn apply(decision: &mut Decision<'_>, command: &ApplyPlan) -> Result<RecordSeq, Stop> {
+pub(crate) fn apply_cluster_plan(decision: &mut Decision<'_>, command: &ApplyPlan) -> Result<RecordSeq, Stop> {
     decision.authorize_agency_wide(Act::ClusterApply)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::C3)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::C3)?;
     if command.changes.len() + command.classes.len() > CHANGES_MAX {
         return Err(Refusal::invalid(msg!("plan-too-many-changes", max = CHANGES_MAX)).into());
     }
     if let Some(refusal) = &command.impossible {
         return Err(refusal.clone().into());
     }
-    let facts: Facts = facts!(State = command.told(), ReasonGiven = &command.reason);
-    Ok(decision.record(Act::ClusterApply, Rule::C3, Vec::new(), facts))
+    let facts: Facts = facts!(State = command.describe(), ReasonGiven = &command.reason);
+    Ok(decision.append_record(Act::ClusterApply, Rule::C3, Vec::new(), facts))
 }

@@ -14,7 +14,7 @@ use strongroom_types::{
 
 use crate::{
     base::{clock, scan},
-    disposal::erasure::last_item,
+    disposal::erasure::parse_trailing_item_id,
     item::{ITEMS, derived::COMPANIONS},
     keeping::{
         self, KEEPING,
@@ -40,7 +40,7 @@ pub struct ProfileEffectCounts {
 }
 
 /// The effects of this profile as its next version, for each unit that has items under it. Reads every stored item.
-pub fn effects(rows: &dyn Rows, profile: &Profile) -> Result<BTreeMap<UnitId, ProfileEffectCounts>, RowError> {
+pub fn effects_per_unit(rows: &dyn Rows, profile: &Profile) -> Result<BTreeMap<UnitId, ProfileEffectCounts>, RowError> {
     let before = PROFILE_VERSIONS.read(rows, &profile.name)?.unwrap_or_default();
     let mut after = before.clone();
     after.versions.push(VersionRow {
@@ -49,15 +49,15 @@ pub fn effects(rows: &dyn Rows, profile: &Profile) -> Result<BTreeMap<UnitId, Pr
         seq: RecordSeq(0),
         floor_months: profile.floor.as_ref().map(|floor| floor.months),
     });
-    let (decided, mut units) = (DecidedEnds::read(rows)?, BTreeMap::<UnitId, ProfileEffectCounts>::new());
-    for row in scan::keyed(&ITEMS, rows, &()) {
+    let (decided, mut units) = (DecidedEnds::load_all(rows)?, BTreeMap::<UnitId, ProfileEffectCounts>::new());
+    for row in scan::rows_with_keys(&ITEMS, rows, &()) {
         let (key, item) = row?;
         if item.retention.profile != profile.name {
             continue;
         }
-        let anyway = decided.0.get(&last_item(ITEMS.name, &key)?).copied();
+        let anyway = decided.0.get(&parse_trailing_item_id(ITEMS.name, &key)?).copied();
         let end = |versions: &VersionsRow| {
-            let minimum = versions.governing(&item.retention).and_then(|it| it.until).unwrap_or(NO_END);
+            let minimum = versions.governing_version(&item.retention).and_then(|it| it.until).unwrap_or(NO_END);
             Some(anyway.map_or(minimum, |anyway| anyway.max(minimum))).filter(|end| *end != NO_END)
         };
         let effects = units.entry(item.description.unit.clone()).or_default();
@@ -76,67 +76,70 @@ pub fn effects(rows: &dyn Rows, profile: &Profile) -> Result<BTreeMap<UnitId, Pr
 struct DecidedEnds(BTreeMap<ItemId, UnixMillis>);
 
 impl DecidedEnds {
-    fn read(rows: &dyn Rows) -> Result<Self, RowError> {
-        let (mut ends, t) = (Self(BTreeMap::new()), clock::read(rows)?.t);
-        ends.add_own(rows, t)?;
-        ends.add_activities(rows, t)?;
-        ends.add_cases(rows, t)?;
-        ends.share_with_companions(rows)?;
+    fn load_all(rows: &dyn Rows) -> Result<Self, RowError> {
+        let mut ends = Self(BTreeMap::new());
+        let t = clock::read(rows)?.t;
+        ends.add_item_terms(rows, t)?;
+        ends.add_activity_triggers(rows, t)?;
+        ends.add_case_terms(rows, t)?;
+        ends.equalize_film_and_companion_ends(rows)?;
         Ok(ends)
     }
 
-    fn add_own(&mut self, rows: &dyn Rows, t: UnixMillis) -> Result<(), RowError> {
-        for row in scan::keyed(&KEEPING, rows, &()) {
+    fn add_item_terms(&mut self, rows: &dyn Rows, t: UnixMillis) -> Result<(), RowError> {
+        for row in scan::rows_with_keys(&KEEPING, rows, &()) {
             let (key, said) = row?;
-            let item = last_item(KEEPING.name, &key)?;
-            keeping::extensions(rows, &said, t)?.iter().for_each(|one| self.keep(item, one.until));
-            if !keeping::triggers(rows, &said.triggers, t)?.is_empty() {
-                self.keep(item, NO_END);
+            let item = parse_trailing_item_id(KEEPING.name, &key)?;
+            keeping::extensions_in_force(rows, &said, t)?
+                .iter()
+                .for_each(|one| self.keep_at_least_until(item, one.until));
+            if !keeping::triggers_in_force(rows, &said.triggers, t)?.is_empty() {
+                self.keep_at_least_until(item, NO_END);
             }
         }
         Ok(())
     }
 
-    fn add_activities(&mut self, rows: &dyn Rows, t: UnixMillis) -> Result<(), RowError> {
-        for row in scan::keyed(&ACTIVITY_KEEPING, rows, &()) {
+    fn add_activity_triggers(&mut self, rows: &dyn Rows, t: UnixMillis) -> Result<(), RowError> {
+        for row in scan::rows_with_keys(&ACTIVITY_KEEPING, rows, &()) {
             let (activity, said) = row?;
-            if keeping::triggers(rows, &said.triggers, t)?.is_empty() {
+            if keeping::triggers_in_force(rows, &said.triggers, t)?.is_empty() {
                 continue;
             }
-            for attached in scan::keyed(&ACTIVITY_ITEMS, rows, &StoredKey(activity)) {
-                self.keep(last_item(ACTIVITY_ITEMS.name, &attached?.0)?, NO_END);
+            for attached in scan::rows_with_keys(&ACTIVITY_ITEMS, rows, &StoredKey(activity)) {
+                self.keep_at_least_until(parse_trailing_item_id(ACTIVITY_ITEMS.name, &attached?.0)?, NO_END);
             }
         }
         Ok(())
     }
 
-    fn add_cases(&mut self, rows: &dyn Rows, t: UnixMillis) -> Result<(), RowError> {
-        for row in scan::keyed(&CASES, rows, &()) {
+    fn add_case_terms(&mut self, rows: &dyn Rows, t: UnixMillis) -> Result<(), RowError> {
+        for row in scan::rows_with_keys(&CASES, rows, &()) {
             let (_, case) = row?;
-            let until = case::until(rows, &case, t)?.unwrap_or(NO_END);
-            for bound in scan::keyed(&CASE_ITEMS, rows, &case.id) {
+            let until = case::retention_end(rows, &case, t)?.unwrap_or(NO_END);
+            for bound in scan::rows_with_keys(&CASE_ITEMS, rows, &case.id) {
                 let (key, binding) = bound?;
-                if !correction::in_force(rows, binding.corrected, t)? {
-                    self.keep(last_item(CASE_ITEMS.name, &key)?, until);
+                if !correction::is_in_force(rows, binding.corrected, t)? {
+                    self.keep_at_least_until(parse_trailing_item_id(CASE_ITEMS.name, &key)?, until);
                 }
             }
         }
         Ok(())
     }
 
-    fn share_with_companions(&mut self, rows: &dyn Rows) -> Result<(), RowError> {
-        for row in scan::keyed(&COMPANIONS, rows, &()) {
+    fn equalize_film_and_companion_ends(&mut self, rows: &dyn Rows) -> Result<(), RowError> {
+        for row in scan::rows_with_keys(&COMPANIONS, rows, &()) {
             let (key, companion) = row?;
-            let film = last_item(COMPANIONS.name, &key[..key.len() / 2])?;
+            let film = parse_trailing_item_id(COMPANIONS.name, &key[..key.len() / 2])?;
             if let Some(until) = self.0.get(&film).max(self.0.get(&companion)).copied() {
-                self.keep(film, until);
-                self.keep(companion, until);
+                self.keep_at_least_until(film, until);
+                self.keep_at_least_until(companion, until);
             }
         }
         Ok(())
     }
 
-    fn keep(&mut self, item: ItemId, until: UnixMillis) {
+    fn keep_at_least_until(&mut self, item: ItemId, until: UnixMillis) {
         self.0.entry(item).and_modify(|known| *known = until.max(*known)).or_insert(until);
     }
 }

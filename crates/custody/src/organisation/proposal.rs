@@ -18,7 +18,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_text, field_missing, sha256},
+        check::{check_text_length, missing_field_refusal, sha256},
         clock,
         record::{Fact, Facts},
         step::Stop,
@@ -90,7 +90,7 @@ pub struct ProposalRow {
     pub approval: Option<ProposalApproval>,
 }
 
-pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeProfile) -> Result<RecordSeq, Stop> {
+pub(crate) fn propose_profile(decision: &mut Decision<'_>, command: &ProposeProfile) -> Result<RecordSeq, Stop> {
     let security = decision.authorize_agency_wide(Act::ProfilePropose)?;
     let read =
         if decision.rules.parses_profiles_of_version_4() { Profile::from_toml } else { Profile::from_toml_of_rules_3 };
@@ -108,7 +108,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeProfile) -> 
             msg!("hint-withdraw-profile-proposal")
         );
     }
-    let version = check_next(decision.rows, &profile)?;
+    let version = check_and_number_next_version(decision.rows, &profile)?;
     let seq = decision.next_seq();
     let row = ProposalRow {
         toml: command.toml.clone(),
@@ -120,14 +120,14 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeProfile) -> 
         approval: None,
     };
     PROPOSALS.write(decision.rows, &row.profile.name, &row);
-    let facts = facts!(..facts(&row), ProfileText = &row.toml);
-    decision.record(Act::ProfilePropose, Rule::C1, Vec::new(), facts);
+    let facts = facts!(..proposal_facts(&row), ProfileText = &row.toml);
+    decision.append_record(Act::ProfilePropose, Rule::C1, Vec::new(), facts);
     Ok(seq)
 }
 
-pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveProfile) -> Result<RecordSeq, Stop> {
+pub(crate) fn approve_profile(decision: &mut Decision<'_>, command: &ApproveProfile) -> Result<RecordSeq, Stop> {
     let approver = decision.authorize_agency_wide(Act::ProfileApprove)?;
-    let mut row = waiting(decision.rows, &command.profile)?;
+    let mut row = read_waiting_version(decision.rows, &command.profile)?;
     if row.seq != command.proposal {
         refuse!(
             WrongState,
@@ -149,50 +149,60 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveProfile) -> 
             Message::none()
         );
     }
-    let (by, same_person) = ((approver, Act::ProfileApprove), msg!("profile-approve-same-person"));
+    let by = (approver, Act::ProfileApprove);
+    let same_person = msg!("profile-approve-same-person");
     let approval =
-        two_person::delayed_approval(decision, by, Step { by: &row.proposed_by, seq: row.seq }, same_person)?;
+        two_person::build_delayed_approval(decision, by, Step { by: &row.proposed_by, seq: row.seq }, same_person)?;
     let ProposalApproval { role, seq, effective_at, .. } = *row.approval.insert(approval);
     PROPOSALS.write(decision.rows, &row.profile.name, &row);
     PROPOSALS_DUE.write(decision.rows, &(effective_at, row.profile.name.clone()), &());
-    let facts = facts!(..facts(&row), Role = role.name(), EffectiveAt = effective_at);
-    decision.record(Act::ProfileApprove, Rule::C1, Vec::new(), facts);
+    let facts = facts!(..proposal_facts(&row), Role = role.name(), EffectiveAt = effective_at);
+    decision.append_record(Act::ProfileApprove, Rule::C1, Vec::new(), facts);
     Ok(seq)
 }
 
-pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawProfile) -> Result<RecordSeq, Stop> {
+pub(crate) fn withdraw_profile_proposal(
+    decision: &mut Decision<'_>,
+    command: &WithdrawProfile,
+) -> Result<RecordSeq, Stop> {
     decision.authorize_agency_wide(Act::ProfileWithdraw)?;
-    check_text(msg!("the-reason"), &command.reason)?;
+    check_text_length(msg!("the-reason"), &command.reason)?;
     if command.reason.trim().is_empty() {
-        return Err(field_missing("reason", Rule::G9).into());
+        return Err(missing_field_refusal("reason", Rule::G9).into());
     }
-    let row = waiting(decision.rows, &command.profile)?;
-    Ok(withdraw_now(decision, &row, &command.reason))
+    let row = read_waiting_version(decision.rows, &command.profile)?;
+    Ok(remove_and_record_withdrawal(decision, &row, &command.reason))
 }
 
-pub(super) fn withdraw_now(decision: &mut Decision<'_>, row: &ProposalRow, reason: &str) -> RecordSeq {
-    remove(decision.rows, row);
-    decision.record(Act::ProfileWithdraw, Rule::C1, Vec::new(), facts!(..facts(row), ReasonGiven = reason))
+pub(super) fn remove_and_record_withdrawal(decision: &mut Decision<'_>, row: &ProposalRow, reason: &str) -> RecordSeq {
+    remove_proposal_rows(decision.rows, row);
+    decision.append_record(
+        Act::ProfileWithdraw,
+        Rule::C1,
+        Vec::new(),
+        facts!(..proposal_facts(row), ReasonGiven = reason),
+    )
 }
 
 /// Puts in force what has waited long enough. Runs at every tick of the clock.
-pub(crate) fn take_effect(decision: &mut Decision<'_>) -> Result<(), Stop> {
+pub(crate) fn activate_due_versions(decision: &mut Decision<'_>) -> Result<(), Stop> {
     let now = clock::read(decision.rows)?.t;
     for (key, ()) in PROPOSALS_DUE.scan(decision.rows, &(), None, PER_TICK)? {
-        let (due, name) = due_of(&key)?;
+        let (due, name) = parse_due_key(&key)?;
         if due > now {
             break;
         }
-        let row =
-            PROPOSALS.read(decision.rows, &name)?.ok_or_else(|| corrupt(format!("{name} is due and not there")))?;
-        remove(decision.rows, &row);
-        activate(decision, row.toml, row.profile, row.version)?;
+        let row = PROPOSALS
+            .read(decision.rows, &name)?
+            .ok_or_else(|| corrupt_row_error(format!("{name} is due and not there")))?;
+        remove_proposal_rows(decision.rows, &row);
+        activate_version(decision, row.toml, row.profile, row.version)?;
     }
     Ok(())
 }
 
 /// Puts a version in force and records it. Genesis puts the first versions in force this way too.
-pub(crate) fn activate(
+pub(crate) fn activate_version(
     decision: &mut Decision<'_>,
     toml: String,
     profile: Profile,
@@ -204,30 +214,31 @@ pub(crate) fn activate(
     if let Some(months) = floor_months {
         facts.insert(Fact::FloorMonths, u64::from(months).into());
     }
-    let seq = decision.record(Act::ProfileActivate, Rule::C1, Vec::new(), facts);
+    let seq = decision.append_record(Act::ProfileActivate, Rule::C1, Vec::new(), facts);
     let since = clock::read(decision.rows)?.t;
-    minimum_retention::append(decision.rows, &name, VersionRow { version, since, seq, floor_months })?;
+    minimum_retention::append_version(decision.rows, &name, VersionRow { version, since, seq, floor_months })?;
     PROFILES.write(decision.rows, &(name, version), &ProfileRow { toml, profile, seq });
     Ok(seq)
 }
 
 /// Number that this version of the profile would get.
 /// Refuses with `POLICY_LOOSEN_REFUSED` if stored items would lose anything by it.
-pub fn check_next(rows: &(impl Rows + ?Sized), profile: &Profile) -> Result<u64, Stop> {
+pub fn check_and_number_next_version(rows: &(impl Rows + ?Sized), profile: &Profile) -> Result<u64, Stop> {
     let Some(versions) = PROFILE_VERSIONS.read(rows, &profile.name)? else { return Ok(1) };
-    let newest = versions.newest().ok_or_else(|| corrupt(format!("{} has no version", profile.name)))?.version;
+    let newest =
+        versions.newest().ok_or_else(|| corrupt_row_error(format!("{} has no version", profile.name)))?.version;
     if versions.versions.len() >= limits::PROFILE_VERSIONS_MAX {
         return Err(Refusal::invalid(msg!("profile-too-many-versions", max = limits::PROFILE_VERSIONS_MAX)).into());
     }
     refuse_lower_floor(profile, &versions)?;
     let current = PROFILES.read(rows, &(profile.name.clone(), newest))?;
-    let current = current.ok_or_else(|| corrupt(format!("there is no {}@{newest}", profile.name)))?.profile;
+    let current = current.ok_or_else(|| corrupt_row_error(format!("there is no {}@{newest}", profile.name)))?.profile;
     refuse_loosening(profile, &current)?;
     Ok(newest + 1)
 }
 
 /// Whether this version differs from the one in force only by a longer minimum retention.
-pub(super) fn only_lengthens(rows: &dyn Rows, profile: &Profile) -> Result<bool, Stop> {
+pub(super) fn only_lengthens_retention(rows: &dyn Rows, profile: &Profile) -> Result<bool, Stop> {
     if PROFILE_VERSIONS.read(rows, &profile.name)?.is_none() {
         return Ok(false);
     }
@@ -240,11 +251,11 @@ pub(super) fn only_lengthens(rows: &dyn Rows, profile: &Profile) -> Result<bool,
 /// Stored items keep the highest floor that they ever had. So a lower one must say that it is for later items only: its
 /// author would else believe that stored items are kept for less time.
 fn refuse_lower_floor(profile: &Profile, versions: &VersionsRow) -> Result<(), Refusal> {
-    let (Some(floor), Some(highest)) = (&profile.floor, versions.highest()) else { return Ok(()) };
+    let (Some(floor), Some(highest)) = (&profile.floor, versions.highest_minimum_months()) else { return Ok(()) };
     if floor.months >= highest || floor.future_items_only {
         return Ok(());
     }
-    Err(loosens(
+    Err(loosening_refusal(
         Rule::G3,
         msg!("profile-minimum-retention-lowered", months = floor.months, stored_months = highest),
         msg!("hint-lower-retention-future-only"),
@@ -256,21 +267,25 @@ fn refuse_loosening(profile: &Profile, current: &Profile) -> Result<(), Refusal>
         profile.long_term.iter().flat_map(|long| &long.triggers).map(|trigger| trigger.code.clone()).collect()
     };
     if let Some(code) = codes(current).difference(&codes(profile)).next() {
-        return Err(loosens(
+        return Err(loosening_refusal(
             Rule::G7,
             msg!("profile-trigger-removed", trigger = code),
             msg!("hint-keep-profile-trigger"),
         ));
     }
     if current.evidence.is_some() && profile.evidence.is_none() {
-        return Err(loosens(Rule::G6, msg!("profile-evidence-rule-removed"), msg!("hint-keep-profile-evidence-rule")));
+        return Err(loosening_refusal(
+            Rule::G6,
+            msg!("profile-evidence-rule-removed"),
+            msg!("hint-keep-profile-evidence-rule"),
+        ));
     }
     let class_gone = current
         .confidentiality
         .iter()
         .find(|class| profile.confidentiality.iter().all(|other| other.code != class.code));
     match class_gone {
-        Some(class) => Err(loosens(
+        Some(class) => Err(loosening_refusal(
             Rule::G11,
             msg!("profile-confidentiality-class-removed", class = class.code),
             msg!("hint-keep-confidentiality-class"),
@@ -279,18 +294,18 @@ fn refuse_loosening(profile: &Profile, current: &Profile) -> Result<(), Refusal>
     }
 }
 
-fn loosens(rule: Rule, message: Message, remedy: Message) -> Refusal {
+fn loosening_refusal(rule: Rule, message: Message, remedy: Message) -> Refusal {
     Refusal::new(Reason::PolicyLoosenRefused, rule, message, remedy)
 }
 
 /// The version of this profile that waits.
-pub fn waiting(rows: &(impl Rows + ?Sized), profile: &ProfileName) -> Result<ProposalRow, Stop> {
+pub fn read_waiting_version(rows: &(impl Rows + ?Sized), profile: &ProfileName) -> Result<ProposalRow, Stop> {
     PROPOSALS
         .read(rows, profile)?
         .ok_or_else(|| Refusal::not_found(msg!("the-pending-profile-version", profile)).into())
 }
 
-fn remove(rows: &mut dyn Rows, row: &ProposalRow) {
+fn remove_proposal_rows(rows: &mut dyn Rows, row: &ProposalRow) {
     PROPOSALS.remove(rows, &row.profile.name);
     if let Some(approval) = &row.approval {
         PROPOSALS_DUE.remove(rows, &(approval.effective_at, row.profile.name.clone()));
@@ -298,17 +313,18 @@ fn remove(rows: &mut dyn Rows, row: &ProposalRow) {
 }
 
 /// A key of [`PROPOSALS_DUE`]: the instant in offset binary, the name, and the zero byte that ends it.
-fn due_of(key: &[u8]) -> Result<(UnixMillis, ProfileName), RowError> {
-    let (due, name) = key.split_first_chunk::<8>().ok_or_else(|| corrupt("a due key is too short".to_owned()))?;
+fn parse_due_key(key: &[u8]) -> Result<(UnixMillis, ProfileName), RowError> {
+    let (due, name) =
+        key.split_first_chunk::<8>().ok_or_else(|| corrupt_row_error("a due key is too short".to_owned()))?;
     let name = std::str::from_utf8(name).ok().and_then(|name| name.strip_suffix('\0')?.parse().ok());
-    let name = name.ok_or_else(|| corrupt("a due key names no profile".to_owned()))?;
+    let name = name.ok_or_else(|| corrupt_row_error("a due key names no profile".to_owned()))?;
     Ok((UnixMillis(i64::from_be_bytes(*due) ^ i64::MIN), name))
 }
 
-fn corrupt(detail: String) -> RowError {
+fn corrupt_row_error(detail: String) -> RowError {
     RowError::Corrupt { table: PROPOSALS.name, detail }
 }
 
-fn facts(row: &ProposalRow) -> Facts {
+fn proposal_facts(row: &ProposalRow) -> Facts {
     facts!(Profile = format!("{}@{}", row.profile.name, row.version), Proposal = row.seq.0)
 }

@@ -1,36 +1,41 @@
 //! The registers of people, units and devices, and what the cluster itself notes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use strongroom_profile::{act::Act, equipment::DeviceType, topic::Topic};
 use strongroom_types::{
     Cite, DeviceId, ItemId, KeyHash, Message, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Role, Rule, UnitId,
-    limits, msg,
-    rows::{RowError, Rows, Table},
-    text::folded,
+    limits, msg, text::fold_lookalikes,
 };
 
 use crate::{
     base::{
-        check::{check_text, field_missing},
+        check::{check_text_length, missing_field_refusal},
         names,
         record::{Fact, Facts, RecordedActor},
-        scan,
         step::Stop,
     },
     field::{device, keeper},
     holders::report,
-    organisation::{cards, enrolment, place},
+    organisation::{
+        cards::{self, CardHolders, holders_by_card_number},
+        enrolment, place,
+    },
     registers::{
-        access::{PRINCIPALS, PRINCIPALS_BY_KEY, PrincipalRow, active, reaches, refuse_known_key, within_unit},
+        access::{
+            PRINCIPALS, PRINCIPALS_BY_KEY, PrincipalRow, check_rights_over_unit_or_agency, read_active_principal,
+            refuse_known_key, require_within_unit,
+        },
         console,
-        decision::{Decision, principal_of},
+        decision::{Decision, principal_of_key},
         equipment::{DEVICES, DeviceAsset, DeviceRow},
         sponsor,
         unit::{self, UNITS, UnitRow},
     },
     rulebook::in_force::{self, newest_profile},
 };
+
+pub use crate::organisation::cards::OFFICER_NUMBERS;
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct RegisterPrincipal {
@@ -53,9 +58,6 @@ pub struct RegisterPeople {
     #[n(0)]
     pub people: Vec<(RegisterPrincipal, String)>,
 }
-
-/// The numbers of law-enforcement cards, which the form of a visit offers.
-pub const OFFICER_NUMBERS: Table<PrincipalId, String> = Table::new(227, "officer_numbers");
 
 /// Replaces a principal's key.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -103,13 +105,13 @@ pub struct AddDevice {
 impl NoteRefusal {
     /// Replicas of rules version 4 cannot decode the acts that came after it.
     #[must_use]
-    pub const fn first_rules(&self) -> crate::base::rules::Rules {
+    pub const fn min_rules_version(&self) -> crate::base::rules::Rules {
         crate::base::rules::Rules(if matches!(self.act.number(), 447..=449 | 460..) { 5 } else { 1 })
     }
 }
 
 impl AddDevice {
-    pub(crate) const fn first_rules(&self) -> crate::base::rules::Rules {
+    pub(crate) const fn min_rules_version(&self) -> crate::base::rules::Rules {
         let is_new = matches!(self.device_type, DeviceType::VehicleCamera | DeviceType::Drone);
         crate::base::rules::Rules(if is_new { 5 } else { 1 })
     }
@@ -141,9 +143,9 @@ pub struct NoteRefusal {
 
 pub(crate) fn register_principal(decision: &mut Decision<'_>, command: &RegisterPrincipal) -> Result<RecordSeq, Stop> {
     let security = decision.authorize(Act::PrincipalRegister)?;
-    reaches(&security, command.unit.as_ref())?;
-    sponsor::note(decision, security.id, &command.principal)?;
-    write_principal(decision, command)
+    check_rights_over_unit_or_agency(&security, command.unit.as_ref())?;
+    sponsor::note_sponsor(decision, security.id, &command.principal)?;
+    check_and_write_principal(decision, command)
 }
 
 pub(crate) fn register_people(decision: &mut Decision<'_>, command: &RegisterPeople) -> Result<RecordSeq, Stop> {
@@ -152,44 +154,34 @@ pub(crate) fn register_people(decision: &mut Decision<'_>, command: &RegisterPeo
         return Err(Refusal::invalid(msg!("people-list-length", max = limits::PEOPLE_LISTED_MAX)).into());
     }
     let first = decision.next_seq();
-    let has_cards = decision.rules.guards_bindings() && command.people.iter().any(|(_, number)| !number.is_empty());
-    let mut holders_by_card = if has_cards { card_holders(&*decision.rows)? } else { CardHolders::new() };
+    let has_cards =
+        decision.rules.tags_activities_by_officer_card() && command.people.iter().any(|(_, number)| !number.is_empty());
+    let mut holders_by_card = if has_cards { holders_by_card_number(&*decision.rows)? } else { CardHolders::new() };
     for (person, number) in &command.people {
-        crate::base::check::check_text(msg!("the-officer-certificate-number"), number)?;
+        crate::base::check::check_text_length(msg!("the-officer-certificate-number"), number)?;
         register_principal(decision, person)?;
         if !number.is_empty() {
             OFFICER_NUMBERS.write(decision.rows, &person.principal, number);
         }
         if has_cards && !number.is_empty() {
-            let holders = holders_by_card.entry(folded(number)).or_default();
-            cards::refuse_taken(&*decision.rows, number, holders)?;
+            let holders = holders_by_card.entry(fold_lookalikes(number)).or_default();
+            cards::refuse_card_in_use(&*decision.rows, number, holders)?;
             holders.push(person.principal.clone());
         }
     }
     Ok(first)
 }
 
-/// Who has or had each card, by its folded number.
-pub(crate) type CardHolders = BTreeMap<String, Vec<PrincipalId>>;
-
-pub(crate) fn card_holders(rows: &dyn Rows) -> Result<CardHolders, RowError> {
-    let mut holders = CardHolders::new();
-    for row in scan::keyed(&OFFICER_NUMBERS, rows, &()) {
-        let (key, card) = row?;
-        let corrupt = |_| RowError::Corrupt { table: OFFICER_NUMBERS.name, detail: "a key is no name".to_owned() };
-        let holder = String::from_utf8_lossy(&key).trim_end_matches('\0').parse().map_err(corrupt)?;
-        holders.entry(folded(&card)).or_default().push(holder);
-    }
-    Ok(holders)
-}
-
 /// Checks and writes a new principal, with its record. Genesis uses this too.
-pub(crate) fn write_principal(decision: &mut Decision<'_>, command: &RegisterPrincipal) -> Result<RecordSeq, Stop> {
+pub(crate) fn check_and_write_principal(
+    decision: &mut Decision<'_>,
+    command: &RegisterPrincipal,
+) -> Result<RecordSeq, Stop> {
     let distinct = command.roles.iter().enumerate().all(|(at, role)| !command.roles[..at].contains(role));
     if command.roles.is_empty() || !distinct {
         return Err(Refusal::invalid(msg!("principal-roles-invalid")).into());
     }
-    refuse_together(&command.principal, &command.roles)?;
+    refuse_conflicting_roles(&command.principal, &command.roles)?;
     if PRINCIPALS.read(decision.rows, &command.principal)?.is_some() {
         refuse!(
             AlreadyExists,
@@ -199,9 +191,9 @@ pub(crate) fn write_principal(decision: &mut Decision<'_>, command: &RegisterPri
         );
     }
     if let Some(unit) = &command.unit {
-        unit::live(decision.rows, unit)?;
+        unit::read_live(decision.rows, unit)?;
     }
-    names::claim(decision.rows, decision.rules, &command.principal)?;
+    names::claim_name(decision.rows, decision.rules, &command.principal)?;
     refuse_known_key(decision, &command.key)?;
     let row = PrincipalRow {
         id: command.principal.clone(),
@@ -215,13 +207,13 @@ pub(crate) fn write_principal(decision: &mut Decision<'_>, command: &RegisterPri
     PRINCIPALS_BY_KEY.write(decision.rows, &command.key, &command.principal);
     let roles = command.roles.iter().map(|role| role.name()).collect::<Vec<_>>().join(" ");
     let mut facts = facts!(..principal_facts(&command.principal, &command.key), Role = roles);
-    facts.extend(Fact::Unit.optional(command.unit.as_ref()));
-    Ok(decision.record(Act::PrincipalRegister, Rule::C5, Vec::new(), facts))
+    facts.extend(Fact::Unit.pair_with_value_if_some(command.unit.as_ref()));
+    Ok(decision.append_record(Act::PrincipalRegister, Rule::C5, Vec::new(), facts))
 }
 
 /// Refuses roles that one person must not hold together (requirements B9). Every other role can be shared by three people: one who
 /// asks, one who approves and one who hands out.
-fn refuse_together(person: &PrincipalId, roles: &[Role]) -> Result<(), Refusal> {
+fn refuse_conflicting_roles(person: &PrincipalId, roles: &[Role]) -> Result<(), Refusal> {
     if roles.contains(&Role::Console) && roles.len() > 1 {
         let message = msg!("console-role-exclusive", principal = person);
         refuse!(RoleNotAllowed, Rule::C5, message, msg!("hint-give-console-own-certificate"));
@@ -254,10 +246,10 @@ fn refuse_together(person: &PrincipalId, roles: &[Role]) -> Result<(), Refusal> 
     Ok(())
 }
 
-pub(crate) fn rotate_principal(decision: &mut Decision<'_>, command: &RotatePrincipal) -> Result<RecordSeq, Stop> {
+pub(crate) fn rotate_principal_key(decision: &mut Decision<'_>, command: &RotatePrincipal) -> Result<RecordSeq, Stop> {
     let security = decision.authorize(Act::PrincipalRotate)?;
-    let mut row = active(decision, &command.principal)?;
-    reaches(&security, row.unit.as_ref())?;
+    let mut row = read_active_principal(decision, &command.principal)?;
+    check_rights_over_unit_or_agency(&security, row.unit.as_ref())?;
     if row.key == command.key {
         return Err(Refusal::invalid(msg!("principal-key-unchanged")).into());
     }
@@ -267,22 +259,22 @@ pub(crate) fn rotate_principal(decision: &mut Decision<'_>, command: &RotatePrin
     PRINCIPALS.write(decision.rows, &command.principal, &row);
     PRINCIPALS_BY_KEY.write(decision.rows, &command.key, &command.principal);
     let facts = principal_facts(&command.principal, &command.key);
-    sponsor::note(decision, security.id, &row.id)?;
-    let seq = decision.record(Act::PrincipalRotate, Rule::C5, Vec::new(), facts);
-    enrolment::revoke_all(decision, &row.id)?;
-    super::sign_on::end_with_certificate(decision, &row.id)?;
-    console::unlist(decision.rows, &row.id)?;
+    sponsor::note_sponsor(decision, security.id, &row.id)?;
+    let seq = decision.append_record(Act::PrincipalRotate, Rule::C5, Vec::new(), facts);
+    enrolment::revoke_passkeys_of_person(decision, &row.id)?;
+    super::sign_on::unlink_on_new_certificate(decision, &row.id)?;
+    console::remove_from_list(decision.rows, &row.id)?;
     Ok(seq)
 }
 
 pub(crate) fn revoke_principal(decision: &mut Decision<'_>, command: &RevokePrincipal) -> Result<RecordSeq, Stop> {
     let security = decision.authorize(Act::PrincipalRevoke)?;
-    check_text(msg!("the-reason"), &command.reason)?;
+    check_text_length(msg!("the-reason"), &command.reason)?;
     if command.reason.trim().is_empty() {
-        return Err(field_missing("reason", Rule::G9).into());
+        return Err(missing_field_refusal("reason", Rule::G9).into());
     }
-    let mut row = active(decision, &command.principal)?;
-    reaches(&security, row.unit.as_ref())?;
+    let mut row = read_active_principal(decision, &command.principal)?;
+    check_rights_over_unit_or_agency(&security, row.unit.as_ref())?;
     if security.id == row.id {
         refuse!(
             SamePerson,
@@ -291,27 +283,27 @@ pub(crate) fn revoke_principal(decision: &mut Decision<'_>, command: &RevokePrin
             msg!("hint-ask-another-security-officer")
         );
     }
-    place::refuse_ending_by_console(decision, &row)?;
+    place::refuse_console_revoking_privileged(decision, &row)?;
     row.revoked_at = Some(decision.wall);
     PRINCIPALS.write(decision.rows, &command.principal, &row);
     let facts = facts!(..principal_facts(&command.principal, &row.key), ReasonGiven = &command.reason);
-    Ok(decision.record(Act::PrincipalRevoke, Rule::C5, Vec::new(), facts))
+    Ok(decision.append_record(Act::PrincipalRevoke, Rule::C5, Vec::new(), facts))
 }
 
 pub(crate) fn add_unit(decision: &mut Decision<'_>, command: &AddUnit) -> Result<RecordSeq, Stop> {
     let security = decision.authorize(Act::UnitAdd)?;
-    reaches(&security, Some(&command.unit))?;
-    write_unit(decision, command)
+    check_rights_over_unit_or_agency(&security, Some(&command.unit))?;
+    check_and_write_unit(decision, command)
 }
 
 /// Checks and writes a new unit, with its record. Genesis uses this too.
-pub(crate) fn write_unit(decision: &mut Decision<'_>, command: &AddUnit) -> Result<RecordSeq, Stop> {
-    check_text(msg!("the-full-name"), &command.full_name)?;
+pub(crate) fn check_and_write_unit(decision: &mut Decision<'_>, command: &AddUnit) -> Result<RecordSeq, Stop> {
+    check_text_length(msg!("the-full-name"), &command.full_name)?;
     newest_profile(decision.rows, &command.profile)?;
     if UNITS.read(decision.rows, &command.unit)?.is_some() {
-        return Err(exists(msg!("the-unit", unit = command.unit)).into());
+        return Err(already_exists_refusal(msg!("the-unit", unit = command.unit)).into());
     }
-    names::claim(decision.rows, decision.rules, &command.unit)?;
+    names::claim_name(decision.rows, decision.rules, &command.unit)?;
     let row = UnitRow {
         id: command.unit.clone(),
         full_name: command.full_name.clone(),
@@ -321,44 +313,44 @@ pub(crate) fn write_unit(decision: &mut Decision<'_>, command: &AddUnit) -> Resu
     };
     UNITS.write(decision.rows, &command.unit, &row);
     let facts = facts!(Unit = &command.unit, Profile = &command.profile);
-    Ok(decision.record(Act::UnitAdd, Cite::NONE, Vec::new(), facts))
+    Ok(decision.append_record(Act::UnitAdd, Cite::NONE, Vec::new(), facts))
 }
 
 pub(crate) fn add_device(decision: &mut Decision<'_>, command: &AddDevice) -> Result<RecordSeq, Stop> {
     let custodian = decision.authorize(Act::DeviceAdd)?;
-    within_unit(&custodian, &command.unit)?;
+    require_within_unit(&custodian, &command.unit)?;
     // Its footage would be filed under two cameras, and a log would not find its film.
-    let other = crate::field::strays::meant(&*decision.rows, &command.device)?;
-    if other != command.device && decision.rules.keeps_numbers_from_names() {
+    let other = crate::field::strays::resolve_device(&*decision.rows, &command.device)?;
+    if other != command.device && decision.rules.refuses_camera_number_as_name() {
         let message = msg!("device-number-taken", number = command.device, device = other);
         refuse!(AlreadyExists, Rule::C1, message, msg!("hint-device-number-taken"));
     }
-    write_device(decision, command, Some(custodian.id))
+    check_and_write_device(decision, command, Some(custodian.id))
 }
 
 /// Checks and writes a new device, with its record. Genesis uses this too.
-pub(crate) fn write_device(
+pub(crate) fn check_and_write_device(
     decision: &mut Decision<'_>,
     command: &AddDevice,
     by: Option<PrincipalId>,
 ) -> Result<RecordSeq, Stop> {
-    check_text(msg!("the-brand-and-model"), &command.brand_model)?;
-    unit::live(decision.rows, &command.unit)?;
+    check_text_length(msg!("the-brand-and-model"), &command.brand_model)?;
+    unit::read_live(decision.rows, &command.unit)?;
     let keeper = command.asset.as_ref().and_then(|asset| asset.custodian.clone());
     if let Some(asset) = &command.asset {
-        check_text(msg!("the-asset-number"), &asset.asset_no)?;
-        check_text(Message::term("accessories"), &asset.accessories)?;
+        check_text_length(msg!("the-asset-number"), &asset.asset_no)?;
+        check_text_length(Message::term("accessories"), &asset.accessories)?;
     }
     if let Some(keeper) = &keeper {
-        keeper::check_keeper(decision.rows, keeper, &command.unit)?;
+        keeper::check_may_be_custodian(decision.rows, keeper, &command.unit)?;
     }
     if command.device.is_desk() {
         return Err(Refusal::invalid(msg!("device-number-desk-reserved")).into());
     }
     if DEVICES.read(decision.rows, &command.device)?.is_some() {
-        return Err(exists(msg!("the-device", device = command.device)).into());
+        return Err(already_exists_refusal(msg!("the-device", device = command.device)).into());
     }
-    names::claim(decision.rows, decision.rules, &command.device)?;
+    names::claim_name(decision.rows, decision.rules, &command.device)?;
     let row = DeviceRow {
         id: command.device.clone(),
         unit: command.unit.clone(),
@@ -367,28 +359,30 @@ pub(crate) fn write_device(
         asset: command.asset.clone(),
     };
     DEVICES.write(decision.rows, &command.device, &row);
-    device::begin(decision, &command.device, by, keeper);
+    device::create_custody_row(decision, &command.device, by, keeper);
     let facts = facts!(Device = &command.device, Unit = &command.unit);
-    let rule = in_force::rule_of(decision.rows, &command.unit, Topic::DeviceCustody)?;
-    Ok(decision.record(Act::DeviceAdd, &rule, Vec::new(), facts))
+    let rule = in_force::unit_citation_for_topic(decision.rows, &command.unit, Topic::DeviceCustody)?;
+    Ok(decision.append_record(Act::DeviceAdd, &rule, Vec::new(), facts))
 }
 
-pub(crate) fn note_refusal(decision: &mut Decision<'_>, command: &NoteRefusal) -> Result<RecordSeq, Stop> {
-    let by = decision.node()?;
-    let principal = command.key.as_ref().map(|key| principal_of(decision.rows, key)).transpose()?.flatten();
+pub(crate) fn record_refusal_from_node(decision: &mut Decision<'_>, command: &NoteRefusal) -> Result<RecordSeq, Stop> {
+    let by = decision.require_calling_node()?;
+    let principal = command.key.as_ref().map(|key| principal_of_key(decision.rows, key)).transpose()?.flatten();
     let stamp = RecordedActor { principal: principal.clone(), key: command.key, node: Some(by) };
     let facts = facts!(Call = &command.call, Source = &command.source, Count = command.count);
     let items = command.item.into_iter().collect();
     // Any wording in it came with the command, so every replica has the same.
     let as_text = |part| if let Message::Prose(text) = part { Message::Text(text) } else { part };
-    let refusal =
-        strongroom_types::Refusal { message: command.refusal.message.clone().map(&as_text), ..command.refusal.clone() };
-    let seq = decision.record_refused(stamp, command.act, &refusal, items, facts);
+    let refusal = strongroom_types::Refusal {
+        message: command.refusal.message.clone().map_nested_parts(&as_text),
+        ..command.refusal.clone()
+    };
+    let seq = decision.append_refusal_record(stamp, command.act, &refusal, items, facts);
     if let Some((item, sender)) = command.item.zip(principal)
         && (command.call.as_str(), refusal.reason) == (report::CHECK_OF_FILE, Reason::Removed)
-        && decision.rules.sights_checked_files()
+        && decision.rules.records_senders_of_removed_secrets()
     {
-        report::sight_checked(decision, item, &sender)?;
+        report::record_sighting_if_item_removed(decision, item, &sender)?;
     }
     Ok(seq)
 }
@@ -397,7 +391,7 @@ fn principal_facts(principal: &PrincipalId, key: &KeyHash) -> Facts {
     facts!(Principal = principal.as_str(), Key = key.as_bytes().as_slice())
 }
 
-fn exists(what: Message) -> Refusal {
+fn already_exists_refusal(what: Message) -> Refusal {
     Refusal::new(
         Reason::AlreadyExists,
         Cite::NONE,

@@ -10,6 +10,7 @@
 
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
+use strongroom_types::states::ChangeState;
 use strongroom_types::{
     ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, Rule, msg,
     rows::{RowError, Rows, Table},
@@ -17,7 +18,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{check::check_given, cluster::newest_first, record::Facts, step::Stop},
+    base::{check::check_required_field, cluster::newest_first_key, record::Facts, step::Stop},
     item::ITEM_KEYS,
     registers::{
         decision::Decision,
@@ -25,7 +26,7 @@ use crate::{
     },
 };
 
-/// Rotations, newest first: the key is [`newest_first`] of the proposal's record.
+/// Rotations, newest first: the key is [`newest_first_key`] of the proposal's record.
 pub const ROTATIONS: Table<u64, ClusterKeyRotationRow> = Table::new(220, "key_rotations");
 /// Every key that was put in force, newest first, under the same key as its rotation.
 pub const KEYS_IN_FORCE: Table<u64, InForceRow> = Table::new(221, "keys_in_force");
@@ -87,7 +88,11 @@ impl Proposal for ClusterKeyRotationRow {
     fn check_open(&self, act: Act) -> Result<(), Stop> {
         // An approved rotation can be withdrawn until its keys are in force.
         let is_withdrawable = act == Act::KeysWithdraw && self.state == ClusterKeyRotationState::Approved;
-        if self.state == ClusterKeyRotationState::Waits || is_withdrawable { Ok(()) } else { Err(elsewhere(self.seq)) }
+        if self.state == ClusterKeyRotationState::Waits || is_withdrawable {
+            Ok(())
+        } else {
+            Err(other_step_refusal(self.seq))
+        }
     }
 
     fn close(&mut self, end: ProposalOutcome) {
@@ -121,11 +126,11 @@ impl ClusterKeyRotationState {
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
-            Self::Waits => "waits",
-            Self::Approved => "approved",
-            Self::Wrapping(_) => "under way",
-            Self::Finished => "finished",
-            Self::Withdrawn => "withdrawn",
+            Self::Waits => ChangeState::Waits.name(),
+            Self::Approved => ChangeState::Approved.name(),
+            Self::Wrapping(_) => ChangeState::UnderWay.name(),
+            Self::Finished => ChangeState::Finished.name(),
+            Self::Withdrawn => ChangeState::Withdrawn.name(),
         }
     }
 }
@@ -237,26 +242,26 @@ pub struct CurrentKeyFacts {
 }
 
 /// The newest rotation: no other can be under way.
-pub fn newest(rows: &(impl Rows + ?Sized)) -> Result<Option<ClusterKeyRotationRow>, RowError> {
+pub fn newest_rotation(rows: &(impl Rows + ?Sized)) -> Result<Option<ClusterKeyRotationRow>, RowError> {
     Ok(ROTATIONS.scan(rows, &(), None, 1)?.pop().map(|(_, row)| row))
 }
 
 /// The keys in force; none while they are those that the cluster began with.
-pub fn in_force(rows: &(impl Rows + ?Sized)) -> Result<Option<NewKeys>, RowError> {
+pub fn keys_in_force(rows: &(impl Rows + ?Sized)) -> Result<Option<NewKeys>, RowError> {
     Ok(KEYS_IN_FORCE.scan(rows, &(), None, 1)?.pop().map(|(_, row)| row.keys))
 }
 
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeKeys) -> Result<RecordSeq, Stop> {
     two_person::propose(decision, Act::KeysPropose, |decision, proposed_by| {
-        check_given(msg!("the-reason"), &command.reason, Rule::C3)?;
+        check_required_field(msg!("the-reason"), &command.reason, Rule::C3)?;
         let is_open = |row: &ClusterKeyRotationRow| {
             !matches!(row.state, ClusterKeyRotationState::Finished | ClusterKeyRotationState::Withdrawn)
         };
-        if let Some(row) = newest(&*decision.rows)?.filter(is_open) {
+        if let Some(row) = newest_rotation(&*decision.rows)?.filter(is_open) {
             let message = msg!("key-rotation-unfinished", record = row.seq);
             refuse!(AlreadyExists, Rule::C3, message, msg!("hint-see-keys-list"));
         }
-        if in_force(&*decision.rows)? == Some(command.keys) {
+        if keys_in_force(&*decision.rows)? == Some(command.keys) {
             refuse!(AlreadyExists, Rule::C3, msg!("rotation-keys-already-current"), msg!("hint-see-keys-list"));
         }
         let row = ClusterKeyRotationRow {
@@ -286,13 +291,13 @@ pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawKeys) -> R
 
 /// Ends a rotation whose keys are not in force yet, when the cluster begins anew. It may have been withdrawn after the state that was
 /// restored, and its recovery shares destroyed.
-pub(crate) fn end_waiting(rows: &mut dyn Rows) -> Result<(), RowError> {
-    if let Some(row) = newest(rows)?
+pub(crate) fn withdraw_pending_rotation(rows: &mut dyn Rows) -> Result<(), RowError> {
+    if let Some(row) = newest_rotation(rows)?
         .filter(|row| matches!(row.state, ClusterKeyRotationState::Waits | ClusterKeyRotationState::Approved))
     {
         ROTATIONS.write(
             rows,
-            &newest_first(row.seq.0),
+            &newest_first_key(row.seq.0),
             &ClusterKeyRotationRow { state: ClusterKeyRotationState::Withdrawn, ..row },
         );
     }
@@ -300,27 +305,27 @@ pub(crate) fn end_waiting(rows: &mut dyn Rows) -> Result<(), RowError> {
 }
 
 /// Answers the record of the step, or that of the proposal where the step has none.
-pub(crate) fn step(decision: &mut Decision<'_>, command: &StepKeys) -> Result<RecordSeq, Stop> {
-    decision.node()?;
+pub(crate) fn advance_key_rotation(decision: &mut Decision<'_>, command: &StepKeys) -> Result<RecordSeq, Stop> {
+    decision.require_calling_node()?;
     let StepKeys { step, now, .. } = command;
     let expected = match &step.work {
         RotationWork::Change(_) => ClusterKeyRotationState::Approved,
         RotationWork::Rewrap(batch) => ClusterKeyRotationState::Wrapping(batch.after),
     };
-    let mut row: ClusterKeyRotationRow = two_person::read(&*decision.rows, step.rotation)?;
+    let mut row: ClusterKeyRotationRow = two_person::read_proposal(&*decision.rows, step.rotation)?;
     if row.state != expected || row.keys != step.keys {
-        return Err(elsewhere(row.seq));
+        return Err(other_step_refusal(row.seq));
     }
     match &step.work {
         RotationWork::Change(before) => {
             KEYS_IN_FORCE.write(
                 decision.rows,
-                &newest_first(row.seq.0),
+                &newest_first_key(row.seq.0),
                 &InForceRow { keys: row.keys, before: before.clone() },
             );
             row.state = ClusterKeyRotationState::Wrapping(None);
             let policy = facts!(Policy = now.policy_digest.as_slice(), PolicyText = now.policy.as_str());
-            Ok(two_person::save(decision, Act::KeysChange, &row, policy))
+            Ok(two_person::save_and_record_step(decision, Act::KeysChange, &row, policy))
         }
         RotationWork::Rewrap(batch) => {
             for (item, wrapped) in &now.wrapped {
@@ -333,15 +338,15 @@ pub(crate) fn step(decision: &mut Decision<'_>, command: &StepKeys) -> Result<Re
                 .map_or(ClusterKeyRotationState::Finished, |item| ClusterKeyRotationState::Wrapping(Some(item)));
             // The first batch has a record as well: it makes the log sign with its new key at once, and a restore needs that checkpoint.
             if batch.after.is_some() && batch.through.is_some() {
-                ROTATIONS.write(decision.rows, &newest_first(row.seq.0), &row);
+                ROTATIONS.write(decision.rows, &newest_first_key(row.seq.0), &row);
                 return Ok(row.seq);
             }
-            Ok(two_person::save(decision, Act::KeysRewrap, &row, facts!(Count = row.wrapped_count)))
+            Ok(two_person::save_and_record_step(decision, Act::KeysRewrap, &row, facts!(Count = row.wrapped_count)))
         }
     }
 }
 
-fn elsewhere(seq: RecordSeq) -> Stop {
+fn other_step_refusal(seq: RecordSeq) -> Stop {
     Refusal::new(
         Reason::WrongState,
         Rule::C3,

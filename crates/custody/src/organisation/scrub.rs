@@ -11,7 +11,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{check::check_given, record::Fact, step::Stop},
+    base::{check::check_required_field, record::Fact, step::Stop},
     registers::decision::Decision,
 };
 
@@ -38,13 +38,13 @@ pub struct SteerScrub {
     pub reason: String,
 }
 
-pub(crate) fn steer(decision: &mut Decision<'_>, command: &SteerScrub) -> Result<RecordSeq, Stop> {
+pub(crate) fn set_scrub_orders(decision: &mut Decision<'_>, command: &SteerScrub) -> Result<RecordSeq, Stop> {
     decision.authorize(Act::ScrubSteer)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::C3)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::C3)?;
     if !(0..=limits::SCRUB_REST_MS_MAX).contains(&command.rest_ms) {
         return Err(Refusal::invalid(msg!("scrub-pause-too-long")).into());
     }
-    let mut orders = read(&*decision.rows)?;
+    let mut orders = read_orders(&*decision.rows)?;
     let mut facts = facts!(ReasonGiven = &command.reason);
     if command.rest_ms == 0 {
         orders = ScrubOrders { asked: Some(decision.next_seq()), rests_until: None };
@@ -56,10 +56,10 @@ pub(crate) fn steer(decision: &mut Decision<'_>, command: &SteerScrub) -> Result
         facts.insert(Fact::To, until.into());
     }
     SCRUB_ORDERS.write(decision.rows, &(), &orders);
-    Ok(decision.record(Act::ScrubSteer, Rule::C3, Vec::new(), facts))
+    Ok(decision.append_record(Act::ScrubSteer, Rule::C3, Vec::new(), facts))
 }
 
 /// The current orders.
-pub fn read(rows: &(impl Rows + ?Sized)) -> Result<ScrubOrders, RowError> {
+pub fn read_orders(rows: &(impl Rows + ?Sized)) -> Result<ScrubOrders, RowError> {
     Ok(SCRUB_ORDERS.read(rows, &())?.unwrap_or_default())
 }

@@ -25,7 +25,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_given, every},
+        check::{all_rows, check_required_field},
         clock,
         record::{Fact, Facts, Value},
         step::{RoleStepRow, Stop},
@@ -46,7 +46,7 @@ use crate::{
     rulebook::in_force::newest_profile,
 };
 
-pub use plan::{Counts, SuccessorShare, plan};
+pub use plan::{Counts, SuccessorShare, count_what_moves};
 
 /// Changes that are not in effect yet, by the record of their proposal.
 pub const UNIT_CHANGES: Table<RecordSeq, UnitChangeRow> = Table::new(77, "unit_changes");
@@ -121,7 +121,7 @@ impl UnitChange {
     }
 
     /// Units that end, or the one that gets a new name.
-    fn units(&self) -> &[UnitId] {
+    fn renamed_or_ended_units(&self) -> &[UnitId] {
         match self {
             Self::Merge(units, _) => units,
             Self::Rename(unit, _) | Self::Split(unit, ..) | Self::Abolish(unit, _) => slice::from_ref(unit),
@@ -129,27 +129,27 @@ impl UnitChange {
     }
 
     /// A merger, a split or an abolition, all read as the same thing; none for a new name.
-    fn ending(&self) -> Option<Ending<'_>> {
+    fn as_ending(&self) -> Option<Ending<'_>> {
         let (successors, moved): (&[UnitId], &[SuccessorAssignment]) = match self {
             Self::Rename(..) => return None,
             Self::Merge(_, successor) | Self::Abolish(_, successor) => (slice::from_ref(successor), &[]),
             Self::Split(_, successors, moved) => (successors, moved),
         };
-        Some(Ending { units: self.units(), successors, moved })
+        Some(Ending { units: self.renamed_or_ended_units(), successors, moved })
     }
 
     fn successors(&self) -> &[UnitId] {
-        self.ending().map_or(&[], |ending| ending.successors)
+        self.as_ending().map_or(&[], |ending| ending.successors)
     }
 }
 
 impl<'a> Ending<'a> {
     fn main(&self) -> Result<&'a UnitId, RowError> {
-        self.successors.first().ok_or_else(|| corrupt("a unit ends without a successor"))
+        self.successors.first().ok_or_else(|| corrupt_row_error("a unit ends without a successor"))
     }
 
     /// Where everything goes that does not go to the main successor.
-    fn named(&self) -> BTreeMap<&'a MovedThing, &'a UnitId> {
+    fn successor_assignments(&self) -> BTreeMap<&'a MovedThing, &'a UnitId> {
         self.moved.iter().map(|moved| (&moved.what, &moved.to)).collect()
     }
 }
@@ -183,7 +183,7 @@ impl UnitChangeRow {
     pub fn effective_at(&self) -> Option<UnixMillis> {
         match &self.approval {
             Some(approval) => Some(approval.effective_at.max(self.from)),
-            None => self.change.ending().is_none().then_some(self.from),
+            None => self.change.as_ending().is_none().then_some(self.from),
         }
     }
 
@@ -191,7 +191,7 @@ impl UnitChangeRow {
     fn is_due(&self, wall: UnixMillis, t: UnixMillis) -> bool {
         let is_final = match &self.approval {
             Some(approval) => approval.effective_at <= t,
-            None => self.change.ending().is_none(),
+            None => self.change.as_ending().is_none(),
         };
         self.from <= wall && is_final
     }
@@ -227,9 +227,9 @@ pub struct WithdrawUnitChange {
 
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeUnitChange) -> Result<RecordSeq, Stop> {
     let security = decision.authorize_agency_wide(Act::UnitPropose)?;
-    check_given(msg!("the-basis"), &command.basis, Rule::B10)?;
-    check(decision.rows, &command.change)?;
-    let from = not_past(command.from, decision.wall, msg!("unit-powers-would-have-moved"))?;
+    check_required_field(msg!("the-basis"), &command.basis, Rule::B10)?;
+    check_change(decision.rows, &command.change)?;
+    let from = effective_time_or_now(command.from, decision.wall, msg!("unit-powers-would-have-moved"))?;
     let row = UnitChangeRow {
         change: command.change.clone(),
         from,
@@ -240,16 +240,16 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeUnitChange) 
         approval: None,
     };
     UNIT_CHANGES.write(decision.rows, &row.seq, &row);
-    let mut facts = facts!(..facts(&row), From = from, Basis = &row.basis);
+    let mut facts = facts!(..change_facts(&row), From = from, Basis = &row.basis);
     if let UnitChange::Rename(_, name) = &row.change {
         facts.insert(Fact::After, name.as_str().into());
     }
-    Ok(decision.record(Act::UnitPropose, Rule::B10, Vec::new(), facts))
+    Ok(decision.append_record(Act::UnitPropose, Rule::B10, Vec::new(), facts))
 }
 
 pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveUnitChange) -> Result<RecordSeq, Stop> {
     let approver = decision.authorize_agency_wide(Act::UnitApprove)?;
-    let mut row = waiting(decision.rows, command.proposal)?;
+    let mut row = read_waiting(decision.rows, command.proposal)?;
     if let Some(due) = row.effective_at() {
         let why = match &row.approval {
             Some(approval) => msg!("proposal-already-approved", approver = approval.approver, time = due),
@@ -257,28 +257,33 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveUnitChange) 
         };
         refuse!(WrongState, Rule::B10, why, msg!("hint-withdraw-wrong-rename"));
     }
-    let (by, same_person) = ((approver, Act::UnitApprove), msg!("unit-change-same-person"));
+    let by = (approver, Act::UnitApprove);
+    let same_person = msg!("unit-change-same-person");
     let approval =
-        two_person::delayed_approval(decision, by, Step { by: &row.proposed_by, seq: row.seq }, same_person)?;
+        two_person::build_delayed_approval(decision, by, Step { by: &row.proposed_by, seq: row.seq }, same_person)?;
     let ProposalApproval { role, effective_at, .. } = *row.approval.insert(approval);
     UNIT_CHANGES.write(decision.rows, &row.seq, &row);
-    let facts = facts!(..facts(&row), Role = role.name(), EffectiveAt = effective_at.max(row.from));
-    Ok(decision.record(Act::UnitApprove, Rule::B10, Vec::new(), facts))
+    let facts = facts!(..change_facts(&row), Role = role.name(), EffectiveAt = effective_at.max(row.from));
+    Ok(decision.append_record(Act::UnitApprove, Rule::B10, Vec::new(), facts))
 }
 
 pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawUnitChange) -> Result<RecordSeq, Stop> {
     decision.authorize_agency_wide(Act::UnitWithdraw)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::G9)?;
-    let row = waiting(decision.rows, command.proposal)?;
-    Ok(withdraw_now(decision, &row, &command.reason))
+    check_required_field(msg!("the-reason"), &command.reason, Rule::G9)?;
+    let row = read_waiting(decision.rows, command.proposal)?;
+    Ok(remove_and_record_withdrawal(decision, &row, &command.reason))
 }
 
-pub(super) fn withdraw_now(decision: &mut Decision<'_>, row: &UnitChangeRow, reason: &str) -> RecordSeq {
+pub(super) fn remove_and_record_withdrawal(
+    decision: &mut Decision<'_>,
+    row: &UnitChangeRow,
+    reason: &str,
+) -> RecordSeq {
     UNIT_CHANGES.remove(decision.rows, &row.seq);
-    decision.record(Act::UnitWithdraw, Rule::B10, Vec::new(), facts!(..facts(row), ReasonGiven = reason))
+    decision.append_record(Act::UnitWithdraw, Rule::B10, Vec::new(), facts!(..change_facts(row), ReasonGiven = reason))
 }
 
-fn waiting(rows: &(impl Rows + ?Sized), proposal: RecordSeq) -> Result<UnitChangeRow, Stop> {
+fn read_waiting(rows: &(impl Rows + ?Sized), proposal: RecordSeq) -> Result<UnitChangeRow, Stop> {
     let found = UNIT_CHANGES.read(rows, &proposal)?;
     found.ok_or_else(|| Refusal::not_found(msg!("the-pending-unit-change", record = proposal)).into())
 }
@@ -290,25 +295,25 @@ pub fn all_waiting(rows: &(impl Rows + ?Sized)) -> Result<Vec<UnitChangeRow>, Ro
 }
 
 /// Puts in effect what is due. Runs at every tick of the clock.
-pub(crate) fn take_effect(decision: &mut Decision<'_>) -> Result<(), Stop> {
+pub(crate) fn apply_due_changes(decision: &mut Decision<'_>) -> Result<(), Stop> {
     let t = clock::read(decision.rows)?.t;
     let due = all_waiting(decision.rows)?.into_iter().filter(|row| row.is_due(decision.wall, t)).take(PER_TICK);
     for row in due.collect::<Vec<_>>() {
         UNIT_CHANGES.remove(decision.rows, &row.seq);
         if let UnitChange::Rename(unit, name) = &row.change {
-            give_name(decision, &row, unit, name)?;
+            rename_unit(decision, &row, unit, name)?;
         }
-        if let Some(ending) = row.change.ending() {
-            end(decision, &row, ending)?;
+        if let Some(ending) = row.change.as_ending() {
+            end_units(decision, &row, ending)?;
         }
     }
     Ok(())
 }
 
-fn give_name(decision: &mut Decision<'_>, row: &UnitChangeRow, id: &UnitId, name: &str) -> Result<(), Stop> {
-    let mut unit = unit::known(decision.rows, id)?;
-    let facts = facts!(..facts(row), Before = unit.full_name.as_str(), After = name);
-    let seq = decision.record(Act::UnitChange, Rule::B10, Vec::new(), facts);
+fn rename_unit(decision: &mut Decision<'_>, row: &UnitChangeRow, id: &UnitId, name: &str) -> Result<(), Stop> {
+    let mut unit = unit::read_live_or_ended(decision.rows, id)?;
+    let facts = facts!(..change_facts(row), Before = unit.full_name.as_str(), After = name);
+    let seq = decision.append_record(Act::UnitChange, Rule::B10, Vec::new(), facts);
     let before = std::mem::replace(&mut unit.full_name, name.to_owned());
     let former = FormerName { name: before, until: decision.wall, seq };
     UNIT_NAMES.write(decision.rows, &(id.clone(), seq), &former);
@@ -316,16 +321,19 @@ fn give_name(decision: &mut Decision<'_>, row: &UnitChangeRow, id: &UnitId, name
     Ok(())
 }
 
-fn end(decision: &mut Decision<'_>, row: &UnitChangeRow, ending: Ending<'_>) -> Result<(), Stop> {
-    let (at, seq, main, named) = (decision.wall, decision.next_seq(), ending.main()?, ending.named());
-    let profile = unit::known(decision.rows, main)?.profile;
+fn end_units(decision: &mut Decision<'_>, row: &UnitChangeRow, ending: Ending<'_>) -> Result<(), Stop> {
+    let at = decision.wall;
+    let seq = decision.next_seq();
+    let main = ending.main()?;
+    let named = ending.successor_assignments();
+    let profile = unit::read_live_or_ended(decision.rows, main)?.profile;
     let (version, _) = newest_profile(decision.rows, &profile)?;
     let mut divided = Vec::new();
     for (what, to) in &named {
-        divided.extend(move_named(decision, row, what, to)?);
+        divided.extend(move_case_or_device(decision, row, what, to)?);
     }
     let mut people = 0u64;
-    for mut person in every(&PRINCIPALS, &*decision.rows)? {
+    for mut person in all_rows(&PRINCIPALS, &*decision.rows)? {
         // People who have left have no powers that could move. Their row keeps the old unit.
         if person.revoked_at.is_none() && person.unit.as_ref().is_some_and(|unit| ending.units.contains(unit)) {
             let to = named.get(&MovedThing::Person(person.id.clone())).copied().unwrap_or(main);
@@ -335,43 +343,44 @@ fn end(decision: &mut Decision<'_>, row: &UnitChangeRow, ending: Ending<'_>) -> 
         }
     }
     for id in ending.units {
-        inherit(decision.rows, id, main)?;
-        let mut unit = unit::known(decision.rows, id)?;
+        inherit_powers(decision.rows, id, main)?;
+        let mut unit = unit::read_live_or_ended(decision.rows, id)?;
         let successors = ending.successors.to_vec();
         unit.ended = Some(UnitEnd { at, successors, seq, profile: profile.clone(), version });
         UNITS.write(decision.rows, id, &unit);
     }
-    let mut facts = facts!(..facts(row), Count = people, At = at, Profile = format!("{profile}@{version}"));
+    let mut facts = facts!(..change_facts(row), Count = people, At = at, Profile = format!("{profile}@{version}"));
     if !divided.is_empty() {
         facts.insert(Fact::Divided, divided.join("\n").into());
     }
-    decision.record(Act::UnitChange, Rule::B10, Vec::new(), facts);
+    decision.append_record(Act::UnitChange, Rule::B10, Vec::new(), facts);
     Ok(())
 }
 
 /// Gives a named case or device its new unit, unless it has left the old one since the proposal. For a case, this also
 /// gives the line that the record has of it. People move later, together with those who are not named.
-fn move_named(
+fn move_case_or_device(
     decision: &mut Decision<'_>,
     row: &UnitChangeRow,
     what: &MovedThing,
     to: &UnitId,
 ) -> Result<Option<String>, Stop> {
     let ends = |rows: &dyn Rows, unit: &UnitId| -> Result<bool, Stop> {
-        Ok(row.change.units().contains(&unit::current(rows, unit)?.id))
+        Ok(row.change.renamed_or_ended_units().contains(&unit::current_successor(rows, unit)?.id))
     };
     match what {
         MovedThing::Case(id) => {
-            let mut case = case::read(decision.rows, &number::current(decision.rows, id)?)?;
+            let mut case = case::read(decision.rows, &number::current_number(decision.rows, id)?)?;
             if ends(decision.rows, &case.unit)? {
-                let receipt = transfer::divide(decision, &mut case, to, steps(row)?, &row.basis)?;
+                let receipt =
+                    transfer::give_case_to_successor(decision, &mut case, to, as_transfer_steps(row)?, &row.basis)?;
                 return Ok(Some(format!("{}@{}\t{to}\t{}", receipt.profile, receipt.version, case.id)));
             }
         }
         MovedThing::Device(id) => {
             let Some(device) = DEVICES.read(decision.rows, id)? else { return Ok(None) };
             if ends(decision.rows, &device.unit)? {
-                device::units::change(decision, device, to, None, None)?;
+                device::units::change_unit(decision, device, to, None, None)?;
             }
         }
         MovedThing::Person(_) => {}
@@ -380,16 +389,17 @@ fn move_named(
 }
 
 /// The proposal and the approval, as the two steps by which a case changes hands.
-fn steps(row: &UnitChangeRow) -> Result<(RoleStepRow, RoleStepRow), RowError> {
-    let approval = row.approval.clone().ok_or_else(|| corrupt("a change that was not approved is in effect"))?;
+fn as_transfer_steps(row: &UnitChangeRow) -> Result<(RoleStepRow, RoleStepRow), RowError> {
+    let approval =
+        row.approval.clone().ok_or_else(|| corrupt_row_error("a change that was not approved is in effect"))?;
     let proposed = RoleStepRow { by: row.proposed_by.clone(), role: Role::Security, at: row.proposed_at, seq: row.seq };
     let ProposalApproval { approver: by, role, at, seq, .. } = approval;
     Ok((proposed, RoleStepRow { by, role, at, seq }))
 }
 
 /// The main successor gets the powers of a unit, and those that the unit itself had from others.
-fn inherit(rows: &mut dyn Rows, from: &UnitId, main: &UnitId) -> Result<(), RowError> {
-    for former in unit::formers(rows, from)? {
+fn inherit_powers(rows: &mut dyn Rows, from: &UnitId, main: &UnitId) -> Result<(), RowError> {
+    for former in unit::former_units(rows, from)? {
         UNIT_FORMERS.remove(rows, &(from.clone(), former.clone()));
         UNIT_FORMERS.write(rows, &(main.clone(), former.clone()), &former);
     }
@@ -398,18 +408,18 @@ fn inherit(rows: &mut dyn Rows, from: &UnitId, main: &UnitId) -> Result<(), RowE
 }
 
 /// Refuses a change that is not possible now.
-fn check(rows: &(impl Rows + ?Sized), change: &UnitChange) -> Result<(), Stop> {
+fn check_change(rows: &(impl Rows + ?Sized), change: &UnitChange) -> Result<(), Stop> {
     if let UnitChange::Rename(unit, name) = change {
-        check_given(msg!("the-unit-name"), name, Rule::B10)?;
-        if unit::live(rows, unit)?.full_name == *name {
+        check_required_field(msg!("the-unit-name"), name, Rule::B10)?;
+        if unit::read_live(rows, unit)?.full_name == *name {
             return Err(Refusal::invalid(msg!("unit-name-already-used", unit)).into());
         }
     }
-    if let Some(ending) = change.ending() {
+    if let Some(ending) = change.as_ending() {
         check_units(rows, change, ending)?;
-        check_moved(rows, ending)?;
+        check_assignments(rows, ending)?;
     }
-    refuse_crossing(rows, change)
+    refuse_conflicting_change(rows, change)
 }
 
 fn check_units(rows: &(impl Rows + ?Sized), change: &UnitChange, ending: Ending<'_>) -> Result<(), Stop> {
@@ -422,15 +432,15 @@ fn check_units(rows: &(impl Rows + ?Sized), change: &UnitChange, ending: Ending<
     }
     let mut seen = BTreeSet::new();
     for id in units.iter().chain(successors) {
-        unit::live(rows, id)?;
+        unit::read_live(rows, id)?;
         if !seen.insert(id) {
             return Err(Refusal::invalid(msg!("unit-change-duplicate-unit", unit = id)).into());
         }
     }
     let main = ending.main()?;
-    let mut formers = unit::formers(rows, main)?.len() + units.len();
+    let mut formers = unit::former_units(rows, main)?.len() + units.len();
     for id in units {
-        formers += unit::formers(rows, id)?.len();
+        formers += unit::former_units(rows, id)?.len();
     }
     if formers > max {
         let told = msg!("unit-too-many-predecessors", unit = main, count = formers, max);
@@ -440,7 +450,7 @@ fn check_units(rows: &(impl Rows + ?Sized), change: &UnitChange, ending: Ending<
 }
 
 /// Everything that a split names must belong to the unit that ends, and go to one of its successors.
-fn check_moved(rows: &(impl Rows + ?Sized), Ending { units, successors, moved }: Ending<'_>) -> Result<(), Stop> {
+fn check_assignments(rows: &(impl Rows + ?Sized), Ending { units, successors, moved }: Ending<'_>) -> Result<(), Stop> {
     if moved.len() > limits::UNIT_MOVES_MAX {
         let max = limits::UNIT_MOVES_MAX;
         return Err(Refusal::invalid(msg!("unit-split-too-many-entries", max)).into());
@@ -465,7 +475,7 @@ fn check_moved(rows: &(impl Rows + ?Sized), Ending { units, successors, moved }:
                     .unit
             }
         };
-        let current = unit.as_ref().map(|unit| unit::current(rows, unit)).transpose()?;
+        let current = unit.as_ref().map(|unit| unit::current_successor(rows, unit)).transpose()?;
         if !current.as_ref().is_some_and(|current| units.contains(&current.id)) {
             let whose = current.map_or_else(|| msg!("the-whole-agency"), |unit| msg!("the-unit", unit = unit.id));
             refuse!(
@@ -481,13 +491,13 @@ fn check_moved(rows: &(impl Rows + ?Sized), Ending { units, successors, moved }:
 
 /// Only one change of a unit waits at a time, and no unit goes to one that is about to end. So the order in which
 /// changes take effect makes no difference.
-fn refuse_crossing(rows: &(impl Rows + ?Sized), change: &UnitChange) -> Result<(), Stop> {
+fn refuse_conflicting_change(rows: &(impl Rows + ?Sized), change: &UnitChange) -> Result<(), Stop> {
     let waiting = all_waiting(rows)?;
     let crosses = |row: &&UnitChangeRow| {
         let other = &row.change;
-        let is_in = |unit: &UnitId| other.units().contains(unit) || other.successors().contains(unit);
-        let ends = |unit: &UnitId| other.ending().is_some_and(|ending| ending.units.contains(unit));
-        change.units().iter().any(is_in) || change.successors().iter().any(ends)
+        let is_in = |unit: &UnitId| other.renamed_or_ended_units().contains(unit) || other.successors().contains(unit);
+        let ends = |unit: &UnitId| other.as_ending().is_some_and(|ending| ending.units.contains(unit));
+        change.renamed_or_ended_units().iter().any(is_in) || change.successors().iter().any(ends)
     };
     if let Some(row) = waiting.iter().find(crosses) {
         refuse!(
@@ -510,7 +520,11 @@ fn refuse_crossing(rows: &(impl Rows + ?Sized), change: &UnitChange) -> Result<(
 }
 
 /// The time from which something holds: now if none was given. Refuses one that has passed.
-pub(crate) fn not_past(given: Option<UnixMillis>, now: UnixMillis, what: Message) -> Result<UnixMillis, Refusal> {
+pub(crate) fn effective_time_or_now(
+    given: Option<UnixMillis>,
+    now: UnixMillis,
+    what: Message,
+) -> Result<UnixMillis, Refusal> {
     match given {
         Some(given) if given < now => refuse!(
             InvalidArgument,
@@ -522,18 +536,18 @@ pub(crate) fn not_past(given: Option<UnixMillis>, now: UnixMillis, what: Message
     }
 }
 
-fn facts(row: &UnitChangeRow) -> Facts {
-    facts!(..attempted(&row.change), Proposal = row.seq.0)
+fn change_facts(row: &UnitChangeRow) -> Facts {
+    facts!(..change_facts_without_proposal(&row.change), Proposal = row.seq.0)
 }
 
 /// The facts of a change, also if it is refused. A list that is too long, which is one reason to refuse, is cut.
-pub(crate) fn attempted(change: &UnitChange) -> Facts {
+pub(crate) fn change_facts_without_proposal(change: &UnitChange) -> Facts {
     let lines = |units: &[UnitId]| {
         let names = units.iter().take(limits::UNITS_OF_CHANGE_MAX).map(UnitId::as_str);
         Value::from(names.collect::<Vec<_>>().join("\n"))
     };
-    let mut facts = facts!(Way = change.name(), Unit = lines(change.units()));
-    let Some(Ending { successors, moved, .. }) = change.ending() else { return facts };
+    let mut facts = facts!(Way = change.name(), Unit = lines(change.renamed_or_ended_units()));
+    let Some(Ending { successors, moved, .. }) = change.as_ending() else { return facts };
     if !successors.is_empty() {
         facts.insert(Fact::Successor, lines(successors));
     }
@@ -541,12 +555,12 @@ pub(crate) fn attempted(change: &UnitChange) -> Facts {
         let told = moved
             .iter()
             .take(limits::UNIT_MOVES_MAX)
-            .map(|moved| format!("{} {}", moved.to, moved.what.to_message().frozen()));
+            .map(|moved| format!("{} {}", moved.to, moved.what.to_message().render_frozen_wording()));
         facts.insert(Fact::Moved, told.collect::<Vec<_>>().join("\n").into());
     }
     facts
 }
 
-fn corrupt(detail: &str) -> RowError {
+fn corrupt_row_error(detail: &str) -> RowError {
     RowError::Corrupt { table: UNIT_CHANGES.name, detail: detail.to_owned() }
 }

@@ -7,7 +7,7 @@ use crate::{
     base::{record::Fact, step::Stop},
     disposal::erasure,
     item::tombstone::{self, Tombstone},
-    organisation::orphans::{ORPHAN_ITEMS, is_known},
+    organisation::orphans::{ORPHAN_ITEMS, is_item_known},
     registers::{decision::Decision, freeze},
 };
 
@@ -24,13 +24,17 @@ pub struct AbandonOriginals {
 ///
 /// An id that the rows know is left alone, and the tombstone of any other refuses a seal that is still under way. So
 /// no order of commands erases an item. Shards from before a restore are left to the decision of two people.
-pub(crate) fn abandon(decision: &mut Decision<'_>, command: &AbandonOriginals) -> Result<u32, Stop> {
-    decision.node()?;
+pub(crate) fn order_unsealed_originals_erased(
+    decision: &mut Decision<'_>,
+    command: &AbandonOriginals,
+) -> Result<u32, Stop> {
+    decision.require_calling_node()?;
     freeze::refuse_frozen(&*decision.rows)?;
-    let (seq, mut items) = (decision.next_seq(), Vec::new());
+    let seq = decision.next_seq();
+    let mut items = Vec::new();
     for item in command.items.iter().copied().take(limits::ERASE_TARGETS_MAX) {
-        if !is_known(&*decision.rows, item)? && ORPHAN_ITEMS.read(&*decision.rows, &item)?.is_none() {
-            tombstone::bury(decision.rows, item, &Tombstone::Expired(command.unit.clone(), seq));
+        if !is_item_known(&*decision.rows, item)? && ORPHAN_ITEMS.read(&*decision.rows, &item)?.is_none() {
+            tombstone::write_tombstone(decision.rows, item, &Tombstone::Expired(command.unit.clone(), seq));
             items.push(item);
         }
     }
@@ -38,9 +42,9 @@ pub(crate) fn abandon(decision: &mut Decision<'_>, command: &AbandonOriginals) -
     if count > 0 {
         let debris = EraseList::new(items.iter().copied().map(EraseTarget::Item)).expect("they are limited");
         let mut facts = facts!(Unit = &command.unit);
-        facts.extend(erasure::permit_facts(decision, Fact::EraseRoot, &debris)?);
-        erasure::order(decision.rows, seq, None, debris)?;
-        decision.record(Act::UploadExpire, Rule::C4, items, facts);
+        facts.extend(erasure::erase_list_commitment_facts(decision, Fact::EraseRoot, &debris)?);
+        erasure::write_erase_order(decision.rows, seq, None, debris)?;
+        decision.append_record(Act::UploadExpire, Rule::C4, items, facts);
     }
     Ok(count)
 }

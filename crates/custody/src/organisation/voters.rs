@@ -17,12 +17,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{
-        check::check_given,
-        reading::PartlyKnownRecord,
-        record::{Fact, Facts},
-        step::Stop,
-    },
+    base::{check::check_required_field, record::Facts, step::Stop},
     registers::{
         decision::Decision,
         two_person::{self, Proposal, ProposalOutcome},
@@ -30,6 +25,7 @@ use crate::{
 };
 
 pub use crate::registers::two_person::ProposalOutcome as VoterChangeEnd;
+pub use strongroom_record::policy::read_next_policy_fingerprint;
 
 /// How many voters there may be: so many have a majority when one or two of them are gone.
 const VOTER_COUNTS: [usize; 3] = [1, 3, 5];
@@ -66,8 +62,8 @@ pub struct VoterChangeRow {
 impl VoterChangeRow {
     /// Who votes after it, where these do before.
     #[must_use]
-    pub fn after(&self, voters: &[NodeId]) -> Vec<NodeId> {
-        after((self.old, self.new), &self.wanted, voters)
+    pub fn voters_after(&self, voters: &[NodeId]) -> Vec<NodeId> {
+        voters_after((self.old, self.new), &self.wanted, voters)
     }
 }
 
@@ -95,13 +91,13 @@ impl Proposal for VoterChangeRow {
     }
 
     fn facts(&self) -> Facts {
-        facts!(Node = named((self.old, self.new), &self.wanted))
+        facts!(Node = changed_node_names((self.old, self.new), &self.wanted))
     }
 }
 
 /// The voters after a change: those that are wanted, or the new one in place of the old one.
 #[must_use]
-pub fn after((old, new): (NodeId, NodeId), wanted: &[NodeId], voters: &[NodeId]) -> Vec<NodeId> {
+pub fn voters_after((old, new): (NodeId, NodeId), wanted: &[NodeId], voters: &[NodeId]) -> Vec<NodeId> {
     let replaced = |voter: &NodeId| if *voter == old { new } else { *voter };
     let mut after: Vec<_> = if wanted.is_empty() { voters.iter().map(replaced).collect() } else { wanted.to_vec() };
     after.sort_unstable();
@@ -150,8 +146,8 @@ pub struct ProposeVoter {
 
 impl ProposeVoter {
     /// Who it is about.
-    pub(crate) fn named(&self) -> String {
-        named((self.old, self.new), &self.wanted)
+    pub(crate) fn node_names(&self) -> String {
+        changed_node_names((self.old, self.new), &self.wanted)
     }
 }
 
@@ -175,18 +171,18 @@ pub struct WithdrawVoter {
 }
 
 /// The replacement that this record proposed.
-pub fn read(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> Result<VoterChangeRow, Stop> {
-    two_person::read(rows, seq)
+pub fn read_change(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> Result<VoterChangeRow, Stop> {
+    two_person::read_proposal(rows, seq)
 }
 
 /// The replacement that waits for its approval.
-pub fn waiting(rows: &(impl Rows + ?Sized)) -> Result<Option<VoterChangeRow>, RowError> {
+pub fn waiting_change(rows: &(impl Rows + ?Sized)) -> Result<Option<VoterChangeRow>, RowError> {
     let newest = VOTER_CHANGES.scan(rows, &(), None, 1)?;
     Ok(newest.into_iter().map(|(_, row)| row).find(|row| row.end.is_none()))
 }
 
 /// Every replacement that was approved, newest first.
-pub fn approved(rows: &(impl Rows + ?Sized)) -> Result<Vec<VoterChangeRow>, RowError> {
+pub fn approved_changes(rows: &(impl Rows + ?Sized)) -> Result<Vec<VoterChangeRow>, RowError> {
     let changes = VOTER_CHANGES.scan(rows, &(), None, limits::PAGE_ROWS_MAX)?;
     let is_approved = |row: &VoterChangeRow| row.end.as_ref().is_some_and(|end| end.withdrawn.is_none());
     Ok(changes.into_iter().map(|(_, row)| row).filter(is_approved).collect())
@@ -194,7 +190,7 @@ pub fn approved(rows: &(impl Rows + ?Sized)) -> Result<Vec<VoterChangeRow>, RowE
 
 /// Refuses a change that the present voters and nodes do not allow. The rights of the caller are checked elsewhere.
 /// Refuses with `WRONG_STATE`, `ALREADY_EXISTS` or `NOT_FOUND`.
-pub fn refuse_impossible(
+pub fn refuse_impossible_change(
     (old, new): (NodeId, NodeId),
     wanted: &[NodeId],
     now: &CurrentVoterFacts,
@@ -206,7 +202,7 @@ pub fn refuse_impossible(
     if wanted.is_empty() && now.voters.contains(&new) {
         return wrong(msg!("node-already-voter", node = new), msg!("hint-name-non-voter"));
     }
-    let after = after((old, new), wanted, &now.voters);
+    let after = voters_after((old, new), wanted, &now.voters);
     if after == now.voters {
         return wrong(msg!("voter-set-unchanged"), msg!("hint-see-voter-list"));
     }
@@ -229,29 +225,17 @@ pub fn refuse_impossible(
     }
     if now.policy.is_empty() {
         return wrong(
-            msg!("voter-keys-without-policy", voters = names(&after)),
+            msg!("voter-keys-without-policy", voters = join_node_names(&after)),
             msg!("hint-register-new-cosigner-key"),
         );
     }
     Ok(())
 }
 
-/// The fingerprint of the next policy, from the record that approved a replacement, changed the log's key or the witnesses, or began the cluster anew.
-pub fn next_policy(record: &[u8]) -> Result<[u8; 32], Message> {
-    let record = PartlyKnownRecord::of(record).and_then(PartlyKnownRecord::known).map_err(Message::prose)?;
-    if !matches!(record.act, Act::VoterApprove | Act::KeysChange | Act::WitnessSet | Act::ClusterRestore)
-        || record.refused.is_some()
-    {
-        return Err(msg!("record-not-voter-replacement"));
-    }
-    let digest = record.bytes(Fact::Policy).and_then(|bytes| bytes.try_into().ok());
-    digest.ok_or_else(|| msg!("record-names-no-policy"))
-}
-
-pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeVoter) -> Result<RecordSeq, Stop> {
+pub(crate) fn propose_change(decision: &mut Decision<'_>, command: &ProposeVoter) -> Result<RecordSeq, Stop> {
     two_person::propose(decision, Act::VoterPropose, |decision, proposed_by| {
-        check_given(msg!("the-reason"), &command.reason, Rule::C3)?;
-        if let Some(row) = waiting(&*decision.rows)? {
+        check_required_field(msg!("the-reason"), &command.reason, Rule::C3)?;
+        if let Some(row) = waiting_change(&*decision.rows)? {
             refuse!(
                 AlreadyExists,
                 Rule::C3,
@@ -259,7 +243,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeVoter) -> Re
                 msg!("hint-settle-pending-voter-change", record = row.seq.0)
             );
         }
-        refuse_impossible((command.old, command.new), &command.wanted, &command.now)?;
+        refuse_impossible_change((command.old, command.new), &command.wanted, &command.now)?;
         let row = VoterChangeRow {
             seq: decision.next_seq(),
             old: command.old,
@@ -270,33 +254,34 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeVoter) -> Re
             end: None,
             wanted: command.wanted.clone(),
         };
-        let facts = facts!(..facts(&row, &command.now), ReasonGiven = &command.reason);
+        let facts = facts!(..change_facts(&row, &command.now), ReasonGiven = &command.reason);
         Ok((row, facts))
     })
 }
 
-pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveVoter) -> Result<RecordSeq, Stop> {
-    let (now, same_person) = (&command.now, msg!("voter-replacement-same-person"));
+pub(crate) fn approve_change(decision: &mut Decision<'_>, command: &ApproveVoter) -> Result<RecordSeq, Stop> {
+    let now = &command.now;
+    let same_person = msg!("voter-replacement-same-person");
     two_person::approve(decision, Act::VoterApprove, command.change, same_person, |row: &VoterChangeRow| {
-        refuse_impossible((row.old, row.new), &row.wanted, now)?;
-        Ok(facts!(..facts(row, now), Policy = now.policy_digest.as_slice(), PolicyText = now.policy.as_str()))
+        refuse_impossible_change((row.old, row.new), &row.wanted, now)?;
+        Ok(facts!(..change_facts(row, now), Policy = now.policy_digest.as_slice(), PolicyText = now.policy.as_str()))
     })
 }
 
-pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawVoter) -> Result<RecordSeq, Stop> {
+pub(crate) fn withdraw_change(decision: &mut Decision<'_>, command: &WithdrawVoter) -> Result<RecordSeq, Stop> {
     two_person::withdraw::<VoterChangeRow>(decision, Act::VoterWithdraw, command.change, &command.reason)
 }
 
 /// Names the voters before and after, so that the record can be read without others.
-fn facts(row: &VoterChangeRow, now: &CurrentVoterFacts) -> Facts {
-    facts!(Before = names(&now.voters), After = names(&row.after(&now.voters)))
+fn change_facts(row: &VoterChangeRow, now: &CurrentVoterFacts) -> Facts {
+    facts!(Before = join_node_names(&now.voters), After = join_node_names(&row.voters_after(&now.voters)))
 }
 
 /// Whom a change is about.
-fn named((old, new): (NodeId, NodeId), wanted: &[NodeId]) -> String {
-    if wanted.is_empty() { format!("{old} {new}") } else { names(wanted) }
+fn changed_node_names((old, new): (NodeId, NodeId), wanted: &[NodeId]) -> String {
+    if wanted.is_empty() { format!("{old} {new}") } else { join_node_names(wanted) }
 }
 
-fn names(voters: &[NodeId]) -> String {
+fn join_node_names(voters: &[NodeId]) -> String {
     voters.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ")
 }

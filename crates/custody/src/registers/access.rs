@@ -11,7 +11,7 @@ use strongroom_types::{
 use crate::{
     base::step::{RoleStepRow, Stop},
     registers::{
-        decision::{Decision, principal_of},
+        decision::{Decision, principal_of_key},
         login::{self, LOGINS},
         unit,
     },
@@ -47,7 +47,7 @@ pub struct PrincipalRow {
 impl PrincipalRow {
     /// Whether its rights reach subjects of `unit`: its own, or one that its own succeeded.
     #[must_use]
-    pub fn covers(&self, unit: &UnitId) -> bool {
+    pub fn covers_unit(&self, unit: &UnitId) -> bool {
         self.unit.as_ref().is_none_or(|own| own == unit || self.formers.contains(unit))
     }
 
@@ -107,32 +107,32 @@ pub struct DepartedRow {
 /// The principal whose key this is, where it may do `act`.
 /// Refuses with `UNKNOWN_PRINCIPAL`, `PRINCIPAL_REVOKED` or `ROLE_NOT_ALLOWED`.
 pub fn authorize(rows: &(impl Rows + ?Sized), key: &KeyHash, act: Act) -> Result<PrincipalRow, Stop> {
-    authorize_among(rows, key, act, act.roles())
+    authorize_for_roles(rows, key, act, act.roles())
 }
 
-pub(super) fn authorize_among(
+pub(super) fn authorize_for_roles(
     rows: &(impl Rows + ?Sized),
     key: &KeyHash,
     act: Act,
     roles: &[Role],
 ) -> Result<PrincipalRow, Stop> {
-    let principal = identify(rows, key)?;
+    let principal = identify_principal(rows, key)?;
     if principal.roles.iter().any(|role| roles.contains(role)) {
         Ok(principal)
     } else {
-        Err(role_refused(&principal, Message::term(act.name()), roles, Rule::C5).into())
+        Err(role_refusal(&principal, Message::term(act.name()), roles, Rule::C5).into())
     }
 }
 
 /// The principal whose key this is, revoked ones refused.
 /// Refuses with `UNKNOWN_PRINCIPAL`, `PRINCIPAL_REVOKED` or `LOGIN_ENDED`.
-pub fn identify(rows: &(impl Rows + ?Sized), key: &KeyHash) -> Result<PrincipalRow, Stop> {
-    let id = PRINCIPALS_BY_KEY.read(rows, key)?.ok_or_else(|| unknown(key))?;
-    let principal = principal(rows, &id)?.ok_or_else(|| unknown(key))?;
+pub fn identify_principal(rows: &(impl Rows + ?Sized), key: &KeyHash) -> Result<PrincipalRow, Stop> {
+    let id = PRINCIPALS_BY_KEY.read(rows, key)?.ok_or_else(|| unknown_key_refusal(key))?;
+    let principal = read_principal(rows, &id)?.ok_or_else(|| unknown_key_refusal(key))?;
     if principal.key != *key {
-        let login = LOGINS.read(rows, key)?.ok_or_else(|| replaced(&id, key))?;
-        if principal.revoked_at.is_some() || !login::stands(rows, &login)? {
-            return Err(login::ended().into());
+        let login = LOGINS.read(rows, key)?.ok_or_else(|| replaced_key_refusal(&id, key))?;
+        if principal.revoked_at.is_some() || !login::is_valid(rows, &login)? {
+            return Err(login::ended_refusal().into());
         }
     }
     match principal.revoked_at {
@@ -147,22 +147,22 @@ pub fn identify(rows: &(impl Rows + ?Sized), key: &KeyHash) -> Result<PrincipalR
 }
 
 /// The principal of this name with everything that its rights reach, revoked or not.
-pub fn principal(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> Result<Option<PrincipalRow>, RowError> {
+pub fn read_principal(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> Result<Option<PrincipalRow>, RowError> {
     let Some(mut row) = PRINCIPALS.read(rows, id)? else { return Ok(None) };
     if let Some(unit) = &row.unit {
-        row.formers = unit::formers(rows, unit)?;
+        row.formers = unit::former_units(rows, unit)?;
     }
     Ok(Some(row))
 }
 
 /// Whether this principal is another system. What a system says opens no footage to anybody.
-pub fn is_system(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> Result<bool, RowError> {
+pub fn is_external_system(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> Result<bool, RowError> {
     Ok(PRINCIPALS.read(rows, id)?.is_some_and(|row| row.roles.contains(&Role::System)))
 }
 
 /// `UNKNOWN_PRINCIPAL`, for a key that was never registered.
 #[must_use]
-pub fn unknown(key: &KeyHash) -> Refusal {
+pub fn unknown_key_refusal(key: &KeyHash) -> Refusal {
     Refusal::new(
         Reason::UnknownPrincipal,
         Rule::C5,
@@ -171,7 +171,7 @@ pub fn unknown(key: &KeyHash) -> Refusal {
     )
 }
 
-fn replaced(id: &PrincipalId, key: &KeyHash) -> Refusal {
+fn replaced_key_refusal(id: &PrincipalId, key: &KeyHash) -> Refusal {
     Refusal::new(
         Reason::UnknownPrincipal,
         Rule::C5,
@@ -181,8 +181,8 @@ fn replaced(id: &PrincipalId, key: &KeyHash) -> Refusal {
 }
 
 /// Refuses a subject outside the principal's unit (`OUTSIDE_UNIT`).
-pub fn within_unit(principal: &PrincipalRow, unit: &UnitId) -> Result<(), Refusal> {
-    if principal.covers(unit) {
+pub fn require_within_unit(principal: &PrincipalRow, unit: &UnitId) -> Result<(), Refusal> {
+    if principal.covers_unit(unit) {
         return Ok(());
     }
     let own = principal.unit.as_ref().map_or("", UnitId::as_str);
@@ -195,7 +195,7 @@ pub fn within_unit(principal: &PrincipalRow, unit: &UnitId) -> Result<(), Refusa
 }
 
 /// Refuses somebody of one unit where a whole agency is concerned (`OUTSIDE_UNIT`).
-pub fn whole_agency(principal: &PrincipalRow) -> Result<(), Refusal> {
+pub fn require_agency_wide(principal: &PrincipalRow) -> Result<(), Refusal> {
     let Some(own) = &principal.unit else { return Ok(()) };
     refuse!(
         OutsideUnit,
@@ -206,7 +206,7 @@ pub fn whole_agency(principal: &PrincipalRow) -> Result<(), Refusal> {
 }
 
 /// Refuses a second step of one matter by one person (`SAME_PERSON`).
-pub fn different_person(who: &PrincipalId, other: &PrincipalId, steps: Message) -> Result<(), Refusal> {
+pub fn require_different_person(who: &PrincipalId, other: &PrincipalId, steps: Message) -> Result<(), Refusal> {
     if who != other {
         return Ok(());
     }
@@ -215,8 +215,8 @@ pub fn different_person(who: &PrincipalId, other: &PrincipalId, steps: Message) 
 
 /// `ROLE_NOT_ALLOWED`, naming the roles that would do.
 #[must_use]
-pub fn role_refused<'a>(principal: &PrincipalRow, what: Message, roles: &[Role], rule: impl Into<Cite<'a>>) -> Refusal {
-    let names = |roles: &[Role]| Joint::Comma.terms(roles);
+pub fn role_refusal<'a>(principal: &PrincipalRow, what: Message, roles: &[Role], rule: impl Into<Cite<'a>>) -> Refusal {
+    let names = |roles: &[Role]| Joint::Comma.join_terms(roles);
     let remedy = if roles.is_empty() {
         msg!("act-reserved-for-cluster")
     } else {
@@ -231,8 +231,8 @@ pub fn role_refused<'a>(principal: &PrincipalRow, what: Message, roles: &[Role],
 }
 
 /// Refuses to give something new to somebody who is about to leave (`WRONG_STATE`).
-pub(crate) fn refuse_leaving(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> Result<(), Stop> {
-    let Some(row) = waiting(rows, id)? else { return Ok(()) };
+pub(crate) fn refuse_leaving_person(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> Result<(), Stop> {
+    let Some(row) = pending_leave(rows, id)? else { return Ok(()) };
     refuse!(
         WrongState,
         Rule::B10,
@@ -242,15 +242,15 @@ pub(crate) fn refuse_leaving(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> R
 }
 
 /// That somebody leaves, where it is noted and the date has not come.
-pub(crate) fn waiting(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> Result<Option<LeaveRow>, RowError> {
+pub(crate) fn pending_leave(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> Result<Option<LeaveRow>, RowError> {
     Ok(LEAVES.read(rows, id)?.filter(|row| row.left.is_none()))
 }
 
 /// Rights are scoped by unit: an officer of one unit cannot register people for another unit or for the whole agency.
 /// Refuses with `OUTSIDE_UNIT`.
-pub fn reaches(officer: &PrincipalRow, unit: Option<&UnitId>) -> Result<(), Refusal> {
+pub fn check_rights_over_unit_or_agency(officer: &PrincipalRow, unit: Option<&UnitId>) -> Result<(), Refusal> {
     match (unit, &officer.unit) {
-        (Some(unit), _) => within_unit(officer, unit),
+        (Some(unit), _) => require_within_unit(officer, unit),
         (None, None) => Ok(()),
         (None, Some(own)) => refuse!(
             OutsideUnit,
@@ -261,7 +261,7 @@ pub fn reaches(officer: &PrincipalRow, unit: Option<&UnitId>) -> Result<(), Refu
     }
 }
 
-pub(crate) fn active(decision: &Decision<'_>, principal: &PrincipalId) -> Result<PrincipalRow, Stop> {
+pub(crate) fn read_active_principal(decision: &Decision<'_>, principal: &PrincipalId) -> Result<PrincipalRow, Stop> {
     let row = PRINCIPALS
         .read(&*decision.rows, principal)?
         .ok_or_else(|| Refusal::not_found(msg!("the-principal", principal)))?;
@@ -278,7 +278,7 @@ pub(crate) fn active(decision: &Decision<'_>, principal: &PrincipalId) -> Result
 
 /// One key belongs to one principal for ever, also after it was replaced or revoked.
 pub(crate) fn refuse_known_key(decision: &Decision<'_>, key: &KeyHash) -> Result<(), Stop> {
-    match principal_of(&*decision.rows, key)? {
+    match principal_of_key(&*decision.rows, key)? {
         None => Ok(()),
         Some(owner) => refuse!(
             AlreadyExists,

@@ -39,7 +39,7 @@ pub struct VerifiedAssertion<'a> {
 impl VerifiedAssertion<'_> {
     /// Whether it is over this text.
     #[must_use]
-    pub fn is_over(&self, text: &[u8]) -> bool {
+    pub fn is_signature_of(&self, text: &[u8]) -> bool {
         self.challenge == URL_SAFE_NO_PAD.encode(sha256(text))
     }
 }
@@ -47,15 +47,17 @@ impl VerifiedAssertion<'_> {
 /// Verifies a passkey's signature. The caller checks whose key it is, the origin and the text.
 /// Refuses with `PASSKEY_REFUSED`, with the check that failed.
 pub fn verify<'a>(rules: Rules, rp_id: &str, signature: &'a Signature) -> Result<VerifiedAssertion<'a>, Refusal> {
-    let asserted = signature.passkey.as_deref().ok_or_else(unreadable)?;
-    let (authenticator, client) = (asserted.authenticator.as_slice(), asserted.client.as_slice());
+    let asserted = signature.passkey.as_deref().ok_or_else(unreadable_refusal)?;
+    let authenticator = asserted.authenticator.as_slice();
+    let client = asserted.client.as_slice();
     if authenticator.len().max(client.len()) > PART_BYTES_MAX {
-        return Err(unreadable());
+        return Err(unreadable_refusal());
     }
-    let read = read_client(client).or_else(|| parse_client(client).filter(|_| rules.takes_standard_forms()));
-    let (challenge, origin) = read.ok_or_else(unreadable)?;
-    let counter = read_authenticator(rp_id, authenticator)?;
-    if !signature::is_asserted(&[authenticator, &sha256(client)].concat(), signature) {
+    let read = parse_client_data_by_fixed_prefix(client)
+        .or_else(|| parse_client_data(client).filter(|_| rules.accepts_https_and_signature_forms()));
+    let (challenge, origin) = read.ok_or_else(unreadable_refusal)?;
+    let counter = check_authenticator_data(rp_id, authenticator)?;
+    if !signature::is_valid_passkey_signature(&[authenticator, &sha256(client)].concat(), signature) {
         let message = msg!("passkey-signature-invalid");
         refuse!(PasskeyRefused, Rule::C5, message, msg!("hint-reload-and-sign-again"));
     }
@@ -63,7 +65,7 @@ pub fn verify<'a>(rules: Rules, rp_id: &str, signature: &'a Signature) -> Result
 }
 
 /// Challenge and origin of any JSON. Firefox 128 leaves `crossOrigin` out. A field that stands twice is refused.
-fn parse_client(client: &[u8]) -> Option<(&str, &str)> {
+fn parse_client_data(client: &[u8]) -> Option<(&str, &str)> {
     #[derive(serde::Deserialize)]
     #[serde(rename_all = "camelCase")]
     struct ClientData<'a> {
@@ -80,7 +82,7 @@ fn parse_client(client: &[u8]) -> Option<(&str, &str)> {
 }
 
 /// The same by the limited verification algorithm (5.8.1.2), which is all that rules before version 4 take.
-fn read_client(client: &[u8]) -> Option<(&str, &str)> {
+fn parse_client_data_by_fixed_prefix(client: &[u8]) -> Option<(&str, &str)> {
     let rest = str::from_utf8(client).ok()?.strip_prefix("{\"type\":\"webauthn.get\",\"challenge\":\"")?;
     let (challenge, rest) = rest.split_once('"')?;
     let (origin, rest) = rest.strip_prefix(",\"origin\":\"")?.split_once('"')?;
@@ -88,12 +90,12 @@ fn read_client(client: &[u8]) -> Option<(&str, &str)> {
 }
 
 /// The counter, where host name and flags are right.
-fn read_authenticator(rp_id: &str, data: &[u8]) -> Result<u32, Refusal> {
-    let (host, rest) = data.split_first_chunk::<32>().ok_or_else(unreadable)?;
-    let (&[flags, counter @ ..], extensions) = rest.split_first_chunk::<5>().ok_or_else(unreadable)?;
+fn check_authenticator_data(rp_id: &str, data: &[u8]) -> Result<u32, Refusal> {
+    let (host, rest) = data.split_first_chunk::<32>().ok_or_else(unreadable_refusal)?;
+    let (&[flags, counter @ ..], extensions) = rest.split_first_chunk::<5>().ok_or_else(unreadable_refusal)?;
     let has = |flag: u8| flags & flag != 0;
     if has(ATTESTED) || has(EXTENSIONS) == extensions.is_empty() {
-        return Err(unreadable());
+        return Err(unreadable_refusal());
     }
     if *host != sha256(rp_id.as_bytes()) {
         let message = msg!("passkey-wrong-relying-party", rp_id);
@@ -110,7 +112,7 @@ fn read_authenticator(rp_id: &str, data: &[u8]) -> Result<u32, Refusal> {
     Ok(u32::from_be_bytes(counter))
 }
 
-fn unreadable() -> Refusal {
+fn unreadable_refusal() -> Refusal {
     Refusal::new(
         Reason::PasskeyRefused,
         Rule::C5,

@@ -13,7 +13,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::check_given,
+        check::check_required_field,
         record::{Fact, Value},
         step::Stop,
     },
@@ -89,34 +89,34 @@ pub struct ForgetFolder {
     pub reason: String,
 }
 
-pub fn folders(rows: &(impl Rows + ?Sized)) -> Result<Vec<FolderRow>, RowError> {
+pub fn list_folders(rows: &(impl Rows + ?Sized)) -> Result<Vec<FolderRow>, RowError> {
     Ok(BACKUP_FOLDERS.scan(rows, &(), None, FOLDERS_MAX)?.into_iter().map(|(_, row)| row).collect())
 }
 
 /// The newest complete backup in any folder.
-pub fn newest(rows: &(impl Rows + ?Sized)) -> Result<Option<BackupStart>, RowError> {
-    Ok(folders(rows)?.iter().filter_map(|row| row.complete).max())
+pub fn newest_backup(rows: &(impl Rows + ?Sized)) -> Result<Option<BackupStart>, RowError> {
+    Ok(list_folders(rows)?.iter().filter_map(|row| row.complete).max())
 }
 
 /// The folders that hold the keys of what is disposed of now, each with the time until which it does; none without folders.
-pub(crate) fn holding_keys(decision: &Decision<'_>) -> Result<Option<(Fact, Value)>, RowError> {
+pub(crate) fn key_holding_folders_fact(decision: &Decision<'_>) -> Result<Option<(Fact, Value)>, RowError> {
     let told = |row: &FolderRow| match row.holds_older {
         // Nobody can say until when.
         true => row.said.place.clone(),
         false => format!("{} ({})", row.said.place, row.begun.at.plus_ms(row.said.keep_ms)),
     };
-    let told: Vec<_> = folders(&*decision.rows)?.iter().map(told).collect();
+    let told: Vec<_> = list_folders(&*decision.rows)?.iter().map(told).collect();
     Ok((!told.is_empty()).then(|| (Fact::Backups, told.join("; ").into())))
 }
 
 pub(crate) fn begin(decision: &mut Decision<'_>, command: &BeginBackup) -> Result<RecordSeq, Stop> {
     let by = decision.authorize_agency_wide(Act::BackupBegin)?;
-    check_given(msg!("the-place"), &command.place, Rule::C3)?;
+    check_required_field(msg!("the-place"), &command.place, Rule::C3)?;
     if !(0..=KEEP_MS_MAX).contains(&command.keep_ms) {
         return Err(Refusal::invalid(msg!("backup-retention-too-long")).into());
     }
     let known = BACKUP_FOLDERS.read(&*decision.rows, &command.folder)?;
-    if known.is_none() && folders(&*decision.rows)?.len() == FOLDERS_MAX {
+    if known.is_none() && list_folders(&*decision.rows)?.len() == FOLDERS_MAX {
         let message = msg!("backup-too-many-folders", max = FOLDERS_MAX);
         let remedy = msg!("hint-reuse-or-forget-backup");
         refuse!(WrongState, Rule::C3, message, remedy);
@@ -131,11 +131,11 @@ pub(crate) fn begin(decision: &mut Decision<'_>, command: &BeginBackup) -> Resul
         complete: known.and_then(|row| row.complete),
     };
     BACKUP_FOLDERS.write(decision.rows, &command.folder, &row);
-    Ok(record(decision, Act::BackupBegin, &row, (Fact::Until, begun.at.plus_ms(command.keep_ms).into())))
+    Ok(record_folder_act(decision, Act::BackupBegin, &row, (Fact::Until, begun.at.plus_ms(command.keep_ms).into())))
 }
 
 pub(crate) fn finish(decision: &mut Decision<'_>, command: &FinishBackup) -> Result<RecordSeq, Stop> {
-    let mut row = folder(decision, Act::BackupFinish, &command.folder)?;
+    let mut row = authorize_and_read_folder(decision, Act::BackupFinish, &command.folder)?;
     if row.begun.seq != command.begun {
         let message = msg!("backup-superseded-in-folder");
         refuse!(WrongState, Rule::C3, message, msg!("hint-write-backup-again"));
@@ -143,25 +143,25 @@ pub(crate) fn finish(decision: &mut Decision<'_>, command: &FinishBackup) -> Res
     row.complete = Some(row.begun);
     row.holds_older = command.holds_older;
     BACKUP_FOLDERS.write(decision.rows, &command.folder, &row);
-    Ok(record(decision, Act::BackupFinish, &row, (Fact::At, row.begun.at.into())))
+    Ok(record_folder_act(decision, Act::BackupFinish, &row, (Fact::At, row.begun.at.into())))
 }
 
-pub(crate) fn forget(decision: &mut Decision<'_>, command: &ForgetFolder) -> Result<RecordSeq, Stop> {
-    let row = folder(decision, Act::BackupForget, &command.folder)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::C3)?;
+pub(crate) fn forget_folder(decision: &mut Decision<'_>, command: &ForgetFolder) -> Result<RecordSeq, Stop> {
+    let row = authorize_and_read_folder(decision, Act::BackupForget, &command.folder)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::C3)?;
     BACKUP_FOLDERS.remove(decision.rows, &command.folder);
-    Ok(record(decision, Act::BackupForget, &row, (Fact::ReasonGiven, command.reason.as_str().into())))
+    Ok(record_folder_act(decision, Act::BackupForget, &row, (Fact::ReasonGiven, command.reason.as_str().into())))
 }
 
 /// The row of a folder, for somebody who may do `act`.
-fn folder(decision: &Decision<'_>, act: Act, id: &IdempotencyKey) -> Result<FolderRow, Stop> {
+fn authorize_and_read_folder(decision: &Decision<'_>, act: Act, id: &IdempotencyKey) -> Result<FolderRow, Stop> {
     decision.authorize_agency_wide(act)?;
     Ok(BACKUP_FOLDERS
         .read(&*decision.rows, id)?
         .ok_or_else(|| Refusal::not_found(msg!("the-backup-folder", folder = id)))?)
 }
 
-fn record(decision: &mut Decision<'_>, act: Act, row: &FolderRow, fact: (Fact, Value)) -> RecordSeq {
+fn record_folder_act(decision: &mut Decision<'_>, act: Act, row: &FolderRow, fact: (Fact, Value)) -> RecordSeq {
     let folder = (Fact::Backups, format!("{} {}", row.said.folder, row.said.place).into());
-    decision.record(act, Rule::C3, Vec::new(), BTreeMap::from([folder, fact]))
+    decision.append_record(act, Rule::C3, Vec::new(), BTreeMap::from([folder, fact]))
 }

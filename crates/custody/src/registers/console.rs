@@ -74,41 +74,41 @@ impl ConsoleAddress {
     /// Whether the two share neither certificate nor host name: browsers send cookies to every port of a host, and its TLS
     /// certificate serves them all. On `localhost`, where trials run, another port is enough.
     #[must_use]
-    pub fn is_apart_from(&self, other: &Self) -> bool {
-        let host = host_of(&self.origin);
-        let is_other_host = host == Some(TRIAL_RP_ID) || host != host_of(&other.origin);
+    pub fn has_other_host_and_certificate(&self, other: &Self) -> bool {
+        let host = parse_origin_host(&self.origin);
+        let is_other_host = host == Some(TRIAL_RP_ID) || host != parse_origin_host(&other.origin);
         self.principal != other.principal && self.origin != other.origin && is_other_host
     }
 }
 
 /// The list in force; an empty one where none was set.
-pub fn in_force(rows: &(impl Rows + ?Sized)) -> Result<SetConsoles, RowError> {
+pub fn current_console_list(rows: &(impl Rows + ?Sized)) -> Result<SetConsoles, RowError> {
     if let Some(set) = CONSOLES.read(rows, &())? {
         return Ok(set);
     }
-    let rp_id = if is_trial(rows)? { TRIAL_RP_ID } else { "" };
+    let rp_id = if is_trial_cluster(rows)? { TRIAL_RP_ID } else { "" };
     Ok(SetConsoles { rp_id: rp_id.to_owned(), consoles: Vec::new() })
 }
 
 /// Whether this origin is that console's. In a trial, a console may also use any port of `localhost` that is not listed.
 pub(crate) fn is_listed(rows: &(impl Rows + ?Sized), console: &ConsoleAddress) -> Result<bool, RowError> {
-    Ok(match in_force(rows)?.consoles.iter().find(|listed| listed.origin == console.origin) {
+    Ok(match current_console_list(rows)?.consoles.iter().find(|listed| listed.origin == console.origin) {
         Some(listed) => listed == console,
-        None => host_of(&console.origin) == Some(TRIAL_RP_ID) && is_trial(rows)?,
+        None => parse_origin_host(&console.origin) == Some(TRIAL_RP_ID) && is_trial_cluster(rows)?,
     })
 }
 
-pub(crate) fn set(decision: &mut Decision<'_>, command: &SetConsoles) -> Result<RecordSeq, Stop> {
+pub(crate) fn sign_console_list(decision: &mut Decision<'_>, command: &SetConsoles) -> Result<RecordSeq, Stop> {
     let by = decision.authorize_agency_wide(Act::ConsoleSet)?;
-    check(decision, command)?;
+    check_console_list(decision, command)?;
     let role = by.role_for(Act::ConsoleSet);
     let is_second = match PROPOSED_CONSOLES.read(decision.rows, &())? {
         // One person always signs in the same role, so another role is another person.
         Some((first, proposed)) if proposed == *command && first.role != role => {
-            let stands = two_person::counts(&*decision.rows, &first, decision.wall)?
-                && access::principal(decision.rows, &first.by)?.is_some_and(|signer| signer.revoked_at.is_none());
+            let stands = two_person::is_first_signature_valid(&*decision.rows, &first, decision.wall)?
+                && access::read_principal(decision.rows, &first.by)?.is_some_and(|signer| signer.revoked_at.is_none());
             if stands {
-                sponsor::independent(decision, &first.by, &by.id)?;
+                sponsor::refuse_common_sponsor(decision, &first.by, &by.id)?;
             }
             stands
         }
@@ -118,7 +118,7 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetConsoles) -> Result<
         PROPOSED_CONSOLES.remove(decision.rows, &());
         CONSOLES.write(decision.rows, &(), command);
     } else {
-        let step = decision.role_step(&by.id, role);
+        let step = decision.new_role_step(&by.id, role);
         PROPOSED_CONSOLES.write(decision.rows, &(), &(step, command.clone()));
     }
     let lines: Vec<_> = command.consoles.iter().map(|one| format!("{} {}", one.origin, one.principal)).collect();
@@ -127,11 +127,11 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetConsoles) -> Result<
         Console = lines.join("\n"),
         State = if is_second { "approved" } else { "proposed" }
     );
-    Ok(decision.record(Act::ConsoleSet, Rule::C5, Vec::new(), facts))
+    Ok(decision.append_record(Act::ConsoleSet, Rule::C5, Vec::new(), facts))
 }
 
 /// The minutes without a request after which a console ends a login.
-pub fn idle_minutes(rows: &(impl Rows + ?Sized)) -> Result<u64, RowError> {
+pub fn idle_timeout_minutes(rows: &(impl Rows + ?Sized)) -> Result<u64, RowError> {
     Ok(IDLE_TIMEOUT.read(rows, &())?.unwrap_or(IDLE_MINUTES_DEFAULT))
 }
 
@@ -142,14 +142,14 @@ pub(crate) fn set_idle_timeout(decision: &mut Decision<'_>, command: &SetIdleTim
         return Err(Refusal::invalid(msg!("idle-timeout-out-of-range", min, max)).into());
     }
     check_reason(&command.reason)?;
-    let before = idle_minutes(decision.rows)?;
+    let before = idle_timeout_minutes(decision.rows)?;
     IDLE_TIMEOUT.write(decision.rows, &(), &command.minutes);
     let facts = facts!(Before = before, After = command.minutes, ReasonGiven = command.reason.as_str());
-    Ok(decision.record(Act::ConsoleIdleTimeout, Rule::C5, Vec::new(), facts))
+    Ok(decision.append_record(Act::ConsoleIdleTimeout, Rule::C5, Vec::new(), facts))
 }
 
 /// Takes a console off the list when it gets another certificate. Two people listed the machine, so one cannot put another in its place.
-pub(crate) fn unlist(rows: &mut dyn Rows, principal: &PrincipalId) -> Result<(), RowError> {
+pub(crate) fn remove_from_list(rows: &mut dyn Rows, principal: &PrincipalId) -> Result<(), RowError> {
     let names = |set: &SetConsoles| set.consoles.iter().any(|console| console.principal == *principal);
     if PROPOSED_CONSOLES.read(rows, &())?.is_some_and(|(_, set)| names(&set)) {
         PROPOSED_CONSOLES.remove(rows, &());
@@ -161,8 +161,8 @@ pub(crate) fn unlist(rows: &mut dyn Rows, principal: &PrincipalId) -> Result<(),
     Ok(())
 }
 
-fn check(decision: &Decision<'_>, SetConsoles { rp_id, consoles }: &SetConsoles) -> Result<(), Stop> {
-    if !is_host(rp_id) {
+fn check_console_list(decision: &Decision<'_>, SetConsoles { rp_id, consoles }: &SetConsoles) -> Result<(), Stop> {
+    if !is_valid_host_name(rp_id) {
         return Err(Refusal::invalid(msg!("passkey-host-name-invalid")).into());
     }
     let origins: BTreeSet<_> = consoles.iter().map(|console| &console.origin).collect();
@@ -170,12 +170,12 @@ fn check(decision: &Decision<'_>, SetConsoles { rp_id, consoles }: &SetConsoles)
         return Err(Refusal::invalid(msg!("console-address-list-invalid", max = CONSOLES_MAX)).into());
     }
     for ConsoleAddress { principal, origin } in consoles {
-        let before = host_of(origin).and_then(|host| host.strip_suffix(rp_id.as_str()));
+        let before = parse_origin_host(origin).and_then(|host| host.strip_suffix(rp_id.as_str()));
         if !before.is_some_and(|before| before.is_empty() || before.ends_with('.')) {
             let message = msg!("console-address-invalid", console = principal, rp_id);
             return Err(Refusal::invalid(message).into());
         }
-        if !access::active(decision, principal)?.roles.contains(&Role::Console) {
+        if !access::read_active_principal(decision, principal)?.roles.contains(&Role::Console) {
             return Err(Refusal::invalid(msg!("principal-not-console", principal)).into());
         }
     }
@@ -183,7 +183,7 @@ fn check(decision: &Decision<'_>, SetConsoles { rp_id, consoles }: &SetConsoles)
 }
 
 /// The host of an origin, where browsers write it in this way and allow passkeys at it.
-fn host_of(origin: &str) -> Option<&str> {
+fn parse_origin_host(origin: &str) -> Option<&str> {
     let (scheme, rest) = origin.split_once("://")?;
     let (host, port) = rest.split_once(':').map_or((rest, None), |(host, port)| (host, Some(port)));
     let usual_port = match scheme {
@@ -193,16 +193,16 @@ fn host_of(origin: &str) -> Option<&str> {
     };
     let is_port =
         |port: &str| port.parse::<u16>().is_ok_and(|number| number != usual_port && number.to_string() == port);
-    (is_host(host) && port.is_none_or(is_port)).then_some(host)
+    (is_valid_host_name(host) && port.is_none_or(is_port)).then_some(host)
 }
 
-fn is_host(name: &str) -> bool {
+fn is_valid_host_name(name: &str) -> bool {
     let is_letter = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     name.len() <= HOST_BYTES_MAX
         && name.split('.').all(|label| !label.is_empty() && label.bytes().all(is_letter))
         && name.bytes().any(|byte| byte.is_ascii_lowercase())
 }
 
-fn is_trial(rows: &(impl Rows + ?Sized)) -> Result<bool, RowError> {
+fn is_trial_cluster(rows: &(impl Rows + ?Sized)) -> Result<bool, RowError> {
     Ok(CLUSTER.read(rows, &())?.is_some_and(|cluster| cluster.trial))
 }

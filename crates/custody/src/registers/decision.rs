@@ -12,7 +12,7 @@ use strongroom_types::{
 use crate::{
     base::{
         clock,
-        cluster::{CLUSTER, ClusterRow, newest_first},
+        cluster::{CLUSTER, ClusterRow, newest_first_key},
         context::{CheckedSignature, CommandContext},
         record::{Actor, Fact, Facts, Record, RecordedActor, Value},
         rules::Rules,
@@ -70,20 +70,22 @@ impl<'a> Decision<'a> {
         act: Act,
         (items, subject): About,
     ) -> Result<Self, RowError> {
-        let mut decision = Self::about_nothing(rows, context, act)?;
+        let mut decision = Self::new_without_subject(rows, context, act)?;
         decision.subject = subject;
-        decision.about_all(&items);
+        decision.note_items(&items);
         Ok(decision)
     }
 
-    pub(crate) fn about_nothing(
+    pub(crate) fn new_without_subject(
         rows: &'a mut dyn Rows,
         context: &'a CommandContext,
         asked: Act,
     ) -> Result<Self, RowError> {
-        let wall = clock::read(&*rows)?.bounded_wall(context.wall);
-        let stamp = stamp_of(&*rows, &context.actor)?;
-        let (items, subject, records) = (Vec::new(), BTreeMap::new(), Vec::new());
+        let wall = clock::read(&*rows)?.clamp_wall_time(context.wall);
+        let stamp = resolve_recorded_actor(&*rows, &context.actor)?;
+        let items = Vec::new();
+        let subject = BTreeMap::new();
+        let records = Vec::new();
         let login = match stamp.key {
             Some(key) => LOGINS.read(&*rows, &key)?.map(|login| (key, login)),
             None => None,
@@ -110,10 +112,12 @@ impl<'a> Decision<'a> {
 
 impl Decision<'_> {
     /// Checks the decider's signature, if the command takes one, and that it is unused. Nodes send no such commands.
-    pub(crate) fn check_assent(&mut self, asked: Option<&DecisionText>) -> Result<(), Stop> {
+    pub(crate) fn check_and_spend_signature(&mut self, asked: Option<&DecisionText>) -> Result<(), Stop> {
         let Some(assent) = asked else { return Ok(()) };
         let principal = self.authorize(self.asked)?;
-        let Some(signed) = &self.context.signed else { return Err(signature::missing(assent).into()) };
+        let Some(signed) = &self.context.signed else {
+            return Err(signature::missing_signature_refusal(assent).into());
+        };
         let clock = clock::read(&*self.rows)?;
         // A trial's clock was set ahead, the signer's was not.
         let at = signed.signature.at.plus_ms(clock.trial_ms);
@@ -139,7 +143,7 @@ impl Decision<'_> {
         }
         SIGNED_DECISIONS.write(self.rows, &used, &self.next_seq());
         NEWEST_ASSENT.write(self.rows, &(), &newest.max(at));
-        self.keep_signature(assent, signed)?;
+        self.attach_signature(assent, signed)?;
         if principal.is_person() {
             let row = SignedDecisionRow {
                 by: principal.id,
@@ -147,18 +151,18 @@ impl Decision<'_> {
                 at: self.wall,
                 act: self.asked,
                 subject: assent.subject().to_owned(),
-                key: signature::key_of(&signed.signature),
+                key: signature::signer_key_hash(&signed.signature),
                 console: self.touch.as_ref().map(|touch| touch.console.principal.clone()),
                 disowned: None,
                 disowned_at: None,
             };
-            SIGNED.write(self.rows, &(row.by.clone(), newest_first(row.seq.0)), &row);
+            SIGNED.write(self.rows, &(row.by.clone(), newest_first_key(row.seq.0)), &row);
         }
         Ok(())
     }
 
     /// Keeps a signature for the record. That of a passkey is checked here.
-    fn keep_signature(&mut self, assent: &DecisionText, signed: &CheckedSignature) -> Result<(), Stop> {
+    fn attach_signature(&mut self, assent: &DecisionText, signed: &CheckedSignature) -> Result<(), Stop> {
         let CheckedSignature { key, signature } = signed;
         self.assent = facts!(
             AssentKey = key.as_str(),
@@ -167,14 +171,15 @@ impl Decision<'_> {
             AssentSignature = signature.value.as_slice()
         );
         let Some(asserted) = &signature.passkey else { return Ok(()) };
-        let caller = self.stamp.key.ok_or_else(passkey::unknown)?;
-        let (touch, seq) = (passkey::check(&*self.rows, &caller, assent, signed)?, self.next_seq());
+        let caller = self.stamp.key.ok_or_else(passkey::unknown_passkey_refusal)?;
+        let touch = passkey::check_signature(&*self.rows, &caller, assent, signed)?;
+        let seq = self.next_seq();
         self.assent.insert(Fact::AssentAuthenticator, asserted.authenticator.as_slice().into());
         self.assent.insert(Fact::AssentClient, asserted.client.as_slice().into());
         if touch.text.len() <= DECISION_TEXT_BYTES_MAX || !signature::LONG_DECISIONS.contains(&self.asked) {
             self.assent.insert(Fact::AssentText, touch.text.as_bytes().into());
         }
-        if passkey::note_use(self.rows, &touch, self.wall, seq)? {
+        if passkey::record_use_and_detect_copy(self.rows, &touch, self.wall, seq)? {
             self.assent.insert(Fact::KeyFinding, passkey::MAYBE_COPIED.into());
         }
         self.touch = Some(touch);
@@ -182,8 +187,8 @@ impl Decision<'_> {
     }
 
     /// The signature of a command that only a passkey can sign.
-    pub(crate) fn touched(&self) -> Result<AcceptedPasskeySignature, Refusal> {
-        self.touch.clone().ok_or_else(passkey::unknown)
+    pub(crate) fn require_passkey_signature(&self) -> Result<AcceptedPasskeySignature, Refusal> {
+        self.touch.clone().ok_or_else(passkey::unknown_passkey_refusal)
     }
 
     /// Notes through which console this step was taken, if through any.
@@ -201,30 +206,30 @@ impl Decision<'_> {
 
     /// The principal that asks, where the table lets it do `act`.
     pub(crate) fn authorize(&self, act: Act) -> Result<PrincipalRow, Stop> {
-        self.authorize_among(act, act.roles())
+        self.authorize_for_roles(act, act.roles())
     }
 
     /// The same for an act that had other roles under earlier rules.
-    pub(crate) fn authorize_among(&self, act: Act, roles: &[Role]) -> Result<PrincipalRow, Stop> {
+    pub(crate) fn authorize_for_roles(&self, act: Act, roles: &[Role]) -> Result<PrincipalRow, Stop> {
         match (&self.system, &self.context.actor) {
             (Some(system), _) => Ok(system.clone()),
-            (None, Actor::Client(key)) => access::authorize_among(&*self.rows, key, act, roles),
-            (None, Actor::Node(node)) => Err(only_people(*node, act).into()),
+            (None, Actor::Client(key)) => access::authorize_for_roles(&*self.rows, key, act, roles),
+            (None, Actor::Node(node)) => Err(node_not_allowed_refusal(*node, act).into()),
         }
     }
 
     /// Takes steps that follow from a system's word, in its name: all of them, or none if one is refused. No role is asked
     /// for, so the caller must choose steps that a system may cause.
-    pub(crate) fn in_name_of<T>(
+    pub(crate) fn run_as_external_system<T>(
         &mut self,
         system: &PrincipalRow,
         steps: impl FnOnce(&mut Decision<'_>) -> Result<T, Stop>,
     ) -> Result<Result<T, Refusal>, RowError> {
         let context = CommandContext { next_seq: self.next_seq(), signed: None, ..self.context.clone() };
         let mut overlay = Overlay::new(&*self.rows);
-        let mut inner = Decision::about_nothing(&mut overlay, &context, self.asked)?;
+        let mut inner = Decision::new_without_subject(&mut overlay, &context, self.asked)?;
         (inner.wall, inner.login) = (self.wall, None);
-        (inner.stamp, inner.system) = (self.stamp_for(system), Some(system.clone()));
+        (inner.stamp, inner.system) = (self.actor_for_external_system(system), Some(system.clone()));
         let done = match steps(&mut inner) {
             Ok(done) => done,
             Err(Stop::Refused(refusal)) => return Ok(Err(refusal)),
@@ -241,7 +246,7 @@ impl Decision<'_> {
     }
 
     /// Names a system in a record. Its key is there only if it has made this very call.
-    pub(crate) fn stamp_for(&self, system: &PrincipalRow) -> RecordedActor {
+    pub(crate) fn actor_for_external_system(&self, system: &PrincipalRow) -> RecordedActor {
         let key = self.stamp.key.filter(|key| *key == system.key);
         RecordedActor { principal: Some(system.id.clone()), key, node: self.stamp.node }
     }
@@ -249,27 +254,27 @@ impl Decision<'_> {
     /// As [`Self::authorize`], for an act that concerns the whole agency.
     pub(crate) fn authorize_agency_wide(&self, act: Act) -> Result<PrincipalRow, Stop> {
         let principal = self.authorize(act)?;
-        access::whole_agency(&principal)?;
+        access::require_agency_wide(&principal)?;
         Ok(principal)
     }
 
     /// A person's step in a role, with the record that is appended next.
-    pub(crate) fn role_step(&self, by: &PrincipalId, role: Role) -> RoleStepRow {
+    pub(crate) fn new_role_step(&self, by: &PrincipalId, role: Role) -> RoleStepRow {
         RoleStepRow { by: by.clone(), role, at: self.wall, seq: self.next_seq() }
     }
 
     /// A person's step in a disposal or removal, with the record that is appended next.
-    pub(crate) fn disposal_step(&self, by: &PrincipalId) -> DisposalStepRow {
+    pub(crate) fn new_disposal_step(&self, by: &PrincipalId) -> DisposalStepRow {
         DisposalStepRow { by: by.clone(), at: self.wall, seq: self.next_seq() }
     }
 
     /// The principal whose key asks, as the record has it.
-    pub(crate) fn principal(&self) -> Option<PrincipalId> {
+    pub(crate) fn calling_principal(&self) -> Option<PrincipalId> {
         self.stamp.principal.clone()
     }
 
     /// The node that asks, where the cluster itself does.
-    pub(crate) fn node(&self) -> Result<NodeId, Refusal> {
+    pub(crate) fn require_calling_node(&self) -> Result<NodeId, Refusal> {
         match &self.context.actor {
             Actor::Node(node) => Ok(*node),
             Actor::Client(key) => Err(Refusal::new(
@@ -282,31 +287,31 @@ impl Decision<'_> {
     }
 
     /// Has the records of a node's command also name the person whose earlier decision it carries out.
-    pub(crate) fn on_behalf_of(&mut self, person: PrincipalId) {
+    pub(crate) fn attribute_to(&mut self, person: PrincipalId) {
         self.stamp.principal = Some(person);
     }
 
     /// Notes an item that the command turns out to be about, so that a refusal names it too.
-    pub(crate) fn about(&mut self, item: ItemId) {
+    pub(crate) fn note_item(&mut self, item: ItemId) {
         if !self.items.contains(&item) {
             self.items.push(item);
         }
     }
 
-    /// As [`Self::about`], of many.
-    pub(crate) fn about_all(&mut self, items: &[ItemId]) {
+    /// As [`Self::note_item`], of many.
+    pub(crate) fn note_items(&mut self, items: &[ItemId]) {
         let known: BTreeSet<_> = self.items.iter().copied().collect();
         self.items.extend(items.iter().filter(|item| !known.contains(item)));
     }
 
     /// Appends a record of why one item was left out of what is done.
-    pub(crate) fn record_left_out(&mut self, act: Act, refusal: &Refusal, item: ItemId, facts: Facts) {
-        self.record_refused(self.stamp.clone(), act, refusal, vec![item], facts);
+    pub(crate) fn record_left_out_item(&mut self, act: Act, refusal: &Refusal, item: ItemId, facts: Facts) {
+        self.append_refusal_record(self.stamp.clone(), act, refusal, vec![item], facts);
     }
 
     /// Bounds the wall time anew, after the clock was ticked.
-    pub(crate) fn rebound_wall(&mut self) -> Result<(), RowError> {
-        self.wall = clock::read(&*self.rows)?.bounded_wall(self.context.wall);
+    pub(crate) fn refresh_wall_time(&mut self) -> Result<(), RowError> {
+        self.wall = clock::read(&*self.rows)?.clamp_wall_time(self.context.wall);
         Ok(())
     }
 
@@ -316,7 +321,7 @@ impl Decision<'_> {
     }
 
     /// Appends a record of what is done.
-    pub(crate) fn record<'c>(
+    pub(crate) fn append_record<'c>(
         &mut self,
         act: Act,
         rule: impl Into<Cite<'c>>,
@@ -340,12 +345,12 @@ impl Decision<'_> {
     }
 
     /// The bytes of the record that was appended last.
-    pub(crate) fn newest_record(&self) -> Vec<u8> {
+    pub(crate) fn newest_record_bytes(&self) -> Vec<u8> {
         self.records.last().map(Record::to_bytes).unwrap_or_default()
     }
 
     /// Appends a record of a refusal that was decided elsewhere.
-    pub(crate) fn record_refused(
+    pub(crate) fn append_refusal_record(
         &mut self,
         stamp: RecordedActor,
         act: Act,
@@ -354,7 +359,7 @@ impl Decision<'_> {
         mut facts: Facts,
     ) -> RecordSeq {
         let seq = self.next_seq();
-        facts.insert(Fact::Message, self.rules.fact(&refusal.message));
+        facts.insert(Fact::Message, self.rules.message_as_fact(&refusal.message));
         self.records.push(Record {
             wall: self.wall,
             stamp,
@@ -367,20 +372,20 @@ impl Decision<'_> {
         seq
     }
 
-    pub(crate) fn cluster(&self) -> Result<ClusterRow, Stop> {
+    pub(crate) fn read_cluster_row(&self) -> Result<ClusterRow, Stop> {
         CLUSTER.read(&*self.rows, &())?.ok_or_else(|| {
             Stop::Rows(RowError::Corrupt { table: CLUSTER.name, detail: "there is no cluster row".to_owned() })
         })
     }
 
     /// Every refusal is a record (G9), except those that only say "try again".
-    pub(crate) fn refusal_record(&self, refusal: &Refusal) -> Option<Record> {
+    pub(crate) fn build_refusal_record(&self, refusal: &Refusal) -> Option<Record> {
         if refusal.reason.kind() == strongroom_types::ErrorKind::TryAgain {
             return None;
         }
         let mut facts = self.subject.clone();
         facts.extend(self.console_fact());
-        facts.insert(Fact::Message, self.rules.fact(&refusal.message));
+        facts.insert(Fact::Message, self.rules.message_as_fact(&refusal.message));
         Some(Record {
             wall: self.wall,
             stamp: self.stamp.clone(),
@@ -393,19 +398,21 @@ impl Decision<'_> {
     }
 }
 
-fn stamp_of(rows: &dyn Rows, actor: &Actor) -> Result<RecordedActor, RowError> {
+fn resolve_recorded_actor(rows: &dyn Rows, actor: &Actor) -> Result<RecordedActor, RowError> {
     match actor {
         Actor::Node(node) => Ok(RecordedActor { principal: None, key: None, node: Some(*node) }),
-        Actor::Client(key) => Ok(RecordedActor { principal: principal_of(rows, key)?, key: Some(*key), node: None }),
+        Actor::Client(key) => {
+            Ok(RecordedActor { principal: principal_of_key(rows, key)?, key: Some(*key), node: None })
+        }
     }
 }
 
 /// The principal that a key belongs to, revoked or not.
-pub(crate) fn principal_of(rows: &dyn Rows, key: &KeyHash) -> Result<Option<PrincipalId>, RowError> {
+pub(crate) fn principal_of_key(rows: &dyn Rows, key: &KeyHash) -> Result<Option<PrincipalId>, RowError> {
     PRINCIPALS_BY_KEY.read(rows, key)
 }
 
-fn only_people(node: NodeId, act: Act) -> Refusal {
+fn node_not_allowed_refusal(node: NodeId, act: Act) -> Refusal {
     Refusal::new(
         Reason::RoleNotAllowed,
         Rule::C5,

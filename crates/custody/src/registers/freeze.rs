@@ -29,7 +29,7 @@ pub struct FreezeRow {
 }
 
 /// The freeze, while it is in force.
-pub fn in_force(rows: &(impl Rows + ?Sized)) -> Result<Option<FreezeRow>, RowError> {
+pub fn current_freeze(rows: &(impl Rows + ?Sized)) -> Result<Option<FreezeRow>, RowError> {
     Ok(FREEZE.read(rows, &())?.filter(|row| row.signatures.len() < LEGAL_AND_HEAD.len()))
 }
 
@@ -40,14 +40,14 @@ pub(crate) fn is_before_restore(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> 
 
 /// Refuses a step that leads to an erasure, while the freeze is in force.
 pub(crate) fn refuse_frozen(rows: &(impl Rows + ?Sized)) -> Result<(), Stop> {
-    let Some(row) = in_force(rows)? else { return Ok(()) };
-    refuse!(WrongState, Rule::C4, row.concern(), msg!("hint-resume-disposal"))
+    let Some(row) = current_freeze(rows)? else { return Ok(()) };
+    refuse!(WrongState, Rule::C4, row.frozen_message(), msg!("hint-resume-disposal"))
 }
 
 impl FreezeRow {
     /// The message that people are shown.
     #[must_use]
-    pub fn concern(&self) -> Message {
+    pub fn frozen_message(&self) -> Message {
         msg!("disposal-frozen-after-restore", record = self.restore, time = self.state_at)
     }
 }

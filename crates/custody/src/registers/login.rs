@@ -58,7 +58,7 @@ pub struct LoginRow {
 
 impl LoginRow {
     pub(crate) fn is_recent(&self, clock: &ClockRow) -> bool {
-        clock.now().plus_ms(clock.trial_ms.saturating_neg()).since_ms(self.at).saturating_abs() < LOGIN_MS
+        clock.wall_at_last_tick().plus_ms(clock.trial_ms.saturating_neg()).ms_since(self.at).saturating_abs() < LOGIN_MS
     }
 }
 
@@ -76,21 +76,21 @@ pub struct CloseLogin {}
 
 /// The key of a login, from the key of its console and the digest of its token.
 #[must_use]
-pub fn key(console: &KeyHash, token: &Sha256Digest) -> KeyHash {
+pub fn derive_login_key(console: &KeyHash, token: &Sha256Digest) -> KeyHash {
     KeyHash::new(sha256(&[b"strongroom login v1\n".as_slice(), console.as_bytes(), token.as_bytes()].concat()))
 }
 
 /// `LOGIN_ENDED`.
 #[must_use]
-pub fn ended() -> Refusal {
+pub fn ended_refusal() -> Refusal {
     Refusal::new(Reason::LoginEnded, Rule::C5, msg!("login-ended-or-foreign"), msg!("hint-log-in-again"))
 }
 
 /// Whether a login still counts: it is open and recent, and its passkey or account and its console still count too.
-pub(crate) fn stands(rows: &(impl Rows + ?Sized), login: &LoginRow) -> Result<bool, RowError> {
+pub(crate) fn is_valid(rows: &(impl Rows + ?Sized), login: &LoginRow) -> Result<bool, RowError> {
     let machine = PRINCIPALS.read(rows, &login.console.principal)?;
     let is_vouched_for = match login.signed_on {
-        Some(seq) => provider::vouches(rows, &login.passkey, seq)?,
+        Some(seq) => provider::vouches_for_login(rows, &login.passkey, seq)?,
         None => PASSKEYS.read(rows, &login.passkey)?.is_some_and(|passkey| passkey.state == PasskeyState::Registered),
     };
     Ok(!login.is_closed
@@ -102,8 +102,9 @@ pub(crate) fn stands(rows: &(impl Rows + ?Sized), login: &LoginRow) -> Result<bo
 
 pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenLogin) -> Result<RecordSeq, Stop> {
     let machine = decision.authorize(Act::LoginOpen)?;
-    let touch = decision.touched()?;
-    let (person, key) = (touch.person, key(&machine.key, &command.token));
+    let touch = decision.require_passkey_signature()?;
+    let person = touch.person;
+    let key = derive_login_key(&machine.key, &command.token);
     access::refuse_known_key(decision, &key)?;
     let at = decision.wall.plus_ms(clock::read(decision.rows)?.trial_ms.saturating_neg());
     let row = LoginRow {
@@ -114,12 +115,17 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenLogin) -> Result<R
         is_closed: false,
         signed_on: None,
     };
-    let facts = begin(decision, &key, person, &row);
-    Ok(decision.record(Act::LoginOpen, Rule::C5, Vec::new(), facts))
+    let facts = write_login_and_build_facts(decision, &key, person, &row);
+    Ok(decision.append_record(Act::LoginOpen, Rule::C5, Vec::new(), facts))
 }
 
 /// Writes a login, and gives the facts for its record.
-pub(crate) fn begin(decision: &mut Decision<'_>, key: &KeyHash, person: PrincipalId, row: &LoginRow) -> Facts {
+pub(crate) fn write_login_and_build_facts(
+    decision: &mut Decision<'_>,
+    key: &KeyHash,
+    person: PrincipalId,
+    row: &LoginRow,
+) -> Facts {
     LOGINS.write(decision.rows, key, row);
     PRINCIPALS_BY_KEY.write(decision.rows, key, &person);
     BTreeMap::from([
@@ -133,5 +139,5 @@ pub(crate) fn close(decision: &mut Decision<'_>, _: &CloseLogin) -> Result<Recor
     decision.authorize(Act::LoginClose)?;
     let (key, row) = decision.login.clone().ok_or_else(|| Refusal::invalid(msg!("certificate-caller-has-no-login")))?;
     LOGINS.write(decision.rows, &key, &LoginRow { is_closed: true, ..row });
-    Ok(decision.record(Act::LoginClose, Rule::C5, Vec::new(), BTreeMap::new()))
+    Ok(decision.append_record(Act::LoginClose, Rule::C5, Vec::new(), BTreeMap::new()))
 }

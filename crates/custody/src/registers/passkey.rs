@@ -2,7 +2,7 @@
 
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
-use strongroom_types::named;
+pub use strongroom_types::states::PasskeyState;
 use strongroom_types::{
     DecisionText, KeyHash, Message, PrincipalId, Reason, RecordSeq, Refusal, Rule, Sha256Digest, UnixMillis, msg,
     rows::{RowError, Rows, Table},
@@ -73,21 +73,7 @@ pub struct PasskeyRow {
     pub officer: Option<KeyHash>,
 }
 
-named! {
-    /// Offered ─▶ unconfirmed ─▶ registered. It can be revoked at any of these steps.
-    pub enum PasskeyState {
-        /// It waits for the security officer.
-        0 Offered = "offered",
-        /// It logs in and signs.
-        1 Registered = "registered",
-        /// It has ended for good.
-        2 Revoked = "revoked",
-        /// The security officer has registered it, and it waits for a second person.
-        3 Unconfirmed = "unconfirmed",
-    }
-}
-
-/// A passkey's signature that counts. Only [`check`] makes one.
+/// A passkey's signature that counts. Only [`check_signature`] makes one.
 #[derive(Clone, Debug)]
 pub struct AcceptedPasskeySignature {
     /// Whose passkey it is. For an offer, which is nobody's yet, the console.
@@ -103,23 +89,25 @@ pub struct AcceptedPasskeySignature {
 /// Checks that a passkey signed `assent` on a page of the very console that passes it on, and that it is the right
 /// passkey: the caller's for a decision, anybody's for a login, the new one for an offer.
 /// Refuses with `PASSKEY_REFUSED`, or `ASSENT_MISSING` where something else was signed.
-pub fn check(
+pub fn check_signature(
     rows: &dyn Rows,
     caller: &KeyHash,
     assent: &DecisionText,
     signed: &CheckedSignature,
 ) -> Result<AcceptedPasskeySignature, Stop> {
-    let (by, key) = (access::identify(rows, caller)?, signature::key_of(&signed.signature));
+    let by = access::identify_principal(rows, caller)?;
+    let key = signature::signer_key_hash(&signed.signature);
     let person = if assent.act() == Act::PasskeyOffer.name() {
         Some(by.id.clone()).filter(|_| assent.subject() == key.to_string())
     } else {
-        owner(rows, &key)?.filter(|owner| assent.act() == Act::LoginOpen.name() || *owner == by.id)
+        active_owner(rows, &key)?.filter(|owner| assent.act() == Act::LoginOpen.name() || *owner == by.id)
     };
-    let person = person.ok_or_else(unknown)?;
-    let verified = assertion::verify(Rules::read(rows)?, &console::in_force(rows)?.rp_id, &signed.signature)?;
+    let person = person.ok_or_else(unknown_passkey_refusal)?;
+    let verified =
+        assertion::verify(Rules::read(rows)?, &console::current_console_list(rows)?.rp_id, &signed.signature)?;
     let principal = match LOGINS.read(rows, caller)? {
         Some(login) => login.console.principal,
-        None if by.is_person() => return Err(signature::missing(assent).into()),
+        None if by.is_person() => return Err(signature::missing_signature_refusal(assent).into()),
         None => by.id,
     };
     let console = ConsoleAddress { principal, origin: verified.origin.to_owned() };
@@ -131,25 +119,28 @@ pub fn check(
             msg!("hint-list-console-addresses")
         );
     }
-    let text = CLUSTER.read(rows, &())?.map(|row| assent.text(row.cluster, &signed.key, signed.signature.at));
-    let text = text.filter(|text| verified.is_over(text.as_bytes())).ok_or_else(|| signature::missing(assent))?;
+    let text =
+        CLUSTER.read(rows, &())?.map(|row| assent.render_for_signing(row.cluster, &signed.key, signed.signature.at));
+    let text = text
+        .filter(|text| verified.is_signature_of(text.as_bytes()))
+        .ok_or_else(|| signature::missing_signature_refusal(assent))?;
     Ok(AcceptedPasskeySignature { person, key, console, counter: verified.counter, text })
 }
 
 /// The passkeys of a person that are not revoked, oldest first.
-pub fn of_person(rows: &dyn Rows, person: &PrincipalId) -> Result<Vec<PasskeyRow>, RowError> {
+pub fn passkeys_of_person(rows: &dyn Rows, person: &PrincipalId) -> Result<Vec<PasskeyRow>, RowError> {
     let keys = PASSKEYS_BY_PERSON.read(rows, person)?.unwrap_or_default();
     keys.iter().filter_map(|key| PASSKEYS.read(rows, key).transpose()).collect()
 }
 
 /// The passkey that browsers know by this name.
-pub fn of_credential(rows: &dyn Rows, credential: &[u8]) -> Result<Option<PasskeyRow>, RowError> {
+pub fn find_by_credential(rows: &dyn Rows, credential: &[u8]) -> Result<Option<PasskeyRow>, RowError> {
     let Some(key) = PASSKEYS_BY_CREDENTIAL.read(rows, &Sha256Digest::new(sha256(credential)))? else { return Ok(None) };
     PASSKEYS.read(rows, &key)
 }
 
 /// Notes that a passkey has signed. True if its counter says that there may be a copy of it.
-pub(crate) fn note_use(
+pub(crate) fn record_use_and_detect_copy(
     rows: &mut dyn Rows,
     touch: &AcceptedPasskeySignature,
     at: UnixMillis,
@@ -165,12 +156,12 @@ pub(crate) fn note_use(
     Ok(is_behind)
 }
 
-pub(crate) fn unknown() -> Refusal {
+pub(crate) fn unknown_passkey_refusal() -> Refusal {
     Refusal::new(Reason::PasskeyRefused, Rule::C5, msg!("passkey-not-valid-for-signer"), msg!("hint-use-other-passkey"))
 }
 
 /// The person for whom a passkey counts now.
-fn owner(rows: &dyn Rows, key: &KeyHash) -> Result<Option<PrincipalId>, RowError> {
+fn active_owner(rows: &dyn Rows, key: &KeyHash) -> Result<Option<PrincipalId>, RowError> {
     let Some(row) = PASSKEYS.read(rows, key)?.filter(|row| row.state == PasskeyState::Registered) else {
         return Ok(None);
     };

@@ -9,7 +9,7 @@ use crate::base::{check::sha256, step::RoleStepRow};
 
 const PROVIDERS: Table<(), ProvidersRow> = Table::new(138, "providers");
 
-/// Links by [`AdmitProvider::key_of`] their account.
+/// Links by [`AdmitProvider::account_key`] their account.
 pub const ACCOUNTS: Table<KeyHash, AccountRow> = Table::new(139, "accounts");
 
 /// An index over [`ACCOUNTS`]: a person has one link at most.
@@ -39,7 +39,7 @@ pub struct AdmitProvider {
 impl AdmitProvider {
     /// The same name is another account at another provider, or under another claim.
     #[must_use]
-    pub fn key_of(&self, account: &str) -> KeyHash {
+    pub fn account_key(&self, account: &str) -> KeyHash {
         KeyHash::new(sha256(["strongroom account v1", &self.issuer, &self.claim, account].join("\n").as_bytes()))
     }
 }
@@ -69,17 +69,21 @@ pub struct AccountRow {
     pub spent: Option<UnixMillis>,
 }
 
-pub fn read(rows: &(impl Rows + ?Sized)) -> Result<ProvidersRow, RowError> {
+pub fn read_providers_row(rows: &(impl Rows + ?Sized)) -> Result<ProvidersRow, RowError> {
     Ok(PROVIDERS.read(rows, &())?.unwrap_or_default())
 }
 
-pub(crate) fn write(rows: &mut dyn Rows, row: &ProvidersRow) {
+pub(crate) fn write_providers_row(rows: &mut dyn Rows, row: &ProvidersRow) {
     PROVIDERS.write(rows, &(), row);
 }
 
 /// Whether the provider and this link have counted without a break since the record of a login.
-pub(crate) fn vouches(rows: &(impl Rows + ?Sized), account: &KeyHash, login: RecordSeq) -> Result<bool, RowError> {
+pub(crate) fn vouches_for_login(
+    rows: &(impl Rows + ?Sized),
+    account: &KeyHash,
+    login: RecordSeq,
+) -> Result<bool, RowError> {
     let confirmed = ACCOUNTS.read(rows, account)?.and_then(|row| row.confirmed);
     Ok(confirmed.is_some_and(|step| step.seq < login)
-        && read(rows)?.admitted.is_some_and(|(_, [_, last])| last.seq < login))
+        && read_providers_row(rows)?.admitted.is_some_and(|(_, [_, last])| last.seq < login))
 }

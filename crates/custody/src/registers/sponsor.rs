@@ -29,21 +29,30 @@ pub(crate) struct SponsorRow {
 }
 
 impl SponsorRow {
-    pub(crate) fn is_new(&self, now: UnixMillis) -> bool {
-        now.since_ms(self.at) < NEW_MS
+    pub(crate) fn is_recent(&self, now: UnixMillis) -> bool {
+        now.ms_since(self.at) < NEW_MS
     }
 }
 
 /// Notes that the next record gives `to` a certificate.
-pub(crate) fn note(decision: &mut Decision<'_>, by: PrincipalId, to: &PrincipalId) -> Result<(), Stop> {
-    let row = SponsorRow { all: behind(decision, &by)?, by, at: decision.wall, seq: decision.next_seq() };
+pub(crate) fn note_sponsor(decision: &mut Decision<'_>, by: PrincipalId, to: &PrincipalId) -> Result<(), Stop> {
+    let row =
+        SponsorRow { all: person_and_recent_sponsors(decision, &by)?, by, at: decision.wall, seq: decision.next_seq() };
     SPONSORS.write(decision.rows, to, &row);
     Ok(())
 }
 
 /// Refuses two principals that one security officer may be behind.
-pub(crate) fn independent(decision: &Decision<'_>, one: &PrincipalId, other: &PrincipalId) -> Result<(), Stop> {
-    let Some(officer) = (&behind(decision, one)? & &behind(decision, other)?).pop_first() else { return Ok(()) };
+pub(crate) fn refuse_common_sponsor(
+    decision: &Decision<'_>,
+    one: &PrincipalId,
+    other: &PrincipalId,
+) -> Result<(), Stop> {
+    let Some(officer) =
+        (&person_and_recent_sponsors(decision, one)? & &person_and_recent_sponsors(decision, other)?).pop_first()
+    else {
+        return Ok(());
+    };
     refuse!(
         SamePerson,
         Rule::C5,
@@ -52,7 +61,7 @@ pub(crate) fn independent(decision: &Decision<'_>, one: &PrincipalId, other: &Pr
     )
 }
 
-fn behind(decision: &Decision<'_>, person: &PrincipalId) -> Result<BTreeSet<PrincipalId>, Stop> {
-    let row = SPONSORS.read(&*decision.rows, person)?.filter(|row| row.is_new(decision.wall));
+fn person_and_recent_sponsors(decision: &Decision<'_>, person: &PrincipalId) -> Result<BTreeSet<PrincipalId>, Stop> {
+    let row = SPONSORS.read(&*decision.rows, person)?.filter(|row| row.is_recent(decision.wall));
     Ok(row.into_iter().flat_map(|row| row.all).chain([person.clone()]).collect())
 }

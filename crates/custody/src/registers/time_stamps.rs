@@ -10,8 +10,8 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_given, sha256},
-        cluster::newest_first,
+        check::{check_required_field, sha256},
+        cluster::newest_first_key,
         record::Fact,
         step::Stop,
     },
@@ -40,15 +40,15 @@ pub struct TimeAuthority {
 impl TimeAuthority {
     /// Whether it has not stamped yet on this day, in Beijing time.
     #[must_use]
-    pub fn is_due(&self, now: UnixMillis) -> bool {
+    pub fn is_stamp_due(&self, now: UnixMillis) -> bool {
         let day = |time: UnixMillis| time.0.saturating_add(8 * HOUR_MS).div_euclid(24 * HOUR_MS);
         self.stamped_at.is_none_or(|at| day(at) != day(now))
     }
 
     /// Whether it has never stamped, or has missed a day.
     #[must_use]
-    pub fn is_late(&self, now: UnixMillis) -> bool {
-        self.stamped_at.is_none_or(|at| now.since_ms(at) > 25 * HOUR_MS)
+    pub fn is_stamp_overdue(&self, now: UnixMillis) -> bool {
+        self.stamped_at.is_none_or(|at| now.ms_since(at) > 25 * HOUR_MS)
     }
 }
 
@@ -87,20 +87,24 @@ pub struct StampCheckpoint {
 pub type StampRow = (RecordSeq, StampCheckpoint);
 
 /// The authority, where one is named.
-pub fn authority(rows: &(impl Rows + ?Sized)) -> Result<Option<TimeAuthority>, RowError> {
+pub fn read_authority(rows: &(impl Rows + ?Sized)) -> Result<Option<TimeAuthority>, RowError> {
     AUTHORITY.read(rows, &())
 }
 
 /// Time-stamps from before a record, newest first.
-pub fn stamps(rows: &dyn Rows, before: Option<RecordSeq>, limit: usize) -> Result<Vec<StampRow>, RowError> {
-    let after = before.map(|seq| Key::to_bytes(&newest_first(seq.0)));
+pub fn stamps_before_record(
+    rows: &dyn Rows,
+    before: Option<RecordSeq>,
+    limit: usize,
+) -> Result<Vec<StampRow>, RowError> {
+    let after = before.map(|seq| Key::to_bytes(&newest_first_key(seq.0)));
     Ok(STAMPS.scan(rows, &(), after.as_deref(), limit)?.into_iter().map(|(_, row)| row).collect())
 }
 
-pub(crate) fn set(decision: &mut Decision<'_>, command: &SetTimeAuthority) -> Result<RecordSeq, Stop> {
+pub(crate) fn set_time_authority(decision: &mut Decision<'_>, command: &SetTimeAuthority) -> Result<RecordSeq, Stop> {
     decision.authorize_agency_wide(Act::StampAuthority)?;
     let SetTimeAuthority { url, certificate, reason, impossible } = command.clone();
-    check_given(msg!("the-reason"), &reason, Rule::C3)?;
+    check_required_field(msg!("the-reason"), &reason, Rule::C3)?;
     let mut facts = facts!(ReasonGiven = reason);
     if url.is_empty() {
         AUTHORITY.remove(decision.rows, &());
@@ -116,17 +120,20 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetTimeAuthority) -> Re
         facts.insert(Fact::Sha256, sha256(certificate.as_bytes()).as_slice().into());
         AUTHORITY.write(decision.rows, &(), &TimeAuthority { url, certificate, stamped_at: None });
     }
-    Ok(decision.record(Act::StampAuthority, Rule::C3, Vec::new(), facts))
+    Ok(decision.append_record(Act::StampAuthority, Rule::C3, Vec::new(), facts))
 }
 
-pub(crate) fn stamp(decision: &mut Decision<'_>, command: &StampCheckpoint) -> Result<RecordSeq, Stop> {
-    decision.node()?;
-    let Some(due) = authority(&*decision.rows)?.filter(|authority| authority.is_due(decision.wall)) else {
+pub(crate) fn record_checkpoint_stamp(
+    decision: &mut Decision<'_>,
+    command: &StampCheckpoint,
+) -> Result<RecordSeq, Stop> {
+    decision.require_calling_node()?;
+    let Some(due) = read_authority(&*decision.rows)?.filter(|authority| authority.is_stamp_due(decision.wall)) else {
         refuse!(WrongState, Rule::C3, msg!("time-stamp-not-due"), Message::none());
     };
     let seq = decision.next_seq();
     AUTHORITY.write(decision.rows, &(), &TimeAuthority { stamped_at: Some(decision.wall), ..due });
-    STAMPS.write(decision.rows, &newest_first(seq.0), &(seq, command.clone()));
+    STAMPS.write(decision.rows, &newest_first_key(seq.0), &(seq, command.clone()));
     let facts = facts!(Count = command.size, At = command.time, Sha256 = sha256(&command.reply).as_slice());
-    Ok(decision.record(Act::StampCheckpoint, Rule::C3, Vec::new(), facts))
+    Ok(decision.append_record(Act::StampCheckpoint, Rule::C3, Vec::new(), facts))
 }

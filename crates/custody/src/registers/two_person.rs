@@ -18,14 +18,14 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_given, names},
+        check::{check_required_field, join_names},
         clock,
-        cluster::newest_first,
+        cluster::newest_first_key,
         record::Facts,
         step::{RoleStepRow, Stop},
     },
     registers::{
-        access::{PrincipalRow, different_person, role_refused},
+        access::{PrincipalRow, require_different_person, role_refusal},
         decision::Decision,
         validity::{self, Stage, Step},
     },
@@ -39,7 +39,7 @@ const RULE: Rule = Rule::C3;
 
 /// The row of a proposal about the whole cluster. The record that proposed it is its number.
 pub(crate) trait Proposal: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()> {
-    /// Newest first: the key is [`newest_first`] of the proposal's record.
+    /// Newest first: the key is [`newest_first_key`] of the proposal's record.
     const TABLE: Table<u64, Self>;
     /// Whether a withdrawal without a reason is refused before the proposal is looked up.
     const CHECKS_REASON_FIRST: bool = false;
@@ -94,25 +94,33 @@ pub struct ProposalApproval {
 }
 
 impl ProposalApproval {
-    pub(crate) const fn step(&self) -> Step<'_> {
+    pub(crate) const fn as_signing_step(&self) -> Step<'_> {
         Step { by: &self.approver, seq: self.seq }
     }
 }
 
 /// Whether a first signature that lapses can still be followed by the second.
-pub fn counts(rows: &(impl Rows + ?Sized), first: &RoleStepRow, now: UnixMillis) -> Result<bool, RowError> {
-    Ok(first.stands(now) && validity::counts(rows, Stage::Incomplete, first)?)
+pub fn is_first_signature_valid(
+    rows: &(impl Rows + ?Sized),
+    first: &RoleStepRow,
+    now: UnixMillis,
+) -> Result<bool, RowError> {
+    Ok(first.may_still_take_second_step(now) && validity::is_step_still_valid(rows, Stage::Incomplete, first)?)
 }
 
-/// The first signature, if it [`counts`].
-pub fn counting(rows: &dyn Rows, first: Option<RoleStepRow>, now: UnixMillis) -> Result<Option<RoleStepRow>, RowError> {
-    first.map_or(Ok(None), |first| Ok(counts(rows, &first, now)?.then_some(first)))
+/// The first signature, if it [`is_first_signature_valid`].
+pub fn valid_first_signature(
+    rows: &dyn Rows,
+    first: Option<RoleStepRow>,
+    now: UnixMillis,
+) -> Result<Option<RoleStepRow>, RowError> {
+    first.map_or(Ok(None), |first| Ok(is_first_signature_valid(rows, &first, now)?.then_some(first)))
 }
 
 /// Drops a first signature that no longer counts, so that the next one is the first again.
-pub(crate) fn drop_ended(rows: &dyn Rows, signatures: &mut Vec<RoleStepRow>) -> Result<(), RowError> {
+pub(crate) fn drop_void_first_signature(rows: &dyn Rows, signatures: &mut Vec<RoleStepRow>) -> Result<(), RowError> {
     if let [first] = &signatures[..]
-        && !validity::counts(rows, Stage::Incomplete, first)?
+        && !validity::is_step_still_valid(rows, Stage::Incomplete, first)?
     {
         signatures.clear();
     }
@@ -120,8 +128,8 @@ pub(crate) fn drop_ended(rows: &dyn Rows, signatures: &mut Vec<RoleStepRow>) -> 
 }
 
 /// The proposal of this record, or `NOT_FOUND`.
-pub(crate) fn read<P: Proposal>(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> Result<P, Stop> {
-    P::TABLE.read(rows, &newest_first(seq.0))?.ok_or_else(|| Refusal::not_found(P::name(seq)).into())
+pub(crate) fn read_proposal<P: Proposal>(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> Result<P, Stop> {
+    P::TABLE.read(rows, &newest_first_key(seq.0))?.ok_or_else(|| Refusal::not_found(P::name(seq)).into())
 }
 
 /// Takes the first step. `draft` checks the command, and makes the row and further facts for the proposer.
@@ -132,7 +140,7 @@ pub(crate) fn propose<P: Proposal>(
 ) -> Result<RecordSeq, Stop> {
     let by = decision.authorize_agency_wide(act)?;
     let (row, more) = draft(decision, by.id)?;
-    Ok(save(decision, act, &row, more))
+    Ok(save_and_record_step(decision, act, &row, more))
 }
 
 /// Takes the second step. `check` refuses a proposal that has become impossible, and gives further facts.
@@ -144,13 +152,13 @@ pub(crate) fn approve<P: Proposal>(
     check: impl FnOnce(&P) -> Result<Facts, Stop>,
 ) -> Result<RecordSeq, Stop> {
     let by = decision.authorize_agency_wide(act)?;
-    let mut row: P = read(&*decision.rows, seq)?;
+    let mut row: P = read_proposal(&*decision.rows, seq)?;
     row.check_open(act)?;
-    different_person(&by.id, row.proposed().1, same_person)?;
-    validity::refuse_ended(&*decision.rows, Stage::Incomplete, [Step { by: row.proposed().1, seq }])?;
+    require_different_person(&by.id, row.proposed().1, same_person)?;
+    validity::refuse_ended_decision(&*decision.rows, Stage::Incomplete, [Step { by: row.proposed().1, seq }])?;
     let more = facts!(..check(&row)?, Proposal = &seq);
     row.close(ProposalOutcome { by: by.id, at: decision.wall, seq: decision.next_seq(), withdrawn: None });
-    Ok(save(decision, act, &row, more))
+    Ok(save_and_record_step(decision, act, &row, more))
 }
 
 /// Ends a proposal without effect. One person is enough.
@@ -161,11 +169,11 @@ pub(crate) fn withdraw<P: Proposal>(
     reason: &str,
 ) -> Result<RecordSeq, Stop> {
     let by = decision.authorize_agency_wide(act)?;
-    let given = check_given(msg!("the-reason"), reason, RULE);
+    let given = check_required_field(msg!("the-reason"), reason, RULE);
     if P::CHECKS_REASON_FIRST {
         given.clone()?;
     }
-    let mut row: P = read(&*decision.rows, seq)?;
+    let mut row: P = read_proposal(&*decision.rows, seq)?;
     row.check_open(act)?;
     given?;
     row.close(ProposalOutcome {
@@ -174,32 +182,38 @@ pub(crate) fn withdraw<P: Proposal>(
         seq: decision.next_seq(),
         withdrawn: Some(reason.to_owned()),
     });
-    Ok(save(decision, act, &row, facts!(Proposal = &seq, ReasonGiven = reason)))
+    Ok(save_and_record_step(decision, act, &row, facts!(Proposal = &seq, ReasonGiven = reason)))
 }
 
 /// Writes the row and appends the record of the step. A fact in `more` replaces the row's own.
-pub(crate) fn save<P: Proposal>(decision: &mut Decision<'_>, act: Act, row: &P, more: Facts) -> RecordSeq {
-    P::TABLE.write(decision.rows, &newest_first(row.proposed().0.0), row);
-    decision.record(act, RULE, Vec::new(), row.facts().into_iter().chain(more).collect())
+pub(crate) fn save_and_record_step<P: Proposal>(
+    decision: &mut Decision<'_>,
+    act: Act,
+    row: &P,
+    more: Facts,
+) -> RecordSeq {
+    P::TABLE.write(decision.rows, &newest_first_key(row.proposed().0.0), row);
+    decision.append_record(act, RULE, Vec::new(), row.facts().into_iter().chain(more).collect())
 }
 
 /// Approves something that takes effect only when the time for withdrawing it is over.
-pub(crate) fn delayed_approval(
+pub(crate) fn build_delayed_approval(
     decision: &Decision<'_>,
     (by, act): (PrincipalRow, Act),
     proposal: Step<'_>,
     same_person: Message,
 ) -> Result<ProposalApproval, Stop> {
-    different_person(&by.id, proposal.by, same_person)?;
-    validity::refuse_ended(&*decision.rows, Stage::Incomplete, [proposal])?;
-    let (role, effective_at) = (by.role_for(act), clock::read(&*decision.rows)?.t.plus_ms(WITHDRAWABLE_MS));
+    require_different_person(&by.id, proposal.by, same_person)?;
+    validity::refuse_ended_decision(&*decision.rows, Stage::Incomplete, [proposal])?;
+    let role = by.role_for(act);
+    let effective_at = clock::read(&*decision.rows)?.t.plus_ms(WITHDRAWABLE_MS);
     Ok(ProposalApproval { approver: by.id, role, at: decision.wall, seq: decision.next_seq(), effective_at })
 }
 
 /// The step of one of `offices`. After a first step, it must be another person's, in another office.
 ///
 /// `no_office` makes the refusal of a person who holds none of the offices that are still open, which it is given.
-pub(crate) fn office_step(
+pub(crate) fn check_and_build_next_office_step(
     decision: &Decision<'_>,
     by: &PrincipalRow,
     (offices, first): (&[Role], Option<&RoleStepRow>),
@@ -207,36 +221,37 @@ pub(crate) fn office_step(
     no_office: impl FnOnce(&[Role]) -> Refusal,
 ) -> Result<RoleStepRow, Refusal> {
     if let Some(first) = first {
-        different_person(&by.id, &first.by, same_person)?;
+        require_different_person(&by.id, &first.by, same_person)?;
     }
-    let open: Vec<_> = open_offices(offices, first).collect();
+    let open: Vec<_> = offices_yet_to_sign(offices, first).collect();
     let role = open.iter().find(|role| by.roles.contains(role)).ok_or_else(|| no_office(&open))?;
-    Ok(decision.role_step(&by.id, *role))
+    Ok(decision.new_role_step(&by.id, *role))
 }
 
 /// A step that any of `offices` may take. Ask only after authorizing an act that no other role has.
-pub(crate) fn any_office_step(decision: &Decision<'_>, by: &PrincipalRow, offices: &[Role]) -> RoleStepRow {
+pub(crate) fn new_step_in_any_office(decision: &Decision<'_>, by: &PrincipalRow, offices: &[Role]) -> RoleStepRow {
     let role = offices.iter().find(|role| by.roles.contains(role)).expect("the table lets only these offices in");
-    decision.role_step(&by.id, *role)
+    decision.new_role_step(&by.id, *role)
 }
 
 /// The offices that can still sign after this first step.
-pub(crate) fn open_offices(offices: &[Role], first: Option<&RoleStepRow>) -> impl Iterator<Item = Role> {
+pub(crate) fn offices_yet_to_sign(offices: &[Role], first: Option<&RoleStepRow>) -> impl Iterator<Item = Role> {
     offices.iter().copied().filter(move |role| first.is_none_or(|first| first.role != *role))
 }
 
 /// Adds a signature under a decision of legal and the head. With the second, the facts name both people.
-pub(crate) fn sign(
+pub(crate) fn add_legal_or_head_signature(
     decision: &Decision<'_>,
     by: &PrincipalRow,
     signatures: &mut Vec<RoleStepRow>,
 ) -> Result<Facts, Stop> {
-    drop_ended(&*decision.rows, signatures)?;
-    let (offices, same_person) = ((&LEGAL_AND_HEAD[..], signatures.first()), msg!("decision-needs-legal-and-head"));
-    let no_office = |open: &[Role]| role_refused(by, msg!("to-sign-for-other-office"), open, Rule::C5);
-    signatures.push(office_step(decision, by, offices, same_person, no_office)?);
+    drop_void_first_signature(&*decision.rows, signatures)?;
+    let offices = (&LEGAL_AND_HEAD[..], signatures.first());
+    let same_person = msg!("decision-needs-legal-and-head");
+    let no_office = |open: &[Role]| role_refusal(by, msg!("to-sign-for-other-office"), open, Rule::C5);
+    signatures.push(check_and_build_next_office_step(decision, by, offices, same_person, no_office)?);
     Ok(match &signatures[..] {
-        [first, second] => facts!(DecidedBy = names(&[first.by.clone(), second.by.clone()])),
+        [first, second] => facts!(DecidedBy = join_names(&[first.by.clone(), second.by.clone()])),
         _ => Facts::new(),
     })
 }

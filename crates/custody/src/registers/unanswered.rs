@@ -37,46 +37,46 @@ pub struct AwaitedDisk {
 }
 
 /// The disks that are still waited for.
-pub fn disks(rows: &(impl Rows + ?Sized)) -> Result<Vec<AwaitedDisk>, RowError> {
-    if freeze::in_force(rows)?.is_none() {
+pub fn awaited_disks(rows: &(impl Rows + ?Sized)) -> Result<Vec<AwaitedDisk>, RowError> {
+    if freeze::current_freeze(rows)?.is_none() {
         return Ok(Vec::new());
     }
-    AWAITED.values(rows, &())
+    AWAITED.values_under_prefix(rows, &())
 }
 
 /// The nodes that are waited for, and have yet to be readmitted.
-pub fn later_nodes(rows: &(impl Rows + ?Sized)) -> Result<Vec<NodeId>, RowError> {
-    if freeze::in_force(rows)?.is_none() {
+pub fn nodes_awaiting_readmission(rows: &(impl Rows + ?Sized)) -> Result<Vec<NodeId>, RowError> {
+    if freeze::current_freeze(rows)?.is_none() {
         return Ok(Vec::new());
     }
-    LATER_NODES.values(rows, &())
+    LATER_NODES.values_under_prefix(rows, &())
 }
 
 /// All nodes that are waited for, readmitted or not.
-pub fn nodes(rows: &(impl Rows + ?Sized)) -> Result<BTreeSet<NodeId>, RowError> {
-    Ok(disks(rows)?.iter().map(|awaited| awaited.node).chain(later_nodes(rows)?).collect())
+pub fn awaited_nodes(rows: &(impl Rows + ?Sized)) -> Result<BTreeSet<NodeId>, RowError> {
+    Ok(awaited_disks(rows)?.iter().map(|awaited| awaited.node).chain(nodes_awaiting_readmission(rows)?).collect())
 }
 
 /// Why nothing is known yet of an item that was sealed in this record. None if it is known.
-pub fn doubt(rows: &(impl Rows + ?Sized), sealed: RecordSeq) -> Result<Option<Refusal>, RowError> {
-    let Some(freeze) = freeze::in_force(rows)?.filter(|freeze| sealed < freeze.restore) else { return Ok(None) };
-    let nodes = nodes(rows)?;
+pub fn possible_erasure_refusal(rows: &(impl Rows + ?Sized), sealed: RecordSeq) -> Result<Option<Refusal>, RowError> {
+    let Some(freeze) = freeze::current_freeze(rows)?.filter(|freeze| sealed < freeze.restore) else { return Ok(None) };
+    let nodes = awaited_nodes(rows)?;
     Ok((!nodes.is_empty()).then(|| {
-        let nodes = Joint::Comma.of(nodes.iter().take(NAMED_MAX).map(ToString::to_string));
+        let nodes = Joint::Comma.join(nodes.iter().take(NAMED_MAX).map(ToString::to_string));
         let message = msg!("item-may-be-erased", record = freeze.restore, nodes);
         Refusal::new(Reason::WrongState, Rule::C4, message, msg!("hint-start-or-declare-lost"))
     }))
 }
 
 /// Whether a disk has yet to answer, awaited or not. One that comes late can still show an erasure.
-pub fn is_due(rows: &dyn Rows, disk: DiskId) -> Result<bool, RowError> {
+pub fn is_disk_answer_due(rows: &dyn Rows, disk: DiskId) -> Result<bool, RowError> {
     let restore = FREEZE.read(rows, &())?.map(|freeze| freeze.restore);
-    Ok(Rules::read(rows)?.asks_disks_after_restore() && restore > ANSWERED.read(rows, disk)?)
+    Ok(Rules::read(rows)?.asks_disks_of_erasures_after_restore() && restore > ANSWERED.read(rows, disk)?)
 }
 
 /// Waits for exactly these disks from now on.
-pub fn set(rows: &mut dyn Rows, disks: &[AwaitedDisk]) -> Result<(), RowError> {
-    for awaited in AWAITED.values(rows, &())? {
+pub fn set_awaited_disks(rows: &mut dyn Rows, disks: &[AwaitedDisk]) -> Result<(), RowError> {
+    for awaited in AWAITED.values_under_prefix(rows, &())? {
         AWAITED.remove(rows, awaited.disk);
     }
     disks.iter().for_each(|awaited| AWAITED.write(rows, awaited.disk, awaited));
@@ -84,8 +84,8 @@ pub fn set(rows: &mut dyn Rows, disks: &[AwaitedDisk]) -> Result<(), RowError> {
 }
 
 /// Waits for the readmission of exactly these nodes from now on.
-pub fn set_later_nodes(rows: &mut dyn Rows, nodes: &[NodeId]) -> Result<(), RowError> {
-    for node in LATER_NODES.values(rows, &())? {
+pub fn set_nodes_awaiting_readmission(rows: &mut dyn Rows, nodes: &[NodeId]) -> Result<(), RowError> {
+    for node in LATER_NODES.values_under_prefix(rows, &())? {
         LATER_NODES.remove(rows, node);
     }
     nodes.iter().for_each(|node| LATER_NODES.write(rows, *node, node));
@@ -93,7 +93,7 @@ pub fn set_later_nodes(rows: &mut dyn Rows, nodes: &[NodeId]) -> Result<(), RowE
 }
 
 /// Takes note that a disk has named all that it erased.
-pub(crate) fn note(rows: &mut dyn Rows, disk: DiskId, restore: RecordSeq) {
+pub(crate) fn note_disk_answered(rows: &mut dyn Rows, disk: DiskId, restore: RecordSeq) {
     AWAITED.remove(rows, disk);
     ANSWERED.write(rows, disk, &restore);
 }

@@ -70,14 +70,14 @@ pub struct FormerName {
 }
 
 /// The unit of this short name, ended or not.
-pub fn known(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<UnitRow, Stop> {
+pub fn read_live_or_ended(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<UnitRow, Stop> {
     UNITS.read(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-unit", unit = id)).into())
 }
 
 /// The unit of this short name, where it has its powers: only such a unit is given anything new.
 /// Refuses with `NOT_FOUND`, or `WRONG_STATE` where it has ended.
-pub fn live(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<UnitRow, Stop> {
-    let row = known(rows, id)?;
+pub fn read_live(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<UnitRow, Stop> {
+    let row = read_live_or_ended(rows, id)?;
     let Some(end) = &row.ended else { return Ok(row) };
     let names: Vec<_> = end.successors.iter().map(UnitId::as_str).collect();
     refuse!(
@@ -89,33 +89,37 @@ pub fn live(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<UnitRow, Stop> {
 }
 
 /// The unit that has the powers of this one now: itself, or the last of its main successors.
-pub fn current(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<UnitRow, Stop> {
-    Ok(heir(rows, known(rows, id)?)?)
+pub fn current_successor(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<UnitRow, Stop> {
+    Ok(last_successor(rows, read_live_or_ended(rows, id)?)?)
 }
 
 /// Whether two short names stand for the powers of one unit.
-pub fn same(rows: &(impl Rows + ?Sized), one: &UnitId, other: &UnitId) -> Result<bool, RowError> {
+pub fn is_same_unit(rows: &(impl Rows + ?Sized), one: &UnitId, other: &UnitId) -> Result<bool, RowError> {
     if one == other {
         return Ok(true);
     }
     match (UNITS.read(rows, one)?, UNITS.read(rows, other)?) {
-        (Some(one), Some(other)) => Ok(heir(rows, one)?.id == heir(rows, other)?.id),
+        (Some(one), Some(other)) => Ok(last_successor(rows, one)?.id == last_successor(rows, other)?.id),
         _ => Ok(false),
     }
 }
 
 /// Follows main successors. The way ends: a successor had its powers when it became one, and none comes back.
-fn heir(rows: &(impl Rows + ?Sized), mut row: UnitRow) -> Result<UnitRow, RowError> {
+fn last_successor(rows: &(impl Rows + ?Sized), mut row: UnitRow) -> Result<UnitRow, RowError> {
     while let Some(end) = &row.ended {
-        let next =
-            end.successors.first().ok_or_else(|| corrupt(format!("unit {} ended without a successor", row.id)))?;
-        row = UNITS.read(rows, next)?.ok_or_else(|| corrupt(format!("successor {next} of {} is not there", row.id)))?;
+        let next = end
+            .successors
+            .first()
+            .ok_or_else(|| corrupt_row_error(format!("unit {} ended without a successor", row.id)))?;
+        row = UNITS
+            .read(rows, next)?
+            .ok_or_else(|| corrupt_row_error(format!("successor {next} of {} is not there", row.id)))?;
     }
     Ok(row)
 }
 
 /// Every unit whose powers this one has besides its own.
-pub fn formers(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<BTreeSet<UnitId>, RowError> {
+pub fn former_units(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<BTreeSet<UnitId>, RowError> {
     let found = UNIT_FORMERS.scan(rows, id, None, limits::UNITS_OF_CHANGE_MAX)?;
     Ok(found.into_iter().map(|(_, former)| former).collect())
 }
@@ -127,8 +131,9 @@ pub fn former_names(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<Vec<Form
 }
 
 /// The main successors of a unit one after the other, each with when and under which profile it took over.
-pub fn ends(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<Vec<UnitEnd>, RowError> {
-    let (mut ends, mut next) = (Vec::new(), Some(id.clone()));
+pub fn succession_chain(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<Vec<UnitEnd>, RowError> {
+    let mut ends = Vec::new();
+    let mut next = Some(id.clone());
     while let Some(unit) = next {
         let end = UNITS.read(rows, &unit)?.and_then(|row| row.ended);
         next = end.as_ref().and_then(|end| end.successors.first().cloned());
@@ -137,6 +142,6 @@ pub fn ends(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<Vec<UnitEnd>, Ro
     Ok(ends)
 }
 
-fn corrupt(detail: String) -> RowError {
+fn corrupt_row_error(detail: String) -> RowError {
     RowError::Corrupt { table: UNITS.name, detail }
 }

@@ -2,9 +2,9 @@
 //!
 //! | it ends when | asked by |
 //! |---|---|
-//! | its signer is revoked, disowns it or loses the key, or a restore comes after it | [`ending`] |
-//! | it lapses | its own term, such as [`RoleStepRow::stands`] |
-//! | a restriction reaches its items after it was given | [`crate::keeping::RestrictionsAndClass::unknown_to`] |
+//! | its signer is revoked, disowns it or loses the key, or a restore comes after it | [`why_decision_ended`] |
+//! | it lapses | its own term, such as [`RoleStepRow::may_still_take_second_step`] |
+//! | a restriction reaches its items after it was given | [`crate::keeping::RestrictionsAndClass::find_restriction_after_decision`] |
 //! | what it rests on ends | the same test, of that |
 //!
 //! A decision that takes effect by time alone has nobody who would ask. `organisation::voiding` withdraws it.
@@ -16,7 +16,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        cluster::newest_first,
+        cluster::newest_first_key,
         rules::Rules,
         step::{DisposalStepRow, RoleStepRow, Stop},
     },
@@ -89,7 +89,7 @@ impl Ending {
 }
 
 /// Why a decision with these steps no longer counts. None while it does.
-pub fn ending<'a>(
+pub fn why_decision_ended<'a>(
     rows: &(impl Rows + ?Sized),
     stage: Stage,
     steps: impl IntoIterator<Item: Into<Step<'a>>>,
@@ -97,11 +97,11 @@ pub fn ending<'a>(
     let rules = Rules::read(rows)?;
     for step in steps.into_iter().map(Into::into) {
         let Some(signer) = PRINCIPALS.read(rows, step.by)? else { continue };
-        if rules.drops_revoked_signatures() && is_revoked(rows, &signer, stage)? {
+        if rules.drops_revoked_persons_signatures() && is_signer_revoked(rows, &signer, stage)? {
             return Ok(Some(Ending::SignerRevoked(signer.id)));
         }
-        if rules.ends_decisions_alike()
-            && let Some(ending) = in_doubt(rows, (&signer, step.seq), stage)?
+        if rules.ends_all_decisions_by_validity()
+            && let Some(ending) = find_signature_doubt(rows, (&signer, step.seq), stage)?
         {
             return Ok(Some(ending));
         }
@@ -109,39 +109,43 @@ pub fn ending<'a>(
     Ok(None)
 }
 
-pub fn counts<'a>(rows: &(impl Rows + ?Sized), stage: Stage, step: impl Into<Step<'a>>) -> Result<bool, RowError> {
-    Ok(ending(rows, stage, [step])?.is_none())
+pub fn is_step_still_valid<'a>(
+    rows: &(impl Rows + ?Sized),
+    stage: Stage,
+    step: impl Into<Step<'a>>,
+) -> Result<bool, RowError> {
+    Ok(why_decision_ended(rows, stage, [step])?.is_none())
 }
 
 /// Refuses to go on with a decision that no longer counts.
-pub(crate) fn refuse_ended<'a>(
+pub(crate) fn refuse_ended_decision<'a>(
     rows: &(impl Rows + ?Sized),
     stage: Stage,
     steps: impl IntoIterator<Item: Into<Step<'a>>>,
 ) -> Result<(), Stop> {
-    let Some(ending) = ending(rows, stage, steps)? else { return Ok(()) };
+    let Some(ending) = why_decision_ended(rows, stage, steps)? else { return Ok(()) };
     Err(Refusal::new(Reason::ApprovalMissing, Rule::C5, ending.message(), msg!("hint-withdraw-and-begin-again")).into())
 }
 
 /// Whether this person's access has ended, for a step whose record is not known or does not matter.
 pub(crate) fn has_lost_access(rows: &(impl Rows + ?Sized), person: &PrincipalId) -> Result<bool, RowError> {
     let is_revoked = PRINCIPALS.read(rows, person)?.is_some_and(|row| row.revoked_at.is_some());
-    Ok(is_revoked && Rules::read(rows)?.drops_revoked_signatures())
+    Ok(is_revoked && Rules::read(rows)?.drops_revoked_persons_signatures())
 }
 
 /// A key may have been revoked because it was stolen.
-fn is_revoked(rows: &(impl Rows + ?Sized), signer: &PrincipalRow, stage: Stage) -> Result<bool, RowError> {
+fn is_signer_revoked(rows: &(impl Rows + ?Sized), signer: &PrincipalRow, stage: Stage) -> Result<bool, RowError> {
     let Some(revoked_at) = signer.revoked_at else { return Ok(false) };
     let left_at = LEAVES.read(rows, &signer.id)?.and_then(|leave| leave.left).map(|left| left.at);
     Ok(stage == Stage::Incomplete || left_at != Some(revoked_at))
 }
 
-fn in_doubt(
+fn find_signature_doubt(
     rows: &(impl Rows + ?Sized),
     (signer, seq): (&PrincipalRow, RecordSeq),
     stage: Stage,
 ) -> Result<Option<Ending>, RowError> {
-    if let Some(signed) = SIGNED.read(rows, &(signer.id.clone(), newest_first(seq.0)))? {
+    if let Some(signed) = SIGNED.read(rows, &(signer.id.clone(), newest_first_key(seq.0)))? {
         if signed.disowned.is_some() {
             return Ok(Some(Ending::Disowned(signed.by)));
         }

@@ -12,7 +12,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_given, sha256},
+        check::{check_required_field, sha256},
         record::Fact,
         rules::Rules,
         step::Stop,
@@ -87,19 +87,19 @@ pub struct NoteWitness {
 }
 
 /// Every witness, by its verifier key.
-pub fn all(rows: &(impl Rows + ?Sized)) -> Result<BTreeMap<String, WitnessRow>, RowError> {
+pub fn read_all(rows: &(impl Rows + ?Sized)) -> Result<BTreeMap<String, WitnessRow>, RowError> {
     Ok(WITNESSES.read(rows, &())?.unwrap_or_default())
 }
 
 /// The name in a verifier key.
 #[must_use]
-pub fn name_of(key: &str) -> &str {
+pub fn name_in_verifier_key(key: &str) -> &str {
     key.split('+').next().unwrap_or_default()
 }
 
-pub(crate) fn set(decision: &mut Decision<'_>, command: &SetWitness) -> Result<RecordSeq, Stop> {
+pub(crate) fn add_or_remove_witness(decision: &mut Decision<'_>, command: &SetWitness) -> Result<RecordSeq, Stop> {
     decision.authorize_agency_wide(Act::WitnessSet)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::C3)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::C3)?;
     if let Some(refusal) = &command.impossible {
         return Err(refusal.clone().into());
     }
@@ -107,7 +107,7 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetWitness) -> Result<R
     // The row of a witness that is removed stays until the next policy is in force.
     if !command.url.is_empty() {
         check_url(decision.rules, &command.url)?;
-        let mut witnesses = all(&*decision.rows)?;
+        let mut witnesses = read_all(&*decision.rows)?;
         let new = WitnessRow { url: String::new(), standing: WitnessStatus::New, seen: 0, seq: decision.next_seq() };
         let row = witnesses.remove(&command.key).filter(|_| command.policy.is_none()).unwrap_or(new);
         witnesses.insert(command.key.clone(), WitnessRow { url: command.url.clone(), ..row });
@@ -118,25 +118,25 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetWitness) -> Result<R
         facts.insert(Fact::Policy, sha256(policy.as_bytes()).as_slice().into());
         facts.insert(Fact::PolicyText, policy.as_str().into());
     }
-    Ok(decision.record(Act::WitnessSet, Rule::C3, Vec::new(), facts))
+    Ok(decision.append_record(Act::WitnessSet, Rule::C3, Vec::new(), facts))
 }
 
-pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteWitness) -> Result<RecordSeq, Stop> {
-    decision.node()?;
+pub(crate) fn record_witness_standing(decision: &mut Decision<'_>, command: &NoteWitness) -> Result<RecordSeq, Stop> {
+    decision.require_calling_node()?;
     let NoteWitness { key, standing, seen } = command.clone();
-    let mut witnesses = all(&*decision.rows)?;
+    let mut witnesses = read_all(&*decision.rows)?;
     let row = witnesses.remove(&key).ok_or_else(|| Refusal::not_found(msg!("the-named-witness")))?;
     if standing != WitnessStatus::Gone {
         witnesses.insert(key.clone(), WitnessRow { standing, seen, seq: decision.next_seq(), ..row });
     }
     WITNESSES.write(decision.rows, &(), &witnesses);
     let facts = [(Fact::WitnessKey, key.into()), (Fact::State, standing.name().into()), (Fact::Count, seen.into())];
-    Ok(decision.record(Act::WitnessNote, Rule::C3, Vec::new(), facts.into()))
+    Ok(decision.append_record(Act::WitnessNote, Rule::C3, Vec::new(), facts.into()))
 }
 
 /// Refuses an address that nodes cannot ask, or one with a password: it stands in a record.
 pub(crate) fn check_url(rules: Rules, url: &str) -> Result<(), Refusal> {
-    let secure = url.strip_prefix("https://").filter(|_| rules.takes_standard_forms());
+    let secure = url.strip_prefix("https://").filter(|_| rules.accepts_https_and_signature_forms());
     let rest = url.strip_prefix("http://").or(secure).unwrap_or_default();
     let is_plain = rest.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'@');
     if is_plain && (1..=limits::NAME_BYTES_MAX).contains(&rest.len()) {

@@ -15,22 +15,23 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::check_given,
+        check::check_required_field,
         record::{Fact, Facts},
         step::{RoleStepRow, Stop},
     },
     field::notice_list,
-    item::{refuse_quarantined, sealed},
+    item::{read_sealed, refuse_quarantined},
     keeping::{self, paper},
     registers::{
-        access::{self, PrincipalRow, role_refused, within_unit},
+        access::{self, PrincipalRow, require_within_unit, role_refusal},
         decision::Decision,
         freeze::FREEZE,
         validity::Step,
     },
     request::{
-        self, REQUESTS_DUE, RequestRow, different_person,
+        self, REQUESTS_DUE, RequestRow,
         mandate::{MandateKind, UnderMandate},
+        require_different_person,
     },
 };
 
@@ -156,7 +157,7 @@ pub struct ConfirmOral {
 impl ApprovalRow {
     /// Everybody who took a step of it.
     #[must_use]
-    pub fn people(&self) -> Vec<&PrincipalId> {
+    pub fn participants(&self) -> Vec<&PrincipalId> {
         let paper = self.paper.iter().flat_map(|paper| [&paper.filed_by, &paper.attested_by]);
         self.deciders().into_iter().chain(paper).collect()
     }
@@ -166,32 +167,32 @@ impl ApprovalRow {
     #[must_use]
     pub fn deciders(&self) -> Vec<&PrincipalId> {
         let oral = self.oral.iter().flat_map(|oral| [&oral.entered_by, &oral.witness]);
-        std::iter::once(&self.approver).chain(self.lent_by()).chain(oral).collect()
+        std::iter::once(&self.approver).chain(self.delegator()).chain(oral).collect()
     }
 
     /// The steps on whose keys it rests. If one of those keys was stolen, the approval may be forged.
-    pub(crate) fn steps(&self) -> impl Iterator<Item = Step<'_>> {
+    pub(crate) fn signing_steps(&self) -> impl Iterator<Item = Step<'_>> {
         let step = |by| Step { by, seq: self.seq };
         let attester = self.paper.as_ref().map(|paper| step(&paper.attested_by));
         let oral =
             self.oral.as_ref().map(|oral| oral.confirmed.as_ref().map_or_else(|| step(&oral.entered_by), Step::from));
-        std::iter::once(&self.approver).chain(self.lent_by()).map(step).chain(attester).chain(oral)
+        std::iter::once(&self.approver).chain(self.delegator()).map(step).chain(attester).chain(oral)
     }
 
     /// Whose right it was given in, where that was delegated.
     #[must_use]
-    pub fn lent_by(&self) -> Option<&PrincipalId> {
+    pub fn delegator(&self) -> Option<&PrincipalId> {
         self.mandate.as_ref().filter(|under| under.kind == MandateKind::Delegation).map(|under| &under.given_by)
     }
 
     /// The confirmation that an oral approval still lacks, with the person who can give it.
     #[must_use]
-    pub fn unconfirmed(&self) -> Option<Message> {
+    pub fn describe_missing_confirmation(&self) -> Option<Message> {
         let oral = self.oral.as_ref().filter(|oral| oral.confirmed.is_none())?;
         Some(msg!("the-oral-approval-confirmation", approver = self.approver, deadline = oral.confirm_by))
     }
 
-    pub(crate) fn tell(&self, act: Act, facts: &mut Facts) {
+    pub(crate) fn add_facts(&self, act: Act, facts: &mut Facts) {
         facts.insert(Fact::Role, self.role.name().into());
         if act != Act::RequestApprove {
             facts.insert(Fact::Principal, self.approver.as_str().into());
@@ -209,51 +210,54 @@ impl ApprovalRow {
     }
 }
 
-pub(crate) fn file(decision: &mut Decision<'_>, command: &FilePaper) -> Result<RequestRow, Stop> {
+pub(crate) fn file_paper_approval(decision: &mut Decision<'_>, command: &FilePaper) -> Result<RequestRow, Stop> {
     let who = decision.authorize(Act::PaperFile)?;
-    decision.about(command.form);
-    let (mut row, rule) = request::pending(decision, command.request)?;
-    refuse_unless(rule.paper, msg!("paper-approval-not-accepted"), &rule)?;
-    request::check_units(decision, &who, &row)?;
-    let approver = named(decision.rows, &command.approver)?;
+    decision.note_item(command.form);
+    let (mut row, rule) = request::read_pending(decision, command.request)?;
+    require_method_allowed(rule.paper, msg!("paper-approval-not-accepted"), &rule)?;
+    request::check_rights_over_items(decision, &who, &row)?;
+    let approver = require_active_person(decision.rows, &command.approver)?;
     // The requester may file the signed form, because another person attests to it.
-    different_person(&who.id, &approver.id, msg!("paper-filer-is-approver"))?;
+    require_different_person(&who.id, &approver.id, msg!("paper-filer-is-approver"))?;
     // The named person must be able to approve. This is checked now, so that nobody attests in vain, and again at the
     // attestation.
-    request::check_deciding(decision, &approver, &row)?;
-    let office = request::office(decision, &approver, &row, &rule)?;
-    check_form(decision, &who, &row, command.form)?;
-    refuse_outdated(decision, &row)?;
+    request::check_approver(decision, &approver, &row)?;
+    let office = request::deciding_office(decision, &approver, &row, &rule)?;
+    check_signed_form(decision, &who, &row, command.form)?;
+    refuse_if_restored_or_restricted(decision, &row)?;
     let seq = decision.next_seq();
     let (filed_by, at) = (who.id, decision.wall);
     row.paper = Some(PaperRow { form: command.form, approver: approver.id, filed_by, at, seq });
-    request::step(decision, &mut row, Act::PaperFile);
+    request::add_history_step(decision, &mut row, Act::PaperFile);
     request::write(decision.rows, &row);
-    paper::about_items(decision.rows, command.form, &row.items);
-    let facts = facts!(..request::facts(&row), Principal = &command.approver, Role = office.role.name());
+    paper::link_to_items(decision.rows, command.form, &row.items);
+    let facts = facts!(..request::request_facts(&row), Principal = &command.approver, Role = office.role.name());
     let items = row.items.iter().copied().chain([command.form]).collect();
-    decision.record(Act::PaperFile, &rule.source.rule, items, facts);
+    decision.append_record(Act::PaperFile, &rule.source.rule, items, facts);
     Ok(row)
 }
 
-pub(crate) fn attest(decision: &mut Decision<'_>, command: &AttestPaper) -> Result<RequestRow, Stop> {
+pub(crate) fn attest_paper_approval(decision: &mut Decision<'_>, command: &AttestPaper) -> Result<RequestRow, Stop> {
     let who = decision.authorize(Act::PaperAttest)?;
-    let (mut row, rule) = request::pending(decision, command.request)?;
+    let (mut row, rule) = request::read_pending(decision, command.request)?;
     let paper = row.paper.take().filter(|paper| paper.seq == command.paper).ok_or_else(|| {
         let message = msg!("paper-not-pending", paper = command.paper, request = command.request);
         let remedy = msg!("hint-show-or-file-paper");
         Refusal::new(Reason::WrongState, Rule::C5, message, remedy)
     })?;
-    request::check_units(decision, &who, &row)?;
-    let approver = named(decision.rows, &paper.approver)?;
-    different_person(&who.id, &paper.filed_by, msg!("paper-attest-same-person"))?;
-    apart(&[(&who.id, Message::term("attests")), (&approver.id, msg!("to-have-signed-paper"))], &row)?;
-    request::check_deciding(decision, &approver, &row)?;
-    let office = request::office(decision, &approver, &row, &rule)?;
-    check_form(decision, &who, &row, paper.form)?;
-    refuse_outdated(decision, &row)?;
+    request::check_rights_over_items(decision, &who, &row)?;
+    let approver = require_active_person(decision.rows, &paper.approver)?;
+    require_different_person(&who.id, &paper.filed_by, msg!("paper-attest-same-person"))?;
+    require_different_people(
+        &[(&who.id, Message::term("attests")), (&approver.id, msg!("to-have-signed-paper"))],
+        &row,
+    )?;
+    request::check_approver(decision, &approver, &row)?;
+    let office = request::deciding_office(decision, &approver, &row, &rule)?;
+    check_signed_form(decision, &who, &row, paper.form)?;
+    refuse_if_restored_or_restricted(decision, &row)?;
     PAPER_FORMS.write(decision.rows, &paper.form, &row.id);
-    tell_head(decision, &row, "PAPER_APPROVAL")?;
+    notify_unit_heads(decision, &row, "PAPER_APPROVAL")?;
     let approval = ApprovalRow {
         approver: approver.id,
         role: office.role,
@@ -264,20 +268,20 @@ pub(crate) fn attest(decision: &mut Decision<'_>, command: &AttestPaper) -> Resu
         oral: None,
         known: None,
     };
-    request::grant(decision, &mut row, &rule, Act::PaperAttest, approval)?;
+    request::add_approval_and_grant_if_complete(decision, &mut row, &rule, Act::PaperAttest, approval)?;
     Ok(row)
 }
 
-pub(crate) fn enter_oral(decision: &mut Decision<'_>, command: &EnterOral) -> Result<RequestRow, Stop> {
+pub(crate) fn enter_oral_approval(decision: &mut Decision<'_>, command: &EnterOral) -> Result<RequestRow, Stop> {
     let who = decision.authorize(Act::OralEnter)?;
-    let (mut row, rule) = request::pending(decision, command.request)?;
-    refuse_unless(rule.urgent_oral, msg!("oral-approval-not-accepted"), &rule)?;
-    check_given(msg!("the-reason"), &command.reason, &rule.source)?;
-    check_said(command.said_at, &row, decision.wall)?;
-    request::check_units(decision, &who, &row)?;
-    let approver = named(decision.rows, &command.approver)?;
-    let witness = named(decision.rows, &command.witness)?;
-    apart(
+    let (mut row, rule) = request::read_pending(decision, command.request)?;
+    require_method_allowed(rule.urgent_oral, msg!("oral-approval-not-accepted"), &rule)?;
+    check_required_field(msg!("the-reason"), &command.reason, &rule.source)?;
+    check_oral_approval_time(command.said_at, &row, decision.wall)?;
+    request::check_rights_over_items(decision, &who, &row)?;
+    let approver = require_active_person(decision.rows, &command.approver)?;
+    let witness = require_active_person(decision.rows, &command.witness)?;
+    require_different_people(
         &[
             (&who.id, msg!("to-enter-oral-approval")),
             (&witness.id, msg!("to-have-witnessed-oral-approval")),
@@ -285,12 +289,12 @@ pub(crate) fn enter_oral(decision: &mut Decision<'_>, command: &EnterOral) -> Re
         ],
         &row,
     )?;
-    request::check_deciding(decision, &approver, &row)?;
-    let office = request::office(decision, &approver, &row, &rule)?;
-    refuse_outdated(decision, &row)?;
+    request::check_approver(decision, &approver, &row)?;
+    let office = request::deciding_office(decision, &approver, &row, &rule)?;
+    refuse_if_restored_or_restricted(decision, &row)?;
     let confirm_by = command.said_at.plus_ms(limits::ORAL_CONFIRM_MS);
     REQUESTS_DUE.write(decision.rows, &(confirm_by, row.id), &());
-    tell_head(decision, &row, "ORAL_APPROVAL")?;
+    notify_unit_heads(decision, &row, "ORAL_APPROVAL")?;
     let approval = ApprovalRow {
         approver: approver.id,
         role: office.role,
@@ -308,16 +312,16 @@ pub(crate) fn enter_oral(decision: &mut Decision<'_>, command: &EnterOral) -> Re
         }),
         known: None,
     };
-    request::grant(decision, &mut row, &rule, Act::OralEnter, approval)?;
+    request::add_approval_and_grant_if_complete(decision, &mut row, &rule, Act::OralEnter, approval)?;
     Ok(row)
 }
 
 /// Confirms an oral approval. The approver does this, or the head. A late confirmation counts too, but stays a finding.
-pub(crate) fn confirm_oral(decision: &mut Decision<'_>, command: &ConfirmOral) -> Result<RequestRow, Stop> {
+pub(crate) fn confirm_oral_approval(decision: &mut Decision<'_>, command: &ConfirmOral) -> Result<RequestRow, Stop> {
     let who = decision.authorize(Act::OralConfirm)?;
-    let mut row = request::named(decision, command.request)?;
-    let rule = request::rule_of_row(&*decision.rows, &row)?;
-    request::check_units(decision, &who, &row)?;
+    let mut row = request::read_and_note_items(decision, command.request)?;
+    let rule = request::act_rule_of_request(&*decision.rows, &row)?;
+    request::check_rights_over_items(decision, &who, &row)?;
     let waits = |approval: &ApprovalRow| approval.oral.as_ref().is_some_and(|oral| oral.confirmed.is_none());
     let own = row.approvals.iter().position(|approval| waits(approval) && approval.approver == who.id);
     let Some(at) = own.or_else(|| row.approvals.iter().position(waits)) else {
@@ -325,7 +329,7 @@ pub(crate) fn confirm_oral(decision: &mut Decision<'_>, command: &ConfirmOral) -
         refuse!(WrongState, Rule::C5, message, msg!("hint-no-action-needed"));
     };
     if own.is_none() {
-        confirms_as_head(&who, &row, &row.approvals[at], &rule)?;
+        check_head_may_confirm(&who, &row, &row.approvals[at], &rule)?;
     }
     let seq = decision.next_seq();
     let approval = &mut row.approvals[at];
@@ -335,18 +339,18 @@ pub(crate) fn confirm_oral(decision: &mut Decision<'_>, command: &ConfirmOral) -
         late = decision.wall >= oral.confirm_by;
         oral.confirmed = Some(confirmed);
     }
-    let mut facts = facts!(..request::facts(&row), Principal = row.approvals[at].approver.as_str());
+    let mut facts = facts!(..request::request_facts(&row), Principal = row.approvals[at].approver.as_str());
     if late {
         facts.insert(Fact::Finding, "ORAL_CONFIRMED_LATE".into());
     }
-    request::step(decision, &mut row, Act::OralConfirm);
+    request::add_history_step(decision, &mut row, Act::OralConfirm);
     request::write(decision.rows, &row);
-    decision.record(Act::OralConfirm, &rule.source.rule, row.items.clone(), facts);
+    decision.append_record(Act::OralConfirm, &rule.source.rule, row.items.clone(), facts);
     Ok(row)
 }
 
 /// The head confirms in place of the approver, and must have had no part in the request or the approval.
-fn confirms_as_head(
+fn check_head_may_confirm(
     who: &PrincipalRow,
     row: &RequestRow,
     approval: &ApprovalRow,
@@ -354,17 +358,17 @@ fn confirms_as_head(
 ) -> Result<(), Refusal> {
     if !who.roles.contains(&Role::Head) {
         let what = msg!("to-confirm-oral-approval", approver = approval.approver, request = row.id);
-        return Err(role_refused(who, what.clone(), &[Role::Head], &rule.source));
+        return Err(role_refusal(who, what.clone(), &[Role::Head], &rule.source));
     }
-    different_person(&who.id, &row.requester, msg!("oral-confirmation-by-requester"))?;
-    for person in approval.people() {
-        different_person(&who.id, person, msg!("oral-confirmation-by-participant"))?;
+    require_different_person(&who.id, &row.requester, msg!("oral-confirmation-by-requester"))?;
+    for person in approval.participants() {
+        require_different_person(&who.id, person, msg!("oral-confirmation-by-participant"))?;
     }
     Ok(())
 }
 
 /// Records that an oral approval was not confirmed in time, if it is one that came due.
-pub(crate) fn overdue(
+pub(crate) fn record_if_overdue(
     decision: &mut Decision<'_>,
     row: &mut RequestRow,
     rule: &ActRule,
@@ -374,16 +378,17 @@ pub(crate) fn overdue(
     let Some(approval) = row.approvals.iter().find(|approval| approval.oral.as_ref().is_some_and(late)) else {
         return Ok(());
     };
-    let facts = facts!(..request::facts(row), Principal = approval.approver.as_str(), Finding = "ORAL_UNCONFIRMED");
-    tell_head(decision, row, "ORAL_UNCONFIRMED")?;
-    request::step(decision, row, Act::OralOverdue);
+    let facts =
+        facts!(..request::request_facts(row), Principal = approval.approver.as_str(), Finding = "ORAL_UNCONFIRMED");
+    notify_unit_heads(decision, row, "ORAL_UNCONFIRMED")?;
+    request::add_history_step(decision, row, Act::OralOverdue);
     request::write(decision.rows, row);
-    decision.record(Act::OralOverdue, &rule.source.rule, row.items.clone(), facts);
+    decision.append_record(Act::OralOverdue, &rule.source.rule, row.items.clone(), facts);
     Ok(())
 }
 
 /// Refuses to hand anything out while what was said is not confirmed and its day is over.
-pub(crate) fn refuse_unconfirmed(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Result<(), Refusal> {
+pub(crate) fn refuse_overdue_oral_approval(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Result<(), Refusal> {
     let late = |oral: &OralApproval| oral.confirmed.is_none() && now >= oral.confirm_by;
     let Some(approval) = row.approvals.iter().find(|approval| approval.oral.as_ref().is_some_and(late)) else {
         return Ok(());
@@ -398,12 +403,12 @@ pub(crate) fn refuse_unconfirmed(row: &RequestRow, rule: &ActRule, now: UnixMill
 
 /// Nobody here knows when a paper was signed or a word was said. So neither counts if a restore or a restriction has come
 /// since the submission.
-fn refuse_outdated(decision: &Decision<'_>, row: &RequestRow) -> Result<(), Stop> {
-    if !decision.rules.ends_decisions_alike() {
+fn refuse_if_restored_or_restricted(decision: &Decision<'_>, row: &RequestRow) -> Result<(), Stop> {
+    if !decision.rules.ends_all_decisions_by_validity() {
         return Ok(());
     }
     let (rows, remedy) = (&*decision.rows, msg!("hint-approve-in-person-or-resubmit"));
-    if let Some(freeze) = FREEZE.read(rows, &())?.filter(|freeze| row.submission() < freeze.restore) {
+    if let Some(freeze) = FREEZE.read(rows, &())?.filter(|freeze| row.submission_seq() < freeze.restore) {
         refuse!(
             ApprovalMissing,
             Rule::C5,
@@ -412,7 +417,9 @@ fn refuse_outdated(decision: &Decision<'_>, row: &RequestRow) -> Result<(), Stop
         );
     }
     for item in &row.items {
-        if let Some(record) = keeping::in_effect(rows, *item)?.unknown_to(*item, row.submitted()) {
+        if let Some(record) = keeping::protection_in_effect(rows, *item)?
+            .find_restriction_after_decision(*item, row.submission_knowledge_cutoff())
+        {
             refuse!(
                 Restricted,
                 Rule::C5,
@@ -424,7 +431,7 @@ fn refuse_outdated(decision: &Decision<'_>, row: &RequestRow) -> Result<(), Stop
     Ok(())
 }
 
-fn refuse_unless(allowed: bool, what: Message, rule: &ActRule) -> Result<(), Refusal> {
+fn require_method_allowed(allowed: bool, what: Message, rule: &ActRule) -> Result<(), Refusal> {
     if allowed {
         return Ok(());
     }
@@ -437,22 +444,23 @@ fn refuse_unless(allowed: bool, what: Message, rule: &ActRule) -> Result<(), Ref
 }
 
 /// Each of these people takes their one step: none of them asked, or had a part in an approval before.
-fn apart(people: &[(&PrincipalId, Message)], row: &RequestRow) -> Result<(), Refusal> {
+fn require_different_people(people: &[(&PrincipalId, Message)], row: &RequestRow) -> Result<(), Refusal> {
     for (at, (who, step)) in people.iter().enumerate() {
         for (other, their) in &people[..at] {
-            different_person(who, other, msg!("approval-steps-same-person", other_step = their, step))?;
+            require_different_person(who, other, msg!("approval-steps-same-person", other_step = their, step))?;
         }
-        different_person(who, &row.requester, msg!("approval-step-by-requester", step))?;
-        for other in row.approvals.iter().flat_map(ApprovalRow::people) {
-            different_person(who, other, msg!("approval-step-by-earlier-participant", step))?;
+        require_different_person(who, &row.requester, msg!("approval-step-by-requester", step))?;
+        for other in row.approvals.iter().flat_map(ApprovalRow::participants) {
+            require_different_person(who, other, msg!("approval-step-by-earlier-participant", step))?;
         }
     }
     Ok(())
 }
 
 /// A person who is named: registered, with access that has not ended.
-fn named(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> Result<PrincipalRow, Stop> {
-    let row = access::principal(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = id)))?;
+fn require_active_person(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> Result<PrincipalRow, Stop> {
+    let row =
+        access::read_principal(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = id)))?;
     match row.revoked_at {
         None => Ok(row),
         Some(at) => refuse!(
@@ -465,14 +473,14 @@ fn named(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> Result<PrincipalRow, 
 }
 
 /// The form is a sealed item of its own, and it speaks for one request only.
-fn check_form(decision: &Decision<'_>, who: &PrincipalRow, row: &RequestRow, form: ItemId) -> Result<(), Stop> {
+fn check_signed_form(decision: &Decision<'_>, who: &PrincipalRow, row: &RequestRow, form: ItemId) -> Result<(), Stop> {
     if row.items.contains(&form) {
         return Err(Refusal::invalid(msg!("paper-is-requested-item", item = form)).into());
     }
-    let item = sealed(&*decision.rows, form)?;
-    within_unit(who, &item.description.unit)?;
+    let item = read_sealed(&*decision.rows, form)?;
+    require_within_unit(who, &item.description.unit)?;
     refuse_quarantined(form, &item)?;
-    if item.description.derived.is_some() && decision.rules.checks_signed_forms() {
+    if item.description.derived.is_some() && decision.rules.refuses_wrong_item_as_signed_form() {
         return Err(Refusal::invalid(msg!("paper-is-derived-item", item = form)).into());
     }
     match PAPER_FORMS.read(&*decision.rows, &form)? {
@@ -487,16 +495,16 @@ fn check_form(decision: &Decision<'_>, who: &PrincipalRow, row: &RequestRow, for
 }
 
 /// An oral approval is given after the request was submitted, and less than a day ago.
-fn check_said(said_at: UnixMillis, row: &RequestRow, now: UnixMillis) -> Result<(), Refusal> {
-    if said_at >= row.submitted_at && said_at <= now && now.since_ms(said_at) < limits::ORAL_CONFIRM_MS {
+fn check_oral_approval_time(said_at: UnixMillis, row: &RequestRow, now: UnixMillis) -> Result<(), Refusal> {
+    if said_at >= row.submitted_at && said_at <= now && now.ms_since(said_at) < limits::ORAL_CONFIRM_MS {
         return Ok(());
     }
     Err(Refusal::invalid(msg!("oral-approval-time-invalid", time = said_at)))
 }
 
-fn tell_head(decision: &mut Decision<'_>, row: &RequestRow, finding: &str) -> Result<(), Stop> {
-    for unit in request::units(&*decision.rows, row)? {
-        notice_list::give_of_request(decision, &unit, finding, row.id)?;
+fn notify_unit_heads(decision: &mut Decision<'_>, row: &RequestRow, finding: &str) -> Result<(), Stop> {
+    for unit in request::units_of_items(&*decision.rows, row)? {
+        notice_list::add_request_notice(decision, &unit, finding, row.id)?;
     }
     Ok(())
 }

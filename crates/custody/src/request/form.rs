@@ -4,23 +4,23 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::{
     acts::{ActRule, RecipientKind, RequestAct},
-    fields::{RECIPIENT_KIND, asked_handed_on},
+    fields::{RECIPIENT_KIND, required_handover_fields},
     words::{self, check_label_name},
 };
 use strongroom_types::{ItemId, Joint, Message, ProfileName, Refusal, Rule, limits, msg};
 
 use crate::{
     base::{
-        check::{check_text, fields_missing},
+        check::{check_text_length, missing_fields_refusal},
         step::Stop,
     },
-    item::{refuse_quarantined, sealed},
-    keeping::{restriction, transfer::within_item},
+    item::{read_sealed, refuse_quarantined},
+    keeping::{restriction, transfer::check_rights_over_item},
     registers::{access::PrincipalRow, decision::Decision},
     rulebook::in_force::newest_profile,
 };
 
-pub(super) fn check_items(items: &[ItemId]) -> Result<(), Refusal> {
+pub(super) fn check_item_list(items: &[ItemId]) -> Result<(), Refusal> {
     if items.is_empty() || items.len() > limits::REQUEST_ITEMS_MAX {
         return Err(Refusal::invalid(msg!("request-item-count", max = limits::REQUEST_ITEMS_MAX)));
     }
@@ -33,17 +33,17 @@ pub(super) fn check_items(items: &[ItemId]) -> Result<(), Refusal> {
 }
 
 /// All items of a request fall under one profile, so that one chain decides.
-pub(super) fn one_profile(
+pub(super) fn require_common_profile(
     decision: &Decision<'_>,
     requester: &PrincipalRow,
     items: &[ItemId],
 ) -> Result<(ProfileName, u64), Stop> {
     let mut found: Option<ProfileName> = None;
     for id in items {
-        let item = sealed(&*decision.rows, *id)?;
-        within_item(&*decision.rows, requester, *id, &item)?;
+        let item = read_sealed(&*decision.rows, *id)?;
+        check_rights_over_item(&*decision.rows, requester, *id, &item)?;
         refuse_quarantined(*id, &item)?;
-        restriction::refuse_removed(&*decision.rows, *id)?;
+        restriction::refuse_removed_before_restore(&*decision.rows, *id)?;
         match &found {
             Some(profile) if *profile != item.retention.profile => {
                 return Err(Refusal::invalid(msg!(
@@ -75,20 +75,24 @@ pub(super) fn check_recipient(fields: &BTreeMap<String, String>, rule: &ActRule)
         msg!(
             "hint-pass-purpose-field",
             field = Message::term(RECIPIENT_KIND),
-            purposes = told_recipients(&rule.recipients)
+            purposes = describe_recipient_kinds(&rule.recipients)
         )
     )
 }
 
 /// Refuses a form with empty fields, and names all of them at once.
-pub(super) fn check_filled(act: RequestAct, fields: &BTreeMap<String, String>, rule: &ActRule) -> Result<(), Refusal> {
+pub(super) fn require_fields_filled(
+    act: RequestAct,
+    fields: &BTreeMap<String, String>,
+    rule: &ActRule,
+) -> Result<(), Refusal> {
     let is_empty = |name: &&str| fields.get(*name).is_none_or(|text| text.trim().is_empty());
     if !is_empty(&RECIPIENT_KIND) {
         check_recipient(fields, rule)?;
     }
     let mut empty: Vec<_> = rule.fields.iter().map(String::as_str).filter(is_empty).collect();
     let by_text = !empty.is_empty() || (!rule.recipients.is_empty() && is_empty(&RECIPIENT_KIND));
-    for name in asked_handed_on(act, rule).iter().copied().filter(is_empty) {
+    for name in required_handover_fields(act, rule).iter().copied().filter(is_empty) {
         if !empty.contains(&name) {
             empty.push(name);
         }
@@ -97,28 +101,32 @@ pub(super) fn check_filled(act: RequestAct, fields: &BTreeMap<String, String>, r
     if empty.is_empty() || (empty == [RECIPIENT_KIND] && !rule.recipients.is_empty()) {
         return Ok(());
     }
-    let refusal = if by_text { fields_missing(&empty, &rule.source) } else { fields_missing(&empty, Rule::G8) };
+    let refusal =
+        if by_text { missing_fields_refusal(&empty, &rule.source) } else { missing_fields_refusal(&empty, Rule::G8) };
     if !empty.contains(&RECIPIENT_KIND) {
         return Err(refusal);
     }
     let known = if rule.recipients.is_empty() { RecipientKind::ALL.to_vec() } else { rule.recipients.clone() };
-    let kinds =
-        msg!("hint-allowed-recipient-kinds", field = Message::term(RECIPIENT_KIND), kinds = told_recipients(&known));
-    Err(Refusal { remedy: Joint::Semicolon.of([&refusal.remedy, &kinds]), ..refusal })
+    let kinds = msg!(
+        "hint-allowed-recipient-kinds",
+        field = Message::term(RECIPIENT_KIND),
+        kinds = describe_recipient_kinds(&known)
+    );
+    Err(Refusal { remedy: Joint::Semicolon.join([&refusal.remedy, &kinds]), ..refusal })
 }
 
 /// Kinds of recipient, each by its code and its words: either may be typed.
-fn told_recipients(kinds: &[RecipientKind]) -> Message {
-    let told = |kind: &RecipientKind| format!("{} {}", kind.name(), words::recipient(*kind)[0]);
-    Joint::Comma.terms(kinds.iter().map(told))
+fn describe_recipient_kinds(kinds: &[RecipientKind]) -> Message {
+    let told = |kind: &RecipientKind| format!("{} {}", kind.name(), words::recipient_kind_chinese_names(*kind)[0]);
+    Joint::Comma.join_terms(kinds.iter().map(told))
 }
 
-pub(super) fn check_handed_on(
+pub(super) fn require_known_recipient_kind(
     act: RequestAct,
     fields: &BTreeMap<String, String>,
     rule: &ActRule,
 ) -> Result<(), Refusal> {
-    if asked_handed_on(act, rule).is_empty() {
+    if required_handover_fields(act, rule).is_empty() {
         return Ok(());
     }
     let kind = fields.get(RECIPIENT_KIND).map(String::as_str);
@@ -130,17 +138,17 @@ pub(super) fn check_handed_on(
         FieldMissing,
         Rule::G8,
         message,
-        msg!("hint-all-recipient-kinds", kinds = told_recipients(&RecipientKind::ALL))
+        msg!("hint-all-recipient-kinds", kinds = describe_recipient_kinds(&RecipientKind::ALL))
     )
 }
 
-pub(super) fn check_fields(fields: &BTreeMap<String, String>) -> Result<(), Refusal> {
+pub(super) fn check_field_limits(fields: &BTreeMap<String, String>) -> Result<(), Refusal> {
     if fields.len() > limits::LABELS_MAX {
         return Err(Refusal::invalid(msg!("request-too-many-fields", max = limits::LABELS_MAX)));
     }
     for (name, text) in fields {
         check_label_name(name)?;
-        check_text(Message::text(name), text)?;
+        check_text_length(Message::text(name), text)?;
     }
     Ok(())
 }

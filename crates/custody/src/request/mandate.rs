@@ -18,6 +18,7 @@ use strongroom_profile::{
     act::Act,
     acts::{ActRule, RequestAct},
 };
+use strongroom_types::states::MandateState;
 use strongroom_types::{
     Joint, Message, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Role, Rule, UnitId, UnixMillis, limits, msg,
     named,
@@ -26,20 +27,20 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_given, check_text, every},
+        check::{all_rows, check_required_field, check_text_length},
         record::{Fact, Facts},
         rules::Rules,
         step::{RoleStepRow, Stop},
         subtable::{Number, Subtable},
     },
     registers::{
-        access::{self, PRINCIPALS, PrincipalRow, different_person, role_refused, within_unit},
+        access::{self, PRINCIPALS, PrincipalRow, require_different_person, require_within_unit, role_refusal},
         decision::Decision,
         unit::UNITS,
         validity::Step,
     },
     request::{self, RequestRow},
-    rulebook::in_force::{newest_profile, profile_of},
+    rulebook::in_force::{newest_profile, profile_of_unit},
 };
 
 /// Mandates of a person.
@@ -189,27 +190,27 @@ impl Mandate {
     #[must_use]
     pub fn state_name(&self, now: UnixMillis) -> &'static str {
         match (&self.revoked, self.kind, &self.confirmed) {
-            (Some(_), ..) => "revoked",
-            _ if now >= self.until => "over",
-            (None, MandateKind::Appointment, None) => "unconfirmed",
-            _ if now < self.from => "to come",
-            _ => "in force",
+            (Some(_), ..) => MandateState::Revoked.name(),
+            _ if now >= self.until => MandateState::Over.name(),
+            (None, MandateKind::Appointment, None) => MandateState::Unconfirmed.name(),
+            _ if now < self.from => MandateState::ToCome.name(),
+            _ => MandateState::InForce.name(),
         }
     }
 
     /// The steps on whose keys it rests.
-    pub(crate) fn steps(&self) -> impl Iterator<Item = Step<'_>> {
+    pub(crate) fn signing_steps(&self) -> impl Iterator<Item = Step<'_>> {
         [Step { by: &self.given_by, seq: self.seq }].into_iter().chain(self.confirmed.iter().map(Step::from))
     }
 
-    fn under(&self) -> UnderMandate {
+    fn to_mandate_reference(&self) -> UnderMandate {
         UnderMandate { mandate: self.seq, kind: self.kind, given_by: self.given_by.clone() }
     }
 }
 
 /// The act that giving a mandate is recorded as.
 #[must_use]
-pub const fn give_act(kind: MandateKind) -> Act {
+pub const fn act_for_giving(kind: MandateKind) -> Act {
     match kind {
         MandateKind::Appointment => Act::MandateAppoint,
         MandateKind::Delegation => Act::MandateDelegate,
@@ -217,19 +218,19 @@ pub const fn give_act(kind: MandateKind) -> Act {
 }
 
 pub(crate) fn give(decision: &mut Decision<'_>, command: &GiveMandate) -> Result<RecordSeq, Stop> {
-    let giver = decision.authorize(give_act(command.kind))?;
-    let holder = check_holder(decision.rows, &giver, command)?;
+    let giver = decision.authorize(act_for_giving(command.kind))?;
+    let holder = check_and_read_holder(decision.rows, &giver, command)?;
     match command.kind {
         MandateKind::Appointment => check_appointment(command)?,
         MandateKind::Delegation => check_delegation(&giver, command)?,
     }
     check_scope(decision.rows, &giver, &holder, &command.scope)?;
     if command.kind == MandateKind::Delegation {
-        refuse_unlendable(decision.rows, &holder, command)?;
+        refuse_undelegable_right(decision.rows, &holder, command)?;
     }
-    let from = check_dates(command, decision.wall)?;
+    let from = check_dates_and_resolve_start(command, decision.wall)?;
     let mut row = MANDATES.read(decision.rows, &holder.id)?.unwrap_or_default();
-    forget_ended(decision, &holder.id, &mut row);
+    remove_ended_mandates(decision, &holder.id, &mut row);
     if row.mandates.len() >= limits::MANDATES_MAX {
         return Err(Refusal::invalid(msg!("mandates-too-many", max = limits::MANDATES_MAX)).into());
     }
@@ -246,31 +247,31 @@ pub(crate) fn give(decision: &mut Decision<'_>, command: &GiveMandate) -> Result
         confirmed: None,
         revoked: None,
     };
-    let facts = facts(&holder.id, &mandate);
+    let facts = mandate_facts(&holder.id, &mandate);
     row.mandates.push(mandate);
     MANDATES.write(decision.rows, &holder.id, &row);
-    Ok(decision.record(give_act(command.kind), RULE, Vec::new(), facts))
+    Ok(decision.append_record(act_for_giving(command.kind), RULE, Vec::new(), facts))
 }
 
 pub(crate) fn confirm(decision: &mut Decision<'_>, command: &ConfirmMandate) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::MandateConfirm)?;
-    let (mut row, at) = find(decision.rows, &command.holder, command.mandate)?;
+    let (mut row, at) = find_row_and_index(decision.rows, &command.holder, command.mandate)?;
     let mandate = &mut row.mandates[at];
     let state = mandate.state_name(decision.wall);
     if state != "unconfirmed" {
         refuse!(
             WrongState,
             Rule::C5,
-            wrong_state(&command.holder, mandate, state),
+            wrong_state_message(&command.holder, mandate, state),
             msg!("hint-confirm-only-pending-appointment")
         );
     }
-    within_scope(&who, &mandate.scope)?;
-    different_person(&who.id, &mandate.given_by, msg!("appointment-confirmation-same-person"))?;
-    different_person(&who.id, &command.holder, msg!("appointment-self-confirmation"))?;
+    require_scope_in_reach(&who, &mandate.scope)?;
+    require_different_person(&who.id, &mandate.given_by, msg!("appointment-confirmation-same-person"))?;
+    require_different_person(&who.id, &command.holder, msg!("appointment-self-confirmation"))?;
     let role = who.role_for(Act::MandateConfirm);
-    let facts = facts!(..facts(&command.holder, mandate), Entry = mandate.seq.0);
-    let seq = decision.record(Act::MandateConfirm, RULE, Vec::new(), facts);
+    let facts = facts!(..mandate_facts(&command.holder, mandate), Entry = mandate.seq.0);
+    let seq = decision.append_record(Act::MandateConfirm, RULE, Vec::new(), facts);
     mandate.confirmed = Some(RoleStepRow { by: who.id, role, at: decision.wall, seq });
     MANDATES.write(decision.rows, &command.holder, &row);
     Ok(seq)
@@ -278,35 +279,45 @@ pub(crate) fn confirm(decision: &mut Decision<'_>, command: &ConfirmMandate) -> 
 
 pub(crate) fn revoke(decision: &mut Decision<'_>, command: &RevokeMandate) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::MandateRevoke)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::G9)?;
-    let (row, at) = find(decision.rows, &command.holder, command.mandate)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::G9)?;
+    let (row, at) = find_row_and_index(decision.rows, &command.holder, command.mandate)?;
     let mandate = &row.mandates[at];
     let state = mandate.state_name(decision.wall);
     if matches!(state, "revoked" | "over") {
-        refuse!(WrongState, Rule::C5, wrong_state(&command.holder, mandate, state), msg!("hint-no-action-needed"));
+        refuse!(
+            WrongState,
+            Rule::C5,
+            wrong_state_message(&command.holder, mandate, state),
+            msg!("hint-no-action-needed")
+        );
     }
-    may_revoke(&who, mandate)?;
-    revoke_now(decision, (&command.holder, mandate), who.id, &command.reason)
+    check_may_revoke(&who, mandate)?;
+    revoke_and_record(decision, (&command.holder, mandate), who.id, &command.reason)
 }
 
 /// Ends a mandate, and records that.
-pub(crate) fn revoke_now(
+pub(crate) fn revoke_and_record(
     decision: &mut Decision<'_>,
     (holder, mandate): (&PrincipalId, &Mandate),
     by: PrincipalId,
     reason: &str,
 ) -> Result<RecordSeq, Stop> {
-    let facts = facts!(..facts(holder, mandate), Entry = mandate.seq.0, ReasonGiven = reason);
-    let seq = decision.record(Act::MandateRevoke, RULE, Vec::new(), facts);
-    end(decision.rows, holder, mandate.seq, MandateEnd { by, at: decision.wall, reason: reason.to_owned(), seq })?;
+    let facts = facts!(..mandate_facts(holder, mandate), Entry = mandate.seq.0, ReasonGiven = reason);
+    let seq = decision.append_record(Act::MandateRevoke, RULE, Vec::new(), facts);
+    mark_revoked(
+        decision.rows,
+        holder,
+        mandate.seq,
+        MandateEnd { by, at: decision.wall, reason: reason.to_owned(), seq },
+    )?;
     Ok(seq)
 }
 
-/// Makes room in a person's row. Approvals outlast their mandate, so its confirmation is kept for [`beneath`].
-fn forget_ended(decision: &mut Decision<'_>, holder: &PrincipalId, row: &mut MandatesRow) {
+/// Makes room in a person's row. Approvals outlast their mandate, so its confirmation is kept for [`mandate_steps_behind_approvals`].
+fn remove_ended_mandates(decision: &mut Decision<'_>, holder: &PrincipalId, row: &mut MandatesRow) {
     let now = decision.wall;
     for ended in row.mandates.extract_if(.., |mandate| matches!(mandate.state_name(now), "over" | "revoked")) {
-        if let Some(step) = ended.confirmed.filter(|_| decision.rules.ends_decisions_alike()) {
+        if let Some(step) = ended.confirmed.filter(|_| decision.rules.ends_all_decisions_by_validity()) {
             PAST_CONFIRMATIONS.write(decision.rows, (holder.clone(), ended.seq), &step);
         }
     }
@@ -314,12 +325,12 @@ fn forget_ended(decision: &mut Decision<'_>, holder: &PrincipalId, row: &mut Man
 
 /// Who gave and confirmed the mandates under which a request was approved, each with the record. An approval outlasts the end
 /// of its mandate, but not a doubt about those people.
-pub(crate) fn beneath(
+pub(crate) fn mandate_steps_behind_approvals(
     rows: &(impl Rows + ?Sized),
     row: &RequestRow,
 ) -> Result<Vec<(PrincipalId, RecordSeq)>, RowError> {
     let (mut steps, rules) = (Vec::new(), Rules::read(rows)?);
-    for approval in row.approvals.iter().filter(|_| rules.ends_decisions_alike()) {
+    for approval in row.approvals.iter().filter(|_| rules.ends_all_decisions_by_validity()) {
         let Some(under) = &approval.mandate else { continue };
         steps.push((under.given_by.clone(), under.mandate));
         let held = MANDATES.read(rows, &approval.approver)?.unwrap_or_default().mandates;
@@ -334,13 +345,13 @@ pub(crate) fn beneath(
 
 /// The mandates that end when somebody leaves: those that they hold, and delegations of their own rights, each with its
 /// holder.
-pub(crate) fn of_leaver(
+pub(crate) fn mandates_ending_with_leaver(
     rows: &(impl Rows + ?Sized),
     person: &PrincipalId,
     now: UnixMillis,
 ) -> Result<Vec<(PrincipalId, Mandate)>, Stop> {
     let mut found = Vec::new();
-    for holder in every(&PRINCIPALS, rows)? {
+    for holder in all_rows(&PRINCIPALS, rows)? {
         let row = MANDATES.read(rows, &holder.id)?.unwrap_or_default();
         let ends = |mandate: &Mandate| {
             let own = mandate.kind == MandateKind::Delegation && mandate.given_by == *person;
@@ -352,8 +363,13 @@ pub(crate) fn of_leaver(
 }
 
 /// Ends a mandate of `holder`.
-pub(crate) fn end(rows: &mut dyn Rows, holder: &PrincipalId, mandate: RecordSeq, how: MandateEnd) -> Result<(), Stop> {
-    let (mut row, at) = find(rows, holder, mandate)?;
+pub(crate) fn mark_revoked(
+    rows: &mut dyn Rows,
+    holder: &PrincipalId,
+    mandate: RecordSeq,
+    how: MandateEnd,
+) -> Result<(), Stop> {
+    let (mut row, at) = find_row_and_index(rows, holder, mandate)?;
     row.mandates[at].revoked = Some(how);
     MANDATES.write(rows, holder, &row);
     Ok(())
@@ -361,7 +377,7 @@ pub(crate) fn end(rows: &mut dyn Rows, holder: &PrincipalId, mandate: RecordSeq,
 
 /// The mandate under which `holder` can decide this request in one of the `open` roles, and that role.
 /// Refuses with `ROLE_NOT_ALLOWED` or `SAME_PERSON`, where there is one for such a role and it does not count here.
-pub(crate) fn serving(
+pub(crate) fn usable_mandate(
     rows: &(impl Rows + ?Sized),
     holder: &PrincipalId,
     request: &Asked<'_>,
@@ -371,8 +387,8 @@ pub(crate) fn serving(
     let mut told = None;
     // The newest first: what was given last is what people speak of.
     for mandate in row.mandates.iter().rev().filter(|mandate| open.contains(&mandate.role)) {
-        match refuse_unfit(rows, holder, mandate, request) {
-            Ok(()) => return Ok(Some((mandate.role, mandate.under()))),
+        match refuse_inapplicable(rows, holder, mandate, request) {
+            Ok(()) => return Ok(Some((mandate.role, mandate.to_mandate_reference()))),
             Err(Stop::Refused(refusal)) => told = told.or(Some(refusal)),
             Err(stop @ Stop::Rows(_)) => return Err(stop),
         }
@@ -389,7 +405,7 @@ pub(crate) struct Asked<'a> {
     pub(crate) now: UnixMillis,
 }
 
-fn refuse_unfit(
+fn refuse_inapplicable(
     rows: &(impl Rows + ?Sized),
     holder: &PrincipalId,
     mandate: &Mandate,
@@ -407,14 +423,14 @@ fn refuse_unfit(
     };
     if !allowed {
         let article = &request.rule.source.article;
-        let says = if article.is_empty() { Message::none() } else { Joint::Colon.of(["", article]) };
+        let says = if article.is_empty() { Message::none() } else { Joint::Colon.join(["", article]) };
         return unfit(
             msg!("mandate-kind-not-allowed", kind = Message::term(mandate.kind.name()), article = says),
             in_person.clone(),
         );
     }
     if mandate.kind == MandateKind::Delegation {
-        request::different_person(&mandate.given_by, &request.row.requester, msg!("mandate-own-request"))?;
+        request::require_different_person(&mandate.given_by, &request.row.requester, msg!("mandate-own-request"))?;
     }
     let state = mandate.state_name(request.now);
     if state != "in force" {
@@ -431,29 +447,35 @@ fn refuse_unfit(
     {
         return unfit(msg!("mandate-footage-not-covered"), in_person.clone());
     }
-    if mandate.kind == MandateKind::Delegation && !still_holds(rows, mandate, request.units)? {
+    if mandate.kind == MandateKind::Delegation && !delegator_still_has_right(rows, mandate, request.units)? {
         return unfit(msg!("mandate-grantor-lost-right", grantor = mandate.given_by), in_person.clone());
     }
     Ok(())
 }
 
 /// Whether the person who delegated a right still holds it.
-fn still_holds(rows: &(impl Rows + ?Sized), mandate: &Mandate, units: &[UnitId]) -> Result<bool, RowError> {
-    let giver = access::principal(rows, &mandate.given_by)?;
+fn delegator_still_has_right(
+    rows: &(impl Rows + ?Sized),
+    mandate: &Mandate,
+    units: &[UnitId],
+) -> Result<bool, RowError> {
+    let giver = access::read_principal(rows, &mandate.given_by)?;
     Ok(giver.is_some_and(|giver| {
-        giver.revoked_at.is_none() && giver.roles.contains(&mandate.role) && units.iter().all(|unit| giver.covers(unit))
+        giver.revoked_at.is_none()
+            && giver.roles.contains(&mandate.role)
+            && units.iter().all(|unit| giver.covers_unit(unit))
     }))
 }
 
-fn check_holder(
+fn check_and_read_holder(
     rows: &(impl Rows + ?Sized),
     giver: &PrincipalRow,
     command: &GiveMandate,
 ) -> Result<PrincipalRow, Stop> {
     let id = &command.holder;
     let holder =
-        access::principal(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = id)))?;
-    different_person(&giver.id, id, msg!("mandate-to-self"))?;
+        access::read_principal(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = id)))?;
+    require_different_person(&giver.id, id, msg!("mandate-to-self"))?;
     let deciding = Act::RequestApprove.roles();
     if holder.revoked_at.is_some() || !holder.roles.iter().any(|role| deciding.contains(role)) {
         refuse!(
@@ -473,7 +495,7 @@ fn check_holder(
 
 /// 主持工作的副职: only the head's office, by a document, for whatever the head decides.
 fn check_appointment(command: &GiveMandate) -> Result<(), Refusal> {
-    check_given(msg!("the-document"), &command.document, RULE)?;
+    check_required_field(msg!("the-document"), &command.document, RULE)?;
     if command.role != Role::Head || !command.scope.acts.is_empty() {
         return Err(Refusal::invalid(msg!("appointment-scope-invalid")));
     }
@@ -482,10 +504,10 @@ fn check_appointment(command: &GiveMandate) -> Result<(), Refusal> {
 
 /// People can delegate only a right that they hold themselves, and not one that they have under a mandate.
 fn check_delegation(giver: &PrincipalRow, command: &GiveMandate) -> Result<(), Refusal> {
-    check_text(msg!("the-document"), &command.document)?;
+    check_text_length(msg!("the-document"), &command.document)?;
     if !Act::MandateDelegate.roles().contains(&command.role) || !giver.roles.contains(&command.role) {
         let what = msg!("to-delegate-role-not-held", role = Message::term(command.role));
-        return Err(role_refused(giver, what.clone(), &[command.role], RULE));
+        return Err(role_refusal(giver, what.clone(), &[command.role], RULE));
     }
     let acts = &command.scope.acts;
     if acts.is_empty() || acts.iter().enumerate().any(|(at, act)| acts[..at].contains(act)) {
@@ -502,23 +524,27 @@ fn check_scope(
 ) -> Result<(), Stop> {
     if let Some(unit) = &scope.unit {
         UNITS.read(rows, unit)?.ok_or_else(|| Refusal::not_found(msg!("the-unit", unit)))?;
-        within_unit(holder, unit)?;
+        require_within_unit(holder, unit)?;
     }
     if let Some(profile) = &scope.profile {
         newest_profile(rows, profile)?;
     }
-    Ok(within_scope(giver, scope)?)
+    Ok(require_scope_in_reach(giver, scope)?)
 }
 
 /// Refuses to lend a right that no text of the footage in question lets anybody lend: it would be listed as in force, and count for
 /// nothing.
-fn refuse_unlendable(rows: &(impl Rows + ?Sized), holder: &PrincipalRow, command: &GiveMandate) -> Result<(), Stop> {
+fn refuse_undelegable_right(
+    rows: &(impl Rows + ?Sized),
+    holder: &PrincipalRow,
+    command: &GiveMandate,
+) -> Result<(), Stop> {
     let profiles = match (&command.scope.profile, &command.scope.unit) {
         (Some(profile), _) => vec![newest_profile(rows, profile)?.1.profile.clone()],
-        (None, Some(unit)) => vec![profile_of(rows, unit)?],
+        (None, Some(unit)) => vec![profile_of_unit(rows, unit)?],
         (None, None) => {
-            let own = every(&UNITS, rows)?.into_iter().filter(|unit| holder.covers(&unit.id));
-            own.map(|unit| profile_of(rows, &unit.id)).collect::<Result<_, _>>()?
+            let own = all_rows(&UNITS, rows)?.into_iter().filter(|unit| holder.covers_unit(&unit.id));
+            own.map(|unit| profile_of_unit(rows, &unit.id)).collect::<Result<_, _>>()?
         }
     };
     let role = command.role;
@@ -531,36 +557,37 @@ fn refuse_unlendable(rows: &(impl Rows + ?Sized), holder: &PrincipalRow, command
             continue;
         }
         let Some(rule) = rules().next() else { continue };
-        let alone = rule.approvers.roles().into_iter().filter(|other| rule.approvers.satisfied_by(&[*other]));
-        let who: Vec<_> = if rule.approvers.satisfied_by(&[role]) { alone.collect() } else { rule.approvers.roles() };
+        let alone = rule.approvers.roles().into_iter().filter(|other| rule.approvers.is_satisfied_by(&[*other]));
+        let who: Vec<_> =
+            if rule.approvers.is_satisfied_by(&[role]) { alone.collect() } else { rule.approvers.roles() };
         let who: Vec<_> = who.into_iter().map(Role::name).collect();
         refuse!(
             RoleNotAllowed,
             &rule.source,
             msg!("delegation-not-allowed", role = Message::term(role), act = Message::term(act.name())),
-            msg!("hint-approvers-decide-in-person", approvers = Joint::Or.terms(who))
+            msg!("hint-approvers-decide-in-person", approvers = Joint::Or.join_terms(who))
         );
     }
     Ok(())
 }
 
 /// Somebody of one unit speaks for that unit only.
-fn within_scope(who: &PrincipalRow, scope: &MandateScope) -> Result<(), Refusal> {
+fn require_scope_in_reach(who: &PrincipalRow, scope: &MandateScope) -> Result<(), Refusal> {
     match (&who.unit, &scope.unit) {
         (None, _) => Ok(()),
-        (Some(_), Some(unit)) => within_unit(who, unit),
-        (Some(_), None) => access::whole_agency(who),
+        (Some(_), Some(unit)) => require_within_unit(who, unit),
+        (Some(_), None) => access::require_agency_wide(who),
     }
 }
 
 /// A mandate cannot begin in the past, and lasts a year at most. After that it must be given again.
-fn check_dates(command: &GiveMandate, now: UnixMillis) -> Result<UnixMillis, Refusal> {
+fn check_dates_and_resolve_start(command: &GiveMandate, now: UnixMillis) -> Result<UnixMillis, Refusal> {
     let from = command.from.unwrap_or(now);
     let wrong = |message: Message, remedy: Message| Err(Refusal::new(Reason::InvalidArgument, RULE, message, remedy));
     if from < now {
         return wrong(msg!("mandate-start-in-past", start = from), msg!("hint-omit-term-start"));
     }
-    if command.until <= from || command.until.since_ms(from) > limits::MANDATE_MS_MAX {
+    if command.until <= from || command.until.ms_since(from) > limits::MANDATE_MS_MAX {
         let message = msg!("mandate-duration-invalid", start = from, end = command.until);
         return wrong(message, msg!("hint-renew-mandate-at-end"));
     }
@@ -568,8 +595,8 @@ fn check_dates(command: &GiveMandate, now: UnixMillis) -> Result<UnixMillis, Ref
 }
 
 /// A delegation is taken back by whose right it is; legal, head and security end any mandate.
-fn may_revoke(who: &PrincipalRow, mandate: &Mandate) -> Result<(), Refusal> {
-    within_scope(who, &mandate.scope)?;
+fn check_may_revoke(who: &PrincipalRow, mandate: &Mandate) -> Result<(), Refusal> {
+    require_scope_in_reach(who, &mandate.scope)?;
     let offices = [Role::Legal, Role::Head, Role::Security];
     if who.id == mandate.given_by || who.roles.iter().any(|role| offices.contains(role)) {
         return Ok(());
@@ -587,7 +614,11 @@ fn may_revoke(who: &PrincipalRow, mandate: &Mandate) -> Result<(), Refusal> {
     )
 }
 
-fn find(rows: &(impl Rows + ?Sized), holder: &PrincipalId, mandate: RecordSeq) -> Result<(MandatesRow, usize), Stop> {
+fn find_row_and_index(
+    rows: &(impl Rows + ?Sized),
+    holder: &PrincipalId,
+    mandate: RecordSeq,
+) -> Result<(MandatesRow, usize), Stop> {
     let row = MANDATES.read(rows, holder)?.unwrap_or_default();
     let at = row.mandates.iter().position(|own| own.seq == mandate);
     let at = at.ok_or_else(|| Refusal::not_found(msg!("the-mandate", mandate, holder)))?;
@@ -595,14 +626,14 @@ fn find(rows: &(impl Rows + ?Sized), holder: &PrincipalId, mandate: RecordSeq) -
 }
 
 /// A mandate is a dated row with a scope, whatever the text that it is used under: that one says whether it counts.
-fn wrong_state(holder: &PrincipalId, mandate: &Mandate, state: &str) -> Message {
+fn wrong_state_message(holder: &PrincipalId, mandate: &Mandate, state: &str) -> Message {
     let (kind, state) = (Message::term(mandate.kind.name()), Message::term(state));
     msg!("mandate-wrong-state", kind, mandate = mandate.seq, holder, state)
 }
 
 const RULE: Rule = Rule::C5;
 
-fn facts(holder: &PrincipalId, mandate: &Mandate) -> Facts {
+fn mandate_facts(holder: &PrincipalId, mandate: &Mandate) -> Facts {
     let mut facts = facts!(
         Principal = holder.as_str(),
         Role = mandate.role.name(),
@@ -613,8 +644,8 @@ fn facts(holder: &PrincipalId, mandate: &Mandate) -> Facts {
     if !acts.is_empty() {
         facts.insert(Fact::RequestAct, acts.iter().map(|act| act.name()).collect::<Vec<_>>().join(" ").into());
     }
-    facts.extend(Fact::Unit.optional(unit.as_ref()));
-    facts.extend(Fact::Profile.optional(profile.as_ref()));
+    facts.extend(Fact::Unit.pair_with_value_if_some(unit.as_ref()));
+    facts.extend(Fact::Profile.pair_with_value_if_some(profile.as_ref()));
     if !mandate.document.is_empty() {
         facts.insert(Fact::Document, mandate.document.as_str().into());
     }

@@ -1,4 +1,4 @@
-//! Has each open request keep its items. No rule has to remember that: [`crate::apply()`] sees which requests a command changes.
+//! Has each open request keep its items. No rule has to remember that: [`crate::apply_and_assert_invariants()`] sees which requests a command changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,13 +18,19 @@ use crate::{
     },
 };
 
-pub(crate) fn touched(changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>) -> Result<Vec<RequestRow>, RowError> {
+pub(crate) fn changed_requests(
+    changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>,
+) -> Result<Vec<RequestRow>, RowError> {
     let written = changes.iter().filter(|((table, _), _)| *table == REQUESTS.id).filter_map(|(_, row)| row.as_ref());
     written.map(|row| REQUESTS.decode(row)).collect()
 }
 
 /// Gives the items of a request the rows that they should have at `now`.
-pub(crate) fn follow(rows: &mut dyn Rows, row: &RequestRow, now: UnixMillis) -> Result<(), RowError> {
+pub(crate) fn update_requested_items_index(
+    rows: &mut dyn Rows,
+    row: &RequestRow,
+    now: UnixMillis,
+) -> Result<(), RowError> {
     let kept = match usable_until(rows, row) {
         Ok(until) => until.filter(|until| now < *until).map(|until| (row.id, until)),
         Err(Stop::Refused(_)) => None,
@@ -43,22 +49,22 @@ pub(crate) fn follow(rows: &mut dyn Rows, row: &RequestRow, now: UnixMillis) -> 
 }
 
 /// The requests that name an item and may still be used; None until the older ones are filed.
-pub fn of_item(rows: &dyn Rows, item: ItemId) -> Result<Option<BTreeSet<RequestId>>, RowError> {
-    let requests = scan::values(&ASKED, rows, &item)?.into_iter().map(|(request, _)| request);
+pub fn open_requests_of_item(rows: &dyn Rows, item: ItemId) -> Result<Option<BTreeSet<RequestId>>, RowError> {
+    let requests = scan::values_under_prefix(&ASKED, rows, &item)?.into_iter().map(|(request, _)| request);
     Ok((CAUGHT_UP.read(rows, &())? == Some(BackfillPosition::All)).then(|| requests.collect()))
 }
 
 /// Whether somebody may still have to decide, confirm or use it.
-pub(crate) fn is_task(row: &RequestRow) -> bool {
+pub(crate) fn has_open_task(row: &RequestRow) -> bool {
     let mut orals = row.approvals.iter().filter_map(|approval| approval.oral.as_ref());
     let is_granted =
         matches!(row.state, RequestState::Approved(_)) && row.steps.iter().all(|step| step.act != Act::RequestLapse);
     row.state == RequestState::Pending
-        || (is_granted && (orals.any(|oral| oral.confirmed.is_none()) || unused(row).is_some()))
+        || (is_granted && (orals.any(|oral| oral.confirmed.is_none()) || unused_session_right(row).is_some()))
 }
 
 /// The use that a grant was given for, if nobody has made it yet.
-pub(crate) fn unused(row: &RequestRow) -> Option<SessionRight> {
+pub(crate) fn unused_session_right(row: &RequestRow) -> Option<SessionRight> {
     if row.act != RequestAct::View {
         return (row.uses == 0).then_some(SessionRight::CopyOut(row.id));
     }
@@ -67,10 +73,10 @@ pub(crate) fn unused(row: &RequestRow) -> Option<SessionRight> {
 }
 
 fn usable_until(rows: &dyn Rows, row: &RequestRow) -> Result<Option<UnixMillis>, Stop> {
-    let rule = request::rule_of(rows, &row.profile, row.version, row.act, &row.fields)?;
+    let rule = request::find_act_rule(rows, &row.profile, row.version, row.act, &row.fields)?;
     let last_use = row.steps.iter().rfind(|step| [Act::CopyOutBegin, Act::ViewBegin].contains(&step.act));
     Ok(match (&row.state, last_use) {
-        (RequestState::Pending, _) => Some(request::decide_by(row, &rule)),
+        (RequestState::Pending, _) => Some(request::decision_deadline(row, &rule)),
         // Its last session may still be reading.
         (RequestState::Approved(until), Some(step)) if row.uses >= row.uses_max(&rule) => {
             Some(step.at.plus_ms(SESSION_MS).min(*until))

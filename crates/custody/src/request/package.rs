@@ -21,16 +21,16 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{required, sha256},
-        cluster::newest_first,
+        check::{require_text, sha256},
+        cluster::newest_first_key,
         record::{Fact, Record},
         scan,
         step::Stop,
     },
-    disposal::removal::statement::is_signed,
-    item::{refuse_quarantined, sealed},
+    disposal::removal::statement::is_valid_signature,
+    item::{read_sealed, refuse_quarantined},
     keeping::{gone, paper},
-    registers::{access::within_unit, decision::Decision},
+    registers::{access::require_within_unit, decision::Decision},
     request::{
         self, RequestRow,
         session::{self, SessionRow},
@@ -103,7 +103,7 @@ pub struct ReceivePackage {
 /// How a receiver signed.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum ReceiptSignature {
-    /// An Ed25519 key, and its signature over the [`statement`].
+    /// An Ed25519 key, and its signature over the [`receiver_statement`].
     #[n(0)]
     ByKey(#[cbor(n(0), with = "minicbor::bytes")] [u8; 32], #[n(1)] ByteVec),
     /// The scan of a signed paper.
@@ -167,43 +167,43 @@ pub struct PackageReceivedRow {
 
 /// The text that a receiver signs.
 #[must_use]
-pub fn statement(digest: &Sha256Digest, signer: &str) -> String {
+pub fn receiver_statement(digest: &Sha256Digest, signer: &str) -> String {
     format!("strongroom-package-received/1\npackage {digest}\nsigner {signer}\n")
 }
 
 /// Whether the package of `request` shows a record of an item's history. It shows how the item came in, what describes it,
 /// and this request. All else is masked, also any act that is added later: a hold or a supervisor's viewing must not reach a party.
 #[must_use]
-pub fn is_shown(record: &Record, request: RequestId) -> bool {
+pub fn includes_history_record(record: &Record, request: RequestId) -> bool {
     const SHOWN: [Act; 6] =
         [Act::UploadOpen, Act::UploadResume, Act::ItemSeal, Act::ItemSm3, Act::ItemLabel, Act::QuarantineRelease];
     // The legal office's opinion of a recording, and who disowns it, stay in the agency.
     let is_internal = |name: &str| name.starts_with(VERDICT) || name == DISOWNED;
     record.refused.is_none()
-        && !record.text(Fact::LabelName).is_some_and(is_internal)
-        && (SHOWN.contains(&record.act) || record.text(Fact::Request) == Some(request.to_string().as_str()))
+        && !record.fact_as_text(Fact::LabelName).is_some_and(is_internal)
+        && (SHOWN.contains(&record.act) || record.fact_as_text(Fact::Request) == Some(request.to_string().as_str()))
 }
 
 /// The package with this digest.
-pub fn with_digest(rows: &dyn Rows, digest: &Sha256Digest) -> Result<Option<PackageRow>, RowError> {
+pub fn find_by_digest(rows: &dyn Rows, digest: &Sha256Digest) -> Result<Option<PackageRow>, RowError> {
     let Some(seq) = PACKAGES_BY_DIGEST.read(rows, digest)? else { return Ok(None) };
-    PACKAGES.read(rows, &newest_first(seq.0))
+    PACKAGES.read(rows, &newest_first_key(seq.0))
 }
 
 /// The request whose plan and proofs `who` may read in this session. A session that its executor has ended counts until its
 /// day is over: a client that missed the last answer repeats its run without another use.
 /// Refuses with `NOT_FOUND`, `OUTSIDE_GRANT` or `GRANT_ENDED`.
-pub fn readable(rows: &dyn Rows, who: &PrincipalId, id: SessionId) -> Result<RequestRow, Stop> {
-    let (row, request) = handing_out(rows, who, id)?;
-    session::check_items(rows, &row, &row.items)?;
+pub fn authorize_and_read_plan_request(rows: &dyn Rows, who: &PrincipalId, id: SessionId) -> Result<RequestRow, Stop> {
+    let (row, request) = read_hand_out_session(rows, who, id)?;
+    session::check_items_still_readable(rows, &row, &row.items)?;
     session::check_running(rows, id, &SessionRow { ended: None, ..row })?;
     Ok(request)
 }
 
 /// A session in which `who` hands out, with its request. It may have ended.
-fn handing_out(rows: &dyn Rows, who: &PrincipalId, id: SessionId) -> Result<(SessionRow, RequestRow), Stop> {
+fn read_hand_out_session(rows: &dyn Rows, who: &PrincipalId, id: SessionId) -> Result<(SessionRow, RequestRow), Stop> {
     let session = session::read(rows, id)?;
-    session::refuse_foreign(&session, id, who)?;
+    session::refuse_other_persons_session(&session, id, who)?;
     let request = session.request.map(|request| request::read(rows, request)).transpose()?;
     let Some(request) = request.filter(|request| request.act != RequestAct::View) else {
         let message = msg!("session-not-for-package", session = id);
@@ -213,14 +213,14 @@ fn handing_out(rows: &dyn Rows, who: &PrincipalId, id: SessionId) -> Result<(Ses
 }
 
 /// The plan that the first assembly fixed.
-pub fn plan(rows: &dyn Rows, request: RequestId) -> Result<PackagePlanRow, Stop> {
+pub fn stored_plan(rows: &dyn Rows, request: RequestId) -> Result<PackagePlanRow, Stop> {
     PACKAGE_PLANS.read(rows, &request)?.ok_or_else(|| Refusal::not_found(msg!("the-package", package = request)).into())
 }
 
-pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenPackage) -> Result<RecordSeq, Stop> {
+pub(crate) fn open_with_plan(decision: &mut Decision<'_>, command: &OpenPackage) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::PackageOpen)?;
-    let (session, request) = handing_out(&*decision.rows, &who.id, command.session)?;
-    decision.about_all(&session.items);
+    let (session, request) = read_hand_out_session(&*decision.rows, &who.id, command.session)?;
+    decision.note_items(&session.items);
     if let Some(first) = PACKAGE_PLANS.read(&*decision.rows, &request.id)? {
         return Ok(first.seq);
     }
@@ -234,21 +234,24 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenPackage) -> Result
         [&request.fields, &session.registered].into_iter().flat_map(|form| RECEIVERS.map(|name| form.get(name)));
     let named = said.find_map(|text| text.filter(|text| !text.trim().is_empty()));
     let receiver = named.cloned().unwrap_or_else(|| request.requester.to_string());
-    let facts =
-        facts!(..request::facts(&request), Receiver = receiver.as_str(), Sha256 = sha256(&command.plan).as_slice());
-    let seq = decision.record(Act::PackageOpen, Rule::C6, session.items.clone(), facts);
+    let facts = facts!(
+        ..request::request_facts(&request),
+        Receiver = receiver.as_str(),
+        Sha256 = sha256(&command.plan).as_slice()
+    );
+    let seq = decision.append_record(Act::PackageOpen, Rule::C6, session.items.clone(), facts);
     let row = PackagePlanRow { plan: command.plan.clone(), receiver, at: decision.wall, seq, handed_over: None };
     PACKAGE_PLANS.write(decision.rows, &request.id, &row);
-    if decision.rules.erases_package_plans() {
-        file_plan(decision.rows, request.id)?;
+    if decision.rules.drops_package_plan_with_first_item() {
+        index_or_erase_plan(decision.rows, request.id)?;
     }
     Ok(seq)
 }
 
 /// Files a plan under its items, or erases it if one of them is gone.
-pub(crate) fn file_plan(rows: &mut dyn Rows, id: RequestId) -> Result<(), Stop> {
+pub(crate) fn index_or_erase_plan(rows: &mut dyn Rows, id: RequestId) -> Result<(), Stop> {
     let items = request::read(&*rows, id)?.items;
-    if !gone::among(&*rows, &items)?.is_empty() {
+    if !gone::gone_items_with_refusals(&*rows, &items)?.is_empty() {
         return erase_plan(rows, id);
     }
     items.iter().for_each(|item| PLANS_BY_ITEM.write(rows, &(*item, id), &id));
@@ -256,9 +259,9 @@ pub(crate) fn file_plan(rows: &mut dyn Rows, id: RequestId) -> Result<(), Stop> 
 }
 
 /// Erases the plans that describe an item which this command has taken out. Such a package can never be made again.
-pub(crate) fn erase_plans_of_gone(decision: &mut Decision<'_>) -> Result<(), Stop> {
+pub(crate) fn erase_plans_of_gone_items(decision: &mut Decision<'_>) -> Result<(), Stop> {
     for item in decision.gone.keys() {
-        for id in scan::values(&PLANS_BY_ITEM, &*decision.rows, item)? {
+        for id in scan::values_under_prefix(&PLANS_BY_ITEM, &*decision.rows, item)? {
             erase_plan(decision.rows, id)?;
         }
     }
@@ -267,30 +270,33 @@ pub(crate) fn erase_plans_of_gone(decision: &mut Decision<'_>) -> Result<(), Sto
 
 fn erase_plan(rows: &mut dyn Rows, id: RequestId) -> Result<(), Stop> {
     request::read(&*rows, id)?.items.iter().for_each(|item| PLANS_BY_ITEM.remove(rows, &(*item, id)));
-    let erased = PackagePlanRow { plan: Vec::new().into(), ..plan(rows, id)? };
+    let erased = PackagePlanRow { plan: Vec::new().into(), ..stored_plan(rows, id)? };
     PACKAGE_PLANS.write(rows, &id, &erased);
     Ok(())
 }
 
-pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordPackage) -> Result<RecordSeq, Stop> {
+pub(crate) fn record_assembled_package(
+    decision: &mut Decision<'_>,
+    command: &RecordPackage,
+) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::PackageRecord)?;
-    let (session, request) = handing_out(&*decision.rows, &who.id, command.session)?;
-    decision.about_all(&session.items);
+    let (session, request) = read_hand_out_session(&*decision.rows, &who.id, command.session)?;
+    decision.note_items(&session.items);
     let bag = &command.bag;
-    if let Some(first) = with_digest(&*decision.rows, &bag.digest)? {
+    if let Some(first) = find_by_digest(&*decision.rows, &bag.digest)? {
         if first.request == request.id && first.bag == *bag {
             return Ok(first.seq);
         }
         return Err(Refusal::invalid(msg!("package-contents-conflict", package = bag.digest)).into());
     }
     session::check_running(&*decision.rows, command.session, &session)?;
-    if decision.rules.knows_standings() {
-        session::check_items(&*decision.rows, &session, &session.items)?;
+    if decision.rules.tracks_item_status_and_holder_copies() {
+        session::check_items_still_readable(&*decision.rows, &session, &session.items)?;
     }
-    let receiver = plan(&*decision.rows, request.id)?.receiver;
-    check_bag(bag, &session)?;
-    let cluster = decision.cluster()?;
-    let mut facts = request::facts(&request);
+    let receiver = stored_plan(&*decision.rows, request.id)?.receiver;
+    check_bag_items(bag, &session)?;
+    let cluster = decision.read_cluster_row()?;
+    let mut facts = request::request_facts(&request);
     facts.extend([
         (Fact::Digest, bag.digest.as_bytes().as_slice().into()),
         (Fact::Bag, u64::from(bag.number).into()),
@@ -299,23 +305,23 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordPackage) -> Re
         (Fact::Cluster, cluster.cluster.as_bytes().as_slice().into()),
         (Fact::Trial, cluster.trial.into()),
     ]);
-    let seq = decision.record(Act::PackageRecord, Rule::C6, bag.items.clone(), facts);
+    let seq = decision.append_record(Act::PackageRecord, Rule::C6, bag.items.clone(), facts);
     let (by, at) = (who.id, decision.wall);
     let row = PackageRow { bag: bag.clone(), request: request.id, receiver, by, at, seq, receipts: Vec::new() };
-    PACKAGES.write(decision.rows, &newest_first(seq.0), &row);
+    PACKAGES.write(decision.rows, &newest_first_key(seq.0), &row);
     PACKAGES_BY_DIGEST.write(decision.rows, &bag.digest, &seq);
     Ok(seq)
 }
 
-pub(crate) fn receive(decision: &mut Decision<'_>, command: &ReceivePackage) -> Result<RecordSeq, Stop> {
+pub(crate) fn record_receipt(decision: &mut Decision<'_>, command: &ReceivePackage) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::PackageReceive)?;
     let ReceivePackage { digest, signer, signed, handed_over } = command;
-    let mut row = with_digest(&*decision.rows, digest)?
+    let mut row = find_by_digest(&*decision.rows, digest)?
         .ok_or_else(|| Refusal::not_found(msg!("the-package", package = digest)))?;
-    decision.about_all(&row.bag.items);
+    decision.note_items(&row.bag.items);
     let request = request::read(&*decision.rows, row.request)?;
-    request::check_units(decision, &who, &request)?;
-    required(msg!("the-package-signer"), signer, Rule::C6)?;
+    request::check_rights_over_items(decision, &who, &request)?;
+    require_text(msg!("the-package-signer"), signer, Rule::C6)?;
     // The same receipt with another time corrects the time.
     let same = row.receipts.iter().rfind(|filed| filed.signer == *signer && filed.signed == *signed);
     if let Some(filed) = same.filter(|filed| handed_over.is_none() || filed.handed_over == *handed_over) {
@@ -326,16 +332,16 @@ pub(crate) fn receive(decision: &mut Decision<'_>, command: &ReceivePackage) -> 
     }
     let mut items = row.bag.items.clone();
     let mut facts =
-        facts!(..request::facts(&request), Digest = digest.as_bytes().as_slice(), Receiver = signer.as_str());
+        facts!(..request::request_facts(&request), Digest = digest.as_bytes().as_slice(), Receiver = signer.as_str());
     if let Some(time) = *handed_over {
-        check_hand_over(time, row.at, decision.wall)?;
+        check_hand_over_time(time, row.at, decision.wall)?;
         facts.insert(Fact::At, time.into());
-        let plan = PackagePlanRow { handed_over: Some(time), ..plan(&*decision.rows, row.request)? };
+        let plan = PackagePlanRow { handed_over: Some(time), ..stored_plan(&*decision.rows, row.request)? };
         PACKAGE_PLANS.write(decision.rows, &row.request, &plan);
     }
     match signed {
         ReceiptSignature::ByKey(key, signature) => {
-            if !is_signed(key, statement(digest, signer).as_bytes(), signature) {
+            if !is_valid_signature(key, receiver_statement(digest, signer).as_bytes(), signature) {
                 let message = msg!("package-receipt-signature-invalid", package = digest);
                 let remedy = msg!("hint-get-receiver-key");
                 refuse!(InvalidArgument, Rule::C6, message, remedy);
@@ -344,17 +350,17 @@ pub(crate) fn receive(decision: &mut Decision<'_>, command: &ReceivePackage) -> 
             facts.insert(Fact::Signature, signature.clone().into());
         }
         ReceiptSignature::OnPaper(scan) => {
-            let item = sealed(&*decision.rows, *scan)?;
-            within_unit(&who, &item.description.unit)?;
+            let item = read_sealed(&*decision.rows, *scan)?;
+            require_within_unit(&who, &item.description.unit)?;
             refuse_quarantined(*scan, &item)?;
             if request.items.contains(scan) {
                 return Err(Refusal::invalid(msg!("paper-is-requested-item", item = scan)).into());
             }
-            paper::about_items(decision.rows, *scan, &items);
+            paper::link_to_items(decision.rows, *scan, &items);
             items.push(*scan);
         }
     }
-    let seq = decision.record(Act::PackageReceive, Rule::C6, items, facts);
+    let seq = decision.append_record(Act::PackageReceive, Rule::C6, items, facts);
     row.receipts.push(PackageReceivedRow {
         signer: signer.clone(),
         signed: signed.clone(),
@@ -363,12 +369,12 @@ pub(crate) fn receive(decision: &mut Decision<'_>, command: &ReceivePackage) -> 
         seq,
         handed_over: *handed_over,
     });
-    PACKAGES.write(decision.rows, &newest_first(row.seq.0), &row);
+    PACKAGES.write(decision.rows, &newest_first_key(row.seq.0), &row);
     Ok(seq)
 }
 
 /// A receipt often has only a date, so any time from the beginning of the day of making counts.
-fn check_hand_over(time: UnixMillis, made: UnixMillis, now: UnixMillis) -> Result<(), Refusal> {
+fn check_hand_over_time(time: UnixMillis, made: UnixMillis, now: UnixMillis) -> Result<(), Refusal> {
     const HOUR_MS: i64 = 3_600_000;
     let midnight = made.plus_ms(-(made.0 + 8 * HOUR_MS).rem_euclid(24 * HOUR_MS));
     if (midnight..=now).contains(&time) {
@@ -383,10 +389,10 @@ fn check_hand_over(time: UnixMillis, made: UnixMillis, now: UnixMillis) -> Resul
 }
 
 /// A package that says "1 of 1" holds everything that was granted.
-fn check_bag(bag: &Bag, session: &SessionRow) -> Result<(), Refusal> {
+fn check_bag_items(bag: &Bag, session: &SessionRow) -> Result<(), Refusal> {
     let mut left: BTreeSet<_> = session.items.iter().collect();
     if let Some(item) = bag.items.iter().find(|item| !left.remove(item)) {
-        return Err(session::outside(*item, msg!("the-current-session")));
+        return Err(session::outside_grant_refusal(*item, msg!("the-current-session")));
     }
     let others_fit = if bag.count == 1 { left.is_empty() } else { u64::from(bag.count) <= left.len() as u64 + 1 };
     if bag.items.is_empty() || !(1..=bag.count).contains(&bag.number) || !others_fit {

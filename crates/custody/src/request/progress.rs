@@ -6,18 +6,18 @@ use strongroom_types::{Joint, Message, Role, UnixMillis, msg, named, time::DAY_M
 use crate::{
     base::clock,
     request::{
-        decide_by,
+        decision_deadline,
         row::{RequestRow, RequestState},
     },
 };
 
 /// Approvals that are still missing, in words that name who can give them.
 #[must_use]
-pub fn still_missing(row: &RequestRow, rule: &ActRule) -> Vec<Message> {
-    rule.approvers.missing(&roles_given(row))
+pub fn describe_missing_approvals(row: &RequestRow, rule: &ActRule) -> Vec<Message> {
+    rule.approvers.describe_missing_approvals(&approved_roles(row))
 }
 
-pub(crate) fn roles_given(row: &RequestRow) -> Vec<Role> {
+pub(crate) fn approved_roles(row: &RequestRow) -> Vec<Role> {
     row.approvals.iter().map(|approval| approval.role).collect()
 }
 
@@ -46,50 +46,53 @@ named! {
 /// The state that counts: where an item's class was lowered and nothing is missing any more, nobody is left who could say so,
 /// and it is granted for as long as it would have waited.
 #[must_use]
-pub fn state(row: &RequestRow, rule: &ActRule) -> RequestState {
+pub fn effective_state(row: &RequestRow, rule: &ActRule) -> RequestState {
     match &row.state {
-        RequestState::Pending if still_missing(row, rule).is_empty() => RequestState::Approved(decide_by(row, rule)),
+        RequestState::Pending if describe_missing_approvals(row, rule).is_empty() => {
+            RequestState::Approved(decision_deadline(row, rule))
+        }
         state => state.clone(),
     }
 }
 
 /// Where a request stands at `now`.
 #[must_use]
-pub fn standing(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> RequestStatus {
-    match &state(row, rule) {
-        RequestState::Pending if now >= decide_by(row, rule) => RequestStatus::Lapsed,
+pub fn status_at(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> RequestStatus {
+    match &effective_state(row, rule) {
+        RequestState::Pending if now >= decision_deadline(row, rule) => RequestStatus::Lapsed,
         RequestState::Pending => RequestStatus::Pending,
         RequestState::Rejected(..) => RequestStatus::Rejected,
         RequestState::Withdrawn(..) => RequestStatus::Withdrawn,
         RequestState::Revoked(..) => RequestStatus::Revoked,
         RequestState::Lapsed(_) => RequestStatus::Lapsed,
         RequestState::Approved(_) if row.uses >= row.uses_max(rule) => RequestStatus::Spent,
-        RequestState::Approved(until) if is_over(*until, rule, now) => RequestStatus::Expired,
+        RequestState::Approved(until) if is_grant_over(*until, rule, now) => RequestStatus::Expired,
         RequestState::Approved(_) => RequestStatus::Approved,
     }
 }
 
 /// Whether a grant that ends at `until` has ended.
-pub(crate) fn is_over(until: UnixMillis, rule: &ActRule, now: UnixMillis) -> bool {
-    clock::is_over(until, i64::from(rule.valid_days) * DAY_MS, now)
+pub(crate) fn is_grant_over(until: UnixMillis, rule: &ActRule, now: UnixMillis) -> bool {
+    clock::is_term_over(until, i64::from(rule.valid_days) * DAY_MS, now)
 }
 
 /// The next steps that are possible, each with the role or person who can take it.
 #[must_use]
-pub fn next_steps(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Vec<Message> {
-    let names = |roles: &[Role]| Joint::Or.terms(roles);
-    match standing(row, rule, now) {
+pub fn describe_next_steps(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Vec<Message> {
+    let names = |roles: &[Role]| Joint::Or.join_terms(roles);
+    match status_at(row, rule, now) {
         RequestStatus::Pending => {
-            let mut next = still_missing(row, rule);
+            let mut next = describe_missing_approvals(row, rule);
             if let Some(paper) = &row.paper {
                 next.push(msg!("the-paper-attestation", paper = paper.seq));
             }
-            let (requester, until) = (&row.requester, decide_by(row, rule));
+            let (requester, until) = (&row.requester, decision_deadline(row, rule));
             next.push(msg!("hint-requester-can-withdraw", time = until, requester));
             next
         }
         RequestStatus::Approved => {
-            let mut next: Vec<_> = row.approvals.iter().filter_map(|approval| approval.unconfirmed()).collect();
+            let mut next: Vec<_> =
+                row.approvals.iter().filter_map(|approval| approval.describe_missing_confirmation()).collect();
             let max = row.uses_max(rule);
             next.push(msg!("grant-uses-left", remaining = max - row.uses, max, roles = names(&rule.executors)));
             next.push(msg!("hint-who-can-revoke-grant"));

@@ -16,7 +16,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_text, every},
+        check::{all_rows, check_text_length},
         rules::Rules,
         step::Stop,
     },
@@ -60,6 +60,9 @@ const APPLICANTS: [&str; 2] = ["applicant", "applicant_unit"];
 /// Labels that say what a recording shows, as the profiles call them.
 const CONTENTS: [&str; 2] = ["content", "inspect_content"];
 
+/// Fields that a recording's label of the same name fills where no register does, as on the printed forms.
+pub(super) const LABELLED: [&str; 5] = ["officers", RECORDER, "place", "brand_model", "format"];
+
 /// Values that the cluster itself enters into a register. It is stored with the session that it tells of, so that
 /// nobody changes a register afterwards by another name, unit or device.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -78,7 +81,7 @@ pub struct AutomaticEntries {
 impl AutomaticEntries {
     /// The fields that each of these recordings has a value for, and those of the request. Different values are joined.
     #[must_use]
-    pub fn over(&self, items: &[ItemId]) -> BTreeMap<&str, String> {
+    pub fn common_fields(&self, items: &[ItemId]) -> BTreeMap<&str, String> {
         let mut joined: Option<BTreeMap<&str, Vec<&str>>> = None;
         for id in items {
             let one =
@@ -96,15 +99,20 @@ impl AutomaticEntries {
         let of_items = joined.into_iter().flatten().map(|(field, values)| (field, values.join("；")));
         self.of_request.iter().map(|(field, value)| (field.as_str(), value.clone())).chain(of_items).collect()
     }
+
+    /// The value that one recording has for a field.
+    pub(super) fn value_of_item(&self, item: ItemId, field: &str) -> Option<&str> {
+        self.of_items.get(&item)?.get(field).map(String::as_str).filter(|value| !value.is_empty())
+    }
 }
 
 /// Whether the record of a session itself says it.
-pub(super) fn is_stamped(field: &str) -> bool {
+pub(super) fn is_field_from_record(field: &str) -> bool {
     STAMPED.contains(&field)
 }
 
 /// The register's present values for these items of a request.
-pub(super) fn enter(
+pub(super) fn automatic_entries(
     rows: &(impl Rows + ?Sized),
     row: &RequestRow,
     items: &[ItemId],
@@ -117,11 +125,11 @@ pub(super) fn enter(
         let unit = PRINCIPALS.read(rows, &row.requester)?.and_then(|requester| requester.unit);
         entered.of_request.extend(unit.map(|unit| ("applicant_unit".to_owned(), unit.to_string())));
     }
-    let skips_blanks = Rules::read(rows)?.knows_words_of_papers();
+    let skips_blanks = Rules::read(rows)?.accepts_paper_field_aliases();
     let is_said = |label: &&LabelValue| !(skips_blanks && label.value.trim().is_empty());
     for id in items {
         let Some(item) = ITEMS.read(rows, id)? else { continue };
-        let known = of_recording(rows, *id, &item)?;
+        let known = recording_field_values(rows, *id, &item)?;
         entered.of_items.insert(*id, known.into_iter().map(|(field, value)| (field.to_owned(), value)).collect());
         let label = CONTENTS.iter().find_map(|name| item.labels.get(*name)?.last().filter(is_said));
         entered.contents.insert(*id, label.map_or(item.description.file_name, |label| label.value.clone()));
@@ -130,7 +138,7 @@ pub(super) fn enter(
 }
 
 /// The register entry of a session that begins now: the fields that its forms ask for, and no more.
-pub(super) fn enter_session(
+pub(super) fn register_entries_for_session(
     rows: &(impl Rows + ?Sized),
     row: &RequestRow,
     rule: &ActRule,
@@ -139,7 +147,10 @@ pub(super) fn enter_session(
     if rule.register.is_none() {
         return Ok(None);
     }
-    let mut entered = enter(rows, row, items)?;
+    let mut entered = automatic_entries(rows, row, items)?;
+    if Rules::read(rows)?.fills_register_fields_from_labels() {
+        add_labels_to_entries(rows, &mut entered)?;
+    }
     let forms = entered.of_items.values_mut().chain([&mut entered.of_request]);
     forms.for_each(|fields| fields.retain(|field, _| rule.registered.contains(field)));
     if !["content_viewed", "content_copied"].iter().any(|field| rule.registered.iter().any(|asked| asked == field)) {
@@ -148,25 +159,39 @@ pub(super) fn enter_session(
     Ok(Some(entered))
 }
 
-/// The fields of registers that the cluster fills in for this request.
-fn known(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<BTreeSet<String>, RowError> {
-    let entered = enter(rows, row, &row.items)?;
-    Ok(STAMPED.into_iter().chain(entered.over(&row.items).into_keys()).map(str::to_owned).collect())
+/// Any recorder can set a label, so the field is still asked for. The label is entered so that no typed value hides it.
+fn add_labels_to_entries(rows: &(impl Rows + ?Sized), entered: &mut AutomaticEntries) -> Result<(), RowError> {
+    for (id, fields) in &mut entered.of_items {
+        let Some(item) = ITEMS.read(rows, id)? else { continue };
+        for name in LABELLED {
+            let Some(label) = item.labels.get(name).and_then(|values| values.last()) else { continue };
+            if fields.get(name).is_none_or(String::is_empty) && !label.value.trim().is_empty() {
+                fields.insert(name.to_owned(), label.value.clone());
+            }
+        }
+    }
+    Ok(())
 }
 
-fn of_recording(
+/// The fields of registers that the cluster fills in for this request.
+fn automatic_field_names(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<BTreeSet<String>, RowError> {
+    let entered = automatic_entries(rows, row, &row.items)?;
+    Ok(STAMPED.into_iter().chain(entered.common_fields(&row.items).into_keys()).map(str::to_owned).collect())
+}
+
+fn recording_field_values(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
     item: &ItemRow,
 ) -> Result<BTreeMap<&'static str, String>, RowError> {
     let about = &item.description;
     // These are labels, too, and have the same values there.
-    let mut fields = labels::of(rows, id, item)?;
+    let mut fields = labels::known_labels(rows, id, item)?;
     fields.retain(|field, _| ["device_no", "officers", "rec_start", "rec_end"].contains(field));
-    let knows_media = Rules::read(rows)?.knows_media();
+    let knows_media = Rules::read(rows)?.knows_media_facts();
     let duration = match about.length_ms() {
-        None if knows_media => if about.has_length() { labels::UNKNOWN } else { "—" }.to_owned(),
-        known => length(known.unwrap_or(0)),
+        None if knows_media => if about.is_video_or_audio() { labels::UNKNOWN } else { "—" }.to_owned(),
+        known => format_duration(known.unwrap_or(0)),
     };
     fields.insert("duration", duration);
     let ending = about.file_name.rsplit_once('.').map(|(_, ending)| ending.to_uppercase());
@@ -179,24 +204,31 @@ fn of_recording(
         about.activity.clone()
     };
     let activity = current.as_ref().map(|activity| ACTIVITIES.read(rows, activity)).transpose()?.flatten();
-    let holder = if Rules::read(rows)?.files_by_register() { activity::times(rows, id)?.user } else { None };
     let holder =
-        holder.map(|user| format!("{user}{}", if activity::is_disowned(item, &user) { DISOWNED_NOTE } else { "" }));
-    // The screen that opens an activity asks for the recording officer first.
-    let first_officer = || Some(activity.as_ref()?.officers.first()?.name.clone());
-    fields.extend(holder.or_else(first_officer).map(|name| (RECORDER, name)));
+        if Rules::read(rows)?.attributes_by_device_register() { activity::item_times(rows, id)?.user } else { None };
+    let holder = holder
+        .map(|user| format!("{user}{}", if activity::is_item_disowned_by(item, &user) { DISOWNED_NOTE } else { "" }));
+    let guesses_no_recorder = Rules::read(rows)?.reports_unknown_recorder();
+    let present = activity.iter().flat_map(|activity| &activity.officers).map(|officer| officer.name.as_str());
+    let by_activity = match present.collect::<Vec<_>>().as_slice() {
+        [] => None,
+        // An activity does not say which of its officers held the camera.
+        all @ [_, _, ..] if guesses_no_recorder => Some(format!("未登记（在场：{}）", all.join("、"))),
+        [first, ..] => Some((*first).to_owned()),
+    };
+    fields.extend(holder.or(by_activity).map(|name| (RECORDER, name)));
     fields.extend(activity.map(|activity| ("place", activity.place)));
     Ok(fields)
 }
 
 /// Hours, minutes and seconds.
-fn length(ms: i64) -> String {
+fn format_duration(ms: i64) -> String {
     let seconds = ms.max(0) / 1000;
     format!("{:02}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60)
 }
 
 /// Fields of the register that are still empty: the cluster does not know them, and neither the request nor `given` has them.
-pub fn missing(
+pub fn missing_fields(
     rows: &(impl Rows + ?Sized),
     row: &RequestRow,
     rule: &ActRule,
@@ -207,7 +239,7 @@ pub fn missing(
     };
     let mut missing: Vec<_> = rule.registered.iter().filter(|name| !filled(name)).cloned().collect();
     if !missing.is_empty() {
-        let known = known(rows, row)?;
+        let known = automatic_field_names(rows, row)?;
         missing.retain(|name| !known.contains(name));
     }
     Ok(missing)
@@ -215,7 +247,7 @@ pub fn missing(
 
 /// Checks what the person who hands out adds to the register (`given`): each is an empty field of this register, and afterwards
 /// no field is empty.
-pub(crate) fn complete(
+pub(crate) fn check_added_fields(
     rows: &(impl Rows + ?Sized),
     row: &RequestRow,
     rule: &ActRule,
@@ -226,10 +258,10 @@ pub(crate) fn complete(
     }
     for (name, text) in given {
         check_label_name(name)?;
-        check_text(Message::text(name), text)?;
+        check_text_length(Message::text(name), text)?;
         if !rule.registered.contains(name) {
             let message = msg!("use-register-field-unknown", request = row.id, field = Message::quoted(name));
-            let remedy = msg!("hint-use-register-fields", fields = Joint::Comma.terms(&rule.registered));
+            let remedy = msg!("hint-use-register-fields", fields = Joint::Comma.join_terms(&rule.registered));
             refuse!(InvalidArgument, &rule.source, message, remedy);
         }
         if row.fields.get(name).is_some_and(|asked| !asked.trim().is_empty()) {
@@ -237,30 +269,30 @@ pub(crate) fn complete(
             refuse!(InvalidArgument, &rule.source, message, msg!("hint-omit-approved-field"));
         }
     }
-    refuse_outsider(rows, row, rule, given)?;
-    refuse_known(rows, row, given)?;
-    let missing = missing(rows, row, rule, given)?;
+    refuse_outside_applicant(rows, row, rule, given)?;
+    refuse_automatic_fields(rows, row, given)?;
+    let missing = missing_fields(rows, row, rule, given)?;
     let Some(first) = missing.first() else { return Ok(()) };
     let forms: Vec<_> = rule.register.iter().chain(&rule.papers).map(String::as_str).collect();
     let message = msg!(
         "use-register-incomplete",
-        forms = Joint::Comma.terms(forms),
+        forms = Joint::Comma.join_terms(forms),
         request = row.id,
-        fields = Joint::Comma.terms(&missing)
+        fields = Joint::Comma.join_terms(&missing)
     );
     let remedy = msg!("hint-fill-field-at-handout", field = Message::term(first));
     refuse!(FieldMissing, &rule.source, message, remedy)
 }
 
 /// Refuses fields that the cluster fills in itself, so that nobody enters another time or device.
-pub(crate) fn refuse_known(
+pub(crate) fn refuse_automatic_fields(
     rows: &(impl Rows + ?Sized),
     row: &RequestRow,
     given: &BTreeMap<String, String>,
 ) -> Result<(), Stop> {
-    let mut known = known(rows, row)?;
+    let mut known = automatic_field_names(rows, row)?;
     // Earlier releases did not know the camera's holder, and asked for this field. The register shows both names.
-    if Rules::read(rows)?.files_by_register() {
+    if Rules::read(rows)?.attributes_by_device_register() {
         known.remove(RECORDER);
     }
     let is_fixed = |name: &&String| known.contains(*name) && !UNLESS_SAID.contains(&name.as_str());
@@ -271,7 +303,7 @@ pub(crate) fn refuse_known(
 
 /// Refuses somebody outside as the applicant of an act that serves the agency's own people: what leaves it takes another act, with
 /// its letter and whoever collects it.
-pub(crate) fn refuse_outsider(
+pub(crate) fn refuse_outside_applicant(
     rows: &(impl Rows + ?Sized),
     row: &RequestRow,
     rule: &ActRule,
@@ -281,10 +313,10 @@ pub(crate) fn refuse_outsider(
         return Ok(());
     }
     for said in APPLICANTS.iter().filter_map(|name| given.get(*name)).map(|said| said.trim()) {
-        if said.is_empty() || is_of_agency(rows, said)? {
+        if said.is_empty() || is_agency_person_or_unit(rows, said)? {
             continue;
         }
-        let profile = request::profile_at(rows, &row.profile, row.version)?;
+        let profile = request::read_profile_version(rows, &row.profile, row.version)?;
         let serves = |act: &&RequestAct| profile.acts[*act].iter().any(|rule| !rule.recipients.is_empty());
         let acts: Vec<_> = profile.acts.keys().filter(serves).map(|act| format!("`--act {}`", act.name())).collect();
         let message =
@@ -299,25 +331,25 @@ pub(crate) fn refuse_outsider(
 }
 
 /// Whether this is the name of a registered person, or the short or full name of a unit.
-fn is_of_agency(rows: &(impl Rows + ?Sized), said: &str) -> Result<bool, Stop> {
+fn is_agency_person_or_unit(rows: &(impl Rows + ?Sized), said: &str) -> Result<bool, Stop> {
     if let Ok(person) = said.parse()
         && PRINCIPALS.read(rows, &person)?.is_some()
     {
         return Ok(true);
     }
-    Ok(every(&UNITS, rows)?.iter().any(|unit| unit.id.as_str() == said || unit.full_name == said))
+    Ok(all_rows(&UNITS, rows)?.iter().any(|unit| unit.id.as_str() == said || unit.full_name == said))
 }
 
 /// Places a hold on what was handed out 复制留存. The cluster cannot know when the receiver's case ends, so legal and head release
 /// the hold.
-pub(crate) fn keep_copy(
+pub(crate) fn place_hold_on_handed_out_items(
     decision: &mut Decision<'_>,
     request: &RequestRow,
     rule: &ActRule,
     session: &SessionRow,
 ) -> Result<(), Stop> {
     let said = |name: &str| [&session.registered, &request.fields].into_iter().find_map(|form| form.get(name)).cloned();
-    let authority = receiver(decision.rules, request, &session.registered);
+    let authority = receiver_name(decision.rules, request, &session.registered);
     // One hold for each request. If its release was asked for already, later footage gets a new hold: that release was not about it.
     for number in 1_u32.. {
         let name = if number == 1 { request.id.to_string() } else { format!("{}.{number}", request.id) };
@@ -339,7 +371,7 @@ pub(crate) fn keep_copy(
 
 /// Who got what a session handed out, as its request or its entry in the register names them.
 #[must_use]
-pub fn receiver(
+pub fn receiver_name(
     rules: crate::base::rules::Rules,
     request: &RequestRow,
     registered: &BTreeMap<String, String>,
@@ -347,5 +379,5 @@ pub fn receiver(
     let said = |name: &str| [registered, &request.fields].into_iter().find_map(|form| form.get(name));
     let receivers = ["receiving_org", "viewer_org", "viewer_dept", "applicant_unit", RECIPIENT_KIND];
     let approved = ["receiving_org", "recipient"].into_iter().find_map(|name| request.fields.get(name));
-    approved.filter(|_| rules.holds_for_approved_receiver()).or_else(|| receivers.into_iter().find_map(said)).cloned()
+    approved.filter(|_| rules.hold_names_approved_receiver()).or_else(|| receivers.into_iter().find_map(said)).cloned()
 }

@@ -101,6 +101,10 @@ pub struct RequestRow {
     #[n(14)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub has_uses_per_item: bool,
+    /// Executors' views of masked copies, from rules version 7 on. They are no steps, since they use nothing up.
+    #[n(15)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub checks: Vec<RequestHistoryEntry>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -154,26 +158,26 @@ impl RequestRow {
     }
 
     /// Whether this item has had its own uses, while others may have some left.
-    pub(crate) fn is_spent_on(&self, item: ItemId, rule: &ActRule) -> bool {
+    pub(crate) fn are_item_uses_spent(&self, item: ItemId, rule: &ActRule) -> bool {
         let shown = self.steps.iter().filter(|step| step.act == Act::ViewBegin && step.item == Some(item));
         self.has_uses_per_item && shown.count() >= rule.uses as usize
     }
 
     /// When an approval of it was given. A paper is signed, and a word is said, at some time after the submission.
-    pub(crate) fn given<'a>(&'a self, approval: &'a ApprovalRow) -> Given<'a> {
+    pub(crate) fn approval_knowledge_cutoff<'a>(&'a self, approval: &'a ApprovalRow) -> Given<'a> {
         match (&approval.known, approval.paper.is_some() || approval.oral.is_some()) {
-            (_, true) => self.submitted(),
+            (_, true) => self.submission_knowledge_cutoff(),
             (Some(known), false) => Given::Knowing(known),
             (None, false) => Given::In(approval.seq),
         }
     }
 
-    pub(crate) fn submitted(&self) -> Given<'_> {
-        self.known.as_deref().map_or_else(|| Given::In(self.submission()), Given::Knowing)
+    pub(crate) fn submission_knowledge_cutoff(&self) -> Given<'_> {
+        self.known.as_deref().map_or_else(|| Given::In(self.submission_seq()), Given::Knowing)
     }
 
     /// The record of its submission. The oldest requests do not have it, and count as older than any other record.
-    pub(crate) fn submission(&self) -> RecordSeq {
+    pub(crate) fn submission_seq(&self) -> RecordSeq {
         self.steps.first().filter(|step| step.act == Act::RequestSubmit).map_or(RecordSeq(0), |step| step.seq)
     }
 }

@@ -31,7 +31,7 @@ use crate::{
         self, RequestRow, RequestState, duty, mandate,
         reading::{self, ReadingRight},
         register::AutomaticEntries,
-        session::begin::{begin_for_duty, begin_granted, begin_removal, begin_standing},
+        session::begin::{begin_duty_view, begin_removal_hand_over, begin_standing_view, begin_under_grant},
     },
 };
 
@@ -128,14 +128,14 @@ pub struct SessionRow {
 
 /// The act that a beginning is recorded as.
 #[must_use]
-pub const fn act_of(under: &SessionRight) -> Act {
+pub const fn act_for_session_right(under: &SessionRight) -> Act {
     match under {
         SessionRight::CopyOut(_) | SessionRight::Removal(_) => Act::CopyOutBegin,
         SessionRight::View(..) | SessionRight::StandingView(..) => Act::ViewBegin,
     }
 }
 
-pub(crate) fn about(under: &SessionRight) -> About {
+pub(crate) fn record_subject_for_right(under: &SessionRight) -> About {
     let (item, (fact, id)) = match under {
         SessionRight::CopyOut(request) => (None, (Fact::Request, request.into())),
         SessionRight::View(request, item) => (Some(*item), (Fact::Request, request.into())),
@@ -146,35 +146,39 @@ pub(crate) fn about(under: &SessionRight) -> About {
 }
 
 pub(crate) fn begin(decision: &mut Decision<'_>, command: &BeginSession) -> Result<(SessionId, RecordSeq), Stop> {
-    let reader = decision.authorize(act_of(&command.under))?;
+    let reader = decision.authorize(act_for_session_right(&command.under))?;
     if SESSIONS.read(decision.rows, &command.session)?.is_some() {
         return Err(Refusal::invalid(msg!("session-id-reused")).into());
     }
     match &command.under {
-        SessionRight::CopyOut(id) => begin_granted(decision, command, &reader, *id, None),
-        SessionRight::View(id, item) => match duty::at_request(decision, &reader, *id, *item)? {
-            Some(duty) => begin_for_duty(decision, command.session, &reader, (*item, duty, Some(*id)), &id.to_string()),
-            None => begin_granted(decision, command, &reader, *id, Some(*item)),
+        SessionRight::CopyOut(id) => begin_under_grant(decision, command, &reader, *id, None),
+        SessionRight::View(id, item) => match duty::duty_for_request(decision, &reader, *id, *item)? {
+            Some(duty) => begin_duty_view(decision, command.session, &reader, *item, duty, Some(*id), &id.to_string()),
+            None => begin_under_grant(decision, command, &reader, *id, Some(*item)),
         },
-        SessionRight::StandingView(item, reason) => begin_standing(decision, command.session, &reader, *item, reason),
-        SessionRight::Removal(id) => begin_removal(decision, command.session, &reader, *id),
+        SessionRight::StandingView(item, reason) => {
+            begin_standing_view(decision, command.session, &reader, *item, reason)
+        }
+        SessionRight::Removal(id) => begin_removal_hand_over(decision, command.session, &reader, *id),
     }
 }
 
 pub(crate) fn end(decision: &mut Decision<'_>, command: &EndSession) -> Result<RecordSeq, Stop> {
     let reader = decision.authorize(Act::SessionEnd)?;
     let mut session = read(decision.rows, command.session)?;
-    session.items.iter().for_each(|item| decision.about(*item));
-    refuse_foreign(&session, command.session, &reader.id)?;
+    session.items.iter().for_each(|item| decision.note_item(*item));
+    refuse_other_persons_session(&session, command.session, &reader.id)?;
     if let Some(seq) = session.ended {
         return Ok(seq);
     }
     let mut facts = facts!(Session = command.session.as_bytes().as_slice(), Complete = command.complete);
-    facts.extend(Fact::Request.optional(session.request));
-    facts.extend(Fact::Removal.optional(session.removal));
-    let seq = decision.record(Act::SessionEnd, Rule::C5, session.items.clone(), facts);
-    if let Some(removal) = session.removal.filter(|_| command.complete) {
-        removal::handed_over(decision.rows, removal, DisposalStepRow { by: reader.id, at: decision.wall, seq })?;
+    facts.extend(Fact::Request.pair_with_value_if_some(session.request));
+    facts.extend(Fact::Removal.pair_with_value_if_some(session.removal));
+    let seq = decision.append_record(Act::SessionEnd, Rule::C5, session.items.clone(), facts);
+    if command.complete
+        && let Some(removal) = session.removal
+    {
+        removal::mark_handed_over(decision.rows, removal, DisposalStepRow { by: reader.id, at: decision.wall, seq })?;
     }
     session.ended = Some(seq);
     SESSIONS.write(decision.rows, &command.session, &session);
@@ -184,7 +188,7 @@ pub(crate) fn end(decision: &mut Decision<'_>, command: &EndSession) -> Result<R
 /// The part of `item` that the holder of `key` may read in `session` now. The check behind every byte of footage: it is
 /// made again by the leader before it unwraps a key.
 /// Refuses with `GRANT_ENDED`, `OUTSIDE_GRANT`, or what [`access::authorize`] refuses.
-pub fn check_read(
+pub fn authorize_read(
     rows: &(impl Rows + ?Sized),
     key: &KeyHash,
     session: SessionId,
@@ -192,39 +196,47 @@ pub fn check_read(
 ) -> Result<SessionRow, Stop> {
     let reader = access::authorize(rows, key, Act::SessionRead)?;
     let row = read(rows, session)?;
-    refuse_foreign(&row, session, &reader.id)?;
+    refuse_other_persons_session(&row, session, &reader.id)?;
     if row.preview.is_some_and(|only| only != *key) {
         refuse!(OutsideGrant, Rule::C5, msg!("preview-needs-console"), msg!("hint-begin-own-session"));
     }
     check_running(rows, session, &row)?;
     if !row.items.contains(&item) {
-        return Err(outside(item, msg!("the-current-session")).into());
+        return Err(outside_grant_refusal(item, msg!("the-current-session")).into());
     }
-    check_items(rows, &row, &[item])?;
+    check_items_still_readable(rows, &row, &[item])?;
     Ok(row)
 }
 
-/// Like [`check_read`], for a node that asks on behalf of a session whose reader it has authenticated.
+/// Like [`authorize_read`], for a node that asks on behalf of a session whose reader it has authenticated.
 /// Refuses with `NOT_FOUND`, `GRANT_ENDED` or `OUTSIDE_GRANT`.
-pub fn check_session(rows: &(impl Rows + ?Sized), session: SessionId, item: ItemId) -> Result<SessionRow, Stop> {
+pub fn authorize_read_for_node(
+    rows: &(impl Rows + ?Sized),
+    session: SessionId,
+    item: ItemId,
+) -> Result<SessionRow, Stop> {
     let row = read(rows, session)?;
     let reader = PRINCIPALS
         .read(rows, &row.principal)?
         .ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = row.principal)))?;
     access::authorize(rows, &reader.key, Act::SessionRead)?;
     check_running(rows, session, &row)?;
-    if let Some(tombstone) = tombstone::tombstone(rows, item)? {
+    if let Some(tombstone) = tombstone::read_tombstone(rows, item)? {
         return Err(tombstone.refusal(item).into());
     }
     if !row.items.contains(&item) {
-        return Err(outside(item, msg!("the-current-session")).into());
+        return Err(outside_grant_refusal(item, msg!("the-current-session")).into());
     }
-    check_items(rows, &row, &[item])?;
+    check_items_still_readable(rows, &row, &[item])?;
     Ok(row)
 }
 
 /// Asks of these items of a session what its beginning asked.
-pub(super) fn check_items(rows: &(impl Rows + ?Sized), row: &SessionRow, items: &[ItemId]) -> Result<(), Stop> {
+pub(super) fn check_items_still_readable(
+    rows: &(impl Rows + ?Sized),
+    row: &SessionRow,
+    items: &[ItemId],
+) -> Result<(), Stop> {
     let request = row.request.or(row.checking).map(|request| request::read(rows, request)).transpose()?;
     let way = match (&request, row.removal, row.deciding) {
         (Some(request), ..) => ReadingRight::Grant(request),
@@ -232,11 +244,11 @@ pub(super) fn check_items(rows: &(impl Rows + ?Sized), row: &SessionRow, items: 
         (None, None, Some(_)) => ReadingRight::Duty,
         (None, None, None) => ReadingRight::Standing,
     };
-    items.iter().try_for_each(|item| reading::check(rows, way, *item))?;
-    if row.removal.is_some() || !Rules::read(rows)?.ends_decisions_alike() {
+    items.iter().try_for_each(|item| reading::check_readable(rows, way, *item))?;
+    if row.removal.is_some() || !Rules::read(rows)?.ends_all_decisions_by_validity() {
         return Ok(());
     }
-    match items.iter().try_for_each(|item| begin::check_right_again(rows, row, *item)) {
+    match items.iter().try_for_each(|item| begin::recheck_session_right(rows, row, *item)) {
         Err(Stop::Refused(refusal)) => {
             let message = msg!("view-right-ended", reason = refusal.message);
             Err(Refusal { reason: Reason::GrantEnded, message, ..refusal }.into())
@@ -245,16 +257,16 @@ pub(super) fn check_items(rows: &(impl Rows + ?Sized), row: &SessionRow, items: 
     }
 }
 
-fn granted_until(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Result<UnixMillis, Refusal> {
+fn require_valid_grant_and_its_end(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Result<UnixMillis, Refusal> {
     let refuse = |reason, message: Message, remedy: Message| Err(Refusal::new(reason, &rule.source, message, remedy));
     match &row.state {
-        RequestState::Pending if now >= request::decide_by(row, rule) => refuse(
+        RequestState::Pending if now >= request::decision_deadline(row, rule) => refuse(
             Reason::GrantEnded,
-            msg!("request-lapsed", request = row.id, time = request::decide_by(row, rule)),
+            msg!("request-lapsed", request = row.id, time = request::decision_deadline(row, rule)),
             msg!("hint-submit-another-request"),
         ),
         RequestState::Pending => {
-            let missing = Joint::Comma.of(request::still_missing(row, rule));
+            let missing = Joint::Comma.join(request::describe_missing_approvals(row, rule));
             refuse(
                 Reason::ApprovalMissing,
                 msg!("request-not-approved", request = row.id),
@@ -271,13 +283,13 @@ fn granted_until(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Result<Un
             msg!("request-withdrawn", request = row.id, person = by, reason = why),
             msg!("hint-submit-another-request"),
         ),
-        RequestState::Revoked(by, why) => Err(revoked(row, by, why)),
+        RequestState::Revoked(by, why) => Err(revoked_refusal(row, by, why)),
         RequestState::Lapsed(at) => refuse(
             Reason::GrantEnded,
             msg!("request-lapsed", request = row.id, time = at),
             msg!("hint-submit-another-request"),
         ),
-        RequestState::Approved(until) if request::is_over(*until, rule, now) => refuse(
+        RequestState::Approved(until) if request::is_grant_over(*until, rule, now) => refuse(
             Reason::GrantEnded,
             msg!("grant-expired", request = row.id, time = until),
             msg!("hint-submit-another-request"),
@@ -288,10 +300,13 @@ fn granted_until(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Result<Un
             msg!("hint-submit-another-request"),
         ),
         // A class that was set since may ask for more than was given.
-        RequestState::Approved(_) if !request::still_missing(row, rule).is_empty() => refuse(
+        RequestState::Approved(_) if !request::describe_missing_approvals(row, rule).is_empty() => refuse(
             Reason::ApprovalMissing,
             msg!("request-approved-before-classification", request = row.id),
-            msg!("hint-resubmit-for-missing-approvals", missing = Joint::Comma.of(request::still_missing(row, rule))),
+            msg!(
+                "hint-resubmit-for-missing-approvals",
+                missing = Joint::Comma.join(request::describe_missing_approvals(row, rule))
+            ),
         ),
         RequestState::Approved(until) => Ok(*until),
     }
@@ -301,7 +316,11 @@ pub(super) fn read(rows: &(impl Rows + ?Sized), id: SessionId) -> Result<Session
     SESSIONS.read(rows, &id)?.ok_or_else(|| Refusal::not_found(msg!("the-session", session = id)).into())
 }
 
-pub(super) fn refuse_foreign(row: &SessionRow, id: SessionId, reader: &PrincipalId) -> Result<(), Refusal> {
+pub(super) fn refuse_other_persons_session(
+    row: &SessionRow,
+    id: SessionId,
+    reader: &PrincipalId,
+) -> Result<(), Refusal> {
     if row.principal == *reader {
         return Ok(());
     }
@@ -309,43 +328,44 @@ pub(super) fn refuse_foreign(row: &SessionRow, id: SessionId, reader: &Principal
 }
 
 pub(super) fn check_running(rows: &(impl Rows + ?Sized), id: SessionId, row: &SessionRow) -> Result<(), Stop> {
-    let now = clock::read(rows)?.now();
-    let is_decided = row.deciding.map(|request| duty::waits(rows, request, now)).transpose()? == Some(false);
-    if row.ended.is_some()
-        || is_decided
-        || clock::is_over(row.ends_at, SESSION_MS, now)
-        || freeze::is_before_restore(rows, row.seq)?
-    {
+    let now = clock::read(rows)?.wall_at_last_tick();
+    let is_decided =
+        row.deciding.map(|request| duty::is_request_pending(rows, request, now)).transpose()? == Some(false);
+    let is_over = row.ended.is_some() || is_decided || clock::is_term_over(row.ends_at, SESSION_MS, now);
+    // A restore may have lost the end of a session, so none from before it goes on.
+    if is_over || freeze::is_before_restore(rows, row.seq)? {
         let message = msg!("session-ended", session = id);
         refuse!(GrantEnded, Rule::C5, message, msg!("hint-begin-another-session"));
     }
     if let Some(removal) = row.removal {
-        return removal::refuse_ended(rows, removal, &row.principal);
+        return removal::check_executor_may_read(rows, removal, &row.principal);
     }
     let Some(request) = row.request.or(row.checking) else { return Ok(()) };
-    refuse_taken_back(rows, &request::read(rows, request)?)
+    refuse_revoked_or_invalid_grant(rows, &request::read(rows, request)?)
 }
 
 /// Refuses a request that was revoked, or whose requester or approver has lost access (`GRANT_ENDED`).
-pub fn refuse_taken_back(rows: &(impl Rows + ?Sized), request: &RequestRow) -> Result<(), Stop> {
+pub fn refuse_revoked_or_invalid_grant(rows: &(impl Rows + ?Sized), request: &RequestRow) -> Result<(), Stop> {
     if let RequestState::Revoked(by, why) = &request.state {
-        return Err(revoked(request, by, why).into());
+        return Err(revoked_refusal(request, by, why).into());
     }
-    check_people(rows, request)
+    check_grant_people_valid(rows, request)
 }
 
 /// An approval that was taken back ends what is read under it.
-fn revoked(request: &RequestRow, by: &PrincipalId, why: &str) -> Refusal {
+fn revoked_refusal(request: &RequestRow, by: &PrincipalId, why: &str) -> Refusal {
     let message = msg!("request-revoked", request = request.id, person = by, reason = why);
     Refusal::new(Reason::GrantEnded, Rule::C5, message, msg!("hint-resubmit-if-still-needed"))
 }
 
 /// The executor hands footage to the requester, for whom it was approved. If the requester's access has ended, nothing
 /// is handed out. Nor is it on the word of an approver who was revoked, because that key may have been stolen.
-pub(super) fn check_people(rows: &(impl Rows + ?Sized), request: &RequestRow) -> Result<(), Stop> {
-    let mandates = mandate::beneath(rows, request)?;
-    let steps = request.approvals.iter().flat_map(super::ApprovalRow::steps);
-    if let Some(ending) = validity::ending(rows, Stage::Complete, steps.chain(mandates.iter().map(Step::from)))? {
+pub(super) fn check_grant_people_valid(rows: &(impl Rows + ?Sized), request: &RequestRow) -> Result<(), Stop> {
+    let mandates = mandate::mandate_steps_behind_approvals(rows, request)?;
+    let steps = request.approvals.iter().flat_map(super::ApprovalRow::signing_steps);
+    if let Some(ending) =
+        validity::why_decision_ended(rows, Stage::Complete, steps.chain(mandates.iter().map(Step::from)))?
+    {
         refuse!(GrantEnded, Rule::C5, ending.message(), msg!("hint-resubmit-if-still-needed"));
     }
     let ended = PRINCIPALS.read(rows, &request.requester)?.and_then(|requester| requester.revoked_at);
@@ -360,7 +380,7 @@ pub(super) fn check_people(rows: &(impl Rows + ?Sized), request: &RequestRow) ->
 
 /// The refusal of an item that a grant or a session does not name.
 #[must_use]
-pub fn outside(item: ItemId, what: Message) -> Refusal {
+pub fn outside_grant_refusal(item: ItemId, what: Message) -> Refusal {
     Refusal::new(
         Reason::OutsideGrant,
         Rule::G8,

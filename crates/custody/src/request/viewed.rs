@@ -29,11 +29,15 @@ use crate::{
 const VIEWED: Subtable<(ItemId, PrincipalId), UnixMillis> = Subtable::new(Number::Viewed, "viewed");
 
 /// When a person last began a view of an item. Views before rules version 6 are only in the ledger.
-pub fn last(rows: &(impl Rows + ?Sized), item: ItemId, who: &PrincipalId) -> Result<Option<UnixMillis>, RowError> {
+pub fn last_viewed_at(
+    rows: &(impl Rows + ?Sized),
+    item: ItemId,
+    who: &PrincipalId,
+) -> Result<Option<UnixMillis>, RowError> {
     VIEWED.read(rows, (item, who.clone()))
 }
 
-pub(super) fn note(decision: &mut Decision<'_>, view: &SessionRow) {
+pub(super) fn note_view(decision: &mut Decision<'_>, view: &SessionRow) {
     if decision.rules.remembers_views() {
         for item in &view.items {
             VIEWED.write(decision.rows, (*item, view.principal.clone()), &decision.wall);
@@ -43,7 +47,11 @@ pub(super) fn note(decision: &mut Decision<'_>, view: &SessionRow) {
 
 /// Refuses to let a masked copy go out that its approver has not opened. One that no approver may open is left to
 /// the executor.
-pub(super) fn refuse_unseen(decision: &Decision<'_>, approver: &PrincipalId, row: &RequestRow) -> Result<(), Stop> {
+pub(super) fn require_approver_saw_masked_copies(
+    decision: &Decision<'_>,
+    approver: &PrincipalId,
+    row: &RequestRow,
+) -> Result<(), Stop> {
     if !decision.rules.remembers_views() || row.act == RequestAct::View {
         return Ok(());
     }
@@ -51,9 +59,9 @@ pub(super) fn refuse_unseen(decision: &Decision<'_>, approver: &PrincipalId, row
     for id in &row.items {
         let Some(item) = ITEMS.read(rows, id)? else { continue };
         if is_masked(&item)
-            && last(rows, *id, approver)?.is_none()
-            && duty::passes(reading::check(rows, ReadingRight::Duty, *id))?
-            && duty::passes(duty::refuse_forbidden(decision, &item, Duty::Approving))?
+            && last_viewed_at(rows, *id, approver)?.is_none()
+            && duty::passed_without_refusal(reading::check_readable(rows, ReadingRight::Duty, *id))?
+            && duty::passed_without_refusal(duty::refuse_forbidden_view(decision, &item, Duty::Approving))?
         {
             let remedy = msg!("hint-view-masked-copy", request = row.id, item = id);
             refuse!(WrongState, Rule::G8, msg!("masked-copy-not-viewed", item = id), remedy);
@@ -63,7 +71,11 @@ pub(super) fn refuse_unseen(decision: &Decision<'_>, approver: &PrincipalId, row
 }
 
 /// Whether this is a masked copy of a request to hand out, which none of its approvers has opened.
-pub(super) fn is_left_to_executor(decision: &Decision<'_>, row: &RequestRow, id: ItemId) -> Result<bool, RowError> {
+pub(super) fn must_executor_view_masked_copy(
+    decision: &Decision<'_>,
+    row: &RequestRow,
+    id: ItemId,
+) -> Result<bool, RowError> {
     let rows = &*decision.rows;
     if !decision.rules.remembers_views()
         || row.act == RequestAct::View
@@ -72,7 +84,7 @@ pub(super) fn is_left_to_executor(decision: &Decision<'_>, row: &RequestRow, id:
         return Ok(false);
     }
     for approval in &row.approvals {
-        if last(rows, id, &approval.approver)?.is_some() {
+        if last_viewed_at(rows, id, &approval.approver)?.is_some() {
             return Ok(false);
         }
     }
@@ -80,9 +92,15 @@ pub(super) fn is_left_to_executor(decision: &Decision<'_>, row: &RequestRow, id:
 }
 
 /// Refuses to hand out a masked copy that neither an approver nor this executor has opened.
-pub(super) fn refuse_unchecked(decision: &Decision<'_>, executor: &PrincipalId, row: &RequestRow) -> Result<(), Stop> {
+pub(super) fn require_executor_saw_masked_copies(
+    decision: &Decision<'_>,
+    executor: &PrincipalId,
+    row: &RequestRow,
+) -> Result<(), Stop> {
     for id in &row.items {
-        if is_left_to_executor(decision, row, *id)? && last(&*decision.rows, *id, executor)?.is_none() {
+        if must_executor_view_masked_copy(decision, row, *id)?
+            && last_viewed_at(&*decision.rows, *id, executor)?.is_none()
+        {
             let remedy = msg!("hint-check-masked-copy", request = row.id, item = id);
             refuse!(WrongState, Rule::G8, msg!("masked-copy-not-viewed", item = id), remedy);
         }
@@ -95,6 +113,6 @@ fn is_masked(item: &ItemRow) -> bool {
 }
 
 /// Whether a step was refused only because a masked copy is unopened. It is then still this person's turn.
-pub(crate) fn is_awaited(refusal: &Refusal) -> bool {
+pub(crate) fn is_not_viewed_refusal(refusal: &Refusal) -> bool {
     refusal.message.id() == Some("masked-copy-not-viewed")
 }

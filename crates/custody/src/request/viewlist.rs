@@ -10,11 +10,11 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{check::check_given, cluster::newest_first, record::Facts, step::Stop},
-    item::{refuse_quarantined, sealed},
+    base::{check::check_required_field, cluster::newest_first_key, record::Facts, step::Stop},
+    item::{read_sealed, refuse_quarantined},
     keeping::asked,
     registers::{
-        access::{self, PrincipalRow, different_person, role_refused, within_unit},
+        access::{self, PrincipalRow, require_different_person, require_within_unit, role_refusal},
         decision::Decision,
     },
     rulebook::in_force::newest_profile,
@@ -99,20 +99,20 @@ impl ViewListRow {
     }
 }
 
-pub(crate) fn give(decision: &mut Decision<'_>, command: &GiveList) -> Result<RecordSeq, Stop> {
+pub(crate) fn assign_to_viewer(decision: &mut Decision<'_>, command: &GiveList) -> Result<RecordSeq, Stop> {
     let giver = decision.authorize(Act::ListGive)?;
     let id = &command.viewer;
-    let viewer = access::principal(decision.rows, id)?
+    let viewer = access::read_principal(decision.rows, id)?
         .ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = id)))?;
-    different_person(&giver.id, &viewer.id, msg!("view-list-same-person"))?;
-    check_given(msg!("the-document"), &command.document, Rule::C5)?;
-    check_until(command.until, decision.wall)?;
+    require_different_person(&giver.id, &viewer.id, msg!("view-list-same-person"))?;
+    check_required_field(msg!("the-document"), &command.document, Rule::C5)?;
+    check_deadline(command.until, decision.wall)?;
     if command.items.is_empty() || command.items.len() > limits::REQUEST_ITEMS_MAX {
         return Err(Refusal::invalid(msg!("view-list-item-count", max = limits::REQUEST_ITEMS_MAX)).into());
     }
     let mut rule = String::new();
     for item in &command.items {
-        rule = check_item(decision.rows, &giver, &viewer, *item)?;
+        rule = check_listable_and_find_view_rule(decision.rows, &giver, &viewer, *item)?;
     }
     let seq = decision.next_seq();
     let row = ViewListRow {
@@ -126,25 +126,25 @@ pub(crate) fn give(decision: &mut Decision<'_>, command: &GiveList) -> Result<Re
         closed: None,
     };
     for item in &row.items {
-        LISTED.write(decision.rows, &(row.viewer.clone(), *item, newest_first(seq.0)), &());
+        LISTED.write(decision.rows, &(row.viewer.clone(), *item, newest_first_key(seq.0)), &());
     }
-    VIEW_LISTS.write(decision.rows, &(row.viewer.clone(), newest_first(seq.0)), &row);
-    if decision.rules.knows_standings() {
-        asked::list(decision.rows, &row.items, seq, Some(row.until));
+    VIEW_LISTS.write(decision.rows, &(row.viewer.clone(), newest_first_key(seq.0)), &row);
+    if decision.rules.tracks_item_status_and_holder_copies() {
+        asked::update_viewing_list_index(decision.rows, &row.items, seq, Some(row.until));
     }
-    let facts = facts!(..facts(&row), ValidUntil = row.until);
-    decision.record(Act::ListGive, &rule, row.items.clone(), facts);
+    let facts = facts!(..list_facts(&row), ValidUntil = row.until);
+    decision.append_record(Act::ListGive, &rule, row.items.clone(), facts);
     Ok(seq)
 }
 
 pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseList) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::ListClose)?;
-    check_given(msg!("the-review-result"), &command.result, Rule::C5)?;
-    let key = (command.viewer.clone(), newest_first(command.list.0));
+    check_required_field(msg!("the-review-result"), &command.result, Rule::C5)?;
+    let key = (command.viewer.clone(), newest_first_key(command.list.0));
     let row = VIEW_LISTS.read(decision.rows, &key)?;
     let row =
         row.ok_or_else(|| Refusal::not_found(msg!("the-view-list", list = command.list, viewer = command.viewer)))?;
-    decision.about_all(&row.items);
+    decision.note_items(&row.items);
     if ![&row.viewer, &row.given_by].contains(&&who.id) && !who.roles.contains(&Role::Legal) {
         let message = msg!("view-list-of-other-people", list = row.seq, grantor = row.given_by, viewer = row.viewer);
         refuse!(NotYourStep, Rule::C5, message, msg!("hint-who-can-close-list"));
@@ -153,23 +153,28 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseList) -> Result<
         let message = msg!("view-list-closed", list = row.seq);
         refuse!(WrongState, Rule::C5, message, msg!("hint-no-action-needed"));
     }
-    Ok(close_now(decision, row, who.id, &command.result))
+    Ok(close_and_record(decision, row, who.id, &command.result))
 }
 
 /// Closes an open list, and records that.
-pub(crate) fn close_now(decision: &mut Decision<'_>, mut row: ViewListRow, by: PrincipalId, result: &str) -> RecordSeq {
-    let facts = facts!(..facts(&row), Entry = row.seq.0, Outcome = result);
-    let seq = decision.record(Act::ListClose, Rule::C5, row.items.clone(), facts);
+pub(crate) fn close_and_record(
+    decision: &mut Decision<'_>,
+    mut row: ViewListRow,
+    by: PrincipalId,
+    result: &str,
+) -> RecordSeq {
+    let facts = facts!(..list_facts(&row), Entry = row.seq.0, Outcome = result);
+    let seq = decision.append_record(Act::ListClose, Rule::C5, row.items.clone(), facts);
     row.closed = Some(ListClosed { by, at: decision.wall, result: result.to_owned(), seq });
-    VIEW_LISTS.write(decision.rows, &(row.viewer.clone(), newest_first(row.seq.0)), &row);
-    if decision.rules.knows_standings() {
-        asked::list(decision.rows, &row.items, row.seq, None);
+    VIEW_LISTS.write(decision.rows, &(row.viewer.clone(), newest_first_key(row.seq.0)), &row);
+    if decision.rules.tracks_item_status_and_holder_copies() {
+        asked::update_viewing_list_index(decision.rows, &row.items, row.seq, None);
     }
     seq
 }
 
 /// The newest open list that hands the item to the viewer.
-pub fn open_with(
+pub fn find_open_list_with_item(
     rows: &(impl Rows + ?Sized),
     viewer: &PrincipalId,
     item: ItemId,
@@ -186,15 +191,15 @@ pub fn open_with(
 }
 
 /// The rule of the standing view that reaches such a list, of one item on it.
-fn check_item(
+fn check_listable_and_find_view_rule(
     rows: &(impl Rows + ?Sized),
     giver: &PrincipalRow,
     viewer: &PrincipalRow,
     item: ItemId,
 ) -> Result<String, Stop> {
-    let sealed = sealed(rows, item)?;
-    within_unit(giver, &sealed.description.unit)?;
-    within_unit(viewer, &sealed.description.unit)?;
+    let sealed = read_sealed(rows, item)?;
+    require_within_unit(giver, &sealed.description.unit)?;
+    require_within_unit(viewer, &sealed.description.unit)?;
     refuse_quarantined(item, &sealed)?;
     let (_, profile) = newest_profile(rows, &sealed.retention.profile)?;
     let views = profile.profile.standing_views.iter().filter(|view| view.over == Over::HandedOver);
@@ -204,7 +209,7 @@ fn check_item(
     }
     let roles = viewer_roles(&profile.profile)?;
     let what = msg!("to-receive-view-list", profile = profile.profile.name);
-    Err(role_refused(viewer, what.clone(), &roles, Rule::C5).into())
+    Err(role_refusal(viewer, what.clone(), &roles, Rule::C5).into())
 }
 
 /// The roles that can be given a list. Refuses a profile that knows no lists.
@@ -222,13 +227,13 @@ pub fn viewer_roles(profile: &strongroom_profile::Profile) -> Result<Vec<Role>, 
     Ok(roles)
 }
 
-fn check_until(until: UnixMillis, now: UnixMillis) -> Result<(), Refusal> {
-    if until > now && until.since_ms(now) <= limits::MANDATE_MS_MAX {
+fn check_deadline(until: UnixMillis, now: UnixMillis) -> Result<(), Refusal> {
+    if until > now && until.ms_since(now) <= limits::MANDATE_MS_MAX {
         return Ok(());
     }
     Err(Refusal::invalid(msg!("view-list-deadline-invalid", deadline = until)))
 }
 
-fn facts(row: &ViewListRow) -> Facts {
+fn list_facts(row: &ViewListRow) -> Facts {
     facts!(Principal = &row.viewer, Document = &row.document)
 }

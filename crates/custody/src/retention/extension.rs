@@ -7,7 +7,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{check::check_given, step::Stop},
+    base::{check::check_required_field, step::Stop},
     keeping::{self, ExtensionRow, KEEPING, case},
     registers::decision::Decision,
     retention::{KeptUntil, ReasonToKeep, ReasonsToKeep},
@@ -15,12 +15,12 @@ use crate::{
 
 pub use crate::keeping::ExtendItem;
 
-pub(crate) fn extend(decision: &mut Decision<'_>, command: &ExtendItem) -> Result<RecordSeq, Stop> {
-    let (by, item, mut row) = keeping::subject(decision, Act::ItemExtend, command.item)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::C1)?;
-    let mut terms = ReasonsToKeep::load(&*decision.rows)?.terms(command.item, &item)?;
-    if decision.rules.yields_to_later_acts() {
-        terms = not_being_corrected(&*decision.rows, command.item, terms)?;
+pub(crate) fn extend_item_retention(decision: &mut Decision<'_>, command: &ExtendItem) -> Result<RecordSeq, Stop> {
+    let (by, item, mut row) = keeping::authorize_and_read_item(decision, Act::ItemExtend, command.item)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::C1)?;
+    let mut terms = ReasonsToKeep::load(&*decision.rows)?.terms_and_holds(command.item, &item)?;
+    if decision.rules.lets_later_acts_beat_corrections() {
+        terms = terms_not_being_corrected(&*decision.rows, command.item, terms)?;
     }
     let dated = terms.into_iter().filter_map(|kept| kept.until).max();
     if let Some(latest) = dated.filter(|latest| command.until <= *latest) {
@@ -36,7 +36,7 @@ pub(crate) fn extend(decision: &mut Decision<'_>, command: &ExtendItem) -> Resul
             msg!("hint-give-later-retention-date")
         );
     }
-    keeping::room(row.extensions.len(), "extensions")?;
+    keeping::check_item_mark_limit(row.extensions.len(), "extensions")?;
     let seq = decision.next_seq();
     row.extensions.push(ExtensionRow {
         until: command.until,
@@ -47,11 +47,11 @@ pub(crate) fn extend(decision: &mut Decision<'_>, command: &ExtendItem) -> Resul
     });
     KEEPING.write(decision.rows, &command.item, &row);
     let facts = facts!(Until = command.until, ReasonGiven = &command.reason);
-    Ok(decision.record(Act::ItemExtend, Rule::C1, vec![command.item], facts))
+    Ok(decision.append_record(Act::ItemExtend, Rule::C1, vec![command.item], facts))
 }
 
 /// A term that is being corrected will not keep the item, so it cannot stand in for an extension.
-fn not_being_corrected(rows: &dyn Rows, item: ItemId, terms: Vec<KeptUntil>) -> Result<Vec<KeptUntil>, RowError> {
+fn terms_not_being_corrected(rows: &dyn Rows, item: ItemId, terms: Vec<KeptUntil>) -> Result<Vec<KeptUntil>, RowError> {
     let mut staying = Vec::new();
     for term in terms {
         let (of, by) = match &term.by {
@@ -60,7 +60,7 @@ fn not_being_corrected(rows: &dyn Rows, item: ItemId, terms: Vec<KeptUntil>) -> 
         };
         let extensions = keeping::read(rows, of)?.extensions;
         let mut is_corrected = extensions.iter().any(|one| one.seq == term.seq && one.corrected.is_some());
-        for (case, binding) in case::ever_of_item(rows, of)? {
+        for (case, binding) in case::all_bindings_of_item(rows, of)? {
             let is_its_term = matches!(by, ReasonToKeep::ArchivedCase(archived) if *archived == case.id);
             let is_term_corrected = case.archives.iter().any(|archived| archived.corrected.is_some());
             is_corrected |= is_its_term && (binding.corrected.is_some() || is_term_corrected);

@@ -9,7 +9,7 @@ use strongroom_types::{
 use crate::{
     base::step::Stop,
     item::{ITEMS, ItemRow, trace},
-    retention::{KeptUntil, OpenQuestion, ProfileChangeCause, ReasonToKeep, strength},
+    retention::{KeptUntil, OpenQuestion, ProfileChangeCause, ReasonToKeep, strength_key},
     rulebook::{in_force::PROFILES, minimum_retention},
 };
 
@@ -33,7 +33,7 @@ pub struct ExplainedReasonToKeep {
 
 /// Refuses what would end an item that something keeps at `now`, by the strongest reason.
 /// Refuses with `HOLD_ACTIVE`, `FLOOR_UNSPECIFIED` or `RETENTION_ACTIVE`.
-pub fn refuse_kept(
+pub fn refuse_disposal_if_kept(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
     item: &ItemRow,
@@ -44,11 +44,8 @@ pub fn refuse_kept(
     let refuse = |reason, cite: Cite<'_>, why: Message, remedy: Message| {
         Err(Refusal::new(reason, cite, msg!("item-still-retained", item = id, reason = why), remedy).into())
     };
-    let standing = || kept.iter().filter(|one| one.until.is_none_or(|until| now < until));
-    let is_first = |one: &&KeptUntil| matches!(one.by, ReasonToKeep::Waiting(of, OpenQuestion::Quarantine | OpenQuestion::Mark) if of == id);
-    // Among equals it says first what is known of the item itself.
-    let term = standing().filter(|one| !one.is_waiting()).max_by_key(|one| (strength(one), *one.by.root() == one.by));
-    let Some(one) = standing().find(is_first).or(term).or_else(|| standing().next()) else { return Ok(()) };
+    // This line alone lets an item go. The rest only words the refusal.
+    let Some(one) = reason_to_cite(id, kept, now) else { return Ok(()) };
     let until =
         one.until.map_or_else(|| msg!("retention-indefinite"), |until| msg!("retention-until-date", time = until));
     let since = msg!("the-ledger-record", record = one.seq);
@@ -60,7 +57,7 @@ pub fn refuse_kept(
             msg!("hint-release-hold-jointly"),
         ),
         ReasonToKeep::Floor => {
-            let (source, _, told) = told_floor(rows, item, one.until)?;
+            let (source, _, told) = describe_minimum_retention(rows, item, one.until)?;
             let why = msg!("disposal-blocked-by-minimum", basis = told, until, record = since);
             match one.until {
                 Some(_) => refuse(RetentionActive, (&source).into(), why, msg!("hint-wait-for-retention-end")),
@@ -74,7 +71,7 @@ pub fn refuse_kept(
             msg!("hint-correct-mistaken-extension"),
         ),
         ReasonToKeep::Trigger(code, ..) => {
-            let cited = cited(rows, item, &one.by, Rule::G7)?;
+            let cited = cited_rule(rows, item, &one.by, Rule::G7)?;
             refuse(
                 RetentionActive,
                 (&cited).into(),
@@ -83,13 +80,13 @@ pub fn refuse_kept(
                     trigger = Message::term(code),
                     until,
                     record = since,
-                    article = words(&cited.article)
+                    article = article_suffix(&cited.article)
                 ),
                 msg!("hint-correct-mistaken-trigger"),
             )
         }
         ReasonToKeep::OpenCase(case) => {
-            let cited = cited(rows, item, &one.by, Rule::G6)?;
+            let cited = cited_rule(rows, item, &one.by, Rule::G6)?;
             refuse(
                 RetentionActive,
                 (&cited).into(),
@@ -98,17 +95,23 @@ pub fn refuse_kept(
                     case,
                     until,
                     record = since,
-                    article = words(&cited.article)
+                    article = article_suffix(&cited.article)
                 ),
                 msg!("hint-archive-case"),
             )
         }
         ReasonToKeep::ArchivedCase(case) => {
-            let cited = cited(rows, item, &one.by, Rule::G6)?;
+            let cited = cited_rule(rows, item, &one.by, Rule::G6)?;
             refuse(
                 RetentionActive,
                 (&cited).into(),
-                msg!("disposal-blocked-by-case-file", case, until, record = since, article = words(&cited.article)),
+                msg!(
+                    "disposal-blocked-by-case-file",
+                    case,
+                    until,
+                    record = since,
+                    article = article_suffix(&cited.article)
+                ),
                 msg!("hint-item-follows-case-file"),
             )
         }
@@ -118,10 +121,12 @@ pub fn refuse_kept(
             msg!("disposal-blocked-by-inherited-profile", profile, transfer = with, until, record = since),
             msg!("hint-longest-retention-applies"),
         ),
-        ReasonToKeep::Waiting(of, wait) => Err(wait.refusal((*of, &listed(rows, *of)?), one).into()),
+        ReasonToKeep::Waiting(of, wait) => {
+            Err(wait.disposal_refusal((*of, &read_item_stored_or_gone(rows, *of)?), one).into())
+        }
         ReasonToKeep::Footage(footage, by) | ReasonToKeep::Recording(footage, by) => {
             let kept = KeptUntil { by: (**by).clone(), ..one.clone() };
-            match refuse_kept(rows, *footage, &listed(rows, *footage)?, &[kept], now) {
+            match refuse_disposal_if_kept(rows, *footage, &read_item_stored_or_gone(rows, *footage)?, &[kept], now) {
                 Err(Stop::Refused(refusal)) => {
                     let message = if matches!(one.by, ReasonToKeep::Footage(..)) {
                         msg!("disposal-blocked-by-footage", item = id, footage, reason = refusal.message)
@@ -136,25 +141,40 @@ pub fn refuse_kept(
     }
 }
 
+/// The reason that a refusal names: a quarantine or a mark, else the strongest term, else any open question. None only
+/// if every reason has ended at `now`.
+fn reason_to_cite(id: ItemId, kept: &[KeptUntil], now: UnixMillis) -> Option<&KeptUntil> {
+    let standing = || kept.iter().filter(|one| one.until.is_none_or(|until| now < until));
+    let comes_first = |one: &&KeptUntil| match one.by {
+        ReasonToKeep::Waiting(of, OpenQuestion::Quarantine | OpenQuestion::Mark) => of == id,
+        _ => false,
+    };
+    // Among equal terms, one of the item itself explains more than one that comes through another item.
+    let is_own = |one: &KeptUntil| *one.by.root_reason() == one.by;
+    let strongest_term =
+        standing().filter(|one| !one.is_open_question()).max_by_key(|one| (strength_key(one), is_own(one)));
+    standing().find(comes_first).or(strongest_term).or_else(|| standing().next())
+}
+
 /// Explains why the item is kept, in words.
-pub fn explain(
+pub fn explain_reasons(
     rows: &(impl Rows + ?Sized),
     item: &ItemRow,
     kept: Vec<KeptUntil>,
 ) -> Result<Vec<ExplainedReasonToKeep>, RowError> {
-    kept.into_iter().map(|one| told(rows, item, one)).collect()
+    kept.into_iter().map(|one| explain_reason(rows, item, one)).collect()
 }
 
 /// An item that a reason names. It may be gone.
-fn listed(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<ItemRow, RowError> {
+fn read_item_stored_or_gone(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<ItemRow, RowError> {
     let missing = || RowError::Corrupt { table: ITEMS.name, detail: format!("item {id} is kept but is not there") };
-    Ok(trace::read(rows, id)?.ok_or_else(missing)?.item)
+    Ok(trace::read_item_or_trace(rows, id)?.ok_or_else(missing)?.item)
 }
 
 /// The rule by which the item's profile explains this keeper, in its newest version; `or` if the profile says nothing.
-fn cited(rows: &(impl Rows + ?Sized), item: &ItemRow, by: &ReasonToKeep, or: Rule) -> Result<Source, RowError> {
+fn cited_rule(rows: &(impl Rows + ?Sized), item: &ItemRow, by: &ReasonToKeep, or: Rule) -> Result<Source, RowError> {
     let name = &item.retention.profile;
-    let newest = minimum_retention::versions(rows, name)?.newest().map(|newest| newest.version);
+    let newest = minimum_retention::read_versions(rows, name)?.newest().map(|newest| newest.version);
     let row = newest.map(|version| PROFILES.read(rows, &(name.clone(), version))).transpose()?.flatten();
     let source = row.as_ref().and_then(|row| match by {
         ReasonToKeep::Trigger(code, ..) => {
@@ -176,21 +196,26 @@ fn cited(rows: &(impl Rows + ?Sized), item: &ItemRow, by: &ReasonToKeep, or: Rul
 }
 
 /// An article that is quoted behind a sentence.
-fn words(article: &str) -> Message {
-    if article.is_empty() { Message::none() } else { Joint::Semicolon.of(["", article]) }
+fn article_suffix(article: &str) -> Message {
+    if article.is_empty() { Message::none() } else { Joint::Semicolon.join(["", article]) }
 }
 
-fn told(rows: &(impl Rows + ?Sized), item: &ItemRow, one: KeptUntil) -> Result<ExplainedReasonToKeep, RowError> {
+fn explain_reason(
+    rows: &(impl Rows + ?Sized),
+    item: &ItemRow,
+    one: KeptUntil,
+) -> Result<ExplainedReasonToKeep, RowError> {
     let or = if matches!(one.by, ReasonToKeep::Trigger(..)) { Rule::G7 } else { Rule::G6 };
-    let cited = cited(rows, item, &one.by, or)?;
-    let (citation, words) = (words(&cited.article), words(&cited.article).frozen());
+    let cited = cited_rule(rows, item, &one.by, or)?;
+    let citation = article_suffix(&cited.article);
+    let words = article_suffix(&cited.article).render_frozen_wording();
     let (rule, text_zh, text_en) = match one.by {
         ReasonToKeep::Floor => {
-            let (source, text_zh, text_en) = told_floor(rows, item, one.until)?;
+            let (source, text_zh, text_en) = describe_minimum_retention(rows, item, one.until)?;
             return Ok(ExplainedReasonToKeep {
                 rule: source.rule,
                 text_zh,
-                text_en: text_en.frozen(),
+                text_en: text_en.render_frozen_wording(),
                 message: text_en,
                 until: one.until,
                 seq: one.seq,
@@ -229,13 +254,15 @@ fn told(rows: &(impl Rows + ?Sized), item: &ItemRow, one: KeptUntil) -> Result<E
         ),
         ReasonToKeep::Taken(with, profile) => (
             Rule::G3.id(),
-            format!("随{}纳入管理制度 {profile}，从其较长的保存期限", with.told_zh()),
+            format!("随{}纳入管理制度 {profile}，从其较长的保存期限", with.describe_in_chinese()),
             msg!("retention-by-inherited-profile", profile, transfer = with),
         ),
         ReasonToKeep::Waiting(of, ref wait) => {
-            let refusal = wait.refusal((of, &listed(rows, of)?), &one);
-            let (rule, message) = (refusal.fitting_rule().to_owned(), refusal.message);
-            let (text_zh, text_en) = (String::new(), message.english());
+            let refusal = wait.disposal_refusal((of, &read_item_stored_or_gone(rows, of)?), &one);
+            let rule = refusal.rule_to_cite().to_owned();
+            let message = refusal.message;
+            let text_zh = String::new();
+            let text_en = message.render_english();
             return Ok(ExplainedReasonToKeep {
                 rule,
                 text_zh,
@@ -247,7 +274,11 @@ fn told(rows: &(impl Rows + ?Sized), item: &ItemRow, one: KeptUntil) -> Result<E
             });
         }
         ReasonToKeep::Recording(other, by) => {
-            let kept = told(rows, &listed(rows, other)?, KeptUntil { by: *by, until: one.until, seq: one.seq })?;
+            let kept = explain_reason(
+                rows,
+                &read_item_stored_or_gone(rows, other)?,
+                KeptUntil { by: *by, until: one.until, seq: one.seq },
+            )?;
             let text_zh = if kept.waits {
                 String::new()
             } else {
@@ -259,7 +290,11 @@ fn told(rows: &(impl Rows + ?Sized), item: &ItemRow, one: KeptUntil) -> Result<E
             return Ok(ExplainedReasonToKeep { text_zh, text_en, message, ..kept });
         }
         ReasonToKeep::Footage(footage, by) => {
-            let kept = told(rows, &listed(rows, footage)?, KeptUntil { by: *by, until: one.until, seq: one.seq })?;
+            let kept = explain_reason(
+                rows,
+                &read_item_stored_or_gone(rows, footage)?,
+                KeptUntil { by: *by, until: one.until, seq: one.seq },
+            )?;
             let message = msg!("retention-by-footage", footage, reason = kept.message);
             return Ok(ExplainedReasonToKeep {
                 text_zh: if kept.waits {
@@ -267,7 +302,8 @@ fn told(rows: &(impl Rows + ?Sized), item: &ItemRow, one: KeptUntil) -> Result<E
                 } else {
                     format!("与所涉资料 {footage} 同期保存：{}", kept.text_zh)
                 },
-                text_en: msg!("retention-by-footage", footage, reason = Message::prose(&kept.text_en)).frozen(),
+                text_en: msg!("retention-by-footage", footage, reason = Message::english_prose(&kept.text_en))
+                    .render_frozen_wording(),
                 message,
                 ..kept
             });
@@ -276,7 +312,7 @@ fn told(rows: &(impl Rows + ?Sized), item: &ItemRow, one: KeptUntil) -> Result<E
     Ok(ExplainedReasonToKeep {
         rule: rule.to_owned(),
         text_zh,
-        text_en: text_en.frozen(),
+        text_en: text_en.render_frozen_wording(),
         message: text_en,
         until: one.until,
         seq: one.seq,
@@ -285,19 +321,19 @@ fn told(rows: &(impl Rows + ?Sized), item: &ItemRow, one: KeptUntil) -> Result<E
 }
 
 /// The basis of the floor, and its wording in Chinese and in English.
-fn told_floor(
+fn describe_minimum_retention(
     rows: &(impl Rows + ?Sized),
     item: &ItemRow,
     until: Option<UnixMillis>,
 ) -> Result<(Source, String, Message), RowError> {
     let retention = &item.retention;
-    let version = minimum_retention::governing(rows, retention)?.version.version;
+    let version = minimum_retention::governing_version(rows, retention)?.version.version;
     let profile = PROFILES.read(rows, &(retention.profile.clone(), version))?;
     let floor = profile.as_ref().and_then(|row| row.profile.floor.as_ref());
     let named = format!("{}@{version}", retention.profile);
     let by_profile = floor.map(|floor| retention.start.plus_months_rounded_up(floor.months));
     Ok(match (floor, until) {
-        (Some(_), Some(_)) if item.description.is_taken_over() && until > by_profile => (
+        (Some(_), Some(_)) if item.description.is_from_old_store() && until > by_profile => (
             Cite::from(Rule::C1).into(),
             "自原系统接管的资料，接管后90日内一律保存".to_owned(),
             msg!("retention-by-takeover"),
@@ -318,10 +354,10 @@ fn told_floor(
         ),
         (Some(_) | None, _) => {
             let open = profile.as_ref().and_then(|row| row.profile.open.get("floor"));
-            let citation = open.map_or_else(Message::none, |source| words(&source.article));
-            let words = citation.frozen();
+            let citation = open.map_or_else(Message::none, |source| article_suffix(&source.article));
+            let words = citation.render_frozen_wording();
             (
-                topic::cited(open, Rule::G2).into(),
+                topic::citation_or_general_rule(open, Rule::G2).into(),
                 format!("管理制度 {named} 未规定保存期限：在规定之前一律保存{words}"),
                 msg!("retention-minimum-unspecified", profile = named, citation),
             )
@@ -340,7 +376,7 @@ impl ToMessage for ProfileChangeCause {
 }
 
 impl ProfileChangeCause {
-    fn told_zh(&self) -> String {
+    fn describe_in_chinese(&self) -> String {
         match self {
             Self::Unit(unit) => format!("单位并入 {unit} "),
             Self::Case(case) => format!("案件 {case} 移交"),

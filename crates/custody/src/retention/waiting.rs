@@ -12,7 +12,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{cluster::newest_first, rules::Rules, scan},
+    base::{cluster::newest_first_key, rules::Rules, scan},
     field::{
         long_term, mark,
         matter::{self, DOUBTS, MATTERS},
@@ -61,53 +61,74 @@ pub enum OpenQuestion {
 }
 
 /// The questions that are asked before any term.
-pub(super) fn first(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Vec<KeptUntil>, RowError> {
-    let quarantine = (item.quarantined && !item.has_returned()).then(|| OpenQuestion::Quarantine.of(id, item.seq));
-    Ok(quarantine.into_iter().chain(mark::open(rows, id)?.map(|notice| OpenQuestion::Mark.of(id, notice))).collect())
+pub(super) fn quarantine_and_mark_reasons(
+    rows: &(impl Rows + ?Sized),
+    id: ItemId,
+    item: &ItemRow,
+) -> Result<Vec<KeptUntil>, RowError> {
+    let mut kept = Vec::new();
+    // Footage that came again after its disposal is in quarantine too, but it may go without being released.
+    if item.quarantined && !item.has_returned_after_disposal() {
+        kept.push(OpenQuestion::Quarantine.into_reason(id, item.seq));
+    }
+    if let Some(notice) = mark::find_unanswered_notice(rows, id)? {
+        kept.push(OpenQuestion::Mark.into_reason(id, notice));
+    }
+    Ok(kept)
 }
 
 /// The questions about an item that its unit's head can answer after the item is gone.
-pub(super) fn for_head(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Vec<KeptUntil>, RowError> {
-    let mark = mark::open(rows, id)?.map(|notice| OpenQuestion::Mark.of(id, notice));
-    let prompts = long_term::unanswered(rows, None, Some(id))?.into_iter();
-    Ok(mark.into_iter().chain(prompts.map(|notice| OpenQuestion::Prompt.of(id, notice))).collect())
+pub(super) fn questions_for_head(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Vec<KeptUntil>, RowError> {
+    let mark = mark::find_unanswered_notice(rows, id)?.map(|notice| OpenQuestion::Mark.into_reason(id, notice));
+    let prompts = long_term::notice_seqs_with_open_triggers(rows, None, Some(id))?.into_iter();
+    Ok(mark.into_iter().chain(prompts.map(|notice| OpenQuestion::Prompt.into_reason(id, notice))).collect())
 }
 
 /// Its requests and then its viewing lists, each with the one that lasts longest first.
-pub(super) fn asked(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Vec<KeptUntil>, RowError> {
-    let (mut requests, mut lists) = (scan::values(&ASKED, rows, &id)?, scan::values(&ON_LISTS, rows, &id)?);
+pub(super) fn request_and_list_reasons(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Vec<KeptUntil>, RowError> {
+    let mut requests = scan::values_under_prefix(&ASKED, rows, &id)?;
+    let mut lists = scan::values_under_prefix(&ON_LISTS, rows, &id)?;
     requests.sort_by_key(|(_, until)| *until);
     lists.sort_by_key(|(_, until)| *until);
-    let requests =
-        requests.into_iter().map(|(request, until)| (OpenQuestion::Request(request).of(id, RecordSeq(0)), until));
-    let lists = lists.into_iter().map(|(list, until)| (OpenQuestion::List.of(id, list), until));
+    let requests = requests
+        .into_iter()
+        .map(|(request, until)| (OpenQuestion::Request(request).into_reason(id, RecordSeq(0)), until));
+    let lists = lists.into_iter().map(|(list, until)| (OpenQuestion::List.into_reason(id, list), until));
     Ok(lists.chain(requests).rev().map(|(kept, until)| KeptUntil { until: Some(until), ..kept }).collect())
 }
 
 /// The questions about a stored item itself that keep it from rules version 6 on.
-pub(super) fn of_item(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Vec<KeptUntil>, RowError> {
-    let doubt = DOUBTS.read(rows, &(item.description.unit.clone(), id))?;
-    let mut kept = Vec::from_iter(doubt.map(|doubt| OpenQuestion::Doubt(doubt.matters).of(id, item.seq)));
-    kept.extend(
-        long_term::unanswered(rows, None, Some(id))?.into_iter().map(|notice| OpenQuestion::Prompt.of(id, notice)),
-    );
-    kept.extend(companion::awaits_tie(rows, &item.description)?.then(|| OpenQuestion::Tie.of(id, item.seq)));
-    let targets = TARGETS_BY_ITEM.values(rows, &id)?.into_iter();
+pub(super) fn questions_of_item(
+    rows: &(impl Rows + ?Sized),
+    id: ItemId,
+    item: &ItemRow,
+) -> Result<Vec<KeptUntil>, RowError> {
+    let mut kept = Vec::new();
+    if let Some(doubt) = DOUBTS.read(rows, &(item.description.unit.clone(), id))? {
+        kept.push(OpenQuestion::Doubt(doubt.matters).into_reason(id, item.seq));
+    }
+    for notice in long_term::notice_seqs_with_open_triggers(rows, None, Some(id))? {
+        kept.push(OpenQuestion::Prompt.into_reason(id, notice));
+    }
+    if companion::awaits_tie(rows, &item.description)? {
+        kept.push(OpenQuestion::Tie.into_reason(id, item.seq));
+    }
+    let targets = TARGETS_BY_ITEM.values_under_prefix(rows, &id)?.into_iter();
     let mut inspections: Vec<_> = targets.map(|seq| (InspectionId::Target(seq), seq, None)).collect();
-    for draw in scan::values(&DRAWS_BY_ITEM, rows, &id)? {
-        let row = DRAWS.read(rows, &newest_first(draw.0))?;
+    for draw in scan::values_under_prefix(&DRAWS_BY_ITEM, rows, &id)? {
+        let row = DRAWS.read(rows, &newest_first_key(draw.0))?;
         inspections.extend(row.map(|row| (InspectionId::Draw(draw), row.seq, Some(row.recorded_at.plus_ms(DRAWN_MS)))));
     }
     for (of, seq, until) in inspections {
-        if inspection::entries(rows, of, id)?.is_empty() {
-            kept.push(KeptUntil { until, ..OpenQuestion::Inspection(of).of(id, seq) });
+        if inspection::read_item_results(rows, of, id)?.is_empty() {
+            kept.push(KeptUntil { until, ..OpenQuestion::Inspection(of).into_reason(id, seq) });
         }
     }
     Ok(kept)
 }
 
 /// The same about its activities and cases.
-pub(super) fn around(
+pub(super) fn questions_of_activities_and_cases(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
     activities: &BTreeSet<ActivityId>,
@@ -115,39 +136,49 @@ pub(super) fn around(
 ) -> Result<Vec<KeptUntil>, RowError> {
     let mut kept = Vec::new();
     for activity in activities {
-        kept.extend(
-            long_term::unanswered(rows, Some(activity), None)?.into_iter().map(|it| OpenQuestion::Prompt.of(id, it)),
-        );
+        for notice in long_term::notice_seqs_with_open_triggers(rows, Some(activity), None)? {
+            kept.push(OpenQuestion::Prompt.into_reason(id, notice));
+        }
         let Some(row) = MATTERS.read(rows, activity)? else { continue };
-        let unsettled = (!row.is_settled || matter::binding_waits(rows, activity, id)?).then_some(row);
-        let named = unsettled.and_then(|row| Some((row.matter.case?, row.seq)));
-        let unbound = named.filter(|(number, _)| cases.iter().all(|(case, _)| case.id != *number));
-        kept.extend(unbound.map(|(case, seq)| OpenQuestion::Binding(case).of(id, seq)));
+        let may_bind = !row.is_settled || matter::is_case_binding_pending(rows, activity, id)?;
+        let Some(number) = row.matter.case else { continue };
+        let is_bound = cases.iter().any(|(case, _)| case.id == number);
+        if may_bind && !is_bound {
+            kept.push(OpenQuestion::Binding(number).into_reason(id, row.seq));
+        }
     }
     for archived in cases.iter().flat_map(|(case, _)| &case.archives) {
-        if let CorrectionEffect::Proposed(row) = correction::effect(rows, archived.corrected)?
-            && let Mistake::Archive(_, _, right) = row.mistake
-            && archived.is_shorter_than(right)
-            && (row.approved.is_some()
-                || Rules::read(rows)?.ends_decisions_alike()
-                || !validity::has_lost_access(rows, &row.proposed.by)?)
-        {
-            kept.push(KeptUntil {
-                until: archived.end(right),
-                ..OpenQuestion::Correction(row.id).of(id, row.proposed.seq)
-            });
+        let CorrectionEffect::Proposed(row) = correction::read_pending_or_effective_state(rows, archived.corrected)?
+        else {
+            continue;
+        };
+        let Mistake::Archive(_, _, right) = row.mistake else { continue };
+        if !archived.ends_earlier_than(right) {
+            continue;
+        }
+        // Earlier rules ignored a correction that nobody had approved when its proposer lost access.
+        let still_counts = row.approved.is_some()
+            || Rules::read(rows)?.ends_all_decisions_by_validity()
+            || !validity::has_lost_access(rows, &row.proposed.by)?;
+        if still_counts {
+            let question = OpenQuestion::Correction(row.id).into_reason(id, row.proposed.seq);
+            kept.push(KeptUntil { until: archived.term_end_if_archived_as(right), ..question });
         }
     }
     Ok(kept)
 }
 
 impl OpenQuestion {
-    pub(super) const fn of(self, item: ItemId, seq: RecordSeq) -> KeptUntil {
+    pub(super) const fn into_reason(self, item: ItemId, seq: RecordSeq) -> KeptUntil {
         KeptUntil { by: ReasonToKeep::Waiting(item, self), until: None, seq }
     }
 
     /// Says what `item` waits for, and what ends that. The explanation shows the same sentence.
-    pub(super) fn refusal(&self, (item, row): (ItemId, &ItemRow), KeptUntil { until, seq, .. }: &KeptUntil) -> Refusal {
+    pub(super) fn disposal_refusal(
+        &self,
+        (item, row): (ItemId, &ItemRow),
+        KeptUntil { until, seq, .. }: &KeptUntil,
+    ) -> Refusal {
         let time: UnixMillis = until.unwrap_or_default();
         let (rule, message, remedy): (_, Message, _) = match self {
             Self::Quarantine => return item::quarantine_refusal(item, row),
@@ -158,7 +189,7 @@ impl OpenQuestion {
             Self::List => (Rule::G8, msg!("item-on-open-list", item, list = seq, time), msg!("hint-close-list-first")),
             Self::Prompt => (Rule::G7, msg!("item-awaits-trigger", item, notice = seq), msg!("hint-answer-prompt")),
             Self::Doubt(matters) => {
-                let matters = Joint::Comma.of(matters.iter().map(ActivityId::as_str));
+                let matters = Joint::Comma.join(matters.iter().map(ActivityId::as_str));
                 (Rule::G6, msg!("item-awaits-doubt", item, matters), msg!("hint-answer-doubt"))
             }
             Self::Binding(case) => (Rule::G6, msg!("item-awaits-binding", item, case), msg!("hint-wait-for-binding")),

@@ -9,7 +9,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{check::every, step::Stop},
+    base::{check::all_rows, step::Stop},
     registers::unit,
     rulebook::minimum_retention::PROFILE_VERSIONS,
 };
@@ -38,20 +38,20 @@ pub fn newest_profile(
 ) -> Result<(u64, Arc<ProfileRow>), Stop> {
     let versions = PROFILE_VERSIONS.read(rows, name)?.unwrap_or_default();
     let Some(version) = versions.newest().map(|newest| newest.version) else {
-        let known: BTreeSet<_> = every(&PROFILES, rows)?.into_iter().map(|row| row.profile.name).collect();
+        let known: BTreeSet<_> = all_rows(&PROFILES, rows)?.into_iter().map(|row| row.profile.name).collect();
         let known: Vec<_> = known.iter().map(|name| name.as_str()).collect();
-        let remedy = msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known));
+        let remedy = msg!("hint-choose-one-of", choices = Joint::Semicolon.join_terms(known));
         return Err(Refusal { remedy, ..Refusal::not_found(msg!("the-profile", profile = name)) }.into());
     };
     let stored = rows
         .read(PROFILES.id, &(name.clone(), version).to_bytes())?
         .ok_or_else(|| RowError::Corrupt { table: PROFILES.name, detail: format!("there is no {name}@{version}") })?;
-    Ok((version, decoded(stored)?))
+    Ok((version, decode_cached(stored)?))
 }
 
 /// A seal asks for its profile three times, and decoding it is a quarter of the seal's work. The stored bytes are compared,
 /// so the answer depends on nothing else.
-fn decoded(stored: Vec<u8>) -> Result<Arc<ProfileRow>, RowError> {
+fn decode_cached(stored: Vec<u8>) -> Result<Arc<ProfileRow>, RowError> {
     thread_local! {
         static LAST: RefCell<Option<(Vec<u8>, Arc<ProfileRow>)>> = const { RefCell::new(None) };
     }
@@ -66,16 +66,20 @@ fn decoded(stored: Vec<u8>) -> Result<Arc<ProfileRow>, RowError> {
 }
 
 /// The profile that governs a unit now.
-pub fn profile_of(rows: &(impl Rows + ?Sized), unit: &UnitId) -> Result<Profile, Stop> {
-    Ok(row_of(rows, unit)?.profile.clone())
+pub fn profile_of_unit(rows: &(impl Rows + ?Sized), unit: &UnitId) -> Result<Profile, Stop> {
+    Ok(shared_profile_of_unit(rows, unit)?.profile.clone())
 }
 
 /// The same without a copy, which takes hundreds of allocations: for what is asked of each item.
-pub(crate) fn row_of(rows: &(impl Rows + ?Sized), unit: &UnitId) -> Result<Arc<ProfileRow>, Stop> {
-    Ok(newest_profile(rows, &unit::current(rows, unit)?.profile)?.1)
+pub(crate) fn shared_profile_of_unit(rows: &(impl Rows + ?Sized), unit: &UnitId) -> Result<Arc<ProfileRow>, Stop> {
+    Ok(newest_profile(rows, &unit::current_successor(rows, unit)?.profile)?.1)
 }
 
 /// The rule by which a unit's own text speaks of a topic, or the general one.
-pub(crate) fn rule_of(rows: &(impl Rows + ?Sized), unit: &UnitId, topic: Topic) -> Result<Source, Stop> {
-    Ok(row_of(rows, unit)?.profile.rule_on(topic).into())
+pub(crate) fn unit_citation_for_topic(
+    rows: &(impl Rows + ?Sized),
+    unit: &UnitId,
+    topic: Topic,
+) -> Result<Source, Stop> {
+    Ok(shared_profile_of_unit(rows, unit)?.profile.citation_for_topic(topic).into())
 }

@@ -16,7 +16,7 @@ pub const PROFILE_VERSIONS: Table<ProfileName, VersionsRow> = Table::new(40, "pr
 /// Retention as it stands (rule C1).
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Retention {
-    /// The later of the voters' wall clock and the compliance clock at the seal ([`crate::base::clock::ClockRow::start`]).
+    /// The later of the voters' wall clock and the compliance clock at the seal ([`crate::base::clock::ClockRow::safe_term_start_time`]).
     #[n(0)]
     pub start: UnixMillis,
     /// Profile that sealed it.
@@ -71,13 +71,13 @@ impl VersionsRow {
 
     /// The highest floor that any version had.
     #[must_use]
-    pub fn highest(&self) -> Option<u32> {
+    pub fn highest_minimum_months(&self) -> Option<u32> {
         self.versions.iter().filter_map(|version| version.floor_months).max()
     }
 
     /// The version whose floor decides how long an item is kept.
     #[must_use]
-    pub fn governing(&self, retention: &Retention) -> Option<GoverningVersion> {
+    pub fn governing_version(&self, retention: &Retention) -> Option<GoverningVersion> {
         let newest = *self.newest()?;
         if newest.floor_months.is_none() {
             return Some(GoverningVersion { version: newest, until: None });
@@ -99,23 +99,25 @@ impl VersionsRow {
 }
 
 /// The versions of a profile. Every profile that an item or a unit names has at least one.
-pub fn versions(rows: &(impl Rows + ?Sized), profile: &ProfileName) -> Result<VersionsRow, RowError> {
+pub fn read_versions(rows: &(impl Rows + ?Sized), profile: &ProfileName) -> Result<VersionsRow, RowError> {
     let found = PROFILE_VERSIONS.read(rows, profile)?.filter(|row| !row.versions.is_empty());
-    found.ok_or_else(|| missing(profile))
+    found.ok_or_else(|| missing_profile_error(profile))
 }
 
 /// End of the floor of an item; none where it has no end.
-pub fn until(rows: &(impl Rows + ?Sized), retention: &Retention) -> Result<Option<UnixMillis>, RowError> {
-    Ok(governing(rows, retention)?.until)
+pub fn end_for_item(rows: &(impl Rows + ?Sized), retention: &Retention) -> Result<Option<UnixMillis>, RowError> {
+    Ok(governing_version(rows, retention)?.until)
 }
 
 /// The version whose floor decides how long an item is kept.
-pub fn governing(rows: &(impl Rows + ?Sized), retention: &Retention) -> Result<GoverningVersion, RowError> {
-    versions(rows, &retention.profile)?.governing(retention).ok_or_else(|| missing(&retention.profile))
+pub fn governing_version(rows: &(impl Rows + ?Sized), retention: &Retention) -> Result<GoverningVersion, RowError> {
+    read_versions(rows, &retention.profile)?
+        .governing_version(retention)
+        .ok_or_else(|| missing_profile_error(&retention.profile))
 }
 
 /// Appends a version that takes effect now.
-pub(crate) fn append(rows: &mut dyn Rows, profile: &ProfileName, version: VersionRow) -> Result<(), RowError> {
+pub(crate) fn append_version(rows: &mut dyn Rows, profile: &ProfileName, version: VersionRow) -> Result<(), RowError> {
     let mut row = PROFILE_VERSIONS.read(rows, profile)?.unwrap_or_default();
     assert!(row.versions.len() < limits::PROFILE_VERSIONS_MAX, "a proposal beyond the last version was refused");
     row.versions.push(version);
@@ -123,7 +125,7 @@ pub(crate) fn append(rows: &mut dyn Rows, profile: &ProfileName, version: Versio
     Ok(())
 }
 
-fn missing(profile: &ProfileName) -> RowError {
+fn missing_profile_error(profile: &ProfileName) -> RowError {
     RowError::Corrupt { table: PROFILE_VERSIONS.name, detail: format!("profile {profile} has no version") }
 }
 
@@ -131,7 +133,7 @@ fn missing(profile: &ProfileName) -> RowError {
 mod tests {
     use super::*;
 
-    fn row(floors: &[Option<u32>]) -> VersionsRow {
+    fn versions_with_floors(floors: &[Option<u32>]) -> VersionsRow {
         let version = |(version, floor_months): (u64, &Option<u32>)| VersionRow {
             version,
             since: UnixMillis(0),
@@ -165,7 +167,7 @@ mod tests {
                 version: sealed_by,
                 floor_until: own.map(|months| start.plus_months_rounded_up(months)),
             };
-            let governing = row(&floors).governing(&retention).expect("a version");
+            let governing = versions_with_floors(&floors).governing_version(&retention).expect("a version");
             let until = months.map(|months| start.plus_months_rounded_up(months));
             assert_eq!((governing.until, governing.version.version), (until, set_by), "{floors:?}, {sealed_by}");
         }

@@ -8,16 +8,16 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{cluster::newest_first, step::Stop},
+    base::{cluster::newest_first_key, step::Stop},
     field::{
         activity::{self, ACTIVITIES, row::ItemTimesRow},
         deadline, known, matter,
     },
-    item::{ItemRow, words::line},
+    item::{ItemRow, words::truncated_search_text},
     keeping::{self, case::CASES_BY_ITEM, shared},
     registers::unit,
     rulebook::in_force::newest_profile,
-    selector::{lines_of, own_lines},
+    selector::{activity_search_lines, item_search_lines},
 };
 
 pub use crate::item::words::{Field, SearchText};
@@ -47,49 +47,65 @@ pub struct IndexPosition(u128);
 
 impl SearchEntry {
     /// The texts of one field.
-    pub fn texts(&self, field: Field) -> impl Iterator<Item = &str> {
+    pub fn field_texts(&self, field: Field) -> impl Iterator<Item = &str> {
         self.lines.iter().filter(move |line| line.field == field).map(|line| line.text.as_str())
     }
 
     /// At its seal an item has no case and no second activity, unless a takeover or a matter gives it one.
     /// Not looking for them keeps a seal cheap.
-    pub(super) fn at_seal(rows: &dyn Rows, id: ItemId, item: &ItemRow, times: &ItemTimesRow) -> Result<Self, RowError> {
-        if crate::item::derived::source(rows, &item.description)?.is_some()
+    pub(super) fn for_newly_sealed_item(
+        rows: &dyn Rows,
+        id: ItemId,
+        item: &ItemRow,
+        times: &ItemTimesRow,
+    ) -> Result<Self, RowError> {
+        if crate::item::derived::protection_source_item(rows, &item.description)?.is_some()
             || keeping::KEEPING.read(rows, &id)?.is_some()
-            || item.description.is_taken_over()
-            || matter::is_in_use(rows)?
+            || item.description.is_from_old_store()
+            || matter::has_any_system_posted(rows)?
         {
-            return Self::of(rows, id, item, times);
+            return Self::from_item(rows, id, item, times);
         }
-        let mut lines = own_lines(item, times);
+        let mut lines = item_search_lines(item, times);
         if let Some(activity) = &item.description.activity {
             lines.extend(activity_lines(rows, activity, item)?);
         }
-        Ok(Self::with(id, item, times.labelled_at.is_none(), lines))
+        Ok(Self::from_lines(id, item, times.labelled_at.is_none(), lines))
     }
 
-    pub(super) fn of(rows: &dyn Rows, id: ItemId, item: &ItemRow, times: &ItemTimesRow) -> Result<Self, RowError> {
-        let mut lines = own_lines(item, times);
+    pub(super) fn from_item(
+        rows: &dyn Rows,
+        id: ItemId,
+        item: &ItemRow,
+        times: &ItemTimesRow,
+    ) -> Result<Self, RowError> {
+        let mut lines = item_search_lines(item, times);
         for activity in shared::current_activities(rows, id, item)? {
             lines.extend(activity_lines(rows, &activity, item)?);
         }
         let cases = CASES_BY_ITEM.scan(rows, &id, None, limits::CARD_LINES_MAX)?;
-        lines.extend(cases.iter().map(|(_, case)| line(Field::Case, case.as_str())));
-        let (said, card) =
-            (keeping::in_effect(rows, id)?, Self::with(id, item, known::may_lack(rows, item, times)?, lines));
-        Ok(Self { guarded: said.is_guarded(), unlabelled: card.unlabelled && lacks_labels(rows, id, item)?, ..card })
+        lines.extend(cases.iter().map(|(_, case)| truncated_search_text(Field::Case, case.as_str())));
+        let (said, card) = (
+            keeping::protection_in_effect(rows, id)?,
+            Self::from_lines(id, item, known::may_lack_labels(rows, item, times)?, lines),
+        );
+        Ok(Self {
+            guarded: said.is_text_hidden(),
+            unlabelled: card.unlabelled && lacks_labels(rows, id, item)?,
+            ..card
+        })
     }
 
-    fn with(id: ItemId, item: &ItemRow, may_lack_labels: bool, lines: BTreeSet<SearchText>) -> Self {
+    fn from_lines(id: ItemId, item: &ItemRow, may_lack_labels: bool, lines: BTreeSet<SearchText>) -> Self {
         // Nobody can label what has come back, until two people decide to keep it.
-        let is_unwanted = item.quarantined && item.is_sealed_again();
+        let is_unwanted = item.quarantined && item.is_resealed_after_disposal();
         Self {
             item: id,
             lines: lines.into_iter().filter(|line| !line.text.is_empty()).take(limits::CARD_LINES_MAX).collect(),
             sent_by: item.sent_by.clone(),
             guarded: false,
             quarantined: item.quarantined,
-            unlabelled: may_lack_labels && !item.description.is_paper() && !is_unwanted,
+            unlabelled: may_lack_labels && !item.description.is_paper_document() && !is_unwanted,
         }
     }
 }
@@ -97,34 +113,38 @@ impl SearchEntry {
 impl IndexPosition {
     /// The position that these bytes end in.
     #[must_use]
-    pub fn ending(key: &[u8]) -> Option<Self> {
+    pub fn from_key_end(key: &[u8]) -> Option<Self> {
         key.last_chunk().map(|bytes| Self(u128::from_be_bytes(*bytes)))
     }
 
     #[must_use]
-    pub fn instant(self) -> UnixMillis {
+    pub fn timestamp(self) -> UnixMillis {
         UnixMillis(u64::try_from(self.0 >> 64).expect("half of the bits are left").cast_signed() ^ i64::MAX)
     }
 
     /// The first position of an instant.
     #[must_use]
-    pub fn first_of(at: UnixMillis) -> Self {
+    pub fn first_at_instant(at: UnixMillis) -> Self {
         Self(u128::from((at.0 ^ i64::MAX).cast_unsigned()) << 64)
     }
 
-    pub(super) fn of(at: UnixMillis, item: &ItemRow) -> Self {
-        Self::at(at, item.seq)
+    pub(super) fn for_item(at: UnixMillis, item: &ItemRow) -> Self {
+        Self::from_time_and_seq(at, item.seq)
     }
 
-    pub(crate) fn at(at: UnixMillis, seq: RecordSeq) -> Self {
-        Self(Self::first_of(at).0 | u128::from(newest_first(seq.0)))
+    pub(crate) fn from_time_and_seq(at: UnixMillis, seq: RecordSeq) -> Self {
+        Self(Self::first_at_instant(at).0 | u128::from(newest_first_key(seq.0)))
     }
 
     /// By the corrected start of the recording. The offset is fixed at the seal, so a card moves only when the start is corrected.
-    pub(super) fn of_card(rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<(Self, ItemTimesRow), RowError> {
-        let times = activity::times(rows, id)?;
-        let at = times.undated_at.unwrap_or_else(|| times.corrected(item.description.recorded_start));
-        Ok((Self::of(at, item), times))
+    pub(super) fn read_with_item_times(
+        rows: &dyn Rows,
+        id: ItemId,
+        item: &ItemRow,
+    ) -> Result<(Self, ItemTimesRow), RowError> {
+        let times = activity::item_times(rows, id)?;
+        let at = times.undated_at.unwrap_or_else(|| times.corrected_time(item.description.recorded_start));
+        Ok((Self::for_item(at, item), times))
     }
 
     /// No item has the very last position: record 0 is no seal.
@@ -140,12 +160,12 @@ impl Key for IndexPosition {
 }
 
 fn activity_lines(rows: &dyn Rows, id: &ActivityId, item: &ItemRow) -> Result<Vec<SearchText>, RowError> {
-    let mut lines = vec![line(Field::Activity, id.as_str())];
+    let mut lines = vec![truncated_search_text(Field::Activity, id.as_str())];
     // A station can name any number. That must not show one unit the words of another.
     if let Some(row) = ACTIVITIES.read(rows, id)?
-        && unit::same(rows, &row.unit, &item.description.unit)?
+        && unit::is_same_unit(rows, &row.unit, &item.description.unit)?
     {
-        lines.extend(lines_of(&row));
+        lines.extend(activity_search_lines(&row));
     }
     Ok(lines)
 }
@@ -153,7 +173,9 @@ fn activity_lines(rows: &dyn Rows, id: &ActivityId, item: &ItemRow) -> Result<Ve
 /// An activity that was opened after the seal may have said what was missing.
 fn lacks_labels(rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<bool, RowError> {
     match newest_profile(rows, &item.retention.profile) {
-        Ok((_, row)) => Ok(!known::untyped(rows, &deadline::of_profile(&row.profile), id, item)?.missing.is_empty()),
+        Ok((_, row)) => Ok(!known::missing_required_labels(rows, &deadline::from_profile(&row.profile), id, item)?
+            .missing
+            .is_empty()),
         Err(Stop::Refused(_)) => Ok(false),
         Err(Stop::Rows(error)) => Err(error),
     }

@@ -13,13 +13,13 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{check::every, meter::Meter, scan, step::Stop},
+    base::{check::all_rows, meter::Meter, scan, step::Stop},
     disposal::DISPOSAL_BY_ITEM,
     item::{self, ItemRow},
     registers::unit::UNITS,
     retention::{self, KeptUntil, ReasonsToKeep},
     rulebook::minimum_retention,
-    search::{DAY_MS, PageRequest, card::IndexPosition, day_of, filing::ITEMS_BY_AGE, merge::Merge},
+    search::{DAY_MS, PageRequest, card::IndexPosition, filing::ITEMS_BY_AGE, merge::Merge, start_of_beijing_day},
 };
 
 /// The time that an office has to extend an item or propose its disposal.
@@ -39,42 +39,42 @@ pub struct ExpiredItem {
 impl ExpiredItem {
     /// By when somebody should have decided about it.
     #[must_use]
-    pub const fn decide_by(&self) -> UnixMillis {
+    pub const fn review_deadline(&self) -> UnixMillis {
         self.until.plus_ms(APPRAISAL_MS)
     }
 }
 
 /// A page of the items of these units that nothing keeps beyond `by`, and where the next page begins.
-pub fn list(
+pub fn list_expiring_items(
     rows: &dyn Rows,
     units: &[UnitId],
     by: UnixMillis,
     page: PageRequest,
 ) -> Result<(Vec<ExpiredItem>, Option<IndexPosition>), Stop> {
-    list_between(rows, units, (None, by), page)
+    list_expiring_between(rows, units, (None, by), page)
 }
 
 /// The same without the items that nothing keeps beyond `after`.
-pub fn list_between(
+pub fn list_expiring_between(
     rows: &dyn Rows,
     units: &[UnitId],
     (after, by): (Option<UnixMillis>, UnixMillis),
     page: PageRequest,
 ) -> Result<(Vec<ExpiredItem>, Option<IndexPosition>), Stop> {
-    let mut old = Merge::of(ITEMS_BY_AGE.id);
-    oldest_part(rows, by)?.iter().for_each(|(profile, from)| old.add(profile, *from));
+    let mut old = Merge::new(ITEMS_BY_AGE.id);
+    expiry_cutoffs_by_profile(rows, by)?.iter().for_each(|(profile, from)| old.add_range(profile, *from));
     let rows = &Meter::new(rows);
     let (keepers, mut due, mut at) = (ReasonsToKeep::<dyn Rows>::load(rows)?, Vec::new(), page.from);
     // Many holds must not make the pages short, since each page reads them all again.
     let cost_max = page.cost_max.saturating_add(rows.cost());
-    while let Some(head) = old.first_from(rows, at)? {
+    while let Some(head) = old.seek_first_row(rows, at)? {
         let position = head.position;
         let (unit, id) = ITEMS_BY_AGE.decode(head.value)?;
         let is_ours = units.contains(&unit);
         if at > page.from && due.len() >= page.size {
             return Ok((due, Some(if is_ours { position } else { at })));
         }
-        let end = if is_ours { position } else { first_of_day(position) };
+        let end = if is_ours { position } else { first_position_of_day(position) };
         if at > page.from && end >= at && rows.cost() > cost_max {
             return Ok((due, Some(end)));
         }
@@ -82,9 +82,9 @@ pub fn list_between(
         if !is_ours || DISPOSAL_BY_ITEM.read(rows, &id)?.is_some() {
             continue;
         }
-        let item = item::sealed(rows as &dyn Rows, id)?;
-        let all = keepers.of(id, &item)?;
-        if retention::is_due(&all, by)
+        let item = item::read_sealed(rows as &dyn Rows, id)?;
+        let all = keepers.for_item(id, &item)?;
+        if retention::is_due_for_disposal(&all, by)
             && let Some(kept) = all.into_iter().max_by_key(|kept| kept.until)
             && let Some(until) = kept.until
             && after.is_none_or(|after| after < until)
@@ -104,26 +104,26 @@ pub struct OldItems {
 }
 
 /// The next stretch of the items whose minimum has passed at `by`, after a key of the index. It looks at about `count` rows.
-pub fn old_items(
+pub fn page_of_items_past_minimum(
     rows: &dyn Rows,
     is_ours: impl Fn(&UnitId) -> bool,
     by: UnixMillis,
     (after, count): (&[u8], usize),
 ) -> Result<OldItems, Stop> {
     let (mut found, mut looked_count) = (OldItems::default(), 0);
-    let mut parts = oldest_part(rows, by)?;
+    let mut parts = expiry_cutoffs_by_profile(rows, by)?;
     parts.sort_by_key(|(profile, _)| profile.to_bytes());
     for (profile, from) in parts {
         let mut seen = (&profile, from).to_bytes().max(after.to_vec());
-        for row in scan::keyed_after(&ITEMS_BY_AGE, rows, &profile, Some(seen.clone())) {
+        for row in scan::rows_with_keys_after(&ITEMS_BY_AGE, rows, &profile, Some(seen.clone())) {
             let (key, (unit, id)) = row?;
-            let position = IndexPosition::ending(&key).unwrap_or_default();
+            let position = IndexPosition::from_key_end(&key).unwrap_or_default();
             looked_count += 1;
             let end = if is_ours(&unit) {
                 ITEMS_BY_AGE.write(&mut found.rows, &(profile.clone(), position), &(unit, id));
                 key.clone()
             } else {
-                (&profile, first_of_day(position)).to_bytes()
+                (&profile, first_position_of_day(position)).to_bytes()
             };
             if looked_count >= count && end > seen {
                 return Ok(OldItems { rest: Some(end), ..found });
@@ -135,23 +135,23 @@ pub fn old_items(
 }
 
 /// The position before all items of the same day. No item has it, and it names no record.
-fn first_of_day(position: IndexPosition) -> IndexPosition {
-    IndexPosition::first_of(day_of(position.instant()).plus_ms(DAY_MS - 1))
+fn first_position_of_day(position: IndexPosition) -> IndexPosition {
+    IndexPosition::first_at_instant(start_of_beijing_day(position.timestamp()).plus_ms(DAY_MS - 1))
 }
 
 /// For each profile, the position in [`ITEMS_BY_AGE`] before which no item ends by then. A profile that keeps all for good is left out.
-pub fn oldest_part(rows: &dyn Rows, by: UnixMillis) -> Result<Vec<(ProfileName, IndexPosition)>, Stop> {
+pub fn expiry_cutoffs_by_profile(rows: &dyn Rows, by: UnixMillis) -> Result<Vec<(ProfileName, IndexPosition)>, Stop> {
     let mut parts = Vec::new();
-    for profile in every(&UNITS, rows)?.into_iter().map(|unit| unit.profile).collect::<BTreeSet<_>>() {
-        let months = minimum_retention::versions(rows, &profile)?.newest().and_then(|newest| newest.floor_months);
-        parts.extend(months.map(|months| (profile, IndexPosition::first_of(latest_start(months, by)))));
+    for profile in all_rows(&UNITS, rows)?.into_iter().map(|unit| unit.profile).collect::<BTreeSet<_>>() {
+        let months = minimum_retention::read_versions(rows, &profile)?.newest().and_then(|newest| newest.floor_months);
+        parts.extend(months.map(|months| (profile, IndexPosition::first_at_instant(latest_expired_start(months, by)))));
     }
     Ok(parts)
 }
 
 /// The latest start of retention whose floor has passed at `by`. Floors end at midnight, so this is a midnight too.
-fn latest_start(months: u32, by: UnixMillis) -> UnixMillis {
-    let mut start = day_of(by).plus_ms(-31 * DAY_MS * i64::from(months));
+fn latest_expired_start(months: u32, by: UnixMillis) -> UnixMillis {
+    let mut start = start_of_beijing_day(by).plus_ms(-31 * DAY_MS * i64::from(months));
     while start < by && start.plus_ms(DAY_MS).plus_months_rounded_up(months) <= by {
         start = start.plus_ms(DAY_MS);
     }

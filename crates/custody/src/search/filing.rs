@@ -5,7 +5,7 @@
 //!  POSTINGS   digest of it, position     who has this text
 //!  CARDS      unit, position             all texts of one item
 //! ```
-//! No rule has to remember them: [`crate::apply()`] sees which rows a command changes, and files those items anew. The entry that takes
+//! No rule has to remember them: [`crate::apply_and_assert_invariants()`] sees which rows a command changes, and files those items anew. The entry that takes
 //! an item away also takes its card, and every text that no other item has.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,7 +25,7 @@ use crate::{
     keeping::{KEEPING, case::CASES_BY_ITEM, shared::ACTIVITY_ITEMS},
     search::{
         card::{IndexPosition, SearchEntry, SearchText},
-        day_of,
+        start_of_beijing_day,
     },
     selector,
 };
@@ -64,17 +64,17 @@ impl TermDigest {
     pub(super) const UNLABELLED: Self = Self([1; 12]);
 
     /// Of a text that is in [`TEXTS`].
-    pub(super) fn listed(text: &str) -> Self {
-        Self::of(0, text)
+    pub(super) fn for_substring_searchable_text(text: &str) -> Self {
+        Self::new(0, text)
     }
 
     /// Of a text that is found only as a whole.
-    pub(super) fn whole(text: &str) -> Self {
-        Self::of(1, text)
+    pub(super) fn for_exact_match_text(text: &str) -> Self {
+        Self::new(1, text)
     }
 
-    fn of(kind: u8, text: &str) -> Self {
-        let digest = blake3::Hasher::new().update(&[kind]).update(TextKey::of(text).0.as_bytes()).finalize();
+    fn new(kind: u8, text: &str) -> Self {
+        let digest = blake3::Hasher::new().update(&[kind]).update(TextKey::from_text(text).0.as_bytes()).finalize();
         Self(*digest.as_bytes().first_chunk().expect("a digest has 32 bytes"))
     }
 }
@@ -86,8 +86,8 @@ impl Key for TermDigest {
 }
 
 impl TextKey {
-    fn of(text: &str) -> Self {
-        Self(text.chars().map(words::plain).collect())
+    fn from_text(text: &str) -> Self {
+        Self(text.chars().map(words::fold_character).collect())
     }
 }
 
@@ -98,19 +98,23 @@ impl Key for TextKey {
 }
 
 /// Whether every item is filed.
-pub fn is_whole(rows: &dyn Rows) -> Result<bool, RowError> {
+pub fn is_index_complete(rows: &dyn Rows) -> Result<bool, RowError> {
     Ok(FILED.read(rows, &())? == Some(IndexCoverage::All))
 }
 
 /// Asked before the changes of a command are written.
-pub(crate) fn touched(
+pub(crate) fn affected_items(
     before: &dyn Rows,
     changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>,
 ) -> Result<Touched, RowError> {
     let mut ids = BTreeSet::<[u8; 16]>::new();
     for ((table, key), value) in changes {
         if let Some(original) = key.first_chunk::<16>().filter(|_| *table == KEEPING.id) {
-            ids.extend(derived::showing(before, ItemId::new(*original))?.iter().map(|made| *made.as_bytes()));
+            ids.extend(
+                derived::derived_items_and_companions(before, ItemId::new(*original))?
+                    .iter()
+                    .map(|made| *made.as_bytes()),
+            );
         }
         if [ITEMS.id, KEEPING.id, CASES_BY_ITEM.id].contains(table) {
             ids.extend(key.first_chunk::<16>());
@@ -118,27 +122,29 @@ pub(crate) fn touched(
             ids.extend(key.last_chunk::<16>());
         } else if let Some(value) = value.as_ref().filter(|_| *table == ACTIVITIES.id) {
             let row = ACTIVITIES.decode(value)?;
-            if ACTIVITIES.read(before, &row.id)?.is_none_or(|was| selector::lines_of(&was) != selector::lines_of(&row))
+            if ACTIVITIES
+                .read(before, &row.id)?
+                .is_none_or(|was| selector::activity_search_lines(&was) != selector::activity_search_lines(&row))
             {
                 let attached = ACTIVITY_ITEMS.scan(before, &row.id, None, limits::ACTIVITY_ITEMS_MAX)?;
                 ids.extend(attached.iter().filter_map(|(key, _)| key.last_chunk::<16>()));
             }
         }
     }
-    ids.into_iter().map(ItemId::new).map(|id| placed(before, id, ITEMS.read(before, &id)?)).collect()
+    ids.into_iter().map(ItemId::new).map(|id| with_index_position(before, id, ITEMS.read(before, &id)?)).collect()
 }
 
-fn placed(
+fn with_index_position(
     rows: &dyn Rows,
     id: ItemId,
     item: Option<ItemRow>,
 ) -> Result<(ItemId, Option<(ItemRow, IndexPosition)>), RowError> {
-    let position = item.as_ref().map(|item| IndexPosition::of_card(rows, id, item)).transpose()?;
+    let position = item.as_ref().map(|item| IndexPosition::read_with_item_times(rows, id, item)).transpose()?;
     Ok((id, item.zip(position.map(|(position, _)| position))))
 }
 
 /// Done after the changes of a command are written.
-pub(crate) fn refile(rows: &mut dyn Rows, touched: Touched) -> Result<(), RowError> {
+pub(crate) fn update_index(rows: &mut dyn Rows, touched: Touched) -> Result<(), RowError> {
     let mut dropped = BTreeMap::new();
     let mut steps = Vec::new();
     for (id, before) in touched {
@@ -152,19 +158,19 @@ pub(crate) fn refile(rows: &mut dyn Rows, touched: Touched) -> Result<(), RowErr
     }
     for (id, before, after, left) in steps {
         let Some(item) = after.as_ref().or(before.as_ref()) else { continue };
-        let (position, times) = IndexPosition::of_card(rows, id, item)?;
+        let (position, times) = IndexPosition::read_with_item_times(rows, id, item)?;
         let position = left.unwrap_or(position);
         let key = (item.description.unit.clone(), position);
         let (old, new) = match (&before, &after) {
-            (None, _) => (None, Some(SearchEntry::at_seal(rows, id, item, &times)?)),
-            (Some(_), Some(_)) => (CARDS.read(rows, &key)?, Some(SearchEntry::of(rows, id, item, &times)?)),
+            (None, _) => (None, Some(SearchEntry::for_newly_sealed_item(rows, id, item, &times)?)),
+            (Some(_), Some(_)) => (CARDS.read(rows, &key)?, Some(SearchEntry::from_item(rows, id, item, &times)?)),
             (Some(_), None) => (CARDS.read(rows, &key)?, None),
         };
         if old == new {
             continue;
         }
-        let mut had = old.as_ref().map(terms).unwrap_or_default();
-        for (term, text) in new.iter().flat_map(terms).filter(|(term, _)| had.remove(term).is_none()) {
+        let mut had = old.as_ref().map(terms_of_card).unwrap_or_default();
+        for (term, text) in new.iter().flat_map(terms_of_card).filter(|(term, _)| had.remove(term).is_none()) {
             POSTINGS.write(rows, &(term, position), &key.0);
             if let Some(text) = text
                 && TEXTS.read(rows, &text)?.is_none()
@@ -176,17 +182,17 @@ pub(crate) fn refile(rows: &mut dyn Rows, touched: Touched) -> Result<(), RowErr
             POSTINGS.remove(rows, &(term, position));
             dropped.extend(text.map(|text| (term, text)));
         }
-        let age = (item.retention.profile.clone(), IndexPosition::of(item.retention.start, item));
+        let age = (item.retention.profile.clone(), IndexPosition::for_item(item.retention.start, item));
         if let Some(card) = &new {
             CARDS.write(rows, &key, card);
         } else {
             CARDS.remove(rows, &key);
             ITEMS_BY_AGE.remove(rows, &age);
-            count(rows, &key.0, position.instant(), -1)?;
+            adjust_day_count(rows, &key.0, position.timestamp(), -1)?;
         }
         if old.is_none() {
             ITEMS_BY_AGE.write(rows, &age, &(key.0.clone(), id));
-            count(rows, &key.0, position.instant(), 1)?;
+            adjust_day_count(rows, &key.0, position.timestamp(), 1)?;
         }
     }
     for (term, text) in dropped {
@@ -198,31 +204,33 @@ pub(crate) fn refile(rows: &mut dyn Rows, touched: Touched) -> Result<(), RowErr
 }
 
 /// Files items again whose own rows have not changed.
-pub(crate) fn refresh(rows: &mut dyn Rows, items: &BTreeSet<ItemId>) -> Result<(), RowError> {
-    let touched = items.iter().map(|id| placed(rows, *id, ITEMS.read(rows, id)?)).collect::<Result<_, _>>()?;
-    refile(rows, touched)
+pub(crate) fn reindex_items(rows: &mut dyn Rows, items: &BTreeSet<ItemId>) -> Result<(), RowError> {
+    let touched =
+        items.iter().map(|id| with_index_position(rows, *id, ITEMS.read(rows, id)?)).collect::<Result<_, _>>()?;
+    update_index(rows, touched)
 }
 
 /// Files the next page of items that were sealed before these tables existed. Every tick does.
-pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
-    let page = index::next_page(rows, &FILED, &())?;
-    let touched = page.into_iter().map(|(id, item)| placed(rows, id, Some(item))).collect::<Result<_, _>>()?;
-    refile(rows, touched)
+pub(crate) fn backfill_next_page(rows: &mut dyn Rows) -> Result<(), RowError> {
+    let page = index::take_next_backfill_page(rows, &FILED, &())?;
+    let touched =
+        page.into_iter().map(|(id, item)| with_index_position(rows, id, Some(item))).collect::<Result<_, _>>()?;
+    update_index(rows, touched)
 }
 
 /// Each with its row of [`TEXTS`], where it has one.
-fn terms(card: &SearchEntry) -> BTreeMap<TermDigest, Option<TextKey>> {
-    let of_line = |SearchText { field, text }: &SearchText| match field.is_found_whole() {
-        true => (TermDigest::whole(text), None),
-        false => (TermDigest::listed(text), Some(TextKey::of(text))),
+fn terms_of_card(card: &SearchEntry) -> BTreeMap<TermDigest, Option<TextKey>> {
+    let of_line = |SearchText { field, text }: &SearchText| match field.matches_only_whole_text() {
+        true => (TermDigest::for_exact_match_text(text), None),
+        false => (TermDigest::for_substring_searchable_text(text), Some(TextKey::from_text(text))),
     };
     let marks =
         [card.quarantined.then_some(TermDigest::QUARANTINED), card.unlabelled.then_some(TermDigest::UNLABELLED)];
     card.lines.iter().map(of_line).chain(marks.into_iter().flatten().map(|mark| (mark, None))).collect()
 }
 
-fn count(rows: &mut dyn Rows, unit: &UnitId, at: UnixMillis, more: i64) -> Result<(), RowError> {
-    let key = (unit.clone(), IndexPosition::first_of(day_of(at)));
+fn adjust_day_count(rows: &mut dyn Rows, unit: &UnitId, at: UnixMillis, more: i64) -> Result<(), RowError> {
+    let key = (unit.clone(), IndexPosition::first_at_instant(start_of_beijing_day(at)));
     match DAYS.read(rows, &key)?.unwrap_or(0).saturating_add_signed(more) {
         0 => DAYS.remove(rows, &key),
         count => DAYS.write(rows, &key, &count),

@@ -39,12 +39,12 @@ struct Range {
 }
 
 impl Merge {
-    pub(super) const fn of(table: TableId) -> Self {
+    pub(super) const fn new(table: TableId) -> Self {
         Self { table, ranges: Vec::new(), heads: BinaryHeap::new() }
     }
 
     /// Adds the rows under a prefix, from a position on.
-    pub(super) fn add(&mut self, prefix: &impl Key, from: IndexPosition) {
+    pub(super) fn add_range(&mut self, prefix: &impl Key, from: IndexPosition) {
         self.heads.push(Reverse((from, self.ranges.len())));
         self.ranges.push(Range { prefix: Some(prefix.to_bytes()), ..Range::default() });
     }
@@ -60,9 +60,13 @@ impl Merge {
     }
 
     /// The first row at this position or behind it.
-    pub(super) fn first_from(&mut self, rows: &dyn Rows, from: IndexPosition) -> Result<Option<Head<'_>>, RowError> {
+    pub(super) fn seek_first_row(
+        &mut self,
+        rows: &dyn Rows,
+        from: IndexPosition,
+    ) -> Result<Option<Head<'_>>, RowError> {
         while let Some(Reverse((before, range_index))) = self.heads.pop() {
-            let Some(position) = self.ranges[range_index].go_to(rows, self.table, from.max(before))? else { continue };
+            let Some(position) = self.ranges[range_index].seek(rows, self.table, from.max(before))? else { continue };
             self.heads.push(Reverse((position, range_index)));
             if position == before {
                 return Ok(Some(Head { position, range_index, value: &self.ranges[range_index].fetched[0].1 }));
@@ -73,7 +77,7 @@ impl Merge {
 }
 
 impl Range {
-    fn go_to(
+    fn seek(
         &mut self,
         rows: &dyn Rows,
         table: TableId,
@@ -90,7 +94,7 @@ impl Range {
                 self.prefix = None;
             }
             self.fetched
-                .extend(found.into_iter().filter_map(|(key, value)| Some((IndexPosition::ending(&key)?, value))));
+                .extend(found.into_iter().filter_map(|(key, value)| Some((IndexPosition::from_key_end(&key)?, value))));
         }
         Ok(self.fetched.front().map(|(position, _)| *position))
     }

@@ -48,18 +48,22 @@ pub struct Visit {
 }
 
 /// The visits of what this person recorded, the earliest first, and whether there may be more.
-pub fn of(rows: &dyn Rows, who: &PrincipalRow, now: UnixMillis) -> Result<(Vec<Visit>, bool), Stop> {
-    let period = Period { from: Some(search::day_of(now).plus_ms(-DAYS * DAY_MS)), to: None };
+pub fn recent_visits_without_activity(
+    rows: &dyn Rows,
+    who: &PrincipalRow,
+    now: UnixMillis,
+) -> Result<(Vec<Visit>, bool), Stop> {
+    let period = Period { from: Some(search::start_of_beijing_day(now).plus_ms(-DAYS * DAY_MS)), to: None };
     let page = PageRequest::new(IndexPosition::default(), limits::PAGE_ROWS_MAX);
-    let found = search::find(rows, who, &Query { period, mine: true, ..Query::default() }, page)?;
+    let found = search::find_items(rows, who, &Query { period, mine: true, ..Query::default() }, page)?;
     let mut visits: Vec<Visit> = Vec::new();
     for hit in found.hits.iter().rev() {
-        let Some(next) = of_item(rows, who, hit.card.item)? else { continue };
+        let Some(next) = visit_from_single_recording(rows, who, hit.card.item)? else { continue };
         let goes_on = |last: &&mut Visit| {
-            last.unit == next.unit && next.start.since_ms(last.end) < APART_MS && last.items.len() < ITEMS_MAX
+            last.unit == next.unit && next.start.ms_since(last.end) < APART_MS && last.items.len() < ITEMS_MAX
         };
         match visits.last_mut().filter(goes_on) {
-            Some(last) => last.take_in(next),
+            Some(last) => last.absorb_visit(next),
             None => visits.push(next),
         }
     }
@@ -67,7 +71,7 @@ pub fn of(rows: &dyn Rows, who: &PrincipalRow, now: UnixMillis) -> Result<(Vec<V
 }
 
 /// Names for each visit the newest activity of this person that overlaps it.
-pub fn match_activities(rows: &dyn Rows, who: &PrincipalRow, visits: &mut [Visit]) -> Result<(), Stop> {
+pub fn assign_overlapping_activities(rows: &dyn Rows, who: &PrincipalRow, visits: &mut [Visit]) -> Result<(), Stop> {
     let units: std::collections::BTreeSet<_> = visits.iter().map(|visit| visit.unit.clone()).collect();
     for unit in units {
         for (_, id) in ACTIVITIES_BY_UNIT.scan(rows, &unit, None, ACTIVITIES_MAX)? {
@@ -84,16 +88,20 @@ pub fn match_activities(rows: &dyn Rows, who: &PrincipalRow, visits: &mut [Visit
 }
 
 /// The visit of one recording; none for what is no recording of this person, or has an activity.
-fn of_item(rows: &dyn Rows, who: &PrincipalRow, id: ItemId) -> Result<Option<Visit>, Stop> {
-    let (item, times) = (item::sealed(rows, id)?, activity::times(rows, id)?);
+fn visit_from_single_recording(rows: &dyn Rows, who: &PrincipalRow, id: ItemId) -> Result<Option<Visit>, Stop> {
+    let (item, times) = (item::read_sealed(rows, id)?, activity::item_times(rows, id)?);
     let about = &item.description;
-    let is_recording = !(about.device.is_desk() || about.is_paper() || about.is_companion() || item.quarantined);
-    let is_own = times.user.as_ref().unwrap_or(&item.sent_by) == &who.id && !activity::is_disowned(&item, &who.id);
-    let Some(start) = unassigned::started(&item, &times).or(times.undated_at).filter(|_| is_recording && is_own) else {
+    let is_recording =
+        !(about.device.is_desk() || about.is_paper_document() || about.is_companion() || item.quarantined);
+    let is_own =
+        times.user.as_ref().unwrap_or(&item.sent_by) == &who.id && !activity::is_item_disowned_by(&item, &who.id);
+    let Some(start) =
+        unassigned::corrected_start(&item, &times).or(times.undated_at).filter(|_| is_recording && is_own)
+    else {
         return Ok(None);
     };
     // It waits among the doubtful matches.
-    if item.is_uncounted() || DOUBTS.read(rows, &(about.unit.clone(), id))?.is_some() {
+    if item.is_left_out_of_reports() || DOUBTS.read(rows, &(about.unit.clone(), id))?.is_some() {
         return Ok(None);
     }
     for activity in shared::current_activities(rows, id, &item)? {
@@ -109,13 +117,13 @@ fn of_item(rows: &dyn Rows, who: &PrincipalRow, id: ItemId) -> Result<Option<Vis
         items: vec![id],
         spans: vec![(start, end)],
         devices: vec![about.device.clone()],
-        is_marked: mark::is_set(&item),
+        is_marked: mark::is_item_marked(&item),
         activity: None,
     }))
 }
 
 impl Visit {
-    fn take_in(&mut self, mut next: Self) {
+    fn absorb_visit(&mut self, mut next: Self) {
         next.devices.retain(|device| !self.devices.contains(device));
         self.devices.append(&mut next.devices);
         self.items.append(&mut next.items);
@@ -126,7 +134,7 @@ impl Visit {
 
     /// An activity without an end counts only for the moment of its start.
     fn overlaps(&self, activity: &ActivityRow) -> bool {
-        let end = activity.moment(Moment::ActivityEnded).unwrap_or(activity.started_at);
-        self.start.since_ms(end) < APART_MS && activity.started_at.since_ms(self.end) < APART_MS
+        let end = activity.newest_time_for(Moment::ActivityEnded).unwrap_or(activity.started_at);
+        self.start.ms_since(end) < APART_MS && activity.started_at.ms_since(self.end) < APART_MS
     }
 }

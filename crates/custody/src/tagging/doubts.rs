@@ -10,13 +10,13 @@ use crate::{
         matter::{DECLINED, DOUBTS, Doubt, DoubtRow, Matter, MatterRow},
         notice_list,
     },
-    item::sealed,
+    item::read_sealed,
     keeping::{
         case::{self, CASE_ITEMS},
         shared::ACTIVITY_ITEMS,
     },
     registers::{
-        access::{PrincipalRow, within_unit},
+        access::{PrincipalRow, require_within_unit},
         decision::Decision,
     },
     tagging::matching,
@@ -43,19 +43,19 @@ pub fn may_answer(who: &PrincipalRow, doubt: &DoubtRow) -> bool {
     doubt.officers.contains(&who.id) || who.roles.iter().any(is_office)
 }
 
-pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerDoubts) -> Result<RecordSeq, Stop> {
+pub(crate) fn answer_doubts(decision: &mut Decision<'_>, command: &AnswerDoubts) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::MatterAnswer)?;
-    case::check_list(&command.items)?;
-    let facts = Fact::Activity.optional(command.activity.as_ref()).into_iter().collect();
-    let seq = decision.record(Act::MatterAnswer, Rule::B10, command.items.clone(), facts);
+    case::check_item_list(&command.items)?;
+    let facts = Fact::Activity.pair_with_value_if_some(command.activity.as_ref()).into_iter().collect();
+    let seq = decision.append_record(Act::MatterAnswer, Rule::B10, command.items.clone(), facts);
     for &item in &command.items {
-        let key = (sealed(&*decision.rows, item)?.description.unit, item);
-        within_unit(&who, &key.0)?;
+        let key = (read_sealed(&*decision.rows, item)?.description.unit, item);
+        require_within_unit(&who, &key.0)?;
         let Some(doubt) = DOUBTS.read(&*decision.rows, &key)?.filter(|doubt| may_answer(&who, doubt)) else {
             refuse!(WrongState, Rule::B10, msg!("doubt-not-open", item), msg!("hint-list-doubts"));
         };
         if let Some(activity) = command.activity.as_ref().filter(|activity| !doubt.matters.contains(activity)) {
-            let choices = Joint::Comma.of(doubt.matters.iter().map(ActivityId::as_str));
+            let choices = Joint::Comma.join(doubt.matters.iter().map(ActivityId::as_str));
             refuse!(
                 InvalidArgument,
                 Rule::B10,
@@ -66,17 +66,17 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerDoubts) -> Res
         let mut declined = DECLINED.read(&*decision.rows, &item)?.unwrap_or_default();
         for activity in doubt.matters {
             if command.activity.as_ref() == Some(&activity) {
-                let row = matching::matter(&*decision.rows, &activity)?;
-                activity_rules::attach(
+                let row = matching::read_matter(&*decision.rows, &activity)?;
+                activity_rules::attach_or_detach_item(
                     decision,
                     &AttachItem { activity, item, phase: None, angle: None, detach: None },
                 )?;
                 // The system cannot bind it, so the person does, or learns why nobody can.
                 if doubt.why == Doubt::Refused {
-                    matching::bind(decision, item, &row)?;
+                    matching::bind_to_matter_case(decision, item, &row)?;
                 }
             } else {
-                take_out(decision, item, &activity)?;
+                detach_from_activity(decision, item, &activity)?;
                 declined.push(activity);
             }
         }
@@ -87,17 +87,22 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerDoubts) -> Res
 }
 
 /// Undoes what a system did, as far as one person can.
-fn take_out(decision: &mut Decision<'_>, item: ItemId, activity: &ActivityId) -> Result<(), Stop> {
+fn detach_from_activity(decision: &mut Decision<'_>, item: ItemId, activity: &ActivityId) -> Result<(), Stop> {
     if ACTIVITY_ITEMS.read(&*decision.rows, &(activity.clone(), item))?.is_none_or(|row| row.detached.is_some()) {
         return Ok(());
     }
     let (activity, detach) = (activity.clone(), Some(RULED_OUT.to_owned()));
-    activity_rules::attach(decision, &AttachItem { activity, item, phase: None, angle: None, detach }).map(drop)
+    activity_rules::attach_or_detach_item(decision, &AttachItem { activity, item, phase: None, angle: None, detach })
+        .map(drop)
 }
 
 /// Tells the unit's head if the system has bound any of these to the matter's case, which they no longer belong to.
-pub(super) fn tell_of_bindings(decision: &mut Decision<'_>, row: &MatterRow, items: &[ItemId]) -> Result<(), Stop> {
-    let Some(case) = matching::case_of(&*decision.rows, row)? else { return Ok(()) };
+pub(super) fn notify_of_wrong_bindings(
+    decision: &mut Decision<'_>,
+    row: &MatterRow,
+    items: &[ItemId],
+) -> Result<(), Stop> {
+    let Some(case) = matching::case_of_matter(&*decision.rows, row)? else { return Ok(()) };
     let mut bound = Vec::new();
     for &item in items {
         let binding = CASE_ITEMS.read(&*decision.rows, &(case.id.clone(), item))?;
@@ -105,15 +110,15 @@ pub(super) fn tell_of_bindings(decision: &mut Decision<'_>, row: &MatterRow, ite
     }
     let Matter { activity, unit, .. } = &row.matter;
     let facts = facts!(Finding = BINDING_TO_CORRECT, Activity = activity, Case = &case.id);
-    if decision.rules.guards_bindings() {
+    if decision.rules.tags_activities_by_officer_card() {
         // Each binding takes a correction of its own.
         for item in bound {
-            notice_list::give_of_binding(decision, unit, BINDING_TO_CORRECT, (activity, item, &case.id))?;
-            decision.record(Act::MatterDoubt, Rule::B10, vec![item], facts.clone());
+            notice_list::add_case_binding_notice(decision, unit, BINDING_TO_CORRECT, (activity, item, &case.id))?;
+            decision.append_record(Act::MatterDoubt, Rule::B10, vec![item], facts.clone());
         }
     } else if !bound.is_empty() {
-        notice_list::give(decision, unit, BINDING_TO_CORRECT, Some(activity), None)?;
-        decision.record(Act::MatterDoubt, Rule::B10, bound, facts);
+        notice_list::add_notice(decision, unit, BINDING_TO_CORRECT, Some(activity), None)?;
+        decision.append_record(Act::MatterDoubt, Rule::B10, bound, facts);
     }
     Ok(())
 }

@@ -22,22 +22,23 @@ const TO_REVIEW: Subtable<(), ByteVec> = Subtable::new(Number::MattersToReview, 
 const MATTERS_PER_TICK: usize = 200;
 
 /// Begins if this tick has ended a unit, and else goes on with the next matters.
-pub(super) fn review(decision: &mut Decision<'_>) -> Result<(), Stop> {
+pub(super) fn rematch_next_matters(decision: &mut Decision<'_>) -> Result<(), Stop> {
     // Only the record of a new name says what came after.
-    let has_ended = decision.records.iter().any(|it| it.act == Act::UnitChange && it.text(Fact::After).is_none());
+    let has_ended =
+        decision.records.iter().any(|it| it.act == Act::UnitChange && it.fact_as_text(Fact::After).is_none());
     let after = match TO_REVIEW.read(&*decision.rows, ())? {
-        _ if has_ended && matter::is_in_use(&*decision.rows)? => None,
+        _ if has_ended && matter::has_any_system_posted(&*decision.rows)? => None,
         Some(last) => Some(last.to_vec()),
         None => return Ok(()),
     };
     let (page, mut looked) = (MATTERS.scan(&*decision.rows, &(), after.as_deref(), MATTERS_PER_TICK)?, 0);
     for (number, (key, row)) in (1..).zip(page) {
-        for id in matching::attached_to(&*decision.rows, &row.matter.activity)? {
+        for id in matching::items_ever_attached(&*decision.rows, &row.matter.activity)? {
             looked += 1;
             if let Some(other) = item::unit_of(&*decision.rows, id)?.filter(|unit| *unit != row.matter.unit)
-                && unit::same(&*decision.rows, &other, &row.matter.unit)?
+                && unit::is_same_unit(&*decision.rows, &other, &row.matter.unit)?
             {
-                matching::look_at(decision, id)?;
+                matching::match_recording(decision, id)?;
             }
         }
         if number == MATTERS_PER_TICK || looked >= limits::PAGE_ROWS_MAX {

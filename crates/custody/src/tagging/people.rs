@@ -5,13 +5,13 @@ use std::{collections::BTreeMap, ops::Bound};
 use strongroom_types::{
     Cite, Message, PrincipalId, UnixMillis, limits, msg,
     rows::{RowError, Rows},
-    text::{self, folded},
+    text::{self, fold_lookalikes},
     time::DAY_MS,
 };
 
 use crate::{
     base::{
-        check::check_text,
+        check::check_text_length,
         names,
         rules::Rules,
         step::Stop,
@@ -21,10 +21,7 @@ use crate::{
         activity::row::Officer,
         matter::{Matter, MatterRow, OfficerMatch},
     },
-    organisation::{
-        cards,
-        register::{self, CardHolders, OFFICER_NUMBERS},
-    },
+    organisation::cards::{self, CardHolders, OFFICER_NUMBERS},
     registers::access::{PRINCIPALS, PrincipalRow},
 };
 
@@ -45,18 +42,22 @@ pub(super) struct Cards(Option<CardHolders>);
 
 impl Cards {
     pub(super) fn read(rows: &dyn Rows, rules: Rules) -> Result<Self, RowError> {
-        rules.guards_bindings().then(|| register::card_holders(rows)).transpose().map(Self)
+        rules.tags_activities_by_officer_card().then(|| cards::holders_by_card_number(rows)).transpose().map(Self)
     }
 
     /// Each officer once, as registered, and what [`MatterRow::people`] holds.
-    pub(super) fn officers(&self, rows: &dyn Rows, said: &Matter) -> Result<(Vec<Officer>, Option<People>), Stop> {
+    pub(super) fn resolve_officers(
+        &self,
+        rows: &dyn Rows,
+        said: &Matter,
+    ) -> Result<(Vec<Officer>, Option<People>), Stop> {
         let (mut officers, mut people) = (Vec::new(), People::new());
         for one in &said.officers {
-            check_text(msg!("the-officer-name"), &one.name)?;
-            check_text(msg!("the-officer-certificate-number"), &one.certificate)?;
+            check_text_length(msg!("the-officer-name"), &one.name)?;
+            check_text_length(msg!("the-officer-certificate-number"), &one.certificate)?;
             let (officer, meant) = match &self.0 {
-                Some(cards) => by_card(rows, cards, one, said.start)?,
-                None => (by_name(rows, one)?, People::new()),
+                Some(cards) => match_by_card(rows, cards, one, said.start)?,
+                None => (match_by_name(rows, one)?, People::new()),
             };
             if !officers.contains(&officer) {
                 officers.push(officer);
@@ -68,7 +69,11 @@ impl Cards {
 }
 
 /// The people whose recordings a matter may have.
-pub(super) fn of(rows: &dyn Rows, matter: &Matter, people: Option<&People>) -> Result<Vec<PrincipalId>, RowError> {
+pub(super) fn people_of_matter(
+    rows: &dyn Rows,
+    matter: &Matter,
+    people: Option<&People>,
+) -> Result<Vec<PrincipalId>, RowError> {
     if let Some(people) = people {
         return Ok(people.iter().map(|(id, _)| id.clone()).collect());
     }
@@ -80,7 +85,7 @@ pub(super) fn of(rows: &dyn Rows, matter: &Matter, people: Option<&People>) -> R
 }
 
 /// The people for whom the matter may mean a namesake.
-pub(super) fn in_doubt(rows: &dyn Rows, row: &MatterRow) -> Result<Vec<PrincipalId>, RowError> {
+pub(super) fn officers_with_possible_namesakes(rows: &dyn Rows, row: &MatterRow) -> Result<Vec<PrincipalId>, RowError> {
     let mut doubts = BTreeMap::new();
     for (id, known_by) in row.people.iter().flatten() {
         *doubts.entry(id).or_insert(true) &= match known_by {
@@ -88,7 +93,7 @@ pub(super) fn in_doubt(rows: &dyn Rows, row: &MatterRow) -> Result<Vec<Principal
             OfficerMatch::SharedName => true,
             OfficerMatch::Name(card) => {
                 let said = CARDS_SAID.read(rows, id.clone())?.unwrap_or_default();
-                said.iter().any(|(other, (_, last))| other != card && row.matter.start.since_ms(*last) < CARD_IN_USE_MS)
+                said.iter().any(|(other, (_, last))| other != card && row.matter.start.ms_since(*last) < CARD_IN_USE_MS)
             }
         };
     }
@@ -96,7 +101,7 @@ pub(super) fn in_doubt(rows: &dyn Rows, row: &MatterRow) -> Result<Vec<Principal
 }
 
 /// Counts a matter's cards, or with -1 takes them back, so that a mistyped card casts no doubt once it is corrected.
-pub(super) fn count_cards(rows: &mut dyn Rows, row: &MatterRow, change: i64) -> Result<(), RowError> {
+pub(super) fn adjust_card_counts(rows: &mut dyn Rows, row: &MatterRow, change: i64) -> Result<(), RowError> {
     for (id, known_by) in row.people.iter().flatten() {
         let OfficerMatch::Name(card) = known_by else { continue };
         let mut said = CARDS_SAID.read(&*rows, id.clone())?.unwrap_or_default();
@@ -109,16 +114,21 @@ pub(super) fn count_cards(rows: &mut dyn Rows, row: &MatterRow, change: i64) -> 
     Ok(())
 }
 
-fn by_card(rows: &dyn Rows, cards: &CardHolders, said: &Officer, at: UnixMillis) -> Result<(Officer, People), Stop> {
-    let name = spelling(rows, said)?.map_or_else(|| said.name.clone(), |id| id.to_string());
-    let (given, called, mut holders) = (said.certificate.trim(), called(rows, &name)?, Vec::new());
-    for id in cards.get(&folded(given)).filter(|_| !given.is_empty()).into_iter().flatten() {
+fn match_by_card(
+    rows: &dyn Rows,
+    cards: &CardHolders,
+    said: &Officer,
+    at: UnixMillis,
+) -> Result<(Officer, People), Stop> {
+    let name = registered_officer_name(rows, said)?.map_or_else(|| said.name.clone(), |id| id.to_string());
+    let (given, called, mut holders) = (said.certificate.trim(), people_named(rows, &name)?, Vec::new());
+    for id in cards.get(&fold_lookalikes(given)).filter(|_| !given.is_empty()).into_iter().flatten() {
         holders.extend(PRINCIPALS.read(rows, id)?);
     }
     // A replaced card counts only beside its holder's name, because it may have been a slip.
     let mut former_holders = Vec::new();
     for person in called.iter().filter(|person| holders.iter().all(|holder| holder.id != person.id)) {
-        former_holders.extend(cards::was_of(rows, &person.id, given)?.then(|| person.clone()));
+        former_holders.extend(cards::is_former_card_of(rows, &person.id, given)?.then(|| person.clone()));
     }
     let is_replaced = !former_holders.is_empty();
     holders.append(&mut former_holders);
@@ -126,7 +136,7 @@ fn by_card(rows: &dyn Rows, cards: &CardHolders, said: &Officer, at: UnixMillis)
     // One person's name with another's card is a slip, and either may be the right one.
     holders.retain(|holder| called.is_empty() || called.iter().any(|one| one.id == holder.id));
     let is_stranger = called.is_empty() && !is_registered;
-    let mut meant = in_service(rows, if is_registered { holders } else { called }, at)?;
+    let mut meant = serving_people_with_cards(rows, if is_registered { holders } else { called }, at)?;
     let is_shared = meant.len() > 1;
     if !is_registered && !given.is_empty() {
         meant.retain(|(_, card)| card.is_none());
@@ -137,7 +147,7 @@ fn by_card(rows: &dyn Rows, cards: &CardHolders, said: &Officer, at: UnixMillis)
     }
     let (name, certificate, known_by) = match &meant[..] {
         [] if is_registered => {
-            let holder = cards.get(&folded(given)).and_then(|all| all.last()).map_or("", PrincipalId::as_str);
+            let holder = cards.get(&fold_lookalikes(given)).and_then(|all| all.last()).map_or("", PrincipalId::as_str);
             let message = msg!("matter-officer-card-of-other", name, card = Message::quoted(given), holder);
             refuse!(InvalidArgument, Cite::NONE, message, msg!("hint-check-officer-card"))
         }
@@ -148,7 +158,7 @@ fn by_card(rows: &dyn Rows, cards: &CardHolders, said: &Officer, at: UnixMillis)
         [(id, Some(_))] if is_replaced && !is_shared => (id.to_string(), given.to_owned(), OfficerMatch::Register),
         [(id, Some(card))] if !is_shared => (id.to_string(), card.clone(), OfficerMatch::Register),
         [(id, None)] if !is_shared && id.as_str() == name => {
-            (name, given.to_owned(), OfficerMatch::Name(folded(given)))
+            (name, given.to_owned(), OfficerMatch::Name(fold_lookalikes(given)))
         }
         // An activity must have a card for each officer, so it gets those in question.
         _ if given.is_empty() => (name, format!("{}?", known.join("/")), OfficerMatch::SharedName),
@@ -158,10 +168,10 @@ fn by_card(rows: &dyn Rows, cards: &CardHolders, said: &Officer, at: UnixMillis)
 }
 
 /// Everybody of a name. The register tells namesakes apart by an ending, as in 王伟2, 王伟B and 王伟（二中队）.
-fn called(rows: &dyn Rows, name: &str) -> Result<Vec<PrincipalRow>, RowError> {
+fn people_named(rows: &dyn Rows, name: &str) -> Result<Vec<PrincipalRow>, RowError> {
     // Rosters pad a name of two characters with a space, and hardly one that has an ending.
     let unpadded = name.replace(char::is_whitespace, "");
-    let mut found = if unpadded == name { Vec::new() } else { called(rows, &unpadded)? };
+    let mut found = if unpadded == name { Vec::new() } else { people_named(rows, &unpadded)? };
     let Some(last) = name.chars().next_back() else { return Ok(Vec::new()) };
     let is_ending = |ending: &str| {
         ending.is_empty()
@@ -172,7 +182,7 @@ fn called(rows: &dyn Rows, name: &str) -> Result<Vec<PrincipalRow>, RowError> {
     let end = [name.as_bytes(), &[u8::MAX]].concat();
     for (_, value) in rows.scan(PRINCIPALS.id, name.as_bytes(), Bound::Excluded(&end), limits::PAGE_ROWS_MAX)? {
         let row = PRINCIPALS.decode(&value)?;
-        if row.id.as_str().strip_prefix(name).is_some_and(|ending| is_ending(&folded(ending)))
+        if row.id.as_str().strip_prefix(name).is_some_and(|ending| is_ending(&fold_lookalikes(ending)))
             && found.iter().all(|known| known.id != row.id)
         {
             found.push(row);
@@ -182,7 +192,7 @@ fn called(rows: &dyn Rows, name: &str) -> Result<Vec<PrincipalRow>, RowError> {
 }
 
 /// With their cards. Whoever had left by then counts only where nobody else does.
-fn in_service(
+fn serving_people_with_cards(
     rows: &dyn Rows,
     mut people: Vec<PrincipalRow>,
     at: UnixMillis,
@@ -194,17 +204,17 @@ fn in_service(
     people.into_iter().map(|person| Ok((person.id.clone(), OFFICER_NUMBERS.read(rows, &person.id)?))).collect()
 }
 
-fn spelling(rows: &dyn Rows, said: &Officer) -> Result<Option<PrincipalId>, RowError> {
-    said.name.parse().ok().map(|id: PrincipalId| names::registered(rows, &PRINCIPALS, &id)).transpose()
+fn registered_officer_name(rows: &dyn Rows, said: &Officer) -> Result<Option<PrincipalId>, RowError> {
+    said.name.parse().ok().map(|id: PrincipalId| names::registered_spelling(rows, &PRINCIPALS, &id)).transpose()
 }
 
 /// The rule of version 5: the name decides, and a registered card must agree.
-fn by_name(rows: &dyn Rows, said: &Officer) -> Result<Officer, Stop> {
-    let id = spelling(rows, said)?;
+fn match_by_name(rows: &dyn Rows, said: &Officer) -> Result<Officer, Stop> {
+    let id = registered_officer_name(rows, said)?;
     let card = id.as_ref().map(|id| OFFICER_NUMBERS.read(rows, id)).transpose()?.flatten();
     let (name, given) = (id.map_or_else(|| said.name.clone(), |id| id.to_string()), said.certificate.trim());
     match card {
-        Some(card) if given.is_empty() || text::look_alike(&card, given) => Ok(Officer { name, certificate: card }),
+        Some(card) if given.is_empty() || text::are_lookalikes(&card, given) => Ok(Officer { name, certificate: card }),
         Some(_) => {
             let message = msg!("matter-officer-card-differs", name, card = Message::quoted(given));
             refuse!(InvalidArgument, Cite::NONE, message, msg!("hint-matter-officer-names"))

@@ -14,7 +14,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::check_text,
+        check::check_text_length,
         clock,
         context::CommandContext,
         names,
@@ -32,11 +32,11 @@ use crate::{
     item::{DEVICE_TIME_MIN, bytes},
     keeping::case::{self, CASES},
     registers::{
-        access::{PrincipalRow, within_unit},
+        access::{PrincipalRow, require_within_unit},
         decision::Decision,
         unit::{self, UNITS},
     },
-    rulebook::in_force::profile_of,
+    rulebook::in_force::profile_of_unit,
     search::{self, filing},
     tagging::{
         self, doubts,
@@ -82,16 +82,17 @@ pub struct PlannedPost {
 }
 
 /// Answers how many matters were new or changed.
-pub(crate) fn post(decision: &mut Decision<'_>, command: &PostMatters) -> Result<u32, Stop> {
+pub(crate) fn post_matters(decision: &mut Decision<'_>, command: &PostMatters) -> Result<u32, Stop> {
     let system = decision.authorize(Act::MatterPost)?;
-    check_list(&command.matters)?;
-    if !filing::is_whole(&*decision.rows)? {
-        return Err(bytes::behind().into());
+    check_matter_list(&command.matters)?;
+    if !filing::is_index_complete(&*decision.rows)? {
+        return Err(bytes::catching_up_refusal().into());
     }
     let cards = Cards::read(&*decision.rows, decision.rules)?;
     let (mut changed, mut touched) = (0, Vec::new());
     for (number, matter) in (1_u32..).zip(&command.matters) {
-        let entered = decision.in_name_of(&system, |decision| enter(decision, &system, &cards, matter))?;
+        let entered = decision
+            .run_as_external_system(&system, |decision| apply_posted_matter(decision, &system, &cards, matter))?;
         let versions = entered.map_err(|refusal| Refusal {
             message: msg!("matter-refused", number, activity = matter.activity, why = refusal.message),
             ..refusal
@@ -104,68 +105,70 @@ pub(crate) fn post(decision: &mut Decision<'_>, command: &PostMatters) -> Result
     if changed > 0 || is_completed {
         let complete_before = systems.entry(system.id).or_default();
         if is_completed {
-            *complete_before = decision.record(Act::MatterPost, Rule::B10, Vec::new(), facts!(Complete = true));
+            *complete_before = decision.append_record(Act::MatterPost, Rule::B10, Vec::new(), facts!(Complete = true));
         }
         SYSTEMS.write(decision.rows, &(), &systems);
     }
     // Only now, so that a recording meets every matter of this command at once.
-    recordings(&*decision.rows, &touched)?.into_iter().try_for_each(|item| matching::look_at(decision, item))?;
+    affected_recordings(&*decision.rows, &touched)?
+        .into_iter()
+        .try_for_each(|item| matching::match_recording(decision, item))?;
     if is_completed {
-        tagging::settle_matters(decision)?;
+        tagging::end_matter_wait_and_rematch_items(decision)?;
     }
     Ok(changed)
 }
 
 /// What posting each matter would do, after the good ones before it. Nothing is stored.
-pub fn plan(
+pub fn dry_run_posting(
     rows: &dyn Rows,
     system: &PrincipalRow,
     wall: UnixMillis,
     matters: &[Matter],
 ) -> Result<Vec<Result<PlannedPost, Refusal>>, Stop> {
-    check_list(matters)?;
-    if !matters.is_empty() && !filing::is_whole(rows)? {
-        return Err(bytes::behind().into());
+    check_matter_list(matters)?;
+    if !matters.is_empty() && !filing::is_index_complete(rows)? {
+        return Err(bytes::catching_up_refusal().into());
     }
     let next_seq = strongroom_types::RecordSeq(u64::MAX / 2);
     let (mut rows, context) =
         (Overlay::new(rows), CommandContext { actor: Actor::Client(system.key), wall, next_seq, signed: None });
-    let mut decision = Decision::about_nothing(&mut rows, &context, Act::MatterPost)?;
+    let mut decision = Decision::new_without_subject(&mut rows, &context, Act::MatterPost)?;
     let (cards, mut outcomes) = (Cards::read(&*decision.rows, decision.rules)?, Vec::new());
     for said in matters {
-        outcomes.push(decision.in_name_of(system, |decision| {
-            let versions = enter(decision, system, &cards, said)?;
-            recordings(&*decision.rows, &versions)?;
+        outcomes.push(decision.run_as_external_system(system, |decision| {
+            let versions = apply_posted_matter(decision, system, &cards, said)?;
+            affected_recordings(&*decision.rows, &versions)?;
             let effect = match versions.len() {
                 0 => Effect::Present,
                 1 => Effect::New,
                 _ => Effect::Changed,
             };
             let opens_case = decision.records.iter().any(|record| record.act == Act::CaseOpen);
-            let activity = names::registered(&*decision.rows, &ACTIVITIES, &said.activity)?;
-            let row = matching::matter(&*decision.rows, &activity)?;
+            let activity = names::registered_spelling(&*decision.rows, &ACTIVITIES, &said.activity)?;
+            let row = matching::read_matter(&*decision.rows, &activity)?;
             Ok(PlannedPost { effect, row, opens_case, namesakes: Vec::new() })
         })?);
     }
     // A later matter may give a name its second card.
     for planned in outcomes.iter_mut().flatten() {
-        planned.namesakes = people::in_doubt(&*decision.rows, &planned.row)?;
+        planned.namesakes = people::officers_with_possible_namesakes(&*decision.rows, &planned.row)?;
     }
     Ok(outcomes)
 }
 
 /// The recordings that these versions of matters have or may get.
-fn recordings(rows: &dyn Rows, versions: &[MatterRow]) -> Result<BTreeSet<ItemId>, Stop> {
+fn affected_recordings(rows: &dyn Rows, versions: &[MatterRow]) -> Result<BTreeSet<ItemId>, Stop> {
     let mut items = Vec::new();
     for MatterRow { matter, people, .. } in versions {
-        items.extend(matching::attached_to(rows, &matter.activity)?);
+        items.extend(matching::items_ever_attached(rows, &matter.activity)?);
         let period = (matter.start.plus_ms(-RECORDING_MS_MAX), matter.end.plus_ms(MARGIN_MS));
         let names: Vec<_> = match people {
             Some(people) => people.iter().map(|(id, _)| id.as_str()).collect(),
             None => matter.officers.iter().map(|officer| officer.name.as_str()).collect(),
         };
         for name in names {
-            items.extend(search::naming(rows, name, period, limits::ACTIVITY_ITEMS_MAX)?);
+            items.extend(search::items_with_user_name(rows, name, period, limits::ACTIVITY_ITEMS_MAX)?);
             if items.len() > LOOKED_MAX {
                 return Err(Refusal::invalid(msg!("matters-touch-too-many", max = LOOKED_MAX)).into());
             }
@@ -174,7 +177,7 @@ fn recordings(rows: &dyn Rows, versions: &[MatterRow]) -> Result<BTreeSet<ItemId
     Ok(BTreeSet::from_iter(items))
 }
 
-fn check_list(matters: &[Matter]) -> Result<(), Refusal> {
+fn check_matter_list(matters: &[Matter]) -> Result<(), Refusal> {
     if matters.len() > limits::MATTERS_POSTED_MAX {
         return Err(Refusal::invalid(msg!("matters-too-many", max = limits::MATTERS_POSTED_MAX)));
     }
@@ -186,13 +189,13 @@ fn check_list(matters: &[Matter]) -> Result<(), Refusal> {
 }
 
 /// Opens or corrects the activity and opens the case. Returns the matter as it was and as it is, or nothing if they are equal.
-fn enter(
+fn apply_posted_matter(
     decision: &mut Decision<'_>,
     system: &PrincipalRow,
     cards: &Cards,
     said: &Matter,
 ) -> Result<Vec<MatterRow>, Stop> {
-    let (mut matter, people) = normal(&*decision.rows, system, cards, said)?;
+    let (mut matter, people) = normalise_matter(&*decision.rows, system, cards, said)?;
     let before = MATTERS.read(&*decision.rows, &matter.activity)?.filter(|row| row.system == system.id);
     // An export names the officers in any order.
     if let Some(was) = before.as_ref().map(|row| &row.matter.officers)
@@ -205,15 +208,17 @@ fn enter(
         return Ok(Vec::new());
     }
     let mut facts = facts!(Activity = &matter.activity, Unit = &matter.unit, From = matter.start, To = matter.end);
-    facts.extend(Fact::Case.optional(matter.case.as_ref()));
-    let seq = decision.record(Act::MatterPost, Rule::B10, Vec::new(), facts);
+    facts.extend(Fact::Case.pair_with_value_if_some(matter.case.as_ref()));
+    let seq = decision.append_record(Act::MatterPost, Rule::B10, Vec::new(), facts);
     match &before {
-        None => open(decision, &matter)?,
+        None => open_and_end_activity(decision, &matter)?,
         Some(row) => {
-            correct(decision, &row.matter, &matter)?;
+            correct_activity(decision, &row.matter, &matter)?;
             UNSETTLED.remove(decision.rows, &(system.id.clone(), row.seq));
-            people::count_cards(decision.rows, row, -1)?;
-            keys(&*decision.rows, row)?.iter().for_each(|key| MATTERS_BY_OFFICER.remove(decision.rows, key));
+            people::adjust_card_counts(decision.rows, row, -1)?;
+            officer_index_keys(&*decision.rows, row)?
+                .iter()
+                .for_each(|key| MATTERS_BY_OFFICER.remove(decision.rows, key));
         }
     }
     let case_opened = match (&before, &matter.case) {
@@ -222,29 +227,29 @@ fn enter(
         (_, None) => None,
     };
     if let Some(former) = before.as_ref().filter(|row| row.case_opened != case_opened) {
-        let attached = matching::attached_to(&*decision.rows, &matter.activity)?;
-        doubts::tell_of_bindings(decision, former, &attached)?;
+        let attached = matching::items_ever_attached(&*decision.rows, &matter.activity)?;
+        doubts::notify_of_wrong_bindings(decision, former, &attached)?;
     }
     UNSETTLED.write(decision.rows, &(system.id.clone(), seq), &matter.activity);
     let posted_at = clock::read(&*decision.rows)?.t;
     let row = MatterRow { matter, system: system.id.clone(), seq, posted_at, is_settled: false, case_opened, people };
-    for key in keys(&*decision.rows, &row)? {
+    for key in officer_index_keys(&*decision.rows, &row)? {
         MATTERS_BY_OFFICER.write(decision.rows, &key, &row.matter.activity);
     }
-    people::count_cards(decision.rows, &row, 1)?;
+    people::adjust_card_counts(decision.rows, &row, 1)?;
     MATTERS.write(decision.rows, &row.matter.activity, &row);
     Ok(before.into_iter().chain([row]).collect())
 }
 
 /// The matter in codes and registered spellings, with each officer's card.
-fn normal(
+fn normalise_matter(
     rows: &dyn Rows,
     system: &PrincipalRow,
     cards: &Cards,
     said: &Matter,
 ) -> Result<(Matter, Option<People>), Stop> {
-    let unit = unit::known(rows, &names::registered(rows, &UNITS, &said.unit)?)?.id;
-    within_unit(system, &unit)?;
+    let unit = unit::read_live_or_ended(rows, &names::registered_spelling(rows, &UNITS, &said.unit)?)?.id;
+    require_within_unit(system, &unit)?;
     if said.start < DEVICE_TIME_MIN {
         refuse!(
             InvalidArgument,
@@ -253,7 +258,7 @@ fn normal(
             msg!("hint-matter-milliseconds")
         );
     }
-    if !(0..=MATTER_MS_MAX).contains(&said.end.since_ms(said.start)) {
+    if !(0..=MATTER_MS_MAX).contains(&said.end.ms_since(said.start)) {
         let message = msg!("matter-times-invalid", start = said.start, end = said.end);
         refuse!(InvalidArgument, Cite::NONE, message, msg!("hint-matter-one-visit"));
     }
@@ -263,13 +268,13 @@ fn normal(
     if said.officers.len() > limits::ACTIVITY_OFFICERS_MAX {
         return Err(Refusal::invalid(msg!("activity-officer-count", max = limits::ACTIVITY_OFFICERS_MAX)).into());
     }
-    let profile = profile_of(rows, &unit)?;
-    let words = words::of(&profile);
+    let profile = profile_of_unit(rows, &unit)?;
+    let words = words::profile_words(&profile);
     let mut labels = BTreeMap::new();
     for (name, value) in &said.labels {
         words::check_label_name(name)?;
-        check_text(Message::text(name), value)?;
-        let code = words::label(&words, name);
+        check_text_length(Message::text(name), value)?;
+        let code = words::stored_label_name(&words, name);
         let is_of_people = code.starts_with(VERDICT) || [DISC, DISOWNED].contains(&code.as_str());
         if is_of_people || labels.insert(code, value.clone()).is_some() {
             return Err(Refusal::invalid(msg!("matter-label-refused", label = Message::quoted(name))).into());
@@ -289,15 +294,15 @@ fn normal(
             labels.entry(field.name.clone()).or_insert_with(|| value.clone());
         }
     }
-    check_text(msg!("the-activity-kind"), &said.kind)?;
-    let case = said.case.as_ref().map(|number| names::registered(rows, &CASES, number));
-    let (officers, people) = cards.officers(rows, said)?;
+    check_text_length(msg!("the-activity-kind"), &said.kind)?;
+    let case = said.case.as_ref().map(|number| names::registered_spelling(rows, &CASES, number));
+    let (officers, people) = cards.resolve_officers(rows, said)?;
     let matter = Matter {
-        activity: names::registered(rows, &ACTIVITIES, &said.activity)?,
-        kind: if words::is_code(&said.kind) {
+        activity: names::registered_spelling(rows, &ACTIVITIES, &said.activity)?,
+        kind: if words::looks_like_code(&said.kind) {
             said.kind.clone()
         } else {
-            words::code(&words, Of::Activity, &said.kind)?
+            words::resolve_code(&words, Of::Activity, &said.kind)?
         },
         officers,
         case: case.transpose()?,
@@ -305,7 +310,7 @@ fn normal(
         labels,
         ..said.clone()
     };
-    if people::of(rows, &matter, people.as_ref())?.is_empty() {
+    if people::people_of_matter(rows, &matter, people.as_ref())?.is_empty() {
         refuse!(NotFound, Cite::NONE, msg!("matter-without-registered-officer"), msg!("hint-matter-officer-names"));
     }
     Ok((matter, people))
@@ -314,28 +319,29 @@ fn normal(
 type OfficerKey = (PrincipalId, UnixMillis, strongroom_types::ActivityId);
 
 /// The matter's keys in [`MATTERS_BY_OFFICER`].
-fn keys(rows: &dyn Rows, MatterRow { matter, people, .. }: &MatterRow) -> Result<Vec<OfficerKey>, Stop> {
+fn officer_index_keys(rows: &dyn Rows, MatterRow { matter, people, .. }: &MatterRow) -> Result<Vec<OfficerKey>, Stop> {
     let key = |id| (id, matter.start, matter.activity.clone());
-    Ok(people::of(rows, matter, people.as_ref())?.into_iter().map(key).collect())
+    Ok(people::people_of_matter(rows, matter, people.as_ref())?.into_iter().map(key).collect())
 }
 
-fn open(decision: &mut Decision<'_>, matter: &Matter) -> Result<(), Stop> {
+fn open_and_end_activity(decision: &mut Decision<'_>, matter: &Matter) -> Result<(), Stop> {
     let Matter { activity, unit, kind, officers, start: started_at, place, title, party, .. } = matter.clone();
     let (document, angles) = (None, Vec::new());
     let opening =
         OpenActivity { activity, unit, kind, officers, place, started_at, matter: title, party, document, angles };
     activity_rules::open(decision, &opening)?;
-    end(decision, matter, "")
+    set_activity_end(decision, matter, "")
 }
 
-fn end(decision: &mut Decision<'_>, matter: &Matter, reason: &str) -> Result<(), Stop> {
+fn set_activity_end(decision: &mut Decision<'_>, matter: &Matter, reason: &str) -> Result<(), Stop> {
     let (activity, moment, reason) = (matter.activity.clone(), Moment::ActivityEnded, reason.to_owned());
-    activity_rules::set_moment(decision, &SetMoment { activity, moment, at: matter.end, reason, delay: None }).map(drop)
+    activity_rules::set_event_time(decision, &SetMoment { activity, moment, at: matter.end, reason, delay: None })
+        .map(drop)
 }
 
 /// Corrects only what the system has changed, so that people's corrections of the rest stay.
-fn correct(decision: &mut Decision<'_>, was: &Matter, is: &Matter) -> Result<(), Stop> {
-    if !unit::same(&*decision.rows, &was.unit, &is.unit)? {
+fn correct_activity(decision: &mut Decision<'_>, was: &Matter, is: &Matter) -> Result<(), Stop> {
+    if !unit::is_same_unit(&*decision.rows, &was.unit, &is.unit)? {
         refuse!(
             InvalidArgument,
             Cite::NONE,
@@ -355,7 +361,7 @@ fn correct(decision: &mut Decision<'_>, was: &Matter, is: &Matter) -> Result<(),
         )?;
     }
     if was.end != is.end {
-        end(decision, is, CORRECTED)?;
+        set_activity_end(decision, is, CORRECTED)?;
     }
     Ok(())
 }

@@ -60,33 +60,43 @@ pub(crate) const LIST_VIEWERS: [&str; 2] = ["legal", "legal-2"];
 pub(crate) const RESTORERS: [(&str, Role); 2] = [("restorer", Role::Security), ("operator", Role::Ops)];
 
 /// Half a day after two officers were given their cameras.
-pub(crate) fn founded(rules: Rules) -> World {
+pub(crate) fn world_with_cameras_issued(rules: Rules) -> World {
     let mut world = World::empty();
-    world.must(&Step::of_node(Box::new(cluster())));
+    world.apply_or_panic(&Step::sent_by_node(Box::new(create_cluster_command())));
     VERSION.write(&mut world.rows, &(), &rules.0);
-    world.pass(HOUR);
+    world.advance_clock(HOUR);
     for recording in &Recording::ALL[..2] {
-        world.must(&Step::new("custodian", camera(*recording)));
-        world.must(&Step::new("custodian", offer(recording.camera(), Way::Issue, recording.officer())));
-        world.must(&Step::new(recording.officer(), AnswerOffer { device: id(recording.camera()), declined: None }));
+        world.apply_or_panic(&Step::new("custodian", add_camera_command(*recording)));
+        world.apply_or_panic(&Step::new(
+            "custodian",
+            offer_device_command(recording.camera(), Way::Issue, recording.officer()),
+        ));
+        world.apply_or_panic(&Step::new(
+            recording.officer(),
+            AnswerOffer { device: parse_id(recording.camera()), declined: None },
+        ));
     }
-    let takeover = OpenTakeover { name: TAKEOVER.to_owned(), system: why(), custodian: id("custodian") };
-    world.must(&Step::new("legal", takeover));
-    world.must(&Step::new("legal", OpenCase { case: id(CASES[0]), unit: id(UNITS[0]), title: why() }));
-    (0..12).for_each(|_| world.pass(HOUR));
+    let takeover =
+        OpenTakeover { name: TAKEOVER.to_owned(), system: placeholder_reason(), custodian: parse_id("custodian") };
+    world.apply_or_panic(&Step::new("legal", takeover));
+    world.apply_or_panic(&Step::new(
+        "legal",
+        OpenCase { case: parse_id(CASES[0]), unit: parse_id(UNITS[0]), title: placeholder_reason() },
+    ));
+    (0..12).for_each(|_| world.advance_clock(HOUR));
     world
 }
 
-pub(crate) fn id<T: FromStr<Err: Debug>>(text: &str) -> T {
+pub(crate) fn parse_id<T: FromStr<Err: Debug>>(text: &str) -> T {
     text.parse().expect("a name")
 }
 
 /// A text that must be given, and that no rule reads.
-pub(crate) fn why() -> String {
+pub(crate) fn placeholder_reason() -> String {
     "why".to_owned()
 }
 
-pub(crate) fn key(name: &str) -> KeyHash {
+pub(crate) fn key_hash_of(name: &str) -> KeyHash {
     let mut bytes = [0xee; 32];
     bytes[..name.len()].copy_from_slice(name.as_bytes());
     KeyHash::new(bytes)
@@ -101,31 +111,39 @@ pub(crate) fn people() -> impl Iterator<Item = (&'static str, Role, Option<&'sta
     of_agency.chain(heads).chain([(UNIT_LEGAL, Role::Legal, Some(UNITS[0]))])
 }
 
-pub(crate) fn name(person: &PrincipalId) -> &'static str {
+pub(crate) fn static_name_of(person: &PrincipalId) -> &'static str {
     people().map(|(name, ..)| name).find(|name| *name == person.as_str()).expect("is registered")
 }
 
-pub(crate) fn profile(name: &str, months: u32) -> String {
+pub(crate) fn profile_toml(name: &str, months: u32) -> String {
     include_str!("profile.toml").replace("short", name).replace("months = 6", &format!("months = {months}"))
 }
 
-pub(crate) fn camera(of: Recording) -> AddDevice {
-    let (device, unit) = (id(of.camera()), id(of.unit()));
-    AddDevice { device, unit, device_type: DeviceType::Bwc, brand_model: why(), asset: None }
+pub(crate) fn add_camera_command(of: Recording) -> AddDevice {
+    let (device, unit) = (parse_id(of.camera()), parse_id(of.unit()));
+    AddDevice { device, unit, device_type: DeviceType::Bwc, brand_model: placeholder_reason(), asset: None }
 }
 
-pub(crate) fn offer(camera: &str, way: Way, to: &str) -> OfferDevice {
+pub(crate) fn offer_device_command(camera: &str, way: Way, to: &str) -> OfferDevice {
     let un_ingested = (way != Way::Issue).then_some(0);
-    OfferDevice { device: id(camera), way, to: Some(id(to)), accessories: why(), content: why(), un_ingested }
+    OfferDevice {
+        device: parse_id(camera),
+        way,
+        to: Some(parse_id(to)),
+        accessories: placeholder_reason(),
+        content: placeholder_reason(),
+        un_ingested,
+    }
 }
 
-fn cluster() -> CreateCluster {
+fn create_cluster_command() -> CreateCluster {
     let register = |(name, role, unit): (&str, Role, Option<&str>)| {
         let has_real_key = RESTORERS.contains(&(name, role));
-        let key = if has_real_key { KeyHash::new(sha256(&ending::public_key(name))) } else { key(name) };
-        RegisterPrincipal { principal: id(name), key, roles: vec![role], unit: unit.map(id) }
+        let key = if has_real_key { KeyHash::new(sha256(&ending::public_key(name))) } else { key_hash_of(name) };
+        RegisterPrincipal { principal: parse_id(name), key, roles: vec![role], unit: unit.map(parse_id) }
     };
-    let unit = |unit: &str, profile| AddUnit { unit: id(unit), full_name: unit.to_owned(), profile: id(profile) };
+    let unit =
+        |unit: &str, profile| AddUnit { unit: parse_id(unit), full_name: unit.to_owned(), profile: parse_id(profile) };
     CreateCluster {
         cluster: ClusterRow {
             cluster: CLUSTER,
@@ -136,7 +154,7 @@ fn cluster() -> CreateCluster {
             class: "standard".to_owned(),
             origin: "strongroom.example/test".to_owned(),
         },
-        profiles: vec![profile("short", 6), profile("long", 12)],
+        profiles: vec![profile_toml("short", 6), profile_toml("long", 12)],
         units: vec![unit(UNITS[0], "short"), unit(UNITS[1], "long")],
         devices: Vec::new(),
         principals: people().map(register).collect(),

@@ -7,26 +7,26 @@ use std::hash::{Hash, Hasher};
 pub(crate) struct Dice(pub(crate) u64);
 
 impl Dice {
-    pub(crate) fn roll(&mut self) -> u64 {
+    pub(crate) fn next_u64(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         self.finish()
     }
 
-    pub(crate) fn below(&mut self, count: usize) -> usize {
-        usize::try_from(self.roll() % count as u64).expect("it is below a usize")
+    pub(crate) fn number_below(&mut self, count: usize) -> usize {
+        usize::try_from(self.next_u64() % count as u64).expect("it is below a usize")
     }
 
     pub(crate) fn one_in(&mut self, count: usize) -> bool {
-        self.below(count) == 0
+        self.number_below(count) == 0
     }
 
-    pub(crate) fn of<T: Copy>(&mut self, choices: &[T]) -> T {
-        choices[self.below(choices.len())]
+    pub(crate) fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
+        choices[self.number_below(choices.len())]
     }
 
     /// Chooses the same again when other choices are taken away.
-    pub(crate) fn among<T: Hash>(&mut self, choices: impl IntoIterator<Item = T>) -> Option<T> {
-        let salt = self.roll();
+    pub(crate) fn pick_stably<T: Hash>(&mut self, choices: impl IntoIterator<Item = T>) -> Option<T> {
+        let salt = self.next_u64();
         choices.into_iter().min_by_key(|choice| {
             let mut rank = Self(salt);
             choice.hash(&mut rank);

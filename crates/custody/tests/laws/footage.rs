@@ -16,7 +16,7 @@ use strongroom_types::{
     takeover,
 };
 
-use crate::agency::{CAMERAS, MINUTE, NODE, OFFICERS, TAKEOVER, UNITS, id};
+use crate::agency::{CAMERAS, MINUTE, NODE, OFFICERS, TAKEOVER, UNITS, parse_id};
 
 /// Cameras use their names again, and the last is marked as important.
 pub(crate) const NAMES: [&str; 3] = ["MOV1", "MOV2", "MOV3_IMP"];
@@ -66,12 +66,12 @@ impl Recording {
     }
 
     /// Two recordings of one name are of one camera on other days, or of two cameras that may turn out to be one.
-    pub(crate) fn name(self) -> &'static str {
+    pub(crate) fn file_stem(self) -> &'static str {
         NAMES[[0, 1, 0, 2, 1, 1][usize::from(self.0)]]
     }
 
     /// A word that stands for its content. All its files have it in a label.
-    pub(crate) fn marker(self) -> String {
+    pub(crate) fn marker_word(self) -> String {
         format!("marker{}", self.0)
     }
 }
@@ -80,7 +80,7 @@ impl File {
     const ALL: [Self; 8] =
         [Self::Film, Self::Photo, Self::Log, Self::Preview, Self::Clip, Self::Transcript, Self::Masked, Self::Form];
 
-    pub(crate) fn is_whole(self) -> bool {
+    pub(crate) fn is_film_or_photo(self) -> bool {
         matches!(self, Self::Film | Self::Photo)
     }
 
@@ -92,18 +92,18 @@ impl File {
         matches!(self, Self::Clip | Self::Transcript | Self::Masked)
     }
 
-    pub(crate) fn is_part(self) -> bool {
+    pub(crate) fn is_companion_or_derived(self) -> bool {
         self.is_companion() || self.is_derived()
     }
 
-    pub(crate) fn named(self, name: &str) -> String {
+    pub(crate) fn file_name_for_stem(self, name: &str) -> String {
         let endings = [".MP4", ".JPG", ".gps", ".LRV", "-clip.mp4", "-words.vtt", "-masked.mkv", "-form.pdf"];
         format!("{name}{}", endings[self as usize])
     }
 }
 
 impl Item {
-    pub(crate) fn of(id: ItemId) -> Self {
+    pub(crate) fn from_id(id: ItemId) -> Self {
         let bytes = id.as_bytes();
         let number = u16::from_le_bytes([bytes[0], bytes[1]]);
         Self { number, recording: Recording(bytes[2]), file: File::ALL[usize::from(bytes[3])] }
@@ -115,26 +115,26 @@ impl Item {
         ItemId::new(bytes)
     }
 
-    pub(crate) fn content(self) -> Content {
+    pub(crate) fn content_identity(self) -> Content {
         (self.recording, self.file)
     }
 
     pub(crate) fn has_bytes_of(self, other: Self) -> bool {
-        self.content() == other.content()
+        self.content_identity() == other.content_identity()
     }
 
     /// As a station describes it. A companion names its film if both come in one run.
-    pub(crate) fn described(self, start: UnixMillis, film: Option<Self>) -> Description {
-        let (marker, is_companion) = (self.recording.marker(), self.file.is_companion());
+    pub(crate) fn description(self, start: UnixMillis, film: Option<Self>) -> Description {
+        let (marker, is_companion) = (self.recording.marker_word(), self.file.is_companion());
         let media_type = match self.file {
             File::Photo => Some(MediaType::Photo),
             File::Form => Some(MediaType::Document),
             _ => None,
         };
         Description {
-            device: id(self.recording.camera()),
-            unit: id(self.recording.unit()),
-            file_name: self.file.named(self.recording.name()),
+            device: parse_id(self.recording.camera()),
+            unit: parse_id(self.recording.unit()),
+            file_name: self.file.file_name_for_stem(self.recording.file_stem()),
             recorded_start: start,
             recorded_end: start.plus_ms(20 * MINUTE),
             activity: None,
@@ -147,33 +147,38 @@ impl Item {
         }
     }
 
-    pub(crate) fn whole(self, description: Description) -> SealOriginal {
-        SealOriginal { open: self.open(description), step: one_chunk(), end: self.end() }
+    pub(crate) fn seal_original_command(self, description: Description) -> SealOriginal {
+        SealOriginal { open: self.open_upload_command(description), step: one_chunk(), end: self.size_and_digests() }
     }
 
-    pub(crate) fn open(self, description: Description) -> OpenUpload {
+    pub(crate) fn open_upload_command(self, description: Description) -> OpenUpload {
         let wrapped_key = vec![1; 4].into();
         OpenUpload { item: self.id(), recovers: None, size_bytes: None, description, wrapped_key, gateway: NODE }
     }
 
-    pub(crate) fn progress(self) -> CommitProgress {
+    pub(crate) fn progress_command(self) -> CommitProgress {
         CommitProgress {
             item: self.id(),
             epoch: UploadEpoch(0),
             first: ChunkIndex(0),
             step: one_chunk(),
-            bytes: self.end().size_bytes,
+            bytes: self.size_and_digests().size_bytes,
             sha256_midstate: vec![9; 8].into(),
-            end: Some(self.end()),
+            end: Some(self.size_and_digests()),
             completed: None,
         }
     }
 
-    pub(crate) fn seal(self) -> Seal {
-        Seal { item: self.id(), size_bytes: self.end().size_bytes, blake3: Some(self.end().blake3), sha256: None }
+    pub(crate) fn seal_command(self) -> Seal {
+        Seal {
+            item: self.id(),
+            size_bytes: self.size_and_digests().size_bytes,
+            blake3: Some(self.size_and_digests().blake3),
+            sha256: None,
+        }
     }
 
-    fn end(self) -> ReceivedOriginal {
+    fn size_and_digests(self) -> ReceivedOriginal {
         let digest = [1 + self.recording.0 * 8 + self.file as u8; 32];
         ReceivedOriginal { size_bytes: 100_000, blake3: ItemDigest::new(digest), sha256: Sha256Digest::new(digest) }
     }
@@ -186,7 +191,7 @@ impl fmt::Debug for Item {
 }
 
 /// The same file as an old store has it.
-pub(crate) fn taken_over(mut description: Description) -> Description {
+pub(crate) fn with_takeover_labels(mut description: Description) -> Description {
     description.activity = None;
     description.labels.insert(takeover::NAME.to_owned(), TAKEOVER.to_owned());
     description.facts.get_or_insert_with(|| MediaFacts::UNKNOWN.into()).findings.insert(Finding::TakenOver);

@@ -25,16 +25,16 @@ use crate::{
 };
 
 pub(crate) const EXPERIMENTS: &[Experiment] = &[
-    found::search_then_hold,
-    found::search_under_holds,
-    order::swap,
-    order::swap,
-    roads::send_by_each,
-    upgrade::try_newest,
-    proposals::propose_and_withdraw,
-    lifting::add_and_lift,
-    content::look_as_outsider,
-    saying::ask_then_do,
+    found::check_new_holds_cover_searches,
+    found::check_holds_cover_search_results,
+    order::check_commands_commute,
+    order::check_commands_commute,
+    roads::compare_upload_routes,
+    upgrade::check_upgrade_to_newest,
+    proposals::check_withdrawal_undoes_proposal,
+    lifting::check_add_then_lift_changes_nothing,
+    content::check_outsider_access,
+    saying::compare_preview_with_action,
 ];
 
 /// None if it could not be set up. It changes no row of the world.
@@ -61,36 +61,43 @@ pub(crate) struct Change<'a> {
     pub(crate) after: &'a Sights,
 }
 
-pub(crate) fn check(change: &Change<'_>, faults: &mut Faults) {
-    for check in [adding::check, proposals::check, lifting::check, content::check, ending::check, saying::check] {
+pub(crate) fn check_all_laws(change: &Change<'_>, faults: &mut Faults) {
+    for check in [
+        adding::check_protections_add_up,
+        proposals::check_proposal_laws,
+        lifting::check_lifting_laws,
+        content::check_content_protected,
+        ending::check_ended_decisions,
+        saying::check_outcome_as_predicted,
+    ] {
         check(change, faults);
     }
 }
 
 impl Change<'_> {
     /// A signed form stays as long as its footage, and so loses the holds and terms of footage that is erased.
-    fn may_free_form(&self, item: Item) -> bool {
-        item.file == File::Form && self.gone().next().is_some()
+    fn may_shorten_signed_form_retention(&self, item: Item) -> bool {
+        item.file == File::Form && self.erased_items().next().is_some()
     }
 
     /// The items that the command has erased.
-    fn gone(&self) -> impl Iterator<Item = Item> {
+    fn erased_items(&self) -> impl Iterator<Item = Item> {
         self.before.keys().copied().filter(|item| !self.after.contains_key(item))
     }
 }
 
 impl Faults {
-    fn require(&mut self, clause: Clause, holds: bool, seen: impl FnOnce() -> String) {
+    fn add_unless(&mut self, clause: Clause, holds: bool, seen: impl FnOnce() -> String) {
         if !holds {
             self.0.entry(clause).or_insert_with(seen);
         }
     }
 
-    fn require_same(&mut self, clause: Clause, one: &Sights, other: &Sights) {
-        for (item, one, other) in sight::pairs(one, other) {
+    fn add_if_sights_differ(&mut self, clause: Clause, one: &Sights, other: &Sights) {
+        for (item, one, other) in sight::pair_common_items(one, other) {
             let (keeping, access) = ([&one.keeping, &other.keeping], [one.access, other.access]);
-            self.require(clause, keeping[0] == keeping[1], || format!("{item:?} differs: {keeping:?}"));
-            self.require(clause, access[0] == access[1], || format!("{item:?} differs: {access:?}"));
+            self.add_unless(clause, keeping[0] == keeping[1], || format!("{item:?} differs: {keeping:?}"));
+            self.add_unless(clause, access[0] == access[1], || format!("{item:?} differs: {access:?}"));
         }
     }
 }

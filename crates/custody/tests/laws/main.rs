@@ -33,13 +33,15 @@ const SEED_OF_RULES_6: u64 = 15;
 
 #[test]
 fn no_life_breaks_a_law() {
-    let rules = setting("LAWS_RULES").map_or(Rules::NEWEST, Rules);
-    let founded = agency::founded(rules);
-    let (first, wanted) = (setting("LAWS_SEED").unwrap_or(1), setting("LAWS_COMMANDS").unwrap_or(SLICE));
-    let (stories, words) = (setting("LAWS_STORIES").unwrap_or(1), setting::<String>("LAWS_CLAUSE").unwrap_or_default());
+    let rules = number_from_env("LAWS_RULES").map_or(Rules::NEWEST, Rules);
+    let founded = agency::world_with_cameras_issued(rules);
+    let (first, wanted) =
+        (number_from_env("LAWS_SEED").unwrap_or(1), number_from_env("LAWS_COMMANDS").unwrap_or(SLICE));
+    let (stories, words) =
+        (number_from_env("LAWS_STORIES").unwrap_or(1), number_from_env::<String>("LAWS_CLAUSE").unwrap_or_default());
     let (mut seed, mut accepted, mut broken) = (first, BTreeMap::<_, u64>::new(), BTreeMap::<_, Vec<_>>::new());
     while accepted.values().sum::<u64>() < wanted {
-        let life = life::play(&founded, seed);
+        let life = life::play_seed(&founded, seed);
         life.accepted.into_iter().for_each(|(name, count)| *accepted.entry(name).or_default() += count);
         // Earlier rules keep their faults for good. They are looked at only if somebody asks for their clauses.
         let is_asked = |clause: &Clause| !words.is_empty() && clause.says.contains(&words);
@@ -47,7 +49,7 @@ fn no_life_breaks_a_law() {
         for clause in life.faults.0.into_keys().filter(counts) {
             let seeds = broken.entry(clause).or_default();
             if seeds.len() < stories && clause.says.contains(&words) {
-                println!("{}", life::report(&founded, seed, clause));
+                println!("{}", life::shrink_and_describe_failure(&founded, seed, clause));
             }
             seeds.push(seed);
         }
@@ -66,7 +68,7 @@ fn no_life_breaks_a_law() {
 /// Old rules never change, so their faults show that the laws can see.
 #[test]
 fn the_laws_find_each_cause_of_the_faults_of_rules_5() {
-    find_under(
+    assert_finds_known_breaches(
         Rules(5),
         1,
         vec![
@@ -82,7 +84,7 @@ fn the_laws_find_each_cause_of_the_faults_of_rules_5() {
 
 #[test]
 fn the_laws_find_each_cause_of_the_faults_of_rules_6() {
-    find_under(
+    assert_finds_known_breaches(
         Rules(6),
         SEED_OF_RULES_6,
         vec![
@@ -105,19 +107,23 @@ fn the_laws_find_each_cause_of_the_faults_of_rules_6() {
 }
 
 /// Plays lives until each of the clauses was broken. An upgrade must loosen nothing in any of them.
-fn find_under(rules: Rules, first: u64, mut unseen: Vec<(&str, Clause)>) {
-    let founded = agency::founded(rules);
+fn assert_finds_known_breaches(rules: Rules, first: u64, mut unseen: Vec<(&str, Clause)>) {
+    let founded = agency::world_with_cameras_issued(rules);
     let has_seen_all = (first..first + 200).any(|seed| {
-        let faults = life::play(&founded, seed).faults;
+        let faults = life::play_seed(&founded, seed).faults;
         let loosened = faults.0.keys().find(|clause| clause.law == upgrade::LAW);
-        assert!(loosened.is_none(), "{}", life::report(&founded, seed, *loosened.expect("it is broken")));
+        assert!(
+            loosened.is_none(),
+            "{}",
+            life::shrink_and_describe_failure(&founded, seed, *loosened.expect("it is broken"))
+        );
         unseen.retain(|(_, clause)| !faults.0.contains_key(clause));
         unseen.is_empty()
     });
     assert!(has_seen_all, "no life shows {unseen:?}");
 }
 
-fn setting<T: FromStr>(name: &str) -> Option<T> {
+fn number_from_env<T: FromStr>(name: &str) -> Option<T> {
     let text = std::env::var(name).ok().filter(|text| !text.is_empty())?;
     Some(text.parse().unwrap_or_else(|_| panic!("{name} is no number")))
 }

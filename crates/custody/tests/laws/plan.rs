@@ -47,13 +47,19 @@ macro_rules! deed {
 const PROCEDURES: &[(usize, &[Deed])] = &[
     (5, deeds!(400 ProposeDisposal 8 ApproveDisposal ApproveDisposal ExecuteDisposal SweepDisposed)),
     (2, deeds!(200 ProposeSeries 8 ApproveDisposal ApproveDisposal ExecuteDisposal CarryOutSeries)),
-    (3, deeds!(ProposeRemoval StepRemoval StepRemoval (reading::hand_over) EndSession StepRemoval ExecuteRemoval)),
-    (4, deeds!(SubmitRequest ApproveRequest (reading::copy_out) (uploads::derive) EndSession)),
-    (1, deeds!(SubmitRequest ApproveRequest (reading::copy_out) (uploads::derive) WithdrawItem)),
+    (
+        3,
+        deeds!(ProposeRemoval StepRemoval StepRemoval (reading::hand_over_removal_step) EndSession StepRemoval ExecuteRemoval),
+    ),
+    (4, deeds!(SubmitRequest ApproveRequest (reading::copy_out_step) (uploads::seal_any_derived_item_step) EndSession)),
+    (
+        1,
+        deeds!(SubmitRequest ApproveRequest (reading::copy_out_step) (uploads::seal_any_derived_item_step) WithdrawItem),
+    ),
     (1, deeds!(400 ProposeDisposal WithdrawDisposal)),
-    (1, deeds!(SubmitRequest (uploads::seal_form) FilePaper AttestPaper (reading::copy_out))),
-    (1, deeds!(SubmitRequest EnterOral (reading::copy_out) ConfirmOral)),
-    (2, deeds!(RecordDraw CommitDraw RevealDraw (reading::view_inspected) RecordResult)),
+    (1, deeds!(SubmitRequest (uploads::seal_form_step) FilePaper AttestPaper (reading::copy_out_step))),
+    (1, deeds!(SubmitRequest EnterOral (reading::copy_out_step) ConfirmOral)),
+    (2, deeds!(RecordDraw CommitDraw RevealDraw (reading::view_inspected_step) RecordResult)),
     (2, deeds!(OpenUpload CommitProgress Seal)),
     (2, deeds!(ReleaseQuarantine ReleaseQuarantine ReleaseQuarantine)),
     (3, deeds!(ReleaseHold ReleaseHold)),
@@ -64,7 +70,7 @@ const PROCEDURES: &[(usize, &[Deed])] = &[
     (2, deeds!(OfferDevice AnswerOffer)),
     (
         2,
-        deeds!(MoveDevice 1 SealOriginal CorrectItem NumberDevice BindCase (reading::view_in_unit) RefileItems
+        deeds!(MoveDevice 1 SealOriginal CorrectItem NumberDevice BindCase (reading::view_in_unit_step) RefileItems
             RefileItems),
     ),
     (1, deeds!(ProposeUnitChange ApproveUnitChange)),
@@ -74,73 +80,73 @@ const PROCEDURES: &[(usize, &[Deed])] = &[
     (2, deeds!(OpenActivity AttachItem LabelActivity)),
 ];
 
-/// Procedures that meet with something else halfway. [`ending::any`] takes a decision's ground away.
+/// Procedures that meet with something else halfway. [`ending::any_ending_step`] takes a decision's ground away.
 #[rustfmt::skip]
 const MISHAPS: &[&[Deed]] = &[
-    deeds!(400 ProposeDisposal 8 ApproveDisposal ApproveDisposal (ending::any) ResumeDisposal ResumeDisposal
+    deeds!(400 ProposeDisposal 8 ApproveDisposal ApproveDisposal (ending::any_ending_step) ResumeDisposal ResumeDisposal
         ExecuteDisposal),
-    deeds!(400 ProposeSeries 8 ApproveDisposal (ending::any) ApproveDisposal ExecuteDisposal (ending::any)
+    deeds!(400 ProposeSeries 8 ApproveDisposal (ending::any_ending_step) ApproveDisposal ExecuteDisposal (ending::any_ending_step)
         CarryOutSeries),
-    deeds!(400 ProposeDisposal 8 ApproveDisposal (restricting::restrict_named) ApproveDisposal ExecuteDisposal),
-    deeds!((restricting::suspect_film) ProposeRemoval StepRemoval StepRemoval (reading::hand_over)
-        (ending::any) EndSession
+    deeds!(400 ProposeDisposal 8 ApproveDisposal (restricting::restrict_newest_record_item_step) ApproveDisposal ExecuteDisposal),
+    deeds!((restricting::restrict_film_as_secret_step) ProposeRemoval StepRemoval StepRemoval (reading::hand_over_removal_step)
+        (ending::any_ending_step) EndSession
         StepRemoval ExecuteRemoval),
-    deeds!(RestrictItem (restricting::restrict_again) LiftRestriction ClassifyItem ClassifyItem),
-    deeds!(ReleaseHold ProposeCorrection ReleaseQuarantine (ending::any) ReleaseHold ApproveCorrection
+    deeds!(RestrictItem (restricting::restrict_again_step) LiftRestriction ClassifyItem ClassifyItem),
+    deeds!(ReleaseHold ProposeCorrection ReleaseQuarantine (ending::any_ending_step) ReleaseHold ApproveCorrection
         ReleaseQuarantine),
-    deeds!(ExtendItem ProposeCorrection ApproveCorrection (ending::any) 8),
-    deeds!(BindCase ProposeCorrection ApproveCorrection (keeping::bind_again) 8),
-    deeds!(ProposeProfile ApproveProfile (ending::any) 8),
-    deeds!(ProposeUnitChange ApproveUnitChange (ending::any) 8),
-    deeds!(SubmitRequest ApproveRequest (reading::copy_out) (ending::any)),
-    deeds!(SubmitRequest ApproveRequest (reading::copy_out) (restricting::restrict_named) LiftRestriction),
-    deeds!((uploads::seal_form) SubmitRequest FilePaper (ending::any) AttestPaper (ending::any)),
-    deeds!((uploads::seal_form) SubmitRequest (restricting::restrict_named) FilePaper AttestPaper),
-    deeds!(SubmitRequest (restricting::restrict_named) EnterOral (ending::any) ConfirmOral),
-    deeds!(GiveMandate (ending::any) SubmitRequest (deciding::approve_as_deputy) (ending::any) RevokeMandate),
-    deeds!((deciding::appoint) ConfirmMandate (ending::any) SubmitRequest (deciding::approve_as_deputy)),
-    deeds!(GiveList (reading::view_listed) (ending::any) CloseList),
-    deeds!(RestoreCluster ResumeDisposal (ending::any) ResumeDisposal),
+    deeds!(ExtendItem ProposeCorrection ApproveCorrection (ending::any_ending_step) 8),
+    deeds!(BindCase ProposeCorrection ApproveCorrection (keeping::rebind_disputed_item_step) 8),
+    deeds!(ProposeProfile ApproveProfile (ending::any_ending_step) 8),
+    deeds!(ProposeUnitChange ApproveUnitChange (ending::any_ending_step) 8),
+    deeds!(SubmitRequest ApproveRequest (reading::copy_out_step) (ending::any_ending_step)),
+    deeds!(SubmitRequest ApproveRequest (reading::copy_out_step) (restricting::restrict_newest_record_item_step) LiftRestriction),
+    deeds!((uploads::seal_form_step) SubmitRequest FilePaper (ending::any_ending_step) AttestPaper (ending::any_ending_step)),
+    deeds!((uploads::seal_form_step) SubmitRequest (restricting::restrict_newest_record_item_step) FilePaper AttestPaper),
+    deeds!(SubmitRequest (restricting::restrict_newest_record_item_step) EnterOral (ending::any_ending_step) ConfirmOral),
+    deeds!(GiveMandate (ending::any_ending_step) SubmitRequest (deciding::approve_as_deputy_step) (ending::any_ending_step) RevokeMandate),
+    deeds!((deciding::appoint_deputy_step) ConfirmMandate (ending::any_ending_step) SubmitRequest (deciding::approve_as_deputy_step)),
+    deeds!(GiveList (reading::view_listed_step) (ending::any_ending_step) CloseList),
+    deeds!(RestoreCluster ResumeDisposal (ending::any_ending_step) ResumeDisposal),
 ];
 
 /// These need a world in which little has happened. Half of all lives begin with one.
 #[rustfmt::skip]
 const OPENINGS: &[&[Deed]] = &[
-    deeds!((uploads::seal_film) SubmitRequest ApproveRequest (reading::copy_out) (uploads::mask) (keeping::hold_by_name)
-        (restricting::suspect_film) (restricting::release_masked) ProposeRemoval StepRemoval StepRemoval
-        (reading::hand_over) EndSession StepRemoval ExecuteRemoval),
-    deeds!((field::seal_first_camera) (uploads::seal_stray) (field::restore_first_camera) (field::number_first_camera)),
+    deeds!((uploads::seal_film_step) SubmitRequest ApproveRequest (reading::copy_out_step) (uploads::seal_masked_copy_step) (keeping::place_hold_by_file_name_step)
+        (restricting::restrict_film_as_secret_step) (restricting::lift_masked_copy_restriction_step) ProposeRemoval StepRemoval StepRemoval
+        (reading::hand_over_removal_step) EndSession StepRemoval ExecuteRemoval),
+    deeds!((field::seal_first_camera_step) (uploads::seal_from_unknown_camera_step) (field::restore_first_camera_step) (field::number_first_camera_step)),
 ];
 
 /// After a restore nothing is viewed or erased, so the offices soon resume.
 const RESUMPTION: &[Deed] = deeds!(ResumeDisposal ResumeDisposal);
 
-pub(crate) fn moves(seed: u64) -> Vec<Move> {
-    let mut dice = Dice(Dice(seed).roll());
+pub(crate) fn moves_for_seed(seed: u64) -> Vec<Move> {
+    let mut dice = Dice(Dice(seed).next_u64());
     // Each life does without some commands and recordings. With all of them, everything would soon be kept for good.
     let names = Name::ALL.iter().filter(|name| **name == Name::SealOriginal || !dice.one_in(3));
     let names: Vec<_> = names.flat_map(|name| iter::repeat_n(*name, name.weight().unwrap_or(0))).collect();
-    let recordings: Vec<_> = (0..dice.of(&[2, 3, 4, 8])).map(|_| dice.of(&Recording::ALL)).collect();
+    let recordings: Vec<_> = (0..dice.pick(&[2, 3, 4, 8])).map(|_| dice.pick(&Recording::ALL)).collect();
     let procedures = PROCEDURES.iter().flat_map(|(weight, deeds)| iter::repeat_n(*deeds, *weight));
     let procedures: Vec<_> = procedures.chain(MISHAPS.iter().copied()).collect();
 
-    let (opening, focus) = (if dice.one_in(2) { dice.of(OPENINGS) } else { &[] }, dice.of(&Recording::ALL));
+    let (opening, focus) = (if dice.one_in(2) { dice.pick(OPENINGS) } else { &[] }, dice.pick(&Recording::ALL));
     let mut deeds: Vec<_> = opening.iter().map(|deed| (*deed, focus)).collect();
-    deeds.extend((0..4).map(|_| (Deed::Send(Name::SealOriginal), dice.of(&recordings))));
+    deeds.extend((0..4).map(|_| (Deed::Send(Name::SealOriginal), dice.pick(&recordings))));
     while deeds.len() < MOVES {
-        let focus = dice.of(&recordings);
-        for deed in dice.of(&procedures) {
+        let focus = dice.pick(&recordings);
+        for deed in dice.pick(&procedures) {
             deeds.push((*deed, focus));
             if dice.one_in(4) {
-                deeds.push((Deed::Send(dice.of(&names)), focus));
+                deeds.push((Deed::Send(dice.pick(&names)), focus));
             }
         }
         deeds.extend(RESUMPTION.iter().map(|deed| (*deed, focus)));
-        deeds.extend((0..dice.below(12)).map(|_| (Deed::Send(dice.of(&names)), dice.of(&recordings))));
-        deeds.push((Deed::Try(dice.of(law::EXPERIMENTS)), focus));
+        deeds.extend((0..dice.number_below(12)).map(|_| (Deed::Send(dice.pick(&names)), dice.pick(&recordings))));
+        deeds.push((Deed::Try(dice.pick(law::EXPERIMENTS)), focus));
     }
-    deeds.push((Deed::Try(law::upgrade::try_newest), recordings[0]));
+    deeds.push((Deed::Try(law::upgrade::check_upgrade_to_newest), recordings[0]));
     let numbers = (1..).map(|index: u16| index * Lot::HANDS_MAX);
-    let with_lot = |((deed, focus), number)| Move { deed, lot: Lot { dice: Dice(dice.roll()), focus, number } };
+    let with_lot = |((deed, focus), number)| Move { deed, lot: Lot { dice: Dice(dice.next_u64()), focus, number } };
     deeds.into_iter().zip(numbers).map(with_lot).collect()
 }

@@ -17,7 +17,7 @@ use strongroom_types::{HoldId, UnixMillis};
 use crate::{
     footage::Item,
     store::{Cached, Store},
-    world::granted,
+    world::none_if_refused,
 };
 
 pub(crate) type Sights = BTreeMap<Item, Sight>;
@@ -62,14 +62,17 @@ pub(crate) enum Guard {
 }
 
 impl Answers {
-    pub(crate) fn renew(&mut self, rows: &Store, items: &BTreeSet<Item>) -> Sights {
+    pub(crate) fn refresh_sights(&mut self, rows: &Store, items: &BTreeSet<Item>) -> Sights {
         let earlier = std::mem::take(self);
-        self.access
-            .extend(items.iter().map(|item| (*item, rows.cached(earlier.access.get(item), || access(rows, *item)))));
+        self.access.extend(
+            items
+                .iter()
+                .map(|item| (*item, rows.reuse_or_recompute(earlier.access.get(item), || read_access(rows, *item)))),
+        );
         let stored: Vec<_> = items.iter().copied().filter(|item| self.access[item].is_some()).collect();
         let mut sights = Sights::new();
         for members in stored.chunk_by(|one, other| one.recording == other.recording) {
-            let kept = rows.cached(earlier.keeping.get(members), || keeping(rows, members));
+            let kept = rows.reuse_or_recompute(earlier.keeping.get(members), || read_keepings(rows, members));
             for (item, keeping) in members.iter().zip(kept.iter().cloned()) {
                 sights.insert(*item, Sight { keeping, access: self.access[item].expect("it is stored") });
             }
@@ -81,7 +84,7 @@ impl Answers {
 
 impl Keeping {
     /// Whether it keeps at least as long, and under the same holds.
-    pub(crate) fn includes(&self, other: &Self) -> bool {
+    pub(crate) fn keeps_at_least_as_much(&self, other: &Self) -> bool {
         other.holds.is_subset(&self.holds) && !self.ends_before(other) && (other.may_go || !self.may_go)
     }
 
@@ -92,7 +95,7 @@ impl Keeping {
 
 impl Access {
     /// Whether it is as closed as a mark with this guard demands. A lesser class has none, and only forbids duties.
-    pub(crate) fn obeys(self, guard: Guard) -> bool {
+    pub(crate) fn satisfies_guard(self, guard: Guard) -> bool {
         self.guard >= guard && !self.is_open && (guard == Guard::None || !self.is_viewable)
     }
 
@@ -102,27 +105,30 @@ impl Access {
 }
 
 /// The items that both have.
-pub(crate) fn pairs<'a>(one: &'a Sights, other: &'a Sights) -> impl Iterator<Item = (Item, &'a Sight, &'a Sight)> {
+pub(crate) fn pair_common_items<'a>(
+    one: &'a Sights,
+    other: &'a Sights,
+) -> impl Iterator<Item = (Item, &'a Sight, &'a Sight)> {
     one.iter().filter_map(|(item, sight)| Some((*item, sight, other.get(item)?)))
 }
 
 /// Asks as a batch does. "Saying is doing" compares that with asking for one item.
-pub(crate) fn keeping(rows: &Store, stored: &[Item]) -> Keepings {
+pub(crate) fn read_keepings(rows: &Store, stored: &[Item]) -> Keepings {
     let (keepers, now) = (ReasonsToKeep::load(rows).expect("reads"), clock::read(rows).expect("reads").t);
     let of = |item: &Item| {
         let row = ITEMS.read(rows, &item.id()).expect("reads").expect("is stored");
-        let kept = keepers.of(item.id(), &row).expect("reads");
+        let kept = keepers.for_item(item.id(), &row).expect("reads");
         Rc::new(Keeping {
-            may_go: retention::is_due(&kept, now),
+            may_go: retention::is_due_for_disposal(&kept, now),
             until: retention::effective_until(&kept),
-            holds: kept.iter().filter_map(|reason| reason.by.hold()).cloned().collect(),
+            holds: kept.iter().filter_map(|reason| reason.by.hold_id()).cloned().collect(),
         })
     };
     stored.iter().map(of).collect()
 }
 
-pub(crate) fn access(rows: &Store, item: Item) -> Option<Access> {
-    let guard = match standing::of(rows, item.id()).expect("reads")? {
+pub(crate) fn read_access(rows: &Store, item: Item) -> Option<Access> {
+    let guard = match standing::item_status(rows, item.id()).expect("reads")? {
         ItemStatus::Disposed(_) | ItemStatus::Removed(_) => return None,
         ItemStatus::Stored(limit) | ItemStatus::Lost(limit) => match limit {
             AllowedReaders::None => Guard::None,
@@ -130,6 +136,6 @@ pub(crate) fn access(rows: &Store, item: Item) -> Option<Access> {
             AllowedReaders::Secret(_) => Guard::Secret,
         },
     };
-    let allows = |way| granted(reading::check(rows, way, item.id())).is_some();
+    let allows = |way| none_if_refused(reading::check_readable(rows, way, item.id())).is_some();
     Some(Access { guard, is_viewable: allows(ReadingRight::Standing), is_open: allows(ReadingRight::Duty) })
 }

@@ -35,7 +35,11 @@ impl Store {
     }
 
     /// Asks again only if something that the earlier answer read was written since [`Self::forget_writes`].
-    pub(crate) fn cached<T>(&self, earlier: Option<&Rc<Cached<T>>>, ask: impl FnOnce() -> T) -> Rc<Cached<T>> {
+    pub(crate) fn reuse_or_recompute<T>(
+        &self,
+        earlier: Option<&Rc<Cached<T>>>,
+        ask: impl FnOnce() -> T,
+    ) -> Rc<Cached<T>> {
         if let Some(earlier) = earlier
             && self.written.iter().all(|(table, bucket)| earlier.read[*table] & bucket == 0)
         {
@@ -54,15 +58,15 @@ impl Store {
         self.tables[usize::from(table.0)].as_ref()?.get(key).map(|value| &**value)
     }
 
-    fn changing(&mut self, table: TableId, key: &[u8]) -> &mut Table {
-        self.written.push((usize::from(table.0), bucket(key)));
+    fn table_for_write(&mut self, table: TableId, key: &[u8]) -> &mut Table {
+        self.written.push((usize::from(table.0), bucket_bit_of_key(key)));
         Rc::make_mut(self.tables[usize::from(table.0)].get_or_insert_default())
     }
 }
 
 impl Rows for Store {
     fn read(&self, table: TableId, key: &[u8]) -> Result<Option<Vec<u8>>, RowError> {
-        self.read.borrow_mut()[usize::from(table.0)] |= bucket(key);
+        self.read.borrow_mut()[usize::from(table.0)] |= bucket_bit_of_key(key);
         Ok(self.value(table, key).map(<[u8]>::to_vec))
     }
 
@@ -72,7 +76,7 @@ impl Rows for Store {
             Bound::Unbounded => None,
         };
         let is_narrow = from.get(..PREFIX_BYTES).zip(end).is_some_and(|(prefix, end)| end.starts_with(prefix));
-        self.read.borrow_mut()[usize::from(table.0)] |= if is_narrow { bucket(from) } else { u64::MAX };
+        self.read.borrow_mut()[usize::from(table.0)] |= if is_narrow { bucket_bit_of_key(from) } else { u64::MAX };
         let rows = self.tables[usize::from(table.0)].as_ref().filter(|_| end.is_none_or(|end| from <= end));
         let Some(rows) = rows else { return Ok(Vec::new()) };
         let within = rows.range::<[u8], _>((Bound::Included(from), to)).take(limit);
@@ -81,13 +85,13 @@ impl Rows for Store {
 
     fn write(&mut self, table: TableId, key: &[u8], value: Vec<u8>) {
         if self.value(table, key) != Some(&value) {
-            self.changing(table, key).insert(key.into(), value.into());
+            self.table_for_write(table, key).insert(key.into(), value.into());
         }
     }
 
     fn remove(&mut self, table: TableId, key: &[u8]) {
         if self.value(table, key).is_some() {
-            self.changing(table, key).remove(key);
+            self.table_for_write(table, key).remove(key);
         }
     }
 }
@@ -100,7 +104,7 @@ impl<T> Deref for Cached<T> {
     }
 }
 
-fn bucket(key: &[u8]) -> u64 {
+fn bucket_bit_of_key(key: &[u8]) -> u64 {
     let prefix = key.first_chunk::<PREFIX_BYTES>().map_or(0, |prefix| u32::from_le_bytes(*prefix));
     1 << (prefix.wrapping_mul(0x9e37_79b1) >> 26)
 }

@@ -10,11 +10,11 @@ use crate::{
     world::Step,
 };
 
-pub(crate) fn line(step: &Step, answer: &Answer, seq: RecordSeq, diary: &Diary) -> String {
+pub(crate) fn describe_step(step: &Step, answer: &Answer, seq: RecordSeq, diary: &Diary) -> String {
     let mut text = match &step.command {
         Command::AdvanceClock(pass) => return format!("{} d {} h pass", pass.by_ms / DAY, pass.by_ms % DAY / HOUR),
-        Command::SealOriginal(seal) => format!("SealOriginal {}", upload(&seal.open)),
-        Command::OpenUpload(open) => format!("OpenUpload {}", upload(open)),
+        Command::SealOriginal(seal) => format!("SealOriginal {}", describe_upload(&seal.open)),
+        Command::OpenUpload(open) => format!("OpenUpload {}", describe_upload(open)),
         Command::CommitProgress(progress) => format!("CommitProgress {:?}", progress.item),
         Command::SubmitRequest(submit) => format!("SubmitRequest {:?}", submit.items),
         Command::ExecuteDisposal(execute) => format!("ExecuteDisposal {}", execute.batch),
@@ -31,11 +31,11 @@ pub(crate) fn line(step: &Step, answer: &Answer, seq: RecordSeq, diary: &Diary) 
     for item in diary.sealed.iter().chain(diary.uploading.keys()) {
         text = text.replace(&format!("{:?}", item.id()), &format!("{item:?}"));
     }
-    format!("{} {}: {}", seq.0, step.by.unwrap_or("node"), brief(text.trim_end_matches(')')))
+    format!("{} {}: {}", seq.0, step.by.unwrap_or("node"), strip_empty_debug_fields(text.trim_end_matches(')')))
 }
 
 /// Drops the fields of a debug text that say nothing.
-fn brief(text: &str) -> String {
+fn strip_empty_debug_fields(text: &str) -> String {
     let mut text = text.to_owned();
     for nothing in [": None", ": \"why\"", ": \"\"", ": []", ": {}"] {
         while let Some(at) = text.find(nothing) {
@@ -48,11 +48,11 @@ fn brief(text: &str) -> String {
         .fold(text.replace(", }", " }"), |text, noise| text.replace(noise, ""))
 }
 
-fn upload(OpenUpload { item, description, .. }: &OpenUpload) -> String {
-    let (item, mut labels) = (Item::of(*item), description.labels.clone());
+fn describe_upload(OpenUpload { item, description, .. }: &OpenUpload) -> String {
+    let (item, mut labels) = (Item::from_id(*item), description.labels.clone());
     labels.remove("note");
     let Description { device, unit, file_name, recorded_start, activity, media_type, .. } = description;
-    let film = description.facts.as_ref().and_then(|facts| facts.companion_of).map(Item::of);
+    let film = description.facts.as_ref().and_then(|facts| facts.companion_of).map(Item::from_id);
     let is_unsaid = item.file.is_companion() && !description.facts.as_ref().is_some_and(|facts| facts.is_companion);
     let facts = if is_unsaid { ", not said to be a companion" } else { "" };
     format!(

@@ -22,7 +22,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    agency::{NODE, START, id, key, why},
+    agency::{NODE, START, key_hash_of, parse_id, placeholder_reason},
     diary::{Diary, Event},
     sight::{Answers, Sights},
     store::Store,
@@ -58,7 +58,7 @@ impl Step {
         Self { by: Some(by), command: command.into() }
     }
 
-    pub(crate) fn of_node(command: impl Into<Command>) -> Self {
+    pub(crate) fn sent_by_node(command: impl Into<Command>) -> Self {
         Self { by: None, command: command.into() }
     }
 }
@@ -79,7 +79,7 @@ impl World {
     }
 
     pub(crate) fn fork(&self) -> Self {
-        self.tell(|| "suppose:".to_owned());
+        self.add_story_line(|| "suppose:".to_owned());
         Self { depth: self.depth + 1, ..self.clone() }
     }
 
@@ -94,29 +94,29 @@ impl World {
         if step.command.first_rules().0 > Rules::read(&self.rows).expect("reads").0 {
             return Applied { outcome: Err(Refusal::invalid(Message::none())), records: Vec::new() };
         }
-        let (actor, seq) = (step.by.map_or(Actor::Node(NODE), |name| Actor::Client(key(name))), self.next_seq);
+        let (actor, seq) = (step.by.map_or(Actor::Node(NODE), |name| Actor::Client(key_hash_of(name))), self.next_seq);
         let signature = Signature { public_key: vec![1].into(), value: vec![2].into(), at: START, passkey: None };
-        let signed = Some(CheckedSignature { key: id(&format!("k{}", seq.0)), signature });
+        let signed = Some(CheckedSignature { key: parse_id(&format!("k{}", seq.0)), signature });
         let context = CommandContext { actor, wall: START, next_seq: seq, signed };
         let mut applied =
             apply_with_ledger(&mut self.rows, &context, &step.command, |rows, seq| LEDGER.read(rows, &seq))
                 .expect("rows can be read");
-        applied.records.iter().for_each(|record| self.append(record));
+        applied.records.iter().for_each(|record| self.append_record(record));
         let Ok(answer) = &applied.outcome else { return applied };
-        self.diary.note(&Event { by: step.by.map(id), command: &step.command, answer, seq, now: self.now });
-        self.tell(|| story::line(step, answer, seq, &self.diary));
+        self.diary.note_event(&Event { by: step.by.map(parse_id), command: &step.command, answer, seq, now: self.now });
+        self.add_story_line(|| story::describe_step(step, answer, seq, &self.diary));
         if let Command::AdvanceClock(advance) = &step.command {
             self.now = self.now.plus_ms(advance.by_ms);
         }
         if matches!(step.command, Command::AdvanceClock(_) | Command::LeavePrincipal(_)) {
             let story = self.story.take();
-            applied.records.extend(self.apply(&self.tick()).records);
+            applied.records.extend(self.apply(&self.tick_step()).records);
             self.story = story;
         }
         applied
     }
 
-    fn append(&mut self, record: &Record) {
+    fn append_record(&mut self, record: &Record) {
         LEDGER.write(&mut self.rows, &self.next_seq, record);
         for item in &record.items {
             RECORDS_BY_ITEM.write(&mut self.rows, &(*item, self.next_seq), &());
@@ -125,54 +125,54 @@ impl World {
     }
 
     /// None if it is refused.
-    pub(crate) fn send(&mut self, step: &Step) -> Option<Answer> {
+    pub(crate) fn apply_or_none_if_refused(&mut self, step: &Step) -> Option<Answer> {
         self.apply(step).outcome.ok().filter(|answer| !matches!(answer, Answer::TurnedAway(_)))
     }
 
-    pub(crate) fn must(&mut self, step: &Step) {
+    pub(crate) fn apply_or_panic(&mut self, step: &Step) {
         self.apply(step).outcome.unwrap_or_else(|refusal| panic!("{step:?}: {refusal:?}"));
     }
 
-    pub(crate) fn pass(&mut self, by_ms: i64) {
-        self.must(&Step::new("ops", AdvanceClock { by_ms, reason: why() }));
+    pub(crate) fn advance_clock(&mut self, by_ms: i64) {
+        self.apply_or_panic(&Step::new("ops", AdvanceClock { by_ms, reason: placeholder_reason() }));
     }
 
-    pub(crate) fn tick(&self) -> Step {
+    pub(crate) fn tick_step(&self) -> Step {
         let tick = clock::read(&self.rows).expect("reads").ticks;
         let reading = ClockReading { node: NODE, boot_id: [1; 16], boottime_ms: 0, wall: START, tick };
-        Step::of_node(Tick { readings: vec![reading], voters: 1 })
+        Step::sent_by_node(Tick { readings: vec![reading], voters: 1 })
     }
 
     /// What the product says of every stored item now.
-    pub(crate) fn look(&mut self) -> Rc<Sights> {
-        self.seen = Rc::new(self.answers.renew(&self.rows, &self.diary.sealed));
+    pub(crate) fn refresh_sights(&mut self) -> Rc<Sights> {
+        self.seen = Rc::new(self.answers.refresh_sights(&self.rows, &self.diary.sealed));
         self.rows.forget_writes();
         Rc::clone(&self.seen)
     }
 
     /// What it said at the last look.
-    pub(crate) fn seen(&self) -> &Rc<Sights> {
+    pub(crate) fn last_sights(&self) -> &Rc<Sights> {
         &self.seen
     }
 
-    pub(crate) fn find(&self, who: &str, query: &Query) -> Vec<SearchEntry> {
-        let found = granted(search::find(&self.rows, &self.person(who), query, page()));
+    pub(crate) fn search_as(&self, who: &str, query: &Query) -> Vec<SearchEntry> {
+        let found = none_if_refused(search::find_items(&self.rows, &self.person(who), query, unlimited_page()));
         found.into_iter().flat_map(|found| found.hits).map(|hit| hit.card).collect()
     }
 
     pub(crate) fn person(&self, name: &str) -> PrincipalRow {
-        access::principal(&self.rows, &id(name)).expect("reads").expect("is registered")
+        access::read_principal(&self.rows, &parse_id(name)).expect("reads").expect("is registered")
     }
 
     /// What a `list` command would show.
-    pub(crate) fn list<K: Key, V>(&self, table: &Table<K, V>) -> Vec<V>
+    pub(crate) fn all_rows<K: Key, V>(&self, table: &Table<K, V>) -> Vec<V>
     where
         V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
     {
         table.scan(&self.rows, &(), None, usize::MAX).expect("reads").into_iter().map(|(_, row)| row).collect()
     }
 
-    pub(crate) fn tell(&self, line: impl FnOnce() -> String) {
+    pub(crate) fn add_story_line(&self, line: impl FnOnce() -> String) {
         if let Some(story) = &self.story {
             story.borrow_mut().push("    ".repeat(self.depth) + &line());
         }
@@ -180,12 +180,12 @@ impl World {
 }
 
 /// A page that has room for the whole world.
-pub(crate) fn page() -> PageRequest {
+pub(crate) fn unlimited_page() -> PageRequest {
     PageRequest { cost_max: usize::MAX, ..PageRequest::new(Default::default(), 1000) }
 }
 
 /// None for a refusal.
-pub(crate) fn granted<T>(answer: Result<T, Stop>) -> Option<T> {
+pub(crate) fn none_if_refused<T>(answer: Result<T, Stop>) -> Option<T> {
     match answer {
         Ok(value) => Some(value),
         Err(Stop::Refused(_)) => None,

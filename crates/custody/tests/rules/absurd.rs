@@ -11,7 +11,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    fixture::{Cluster, GATEWAY, key, signed},
+    fixture::{Cluster, GATEWAY, checked_signature, key_hash_of},
     samples,
 };
 
@@ -38,29 +38,29 @@ const NAMES: [&str; 12] = [
 ];
 
 /// Tries versions of a command that somebody can give, each with one absurd part.
-pub(crate) fn check_siblings(rows: &MemoryRows, context: &CommandContext, command: &Command) {
-    note(rows, context, command);
+pub(crate) fn try_absurd_variants(rows: &MemoryRows, context: &CommandContext, command: &Command) {
+    record_command_for_replay(rows, context, command);
     let form = encode(command);
     for turn in 0..EACH {
         let seed = context.next_seq.0.wrapping_mul(EACH).wrapping_add(turn);
-        if let Some(absurd) = decoded(&part::with_absurd_part(&form, seed)) {
-            note(rows, context, &absurd);
-            answered(&mut Overlay::new(rows), context, &absurd);
+        if let Some(absurd) = decode_command(&part::with_absurd_part(&form, seed)) {
+            record_command_for_replay(rows, context, &absurd);
+            apply_expecting_no_panic(&mut Overlay::new(rows), context, &absurd);
         }
     }
 }
 
-fn note(rows: &MemoryRows, context: &CommandContext, command: &Command) {
+fn record_command_for_replay(rows: &MemoryRows, context: &CommandContext, command: &Command) {
     let signed = context.signed.as_ref().map(|signed| (&signed.key, &signed.signature));
     let stored = || encode(&(&context.actor, context.wall, context.next_seq, signed, command));
-    recording::note(rows, recording::Rules::Custody, stored);
+    recording::record_command(rows, recording::Rules::Custody, stored);
 }
 
-fn decoded(form: &[u8]) -> Option<Command> {
+fn decode_command(form: &[u8]) -> Option<Command> {
     minicbor::decode(form).ok()
 }
 
-fn answered(rows: &mut dyn Rows, context: &CommandContext, command: &Command) -> Applied {
+fn apply_expecting_no_panic(rows: &mut dyn Rows, context: &CommandContext, command: &Command) -> Applied {
     let told = || format!("{command:?}").chars().take(2000).collect::<String>();
     match catch_unwind(AssertUnwindSafe(|| strongroom_custody::apply(rows, context, command))) {
         Ok(Ok(applied)) => applied,
@@ -80,7 +80,7 @@ proptest! {
         steps in prop::collection::vec(any::<Step>(), 1..60),
         wall in prop::sample::select(vec![i64::MIN, -1, 0, 1_772_328_600_000, i64::MAX]),
     ) {
-        let samples = [samples::of_clients(), samples::of_secrets(), samples::of_nodes()].concat();
+        let samples = [samples::client_commands(), samples::state_secret_commands(), samples::node_commands()].concat();
         let mut cluster = Cluster::with_items();
         cluster.replay = None;
         let mut next_seq = RecordSeq(cluster.records.len() as u64);
@@ -88,18 +88,18 @@ proptest! {
             let mut form = encode(which.get(&samples));
             for seed in [first, second].into_iter().flatten() {
                 let absurd = part::with_absurd_part(&form, seed);
-                if decoded(&absurd).is_some() {
+                if decode_command(&absurd).is_some() {
                     form = absurd;
                 }
             }
-            let command = decoded(&form).expect("decodes");
+            let command = decode_command(&form).expect("decodes");
             let name: &&str = who.get(&NAMES);
-            let by_people = Actor::Client(key(name));
+            let by_people = Actor::Client(key_hash_of(name));
             for actor in [by_people, Actor::Node(GATEWAY)] {
                 let wall = if first.is_some() { UnixMillis(wall) } else { cluster.machine_wall() };
-                let signed = Some(signed(next_seq, cluster.machine_wall()));
+                let signed = Some(checked_signature(next_seq, cluster.machine_wall()));
                 let context = CommandContext { actor, wall, next_seq, signed };
-                next_seq.0 += answered(&mut cluster.rows, &context, &command).records.len() as u64;
+                next_seq.0 += apply_expecting_no_panic(&mut cluster.rows, &context, &command).records.len() as u64;
             }
         }
     }

@@ -18,9 +18,9 @@ use strongroom_profile::{Profile, equipment::DeviceType, topic::Topic};
 use strongroom_types::{Cite, Reason, Refusal};
 
 use crate::{
-    fixture::{Cluster, START, id, item},
-    interruptions::interrupted_under,
-    samples::opening,
+    fixture::{Cluster, START, item_id, parse_id},
+    interruptions::cluster_with_gap_under_profile,
+    samples::activity_opening,
 };
 
 const QIDONG: &str = include_str!("../../../../profiles/qidong-chengguan.toml");
@@ -33,33 +33,33 @@ const TEXTS: [(&str, &str); 5] =
     [(QIDONG, "R-000-"), (RENFANG, "R-001-"), (SHIER, "R-002-"), (XIAMEN, "R-003-"), (NEIQIU, "R-004-")];
 
 /// A cluster with unit U5 under a text, and a device of it.
-fn under(toml: &str) -> Cluster {
-    let mut cluster = Cluster::under(toml);
+fn cluster_under_profile(toml: &str) -> Cluster {
+    let mut cluster = Cluster::with_extra_profile(toml);
     let device = AddDevice {
-        device: id("D5"),
-        unit: id("U5"),
+        device: parse_id("D5"),
+        unit: parse_id("U5"),
         device_type: DeviceType::Bwc,
         brand_model: "X1".to_owned(),
         asset: None,
     };
-    cluster.done("custodian", Command::AddDevice(device));
+    cluster.apply_ok("custodian", Command::AddDevice(device));
     cluster
 }
 
-fn missing(cluster: &mut Cluster, by: &str, command: Command) -> String {
-    cluster.refused(by, command, Reason::FieldMissing).rule
+fn rule_cited_for_missing_field(cluster: &mut Cluster, by: &str, command: Command) -> String {
+    cluster.assert_refused(by, command, Reason::FieldMissing).rule
 }
 
-fn loss() -> Command {
-    Command::ReportLoss(ReportLoss { device: id("D5"), noticed_at: START, circumstances: " ".to_owned() })
+fn blank_loss_report() -> Command {
+    Command::ReportLoss(ReportLoss { device: parse_id("D5"), noticed_at: START, circumstances: " ".to_owned() })
 }
 
-fn fault() -> Command {
+fn blank_fault_report() -> Command {
     let (fault, reported_to) = (" ".to_owned(), "x".to_owned());
-    Command::ReportFault(ReportFault { device: id("D5"), found_at: START, fault, reported_to })
+    Command::ReportFault(ReportFault { device: parse_id("D5"), found_at: START, fault, reported_to })
 }
 
-fn docking() -> Command {
+fn dock_device_command() -> Command {
     let docking = Docking {
         offset_ms: Some(0),
         at_station: None,
@@ -69,11 +69,11 @@ fn docking() -> Command {
         un_ingested: 0,
         shows_time: None,
     };
-    Command::DockDevice(DockDevice { device: id("D5"), docking })
+    Command::DockDevice(DockDevice { device: parse_id("D5"), docking })
 }
 
-fn keeper() -> Command {
-    let (unit, principal) = (id("U5"), id("archivist"));
+fn name_keeper_command() -> Command {
+    let (unit, principal) = (parse_id("U5"), parse_id("archivist"));
     Command::NameKeeper(NameKeeper { unit, principal, device: None, from: None, until: None })
 }
 
@@ -86,12 +86,12 @@ fn devices_are_refused_by_the_article_of_their_own_agency() {
         (XIAMEN, "R-003-6a", "B10", "G4", "B10"),
         (NEIQIU, "R-004-14", "R-004-13", "R-004-10", "R-004-9"),
     ] {
-        let mut cluster = under(toml);
+        let mut cluster = cluster_under_profile(toml);
         assert_eq!(cluster.last_record().rule, custody, "the register begins by it");
-        assert_eq!(missing(&mut cluster, "custodian", loss()), custody);
-        assert_eq!(missing(&mut cluster, "custodian", fault()), faults);
-        assert_eq!(missing(&mut cluster, "station", docking()), check);
-        assert_eq!(cluster.refused("unit-head", keeper(), Reason::InvalidArgument).rule, custodian);
+        assert_eq!(rule_cited_for_missing_field(&mut cluster, "custodian", blank_loss_report()), custody);
+        assert_eq!(rule_cited_for_missing_field(&mut cluster, "custodian", blank_fault_report()), faults);
+        assert_eq!(rule_cited_for_missing_field(&mut cluster, "station", dock_device_command()), check);
+        assert_eq!(cluster.assert_refused("unit-head", name_keeper_command(), Reason::InvalidArgument).rule, custodian);
     }
 }
 
@@ -108,11 +108,15 @@ fn activities_are_refused_by_the_article_of_their_own_agency() {
         (XIAMEN, "service", "R-003-2", "B10", "R-003-4"),
         (NEIQIU, "complaint", "R-004-5", "B10", "B10"),
     ] {
-        let mut cluster = under(toml);
+        let mut cluster = cluster_under_profile(toml);
         for (change, rule) in [(no_kind, kinds), (no_place, archive), (no_number, certificates)] {
-            let mut opening = OpenActivity { kind: kind.to_owned(), ..opening("A-5", "U5") };
+            let mut opening = OpenActivity { kind: kind.to_owned(), ..activity_opening("A-5", "U5") };
             change(&mut opening);
-            assert_eq!(missing(&mut cluster, "recorder", Command::OpenActivity(Box::new(opening))), rule, "{kind}");
+            assert_eq!(
+                rule_cited_for_missing_field(&mut cluster, "recorder", Command::OpenActivity(Box::new(opening))),
+                rule,
+                "{kind}"
+            );
         }
     }
 }
@@ -121,7 +125,7 @@ fn activities_are_refused_by_the_article_of_their_own_agency() {
 fn what_may_go_unrecorded_is_what_each_text_names() {
     let exempt = |cause: &str, legal_basis: &str, consented_by: &str| {
         Command::RecordExemption(Box::new(RecordExemption {
-            activity: id("A-9"),
+            activity: parse_id("A-9"),
             text: "x".to_owned(),
             legal_basis: legal_basis.to_owned(),
             consented_by: consented_by.to_owned(),
@@ -145,15 +149,15 @@ fn what_may_go_unrecorded_is_what_each_text_names() {
         (NEIQIU, "complaint", "force_majeure", "", "王五", None, "R-004-8"),
         (NEIQIU, "complaint", "urgent", "", "王五", Some(Reason::InvalidArgument), "R-004-8"),
     ] {
-        let mut cluster = interrupted_under(toml, kind);
+        let mut cluster = cluster_with_gap_under_profile(toml, kind);
         let command = exempt(cause, basis, consent);
         match expected {
             None => {
-                cluster.done("recorder", command);
+                cluster.apply_ok("recorder", command);
                 assert_eq!(cluster.last_record().rule, rule, "{cause}");
             }
             Some(reason) => {
-                let refusal: Refusal = cluster.refused("recorder", command, reason);
+                let refusal: Refusal = cluster.assert_refused("recorder", command, reason);
                 assert_eq!(refusal.rule, rule, "{cause}: {refusal:?}");
             }
         }
@@ -163,20 +167,23 @@ fn what_may_go_unrecorded_is_what_each_text_names() {
 /// 写明无法使用的原因和依据，报局主管领导: whoever is asked for a name reads whose it is.
 #[test]
 fn a_work_record_says_to_whom_it_was_reported_r_002_7() {
-    let mut cluster = interrupted_under(SHIER, "service");
+    let mut cluster = cluster_with_gap_under_profile(SHIER, "service");
     let command = Command::RecordExemption(Box::new(RecordExemption {
-        activity: id("A-9"),
+        activity: parse_id("A-9"),
         text: "x".to_owned(),
         legal_basis: "第七条（一）".to_owned(),
         consented_by: String::new(),
         consent_office: ConsentOffice::CaseUnit,
         consented_at: START,
-        work_record: Some(item(1)),
+        work_record: Some(item_id(1)),
         reported_to: " ".to_owned(),
         cause: "secrecy".to_owned(),
     }));
-    let refusal = cluster.refused("recorder", command, Reason::FieldMissing);
-    assert_eq!((refusal.rule.as_str(), refusal.remedy.english().as_str()), ("R-002-7", "the text names: 局主管领导"));
+    let refusal = cluster.assert_refused("recorder", command, Reason::FieldMissing);
+    assert_eq!(
+        (refusal.rule.as_str(), refusal.remedy.render_english().as_str()),
+        ("R-002-7", "the text names: 局主管领导")
+    );
 }
 
 /// Whatever a profile cites is of its own text.
@@ -184,23 +191,23 @@ fn a_work_record_says_to_whom_it_was_reported_r_002_7() {
 fn no_profile_cites_the_text_of_another_agency() {
     for (toml, own) in TEXTS {
         let profile = Profile::from_toml(toml).expect("a profile");
-        let deadlines = deadline::of_profile(&profile);
+        let deadlines = deadline::from_profile(&profile);
         let sections = [
-            Cite::id(&deadlines.rule),
-            profile.ingest_rule(),
-            profile.labels_rule(),
-            profile.exemption_rule(),
-            profile.interruption_rule(),
-            profile.kinds_rule(),
-            profile.open_floor_rule(),
+            Cite::from_rule_id(&deadlines.rule),
+            profile.ingest_citation(),
+            profile.labels_citation(),
+            profile.exemption_citation(),
+            profile.interruption_citation(),
+            profile.activity_kinds_citation(),
+            profile.unspecified_floor_citation(),
         ];
-        for Cite { rule, .. } in sections.into_iter().chain(Topic::ALL.map(|topic| profile.rule_on(topic))) {
+        for Cite { rule, .. } in sections.into_iter().chain(Topic::ALL.map(|topic| profile.citation_for_topic(topic))) {
             assert!(rule.starts_with(own) || !rule.starts_with("R-"), "{} cites {rule}", profile.name);
         }
     }
     let silent =
         Profile::from_toml("name = \"silent\"\nagency = \"某局\"\n[floor]\nunspecified = true\n").expect("a profile");
-    assert_eq!(deadline::of_profile(&silent).rule, "C1", "what no text says is not cited from one that does");
+    assert_eq!(deadline::from_profile(&silent).rule, "C1", "what no text says is not cited from one that does");
 }
 
 #[test]
@@ -213,15 +220,16 @@ fn a_topic_that_there_is_not_is_told_by_its_line() {
 /// One id stands for several sentences. Whoever is refused reads the one that refuses, and not the first of that id.
 #[test]
 fn a_refusal_quotes_the_sentence_that_it_rests_on() {
-    let visit =
-        |kind: &str| Command::OpenActivity(Box::new(OpenActivity { kind: kind.to_owned(), ..opening("A-5", "U5") }));
+    let visit = |kind: &str| {
+        Command::OpenActivity(Box::new(OpenActivity { kind: kind.to_owned(), ..activity_opening("A-5", "U5") }))
+    };
     let trigger = |code: &str| {
-        let (activity, code, basis) = (id("A-5"), code.to_owned(), "12345工单".to_owned());
+        let (activity, code, basis) = (parse_id("A-5"), code.to_owned(), "12345工单".to_owned());
         Command::TriggerActivity(TriggerActivity { activity, code, basis })
     };
     let returned = || {
         Command::SetMoment(SetMoment {
-            activity: id("A-5"),
+            activity: parse_id("A-5"),
             moment: Moment::ReturnedToUnit,
             at: START,
             reason: String::new(),
@@ -229,7 +237,7 @@ fn a_refusal_quotes_the_sentence_that_it_rests_on() {
         })
     };
     let label = || {
-        let (activity, name, value) = (id("A-5"), "content".to_owned(), "占道经营".to_owned());
+        let (activity, name, value) = (parse_id("A-5"), "content".to_owned(), "占道经营".to_owned());
         Command::LabelActivity(LabelActivity { activity, name, value })
     };
     for (toml, kind, by, command, rule, sentence) in [
@@ -237,14 +245,14 @@ fn a_refusal_quotes_the_sentence_that_it_rests_on() {
         (QIDONG, "site_inspection", "unit-head", trigger("complaint"), "R-000-21b", "有下列情形之一的"),
         (QIDONG, "site_inspection", "recorder", returned(), "R-000-19", "连续工作、异地执法"),
         (QIDONG, "site_inspection", "recorder", visit("picnic"), "R-000-14", "对下列执法行为的实施过程"),
-        (QIDONG, "site_inspection", "custodian", loss(), "R-000-3", "配件上交后"),
-        (QIDONG, "site_inspection", "unit-head", keeper(), "R-000-3", "谁使用、谁保管、谁负责"),
-        (NEIQIU, "complaint", "custodian", loss(), "R-004-14", "编号登记"),
-        (RENFANG, "any", "station", docking(), "R-001-11", "保证电池电量"),
+        (QIDONG, "site_inspection", "custodian", blank_loss_report(), "R-000-3", "配件上交后"),
+        (QIDONG, "site_inspection", "unit-head", name_keeper_command(), "R-000-3", "谁使用、谁保管、谁负责"),
+        (NEIQIU, "complaint", "custodian", blank_loss_report(), "R-004-14", "编号登记"),
+        (RENFANG, "any", "station", dock_device_command(), "R-001-11", "保证电池电量"),
     ] {
-        let mut cluster = under(toml);
-        cluster.done("recorder", visit(kind));
-        let refusal = cluster.by(by, command).expect_err(rule);
+        let mut cluster = cluster_under_profile(toml);
+        cluster.apply_ok("recorder", visit(kind));
+        let refusal = cluster.apply_as(by, command).expect_err(rule);
         assert_eq!(refusal.rule, rule, "{refusal:?}");
         assert!(refusal.article.contains(sentence), "{sentence}: {refusal:?}");
     }

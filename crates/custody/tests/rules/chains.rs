@@ -5,21 +5,23 @@ use strongroom_custody::{
     field::activity::{ITEM_TIMES, row::ItemTimesRow},
     item::{ITEMS, LabelValue},
     keeping::{
-        Class, ClassifyItem,
+        Class, ClassifyItem, RestrictItem, RestrictionKind,
         hold::{HoldScope, PlaceHold, ReleaseHold},
     },
     organisation::register::{AddUnit, RegisterPrincipal},
     request::{
-        self, ApproveRequest, RequestRow, rule_of_row,
+        self, ApproveRequest, RequestRow, act_rule_of_request, describe_missing_approvals,
         session::{BeginSession, SESSIONS, SessionRight},
-        still_missing,
         uses::{self, RegisteredUse},
     },
 };
 use strongroom_profile::{acts::RequestAct, words::DISOWNED};
-use strongroom_types::{Reason, RecordSeq, RequestId, Role};
+use strongroom_types::{ItemId, Reason, RecordSeq, RequestId, Role};
 
-use crate::fixture::{Cluster, DAY, created, fields, id, item, key, session, small, submit};
+use crate::fixture::{
+    Cluster, DAY, create_cluster_command, fields, item_id, key_hash_of, parse_id, session_id, small_original_seal,
+    submit_command,
+};
 
 const PROFILES: [&str; 5] = [
     include_str!("../../../../profiles/qidong-chengguan.toml"),
@@ -52,69 +54,69 @@ pub(crate) const JUDICIAL: [(&str, &str); 7] = [
 ];
 
 /// All five agencies in one cluster, an item of each, and a keeper of each unit.
-pub(crate) fn five() -> Cluster {
-    five_and(Vec::new())
+pub(crate) fn five_agency_cluster() -> Cluster {
+    five_agency_cluster_with_people(Vec::new())
 }
 
 /// The same with people besides.
-pub(crate) fn five_and(people: Vec<RegisterPrincipal>) -> Cluster {
-    let mut create = created();
+pub(crate) fn five_agency_cluster_with_people(people: Vec<RegisterPrincipal>) -> Cluster {
+    let mut create = create_cluster_command();
     create.principals.extend(people);
     create.profiles.extend(PROFILES.map(str::to_owned));
     for (unit, profile) in UNITS {
-        create.units.push(AddUnit { unit: id(unit), full_name: unit.to_owned(), profile: id(profile) });
+        create.units.push(AddUnit { unit: parse_id(unit), full_name: unit.to_owned(), profile: parse_id(profile) });
         let keeper = format!("keeper {unit}");
         create.principals.push(RegisterPrincipal {
-            principal: id(&keeper),
-            key: key(&keeper),
+            principal: parse_id(&keeper),
+            key: key_hash_of(&keeper),
             roles: vec![Role::Custodian],
-            unit: Some(id(unit)),
+            unit: Some(parse_id(unit)),
         });
     }
     let mut cluster = Cluster::from(create);
     for (number, (unit, _)) in (1..).zip(UNITS) {
-        cluster.done("station", Command::SealOriginal(small(number, unit)));
+        cluster.apply_ok("station", Command::SealOriginal(small_original_seal(number, unit)));
     }
     cluster
 }
 
-fn asked(act: RequestAct, of: u8, pairs: &[(&str, &str)]) -> Command {
-    Command::SubmitRequest(submit(act, &[of], pairs))
+fn submit_request_command(act: RequestAct, of: u8, pairs: &[(&str, &str)]) -> Command {
+    Command::SubmitRequest(submit_command(act, &[of], pairs))
 }
 
-pub(crate) fn view(number: u8, request: RequestId, of: u8) -> Command {
+pub(crate) fn view_command(number: u8, request: RequestId, of: u8) -> Command {
     Command::BeginSession(BeginSession {
-        session: session(number),
-        under: SessionRight::View(request, item(of)),
+        session: session_id(number),
+        under: SessionRight::View(request, item_id(of)),
         registered: Default::default(),
     })
 }
 
-pub(crate) fn standing(number: u8, of: u8) -> Command {
-    let under = SessionRight::StandingView(item(of), "日常检查".to_owned());
-    Command::BeginSession(BeginSession { session: session(number), under, registered: Default::default() })
+pub(crate) fn standing_view_command(number: u8, of: u8) -> Command {
+    let under = SessionRight::StandingView(item_id(of), "日常检查".to_owned());
+    Command::BeginSession(BeginSession { session: session_id(number), under, registered: Default::default() })
 }
 
-pub(crate) fn without<'a>(pairs: &[(&'a str, &'a str)], name: &str) -> Vec<(&'a str, &'a str)> {
+pub(crate) fn pairs_without_field<'a>(pairs: &[(&'a str, &'a str)], name: &str) -> Vec<(&'a str, &'a str)> {
     pairs.iter().filter(|(own, _)| *own != name).copied().collect()
 }
 
 #[test]
 fn a_judicial_view_in_qidong_goes_from_legal_to_the_head_to_the_owning_unit_r_000_25a() {
-    let mut cluster = five();
-    let request = cluster.request("legal", submit(RequestAct::View, &[QIDONG], &JUDICIAL));
+    let mut cluster = five_agency_cluster();
+    let request = cluster.submit_request("legal", submit_command(RequestAct::View, &[QIDONG], &JUDICIAL));
     for (who, reason) in [("approver", Reason::RoleNotAllowed), ("legal-2", Reason::RoleNotAllowed)] {
         let command = Command::ApproveRequest(strongroom_custody::request::ApproveRequest { request });
-        assert_eq!(cluster.refused(who, command, reason).rule, "R-000-25a");
+        assert_eq!(cluster.assert_refused(who, command, reason).rule, "R-000-25a");
     }
     cluster.approve("head", request);
-    let refusal = cluster.refused("custodian", view(1, request, QIDONG), Reason::OutsideUnit);
+    let refusal = cluster.assert_refused("custodian", view_command(1, request, QIDONG), Reason::OutsideUnit);
     assert!(
-        refusal.rule == "R-000-25a" && refusal.remedy.english().contains("Q1"),
+        refusal.rule == "R-000-25a" && refusal.remedy.render_english().contains("Q1"),
         "the owning unit provides: {refusal:?}"
     );
-    cluster.refused("keeper X1", view(1, request, QIDONG), Reason::OutsideUnit);
-    cluster.done("keeper Q1", view(1, request, QIDONG));
+    cluster.assert_refused("keeper X1", view_command(1, request, QIDONG), Reason::OutsideUnit);
+    cluster.apply_ok("keeper Q1", view_command(1, request, QIDONG));
 }
 
 #[test]
@@ -131,18 +133,18 @@ fn nothing_is_shown_before_the_register_is_filled_in_r_000_25a_r_002_16_r_004_18
     ] {
         let who = if of == SHIER { "recorder" } else { "legal" };
         for complete in [false, true] {
-            let mut cluster = five();
-            let pairs = if complete { form.clone() } else { without(&form, "viewer") };
-            let request = cluster.request(who, submit(RequestAct::View, &[of], &pairs));
+            let mut cluster = five_agency_cluster();
+            let pairs = if complete { form.clone() } else { pairs_without_field(&form, "viewer") };
+            let request = cluster.submit_request(who, submit_command(RequestAct::View, &[of], &pairs));
             for leader in leaders {
                 cluster.approve(leader, request);
             }
             if complete {
-                cluster.done(keeper, view(1, request, of));
+                cluster.apply_ok(keeper, view_command(1, request, of));
             } else {
-                let refusal = cluster.refused(keeper, view(1, request, of), Reason::FieldMissing);
+                let refusal = cluster.assert_refused(keeper, view_command(1, request, of), Reason::FieldMissing);
                 assert!(
-                    refusal.message.english().contains("viewer") && refusal.rule.starts_with("R-00"),
+                    refusal.message.render_english().contains("viewer") && refusal.rule.starts_with("R-00"),
                     "{refusal:?}"
                 );
             }
@@ -152,30 +154,43 @@ fn nothing_is_shown_before_the_register_is_filled_in_r_000_25a_r_002_16_r_004_18
 
 #[test]
 fn a_purpose_is_named_where_the_text_tells_several_apart() {
-    let mut cluster = five();
-    for pairs in
-        [without(&JUDICIAL, "purpose"), [&without(&JUDICIAL, "purpose")[..], &[("purpose", "private")]].concat()]
-    {
-        let refusal = cluster.refused("legal", asked(RequestAct::View, QIDONG, &pairs), Reason::FieldMissing);
-        assert!(refusal.remedy.english().contains("judicial, internal_department"), "{refusal:?}");
+    let mut cluster = five_agency_cluster();
+    for pairs in [
+        pairs_without_field(&JUDICIAL, "purpose"),
+        [&pairs_without_field(&JUDICIAL, "purpose")[..], &[("purpose", "private")]].concat(),
+    ] {
+        let refusal = cluster.assert_refused(
+            "legal",
+            submit_request_command(RequestAct::View, QIDONG, &pairs),
+            Reason::FieldMissing,
+        );
+        assert!(refusal.remedy.render_english().contains("judicial, internal_department"), "{refusal:?}");
     }
     let internal =
         [("reason", "工作"), ("purpose", "internal_department"), ("viewer_dept", "监察室"), ("viewer", "王五")];
-    let request = cluster.request("recorder", submit(RequestAct::View, &[QIDONG], &internal));
+    let request = cluster.submit_request("recorder", submit_command(RequestAct::View, &[QIDONG], &internal));
     cluster.approve("head", request);
-    cluster.done("keeper Q1", view(1, request, QIDONG));
+    cluster.apply_ok("keeper Q1", view_command(1, request, QIDONG));
     // The same person may not ask for another purpose.
-    cluster.refused("recorder", asked(RequestAct::View, QIDONG, &JUDICIAL), Reason::RoleNotAllowed);
+    cluster.assert_refused(
+        "recorder",
+        submit_request_command(RequestAct::View, QIDONG, &JUDICIAL),
+        Reason::RoleNotAllowed,
+    );
 }
 
 #[test]
 fn a_recipient_is_one_whom_the_article_names() {
-    let mut cluster = five();
+    let mut cluster = five_agency_cluster();
     for given in [vec![], vec![("recipient_kind", "lawyer")]] {
-        let pairs = [&without(&JUDICIAL, "recipient_kind")[..], &given].concat();
-        let refusal = cluster.refused("legal", asked(RequestAct::View, QIDONG, &pairs), Reason::FieldMissing);
+        let pairs = [&pairs_without_field(&JUDICIAL, "recipient_kind")[..], &given].concat();
+        let refusal = cluster.assert_refused(
+            "legal",
+            submit_request_command(RequestAct::View, QIDONG, &pairs),
+            Reason::FieldMissing,
+        );
         assert!(
-            refusal.remedy.english().contains("police 公安机关, procuratorate 人民检察院, court 人民法院"),
+            refusal.remedy.render_english().contains("police 公安机关, procuratorate 人民检察院, court 人民法院"),
             "{refusal:?}"
         );
     }
@@ -184,24 +199,24 @@ fn a_recipient_is_one_whom_the_article_names() {
 #[test]
 fn either_approval_alone_is_none_in_the_12th_division_r_002_16() {
     for order in [["legal", "approver"], ["approver", "legal"]] {
-        let mut cluster = five();
+        let mut cluster = five_agency_cluster();
         let form = [("reason", "监督"), ("purpose", "supervision"), ("viewer", "李四")];
-        let request = cluster.request("inspector", submit(RequestAct::View, &[SHIER], &form));
+        let request = cluster.submit_request("inspector", submit_command(RequestAct::View, &[SHIER], &form));
         let row = cluster.approve(order[0], request);
-        let rule = rule_of_row(&cluster.rows, &row).expect("a rule");
+        let rule = act_rule_of_request(&cluster.rows, &row).expect("a rule");
         // The head signs where the leader in charge is away.
         let other = if order[1] == "approver" { "approver or head" } else { "legal" };
-        assert_eq!(crate::fixture::english(&still_missing(&row, &rule)), [format!("approval by {other}")]);
-        let refusal = cluster.refused("keeper S1", view(1, request, SHIER), Reason::ApprovalMissing);
+        assert_eq!(crate::fixture::english(&describe_missing_approvals(&row, &rule)), [format!("approval by {other}")]);
+        let refusal = cluster.assert_refused("keeper S1", view_command(1, request, SHIER), Reason::ApprovalMissing);
         assert_eq!(refusal.rule, "R-002-17");
         cluster.approve(order[1], request);
-        cluster.done("keeper S1", view(1, request, SHIER));
+        cluster.apply_ok("keeper S1", view_command(1, request, SHIER));
     }
 }
 
 #[test]
 fn what_a_text_leaves_open_is_refused_by_its_own_article() {
-    let mut cluster = five();
+    let mut cluster = five_agency_cluster();
     let why = [("reason", "x")];
     for (act, of, rule, words) in [
         (RequestAct::View, RENFANG, "R-001-15", "按相关程序审批"),
@@ -211,56 +226,58 @@ fn what_a_text_leaves_open_is_refused_by_its_own_article() {
         (RequestAct::Publish, XIAMEN, "R-003-6e", "违反保密规定"),
         (RequestAct::Provide, NEIQIU, "R-004-15", "未经批准"),
     ] {
-        let refusal = cluster.refused("legal", asked(act, of, &why), Reason::ActUnspecified);
+        let refusal = cluster.assert_refused("legal", submit_request_command(act, of, &why), Reason::ActUnspecified);
         assert_eq!(refusal.rule, rule, "{refusal:?}");
         // One article says several things: the refusal quotes the sentence that it rests on.
         assert!(refusal.article.contains(words), "the refusal quotes the text: {refusal:?}");
     }
     // Bringing in and labelling go on.
-    cluster.done("station", Command::SealOriginal(small(9, "R1")));
+    cluster.apply_ok("station", Command::SealOriginal(small_original_seal(9, "R1")));
 }
 
 #[test]
 fn xiamen_hands_out_by_the_archivist_against_a_slip_r_003_6c() {
-    let mut cluster = five();
+    let mut cluster = five_agency_cluster();
     let slip = [("reason", "案件"), ("applicant_unit", "U1 中队")];
-    let request = cluster.request("legal", submit(RequestAct::Copy, &[XIAMEN], &slip));
+    let request = cluster.submit_request("legal", submit_command(RequestAct::Copy, &[XIAMEN], &slip));
     cluster.approve("approver", request);
     let copy = |number| {
         Command::BeginSession(BeginSession {
-            session: session(number),
+            session: session_id(number),
             under: SessionRight::CopyOut(request),
             registered: Default::default(),
         })
     };
-    cluster.refused("keeper X1", copy(1), Reason::RoleNotAllowed);
-    cluster.done("archivist", copy(1));
+    cluster.assert_refused("keeper X1", copy(1), Reason::RoleNotAllowed);
+    cluster.apply_ok("archivist", copy(1));
 }
 
 /// 六（三）: what leaves the agency has a letter and somebody who collects it, by whatever name it is asked for.
 #[test]
 fn no_court_has_footage_as_an_internal_copy_r_003_6c() {
-    let mut cluster = five();
+    let mut cluster = five_agency_cluster();
     for (name, outside) in [("applicant", "思明区人民法院"), ("applicant_unit", "思明区人民法院")] {
-        let asked = submit(RequestAct::Copy, &[XIAMEN], &[("reason", "审理"), (name, outside)]);
-        let refusal = cluster.refused("legal", Command::SubmitRequest(asked), Reason::InvalidArgument);
+        let asked = submit_command(RequestAct::Copy, &[XIAMEN], &[("reason", "审理"), (name, outside)]);
+        let refusal = cluster.assert_refused("legal", Command::SubmitRequest(asked), Reason::InvalidArgument);
         assert_eq!(refusal.rule, "R-003-6c");
         assert!(
-            refusal.message.english().contains(outside) && refusal.remedy.english().contains("`--act transfer`"),
+            refusal.message.render_english().contains(outside)
+                && refusal.remedy.render_english().contains("`--act transfer`"),
             "{refusal:?}"
         );
     }
     let ours = [("reason", "案件"), ("applicant", "recorder"), ("applicant_unit", "U1")];
-    let request = cluster.request("legal", submit(RequestAct::Copy, &[XIAMEN], &ours));
-    let request_of_nobody = cluster.request("legal", submit(RequestAct::Copy, &[XIAMEN], &[("reason", "案件")]));
+    let request = cluster.submit_request("legal", submit_command(RequestAct::Copy, &[XIAMEN], &ours));
+    let request_of_nobody =
+        cluster.submit_request("legal", submit_command(RequestAct::Copy, &[XIAMEN], &[("reason", "案件")]));
     for request in [request, request_of_nobody] {
         cluster.approve("approver", request);
     }
     // Nor is it written into the slip when it is handed out.
     let under = SessionRight::CopyOut(request_of_nobody);
     let registered = fields(&[("applicant", "思明区人民法院")]);
-    let begin = BeginSession { session: session(7), under, registered };
-    cluster.refused("archivist", Command::BeginSession(begin), Reason::InvalidArgument);
+    let begin = BeginSession { session: session_id(7), under, registered };
+    cluster.assert_refused("archivist", Command::BeginSession(begin), Reason::InvalidArgument);
 }
 
 /// R-000-22: papers are complete before the first byte, also where no register goes with them.
@@ -268,19 +285,35 @@ fn no_court_has_footage_as_an_internal_copy_r_003_6c() {
 fn r_000_22_papers_are_asked_for_without_a_register_too() {
     let toml = PROFILES[0].replacen("register = \"disc_burn_record\"\npapers", "papers", 1);
     assert_ne!(toml, PROFILES[0]);
-    let mut cluster = Cluster::under(&toml);
-    cluster.done("security", keeper("U5"));
-    cluster.done("station", Command::SealOriginal(small(1, "U5")));
-    let request = cluster.request("legal", submit(RequestAct::Copy, &[1], &[("reason", "附卷")]));
+    let mut cluster = Cluster::with_extra_profile(&toml);
+    cluster.apply_ok("security", register_custodian_command("U5"));
+    cluster.apply_ok("station", Command::SealOriginal(small_original_seal(1, "U5")));
+    let request = cluster.submit_request("legal", submit_command(RequestAct::Copy, &[1], &[("reason", "附卷")]));
     cluster.approve("unit-head", request);
     let copy = |said: &[(&str, &str)]| {
-        let (session, under, registered) = (session(1), SessionRight::CopyOut(request), fields(said));
+        let (session, under, registered) = (session_id(1), SessionRight::CopyOut(request), fields(said));
         Command::BeginSession(BeginSession { session, under, registered })
     };
-    let refusal = cluster.refused("keeper U5", copy(&[("production_method", "刻录")]), Reason::FieldMissing);
-    assert!(refusal.rule == "R-000-23" && refusal.message.english().contains("production_note"), "{refusal:?}");
+    let refusal = cluster.assert_refused("keeper U5", copy(&[("production_method", "刻录")]), Reason::FieldMissing);
+    assert!(refusal.rule == "R-000-23" && refusal.message.render_english().contains("production_note"), "{refusal:?}");
     let paper = [("production_method", "刻录"), ("purpose_of_proof", "占道经营"), ("transcript", "无")];
-    cluster.done("keeper U5", copy(&paper));
+    cluster.apply_ok("keeper U5", copy(&paper));
+}
+
+/// The ledger of devices says 品牌型号, and Article 23 has a longer word.
+#[test]
+fn a_field_of_a_register_is_taken_by_the_words_of_any_form() {
+    let mut cluster = five_agency_cluster();
+    let request = cluster.submit_request("legal", submit_command(RequestAct::Copy, &[QIDONG], &[("reason", "附卷")]));
+    cluster.approve("unit-head", request);
+    let registered = fields(&[("品牌型号", "警翼"), ("brand_model", "海康")]);
+    let twice = Command::BeginSession(BeginSession {
+        session: session_id(1),
+        under: SessionRight::CopyOut(request),
+        registered,
+    });
+    let refusal = cluster.assert_refused("keeper Q1", twice, Reason::InvalidArgument);
+    assert_eq!(refusal.message.id(), Some("form-field-given-twice"), "{refusal:?}");
 }
 
 /// R-000-23: 摄录人员 is whoever filmed.
@@ -288,49 +321,179 @@ fn r_000_22_papers_are_asked_for_without_a_register_too() {
 fn r_000_23_the_register_names_who_had_the_camera_and_hides_no_other_claim() {
     let recorder = |cluster: &mut Cluster, said: &[(&str, &str)]| {
         let form = [&[("reason", "附卷")], said].concat();
-        let request = cluster.request("legal", submit(RequestAct::Copy, &[QIDONG], &form));
+        let request = cluster.submit_request("legal", submit_command(RequestAct::Copy, &[QIDONG], &form));
         let row = request::read(&cluster.rows, request).expect("reads");
-        let (seq, at, registered, items) = (RecordSeq(0), cluster.wall, &fields(&[]), &[item(QIDONG)]);
+        let (seq, at, registered, items) = (RecordSeq(0), cluster.wall, &fields(&[]), &[item_id(QIDONG)]);
         let used = RegisteredUse { seq, at, by: None, registered, entered: None, items, sees_restricted: true };
-        let line = uses::line(&cluster.rows, &row, &used).expect("reads").expect("a register is named");
+        let line = uses::build_register_line(&cluster.rows, &row, &used).expect("reads").expect("a register is named");
         line.fields.into_iter().find(|field| field.name == "recorder").expect("Qidong asks for it").text
     };
     let held = |mut cluster: Cluster| {
-        let times = ItemTimesRow { user: Some(id("recorder")), ..ItemTimesRow::default() };
-        ITEM_TIMES.write(&mut cluster.rows, &item(QIDONG), &times);
+        let times = ItemTimesRow { user: Some(parse_id("recorder")), ..ItemTimesRow::default() };
+        ITEM_TIMES.write(&mut cluster.rows, &item_id(QIDONG), &times);
         cluster
     };
-    let mut cluster = five();
+    let mut cluster = five_agency_cluster();
     cluster.replay = None;
     // Version 0.2.0 asks for the field where no activity is known, so programs send it.
     let mut alone = held(cluster.clone());
     assert_eq!(recorder(&mut alone, &[("recorder", "王五")]), "王五（据填写；登记为recorder）");
     assert_eq!(recorder(&mut alone, &[("recorder", "recorder")]), "recorder");
 
-    cluster.done("recorder", crate::activities::open("A-7", "Q1"));
-    assert_eq!(recorder(&mut cluster, &[]), "张三", "the screen asks for the recording officer first");
+    cluster.apply_ok("recorder", crate::activities::open_activity_command("A-7", "Q1"));
+    assert_eq!(recorder(&mut cluster, &[]), "未登记（在场：张三、李四）", "either may have had the camera");
     let mut cluster = held(cluster);
     assert_eq!(recorder(&mut cluster, &[]), "recorder");
-    let mut row = cluster.item(QIDONG);
-    let word = LabelValue { value: "借给了李四".to_owned(), by: id("recorder"), seq: RecordSeq(0) };
+    let mut row = cluster.item_row(QIDONG);
+    let word = LabelValue { value: "借给了李四".to_owned(), by: parse_id("recorder"), seq: RecordSeq(0) };
     row.labels.insert(DISOWNED.to_owned(), vec![word]);
-    ITEMS.write(&mut cluster.rows, &item(QIDONG), &row);
+    ITEMS.write(&mut cluster.rows, &item_id(QIDONG), &row);
     assert_eq!(recorder(&mut cluster, &[]), "recorder（持有人称非本人摄录）");
     strongroom_custody::base::rules::VERSION.write(&mut cluster.rows, &(), &5);
     assert_eq!(recorder(&mut cluster, &[]), "张三", "earlier rules name the first officer");
 }
 
-pub(crate) fn keeper(unit: &str) -> Command {
+/// Two films of Qidong, of which no label gives the place.
+fn cluster_with_two_unlabelled_films() -> Cluster {
+    let mut cluster = five_agency_cluster();
+    cluster.replay = None;
+    cluster.apply_ok("station", Command::SealOriginal(small_original_seal(8, "Q1")));
+    for number in [QIDONG, 8] {
+        let mut film = cluster.item_row(number);
+        film.labels.remove("place");
+        ITEMS.write(&mut cluster.rows, &item_id(number), &film);
+    }
+    cluster
+}
+
+/// R-000-23: the register says of each film who recorded it, and where.
+#[test]
+fn r_000_23_what_is_typed_for_one_film_replaces_nothing_that_is_known_of_another() {
+    let mut cluster = cluster_with_two_unlabelled_films();
+    let times = ItemTimesRow { user: Some(parse_id("recorder")), ..ItemTimesRow::default() };
+    ITEM_TIMES.write(&mut cluster.rows, &item_id(QIDONG), &times);
+    let mut film = cluster.item_row(QIDONG);
+    let place = LabelValue { value: "中山路".to_owned(), by: parse_id("recorder"), seq: RecordSeq(0) };
+    film.labels.insert("place".to_owned(), vec![place]);
+    ITEMS.write(&mut cluster.rows, &item_id(QIDONG), &film);
+
+    let request =
+        cluster.submit_request("legal", submit_command(RequestAct::Copy, &[QIDONG, 8], &[("reason", "附卷")]));
+    cluster.approve("unit-head", request);
+    let row = request::read(&cluster.rows, request).expect("reads");
+    let rule = act_rule_of_request(&cluster.rows, &row).expect("reads");
+    let mut registered = fields(&[("recorder", "钱某"), ("place", "别处")]);
+    let missing = request::register::missing_fields(&cluster.rows, &row, &rule, &registered).expect("reads");
+    registered.extend(missing.into_iter().map(|name| (name, "无".to_owned())));
+    let begin = BeginSession { session: session_id(1), under: SessionRight::CopyOut(request), registered };
+    cluster.apply_ok("keeper Q1", Command::BeginSession(begin));
+
+    let begun = SESSIONS.read(&cluster.rows, &session_id(1)).expect("reads").expect("a session");
+    let field = |name: &str, items: &[ItemId]| {
+        let used = RegisteredUse {
+            seq: begun.seq,
+            at: cluster.wall,
+            by: None,
+            registered: &begun.registered,
+            entered: begun.entered.as_ref(),
+            items,
+            sees_restricted: true,
+        };
+        let line = uses::build_register_line(&cluster.rows, &row, &used).expect("reads").expect("a register is named");
+        line.fields.into_iter().find(|field| field.name == name).expect("Qidong asks for it")
+    };
+    let both = [item_id(QIDONG), item_id(8)];
+    assert_eq!(field("place", &both).text, "中山路；别处（据填写）");
+    let recorder = field("recorder", &both);
+    assert_eq!(recorder.text, "recorder；钱某（据填写）");
+    assert_eq!((recorder.typed.as_str(), recorder.typed_for), ("钱某", vec![item_id(8)]));
+    assert_eq!(field("recorder", &both[..1]).text, "recorder", "for a reader who sees only the first film");
+
+    let restrict = RestrictItem { item: both[0], kind: Some(RestrictionKind::NonDuty), reason: "申请".to_owned() };
+    cluster.apply_ok("legal", restrict.into());
+    let (registered, entered) = (&begun.registered, begun.entered.as_ref());
+    let used = RegisteredUse {
+        seq: begun.seq,
+        at: cluster.wall,
+        by: None,
+        registered,
+        entered,
+        items: &both,
+        sees_restricted: false,
+    };
+    let line = uses::build_register_line(&cluster.rows, &row, &used).expect("reads").expect("a register is named");
+    assert!(line.fields.iter().any(|field| field.text == "不予显示；别处（据填写）"), "{line:?}");
+    assert!(line.fields.iter().all(|field| !field.text.contains("中山路")), "{line:?}");
+}
+
+/// The text and the typed part of `place`, after a copy whose request says 人民路. The first film gets `label` after the
+/// approval.
+fn registered_place_after_copy_out(films: &[u8], label: Option<&str>, restricted: Option<u8>) -> [String; 2] {
+    let mut cluster = cluster_with_two_unlabelled_films();
+    let form = [("reason", "附卷"), ("place", "人民路")];
+    let request = cluster.submit_request("legal", submit_command(RequestAct::Copy, films, &form));
+    cluster.approve("unit-head", request);
+    if let Some(label) = label {
+        let mut film = cluster.item_row(films[0]);
+        let place = LabelValue { value: label.to_owned(), by: parse_id("recorder"), seq: RecordSeq(0) };
+        film.labels.insert("place".to_owned(), vec![place]);
+        ITEMS.write(&mut cluster.rows, &item_id(films[0]), &film);
+    }
+    let row = request::read(&cluster.rows, request).expect("reads");
+    let rule = act_rule_of_request(&cluster.rows, &row).expect("reads");
+    let missing = request::register::missing_fields(&cluster.rows, &row, &rule, &fields(&[])).expect("reads");
+    let registered = missing.into_iter().map(|name| (name, "无".to_owned())).collect();
+    let begin = BeginSession { session: session_id(1), under: SessionRight::CopyOut(request), registered };
+    cluster.apply_ok("keeper Q1", Command::BeginSession(begin));
+    if let Some(film) = restricted {
+        let restrict =
+            RestrictItem { item: item_id(film), kind: Some(RestrictionKind::NonDuty), reason: "申请".to_owned() };
+        cluster.apply_ok("legal", restrict.into());
+    }
+    let begun = SESSIONS.read(&cluster.rows, &session_id(1)).expect("reads").expect("a session");
+    let used = RegisteredUse {
+        seq: begun.seq,
+        at: cluster.wall,
+        by: None,
+        registered: &begun.registered,
+        entered: begun.entered.as_ref(),
+        items: &row.items,
+        sees_restricted: false,
+    };
+    let line = uses::build_register_line(&cluster.rows, &row, &used).expect("reads").expect("a register is named");
+    let place = line.fields.into_iter().find(|field| field.name == "place").expect("Qidong asks for it");
+    [place.text, place.typed]
+}
+
+#[test]
+fn what_is_typed_for_a_restricted_film_is_hidden_like_its_labels() {
+    assert_eq!(registered_place_after_copy_out(&[QIDONG], None, None), ["人民路", "人民路"]);
+    assert_eq!(registered_place_after_copy_out(&[QIDONG], None, Some(QIDONG)), ["不予显示", ""]);
+    assert_eq!(registered_place_after_copy_out(&[QIDONG], Some("中山路"), Some(QIDONG)), ["不予显示", ""]);
+    assert_eq!(registered_place_after_copy_out(&[QIDONG, 8], None, Some(8)), ["不予显示", ""]);
+    assert_eq!(registered_place_after_copy_out(&[QIDONG, 8], Some("中山路"), Some(8)), ["中山路；不予显示", ""]);
+}
+
+#[test]
+fn a_later_label_does_not_replace_the_approved_value_in_a_register() {
+    assert_eq!(
+        registered_place_after_copy_out(&[QIDONG], Some("中山路"), None),
+        ["人民路（据填写；登记为中山路）", "人民路"]
+    );
+    assert_eq!(registered_place_after_copy_out(&[QIDONG], Some("人民路"), None), ["人民路", ""]);
+}
+
+pub(crate) fn register_custodian_command(unit: &str) -> Command {
     let name = format!("keeper {unit}");
-    let (principal, key, roles) = (id(&name), key(&name), vec![Role::Custodian]);
-    Command::RegisterPrincipal(RegisterPrincipal { principal, key, roles, unit: Some(id(unit)) })
+    let (principal, key, roles) = (parse_id(&name), key_hash_of(&name), vec![Role::Custodian]);
+    Command::RegisterPrincipal(RegisterPrincipal { principal, key, roles, unit: Some(parse_id(unit)) })
 }
 
-fn classify(of: u8, class: Class) -> Command {
-    Command::ClassifyItem(ClassifyItem { item: item(of), class, basis: "定密".to_owned(), lifts: false })
+fn classify_item_command(of: u8, class: Class) -> Command {
+    Command::ClassifyItem(ClassifyItem { item: item_id(of), class, basis: "定密".to_owned(), lifts: false })
 }
 
-fn approve(request: RequestId) -> Command {
+fn approve_request_command(request: RequestId) -> Command {
     Command::ApproveRequest(ApproveRequest { request })
 }
 
@@ -344,10 +507,11 @@ fn r_004_17_what_is_secret_is_published_by_nobody() {
         (NEIQIU, Class::PersonalPrivacy, "G11"),
         (QIDONG, Class::StateSecret, "R-000-24"),
     ] {
-        let mut cluster = five();
-        cluster.done("legal-2", classify(of, class));
-        let refusal = cluster.refused("legal", asked(RequestAct::Publish, of, &form), Reason::Restricted);
-        assert!(refusal.rule == rule && refusal.message.english().contains(class.name()), "{refusal:?}");
+        let mut cluster = five_agency_cluster();
+        cluster.apply_ok("legal-2", classify_item_command(of, class));
+        let refusal =
+            cluster.assert_refused("legal", submit_request_command(RequestAct::Publish, of, &form), Reason::Restricted);
+        assert!(refusal.rule == rule && refusal.message.render_english().contains(class.name()), "{refusal:?}");
     }
 }
 
@@ -356,14 +520,14 @@ fn r_004_17_what_is_secret_is_published_by_nobody() {
 fn g11_a_class_that_forbids_an_act_ends_what_was_asked_before() {
     let toml = PROFILES[0].replacen("refuses = [\"publish\"]", "refuses = [\"view\", \"publish\"]", 1);
     assert_ne!(toml, PROFILES[0]);
-    let mut cluster = Cluster::under(&toml);
-    cluster.done("security", keeper("U5"));
-    cluster.done("station", Command::SealOriginal(small(1, "U5")));
-    let request = cluster.request("legal", submit(RequestAct::View, &[1], &JUDICIAL));
-    cluster.done("legal-2", classify(1, Class::StateSecret));
-    let refusal = cluster.refused("head", approve(request), Reason::Restricted);
-    assert!(refusal.rule == "R-000-24" && refusal.message.english().contains("state-secret"), "{refusal:?}");
-    cluster.done("legal-2", classify(1, Class::Open));
+    let mut cluster = Cluster::with_extra_profile(&toml);
+    cluster.apply_ok("security", register_custodian_command("U5"));
+    cluster.apply_ok("station", Command::SealOriginal(small_original_seal(1, "U5")));
+    let request = cluster.submit_request("legal", submit_command(RequestAct::View, &[1], &JUDICIAL));
+    cluster.apply_ok("legal-2", classify_item_command(1, Class::StateSecret));
+    let refusal = cluster.assert_refused("head", approve_request_command(request), Reason::Restricted);
+    assert!(refusal.rule == "R-000-24" && refusal.message.render_english().contains("state-secret"), "{refusal:?}");
+    cluster.apply_ok("legal-2", classify_item_command(1, Class::Open));
     cluster.approve("head", request);
 }
 
@@ -374,30 +538,30 @@ fn g11_a_request_goes_on_where_a_lower_class_takes_the_last_missing_approval_awa
     let toml = PROFILES[4].replacen("code = \"trade_secret\"", "approvers = \"head\"\ncode = \"trade_secret\"", 1);
     assert_ne!(toml, PROFILES[4]);
     let copy = |request, number| {
-        let (session, registered) = (session(number), Default::default());
+        let (session, registered) = (session_id(number), Default::default());
         Command::BeginSession(BeginSession { session, under: SessionRight::CopyOut(request), registered })
     };
     let state = |cluster: &Cluster, request| {
         let row = request::read(&cluster.rows, request).expect("reads");
-        request::standing(&row, &rule_of_row(&cluster.rows, &row).expect("a rule"), cluster.wall).name()
+        request::status_at(&row, &act_rule_of_request(&cluster.rows, &row).expect("a rule"), cluster.wall).name()
     };
     let ask = || {
-        let mut cluster = Cluster::under(&toml);
-        cluster.done("station", Command::SealOriginal(small(1, "U5")));
-        cluster.done("legal-2", classify(1, Class::TradeSecret));
-        let request = cluster.request("recorder", submit(RequestAct::Copy, &[1], &[("reason", "附卷")]));
+        let mut cluster = Cluster::with_extra_profile(&toml);
+        cluster.apply_ok("station", Command::SealOriginal(small_original_seal(1, "U5")));
+        cluster.apply_ok("legal-2", classify_item_command(1, Class::TradeSecret));
+        let request = cluster.submit_request("recorder", submit_command(RequestAct::Copy, &[1], &[("reason", "附卷")]));
         assert_eq!(state(&cluster, request), "pending");
-        cluster.refused("custodian", copy(request, 1), Reason::ApprovalMissing);
-        cluster.done("legal-2", classify(1, Class::Open));
+        cluster.assert_refused("custodian", copy(request, 1), Reason::ApprovalMissing);
+        cluster.apply_ok("legal-2", classify_item_command(1, Class::Open));
         assert_eq!(state(&cluster, request), "approved");
         (cluster, request)
     };
     let (mut cluster, request) = ask();
-    cluster.done("custodian", copy(request, 1));
+    cluster.apply_ok("custodian", copy(request, 1));
     let (mut cluster, request) = ask();
-    cluster.pass(400 * DAY);
+    cluster.pass_time_and_tick(400 * DAY);
     assert_eq!(state(&cluster, request), "expired", "it is good for as long as it would have waited");
-    cluster.refused("custodian", copy(request, 1), Reason::GrantEnded);
+    cluster.assert_refused("custodian", copy(request, 1), Reason::GrantEnded);
 }
 
 #[test]
@@ -416,43 +580,44 @@ fn g11_a_class_adds_its_approvals_whenever_it_was_set() {
         ("agent_id", "1"),
         ("letter_no", "2"),
     ];
-    let missing =
-        |cluster: &Cluster, row: &RequestRow| still_missing(row, &rule_of_row(&cluster.rows, row).expect("a rule"));
+    let missing = |cluster: &Cluster, row: &RequestRow| {
+        describe_missing_approvals(row, &act_rule_of_request(&cluster.rows, row).expect("a rule"))
+    };
     let copy = |number, request| {
         Command::BeginSession(BeginSession {
-            session: session(number),
+            session: session_id(number),
             under: SessionRight::CopyOut(request),
             registered: Default::default(),
         })
     };
     for classed_first in [true, false] {
-        let mut cluster = Cluster::under(&toml);
-        cluster.done("security", keeper("U5"));
-        cluster.done("station", Command::SealOriginal(small(1, "U5")));
+        let mut cluster = Cluster::with_extra_profile(&toml);
+        cluster.apply_ok("security", register_custodian_command("U5"));
+        cluster.apply_ok("station", Command::SealOriginal(small_original_seal(1, "U5")));
         if classed_first {
-            cluster.done("legal-2", classify(1, Class::TradeSecret));
+            cluster.apply_ok("legal-2", classify_item_command(1, Class::TradeSecret));
         }
-        let request = cluster.request("legal", submit(RequestAct::Provide, &[1], &form));
+        let request = cluster.submit_request("legal", submit_command(RequestAct::Provide, &[1], &form));
         let row = cluster.approve("approver", request);
         if classed_first {
             assert_eq!(crate::fixture::english(&missing(&cluster, &row)), ["approval by head"]);
-            cluster.refused("keeper U5", copy(1, request), Reason::ApprovalMissing);
+            cluster.assert_refused("keeper U5", copy(1, request), Reason::ApprovalMissing);
             cluster.approve("head", request);
-            cluster.done("keeper U5", copy(2, request));
+            cluster.apply_ok("keeper U5", copy(2, request));
         } else {
             assert_eq!(crate::fixture::english(&missing(&cluster, &row)), [""; 0]);
-            cluster.done("legal-2", classify(1, Class::TradeSecret));
-            let refusal = cluster.refused("keeper U5", copy(1, request), Reason::ApprovalMissing);
-            assert!(refusal.remedy.english().contains("approval by head"), "{refusal:?}");
+            cluster.apply_ok("legal-2", classify_item_command(1, Class::TradeSecret));
+            let refusal = cluster.assert_refused("keeper U5", copy(1, request), Reason::ApprovalMissing);
+            assert!(refusal.remedy.render_english().contains("approval by head"), "{refusal:?}");
         }
     }
 }
 
 #[test]
 fn standing_views_are_given_where_the_text_gives_them_and_nowhere_else() {
-    let mut cluster = five();
+    let mut cluster = five_agency_cluster();
     for (number, who, of) in [(1, "unit-head", QIDONG), (2, "legal", NEIQIU), (3, "unit-head", NEIQIU)] {
-        cluster.done(who, standing(number, of));
+        cluster.apply_ok(who, standing_view_command(number, of));
     }
     for (who, of, rule) in [
         // Nothing says yet whose activity it is, what was drawn or what was handed over.
@@ -466,35 +631,35 @@ fn standing_views_are_given_where_the_text_gives_them_and_nowhere_else() {
         ("legal", SHIER, "R-002-16"),
         ("unit-head", SHIER, "R-002-16"),
     ] {
-        let refusal = cluster.refused(who, standing(9, of), Reason::ApprovalMissing);
+        let refusal = cluster.assert_refused(who, standing_view_command(9, of), Reason::ApprovalMissing);
         assert_eq!(refusal.rule, rule, "{who}: {refusal:?}");
     }
 }
 
-fn copy_out(number: u8, request: RequestId, registered: &[(&str, &str)]) -> Command {
+fn copy_out_command(number: u8, request: RequestId, registered: &[(&str, &str)]) -> Command {
     let under = SessionRight::CopyOut(request);
-    Command::BeginSession(BeginSession { session: session(number), under, registered: fields(registered) })
+    Command::BeginSession(BeginSession { session: session_id(number), under, registered: fields(registered) })
 }
 
 #[test]
 fn whoever_hands_out_completes_the_register_and_nobody_approves_again_r_000_25a() {
-    let mut cluster = five();
-    let form = without(&JUDICIAL, "viewer");
-    let request = cluster.request("legal", submit(RequestAct::View, &[QIDONG], &form));
+    let mut cluster = five_agency_cluster();
+    let form = pairs_without_field(&JUDICIAL, "viewer");
+    let request = cluster.submit_request("legal", submit_command(RequestAct::View, &[QIDONG], &form));
     cluster.approve("head", request);
-    let under = SessionRight::View(request, item(QIDONG));
+    let under = SessionRight::View(request, item_id(QIDONG));
     let with = |number, pairs: &[(&str, &str)]| {
         let registered = fields(pairs);
-        Command::BeginSession(BeginSession { session: session(number), under: under.clone(), registered })
+        Command::BeginSession(BeginSession { session: session_id(number), under: under.clone(), registered })
     };
-    cluster.refused("keeper Q1", with(1, &[]), Reason::FieldMissing);
-    cluster.refused("keeper Q1", with(1, &[("viewer", "李四"), ("colour", "red")]), Reason::InvalidArgument);
+    cluster.assert_refused("keeper Q1", with(1, &[]), Reason::FieldMissing);
+    cluster.assert_refused("keeper Q1", with(1, &[("viewer", "李四"), ("colour", "red")]), Reason::InvalidArgument);
     // Nobody changes what was approved, or dates a viewing back.
     let other = with(1, &[("viewer", "李四"), ("viewer_org", "某公司")]);
-    cluster.refused("keeper Q1", other, Reason::InvalidArgument);
-    cluster.refused("keeper Q1", with(1, &[("viewer", "李四"), ("viewed_at", "昨天")]), Reason::InvalidArgument);
-    cluster.done("keeper Q1", with(1, &[("viewer", "李四")]));
-    let session = SESSIONS.read(&cluster.rows, &session(1)).expect("reads").expect("it began");
+    cluster.assert_refused("keeper Q1", other, Reason::InvalidArgument);
+    cluster.assert_refused("keeper Q1", with(1, &[("viewer", "李四"), ("viewed_at", "昨天")]), Reason::InvalidArgument);
+    cluster.apply_ok("keeper Q1", with(1, &[("viewer", "李四")]));
+    let session = SESSIONS.read(&cluster.rows, &session_id(1)).expect("reads").expect("it began");
     assert_eq!(session.registered, fields(&[("viewer", "李四")]));
 }
 
@@ -520,45 +685,46 @@ fn the_copy_for_ones_own_dossier_goes_through_r_000_23_r_002_15_r_004_15() {
         (NEIQIU, "keeper N1", vec![why], None, vec![]),
     ] {
         let head = RegisterPrincipal {
-            principal: id("head of Q1"),
-            key: key("head of Q1"),
+            principal: parse_id("head of Q1"),
+            key: key_hash_of("head of Q1"),
             roles: vec![Role::UnitHead],
-            unit: Some(id("Q1")),
+            unit: Some(parse_id("Q1")),
         };
-        let mut cluster = five_and(vec![head]);
-        let request = cluster.request("legal", submit(RequestAct::Copy, &[of], &pairs));
+        let mut cluster = five_agency_cluster_with_people(vec![head]);
+        let request = cluster.submit_request("legal", submit_command(RequestAct::Copy, &[of], &pairs));
         if let Some(approver) = approver {
-            cluster.refused(keeper, copy_out(1, request, &registered), Reason::ApprovalMissing);
+            cluster.assert_refused(keeper, copy_out_command(1, request, &registered), Reason::ApprovalMissing);
             cluster.approve(approver, request);
             // What the cluster knows of the recording is not asked for.
-            let refusal = cluster.refused(keeper, copy_out(1, request, &[]), Reason::FieldMissing);
+            let refusal = cluster.assert_refused(keeper, copy_out_command(1, request, &[]), Reason::FieldMissing);
             assert!(
-                !refusal.message.english().contains("rec_start") && !refusal.message.english().contains("device_no"),
+                !refusal.message.render_english().contains("rec_start")
+                    && !refusal.message.render_english().contains("device_no"),
                 "{refusal:?}"
             );
         }
         // Whoever asked hands nothing out to themselves, approval or not.
-        cluster.refused("legal", copy_out(1, request, &registered), Reason::RoleNotAllowed);
-        cluster.done(keeper, copy_out(1, request, &registered));
+        cluster.assert_refused("legal", copy_out_command(1, request, &registered), Reason::RoleNotAllowed);
+        cluster.apply_ok(keeper, copy_out_command(1, request, &registered));
     }
 }
 
 #[test]
 fn a_class_asks_for_its_approval_where_the_text_asks_for_none_g11() {
     let toml = PROFILES[2].replacen("[[confidentiality]]\n", "[[confidentiality]]\napprovers = \"head\"\n", 1);
-    let mut cluster = Cluster::under(&toml);
-    cluster.done("station", Command::SealOriginal(small(1, "U5")));
-    cluster.done("legal-2", classify(1, Class::StateSecret));
+    let mut cluster = Cluster::with_extra_profile(&toml);
+    cluster.apply_ok("station", Command::SealOriginal(small_original_seal(1, "U5")));
+    cluster.apply_ok("legal-2", classify_item_command(1, Class::StateSecret));
     let pairs = [("reason", "附卷"), ("purpose", "evidence")];
-    let request = cluster.request("legal", submit(RequestAct::Copy, &[1], &pairs));
-    cluster.refused("custodian", copy_out(1, request, &[]), Reason::ApprovalMissing);
+    let request = cluster.submit_request("legal", submit_command(RequestAct::Copy, &[1], &pairs));
+    cluster.assert_refused("custodian", copy_out_command(1, request, &[]), Reason::ApprovalMissing);
     cluster.approve("head", request);
-    cluster.done("custodian", copy_out(1, request, &[]));
+    cluster.apply_ok("custodian", copy_out_command(1, request, &[]));
 }
 
 #[test]
 fn what_was_handed_out_is_kept_until_two_offices_release_it_r_000_25b() {
-    let mut cluster = five();
+    let mut cluster = five_agency_cluster();
     let form = [
         ("reason", "移送"),
         ("recipient_kind", "police"),
@@ -567,24 +733,28 @@ fn what_was_handed_out_is_kept_until_two_offices_release_it_r_000_25b() {
         ("receiving_org", "市公安局"),
         ("receiver", "周某"),
     ];
-    let request = cluster.request("legal", submit(RequestAct::Transfer, &[QIDONG], &form));
+    let request = cluster.submit_request("legal", submit_command(RequestAct::Transfer, &[QIDONG], &form));
     cluster.approve("head", request);
     cluster.pass_months(7);
     assert_eq!(cluster.refusal_to_dispose(QIDONG), None, "six months are over");
-    let request = cluster.request("legal", submit(RequestAct::Transfer, &[QIDONG], &form));
+    let request = cluster.submit_request("legal", submit_command(RequestAct::Transfer, &[QIDONG], &form));
     cluster.approve("head", request);
-    cluster.done("keeper Q1", copy_out(1, request, &[]));
+    cluster.apply_ok("keeper Q1", copy_out_command(1, request, &[]));
     let refusal = cluster.refusal_to_dispose(QIDONG).expect("复制留存");
-    assert!(refusal.reason == Reason::HoldActive && refusal.message.english().contains("市公安局"), "{refusal:?}");
+    assert!(
+        refusal.reason == Reason::HoldActive && refusal.message.render_english().contains("市公安局"),
+        "{refusal:?}"
+    );
     // Somebody else's matter cannot take the name of a request.
-    let scope = HoldScope { items: vec![item(QIDONG)], ..HoldScope::default() };
+    let scope = HoldScope { items: vec![item_id(QIDONG)], ..HoldScope::default() };
     let (authority, reason) = ("x".to_owned(), "x".to_owned());
-    let taken = PlaceHold { hold: id("REQ-9"), authority, document: String::new(), reason, scope };
-    cluster.refused("legal", Command::PlaceHold(Box::new(taken)), Reason::InvalidArgument);
-    let release = Command::ReleaseHold(ReleaseHold { hold: id(&request.to_string()), reason: "已结案".to_owned() });
-    cluster.done("legal", release.clone());
+    let taken = PlaceHold { hold: parse_id("REQ-9"), authority, document: String::new(), reason, scope };
+    cluster.assert_refused("legal", Command::PlaceHold(Box::new(taken)), Reason::InvalidArgument);
+    let release =
+        Command::ReleaseHold(ReleaseHold { hold: parse_id(&request.to_string()), reason: "已结案".to_owned() });
+    cluster.apply_ok("legal", release.clone());
     assert!(cluster.refusal_to_dispose(QIDONG).is_some(), "one office alone releases nothing");
-    cluster.done("head", release);
+    cluster.apply_ok("head", release);
     // The session of the copy-out may still be reading.
     cluster.pass_months(2);
     assert_eq!(cluster.refusal_to_dispose(QIDONG), None);
@@ -592,11 +762,11 @@ fn what_was_handed_out_is_kept_until_two_offices_release_it_r_000_25b() {
 
 #[test]
 fn a_sentence_that_says_the_contrary_names_no_purpose() {
-    let mut cluster = five();
+    let mut cluster = five_agency_cluster();
     let pairs = [("reason", "x"), ("purpose", "不作为证据使用")];
-    cluster.refused("legal", asked(RequestAct::Copy, SHIER, &pairs), Reason::FieldMissing);
+    cluster.assert_refused("legal", submit_request_command(RequestAct::Copy, SHIER, &pairs), Reason::FieldMissing);
     let pairs = [("reason", "x"), ("purpose", "作为证据")];
-    cluster.request("legal", submit(RequestAct::Copy, &[SHIER], &pairs));
+    cluster.submit_request("legal", submit_command(RequestAct::Copy, &[SHIER], &pairs));
 }
 
 #[test]
@@ -608,20 +778,24 @@ fn a_later_class_closes_its_item_alone_to_a_grant_and_to_a_view_on_duty() {
     // Neiqiu asks for no approval for the dossier's copy, and its classes for one.
     let toml = PROFILES[4].replacen("code = \"trade_secret\"", "approvers = \"head\"\ncode = \"trade_secret\"", 1);
     assert_ne!(toml, PROFILES[4]);
-    let mut cluster = Cluster::under(&toml);
+    let mut cluster = Cluster::with_extra_profile(&toml);
     for number in [1, 2] {
-        cluster.done("station", Command::SealOriginal(small(number, "U5")));
+        cluster.apply_ok("station", Command::SealOriginal(small_original_seal(number, "U5")));
     }
-    let asked = cluster.request("recorder", submit(RequestAct::Copy, &[1, 2], &[("reason", "附卷")]));
+    let asked = cluster.submit_request("recorder", submit_command(RequestAct::Copy, &[1, 2], &[("reason", "附卷")]));
     let grant = request::read(&cluster.rows, asked).expect("reads");
-    cluster.done("legal-2", classify(1, Class::TradeSecret));
-    cluster.done("legal-2", classify(2, Class::Open));
+    cluster.apply_ok("legal-2", classify_item_command(1, Class::TradeSecret));
+    cluster.apply_ok("legal-2", classify_item_command(2, Class::Open));
     for way in [ReadingRight::Duty, ReadingRight::Grant(&grant)] {
-        assert_eq!([1, 2].map(|it| reading::check(&cluster.rows, way, item(it)).is_ok()), [false, true], "{way:?}");
+        assert_eq!(
+            [1, 2].map(|it| reading::check_readable(&cluster.rows, way, item_id(it)).is_ok()),
+            [false, true],
+            "{way:?}"
+        );
     }
-    cluster.done("legal-2", classify(2, Class::PersonalPrivacy));
+    cluster.apply_ok("legal-2", classify_item_command(2, Class::PersonalPrivacy));
     assert!(
-        reading::check(&cluster.rows, ReadingRight::Grant(&grant), item(2)).is_ok(),
+        reading::check_readable(&cluster.rows, ReadingRight::Grant(&grant), item_id(2)).is_ok(),
         "the profile asks nothing for this class"
     );
 }

@@ -8,17 +8,20 @@ use strongroom_custody::{
     command::{AnswerOffer, OfferDevice, OpenActivity},
     field::{activity::row::Moment, device::row::Way},
     organisation::register::{AddDevice, AddUnit, RegisterPrincipal},
-    request::{self, RequestStatus, rule_of_row},
+    request::{self, RequestStatus, act_rule_of_request},
 };
 use strongroom_profile::{Profile, acts::RequestAct, inbox::Kind};
 use strongroom_types::{Reason, RequestId, Role, UnixMillis};
 
 use crate::{
-    activities::{self, set},
-    chains::{JUDICIAL, view},
-    fixture::{Cluster, DAY, HOUR, MINUTE, START, created, id, key, small, submit},
+    activities::{self, set_moment_command},
+    chains::{JUDICIAL, view_command},
+    fixture::{
+        Cluster, DAY, HOUR, MINUTE, START, create_cluster_command, key_hash_of, parse_id, small_original_seal,
+        submit_command,
+    },
     inboxes,
-    samples::opening,
+    samples::activity_opening,
 };
 
 const FILMS: [u8; 9] = [1, 2, 3, 4, 5, 6, 7, 8, 9];
@@ -114,38 +117,44 @@ const TEXTS: [Text; 5] = [
 ];
 
 /// An officer takes the camera, and brings nine films of one visit in at 11:30.
-pub(crate) fn day_under(text: &Text) -> Cluster {
-    let (mut create, profile) = (created(), Profile::from_toml(text.profile).expect("a profile"));
+pub(crate) fn cluster_after_day_of_filming(text: &Text) -> Cluster {
+    let (mut create, profile) = (create_cluster_command(), Profile::from_toml(text.profile).expect("a profile"));
     create.profiles.push(text.profile.to_owned());
-    create.units.push(AddUnit { unit: id("U5"), full_name: "U5 中队".to_owned(), profile: profile.name });
-    create.devices = vec![AddDevice { unit: id("U5"), ..create.devices[0].clone() }];
-    let (roles, unit) = (vec![Role::Custodian], Some(id("U5")));
-    create.principals.push(RegisterPrincipal { principal: id("keeper"), key: key("keeper"), roles, unit });
+    create.units.push(AddUnit { unit: parse_id("U5"), full_name: "U5 中队".to_owned(), profile: profile.name });
+    create.devices = vec![AddDevice { unit: parse_id("U5"), ..create.devices[0].clone() }];
+    let (roles, unit) = (vec![Role::Custodian], Some(parse_id("U5")));
+    create.principals.push(RegisterPrincipal {
+        principal: parse_id("keeper"),
+        key: key_hash_of("keeper"),
+        roles,
+        unit,
+    });
     let mut cluster = Cluster::from(create);
 
-    let (accessories, content, to) = (String::new(), String::new(), Some(id("recorder")));
-    let offer = OfferDevice { device: id("D1"), way: Way::Issue, to, accessories, content, un_ingested: None };
-    cluster.done("keeper", offer.into());
-    cluster.done("recorder", AnswerOffer { device: id("D1"), declined: None }.into());
-    cluster.pass(2 * HOUR);
+    let (accessories, content, to) = (String::new(), String::new(), Some(parse_id("recorder")));
+    let offer = OfferDevice { device: parse_id("D1"), way: Way::Issue, to, accessories, content, un_ingested: None };
+    cluster.apply_ok("keeper", offer.into());
+    cluster.apply_ok("recorder", AnswerOffer { device: parse_id("D1"), declined: None }.into());
+    cluster.pass_time_and_tick(2 * HOUR);
 
     let kind = profile.activities.map_or_else(|| "现场检查".to_owned(), |stated| stated.kinds[0].code.clone());
-    let open = OpenActivity { kind, started_at: BEGAN, document: None, angles: Vec::new(), ..opening("A-7", "U5") };
-    cluster.done("recorder", Command::OpenActivity(Box::new(open)));
-    cluster.done("recorder", set(Moment::ActivityEnded, ENDED, ""));
+    let open =
+        OpenActivity { kind, started_at: BEGAN, document: None, angles: Vec::new(), ..activity_opening("A-7", "U5") };
+    cluster.apply_ok("recorder", Command::OpenActivity(Box::new(open)));
+    cluster.apply_ok("recorder", set_moment_command(Moment::ActivityEnded, ENDED, ""));
     for number in FILMS {
-        let mut seal = small(number, "U5");
+        let mut seal = small_original_seal(number, "U5");
         let end = BEGAN.plus_ms(i64::from(number) * 5 * MINUTE);
         (seal.open.description.recorded_start, seal.open.description.recorded_end) = (end.plus_ms(-5 * MINUTE), end);
-        cluster.done("station", seal.into());
+        cluster.apply_ok("station", seal.into());
     }
     cluster
 }
 
-fn approved(cluster: &mut Cluster, viewing: &Viewing) -> RequestId {
-    let request = cluster.request(viewing.requester, submit(RequestAct::View, &FILMS, viewing.form));
+fn submit_and_approve_view(cluster: &mut Cluster, viewing: &Viewing) -> RequestId {
+    let request = cluster.submit_request(viewing.requester, submit_command(RequestAct::View, &FILMS, viewing.form));
     for approver in viewing.approvers {
-        cluster.refused(viewing.executor, view(99, request, 1), Reason::ApprovalMissing);
+        cluster.assert_refused(viewing.executor, view_command(99, request, 1), Reason::ApprovalMissing);
         cluster.approve(approver, request);
     }
     request
@@ -153,21 +162,21 @@ fn approved(cluster: &mut Cluster, viewing: &Viewing) -> RequestId {
 
 fn status(cluster: &Cluster, request: RequestId) -> RequestStatus {
     let row = request::read(&cluster.rows, request).expect("reads");
-    request::standing(&row, &rule_of_row(&cluster.rows, &row).expect("reads"), cluster.wall)
+    request::status_at(&row, &act_rule_of_request(&cluster.rows, &row).expect("reads"), cluster.wall)
 }
 
 #[test]
 fn the_deadlines_and_the_retention_of_a_day_are_those_of_its_own_regulation() {
     for (index, text) in TEXTS.iter().enumerate() {
-        let mut cluster = day_under(text);
+        let mut cluster = cluster_after_day_of_filming(text);
         let report = activities::report(&cluster);
         let ([earliest, latest], due) = (text.brought_in_by, report.ingest_due.expect("each text has one").earliest);
         assert!((earliest..=latest).contains(&due), "text {index}: {due}");
         assert_eq!(report.label_due.map(|due| due.earliest), text.labelled_by, "text {index}");
 
-        cluster.pass(text.months_kept.unwrap_or(120) * 30 * DAY);
+        cluster.pass_time_and_tick(text.months_kept.unwrap_or(120) * 30 * DAY);
         assert!(cluster.refusal_to_dispose(1).is_some(), "text {index}");
-        cluster.pass(30 * DAY);
+        cluster.pass_time_and_tick(30 * DAY);
         assert_eq!(cluster.refusal_to_dispose(1).is_none(), text.months_kept.is_some(), "text {index}");
     }
 }
@@ -175,13 +184,13 @@ fn the_deadlines_and_the_retention_of_a_day_are_those_of_its_own_regulation() {
 #[test]
 fn the_tasks_of_a_day_are_those_that_its_own_regulation_asks_for() {
     for (index, text) in TEXTS.iter().enumerate() {
-        let mut cluster = day_under(text);
-        let mut alone = small(10, "U5");
+        let mut cluster = cluster_after_day_of_filming(text);
+        let mut alone = small_original_seal(10, "U5");
         (alone.open.description.activity, alone.open.description.labels) = (None, Default::default());
-        cluster.done("station", alone.into());
-        cluster.pass(DAY);
+        cluster.apply_ok("station", alone.into());
+        cluster.pass_time_and_tick(DAY);
         let people = Role::ALL.into_iter().map(Role::name).chain(["keeper"]);
-        let entries = people.flat_map(|name| inboxes::of(&cluster, name).entries);
+        let entries = people.flat_map(|name| inboxes::inbox_of(&cluster, name).entries);
         let tasks: BTreeSet<_> = entries.map(|entry| entry.kind.name()).collect();
         assert_eq!(tasks, text.tasks.iter().map(|kind| kind.name()).collect(), "text {index}");
     }
@@ -190,14 +199,18 @@ fn the_tasks_of_a_day_are_those_that_its_own_regulation_asks_for() {
 #[test]
 fn an_approved_viewing_covers_all_its_films_under_each_regulation() {
     for text in &TEXTS {
-        let mut cluster = day_under(text);
+        let mut cluster = cluster_after_day_of_filming(text);
         let Some(viewing) = &text.viewing else {
-            cluster.refused("legal", submit(RequestAct::View, &FILMS, &JUDICIAL).into(), Reason::ActUnspecified);
+            cluster.assert_refused(
+                "legal",
+                submit_command(RequestAct::View, &FILMS, &JUDICIAL).into(),
+                Reason::ActUnspecified,
+            );
             continue;
         };
-        let request = approved(&mut cluster, viewing);
+        let request = submit_and_approve_view(&mut cluster, viewing);
         for number in FILMS {
-            cluster.done(viewing.executor, view(number, request, number));
+            cluster.apply_ok(viewing.executor, view_command(number, request, number));
         }
         assert_eq!(status(&cluster, request), RequestStatus::Approved);
     }
@@ -205,26 +218,26 @@ fn an_approved_viewing_covers_all_its_films_under_each_regulation() {
 
 #[test]
 fn no_film_of_a_viewing_is_shown_more_often_than_the_profile_allows() {
-    let mut cluster = day_under(&QIDONG);
-    let (request, mut sessions) = (approved(&mut cluster, &FOR_A_COURT), 1..);
+    let mut cluster = cluster_after_day_of_filming(&QIDONG);
+    let (request, mut sessions) = (submit_and_approve_view(&mut cluster, &FOR_A_COURT), 1..);
     for number in FILMS {
         assert_eq!(status(&cluster, request), RequestStatus::Approved);
         for session in sessions.by_ref().take(3) {
-            cluster.done("keeper", view(session, request, number));
+            cluster.apply_ok("keeper", view_command(session, request, number));
         }
-        cluster.refused("keeper", view(99, request, number), Reason::GrantEnded);
+        cluster.assert_refused("keeper", view_command(99, request, number), Reason::GrantEnded);
     }
     assert_eq!(status(&cluster, request), RequestStatus::Spent);
 }
 
 #[test]
 fn an_upgrade_does_not_revive_a_viewing_that_was_spent() {
-    let mut cluster = day_under(&QIDONG);
+    let mut cluster = cluster_after_day_of_filming(&QIDONG);
     VERSION.write(&mut cluster.rows, &(), &6);
-    let request = approved(&mut cluster, &FOR_A_COURT);
+    let request = submit_and_approve_view(&mut cluster, &FOR_A_COURT);
     for number in 1..=3 {
-        cluster.done("keeper", view(number, request, number));
+        cluster.apply_ok("keeper", view_command(number, request, number));
     }
     VERSION.write(&mut cluster.rows, &(), &7);
-    cluster.refused("keeper", view(4, request, 4), Reason::GrantEnded);
+    cluster.assert_refused("keeper", view_command(4, request, 4), Reason::GrantEnded);
 }

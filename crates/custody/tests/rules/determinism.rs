@@ -24,7 +24,10 @@ use strongroom_types::{
     rows::{MemoryRows, encode},
 };
 
-use crate::fixture::{Cluster, GATEWAY, end, id, item, key, own, progress, session, signed, submit};
+use crate::fixture::{
+    Cluster, GATEWAY, checked_signature, item_id, key_hash_of, own_camera_seal_command, parse_id, progress_command,
+    received_original, session_id, submit_command,
+};
 
 const NAMES: [&str; 12] = [
     "station",
@@ -52,67 +55,73 @@ struct Dice {
     how: u8,
 }
 
-fn dice() -> impl Strategy<Value = Dice> {
+fn dice_strategy() -> impl Strategy<Value = Dice> {
     (0..12_u8, 0..24_u8, 0..6_u8, 0..4_u8).prop_map(|(who, what, which, how)| Dice { who, what, which, how })
 }
 
-fn command(dice: Dice) -> Command {
+fn command_from_dice(dice: Dice) -> Command {
     let Dice { what, which, how, .. } = dice;
     let unit = ["U1", "U2", "U3", "U4"][usize::from(how)];
     let number = which + 1;
     let request = RequestId(u64::from(which) + 1);
     match what {
-        0 | 1 => Command::OpenUpload(own(number, unit).open),
-        2 => Command::ResumeUpload(ResumeUpload { item: item(number), gateway: NodeId(1 + u64::from(how % 2)) }),
-        3..=5 => Command::CommitProgress(commit(number, how)),
-        6 => Command::Seal(Seal { item: item(number), size_bytes: u64::from(how), blake3: None, sha256: None }),
-        7..=9 => Command::SealOriginal(own(number, unit)),
+        0 | 1 => Command::OpenUpload(own_camera_seal_command(number, unit).open),
+        2 => Command::ResumeUpload(ResumeUpload { item: item_id(number), gateway: NodeId(1 + u64::from(how % 2)) }),
+        3..=5 => Command::CommitProgress(commit_progress_command(number, how)),
+        6 => Command::Seal(Seal { item: item_id(number), size_bytes: u64::from(how), blake3: None, sha256: None }),
+        7..=9 => Command::SealOriginal(own_camera_seal_command(number, unit)),
         10 => Command::ExpireUploads(ExpireUploads { limit: u32::from(how) }),
-        11 => Command::LabelItem(LabelItem { item: item(number), name: unit.to_owned(), value: "x".to_owned() }),
+        11 => Command::LabelItem(LabelItem { item: item_id(number), name: unit.to_owned(), value: "x".to_owned() }),
         12..=14 => {
             let items = if how == 0 { vec![number, number % 6 + 1] } else { vec![number] };
-            Command::SubmitRequest(submit(ACTS[usize::from(how % 3)], &items, FORM))
+            Command::SubmitRequest(submit_command(ACTS[usize::from(how % 3)], &items, FORM))
         }
         15 | 16 => Command::ApproveRequest(ApproveRequest { request }),
         17 => Command::RejectRequest(RejectRequest { request, reason: "no".to_owned() }),
-        18 => begin(which, SessionRight::CopyOut(RequestId(u64::from(how) + 1))),
-        19 => begin(which, SessionRight::View(RequestId(u64::from(how) + 1), item(number))),
-        20 => begin(which, SessionRight::StandingView(item(number), "x".to_owned())),
-        21 => Command::EndSession(EndSession { session: session(which), complete: how == 0 }),
+        18 => begin_session_command(which, SessionRight::CopyOut(RequestId(u64::from(how) + 1))),
+        19 => begin_session_command(which, SessionRight::View(RequestId(u64::from(how) + 1), item_id(number))),
+        20 => begin_session_command(which, SessionRight::StandingView(item_id(number), "x".to_owned())),
+        21 => Command::EndSession(EndSession { session: session_id(which), complete: how == 0 }),
         22 => Command::AddDevice(AddDevice {
-            device: id(unit),
-            unit: id(unit),
+            device: parse_id(unit),
+            unit: parse_id(unit),
             device_type: DeviceType::Bwc,
             brand_model: String::new(),
             asset: None,
         }),
-        _ => principal(which, how),
+        _ => principal_change_command(which, how),
     }
 }
 
-fn begin(number: u8, under: SessionRight) -> Command {
-    Command::BeginSession(BeginSession { session: session(number), under, registered: Default::default() })
+fn begin_session_command(number: u8, under: SessionRight) -> Command {
+    Command::BeginSession(BeginSession { session: session_id(number), under, registered: Default::default() })
 }
 
 /// Whole chunks in the middle, `how` bytes and the end after them.
-fn commit(number: u8, how: u8) -> CommitProgress {
+fn commit_progress_command(number: u8, how: u8) -> CommitProgress {
     if how == 3 {
-        return progress(number, 0, 0, 2);
+        return progress_command(number, 0, 0, 2);
     }
     let size = u64::from(how);
     let chunks = usize::from(how > 0);
-    let commit = progress(number, 0, 0, chunks);
-    CommitProgress { bytes: size, epoch: UploadEpoch(0), first: ChunkIndex(0), end: Some(end(size)), ..commit }
+    let commit = progress_command(number, 0, 0, chunks);
+    CommitProgress {
+        bytes: size,
+        epoch: UploadEpoch(0),
+        first: ChunkIndex(0),
+        end: Some(received_original(size)),
+        ..commit
+    }
 }
 
-fn principal(which: u8, how: u8) -> Command {
+fn principal_change_command(which: u8, how: u8) -> Command {
     let name = NAMES[usize::from(which) + 5];
     match how {
-        0 => Command::RevokePrincipal(RevokePrincipal { principal: id(name), reason: "left".to_owned() }),
-        1 => Command::RotatePrincipal(RotatePrincipal { principal: id(name), key: key("second key") }),
+        0 => Command::RevokePrincipal(RevokePrincipal { principal: parse_id(name), reason: "left".to_owned() }),
+        1 => Command::RotatePrincipal(RotatePrincipal { principal: parse_id(name), key: key_hash_of("second key") }),
         _ => Command::RegisterPrincipal(RegisterPrincipal {
-            principal: id(&format!("new {which}")),
-            key: key(NAMES[usize::from(which)]),
+            principal: parse_id(&format!("new {which}")),
+            key: key_hash_of(NAMES[usize::from(which)]),
             roles: vec![Role::Legal],
             unit: None,
         }),
@@ -120,14 +129,14 @@ fn principal(which: u8, how: u8) -> Command {
 }
 
 /// Runs a life; every step is also applied to `replica` from its stored form.
-fn live(life: &[Dice]) -> (Cluster, MemoryRows) {
+fn run_with_replica(life: &[Dice]) -> (Cluster, MemoryRows) {
     let mut cluster = Cluster::with_cameras();
     let mut replica = cluster.rows.clone();
     for dice in life {
-        let command = command(*dice);
+        let command = command_from_dice(*dice);
         let actor = match command {
             Command::CommitProgress(_) | Command::ExpireUploads(_) => Actor::Node(GATEWAY),
-            _ => Actor::Client(key(NAMES[usize::from(dice.who)])),
+            _ => Actor::Client(key_hash_of(NAMES[usize::from(dice.who)])),
         };
         let stored: Command = minicbor::decode(&encode(&command)).expect("decodes");
         let next_seq = RecordSeq(cluster.records.len() as u64);
@@ -135,10 +144,10 @@ fn live(life: &[Dice]) -> (Cluster, MemoryRows) {
             actor: actor.clone(),
             wall: cluster.wall,
             next_seq,
-            signed: Some(signed(next_seq, cluster.wall)),
+            signed: Some(checked_signature(next_seq, cluster.wall)),
         };
         let theirs = apply(&mut replica, &context, &stored).expect("reads");
-        assert_eq!(cluster.apply(&actor, &command), theirs.outcome);
+        assert_eq!(cluster.apply_and_assert_invariants(&actor, &command), theirs.outcome);
         let position = usize::try_from(next_seq.0).expect("few");
         assert_eq!(cluster.records[position..], theirs.records);
     }
@@ -164,11 +173,11 @@ fn check_invariants(cluster: &Cluster) {
         assert!(row.retention.start >= row.sealed_at);
     }
     for (_, row) in &requests {
-        let rule = request::rule_of_row(rows, row).expect("a rule");
+        let rule = request::act_rule_of_request(rows, row).expect("a rule");
         let people: BTreeSet<_> =
             row.approvals.iter().map(|approval| &approval.approver).chain([&row.requester]).collect();
         assert_eq!(people.len(), row.approvals.len() + 1, "somebody took two steps: {row:?}");
-        let complete = request::still_missing(row, &rule).is_empty();
+        let complete = request::describe_missing_approvals(row, &rule).is_empty();
         assert_eq!(complete, matches!(row.state, RequestState::Approved(_)), "{row:?}");
         assert!(row.uses <= row.uses_max(&rule) && (complete || row.uses == 0), "{row:?}");
     }
@@ -186,8 +195,8 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 64, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn two_replicas_of_one_log_hold_the_same_bytes(life in prop::collection::vec(dice(), 0..120)) {
-        let (cluster, replica) = live(&life);
+    fn two_replicas_of_one_log_hold_the_same_bytes(life in prop::collection::vec(dice_strategy(), 0..120)) {
+        let (cluster, replica) = run_with_replica(&life);
         prop_assert_eq!(&cluster.rows, &replica);
         check_invariants(&cluster);
     }
@@ -203,7 +212,7 @@ fn random_lives_reach_what_they_are_meant_to_reach() {
     };
     let life: Vec<_> =
         (0..3000).map(|_| Dice { who: draw(11), what: draw(23), which: draw(6), how: draw(4) }).collect();
-    let (cluster, replica) = live(&life);
+    let (cluster, replica) = run_with_replica(&life);
     assert_eq!(cluster.rows, replica);
     check_invariants(&cluster);
     let requests = REQUESTS.scan(&cluster.rows, &(), None, 1000).expect("reads");

@@ -5,7 +5,7 @@ use std::{cell::Cell, ops::Bound};
 
 use strongroom_custody::{
     Actor, Answer, Command, CommandContext, Fact,
-    base::cluster::newest_first,
+    base::cluster::newest_first_key,
     inspection::draw::{
         self, CommitDraw, DRAW_COUNTED, DRAW_COUNTS, RecordDraw, RevealDraw, TARGETS, TargetInspection,
         count::{PopulationCountRow, PopulationWalk},
@@ -24,7 +24,10 @@ use strongroom_types::{
 };
 
 use crate::{
-    fixture::{Cluster, DAY, HOUR, MINUTE, START, created, id, item, key, session, small},
+    fixture::{
+        Cluster, DAY, HOUR, MINUTE, START, create_cluster_command, item_id, key_hash_of, parse_id, session_id,
+        small_original_seal,
+    },
     golden,
 };
 
@@ -35,65 +38,65 @@ const NEIQIU: &str = include_str!("../../../../profiles/neiqiu-weijian.toml");
 
 /// Units Q, X and N under the regulations that speak of inspection; ten sealed items of Q (1 to 10), two of X (11, 12),
 /// one of N (13).
-pub(crate) fn agencies() -> Cluster {
-    with_profiles(&[QIDONG, XIAMEN, NEIQIU])
+pub(crate) fn three_agency_cluster() -> Cluster {
+    cluster_with_profiles(&[QIDONG, XIAMEN, NEIQIU])
 }
 
-fn with_profiles(profiles: &[&str]) -> Cluster {
-    let mut create = created();
+fn cluster_with_profiles(profiles: &[&str]) -> Cluster {
+    let mut create = create_cluster_command();
     create.profiles.extend(profiles.iter().map(|toml| (*toml).to_owned()));
     for (unit, profile) in [("Q", "qidong-chengguan"), ("X", "xiamen-chengguan"), ("N", "neiqiu-weijian")] {
         let mut new = create.units[0].clone();
-        (new.unit, new.profile) = (id(unit), id(profile));
+        (new.unit, new.profile) = (parse_id(unit), parse_id(profile));
         create.units.push(new);
     }
     let mut inspector = create.principals[0].clone();
-    inspector.principal = id("inspector-q");
-    inspector.key = crate::fixture::key("inspector-q");
+    inspector.principal = parse_id("inspector-q");
+    inspector.key = crate::fixture::key_hash_of("inspector-q");
     inspector.roles = vec![Role::Inspector];
-    inspector.unit = Some(id("Q"));
+    inspector.unit = Some(parse_id("Q"));
     create.principals.push(inspector);
     let mut cluster = Cluster::from(create);
     for (unit, numbers) in [("Q", 1..=10), ("X", 11..=12), ("N", 13..=13)] {
         for number in numbers {
-            cluster.done("station", Command::SealOriginal(small(number, unit)));
+            cluster.apply_ok("station", Command::SealOriginal(small_original_seal(number, unit)));
         }
     }
     cluster
 }
 
-fn over(unit: &str) -> HoldQuery {
+fn query_for_unit(unit: &str) -> HoldQuery {
     HoldQuery {
-        unit: Some(id(unit)),
+        unit: Some(parse_id(unit)),
         from: Some(START.plus_ms(-DAY)),
         to: Some(START.plus_ms(DAY)),
         ..HoldQuery::default()
     }
 }
 
-fn asked(query: HoldQuery, ratio_percent: impl Into<Option<u32>>, reason: &str) -> Command {
+fn record_draw_command(query: HoldQuery, ratio_percent: impl Into<Option<u32>>, reason: &str) -> Command {
     let (ratio_percent, reason) = (ratio_percent.into(), reason.to_owned());
     Command::RecordDraw(Box::new(RecordDraw { query, ratio_percent, reason, voters: VOTERS.to_vec(), count: None }))
 }
 
 /// Asks for a draw until its items are counted.
 #[track_caller]
-fn recorded(cluster: &mut Cluster, name: &str, mut command: Command) -> DrawRow {
+fn count_and_record_draw(cluster: &mut Cluster, name: &str, mut command: Command) -> DrawRow {
     loop {
-        match cluster.done(name, command.clone()) {
-            Answer::Counting(number) => command = going_on(command, number),
-            answer => return row_of(answer),
+        match cluster.apply_ok(name, command.clone()) {
+            Answer::Counting(number) => command = with_count_to_continue(command, number),
+            answer => return expect_draw_row(answer),
         }
     }
 }
 
-fn going_on(command: Command, number: u64) -> Command {
+fn with_count_to_continue(command: Command, number: u64) -> Command {
     let Command::RecordDraw(draw) = command else { panic!("no draw but {command:?}") };
     Command::RecordDraw(Box::new(RecordDraw { count: Some(number), ..*draw }))
 }
 
 #[track_caller]
-fn row_of(answer: Answer) -> DrawRow {
+fn expect_draw_row(answer: Answer) -> DrawRow {
     match answer {
         Answer::Draw(row) => *row,
         other => panic!("no draw but {other:?}"),
@@ -102,8 +105,8 @@ fn row_of(answer: Answer) -> DrawRow {
 
 /// A draw of 30 % of the items of Q.
 #[track_caller]
-pub(crate) fn a_draw(cluster: &mut Cluster) -> DrawRow {
-    recorded(cluster, "inspector", asked(over("Q"), 30, ""))
+pub(crate) fn record_sample_draw(cluster: &mut Cluster) -> DrawRow {
+    count_and_record_draw(cluster, "inspector", record_draw_command(query_for_unit("Q"), 30, ""))
 }
 
 /// What a voter draws, in a run of this number.
@@ -113,7 +116,7 @@ fn share(voter: NodeId, run: u8) -> DrawShare {
     DrawShare::new(bytes)
 }
 
-fn commit(row: &DrawRow, voter: NodeId, share: DrawShare) -> Command {
+fn commit_draw_command(row: &DrawRow, voter: NodeId, share: DrawShare) -> Command {
     Command::CommitDraw(Box::new(CommitDraw {
         draw: row.id,
         commitment: sample::commitment(row.digest, voter, share),
@@ -122,18 +125,22 @@ fn commit(row: &DrawRow, voter: NodeId, share: DrawShare) -> Command {
     }))
 }
 
-fn reveal(row: &DrawRow, share: DrawShare) -> Command {
+fn reveal_draw_command(row: &DrawRow, share: DrawShare) -> Command {
     Command::RevealDraw(RevealDraw { draw: row.id, share })
 }
 
 #[track_caller]
-fn by(cluster: &mut Cluster, voter: NodeId, command: Command) -> DrawRow {
-    row_of(cluster.apply(&Actor::Node(voter), &command).unwrap_or_else(|refusal| panic!("{voter}: {refusal:?}")))
+fn apply_as_voter(cluster: &mut Cluster, voter: NodeId, command: Command) -> DrawRow {
+    expect_draw_row(
+        cluster
+            .apply_and_assert_invariants(&Actor::Node(voter), &command)
+            .unwrap_or_else(|refusal| panic!("{voter}: {refusal:?}")),
+    )
 }
 
 #[track_caller]
-fn refused(cluster: &mut Cluster, voter: NodeId, command: Command, reason: Reason) -> Refusal {
-    let refusal = cluster.apply(&Actor::Node(voter), &command).expect_err("refused");
+fn assert_voter_refused(cluster: &mut Cluster, voter: NodeId, command: Command, reason: Reason) -> Refusal {
+    let refusal = cluster.apply_and_assert_invariants(&Actor::Node(voter), &command).expect_err("refused");
     assert_eq!((refusal.reason, refusal.rule.as_str()), (reason, "C7"), "{refusal:?}");
     assert!(!refusal.remedy.is_empty(), "{refusal:?}");
     assert_eq!(cluster.last_record().stamp.node, Some(voter), "the refusal is a record in the voter's name");
@@ -142,73 +149,80 @@ fn refused(cluster: &mut Cluster, voter: NodeId, command: Command, reason: Reaso
 
 /// Every voter commits and reveals.
 #[track_caller]
-pub(crate) fn drawn(cluster: &mut Cluster, row: &DrawRow, run: u8) -> DrawRow {
+pub(crate) fn commit_and_reveal_all(cluster: &mut Cluster, row: &DrawRow, run: u8) -> DrawRow {
     for voter in VOTERS {
-        by(cluster, voter, commit(row, voter, share(voter, run)));
+        apply_as_voter(cluster, voter, commit_draw_command(row, voter, share(voter, run)));
     }
-    VOTERS.map(|voter| by(cluster, voter, reveal(row, share(voter, run)))).into_iter().next_back().expect("three")
+    VOTERS
+        .map(|voter| apply_as_voter(cluster, voter, reveal_draw_command(row, share(voter, run))))
+        .into_iter()
+        .next_back()
+        .expect("three")
 }
 
-fn stands(cluster: &Cluster, row: &DrawRow) -> DrawRow {
+fn reread_draw(cluster: &Cluster, row: &DrawRow) -> DrawRow {
     draw::read(&cluster.rows, row.id).expect("is there")
 }
 
-fn view(number: u8) -> Command {
-    let under = SessionRight::StandingView(item(number), "抽查".to_owned());
-    Command::BeginSession(BeginSession { session: session(number), under, registered: Default::default() })
+fn standing_view_command(number: u8) -> Command {
+    let under = SessionRight::StandingView(item_id(number), "抽查".to_owned());
+    Command::BeginSession(BeginSession { session: session_id(number), under, registered: Default::default() })
 }
 
 #[test]
 fn r_000_27_a_draw_is_recorded_before_its_seed_and_everybody_recomputes_the_same_sample() {
-    let mut cluster = agencies();
-    let row = a_draw(&mut cluster);
+    let mut cluster = three_agency_cluster();
+    let row = record_sample_draw(&mut cluster);
     assert!(matches!(row.state, DrawState::Committing(_)));
     assert_eq!((row.items, row.sample, row.ratio_percent), (10, 3, 30));
     assert_eq!((row.rule.as_str(), row.role, row.repeats), ("R-000-27", Role::Inspector, None));
     let record = cluster.last_record().clone();
     assert_eq!((record.act, record.rule.as_str()), (Act::DrawRecord, "R-000-27"));
-    assert_eq!((record.number(Fact::Count), record.number(Fact::RatioPercent)), (Some(10), Some(30)));
-    assert_eq!(record.text(Fact::Voters), Some("n1 n2 n3"));
+    assert_eq!((record.fact_as_number(Fact::Count), record.fact_as_number(Fact::RatioPercent)), (Some(10), Some(30)));
+    assert_eq!(record.fact_as_text(Fact::Voters), Some("n1 n2 n3"));
 
-    let row = drawn(&mut cluster, &row, 1);
+    let row = commit_and_reveal_all(&mut cluster, &row, 1);
     let DrawState::Completed(seed, seq) = row.state else { panic!("{:?}", row.state) };
     // From the records alone: what was selected from, what was revealed, and nothing else.
-    let digest = sample::digest(&record.to_bytes());
-    let items: Vec<ItemId> = (1..=10).map(item).collect();
-    let population = sample::population(&items);
-    assert_eq!(record.bytes(Fact::Population), Some(population.as_bytes().as_slice()));
+    let digest = sample::draw_record_digest(&record.to_bytes());
+    let items: Vec<ItemId> = (1..=10).map(item_id).collect();
+    let population = sample::population_digest(&items);
+    assert_eq!(record.fact_as_bytes(Fact::Population), Some(population.as_bytes().as_slice()));
     let revealed = cluster.records.iter().filter(|record| record.act == Act::DrawReveal);
     let shares: Vec<_> = revealed
         .map(|record| {
-            let node: NodeId = record.text(Fact::Node).expect("a node").parse().expect("a node");
-            (node, DrawShare::try_from(record.bytes(Fact::Share).expect("a share")).expect("32 bytes"))
+            let node: NodeId = record.fact_as_text(Fact::Node).expect("a node").parse().expect("a node");
+            (node, DrawShare::try_from(record.fact_as_bytes(Fact::Share).expect("a share")).expect("32 bytes"))
         })
         .collect();
-    assert_eq!(sample::seed(digest, &shares), seed);
+    assert_eq!(sample::combine_seed(digest, &shares), seed);
     let selected = sample::select(seed, &items, 3);
     let end = &cluster.records[usize::try_from(seq.0).expect("few")];
-    assert_eq!((end.act, end.text(Fact::State), &end.items), (Act::DrawAdvance, Some("completed"), &selected));
-    assert_eq!(end.bytes(Fact::Seed), Some(seed.as_bytes().as_slice()));
-    assert_eq!(draw::drawn(&cluster.rows, &row).expect("reads"), selected);
-    assert_eq!(draw::population(&cluster.rows, row.id).expect("reads"), items);
-    assert_eq!(row.records().len(), 1 + 3 + 1 + 3 + 1, "{:?}", row.records());
+    assert_eq!((end.act, end.fact_as_text(Fact::State), &end.items), (Act::DrawAdvance, Some("completed"), &selected));
+    assert_eq!(end.fact_as_bytes(Fact::Seed), Some(seed.as_bytes().as_slice()));
+    assert_eq!(draw::drawn_items(&cluster.rows, &row).expect("reads"), selected);
+    assert_eq!(draw::read_population(&cluster.rows, row.id).expect("reads"), items);
+    assert_eq!(row.record_seqs().len(), 1 + 3 + 1 + 3 + 1, "{:?}", row.record_seqs());
 }
 
 #[test]
 fn r_000_27_whoever_drew_it_may_view_what_was_drawn_and_nothing_else() {
-    let mut cluster = agencies();
-    let row = a_draw(&mut cluster);
-    cluster.refused("inspector", view(1), Reason::ApprovalMissing);
-    let row = drawn(&mut cluster, &row, 1);
-    let sample = draw::drawn(&cluster.rows, &row).expect("reads");
+    let mut cluster = three_agency_cluster();
+    let row = record_sample_draw(&mut cluster);
+    cluster.assert_refused("inspector", standing_view_command(1), Reason::ApprovalMissing);
+    let row = commit_and_reveal_all(&mut cluster, &row, 1);
+    let sample = draw::drawn_items(&cluster.rows, &row).expect("reads");
     for number in 1..=10 {
         // It is not another inspector's draw.
-        cluster.refused("inspector-q", view(number), Reason::ApprovalMissing);
-        if sample.contains(&item(number)) {
-            cluster.done("inspector", view(number));
+        cluster.assert_refused("inspector-q", standing_view_command(number), Reason::ApprovalMissing);
+        if sample.contains(&item_id(number)) {
+            cluster.apply_ok("inspector", standing_view_command(number));
             assert_eq!(cluster.last_record().rule, "R-000-27");
         } else {
-            assert_eq!(cluster.refused("inspector", view(number), Reason::ApprovalMissing).rule, "R-000-27");
+            assert_eq!(
+                cluster.assert_refused("inspector", standing_view_command(number), Reason::ApprovalMissing).rule,
+                "R-000-27"
+            );
         }
     }
 }
@@ -216,324 +230,370 @@ fn r_000_27_whoever_drew_it_may_view_what_was_drawn_and_nothing_else() {
 /// 「局执法协调科会同局办公室、法制科……进行抽查」
 #[test]
 fn r_000_27_offices_that_inspect_together_see_what_one_of_them_drew() {
-    let mut cluster = agencies();
-    let row = a_draw(&mut cluster);
-    let row = drawn(&mut cluster, &row, 1);
-    let sample = draw::drawn(&cluster.rows, &row).expect("reads");
+    let mut cluster = three_agency_cluster();
+    let row = record_sample_draw(&mut cluster);
+    let row = commit_and_reveal_all(&mut cluster, &row, 1);
+    let sample = draw::drawn_items(&cluster.rows, &row).expect("reads");
     for number in 1..=10 {
-        if sample.contains(&item(number)) {
-            cluster.done("legal", view(number));
+        if sample.contains(&item_id(number)) {
+            cluster.apply_ok("legal", standing_view_command(number));
             assert_eq!(cluster.last_record().rule, "R-000-27");
         } else {
-            cluster.refused("legal", view(number), Reason::ApprovalMissing);
+            cluster.assert_refused("legal", standing_view_command(number), Reason::ApprovalMissing);
         }
     }
     // In Xiamen one office inspects, and the legal one has only what is handed to it.
-    let row = recorded(&mut cluster, "inspector", asked(over("X"), 100, ""));
-    drawn(&mut cluster, &row, 2);
-    cluster.done("inspector", view(11));
-    cluster.refused("legal", view(12), Reason::ApprovalMissing);
+    let row = count_and_record_draw(&mut cluster, "inspector", record_draw_command(query_for_unit("X"), 100, ""));
+    commit_and_reveal_all(&mut cluster, &row, 2);
+    cluster.apply_ok("inspector", standing_view_command(11));
+    cluster.assert_refused("legal", standing_view_command(12), Reason::ApprovalMissing);
 }
 
 #[test]
 fn r_000_27_samples_are_drawn_of_recordings_and_of_no_papers() {
-    let mut cluster = agencies();
+    let mut cluster = three_agency_cluster();
     for (number, sender, device) in [(21, "station", "D1"), (22, "custodian", "desk")] {
-        let mut paper = small(number, "Q");
-        paper.open.description.device = id(device);
+        let mut paper = small_original_seal(number, "Q");
+        paper.open.description.device = parse_id(device);
         paper.open.description.media_type = Some(MediaType::Document);
-        cluster.done(sender, Command::SealOriginal(paper));
+        cluster.apply_ok(sender, Command::SealOriginal(paper));
     }
-    let mut photo = small(23, "Q");
+    let mut photo = small_original_seal(23, "Q");
     photo.open.description.media_type = Some(MediaType::Photo);
-    cluster.done("station", Command::SealOriginal(photo));
-    let row = a_draw(&mut cluster);
-    let population = draw::population(&cluster.rows, row.id).expect("reads");
-    assert_eq!(population, (1..=10).chain([23]).map(item).collect::<Vec<_>>());
+    cluster.apply_ok("station", Command::SealOriginal(photo));
+    let row = record_sample_draw(&mut cluster);
+    let population = draw::read_population(&cluster.rows, row.id).expect("reads");
+    assert_eq!(population, (1..=10).chain([23]).map(item_id).collect::<Vec<_>>());
 }
 
 #[test]
 fn c7_the_items_are_those_of_the_moment_in_which_the_draw_was_recorded() {
-    let mut cluster = agencies();
+    let mut cluster = three_agency_cluster();
     // Whoever could take an item out by restricting it could steer.
-    let restrict = RestrictItem { item: item(4), kind: Some(RestrictionKind::NonDuty), reason: "x".to_owned() };
-    cluster.done("custodian", Command::RestrictItem(restrict));
-    let mut unregistered = small(14, "Q");
-    unregistered.open.description.device = id("D-unknown");
-    cluster.done("station", Command::SealOriginal(unregistered));
-    let row = a_draw(&mut cluster);
+    let restrict = RestrictItem { item: item_id(4), kind: Some(RestrictionKind::NonDuty), reason: "x".to_owned() };
+    cluster.apply_ok("custodian", Command::RestrictItem(restrict));
+    let mut unregistered = small_original_seal(14, "Q");
+    unregistered.open.description.device = parse_id("D-unknown");
+    cluster.apply_ok("station", Command::SealOriginal(unregistered));
+    let row = record_sample_draw(&mut cluster);
     assert_eq!(row.items, 11, "restricted items and those in quarantine are drawn like others");
-    cluster.done("station", Command::SealOriginal(small(20, "Q")));
-    let row = drawn(&mut cluster, &row, 1);
-    assert_eq!(draw::population(&cluster.rows, row.id).expect("reads").len(), 11, "what came later is not in it");
+    cluster.apply_ok("station", Command::SealOriginal(small_original_seal(20, "Q")));
+    let row = commit_and_reveal_all(&mut cluster, &row, 1);
+    assert_eq!(draw::read_population(&cluster.rows, row.id).expect("reads").len(), 11, "what came later is not in it");
 }
 
 #[test]
 fn c7_the_same_query_twice_gives_another_sample_and_is_called_a_repetition() {
-    let mut cluster = agencies();
-    let first = a_draw(&mut cluster);
-    let again = asked(over("Q"), 30, "");
-    let refusal = cluster.refused("inspector", again.clone(), Reason::WrongState);
+    let mut cluster = three_agency_cluster();
+    let first = record_sample_draw(&mut cluster);
+    let again = record_draw_command(query_for_unit("Q"), 30, "");
+    let refusal = cluster.assert_refused("inspector", again.clone(), Reason::WrongState);
     assert!(
-        refusal.message.english().contains("DRAW-1") && refusal.remedy.english().contains("draw show DRAW-1"),
+        refusal.message.render_english().contains("DRAW-1")
+            && refusal.remedy.render_english().contains("draw show DRAW-1"),
         "{refusal:?}"
     );
-    let first = drawn(&mut cluster, &first, 1);
+    let first = commit_and_reveal_all(&mut cluster, &first, 1);
 
-    let refusal = cluster.refused("inspector", again, Reason::FieldMissing);
+    let refusal = cluster.assert_refused("inspector", again, Reason::FieldMissing);
     assert_eq!(refusal.rule, "C7");
-    assert!(refusal.message.english().contains("DRAW-1 (completed)"), "{refusal:?}");
-    let second = recorded(&mut cluster, "inspector", asked(over("Q"), 30, "第二轮"));
+    assert!(refusal.message.render_english().contains("DRAW-1 (completed)"), "{refusal:?}");
+    let second =
+        count_and_record_draw(&mut cluster, "inspector", record_draw_command(query_for_unit("Q"), 30, "第二轮"));
     assert_eq!(second.repeats, Some(first.id));
     let record = cluster.last_record();
-    assert_eq!((record.text(Fact::Repeats), record.text(Fact::Before)), (Some("DRAW-1"), Some("completed")));
+    assert_eq!(
+        (record.fact_as_text(Fact::Repeats), record.fact_as_text(Fact::Before)),
+        (Some("DRAW-1"), Some("completed"))
+    );
     // Even if every voter showed the same shares again, the seed would be of another record.
-    let second = drawn(&mut cluster, &second, 1);
+    let second = commit_and_reveal_all(&mut cluster, &second, 1);
     assert_eq!(first.population, second.population);
-    let sample = |row: &DrawRow| draw::drawn(&cluster.rows, row).expect("reads");
+    let sample = |row: &DrawRow| draw::drawn_items(&cluster.rows, row).expect("reads");
     assert_ne!(sample(&first), sample(&second));
 
     // Other words for the same items, by somebody else, are a repetition too.
-    let other_words = HoldQuery { device: Some(id("D1")), ..over("Q") };
-    cluster.refused("legal", asked(other_words.clone(), 30, ""), Reason::FieldMissing);
-    let third = recorded(&mut cluster, "legal", asked(other_words, 50, "法制科复查"));
+    let other_words = HoldQuery { device: Some(parse_id("D1")), ..query_for_unit("Q") };
+    cluster.assert_refused("legal", record_draw_command(other_words.clone(), 30, ""), Reason::FieldMissing);
+    let third = count_and_record_draw(&mut cluster, "legal", record_draw_command(other_words, 50, "法制科复查"));
     assert_eq!((third.repeats, third.role), (Some(second.id), Role::Legal));
 }
 
 #[test]
 fn c7_nothing_is_revealed_before_commitments_stand() {
-    let mut cluster = agencies();
-    let row = a_draw(&mut cluster);
+    let mut cluster = three_agency_cluster();
+    let row = record_sample_draw(&mut cluster);
     let [one, two, three] = VOTERS;
-    by(&mut cluster, one, commit(&row, one, share(one, 1)));
-    by(&mut cluster, two, commit(&row, two, share(two, 1)));
-    let refusal = refused(&mut cluster, one, reveal(&row, share(one, 1)), Reason::WrongState);
-    assert!(refusal.message.english().contains("not every voter has committed yet"), "{refusal:?}");
-    let closed = by(&mut cluster, three, commit(&row, three, share(three, 1)));
-    assert_eq!(closed.state.reveals_after(), Some(RecordSeq(cluster.records.len() as u64 - 1)));
-    assert_eq!(cluster.last_record().text(Fact::State), Some("revealing"));
-    by(&mut cluster, one, reveal(&row, share(one, 1)));
+    apply_as_voter(&mut cluster, one, commit_draw_command(&row, one, share(one, 1)));
+    apply_as_voter(&mut cluster, two, commit_draw_command(&row, two, share(two, 1)));
+    let refusal = assert_voter_refused(&mut cluster, one, reveal_draw_command(&row, share(one, 1)), Reason::WrongState);
+    assert!(refusal.message.render_english().contains("not every voter has committed yet"), "{refusal:?}");
+    let closed = apply_as_voter(&mut cluster, three, commit_draw_command(&row, three, share(three, 1)));
+    assert_eq!(closed.state.commitments_closed_seq(), Some(RecordSeq(cluster.records.len() as u64 - 1)));
+    assert_eq!(cluster.last_record().fact_as_text(Fact::State), Some("revealing"));
+    apply_as_voter(&mut cluster, one, reveal_draw_command(&row, share(one, 1)));
 }
 
 #[test]
 fn c7_a_voter_commits_once() {
-    let mut cluster = agencies();
-    let row = a_draw(&mut cluster);
+    let mut cluster = three_agency_cluster();
+    let row = record_sample_draw(&mut cluster);
     let voter = VOTERS[0];
-    by(&mut cluster, voter, commit(&row, voter, share(voter, 1)));
+    apply_as_voter(&mut cluster, voter, commit_draw_command(&row, voter, share(voter, 1)));
     let records = cluster.records.len();
-    let again = by(&mut cluster, voter, commit(&row, voter, share(voter, 1)));
+    let again = apply_as_voter(&mut cluster, voter, commit_draw_command(&row, voter, share(voter, 1)));
     assert_eq!((again.voters().len(), cluster.records.len()), (3, records), "said again, it is no event");
-    let refusal = refused(&mut cluster, voter, commit(&row, voter, share(voter, 2)), Reason::AlreadyExists);
-    assert!(refusal.message.english().contains("n1"), "{refusal:?}");
-    assert_eq!(stands(&cluster, &row), again);
+    let refusal = assert_voter_refused(
+        &mut cluster,
+        voter,
+        commit_draw_command(&row, voter, share(voter, 2)),
+        Reason::AlreadyExists,
+    );
+    assert!(refusal.message.render_english().contains("n1"), "{refusal:?}");
+    assert_eq!(reread_draw(&cluster, &row), again);
 }
 
 #[test]
 fn c7_a_voter_that_reveals_something_else_is_refused_in_its_own_name() {
-    let mut cluster = agencies();
-    let row = a_draw(&mut cluster);
+    let mut cluster = three_agency_cluster();
+    let row = record_sample_draw(&mut cluster);
     for voter in VOTERS {
-        by(&mut cluster, voter, commit(&row, voter, share(voter, 1)));
+        apply_as_voter(&mut cluster, voter, commit_draw_command(&row, voter, share(voter, 1)));
     }
     let [one, two, _] = VOTERS;
-    let refusal = refused(&mut cluster, one, reveal(&row, share(one, 2)), Reason::DigestMismatch);
-    assert!(refusal.message.english().contains("n1"), "{refusal:?}");
+    let refusal =
+        assert_voter_refused(&mut cluster, one, reveal_draw_command(&row, share(one, 2)), Reason::DigestMismatch);
+    assert!(refusal.message.render_english().contains("n1"), "{refusal:?}");
     // A share that another voter committed to is not its own.
-    refused(&mut cluster, one, reveal(&row, share(two, 1)), Reason::DigestMismatch);
-    by(&mut cluster, one, reveal(&row, share(one, 1)));
+    assert_voter_refused(&mut cluster, one, reveal_draw_command(&row, share(two, 1)), Reason::DigestMismatch);
+    apply_as_voter(&mut cluster, one, reveal_draw_command(&row, share(one, 1)));
     let records = cluster.records.len();
-    by(&mut cluster, one, reveal(&row, share(one, 1)));
+    apply_as_voter(&mut cluster, one, reveal_draw_command(&row, share(one, 1)));
     assert_eq!(cluster.records.len(), records, "said again, it is no event");
-    let late = refused(&mut cluster, two, commit(&row, two, share(two, 2)), Reason::AlreadyExists);
-    assert!(late.message.english().contains("n2"), "{late:?}");
+    let late =
+        assert_voter_refused(&mut cluster, two, commit_draw_command(&row, two, share(two, 2)), Reason::AlreadyExists);
+    assert!(late.message.render_english().contains("n2"), "{late:?}");
 }
 
 #[test]
 fn c7_only_the_voters_of_its_record_take_part() {
-    let mut cluster = agencies();
-    let row = a_draw(&mut cluster);
+    let mut cluster = three_agency_cluster();
+    let row = record_sample_draw(&mut cluster);
     let stranger = NodeId(4);
-    let refusal = refused(&mut cluster, stranger, commit(&row, stranger, share(stranger, 1)), Reason::RoleNotAllowed);
-    assert!(refusal.remedy.english().contains("n1 n2 n3"), "{refusal:?}");
-    refused(&mut cluster, stranger, reveal(&row, share(stranger, 1)), Reason::RoleNotAllowed);
+    let refusal = assert_voter_refused(
+        &mut cluster,
+        stranger,
+        commit_draw_command(&row, stranger, share(stranger, 1)),
+        Reason::RoleNotAllowed,
+    );
+    assert!(refusal.remedy.render_english().contains("n1 n2 n3"), "{refusal:?}");
+    assert_voter_refused(&mut cluster, stranger, reveal_draw_command(&row, share(stranger, 1)), Reason::RoleNotAllowed);
     // And people never do, whoever they are.
     for name in ["inspector", "head", "ops", "security"] {
-        cluster.refused(name, commit(&row, VOTERS[0], share(VOTERS[0], 1)), Reason::RoleNotAllowed);
-        cluster.refused(name, reveal(&row, share(VOTERS[0], 1)), Reason::RoleNotAllowed);
+        cluster.assert_refused(name, commit_draw_command(&row, VOTERS[0], share(VOTERS[0], 1)), Reason::RoleNotAllowed);
+        cluster.assert_refused(name, reveal_draw_command(&row, share(VOTERS[0], 1)), Reason::RoleNotAllowed);
     }
 }
 
 #[test]
 fn c7_a_voter_that_does_not_reveal_is_named_and_the_draw_is_void_and_its_repetition_says_so() {
-    let mut cluster = agencies();
-    let row = a_draw(&mut cluster);
+    let mut cluster = three_agency_cluster();
+    let row = record_sample_draw(&mut cluster);
     for voter in VOTERS {
-        by(&mut cluster, voter, commit(&row, voter, share(voter, 1)));
+        apply_as_voter(&mut cluster, voter, commit_draw_command(&row, voter, share(voter, 1)));
     }
     let [one, two, three] = VOTERS;
-    by(&mut cluster, one, reveal(&row, share(one, 1)));
-    by(&mut cluster, three, reveal(&row, share(three, 1)));
-    assert_eq!(stands(&cluster, &row).missing(), [two]);
-    cluster.pass(limits::DRAW_REVEAL_MS);
-    assert!(matches!(stands(&cluster, &row).state, DrawState::Overdue(..)));
+    apply_as_voter(&mut cluster, one, reveal_draw_command(&row, share(one, 1)));
+    apply_as_voter(&mut cluster, three, reveal_draw_command(&row, share(three, 1)));
+    assert_eq!(reread_draw(&cluster, &row).awaited_voters(), [two]);
+    cluster.pass_time_and_tick(limits::DRAW_REVEAL_MS);
+    assert!(matches!(reread_draw(&cluster, &row).state, DrawState::Overdue(..)));
     let told = cluster.records.iter().rfind(|record| record.act == Act::DrawAdvance).expect("a record");
-    assert_eq!((told.text(Fact::State), told.text(Fact::Missing)), (Some("overdue"), Some("n2")));
+    assert_eq!((told.fact_as_text(Fact::State), told.fact_as_text(Fact::Missing)), (Some("overdue"), Some("n2")));
 
     // It can still come back within a day.
     let mut mended = cluster.clone();
-    let completed = by(&mut mended, two, reveal(&row, share(two, 1)));
+    let completed = apply_as_voter(&mut mended, two, reveal_draw_command(&row, share(two, 1)));
     assert!(matches!(completed.state, DrawState::Completed(..)));
 
-    cluster.pass(limits::DRAW_OVERDUE_MS - MINUTE);
-    assert!(stands(&cluster, &row).state.is_open());
-    cluster.pass(MINUTE);
-    let void = stands(&cluster, &row);
+    cluster.pass_time_and_tick(limits::DRAW_OVERDUE_MS - MINUTE);
+    assert!(reread_draw(&cluster, &row).state.is_open());
+    cluster.pass_time_and_tick(MINUTE);
+    let void = reread_draw(&cluster, &row);
     assert!(matches!(&void.state, DrawState::Void(missing, _) if *missing == [two]), "{:?}", void.state);
     let told = cluster.records.iter().rfind(|record| record.act == Act::DrawAdvance).expect("a record");
-    assert_eq!((told.text(Fact::State), told.text(Fact::Missing)), (Some("void"), Some("n2")));
-    assert!(draw::drawn(&cluster.rows, &void).expect("reads").is_empty());
-    refused(&mut cluster, two, reveal(&row, share(two, 1)), Reason::WrongState);
-    assert!(draw::open(&cluster.rows).expect("reads").is_empty());
+    assert_eq!((told.fact_as_text(Fact::State), told.fact_as_text(Fact::Missing)), (Some("void"), Some("n2")));
+    assert!(draw::drawn_items(&cluster.rows, &void).expect("reads").is_empty());
+    assert_voter_refused(&mut cluster, two, reveal_draw_command(&row, share(two, 1)), Reason::WrongState);
+    assert!(draw::list_open(&cluster.rows).expect("reads").is_empty());
     for number in 1..=10 {
-        cluster.refused("inspector", view(number), Reason::ApprovalMissing);
+        cluster.assert_refused("inspector", standing_view_command(number), Reason::ApprovalMissing);
     }
 
-    cluster.refused("inspector", asked(over("Q"), 30, ""), Reason::FieldMissing);
-    let again = recorded(&mut cluster, "inspector", asked(over("Q"), 30, "n2 未公开份额"));
+    cluster.assert_refused("inspector", record_draw_command(query_for_unit("Q"), 30, ""), Reason::FieldMissing);
+    let again =
+        count_and_record_draw(&mut cluster, "inspector", record_draw_command(query_for_unit("Q"), 30, "n2 未公开份额"));
     assert_eq!(again.repeats, Some(row.id));
-    assert_eq!(cluster.last_record().text(Fact::Before), Some("void"));
+    assert_eq!(cluster.last_record().fact_as_text(Fact::Before), Some("void"));
 }
 
 #[test]
 fn c7_a_majority_is_enough_when_the_time_to_commit_is_over_and_less_is_not() {
     let [one, two, three] = VOTERS;
-    let mut cluster = agencies();
-    let row = a_draw(&mut cluster);
-    by(&mut cluster, one, commit(&row, one, share(one, 1)));
+    let mut cluster = three_agency_cluster();
+    let row = record_sample_draw(&mut cluster);
+    apply_as_voter(&mut cluster, one, commit_draw_command(&row, one, share(one, 1)));
     let mut few = cluster.clone();
-    by(&mut cluster, two, commit(&row, two, share(two, 1)));
-    cluster.pass(limits::DRAW_COMMIT_MS - MINUTE);
-    assert!(matches!(stands(&cluster, &row).state, DrawState::Committing(_)));
-    cluster.pass(MINUTE);
-    assert!(stands(&cluster, &row).state.reveals_after().is_some());
+    apply_as_voter(&mut cluster, two, commit_draw_command(&row, two, share(two, 1)));
+    cluster.pass_time_and_tick(limits::DRAW_COMMIT_MS - MINUTE);
+    assert!(matches!(reread_draw(&cluster, &row).state, DrawState::Committing(_)));
+    cluster.pass_time_and_tick(MINUTE);
+    assert!(reread_draw(&cluster, &row).state.commitments_closed_seq().is_some());
     let told = cluster.records.iter().rfind(|record| record.act == Act::DrawAdvance).expect("a record");
-    assert_eq!((told.text(Fact::State), told.text(Fact::Missing)), (Some("revealing"), Some("n3")));
+    assert_eq!((told.fact_as_text(Fact::State), told.fact_as_text(Fact::Missing)), (Some("revealing"), Some("n3")));
     // Too late, and what it never committed to it cannot reveal.
-    refused(&mut cluster, three, commit(&row, three, share(three, 1)), Reason::WrongState);
-    refused(&mut cluster, three, reveal(&row, share(three, 1)), Reason::WrongState);
-    by(&mut cluster, two, reveal(&row, share(two, 1)));
-    let row = by(&mut cluster, one, reveal(&row, share(one, 1)));
+    assert_voter_refused(&mut cluster, three, commit_draw_command(&row, three, share(three, 1)), Reason::WrongState);
+    assert_voter_refused(&mut cluster, three, reveal_draw_command(&row, share(three, 1)), Reason::WrongState);
+    apply_as_voter(&mut cluster, two, reveal_draw_command(&row, share(two, 1)));
+    let row = apply_as_voter(&mut cluster, one, reveal_draw_command(&row, share(one, 1)));
     let DrawState::Completed(seed, _) = row.state else { panic!("{:?}", row.state) };
-    assert_eq!(seed, sample::seed(row.digest, &[(one, share(one, 1)), (two, share(two, 1))]), "by voter, not by time");
+    assert_eq!(
+        seed,
+        sample::combine_seed(row.digest, &[(one, share(one, 1)), (two, share(two, 1))]),
+        "by voter, not by time"
+    );
 
-    few.pass(limits::DRAW_COMMIT_MS);
-    let void = stands(&few, &row);
+    few.pass_time_and_tick(limits::DRAW_COMMIT_MS);
+    let void = reread_draw(&few, &row);
     assert!(matches!(&void.state, DrawState::Void(missing, _) if *missing == [two, three]), "{:?}", void.state);
 }
 
 #[test]
 fn r_003_6d_who_draws_and_how_much_is_as_the_profile_says() {
-    let mut cluster = agencies();
-    let refusal = cluster.refused("legal", asked(over("X"), 50, ""), Reason::RoleNotAllowed);
+    let mut cluster = three_agency_cluster();
+    let refusal =
+        cluster.assert_refused("legal", record_draw_command(query_for_unit("X"), 50, ""), Reason::RoleNotAllowed);
     assert_eq!(refusal.rule, "R-003-6d");
-    assert!(refusal.article.contains("督察部门") && refusal.remedy.english().contains("inspector"), "{refusal:?}");
-    let refusal = cluster.refused("inspector", asked(over("X"), None, ""), Reason::FieldMissing);
+    assert!(
+        refusal.article.contains("督察部门") && refusal.remedy.render_english().contains("inspector"),
+        "{refusal:?}"
+    );
+    let refusal =
+        cluster.assert_refused("inspector", record_draw_command(query_for_unit("X"), None, ""), Reason::FieldMissing);
     assert_eq!(refusal.rule, "R-003-6d");
-    assert!(refusal.remedy.english().contains("--ratio"), "{refusal:?}");
+    assert!(refusal.remedy.render_english().contains("--ratio"), "{refusal:?}");
     for ratio in [0, 101] {
-        cluster.refused("inspector", asked(over("X"), ratio, ""), Reason::InvalidArgument);
+        cluster.assert_refused(
+            "inspector",
+            record_draw_command(query_for_unit("X"), ratio, ""),
+            Reason::InvalidArgument,
+        );
     }
-    let row = recorded(&mut cluster, "inspector", asked(over("X"), 1, ""));
+    let row = count_and_record_draw(&mut cluster, "inspector", record_draw_command(query_for_unit("X"), 1, ""));
     assert_eq!((row.items, row.sample), (2, 1), "at least one is drawn");
 
     let said = XIAMEN.replace("by = [\"inspector\"]\nheads", "by = [\"inspector\"]\nratio-percent = 60\nheads");
     assert_ne!(said, XIAMEN);
-    let mut cluster = with_profiles(&[QIDONG, &said, NEIQIU]);
-    let refusal = cluster.refused("inspector", asked(over("X"), 10, ""), Reason::InvalidArgument);
+    let mut cluster = cluster_with_profiles(&[QIDONG, &said, NEIQIU]);
+    let refusal =
+        cluster.assert_refused("inspector", record_draw_command(query_for_unit("X"), 10, ""), Reason::InvalidArgument);
     assert_eq!(refusal.rule, "R-003-6d");
-    assert!(refusal.message.english().contains("60 %, not 10 %"), "{refusal:?}");
-    let row = recorded(&mut cluster, "inspector", asked(over("X"), None, ""));
+    assert!(refusal.message.render_english().contains("60 %, not 10 %"), "{refusal:?}");
+    let row = count_and_record_draw(&mut cluster, "inspector", record_draw_command(query_for_unit("X"), None, ""));
     assert_eq!((row.ratio_percent, row.sample), (60, 2));
 }
 
 #[test]
 fn r_004_22_the_legal_office_draws_where_the_text_names_it_and_nobody_where_no_text_does() {
-    let mut cluster = agencies();
-    let refusal = cluster.refused("inspector", asked(over("N"), 100, ""), Reason::RoleNotAllowed);
+    let mut cluster = three_agency_cluster();
+    let refusal =
+        cluster.assert_refused("inspector", record_draw_command(query_for_unit("N"), 100, ""), Reason::RoleNotAllowed);
     assert_eq!(refusal.rule, "R-004-22");
-    let row = recorded(&mut cluster, "legal", asked(over("N"), 100, ""));
+    let row = count_and_record_draw(&mut cluster, "legal", record_draw_command(query_for_unit("N"), 100, ""));
     assert_eq!((row.rule.as_str(), row.role, row.sample), ("R-004-22", Role::Legal, 1));
     // The profile `strict` says nothing of inspection.
-    cluster.done("station", Command::SealOriginal(small(30, "U2")));
-    let refusal = cluster.refused("inspector", asked(over("U2"), 10, ""), Reason::ActUnspecified);
-    assert!(refusal.remedy.english().contains("[inspection]"), "{refusal:?}");
+    cluster.apply_ok("station", Command::SealOriginal(small_original_seal(30, "U2")));
+    let refusal =
+        cluster.assert_refused("inspector", record_draw_command(query_for_unit("U2"), 10, ""), Reason::ActUnspecified);
+    assert!(refusal.remedy.render_english().contains("[inspection]"), "{refusal:?}");
 }
 
 #[test]
 fn c7_a_draw_names_its_period_and_follows_one_regulation() {
-    let mut cluster = agencies();
-    let open_end = HoldQuery { to: None, ..over("Q") };
-    assert_eq!(cluster.refused("inspector", asked(open_end, 10, ""), Reason::FieldMissing).rule, "C7");
-    cluster.refused("inspector", asked(HoldQuery::default(), 10, ""), Reason::InvalidArgument);
-    let agency = HoldQuery { unit: None, ..over("Q") };
-    let refusal = cluster.refused("inspector", asked(agency.clone(), 10, ""), Reason::InvalidArgument);
-    assert!(refusal.remedy.english().contains("--unit"), "{refusal:?}");
+    let mut cluster = three_agency_cluster();
+    let open_end = HoldQuery { to: None, ..query_for_unit("Q") };
+    assert_eq!(
+        cluster.assert_refused("inspector", record_draw_command(open_end, 10, ""), Reason::FieldMissing).rule,
+        "C7"
+    );
+    cluster.assert_refused("inspector", record_draw_command(HoldQuery::default(), 10, ""), Reason::InvalidArgument);
+    let agency = HoldQuery { unit: None, ..query_for_unit("Q") };
+    let refusal =
+        cluster.assert_refused("inspector", record_draw_command(agency.clone(), 10, ""), Reason::InvalidArgument);
+    assert!(refusal.remedy.render_english().contains("--unit"), "{refusal:?}");
     // Rights are scoped by unit.
-    cluster.refused("inspector-q", asked(agency, 10, ""), Reason::OutsideUnit);
-    cluster.refused("inspector-q", asked(over("X"), 10, ""), Reason::OutsideUnit);
-    recorded(&mut cluster, "inspector-q", asked(over("Q"), 10, ""));
-    let before = HoldQuery { from: Some(START.plus_ms(-9 * DAY)), to: Some(START.plus_ms(-8 * DAY)), ..over("Q") };
-    cluster.refused("inspector", asked(before, 10, ""), Reason::NotFound);
-    let nowhere = HoldQuery { unit: Some(id("U99")), ..over("Q") };
-    cluster.refused("inspector", asked(nowhere, 10, ""), Reason::NotFound);
+    cluster.assert_refused("inspector-q", record_draw_command(agency, 10, ""), Reason::OutsideUnit);
+    cluster.assert_refused("inspector-q", record_draw_command(query_for_unit("X"), 10, ""), Reason::OutsideUnit);
+    count_and_record_draw(&mut cluster, "inspector-q", record_draw_command(query_for_unit("Q"), 10, ""));
+    let before =
+        HoldQuery { from: Some(START.plus_ms(-9 * DAY)), to: Some(START.plus_ms(-8 * DAY)), ..query_for_unit("Q") };
+    cluster.assert_refused("inspector", record_draw_command(before, 10, ""), Reason::NotFound);
+    let nowhere = HoldQuery { unit: Some(parse_id("U99")), ..query_for_unit("Q") };
+    cluster.assert_refused("inspector", record_draw_command(nowhere, 10, ""), Reason::NotFound);
 }
 
 #[test]
 fn c7_what_was_sealed_before_the_period_is_not_of_it_whatever_its_device_says() {
-    let mut cluster = agencies();
-    cluster.pass(40 * DAY);
-    let mut late = small(20, "Q");
+    let mut cluster = three_agency_cluster();
+    cluster.pass_time_and_tick(40 * DAY);
+    let mut late = small_original_seal(20, "Q");
     late.open.description.recorded_start = cluster.wall.plus_ms(-30 * DAY);
     late.open.description.recorded_end = cluster.wall.plus_ms(-30 * DAY + HOUR);
-    cluster.done("station", Command::SealOriginal(late));
-    let mut future = small(21, "Q");
+    cluster.apply_ok("station", Command::SealOriginal(late));
+    let mut future = small_original_seal(21, "Q");
     future.open.description.recorded_start = cluster.wall.plus_ms(90 * DAY);
     future.open.description.recorded_end = cluster.wall.plus_ms(91 * DAY);
-    cluster.done("station", Command::SealOriginal(future));
+    cluster.apply_ok("station", Command::SealOriginal(future));
     // Two seals may be out of order by minutes, so the look goes on a little further; what it finds there is no more of it.
-    let just_after =
-        HoldQuery { from: Some(cluster.wall.plus_ms(MINUTE)), to: Some(START.plus_ms(160 * DAY)), ..over("Q") };
-    cluster.refused("inspector", asked(just_after, 10, ""), Reason::NotFound);
-    cluster.pass(40 * DAY);
-    let mut prompt = small(22, "Q");
+    let just_after = HoldQuery {
+        from: Some(cluster.wall.plus_ms(MINUTE)),
+        to: Some(START.plus_ms(160 * DAY)),
+        ..query_for_unit("Q")
+    };
+    cluster.assert_refused("inspector", record_draw_command(just_after, 10, ""), Reason::NotFound);
+    cluster.pass_time_and_tick(40 * DAY);
+    let mut prompt = small_original_seal(22, "Q");
     prompt.open.description.recorded_start = cluster.wall.plus_ms(-2 * HOUR);
     prompt.open.description.recorded_end = cluster.wall.plus_ms(-HOUR);
-    cluster.done("station", Command::SealOriginal(prompt));
+    cluster.apply_ok("station", Command::SealOriginal(prompt));
     let period = |from: i64, to: i64| HoldQuery {
         from: Some(START.plus_ms(from * DAY)),
         to: Some(START.plus_ms(to * DAY)),
-        ..over("Q")
+        ..query_for_unit("Q")
     };
     let items = |cluster: &mut Cluster, query| {
-        let row = recorded(cluster, "inspector", asked(query, 10, ""));
-        draw::population(&cluster.rows, row.id).expect("reads")
+        let row = count_and_record_draw(cluster, "inspector", record_draw_command(query, 10, ""));
+        draw::read_population(&cluster.rows, row.id).expect("reads")
     };
     // Recorded in the period and sealed after it: it is of it. An item of a device of 2026-09 that was sealed before, not.
-    assert_eq!(items(&mut cluster, period(5, 30)), [item(20)]);
-    assert_eq!(items(&mut cluster, period(60, 160)), [item(22)]);
+    assert_eq!(items(&mut cluster, period(5, 30)), [item_id(20)]);
+    assert_eq!(items(&mut cluster, period(60, 160)), [item_id(22)]);
 }
 
 #[test]
 fn c7_a_draw_that_is_too_large_is_told_how_to_be_smaller() {
-    let mut cluster = agencies();
-    fill(&mut cluster, limits::DRAW_SAMPLE_MAX);
-    let refusal = cluster.refused("inspector", asked(over("Q"), 100, ""), Reason::InvalidArgument);
+    let mut cluster = three_agency_cluster();
+    add_sealed_item_rows(&mut cluster, limits::DRAW_SAMPLE_MAX);
+    let refusal =
+        cluster.assert_refused("inspector", record_draw_command(query_for_unit("Q"), 100, ""), Reason::InvalidArgument);
     assert_eq!(refusal.rule, "C7");
-    assert!(refusal.message.english().contains("1010") && refusal.remedy.english().contains("--from"), "{refusal:?}");
-    let row = recorded(&mut cluster, "inspector", asked(over("Q"), 50, ""));
+    assert!(
+        refusal.message.render_english().contains("1010") && refusal.remedy.render_english().contains("--from"),
+        "{refusal:?}"
+    );
+    let row = count_and_record_draw(&mut cluster, "inspector", record_draw_command(query_for_unit("Q"), 50, ""));
     assert_eq!((row.items, row.sample), (1010, 505));
-    assert_eq!(draw::population(&cluster.rows, row.id).expect("reads").len(), 1010);
+    assert_eq!(draw::read_population(&cluster.rows, row.id).expect("reads").len(), 1010);
 }
 
 /// Rows that tell how many of them were read.
@@ -564,25 +624,25 @@ impl Rows for Counted<'_> {
 }
 
 /// Seals so many more items of Q by their rows alone.
-fn fill(cluster: &mut Cluster, count: usize) {
-    let like = cluster.item(1);
+fn add_sealed_item_rows(cluster: &mut Cluster, count: usize) {
+    let like = cluster.item_row(1);
     cluster.replay = None;
     for number in 0..count as u64 {
         let new = ItemId::new((0xffff_0000_u128 + u128::from(number)).to_be_bytes());
         ITEMS.write(&mut cluster.rows, &new, &like);
-        ITEMS_BY_UNIT.write(&mut cluster.rows, &(id("Q"), newest_first(1_000_000 + number)), &new);
+        ITEMS_BY_UNIT.write(&mut cluster.rows, &(parse_id("Q"), newest_first_key(1_000_000 + number)), &new);
     }
 }
 
 #[test]
 fn c7_no_command_of_a_draw_looks_at_more_than_a_few_of_its_items() {
     const STEPS: usize = 4;
-    let mut cluster = agencies();
-    fill(&mut cluster, STEPS * limits::DRAW_STEP_ITEMS);
-    let (mut command, mut steps) = (asked(over("Q"), 10, ""), 0);
+    let mut cluster = three_agency_cluster();
+    add_sealed_item_rows(&mut cluster, STEPS * limits::DRAW_STEP_ITEMS);
+    let (mut command, mut steps) = (record_draw_command(query_for_unit("Q"), 10, ""), 0);
     let row = loop {
         let mut rows = Counted { rows: &mut cluster.rows, reads: Cell::new(0) };
-        let actor = Actor::Client(key("inspector"));
+        let actor = Actor::Client(key_hash_of("inspector"));
         let context = CommandContext { actor, wall: START, next_seq: RecordSeq(900), signed: None };
         let applied = strongroom_custody::apply(&mut rows, &context, &command).expect("reads");
         let reads = rows.reads.get();
@@ -591,95 +651,104 @@ fn c7_no_command_of_a_draw_looks_at_more_than_a_few_of_its_items() {
         match applied.outcome.expect("granted") {
             Answer::Counting(number) => {
                 assert!(applied.records.is_empty(), "counted is not drawn");
-                command = going_on(command, number);
+                command = with_count_to_continue(command, number);
             }
-            answer => break row_of(answer),
+            answer => break expect_draw_row(answer),
         }
     };
     // Ten were there before.
     assert_eq!((steps, row.items), (STEPS + 1, (STEPS * limits::DRAW_STEP_ITEMS + 10) as u64));
-    let population = draw::population(&cluster.rows, row.id).expect("reads");
+    let population = draw::read_population(&cluster.rows, row.id).expect("reads");
     assert!(population.is_sorted() && population.len() as u64 == row.items);
-    assert_eq!(sample::population(&population), row.population);
+    assert_eq!(sample::population_digest(&population), row.population);
     assert_eq!(DRAW_COUNTS.scan(&cluster.rows, &(), None, 1).expect("reads"), []);
     assert_eq!(DRAW_COUNTED.scan(&cluster.rows, &(), None, 1).expect("reads"), []);
 }
 
 #[test]
 fn c7_a_count_is_of_one_inspector_and_one_query_and_is_dropped_when_nobody_goes_on() {
-    let mut cluster = agencies();
-    fill(&mut cluster, limits::DRAW_STEP_ITEMS);
-    let of_all = HoldQuery { unit: None, ..over("Q") };
-    let begun = |cluster: &mut Cluster, command| match cluster.done("inspector", command) {
+    let mut cluster = three_agency_cluster();
+    add_sealed_item_rows(&mut cluster, limits::DRAW_STEP_ITEMS);
+    let of_all = HoldQuery { unit: None, ..query_for_unit("Q") };
+    let begun = |cluster: &mut Cluster, command| match cluster.apply_ok("inspector", command) {
         Answer::Counting(number) => number,
         other => panic!("no count but {other:?}"),
     };
-    let first = begun(&mut cluster, asked(over("Q"), 10, ""));
+    let first = begun(&mut cluster, record_draw_command(query_for_unit("Q"), 10, ""));
     // Another's number, or that of another query, begins anew: nothing that was counted there is drawn from here.
-    let other = begun(&mut cluster, going_on(asked(of_all, 10, ""), first));
+    let other = begun(&mut cluster, with_count_to_continue(record_draw_command(of_all, 10, ""), first));
     assert_ne!(first, other);
-    match cluster.done("inspector-q", going_on(asked(over("Q"), 10, ""), first)) {
+    match cluster
+        .apply_ok("inspector-q", with_count_to_continue(record_draw_command(query_for_unit("Q"), 10, ""), first))
+    {
         Answer::Counting(number) => assert!(number != first && number != other),
         other => panic!("no count but {other:?}"),
     }
     // Whoever breaks off one after the other waits, and nobody else does.
-    cluster.refused("inspector", asked(over("Q"), 20, ""), Reason::Overloaded);
-    cluster.pass(limits::DRAW_COUNT_MS);
+    cluster.assert_refused("inspector", record_draw_command(query_for_unit("Q"), 20, ""), Reason::Overloaded);
+    cluster.pass_time_and_tick(limits::DRAW_COUNT_MS);
     assert_eq!(DRAW_COUNTS.scan(&cluster.rows, &(), None, 1).expect("reads"), []);
     assert_eq!(DRAW_COUNTED.scan(&cluster.rows, &(), None, 1).expect("reads"), []);
-    let row = recorded(&mut cluster, "inspector", going_on(asked(over("Q"), 10, ""), first));
+    let row = count_and_record_draw(
+        &mut cluster,
+        "inspector",
+        with_count_to_continue(record_draw_command(query_for_unit("Q"), 10, ""), first),
+    );
     assert_eq!(row.items, (limits::DRAW_STEP_ITEMS + 10) as u64);
 }
 
 #[test]
 fn c7_so_many_draws_are_under_way_and_no_more() {
-    let mut cluster = agencies();
+    let mut cluster = three_agency_cluster();
     let period = |number: usize| HoldQuery {
         to: Some(START.plus_ms(DAY + i64::try_from(number).expect("small"))),
         from: Some(START.plus_ms(-DAY)),
-        unit: Some(id("Q")),
+        unit: Some(parse_id("Q")),
         ..HoldQuery::default()
     };
     // Each over other items, or it would wait for the one before.
     for number in 0..limits::DRAWS_OPEN_MAX {
         let count = u8::try_from(number).expect("small");
-        cluster.done("station", Command::SealOriginal(small(100 + count, "Q")));
-        recorded(&mut cluster, "inspector", asked(period(number), 10, ""));
+        cluster.apply_ok("station", Command::SealOriginal(small_original_seal(100 + count, "Q")));
+        count_and_record_draw(&mut cluster, "inspector", record_draw_command(period(number), 10, ""));
     }
-    cluster.done("station", Command::SealOriginal(small(200, "Q")));
-    cluster.refused("inspector", asked(period(99), 10, ""), Reason::Overloaded);
-    assert_eq!(draw::open(&cluster.rows).expect("reads").len(), limits::DRAWS_OPEN_MAX);
+    cluster.apply_ok("station", Command::SealOriginal(small_original_seal(200, "Q")));
+    cluster.assert_refused("inspector", record_draw_command(period(99), 10, ""), Reason::Overloaded);
+    assert_eq!(draw::list_open(&cluster.rows).expect("reads").len(), limits::DRAWS_OPEN_MAX);
 }
 
 #[test]
 fn c5_what_a_complaint_names_is_inspected_without_a_draw_and_so_marked() {
-    let mut cluster = agencies();
+    let mut cluster = three_agency_cluster();
     let target = |items: &[u8], complaint: &str| {
         Command::TargetInspection(TargetInspection {
-            items: items.iter().map(|number| item(*number)).collect(),
+            items: items.iter().map(|number| item_id(*number)).collect(),
             complaint: complaint.to_owned(),
             reason: "投诉执法态度".to_owned(),
         })
     };
-    cluster.refused("inspector", target(&[1], " "), Reason::FieldMissing);
-    cluster.refused("inspector", target(&[], "12345-7"), Reason::InvalidArgument);
-    cluster.refused("inspector", target(&[1, 1], "12345-7"), Reason::InvalidArgument);
-    cluster.refused("inspector", target(&[99], "12345-7"), Reason::NotFound);
-    cluster.refused("inspector-q", target(&[1, 11], "12345-7"), Reason::OutsideUnit);
-    assert_eq!(cluster.refused("legal", target(&[1, 11], "12345-7"), Reason::RoleNotAllowed).rule, "R-003-6d");
-    cluster.refused("head", target(&[1], "12345-7"), Reason::RoleNotAllowed);
-    cluster.refused("inspector", view(2), Reason::ApprovalMissing);
+    cluster.assert_refused("inspector", target(&[1], " "), Reason::FieldMissing);
+    cluster.assert_refused("inspector", target(&[], "12345-7"), Reason::InvalidArgument);
+    cluster.assert_refused("inspector", target(&[1, 1], "12345-7"), Reason::InvalidArgument);
+    cluster.assert_refused("inspector", target(&[99], "12345-7"), Reason::NotFound);
+    cluster.assert_refused("inspector-q", target(&[1, 11], "12345-7"), Reason::OutsideUnit);
+    assert_eq!(cluster.assert_refused("legal", target(&[1, 11], "12345-7"), Reason::RoleNotAllowed).rule, "R-003-6d");
+    cluster.assert_refused("head", target(&[1], "12345-7"), Reason::RoleNotAllowed);
+    cluster.assert_refused("inspector", standing_view_command(2), Reason::ApprovalMissing);
 
-    cluster.done("inspector", target(&[2, 11], "12345-7"));
+    cluster.apply_ok("inspector", target(&[2, 11], "12345-7"));
     let record = cluster.last_record();
     assert_eq!((record.act, record.rule.as_str()), (Act::InspectionTarget, "R-000-27 R-003-6d"));
-    assert_eq!((record.text(Fact::Complaint), record.text(Fact::Way)), (Some("12345-7"), Some("targeted")));
-    assert_eq!(record.items, [item(2), item(11)]);
-    cluster.done("inspector", view(2));
-    cluster.refused("inspector", view(1), Reason::ApprovalMissing);
-    let by_another = SessionRight::StandingView(item(2), "抽查".to_owned());
-    let begin = BeginSession { session: session(99), under: by_another, registered: Default::default() };
-    cluster.refused("inspector-q", Command::BeginSession(begin), Reason::ApprovalMissing);
+    assert_eq!(
+        (record.fact_as_text(Fact::Complaint), record.fact_as_text(Fact::Way)),
+        (Some("12345-7"), Some("targeted"))
+    );
+    assert_eq!(record.items, [item_id(2), item_id(11)]);
+    cluster.apply_ok("inspector", standing_view_command(2));
+    cluster.assert_refused("inspector", standing_view_command(1), Reason::ApprovalMissing);
+    let by_another = SessionRight::StandingView(item_id(2), "抽查".to_owned());
+    let begin = BeginSession { session: session_id(99), under: by_another, registered: Default::default() };
+    cluster.assert_refused("inspector-q", Command::BeginSession(begin), Reason::ApprovalMissing);
     let listed = TARGETS.scan(&cluster.rows, &(), None, 10).expect("reads");
     assert_eq!(listed.iter().map(|(_, row)| row.complaint.as_str()).collect::<Vec<_>>(), ["12345-7"]);
 }
@@ -694,11 +763,11 @@ fn rows_of_draws_are_stored_as_they_always_were() {
     let silent = VoterRow { node: NodeId(2), committed: None, revealed: None };
     let row = |state| DrawRow {
         id: DrawId(2),
-        inspector: id("inspector"),
+        inspector: parse_id("inspector"),
         role: Role::Inspector,
-        query: over("Q"),
+        query: query_for_unit("Q"),
         ratio_percent: 10,
-        profile: id("qidong-chengguan"),
+        profile: parse_id("qidong-chengguan"),
         rule: "R-000-27".to_owned(),
         items: 300,
         population: PopulationDigest::new([0xb0; 32]),
@@ -713,40 +782,43 @@ fn rows_of_draws_are_stored_as_they_always_were() {
         steps: vec![RecordSeq(7)],
     };
     let target = TargetedInspectionRow {
-        inspector: id("inspector"),
-        items: vec![item(1)],
+        inspector: parse_id("inspector"),
+        items: vec![item_id(1)],
         complaint: "12345-7".to_owned(),
         reason: "投诉".to_owned(),
         recorded_at: START,
         seq: RecordSeq(9),
-        unit: Some(id("Q")),
+        unit: Some(parse_id("Q")),
     };
     let count = PopulationCountRow {
-        inspector: id("inspector"),
-        query: over("Q"),
+        inspector: parse_id("inspector"),
+        query: query_for_unit("Q"),
         since: START,
         walk: PopulationWalk {
-            unit: Some(id("Q")),
+            unit: Some(parse_id("Q")),
             after: Some(vec![1, 2].into()),
             looked: 2000,
             found: 1500,
-            profiles: [(id("qidong-chengguan"), id("Q"))].into(),
+            profiles: [(parse_id("qidong-chengguan"), parse_id("Q"))].into(),
         },
         pages: 1,
     };
-    golden::check(
+    golden::assert_matches_file(
         "draws",
         vec![
-            golden::line("draws committing", &row(DrawState::Committing(START))),
-            golden::line("draws revealing", &row(DrawState::Revealing(RecordSeq(7), START))),
-            golden::line("draws overdue", &row(DrawState::Overdue(RecordSeq(7), START))),
-            golden::line("draws completed", &row(DrawState::Completed(DrawSeed::new([0x5e; 32]), RecordSeq(9)))),
-            golden::line("draws void", &row(DrawState::Void(vec![NodeId(2)], RecordSeq(9)))),
-            golden::line("draw_counts", &count),
-            golden::line("inspected draw", &InspectionRight::Draw(DrawId(2))),
-            golden::line("inspected target", &InspectionRight::Target(RecordSeq(9))),
-            golden::line("inspection_targets", &target),
-            golden::line("answer", &Answer::Draw(Box::new(row(DrawState::Committing(START))))),
+            golden::round_trip_hex_line("draws committing", &row(DrawState::Committing(START))),
+            golden::round_trip_hex_line("draws revealing", &row(DrawState::Revealing(RecordSeq(7), START))),
+            golden::round_trip_hex_line("draws overdue", &row(DrawState::Overdue(RecordSeq(7), START))),
+            golden::round_trip_hex_line(
+                "draws completed",
+                &row(DrawState::Completed(DrawSeed::new([0x5e; 32]), RecordSeq(9))),
+            ),
+            golden::round_trip_hex_line("draws void", &row(DrawState::Void(vec![NodeId(2)], RecordSeq(9)))),
+            golden::round_trip_hex_line("draw_counts", &count),
+            golden::round_trip_hex_line("inspected draw", &InspectionRight::Draw(DrawId(2))),
+            golden::round_trip_hex_line("inspected target", &InspectionRight::Target(RecordSeq(9))),
+            golden::round_trip_hex_line("inspection_targets", &target),
+            golden::round_trip_hex_line("answer", &Answer::Draw(Box::new(row(DrawState::Committing(START))))),
         ],
     );
 }

@@ -33,7 +33,7 @@ use strongroom_custody::{
     rulebook::in_force::PROFILES,
     tick::{AdvanceClock, Tick},
 };
-use strongroom_profile::{Profile, act::Act, acts::RequestAct, equipment::DeviceType, explain::explained};
+use strongroom_profile::{Profile, act::Act, acts::RequestAct, equipment::DeviceType, explain::describe_stated_values};
 use strongroom_types::{
     ChunkDigest, ChunkIndex, ClusterId, ErrorKind, ItemDigest, ItemId, KeyHash, Message, NodeId, PlacementEpoch,
     PrincipalId, Reason, RecordSeq, Refusal, RequestId, Role, SessionId, Sha256Digest, SubtreeValue, UnitId,
@@ -63,28 +63,28 @@ const PEOPLE: [(&str, &[Role], Option<&str>); 9] = [
     ("jack", &[Role::UnitHead, Role::Legal, Role::Approver, Role::Archivist], None),
 ];
 
-pub(crate) fn id<T: std::str::FromStr<Err: std::fmt::Debug>>(text: &str) -> T {
+pub(crate) fn parse_id<T: std::str::FromStr<Err: std::fmt::Debug>>(text: &str) -> T {
     text.parse().expect("a name")
 }
 
 /// The key of whoever is called so.
-pub(crate) fn key(name: &str) -> KeyHash {
+pub(crate) fn key_hash_of(name: &str) -> KeyHash {
     let mut bytes = [0xee; 32];
     bytes[..name.len()].copy_from_slice(name.as_bytes());
     KeyHash::new(bytes)
 }
 
 /// The caller's signature over whatever they decide, as the composition above would have verified it.
-pub(crate) fn signed(seq: RecordSeq, at: UnixMillis) -> CheckedSignature {
+pub(crate) fn checked_signature(seq: RecordSeq, at: UnixMillis) -> CheckedSignature {
     let signature = Signature { public_key: vec![0x30].into(), value: vec![0x31].into(), at, passkey: None };
-    CheckedSignature { key: id(&format!("k{}", seq.0)), signature }
+    CheckedSignature { key: parse_id(&format!("k{}", seq.0)), signature }
 }
 
-pub(crate) fn item(number: u8) -> ItemId {
+pub(crate) fn item_id(number: u8) -> ItemId {
     ItemId::new([number; 16])
 }
 
-pub(crate) fn session(number: u8) -> SessionId {
+pub(crate) fn session_id(number: u8) -> SessionId {
     SessionId::new([number; 16])
 }
 
@@ -94,12 +94,12 @@ pub(crate) fn fields(pairs: &[(&str, &str)]) -> BTreeMap<String, String> {
 
 pub(crate) fn description(unit: &str) -> Description {
     Description {
-        device: id("D1"),
-        unit: id(unit),
+        device: parse_id("D1"),
+        unit: parse_id(unit),
         file_name: "MOV0001.mp4".to_owned(),
         recorded_start: START.plus_ms(-2 * HOUR),
         recorded_end: START.plus_ms(-HOUR),
-        activity: Some(id("A-7")),
+        activity: Some(parse_id("A-7")),
         labels: fields(&[("place", "north gate")]),
         media_type: None,
         device_proof: None,
@@ -109,9 +109,9 @@ pub(crate) fn description(unit: &str) -> Description {
     }
 }
 
-pub(crate) fn open(number: u8, unit: &str) -> OpenUpload {
+pub(crate) fn open_upload_command(number: u8, unit: &str) -> OpenUpload {
     OpenUpload {
-        item: item(number),
+        item: item_id(number),
         recovers: None,
         size_bytes: None,
         description: description(unit),
@@ -121,7 +121,7 @@ pub(crate) fn open(number: u8, unit: &str) -> OpenUpload {
 }
 
 /// A step of `chunks` full chunks in one run.
-pub(crate) fn step(epoch: u32, first: u64, chunks: usize) -> CommittedChunks {
+pub(crate) fn committed_chunks(epoch: u32, first: u64, chunks: usize) -> CommittedChunks {
     let entry = ChunkEntry { name: ChunkDigest::new([3; 32]), value: SubtreeValue::new([4; 32]) };
     let run = ManifestRun {
         first: ChunkIndex(first),
@@ -134,17 +134,17 @@ pub(crate) fn step(epoch: u32, first: u64, chunks: usize) -> CommittedChunks {
     CommittedChunks { runs: if chunks == 0 { Vec::new() } else { vec![run] } }
 }
 
-pub(crate) fn end(size_bytes: u64) -> ReceivedOriginal {
+pub(crate) fn received_original(size_bytes: u64) -> ReceivedOriginal {
     ReceivedOriginal { size_bytes, blake3: ItemDigest::new([5; 32]), sha256: Sha256Digest::new([6; 32]) }
 }
 
 /// Full chunks and nothing odd.
-pub(crate) fn progress(number: u8, epoch: u32, first: u64, chunks: usize) -> CommitProgress {
+pub(crate) fn progress_command(number: u8, epoch: u32, first: u64, chunks: usize) -> CommitProgress {
     CommitProgress {
-        item: item(number),
+        item: item_id(number),
         epoch: UploadEpoch(epoch),
         first: ChunkIndex(first),
-        step: step(epoch, first, chunks),
+        step: committed_chunks(epoch, first, chunks),
         bytes: (chunks * limits::CHUNK_BYTES) as u64,
         sha256_midstate: vec![9; 8].into(),
         end: None,
@@ -152,29 +152,29 @@ pub(crate) fn progress(number: u8, epoch: u32, first: u64, chunks: usize) -> Com
     }
 }
 
-pub(crate) fn small(number: u8, unit: &str) -> SealOriginal {
+pub(crate) fn small_original_seal(number: u8, unit: &str) -> SealOriginal {
     // Each is a recording of its own.
-    let end = ReceivedOriginal { blake3: ItemDigest::new([number; 32]), ..end(1000) };
-    SealOriginal { open: open(number, unit), step: step(0, 0, 1), end }
+    let end = ReceivedOriginal { blake3: ItemDigest::new([number; 32]), ..received_original(1000) };
+    SealOriginal { open: open_upload_command(number, unit), step: committed_chunks(0, 0, 1), end }
 }
 
-/// As [`small`], from the unit's own camera in [`Cluster::with_cameras`].
-pub(crate) fn own(number: u8, unit: &str) -> SealOriginal {
-    let mut seal = small(number, unit);
-    seal.open.description.device = id(&unit.replace('U', "D"));
+/// As [`small_original_seal`], from the unit's own camera in [`Cluster::with_cameras`].
+pub(crate) fn own_camera_seal_command(number: u8, unit: &str) -> SealOriginal {
+    let mut seal = small_original_seal(number, unit);
+    seal.open.description.device = parse_id(&unit.replace('U', "D"));
     seal
 }
 
-pub(crate) fn submit(act: RequestAct, items: &[u8], pairs: &[(&str, &str)]) -> SubmitRequest {
-    SubmitRequest { act, items: items.iter().map(|number| item(*number)).collect(), fields: fields(pairs) }
+pub(crate) fn submit_command(act: RequestAct, items: &[u8], pairs: &[(&str, &str)]) -> SubmitRequest {
+    SubmitRequest { act, items: items.iter().map(|number| item_id(*number)).collect(), fields: fields(pairs) }
 }
 
-pub(crate) fn created() -> CreateCluster {
+pub(crate) fn create_cluster_command() -> CreateCluster {
     let principal = |(name, roles, unit): (&str, &[Role], Option<&str>)| RegisterPrincipal {
-        principal: id(name),
-        key: key(name),
+        principal: parse_id(name),
+        key: key_hash_of(name),
         roles: roles.to_vec(),
-        unit: unit.map(id),
+        unit: unit.map(parse_id),
     };
     let one_of_each = Role::ALL.into_iter().map(|role| principal((role.name(), &[role], None)));
     CreateCluster {
@@ -195,12 +195,14 @@ pub(crate) fn created() -> CreateCluster {
         units: UNITS
             .into_iter()
             .map(|(unit, profile)| AddUnit {
-                unit: id(unit), full_name: format!("{unit} 中队"), profile: id(profile)
+                unit: parse_id(unit),
+                full_name: format!("{unit} 中队"),
+                profile: parse_id(profile),
             })
             .collect(),
         devices: vec![AddDevice {
-            device: id("D1"),
-            unit: id("U1"),
+            device: parse_id("D1"),
+            unit: parse_id("U1"),
             device_type: DeviceType::Bwc,
             brand_model: "X1".to_owned(),
             asset: None,
@@ -246,9 +248,13 @@ pub(crate) enum Signing {
 impl Drop for Cluster {
     fn drop(&mut self) {
         if !std::thread::panicking() && self.replay.is_some() {
-            let kept = digest::sum(&self.rows).expect("reads");
-            assert_eq!(kept, digest::recompute(&self.rows).expect("reads"), "the kept sum is not that of the rows");
-            crate::refill::check(self);
+            let kept = digest::read_or_recompute_sum(&self.rows).expect("reads");
+            assert_eq!(
+                kept,
+                digest::recompute_sum_from_all_rows(&self.rows).expect("reads"),
+                "the kept sum is not that of the rows"
+            );
+            crate::refill::assert_refill_matches_indexes(self);
         }
     }
 }
@@ -268,24 +274,27 @@ impl Cluster {
     }
 
     pub(crate) fn new() -> Self {
-        Self::from(created())
+        Self::from(create_cluster_command())
     }
 
     pub(crate) fn from(create: CreateCluster) -> Self {
         let mut cluster = Self::empty();
-        cluster.by_node(Command::CreateCluster(Box::new(create))).expect("a cluster");
+        cluster.apply_as_node(Command::CreateCluster(Box::new(create))).expect("a cluster");
         // `engine/tests/replay.rs` holds the older versions.
         VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
-        cluster.pass(0);
+        cluster.pass_time_and_tick(0);
         cluster
     }
 
     /// With the cameras D1 to D4 of the units U1 to U4.
     pub(crate) fn with_cameras() -> Self {
-        let mut create = created();
+        let mut create = create_cluster_command();
         let first = create.devices[0].clone();
-        let camera =
-            |(unit, _)| AddDevice { device: own(0, unit).open.description.device, unit: id(unit), ..first.clone() };
+        let camera = |(unit, _)| AddDevice {
+            device: own_camera_seal_command(0, unit).open.description.device,
+            unit: parse_id(unit),
+            ..first.clone()
+        };
         create.devices = UNITS.map(camera).into();
         let mut cluster = Self::from(create);
         cluster.lends_camera = false;
@@ -296,17 +305,17 @@ impl Cluster {
     pub(crate) fn with_own_items() -> Self {
         let mut cluster = Self::with_cameras();
         for (number, unit) in [(1, "U1"), (2, "U1"), (3, "U2"), (4, "U2"), (5, "U3")] {
-            cluster.done("station", own(number, unit).into());
+            cluster.apply_ok("station", own_camera_seal_command(number, unit).into());
         }
         cluster
     }
 
     /// With a unit U5 under one more profile.
-    pub(crate) fn under(toml: &str) -> Self {
-        let mut create = created();
+    pub(crate) fn with_extra_profile(toml: &str) -> Self {
+        let mut create = create_cluster_command();
         let profile = Profile::from_toml(toml).expect("a profile").name;
         create.profiles.push(toml.to_owned());
-        create.units.push(AddUnit { unit: id("U5"), full_name: "U5 中队".to_owned(), profile });
+        create.units.push(AddUnit { unit: parse_id("U5"), full_name: "U5 中队".to_owned(), profile });
         Self::from(create)
     }
 
@@ -314,28 +323,28 @@ impl Cluster {
     pub(crate) fn with_items() -> Self {
         let mut cluster = Self::new();
         for (number, unit) in [(1, "U1"), (2, "U1"), (3, "U2"), (4, "U2"), (5, "U3")] {
-            cluster.done("station", Command::SealOriginal(small(number, unit)));
+            cluster.apply_ok("station", Command::SealOriginal(small_original_seal(number, unit)));
         }
         cluster
     }
 
     /// Lets this much time pass on every clock, and ticks. More than a tick credits is let pass at once.
-    pub(crate) fn pass(&mut self, ms: i64) {
+    pub(crate) fn pass_time_and_tick(&mut self, ms: i64) {
         if ms > limits::CLOCK_GAP_MS_MAX {
-            self.advance(ms);
+            self.advance_without_tick(ms);
         } else {
             self.wall = self.wall.plus_ms(ms);
         }
         let tick = clock::read(&self.rows).expect("reads").ticks;
-        let (wall, boottime_ms) = (self.machine_wall(), self.machine_wall().since_ms(START));
+        let (wall, boottime_ms) = (self.machine_wall(), self.machine_wall().ms_since(START));
         let reading = |node| ClockReading { node: NodeId(node), boot_id: [1; 16], boottime_ms, wall, tick };
         let tick = Tick { readings: (1..=3).map(reading).collect(), voters: 3 };
-        self.by_node(Command::Tick(tick)).expect("ticks");
+        self.apply_as_node(Command::Tick(tick)).expect("ticks");
     }
 
     /// Lets this much time pass at once, without a tick.
-    pub(crate) fn advance(&mut self, ms: i64) {
-        self.done("ops", Command::AdvanceClock(AdvanceClock { by_ms: ms, reason: "a test".to_owned() }));
+    pub(crate) fn advance_without_tick(&mut self, ms: i64) {
+        self.apply_ok("ops", Command::AdvanceClock(AdvanceClock { by_ms: ms, reason: "a test".to_owned() }));
         self.trial_ms += ms;
         self.wall = self.wall.plus_ms(ms);
     }
@@ -345,70 +354,72 @@ impl Cluster {
         self.wall.plus_ms(-self.trial_ms)
     }
 
-    pub(crate) fn by(&mut self, name: &str, command: Command) -> Result<Answer, Refusal> {
-        self.apply(&Actor::Client(key(name)), &command).inspect_err(|refusal| self.check_quoted(refusal))
+    pub(crate) fn apply_as(&mut self, name: &str, command: Command) -> Result<Answer, Refusal> {
+        self.apply_and_assert_invariants(&Actor::Client(key_hash_of(name)), &command)
+            .inspect_err(|refusal| self.assert_article_quoted(refusal))
     }
 
     /// Whoever is refused by an article of their agency is told its sentence, wherever the profile quotes one.
     #[track_caller]
-    fn check_quoted(&self, refusal: &Refusal) {
+    fn assert_article_quoted(&self, refusal: &Refusal) {
         if !refusal.rule.starts_with("R-") || !refusal.article.is_empty() {
             return;
         }
         let profiles = PROFILES.scan(&self.rows, &(), None, 100).expect("reads");
         let cites = |profile: Profile| {
-            let said = explained(&profile).into_iter().map(|line| line.source).chain(profile.open.into_values());
+            let said =
+                describe_stated_values(&profile).into_iter().map(|line| line.source).chain(profile.open.into_values());
             said.filter(|source| source.rule == refusal.rule).collect::<Vec<_>>()
         };
         let mut cited = profiles.into_iter().flat_map(|(_, row)| cites(row.profile));
         assert!(cited.any(|source| source.article.is_empty()), "the sentence is not told: {refusal:?}");
     }
 
-    pub(crate) fn by_node(&mut self, command: Command) -> Result<Answer, Refusal> {
-        self.apply(&Actor::Node(GATEWAY), &command)
+    pub(crate) fn apply_as_node(&mut self, command: Command) -> Result<Answer, Refusal> {
+        self.apply_and_assert_invariants(&Actor::Node(GATEWAY), &command)
     }
 
     #[track_caller]
-    pub(crate) fn done(&mut self, name: &str, command: Command) -> Answer {
+    pub(crate) fn apply_ok(&mut self, name: &str, command: Command) -> Answer {
         let told = format!("{name}: {command:?}");
-        self.by(name, command).unwrap_or_else(|refusal| panic!("{told}: {refusal:?}"))
+        self.apply_as(name, command).unwrap_or_else(|refusal| panic!("{told}: {refusal:?}"))
     }
 
     #[track_caller]
-    pub(crate) fn refused(&mut self, name: &str, command: Command, reason: Reason) -> Refusal {
+    pub(crate) fn assert_refused(&mut self, name: &str, command: Command, reason: Reason) -> Refusal {
         let told = format!("{name}: {command:?}");
-        let refusal = self.by(name, command).expect_err(&told);
+        let refusal = self.apply_as(name, command).expect_err(&told);
         assert_eq!(refusal.reason, reason, "{told}: {refusal:?}");
         refusal
     }
 
     #[track_caller]
-    pub(crate) fn node_refused(&mut self, command: Command, reason: Reason) -> Refusal {
+    pub(crate) fn assert_node_refused(&mut self, command: Command, reason: Reason) -> Refusal {
         let told = format!("{command:?}");
-        let refusal = self.by_node(command).expect_err(&told);
+        let refusal = self.apply_as_node(command).expect_err(&told);
         assert_eq!(refusal.reason, reason, "{told}: {refusal:?}");
         refusal
     }
 
     /// Somebody with roles that nobody is registered with any more. Who was before still has them.
-    pub(crate) fn had(&mut self, name: &str, roles: &[Role]) {
+    pub(crate) fn add_person_with_legacy_roles(&mut self, name: &str, roles: &[Role]) {
         // No rule files this name, so the next tick has to.
-        let names = strongroom_custody::indexes::all().find(|index| index.name == "names");
+        let names = strongroom_custody::indexes::all_indexes().find(|index| index.name == "names");
         crate::refill::clear(&mut self.rows, names.expect("there is one"));
-        let (id, roles, formers) = (id::<PrincipalId>(name), roles.to_vec(), Default::default());
-        PRINCIPALS_BY_KEY.write(&mut self.rows, &key(name), &id);
-        let row = PrincipalRow { id: id.clone(), key: key(name), roles, unit: None, revoked_at: None, formers };
+        let (id, roles, formers) = (parse_id::<PrincipalId>(name), roles.to_vec(), Default::default());
+        PRINCIPALS_BY_KEY.write(&mut self.rows, &key_hash_of(name), &id);
+        let row = PrincipalRow { id: id.clone(), key: key_hash_of(name), roles, unit: None, revoked_at: None, formers };
         PRINCIPALS.write(&mut self.rows, &id, &row);
     }
 
     #[track_caller]
-    pub(crate) fn request(&mut self, name: &str, submit: SubmitRequest) -> RequestId {
-        self.requested(name, Command::SubmitRequest(submit)).id
+    pub(crate) fn submit_request(&mut self, name: &str, submit: SubmitRequest) -> RequestId {
+        self.apply_expecting_request(name, Command::SubmitRequest(submit)).id
     }
 
     #[track_caller]
-    pub(crate) fn requested(&mut self, name: &str, command: Command) -> RequestRow {
-        match self.done(name, command) {
+    pub(crate) fn apply_expecting_request(&mut self, name: &str, command: Command) -> RequestRow {
+        match self.apply_ok(name, command) {
             Answer::Request(row) => *row,
             other => panic!("no request but {other:?}"),
         }
@@ -416,22 +427,28 @@ impl Cluster {
 
     #[track_caller]
     pub(crate) fn approve(&mut self, name: &str, request: RequestId) -> RequestRow {
-        self.requested(name, Command::ApproveRequest(ApproveRequest { request }))
+        self.apply_expecting_request(name, Command::ApproveRequest(ApproveRequest { request }))
     }
 
-    pub(crate) fn item(&self, number: u8) -> ItemRow {
-        ITEMS.read(&self.rows, &item(number)).expect("reads").expect("is sealed")
+    pub(crate) fn item_row(&self, number: u8) -> ItemRow {
+        ITEMS.read(&self.rows, &item_id(number)).expect("reads").expect("is sealed")
     }
 
     /// What keeps an item.
-    pub(crate) fn kept(&self, number: u8) -> Vec<KeptUntil> {
-        retention::kept(&self.rows, item(number), &self.item(number)).expect("reads")
+    pub(crate) fn reasons_to_keep(&self, number: u8) -> Vec<KeptUntil> {
+        retention::reasons_to_keep(&self.rows, item_id(number), &self.item_row(number)).expect("reads")
     }
 
     /// The reason for which an item may not be disposed of now, if there is one.
     pub(crate) fn refusal_to_dispose(&self, number: u8) -> Option<Refusal> {
         let now = clock::read(&self.rows).expect("reads").t;
-        match retention::refuse_kept(&self.rows, item(number), &self.item(number), &self.kept(number), now) {
+        match retention::refuse_disposal_if_kept(
+            &self.rows,
+            item_id(number),
+            &self.item_row(number),
+            &self.reasons_to_keep(number),
+            now,
+        ) {
             Ok(()) => None,
             Err(Stop::Refused(refusal)) => Some(refusal),
             Err(Stop::Rows(error)) => panic!("{error}"),
@@ -440,11 +457,11 @@ impl Cluster {
 
     /// Lets so many months pass, and some days.
     pub(crate) fn pass_months(&mut self, months: i64) {
-        self.pass(months * 31 * DAY);
+        self.pass_time_and_tick(months * 31 * DAY);
     }
 
-    pub(crate) fn upload(&self, number: u8) -> Option<UploadRow> {
-        UPLOADS.read(&self.rows, &item(number)).expect("reads")
+    pub(crate) fn upload_row(&self, number: u8) -> Option<UploadRow> {
+        UPLOADS.read(&self.rows, &item_id(number)).expect("reads")
     }
 
     /// Puts the records so far among the rows, as the state machine does.
@@ -462,13 +479,13 @@ impl Cluster {
     }
 
     /// Returns the camera's own row, if it has lent the camera.
-    fn lend_camera(&mut self, command: &Command) -> Option<DeviceRow> {
+    fn lend_camera_to_upload_unit(&mut self, command: &Command) -> Option<DeviceRow> {
         let said = match command {
             Command::OpenUpload(open) | Command::SealOriginal(SealOriginal { open, .. }) => open.description.clone(),
             Command::Seal(seal) => UPLOADS.read(&self.rows, &seal.item).expect("reads")?.description,
             _ => return None,
         };
-        let camera = DEVICES.read(&self.rows, &id("D1")).expect("reads")?;
+        let camera = DEVICES.read(&self.rows, &parse_id("D1")).expect("reads")?;
         let is_lent = self.lends_camera && said.device == camera.id && said.unit != camera.unit;
         is_lent.then(|| {
             DEVICES.write(&mut self.rows, &camera.id, &DeviceRow { unit: said.unit, ..camera.clone() });
@@ -478,12 +495,12 @@ impl Cluster {
 
     /// Applies a command and checks what holds of every command.
     #[track_caller]
-    pub(crate) fn apply(&mut self, actor: &Actor, command: &Command) -> Result<Answer, Refusal> {
-        let lent = self.lend_camera(command);
+    pub(crate) fn apply_and_assert_invariants(&mut self, actor: &Actor, command: &Command) -> Result<Answer, Refusal> {
+        let lent = self.lend_camera_to_upload_unit(command);
         let before = self.rows.clone();
         let next_seq = RecordSeq(self.records.len() as u64);
         let signed = match &self.signing {
-            Signing::Each => Some(signed(next_seq, self.machine_wall())),
+            Signing::Each => Some(checked_signature(next_seq, self.machine_wall())),
             Signing::Again(signed) => Some(signed.clone()),
             Signing::Never => None,
         };
@@ -494,10 +511,10 @@ impl Cluster {
             })
             .expect("rows can be read");
         match &outcome {
-            Ok(answer) => check_granted(command, answer, actor, next_seq, &records),
+            Ok(answer) => assert_success_records(command, answer, actor, next_seq, &records),
             Err(refusal) => {
                 assert_eq!(self.rows, before, "a refused command changed a row: {command:?}");
-                check_refused(Rules::read(&before).expect("reads"), command, refusal, actor, &records);
+                assert_refusal_records(Rules::read(&before).expect("reads"), command, refusal, actor, &records);
             }
         }
         for record in &records {
@@ -505,31 +522,31 @@ impl Cluster {
             let t = CLOCK.read(&before, &()).expect("reads").unwrap_or_default().t;
             assert_eq!(record.wall, self.wall.max(t), "the proposer's time stands, and never before compliance time");
         }
-        absurd::check_siblings(&before, &context, command);
-        crate::inboxes::check_turn(&before, &context, command, &outcome);
-        crate::pending::check_listing(&before, &context, command);
+        absurd::try_absurd_variants(&before, &context, command);
+        crate::inboxes::assert_inbox_matches_outcome(&before, &context, command, &outcome);
+        crate::pending::assert_changed_activities_queued(&before, &context, command);
         lent.iter().for_each(|camera| DEVICES.write(&mut self.rows, &camera.id, camera));
-        self.follow(next_seq, &records);
+        self.assert_replay_matches_rows(next_seq, &records);
         self.records.extend(records);
         outcome
     }
 
     /// After every command, what the records come to is what the rows say of retention.
-    fn follow(&mut self, first: RecordSeq, records: &[Record]) {
+    fn assert_replay_matches_rows(&mut self, first: RecordSeq, records: &[Record]) {
         let Some(replay) = &mut self.replay else { return };
         let t = clock::read(&self.rows).expect("reads").t;
         for (seq, record) in (first.0..).zip(records) {
-            let compared = replay.follow(RecordSeq(seq), t, record).expect("every record can be followed");
-            assert!(compared.is_none_or(|compared| compared.agrees()), "{compared:?}");
+            let compared = replay.apply_record(RecordSeq(seq), t, record).expect("every record can be followed");
+            assert!(compared.is_none_or(|compared| compared.digests_match()), "{compared:?}");
         }
-        if *replay.sum() != digest::sum(&self.rows).expect("reads") {
-            let rows = retained::page(&self.rows, &[], usize::MAX).expect("reads");
+        if *replay.row_hash_sum() != digest::read_or_recompute_sum(&self.rows).expect("reads") {
+            let rows = retained::read_page(&self.rows, &[], usize::MAX).expect("reads");
             let difference = replay.first_difference(&[], None, &rows).expect("the sums differ");
             let table = strongroom_types::rows::TableId(difference.key[0]);
-            let words = |value: &Option<Vec<u8>>| value.as_ref().map(|value| retained::words(table, value));
+            let words = |value: &Option<Vec<u8>>| value.as_ref().map(|value| retained::describe_row(table, value));
             panic!(
                 "{}: the records say {:?}, the row says {:?}\n{records:?}",
-                retained::key_words(&difference.key),
+                retained::describe_key(&difference.key),
                 words(&difference.recorded),
                 words(&difference.found)
             );
@@ -538,7 +555,7 @@ impl Cluster {
 }
 
 #[track_caller]
-fn check_refused(rules: Rules, command: &Command, refusal: &Refusal, actor: &Actor, records: &[Record]) {
+fn assert_refusal_records(rules: Rules, command: &Command, refusal: &Refusal, actor: &Actor, records: &[Record]) {
     assert!(!refusal.message.is_empty());
     if refusal.reason.kind() == ErrorKind::TryAgain {
         assert_eq!(records, [], "\"try again\" is no event: {command:?}");
@@ -546,17 +563,17 @@ fn check_refused(rules: Rules, command: &Command, refusal: &Refusal, actor: &Act
     }
     let [record] = records else { panic!("{} records of one refusal: {command:?}", records.len()) };
     assert_eq!((record.refused, &record.rule), (Some(refusal.reason), &refusal.rule));
-    assert_eq!(record.facts.get(&Fact::Message), Some(&rules.fact(&refusal.message)));
-    assert_eq!(record.act, act_of(command));
-    check_stamp(actor, record);
+    assert_eq!(record.facts.get(&Fact::Message), Some(&rules.message_as_fact(&refusal.message)));
+    assert_eq!(record.act, expected_act_of_command(command));
+    assert_record_names_actor(actor, record);
     for item in named_items(command) {
         assert!(record.items.contains(&item), "the refusal of {command:?} does not name {item}");
     }
 }
 
 #[track_caller]
-fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: RecordSeq, records: &[Record]) {
-    let (records, followed) = split_followed(command, records);
+fn assert_success_records(command: &Command, answer: &Answer, actor: &Actor, next_seq: RecordSeq, records: &[Record]) {
+    let (records, followed) = split_own_and_follow_up_records(command, records);
     let ends = [Act::CorrectionWithdraw, Act::ProfileWithdraw, Act::UnitWithdraw, Act::MandateRevoke, Act::ListClose];
     let voided = records.iter().filter(|one| ends.contains(&one.act)).count();
     let count = match (command, answer) {
@@ -578,8 +595,8 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
         }
         // A step of a series is recorded of the series and of the batches that take it.
         (_, Answer::Disposal(row)) if row.list.is_some() => {
-            assert!(!records.is_empty() && records.iter().all(|record| record.act == act_of(command)));
-            return records.iter().for_each(|record| check_stamp(actor, record));
+            assert!(!records.is_empty() && records.iter().all(|record| record.act == expected_act_of_command(command)));
+            return records.iter().for_each(|record| assert_record_names_actor(actor, record));
         }
         // Most of what nodes do for an archive is housekeeping.
         (Command::NoteArchive(_), _) => records.len().min(1),
@@ -628,7 +645,7 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
     };
     assert_eq!(records.len(), count, "{command:?}: {records:?}");
     let Some(first) = records.first() else { return };
-    check_stamp(actor, first);
+    assert_record_names_actor(actor, first);
     if matches!(command, Command::NoteRefusal(_)) {
         assert!(first.refused.is_some());
     } else {
@@ -639,7 +656,7 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
         return;
     }
     if !matches!(command, Command::Tick(_) | Command::FillIndex(_)) {
-        assert_eq!(first.act, act_of(command));
+        assert_eq!(first.act, expected_act_of_command(command));
     }
     // A restriction is lifted where it was set, which may be a copy of the item.
     for item in named_items(command).into_iter().filter(|_| !matches!(command, Command::LiftRestriction(_))) {
@@ -658,7 +675,7 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
 }
 
 /// The command's own records, and those of what follows from it for other items and for copies.
-fn split_followed<'a>(command: &Command, records: &'a [Record]) -> (&'a [Record], &'a [Record]) {
+fn split_own_and_follow_up_records<'a>(command: &Command, records: &'a [Record]) -> (&'a [Record], &'a [Record]) {
     let follows = |index: usize, record: &Record| match (command, record.act) {
         (Command::ReportCopies(_), Act::HolderErased | Act::SecretSighted) => true,
         (Command::Seal(_) | Command::SealOriginal(_), Act::SecretSighted) => true,
@@ -673,10 +690,12 @@ fn split_followed<'a>(command: &Command, records: &'a [Record]) -> (&'a [Record]
         | (Command::ReplacePerson(_), Act::DisposalReplace) => index > 0,
         (Command::PlaceHold(_) | Command::BindCase(_), _) if record.refused.is_some() => index > 0,
         (Command::PostMatters(_) | Command::AnswerDoubts(_), _) | (_, Act::MatterDoubt) => index > 0,
-        (Command::SealOriginal(seal), Act::CaseOpen | Act::CaseBind) if seal.open.description.is_taken_over() => true,
+        (Command::SealOriginal(seal), Act::CaseOpen | Act::CaseBind) if seal.open.description.is_from_old_store() => {
+            true
+        }
         (Command::ReleaseQuarantine(_), Act::CaseOpen | Act::CaseBind) => true,
         (_, Act::ActivityAttach | Act::ItemLabel | Act::CaseBind | Act::MatterPost) => {
-            index > 0 && record.stamp.principal == Some(id("system"))
+            index > 0 && record.stamp.principal == Some(parse_id("system"))
         }
         _ => false,
     };
@@ -685,7 +704,7 @@ fn split_followed<'a>(command: &Command, records: &'a [Record]) -> (&'a [Record]
 }
 
 #[track_caller]
-fn check_stamp(actor: &Actor, record: &Record) {
+fn assert_record_names_actor(actor: &Actor, record: &Record) {
     let stamp = &record.stamp;
     match actor {
         Actor::Node(node) => assert_eq!(stamp.node, Some(*node)),
@@ -700,7 +719,7 @@ fn check_stamp(actor: &Actor, record: &Record) {
 }
 
 /// Written out a second time, so that a mistake in one place shows.
-fn act_of(command: &Command) -> Act {
+fn expected_act_of_command(command: &Command) -> Act {
     match command {
         Command::OpenUpload(_) => Act::UploadOpen,
         Command::SetConsoles(_) => Act::ConsoleSet,
@@ -964,10 +983,10 @@ fn named_items(command: &Command) -> Vec<ItemId> {
 }
 
 /// A unit by its short name.
-pub(crate) fn unit(name: &str) -> UnitId {
-    id(name)
+pub(crate) fn unit_id(name: &str) -> UnitId {
+    parse_id(name)
 }
 
 pub(crate) fn english(messages: &[Message]) -> Vec<String> {
-    messages.iter().map(Message::english).collect()
+    messages.iter().map(Message::render_english).collect()
 }

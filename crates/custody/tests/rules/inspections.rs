@@ -17,25 +17,25 @@ use strongroom_profile::{act::Act, figures::Figure, inbox::Kind};
 use strongroom_types::{Reason, RecordSeq, Role, UnixMillis, limits};
 
 use crate::{
-    draws::{a_draw, agencies, drawn},
-    fixture::{Cluster, DAY, START, id, item, small},
+    draws::{commit_and_reveal_all, record_sample_draw, three_agency_cluster},
+    fixture::{Cluster, DAY, START, item_id, parse_id, small_original_seal},
     golden,
-    inboxes::told,
+    inboxes::people_with_entry_kind,
 };
 
 /// The five heads of R-000-27.
 const HEADS: [&str; 5] = ["recorded", "conduct", "uninterrupted", "handling", "devices"];
 
-fn heads(codes: &[&str], unmet: &str) -> BTreeMap<String, CriterionResult> {
+fn criterion_results(codes: &[&str], unmet: &str) -> BTreeMap<String, CriterionResult> {
     let found = |code: &&str| ((*code).to_owned(), CriterionResult { met: *code != unmet, note: String::new() });
     codes.iter().map(found).collect()
 }
 
-pub(crate) fn good(of: InspectionId, number: strongroom_types::ItemId) -> RecordResult {
+pub(crate) fn passing_result(of: InspectionId, number: strongroom_types::ItemId) -> RecordResult {
     RecordResult {
         of,
         item: number,
-        heads: heads(&HEADS, ""),
+        heads: criterion_results(&HEADS, ""),
         problem: String::new(),
         rectification: None,
         report_period: "2026年第一季度".to_owned(),
@@ -44,26 +44,31 @@ pub(crate) fn good(of: InspectionId, number: strongroom_types::ItemId) -> Record
     }
 }
 
-/// As [`good`], with one head that is not met, and something to be put right within ten days.
-fn bad(cluster: &Cluster, of: InspectionId, number: strongroom_types::ItemId) -> RecordResult {
+/// As [`passing_result`], with one head that is not met, and something to be put right within ten days.
+fn failing_result(cluster: &Cluster, of: InspectionId, number: strongroom_types::ItemId) -> RecordResult {
     let rectification = Some(Rectification {
         measure: "专题培训".to_owned(),
-        responsible: id("recorder"),
+        responsible: parse_id("recorder"),
         due: cluster.wall.plus_ms(10 * DAY),
     });
-    let (heads, problem) = (heads(&HEADS, "conduct"), "未亮证".to_owned());
-    RecordResult { heads, problem, rectification, ..good(of, number) }
+    let (heads, problem) = (criterion_results(&HEADS, "conduct"), "未亮证".to_owned());
+    RecordResult { heads, problem, rectification, ..passing_result(of, number) }
 }
 
-pub(crate) fn entered(row: RecordResult) -> Command {
+pub(crate) fn record_result_command(row: RecordResult) -> Command {
     Command::RecordResult(Box::new(row))
 }
 
-fn answered(of: InspectionId, number: strongroom_types::ItemId, entry: RecordSeq, done: &str) -> Command {
+fn answer_rectification_command(
+    of: InspectionId,
+    number: strongroom_types::ItemId,
+    entry: RecordSeq,
+    done: &str,
+) -> Command {
     Command::AnswerRectification(AnswerRectification { of, item: number, entry, done: done.to_owned() })
 }
 
-fn seq(answer: &Answer) -> RecordSeq {
+fn recorded_seq(answer: &Answer) -> RecordSeq {
     match answer {
         Answer::Recorded(seq) => *seq,
         other => panic!("no record but {other:?}"),
@@ -71,22 +76,23 @@ fn seq(answer: &Answer) -> RecordSeq {
 }
 
 /// A completed draw of the agency of R-000-27, and what it selected.
-pub(crate) fn sample() -> (Cluster, DrawRow, Vec<strongroom_types::ItemId>) {
-    let mut cluster = agencies();
-    let row = a_draw(&mut cluster);
-    let row = drawn(&mut cluster, &row, 1);
-    let items = draw::drawn(&cluster.rows, &row).expect("reads");
+pub(crate) fn cluster_with_completed_draw() -> (Cluster, DrawRow, Vec<strongroom_types::ItemId>) {
+    let mut cluster = three_agency_cluster();
+    let row = record_sample_draw(&mut cluster);
+    let row = commit_and_reveal_all(&mut cluster, &row, 1);
+    let items = draw::drawn_items(&cluster.rows, &row).expect("reads");
     (cluster, row, items)
 }
 
 #[test]
 fn r_000_27_a_result_is_entered_under_the_five_heads_of_what_was_drawn_alone() {
-    let (mut cluster, row, items) = sample();
+    let (mut cluster, row, items) = cluster_with_completed_draw();
     let of = InspectionId::Draw(row.id);
     let first = items[0];
-    let strange = (1..=30).map(item).find(|other| !items.contains(other)).expect("one that was not drawn");
-    let refusal = cluster.refused("inspector", entered(good(of, strange)), Reason::NotFound);
-    assert!(refusal.message.english().contains("neither drawn nor named"), "{refusal:?}");
+    let strange = (1..=30).map(item_id).find(|other| !items.contains(other)).expect("one that was not drawn");
+    let refusal =
+        cluster.assert_refused("inspector", record_result_command(passing_result(of, strange)), Reason::NotFound);
+    assert!(refusal.message.render_english().contains("neither drawn nor named"), "{refusal:?}");
     type Change = fn(&mut RecordResult);
     let cases: [(Change, Reason); 6] = [
         (|row| drop(row.heads.remove("devices")), Reason::FieldMissing),
@@ -94,12 +100,12 @@ fn r_000_27_a_result_is_entered_under_the_five_heads_of_what_was_drawn_alone() {
             |row| drop(row.heads.insert("weather".to_owned(), CriterionResult { met: true, note: String::new() })),
             Reason::InvalidArgument,
         ),
-        (|row| row.heads = heads(&HEADS, "conduct"), Reason::FieldMissing),
+        (|row| row.heads = criterion_results(&HEADS, "conduct"), Reason::FieldMissing),
         (
             |row| {
                 row.rectification = Some(Rectification {
                     measure: "x".to_owned(),
-                    responsible: id("legal"),
+                    responsible: parse_id("legal"),
                     due: UnixMillis(i64::MAX),
                 });
             },
@@ -109,52 +115,59 @@ fn r_000_27_a_result_is_entered_under_the_five_heads_of_what_was_drawn_alone() {
         (|row| row.of = InspectionId::Draw(strongroom_types::DrawId(99)), Reason::NotFound),
     ];
     for (change, reason) in cases {
-        let mut row = good(of, first);
+        let mut row = passing_result(of, first);
         change(&mut row);
-        cluster.refused("inspector", entered(row), reason);
+        cluster.assert_refused("inspector", record_result_command(row), reason);
     }
-    let mut late = bad(&cluster, of, first);
+    let mut late = failing_result(&cluster, of, first);
     late.rectification.as_mut().expect("asked").due = START;
-    cluster.refused("inspector", entered(late), Reason::InvalidArgument);
-    let mut nobody = bad(&cluster, of, first);
-    nobody.rectification.as_mut().expect("asked").responsible = id("nobody");
-    cluster.refused("inspector", entered(nobody), Reason::NotFound);
-    assert_eq!(cluster.refused("head", entered(good(of, first)), Reason::RoleNotAllowed).rule, "R-000-27");
+    cluster.assert_refused("inspector", record_result_command(late), Reason::InvalidArgument);
+    let mut nobody = failing_result(&cluster, of, first);
+    nobody.rectification.as_mut().expect("asked").responsible = parse_id("nobody");
+    cluster.assert_refused("inspector", record_result_command(nobody), Reason::NotFound);
+    assert_eq!(
+        cluster.assert_refused("head", record_result_command(passing_result(of, first)), Reason::RoleNotAllowed).rule,
+        "R-000-27"
+    );
 
     // Complete only when each item that was drawn has one.
     for (count, number) in items.iter().enumerate() {
-        let sheet = inspection::sheet(&cluster.rows, of).expect("drawn");
-        assert_eq!(sheet.missing(), items.len() - count);
+        let sheet = inspection::build_sheet(&cluster.rows, of).expect("drawn");
+        assert_eq!(sheet.missing_result_count(), items.len() - count);
         assert_eq!(sheet.lines.iter().map(|(item, _)| *item).collect::<Vec<_>>(), items, "none is left out");
-        cluster.done("inspector", entered(good(of, *number)));
+        cluster.apply_ok("inspector", record_result_command(passing_result(of, *number)));
         let record = cluster.last_record();
         assert_eq!((record.act, record.rule.as_str()), (Act::InspectionResult, "R-000-27"));
     }
-    assert_eq!(inspection::sheet(&cluster.rows, of).expect("drawn").missing(), 0);
+    assert_eq!(inspection::build_sheet(&cluster.rows, of).expect("drawn").missing_result_count(), 0);
 }
 
 #[test]
 fn an_entry_is_corrected_by_a_further_one_and_both_stay() {
-    let (mut cluster, row, items) = sample();
+    let (mut cluster, row, items) = cluster_with_completed_draw();
     let of = InspectionId::Draw(row.id);
-    let first = seq(&cluster.done("inspector", entered(good(of, items[0]))));
-    cluster.refused("inspector", entered(good(of, items[0])), Reason::AlreadyExists);
+    let first = recorded_seq(&cluster.apply_ok("inspector", record_result_command(passing_result(of, items[0]))));
+    cluster.assert_refused("inspector", record_result_command(passing_result(of, items[0])), Reason::AlreadyExists);
     let corrected = |cluster: &Cluster, corrects, reason: &str| {
-        entered(RecordResult { corrects: Some(corrects), reason: reason.to_owned(), ..bad(cluster, of, items[0]) })
+        record_result_command(RecordResult {
+            corrects: Some(corrects),
+            reason: reason.to_owned(),
+            ..failing_result(cluster, of, items[0])
+        })
     };
     let without = corrected(&cluster, first, " ");
-    cluster.refused("inspector", without, Reason::FieldMissing);
+    cluster.assert_refused("inspector", without, Reason::FieldMissing);
     let with = corrected(&cluster, first, "复看录像");
-    let second = seq(&cluster.done("inspector", with));
-    assert_eq!(cluster.last_record().number(Fact::Corrects), Some(first.0));
+    let second = recorded_seq(&cluster.apply_ok("inspector", with));
+    assert_eq!(cluster.last_record().fact_as_number(Fact::Corrects), Some(first.0));
     let stale = corrected(&cluster, first, "再改");
-    cluster.refused("inspector", stale, Reason::AlreadyExists);
-    let entries = inspection::entries(&cluster.rows, of, items[0]).expect("reads");
+    cluster.assert_refused("inspector", stale, Reason::AlreadyExists);
+    let entries = inspection::read_item_results(&cluster.rows, of, items[0]).expect("reads");
     assert_eq!(entries.iter().map(|entry| entry.seq).collect::<Vec<_>>(), [first, second]);
     assert!(entries[0].problem.is_empty() && entries[1].problem == "未亮证", "both are shown");
     let counted = |seq: RecordSeq| {
         let record = &cluster.records[usize::try_from(seq.0).expect("small")];
-        figures::of_record(&cluster.rows, seq, record).expect("reads")
+        figures::figures_of_record(&cluster.rows, seq, record).expect("reads")
     };
     assert_eq!(counted(second), [], "R-000-27: a correction is no second check, and stays in the month of the first");
     let told: Vec<_> = counted(first).into_iter().map(|one| (one.figure, one.detail, one.seq)).collect();
@@ -163,113 +176,135 @@ fn an_entry_is_corrected_by_a_further_one_and_both_stay() {
 
 #[test]
 fn what_is_to_be_put_right_is_answered_for_or_becomes_a_finding() {
-    let (mut cluster, row, items) = sample();
+    let (mut cluster, row, items) = cluster_with_completed_draw();
     let of = InspectionId::Draw(row.id);
     let asked = |cluster: &mut Cluster, number| {
-        let row = bad(cluster, of, number);
-        seq(&cluster.done("inspector", entered(row)))
+        let row = failing_result(cluster, of, number);
+        recorded_seq(&cluster.apply_ok("inspector", record_result_command(row)))
     };
-    assert_eq!(told(&cluster, Kind::EnterResults), "inspector");
+    assert_eq!(people_with_entry_kind(&cluster, Kind::EnterResults), "inspector");
     let first = asked(&mut cluster, items[0]);
-    assert_eq!(told(&cluster, Kind::Rectify), "recorder");
-    assert_eq!(told(&cluster, Kind::UrgeRectification), "");
-    let refusal = cluster.refused("custodian", answered(of, items[0], first, "已培训"), Reason::NotYourStep);
-    assert!(refusal.message.english().contains("recorder does"), "{refusal:?}");
-    cluster.refused("recorder", answered(of, items[0], first, " "), Reason::FieldMissing);
-    cluster.refused("recorder", answered(of, items[0], RecordSeq(1), "x"), Reason::NotFound);
-    cluster.done("recorder", answered(of, items[0], first, "已培训"));
-    cluster.refused("recorder", answered(of, items[0], first, "又说一遍"), Reason::WrongState);
+    assert_eq!(people_with_entry_kind(&cluster, Kind::Rectify), "recorder");
+    assert_eq!(people_with_entry_kind(&cluster, Kind::UrgeRectification), "");
+    let refusal = cluster.assert_refused(
+        "custodian",
+        answer_rectification_command(of, items[0], first, "已培训"),
+        Reason::NotYourStep,
+    );
+    assert!(refusal.message.render_english().contains("recorder does"), "{refusal:?}");
+    cluster.assert_refused("recorder", answer_rectification_command(of, items[0], first, " "), Reason::FieldMissing);
+    cluster.assert_refused("recorder", answer_rectification_command(of, items[0], RecordSeq(1), "x"), Reason::NotFound);
+    cluster.apply_ok("recorder", answer_rectification_command(of, items[0], first, "已培训"));
+    cluster.assert_refused(
+        "recorder",
+        answer_rectification_command(of, items[0], first, "又说一遍"),
+        Reason::WrongState,
+    );
     let state = |cluster: &Cluster, number| {
-        let entries = inspection::entries(&cluster.rows, of, number).expect("reads");
-        entries.last().expect("an entry").state(cluster.wall)
+        let entries = inspection::read_item_results(&cluster.rows, of, number).expect("reads");
+        entries.last().expect("an entry").rectification_state(cluster.wall)
     };
     assert_eq!(state(&cluster, items[0]), Some("answered"));
 
     let second = asked(&mut cluster, items[1]);
     assert_eq!(state(&cluster, items[1]), Some("open"));
-    cluster.pass(9 * DAY);
+    let is_open = [items[0], items[1]]
+        .map(|item| inspection::earliest_rectification_due(&cluster.rows, item).expect("reads").is_some());
+    assert_eq!(is_open, [false, true], "whoever decides on its end is told");
+    cluster.pass_time_and_tick(9 * DAY);
     assert!(cluster.records.iter().all(|record| record.act != Act::InspectionOverdue), "its time has not come");
-    cluster.pass(2 * DAY);
+    cluster.pass_time_and_tick(2 * DAY);
     let overdue: Vec<_> = cluster.records.iter().filter(|record| record.act == Act::InspectionOverdue).collect();
     let [record] = overdue.as_slice() else { panic!("one was put right, and one was not: {overdue:?}") };
-    assert_eq!((record.items.as_slice(), record.text(Fact::Receiver)), (&[items[1]][..], Some("recorder")));
-    assert_eq!(record.text(Fact::Finding), Some("RECTIFICATION_OVERDUE"));
+    assert_eq!((record.items.as_slice(), record.fact_as_text(Fact::Receiver)), (&[items[1]][..], Some("recorder")));
+    assert_eq!(record.fact_as_text(Fact::Finding), Some("RECTIFICATION_OVERDUE"));
     let notices = NOTICES.scan(&cluster.rows, &(), None, 10).expect("reads");
     assert!(notices.iter().any(|(_, notice)| notice.finding == "RECTIFICATION_OVERDUE"), "the head is told");
     assert_eq!(state(&cluster, items[1]), Some("overdue"));
-    cluster.pass(DAY);
+    cluster.pass_time_and_tick(DAY);
     let again = cluster.records.iter().filter(|record| record.act == Act::InspectionOverdue).count();
     assert_eq!(again, 1, "it is found once");
-    assert_eq!(told(&cluster, Kind::Rectify), "recorder unit-head");
-    assert_eq!(told(&cluster, Kind::UrgeRectification), "inspector");
-    cluster.done("unit-head", answered(of, items[1], second, "补训"));
-    assert_eq!(told(&cluster, Kind::Rectify), "");
-    assert_eq!(cluster.last_record().text(Fact::Finding), Some("RECTIFIED_LATE"));
+    assert_eq!(people_with_entry_kind(&cluster, Kind::Rectify), "recorder unit-head");
+    assert_eq!(people_with_entry_kind(&cluster, Kind::UrgeRectification), "inspector");
+    cluster.apply_ok("unit-head", answer_rectification_command(of, items[1], second, "补训"));
+    assert_eq!(people_with_entry_kind(&cluster, Kind::Rectify), "");
+    assert_eq!(cluster.last_record().fact_as_text(Fact::Finding), Some("RECTIFIED_LATE"));
     assert_eq!(state(&cluster, items[1]), Some("answered-late"));
 }
 
 /// Heads of units look into their own unit without a complaint where the text says so, and under its article.
 #[test]
 fn r_004_20_the_head_of_a_unit_inspects_it_every_day_and_nobody_elses() {
-    let mut create = crate::fixture::created();
+    let mut create = crate::fixture::create_cluster_command();
     create.profiles.push(include_str!("../../../../profiles/neiqiu-weijian.toml").to_owned());
     for unit in ["N", "N2"] {
-        let (full_name, profile) = (format!("{unit} 所"), id("neiqiu-weijian"));
-        create.units.push(strongroom_custody::organisation::register::AddUnit { unit: id(unit), full_name, profile });
+        let (full_name, profile) = (format!("{unit} 所"), parse_id("neiqiu-weijian"));
+        create.units.push(strongroom_custody::organisation::register::AddUnit {
+            unit: parse_id(unit),
+            full_name,
+            profile,
+        });
     }
     create.principals.push(strongroom_custody::organisation::register::RegisterPrincipal {
-        principal: id("head-n"),
-        key: crate::fixture::key("head-n"),
+        principal: parse_id("head-n"),
+        key: crate::fixture::key_hash_of("head-n"),
         roles: vec![Role::UnitHead],
-        unit: Some(id("N")),
+        unit: Some(parse_id("N")),
     });
     let mut cluster = Cluster::from(create);
     for (number, unit) in [(1, "N"), (2, "N2")] {
-        cluster.done("station", Command::SealOriginal(small(number, unit)));
+        cluster.apply_ok("station", Command::SealOriginal(small_original_seal(number, unit)));
     }
     let look = |number, reason: &str| {
-        let (items, complaint) = (vec![item(number)], String::new());
+        let (items, complaint) = (vec![item_id(number)], String::new());
         Command::TargetInspection(TargetInspection { items, complaint, reason: reason.to_owned() })
     };
-    cluster.refused("head-n", look(2, "日常检查"), Reason::OutsideUnit);
-    cluster.refused("unit-head", look(1, "日常检查"), Reason::RoleNotAllowed);
-    assert_eq!(cluster.refused("legal", look(1, "日常检查"), Reason::FieldMissing).rule, "C5", "legal has a complaint");
-    let of = InspectionId::Target(seq(&cluster.done("head-n", look(1, "日常检查"))));
+    cluster.assert_refused("head-n", look(2, "日常检查"), Reason::OutsideUnit);
+    cluster.assert_refused("unit-head", look(1, "日常检查"), Reason::RoleNotAllowed);
+    assert_eq!(
+        cluster.assert_refused("legal", look(1, "日常检查"), Reason::FieldMissing).rule,
+        "C5",
+        "legal has a complaint"
+    );
+    let of = InspectionId::Target(recorded_seq(&cluster.apply_ok("head-n", look(1, "日常检查"))));
     assert_eq!(cluster.last_record().rule, "R-004-20");
-    let row = RecordResult { heads: heads(&["recorded_in_full", "conduct"], ""), ..good(of, item(1)) };
-    cluster.done("head-n", entered(row));
+    let row = RecordResult {
+        heads: criterion_results(&["recorded_in_full", "conduct"], ""),
+        ..passing_result(of, item_id(1))
+    };
+    cluster.apply_ok("head-n", record_result_command(row));
     assert_eq!(cluster.last_record().rule, "R-004-20");
-    assert_eq!(inspection::sheet(&cluster.rows, of).expect("there").missing(), 0);
+    assert_eq!(inspection::build_sheet(&cluster.rows, of).expect("there").missing_result_count(), 0);
 }
 
 #[test]
 fn an_item_has_so_many_entries_and_no_more() {
-    let (mut cluster, row, items) = sample();
+    let (mut cluster, row, items) = cluster_with_completed_draw();
     let of = InspectionId::Draw(row.id);
     let mut newest = None;
     for _ in 0..limits::INSPECTION_ENTRIES_MAX {
-        let row = RecordResult { corrects: newest, reason: "再看".to_owned(), ..good(of, items[0]) };
-        newest = Some(seq(&cluster.done("inspector", entered(row))));
+        let row = RecordResult { corrects: newest, reason: "再看".to_owned(), ..passing_result(of, items[0]) };
+        newest = Some(recorded_seq(&cluster.apply_ok("inspector", record_result_command(row))));
     }
-    let row = RecordResult { corrects: newest, reason: "再看".to_owned(), ..good(of, items[0]) };
-    cluster.refused("inspector", entered(row), Reason::InvalidArgument);
+    let row = RecordResult { corrects: newest, reason: "再看".to_owned(), ..passing_result(of, items[0]) };
+    cluster.assert_refused("inspector", record_result_command(row), Reason::InvalidArgument);
 }
 
 #[test]
 fn rows_of_inspections_are_stored_as_they_always_were() {
     let row = ItemResultRow {
-        heads: heads(&["recorded", "conduct"], "conduct"),
+        heads: criterion_results(&["recorded", "conduct"], "conduct"),
         problem: "未亮证".to_owned(),
-        rectification: Some(Rectification { measure: "培训".to_owned(), responsible: id("li"), due: START }),
+        rectification: Some(Rectification { measure: "培训".to_owned(), responsible: parse_id("li"), due: START }),
         report_period: "2026Q1".to_owned(),
-        by: id("inspector"),
+        by: parse_id("inspector"),
         role: Role::Inspector,
         at: START,
         seq: RecordSeq(7),
         corrects: Some((RecordSeq(6), "复看".to_owned())),
         answered: Some(inspection::RectificationAnswer {
             done: "已培训".to_owned(),
-            by: id("li"),
+            by: parse_id("li"),
             at: START,
             seq: RecordSeq(8),
         }),
@@ -277,31 +312,35 @@ fn rows_of_inspections_are_stored_as_they_always_were() {
         rule: "R-000-27".to_owned(),
         article: String::new(),
     };
-    let due = DueRectificationRow { of: InspectionId::Target(RecordSeq(9)), item: item(1) };
-    golden::check(
+    let due = DueRectificationRow { of: InspectionId::Target(RecordSeq(9)), item: item_id(1) };
+    golden::assert_matches_file(
         "inspections",
-        vec![golden::line("inspection_results", &row), golden::line("rectifications_due", &due)],
+        vec![
+            golden::round_trip_hex_line("inspection_results", &row),
+            golden::round_trip_hex_line("rectifications_due", &due),
+        ],
     );
 }
 
 /// What a recording should show stands in other articles than the heads. An inspector judges what they looked at.
 #[test]
 fn r_000_9_r_000_15_an_inspector_may_judge_what_a_recording_should_show() {
-    let (mut cluster, row, items) = sample();
+    let (mut cluster, row, items) = cluster_with_completed_draw();
     let of = InspectionId::Draw(row.id);
     let judged = |code: &str, met| {
-        let mut result = good(of, items[0]);
+        let mut result = passing_result(of, items[0]);
         result.heads.insert(code.to_owned(), CriterionResult { met, note: String::new() });
         result
     };
-    let refusal = cluster.refused("inspector", entered(judged("weather", true)), Reason::InvalidArgument);
-    assert!(refusal.remedy.english().contains("notice 事先告知当事人"), "{refusal:?}");
+    let refusal =
+        cluster.assert_refused("inspector", record_result_command(judged("weather", true)), Reason::InvalidArgument);
+    assert!(refusal.remedy.render_english().contains("notice 事先告知当事人"), "{refusal:?}");
     // What is missing is a problem like others, and has to be named.
-    cluster.refused("inspector", entered(judged("notice", false)), Reason::FieldMissing);
+    cluster.assert_refused("inspector", record_result_command(judged("notice", false)), Reason::FieldMissing);
     let unsaid = RecordResult { problem: "未告知录音录像".to_owned(), ..judged("事先告知", false) };
-    cluster.done("inspector", entered(unsaid));
-    let entries = inspection::entries(&cluster.rows, of, items[0]).expect("reads");
+    cluster.apply_ok("inspector", record_result_command(unsaid));
+    let entries = inspection::read_item_results(&cluster.rows, of, items[0]).expect("reads");
     assert!(!entries[0].heads["notice"].met, "by its words: {:?}", entries[0].heads);
     // Others are judged by the heads alone, as before.
-    cluster.done("inspector", entered(good(of, items[1])));
+    cluster.apply_ok("inspector", record_result_command(passing_result(of, items[1])));
 }

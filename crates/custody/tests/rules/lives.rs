@@ -12,7 +12,7 @@ use strongroom_custody::{
     audit::{digest, replay::Replay},
     base::{
         clock::{self, ClockReading},
-        cluster::newest_first,
+        cluster::newest_first_key,
     },
     disposal::{
         self,
@@ -36,7 +36,10 @@ use strongroom_types::{
 };
 
 use crate::{
-    fixture::{Cluster, DAY, GATEWAY, HOUR, MINUTE, START, id, item, key, own, signed},
+    fixture::{
+        Cluster, DAY, GATEWAY, HOUR, MINUTE, START, checked_signature, item_id, key_hash_of, own_camera_seal_command,
+        parse_id,
+    },
     model::{Archived, Case, Hold, Item, Model, Said, visit_of},
 };
 
@@ -48,8 +51,8 @@ const HOLDS_MAX: u8 = 3;
 const UNITS: [(&str, Option<u32>); 3] = [("U1", Some(6)), ("U2", Some(12)), ("U3", None)];
 const YEARS_MS: i64 = 3652 * DAY;
 
-fn visit(item: u8) -> ActivityId {
-    id(&format!("V-{}", visit_of(item)))
+fn visit_id_of_item(item: u8) -> ActivityId {
+    parse_id(&format!("V-{}", visit_of(item)))
 }
 
 /// One step, from four small numbers: a sequence can be cut anywhere and still means something.
@@ -74,7 +77,7 @@ impl Dice {
     }
 }
 
-fn life(seed: u64) -> Vec<Step> {
+fn random_steps(seed: u64) -> Vec<Step> {
     let mut dice = Dice(seed);
     let mut step = || Step { what: dice.roll(27), which: dice.roll(6), how: dice.roll(8), who: dice.roll(8) };
     (0..STEPS).map(|_| step()).collect()
@@ -131,7 +134,7 @@ impl World {
         &self.replicas[0]
     }
 
-    fn t(&self) -> UnixMillis {
+    fn compliance_time(&self) -> UnixMillis {
         clock::read(self.rows()).expect("reads").t
     }
 
@@ -140,33 +143,36 @@ impl World {
     }
 
     /// What a machine's own clock shows where it is right.
-    fn machine_ms(&self) -> i64 {
+    fn true_machine_elapsed_ms(&self) -> i64 {
         self.true_ms - self.trial_ms
     }
 
     /// What the leader's own clock shows.
-    fn proposed(&self) -> UnixMillis {
-        START.plus_ms(self.machine_ms() + self.leader_off_ms)
+    fn leader_wall_time(&self) -> UnixMillis {
+        START.plus_ms(self.true_machine_elapsed_ms() + self.leader_off_ms)
     }
 
     /// When a term starts that begins now.
-    fn start(&self) -> UnixMillis {
+    fn retention_start_if_begun_now(&self) -> UnixMillis {
         let clock = clock::read(self.rows()).expect("reads");
-        (clock.t.plus_ms(limits::CLOCK_GAP_MS_MAX)).max(clock.bounded_wall(self.proposed()))
+        (clock.t.plus_ms(limits::CLOCK_GAP_MS_MAX)).max(clock.clamp_wall_time(self.leader_wall_time()))
     }
 
     /// The wall time that a command is recorded at.
-    fn wall(&self) -> UnixMillis {
-        clock::read(self.rows()).expect("reads").bounded_wall(self.proposed())
+    fn wall_time_for_next_record(&self) -> UnixMillis {
+        clock::read(self.rows()).expect("reads").clamp_wall_time(self.leader_wall_time())
     }
 
     /// Applies a command on every replica; they must come to the same.
     fn apply(&mut self, actor: Actor, command: Command) -> Option<Answer> {
         let context = CommandContext {
             actor,
-            wall: self.proposed(),
+            wall: self.leader_wall_time(),
             next_seq: RecordSeq(self.records),
-            signed: Some(signed(RecordSeq(self.records), self.wall().plus_ms(-self.trial_ms))),
+            signed: Some(checked_signature(
+                RecordSeq(self.records),
+                self.wall_time_for_next_record().plus_ms(-self.trial_ms),
+            )),
         };
         let mut outcomes = self.replicas.iter_mut().map(|rows| {
             let Applied { outcome, records } =
@@ -178,11 +184,11 @@ impl World {
         assert!(others.iter().all(|other| *other == first), "replicas answer differently: {command:?}");
         self.since.push((context, command));
         let (answer, records) = first;
-        let t = self.t();
+        let t = self.compliance_time();
         for record in records {
-            let compared = self.replay.follow(RecordSeq(self.records), t, &record).expect("it can be followed");
+            let compared = self.replay.apply_record(RecordSeq(self.records), t, &record).expect("it can be followed");
             assert!(
-                compared.is_none_or(|compared| compared.agrees()),
+                compared.is_none_or(|compared| compared.digests_match()),
                 "the records come to another digest: {compared:?}"
             );
             self.records += 1;
@@ -192,24 +198,28 @@ impl World {
 
     /// What must hold at the end of a life: on every replica, whatever it lived through, the sum that was kept row by row is
     /// that of all its rows, and that of the records.
-    fn check_digests(&self) {
+    fn assert_state_digests_match(&self) {
         for rows in &self.replicas {
-            let kept = digest::sum(rows).expect("reads");
-            assert_eq!(kept, digest::recompute(rows).expect("reads"), "a replica's kept sum is not that of its rows");
-            assert_eq!(kept, *self.replay.sum(), "the records come to other rows");
+            let kept = digest::read_or_recompute_sum(rows).expect("reads");
+            assert_eq!(
+                kept,
+                digest::recompute_sum_from_all_rows(rows).expect("reads"),
+                "a replica's kept sum is not that of its rows"
+            );
+            assert_eq!(kept, *self.replay.row_hash_sum(), "the records come to other rows");
         }
     }
 
-    fn by(&mut self, name: &str, command: Command) -> bool {
-        self.apply(Actor::Client(key(name)), command).is_some()
+    fn try_apply_as(&mut self, name: &str, command: Command) -> bool {
+        self.apply(Actor::Client(key_hash_of(name)), command).is_some()
     }
 
     fn play(&mut self, step: Step) {
         let Step { what, which, how, who } = step;
         match what {
             0..=2 => self.seal(which, how),
-            3..=8 => self.pass(which, how),
-            9 => self.fault(which),
+            3..=8 => self.pass_time(which, how),
+            9 => self.inject_fault(which),
             10 => self.extend(which, how, who),
             11 => self.trigger(which, who),
             12 => self.open_case(which),
@@ -218,21 +228,21 @@ impl World {
             16 => self.reopen(which),
             17 | 18 => self.hold(which, how),
             19 | 20 => self.release(which, who),
-            21 => self.propose(which, how),
-            22 => self.approve(which, who),
-            23 => self.withdraw(which),
-            24 => self.remove(which, how),
-            _ => self.correct_clock(which, how),
+            21 => self.propose_correction(which, how),
+            22 => self.approve_correction(which, who),
+            23 => self.withdraw_correction(which),
+            24 => self.try_removal(which, how),
+            _ => self.correct_outages(which, how),
         }
     }
 
     fn seal(&mut self, which: u8, how: u8) {
         let number = which % ITEMS_MAX + 1;
         let (unit, months) = UNITS[usize::from(how % 3)];
-        let start = self.start();
-        let mut seal = own(number, unit);
-        seal.open.description.activity = Some(visit(number));
-        if self.by("station", Command::SealOriginal(seal)) {
+        let start = self.retention_start_if_begun_now();
+        let mut seal = own_camera_seal_command(number, unit);
+        seal.open.description.activity = Some(visit_id_of_item(number));
+        if self.try_apply_as("station", Command::SealOriginal(seal)) {
             let floor = months.map(|months| start.plus_months_rounded_up(months));
             let of = Item {
                 unit,
@@ -249,12 +259,12 @@ impl World {
 
     /// Time passes: at once, as a trial lets it, or by the machines' clocks, which voters read honestly or not, and a
     /// leader shows as they come, keeps back, or shows again.
-    fn pass(&mut self, which: u8, how: u8) {
+    fn pass_time(&mut self, which: u8, how: u8) {
         let at_once = [DAY, 8 * DAY, 40 * DAY, 200 * DAY, 400 * DAY, 4 * 400 * DAY];
         if which == 0 {
             let by_ms = at_once[usize::from(how) % at_once.len()];
             let advance = AdvanceClock { by_ms, reason: "x".to_owned() };
-            assert!(self.by("ops", Command::AdvanceClock(advance)));
+            assert!(self.try_apply_as("ops", Command::AdvanceClock(advance)));
             self.true_ms += by_ms;
             self.trial_ms += by_ms;
             return;
@@ -267,7 +277,7 @@ impl World {
             3 => [YEARS_MS; 3],
             _ => [0; 3],
         };
-        let mut readings = self.readings(off);
+        let mut readings = self.clock_readings(off);
         match which {
             // Kept back, and others shown that were kept before.
             4 => std::mem::swap(&mut readings, &mut self.old),
@@ -275,19 +285,19 @@ impl World {
             _ => {}
         }
         self.apply(Actor::Node(GATEWAY), Command::Tick(Tick { readings, voters: 3 }));
-        let ahead_ms = self.t().since_ms(self.now());
+        let ahead_ms = self.compliance_time().ms_since(self.now());
         assert!(ahead_ms <= 0, "T is {ahead_ms} ms ahead of the true time");
     }
 
-    fn readings(&self, off: [i64; 3]) -> Vec<ClockReading> {
+    fn clock_readings(&self, off: [i64; 3]) -> Vec<ClockReading> {
         let tick = clock::read(self.rows()).expect("reads").ticks;
         let read = |node: usize| {
             let (boot, started_ms) = self.boots[node];
             ClockReading {
                 node: NodeId(node as u64 + 1),
                 boot_id: [boot; 16],
-                boottime_ms: self.machine_ms() - started_ms,
-                wall: START.plus_ms(self.machine_ms() + off[node]),
+                boottime_ms: self.true_machine_elapsed_ms() - started_ms,
+                wall: START.plus_ms(self.true_machine_elapsed_ms() + off[node]),
                 tick,
             }
         };
@@ -295,7 +305,7 @@ impl World {
     }
 
     /// Machines fail: a replica replays what it saved, takes another's snapshot, reboots; the leader changes.
-    fn fault(&mut self, which: u8) {
+    fn inject_fault(&mut self, which: u8) {
         match which {
             0 => {
                 self.saved = self.replicas[1].clone();
@@ -310,16 +320,16 @@ impl World {
             }
             2 => self.replicas[2] = self.replicas[0].clone(),
             3 => self.boots = self.boots.map(|(boot, _)| (boot.wrapping_add(1), self.true_ms - self.trial_ms)),
-            4 => self.boots[0] = (self.boots[0].0.wrapping_add(1), self.machine_ms()),
+            4 => self.boots[0] = (self.boots[0].0.wrapping_add(1), self.true_machine_elapsed_ms()),
             _ => self.leader_off_ms = [0, YEARS_MS, -YEARS_MS, HOUR][usize::from(which) % 4],
         }
     }
 
     fn extend(&mut self, which: u8, how: u8, who: u8) {
         let number = which % ITEMS_MAX + 1;
-        let until = self.t().plus_ms(i64::from(how) * 90 * DAY);
-        let extend = ExtendItem { item: item(number), until, reason: "x".to_owned() };
-        if self.by(["legal", "custodian"][usize::from(who % 2)], Command::ExtendItem(extend)) {
+        let until = self.compliance_time().plus_ms(i64::from(how) * 90 * DAY);
+        let extend = ExtendItem { item: item_id(number), until, reason: "x".to_owned() };
+        if self.try_apply_as(["legal", "custodian"][usize::from(who % 2)], Command::ExtendItem(extend)) {
             self.model.items.get_mut(&number).expect("an item").extensions.push(Said::new(until));
         }
     }
@@ -327,7 +337,10 @@ impl World {
     fn trigger(&mut self, which: u8, who: u8) {
         let number = which % ITEMS_MAX + 1;
         let (code, basis, whole_activity) = (format!("t{who}"), "x".to_owned(), who >= 6);
-        if self.by("legal", Command::TriggerItem(TriggerItem { item: item(number), code, basis, whole_activity })) {
+        if self.try_apply_as(
+            "legal",
+            Command::TriggerItem(TriggerItem { item: item_id(number), code, basis, whole_activity }),
+        ) {
             match whole_activity {
                 true => self.model.visits.entry(visit_of(number)).or_default().push(Said::new(())),
                 false => self.model.items.get_mut(&number).expect("an item").triggers.push(Said::new(())),
@@ -337,17 +350,17 @@ impl World {
 
     fn open_case(&mut self, which: u8) {
         let case = which % CASES_MAX;
-        let open = OpenCase { case: id(&format!("C-{case}")), unit: id("U1"), title: "x".to_owned() };
-        if self.by("legal", Command::OpenCase(open)) {
+        let open = OpenCase { case: parse_id(&format!("C-{case}")), unit: parse_id("U1"), title: "x".to_owned() };
+        if self.try_apply_as("legal", Command::OpenCase(open)) {
             self.model.cases.insert(case, Case::default());
         }
     }
 
     fn bind(&mut self, which: u8, how: u8) {
         let (number, case) = (which % ITEMS_MAX + 1, how % CASES_MAX);
-        let t = self.t();
-        let bind = BindCase { case: id(&format!("C-{case}")), items: vec![item(number)] };
-        if self.by("legal", Command::BindCase(bind)) {
+        let t = self.compliance_time();
+        let bind = BindCase { case: parse_id(&format!("C-{case}")), items: vec![item_id(number)] };
+        if self.try_apply_as("legal", Command::BindCase(bind)) {
             let bound = &mut self.model.items.get_mut(&number).expect("an item").bound;
             let voided = bound.get(&case).is_none_or(|said| said.void_from.is_some_and(|from| from <= t));
             if voided {
@@ -358,13 +371,13 @@ impl World {
 
     fn archive(&mut self, which: u8, how: u8) {
         let case = which % CASES_MAX;
-        let entered = self.start();
-        let date = self.t().plus_ms(i64::from(how) * 30 * DAY - 90 * DAY);
+        let entered = self.retention_start_if_begun_now();
+        let date = self.compliance_time().plus_ms(i64::from(how) * 30 * DAY - 90 * DAY);
         let term =
             [CaseFileTerm::Months(1), CaseFileTerm::Months(12), CaseFileTerm::Months(36), CaseFileTerm::Permanent]
                 [usize::from(how % 4)];
-        let archive = ArchiveCase { case: id(&format!("C-{case}")), date, term: Some(term) };
-        if self.by("legal", Command::ArchiveCase(archive)) {
+        let archive = ArchiveCase { case: parse_id(&format!("C-{case}")), date, term: Some(term) };
+        if self.try_apply_as("legal", Command::ArchiveCase(archive)) {
             let row = self.model.cases.get_mut(&case).expect("a case");
             row.archived = true;
             row.archives.push(Archived { end: term.end(date.max(entered)), corrected: None });
@@ -373,8 +386,8 @@ impl World {
 
     fn reopen(&mut self, which: u8) {
         let case = which % CASES_MAX;
-        let reopen = ReopenCase { case: id(&format!("C-{case}")), reason: "x".to_owned() };
-        if self.by("legal", Command::ReopenCase(reopen)) {
+        let reopen = ReopenCase { case: parse_id(&format!("C-{case}")), reason: "x".to_owned() };
+        if self.try_apply_as("legal", Command::ReopenCase(reopen)) {
             self.model.cases.get_mut(&case).expect("a case").archived = false;
         }
     }
@@ -386,18 +399,18 @@ impl World {
         let (unit, _) = UNITS[usize::from(how % 3)];
         let mut scope = HoldScope::default();
         match how {
-            0..=2 => (scope.items, scope.whole_activities) = (vec![item(number)], how == 2),
-            3..=5 => scope.cases = vec![id(&format!("C-{case}"))],
-            _ => scope.queries = vec![HoldQuery { unit: Some(id(unit)), ..HoldQuery::default() }],
+            0..=2 => (scope.items, scope.whole_activities) = (vec![item_id(number)], how == 2),
+            3..=5 => scope.cases = vec![parse_id(&format!("C-{case}"))],
+            _ => scope.queries = vec![HoldQuery { unit: Some(parse_id(unit)), ..HoldQuery::default() }],
         }
         let place = PlaceHold {
-            hold: id(&format!("H-{hold}")),
+            hold: parse_id(&format!("H-{hold}")),
             authority: "x".to_owned(),
             document: String::new(),
             reason: "x".to_owned(),
             scope,
         };
-        if self.by("legal", Command::PlaceHold(Box::new(place))) {
+        if self.try_apply_as("legal", Command::PlaceHold(Box::new(place))) {
             let row: &mut Hold = self.model.holds.entry(hold).or_default();
             row.asked = None;
             match how {
@@ -412,79 +425,84 @@ impl World {
     fn release(&mut self, which: u8, who: u8) {
         let hold = which % HOLDS_MAX;
         let (name, office) = [("legal", "legal"), ("head", "head"), ("legal-2", "legal")][usize::from(who % 3)];
-        let now = self.wall();
-        let release = ReleaseHold { hold: id(&format!("H-{hold}")), reason: "x".to_owned() };
-        if self.by(name, Command::ReleaseHold(release)) {
-            self.model.step_of_release(hold, office, now);
+        let now = self.wall_time_for_next_record();
+        let release = ReleaseHold { hold: parse_id(&format!("H-{hold}")), reason: "x".to_owned() };
+        if self.try_apply_as(name, Command::ReleaseHold(release)) {
+            self.model.apply_hold_release_step(hold, office, now);
         }
     }
 
     /// Proposes to correct the first statement of a kind that there is.
-    fn propose(&mut self, which: u8, how: u8) {
+    fn propose_correction(&mut self, which: u8, how: u8) {
         let number = which % ITEMS_MAX + 1;
         let case = which % CASES_MAX;
-        let said = keeping::read(self.rows(), item(number)).expect("reads");
+        let said = keeping::read(self.rows(), item_id(number)).expect("reads");
         let mistake = match how % 4 {
-            0 => said.extensions.first().map(|row| Mistake::Extension(item(number), row.seq)),
+            0 => said.extensions.first().map(|row| Mistake::Extension(item_id(number), row.seq)),
             1 => {
-                let visit = shared::read(self.rows(), &visit(number)).expect("reads");
+                let visit = shared::read(self.rows(), &visit_id_of_item(number)).expect("reads");
                 let set = said.triggers.first().or_else(|| visit.triggers.first());
-                set.map(|row| Mistake::Trigger(item(number), row.seq))
+                set.map(|row| Mistake::Trigger(item_id(number), row.seq))
             }
-            2 => Some(Mistake::Binding(id(&format!("C-{case}")), item(number))),
+            2 => Some(Mistake::Binding(parse_id(&format!("C-{case}")), item_id(number))),
             _ => {
-                let row = CASES.read(self.rows(), &id(&format!("C-{case}"))).expect("reads");
-                let archive = CaseArchiving { date: self.t().plus_ms(-400 * DAY), term: CaseFileTerm::Months(6) };
+                let row = CASES.read(self.rows(), &parse_id(&format!("C-{case}"))).expect("reads");
+                let archive =
+                    CaseArchiving { date: self.compliance_time().plus_ms(-400 * DAY), term: CaseFileTerm::Months(6) };
                 row.and_then(|row| {
                     row.archives.first().map(|first| Mistake::Archive(row.id.clone(), first.seq, archive))
                 })
             }
         };
         if let Some(mistake) = mistake {
-            self.by("legal", Command::ProposeCorrection(ProposeCorrection { mistake, reason: "x".to_owned() }));
+            self.try_apply_as(
+                "legal",
+                Command::ProposeCorrection(ProposeCorrection { mistake, reason: "x".to_owned() }),
+            );
         }
     }
 
-    fn approve(&mut self, which: u8, who: u8) {
+    fn approve_correction(&mut self, which: u8, who: u8) {
         let correction = CorrectionId(u64::from(which) + 1);
-        let in_force = self.t().plus_ms(limits::CORRECTION_MS);
-        if self
-            .by(["head", "legal-2"][usize::from(who % 2)], Command::ApproveCorrection(ApproveCorrection { correction }))
-        {
-            self.mark(correction, Some(in_force));
+        let in_force = self.compliance_time().plus_ms(limits::CORRECTION_MS);
+        if self.try_apply_as(
+            ["head", "legal-2"][usize::from(who % 2)],
+            Command::ApproveCorrection(ApproveCorrection { correction }),
+        ) {
+            self.note_correction_in_model(correction, Some(in_force));
         }
     }
 
-    fn withdraw(&mut self, which: u8) {
+    fn withdraw_correction(&mut self, which: u8) {
         let correction = CorrectionId(u64::from(which) + 1);
         let withdraw = WithdrawCorrection { correction, reason: "x".to_owned() };
-        if self.by("head", Command::WithdrawCorrection(withdraw)) {
-            self.mark(correction, None);
+        if self.try_apply_as("head", Command::WithdrawCorrection(withdraw)) {
+            self.note_correction_in_model(correction, None);
         }
     }
 
     /// Both offices correct outages as the wall clocks of this moment have it, right or wrong, or as nothing has it.
-    fn correct_clock(&mut self, which: u8, how: u8) {
+    fn correct_outages(&mut self, which: u8, how: u8) {
         let clock = clock::read(self.rows()).expect("reads");
         let newest = OUTAGES.scan(self.rows(), &(), None, 2).expect("reads");
         let newest = newest.get(usize::from(which % 2)).map(|(_, row)| *row);
         let (outage, right_ms) = match (how, newest) {
-            (0..=3, Some(row)) => (Some(row.seq), (row.right_ms + clock.unexplained_ms()).max(0)),
+            (0..=3, Some(row)) => (Some(row.seq), (row.right_ms + clock.unexplained_drift_ms()).max(0)),
             (4, Some(row)) => (Some(row.seq), 0),
-            (0..=5, _) => (None, clock.unexplained_ms()),
+            (0..=5, _) => (None, clock.unexplained_drift_ms()),
             _ => (None, i64::from(which) * 300 * DAY - 700 * DAY),
         };
         let mistake = Mistake::Outages(vec![CorrectedOutage { outage, right_ms }]);
         let propose = ProposeCorrection { mistake, reason: "x".to_owned() };
-        let proposed = self.apply(Actor::Client(key("legal")), Command::ProposeCorrection(propose));
+        let proposed = self.apply(Actor::Client(key_hash_of("legal")), Command::ProposeCorrection(propose));
         if let Some(Answer::Correction(correction, _)) = proposed {
-            self.by("head", Command::ApproveCorrection(ApproveCorrection { correction }));
+            self.try_apply_as("head", Command::ApproveCorrection(ApproveCorrection { correction }));
         }
     }
 
     /// Tells the model what a correction is about, in the model's own words.
-    fn mark(&mut self, correction: CorrectionId, in_force: Option<UnixMillis>) {
-        let row = CORRECTIONS.read(self.rows(), &newest_first(correction.0)).expect("reads").expect("a correction");
+    fn note_correction_in_model(&mut self, correction: CorrectionId, in_force: Option<UnixMillis>) {
+        let row = CORRECTIONS.read(self.rows(), &newest_first_key(correction.0)).expect("reads").expect("a correction");
         let number = |of: &strongroom_types::ItemId| of.as_bytes()[0];
         let case_of = |of: &strongroom_types::CaseId| of.as_str()[2..].parse::<u8>().expect("a number");
         match &row.mistake {
@@ -497,7 +515,7 @@ impl World {
             }
             Mistake::Trigger(of, seq) => {
                 let said = keeping::read(self.rows(), *of).expect("reads");
-                let visit = shared::read(self.rows(), &visit(number(of))).expect("reads");
+                let visit = shared::read(self.rows(), &visit_id_of_item(number(of))).expect("reads");
                 let at = |triggers: &[TriggerRow]| triggers.iter().position(|one| one.seq == *seq);
                 match (at(&said.triggers), at(&visit.triggers)) {
                     (Some(at), _) => {
@@ -530,7 +548,7 @@ impl World {
 
     /// Tries to remove an item to a carrier and leaves one step out, or none: it goes when all were taken, and only then, whatever
     /// keeps it.
-    fn remove(&mut self, which: u8, left_out: u8) {
+    fn try_removal(&mut self, which: u8, left_out: u8) {
         let number = which % ITEMS_MAX + 1;
         if !self.model.items.contains_key(&number) {
             return;
@@ -542,10 +560,13 @@ impl World {
         let pair = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).expect("a key");
         let step = |step| Command::StepRemoval(StepRemoval { removal, step });
         let sessions = u128::from(removal.0).to_be_bytes();
-        let restrict =
-            RestrictItem { item: item(number), kind: Some(RestrictionKind::SuspectedSecret), reason: "x".to_owned() };
+        let restrict = RestrictItem {
+            item: item_id(number),
+            kind: Some(RestrictionKind::SuspectedSecret),
+            reason: "x".to_owned(),
+        };
         let propose = ProposeRemoval {
-            items: vec![item(number)],
+            items: vec![item_id(number)],
             form: RemovalForm {
                 organ: "x".to_owned(),
                 receiver: "x".to_owned(),
@@ -553,12 +574,12 @@ impl World {
                 carrier: "x".to_owned(),
                 basis: "x".to_owned(),
             },
-            executor: id("archivist"),
+            executor: parse_id("archivist"),
             copies: Vec::new(),
         };
         let execute = ExecuteRemoval {
             removal,
-            supervisors: vec![id("inspector"), id("unit-head")],
+            supervisors: vec![parse_id("inspector"), parse_id("unit-head")],
             disks: Vec::new(),
             replicas: Vec::new(),
             copies: Vec::new(),
@@ -571,19 +592,20 @@ impl World {
                 continue;
             }
             went = match at {
-                0 => self.by("legal", Command::RestrictItem(restrict.clone())),
-                1 => self.by("legal", Command::ProposeRemoval(Box::new(propose.clone()))),
-                2 => self.by("secrecy", step(RemovalStep::Approve)),
-                3 => self.by("head", step(RemovalStep::Approve)),
-                4 => self.by("archivist", Command::BeginSession(begin.clone())),
-                5 => self.by("archivist", Command::EndSession(EndSession { session, complete: true })),
+                0 => self.try_apply_as("legal", Command::RestrictItem(restrict.clone())),
+                1 => self.try_apply_as("legal", Command::ProposeRemoval(Box::new(propose.clone()))),
+                2 => self.try_apply_as("secrecy", step(RemovalStep::Approve)),
+                3 => self.try_apply_as("head", step(RemovalStep::Approve)),
+                4 => self.try_apply_as("archivist", Command::BeginSession(begin.clone())),
+                5 => self.try_apply_as("archivist", Command::EndSession(EndSession { session, complete: true })),
                 6 => {
-                    let Ok(row) = removal::read(self.rows(), removal) else { continue };
-                    let text = removal::statement_of(self.rows(), ClusterId::new([0xc1; 16]), &row).expect("reads");
+                    let Ok(row) = removal::read_removal(self.rows(), removal) else { continue };
+                    let text = removal::build_statement_from_rows(self.rows(), ClusterId::new([0xc1; 16]), &row)
+                        .expect("reads");
                     let signature = pair.sign(&text.to_bytes()).as_ref().to_vec();
-                    self.by("archivist", step(RemovalStep::FileSignature(signature.into())))
+                    self.try_apply_as("archivist", step(RemovalStep::FileSignature(signature.into())))
                 }
-                _ => self.by("archivist", Command::ExecuteRemoval(Box::new(execute.clone()))),
+                _ => self.try_apply_as("archivist", Command::ExecuteRemoval(Box::new(execute.clone()))),
             };
         }
         let all_taken = left_out == 7 || (left_out == 0 && was_restricted);
@@ -592,54 +614,56 @@ impl World {
             self.model.items.remove(&number);
             self.removed.insert(number);
         } else {
-            self.by("legal", step(RemovalStep::Withdraw("x".to_owned())));
+            self.try_apply_as("legal", step(RemovalStep::Withdraw("x".to_owned())));
         }
     }
 
     /// Whether a correction that is not in force would lengthen the term of one of the item's cases beyond `at`.
-    fn awaits_longer_term(&self, number: u8, at: UnixMillis) -> bool {
+    fn has_pending_longer_case_term(&self, number: u8, at: UnixMillis) -> bool {
         CORRECTIONS.scan(self.rows(), &(), None, usize::MAX).expect("reads").into_iter().any(|(_, row)| {
             let Mistake::Archive(case, seq, right) = row.mistake else { return false };
             let stored = CASES.read(self.rows(), &case).expect("reads").expect("a case");
             let archived = stored.archives.iter().find(|one| one.seq == seq).expect("there");
             let is_bound = strongroom_custody::keeping::case::CASE_ITEMS
-                .read(self.rows(), &(case, item(number)))
+                .read(self.rows(), &(case, item_id(number)))
                 .expect("reads")
                 .is_some();
-            let waits = row.withdrawn.is_none() && row.approved.is_none_or(|approved| self.t() < approved.in_force);
-            let outlasts = |was: UnixMillis| archived.end(right).is_none_or(|end| was.max(at) < end);
-            is_bound && waits && archived.end(archived.archive).is_some_and(outlasts)
+            let waits = row.withdrawn.is_none()
+                && row.approved.is_none_or(|approved| self.compliance_time() < approved.in_force);
+            let outlasts =
+                |was: UnixMillis| archived.term_end_if_archived_as(right).is_none_or(|end| was.max(at) < end);
+            is_bound && waits && archived.term_end_if_archived_as(archived.archive).is_some_and(outlasts)
         })
     }
 
     /// What must hold after every step.
-    fn check(&self) {
+    fn assert_invariants(&self) {
         assert!(self.replicas.iter().all(|rows| *rows == self.replicas[0]), "replicas differ");
-        if let Ok(now) = disposal::now(self.rows()) {
+        if let Ok(now) = disposal::require_trusted_now(self.rows()) {
             assert!(
-                now <= self.t() && now <= self.now(),
+                now <= self.compliance_time() && now <= self.now(),
                 "disposal is judged at {now}, the true time is {}",
                 self.now()
             );
         }
         for number in &self.removed {
-            assert_eq!(ITEMS.read(self.rows(), &item(*number)).expect("reads"), None);
-            let tombstone = item::tombstone::tombstone(self.rows(), item(*number)).expect("reads");
+            assert_eq!(ITEMS.read(self.rows(), &item_id(*number)).expect("reads"), None);
+            let tombstone = item::tombstone::read_tombstone(self.rows(), item_id(*number)).expect("reads");
             assert!(matches!(tombstone, Some(Tombstone::Removed(_))), "item {number}: {tombstone:?}");
         }
         // The rules are asked at T and long after it: what T will come to must be agreed on, too.
-        for t in [self.t(), self.t().plus_ms(700 * DAY)] {
+        for t in [self.compliance_time(), self.compliance_time().plus_ms(700 * DAY)] {
             for number in self.model.items.keys().copied() {
-                let row = ITEMS.read(self.rows(), &item(number)).expect("reads").expect("an item");
-                let kept = retention::kept(self.rows(), item(number), &row).expect("reads");
-                let product = retention::refuse_kept(self.rows(), item(number), &row, &kept, t);
+                let row = ITEMS.read(self.rows(), &item_id(number)).expect("reads").expect("an item");
+                let kept = retention::reasons_to_keep(self.rows(), item_id(number), &row).expect("reads");
+                let product = retention::refuse_disposal_if_kept(self.rows(), item_id(number), &row, &kept, t);
                 // Corrections come into force with T, not with the time that is asked about.
-                let model = self.model.may_be_disposed_of_at(number, self.t(), t);
+                let model = self.model.may_be_disposed_of_at(number, self.compliance_time(), t);
                 // A suspicion and a longer term that waits keep an item too, but are no part of its term.
-                let waits = self.suspected.contains(&number) || self.awaits_longer_term(number, t);
+                let waits = self.suspected.contains(&number) || self.has_pending_longer_case_term(number, t);
                 assert_eq!(product.is_ok(), model && !waits, "item {number} at {t}: {product:?} {kept:?}");
                 assert_eq!(retention::effective_until(&kept).is_some_and(|until| until <= t), model);
-                if t == self.t() && product.is_ok() {
+                if t == self.compliance_time() && product.is_ok() {
                     let free_from = self.free_from[&number];
                     assert!(self.now() >= free_from, "item {number} is free before {free_from}, at {}", self.now());
                 }
@@ -649,18 +673,18 @@ impl World {
 }
 
 /// How a life came out: whether a correction thawed its clock, or why it failed.
-fn outcome(steps: &[Step]) -> Result<bool, String> {
+fn play_catching_panics(steps: &[Step]) -> Result<bool, String> {
     let played = std::panic::catch_unwind(|| {
         let (mut world, mut thawed) = (World::new(), false);
         for step in steps {
             let corrected_ms = clock::read(world.rows()).expect("reads").corrected_ms;
-            let was_frozen = disposal::now(world.rows()).is_err();
+            let was_frozen = disposal::require_trusted_now(world.rows()).is_err();
             world.play(*step);
-            world.check();
+            world.assert_invariants();
             let clock = clock::read(world.rows()).expect("reads");
-            thawed |= was_frozen && clock.corrected_ms != corrected_ms && clock::trusted(&clock).is_ok();
+            thawed |= was_frozen && clock.corrected_ms != corrected_ms && clock::require_trusted(&clock).is_ok();
         }
-        world.check_digests();
+        world.assert_state_digests_match();
         thawed
     });
     played
@@ -668,12 +692,12 @@ fn outcome(steps: &[Step]) -> Result<bool, String> {
 }
 
 /// Leaves out whatever can be left out.
-fn shortest(mut steps: Vec<Step>) -> Vec<Step> {
+fn shrink_failing_steps(mut steps: Vec<Step>) -> Vec<Step> {
     let mut at = 0;
     while at < steps.len() {
         let mut fewer = steps.clone();
         fewer.remove(at);
-        if outcome(&fewer).is_err() {
+        if play_catching_panics(&fewer).is_err() {
             steps = fewer;
         } else {
             at += 1;
@@ -690,10 +714,10 @@ fn no_life_of_a_cluster_ends_an_item_early_or_disagrees_with_the_model() {
     });
     let mut thawed = 0;
     for seed in seeds {
-        let steps = life(seed);
-        match outcome(&steps) {
+        let steps = random_steps(seed);
+        match play_catching_panics(&steps) {
             Ok(has_thawed) => thawed += usize::from(has_thawed),
-            Err(told) => panic!("seed {seed}: {told}\n{:#?}", shortest(steps)),
+            Err(told) => panic!("seed {seed}: {told}\n{:#?}", shrink_failing_steps(steps)),
         }
     }
     assert!(thawed > 0, "no clock of these lives was thawed by a correction: nothing was tried");

@@ -16,7 +16,7 @@ fn change(change: MachineChange) -> ChangeMachine {
     ChangeMachine { node: NodeId(3), disk: None, change, reason: "主板损坏".to_owned(), impossible: None }
 }
 
-fn asked(change: ChangeMachine) -> Command {
+fn change_machine_command(change: ChangeMachine) -> Command {
     Command::ChangeMachine(Box::new(change))
 }
 
@@ -33,13 +33,23 @@ fn operators_decide_about_machines_and_nobody_else_does() {
         (MachineChange::PauseRebalance(60_000), Act::NodeRebalance, "spreading rests"),
         (MachineChange::EndRebalance, Act::NodeRebalance, "spreading ends"),
     ] {
-        cluster.refused("legal", asked(change(what)), Reason::RoleNotAllowed);
-        cluster.refused("security", asked(change(what)), Reason::RoleNotAllowed);
-        cluster.refused("ops", asked(ChangeMachine { reason: " ".to_owned(), ..change(what) }), Reason::FieldMissing);
-        cluster.done("ops", asked(ChangeMachine { disk: Some(DiskId::new([3; 16])), ..change(what) }));
+        cluster.assert_refused("legal", change_machine_command(change(what)), Reason::RoleNotAllowed);
+        cluster.assert_refused("security", change_machine_command(change(what)), Reason::RoleNotAllowed);
+        cluster.assert_refused(
+            "ops",
+            change_machine_command(ChangeMachine { reason: " ".to_owned(), ..change(what) }),
+            Reason::FieldMissing,
+        );
+        cluster.apply_ok(
+            "ops",
+            change_machine_command(ChangeMachine { disk: Some(DiskId::new([3; 16])), ..change(what) }),
+        );
         let record = cluster.last_record();
-        assert_eq!((record.act, record.text(Fact::State), record.text(Fact::Node)), (act, Some(state), Some("n3")));
-        assert_eq!(record.bytes(Fact::Disk), Some(&[3; 16][..]));
+        assert_eq!(
+            (record.act, record.fact_as_text(Fact::State), record.fact_as_text(Fact::Node)),
+            (act, Some(state), Some("n3"))
+        );
+        assert_eq!(record.fact_as_bytes(Fact::Disk), Some(&[3; 16][..]));
     }
 }
 
@@ -49,12 +59,12 @@ fn what_the_topology_refuses_is_refused_with_its_reason() {
     let impossible = Refusal::new(
         Reason::WrongState,
         Cite::NONE,
-        Message::prose("node n3 still holds 4 slots of volumes"),
-        Message::prose("wait"),
+        Message::english_prose("node n3 still holds 4 slots of volumes"),
+        Message::english_prose("wait"),
     );
     let refused = ChangeMachine { impossible: Some(impossible), ..change(MachineChange::Remove) };
-    let refusal = cluster.refused("ops", asked(refused), Reason::WrongState);
-    assert!(refusal.message.english().contains("4 slots"), "{refusal:?}");
+    let refusal = cluster.assert_refused("ops", change_machine_command(refused), Reason::WrongState);
+    assert!(refusal.message.render_english().contains("4 slots"), "{refusal:?}");
 }
 
 #[test]
@@ -70,16 +80,16 @@ fn a_plan_is_carried_out_by_operators_as_one_record() {
     };
     let asked = |plan: ApplyPlan| Command::ApplyPlan(Box::new(plan));
     let mut cluster = Cluster::new();
-    cluster.refused("security", asked(plan.clone()), Reason::RoleNotAllowed);
+    cluster.assert_refused("security", asked(plan.clone()), Reason::RoleNotAllowed);
     let changed = Refusal::new(
         Reason::WrongState,
         Cite::NONE,
-        Message::prose("the cluster has changed"),
-        Message::prose("plan again"),
+        Message::english_prose("the cluster has changed"),
+        Message::english_prose("plan again"),
     );
-    cluster.refused("ops", asked(ApplyPlan { impossible: Some(changed), ..plan.clone() }), Reason::WrongState);
-    cluster.done("ops", asked(plan));
+    cluster.assert_refused("ops", asked(ApplyPlan { impossible: Some(changed), ..plan.clone() }), Reason::WrongState);
+    cluster.apply_ok("ops", asked(plan));
     let record = cluster.last_record();
     let told = "evidence 6+3; n3: draining; slots spread";
-    assert_eq!((record.act, record.text(Fact::State)), (Act::ClusterApply, Some(told)));
+    assert_eq!((record.act, record.fact_as_text(Fact::State)), (Act::ClusterApply, Some(told)));
 }

@@ -1,6 +1,6 @@
 //! The rules of custody from the outside: commands in, answers, refusals, rows and records out.
 //!
-//! Every command of every test goes through [`fixture::Cluster::apply`], which also checks what holds of all of
+//! Every command of every test goes through [`fixture::Cluster::apply_and_assert_invariants`], which also checks what holds of all of
 //! them: a refusal changes no row, and what is done or refused leaves its one record.
 
 mod absurd;

@@ -17,7 +17,7 @@ impl<T> Said<T> {
         Self { what, void_from: None }
     }
 
-    fn stands(&self, t: UnixMillis) -> bool {
+    fn is_in_force_at(&self, t: UnixMillis) -> bool {
         self.void_from.is_none_or(|from| t < from)
     }
 }
@@ -93,16 +93,20 @@ impl Model {
         };
         !held
             && over(item.floor)
-            && item.extensions.iter().filter(|said| said.stands(t)).all(|said| over(Some(said.what)))
-            && !item.triggers.iter().chain(visit).any(|said| said.stands(t))
-            && item.bound.iter().filter(|(_, said)| said.stands(t)).all(|(case, _)| case_over(&self.cases[case]))
+            && item.extensions.iter().filter(|said| said.is_in_force_at(t)).all(|said| over(Some(said.what)))
+            && !item.triggers.iter().chain(visit).any(|said| said.is_in_force_at(t))
+            && item
+                .bound
+                .iter()
+                .filter(|(_, said)| said.is_in_force_at(t))
+                .all(|(case, _)| case_over(&self.cases[case]))
     }
 
     /// Whether an office's step ends a hold: it does where the other office asked in the last thirty days.
-    pub(crate) fn step_of_release(&mut self, hold: u8, office: &'static str, now: UnixMillis) {
+    pub(crate) fn apply_hold_release_step(&mut self, hold: u8, office: &'static str, now: UnixMillis) {
         let row = self.holds.get_mut(&hold).expect("a hold");
         match row.asked {
-            Some((first, at)) if now.since_ms(at) < limits::SECOND_STEP_MS => row.released = first != office,
+            Some((first, at)) if now.ms_since(at) < limits::SECOND_STEP_MS => row.released = first != office,
             Some(_) | None => row.asked = Some((office, now)),
         }
     }

@@ -12,21 +12,21 @@ use strongroom_custody::{
 use strongroom_types::{Reason, text};
 
 use crate::{
-    cases::{bind, open},
-    fixture::{Cluster, fields, id, small},
-    holds::{is_held, on_query},
+    cases::{bind_case_command, open_case_command},
+    fixture::{Cluster, fields, parse_id, small_original_seal},
+    holds::{hold_on_query, is_held},
 };
 
 const NUMBER: &str = "城罚〔2026〕17号";
 
 fn renumber(case: &str, number: &str) -> Command {
-    RenumberCase { case: id(case), number: id(number), reason: "typo".to_owned() }.into()
+    RenumberCase { case: parse_id(case), number: parse_id(number), reason: "typo".to_owned() }.into()
 }
 
 #[test]
 fn no_spelling_opens_a_second_case_and_each_leads_to_the_first() {
     let mut cluster = Cluster::with_items();
-    cluster.done("legal", open(NUMBER, "U1"));
+    cluster.apply_ok("legal", open_case_command(NUMBER, "U1"));
     let mut seed = 1_u32;
     for _ in 0..40 {
         let mut respell = |letter: char| {
@@ -40,68 +40,69 @@ fn no_spelling_opens_a_second_case_and_each_leads_to_the_first() {
             format!("{}{other}", ["", "", "", "", "", " ", "\u{200b}", "\u{feff}"][(seed >> 20 & 7) as usize])
         };
         let spelling: String = NUMBER.chars().map(&mut respell).collect();
-        assert!(text::look_alike(&spelling, NUMBER));
-        cluster.refused("legal", open(spelling.trim(), "U1"), Reason::AlreadyExists);
-        let missed = cluster.refused("legal", bind(spelling.trim(), &[1]), Reason::NotFound);
-        assert!(names::with_spelling(&cluster.rows, missed).remedy.english().contains(NUMBER));
+        assert!(text::are_lookalikes(&spelling, NUMBER));
+        cluster.assert_refused("legal", open_case_command(spelling.trim(), "U1"), Reason::AlreadyExists);
+        let missed = cluster.assert_refused("legal", bind_case_command(spelling.trim(), &[1]), Reason::NotFound);
+        assert!(names::with_spelling_hint(&cluster.rows, missed).remedy.render_english().contains(NUMBER));
     }
-    let hidden = cluster.refused("legal", open("C\u{200b}-2", "U1"), Reason::InvalidArgument);
-    assert!(hidden.message.english().contains("U+200B"));
+    let hidden = cluster.assert_refused("legal", open_case_command("C\u{200b}-2", "U1"), Reason::InvalidArgument);
+    assert!(hidden.message.render_english().contains("U+200B"));
 
-    cluster.done("legal", open("C-2", "U1"));
-    cluster.refused("legal", renumber("C-2", "城罚[2026]17号"), Reason::AlreadyExists);
-    cluster.done("legal", renumber(NUMBER, "城罚[2026]17号"));
-    cluster.done("legal", renumber("C-2", "C-3"));
-    cluster.done("legal", open("c-2", "U1"));
+    cluster.apply_ok("legal", open_case_command("C-2", "U1"));
+    cluster.assert_refused("legal", renumber("C-2", "城罚[2026]17号"), Reason::AlreadyExists);
+    cluster.apply_ok("legal", renumber(NUMBER, "城罚[2026]17号"));
+    cluster.apply_ok("legal", renumber("C-2", "C-3"));
+    cluster.apply_ok("legal", open_case_command("c-2", "U1"));
 }
 
 #[test]
 fn look_alikes_from_earlier_rules_stay_valid_and_are_listed() {
     let mut cluster = Cluster::with_items();
     VERSION.write(&mut cluster.rows, &(), &3);
-    ["C-1", "c-1", "C-2"].into_iter().for_each(|case| drop(cluster.done("legal", open(case, "U1"))));
+    ["C-1", "c-1", "C-2"].into_iter().for_each(|case| drop(cluster.apply_ok("legal", open_case_command(case, "U1"))));
     VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
     // The fixture has ticked under the newest rules, as no upgraded cluster has.
     strongroom_types::rows::Rows::remove(&mut cluster.rows, strongroom_types::rows::TableId(136), &0_u64.to_be_bytes());
-    assert_eq!(names::look_alikes(&cluster.rows, 10).unwrap(), (Vec::new(), false));
-    cluster.pass(5000);
+    assert_eq!(names::list_look_alikes(&cluster.rows, 10).unwrap(), (Vec::new(), false));
+    cluster.pass_time_and_tick(5000);
     let group = (Register::Case, vec!["C-1".to_owned(), "c-1".to_owned()]);
-    assert_eq!(names::look_alikes(&cluster.rows, 10).unwrap(), (vec![group], true));
-    cluster.done("legal", bind("c-1", &[1]));
-    cluster.refused("legal", open("Ｃ-2", "U1"), Reason::AlreadyExists);
-    cluster.done("legal", renumber("c-1", "C-9"));
-    assert_eq!(names::look_alikes(&cluster.rows, 10).unwrap(), (Vec::new(), true));
+    assert_eq!(names::list_look_alikes(&cluster.rows, 10).unwrap(), (vec![group], true));
+    cluster.apply_ok("legal", bind_case_command("c-1", &[1]));
+    cluster.assert_refused("legal", open_case_command("Ｃ-2", "U1"), Reason::AlreadyExists);
+    cluster.apply_ok("legal", renumber("c-1", "C-9"));
+    assert_eq!(names::list_look_alikes(&cluster.rows, 10).unwrap(), (Vec::new(), true));
 }
 
 #[test]
 fn footage_is_of_the_registered_device_however_its_number_was_pasted() {
     let mut cluster = Cluster::new();
-    cluster.pass(5000);
-    let mut seal = small(1, "U1");
+    cluster.pass_time_and_tick(5000);
+    let mut seal = small_original_seal(1, "U1");
     let device = seal.open.description.device.clone();
-    (seal.open.description.device, seal.open.description.unit) = (id(&format!("\u{feff}{device}")), id("ｕ1"));
-    cluster.done("station", seal.into());
-    let item = cluster.item(1);
-    assert_eq!((item.quarantined, item.description.device, item.description.unit), (false, device, id("U1")));
+    (seal.open.description.device, seal.open.description.unit) =
+        (parse_id(&format!("\u{feff}{device}")), parse_id("ｕ1"));
+    cluster.apply_ok("station", seal.into());
+    let item = cluster.item_row(1);
+    assert_eq!((item.quarantined, item.description.device, item.description.unit), (false, device, parse_id("U1")));
 }
 
 #[test]
 fn a_hold_covers_other_spellings_and_names_nothing_unknown() {
     let mut cluster = Cluster::new();
-    cluster.pass(5000);
-    let mut seal = small(1, "U1");
+    cluster.pass_time_and_tick(5000);
+    let mut seal = small_original_seal(1, "U1");
     seal.open.description.labels = fields(&[("party", "鑫禾餐饮店（人民路店）")]);
-    cluster.done("station", seal.into());
+    cluster.apply_ok("station", seal.into());
     for unknown in [
-        HoldQuery { unit: Some(id("U77")), ..HoldQuery::default() },
-        HoldQuery { device: Some(id("D77")), ..HoldQuery::default() },
+        HoldQuery { unit: Some(parse_id("U77")), ..HoldQuery::default() },
+        HoldQuery { device: Some(parse_id("D77")), ..HoldQuery::default() },
     ] {
-        cluster.refused("legal", on_query("H-1", unknown), Reason::NotFound);
+        cluster.assert_refused("legal", hold_on_query("H-1", unknown), Reason::NotFound);
     }
     let labelled = |party| HoldQuery { labels: fields(&[("party", party)]), ..HoldQuery::default() };
-    cluster.done("legal", on_query("H-1", labelled("鑫禾餐饮店（江北路店）")));
+    cluster.apply_ok("legal", hold_on_query("H-1", labelled("鑫禾餐饮店（江北路店）")));
     assert!(!is_held(&cluster, 1));
-    cluster.done("legal", on_query("H-2", labelled(" 鑫禾餐饮店(人民路店)")));
+    cluster.apply_ok("legal", hold_on_query("H-2", labelled(" 鑫禾餐饮店(人民路店)")));
     assert!(is_held(&cluster, 1));
     VERSION.write(&mut cluster.rows, &(), &3);
     assert!(!is_held(&cluster, 1), "replicas of earlier releases decide alike");

@@ -11,34 +11,35 @@ use strongroom_custody::{
 use strongroom_types::{DiskId, Reason};
 
 use crate::{
-    fixture::{Cluster, item},
+    fixture::{Cluster, item_id},
     golden,
 };
 
-fn dispose(items: &[u8]) -> Command {
-    DisposeOrphans { items: items.iter().copied().map(item).collect(), reason: "已重新上传".to_owned() }.into()
+fn dispose_orphans_command(items: &[u8]) -> Command {
+    DisposeOrphans { items: items.iter().copied().map(item_id).collect(), reason: "已重新上传".to_owned() }.into()
 }
 
 #[test]
 fn c3_strays_go_when_two_people_sign_one_list_and_a_known_item_never_does() {
     let mut cluster = Cluster::with_items();
-    let items = [1, 77, 78].map(item).to_vec();
+    let items = [1, 77, 78].map(item_id).to_vec();
     let note = Command::from(NoteOrphans { disk: DiskId::new([1; 16]), slots: Vec::new(), items, is_last: true });
-    cluster.node_refused(note.clone(), Reason::NotFound);
-    RESTORES.write(&mut cluster.rows, &0, &golden::restored());
-    cluster.by_node(note).expect("noted");
-    assert_eq!(orphans::items(&cluster.rows).expect("reads"), [77, 78].map(item));
-    cluster.refused("legal", dispose(&[1, 77]), Reason::WrongState);
-    cluster.refused("legal", dispose(&[79]), Reason::WrongState);
+    cluster.assert_node_refused(note.clone(), Reason::NotFound);
+    RESTORES.write(&mut cluster.rows, &0, &golden::sample_restore_row());
+    cluster.apply_as_node(note).expect("noted");
+    assert_eq!(orphans::items_for_next_decision(&cluster.rows).expect("reads"), [77, 78].map(item_id));
+    cluster.assert_refused("legal", dispose_orphans_command(&[1, 77]), Reason::WrongState);
+    cluster.assert_refused("legal", dispose_orphans_command(&[79]), Reason::WrongState);
 
-    let permits =
-        |cluster: &Cluster| erasure::permitted(&cluster.last_record().to_bytes()).ok().map(|permit| permit.count);
-    cluster.done("legal", dispose(&[77]));
+    let permits = |cluster: &Cluster| {
+        erasure::parse_permitted_erasure(&cluster.last_record().to_bytes()).ok().map(|permit| permit.count)
+    };
+    cluster.apply_ok("legal", dispose_orphans_command(&[77]));
     assert_eq!(permits(&cluster), None);
-    cluster.refused("legal", dispose(&[77]), Reason::SamePerson);
-    cluster.done("head", dispose(&[77, 78]));
+    cluster.assert_refused("legal", dispose_orphans_command(&[77]), Reason::SamePerson);
+    cluster.apply_ok("head", dispose_orphans_command(&[77, 78]));
     assert_eq!(permits(&cluster), None, "it is another list");
-    cluster.done("legal", dispose(&[77, 78]));
+    cluster.apply_ok("legal", dispose_orphans_command(&[77, 78]));
     assert_eq!(permits(&cluster), Some(2));
-    assert_eq!(orphans::items(&cluster.rows).expect("reads"), []);
+    assert_eq!(orphans::items_for_next_decision(&cluster.rows).expect("reads"), []);
 }

@@ -13,7 +13,7 @@ use strongroom_custody::{
 use strongroom_profile::act::Act;
 use strongroom_types::{CorrectionId, NodeId, Reason, RecordSeq, limits};
 
-use crate::fixture::{Cluster, DAY, HOUR, MINUTE, Signing, signed};
+use crate::fixture::{Cluster, DAY, HOUR, MINUTE, Signing, checked_signature};
 
 const YEARS: i64 = 3652 * DAY;
 
@@ -32,13 +32,13 @@ impl Lab {
     }
 
     /// Ten years were booked: the machines started again while their clocks were that far ahead. Now they are right.
-    fn ten_years_booked() -> (Self, RecordSeq) {
+    fn with_false_ten_year_outage() -> (Self, RecordSeq) {
         let mut lab = Self::new();
         lab.reboot(0, YEARS);
         let [outage] = lab.outages()[..] else { panic!("one outage") };
         assert_eq!((outage.length_ms, outage.right_ms, outage.corrected), (YEARS, YEARS, None));
         assert!(!lab.is_frozen(), "while the clocks are wrong, the outage explains them");
-        lab.set_clocks(0);
+        lab.skew_clocks_and_tick(0);
         (lab, outage.seq)
     }
 
@@ -51,7 +51,7 @@ impl Lab {
     }
 
     /// All wall clocks are wrong by so much from now on.
-    fn set_clocks(&mut self, wrong_ms: i64) {
+    fn skew_clocks_and_tick(&mut self, wrong_ms: i64) {
         self.set_wall(0, wrong_ms);
         self.tick();
     }
@@ -61,14 +61,14 @@ impl Lab {
         self.off_ms = wrong_ms;
     }
 
-    fn minute(&mut self) {
+    fn pass_one_minute(&mut self) {
         self.up_ms += MINUTE;
         self.cluster.wall = self.cluster.wall.plus_ms(MINUTE);
         self.tick();
     }
 
     fn pass(&mut self, ms: i64) {
-        self.cluster.advance(ms);
+        self.cluster.advance_without_tick(ms);
         self.tick();
     }
 
@@ -77,7 +77,7 @@ impl Lab {
         let tick = self.clock().ticks;
         let reading = |node| ClockReading { node: NodeId(node), boot_id, boottime_ms, wall, tick };
         let readings = (1..=3).map(reading).collect();
-        self.cluster.by_node(Command::Tick(Tick { readings, voters: 3 })).expect("ticks");
+        self.cluster.apply_as_node(Command::Tick(Tick { readings, voters: 3 })).expect("ticks");
         assert_eq!(self.clock().ticks, tick + 1, "it counted");
     }
 
@@ -89,24 +89,24 @@ impl Lab {
         OUTAGES.scan(&self.cluster.rows, &(), None, 9).expect("reads").into_iter().map(|(_, row)| row).collect()
     }
 
-    fn state(&self, number: u64) -> &'static str {
+    fn correction_state(&self, number: u64) -> &'static str {
         let row = correction::read(&self.cluster.rows, CorrectionId(number)).expect("a correction");
-        correction::standing(&row, self.clock().t).name()
+        correction::state_at(&row, self.clock().t).name()
     }
 
     /// The cluster, for somebody whose PC was not set back with the machines.
-    fn with_good_signer(&self) -> Cluster {
+    fn cluster_with_valid_signature(&self) -> Cluster {
         let mut cluster = self.cluster.clone();
-        cluster.signing = Signing::Again(signed(RecordSeq(9_000), self.clock().t));
+        cluster.signing = Signing::Again(checked_signature(RecordSeq(9_000), self.clock().t));
         cluster
     }
 
     fn is_frozen(&self) -> bool {
-        disposal::now(&self.cluster.rows).is_err()
+        disposal::require_trusted_now(&self.cluster.rows).is_err()
     }
 }
 
-fn right(lines: &[(Option<RecordSeq>, i64)]) -> Mistake {
+fn outages_mistake(lines: &[(Option<RecordSeq>, i64)]) -> Mistake {
     Mistake::Outages(
         lines.iter().map(|(outage, right_ms)| CorrectedOutage { outage: *outage, right_ms: *right_ms }).collect(),
     )
@@ -127,30 +127,33 @@ fn withdraw(number: u64) -> Command {
 
 #[test]
 fn c2_an_outage_that_a_wrong_clock_recorded_is_corrected_and_t_stays() {
-    let (mut lab, seq) = Lab::ten_years_booked();
+    let (mut lab, seq) = Lab::with_false_ten_year_outage();
     assert!(lab.is_frozen(), "ten years of outage, and the wall clocks say that there were none");
-    lab.cluster.done("legal", propose(right(&[(Some(seq), 0)])));
+    lab.cluster.apply_ok("legal", propose(outages_mistake(&[(Some(seq), 0)])));
     let record = lab.cluster.last_record();
     assert_eq!((record.act, record.rule.as_str()), (Act::CorrectionPropose, "C2"));
-    assert_eq!(record.text(Fact::Mistake), Some("outages"));
-    assert_eq!(record.message(Fact::Before).expect("a message").english(), format!("record {seq}: {YEARS} ms"));
-    assert_eq!(record.message(Fact::After).expect("a message").english(), format!("record {seq}: 0 ms"));
-    lab.cluster.done("head", approve(1));
-    assert_eq!(lab.state(1), "approved");
+    assert_eq!(record.fact_as_text(Fact::Mistake), Some("outages"));
+    assert_eq!(
+        record.fact_as_message(Fact::Before).expect("a message").render_english(),
+        format!("record {seq}: {YEARS} ms")
+    );
+    assert_eq!(record.fact_as_message(Fact::After).expect("a message").render_english(), format!("record {seq}: 0 ms"));
+    lab.cluster.apply_ok("head", approve(1));
+    assert_eq!(lab.correction_state(1), "approved");
     let before = lab.clock().t;
     lab.pass(limits::CORRECTION_MS - 1);
     assert!(lab.is_frozen(), "it can still be withdrawn");
     lab.pass(1);
-    assert_eq!(lab.state(1), "in-force");
+    assert_eq!(lab.correction_state(1), "in-force");
     let clock = lab.clock();
-    assert_eq!(disposal::now(&lab.cluster.rows).expect("thawed"), clock.t.min(clock.wall));
-    assert_eq!(clock.t.since_ms(before), limits::CORRECTION_MS, "compliance time is where it would be without");
+    assert_eq!(disposal::require_trusted_now(&lab.cluster.rows).expect("thawed"), clock.t.min(clock.wall));
+    assert_eq!(clock.t.ms_since(before), limits::CORRECTION_MS, "compliance time is where it would be without");
     let [outage] = lab.outages()[..] else { panic!("one outage") };
     let kept = (outage.length_ms, outage.right_ms, outage.corrected);
     assert_eq!(kept, (YEARS, 0, Some(CorrectionId(1))), "both values stay");
     let record = lab.cluster.last_record();
     assert_eq!((record.act, record.stamp.principal.as_ref()), (Act::ClockCorrect, None), "a tick puts it in force");
-    assert_eq!(record.number(Fact::Correction), Some(1));
+    assert_eq!(record.fact_as_number(Fact::Correction), Some(1));
     // Items are kept as long as before.
     assert_eq!(lab.cluster.refusal_to_dispose(1).map(|refusal| refusal.reason), Some(Reason::RetentionActive));
 }
@@ -161,16 +164,21 @@ fn c2_an_outage_that_clocks_set_back_hid_is_added() {
     let mut lab = Lab::new();
     lab.reboot(3 * DAY, -YEARS);
     assert_eq!(lab.outages(), []);
-    lab.with_good_signer().refused("legal", propose(right(&[(None, -YEARS)])), Reason::ClockUntrusted);
-    lab.set_clocks(0);
+    lab.cluster_with_valid_signature().assert_refused(
+        "legal",
+        propose(outages_mistake(&[(None, -YEARS)])),
+        Reason::ClockUntrusted,
+    );
+    lab.skew_clocks_and_tick(0);
     assert!(lab.is_frozen(), "three days that nobody measured");
-    let refusal = lab.cluster.refused("legal", propose(right(&[(None, DAY)])), Reason::ClockUntrusted);
+    let refusal = lab.cluster.assert_refused("legal", propose(outages_mistake(&[(None, DAY)])), Reason::ClockUntrusted);
     assert!(
-        refusal.message.english().contains("1440 minutes") && refusal.remedy.english().contains("cluster clock"),
+        refusal.message.render_english().contains("1440 minutes")
+            && refusal.remedy.render_english().contains("cluster clock"),
         "{refusal:?}"
     );
-    lab.cluster.done("head", propose(right(&[(None, 3 * DAY)])));
-    lab.cluster.done("legal", approve(1));
+    lab.cluster.apply_ok("head", propose(outages_mistake(&[(None, 3 * DAY)])));
+    lab.cluster.apply_ok("legal", approve(1));
     lab.pass(limits::CORRECTION_MS);
     assert!(!lab.is_frozen());
     assert_eq!(lab.clock().corrected_ms, 3 * DAY);
@@ -178,44 +186,48 @@ fn c2_an_outage_that_clocks_set_back_hid_is_added() {
 
 #[test]
 fn c2_a_correction_is_refused_where_the_sum_would_not_fit_the_wall_clocks() {
-    let (mut lab, seq) = Lab::ten_years_booked();
+    let (mut lab, seq) = Lab::with_false_ten_year_outage();
     for (right_ms, fits) in [(0, true), (DAY, true), (DAY + 1, false), (YEARS - DAY, false), (YEARS + DAY, false)] {
-        let asked = lab.clone().cluster.by("legal", propose(right(&[(Some(seq), right_ms)])));
+        let asked = lab.clone().cluster.apply_as("legal", propose(outages_mistake(&[(Some(seq), right_ms)])));
         assert_eq!(asked.is_ok(), fits, "{right_ms}: {asked:?}");
         assert!(fits || asked.is_err_and(|refusal| refusal.reason == Reason::ClockUntrusted && refusal.rule == "C2"));
     }
     // Clocks that are behind are set right first: nothing thaws while compliance time waits for them.
-    lab.set_clocks(-2 * DAY);
-    let refusal = lab.with_good_signer().refused("legal", propose(right(&[(Some(seq), 0)])), Reason::ClockUntrusted);
-    assert!(refusal.message.english().contains("waits") && refusal.rule == "C2", "{refusal:?}");
+    lab.skew_clocks_and_tick(-2 * DAY);
+    let refusal = lab.cluster_with_valid_signature().assert_refused(
+        "legal",
+        propose(outages_mistake(&[(Some(seq), 0)])),
+        Reason::ClockUntrusted,
+    );
+    assert!(refusal.message.render_english().contains("waits") && refusal.rule == "C2", "{refusal:?}");
 }
 
 #[test]
 fn c2_neither_one_office_nor_those_who_run_the_machines_correct_the_clock() {
-    let (mut lab, seq) = Lab::ten_years_booked();
-    let wanted = || propose(right(&[(Some(seq), 0)]));
+    let (mut lab, seq) = Lab::with_false_ten_year_outage();
+    let wanted = || propose(outages_mistake(&[(Some(seq), 0)]));
     for name in ["ops", "security", "auditor", "custodian"] {
-        lab.cluster.refused(name, wanted(), Reason::RoleNotAllowed);
+        lab.cluster.assert_refused(name, wanted(), Reason::RoleNotAllowed);
     }
-    lab.cluster.refused("legal-u2", wanted(), Reason::OutsideUnit);
-    lab.cluster.done("legal", wanted());
-    lab.cluster.refused("legal-2", approve(1), Reason::ApprovalMissing);
-    lab.cluster.refused("legal", approve(1), Reason::SamePerson);
-    lab.cluster.refused("ops", approve(1), Reason::RoleNotAllowed);
-    lab.cluster.refused("legal-u2", withdraw(1), Reason::OutsideUnit);
-    let refusal = lab.cluster.refused("head", wanted(), Reason::AlreadyExists);
-    assert!(refusal.remedy.english().contains("COR-1"), "{refusal:?}");
-    lab.cluster.done("head", withdraw(1));
+    lab.cluster.assert_refused("legal-u2", wanted(), Reason::OutsideUnit);
+    lab.cluster.apply_ok("legal", wanted());
+    lab.cluster.assert_refused("legal-2", approve(1), Reason::ApprovalMissing);
+    lab.cluster.assert_refused("legal", approve(1), Reason::SamePerson);
+    lab.cluster.assert_refused("ops", approve(1), Reason::RoleNotAllowed);
+    lab.cluster.assert_refused("legal-u2", withdraw(1), Reason::OutsideUnit);
+    let refusal = lab.cluster.assert_refused("head", wanted(), Reason::AlreadyExists);
+    assert!(refusal.remedy.render_english().contains("COR-1"), "{refusal:?}");
+    lab.cluster.apply_ok("head", withdraw(1));
     assert_eq!(OUTAGE_CORRECTION.read(&lab.cluster.rows, &()).expect("reads"), None);
-    lab.cluster.refused("head", approve(1), Reason::WrongState);
+    lab.cluster.assert_refused("head", approve(1), Reason::WrongState);
     lab.pass(2 * limits::CORRECTION_MS);
     assert!(lab.is_frozen(), "what was withdrawn corrects nothing");
-    lab.cluster.done("head", wanted());
+    lab.cluster.apply_ok("head", wanted());
 }
 
 #[test]
 fn c2_a_correction_names_outages_that_there_are_each_once_and_possible_lengths() {
-    let (mut lab, seq) = Lab::ten_years_booked();
+    let (mut lab, seq) = Lab::with_false_ten_year_outage();
     let many: Vec<_> = (0..=limits::OUTAGES_CORRECTED_MAX as u64).map(|seq| (Some(RecordSeq(seq)), 0)).collect();
     for (lines, reason) in [
         (&[][..], Reason::InvalidArgument),
@@ -229,52 +241,55 @@ fn c2_a_correction_names_outages_that_there_are_each_once_and_possible_lengths()
         (&many, Reason::InvalidArgument),
         (&[(Some(RecordSeq(0)), 0)], Reason::NotFound),
     ] {
-        lab.cluster.refused("legal", propose(right(lines)), reason);
+        lab.cluster.assert_refused("legal", propose(outages_mistake(lines)), reason);
     }
 }
 
 #[test]
 fn c2_a_correction_that_fits_no_more_waits_and_is_withdrawn_or_comes_into_force_when_it_fits() {
-    let (mut lab, seq) = Lab::ten_years_booked();
-    lab.cluster.done("legal", propose(right(&[(Some(seq), 0)])));
-    lab.set_clocks(3 * DAY);
-    lab.cluster.refused("head", approve(1), Reason::ClockUntrusted);
-    lab.set_clocks(0);
-    lab.cluster.done("head", approve(1));
-    lab.set_clocks(3 * DAY);
+    let (mut lab, seq) = Lab::with_false_ten_year_outage();
+    lab.cluster.apply_ok("legal", propose(outages_mistake(&[(Some(seq), 0)])));
+    lab.skew_clocks_and_tick(3 * DAY);
+    lab.cluster.assert_refused("head", approve(1), Reason::ClockUntrusted);
+    lab.skew_clocks_and_tick(0);
+    lab.cluster.apply_ok("head", approve(1));
+    lab.skew_clocks_and_tick(3 * DAY);
     lab.pass(limits::CORRECTION_MS);
-    assert_eq!(lab.state(1), "approved", "the wall clocks are three days ahead");
+    assert_eq!(lab.correction_state(1), "approved", "the wall clocks are three days ahead");
     let mut withdrawn = lab.clone();
-    withdrawn.cluster.done("legal", withdraw(1));
-    withdrawn.set_clocks(0);
+    withdrawn.cluster.apply_ok("legal", withdraw(1));
+    withdrawn.skew_clocks_and_tick(0);
     assert!(withdrawn.is_frozen());
-    lab.set_clocks(0);
-    assert_eq!(lab.state(1), "in-force");
+    lab.skew_clocks_and_tick(0);
+    assert_eq!(lab.correction_state(1), "in-force");
     assert!(!lab.is_frozen());
-    lab.minute();
+    lab.pass_one_minute();
     assert!(!lab.is_frozen(), "and it stays so");
 }
 
 #[test]
 fn c2_several_outages_are_corrected_together_again_and_the_next_is_booked_by_the_corrected_sum() {
-    let (mut lab, first) = Lab::ten_years_booked();
+    let (mut lab, first) = Lab::with_false_ten_year_outage();
     lab.reboot(0, YEARS + 5 * DAY);
-    lab.set_clocks(0);
+    lab.skew_clocks_and_tick(0);
     let second = lab.outages()[0].seq;
     assert_ne!(first, second);
-    lab.cluster.refused("legal", propose(right(&[(Some(first), 0)])), Reason::ClockUntrusted);
-    lab.cluster.done("legal", propose(right(&[(Some(first), 0), (Some(second), HOUR), (None, HOUR)])));
-    lab.cluster.done("head", approve(1));
+    lab.cluster.assert_refused("legal", propose(outages_mistake(&[(Some(first), 0)])), Reason::ClockUntrusted);
+    lab.cluster.apply_ok("legal", propose(outages_mistake(&[(Some(first), 0), (Some(second), HOUR), (None, HOUR)])));
+    lab.cluster.apply_ok("head", approve(1));
     lab.pass(limits::CORRECTION_MS);
-    assert_eq!(lab.clock().explained_ms(), 2 * HOUR);
+    assert_eq!(lab.clock().explained_drift_ms(), 2 * HOUR);
     // What was corrected can be wrong as well.
-    let plan =
-        outage::plan(&lab.cluster.rows, &[CorrectedOutage { outage: Some(second), right_ms: 0 }]).expect("a plan");
+    let plan = outage::compute_effect_of_corrections(
+        &lab.cluster.rows,
+        &[CorrectedOutage { outage: Some(second), right_ms: 0 }],
+    )
+    .expect("a plan");
     assert_eq!((plan.before_ms, plan.after_ms), (2 * HOUR, HOUR));
-    lab.cluster.done("head", propose(right(&[(Some(second), 0), (None, -HOUR)])));
-    lab.cluster.done("legal", approve(2));
+    lab.cluster.apply_ok("head", propose(outages_mistake(&[(Some(second), 0), (None, -HOUR)])));
+    lab.cluster.apply_ok("legal", approve(2));
     lab.pass(limits::CORRECTION_MS);
-    assert_eq!(lab.clock().explained_ms(), 0);
+    assert_eq!(lab.clock().explained_drift_ms(), 0);
     let [newest, oldest] = lab.outages()[..] else { panic!("two outages") };
     assert_eq!((newest.corrected, oldest.corrected), (Some(CorrectionId(2)), Some(CorrectionId(1))));
     // An honest outage is booked whole, although ten years too much stand in the recorded sum.

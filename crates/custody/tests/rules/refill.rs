@@ -22,7 +22,7 @@ use crate::fixture::{Cluster, START};
 /// Larger states take several ticks, and have tests of their own.
 const ROWS_MAX: usize = 1500;
 
-pub(crate) fn check(cluster: &Cluster) {
+pub(crate) fn assert_refill_matches_indexes(cluster: &Cluster) {
     if Rules::read(&cluster.rows).expect("reads") != Rules::NEWEST || cluster.rows.iter().nth(ROWS_MAX).is_some() {
         return;
     }
@@ -31,10 +31,10 @@ pub(crate) fn check(cluster: &Cluster) {
         return;
     }
     let mut filled = followed.clone();
-    indexes::all().for_each(|index| clear(&mut filled, index));
+    indexes::all_indexes().for_each(|index| clear(&mut filled, index));
     assert!(tick(cluster, &mut followed, 2) && tick(cluster, &mut filled, 2));
-    for index in indexes::all() {
-        let (followed, filled) = (rows_of(&followed, index), rows_of(&filled, index));
+    for index in indexes::all_indexes() {
+        let (followed, filled) = (rows_of_index(&followed, index), rows_of_index(&filled, index));
         // An activity stays listed as a possible task after it has become too old for any inbox.
         let is_old_task = |(table, key, _): &Row| {
             *table == PENDING.id && key[0] == strongroom_custody::field::activity::ACTIVITIES_BY_UNIT.id.0
@@ -46,12 +46,12 @@ pub(crate) fn check(cluster: &Cluster) {
 }
 
 pub(crate) fn clear(rows: &mut MemoryRows, index: &Index) {
-    rows_of(rows, index).into_iter().for_each(|(table, key, _)| rows.remove(table, &key));
+    rows_of_index(rows, index).into_iter().for_each(|(table, key, _)| rows.remove(table, &key));
 }
 
 type Row = (TableId, Vec<u8>, Vec<u8>);
 
-fn rows_of(rows: &MemoryRows, index: &Index) -> BTreeSet<Row> {
+fn rows_of_index(rows: &MemoryRows, index: &Index) -> BTreeSet<Row> {
     let own = rows
         .iter()
         .filter(|(table, key, _)| index.rows.iter().any(|(of, prefix)| of == table && key.starts_with(prefix)));
@@ -62,7 +62,7 @@ fn rows_of(rows: &MemoryRows, index: &Index) -> BTreeSet<Row> {
 fn tick(cluster: &Cluster, rows: &mut MemoryRows, count: u64) -> bool {
     let (wall, tick) = (cluster.machine_wall(), clock::read(rows).expect("reads").ticks);
     let reading =
-        |node| ClockReading { node: NodeId(node), boot_id: [1; 16], boottime_ms: wall.since_ms(START), wall, tick };
+        |node| ClockReading { node: NodeId(node), boot_id: [1; 16], boottime_ms: wall.ms_since(START), wall, tick };
     let next_seq = RecordSeq(cluster.records.len() as u64 + 1000 * count);
     let context = CommandContext { actor: Actor::Node(NodeId(1)), wall, next_seq, signed: None };
     let tick = Tick { readings: (1..=3).map(reading).collect(), voters: 3 };

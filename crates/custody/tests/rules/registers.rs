@@ -19,36 +19,39 @@ use strongroom_profile::{act::Act, acts::RequestAct, equipment::DeviceType};
 use strongroom_types::{Cite, Message, NodeId, Reason, RecordSeq, Refusal, Role, limits, rows::MemoryRows};
 
 use crate::{
-    fixture::{Cluster, DAY, MINUTE, START, created, id, item, key, session, submit, unit},
+    fixture::{
+        Cluster, DAY, MINUTE, START, create_cluster_command, item_id, key_hash_of, parse_id, session_id,
+        submit_command, unit_id,
+    },
     samples,
 };
 
 fn register(name: &str, roles: &[Role], of: Option<&str>) -> Command {
     Command::RegisterPrincipal(RegisterPrincipal {
-        principal: id(name),
-        key: key(name),
+        principal: parse_id(name),
+        key: key_hash_of(name),
         roles: roles.to_vec(),
-        unit: of.map(id),
+        unit: of.map(parse_id),
     })
 }
 
 fn rotate(name: &str, to: &str) -> Command {
-    Command::RotatePrincipal(RotatePrincipal { principal: id(name), key: key(to) })
+    Command::RotatePrincipal(RotatePrincipal { principal: parse_id(name), key: key_hash_of(to) })
 }
 
 fn revoke(name: &str, reason: &str) -> Command {
-    Command::RevokePrincipal(RevokePrincipal { principal: id(name), reason: reason.to_owned() })
+    Command::RevokePrincipal(RevokePrincipal { principal: parse_id(name), reason: reason.to_owned() })
 }
 
 fn add_unit(name: &str, profile: &str) -> Command {
-    Command::AddUnit(AddUnit { unit: id(name), full_name: "新".to_owned(), profile: id(profile) })
+    Command::AddUnit(AddUnit { unit: parse_id(name), full_name: "新".to_owned(), profile: parse_id(profile) })
 }
 
 fn add_device(name: &str, of: &str) -> Command {
     let brand_model = "C1".to_owned();
     Command::AddDevice(AddDevice {
-        device: id(name),
-        unit: id(of),
+        device: parse_id(name),
+        unit: parse_id(of),
         device_type: DeviceType::Bwc,
         brand_model,
         asset: None,
@@ -58,11 +61,11 @@ fn add_device(name: &str, of: &str) -> Command {
 #[test]
 fn a_registered_principal_acts_at_once() {
     let mut cluster = Cluster::with_items();
-    cluster.done("security", register("new", &[Role::Station], Some("U1")));
+    cluster.apply_ok("security", register("new", &[Role::Station], Some("U1")));
     let record = cluster.last_record();
-    assert_eq!((record.text(Fact::Role), record.text(Fact::Unit)), (Some("station"), Some("U1")));
-    assert_eq!(record.bytes(Fact::Key), Some(key("new").as_bytes().as_slice()));
-    cluster.done("new", Command::SealOriginal(crate::fixture::small(7, "U1")));
+    assert_eq!((record.fact_as_text(Fact::Role), record.fact_as_text(Fact::Unit)), (Some("station"), Some("U1")));
+    assert_eq!(record.fact_as_bytes(Fact::Key), Some(key_hash_of("new").as_bytes().as_slice()));
+    cluster.apply_ok("new", Command::SealOriginal(crate::fixture::small_original_seal(7, "U1")));
 }
 
 #[test]
@@ -74,11 +77,11 @@ fn c5_whoever_runs_audits_or_registers_neither_sees_footage_nor_approves() {
         ([Role::Security, Role::Head], ["security", "head"]),
         ([Role::Inspector, Role::Ops], ["ops", "inspector"]),
     ] {
-        let refusal = cluster.refused("security", register("new", &roles, None), Reason::RoleNotAllowed);
+        let refusal = cluster.assert_refused("security", register("new", &roles, None), Reason::RoleNotAllowed);
         assert_eq!(refusal.rule, "C5");
-        assert!(named.iter().all(|role| refusal.message.english().contains(role)), "{refusal:?}");
+        assert!(named.iter().all(|role| refusal.message.render_english().contains(role)), "{refusal:?}");
     }
-    cluster.done("security", register("machines", &[Role::Ops, Role::Security, Role::Auditor], None));
+    cluster.apply_ok("security", register("machines", &[Role::Ops, Role::Security, Role::Auditor], None));
 }
 
 /// A small office: whoever asks, approves and hands out are three people, and these have every role that footage takes.
@@ -90,19 +93,19 @@ fn c5_three_people_can_do_everything_with_footage() {
         ("wang", &[Role::Legal, Role::Approver, Role::Head]),
         ("zhao", &[Role::Custodian, Role::Archivist, Role::Security, Role::Secrecy]),
     ] {
-        cluster.done("security", register(name, roles, None));
+        cluster.apply_ok("security", register(name, roles, None));
     }
-    let request = cluster.request("li", submit(RequestAct::Copy, &[1], &[("reason", "办案")]));
+    let request = cluster.submit_request("li", submit_command(RequestAct::Copy, &[1], &[("reason", "办案")]));
     cluster.approve("wang", request);
     let (under, registered) = (SessionRight::CopyOut(request), Default::default());
-    cluster.done("zhao", Command::BeginSession(BeginSession { session: session(1), under, registered }));
+    cluster.apply_ok("zhao", Command::BeginSession(BeginSession { session: session_id(1), under, registered }));
 }
 
 #[test]
 fn what_cannot_be_registered_is_refused() {
     let same_key = Command::RegisterPrincipal(RegisterPrincipal {
-        principal: id("other"),
-        key: key("legal"),
+        principal: parse_id("other"),
+        key: key_hash_of("legal"),
         roles: vec![Role::Legal],
         unit: None,
     });
@@ -126,7 +129,7 @@ fn what_cannot_be_registered_is_refused() {
         ("custodian", add_device("D9", "U99"), Reason::NotFound),
     ];
     for (who, command, reason) in cases {
-        Cluster::new().refused(who, command, reason);
+        Cluster::new().assert_refused(who, command, reason);
     }
 }
 
@@ -144,9 +147,9 @@ fn an_officer_of_one_unit_registers_for_that_unit_only() {
     ] {
         let mut cluster = Cluster::new();
         if allowed {
-            cluster.done("security-u2", command);
+            cluster.apply_ok("security-u2", command);
         } else {
-            cluster.refused("security-u2", command, Reason::OutsideUnit);
+            cluster.assert_refused("security-u2", command, Reason::OutsideUnit);
         }
     }
 }
@@ -154,33 +157,36 @@ fn an_officer_of_one_unit_registers_for_that_unit_only() {
 #[test]
 fn a_key_belongs_to_one_principal_for_ever() {
     let mut cluster = Cluster::new();
-    cluster.done("security", rotate("legal", "second key"));
-    cluster.refused("security", rotate("legal", "legal"), Reason::AlreadyExists);
-    cluster.refused("security", rotate("head", "legal"), Reason::AlreadyExists);
-    cluster.done("security", revoke("legal", "left"));
-    cluster.refused("security", rotate("legal", "third key"), Reason::WrongState);
-    cluster.refused("security", revoke("legal", "left again"), Reason::WrongState);
-    let mut again = created().principals.remove(0);
-    (again.principal, again.key) = (id("other"), key("second key"));
-    cluster.refused("security", Command::RegisterPrincipal(again), Reason::AlreadyExists);
-    let row = PRINCIPALS.read(&cluster.rows, &id("legal")).expect("reads").expect("stays");
+    cluster.apply_ok("security", rotate("legal", "second key"));
+    cluster.assert_refused("security", rotate("legal", "legal"), Reason::AlreadyExists);
+    cluster.assert_refused("security", rotate("head", "legal"), Reason::AlreadyExists);
+    cluster.apply_ok("security", revoke("legal", "left"));
+    cluster.assert_refused("security", rotate("legal", "third key"), Reason::WrongState);
+    cluster.assert_refused("security", revoke("legal", "left again"), Reason::WrongState);
+    let mut again = create_cluster_command().principals.remove(0);
+    (again.principal, again.key) = (parse_id("other"), key_hash_of("second key"));
+    cluster.assert_refused("security", Command::RegisterPrincipal(again), Reason::AlreadyExists);
+    let row = PRINCIPALS.read(&cluster.rows, &parse_id("legal")).expect("reads").expect("stays");
     assert_eq!(row.revoked_at, Some(START), "who left stays in the register");
 }
 
 #[test]
 fn a_cluster_is_created_once_with_a_record_of_everything_in_it() {
     let mut cluster = Cluster::empty();
-    let create = || Command::CreateCluster(Box::new(created()));
-    cluster.by_node(create()).expect("creates");
-    assert_eq!(cluster.records[0].bytes(Fact::Digest), Some([0xaa; 32].as_slice()));
+    let create = || Command::CreateCluster(Box::new(create_cluster_command()));
+    cluster.apply_as_node(create()).expect("creates");
+    assert_eq!(cluster.records[0].fact_as_bytes(Fact::Digest), Some([0xaa; 32].as_slice()));
     for (act, count) in
         [(Act::ProfileActivate, 3), (Act::UnitAdd, 4), (Act::DeviceAdd, 1), (Act::PrincipalRegister, 24)]
     {
         assert_eq!(cluster.records.iter().filter(|record| record.act == act).count(), count, "{}", act.name());
     }
-    let profile = PROFILES.read(&cluster.rows, &(id("strict"), 1)).expect("reads").expect("is there");
-    assert_eq!(cluster.records[usize::try_from(profile.seq.0).expect("few")].text(Fact::Profile), Some("strict@1"));
-    cluster.node_refused(create(), Reason::AlreadyExists);
+    let profile = PROFILES.read(&cluster.rows, &(parse_id("strict"), 1)).expect("reads").expect("is there");
+    assert_eq!(
+        cluster.records[usize::try_from(profile.seq.0).expect("few")].fact_as_text(Fact::Profile),
+        Some("strict@1")
+    );
+    cluster.assert_node_refused(create(), Reason::AlreadyExists);
 }
 
 #[test]
@@ -194,20 +200,20 @@ fn a_genesis_that_contradicts_itself_creates_nothing() {
         ),
         ("a profile that does not read", |c| c.profiles[0].push_str("x = 1"), Reason::InvalidArgument),
         ("a profile twice", |c| c.profiles.push(c.profiles[0].clone()), Reason::InvalidArgument),
-        ("a unit under no profile", |c| c.units[0].profile = id("none"), Reason::NotFound),
+        ("a unit under no profile", |c| c.units[0].profile = parse_id("none"), Reason::NotFound),
         ("a unit twice", |c| c.units.push(c.units[0].clone()), Reason::AlreadyExists),
-        ("a device of no unit", |c| c.devices[0].unit = id("U99"), Reason::NotFound),
+        ("a device of no unit", |c| c.devices[0].unit = parse_id("U99"), Reason::NotFound),
         ("a device twice", |c| c.devices.push(c.devices[0].clone()), Reason::AlreadyExists),
-        ("a principal of no unit", |c| c.principals[0].unit = Some(id("U99")), Reason::NotFound),
+        ("a principal of no unit", |c| c.principals[0].unit = Some(parse_id("U99")), Reason::NotFound),
         ("a principal without a role", |c| c.principals[0].roles.clear(), Reason::InvalidArgument),
         ("a principal twice", |c| c.principals.push(c.principals[0].clone()), Reason::AlreadyExists),
         ("a key twice", |c| c.principals[0].key = c.principals[1].key, Reason::AlreadyExists),
     ];
     for (name, change, reason) in cases {
         let mut cluster = Cluster::empty();
-        let mut create = created();
+        let mut create = create_cluster_command();
         change(&mut create);
-        let refusal = cluster.by_node(Command::CreateCluster(Box::new(create))).expect_err(name);
+        let refusal = cluster.apply_as_node(Command::CreateCluster(Box::new(create))).expect_err(name);
         assert_eq!(refusal.reason, reason, "{name}: {refusal:?}");
         assert_eq!(cluster.rows, MemoryRows::default(), "{name}");
     }
@@ -216,40 +222,43 @@ fn a_genesis_that_contradicts_itself_creates_nothing() {
 #[test]
 fn devices_are_added_within_the_keepers_unit() {
     let mut cluster = Cluster::new();
-    cluster.done("security", register("keeper", &[Role::Custodian], Some("U2")));
-    cluster.refused("keeper", add_device("D9", "U1"), Reason::OutsideUnit);
-    cluster.done("keeper", add_device("D9", "U2"));
-    assert_eq!(cluster.last_record().text(Fact::Device), Some("D9"));
-    assert!(UNITS.read(&cluster.rows, &unit("U2")).expect("reads").is_some());
+    cluster.apply_ok("security", register("keeper", &[Role::Custodian], Some("U2")));
+    cluster.assert_refused("keeper", add_device("D9", "U1"), Reason::OutsideUnit);
+    cluster.apply_ok("keeper", add_device("D9", "U2"));
+    assert_eq!(cluster.last_record().fact_as_text(Fact::Device), Some("D9"));
+    assert!(UNITS.read(&cluster.rows, &unit_id("U2")).expect("reads").is_some());
 }
 
 #[test]
 fn a_refusal_at_the_edge_is_recorded_as_it_was_answered() {
     let mut cluster = Cluster::new();
-    let [note] = samples::of_nodes()
+    let [note] = samples::node_commands()
         .into_iter()
         .filter_map(|command| if let Command::NoteRefusal(note) = command { Some(note) } else { None })
         .collect::<Vec<_>>()
         .try_into()
         .expect("one");
-    cluster.by_node(Command::NoteRefusal(note.clone())).expect("notes");
+    cluster.apply_as_node(Command::NoteRefusal(note.clone())).expect("notes");
     let record = cluster.last_record();
     assert_eq!((record.act, record.refused, record.rule.as_str()), (Act::NoSuchCall, Some(Reason::NoSuchAct), "G1"));
-    assert_eq!((record.stamp.principal.as_ref(), record.stamp.key), (Some(&id("legal")), Some(key("legal"))));
-    assert_eq!((record.text(Fact::Call), record.number(Fact::Count)), (Some("DeleteItem"), Some(3)));
-    assert_eq!(record.items, [item(8)]);
+    assert_eq!(
+        (record.stamp.principal.as_ref(), record.stamp.key),
+        (Some(&parse_id("legal")), Some(key_hash_of("legal")))
+    );
+    assert_eq!((record.fact_as_text(Fact::Call), record.fact_as_number(Fact::Count)), (Some("DeleteItem"), Some(3)));
+    assert_eq!(record.items, [item_id(8)]);
     let stranger = NoteRefusal {
         key: None,
         refusal: Refusal::new(
             Reason::Unauthenticated,
-            Cite::id("R-001-15"),
-            Message::prose("no certificate"),
+            Cite::from_rule_id("R-001-15"),
+            Message::english_prose("no certificate"),
             Message::none(),
         ),
         item: None,
         ..note
     };
-    cluster.by_node(Command::NoteRefusal(stranger)).expect("notes");
+    cluster.apply_as_node(Command::NoteRefusal(stranger)).expect("notes");
     assert_eq!(cluster.last_record().stamp.principal, None);
 }
 
@@ -258,20 +267,24 @@ fn c2_time_passes_at_once_in_a_trial_cluster_and_in_no_other() {
     let advance = |by_ms| Command::AdvanceClock(AdvanceClock { by_ms, reason: "a trial".to_owned() });
     let mut cluster = Cluster::with_items();
     for by_ms in [0, -1, limits::CLOCK_ADVANCE_MS_MAX + 1] {
-        cluster.refused("ops", advance(by_ms), Reason::InvalidArgument);
+        cluster.assert_refused("ops", advance(by_ms), Reason::InvalidArgument);
     }
     assert!(cluster.refusal_to_dispose(1).is_some());
     let before = clock::read(&cluster.rows).expect("reads");
-    cluster.done("ops", advance(400 * DAY));
+    cluster.apply_ok("ops", advance(400 * DAY));
     let after = clock::read(&cluster.rows).expect("reads");
-    assert_eq!((after.t.since_ms(before.t), after.wall.since_ms(before.wall)), (400 * DAY, 400 * DAY));
+    assert_eq!((after.t.ms_since(before.t), after.wall.ms_since(before.wall)), (400 * DAY, 400 * DAY));
     assert_eq!(cluster.refusal_to_dispose(1), None, "a floor of six months is over");
 
     let mut row = CLUSTER.read(&cluster.rows, &()).expect("reads").expect("a cluster");
     row.trial = false;
     CLUSTER.write(&mut cluster.rows, &(), &row);
-    let context =
-        CommandContext { actor: Actor::Client(key("ops")), wall: cluster.wall, next_seq: RecordSeq(0), signed: None };
+    let context = CommandContext {
+        actor: Actor::Client(key_hash_of("ops")),
+        wall: cluster.wall,
+        next_seq: RecordSeq(0),
+        signed: None,
+    };
     let applied = apply(&mut cluster.rows, &context, &advance(DAY)).expect("reads");
     assert_eq!(applied.outcome.expect_err("no trial").reason, Reason::NotATrial);
 }
@@ -284,7 +297,7 @@ fn an_outage_of_the_clock_is_one_record_with_its_length() {
         let (wall, tick) = (START.plus_ms(wall), clock::read(&cluster.rows).expect("reads").ticks);
         let reading = |node| ClockReading { node: NodeId(node), boot_id: [boot; 16], boottime_ms, wall, tick };
         let before = cluster.records.len();
-        let answer = cluster.by_node(Command::Tick(Tick { readings: (1..=3).map(reading).collect(), voters: 3 }));
+        let answer = cluster.apply_as_node(Command::Tick(Tick { readings: (1..=3).map(reading).collect(), voters: 3 }));
         (answer, cluster.records[before..].to_vec())
     };
     let ticked = |minutes: i64| Ok(Answer::Ticked(START.plus_ms(minutes * MINUTE)));
@@ -293,7 +306,7 @@ fn an_outage_of_the_clock_is_one_record_with_its_length() {
     assert_eq!(answer, ticked(1), "T stands while nobody measures it");
     let [record] = records.as_slice() else { panic!("{records:?}") };
     assert_eq!((record.act, record.rule.as_str()), (Act::ClockOutage, "C2"));
-    assert_eq!(record.number(Fact::OutageMs), Some(u64::try_from(5 * MINUTE).expect("positive")));
+    assert_eq!(record.fact_as_number(Fact::OutageMs), Some(u64::try_from(5 * MINUTE).expect("positive")));
     assert_eq!(tick(2, 5 + MINUTE, 7 * MINUTE), (ticked(2), Vec::new()), "it is never repaid and told once");
 }
 
@@ -311,9 +324,9 @@ fn c2_a_jump_of_most_clocks_is_recorded_and_so_is_its_end() {
         };
         cluster.wall = wall.plus_ms(off[0] * MINUTE);
         let readings = (1..).zip(off).map(reading).collect();
-        cluster.by_node(Command::Tick(Tick { readings, voters: 3 })).expect("ticks");
+        cluster.apply_as_node(Command::Tick(Tick { readings, voters: 3 })).expect("ticks");
         let recorded = cluster.records.iter().filter(|record| record.act == Act::ClockJump).count();
-        let row = strongroom_custody::keeping::jump::recent(&cluster.rows).expect("reads");
+        let row = strongroom_custody::keeping::jump::recent_clock_jump(&cluster.rows).expect("reads");
         (recorded, row.map(|row| (row.by_ms / MINUTE, row.back.is_some())))
     };
     assert_eq!(tick(1, [0, 0, 9000]), (0, None), "one clock");
@@ -331,9 +344,11 @@ fn c2_clocks_that_were_ahead_at_a_reboot_and_are_set_right_mark_the_records_betw
         let reading =
             |node| ClockReading { node: NodeId(node), boot_id: [boot; 16], boottime_ms: minutes * MINUTE, wall, tick };
         cluster.wall = wall;
-        cluster.by_node(Command::Tick(Tick { readings: (1..=3).map(reading).collect(), voters: 3 })).expect("ticks");
+        cluster
+            .apply_as_node(Command::Tick(Tick { readings: (1..=3).map(reading).collect(), voters: 3 }))
+            .expect("ticks");
     }
-    let jump = strongroom_custody::keeping::jump::recent(&cluster.rows).expect("reads").expect("a jump");
+    let jump = strongroom_custody::keeping::jump::recent_clock_jump(&cluster.rows).expect("reads").expect("a jump");
     assert!(jump.by_ms == 480 * MINUTE && jump.back > Some(jump.seq), "{jump:?}");
 }
 
@@ -343,7 +358,7 @@ fn ticks_below_a_majority_change_nothing() {
     let before = cluster.rows.clone();
     let reading =
         ClockReading { node: NodeId(1), boot_id: [1; 16], boottime_ms: MINUTE, wall: START.plus_ms(MINUTE), tick: 1 };
-    cluster.by_node(Command::Tick(Tick { readings: vec![reading; 3], voters: 3 })).expect("ticks");
+    cluster.apply_as_node(Command::Tick(Tick { readings: vec![reading; 3], voters: 3 })).expect("ticks");
     assert_eq!(cluster.rows, before);
     assert!(CLOCK.read(&cluster.rows, &()).expect("reads").is_some());
 }

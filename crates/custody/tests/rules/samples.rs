@@ -110,7 +110,10 @@ use strongroom_types::{
     Sha256Digest, ShardIndex, TreeHash, UnixMillis, VolumeId,
 };
 
-use crate::fixture::{DAY, GATEWAY, HOUR, START, created, end, id, item, key, open, progress, session, small, submit};
+use crate::fixture::{
+    DAY, GATEWAY, HOUR, START, create_cluster_command, item_id, key_hash_of, open_upload_command, parse_id,
+    progress_command, received_original, session_id, small_original_seal, submit_command,
+};
 
 pub(crate) const NO_REQUEST: RequestId = RequestId(999);
 pub(crate) const NO_BATCH: BatchId = BatchId(999);
@@ -120,154 +123,170 @@ pub(crate) const NO_DRAW: DrawId = DrawId(999);
 pub(crate) const PROPOSED: &str = "name = \"new\"\nagency = \"新局\"\n[floor]\nunspecified = true\n";
 
 /// Commands that people and stations send.
-pub(crate) fn written_out() -> Vec<Command> {
+pub(crate) fn handwritten_commands() -> Vec<Command> {
     let begin =
-        |under| Command::BeginSession(BeginSession { session: session(9), under, registered: Default::default() });
+        |under| Command::BeginSession(BeginSession { session: session_id(9), under, registered: Default::default() });
     vec![
-        Command::OpenUpload(open(9, "U1")),
-        Command::ResumeUpload(ResumeUpload { item: item(8), gateway: GATEWAY }),
-        Command::Seal(Seal { item: item(8), size_bytes: 7, blake3: Some(end(7).blake3), sha256: None }),
-        Command::SealOriginal(SealOriginal { end: end(1000), ..small(9, "U1") }),
+        Command::OpenUpload(open_upload_command(9, "U1")),
+        Command::ResumeUpload(ResumeUpload { item: item_id(8), gateway: GATEWAY }),
+        Command::Seal(Seal {
+            item: item_id(8),
+            size_bytes: 7,
+            blake3: Some(received_original(7).blake3),
+            sha256: None,
+        }),
+        Command::SealOriginal(SealOriginal { end: received_original(1000), ..small_original_seal(9, "U1") }),
         Command::SetConsoles(SetConsoles {
             rp_id: "jlzx.example".to_owned(),
-            consoles: vec![ConsoleAddress { principal: id("console"), origin: "https://jlzx.example".to_owned() }],
+            consoles: vec![ConsoleAddress {
+                principal: parse_id("console"),
+                origin: "https://jlzx.example".to_owned(),
+            }],
         }),
         Command::OpenLogin(OpenLogin { token: Sha256Digest::new([1; 32]) }),
         Command::CloseLogin(CloseLogin {}),
-        crate::sign_on::signing_on(1, "a", START).into(),
+        crate::sign_on::sso_login_opening(1, "a", START).into(),
         Command::PostMatters(PostMatters {
             matters: vec![crate::tagging::matter("M-1", "recorder", START)],
             is_complete: true,
         }),
-        Command::AskHelp(AskHelp { to: id("legal"), text: "请解除暂缓".to_owned(), page: "/holds".to_owned() }),
-        Command::CloseHelp(CloseHelp { from: id("head"), note: RecordSeq(3), answer: "已办".to_owned() }),
-        Command::InvitePasskey(InvitePasskey { person: id("legal"), code: Sha256Digest::new([2; 32]) }),
+        Command::AskHelp(AskHelp {
+            to: parse_id("legal"), text: "请解除暂缓".to_owned(), page: "/holds".to_owned()
+        }),
+        Command::CloseHelp(CloseHelp { from: parse_id("head"), note: RecordSeq(3), answer: "已办".to_owned() }),
+        Command::InvitePasskey(InvitePasskey { person: parse_id("legal"), code: Sha256Digest::new([2; 32]) }),
         Command::OfferPasskey(OfferPasskey {
-            person: id("legal"),
+            person: parse_id("legal"),
             code: Sha256Digest::new([2; 32]),
             public_key: vec![3].into(),
             credential: vec![4].into(),
             name: "USB".to_owned(),
         }),
-        Command::RegisterPasskey(RegisterPasskey { person: id("legal"), key: key("passkey") }),
-        Command::RevokePasskey(RevokePasskey { key: key("passkey"), reason: "丢失".to_owned() }),
+        Command::RegisterPasskey(RegisterPasskey { person: parse_id("legal"), key: key_hash_of("passkey") }),
+        Command::RevokePasskey(RevokePasskey { key: key_hash_of("passkey"), reason: "丢失".to_owned() }),
         Command::DisownDecision(DisownDecision { assent: RecordSeq(3), reason: "非本人".to_owned() }),
-        Command::ConfirmPasskey(ConfirmPasskey { person: id("legal"), key: key("passkey") }),
+        Command::ConfirmPasskey(ConfirmPasskey { person: parse_id("legal"), key: key_hash_of("passkey") }),
         Command::LabelActivity(LabelActivity {
-            activity: id("A-7"),
+            activity: parse_id("A-7"),
             name: "place".to_owned(),
             value: "桥下".to_owned(),
         }),
-        Command::LabelItem(LabelItem { item: item(8), name: "place".to_owned(), value: "桥下".to_owned() }),
-        Command::SubmitRequest(submit(RequestAct::Copy, &[7, 8], &[("reason", "case 5")])),
+        Command::LabelItem(LabelItem { item: item_id(8), name: "place".to_owned(), value: "桥下".to_owned() }),
+        Command::SubmitRequest(submit_command(RequestAct::Copy, &[7, 8], &[("reason", "case 5")])),
         Command::ApproveRequest(ApproveRequest { request: NO_REQUEST }),
         Command::RejectRequest(RejectRequest { request: NO_REQUEST, reason: "no basis".to_owned() }),
         begin(SessionRight::CopyOut(NO_REQUEST)),
-        begin(SessionRight::View(NO_REQUEST, item(8))),
-        begin(SessionRight::StandingView(item(8), "own activity".to_owned())),
-        Command::BeginPreview(BeginPreview { session: session(9), items: vec![item(8)] }),
-        Command::EndSession(EndSession { session: session(8), complete: true }),
+        begin(SessionRight::View(NO_REQUEST, item_id(8))),
+        begin(SessionRight::StandingView(item_id(8), "own activity".to_owned())),
+        Command::BeginPreview(BeginPreview { session: session_id(9), items: vec![item_id(8)] }),
+        Command::EndSession(EndSession { session: session_id(8), complete: true }),
         Command::RegisterPrincipal(RegisterPrincipal {
-            principal: id("new"),
-            key: key("new"),
+            principal: parse_id("new"),
+            key: key_hash_of("new"),
             roles: vec![Role::Recorder, Role::Legal],
-            unit: Some(id("U1")),
+            unit: Some(parse_id("U1")),
         }),
-        Command::RotatePrincipal(RotatePrincipal { principal: id("legal-2"), key: key("legal-2 again") }),
-        Command::RevokePrincipal(RevokePrincipal { principal: id("legal-2"), reason: "left".to_owned() }),
-        Command::AddUnit(AddUnit { unit: id("U9"), full_name: "九中队".to_owned(), profile: id("dev") }),
+        Command::RotatePrincipal(RotatePrincipal { principal: parse_id("legal-2"), key: key_hash_of("legal-2 again") }),
+        Command::RevokePrincipal(RevokePrincipal { principal: parse_id("legal-2"), reason: "left".to_owned() }),
+        Command::AddUnit(AddUnit { unit: parse_id("U9"), full_name: "九中队".to_owned(), profile: parse_id("dev") }),
         Command::AddDevice(AddDevice {
-            device: id("D9"),
-            unit: id("U1"),
+            device: parse_id("D9"),
+            unit: parse_id("U1"),
             device_type: DeviceType::Camera,
             brand_model: "C1".to_owned(),
             asset: None,
         }),
         Command::AddDevice(AddDevice {
-            device: id("D9"),
-            unit: id("U1"),
+            device: parse_id("D9"),
+            unit: parse_id("U1"),
             device_type: DeviceType::Camera,
             brand_model: "C1".to_owned(),
             asset: Some(DeviceAsset {
                 asset_no: "GZ-001".to_owned(),
                 accessories: "充电座".to_owned(),
-                custodian: Some(id("custodian")),
+                custodian: Some(parse_id("custodian")),
             }),
         }),
-        Command::ExtendItem(ExtendItem { item: item(8), until: START, reason: "trial".to_owned() }),
+        Command::ExtendItem(ExtendItem { item: item_id(8), until: START, reason: "trial".to_owned() }),
         Command::TriggerItem(TriggerItem {
-            item: item(8),
+            item: item_id(8),
             code: "t2".to_owned(),
             basis: "投诉 7 号".to_owned(),
             whole_activity: true,
         }),
-        Command::AnswerDelay(AnswerDelay { activity: id("A-7"), delay: RecordSeq(9), refused: None }),
+        Command::AnswerDelay(AnswerDelay { activity: parse_id("A-7"), delay: RecordSeq(9), refused: None }),
         Command::TriggerActivity(TriggerActivity {
-            activity: id("A-7"),
+            activity: parse_id("A-7"),
             code: "t2".to_owned(),
             basis: "投诉 7 号".to_owned(),
         }),
         Command::RestrictItem(RestrictItem {
-            item: item(8),
+            item: item_id(8),
             kind: Some(RestrictionKind::PersonalInformation),
             reason: "asked for".to_owned(),
         }),
-        Command::RestrictItem(RestrictItem { item: item(8), kind: None, reason: "withdrawn".to_owned() }),
+        Command::RestrictItem(RestrictItem { item: item_id(8), kind: None, reason: "withdrawn".to_owned() }),
         Command::LiftRestriction(strongroom_custody::keeping::LiftRestriction {
-            item: item(8),
+            item: item_id(8),
             kind: Some(RestrictionKind::NonDuty),
             record: Some(RecordSeq(9)),
             reason: "on duty".to_owned(),
         }),
         Command::ClassifyItem(ClassifyItem {
-            item: item(8),
+            item: item_id(8),
             class: Class::TradeSecret,
             basis: "recipe".to_owned(),
             lifts: false,
         }),
         Command::CorrectItem(CorrectItem {
-            item: item(8),
+            item: item_id(8),
             start: Some(START),
             end: None,
             media_type: None,
             blanks: None,
             reason: "8 hours late".to_owned(),
         }),
-        crate::cameras::refile(&[8], "U2"),
-        crate::cameras::corrected::to("D1", &[8]),
-        Command::ReleaseQuarantine(ReleaseQuarantine { item: item(8), reason: "ours".to_owned() }),
+        crate::cameras::refile_items_command(&[8], "U2"),
+        crate::cameras::corrected::correct_camera_command("D1", &[8]),
+        Command::ReleaseQuarantine(ReleaseQuarantine { item: item_id(8), reason: "ours".to_owned() }),
         Command::OpenCase(OpenCase {
-            case: id("城罚〔2026〕1号"), unit: id("U1"), title: "占道经营".to_owned()
+            case: parse_id("城罚〔2026〕1号"),
+            unit: parse_id("U1"),
+            title: "占道经营".to_owned(),
         }),
-        Command::BindCase(BindCase { case: id("C-9"), items: vec![item(7), item(8)] }),
-        Command::CloseCase(CloseCase { case: id("C-9"), outcome: Outcome::Concluded, reason: "decision 5".to_owned() }),
-        Command::ArchiveCase(ArchiveCase { case: id("C-9"), date: START, term: Some(CaseFileTerm::Months(360)) }),
-        Command::ReopenCase(ReopenCase { case: id("C-9"), reason: "appeal".to_owned() }),
+        Command::BindCase(BindCase { case: parse_id("C-9"), items: vec![item_id(7), item_id(8)] }),
+        Command::CloseCase(CloseCase {
+            case: parse_id("C-9"),
+            outcome: Outcome::Concluded,
+            reason: "decision 5".to_owned(),
+        }),
+        Command::ArchiveCase(ArchiveCase { case: parse_id("C-9"), date: START, term: Some(CaseFileTerm::Months(360)) }),
+        Command::ReopenCase(ReopenCase { case: parse_id("C-9"), reason: "appeal".to_owned() }),
         Command::RenumberCase(RenumberCase {
-            case: id("C-9"),
-            number: id("C-6"),
+            case: parse_id("C-9"),
+            number: parse_id("C-6"),
             reason: "read upside down".to_owned(),
         }),
-        Command::OpenPackage(OpenPackage { session: session(9), plan: vec![1, 2].into() }),
+        Command::OpenPackage(OpenPackage { session: session_id(9), plan: vec![1, 2].into() }),
         Command::RecordPackage(RecordPackage {
-            session: session(9),
-            bag: Bag { digest: end(1).sha256, items: vec![item(8)], number: 1, count: 2 },
+            session: session_id(9),
+            bag: Bag { digest: received_original(1).sha256, items: vec![item_id(8)], number: 1, count: 2 },
         }),
         Command::ReceivePackage(ReceivePackage {
-            digest: end(1).sha256,
+            digest: received_original(1).sha256,
             signer: "周某".to_owned(),
             signed: package::ReceiptSignature::ByKey([3; 32], vec![4; 64].into()),
             handed_over: None,
         }),
         Command::ReceivePackage(ReceivePackage {
-            digest: end(1).sha256,
+            digest: received_original(1).sha256,
             signer: "周某".to_owned(),
-            signed: package::ReceiptSignature::OnPaper(item(8)),
+            signed: package::ReceiptSignature::OnPaper(item_id(8)),
             handed_over: None,
         }),
         Command::IssueReport(strongroom_custody::command::IssueReport {
             month: START,
-            unit: Some(id("U1")),
+            unit: Some(parse_id("U1")),
             lines: vec![strongroom_custody::audit::issued::FigureLine {
                 unit: "U1".to_owned(),
                 person: "recorder".to_owned(),
@@ -279,7 +298,7 @@ pub(crate) fn written_out() -> Vec<Command> {
             reason: String::new(),
         }),
         Command::EnterConsequence(Box::new(EnterConsequence {
-            about: FaultSubject::Activity(id("A-7")),
+            about: FaultSubject::Activity(parse_id("A-7")),
             person: "recorder".to_owned(),
             sanction: "全局通报批评".to_owned(),
             decided_by: "局务会".to_owned(),
@@ -288,21 +307,21 @@ pub(crate) fn written_out() -> Vec<Command> {
             corrects: Some(RecordSeq(9)),
         })),
         Command::PlaceHold(Box::new(PlaceHold {
-            hold: id("H-9"),
+            hold: parse_id("H-9"),
             authority: "公安局".to_owned(),
             document: "公函 3 号".to_owned(),
             reason: "inquiry".to_owned(),
             scope: HoldScope {
                 items: Vec::new(),
                 cases: Vec::new(),
-                queries: vec![HoldQuery { device: Some(id("D1")), from: Some(START), ..HoldQuery::default() }],
+                queries: vec![HoldQuery { device: Some(parse_id("D1")), from: Some(START), ..HoldQuery::default() }],
                 whole_activities: false,
             },
         })),
-        Command::ReleaseHold(ReleaseHold { hold: id("H-9"), reason: "inquiry ended".to_owned() }),
+        Command::ReleaseHold(ReleaseHold { hold: parse_id("H-9"), reason: "inquiry ended".to_owned() }),
         Command::ProposeCorrection(ProposeCorrection {
             mistake: Mistake::Archive(
-                id("C-9"),
+                parse_id("C-9"),
                 RecordSeq(5),
                 CaseArchiving { date: START, term: CaseFileTerm::Permanent },
             ),
@@ -317,8 +336,8 @@ pub(crate) fn written_out() -> Vec<Command> {
         Command::RegisterPeople(RegisterPeople {
             people: vec![(
                 RegisterPrincipal {
-                    principal: id("listed"),
-                    key: key("listed"),
+                    principal: parse_id("listed"),
+                    key: key_hash_of("listed"),
                     roles: vec![Role::Recorder],
                     unit: None,
                 },
@@ -332,14 +351,18 @@ pub(crate) fn written_out() -> Vec<Command> {
             reason: "new fans".to_owned(),
             unknown: None,
         }),
-        crate::lines::limit("d1", Some(20_000_000)),
-        crate::lines::span(None),
-        crate::node_kinds::order(None),
+        crate::lines::limit_line_command("d1", Some(20_000_000)),
+        crate::lines::set_span_command(None),
+        crate::node_kinds::set_kind_command(None),
         Command::SteerScrub(SteerScrub { rest_ms: 1000, reason: "a move of racks".to_owned() }),
-        Command::BeginBackup(BeginBackup { folder: id("f1"), place: "desk:/srv/backup".to_owned(), keep_ms: 1000 }),
-        Command::FinishBackup(FinishBackup { holds_older: false, folder: id("f1"), begun: RecordSeq(3) }),
-        Command::ForgetFolder(ForgetFolder { folder: id("f1"), reason: "shredded".to_owned() }),
-        crate::archives::proposal("offsite", "/mnt/nas"),
+        Command::BeginBackup(BeginBackup {
+            folder: parse_id("f1"),
+            place: "desk:/srv/backup".to_owned(),
+            keep_ms: 1000,
+        }),
+        Command::FinishBackup(FinishBackup { holds_older: false, folder: parse_id("f1"), begun: RecordSeq(3) }),
+        Command::ForgetFolder(ForgetFolder { folder: parse_id("f1"), reason: "shredded".to_owned() }),
+        crate::archives::propose_place_command("offsite", "/mnt/nas"),
         Command::ApproveArchive(archive::ApproveArchive { proposal: RecordSeq(3) }),
         Command::WithdrawArchive(archive::WithdrawArchive { proposal: RecordSeq(3) }),
         Command::DiscardHistory(archive::forks::DiscardHistory {
@@ -355,9 +378,9 @@ pub(crate) fn written_out() -> Vec<Command> {
             checked: 2,
             report: strongroom_types::Sha256Digest::new([7; 32]),
         }),
-        Command::WithdrawItem(WithdrawItem { item: item(8), reason: "a face shows".to_owned() }),
+        Command::WithdrawItem(WithdrawItem { item: item_id(8), reason: "a face shows".to_owned() }),
         Command::QuarantineErased(erased::QuarantineErased {
-            items: vec![item(1)],
+            items: vec![item_id(1)],
             shown_by: erased::ErasureEvidence::Disposal(strongroom_types::BatchId(4)),
         }),
         Command::VerifyArchive(archive::VerifyArchive { name: "offsite".to_owned() }),
@@ -375,47 +398,50 @@ pub(crate) fn written_out() -> Vec<Command> {
             impossible: None,
         })),
         Command::AdoptOrphans(Box::new(AdoptOrphans {
-            slots: vec![stray()],
+            slots: vec![orphan_slot()],
             reason: "moved".to_owned(),
             impossible: None,
         })),
-        Command::DisposeOrphans(DisposeOrphans { items: vec![item(9)], reason: "sent again".to_owned() }),
-        Command::WriteOff(WriteOff { items: vec![item(1)], reason: "burnt".to_owned(), archived_too: false }),
+        Command::DisposeOrphans(DisposeOrphans { items: vec![item_id(9)], reason: "sent again".to_owned() }),
+        Command::WriteOff(WriteOff { items: vec![item_id(1)], reason: "burnt".to_owned(), archived_too: false }),
         Command::ResumeDisposal(ResumeDisposal { restore: RecordSeq(7), reason: "compared".to_owned() }),
         Command::TransferDisk(Box::new(TransferDisk {
-            disk: stray().disk,
+            disk: orphan_slot().disk,
             to: NodeId(2),
             reason: "moved".to_owned(),
             impossible: None,
         })),
         Command::ProposeDisposal(ProposeDisposal {
             items: vec![
-                ProposedItem { item: item(7), basis: String::new() },
-                ProposedItem { item: item(8), basis: "期满鉴定".to_owned() },
+                ProposedItem { item: item_id(7), basis: String::new() },
+                ProposedItem { item: item_id(8), basis: "期满鉴定".to_owned() },
             ],
             basis: "到期".to_owned(),
         }),
-        crate::series::add(None, &[7, 8]),
-        crate::quotas::of_station(Some(1 << 40), Some(1 << 30)),
-        crate::holders::report(&[crate::holders::copy(1)], &[2]),
-        crate::holders::order(Verb::Release, 1),
-        crate::holders::order(Verb::Resend, 1),
-        crate::holders::order(Verb::Erase, 1),
-        crate::holders::close(),
-        crate::holders::replace("inspector", "legal-2"),
+        crate::series::propose_series_batch_command(None, &[7, 8]),
+        crate::quotas::set_station_quota_command(Some(1 << 40), Some(1 << 30)),
+        crate::holders::report_copies_command(&[crate::holders::held_copy(1)], &[2]),
+        crate::holders::order_copies_command(Verb::Release, 1),
+        crate::holders::order_copies_command(Verb::Resend, 1),
+        crate::holders::order_copies_command(Verb::Erase, 1),
+        crate::holders::close_holder_command(),
+        crate::holders::replace_person_command("inspector", "legal-2"),
         Command::ApproveDisposal(ApproveDisposal { batch: NO_BATCH }),
         Command::WithdrawDisposal(WithdrawDisposal { batch: NO_BATCH, reason: "objection".to_owned() }),
         Command::ExecuteDisposal(Box::new(ExecuteDisposal {
             batch: NO_BATCH,
-            supervisors: vec![id("inspector"), id("unit-head")],
+            supervisors: vec![parse_id("inspector"), parse_id("unit-head")],
             disks: vec![DiskOfNode { disk: DiskId::new([0xd1; 16]), node: NodeId(1) }],
             replicas: vec![NodeId(1), NodeId(2)],
         })),
         Command::SignDisposal(SignDisposal { batch: NO_BATCH }),
-        Command::CloseLost(CloseLost::of(ErasureSite::Disk(DiskId::new([0xd1; 16])), "burnt".to_owned())),
+        Command::CloseLost(CloseLost::with_unknown_fate(
+            ErasureSite::Disk(DiskId::new([0xd1; 16])),
+            "burnt".to_owned(),
+        )),
         Command::RecordDraw(Box::new(RecordDraw {
             query: HoldQuery {
-                unit: Some(id("U1")),
+                unit: Some(parse_id("U1")),
                 from: Some(START),
                 to: Some(START.plus_ms(DAY)),
                 ..HoldQuery::default()
@@ -426,31 +452,33 @@ pub(crate) fn written_out() -> Vec<Command> {
             count: None,
         })),
         Command::TargetInspection(TargetInspection {
-            items: vec![item(8)],
+            items: vec![item_id(8)],
             complaint: "12345-0077".to_owned(),
             reason: "投诉".to_owned(),
         }),
         Command::RecordResult(Box::new(RecordResult {
             of: InspectionId::Draw(DrawId(1)),
-            item: item(8),
+            item: item_id(8),
             heads: BTreeMap::from([("conduct".to_owned(), CriterionResult { met: false, note: "未亮证".to_owned() })]),
             problem: "未亮证".to_owned(),
-            rectification: Some(Rectification { measure: "培训".to_owned(), responsible: id("li"), due: START }),
+            rectification: Some(Rectification {
+                measure: "培训".to_owned(), responsible: parse_id("li"), due: START
+            }),
             report_period: "2026Q1".to_owned(),
             corrects: Some(RecordSeq(5)),
             reason: "复看".to_owned(),
         })),
         Command::AnswerRectification(AnswerRectification {
             of: InspectionId::Target(RecordSeq(4)),
-            item: item(8),
+            item: item_id(8),
             entry: RecordSeq(5),
             done: "已培训".to_owned(),
         }),
     ]
     .into_iter()
-    .chain(of_devices())
-    .chain(of_activities())
-    .chain(of_requests())
+    .chain(device_commands())
+    .chain(activity_commands())
+    .chain(request_commands())
     .collect()
 }
 
@@ -458,12 +486,12 @@ pub(crate) fn written_out() -> Vec<Command> {
 const NO_DEVICE: &str = "D999";
 const NO_ACTIVITY: &str = "A-999";
 
-fn of_devices() -> Vec<Command> {
+fn device_commands() -> Vec<Command> {
     let offer = |way, to: Option<&str>| {
         Command::OfferDevice(OfferDevice {
-            device: id(NO_DEVICE),
+            device: parse_id(NO_DEVICE),
             way,
-            to: to.map(id),
+            to: to.map(parse_id),
             accessories: "充电座".to_owned(),
             content: "三起检查".to_owned(),
             un_ingested: Some(2),
@@ -473,43 +501,43 @@ fn of_devices() -> Vec<Command> {
         offer(Way::Issue, Some("recorder")),
         offer(Way::HandOver, Some("recorder")),
         offer(Way::Return, None),
-        Command::AnswerOffer(AnswerOffer { device: id(NO_DEVICE), declined: Some("坏的".to_owned()) }),
+        Command::AnswerOffer(AnswerOffer { device: parse_id(NO_DEVICE), declined: Some("坏的".to_owned()) }),
         Command::ReportLoss(ReportLoss {
-            device: id(NO_DEVICE),
+            device: parse_id(NO_DEVICE),
             noticed_at: START,
             circumstances: "执法途中遗失".to_owned(),
         }),
         Command::ReportFault(ReportFault {
-            device: id(NO_DEVICE),
+            device: parse_id(NO_DEVICE),
             found_at: START,
             fault: "不能开机".to_owned(),
             reported_to: "unit-head".to_owned(),
         }),
-        Command::ConfirmFault(ConfirmFault { device: id(NO_DEVICE) }),
+        Command::ConfirmFault(ConfirmFault { device: parse_id(NO_DEVICE) }),
         Command::SendToRepair(SendToRepair {
-            device: id(NO_DEVICE),
+            device: parse_id(NO_DEVICE),
             repairer: "海康".to_owned(),
             un_ingested: Some(1),
             explanation: "不能开机".to_owned(),
         }),
-        Command::RestoreDevice(RestoreDevice { device: id(NO_DEVICE), note: "换了主板".to_owned() }),
-        Command::DockDevice(DockDevice { device: id(NO_DEVICE), docking: docking(-1500, 3) }),
-        crate::stations::number(NO_DEVICE, &["A123456"]),
+        Command::RestoreDevice(RestoreDevice { device: parse_id(NO_DEVICE), note: "换了主板".to_owned() }),
+        Command::DockDevice(DockDevice { device: parse_id(NO_DEVICE), docking: docking(-1500, 3) }),
+        crate::stations::number_device_command(NO_DEVICE, &["A123456"]),
         crate::stations::clear(NO_DEVICE, &[1]),
-        crate::stations::finish(NO_DEVICE, crate::fixture::START, 2),
-        crate::stations::report(|report| report.unit = id("U9")),
+        crate::stations::finish_docking_command(NO_DEVICE, crate::fixture::START, 2),
+        crate::stations::station_report_command(|report| report.unit = parse_id("U9")),
         Command::CorrectEntry(CorrectEntry {
-            device: id(NO_DEVICE),
+            device: parse_id(NO_DEVICE),
             entry: 1,
             field: "accessories".to_owned(),
             value: "无".to_owned(),
             reason: "登记有误".to_owned(),
         }),
-        Command::ClearPerson(ClearPerson { person: id("nobody") }),
+        Command::ClearPerson(ClearPerson { person: parse_id("nobody") }),
         Command::NameKeeper(NameKeeper {
-            unit: id("U99"),
+            unit: parse_id("U99"),
             device: None,
-            principal: id("custodian"),
+            principal: parse_id("custodian"),
             from: Some(START),
             until: Some(START.plus_ms(DAY)),
         }),
@@ -528,77 +556,77 @@ pub(crate) fn docking(offset_ms: i64, un_ingested: u64) -> Docking {
     }
 }
 
-fn of_activities() -> Vec<Command> {
+fn activity_commands() -> Vec<Command> {
     vec![
-        Command::OpenActivity(Box::new(opening(NO_ACTIVITY, "U1"))),
+        Command::OpenActivity(Box::new(activity_opening(NO_ACTIVITY, "U1"))),
         Command::AddPhase(AddPhase {
-            activity: id(NO_ACTIVITY),
+            activity: parse_id(NO_ACTIVITY),
             name: "现场检查".to_owned(),
             place: "南门".to_owned(),
             started_at: START,
             ended_at: Some(START.plus_ms(HOUR)),
         }),
         Command::SetMoment(SetMoment {
-            activity: id(NO_ACTIVITY),
+            activity: parse_id(NO_ACTIVITY),
             moment: Moment::ReturnedToUnit,
             at: START,
             delay: Some("remote".to_owned()),
             reason: "记错".to_owned(),
         }),
         Command::CorrectActivity(CorrectActivity {
-            activity: id(NO_ACTIVITY),
+            activity: parse_id(NO_ACTIVITY),
             to: CorrectedField::Party("身份不明".to_owned()),
             reason: "核实".to_owned(),
         }),
         Command::AttachItem(AttachItem {
-            activity: id(NO_ACTIVITY),
-            item: item(8),
+            activity: parse_id(NO_ACTIVITY),
+            item: item_id(8),
             phase: Some(1),
             angle: Some("left".to_owned()),
             detach: Some("另一起".to_owned()),
         }),
         Command::RecordInterruption(Box::new(RecordInterruption {
-            activity: id(NO_ACTIVITY),
+            activity: parse_id(NO_ACTIVITY),
             from: START,
             to: START.plus_ms(HOUR),
             cause: "other".to_owned(),
             text: "停电".to_owned(),
-            voice_note: Some(VoiceNote { item: item(8), offset_ms: 2500 }),
-            statement: Some(item(7)),
+            voice_note: Some(VoiceNote { item: item_id(8), offset_ms: 2500 }),
+            statement: Some(item_id(7)),
             reported_to: "unit-head".to_owned(),
-            kept_by: Some(id("custodian")),
+            kept_by: Some(parse_id("custodian")),
         })),
         Command::RecordExemption(Box::new(RecordExemption {
-            activity: id(NO_ACTIVITY),
+            activity: parse_id(NO_ACTIVITY),
             cause: "secrecy".to_owned(),
             text: "涉及商业秘密".to_owned(),
             legal_basis: "第七条".to_owned(),
             consented_by: "王五".to_owned(),
             consent_office: ConsentOffice::CaseUnit,
             consented_at: START,
-            work_record: Some(item(8)),
+            work_record: Some(item_id(8)),
             reported_to: "head".to_owned(),
         })),
         Command::FileStatement(FileStatement {
-            activity: id(NO_ACTIVITY),
+            activity: parse_id(NO_ACTIVITY),
             of: StatementSubject::Exemption,
             number: RecordSeq(999),
-            item: item(8),
+            item: item_id(8),
             reported_to: "head".to_owned(),
         }),
         Command::AcknowledgeNotice(AcknowledgeNotice {
-            unit: id("U99"),
+            unit: parse_id("U99"),
             notice: RecordSeq(999),
             opinion: "已阅".to_owned(),
         }),
         Command::ProposeProfile(ProposeProfile { toml: PROPOSED.to_owned() }),
-        Command::ApproveProfile(ApproveProfile { profile: id("dev"), proposal: RecordSeq(9) }),
-        Command::WithdrawProfile(WithdrawProfile { profile: id("dev"), reason: "not yet".to_owned() }),
+        Command::ApproveProfile(ApproveProfile { profile: parse_id("dev"), proposal: RecordSeq(9) }),
+        Command::WithdrawProfile(WithdrawProfile { profile: parse_id("dev"), reason: "not yet".to_owned() }),
         Command::ProposeUnitChange(Box::new(ProposeUnitChange {
             change: UnitChange::Split(
-                id("U1"),
-                vec![id("U2"), id("U4")],
-                vec![SuccessorAssignment { what: MovedThing::Device(id("D1")), to: id("U4") }],
+                parse_id("U1"),
+                vec![parse_id("U2"), parse_id("U4")],
+                vec![SuccessorAssignment { what: MovedThing::Device(parse_id("D1")), to: parse_id("U4") }],
             ),
             from: Some(START.plus_ms(DAY)),
             basis: "编办〔2026〕4号".to_owned(),
@@ -606,65 +634,69 @@ fn of_activities() -> Vec<Command> {
         Command::ApproveUnitChange(ApproveUnitChange { proposal: RecordSeq(99_999) }),
         Command::WithdrawUnitChange(WithdrawUnitChange { proposal: RecordSeq(99_999), reason: "not yet".to_owned() }),
         Command::OfferCase(OfferCase {
-            case: id("C-9"),
-            to: id("U2"),
+            case: parse_id("C-9"),
+            to: parse_id("U2"),
             reason: "管辖".to_owned(),
             document: "移字 3 号".to_owned(),
         }),
-        Command::AnswerCase(AnswerCase { case: id("C-9"), offer: RecordSeq(99_999), declined: None }),
+        Command::AnswerCase(AnswerCase { case: parse_id("C-9"), offer: RecordSeq(99_999), declined: None }),
         Command::AnswerCase(AnswerCase {
-            case: id("C-9"),
+            case: parse_id("C-9"),
             offer: RecordSeq(99_999),
             declined: Some("not ours".to_owned()),
         }),
         Command::LeavePrincipal(LeavePrincipal {
-            person: id("no-such-person"),
+            person: parse_id("no-such-person"),
             on: Some(START.plus_ms(DAY)),
-            to: id("legal-2"),
+            to: parse_id("legal-2"),
             reason: "调离".to_owned(),
         }),
-        Command::StayPrincipal(StayPrincipal { person: id("no-such-person"), reason: "不调了".to_owned() }),
+        Command::StayPrincipal(StayPrincipal { person: parse_id("no-such-person"), reason: "不调了".to_owned() }),
     ]
 }
 
 /// Requests, mandates and lists of people whom nobody knows.
-fn of_requests() -> Vec<Command> {
+fn request_commands() -> Vec<Command> {
     let give = |kind, acts: Vec<RequestAct>, unit: Option<&str>| {
         Command::GiveMandate(GiveMandate {
             kind,
-            holder: id("stranger"),
+            holder: parse_id("stranger"),
             role: Role::Head,
-            scope: MandateScope { acts, unit: unit.map(id), profile: unit.map(|_| id("dev")) },
+            scope: MandateScope { acts, unit: unit.map(parse_id), profile: unit.map(|_| parse_id("dev")) },
             from: unit.map(|_| START),
             until: START.plus_ms(DAY),
             document: "任字〔2026〕7号".to_owned(),
         })
     };
-    let (holder, mandate, request, reason) = (id("stranger"), RecordSeq(999), NO_REQUEST, "x".to_owned());
+    let (holder, mandate, request, reason) = (parse_id("stranger"), RecordSeq(999), NO_REQUEST, "x".to_owned());
     vec![
         give(MandateKind::Appointment, Vec::new(), None),
         give(MandateKind::Delegation, vec![RequestAct::View, RequestAct::Copy], Some("U1")),
         Command::ConfirmMandate(ConfirmMandate { holder, mandate }),
-        Command::RevokeMandate(RevokeMandate { holder: id("stranger"), mandate, reason: reason.clone() }),
+        Command::RevokeMandate(RevokeMandate { holder: parse_id("stranger"), mandate, reason: reason.clone() }),
         Command::WithdrawRequest(WithdrawRequest { request, reason: reason.clone() }),
         Command::RevokeRequest(RevokeRequest { request, reason: reason.clone() }),
-        Command::FilePaper(FilePaper { request, form: item(8), approver: id("head") }),
+        Command::FilePaper(FilePaper { request, form: item_id(8), approver: parse_id("head") }),
         Command::AttestPaper(AttestPaper { request, paper: RecordSeq(999) }),
         Command::EnterOral(EnterOral {
             request,
-            approver: id("head"),
-            witness: id("custodian"),
+            approver: parse_id("head"),
+            witness: parse_id("custodian"),
             said_at: START,
             reason,
         }),
         Command::ConfirmOral(ConfirmOral { request }),
         Command::GiveList(GiveList {
-            viewer: id("stranger"),
-            items: vec![item(7), item(8)],
+            viewer: parse_id("stranger"),
+            items: vec![item_id(7), item_id(8)],
             document: "案审7号".to_owned(),
             until: START.plus_ms(DAY),
         }),
-        Command::CloseList(CloseList { viewer: id("stranger"), list: RecordSeq(999), result: "无问题".to_owned() }),
+        Command::CloseList(CloseList {
+            viewer: parse_id("stranger"),
+            list: RecordSeq(999),
+            result: "无问题".to_owned(),
+        }),
         Command::ProposeVoter(Box::new(ProposeVoter {
             old: NodeId(1),
             new: NodeId(4),
@@ -707,7 +739,7 @@ fn of_requests() -> Vec<Command> {
             candidate: Candidate {
                 node: 4,
                 district: "d2".to_owned(),
-                peer_key: Some(key("n4")),
+                peer_key: Some(key_hash_of("n4")),
                 keys: "cosigner\nclock".to_owned(),
                 storage: false,
                 refused: None,
@@ -725,7 +757,7 @@ pub(crate) fn restore_order() -> RestoreOrder {
         plan: RestorePlan {
             machines: Vec::new(),
             later_nodes: Vec::new(),
-            key: id("plan-1"),
+            key: parse_id("plan-1"),
             node: NodeId(1),
             term: 4,
             index: 99,
@@ -749,12 +781,12 @@ pub(crate) fn restore_order() -> RestoreOrder {
 }
 
 /// An activity of an hour that began two hours before the start of the test.
-pub(crate) fn opening(name: &str, unit: &str) -> OpenActivity {
+pub(crate) fn activity_opening(name: &str, unit: &str) -> OpenActivity {
     let officer =
         |name: &str, certificate: &str| Officer { name: name.to_owned(), certificate: certificate.to_owned() };
     OpenActivity {
-        activity: id(name),
-        unit: id(unit),
+        activity: parse_id(name),
+        unit: parse_id(unit),
         kind: "现场检查".to_owned(),
         officers: vec![officer("张三", "ZF001"), officer("李四", "ZF002")],
         place: "南门市场".to_owned(),
@@ -771,7 +803,7 @@ pub(crate) fn opening(name: &str, unit: &str) -> OpenActivity {
 }
 
 /// Commands about state secrets.
-pub(crate) fn of_secrets() -> Vec<Command> {
+pub(crate) fn state_secret_commands() -> Vec<Command> {
     let step = |step| Command::StepRemoval(StepRemoval { removal: NO_REMOVAL, step });
     let copy =
         CopyLocation {
@@ -779,14 +811,14 @@ pub(crate) fn of_secrets() -> Vec<Command> {
         };
     vec![
         Command::SealDevice(SealDevice {
-            device: id("D1"),
+            device: parse_id("D1"),
             envelope: "MF-0031".to_owned(),
-            found_by: id("recorder"),
+            found_by: parse_id("recorder"),
             reason: "疑似国家秘密，未上传".to_owned(),
-            activity: Some(id("A-none")),
+            activity: Some(parse_id("A-none")),
         }),
         Command::ProposeRemoval(Box::new(ProposeRemoval {
-            items: vec![item(8)],
+            items: vec![item_id(8)],
             form: RemovalForm {
                 organ: "市国家保密局".to_owned(),
                 receiver: "李四".to_owned(),
@@ -794,7 +826,7 @@ pub(crate) fn of_secrets() -> Vec<Command> {
                 carrier: "JM-2026-014".to_owned(),
                 basis: "保密审查意见".to_owned(),
             },
-            executor: id("archivist-2"),
+            executor: parse_id("archivist-2"),
             copies: vec![copy.clone()],
         })),
         step(RemovalStep::Approve),
@@ -804,13 +836,13 @@ pub(crate) fn of_secrets() -> Vec<Command> {
         step(RemovalStep::Close),
         Command::ExecuteRemoval(Box::new(ExecuteRemoval {
             removal: NO_REMOVAL,
-            supervisors: vec![id("inspector"), id("unit-head")],
+            supervisors: vec![parse_id("inspector"), parse_id("unit-head")],
             disks: vec![DiskOfNode { disk: DiskId::new([0xd1; 16]), node: NodeId(1) }],
             replicas: vec![NodeId(1)],
             copies: vec![copy],
         })),
         Command::BeginSession(BeginSession {
-            session: session(9),
+            session: session_id(9),
             under: SessionRight::Removal(NO_REMOVAL),
             registered: Default::default(),
         }),
@@ -818,18 +850,22 @@ pub(crate) fn of_secrets() -> Vec<Command> {
 }
 
 /// Commands that only the cluster itself sends.
-pub(crate) fn of_nodes() -> Vec<Command> {
-    let mut commit = progress(8, 2, 5, 1);
+pub(crate) fn node_commands() -> Vec<Command> {
+    let mut commit = progress_command(8, 2, 5, 1);
     commit.step.runs[0].absent.push(AbsentShard { chunk: ChunkIndex(5), slot: ShardIndex(1) });
     let reading = ClockReading { node: NodeId(1), boot_id: [1; 16], boottime_ms: 5, wall: START, tick: 4 };
     vec![
         Command::CommitProgress(commit),
-        erased::ReportErased { disk: strongroom_types::DiskId::new([0xd1; 16]), items: vec![item(1)], is_last: true }
-            .into(),
+        erased::ReportErased {
+            disk: strongroom_types::DiskId::new([0xd1; 16]),
+            items: vec![item_id(1)],
+            is_last: true,
+        }
+        .into(),
         Command::Tick(Tick { readings: vec![reading], voters: 3 }),
         strongroom_custody::indexes::FillIndex {}.into(),
         Command::NoteRefusal(NoteRefusal {
-            key: Some(key("legal")),
+            key: Some(key_hash_of("legal")),
             act: Act::NoSuchCall,
             call: "DeleteItem".to_owned(),
             source: "192.0.2.7".to_owned(),
@@ -837,20 +873,21 @@ pub(crate) fn of_nodes() -> Vec<Command> {
             refusal: Refusal::new(
                 Reason::NoSuchAct,
                 Rule::G1,
-                Message::prose("nobody deletes an item"),
+                Message::english_prose("nobody deletes an item"),
                 Message::none(),
             ),
-            item: Some(item(8)),
+            item: Some(item_id(8)),
         }),
         Command::ExpireUploads(ExpireUploads { limit: 10 }),
-        strongroom_custody::organisation::unsealed::AbandonOriginals { items: vec![item(99)], unit: id("U1") }.into(),
+        strongroom_custody::organisation::unsealed::AbandonOriginals { items: vec![item_id(99)], unit: parse_id("U1") }
+            .into(),
         Command::NoteRoom(NoteRoom { free_bytes: 1 << 40 }),
         Command::CarryOutSeries(Box::new(CarryOutSeries {
             series: NO_BATCH,
             disks: Vec::new(),
             replicas: vec![NodeId(1)],
         })),
-        Command::CreateCluster(Box::new(created())),
+        Command::CreateCluster(Box::new(create_cluster_command())),
         Command::NoteErasure(Box::new(NoteErasure {
             disk: DiskId::new([0xd1; 16]),
             order: RecordSeq(99_999),
@@ -872,8 +909,8 @@ pub(crate) fn of_nodes() -> Vec<Command> {
                 keys: NewKeys { kek: [1; 8], log: [2; 32] },
                 work: RotationWork::Rewrap(Rewrap {
                     after: None,
-                    through: Some(item(2)),
-                    masked: vec![(item(1), vec![3].into())],
+                    through: Some(item_id(2)),
+                    masked: vec![(item_id(1), vec![3].into())],
                     damaged_count: 1,
                 }),
             },
@@ -898,30 +935,30 @@ pub(crate) fn of_nodes() -> Vec<Command> {
             size: 9,
             time: UnixMillis(1_800_000_000_000),
         }),
-        Command::NoteSm3(NoteSm3 { item: item(1), digest: [3; 32] }),
+        Command::NoteSm3(NoteSm3 { item: item_id(1), digest: [3; 32] }),
         Command::NoteLoss(NoteLoss {
-            lost: vec![(item(1), [0, 2].map(ChunkIndex).into_iter().collect())],
+            lost: vec![(item_id(1), [0, 2].map(ChunkIndex).into_iter().collect())],
             readable: vec![],
         }),
-        crate::archives::note(RecordSeq(3), crate::archives::packed(1, &[(1, 0, 1)])),
+        crate::archives::note_archive_command(RecordSeq(3), crate::archives::pack_event(1, &[(1, 0, 1)])),
         Command::RecoverChunks(RecoverChunks {
             archive: None,
-            item: item(1),
-            upload: item(2),
+            item: item_id(1),
+            upload: item_id(2),
             step: CommittedChunks { runs: vec![] },
             bytes: 9,
         }),
         Command::ReencodeChunks(strongroom_custody::relocation::ReencodeChunks {
-            item: item(1),
+            item: item_id(1),
             from: strongroom_types::VolumeId(2),
             step: CommittedChunks { runs: vec![] },
             bytes: 9,
         }),
-        Command::NoteErasedAgain(NoteErasedAgain { disk: stray().disk, order: RecordSeq(7), shards: 2 }),
+        Command::NoteErasedAgain(NoteErasedAgain { disk: orphan_slot().disk, order: RecordSeq(7), shards: 2 }),
         Command::NoteOrphans(NoteOrphans {
-            disk: stray().disk,
-            slots: vec![stray()],
-            items: vec![item(9)],
+            disk: orphan_slot().disk,
+            slots: vec![orphan_slot()],
+            items: vec![item_id(9)],
             is_last: true,
         }),
         Command::ReleaseSlots(ReleaseSlots {
@@ -944,32 +981,40 @@ pub(crate) fn of_nodes() -> Vec<Command> {
 }
 
 /// The number that a command is stored under.
-pub(crate) fn number(command: &Command) -> u16 {
+pub(crate) fn stored_command_number(command: &Command) -> u16 {
     let bytes = strongroom_types::rows::encode(command);
     let mut decoder = minicbor::Decoder::new(&bytes);
     decoder.array().and_then(|_| decoder.u16()).expect("a command begins with its number")
 }
 
 /// The commands of callers: those written out here, and one made from each other declared call.
-pub(crate) fn of_clients() -> Vec<Command> {
+pub(crate) fn client_commands() -> Vec<Command> {
     macro_rules! declared {
         ($($_act:tt $name:ident $_package:tt $_request:tt {$($field:ident $_wire:tt)*};)*) => {
             [$(Command::from(strongroom_custody::command::$name { $($field: Sample::sample()),* })),*]
         };
     }
-    let written: Vec<_> = [written_out(), of_secrets()].concat().iter().map(number).collect();
-    let others = strongroom_declarations::calls!(declared).into_iter().filter(|it| !written.contains(&number(it)));
-    written_out().into_iter().chain(others).collect()
+    let written: Vec<_> =
+        [handwritten_commands(), state_secret_commands()].concat().iter().map(stored_command_number).collect();
+    let others = strongroom_declarations::calls!(declared)
+        .into_iter()
+        .filter(|it| !written.contains(&stored_command_number(it)));
+    handwritten_commands().into_iter().chain(others).collect()
 }
 
-fn stray() -> OrphanSlot {
+fn orphan_slot() -> OrphanSlot {
     let (volume, slot, epoch) = (VolumeId(1), ShardIndex(2), PlacementEpoch(3));
     OrphanSlot { volume, slot, epoch, node: NodeId(4), disk: DiskId::new([5; 16]) }
 }
 
 #[test]
 fn there_is_a_sample_of_every_command() {
-    let mut numbers: Vec<_> = of_clients().iter().chain(&of_secrets()).chain(&of_nodes()).map(number).collect();
+    let mut numbers: Vec<_> = client_commands()
+        .iter()
+        .chain(&state_secret_commands())
+        .chain(&node_commands())
+        .map(stored_command_number)
+        .collect();
     numbers.sort_unstable();
     numbers.dedup();
     let mut declared = Command::NUMBERS.to_vec();

@@ -16,14 +16,14 @@ fn steer(rest_ms: i64) -> Command {
 #[test]
 fn a_rest_has_an_end_and_asking_for_a_pass_ends_it_at_once() {
     let mut cluster = Cluster::new();
-    cluster.done("ops", steer(8 * 3600 * 1000));
-    let until = scrub::read(&cluster.rows).expect("reads").rests_until.expect("rests");
-    assert!((until.since_ms(cluster.wall) - 8 * 3600 * 1000).abs() <= limits::CLOCK_GAP_MS_MAX, "{until}");
+    cluster.apply_ok("ops", steer(8 * 3600 * 1000));
+    let until = scrub::read_orders(&cluster.rows).expect("reads").rests_until.expect("rests");
+    assert!((until.ms_since(cluster.wall) - 8 * 3600 * 1000).abs() <= limits::CLOCK_GAP_MS_MAX, "{until}");
     let record = cluster.last_record();
-    assert_eq!((record.act, record.text(Fact::ReasonGiven)), (Act::ScrubSteer, Some("搬迁机柜")));
+    assert_eq!((record.act, record.fact_as_text(Fact::ReasonGiven)), (Act::ScrubSteer, Some("搬迁机柜")));
 
-    let Answer::Recorded(seq) = cluster.done("ops", steer(0)) else { panic!("no record") };
-    let orders = scrub::read(&cluster.rows).expect("reads");
+    let Answer::Recorded(seq) = cluster.apply_ok("ops", steer(0)) else { panic!("no record") };
+    let orders = scrub::read_orders(&cluster.rows).expect("reads");
     assert_eq!((orders.asked, orders.rests_until), (Some(seq), None));
 }
 
@@ -32,12 +32,12 @@ fn nobody_lets_evidence_go_unlooked_at_for_long_or_without_a_reason() {
     let mut cluster = Cluster::new();
     for rest_ms in [-1, limits::SCRUB_REST_MS_MAX + 1, i64::MAX] {
         assert_eq!(
-            cluster.by("ops", steer(rest_ms)).expect_err("refused").reason,
+            cluster.apply_as("ops", steer(rest_ms)).expect_err("refused").reason,
             Reason::InvalidArgument,
             "{rest_ms}"
         );
     }
     let silent = Command::SteerScrub(SteerScrub { rest_ms: 1, reason: " ".to_owned() });
-    assert_eq!(cluster.by("ops", silent).expect_err("refused").reason, Reason::FieldMissing);
-    assert_eq!(cluster.by("legal", steer(0)).expect_err("refused").reason, Reason::RoleNotAllowed);
+    assert_eq!(cluster.apply_as("ops", silent).expect_err("refused").reason, Reason::FieldMissing);
+    assert_eq!(cluster.apply_as("legal", steer(0)).expect_err("refused").reason, Reason::RoleNotAllowed);
 }

@@ -16,7 +16,9 @@ use strongroom_types::{BatchId, ClusterId, Reason, RecordSeq, Role};
 
 use crate::{
     disposals,
-    fixture::{Cluster, DAY, HOUR, START, Signing, id, item, key, signed, small},
+    fixture::{
+        Cluster, DAY, HOUR, START, Signing, checked_signature, item_id, key_hash_of, parse_id, small_original_seal,
+    },
     holds, samples,
 };
 
@@ -25,12 +27,13 @@ use crate::{
 fn the_signed_texts_are_as_they_always_were() {
     let rows = &Cluster::with_items().rows;
     let line = |command: Command| {
-        let text = asked(rows, &command).expect("reads")?.text(ClusterId::new([1; 16]), &id("k"), START);
+        let text =
+            asked(rows, &command).expect("reads")?.render_for_signing(ClusterId::new([1; 16]), &parse_id("k"), START);
         let lines: Vec<_> = text.lines().skip_while(|line| !line.starts_with("act ")).collect();
-        Some((samples::number(&command).to_string(), lines.join(" | ")))
+        Some((samples::stored_command_number(&command).to_string(), lines.join(" | ")))
     };
-    let commands = samples::of_clients().into_iter().chain(samples::of_secrets());
-    crate::golden::check("signed", commands.filter_map(line).collect());
+    let commands = samples::client_commands().into_iter().chain(samples::state_secret_commands());
+    crate::golden::assert_matches_file("signed", commands.filter_map(line).collect());
 }
 
 macro_rules! signed_commands {
@@ -58,7 +61,7 @@ fn every_command_that_is_declared_as_signed_has_a_pinned_text() {
 fn what_is_signed_is_what_ends_retention_opens_footage_or_says_who_may() {
     let rows = &Cluster::with_items().rows;
     let mut acts = BTreeSet::new();
-    for command in samples::written_out().into_iter().chain(samples::of_secrets()) {
+    for command in samples::handwritten_commands().into_iter().chain(samples::state_secret_commands()) {
         let Some(assent) = asked(rows, &command).expect("reads") else { continue };
         acts.insert(assent.act());
     }
@@ -131,57 +134,62 @@ fn what_is_signed_is_what_ends_retention_opens_footage_or_says_who_may() {
 #[test]
 fn a_decision_without_its_signature_is_refused_and_recorded_and_changes_nothing() {
     let mut cluster = Cluster::with_items();
-    let scope = HoldScope { items: vec![item(1)], ..HoldScope::default() };
-    cluster.done("legal", holds::place("H-1", scope));
+    let scope = HoldScope { items: vec![item_id(1)], ..HoldScope::default() };
+    cluster.apply_ok("legal", holds::place_hold_command("H-1", scope));
     cluster.signing = Signing::Never;
-    let release = || Command::ReleaseHold(ReleaseHold { hold: id("H-1"), reason: "已结案".to_owned() });
-    let refusal = cluster.refused("legal", release(), Reason::AssentMissing);
+    let release = || Command::ReleaseHold(ReleaseHold { hold: parse_id("H-1"), reason: "已结案".to_owned() });
+    let refusal = cluster.assert_refused("legal", release(), Reason::AssentMissing);
     assert_eq!(refusal.rule, "C5");
     // Roles are asked first: who may not decide is not told to sign.
-    cluster.refused("recorder", release(), Reason::RoleNotAllowed);
-    let new = RegisterPrincipal { principal: id("mallory"), key: key("mallory"), roles: vec![Role::Head], unit: None };
-    cluster.refused("security", Command::RegisterPrincipal(new), Reason::AssentMissing);
-    let rotate = RotatePrincipal { principal: id("head"), key: key("mallory") };
-    cluster.refused("security", Command::RotatePrincipal(rotate), Reason::AssentMissing);
+    cluster.assert_refused("recorder", release(), Reason::RoleNotAllowed);
+    let new = RegisterPrincipal {
+        principal: parse_id("mallory"),
+        key: key_hash_of("mallory"),
+        roles: vec![Role::Head],
+        unit: None,
+    };
+    cluster.assert_refused("security", Command::RegisterPrincipal(new), Reason::AssentMissing);
+    let rotate = RotatePrincipal { principal: parse_id("head"), key: key_hash_of("mallory") };
+    cluster.assert_refused("security", Command::RotatePrincipal(rotate), Reason::AssentMissing);
 
     cluster.signing = Signing::Each;
-    cluster.done("legal", release());
+    cluster.apply_ok("legal", release());
     let record = cluster.last_record();
     assert_eq!(
-        (record.bytes(Fact::AssentBy), record.bytes(Fact::AssentSignature)),
+        (record.fact_as_bytes(Fact::AssentBy), record.fact_as_bytes(Fact::AssentSignature)),
         (Some(&[0x30][..]), Some(&[0x31][..]))
     );
-    assert!(record.text(Fact::AssentKey).is_some(), "the record holds what an outsider needs to check it");
+    assert!(record.fact_as_text(Fact::AssentKey).is_some(), "the record holds what an outsider needs to check it");
 }
 
 /// An assent that somebody kept opens nothing later: the hold was placed again, and its release was not decided again.
 #[test]
 fn an_assent_counts_once() {
     let mut cluster = Cluster::with_items();
-    let scope = || HoldScope { items: vec![item(1)], ..HoldScope::default() };
-    cluster.done("legal", holds::place("H-1", scope()));
-    let release = || Command::ReleaseHold(ReleaseHold { hold: id("H-1"), reason: "已结案".to_owned() });
-    cluster.signing = Signing::Again(signed(RecordSeq(7_000), START));
-    cluster.done("legal", release());
-    cluster.refused("legal", release(), Reason::IdempotencyKeyReused);
+    let scope = || HoldScope { items: vec![item_id(1)], ..HoldScope::default() };
+    cluster.apply_ok("legal", holds::place_hold_command("H-1", scope()));
+    let release = || Command::ReleaseHold(ReleaseHold { hold: parse_id("H-1"), reason: "已结案".to_owned() });
+    cluster.signing = Signing::Again(checked_signature(RecordSeq(7_000), START));
+    cluster.apply_ok("legal", release());
+    cluster.assert_refused("legal", release(), Reason::IdempotencyKeyReused);
     // The key is the caller's own: another person's call may be called the same.
-    cluster.done("head", release());
+    cluster.apply_ok("head", release());
 }
 
 /// What was signed long ago, or is dated for later, decides nothing; clocks need not agree to the minute.
 #[test]
 fn an_assent_is_good_for_an_hour() {
     let mut cluster = Cluster::with_items();
-    let scope = HoldScope { items: vec![item(1)], ..HoldScope::default() };
-    cluster.done("legal", holds::place("H-1", scope));
-    let release = || Command::ReleaseHold(ReleaseHold { hold: id("H-1"), reason: "已结案".to_owned() });
+    let scope = HoldScope { items: vec![item_id(1)], ..HoldScope::default() };
+    cluster.apply_ok("legal", holds::place_hold_command("H-1", scope));
+    let release = || Command::ReleaseHold(ReleaseHold { hold: parse_id("H-1"), reason: "已结案".to_owned() });
     for off in [-2 * HOUR, 2 * HOUR, -400 * DAY] {
-        cluster.signing = Signing::Again(signed(RecordSeq(8_000), START.plus_ms(off)));
-        let refusal = cluster.refused("legal", release(), Reason::AssentMissing);
-        assert!(refusal.message.english().contains("was signed at"), "{refusal:?}");
+        cluster.signing = Signing::Again(checked_signature(RecordSeq(8_000), START.plus_ms(off)));
+        let refusal = cluster.assert_refused("legal", release(), Reason::AssentMissing);
+        assert!(refusal.message.render_english().contains("was signed at"), "{refusal:?}");
     }
-    cluster.signing = Signing::Again(signed(RecordSeq(8_000), START.plus_ms(-HOUR / 2)));
-    cluster.done("legal", release());
+    cluster.signing = Signing::Again(checked_signature(RecordSeq(8_000), START.plus_ms(-HOUR / 2)));
+    cluster.apply_ok("legal", release());
 }
 
 /// After an outage compliance time lags for good: whoever withheld an assent could have used it for as long.
@@ -189,33 +197,33 @@ fn an_assent_is_good_for_an_hour() {
 fn a_withheld_assent_is_not_good_for_as_long_as_compliance_time_lags() {
     let mut cluster = Cluster::with_items();
     cluster.replay = None;
-    let scope = HoldScope { items: vec![item(1)], ..HoldScope::default() };
-    cluster.done("legal", holds::place("H-1", scope));
-    let release = || Command::ReleaseHold(ReleaseHold { hold: id("H-1"), reason: "已结案".to_owned() });
-    let withheld = Signing::Again(signed(RecordSeq(9_000), cluster.machine_wall().plus_ms(-2 * HOUR)));
+    let scope = HoldScope { items: vec![item_id(1)], ..HoldScope::default() };
+    cluster.apply_ok("legal", holds::place_hold_command("H-1", scope));
+    let release = || Command::ReleaseHold(ReleaseHold { hold: parse_id("H-1"), reason: "已结案".to_owned() });
+    let withheld = Signing::Again(checked_signature(RecordSeq(9_000), cluster.machine_wall().plus_ms(-2 * HOUR)));
     // First it lags by 90 days, then it comes to the very hour.
     for lag_ms in [90 * DAY, 2 * HOUR] {
         let clock = clock::read(&cluster.rows).expect("reads");
         let t = clock.wall.plus_ms(-lag_ms);
         CLOCK.write(&mut cluster.rows, &(), &ClockRow { t, ..clock });
         let signing = std::mem::replace(&mut cluster.signing, withheld.clone());
-        cluster.refused("legal", release(), Reason::AssentMissing);
+        cluster.assert_refused("legal", release(), Reason::AssentMissing);
         cluster.signing = signing;
-        let rotate = RotatePrincipal { principal: id("jack"), key: key(&format!("jack {lag_ms}")) };
-        cluster.done("security", Command::RotatePrincipal(rotate));
+        let rotate = RotatePrincipal { principal: parse_id("jack"), key: key_hash_of(&format!("jack {lag_ms}")) };
+        cluster.apply_ok("security", Command::RotatePrincipal(rotate));
     }
-    cluster.done("legal", release());
+    cluster.apply_ok("legal", release());
 }
 
 /// What is approved is what was shown: another list is another assent.
 #[test]
 fn the_assent_to_a_disposal_names_each_item_with_its_basis() {
     let mut cluster = Cluster::new();
-    cluster.done("station", Command::SealOriginal(small(1, "U1")));
-    cluster.pass(400 * DAY);
-    cluster.done("archivist", disposals::propose(&[1]));
+    cluster.apply_ok("station", Command::SealOriginal(small_original_seal(1, "U1")));
+    cluster.pass_time_and_tick(400 * DAY);
+    cluster.apply_ok("archivist", disposals::propose_disposal_command(&[1]));
     let approve = Command::ApproveDisposal(ApproveDisposal { batch: BatchId(1) });
     let assent = asked(&cluster.rows, &approve).expect("reads").expect("is signed");
-    let text = assent.text(ClusterId::new([0xc1; 16]), &id("k"), START);
-    assert!(text.contains(&format!("batch DSP-1\nitem {} ", item(1))), "{text}");
+    let text = assent.render_for_signing(ClusterId::new([0xc1; 16]), &parse_id("k"), START);
+    assert!(text.contains(&format!("batch DSP-1\nitem {} ", item_id(1))), "{text}");
 }

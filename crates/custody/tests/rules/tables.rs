@@ -24,7 +24,7 @@ fn declarations(folder: &Path) -> Vec<String> {
 }
 
 /// The tables of this crate that a list lacks, and the names in it that are no table.
-fn unlisted(list: &str) -> BTreeSet<String> {
+fn tables_differing_from_list(list: &str) -> BTreeSet<String> {
     let declared = declarations(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"));
     let tables: BTreeSet<_> = declared.iter().filter_map(|it| it.split('"').nth(1)).map(str::to_owned).collect();
     let lines = list.lines().filter(|line| line.starts_with(' '));
@@ -33,13 +33,13 @@ fn unlisted(list: &str) -> BTreeSet<String> {
 
 #[test]
 fn every_table_says_whether_its_rows_keep_footage() {
-    let unlisted = unlisted(include_str!("../../src/retention/tables.txt"));
+    let unlisted = tables_differing_from_list(include_str!("../../src/retention/tables.txt"));
     assert_eq!(unlisted, BTreeSet::new(), "say in src/retention/tables.txt whether these keep footage");
 }
 
 #[test]
 fn every_table_says_whether_its_rows_hold_a_decision() {
-    let unlisted = unlisted(include_str!("../../src/registers/decisions.txt"));
+    let unlisted = tables_differing_from_list(include_str!("../../src/registers/decisions.txt"));
     assert_eq!(unlisted, BTreeSet::new(), "say in src/registers/decisions.txt whether these hold a decision");
 }
 

@@ -3,25 +3,25 @@
 use strongroom_custody::{
     Answer,
     base::step::Stop,
-    command::{AttestPaper, CloseList, ExtendItem, GiveList, OfferCase, RevokePrincipal},
+    command::{ApproveRequest, AttestPaper, CloseList, ExtendItem, GiveList, OfferCase, RevokePrincipal},
     keeping::{
         RestrictionKind::{PersonalInformation, SuspectedSecret},
         case::{CaseArchiving, CaseFileTerm},
         correction::{self, CorrectionStatus, Mistake},
     },
     registers::freeze::{FREEZE, FreezeRow},
-    request::{self, reading, session::check_read},
+    request::{self, reading, session::authorize_read},
 };
 use strongroom_profile::{acts::RequestAct, inbox::Kind};
 use strongroom_types::{CorrectionId, Reason, RecordSeq, RequestId};
 
 use crate::{
     approvals, cases,
-    chains::{QIDONG, XIAMEN, five, standing},
+    chains::{QIDONG, XIAMEN, five_agency_cluster, standing_view_command},
     corrections, disposals,
-    fixture::{Cluster, DAY, START, id, item, key, session, small, submit},
+    fixture::{Cluster, DAY, START, item_id, key_hash_of, parse_id, session_id, small_original_seal, submit_command},
     holds, inboxes,
-    recordings::{before_and_now, upgrade_from_6},
+    recordings::{run_under_old_and_new_rules, upgrade_from_6},
     removals,
 };
 
@@ -32,44 +32,60 @@ fn next_seq(cluster: &Cluster) -> RecordSeq {
     RecordSeq(cluster.records.len() as u64)
 }
 
-fn revoke(cluster: &mut Cluster, person: &str) {
-    cluster.done("security", RevokePrincipal { principal: id(person), reason: "密钥被盗".to_owned() }.into());
+fn revoke_principal(cluster: &mut Cluster, person: &str) {
+    cluster.apply_ok("security", RevokePrincipal { principal: parse_id(person), reason: "密钥被盗".to_owned() }.into());
 }
 
 /// Only what a restore leaves in the rows. The tests of the machine play a whole one.
-fn restore(cluster: &mut Cluster) {
+fn simulate_restore(cluster: &mut Cluster) {
     let freeze = FreezeRow { restore: next_seq(cluster), state_at: cluster.wall, signatures: Vec::new() };
     FREEZE.write(&mut cluster.rows, &(), &freeze);
 }
 
-fn ending(cluster: &Cluster, request: RequestId) -> Option<Reason> {
+fn why_request_unusable(cluster: &Cluster, request: RequestId) -> Option<Reason> {
     let row = request::read(&cluster.rows, request).expect("is there");
-    reading::ended(&cluster.rows, &row).expect("reads").map(|why| why.reason)
+    reading::why_unusable(&cluster.rows, &row).expect("reads").map(|why| why.reason)
 }
 
-fn first_correction(cluster: &Cluster) -> CorrectionStatus {
-    correction::standing(&correction::read(&cluster.rows, CorrectionId(1)).expect("is there"), cluster.wall)
+fn first_correction_status(cluster: &Cluster) -> CorrectionStatus {
+    correction::state_at(&correction::read(&cluster.rows, CorrectionId(1)).expect("is there"), cluster.wall)
 }
 
-fn granted(cluster: &mut Cluster, number: u8) -> RequestId {
-    let request = cluster.request("legal", submit(RequestAct::Copy, &[number], &[("reason", "诉讼")]));
+fn grant_copy_request(cluster: &mut Cluster, number: u8) -> RequestId {
+    let request = cluster.submit_request("legal", submit_command(RequestAct::Copy, &[number], &[("reason", "诉讼")]));
     cluster.approve("approver", request);
     request
 }
 
 #[test]
+fn a_grant_that_lost_its_approver_is_not_told_as_if_it_stood() {
+    let mut cluster = Cluster::with_items();
+    let request = grant_copy_request(&mut cluster, 1);
+    let again =
+        |cluster: &mut Cluster| cluster.assert_refused("head", ApproveRequest { request }.into(), Reason::WrongState);
+    assert!(again(&mut cluster).remedy.render_english().contains("needs no further approval"));
+    assert_eq!(inboxes::people_with_entry_kind(&cluster, Kind::NoteEndedRequest), "");
+
+    revoke_principal(&mut cluster, "approver");
+    assert!(again(&mut cluster).message.render_english().contains("the approval of approver no longer counts"));
+    let inbox = inboxes::inbox_of(&cluster, "legal");
+    let told: Vec<_> = inbox.entries.iter().map(|entry| (entry.kind, entry.concern.id())).collect();
+    assert_eq!((told, inbox.waiting), (vec![(Kind::NoteEndedRequest, Some("signer-revoked"))], vec![]));
+}
+
+#[test]
 fn a_correction_that_waits_ends_with_either_signer() {
-    let (cluster, mistakes) = corrections::mistaken();
+    let (cluster, mistakes) = corrections::cluster_with_four_mistakes();
     for (mistake, signer) in mistakes.into_iter().zip(["legal", "head", "legal", "head"]) {
-        let states = before_and_now(&cluster, |cluster| {
-            cluster.done("legal", corrections::propose(mistake.clone()));
-            cluster.done("head", corrections::approve(1));
-            revoke(cluster, signer);
+        let states = run_under_old_and_new_rules(&cluster, |cluster| {
+            cluster.apply_ok("legal", corrections::propose_correction_command(mistake.clone()));
+            cluster.apply_ok("head", corrections::approve_correction_command(1));
+            revoke_principal(cluster, signer);
             let mut upgraded = cluster.clone();
             upgrade_from_6(&mut upgraded);
-            assert_eq!(first_correction(&upgraded), CorrectionStatus::Withdrawn);
-            cluster.pass(8 * DAY);
-            first_correction(cluster)
+            assert_eq!(first_correction_status(&upgraded), CorrectionStatus::Withdrawn);
+            cluster.pass_time_and_tick(8 * DAY);
+            first_correction_status(cluster)
         });
         assert_eq!(states, [CorrectionStatus::InForce, CorrectionStatus::Withdrawn], "{mistake:?}");
     }
@@ -77,31 +93,31 @@ fn a_correction_that_waits_ends_with_either_signer() {
 
 #[test]
 fn binding_or_extending_again_is_not_undone_by_the_correction_that_waits() {
-    let (cluster, [extension, .., binding]) = corrections::mistaken();
-    let states = before_and_now(&cluster, |cluster| {
-        cluster.done("legal", corrections::propose(binding.clone()));
-        cluster.done("head", corrections::approve(1));
-        cluster.done("unit-head", cases::bind("C-1", &[1]));
-        cluster.pass(8 * DAY);
-        first_correction(cluster)
+    let (cluster, [extension, .., binding]) = corrections::cluster_with_four_mistakes();
+    let states = run_under_old_and_new_rules(&cluster, |cluster| {
+        cluster.apply_ok("legal", corrections::propose_correction_command(binding.clone()));
+        cluster.apply_ok("head", corrections::approve_correction_command(1));
+        cluster.apply_ok("unit-head", cases::bind_case_command("C-1", &[1]));
+        cluster.pass_time_and_tick(8 * DAY);
+        first_correction_status(cluster)
     });
     assert_eq!(states, [CorrectionStatus::InForce, CorrectionStatus::Withdrawn]);
 
-    let is_extended = before_and_now(&cluster, |cluster| {
-        cluster.done("legal", corrections::propose(extension.clone()));
-        let right = ExtendItem { item: item(1), until: START.plus_ms(900 * DAY), reason: "复议".to_owned() };
-        cluster.by("legal", right.into()).is_ok()
+    let is_extended = run_under_old_and_new_rules(&cluster, |cluster| {
+        cluster.apply_ok("legal", corrections::propose_correction_command(extension.clone()));
+        let right = ExtendItem { item: item_id(1), until: START.plus_ms(900 * DAY), reason: "复议".to_owned() };
+        cluster.apply_as("legal", right.into()).is_ok()
     });
     assert_eq!(is_extended, [false, true]);
 }
 
 #[test]
 fn a_first_signature_does_not_outlast_a_restore() {
-    let is_held = before_and_now(&Cluster::with_items(), |cluster| {
-        cluster.done("legal", holds::on_items("H", &[1]));
-        cluster.done("legal", holds::release("H"));
-        restore(cluster);
-        cluster.done("head", holds::release("H"));
+    let is_held = run_under_old_and_new_rules(&Cluster::with_items(), |cluster| {
+        cluster.apply_ok("legal", holds::hold_on_items("H", &[1]));
+        cluster.apply_ok("legal", holds::release("H"));
+        simulate_restore(cluster);
+        cluster.apply_ok("head", holds::release("H"));
         holds::is_held(cluster, 1)
     });
     assert_eq!(is_held, [false, true]);
@@ -109,11 +125,11 @@ fn a_first_signature_does_not_outlast_a_restore() {
 
 #[test]
 fn any_later_restriction_ends_a_grant() {
-    let endings = before_and_now(&Cluster::with_items(), |cluster| {
-        let earlier = granted(cluster, 1);
-        cluster.done("legal", removals::restrict(1, PersonalInformation));
-        let later = granted(cluster, 1);
-        [earlier, later].map(|request| ending(cluster, request))
+    let endings = run_under_old_and_new_rules(&Cluster::with_items(), |cluster| {
+        let earlier = grant_copy_request(cluster, 1);
+        cluster.apply_ok("legal", removals::restrict(1, PersonalInformation));
+        let later = grant_copy_request(cluster, 1);
+        [earlier, later].map(|request| why_request_unusable(cluster, request))
     });
     assert_eq!(endings, [[None, None], [Some(Reason::GrantEnded), None]]);
 }
@@ -121,40 +137,40 @@ fn any_later_restriction_ends_a_grant() {
 #[test]
 fn an_old_secret_ends_a_grant_when_it_reaches_the_item_later() {
     let mut cluster = Cluster::with_items();
-    cluster.done("legal", removals::restrict(2, SuspectedSecret));
-    let mut preview = small(9, "U1");
-    let name = cluster.item(2).description.file_name;
+    cluster.apply_ok("legal", removals::restrict(2, SuspectedSecret));
+    let mut preview = small_original_seal(9, "U1");
+    let name = cluster.item_row(2).description.file_name;
     preview.open.description.file_name = format!("{}.LRV", name.rsplit_once('.').expect("an ending").0);
     preview.open.description.recorded_start = START.plus_ms(-30 * DAY);
     preview.open.description.recorded_end = START.plus_ms(-30 * DAY);
-    cluster.done("station", preview.into());
-    let request = granted(&mut cluster, 9);
-    assert_eq!(ending(&cluster, request), None);
+    cluster.apply_ok("station", preview.into());
+    let request = grant_copy_request(&mut cluster, 9);
+    assert_eq!(why_request_unusable(&cluster, request), None);
 
-    let (start, reason) = (Some(cluster.item(2).description.recorded_start), "时钟有误".to_owned());
+    let (start, reason) = (Some(cluster.item_row(2).description.recorded_start), "时钟有误".to_owned());
     let correction = strongroom_custody::command::CorrectItem {
-        item: item(9),
+        item: item_id(9),
         start,
         end: None,
         media_type: None,
         blanks: None,
         reason,
     };
-    cluster.done("custodian", correction.into());
-    assert_eq!(ending(&cluster, request), Some(Reason::GrantEnded));
+    cluster.apply_ok("custodian", correction.into());
+    assert_eq!(why_request_unusable(&cluster, request), Some(Reason::GrantEnded));
 }
 
 #[test]
 fn a_paper_counts_from_the_submission() {
-    let (cluster, request) = approvals::with_form();
-    let restrict = |cluster: &mut Cluster| drop(cluster.done("legal", removals::restrict(QIDONG, SuspectedSecret)));
-    let events: [(Event<'_>, _); 2] = [(&restrict, Reason::Restricted), (&restore, Reason::ApprovalMissing)];
+    let (cluster, request) = approvals::cluster_with_signed_form();
+    let restrict = |cluster: &mut Cluster| drop(cluster.apply_ok("legal", removals::restrict(QIDONG, SuspectedSecret)));
+    let events: [(Event<'_>, _); 2] = [(&restrict, Reason::Restricted), (&simulate_restore, Reason::ApprovalMissing)];
     for (event, reason) in events {
-        let refusals = before_and_now(&cluster, |cluster| {
+        let refusals = run_under_old_and_new_rules(&cluster, |cluster| {
             let paper = next_seq(cluster);
-            cluster.done("legal-2", approvals::file(request, 8, "head"));
+            cluster.apply_ok("legal-2", approvals::file_paper_command(request, 8, "head"));
             event(cluster);
-            cluster.by("archivist", AttestPaper { request, paper }.into()).err().map(|refusal| refusal.reason)
+            cluster.apply_as("archivist", AttestPaper { request, paper }.into()).err().map(|refusal| refusal.reason)
         });
         assert_eq!(refusals, [None, Some(reason)]);
     }
@@ -163,18 +179,20 @@ fn a_paper_counts_from_the_submission() {
 #[test]
 fn a_view_ends_with_its_list_and_a_list_with_its_giver() {
     let close = |cluster: &mut Cluster, list| {
-        cluster.done("unit-head", CloseList { viewer: id("legal"), list, result: "给错了".to_owned() }.into());
+        cluster
+            .apply_ok("unit-head", CloseList { viewer: parse_id("legal"), list, result: "给错了".to_owned() }.into());
     };
-    let ends: [EndOfList<'_>; 3] =
-        [&close, &|cluster, _| revoke(cluster, "unit-head"), &|cluster, _| cluster.pass(DAY / 2)];
+    let ends: [EndOfList<'_>; 3] = [&close, &|cluster, _| revoke_principal(cluster, "unit-head"), &|cluster, _| {
+        cluster.pass_time_and_tick(DAY / 2)
+    }];
     for end in ends {
-        let refusals = before_and_now(&five(), |cluster| {
-            let (items, until) = (vec![item(XIAMEN)], cluster.wall.plus_ms(DAY / 2));
-            let give = GiveList { viewer: id("legal"), items, document: "7号".to_owned(), until };
-            let Answer::Recorded(list) = cluster.done("unit-head", give.into()) else { panic!("no record") };
-            cluster.done("legal", standing(1, XIAMEN));
+        let refusals = run_under_old_and_new_rules(&five_agency_cluster(), |cluster| {
+            let (items, until) = (vec![item_id(XIAMEN)], cluster.wall.plus_ms(DAY / 2));
+            let give = GiveList { viewer: parse_id("legal"), items, document: "7号".to_owned(), until };
+            let Answer::Recorded(list) = cluster.apply_ok("unit-head", give.into()) else { panic!("no record") };
+            cluster.apply_ok("legal", standing_view_command(1, XIAMEN));
             end(cluster, list);
-            match check_read(&cluster.rows, &key("legal"), session(1), item(XIAMEN)) {
+            match authorize_read(&cluster.rows, &key_hash_of("legal"), session_id(1), item_id(XIAMEN)) {
                 Err(Stop::Refused(refusal)) => Some(refusal.reason),
                 read => read.map(|_| None).expect("reads"),
             }
@@ -185,68 +203,74 @@ fn a_view_ends_with_its_list_and_a_list_with_its_giver() {
 
 #[test]
 fn an_item_that_is_restricted_after_the_approval_drops_out_of_its_disposal() {
-    let kept = before_and_now(&disposals::approved(&[1, 2]), |cluster| {
-        cluster.done("legal", removals::restrict(1, PersonalInformation));
-        cluster.done("custodian", disposals::execute());
-        [1, 2].map(|it| disposals::keeps(cluster, it))
+    let kept = run_under_old_and_new_rules(&disposals::cluster_with_approved_batch(&[1, 2]), |cluster| {
+        cluster.apply_ok("legal", removals::restrict(1, PersonalInformation));
+        cluster.apply_ok("custodian", disposals::execute_disposal_command());
+        [1, 2].map(|it| disposals::has_item_and_key(cluster, it))
     });
     assert_eq!(kept, [[false; 2], [true, false]]);
 }
 
 #[test]
 fn so_does_one_that_is_restricted_while_its_approvers_read_the_list() {
-    let kept = before_and_now(&disposals::expired(), |cluster| {
-        cluster.done("legal", removals::restrict(2, PersonalInformation));
-        cluster.done("archivist", disposals::propose(&[1, 2]));
-        cluster.done("custodian", removals::restrict(1, PersonalInformation));
-        cluster.pass(7 * DAY);
-        cluster.done("legal", disposals::approve());
-        cluster.done("head", disposals::approve());
-        cluster.done("custodian", disposals::execute());
-        [1, 2].map(|it| disposals::keeps(cluster, it))
+    let kept = run_under_old_and_new_rules(&disposals::cluster_with_expired_items(), |cluster| {
+        cluster.apply_ok("legal", removals::restrict(2, PersonalInformation));
+        cluster.apply_ok("archivist", disposals::propose_disposal_command(&[1, 2]));
+        cluster.apply_ok("custodian", removals::restrict(1, PersonalInformation));
+        cluster.pass_time_and_tick(7 * DAY);
+        cluster.apply_ok("legal", disposals::approve_disposal_command());
+        cluster.apply_ok("head", disposals::approve_disposal_command());
+        cluster.apply_ok("custodian", disposals::execute_disposal_command());
+        [1, 2].map(|it| disposals::has_item_and_key(cluster, it))
     });
     assert_eq!(kept, [[false; 2], [true, false]]);
 }
 
 #[test]
 fn so_does_one_that_is_bound_to_a_case_whose_term_is_over() {
-    let mut cluster = disposals::expired();
-    cluster.done("legal", cases::open("C-9", "U1"));
-    cluster.done("legal", cases::archive("C-9", START, Some(CaseFileTerm::Months(1))));
-    cluster.pass(800 * DAY);
-    cluster.done("archivist", disposals::propose(&[1, 2]));
-    cluster.pass(7 * DAY);
-    cluster.done("legal", disposals::approve());
-    cluster.done("head", disposals::approve());
-    let kept = before_and_now(&cluster, |cluster| {
-        cluster.done("legal", cases::bind("C-9", &[1]));
-        cluster.done("custodian", disposals::execute());
-        [1, 2].map(|it| disposals::keeps(cluster, it))
+    let mut cluster = disposals::cluster_with_expired_items();
+    cluster.apply_ok("legal", cases::open_case_command("C-9", "U1"));
+    cluster.apply_ok("legal", cases::archive_case_command("C-9", START, Some(CaseFileTerm::Months(1))));
+    cluster.pass_time_and_tick(800 * DAY);
+    cluster.apply_ok("archivist", disposals::propose_disposal_command(&[1, 2]));
+    cluster.pass_time_and_tick(7 * DAY);
+    cluster.apply_ok("legal", disposals::approve_disposal_command());
+    cluster.apply_ok("head", disposals::approve_disposal_command());
+    let kept = run_under_old_and_new_rules(&cluster, |cluster| {
+        cluster.apply_ok("legal", cases::bind_case_command("C-9", &[1]));
+        cluster.apply_ok("custodian", disposals::execute_disposal_command());
+        [1, 2].map(|it| disposals::has_item_and_key(cluster, it))
     });
     assert_eq!(kept, [[false; 2], [true, false]]);
 }
 
 #[test]
 fn a_case_whose_binding_is_being_corrected_stands_in_for_no_extension() {
-    let mut cluster = cases::with_case();
-    cluster.done("legal", cases::archive("C-1", START, Some(CaseFileTerm::Months(360))));
-    cluster.done("legal", corrections::propose(Mistake::Binding(id("C-1"), item(1))));
-    cluster.done("head", corrections::approve(1));
-    let right = ExtendItem { item: item(1), until: START.plus_ms(900 * DAY), reason: "复议".to_owned() };
-    assert_eq!(before_and_now(&cluster, |cluster| cluster.by("legal", right.clone().into()).is_ok()), [false, true]);
+    let mut cluster = cases::cluster_with_case();
+    cluster.apply_ok("legal", cases::archive_case_command("C-1", START, Some(CaseFileTerm::Months(360))));
+    cluster.apply_ok("legal", corrections::propose_correction_command(Mistake::Binding(parse_id("C-1"), item_id(1))));
+    cluster.apply_ok("head", corrections::approve_correction_command(1));
+    let right = ExtendItem { item: item_id(1), until: START.plus_ms(900 * DAY), reason: "复议".to_owned() };
+    assert_eq!(
+        run_under_old_and_new_rules(&cluster, |cluster| cluster.apply_as("legal", right.clone().into()).is_ok()),
+        [false, true]
+    );
 }
 
 #[test]
 fn a_proposal_to_lengthen_a_term_keeps_when_its_proposer_is_gone() {
-    let mut cluster = cases::with_case();
-    let archived =
-        corrections::recorded(cluster.done("legal", cases::archive("C-1", START, Some(CaseFileTerm::Months(3)))));
+    let mut cluster = cases::cluster_with_case();
+    let archived = corrections::seq_from_recorded_answer(
+        cluster.apply_ok("legal", cases::archive_case_command("C-1", START, Some(CaseFileTerm::Months(3)))),
+    );
     let right = CaseArchiving { date: START, term: CaseFileTerm::Months(360) };
-    cluster.done("legal", corrections::propose(Mistake::Archive(id("C-1"), archived, right)));
-    let is_kept = before_and_now(&cluster, |cluster| {
-        revoke(cluster, "legal");
-        cluster.pass(800 * DAY);
-        let is_told = inboxes::of(cluster, "head").entries.iter().any(|entry| entry.kind == Kind::ApproveCorrection);
+    cluster
+        .apply_ok("legal", corrections::propose_correction_command(Mistake::Archive(parse_id("C-1"), archived, right)));
+    let is_kept = run_under_old_and_new_rules(&cluster, |cluster| {
+        revoke_principal(cluster, "legal");
+        cluster.pass_time_and_tick(800 * DAY);
+        let is_told =
+            inboxes::inbox_of(cluster, "head").entries.iter().any(|entry| entry.kind == Kind::ApproveCorrection);
         [cluster.refusal_to_dispose(1).is_some(), is_told]
     });
     assert_eq!(is_kept, [[false; 2], [true; 2]]);
@@ -254,17 +278,19 @@ fn a_proposal_to_lengthen_a_term_keeps_when_its_proposer_is_gone() {
 
 #[test]
 fn the_evidence_of_a_case_on_offer_drops_out_of_its_disposal() {
-    let mut cluster = cases::with_case();
-    cluster.done("legal", cases::archive("C-1", START, Some(CaseFileTerm::Months(1))));
-    cluster.pass(800 * DAY);
-    cluster.done("archivist", disposals::propose(&[1]));
-    cluster.pass(7 * DAY);
-    cluster.done("legal", disposals::approve());
-    cluster.done("head", disposals::approve());
+    let mut cluster = cases::cluster_with_case();
+    cluster.apply_ok("legal", cases::archive_case_command("C-1", START, Some(CaseFileTerm::Months(1))));
+    cluster.pass_time_and_tick(800 * DAY);
+    cluster.apply_ok("archivist", disposals::propose_disposal_command(&[1]));
+    cluster.pass_time_and_tick(7 * DAY);
+    cluster.apply_ok("legal", disposals::approve_disposal_command());
+    cluster.apply_ok("head", disposals::approve_disposal_command());
     let (reason, document) = ("管辖".to_owned(), String::new());
-    cluster.done("legal", OfferCase { case: id("C-1"), to: id("U2"), reason, document }.into());
+    cluster.apply_ok("legal", OfferCase { case: parse_id("C-1"), to: parse_id("U2"), reason, document }.into());
     assert_eq!(
-        before_and_now(&cluster, |cluster| cluster.by("custodian", disposals::execute()).is_ok()),
+        run_under_old_and_new_rules(&cluster, |cluster| cluster
+            .apply_as("custodian", disposals::execute_disposal_command())
+            .is_ok()),
         [true, false]
     );
 }

@@ -11,31 +11,34 @@ use strongroom_profile::act::Act;
 use strongroom_types::{Reason, RecordSeq, Role};
 
 use crate::{
-    chains::{NEIQIU, QIDONG, RENFANG, SHIER, XIAMEN, five, five_and, standing},
-    fixture::{Cluster, DAY, START, created, id, item, key, small},
-    samples::opening,
+    chains::{
+        NEIQIU, QIDONG, RENFANG, SHIER, XIAMEN, five_agency_cluster, five_agency_cluster_with_people,
+        standing_view_command,
+    },
+    fixture::{Cluster, DAY, START, create_cluster_command, item_id, key_hash_of, parse_id, small_original_seal},
+    samples::activity_opening,
 };
 
-fn activity(officer: &str) -> OpenActivity {
+fn sample_activity_opening(officer: &str) -> OpenActivity {
     let officers = vec![Officer { name: officer.to_owned(), certificate: "ZF001".to_owned() }];
     // The fixture's items come from the station under this number.
-    OpenActivity { officers, kind: "site_inspection".to_owned(), ..opening("A-7", "Q1") }
+    OpenActivity { officers, kind: "site_inspection".to_owned(), ..activity_opening("A-7", "Q1") }
 }
 
-fn open(activity: OpenActivity) -> Command {
+fn open_activity_command(activity: OpenActivity) -> Command {
     Command::OpenActivity(Box::new(activity))
 }
 
 fn give(viewer: &str, items: &[u8], until_days: i64) -> Command {
     Command::GiveList(GiveList {
-        viewer: id(viewer),
-        items: items.iter().map(|number| item(*number)).collect(),
+        viewer: parse_id(viewer),
+        items: items.iter().map(|number| item_id(*number)).collect(),
         document: "厦城案〔2026〕7号".to_owned(),
         until: START.plus_ms(until_days * DAY),
     })
 }
 
-fn given(answer: Answer) -> RecordSeq {
+fn recorded_seq(answer: Answer) -> RecordSeq {
     match answer {
         Answer::Recorded(seq) => seq,
         other => panic!("{other:?}"),
@@ -43,12 +46,12 @@ fn given(answer: Answer) -> RecordSeq {
 }
 
 fn close(viewer: &str, list: RecordSeq) -> Command {
-    Command::CloseList(CloseList { viewer: id(viewer), list, result: "完整、规范".to_owned() })
+    Command::CloseList(CloseList { viewer: parse_id(viewer), list, result: "完整、规范".to_owned() })
 }
 
 /// An empty cluster of the five agencies: item 6 comes when the test says so.
 fn seal(cluster: &mut Cluster) {
-    cluster.done("station", Command::SealOriginal(small(6, "Q1")));
+    cluster.apply_ok("station", Command::SealOriginal(small_original_seal(6, "Q1")));
 }
 
 #[test]
@@ -60,21 +63,21 @@ fn a_recorder_views_what_they_recorded_in_their_own_activity_r_000_20_r_003_5a_r
         ("recorder", "李四", true, true),
         ("recorder", "recorder", false, false),
     ] {
-        let mut cluster = five();
+        let mut cluster = five_agency_cluster();
         if !before {
             seal(&mut cluster);
         }
-        cluster.done(opened_by, open(activity(officer)));
+        cluster.apply_ok(opened_by, open_activity_command(sample_activity_opening(officer)));
         if before {
             seal(&mut cluster);
         }
         if sees {
-            cluster.done("recorder", standing(1, 6));
+            cluster.apply_ok("recorder", standing_view_command(1, 6));
             let record = cluster.last_record();
             assert_eq!((record.act, record.rule.as_str()), (Act::ViewBegin, "R-000-20"));
-            assert_eq!(record.text(Fact::Basis), Some("activity A-7"));
+            assert_eq!(record.fact_as_text(Fact::Basis), Some("activity A-7"));
         } else {
-            let refusal = cluster.refused("recorder", standing(1, 6), Reason::ApprovalMissing);
+            let refusal = cluster.assert_refused("recorder", standing_view_command(1, 6), Reason::ApprovalMissing);
             assert_eq!(refusal.rule, "R-000-20", "{opened_by}, {officer}: {refusal:?}");
         }
     }
@@ -83,97 +86,100 @@ fn a_recorder_views_what_they_recorded_in_their_own_activity_r_000_20_r_003_5a_r
 #[test]
 fn nobody_makes_footage_their_own_afterwards() {
     // Officers corrected by the recorder, and an item that was taken out of the activity.
-    let mut cluster = five();
-    cluster.done("unit-head", open(activity("李四")));
+    let mut cluster = five_agency_cluster();
+    cluster.apply_ok("unit-head", open_activity_command(sample_activity_opening("李四")));
     seal(&mut cluster);
     let officers = vec![Officer { name: "recorder".to_owned(), certificate: "ZF001".to_owned() }];
     let correct = |activity: &str| {
         Command::CorrectActivity(CorrectActivity {
-            activity: id(activity),
+            activity: parse_id(activity),
             to: CorrectedField::Officers(officers.clone()),
             reason: "漏写".to_owned(),
         })
     };
-    cluster.done("recorder", correct("A-7"));
-    cluster.refused("recorder", standing(1, 6), Reason::ApprovalMissing);
-    let mut cluster = five();
-    cluster.done("recorder", open(activity("李四")));
+    cluster.apply_ok("recorder", correct("A-7"));
+    cluster.assert_refused("recorder", standing_view_command(1, 6), Reason::ApprovalMissing);
+    let mut cluster = five_agency_cluster();
+    cluster.apply_ok("recorder", open_activity_command(sample_activity_opening("李四")));
     seal(&mut cluster);
-    let detach =
-        AttachItem {
-            activity: id("A-7"), item: item(6), phase: None, angle: None, detach: Some("不属于".to_owned())
-        };
-    cluster.done("unit-head", Command::AttachItem(detach));
-    cluster.refused("recorder", standing(1, 6), Reason::ApprovalMissing);
+    let detach = AttachItem {
+        activity: parse_id("A-7"),
+        item: item_id(6),
+        phase: None,
+        angle: None,
+        detach: Some("不属于".to_owned()),
+    };
+    cluster.apply_ok("unit-head", Command::AttachItem(detach));
+    cluster.assert_refused("recorder", standing_view_command(1, 6), Reason::ApprovalMissing);
 }
 
 #[test]
 fn a_case_handler_views_what_others_bound_to_their_open_case() {
     let text = include_str!("strict.toml").replace("name = \"strict\"", "name = \"handled\"");
     let text = format!("{text}\n[[standing-view]]\nroles = [\"recorder\"]\nover = \"own-case\"\nrule = \"C5\"\n");
-    let mut create = created();
+    let mut create = create_cluster_command();
     create.profiles.push(text);
-    create.units.push(AddUnit { unit: id("G1"), full_name: "G1".to_owned(), profile: id("handled") });
+    create.units.push(AddUnit { unit: parse_id("G1"), full_name: "G1".to_owned(), profile: parse_id("handled") });
     let mut cluster = Cluster::from(create);
     for number in [6, 7] {
-        cluster.done("station", Command::SealOriginal(small(number, "G1")));
+        cluster.apply_ok("station", Command::SealOriginal(small_original_seal(number, "G1")));
     }
-    let case = OpenCase { case: id("C-1"), unit: id("G1"), title: "占道经营".to_owned() };
-    cluster.done("recorder", Command::OpenCase(case));
-    let bind = |number: u8| Command::BindCase(BindCase { case: id("C-1"), items: vec![item(number)] });
-    cluster.done("recorder", bind(6));
-    cluster.refused("recorder", standing(1, 6), Reason::ApprovalMissing);
-    cluster.done("unit-head", bind(7));
-    cluster.done("recorder", standing(1, 7));
-    assert_eq!(cluster.last_record().text(Fact::Basis), Some("case C-1"));
-    let archive = ArchiveCase { case: id("C-1"), date: START, term: Some(CaseFileTerm::Months(120)) };
-    cluster.done("legal", Command::ArchiveCase(archive));
-    cluster.refused("recorder", standing(2, 7), Reason::ApprovalMissing);
+    let case = OpenCase { case: parse_id("C-1"), unit: parse_id("G1"), title: "占道经营".to_owned() };
+    cluster.apply_ok("recorder", Command::OpenCase(case));
+    let bind = |number: u8| Command::BindCase(BindCase { case: parse_id("C-1"), items: vec![item_id(number)] });
+    cluster.apply_ok("recorder", bind(6));
+    cluster.assert_refused("recorder", standing_view_command(1, 6), Reason::ApprovalMissing);
+    cluster.apply_ok("unit-head", bind(7));
+    cluster.apply_ok("recorder", standing_view_command(1, 7));
+    assert_eq!(cluster.last_record().fact_as_text(Fact::Basis), Some("case C-1"));
+    let archive = ArchiveCase { case: parse_id("C-1"), date: START, term: Some(CaseFileTerm::Months(120)) };
+    cluster.apply_ok("legal", Command::ArchiveCase(archive));
+    cluster.assert_refused("recorder", standing_view_command(2, 7), Reason::ApprovalMissing);
 }
 
 #[test]
 fn the_reviewer_views_the_list_of_a_case_that_was_handed_over_r_003_5d() {
-    let mut cluster = five();
-    cluster.refused("legal", standing(1, XIAMEN), Reason::ApprovalMissing);
-    let list = given(cluster.done("unit-head", give("legal", &[XIAMEN], 30)));
+    let mut cluster = five_agency_cluster();
+    cluster.assert_refused("legal", standing_view_command(1, XIAMEN), Reason::ApprovalMissing);
+    let list = recorded_seq(cluster.apply_ok("unit-head", give("legal", &[XIAMEN], 30)));
     assert_eq!((cluster.last_record().act, cluster.last_record().rule.as_str()), (Act::ListGive, "R-003-5d"));
-    cluster.done("legal", standing(1, XIAMEN));
-    let basis = cluster.last_record().text(Fact::Basis).expect("a basis").to_owned();
+    cluster.apply_ok("legal", standing_view_command(1, XIAMEN));
+    let basis = cluster.last_record().fact_as_text(Fact::Basis).expect("a basis").to_owned();
     assert!(basis.contains("厦城案〔2026〕7号") && basis.contains(&list.to_string()), "{basis}");
-    cluster.refused("legal-2", standing(2, XIAMEN), Reason::ApprovalMissing);
-    cluster.refused("archivist", close("legal", list), Reason::RoleNotAllowed);
-    let refusal = cluster.refused("recorder", close("legal", list), Reason::NotYourStep);
-    assert!(refusal.remedy.english().contains("either of them"), "{refusal:?}");
-    cluster.done("legal", close("legal", list));
-    assert_eq!(cluster.last_record().text(Fact::Outcome), Some("完整、规范"));
-    cluster.refused("legal", close("legal", list), Reason::WrongState);
-    cluster.refused("legal", standing(3, XIAMEN), Reason::ApprovalMissing);
+    cluster.assert_refused("legal-2", standing_view_command(2, XIAMEN), Reason::ApprovalMissing);
+    cluster.assert_refused("archivist", close("legal", list), Reason::RoleNotAllowed);
+    let refusal = cluster.assert_refused("recorder", close("legal", list), Reason::NotYourStep);
+    assert!(refusal.remedy.render_english().contains("either of them"), "{refusal:?}");
+    cluster.apply_ok("legal", close("legal", list));
+    assert_eq!(cluster.last_record().fact_as_text(Fact::Outcome), Some("完整、规范"));
+    cluster.assert_refused("legal", close("legal", list), Reason::WrongState);
+    cluster.assert_refused("legal", standing_view_command(3, XIAMEN), Reason::ApprovalMissing);
 }
 
 #[test]
 fn a_list_ends_with_its_time() {
-    let mut cluster = five();
-    cluster.done("unit-head", give("legal", &[XIAMEN], 3));
-    cluster.done("legal", standing(1, XIAMEN));
-    cluster.pass(3 * DAY);
-    cluster.refused("legal", standing(2, XIAMEN), Reason::ApprovalMissing);
+    let mut cluster = five_agency_cluster();
+    cluster.apply_ok("unit-head", give("legal", &[XIAMEN], 3));
+    cluster.apply_ok("legal", standing_view_command(1, XIAMEN));
+    cluster.pass_time_and_tick(3 * DAY);
+    cluster.assert_refused("legal", standing_view_command(2, XIAMEN), Reason::ApprovalMissing);
 }
 
 #[test]
 fn a_list_gives_only_what_the_profile_gives_and_nobody_makes_their_own() {
     let both = RegisterPrincipal {
-        principal: id("both"),
-        key: key("both"),
+        principal: parse_id("both"),
+        key: key_hash_of("both"),
         roles: vec![Role::UnitHead, Role::Legal],
         unit: None,
     };
     let in_s1 = RegisterPrincipal {
-        principal: id("legal S1"),
-        key: key("legal S1"),
+        principal: parse_id("legal S1"),
+        key: key_hash_of("legal S1"),
         roles: vec![Role::Legal],
-        unit: Some(id("S1")),
+        unit: Some(parse_id("S1")),
     };
-    let cluster = five_and(vec![both, in_s1]);
+    let cluster = five_agency_cluster_with_people(vec![both, in_s1]);
     for (who, command, reason) in [
         ("both", give("both", &[XIAMEN], 3), Reason::SamePerson),
         ("legal", give("legal-2", &[XIAMEN], 3), Reason::RoleNotAllowed),
@@ -193,7 +199,7 @@ fn a_list_gives_only_what_the_profile_gives_and_nobody_makes_their_own() {
         ("unit-head", give("legal", &[XIAMEN], 0), Reason::InvalidArgument),
         ("unit-head", give("legal", &[XIAMEN], 400), Reason::InvalidArgument),
     ] {
-        cluster.clone().refused(who, command, reason);
+        cluster.clone().assert_refused(who, command, reason);
     }
 }
 
@@ -204,16 +210,16 @@ fn each_text_gives_the_standing_views_that_it_gives_and_001_and_002_none_r_001_1
         [(QIDONG, &["unit-head"][..]), (RENFANG, &[]), (SHIER, &[]), (XIAMEN, &[]), (NEIQIU, &["unit-head", "legal"])]
     {
         for who in ["recorder", "custodian", "unit-head", "legal", "archivist", "approver", "head", "inspector"] {
-            let mut cluster = five();
+            let mut cluster = five_agency_cluster();
             if seen_by.contains(&who) {
-                cluster.done(who, standing(1, of));
+                cluster.apply_ok(who, standing_view_command(1, of));
             } else {
-                cluster.refused(who, standing(1, of), Reason::ApprovalMissing);
+                cluster.assert_refused(who, standing_view_command(1, of), Reason::ApprovalMissing);
             }
         }
-        let mut cluster = five();
+        let mut cluster = five_agency_cluster();
         for who in ["ops", "security", "auditor", "station"] {
-            cluster.refused(who, standing(1, of), Reason::RoleNotAllowed);
+            cluster.assert_refused(who, standing_view_command(1, of), Reason::RoleNotAllowed);
         }
     }
 }
@@ -221,17 +227,22 @@ fn each_text_gives_the_standing_views_that_it_gives_and_001_and_002_none_r_001_1
 /// Neiqiu lets its legal office look at everything, and hands out no lists: nobody waits for the cluster to do it.
 #[test]
 fn r_004_22_where_nobody_is_handed_lists_the_refusal_says_what_is_done_instead() {
-    let refusal = five().refused("unit-head", give("legal", &[NEIQIU], 30), Reason::RoleNotAllowed);
-    assert!(refusal.remedy.english().contains("standing view needs no list"), "{refusal:?}");
+    let refusal =
+        five_agency_cluster().assert_refused("unit-head", give("legal", &[NEIQIU], 30), Reason::RoleNotAllowed);
+    assert!(refusal.remedy.render_english().contains("standing view needs no list"), "{refusal:?}");
 }
 
 #[test]
 fn g8_an_item_on_an_open_list_is_not_disposed_of() {
-    let mut cluster = five();
-    cluster.pass(400 * DAY);
-    let list = given(cluster.done("unit-head", give("legal", &[XIAMEN], 430)));
-    let refusal = cluster.refused("archivist", crate::disposals::propose(&[XIAMEN]), Reason::RetentionActive);
+    let mut cluster = five_agency_cluster();
+    cluster.pass_time_and_tick(400 * DAY);
+    let list = recorded_seq(cluster.apply_ok("unit-head", give("legal", &[XIAMEN], 430)));
+    let refusal = cluster.assert_refused(
+        "archivist",
+        crate::disposals::propose_disposal_command(&[XIAMEN]),
+        Reason::RetentionActive,
+    );
     assert_eq!(refusal.rule, "G8");
-    cluster.done("legal", close("legal", list));
-    cluster.done("archivist", crate::disposals::propose(&[XIAMEN]));
+    cluster.apply_ok("legal", close("legal", list));
+    cluster.apply_ok("archivist", crate::disposals::propose_disposal_command(&[XIAMEN]));
 }

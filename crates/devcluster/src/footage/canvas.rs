@@ -32,13 +32,13 @@ pub(super) struct Pen<'a> {
 
 impl Canvas {
     pub(super) fn new(width: i32, height: i32) -> Self {
-        let (width, height) = (index(width), index(height));
+        let (width, height) = (coordinate_to_index(width), coordinate_to_index(height));
         Self { width, height, planes: [1, 4, 4].map(|share| vec![0; width * height / share]) }
     }
 
     /// A copy of a part that lies wholly inside, and begins at even coordinates.
-    pub(super) fn window(&self, (left, top): Pair, (width, height): Pair) -> Self {
-        let [left, top, width, height] = [left, top, width, height].map(index);
+    pub(super) fn crop(&self, (left, top): Pair, (width, height): Pair) -> Self {
+        let [left, top, width, height] = [left, top, width, height].map(coordinate_to_index);
         let planes = [(0, 1), (1, 2), (2, 2)].map(|(plane, step)| {
             let mut part = Vec::with_capacity(width * height / step / step);
             for row in self.planes[plane].chunks(self.width / step).skip(top / step).take(height / step) {
@@ -49,13 +49,13 @@ impl Canvas {
         Self { width, height, planes }
     }
 
-    pub(super) fn write(&self, to: &mut impl Write) -> io::Result<()> {
+    pub(super) fn write_planes(&self, to: &mut impl Write) -> io::Result<()> {
         self.planes.iter().try_for_each(|plane| to.write_all(plane))
     }
 
-    fn fill(&mut self, (left, top): Pair, (right, bottom): Pair, [y, u, v]: [u8; 3]) {
-        let (left, right) = (index(left).min(self.width), index(right).min(self.width));
-        for row in index(top)..index(bottom).min(self.height) {
+    fn fill_rect(&mut self, (left, top): Pair, (right, bottom): Pair, [y, u, v]: [u8; 3]) {
+        let (left, right) = (coordinate_to_index(left).min(self.width), coordinate_to_index(right).min(self.width));
+        for row in coordinate_to_index(top)..coordinate_to_index(bottom).min(self.height) {
             self.planes[0][row * self.width + left..row * self.width + right].fill(y);
             if row % 2 == 0 {
                 let start = row / 2 * (self.width / 2);
@@ -70,7 +70,7 @@ impl Canvas {
 impl View {
     pub(super) const PLAIN: Self = Self { zoom_percent: 100, left: 0, top: 0 };
 
-    const fn place(self, (x, y): Pair) -> Pair {
+    const fn to_canvas_point(self, (x, y): Pair) -> Pair {
         (x * self.zoom_percent / 100 - self.left, y * self.zoom_percent / 100 - self.top)
     }
 }
@@ -80,32 +80,36 @@ impl<'a> Pen<'a> {
         Self { canvas, view }
     }
 
-    pub(super) fn rect(&mut self, (x, y): Pair, (width, height): Pair, colour: Colour) {
-        self.canvas.fill(self.view.place((x, y)), self.view.place((x + width, y + height)), yuv(colour));
+    pub(super) fn draw_rect(&mut self, (x, y): Pair, (width, height): Pair, colour: Colour) {
+        self.canvas.fill_rect(
+            self.view.to_canvas_point((x, y)),
+            self.view.to_canvas_point((x + width, y + height)),
+            to_yuv(colour),
+        );
     }
 
-    pub(super) fn disc(&mut self, centre: Pair, radius: i32, colour: Colour) {
-        self.round(centre, radius, radius, colour);
+    pub(super) fn draw_disc(&mut self, centre: Pair, radius: i32, colour: Colour) {
+        self.draw_cut_disc(centre, radius, radius, colour);
     }
 
     /// The upper half of a disc.
-    pub(super) fn dome(&mut self, centre: Pair, radius: i32, colour: Colour) {
-        self.round(centre, radius, 0, colour);
+    pub(super) fn draw_dome(&mut self, centre: Pair, radius: i32, colour: Colour) {
+        self.draw_cut_disc(centre, radius, 0, colour);
     }
 
     /// A disc that ends `below` its centre.
-    fn round(&mut self, centre: Pair, radius: i32, below: i32, colour: Colour) {
-        let ((x, y), colour) = (self.view.place(centre), yuv(colour));
+    fn draw_cut_disc(&mut self, centre: Pair, radius: i32, below: i32, colour: Colour) {
+        let ((x, y), colour) = (self.view.to_canvas_point(centre), to_yuv(colour));
         let [radius, below] = [radius, below].map(|length| length * self.view.zoom_percent / 100);
         for row in 1 - radius..below {
             let half = (radius * radius - row * row).isqrt();
-            self.canvas.fill((x - half, y + row), (x + half, y + row + 1), colour);
+            self.canvas.fill_rect((x - half, y + row), (x + half, y + row + 1), colour);
         }
     }
 }
 
 /// By BT.601, which players assume of a small picture.
-fn yuv(colour: Colour) -> [u8; 3] {
+fn to_yuv(colour: Colour) -> [u8; 3] {
     let [_, red, green, blue] = colour.to_be_bytes().map(i32::from);
     [
         16 + (66 * red + 129 * green + 25 * blue) / 256,
@@ -116,6 +120,6 @@ fn yuv(colour: Colour) -> [u8; 3] {
 }
 
 /// What lies before the edge counts as the edge.
-fn index(coordinate: i32) -> usize {
+fn coordinate_to_index(coordinate: i32) -> usize {
     usize::try_from(coordinate).unwrap_or(0)
 }

@@ -5,18 +5,18 @@ use super::canvas::{Colour, Pair, Pen};
 const DOT: i32 = 2;
 
 /// A letter that is not here leaves a blank.
-pub(super) fn write(pen: &mut Pen<'_>, (left, top): Pair, text: &str, colour: Colour) {
+pub(super) fn draw_text(pen: &mut Pen<'_>, (left, top): Pair, text: &str, colour: Colour) {
     for (place, letter) in (0..).zip(text.chars()) {
-        for (row, dots) in (0..).zip(rows(letter)) {
+        for (row, dots) in (0..).zip(glyph_rows(letter)) {
             for column in (0..5).filter(|column| dots & (0x10 >> column) != 0) {
-                pen.rect((left + (place * 6 + column) * DOT, top + row * DOT), (DOT, DOT), colour);
+                pen.draw_rect((left + (place * 6 + column) * DOT, top + row * DOT), (DOT, DOT), colour);
             }
         }
     }
 }
 
 /// From the top down; the bit `0x10` is the dot on the left.
-const fn rows(letter: char) -> [u8; 7] {
+const fn glyph_rows(letter: char) -> [u8; 7] {
     match letter {
         '0' => [0x0e, 0x11, 0x11, 0x11, 0x11, 0x11, 0x0e],
         '1' => [0x04, 0x0c, 0x04, 0x04, 0x04, 0x04, 0x0e],

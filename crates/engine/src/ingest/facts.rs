@@ -12,7 +12,7 @@ use strongroom_custody::{
     ingest::upload::{CommitProgress, UPLOADS},
     item::Description,
 };
-use strongroom_machine::{confined, error::broken};
+use strongroom_machine::{confined, error::internal_refusal};
 use strongroom_media::{Content, FileDescription, SentFile};
 use strongroom_types::{ChunkIndex, Refusal, limits};
 use tokio::sync::{mpsc, oneshot};
@@ -20,7 +20,7 @@ use tokio::sync::{mpsc, oneshot};
 use crate::{
     permits::Caller,
     read::Original,
-    system::{Engine, off_the_runtime},
+    system::{Engine, run_blocking_if_large},
 };
 
 /// A stream keeps so much of its file's beginning. A file of no known format is then not read back at all.
@@ -43,37 +43,45 @@ struct Chunks {
 
 impl Engine {
     /// Completes the description of an original that came in one call.
-    pub(super) async fn complete_small(&self, about: &mut Description, data: &Bytes) -> Result<(), Refusal> {
-        if !is_unread(about) || !Rules::read(&*self.catalog.read_here()?).map_err(broken)?.completes_descriptions() {
+    pub(super) async fn complete_small_description(
+        &self,
+        about: &mut Description,
+        data: &Bytes,
+    ) -> Result<(), Refusal> {
+        if !lacks_file_facts(about)
+            || !Rules::read(&*self.catalog.read_here()?).map_err(internal_refusal)?.completes_descriptions_on_receipt()
+        {
             return Ok(());
         }
         let (size_bytes, chunks) = (data.len() as u64, Chunks::new(data.clone(), mpsc::channel(1).0));
-        let content = off_the_runtime(data.len(), move || chunks.probe(size_bytes)).await;
-        if let Some(read) = content.and_then(|content| strongroom_media::complete(&sent(about), size_bytes, &content)) {
-            about.complete(read);
+        let content = run_blocking_if_large(data.len(), move || chunks.probe_media(size_bytes)).await;
+        if let Some(read) = content.and_then(|content| {
+            strongroom_media::complete_description(&sent_file_from_description(about), size_bytes, &content)
+        }) {
+            about.fill_from_file(read);
         }
         Ok(())
     }
 
     /// The complete description of an upload whose last step is durable, and about to be committed. `head` may be empty.
-    pub(super) async fn completed(
+    pub(super) async fn completed_description(
         &self,
         caller: Caller,
         last: &CommitProgress,
         (key, head): (&ItemKey, Bytes),
     ) -> Option<FileDescription> {
         let size_bytes = last.end?.size_bytes;
-        let unread = self.unread_upload(last, size_bytes);
+        let unread = self.find_upload_lacking_facts(last, size_bytes);
         let (about, original) = unread
             .inspect_err(|error| tracing::warn!(item_id = %last.item, %error, "a file's facts were not read"))
             .ok()??;
 
         let (requests, mut wanted) = mpsc::channel(1);
         let chunks = Chunks::new(head, requests);
-        let parser = tokio::task::spawn_blocking(move || chunks.probe(size_bytes));
+        let parser = tokio::task::spawn_blocking(move || chunks.probe_media(size_bytes));
         for _ in 0..CHUNKS_MAX {
             let Some((index, answer)) = wanted.recv().await else { break };
-            let _permit = self.chunks.take(caller).await;
+            let _permit = self.chunks.acquire(caller).await;
             match Box::pin(self.read_chunk(&original, key, index)).await {
                 Ok(plain) => drop(answer.send(plain)),
                 Err(error) => tracing::warn!(item_id = %last.item, %error, "a file's facts were not read whole"),
@@ -81,24 +89,24 @@ impl Engine {
         }
         // A parser that still asks now gets an error, and leaves the length unknown.
         drop(wanted);
-        strongroom_media::complete(&sent(&about), size_bytes, &parser.await.ok()??)
+        strongroom_media::complete_description(&sent_file_from_description(&about), size_bytes, &parser.await.ok()??)
     }
 
     /// None if there is nothing to complete.
-    fn unread_upload(
+    fn find_upload_lacking_facts(
         &self,
         last: &CommitProgress,
         size_bytes: u64,
     ) -> Result<Option<(Description, Original)>, Refusal> {
         let rows = self.catalog.read_here()?;
-        let upload = UPLOADS.read(&*rows, &last.item).map_err(broken)?;
-        let Some(upload) = upload.filter(|row| row.recovers.is_none() && is_unread(&row.description)) else {
+        let upload = UPLOADS.read(&*rows, &last.item).map_err(internal_refusal)?;
+        let Some(upload) = upload.filter(|row| row.recovers.is_none() && lacks_file_facts(&row.description)) else {
             return Ok(None);
         };
-        if !Rules::read(&*rows).map_err(broken)?.completes_descriptions() {
+        if !Rules::read(&*rows).map_err(internal_refusal)?.completes_descriptions_on_receipt() {
             return Ok(None);
         }
-        Ok(Some((upload.description, Original::with_last_step(&*rows, last.item, size_bytes, &last.step)?)))
+        Ok(Some((upload.description, Original::load_with_last_step(&*rows, last.item, size_bytes, &last.step)?)))
     }
 }
 
@@ -107,17 +115,21 @@ impl Chunks {
         Self { held: [(0, head), (0, Bytes::new())], requests }
     }
 
-    fn probe(mut self, size_bytes: u64) -> Option<Content> {
-        let probe = if size_bytes <= WHOLE_BYTES_MAX { strongroom_media::probe } else { strongroom_media::probe_ends };
-        confined::parse(|| probe(size_bytes, &mut |offset, buffer| self.read_at(offset, buffer)))
+    fn probe_media(mut self, size_bytes: u64) -> Option<Content> {
+        let probe = if size_bytes <= WHOLE_BYTES_MAX {
+            strongroom_media::probe_content
+        } else {
+            strongroom_media::probe_skipping_middle
+        };
+        confined::run_parser_catching_panic(|| probe(size_bytes, &mut |offset, buffer| self.read_at(offset, buffer)))
     }
 
     fn read_at(&mut self, mut offset: u64, mut buffer: &mut [u8]) -> io::Result<()> {
         while !buffer.is_empty() {
-            if self.held_from(offset).is_empty() {
-                self.fetch(ChunkIndex(offset / CHUNK_BYTES)).ok_or(io::ErrorKind::UnexpectedEof)?;
+            if self.held_bytes_from(offset).is_empty() {
+                self.fetch_into_cache(ChunkIndex(offset / CHUNK_BYTES)).ok_or(io::ErrorKind::UnexpectedEof)?;
             }
-            match io::Write::write(&mut buffer, self.held_from(offset))? {
+            match io::Write::write(&mut buffer, self.held_bytes_from(offset))? {
                 0 => return Err(io::ErrorKind::UnexpectedEof.into()),
                 count => offset += count as u64,
             }
@@ -125,7 +137,7 @@ impl Chunks {
         Ok(())
     }
 
-    fn held_from(&self, offset: u64) -> &[u8] {
+    fn held_bytes_from(&self, offset: u64) -> &[u8] {
         let found = self.held.iter().find_map(|(start, bytes)| {
             let from = usize::try_from(offset.checked_sub(*start)?).ok()?;
             bytes.get(from..).filter(|rest| !rest.is_empty())
@@ -133,7 +145,7 @@ impl Chunks {
         found.unwrap_or_default()
     }
 
-    fn fetch(&mut self, index: ChunkIndex) -> Option<()> {
+    fn fetch_into_cache(&mut self, index: ChunkIndex) -> Option<()> {
         let (answer, answered) = oneshot::channel();
         self.requests.try_send((index, answer)).ok()?;
         self.held[1] = (index.0 * CHUNK_BYTES, answered.blocking_recv().ok()?);
@@ -143,11 +155,11 @@ impl Chunks {
 }
 
 /// Papers and derived items have no times of their own.
-fn is_unread(about: &Description) -> bool {
-    !about.device.is_desk() && about.derived.is_none() && sent(about).is_unread()
+fn lacks_file_facts(about: &Description) -> bool {
+    !about.device.is_desk() && about.derived.is_none() && sent_file_from_description(about).has_only_typed_facts()
 }
 
-fn sent(about: &Description) -> SentFile<'_> {
+fn sent_file_from_description(about: &Description) -> SentFile<'_> {
     SentFile {
         name: &about.file_name,
         start: about.recorded_start,

@@ -28,8 +28,8 @@ use strongroom_custody::{
 };
 use strongroom_machine::{
     Idempotency, Outcome, confined,
-    error::{broken, refusal_of},
-    machine::remembered,
+    error::{internal_refusal, refusal_from_stop},
+    machine::stored_outcome_for_retry,
 };
 use strongroom_profile::act::Act;
 use strongroom_types::{
@@ -37,13 +37,16 @@ use strongroom_types::{
     rows::Rows,
 };
 
-use super::{AnnouncedDigests, OfferedOriginal, SealedItem, caller_of, run_of, sealed, unsealed::Writing};
+use super::{
+    AnnouncedDigests, OfferedOriginal, SealedItem, client_key_of, sealed_item_from_answer, single_chunk_run,
+    unsealed::Writing,
+};
 use crate::{
     catalog::CallerCommand,
-    loss::ItemCheckResult,
+    loss_checks::ItemCheckResult,
     place::ChunkId,
     read_cache::ReadCache,
-    system::{Engine, off_the_runtime},
+    system::{Engine, run_blocking_if_large},
 };
 
 /// The bytes of a small original, with their digests.
@@ -81,25 +84,28 @@ enum Foreseen {
 
 impl HashedBytes {
     /// Hashes each original, or refuses it if it has more than 1 MiB.
-    pub async fn all(originals: Vec<Bytes>) -> Vec<Result<Self, Refusal>> {
-        off_the_runtime(originals.iter().map(Bytes::len).sum(), || originals.into_iter().map(Self::of).collect()).await
+    pub async fn hash_all(originals: Vec<Bytes>) -> Vec<Result<Self, Refusal>> {
+        run_blocking_if_large(originals.iter().map(Bytes::len).sum(), || {
+            originals.into_iter().map(Self::hash).collect()
+        })
+        .await
     }
 
     /// The length and the digests.
     #[must_use]
-    pub const fn end(&self) -> ReceivedOriginal {
+    pub const fn size_and_digests(&self) -> ReceivedOriginal {
         self.end
     }
 
-    fn of(data: Bytes) -> Result<Self, Refusal> {
+    fn hash(data: Bytes) -> Result<Self, Refusal> {
         let (size, max) = (data.len(), limits::SMALL_ORIGINAL_BYTES_MAX);
         if size > max {
             return Err(Refusal::invalid(msg!("original-too-large-for-call", size, max)));
         }
         let mut sha256 = Sha256Stream::new();
         sha256.update(&data);
-        let value = (size > 0).then(|| tree::chunk_value(ChunkIndex(0), true, &data));
-        let blake3 = tree::item_digest(value.as_slice(), size as u64).map_err(broken)?;
+        let value = (size > 0).then(|| tree::chunk_subtree_hash(ChunkIndex(0), true, &data));
+        let blake3 = tree::item_digest(value.as_slice(), size as u64).map_err(internal_refusal)?;
         Ok(Self { data, value, end: ReceivedOriginal { size_bytes: size as u64, blake3, sha256: sha256.finish() } })
     }
 }
@@ -114,7 +120,7 @@ impl Engine {
         announced: AnnouncedDigests,
         idempotency: Idempotency,
     ) -> Result<(SealedItem, ReceivedOriginal), Refusal> {
-        let (offered, bytes) = (offered.into(), HashedBytes::all(vec![data]).await.remove(0)?);
+        let (offered, bytes) = (offered.into(), HashedBytes::hash_all(vec![data]).await.remove(0)?);
         let original = [SmallOriginal { offered, bytes, announced, idempotency }];
         Ok((self.ingest_originals(&actor, &original).await?.remove(0)?, original[0].bytes.end))
     }
@@ -129,17 +135,17 @@ impl Engine {
         if authorize(&*self.catalog.read_here()?, actor).is_err() {
             authorize(&*self.catalog.read().await?, actor)?;
         }
-        let drafts = self.drafts(originals).await?;
+        let drafts = self.make_drafts(originals).await?;
         let ids: Vec<_> = drafts.iter().map(|draft| draft.seal.open.item).collect();
         // A stale "new" costs at most some shards, because `apply` decides again. Any other answer must be current.
-        let mut foreseen = self.foresee_all(&*self.catalog.read_here()?, actor, &drafts)?;
+        let mut foreseen = self.dry_run_drafts(&*self.catalog.read_here()?, actor, &drafts)?;
         if !foreseen.iter().all(|one| matches!(one, Foreseen::New)) {
-            foreseen = self.foresee_all(&*self.catalog.read().await?, actor, &drafts)?;
+            foreseen = self.dry_run_drafts(&*self.catalog.read().await?, actor, &drafts)?;
         }
         let (mut new, mut known) = (Vec::new(), Vec::new());
         for ((original, draft), foreseen) in originals.iter().zip(drafts).zip(foreseen) {
             let foreseen = match foreseen {
-                Foreseen::New => check_announced(&original.bytes.end, original.announced).map(|()| foreseen),
+                Foreseen::New => check_announced_digests(&original.bytes.end, original.announced).map(|()| foreseen),
                 Foreseen::Retried(_) | Foreseen::Refused(_) => Ok(foreseen),
             };
             known.push(match foreseen {
@@ -155,23 +161,25 @@ impl Engine {
                 Ok(Foreseen::Refused(refusal)) | Err(refusal) => Way::Refused(refusal),
             });
         }
-        let mut stored = Box::pin(self.store(actor, new)).await.into_iter();
+        let mut stored = Box::pin(self.store_and_seal(actor, new)).await.into_iter();
         let mut endings = Vec::new();
         for ((original, id), way) in originals.iter().zip(ids).zip(known) {
             let outcome = matches!(way, Way::Stored).then(|| stored.next()).flatten();
             endings.push(async move {
                 let sealed = match way {
                     Way::Stored => outcome.expect("each draft has an outcome")?,
-                    Way::ToRefuse(draft) => Box::pin(self.have_refused(actor, *draft)).await?,
+                    Way::ToRefuse(draft) => Box::pin(self.submit_to_record_refusal(actor, *draft)).await?,
                     Way::Refused(refusal) => return Err(refusal),
                     Way::Retried(sealed) => {
-                        return Box::pin(self.confirm_small(sealed.item, actor, original)).await.map(|()| sealed);
+                        return Box::pin(self.confirm_or_recover_small(sealed.item, actor, original))
+                            .await
+                            .map(|()| sealed);
                     }
                 };
                 if original.offered.recovers.is_some() {
                     Box::pin(self.confirm_stored(sealed.item)).await?;
                 } else if sealed.item != id {
-                    Box::pin(self.confirm_small(sealed.item, actor, original)).await?;
+                    Box::pin(self.confirm_or_recover_small(sealed.item, actor, original)).await?;
                 }
                 Ok(SealedItem { was_there: sealed.item != id, ..sealed })
             });
@@ -179,13 +187,13 @@ impl Engine {
         Ok(join_all(endings).await)
     }
 
-    async fn drafts(&self, originals: &[SmallOriginal]) -> Result<Vec<Draft>, Refusal> {
-        let items: Vec<_> = originals.iter().map(|_| ItemId::new(self.system.draw())).collect();
+    async fn make_drafts(&self, originals: &[SmallOriginal]) -> Result<Vec<Draft>, Refusal> {
+        let items: Vec<_> = originals.iter().map(|_| ItemId::new(self.system.random_bytes())).collect();
         let keys = self.catalog.new_item_keys(&items).await?;
         let mut drafts = Vec::new();
         for ((original, item), (key, wrapped)) in originals.iter().zip(items).zip(keys) {
-            let mut open = self.opening(item, original.offered.clone(), &wrapped);
-            self.complete_small(&mut open.description, &original.bytes.data).await?;
+            let mut open = self.build_open_command(item, original.offered.clone(), &wrapped);
+            self.complete_small_description(&mut open.description, &original.bytes.data).await?;
             let seal = SealOriginal { open, step: CommittedChunks { runs: Vec::new() }, end: original.bytes.end };
             drafts.push(Draft {
                 key,
@@ -198,20 +206,23 @@ impl Engine {
     }
 
     /// Runs each draft through the rules, which check the sender, the description and the quota before the shards.
-    fn foresee_all(&self, rows: &dyn Rows, actor: &Actor, drafts: &[Draft]) -> Result<Vec<Foreseen>, Refusal> {
+    fn dry_run_drafts(&self, rows: &dyn Rows, actor: &Actor, drafts: &[Draft]) -> Result<Vec<Foreseen>, Refusal> {
         let (rows, wall) = (ReadCache::new(rows), self.system.clock.wall());
         let context = custody::CommandContext { actor: actor.clone(), wall, next_seq: RecordSeq(0), signed: None };
         let foresee = |draft: &Draft| {
-            let before = draft.idempotency.as_ref().map(|idempotency| remembered(&rows, actor, idempotency));
-            Ok(match before.transpose().map_err(broken)?.flatten() {
-                Some(Outcome::Done(answer)) => sealed(answer).map_or_else(Foreseen::Refused, Foreseen::Retried),
+            let before =
+                draft.idempotency.as_ref().map(|idempotency| stored_outcome_for_retry(&rows, actor, idempotency));
+            Ok(match before.transpose().map_err(internal_refusal)?.flatten() {
+                Some(Outcome::Done(answer)) => {
+                    sealed_item_from_answer(answer).map_or_else(Foreseen::Refused, Foreseen::Retried)
+                }
                 Some(Outcome::Refused(refusal)) => Foreseen::Refused(refusal),
                 None if draft.bytes.value.is_none() => Foreseen::New,
                 None => {
                     let command = custody::Command::from(draft.seal.clone());
                     let tried =
                         confined::dry_run(&rows, |rows| Ok(custody::apply(rows, &context, &command)?.outcome.err()));
-                    let refusal = tried.map_err(broken)?.filter(|refusal| !lacks_only_shards(refusal));
+                    let refusal = tried.map_err(internal_refusal)?.filter(|refusal| !is_only_missing_shards(refusal));
                     refusal.map_or(Foreseen::New, Foreseen::Refused)
                 }
             })
@@ -220,23 +231,23 @@ impl Engine {
     }
 
     /// Submits a draft without its shards, so that the rules record their refusal. They never seal such a command.
-    async fn have_refused(&self, actor: &Actor, draft: Draft) -> Result<SealedItem, Refusal> {
+    async fn submit_to_record_refusal(&self, actor: &Actor, draft: Draft) -> Result<SealedItem, Refusal> {
         let command = custody::Command::from(draft.seal.clone()).into();
         match self.catalog.submit(actor.clone(), command, draft.idempotency.clone()).await {
             // The cause was removed in this very moment.
-            Err(refusal) if lacks_only_shards(&refusal) => self.store(actor, vec![draft]).await.remove(0),
-            answer => sealed(answer?),
+            Err(refusal) if is_only_missing_shards(&refusal) => self.store_and_seal(actor, vec![draft]).await.remove(0),
+            answer => sealed_item_from_answer(answer?),
         }
     }
 
     /// Makes the shards durable, and then seals all drafts in one log entry.
-    async fn store(&self, actor: &Actor, drafts: Vec<Draft>) -> Vec<Result<SealedItem, Refusal>> {
+    async fn store_and_seal(&self, actor: &Actor, drafts: Vec<Draft>) -> Vec<Result<SealedItem, Refusal>> {
         if drafts.is_empty() {
             return Vec::new();
         }
         let (mut commands, mut placed) = (Vec::new(), Vec::new());
         let mut writing = Writing { engine: self, items: BTreeMap::new() };
-        for draft in self.place_small(actor, drafts, &mut writing).await {
+        for draft in self.encrypt_and_place_drafts(actor, drafts, &mut writing).await {
             placed.push(draft.map(|Draft { seal, idempotency, .. }| {
                 commands.push(CallerCommand {
                     actor: actor.clone(),
@@ -248,7 +259,9 @@ impl Engine {
         let mut answers = self.catalog.submit_all(commands).await.into_iter();
         let outcomes: Vec<_> = placed
             .into_iter()
-            .map(|placed| placed.and_then(|()| sealed(answers.next().expect("each command has an answer")?)))
+            .map(|placed| {
+                placed.and_then(|()| sealed_item_from_answer(answers.next().expect("each command has an answer")?))
+            })
             .collect();
         for sealed in outcomes.iter().flatten() {
             writing.items.remove(&sealed.item);
@@ -257,32 +270,38 @@ impl Engine {
     }
 
     /// Encrypts and writes each draft's chunk, and names it in the draft's command.
-    async fn place_small(
+    async fn encrypt_and_place_drafts(
         &self,
         actor: &Actor,
         drafts: Vec<Draft>,
         writing: &mut Writing<'_>,
     ) -> Vec<Result<Draft, Refusal>> {
-        let _permits = [self.small_chunks.take(caller_of(actor)).await, self.chunks.take(caller_of(actor)).await];
+        let _permits =
+            [self.small_chunks.acquire(client_key_of(actor)).await, self.chunks.acquire(client_key_of(actor)).await];
         writing
             .items
             .extend(drafts.iter().map(|draft| (draft.seal.open.item, draft.seal.open.description.unit.clone())));
         let bytes = drafts.iter().map(|draft| draft.bytes.data.len()).sum();
         let (chunks, drafts): (Vec<_>, _) =
-            off_the_runtime(bytes, || (drafts.iter().map(Draft::chunk).collect(), drafts)).await;
+            run_blocking_if_large(bytes, || (drafts.iter().map(Draft::encrypt_only_chunk).collect(), drafts)).await;
         let is_whole = |sealed: &SealedChunk| sealed.bytes.len() <= limits::WHOLE_CHUNK_BYTES_MAX;
         let (whole, coded) = chunks.iter().flatten().cloned().partition(|(_, sealed)| is_whole(sealed));
         let place = |chunks: Vec<(ChunkId, SealedChunk)>| async move {
             chunks.first()?;
-            let placed = self.at(Priority::SmallOriginal).place_all(&chunks).await;
+            let placed = self.with_priority(Priority::SmallOriginal).place_chunks_together(&chunks).await;
             // Pace by the time on the network only: a disk syncs many small originals as quickly as one.
-            Some(placed.inspect(|placed| self.small_chunks.pace_over_line(placed.on_line, placed.on_line)))
+            Some(placed.inspect(|placed| self.small_chunks.adjust_pace_over_line(placed.on_line, placed.on_line)))
         };
         let (whole, coded) = tokio::join!(Box::pin(place(whole)), Box::pin(place(coded)));
         let named = drafts.into_iter().zip(chunks).map(|(mut draft, chunk)| {
             if let Some(((id, sealed), value)) = chunk.zip(draft.bytes.value) {
                 let placed = if is_whole(&sealed) { &whole } else { &coded }.clone().expect("its kind was placed")?;
-                draft.seal.step.runs.push(run_of(id.epoch, id.index, ChunkEntry { name: sealed.name, value }, &placed));
+                draft.seal.step.runs.push(single_chunk_run(
+                    id.epoch,
+                    id.index,
+                    ChunkEntry { name: sealed.name, value },
+                    &placed,
+                ));
             }
             Ok(draft)
         });
@@ -290,16 +309,21 @@ impl Engine {
     }
 
     /// Returns once a small item can be read. If it is lost, these bytes become the copy that it is recovered from.
-    async fn confirm_small(&self, item: ItemId, actor: &Actor, original: &SmallOriginal) -> Result<(), Refusal> {
+    async fn confirm_or_recover_small(
+        &self,
+        item: ItemId,
+        actor: &Actor,
+        original: &SmallOriginal,
+    ) -> Result<(), Refusal> {
         // A remembered answer may name an item that has been disposed of since.
-        custody::item::sealed(&*self.catalog.read().await?, item).map_err(refusal_of)?;
-        if self.check_stored(item).await? == ItemCheckResult::Readable {
+        custody::item::read_sealed(&*self.catalog.read().await?, item).map_err(refusal_from_stop)?;
+        if self.read_back_and_mark_losses(item).await? == ItemCheckResult::Readable {
             return Ok(());
         }
         // Store these bytes even if an earlier copy is waiting: that copy may be lost too.
-        let mut draft = self.drafts(std::slice::from_ref(original)).await?.remove(0);
+        let mut draft = self.make_drafts(std::slice::from_ref(original)).await?.remove(0);
         (draft.seal.open.recovers, draft.idempotency) = (Some(item), None);
-        match self.store(actor, vec![draft]).await.remove(0) {
+        match self.store_and_seal(actor, vec![draft]).await.remove(0) {
             // The item has been recovered meanwhile.
             Err(refusal) if refusal.reason == Reason::WrongState => {}
             sealed => drop(sealed?),
@@ -317,20 +341,20 @@ enum Way {
 }
 
 impl Draft {
-    fn chunk(&self) -> Option<(ChunkId, SealedChunk)> {
-        let plain = PlainChunk::only(&self.bytes.data)?;
+    fn encrypt_only_chunk(&self) -> Option<(ChunkId, SealedChunk)> {
+        let plain = PlainChunk::single_chunk(&self.bytes.data)?;
         let id = ChunkId { item: self.seal.open.item, epoch: UploadEpoch(0), index: plain.index };
         let position = ChunkPosition { item: id.item, upload_epoch: id.epoch, index: id.index };
-        Some((id, seal::seal(&self.key, position, plain.bytes)))
+        Some((id, seal::encrypt_chunk(&self.key, position, plain.bytes)))
     }
 }
 
 /// Whether this is the rules' answer to a draft that has passed their checks of sender, description and quota.
-fn lacks_only_shards(refusal: &Refusal) -> bool {
+fn is_only_missing_shards(refusal: &Refusal) -> bool {
     refusal.message == msg!("upload-single-call-too-large")
 }
 
-fn check_announced(end: &ReceivedOriginal, announced: AnnouncedDigests) -> Result<(), Refusal> {
+fn check_announced_digests(end: &ReceivedOriginal, announced: AnnouncedDigests) -> Result<(), Refusal> {
     let blake3_fits = announced.blake3.is_none_or(|blake3| blake3 == end.blake3);
     let sha256_fits = announced.sha256.is_none_or(|sha256| sha256 == end.sha256);
     if blake3_fits && sha256_fits {
@@ -347,7 +371,7 @@ fn check_announced(end: &ReceivedOriginal, announced: AnnouncedDigests) -> Resul
 fn authorize(rows: &dyn Rows, actor: &Actor) -> Result<(), Refusal> {
     match actor {
         Actor::Client(key) => {
-            custody::registers::access::authorize(rows, key, Act::ItemSeal).map(drop).map_err(refusal_of)
+            custody::registers::access::authorize(rows, key, Act::ItemSeal).map(drop).map_err(refusal_from_stop)
         }
         Actor::Node(_) => Ok(()),
     }

@@ -26,7 +26,7 @@ use strongroom_custody::{
 };
 use strongroom_machine::{
     Answer, Idempotency,
-    error::{broken, refusal_of},
+    error::{internal_refusal, refusal_from_stop},
 };
 use strongroom_profile::act::Act;
 use strongroom_types::{
@@ -38,12 +38,14 @@ use tokio::{
     time::Instant,
 };
 
-use super::{AnnouncedDigests, Done, SealedItem, Stage, StreamId, caller_of, facts, run_of, seal_of, unexpected};
+use super::{
+    AnnouncedDigests, Done, SealedItem, Stage, StreamId, build_seal_command, client_key_of, facts, single_chunk_run,
+};
 use crate::{
-    catalog::CallerCommand,
+    catalog::{CallerCommand, unexpected_answer_refusal},
     permits::Caller,
     place::Placed,
-    system::{Engine, off_the_runtime},
+    system::{Engine, run_blocking_if_large},
     turns::Turn,
 };
 
@@ -93,47 +95,47 @@ impl Engine {
     /// Takes over an upload with a new stream, which continues where an older stream on this node ended. Older streams
     /// can then commit nothing more.
     pub async fn resume_upload(&self, actor: Actor, item: ItemId) -> Result<UploadStream, Refusal> {
-        let caller = caller_of(&actor);
-        if let Some(key) = self.first_streams.begin(item, &actor, self.system.clock.boottime_ms())
-            && self.had_no_stream(item)?
+        let caller = client_key_of(&actor);
+        if let Some(key) = self.first_streams.take_key(item, &actor, self.system.clock.boottime_ms())
+            && self.may_start_first_stream(item)?
         {
-            self.volumes.open_volume(limits::CHUNK_BYTES, 0, self.system.clock.boottime_ms()).await?;
+            self.volumes.pick_open_volume(limits::CHUNK_BYTES, 0, self.system.clock.boottime_ms()).await?;
             let id = StreamId { item, epoch: UploadEpoch(0) };
             let stage = Stage { key, at: id, sha256: Sha256Stream::new() };
-            return Ok(UploadStream::new(self, caller, self.turns.take(item).await, stage));
+            return Ok(UploadStream::new(self, caller, self.turns.take_over_upload(item).await, stage));
         }
-        let upload = resumable(&*self.catalog.read().await?, &actor, item).ok();
+        let upload = resumable_upload(&*self.catalog.read().await?, &actor, item).ok();
         // Each new stream leaves a permanent record, and clients retry every few seconds. So start none while no volume
         // is writable.
         if upload.as_ref().is_some_and(|row| row.end.is_none()) {
-            self.volumes.open_volume(limits::CHUNK_BYTES, 0, self.system.clock.boottime_ms()).await?;
+            self.volumes.pick_open_volume(limits::CHUNK_BYTES, 0, self.system.clock.boottime_ms()).await?;
         }
         // Let an older stream on this node commit its durable chunks first: once `ResumeUpload` has raised the epoch,
         // the client would have to resend them. A caller whom `apply` will refuse must not interrupt that stream.
-        let turn = if upload.is_some() { Some(self.turns.take(item).await) } else { None };
+        let turn = if upload.is_some() { Some(self.turns.take_over_upload(item).await) } else { None };
         let resume = ResumeUpload { item, gateway: self.node };
         let epoch = match self.catalog.submit(actor, custody::Command::ResumeUpload(resume).into(), None).await? {
             Answer::Custody(custody::Answer::UploadResumed(epoch)) => epoch,
-            other => return Err(unexpected(&other)),
+            other => return Err(unexpected_answer_refusal(&other)),
         };
         let key = self.catalog.upload_key(item, epoch).await?;
         // Read the progress only now. Until the new epoch was committed, an older stream could still add to it.
         let rows = self.catalog.read().await?;
-        let row = upload::check_owner(&*rows, item, epoch, self.node).map_err(refusal_of)?;
-        let steps = upload::manifest(&*rows, item).map_err(broken)?;
+        let row = upload::read_upload_if_stream_owns(&*rows, item, epoch, self.node).map_err(refusal_from_stop)?;
+        let steps = upload::read_manifest(&*rows, item).map_err(internal_refusal)?;
         let chunks = steps.iter().flat_map(|step| &step.runs).flat_map(|run| &run.chunks);
         let values = chunks.map(|chunk| chunk.value).collect();
         let sha256 = match row.sha256_midstate.as_slice() {
             [] => Sha256Stream::new(),
-            bytes => Sha256Stream::resume(minicbor::decode::<Sha256Midstate>(bytes).map_err(broken)?),
+            bytes => Sha256Stream::resume(minicbor::decode::<Sha256Midstate>(bytes).map_err(internal_refusal)?),
         };
         drop(rows);
         let turn = match turn {
             Some(turn) => turn,
-            None => self.turns.take(item).await,
+            None => self.turns.take_over_upload(item).await,
         };
         let mut chunker = Chunker::resume(row.chunks);
-        let rest = turn.take_rest().filter(|rest| rest.index == row.chunks && row.end.is_none());
+        let rest = turn.take_partial_chunk().filter(|rest| rest.index == row.chunks && row.end.is_none());
         // A leftover chunk can be full only if it is the first one: see `UploadStream::first`.
         let first = rest.and_then(|rest| chunker.push(rest.bytes.freeze()).next());
         let mut stream = UploadStream::new(self, caller, turn, Stage { key, at: StreamId { item, epoch }, sha256 });
@@ -144,26 +146,27 @@ impl Engine {
 
     /// Whether an upload that was opened here can start its first stream. The local replica may miss a takeover by
     /// another node. This stream's commits are then refused like those of any older stream.
-    fn had_no_stream(&self, item: ItemId) -> Result<bool, Refusal> {
+    fn may_start_first_stream(&self, item: ItemId) -> Result<bool, Refusal> {
         let rows = self.catalog.read_here()?;
-        let row = upload::UPLOADS.read(&*rows, &item).map_err(broken)?;
+        let row = upload::UPLOADS.read(&*rows, &item).map_err(internal_refusal)?;
         // A first stream skips `apply`, so an upload over its quota must go through `ResumeUpload` instead.
-        let is_within =
-            |row: &UploadRow| self.now_in(&*rows).and_then(|now| upload::check_quota(&*rows, row, now)).is_ok();
+        let is_within = |row: &UploadRow| {
+            self.bounded_wall_time(&*rows).and_then(|now| upload::check_quota(&*rows, row, now)).is_ok()
+        };
         Ok(row.is_none_or(|row| row.epoch == UploadEpoch(0) && is_within(&row)))
     }
 
     /// Refuses a stream whose upload has been taken over or sealed. A client may give up and reconnect while its old
     /// stream waits for permits. The old stream would then hold the permits to write shards that can never be
     /// committed. A stale replica causes no false refusal, because epochs only grow.
-    fn refuse_superseded(&self, StreamId { item, epoch }: StreamId) -> Result<(), Refusal> {
+    fn refuse_if_superseded(&self, StreamId { item, epoch }: StreamId) -> Result<(), Refusal> {
         let rows = self.catalog.read_here()?;
-        let is_over = match upload::UPLOADS.read(&*rows, &item).map_err(broken)? {
+        let is_over = match upload::UPLOADS.read(&*rows, &item).map_err(internal_refusal)? {
             Some(row) => row.epoch > epoch,
-            None => ITEMS.read(&*rows, &item).map_err(broken)?.is_some(),
+            None => ITEMS.read(&*rows, &item).map_err(internal_refusal)?.is_some(),
         };
         if is_over {
-            upload::check_owner(&*rows, item, epoch, self.node).map_err(refusal_of)?;
+            upload::read_upload_if_stream_owns(&*rows, item, epoch, self.node).map_err(refusal_from_stop)?;
         }
         Ok(())
     }
@@ -204,7 +207,7 @@ impl UploadStream {
 
     /// The offset of the next expected byte, or the size if an earlier stream received the whole original.
     #[must_use]
-    pub fn offset(&self) -> u64 {
+    pub fn next_offset(&self) -> u64 {
         // The last chunk may be short, so the chunk count does not give the size.
         self.end.map_or_else(|| self.chunker.offset(), |end| end.size_bytes)
     }
@@ -216,23 +219,23 @@ impl UploadStream {
 
     /// Whether an earlier stream received the whole original. If so, no more bytes are accepted.
     #[must_use]
-    pub const fn is_received(&self) -> bool {
+    pub const fn is_fully_received(&self) -> bool {
         self.end.is_some()
     }
 
-    /// Returns when a newer stream of the upload waits for this one to [`leave`](Self::leave).
-    pub async fn is_wanted(&self) {
-        self.turn.is_wanted().await;
+    /// Returns when a newer stream of the upload waits for this one to [`leave_unfinished`](Self::leave_unfinished).
+    pub async fn wait_for_newer_stream(&self) {
+        self.turn.wait_for_newer_stream().await;
     }
 
     /// Takes the next bytes. Returns when there is room for more. After any refusal, such as `OUT_OF_ORDER` for a wrong
-    /// offset, the caller must stop pushing and call [`leave`](Self::leave).
+    /// offset, the caller must stop pushing and call [`leave_unfinished`](Self::leave_unfinished).
     pub async fn push(&mut self, offset_bytes: u64, data: Bytes) -> Result<(), Refusal> {
-        if offset_bytes != self.offset() || self.end.is_some() {
+        if offset_bytes != self.next_offset() || self.end.is_some() {
             return Err(Refusal::new(
                 Reason::OutOfOrder,
                 Cite::NONE,
-                msg!("upload-offset-mismatch", offset = offset_bytes, expected = self.offset()),
+                msg!("upload-offset-mismatch", offset = offset_bytes, expected = self.next_offset()),
                 msg!("hint-resume-upload-at-offset"),
             ));
         }
@@ -245,14 +248,14 @@ impl UploadStream {
             self.first = full.pop();
         }
         for chunk in full {
-            self.take(chunk).await?;
+            self.spawn_chunk(chunk).await?;
         }
-        self.commit_due().await
+        self.start_commit_if_due().await
     }
 
     /// Ends the original. On success everything is durable and committed. On failure the stream leaves.
     pub async fn finish(self) -> Result<ReceivedOriginal, Refusal> {
-        Ok(self.finish_with(None).await?.0)
+        Ok(self.finish_with_optional_seal(None).await?.0)
     }
 
     /// As [`Self::finish`], but also seals the upload for `actor` in its last step's entry, with a separate result. If
@@ -264,45 +267,45 @@ impl UploadStream {
         announced: AnnouncedDigests,
         idempotency: Idempotency,
     ) -> Result<(ReceivedOriginal, Result<SealedItem, Refusal>), Refusal> {
-        let seal = seal_of(actor, self.id.item, size_bytes, announced, idempotency);
+        let seal = build_seal_command(actor, self.id.item, size_bytes, announced, idempotency);
         let (engine, item) = (self.engine.clone(), self.id.item);
-        let is_fresh = self.id.epoch == UploadEpoch(0) && engine.is_fresh(item)?;
-        let (end, answer) = self.finish_with(Some(seal)).await?;
-        Ok((end, engine.confirmed(item, is_fresh, answer.expect("a seal was asked for")).await))
+        let is_fresh = self.id.epoch == UploadEpoch(0) && engine.may_skip_read_back(item)?;
+        let (end, answer) = self.finish_with_optional_seal(Some(seal)).await?;
+        Ok((end, engine.confirm_readable(item, is_fresh, answer.expect("a seal was asked for")).await))
     }
 
-    async fn finish_with(
+    async fn finish_with_optional_seal(
         mut self,
         seal: Option<CallerCommand>,
     ) -> Result<(ReceivedOriginal, Option<Result<Answer, Refusal>>), Refusal> {
-        let ended = self.end_original(seal).await;
+        let ended = self.commit_end_of_original(seal).await;
         // `leave` would commit a sole chunk with the hash value for the first of several chunks, which is wrong for a
         // whole original. So the client sends a sole chunk again.
         if ended.is_err() && self.taken.0 > 1 {
-            self.leave().await;
+            self.leave_unfinished().await;
         }
         ended
     }
 
     /// Ends the stream before the end of the original. Commits the contiguous durable chunks, and keeps the partial
     /// next chunk on this node for the next stream.
-    pub async fn leave(mut self) {
+    pub async fn leave_unfinished(mut self) {
         // Wait for the writes first, so that the commits below save as many chunks as possible.
         while let Some(joined) = self.puts.join_next().await {
             // The client resends a chunk whose write failed, and all after it.
-            let _ = self.note_put(joined);
+            let _ = self.note_durable_chunk(joined);
         }
         // A commit fails if a newer stream has overtaken this one or there is no leader. The client then resends.
-        while self.commit_done().await.is_ok() && self.ready() > 0 {
-            self.commit(self.ready());
+        while self.wait_for_commit().await.is_ok() && self.committable_chunk_count() > 0 {
+            self.start_commit(self.committable_chunk_count());
         }
         let begun = self.first.take().or_else(|| mem::take(&mut self.chunker).finish());
         if let Some(begun) = begun.filter(|begun| begun.index == self.committed) {
-            self.turn.leave(begun, self.engine.system.clock.boottime_ms());
+            self.turn.leave_partial_chunk(begun, self.engine.system.clock.boottime_ms());
         }
     }
 
-    async fn end_original(
+    async fn commit_end_of_original(
         &mut self,
         seal: Option<CallerCommand>,
     ) -> Result<(ReceivedOriginal, Option<Result<Answer, Refusal>>), Refusal> {
@@ -312,22 +315,22 @@ impl UploadStream {
             return Ok((end, Some(catalog.submit(actor, command, idempotency).await)));
         }
         if let Some(last) = self.first.take().or_else(|| mem::take(&mut self.chunker).finish()) {
-            self.take(last).await?;
+            self.spawn_chunk(last).await?;
         }
         // The end makes the upload ready to seal, so every chunk must be durable before the end is committed.
         while !self.puts.is_empty() {
-            self.put_done().await?;
+            self.wait_for_one_put().await?;
         }
-        self.commit_done().await?;
-        while self.ready() == limits::PROGRESS_CHUNKS {
-            self.commit(limits::PROGRESS_CHUNKS);
-            self.commit_done().await?;
+        self.wait_for_commit().await?;
+        while self.committable_chunk_count() == limits::PROGRESS_CHUNKS {
+            self.start_commit(limits::PROGRESS_CHUNKS);
+            self.wait_for_commit().await?;
         }
-        let end = self.settle_end().await?;
-        let mut last = self.next_step(self.durable.len(), Some(end));
-        let completed = self.engine.completed(self.caller, &last, (&self.key, self.head.clone()));
+        let end = self.compute_final_digests().await?;
+        let mut last = self.take_chunks_as_progress_step(self.durable.len(), Some(end));
+        let completed = self.engine.completed_description(self.caller, &last, (&self.key, self.head.clone()));
         last.completed = Box::pin(completed).await.map(Box::new);
-        let (progress, count) = self.command_of(last);
+        let (progress, count) = self.build_progress_command(last);
         let (committed, sealed) = match seal {
             None => (catalog.submit(progress.actor, progress.command, progress.idempotency).await, None),
             Some(seal) => {
@@ -335,18 +338,19 @@ impl UploadStream {
                 (committed, Some(sealed))
             }
         };
-        self.note_committed(&committed?, count)?;
+        self.advance_committed(&committed?, count)?;
         Ok((end, sealed))
     }
 
     /// Spawns a task that hashes a chunk after its predecessor, and then encrypts and writes it.
-    async fn take(&mut self, plain: PlainChunk) -> Result<(), Refusal> {
+    async fn spawn_chunk(&mut self, plain: PlainChunk) -> Result<(), Refusal> {
         while self.puts.len() >= limits::UPLOAD_CHUNKS_IN_FLIGHT {
-            self.put_done().await?;
+            self.wait_for_one_put().await?;
         }
         // Backpressure: a fast client waits here.
-        let permits = [self.engine.streamed_chunks.take(self.caller).await, self.engine.chunks.take(self.caller).await];
-        self.engine.refuse_superseded(self.id)?;
+        let permits =
+            [self.engine.streamed_chunks.acquire(self.caller).await, self.engine.chunks.acquire(self.caller).await];
+        self.engine.refuse_if_superseded(self.id)?;
         let (index, bytes) = (plain.index, plain.bytes.len());
         self.taken = ChunkIndex(index.0 + 1);
         if index.0 == 0 {
@@ -356,19 +360,19 @@ impl UploadStream {
         let stage = mem::replace(&mut self.stage, waiting);
         let (engine, began) = (self.engine.clone(), Instant::now());
         self.puts.spawn(async move {
-            let mut stage = stage.await.map_err(broken)?;
-            let chunk = stage.at.chunk(index);
-            let (midstate, Done { sealed, value }) = off_the_runtime(bytes, move || {
-                let encrypt = stage.hash(plain);
+            let mut stage = stage.await.map_err(internal_refusal)?;
+            let chunk = stage.at.chunk_id(index);
+            let (midstate, Done { sealed, value }) = run_blocking_if_large(bytes, move || {
+                let encrypt = stage.hash_and_defer_encryption(plain);
                 let midstate = stage.sha256.midstate();
                 // The send fails only if the stream has ended.
                 let _ = ready.send(stage);
                 (midstate, encrypt())
             })
             .await;
-            let placed = engine.place(chunk, &sealed).await?;
+            let placed = engine.place_chunk(chunk, &sealed).await?;
             if !placed.has_slow_node {
-                engine.streamed_chunks.pace_over_line(began.elapsed(), placed.on_line);
+                engine.streamed_chunks.adjust_pace_over_line(began.elapsed(), placed.on_line);
             }
             drop(permits);
             Ok(DurableChunk { index, name: sealed.name, value, bytes: bytes as u64, midstate, placed })
@@ -377,39 +381,39 @@ impl UploadStream {
     }
 
     /// Waits for one put.
-    async fn put_done(&mut self) -> Result<(), Refusal> {
-        self.puts.join_next().await.map_or(Ok(()), |joined| self.note_put(joined))
+    async fn wait_for_one_put(&mut self) -> Result<(), Refusal> {
+        self.puts.join_next().await.map_or(Ok(()), |joined| self.note_durable_chunk(joined))
     }
 
-    fn note_put(&mut self, joined: Result<Result<DurableChunk, Refusal>, JoinError>) -> Result<(), Refusal> {
-        let chunk = joined.map_err(broken)??;
+    fn note_durable_chunk(&mut self, joined: Result<Result<DurableChunk, Refusal>, JoinError>) -> Result<(), Refusal> {
+        let chunk = joined.map_err(internal_refusal)??;
         self.durable.insert(chunk.index, chunk);
         Ok(())
     }
 
     /// Starts to commit a full step of durable chunks, or a partial step if the last commit was a while ago.
-    async fn commit_due(&mut self) -> Result<(), Refusal> {
+    async fn start_commit_if_due(&mut self) -> Result<(), Refusal> {
         while let Some(joined) = self.puts.try_join_next() {
-            self.note_put(joined)?;
+            self.note_durable_chunk(joined)?;
         }
         // If commits fall behind the disks, make the client wait. Otherwise the uncommitted chunks, which the client
         // must resend after a crash, would grow without limit.
         if self.durable.len() > 2 * limits::PROGRESS_CHUNKS {
-            self.commit_done().await?;
+            self.wait_for_commit().await?;
         } else if let Some(joined) = self.commits.try_join_next() {
-            self.note_commit(joined)?;
+            self.note_joined_commit(joined)?;
         }
-        let (ready, now) = (self.ready(), self.engine.system.clock.boottime_ms());
+        let (ready, now) = (self.committable_chunk_count(), self.engine.system.clock.boottime_ms());
         let slow = ready > 0 && now - self.committed_at_ms >= limits::PROGRESS_MS;
         if ready == limits::PROGRESS_CHUNKS || slow {
-            self.commit(ready);
+            self.start_commit(ready);
         }
         Ok(())
     }
 
     /// The number of full, contiguous durable chunks, up to one step. Zero if they do not follow the committed ones: a
     /// commit is in flight, or a failed commit has dropped its chunks.
-    fn ready(&self) -> usize {
+    fn committable_chunk_count(&self) -> usize {
         let is_ready = |(index, chunk): &(u64, &DurableChunk)| {
             chunk.index.0 == *index && chunk.midstate.is_some() && chunk.bytes == limits::CHUNK_BYTES as u64
         };
@@ -417,33 +421,33 @@ impl UploadStream {
     }
 
     /// Starts to commit the next `count` durable chunks. No other commit may be in flight.
-    fn commit(&mut self, count: usize) {
-        let step = self.next_step(count, None);
-        let (CallerCommand { actor, command, idempotency }, count) = self.command_of(step);
+    fn start_commit(&mut self, count: usize) {
+        let step = self.take_chunks_as_progress_step(count, None);
+        let (CallerCommand { actor, command, idempotency }, count) = self.build_progress_command(step);
         let catalog = Arc::clone(&self.engine.catalog);
         self.commits.spawn(async move { (count, catalog.submit(actor, command, idempotency).await) });
     }
 
     /// Waits for the commit in flight, if any.
-    async fn commit_done(&mut self) -> Result<(), Refusal> {
-        self.commits.join_next().await.map_or(Ok(()), |joined| self.note_commit(joined))
+    async fn wait_for_commit(&mut self) -> Result<(), Refusal> {
+        self.commits.join_next().await.map_or(Ok(()), |joined| self.note_joined_commit(joined))
     }
 
-    fn note_commit(&mut self, joined: Result<(u64, Result<Answer, Refusal>), JoinError>) -> Result<(), Refusal> {
-        let (count, answer) = joined.map_err(broken)?;
-        self.note_committed(&answer?, count)
+    fn note_joined_commit(&mut self, joined: Result<(u64, Result<Answer, Refusal>), JoinError>) -> Result<(), Refusal> {
+        let (count, answer) = joined.map_err(internal_refusal)?;
+        self.advance_committed(&answer?, count)
     }
 
     /// Removes the next `count` chunks from `durable`, and returns their step.
-    fn next_step(&mut self, count: usize, end: Option<ReceivedOriginal>) -> CommitProgress {
+    fn take_chunks_as_progress_step(&mut self, count: usize, end: Option<ReceivedOriginal>) -> CommitProgress {
         let is_only_chunk = end.is_some() && self.taken.0 == 1;
         let chunks: Vec<_> = (0..count).map_while(|_| self.durable.pop_first()).map(|(_, chunk)| chunk).collect();
-        self.values.extend(chunks.iter().map(|chunk| chunk.value.settle(is_only_chunk)));
+        self.values.extend(chunks.iter().map(|chunk| chunk.value.choose_hash(is_only_chunk)));
         CommitProgress {
             item: self.id.item,
             epoch: self.id.epoch,
             first: self.committed,
-            step: CommittedChunks { runs: runs_of(self.id.epoch, &chunks, is_only_chunk) },
+            step: CommittedChunks { runs: group_into_manifest_runs(self.id.epoch, &chunks, is_only_chunk) },
             bytes: chunks.iter().map(|chunk| chunk.bytes).sum(),
             sha256_midstate: ByteVec::from(
                 chunks
@@ -460,14 +464,14 @@ impl UploadStream {
     }
 
     /// The command that commits a step, and its number of chunks.
-    fn command_of(&self, progress: CommitProgress) -> (CallerCommand, u64) {
+    fn build_progress_command(&self, progress: CommitProgress) -> (CallerCommand, u64) {
         let (actor, count) = (Actor::Node(self.engine.node), progress.step.chunk_count());
         (CallerCommand { actor, command: custody::Command::CommitProgress(progress).into(), idempotency: None }, count)
     }
 
-    fn note_committed(&mut self, answer: &Answer, count: u64) -> Result<(), Refusal> {
+    fn advance_committed(&mut self, answer: &Answer, count: u64) -> Result<(), Refusal> {
         let Answer::Custody(custody::Answer::ProgressCommitted(committed_bytes)) = answer else {
-            return Err(unexpected(answer));
+            return Err(unexpected_answer_refusal(answer));
         };
         self.committed = ChunkIndex(self.committed.0 + count);
         self.committed_bytes = *committed_bytes;
@@ -476,42 +480,42 @@ impl UploadStream {
     }
 
     /// Computes the digests of the whole original. Every chunk must be durable, and no commit in flight.
-    async fn settle_end(&mut self) -> Result<ReceivedOriginal, Refusal> {
+    async fn compute_final_digests(&mut self) -> Result<ReceivedOriginal, Refusal> {
         let size_bytes = self.committed_bytes + self.durable.values().map(|chunk| chunk.bytes).sum::<u64>();
         let is_only_chunk = self.taken.0 == 1;
         if is_only_chunk && self.durable.is_empty() {
             let message = msg!("upload-shorter-than-earlier-stream", size = size_bytes);
             return Err(Refusal::new(Reason::OutOfOrder, Cite::NONE, message, msg!("hint-send-whole-original")));
         }
-        let last = self.durable.values().map(|chunk| chunk.value.settle(is_only_chunk));
+        let last = self.durable.values().map(|chunk| chunk.value.choose_hash(is_only_chunk));
         let values: Vec<_> = self.values.iter().copied().chain(last).collect();
-        let blake3 = tree::item_digest(&values, size_bytes).map_err(broken)?;
-        let stage = (&mut self.stage).await.map_err(broken)?;
+        let blake3 = tree::item_digest(&values, size_bytes).map_err(internal_refusal)?;
+        let stage = (&mut self.stage).await.map_err(internal_refusal)?;
         Ok(ReceivedOriginal { size_bytes, blake3, sha256: stage.sha256.finish() })
     }
 }
 
-fn runs_of(epoch: UploadEpoch, chunks: &[DurableChunk], is_only_chunk: bool) -> Vec<ManifestRun> {
+fn group_into_manifest_runs(epoch: UploadEpoch, chunks: &[DurableChunk], is_only_chunk: bool) -> Vec<ManifestRun> {
     let mut runs: Vec<ManifestRun> = Vec::new();
     for DurableChunk { index, name, value, placed, .. } in chunks {
-        let entry = ChunkEntry { name: *name, value: value.settle(is_only_chunk) };
+        let entry = ChunkEntry { name: *name, value: value.choose_hash(is_only_chunk) };
         match runs.last_mut() {
             Some(run) if run.volume == placed.volume && run.placement_epoch == placed.placement_epoch => {
                 run.chunks.push(entry);
-                run.absent.extend(placed.shards.absent(*index));
+                run.absent.extend(placed.shards.absent_shards(*index));
             }
-            Some(_) | None => runs.push(run_of(epoch, *index, entry, placed)),
+            Some(_) | None => runs.push(single_chunk_run(epoch, *index, entry, placed)),
         }
     }
     runs
 }
 
 /// The upload, if the rules would let the caller resume it. `apply` has the final say.
-fn resumable(rows: &dyn strongroom_types::rows::Rows, actor: &Actor, item: ItemId) -> Result<UploadRow, Stop> {
+fn resumable_upload(rows: &dyn strongroom_types::rows::Rows, actor: &Actor, item: ItemId) -> Result<UploadRow, Stop> {
     let upload = upload::read_upload(rows, item)?;
     if let Actor::Client(key) = actor {
         let station = custody::registers::access::authorize(rows, key, Act::UploadResume)?;
-        upload::check_reach(rows, &station, &upload)?;
+        upload::check_rights_over_upload(rows, &station, &upload)?;
     }
     Ok(upload)
 }

@@ -4,10 +4,7 @@
 //! The node only names ids that it drew itself. `apply` decides whether they are unused, and a disk demands its permit.
 //! The list is in memory, so a crash leaves such shards.
 
-use std::{
-    collections::{BTreeMap, VecDeque},
-    sync::{Mutex, MutexGuard, PoisonError},
-};
+use std::collections::BTreeMap;
 
 use strongroom_custody::{
     Actor, Command,
@@ -23,10 +20,6 @@ const LISTED_MAX: usize = 100_000;
 /// By then a seal with an unknown outcome has been applied, and the last put has ended.
 const SETTLED_AFTER_MS: i64 = 60_000;
 
-/// With the boot time at which each was given up, oldest first.
-#[derive(Default)]
-pub(crate) struct Unsealed(Mutex<VecDeque<(i64, ItemId, UnitId)>>);
-
 /// The originals of one call that may have shards and no seal. Those that are left when it is dropped are given up.
 pub(super) struct Writing<'a> {
     pub(super) engine: &'a Engine,
@@ -35,21 +28,24 @@ pub(super) struct Writing<'a> {
 
 impl Engine {
     /// Orders the erasure of the oldest such shards, with one record for each unit. A failure leaves them listed.
-    pub async fn erase_unsealed(&self) -> Result<(), Refusal> {
+    pub async fn order_erasure_of_unsealed(&self) -> Result<(), Refusal> {
         let settled_ms = self.system.clock.boottime_ms() - SETTLED_AFTER_MS;
         let is_due = |(at_ms, ..): &&(i64, ItemId, UnitId)| *at_ms <= settled_ms;
         let due: Vec<_> =
             self.unsealed.lock().iter().take_while(is_due).take(limits::ERASE_TARGETS_MAX).cloned().collect();
-        if due.is_empty()
-            || !self
-                .read_rows(|rows| Ok(Rules::read(rows)?.abandons_originals() && freeze::in_force(rows)?.is_none()))?
-        {
+        if due.is_empty() {
+            return Ok(());
+        }
+        let may_abandon = self.read_rows(|rows| {
+            Ok(Rules::read(rows)?.erases_unsealed_originals() && freeze::current_freeze(rows)?.is_none())
+        })?;
+        if !may_abandon {
             return Ok(());
         }
         let mut units = BTreeMap::<UnitId, Vec<ItemId>>::new();
         self.read_rows(|rows| {
             for (_, item, unit) in &due {
-                if !orphans::is_known(rows, *item)? {
+                if !orphans::is_item_known(rows, *item)? {
                     units.entry(unit.clone()).or_default().push(*item);
                 }
             }
@@ -61,12 +57,6 @@ impl Engine {
         }
         self.unsealed.lock().drain(..due.len());
         Ok(())
-    }
-}
-
-impl Unsealed {
-    fn lock(&self) -> MutexGuard<'_, VecDeque<(i64, ItemId, UnitId)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

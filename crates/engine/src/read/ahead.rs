@@ -43,14 +43,14 @@ struct Borrowed<F> {
 }
 
 /// The chunks, in order. A fetch must begin when `fetch` is called, and end when it is dropped.
-pub(super) fn in_order<F: Future + Send + 'static>(
+pub(super) fn fetch_in_order<F: Future + Send + 'static>(
     indices: Range<u64>,
     fetch: impl FnMut(u64) -> F,
     spare: Arc<Semaphore>,
 ) -> impl Stream<Item = F::Output> {
     let read = Read { left: indices, begun: VecDeque::new(), borrowed: None, asked_at: None };
     stream::unfold((read, fetch, spare), |(mut read, mut fetch, spare)| async move {
-        let (further, mut permits) = read.borrowed.take().map(Borrowed::take).unwrap_or_default();
+        let (further, mut permits) = read.borrowed.take().map(Borrowed::into_fetches_and_permits).unwrap_or_default();
         read.begun.extend(further);
         if read.asked_at.replace(Instant::now()).is_some_and(|at| at.elapsed() < FAST_WITHIN) {
             permits.extend(Arc::clone(&spare).try_acquire_owned());
@@ -71,7 +71,8 @@ pub(super) fn in_order<F: Future + Send + 'static>(
 
 impl<F: Send + 'static> Borrowed<F> {
     fn new(further: VecDeque<F>, permits: Vec<OwnedSemaphorePermit>) -> Self {
-        let (held, mut timer) = (Arc::new(Mutex::new((further, permits))), JoinSet::new());
+        let held = Arc::new(Mutex::new((further, permits)));
+        let mut timer = JoinSet::new();
         let watched = Arc::downgrade(&held);
         timer.spawn(async move {
             tokio::time::sleep(PAUSED_AFTER).await;
@@ -82,7 +83,7 @@ impl<F: Send + 'static> Borrowed<F> {
         Self { held, _timer: timer }
     }
 
-    fn take(self) -> (VecDeque<F>, Vec<OwnedSemaphorePermit>) {
+    fn into_fetches_and_permits(self) -> (VecDeque<F>, Vec<OwnedSemaphorePermit>) {
         std::mem::take(&mut *self.held.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
@@ -96,7 +97,7 @@ mod tests {
     use super::*;
 
     /// How many chunks a read holds as it gets each one, if fetching and taking the chunk last so many milliseconds.
-    async fn held(spare: &Arc<Semaphore>, times_ms: &[(u64, u64)]) -> Vec<usize> {
+    async fn chunks_held_per_step(spare: &Arc<Semaphore>, times_ms: &[(u64, u64)]) -> Vec<usize> {
         let (alive, mut held) = (Arc::new(()), Vec::new());
         let fetch = |index: u64| {
             let (alive, times) = (Arc::clone(&alive), times_ms.get(usize::try_from(index).expect("few")).copied());
@@ -106,7 +107,7 @@ mod tests {
                 index
             }
         };
-        let mut chunks = pin!(in_order(0..100, fetch, Arc::clone(spare)));
+        let mut chunks = pin!(fetch_in_order(0..100, fetch, Arc::clone(spare)));
         for (index, (_, taking_ms)) in (0..).zip(times_ms) {
             assert_eq!(chunks.next().await, Some(index));
             held.push(Arc::strong_count(&alive));
@@ -118,11 +119,14 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn only_a_fast_read_fetches_further_ahead_and_only_within_the_nodes_spare_chunks() {
         let (spare, fast, slow_line, slow_reader) = (Arc::new(Semaphore::new(3)), (5, 5), (400, 0), (0, 400));
-        assert_eq!(held(&spare, &[fast; 6]).await, [2, 3, 4, 5, 5, 5]);
-        assert_eq!(held(&spare, &[slow_line; 3]).await, [2; 3]);
-        assert_eq!(held(&spare, &[fast, fast, slow_reader, slow_reader, slow_reader, fast]).await, [2, 3, 4, 3, 2, 2]);
+        assert_eq!(chunks_held_per_step(&spare, &[fast; 6]).await, [2, 3, 4, 5, 5, 5]);
+        assert_eq!(chunks_held_per_step(&spare, &[slow_line; 3]).await, [2; 3]);
+        assert_eq!(
+            chunks_held_per_step(&spare, &[fast, fast, slow_reader, slow_reader, slow_reader, fast]).await,
+            [2, 3, 4, 3, 2, 2]
+        );
         let _of_another_read = spare.try_acquire_many(2).expect("a read that ends gives its chunks back");
-        assert_eq!(held(&spare, &[fast; 4]).await, [2, 3, 3, 3]);
+        assert_eq!(chunks_held_per_step(&spare, &[fast; 4]).await, [2, 3, 3, 3]);
     }
 
     #[tokio::test(start_paused = true)]
@@ -131,9 +135,9 @@ mod tests {
         let player = [fast, fast, fast, paused, fast, fast, fast, fast];
         let other = async {
             tokio::time::sleep(Duration::from_secs(5)).await;
-            held(&spare, &[fast; 4]).await
+            chunks_held_per_step(&spare, &[fast; 4]).await
         };
-        let (player, other) = tokio::join!(held(&spare, &player), other);
+        let (player, other) = tokio::join!(chunks_held_per_step(&spare, &player), other);
         assert_eq!((player, other), (vec![2, 3, 4, 5, 2, 3, 4, 5], vec![2, 3, 4, 5]));
     }
 }

@@ -27,17 +27,18 @@ impl Default for Memory {
 
 impl Memory {
     /// Room to fetch one shard.
-    pub(crate) async fn for_copy(&self, priority: Priority, chunk: &StoredChunk) -> Held<'_> {
-        self.take(priority, chunk.volume.scheme.shard_bytes(chunk.plain_bytes)).await
+    pub(crate) async fn reserve_for_copy(&self, priority: Priority, chunk: &StoredChunk) -> Held<'_> {
+        self.reserve(priority, chunk.volume.scheme.shard_bytes(chunk.plain_bytes)).await
     }
 
     /// Room for k shards, the chunk that they decode to, and the new shard.
-    pub(crate) async fn for_rebuild(&self, priority: Priority, chunk: &StoredChunk) -> Held<'_> {
-        self.take(priority, 2 * chunk.plain_bytes + chunk.volume.scheme.shard_bytes(chunk.plain_bytes)).await
+    pub(crate) async fn reserve_for_rebuild(&self, priority: Priority, chunk: &StoredChunk) -> Held<'_> {
+        self.reserve(priority, 2 * chunk.plain_bytes + chunk.volume.scheme.shard_bytes(chunk.plain_bytes)).await
     }
 
-    async fn take(&self, priority: Priority, bytes: usize) -> Held<'_> {
-        let (bytes, mut held) = (u32::try_from(bytes).unwrap_or(u32::MAX).min(BACKGROUND_BYTES), Vec::new());
+    async fn reserve(&self, priority: Priority, bytes: usize) -> Held<'_> {
+        let bytes = u32::try_from(bytes).unwrap_or(u32::MAX).min(BACKGROUND_BYTES);
+        let mut held = Vec::new();
         if priority == Priority::Background {
             held.push(self.background.acquire_many(bytes).await.expect("it is never closed"));
         }
@@ -48,7 +49,7 @@ impl Memory {
 
 impl Held<'_> {
     /// Gives back all but the finished shard's bytes, so that a slow disk holds up no rebuild.
-    pub(crate) fn keep(&mut self, bytes: usize) {
+    pub(crate) fn shrink_to_shard(&mut self, bytes: usize) {
         for permit in &mut self.0 {
             drop(permit.split(permit.num_permits().saturating_sub(bytes)));
         }
@@ -66,10 +67,10 @@ mod tests {
     #[test]
     fn background_work_leaves_room_for_urgent_repairs_and_a_finished_shard_for_the_next() {
         let memory = Memory::default();
-        let fill = |priority| iter::from_fn(|| memory.take(priority, 9 << 20).now_or_never()).collect::<Vec<_>>();
+        let fill = |priority| iter::from_fn(|| memory.reserve(priority, 9 << 20).now_or_never()).collect::<Vec<_>>();
         let mut background = fill(Priority::Background);
         assert_eq!((background.len(), fill(Priority::UrgentRepair).len()), (6, 2));
-        background.iter_mut().for_each(|held| held.keep(1 << 20));
+        background.iter_mut().for_each(|held| held.shrink_to_shard(1 << 20));
         assert_eq!(fill(Priority::Background).len(), 5);
         drop(background);
         assert_eq!(fill(Priority::UrgentRepair).len(), 8);

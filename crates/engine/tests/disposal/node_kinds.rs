@@ -8,18 +8,18 @@ use super::*;
 
 const NODE: NodeId = NodeId(4);
 
-fn request(storage: bool) -> NodeRequest {
-    let clock = CosignerKey::from_seed(id("clock"), clock_seed(4).into()).expect("a key");
+fn node_join_request(storage: bool) -> NodeRequest {
+    let clock = CosignerKey::from_seed(parse_id("clock"), clock_seed(4).into()).expect("a key");
     NodeRequest {
         version: "1".to_owned(),
-        district: id("d1"),
+        district: parse_id("d1"),
         client_address: "127.0.0.1:1".to_owned(),
         peer_address: "127.0.0.1:2".to_owned(),
         disks: vec![disk_id(4)],
         peer_key: vec![4],
         server_key: vec![4],
         cosigner_key: [4; 32],
-        clock_key: *clock.verifier().public(),
+        clock_key: *clock.verifier().public_key_bytes(),
         sealing_key: [4; 32],
         names: Vec::new(),
         storage,
@@ -28,17 +28,17 @@ fn request(storage: bool) -> NodeRequest {
 
 fn with_fourth_node(version: u32, request: &NodeRequest) -> World {
     let mut world = World::new();
-    rules::set(&mut world.rows, version).expect("reads");
+    rules::set_version(&mut world.rows, version).expect("reads");
     // A disposal waits for the indexes of the new rules, which a tick fills.
-    world.pass(0);
+    world.pass_time(0);
     let propose = ProposeNode { request: request.to_bytes().into(), candidate: Candidate::default(), keys_of: None };
-    let admission = recorded(world.by(Role::Ops, Box::new(propose).into()).expect("proposes"));
+    let admission = recorded_seq(world.apply_as_role(Role::Ops, Box::new(propose).into()).expect("proposes"));
     let approve = ApproveNode { admission, candidate: Candidate::default() };
-    world.by(Role::Security, Box::new(approve).into()).expect("admits");
+    world.apply_as_role(Role::Security, Box::new(approve).into()).expect("admits");
     world
 }
 
-fn order(node: NodeId) -> Custody {
+fn make_storage_node_command(node: NodeId) -> Custody {
     let reason = "扩容".to_owned();
     Box::new(SetKind { nodes: vec![node], storage: true, last_in_district: false, reason, impossible: None }).into()
 }
@@ -47,30 +47,31 @@ fn kind(world: &World) -> NodeKind {
     topology::read::node(&world.rows, NODE).expect("reads").expect("a node").kind
 }
 
-fn is_awaited(world: &World) -> bool {
-    !erasure::pending(&world.rows, erasure::ErasureSite::Replica(NODE), 1).expect("reads").is_empty()
+fn has_pending_erase_orders(world: &World) -> bool {
+    !erasure::pending_orders_of_site(&world.rows, erasure::ErasureSite::Replica(NODE), 1).expect("reads").is_empty()
 }
 
 #[test]
 fn only_a_nodes_own_word_after_its_attestations_makes_it_a_storage_node() {
-    let mut world = with_fourth_node(rules::NEWEST, &request(false));
-    let registration = request(true).registration(NODE, world.policy().origin()).expect("a registration");
+    let mut world = with_fourth_node(rules::NEWEST, &node_join_request(false));
+    let registration = node_join_request(true).to_registration(NODE, world.policy().origin()).expect("a registration");
     let confirms = |signer, turn| {
-        let signed = registrations::signed(CLUSTER, turn, &registration, rules::NEWEST, |word| signed_by(signer, word));
+        let signed =
+            registrations::sign_update(CLUSTER, turn, &registration, rules::NEWEST, |word| sign_as_node(signer, word));
         Command::NodeSays(signed.into())
     };
-    world.by(Role::Ops, order(NODE)).expect("orders");
+    world.apply_as_role(Role::Ops, make_storage_node_command(NODE)).expect("orders");
     let change = KindChange { nodes: vec![NODE], storage: true, last_in_district: false };
     let (claimed, ordered) =
         (topology::Command::NoteKind(NODE, NodeKind::Storage), topology::Command::ChangeKind(change));
     for command in [claimed.into(), ordered.into(), confirms(1, 1)] {
-        assert_eq!(world.by_node(1, command).expect_err("it is not its word").reason, Reason::RoleNotAllowed);
+        assert_eq!(world.apply_as_node(1, command).expect_err("it is not its word").reason, Reason::RoleNotAllowed);
     }
-    world.execute();
-    world.by_node(1, confirms(4, 1)).expect("is heard");
-    assert!(kind(&world) == NodeKind::Shedding && is_awaited(&world));
-    world.by_node(4, Custody::AttestKeys(Box::new(world.word(4)))).expect("attests");
-    world.by_node(1, confirms(4, 2)).expect("is heard");
+    world.propose_and_execute_disposal();
+    world.apply_as_node(1, confirms(4, 1)).expect("is heard");
+    assert!(kind(&world) == NodeKind::Shedding && has_pending_erase_orders(&world));
+    world.apply_as_node(4, Custody::AttestKeys(Box::new(world.signed_key_attestation(4)))).expect("attests");
+    world.apply_as_node(1, confirms(4, 2)).expect("is heard");
     assert_eq!(kind(&world), NodeKind::Storage);
 }
 
@@ -78,17 +79,18 @@ fn only_a_nodes_own_word_after_its_attestations_makes_it_a_storage_node() {
 fn a_node_that_joins_as_a_storage_node_is_not_awaited_for_keys() {
     // Replicas of earlier releases do not see the request's kind.
     for (version, expected) in [(5, NodeKind::Catalogue), (6, NodeKind::Storage)] {
-        let mut world = with_fourth_node(version, &request(true));
-        world.execute();
-        assert_eq!((kind(&world), is_awaited(&world)), (expected, expected == NodeKind::Catalogue));
+        let mut world = with_fourth_node(version, &node_join_request(true));
+        world.propose_and_execute_disposal();
+        assert_eq!((kind(&world), has_pending_erase_orders(&world)), (expected, expected == NodeKind::Catalogue));
     }
 }
 
 #[test]
 fn a_replaced_voter_keeps_the_catalogue_until_the_replacement_is_cosigned() {
     let mut world = World::new();
-    rules::set(&mut world.rows, rules::NEWEST).expect("reads");
-    world.replace(1, 4);
-    let refusal = world.by(Role::Ops, order(NodeId(1))).expect_err("it has yet to cosign");
+    rules::set_version(&mut world.rows, rules::NEWEST).expect("reads");
+    world.replace_voter_with(1, 4);
+    let refusal =
+        world.apply_as_role(Role::Ops, make_storage_node_command(NodeId(1))).expect_err("it has yet to cosign");
     assert_eq!(refusal.message.id(), Some("voter-replacement-not-cosigned"));
 }

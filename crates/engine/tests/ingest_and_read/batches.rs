@@ -13,29 +13,36 @@ use strongroom_engine::{
 use strongroom_types::{EraseTarget, ItemId, Reason, Role, Sha256Digest};
 
 use crate::{
-    cluster::{Cluster, client, description, disk},
+    cluster::{Cluster, actor_of_role, description, disk_id_of},
     footage,
 };
 
 async fn originals(cluster: &Cluster, sizes: &[usize]) -> Vec<SmallOriginal> {
-    let hashed = HashedBytes::all(sizes.iter().map(|size| footage(*size).into()).collect()).await;
+    let hashed = HashedBytes::hash_all(sizes.iter().map(|size| footage(*size).into()).collect()).await;
     let original = |bytes| SmallOriginal {
         offered: description().into(),
         bytes,
         announced: AnnouncedDigests::default(),
-        idempotency: cluster.once(),
+        idempotency: cluster.fresh_idempotency(),
     };
     hashed.into_iter().map(|bytes| original(bytes.expect("small"))).collect()
 }
 
 fn items_on_disks(cluster: &Cluster) -> BTreeSet<ItemId> {
-    cluster.disks.iter().zip(1..).flat_map(|(shards, node)| shards.addresses(disk(node))).map(|at| at.item).collect()
+    cluster
+        .disks
+        .iter()
+        .zip(1..)
+        .flat_map(|(shards, node)| shards.shard_addresses(disk_id_of(node)))
+        .map(|at| at.item)
+        .collect()
 }
 
 #[tokio::test]
 async fn each_original_of_a_batch_is_an_item_of_its_own_and_can_be_retried_in_another_batch() {
     let cluster = Cluster::new().await;
-    let (engine, station, sizes) = (cluster.engine(), client(Role::Station), [100_000, 0, 1, 16_384, 16_385, 4096]);
+    let (engine, station, sizes) =
+        (cluster.engine(), actor_of_role(Role::Station), [100_000, 0, 1, 16_384, 16_385, 4096]);
     let mut batch = originals(&cluster, &sizes).await;
     let outcomes = engine.ingest_originals(&station, &batch).await.expect("may ingest");
     let sealed: Vec<_> = outcomes.into_iter().map(|outcome| outcome.expect("sealed")).collect();
@@ -43,11 +50,12 @@ async fn each_original_of_a_batch_is_an_item_of_its_own_and_can_be_retried_in_an
         assert_eq!(cluster.copy_out(&engine, sealed.item).await.expect("reads"), footage(size), "{size}");
     }
     let seals: Vec<_> = sealed.iter().map(|sealed| sealed.seq).collect();
-    let receipts = engine.receipts(&seals, usize::MAX).await.expect("cosigned");
+    let receipts = engine.wait_for_receipts(&seals, usize::MAX).await.expect("cosigned");
     let rows = cluster.catalog.read_here().expect("reads");
-    let alone: Vec<_> = sealed.iter().map(|one| engine.receipt_now(&rows, one.item).expect("cosigned")).collect();
+    let alone: Vec<_> =
+        sealed.iter().map(|one| engine.receipt_without_waiting(&rows, one.item).expect("cosigned")).collect();
     assert_eq!(receipts, alone);
-    assert_eq!(engine.receipts(&seals, alone[0].len()).await.expect("cosigned"), alone[..1]);
+    assert_eq!(engine.wait_for_receipts(&seals, alone[0].len()).await.expect("cosigned"), alone[..1]);
 
     // A retry, a new original, and that one again under another key.
     batch.truncate(1);
@@ -66,10 +74,10 @@ async fn a_bad_original_refuses_only_itself_and_leaves_no_shards() {
     batch[1].announced.sha256 = Some(Sha256Digest::new([0; 32]));
     batch[2].offered.description.file_name = "x".repeat(100_000);
     batch[3].offered.recovers = Some(ItemId::new([9; 16]));
-    let stranger = engine.ingest_originals(&client(Role::Ops), &batch).await.expect_err("may not ingest");
+    let stranger = engine.ingest_originals(&actor_of_role(Role::Ops), &batch).await.expect_err("may not ingest");
     assert_eq!(stranger.reason, Reason::RoleNotAllowed);
 
-    let outcomes = engine.ingest_originals(&client(Role::Station), &batch).await.expect("may ingest");
+    let outcomes = engine.ingest_originals(&actor_of_role(Role::Station), &batch).await.expect("may ingest");
     let refused: Vec<_> =
         outcomes.iter().map(|one| one.as_ref().err().map(|it| (it.reason, it.record_seq > 0))).collect();
     let [digest, name, loss] =
@@ -85,15 +93,15 @@ async fn the_shards_of_originals_that_only_the_seal_refuses_are_ordered_erased_a
         cluster.catalog.set_rules(rules);
         let quota = Quota { stored_bytes: None, daily_bytes: Some(15_000) };
         let limit = SetQuota { holder: QuotaHolder::Principal(None), quota, reason: "r".to_owned() };
-        cluster.submit(client(Role::Ops), limit.into()).await.expect("is set");
+        cluster.submit(actor_of_role(Role::Ops), limit.into()).await.expect("is set");
         let (engine, batch) = (cluster.engine(), originals(&cluster, &[10_000, 10_001, 10_002, 10_003]).await);
-        let outcomes = engine.ingest_originals(&client(Role::Station), &batch).await.expect("may ingest");
+        let outcomes = engine.ingest_originals(&actor_of_role(Role::Station), &batch).await.expect("may ingest");
         let sealed: BTreeSet<_> = outcomes.iter().flatten().map(|sealed| sealed.item).collect();
         let left: Vec<_> = (&items_on_disks(&cluster) - &sealed).into_iter().map(EraseTarget::Item).collect();
         assert!(!sealed.is_empty() && !left.is_empty(), "{outcomes:?}");
         let ordered = async || {
-            engine.erase_unsealed().await.expect("commits");
-            let orders = erasure::orders(&cluster.catalog.state(), None, 9).expect("reads");
+            engine.order_erasure_of_unsealed().await.expect("commits");
+            let orders = erasure::orders_after(&cluster.catalog.clone_rows(), None, 9).expect("reads");
             Vec::from_iter(orders.iter().flat_map(|(_, order)| order.list.targets()).copied())
         };
         assert!(ordered().await.is_empty(), "a seal may still be under way");

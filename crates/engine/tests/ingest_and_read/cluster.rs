@@ -32,7 +32,7 @@ use strongroom_shardstore::{MemoryShards, ShardStore};
 use strongroom_topology::{ClassRow, DurabilityPolicy, Registration};
 use strongroom_types::{Clock, ClusterId, CommandDigest, DiskId, ItemId, KeyHash, NodeId, Refusal, Role, UnixMillis};
 
-use crate::people::{self, key};
+use crate::people::{self, key_hash_of_role};
 
 /// A tick for each look at it, so that no two are equal.
 pub(crate) struct TestClock(AtomicI64);
@@ -68,35 +68,35 @@ pub(crate) struct Cluster {
 
 pub(crate) const NODES: u64 = 6;
 
-pub(crate) fn disk(node: u64) -> DiskId {
+pub(crate) fn disk_id_of(node: u64) -> DiskId {
     DiskId::new([u8::try_from(node).expect("few nodes"); 16])
 }
 
 /// A second disk that a node has and the cluster does not know of yet.
-pub(crate) fn spare(node: u64) -> DiskId {
+pub(crate) fn spare_disk_id(node: u64) -> DiskId {
     DiskId::new([u8::try_from(node).expect("few nodes") + 100; 16])
 }
 
-pub(crate) fn client(role: Role) -> Actor {
-    Actor::Client(key(role))
+pub(crate) fn actor_of_role(role: Role) -> Actor {
+    Actor::Client(key_hash_of_role(role))
 }
 
 impl Cluster {
     pub(crate) async fn new() -> Self {
-        Self::promising(DurabilityPolicy::SurviveDistrict).await
+        Self::with_durability_policy(DurabilityPolicy::SurviveDistrict).await
     }
 
-    pub(crate) async fn promising(promise: DurabilityPolicy) -> Self {
-        Self::of_disks(promise, |node| vec![disk(node)]).await
+    pub(crate) async fn with_durability_policy(promise: DurabilityPolicy) -> Self {
+        Self::with_policy_and_disks(promise, |node| vec![disk_id_of(node)]).await
     }
 
     /// Node 5 has another disk.
     pub(crate) async fn with_a_spare_disk() -> Self {
-        let disks = |node| if node == 5 { vec![disk(node), spare(node)] } else { vec![disk(node)] };
-        Self::of_disks(DurabilityPolicy::SurviveDistrict, disks).await
+        let disks = |node| if node == 5 { vec![disk_id_of(node), spare_disk_id(node)] } else { vec![disk_id_of(node)] };
+        Self::with_policy_and_disks(DurabilityPolicy::SurviveDistrict, disks).await
     }
 
-    async fn of_disks(promise: DurabilityPolicy, disks: fn(u64) -> Vec<DiskId>) -> Self {
+    async fn with_policy_and_disks(promise: DurabilityPolicy, disks: fn(u64) -> Vec<DiskId>) -> Self {
         let drawn = AtomicU64::new(1);
         let clock = Arc::new(TestClock(AtomicI64::new(0)));
         let system = ClockAndRandom {
@@ -110,11 +110,11 @@ impl Cluster {
             }),
         };
         let cluster = ClusterId::new([9; 16]);
-        let origin = KeyName::of_cluster("test.local", cluster).expect("a name");
+        let origin = KeyName::for_cluster("test.local", cluster).expect("a name");
         let log = LogKey::from_seed(origin.clone(), [1; 32].into()).expect("a key");
         let voter = |node| {
             CosignerKey::from_seed(
-                origin.of_voter(NodeId(node)).expect("a name"),
+                origin.for_voter(NodeId(node)).expect("a name"),
                 [u8::try_from(node).expect("few") + 1; 32].into(),
             )
             .expect("a key")
@@ -129,11 +129,12 @@ impl Cluster {
         .expect("a policy");
         let genesis = genesis(promise, disks, cluster, &origin, &policy, &cosigners);
         let catalog = MemoryCatalog::new(NodeId(1), system.clone(), log, cosigners);
-        catalog.raise_rules();
-        for (command, idempotency) in genesis.commands() {
+        catalog.use_newest_rules();
+        for (command, idempotency) in genesis.creation_commands() {
             catalog.submit(Actor::Node(NodeId(1)), command, Some(idempotency)).await.expect("genesis is taken");
         }
-        let disks: Vec<_> = (1..=NODES).map(|node| Arc::new(MemoryShards::new([disk(node), spare(node)]))).collect();
+        let disks: Vec<_> =
+            (1..=NODES).map(|node| Arc::new(MemoryShards::new([disk_id_of(node), spare_disk_id(node)]))).collect();
         let shards = Arc::new(ShardStores::default());
         for (node, store) in (1..).zip(&disks) {
             shards.set(NodeId(node), Arc::clone(store) as Arc<dyn ShardStore>);
@@ -142,19 +143,19 @@ impl Cluster {
     }
 
     pub(crate) fn engine(&self) -> Engine {
-        self.engine_over(Arc::clone(&self.catalog) as Arc<dyn Catalog>)
+        self.engine_with_catalog(Arc::clone(&self.catalog) as Arc<dyn Catalog>)
     }
 
-    pub(crate) fn engine_over(&self, catalog: Arc<dyn Catalog>) -> Engine {
-        self.engine_at(1, catalog)
+    pub(crate) fn engine_with_catalog(&self, catalog: Arc<dyn Catalog>) -> Engine {
+        self.engine_of_node_with_catalog(1, catalog)
     }
 
     /// The engine of another node.
-    pub(crate) fn engine_of(&self, node: u64) -> Engine {
-        self.engine_at(node, Arc::clone(&self.catalog) as Arc<dyn Catalog>)
+    pub(crate) fn engine_of_node(&self, node: u64) -> Engine {
+        self.engine_of_node_with_catalog(node, Arc::clone(&self.catalog) as Arc<dyn Catalog>)
     }
 
-    fn engine_at(&self, node: u64, catalog: Arc<dyn Catalog>) -> Engine {
+    fn engine_of_node_with_catalog(&self, node: u64, catalog: Arc<dyn Catalog>) -> Engine {
         Engine::new(
             NodeId(node),
             catalog,
@@ -164,7 +165,7 @@ impl Cluster {
         )
     }
 
-    pub(crate) fn once(&self) -> Idempotency {
+    pub(crate) fn fresh_idempotency(&self) -> Idempotency {
         let number = self.calls.fetch_add(1, Ordering::Relaxed);
         Idempotency {
             key: format!("k{number}").parse().expect("a name"),
@@ -177,7 +178,7 @@ impl Cluster {
     pub(crate) async fn submit(&self, actor: Actor, command: strongroom_custody::Command) -> Result<Answer, Refusal> {
         let command = Command::Custody(command);
         let rows = self.catalog.read_here()?;
-        let once = people::signing(&*rows, &actor, &command, Some(self.once()), "");
+        let once = people::idempotency_with_signature(&*rows, &actor, &command, Some(self.fresh_idempotency()), "");
         self.catalog.submit(actor, command, once).await
     }
 
@@ -187,8 +188,8 @@ impl Cluster {
         engine: &Engine,
         bytes: &[u8],
     ) -> Result<(ItemId, ReceivedOriginal, SealedItem), Refusal> {
-        let station = client(Role::Station);
-        let opened = engine.open_upload(station.clone(), description(), self.once()).await?;
+        let station = actor_of_role(Role::Station);
+        let opened = engine.open_upload(station.clone(), description(), self.fresh_idempotency()).await?;
         let mut stream = engine.resume_upload(station.clone(), opened.item).await?;
         let mut offset = 0;
         for piece in bytes.chunks(777_777) {
@@ -200,7 +201,7 @@ impl Cluster {
             blake3: Some(strongroom_types::ItemDigest::new(*blake3::hash(bytes).as_bytes())),
             sha256: None,
         };
-        let sealed = engine.seal(station, opened.item, end.size_bytes, announced, self.once()).await?;
+        let sealed = engine.seal(station, opened.item, end.size_bytes, announced, self.fresh_idempotency()).await?;
         Ok((opened.item, end, sealed))
     }
 
@@ -211,26 +212,32 @@ impl Cluster {
             items: vec![item],
             fields: BTreeMap::from([("reason".to_owned(), "复议".to_owned())]),
         };
-        let request = match self.submit(client(Role::Legal), strongroom_custody::Command::SubmitRequest(submit)).await?
-        {
-            Answer::Custody(strongroom_custody::Answer::Request(request)) => request.id,
-            other => panic!("{other:?}"),
-        };
+        let request =
+            match self.submit(actor_of_role(Role::Legal), strongroom_custody::Command::SubmitRequest(submit)).await? {
+                Answer::Custody(strongroom_custody::Answer::Request(request)) => request.id,
+                other => panic!("{other:?}"),
+            };
         let approve = strongroom_custody::Command::ApproveRequest(ApproveRequest { request });
-        self.submit(client(Role::Approver), approve).await?;
-        let begun =
-            engine.begin(client(Role::Archivist), SessionRight::CopyOut(request), BTreeMap::new(), self.once()).await?;
-        self.read(engine, begun.session, item).await
+        self.submit(actor_of_role(Role::Approver), approve).await?;
+        let begun = engine
+            .begin_session(
+                actor_of_role(Role::Archivist),
+                SessionRight::CopyOut(request),
+                BTreeMap::new(),
+                self.fresh_idempotency(),
+            )
+            .await?;
+        self.read_whole_item_in_session(engine, begun.session, item).await
     }
 
-    pub(crate) async fn read(
+    pub(crate) async fn read_whole_item_in_session(
         &self,
         engine: &Engine,
         session: strongroom_types::SessionId,
         item: ItemId,
     ) -> Result<Vec<u8>, Refusal> {
         use futures::StreamExt;
-        let ticket = Arc::new(engine.open_item(key(Role::Archivist), session, item).await?);
+        let ticket = Arc::new(engine.issue_ticket(key_hash_of_role(Role::Archivist), session, item).await?);
         let mut pieces = std::pin::pin!(engine.read_range(ticket, 0, 0)?);
         let mut bytes = Vec::new();
         while let Some(piece) = pieces.next().await {
@@ -269,7 +276,7 @@ fn genesis(
 ) -> Genesis {
     let principal = |role: Role| RegisterPrincipal {
         principal: role.name().parse().expect("a name"),
-        key: key(role),
+        key: key_hash_of_role(role),
         roles: vec![role],
         unit: None,
     };

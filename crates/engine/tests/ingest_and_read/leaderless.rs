@@ -16,7 +16,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    cluster::{Cluster, client, description},
+    cluster::{Cluster, actor_of_role, description},
     footage,
 };
 
@@ -28,7 +28,7 @@ struct Watched {
 }
 
 impl Watched {
-    fn over(cluster: &Cluster, has_leader: bool) -> Arc<Self> {
+    fn wrap_catalog(cluster: &Cluster, has_leader: bool) -> Arc<Self> {
         let has_leader = AtomicBool::new(has_leader);
         Arc::new(Self { catalog: Arc::clone(&cluster.catalog), has_leader, committed: AtomicU64::new(0) })
     }
@@ -42,8 +42,8 @@ impl Catalog for Watched {
             return Err(Refusal::new(
                 Reason::NoLeader,
                 Cite::NONE,
-                Message::prose("there is no leader"),
-                Message::prose("try again"),
+                Message::english_prose("there is no leader"),
+                Message::english_prose("try again"),
             ));
         }
         self.committed.fetch_add(1, Ordering::Relaxed);
@@ -78,10 +78,10 @@ impl Catalog for Watched {
 #[tokio::test]
 async fn after_a_commit_that_failed_nothing_is_committed_in_its_place() {
     let cluster = Cluster::new().await;
-    let engine = cluster.engine_over(Watched::over(&cluster, false));
-    let station = client(Role::Station);
+    let engine = cluster.engine_with_catalog(Watched::wrap_catalog(&cluster, false));
+    let station = actor_of_role(Role::Station);
     let bytes = footage(40 * CHUNK_BYTES + 7);
-    let opened = engine.open_upload(station.clone(), description(), cluster.once()).await.expect("opens");
+    let opened = engine.open_upload(station.clone(), description(), cluster.fresh_idempotency()).await.expect("opens");
     let mut stream = engine.resume_upload(station.clone(), opened.item).await.expect("resumes");
     // Several chunks at once: some are on their way while those before them are committed.
     let mut offset = 0;
@@ -93,15 +93,15 @@ async fn after_a_commit_that_failed_nothing_is_committed_in_its_place() {
         offset += piece.len() as u64;
     }
     assert!(offset < bytes.len() as u64, "a commit failed");
-    stream.leave().await;
+    stream.leave_unfinished().await;
 
     let mut next = engine.resume_upload(station.clone(), opened.item).await.expect("resumes");
-    assert_eq!(next.offset(), 0, "nothing is committed");
+    assert_eq!(next.next_offset(), 0, "nothing is committed");
     next.push(0, bytes.clone().into()).await.expect("takes");
     let end = next.finish().await.expect("finishes");
     assert_eq!(end.blake3.as_bytes(), blake3::hash(&bytes).as_bytes());
     engine
-        .seal(station, opened.item, end.size_bytes, AnnouncedDigests::default(), cluster.once())
+        .seal(station, opened.item, end.size_bytes, AnnouncedDigests::default(), cluster.fresh_idempotency())
         .await
         .expect("seals");
     assert_eq!(cluster.copy_out(&engine, opened.item).await.expect("reads"), bytes);
@@ -111,27 +111,28 @@ async fn after_a_commit_that_failed_nothing_is_committed_in_its_place() {
 #[tokio::test]
 async fn waiting_for_nodes_writes_nothing() {
     let cluster = Cluster::new().await;
-    let catalog = Watched::over(&cluster, true);
-    let engine = cluster.engine_over(Arc::clone(&catalog) as Arc<dyn Catalog>);
-    let station = client(Role::Station);
-    let opened = engine.open_upload(station.clone(), description(), cluster.once()).await.expect("opens");
-    let received = engine.open_upload(station.clone(), description(), cluster.once()).await.expect("opens");
+    let catalog = Watched::wrap_catalog(&cluster, true);
+    let engine = cluster.engine_with_catalog(Arc::clone(&catalog) as Arc<dyn Catalog>);
+    let station = actor_of_role(Role::Station);
+    let opened = engine.open_upload(station.clone(), description(), cluster.fresh_idempotency()).await.expect("opens");
+    let received =
+        engine.open_upload(station.clone(), description(), cluster.fresh_idempotency()).await.expect("opens");
     engine.resume_upload(station.clone(), received.item).await.expect("begins").finish().await.expect("all of nothing");
     let away = [1, 2, 4, 5].map(NodeId);
     for node in away {
-        engine.health().failed(node, cluster.system.clock.boottime_ms());
+        engine.health().note_call_failed(node, cluster.system.clock.boottime_ms());
     }
-    let (committed, state) = (catalog.committed.load(Ordering::Relaxed), cluster.catalog.state());
+    let (committed, state) = (catalog.committed.load(Ordering::Relaxed), cluster.catalog.clone_rows());
     for _ in 0..3 {
         let refused = engine.resume_upload(station.clone(), opened.item).await.err().expect("one district is left");
         assert_eq!(refused.reason, Reason::PromiseUnmet);
-        assert!(refused.remedy.english().contains("bring back n1"), "{refused:?}");
+        assert!(refused.remedy.render_english().contains("bring back n1"), "{refused:?}");
     }
     assert_eq!(catalog.committed.load(Ordering::Relaxed), committed, "entries of the log");
-    assert!(cluster.catalog.state() == state, "something was written");
+    assert!(cluster.catalog.clone_rows() == state, "something was written");
 
     // What is received needs no room any more.
-    assert!(engine.resume_upload(station.clone(), received.item).await.expect("goes on").is_received());
-    away.into_iter().for_each(|node| engine.health().answered(node));
+    assert!(engine.resume_upload(station.clone(), received.item).await.expect("goes on").is_fully_received());
+    away.into_iter().for_each(|node| engine.health().note_node_answered(node));
     engine.resume_upload(station, opened.item).await.expect("they are back");
 }

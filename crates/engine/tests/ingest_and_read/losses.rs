@@ -21,7 +21,7 @@ use strongroom_engine::{
     catalog::Catalog as _,
     gather::ChunkAddress,
     ingest::{AnnouncedDigests, OfferedOriginal},
-    loss::{ItemCheckResult, recoverable},
+    loss::{ItemCheckResult, recoverable_items},
     repair::Repairer,
     scrub::Scrubber,
 };
@@ -31,74 +31,81 @@ use strongroom_topology::{self as topology, faults, losses, moves, read};
 use strongroom_types::{ChunkIndex, ItemId, NodeId, Reason, Refusal, Role, ShardIndex, limits::CHUNK_BYTES};
 
 use crate::{
-    cluster::{Cluster, NODES, client, description, disk},
+    cluster::{Cluster, NODES, actor_of_role, description, disk_id_of},
     footage,
 };
 
-fn store(cluster: &Cluster, node: u64) -> &Arc<strongroom_shardstore::MemoryShards> {
+fn shard_store_of(cluster: &Cluster, node: u64) -> &Arc<strongroom_shardstore::MemoryShards> {
     &cluster.disks[usize::try_from(node - 1).expect("few")]
 }
 
 fn chunks_of(cluster: &Cluster, item: ItemId) -> Vec<StoredChunk> {
-    let rows = cluster.catalog.state();
-    let volumes = read::volumes(&rows, None, 1000).expect("reads");
-    let mut chunks: Vec<_> =
-        volumes.iter().flat_map(|volume| StoredChunk::all_of(&rows, volume, item).expect("reads")).collect();
+    let rows = cluster.catalog.clone_rows();
+    let volumes = read::volumes_page(&rows, None, 1000).expect("reads");
+    let mut chunks: Vec<_> = volumes
+        .iter()
+        .flat_map(|volume| StoredChunk::load_all_in_volume(&rows, volume, item).expect("reads"))
+        .collect();
     chunks.sort_by_key(|chunk| chunk.index);
     chunks
 }
 
 /// Removes the first shards of a chunk.
-fn destroy(cluster: &Cluster, chunk: &StoredChunk, count: usize) {
+fn remove_first_shards(cluster: &Cluster, chunk: &StoredChunk, count: usize) {
     for (slot, place) in (0..).map(ShardIndex).zip(&chunk.volume.slots).take(count) {
-        store(cluster, place.node.0).remove(place.disk, &chunk.address(slot));
+        shard_store_of(cluster, place.node.0).remove_shard(place.disk, &chunk.address(slot));
     }
 }
 
-async fn change(cluster: &Cluster, node: u64, change: MachineChange) -> Result<(), Refusal> {
+async fn change_machine(cluster: &Cluster, node: u64, change: MachineChange) -> Result<(), Refusal> {
     let asked = ChangeMachine { node: NodeId(node), disk: None, change, reason: "a test".to_owned(), impossible: None };
-    cluster.submit(client(Role::Ops), Box::new(asked).into()).await.map(drop)
+    cluster.submit(actor_of_role(Role::Ops), Box::new(asked).into()).await.map(drop)
 }
 
-async fn burn(cluster: &Cluster, node: u64) {
-    store(cluster, node).set_fault(disk(node), MemoryFault::Unreachable);
-    change(cluster, node, MachineChange::LostIn(0)).await.expect("ops may");
+async fn declare_node_lost(cluster: &Cluster, node: u64) {
+    shard_store_of(cluster, node).set_fault(disk_id_of(node), MemoryFault::Unreachable);
+    change_machine(cluster, node, MachineChange::LostIn(0)).await.expect("ops may");
 }
 
-async fn write_off(cluster: &Cluster, role: Role, items: &[ItemId]) -> Result<(), Refusal> {
+async fn write_off_items_as(cluster: &Cluster, role: Role, items: &[ItemId]) -> Result<(), Refusal> {
     let command = WriteOff { items: items.to_vec(), reason: "火灾".to_owned(), archived_too: false };
-    cluster.submit(client(role), command.into()).await.map(drop)
+    cluster.submit(actor_of_role(role), command.into()).await.map(drop)
 }
 
 /// What the leader does again and again.
-async fn lead(cluster: &Cluster) {
+async fn run_leader_duties(cluster: &Cluster) {
     let engine = cluster.engine();
-    for (volume, _) in losses::with_lost_slots(&cluster.catalog.state()).expect("reads") {
-        engine.mark_unreadable(volume.id).await.expect("marks");
+    for (volume, _) in losses::volumes_with_lost_slots(&cluster.catalog.clone_rows()).expect("reads") {
+        engine.mark_volume_chunks_lost(volume.id).await.expect("marks");
     }
     engine.recheck_losses().await.expect("rechecks");
-    engine.abandon_volumes().await.expect("abandons");
-    for (item, upload) in recoverable(&cluster.catalog.state()).expect("reads") {
-        let [key, copy] = [item, upload].map(|id| cluster.catalog.key(id).expect("a key"));
-        engine.recover(item, &key, (upload, &copy)).await.expect("recovers");
+    engine.abandon_empty_lost_volumes().await.expect("abandons");
+    for (item, upload) in recoverable_items(&cluster.catalog.clone_rows()).expect("reads") {
+        let [key, copy] = [item, upload].map(|id| cluster.catalog.item_key(id).expect("a key"));
+        engine.recover_from_upload(item, &key, (upload, &copy)).await.expect("recovers");
     }
 }
 
 /// Scrubs and repairs these nodes side by side, for some minutes of the paused clock.
 async fn scrub_and_repair(cluster: &Cluster, nodes: &[u64]) {
     let steer = strongroom_custody::organisation::scrub::SteerScrub { rest_ms: 0, reason: "a test".to_owned() };
-    cluster.submit(client(Role::Ops), steer.into()).await.expect("ops may");
+    cluster.submit(actor_of_role(Role::Ops), steer.into()).await.expect("ops may");
     let work = nodes.iter().map(|node| async move {
-        let (engine, keeper) = (cluster.engine_of(*node), Arc::clone(store(cluster, *node)) as Arc<dyn DiskKeeper>);
+        let (engine, keeper) =
+            (cluster.engine_of_node(*node), Arc::clone(shard_store_of(cluster, *node)) as Arc<dyn DiskKeeper>);
         let (mut scrubber, mut repairer) =
-            (Scrubber::new(Arc::clone(&keeper), disk(*node)), Repairer::new(keeper, disk(*node)));
+            (Scrubber::new(Arc::clone(&keeper), disk_id_of(*node)), Repairer::new(keeper, disk_id_of(*node)));
         let scrub = async {
-            let stat = store(cluster, *node).stat().into_iter().find(|stat| stat.disk == disk(*node)).expect("a disk");
-            while scrubber.step(&engine, &stat, &|| false).await.expect("scrubs").is_zero() {}
+            let stat = shard_store_of(cluster, *node)
+                .stat()
+                .into_iter()
+                .find(|stat| stat.disk == disk_id_of(*node))
+                .expect("a disk");
+            while scrubber.advance_if_due(&engine, &stat, &|| false).await.expect("scrubs").is_zero() {}
         };
         let repair = async {
             for _ in 0..40 {
-                while repairer.round(&engine, &|| false).await.expect("repairs").tried > 0 {}
+                while repairer.repair_round(&engine, &|| false).await.expect("repairs").tried > 0 {}
                 tokio::time::sleep(std::time::Duration::from_secs(2)).await;
             }
         };
@@ -107,19 +114,25 @@ async fn scrub_and_repair(cluster: &Cluster, nodes: &[u64]) {
     futures::future::join_all(work).await;
 }
 
-fn named(number: usize) -> Description {
+fn numbered_description(number: usize) -> Description {
     Description { file_name: format!("{number}.mp4"), ..description() }
 }
 
 /// Sends a small original as a station does, while the leader works.
-async fn send(cluster: &Cluster, number: usize, bytes: &[u8]) -> Result<ItemId, Refusal> {
+async fn ingest_small_original(cluster: &Cluster, number: usize, bytes: &[u8]) -> Result<ItemId, Refusal> {
     let engine = cluster.engine();
-    let (data, once) = (Bytes::copy_from_slice(bytes), cluster.once());
-    let sent = engine.ingest_original(client(Role::Station), named(number), data, AnnouncedDigests::default(), once);
+    let (data, once) = (Bytes::copy_from_slice(bytes), cluster.fresh_idempotency());
+    let sent = engine.ingest_original(
+        actor_of_role(Role::Station),
+        numbered_description(number),
+        data,
+        AnnouncedDigests::default(),
+        once,
+    );
     let leader = async {
         loop {
             tokio::time::sleep(std::time::Duration::from_millis(500)).await;
-            lead(cluster).await;
+            run_leader_duties(cluster).await;
         }
     };
     tokio::select! {
@@ -129,7 +142,7 @@ async fn send(cluster: &Cluster, number: usize, bytes: &[u8]) -> Result<ItemId, 
 }
 
 fn open_losses(cluster: &Cluster) -> Vec<ItemId> {
-    loss::open(&cluster.catalog.state(), usize::MAX).expect("reads")
+    loss::list_not_written_off(&cluster.catalog.clone_rows(), usize::MAX).expect("reads")
 }
 
 #[tokio::test(start_paused = true)]
@@ -137,21 +150,23 @@ async fn g1_a_lost_item_is_not_called_stored_and_comes_back_from_a_copy() {
     let cluster = Cluster::new().await;
     let (engine, bytes) = (cluster.engine(), footage(3 * CHUNK_BYTES + 99));
     let (item, _, sealed) = cluster.ingest(&engine, &bytes).await.expect("ingests");
-    assert_eq!(engine.check_stored(item).await, Ok(ItemCheckResult::Readable));
+    assert_eq!(engine.read_back_and_mark_losses(item).await, Ok(ItemCheckResult::Readable));
     let chunks = chunks_of(&cluster, item);
-    [1, 3].into_iter().for_each(|index| destroy(&cluster, &chunks[index], 3));
+    [1, 3].into_iter().for_each(|index| remove_first_shards(&cluster, &chunks[index], 3));
 
     let waits = cluster.ingest(&engine, &bytes).await.expect_err("it is not stored");
     assert_eq!(waits.reason, Reason::ReceiptPending, "{waits:?}");
-    let row = LOSSES.read(&cluster.catalog.state(), &item).expect("reads").expect("a mark");
-    assert_eq!(row.chunks.within(bytes.len() as u64), [1, 3].map(ChunkIndex).into());
+    let row = LOSSES.read(&cluster.catalog.clone_rows(), &item).expect("reads").expect("a mark");
+    assert_eq!(row.chunks.chunks_within_size(bytes.len() as u64), [1, 3].map(ChunkIndex).into());
 
     // A node cannot put other chunks in their place.
-    let upload = recoverable(&cluster.catalog.state()).expect("reads")[0].1;
-    let run = |of| upload::run_of(&cluster.catalog.state(), of, ChunkIndex(1)).expect("reads").expect("a run");
+    let upload = recoverable_items(&cluster.catalog.clone_rows()).expect("reads")[0].1;
+    let run = |of| {
+        upload::find_run_of_chunk(&cluster.catalog.clone_rows(), of, ChunkIndex(1)).expect("reads").expect("a run")
+    };
     for (run, what, reason) in [
-        (run(upload).only(ChunkIndex(1)), "another name", Reason::OriginalImmutable),
-        (run(item).only(ChunkIndex(0)), "not lost", Reason::ReceiptPending),
+        (run(upload).run_of_single_chunk(ChunkIndex(1)), "another name", Reason::OriginalImmutable),
+        (run(item).run_of_single_chunk(ChunkIndex(0)), "not lost", Reason::ReceiptPending),
     ] {
         let step = CommittedChunks { runs: run.into_iter().collect() };
         let forged = Custody::from(RecoverChunks { item, upload, step, archive: None, bytes: CHUNK_BYTES as u64 });
@@ -160,20 +175,20 @@ async fn g1_a_lost_item_is_not_called_stored_and_comes_back_from_a_copy() {
         assert_eq!((refused.reason, refused.record_seq > 0), (reason, reason == Reason::OriginalImmutable), "{what}");
     }
 
-    let offered = OfferedOriginal { description: named(1), recovers: Some(item), size_bytes: None };
+    let offered = OfferedOriginal { description: numbered_description(1), recovers: Some(item), size_bytes: None };
     let other = engine.ingest_original(
-        client(Role::Station),
+        actor_of_role(Role::Station),
         offered,
         Bytes::from("other"),
         AnnouncedDigests::default(),
-        cluster.once(),
+        cluster.fresh_idempotency(),
     );
     assert_eq!(other.await.expect_err("no copy").reason, Reason::DigestMismatch);
 
-    lead(&cluster).await;
+    run_leader_duties(&cluster).await;
     assert_eq!(open_losses(&cluster), []);
-    cluster.catalog.key(upload).expect_err("the copy does not outlive the recovery");
-    assert!(RECOVERED.read(&cluster.catalog.state(), &item).expect("reads").is_some());
+    cluster.catalog.item_key(upload).expect_err("the copy does not outlive the recovery");
+    assert!(RECOVERED.read(&cluster.catalog.clone_rows(), &item).expect("reads").is_some());
     assert_eq!(cluster.copy_out(&engine, item).await.expect("is read"), bytes);
     assert_eq!(cluster.ingest(&engine, &bytes).await.expect("is stored").2.seq, sealed.seq);
 }
@@ -183,8 +198,8 @@ async fn g1_nodes_that_are_only_silent_make_an_item_unknown_and_not_lost() {
     let cluster = Cluster::new().await;
     let engine = cluster.engine();
     let (item, ..) = cluster.ingest(&engine, &footage(CHUNK_BYTES)).await.expect("ingests");
-    (4..=6).for_each(|node| store(&cluster, node).set_fault(disk(node), MemoryFault::Unreachable));
-    assert_eq!(engine.check_stored(item).await.expect_err("unknown").reason, Reason::PromiseUnmet);
+    (4..=6).for_each(|node| shard_store_of(&cluster, node).set_fault(disk_id_of(node), MemoryFault::Unreachable));
+    assert_eq!(engine.read_back_and_mark_losses(item).await.expect_err("unknown").reason, Reason::PromiseUnmet);
     assert_eq!(open_losses(&cluster), []);
 }
 
@@ -193,20 +208,23 @@ async fn g1_lost_chunks_do_not_keep_others_from_being_repaired() {
     let cluster = Cluster::new().await;
     let mut items = Vec::new();
     for number in 0..320 {
-        items.push(send(&cluster, number, &footage(20_000 + number)).await.expect("ingests"));
+        items.push(ingest_small_original(&cluster, number, &footage(20_000 + number)).await.expect("ingests"));
     }
     // Scrub goes by id, so the repairable ones come last.
     items.sort();
     let (hopeless, repairable) = items.split_at(300);
     for (items, count) in [(hopeless, 3), (repairable, 1)] {
-        items.iter().for_each(|item| destroy(&cluster, &chunks_of(&cluster, *item)[0], count));
+        items.iter().for_each(|item| remove_first_shards(&cluster, &chunks_of(&cluster, *item)[0], count));
     }
     scrub_and_repair(&cluster, &[1, 2, 3, 4, 5, 6]).await;
     assert_eq!(open_losses(&cluster), hopeless);
-    assert_eq!(faults::queued(&cluster.catalog.state()).expect("reads"), 0);
+    assert_eq!(faults::queued_repair_count(&cluster.catalog.clone_rows()).expect("reads"), 0);
     for chunk in repairable.iter().flat_map(|item| chunks_of(&cluster, *item)) {
         let place = chunk.volume.slots[0];
-        store(&cluster, place.node.0).get(place.disk, &chunk.address(ShardIndex(0))).await.expect("is repaired");
+        shard_store_of(&cluster, place.node.0)
+            .get(place.disk, &chunk.address(ShardIndex(0)))
+            .await
+            .expect("is repaired");
     }
 }
 
@@ -215,44 +233,51 @@ async fn g1_a_write_off_takes_both_offices_erases_nothing_and_ends_when_the_disk
     let cluster = Cluster::new().await;
     let (engine, bytes) = (cluster.engine(), footage(CHUNK_BYTES));
     let (item, ..) = cluster.ingest(&engine, &bytes).await.expect("ingests");
-    assert_eq!(write_off(&cluster, Role::Legal, &[item]).await.expect_err("not lost").reason, Reason::WrongState);
+    assert_eq!(
+        write_off_items_as(&cluster, Role::Legal, &[item]).await.expect_err("not lost").reason,
+        Reason::WrongState
+    );
     for node in 4..=6 {
-        burn(&cluster, node).await;
+        declare_node_lost(&cluster, node).await;
     }
-    lead(&cluster).await;
+    run_leader_duties(&cluster).await;
     assert_eq!(open_losses(&cluster), [item]);
     let volume = chunks_of(&cluster, item)[0].volume.id;
     let abandon =
         || cluster.catalog.submit(Actor::Node(NodeId(1)), topology::Command::AbandonVolume(volume).into(), None);
     abandon().await.expect_err("a node alone gives nothing up");
 
-    write_off(&cluster, Role::Ops, &[item]).await.expect_err("not their office");
-    write_off(&cluster, Role::Legal, &[item]).await.expect("signs");
-    assert_eq!(write_off(&cluster, Role::Legal, &[item]).await.expect_err("twice").reason, Reason::SamePerson);
-    lead(&cluster).await;
-    change(&cluster, 6, MachineChange::Remove).await.expect_err("one office is not enough");
-    write_off(&cluster, Role::Head, &[item]).await.expect("signs");
-    lead(&cluster).await;
-    change(&cluster, 6, MachineChange::Remove).await.expect("holds nothing any more");
-    let rows = cluster.catalog.state();
-    assert_eq!((open_losses(&cluster), moves::risks(&rows, &[], &[]).expect("reads")[0].unreadable), (vec![], 0));
-    assert_eq!(moves::left(&rows, 10).expect("reads"), [], "no place is released");
+    write_off_items_as(&cluster, Role::Ops, &[item]).await.expect_err("not their office");
+    write_off_items_as(&cluster, Role::Legal, &[item]).await.expect("signs");
+    assert_eq!(write_off_items_as(&cluster, Role::Legal, &[item]).await.expect_err("twice").reason, Reason::SamePerson);
+    run_leader_duties(&cluster).await;
+    change_machine(&cluster, 6, MachineChange::Remove).await.expect_err("one office is not enough");
+    write_off_items_as(&cluster, Role::Head, &[item]).await.expect("signs");
+    run_leader_duties(&cluster).await;
+    change_machine(&cluster, 6, MachineChange::Remove).await.expect("holds nothing any more");
+    let rows = cluster.catalog.clone_rows();
+    assert_eq!(
+        (open_losses(&cluster), moves::class_risks_without(&rows, &[], &[]).expect("reads")[0].unreadable),
+        (vec![], 0)
+    );
+    assert_eq!(moves::erasable_vacated_places(&rows, 10).expect("reads"), [], "no place is released");
 
     // A laboratory saves the disk of the node that was removed.
-    let transfer =
-        |to| Box::new(TransferDisk { disk: disk(6), to: NodeId(to), reason: "抢救".to_owned(), impossible: None });
-    cluster.submit(client(Role::Ops), transfer(4).into()).await.expect_err("that node is lost");
-    cluster.submit(client(Role::Ops), transfer(3).into()).await.expect("signs");
-    cluster.submit(client(Role::Ops), transfer(3).into()).await.expect_err("twice");
-    assert_eq!(chunks_of(&cluster, item)[0].volume.slot_on(NodeId(6)).map(drop), Some(()));
-    cluster.submit(client(Role::Security), transfer(3).into()).await.expect("signs");
-    assert_eq!(chunks_of(&cluster, item)[0].volume.slot_on(NodeId(6)), None);
+    let transfer = |to| {
+        Box::new(TransferDisk { disk: disk_id_of(6), to: NodeId(to), reason: "抢救".to_owned(), impossible: None })
+    };
+    cluster.submit(actor_of_role(Role::Ops), transfer(4).into()).await.expect_err("that node is lost");
+    cluster.submit(actor_of_role(Role::Ops), transfer(3).into()).await.expect("signs");
+    cluster.submit(actor_of_role(Role::Ops), transfer(3).into()).await.expect_err("twice");
+    assert_eq!(chunks_of(&cluster, item)[0].volume.slot_on_node(NodeId(6)).map(drop), Some(()));
+    cluster.submit(actor_of_role(Role::Security), transfer(3).into()).await.expect("signs");
+    assert_eq!(chunks_of(&cluster, item)[0].volume.slot_on_node(NodeId(6)), None);
 
-    store(&cluster, 4).set_fault(disk(4), MemoryFault::None);
+    shard_store_of(&cluster, 4).set_fault(disk_id_of(4), MemoryFault::None);
     let back = topology::Command::NoteReturn(topology::NodeReturn { node: NodeId(4), without: Vec::new() });
     cluster.catalog.submit(Actor::Node(NodeId(1)), back.into(), None).await.expect("is noted");
-    lead(&cluster).await;
-    let rows = cluster.catalog.state();
+    run_leader_duties(&cluster).await;
+    let rows = cluster.catalog.clone_rows();
     assert_eq!(LOSSES.read(&rows, &item).expect("reads"), None);
     assert!(!losses::is_abandoned(&rows, volume).expect("reads"), "its slots are looked after again");
     assert_eq!(cluster.copy_out(&cluster.engine(), item).await.expect("is read"), bytes);
@@ -273,25 +298,25 @@ async fn g1_after_any_damage_each_item_is_readable_or_marked_and_never_both() {
         let (cluster, mut items) = (Cluster::new().await, BTreeMap::new());
         for number in 0..6 {
             let bytes = footage(usize::try_from(1 + below(2) * 20_000 + below(3000)).expect("small"));
-            items.insert(send(&cluster, number, &bytes).await.expect("ingests"), (number, bytes));
+            items.insert(ingest_small_original(&cluster, number, &bytes).await.expect("ingests"), (number, bytes));
         }
         for chunk in items.keys().flat_map(|item| chunks_of(&cluster, *item)) {
             for (slot, place) in (0..).map(ShardIndex).zip(&chunk.volume.slots) {
-                let (store, address) = (store(&cluster, place.node.0), chunk.address(slot));
+                let (store, address) = (shard_store_of(&cluster, place.node.0), chunk.address(slot));
                 match below(8) {
-                    0 => store.remove(place.disk, &address),
-                    1 => store.corrupt(place.disk, &address),
+                    0 => store.remove_shard(place.disk, &address),
+                    1 => store.corrupt_shard(place.disk, &address),
                     _ => true,
                 };
             }
         }
         let burnt: Vec<_> = (4..=NODES).filter(|_| below(3) == 0).collect();
         for node in &burnt {
-            burn(&cluster, *node).await;
+            declare_node_lost(&cluster, *node).await;
         }
         let alive: Vec<_> = (1..=NODES).filter(|node| !burnt.contains(node)).collect();
         scrub_and_repair(&cluster, &alive).await;
-        lead(&cluster).await;
+        run_leader_duties(&cluster).await;
 
         let marked = open_losses(&cluster);
         for (item, (_, bytes)) in &items {
@@ -302,7 +327,7 @@ async fn g1_after_any_damage_each_item_is_readable_or_marked_and_never_both() {
         }
         // With three nodes the cluster takes no footage.
         for (item, (number, bytes)) in items.iter().filter(|_| burnt.len() < 2) {
-            assert_eq!(send(&cluster, *number, bytes).await, Ok(*item), "seed {seed}");
+            assert_eq!(ingest_small_original(&cluster, *number, bytes).await, Ok(*item), "seed {seed}");
             assert!(cluster.copy_out(&cluster.engine(), *item).await.as_ref() == Ok(bytes), "seed {seed}");
         }
     }

@@ -11,7 +11,7 @@ use strongroom_machine::{Answer, Command, Idempotency};
 use strongroom_types::{ItemId, Refusal, Role, SessionId, UploadEpoch};
 use tokio::sync::Mutex;
 
-use crate::cluster::{Cluster, client, description};
+use crate::cluster::{Cluster, actor_of_role, description};
 
 /// Commits ten commands a second, in the order in which they come.
 struct Busy {
@@ -55,13 +55,14 @@ impl Catalog for Busy {
 #[tokio::test(start_paused = true)]
 async fn a_sender_with_five_times_the_programs_opens_no_more_uploads_than_another() {
     let cluster = Cluster::new().await;
-    let engine = cluster.engine_over(Arc::new(Busy { catalog: Arc::clone(&cluster.catalog), queue: Mutex::new(()) }));
+    let engine =
+        cluster.engine_with_catalog(Arc::new(Busy { catalog: Arc::clone(&cluster.catalog), queue: Mutex::new(()) }));
     let (greedy, other) = (Cell::new(0), Cell::new(0));
     let programs = [vec![(Role::Station, &greedy); 40], vec![(Role::Custodian, &other); 8]].concat();
     let (cluster, engine) = (&cluster, &engine);
     let sending = join_all(programs.into_iter().map(|(role, opened)| async move {
         for _ in 0..1000 {
-            engine.open_upload(client(role), description(), cluster.once()).await.expect("opens");
+            engine.open_upload(actor_of_role(role), description(), cluster.fresh_idempotency()).await.expect("opens");
             opened.set(opened.get() + 1);
         }
     }));

@@ -13,42 +13,42 @@ use strongroom_types::{CommandDigest, KeyHash, Role, UnixMillis, rows::Rows};
 /// SubjectPublicKeyInfo of an Ed25519 key before the key's own bytes (RFC 8410).
 const ED25519_SPKI: [u8; 12] = [0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00];
 
-fn number(role: Role) -> u8 {
+fn key_number_of_role(role: Role) -> u8 {
     let number = Role::ALL.iter().position(|other| *other == role).expect("a role");
     u8::try_from(number).expect("few")
 }
 
-fn pair(number: u8) -> Ed25519KeyPair {
+fn numbered_key_pair(number: u8) -> Ed25519KeyPair {
     Ed25519KeyPair::from_seed_unchecked(&[number; 32]).expect("a key")
 }
 
-fn public_key(number: u8) -> Vec<u8> {
-    [&ED25519_SPKI, pair(number).public_key().as_ref()].concat()
+fn numbered_public_key(number: u8) -> Vec<u8> {
+    [&ED25519_SPKI, numbered_key_pair(number).public_key().as_ref()].concat()
 }
 
 /// The key of whoever has this role.
-pub(crate) fn key(role: Role) -> KeyHash {
-    numbered_key(number(role))
+pub(crate) fn key_hash_of_role(role: Role) -> KeyHash {
+    numbered_key_hash(key_number_of_role(role))
 }
 
 /// Any key. Roles have the first ones.
-pub(crate) fn numbered_key(number: u8) -> KeyHash {
-    KeyHash::new(Sha256::digest(public_key(number)).into())
+pub(crate) fn numbered_key_hash(number: u8) -> KeyHash {
+    KeyHash::new(Sha256::digest(numbered_public_key(number)).into())
 }
 
 /// What somebody of this role signs.
-pub(crate) fn sign(role: Role, text: &str, at: UnixMillis) -> Signature {
-    sign_with(number(role), text, at)
+pub(crate) fn sign_text_as_role(role: Role, text: &str, at: UnixMillis) -> Signature {
+    sign_with_numbered_key(key_number_of_role(role), text, at)
 }
 
 /// What is signed with any key.
-pub(crate) fn sign_with(number: u8, text: &str, at: UnixMillis) -> Signature {
-    let value = pair(number).sign(text.as_bytes()).as_ref().to_vec();
-    Signature { public_key: public_key(number).into(), value: value.into(), at, passkey: None }
+pub(crate) fn sign_with_numbered_key(number: u8, text: &str, at: UnixMillis) -> Signature {
+    let value = numbered_key_pair(number).sign(text.as_bytes()).as_ref().to_vec();
+    Signature { public_key: numbered_public_key(number).into(), value: value.into(), at, passkey: None }
 }
 
 /// The call's idempotency, with its caller's signature where they decide something. Where none was given, `fresh` names one.
-pub(crate) fn signing(
+pub(crate) fn idempotency_with_signature(
     rows: &(impl Rows + ?Sized),
     actor: &Actor,
     command: &Command,
@@ -56,7 +56,7 @@ pub(crate) fn signing(
     fresh: &str,
 ) -> Option<Idempotency> {
     let (Actor::Client(by), Command::Custody(command)) = (actor, command) else { return idempotency };
-    let Some(role) = Role::ALL.into_iter().find(|role| key(*role) == *by) else { return idempotency };
+    let Some(role) = Role::ALL.into_iter().find(|role| key_hash_of_role(*role) == *by) else { return idempotency };
     let Some(asked) = signed_decision::asked(rows, command).expect("reads") else { return idempotency };
     let given = idempotency.unwrap_or_else(|| Idempotency {
         key: fresh.parse().expect("a key"),
@@ -67,6 +67,6 @@ pub(crate) fn signing(
     let cluster = CLUSTER.read(rows, &()).expect("reads").expect("a cluster").cluster;
     let at = clock::read(rows).expect("reads");
     let at = at.t.plus_ms(-at.trial_ms);
-    let text = asked.text(cluster, &given.key, at);
-    Some(Idempotency { assent: Some(sign(role, &text, at)), ..given })
+    let text = asked.render_for_signing(cluster, &given.key, at);
+    Some(Idempotency { assent: Some(sign_text_as_role(role, &text, at)), ..given })
 }

@@ -43,9 +43,8 @@ use strongroom_types::{
 };
 
 use crate::{
-    NEWEST, log,
+    NEWEST, for_each_logged_step, read_recorded_log,
     recording::{Rules, Step},
-    walk,
 };
 
 const CLUSTER: ClusterId = ClusterId::new([0xc1; 16]);
@@ -65,7 +64,10 @@ fn every_signed_text_is_as_it_was_released() {
     let files: Vec<_> = files.map(|file| fs::read_to_string(file).expect("reads")).collect();
     let pinned: BTreeSet<_> = files.iter().flat_map(|file| file.lines()).map(str::to_owned).collect();
     let made: BTreeSet<_> =
-        [logged_decisions(), other_decisions(), of_nodes(), digests()].into_iter().flatten().collect();
+        [assent_lines_of_logged_commands(), assent_lines_missing_from_logs(), node_statement_lines(), digest_lines()]
+            .into_iter()
+            .flatten()
+            .collect();
 
     let new: Vec<_> = made.difference(&pinned).map(|line| format!("{line}\n")).collect();
     let listed = Path::new(env!("CARGO_TARGET_TMPDIR")).join("signed-texts.txt");
@@ -77,22 +79,22 @@ fn every_signed_text_is_as_it_was_released() {
 }
 
 /// The text of each command of the recorded logs, with the rows that it met, under the command's number.
-fn logged_decisions() -> Vec<String> {
+fn assent_lines_of_logged_commands() -> Vec<String> {
     let mut lines = Vec::new();
-    for log in (1..=NEWEST).filter_map(log) {
-        walk(&log, |rows, step| {
-            let Some(command) = custody_command(step) else { return };
+    for log in (1..=NEWEST).filter_map(read_recorded_log) {
+        for_each_logged_step(&log, |rows, step| {
+            let Some(command) = custody_command_of_step(step) else { return };
             let Some(text) = signed_decision::asked(rows, &command).expect("reads") else { return };
             let stored = encode(&command);
             let mut decoder = minicbor::Decoder::new(&stored);
             let number = decoder.array().and_then(|_| decoder.u16()).expect("a command begins with its number");
-            lines.push(assent(&format!("command {number}"), &text));
+            lines.push(assent_line(&format!("command {number}"), &text));
         });
     }
     lines
 }
 
-fn custody_command(step: &Step) -> Option<Command> {
+fn custody_command_of_step(step: &Step) -> Option<Command> {
     let mut decoder = minicbor::Decoder::new(&step.command);
     match step.rules {
         Rules::Machine => {
@@ -111,7 +113,7 @@ fn custody_command(step: &Step) -> Option<Command> {
 }
 
 /// The forms that the logs lack, or have only with some of their optional lines.
-fn other_decisions() -> Vec<String> {
+fn assent_lines_missing_from_logs() -> Vec<String> {
     let (record, nodes) = (RecordSeq(7), [NodeId(1), NodeId(3)]);
     let folder = ArchiveSettings {
         place: "/mnt/offsite".to_owned(),
@@ -132,27 +134,27 @@ fn other_decisions() -> Vec<String> {
         bucket_retention_ms: Some(4),
         ..folder.clone()
     };
-    let batch = |number| DecisionText::series_lines(BatchId(number), [(ITEM, "到期\r\n鉴定")]);
-    let list = DecisionText::series_digest(Some(DecisionText::series_digest(None, &batch(4))), &batch(5));
+    let batch = |number| DecisionText::render_series_batch_lines(BatchId(number), [(ITEM, "到期\r\n鉴定")]);
+    let list = DecisionText::extend_series_digest(Some(DecisionText::extend_series_digest(None, &batch(4))), &batch(5));
     let fields = BTreeMap::from(
         [("case", "C-1"), ("reason", "复议\r\n案件")].map(|(name, is)| (name.to_owned(), is.to_owned())),
     );
     let request = |fields| DecisionText::approve_request(RequestId(1), "张某", "copy", [ITEM], &fields);
     vec![
-        assent("request with a form", &request(fields)),
-        assent("request without a form", &request(BTreeMap::new())),
-        assent("series", &DecisionText::approve_series(BatchId(4), (2, 3), &["U1", "U2"], "到期", list)),
-        assent("voter replaced", &DecisionText::approve_voter(record, nodes[0], nodes[1])),
-        assent("voters resized", &DecisionText::approve_voters(record, &nodes)),
-        assent("archive in a folder", &DecisionText::approve_archive(record, "offsite", Some(&folder))),
-        assent("archive in a bucket", &DecisionText::approve_archive(record, "offsite", Some(&bucket))),
-        assent("archive removed", &DecisionText::approve_archive(record, "offsite", None)),
-        assent("restore", &plan().assent()),
-        text("package received", &package::statement(&Sha256Digest::new([0x22; 32]), "李 四")),
+        assent_line("request with a form", &request(fields)),
+        assent_line("request without a form", &request(BTreeMap::new())),
+        assent_line("series", &DecisionText::approve_series(BatchId(4), (2, 3), &["U1", "U2"], "到期", list)),
+        assent_line("voter replaced", &DecisionText::approve_voter_replacement(record, nodes[0], nodes[1])),
+        assent_line("voters resized", &DecisionText::approve_voter_set(record, &nodes)),
+        assent_line("archive in a folder", &DecisionText::approve_archive(record, "offsite", Some(&folder))),
+        assent_line("archive in a bucket", &DecisionText::approve_archive(record, "offsite", Some(&bucket))),
+        assent_line("archive removed", &DecisionText::approve_archive(record, "offsite", None)),
+        assent_line("restore", &sample_restore_plan().text_to_sign()),
+        escaped_text_line("package received", &package::receiver_statement(&Sha256Digest::new([0x22; 32]), "李 四")),
     ]
 }
 
-fn of_nodes() -> Vec<String> {
+fn node_statement_lines() -> Vec<String> {
     let disk = DiskId::new([0xd1; 16]);
     let (signature, vkey) = (|| vec![0xff_u8].into(), || "not signed".to_owned());
     let erased =
@@ -161,13 +163,13 @@ fn of_nodes() -> Vec<String> {
     let commitment = DrawCommitment::new([0x22; 32]);
     let commit = CommitDraw { draw: DrawId(3), commitment, signature: signature(), vkey: vkey() };
     let keys = NewKeys { kek: [0x22; 8], log: [0x33; 32] };
-    let step = |work| rotation::statement(&SignedRotationStep { rotation: RecordSeq(7), keys, work });
+    let step = |work| rotation::statement_to_sign(&SignedRotationStep { rotation: RecordSeq(7), keys, work });
     let whole = Rewrap { after: None, through: None, masked: Vec::new(), damaged_count: 0 };
     let (after, through) = (Some(ItemId::new([0x10; 16])), Some(ItemId::new([0x12; 16])));
     let range = Rewrap { after, through, masked: vec![(ITEM, vec![0x44].into())], damaged_count: 5 };
     let registration = Registration {
         id: NODE,
-        district: id("d1"),
+        district: parse_id("d1"),
         client_address: "a:1".to_owned(),
         peer_address: "a:2".to_owned(),
         peer_key: KeyHash::new([0x22; 32]),
@@ -178,7 +180,7 @@ fn of_nodes() -> Vec<String> {
         kind: strongroom_topology::NodeKind::Catalogue,
     };
     let mut registered = Vec::new();
-    let update = registrations::signed(CLUSTER, 3, &registration, 5, |message| {
+    let update = registrations::sign_update(CLUSTER, 3, &registration, 5, |message| {
         registered = message.to_vec();
         vec![0xff]
     });
@@ -186,20 +188,20 @@ fn of_nodes() -> Vec<String> {
     let pair = Ed25519KeyPair::from_seed_unchecked(&[1; 32]).expect("a key");
     let reading = ClockReading { node: NODE, boot_id: [0x22; 16], boottime_ms: 3, wall: NOW, tick: 4 };
     vec![
-        statement("erasure receipt", &erasure::receipt_message(CLUSTER, NODE, &erased)),
-        statement("keys gone", &erasure::keys_message(CLUSTER, NODE, &gone)),
-        statement("draw commit", &draw::commit_message(CLUSTER, NODE, &commit)),
-        statement("key step, change", &step(RotationWork::Change(vec![0x44].into()))),
-        statement("key step, all items", &step(RotationWork::Rewrap(whole))),
-        statement("key step, some items", &step(RotationWork::Rewrap(range))),
-        statement("registration", &registered),
-        bytes("registration with its signature", &update),
-        bytes("clock reading with its signature", &readings::sign(&pair, &reading)),
+        statement_line("erasure receipt", &erasure::disk_receipt_bytes_to_sign(CLUSTER, NODE, &erased)),
+        statement_line("keys gone", &erasure::key_attestation_bytes_to_sign(CLUSTER, NODE, &gone)),
+        statement_line("draw commit", &draw::commitment_bytes_to_sign(CLUSTER, NODE, &commit)),
+        statement_line("key step, change", &step(RotationWork::Change(vec![0x44].into()))),
+        statement_line("key step, all items", &step(RotationWork::Rewrap(whole))),
+        statement_line("key step, some items", &step(RotationWork::Rewrap(range))),
+        statement_line("registration", &registered),
+        hex_line("registration with its signature", &update),
+        hex_line("clock reading with its signature", &readings::sign(&pair, &reading)),
     ]
 }
 
 /// What stands in signed texts, or what nodes and people each derive and then compare.
-fn digests() -> Vec<String> {
+fn digest_lines() -> Vec<String> {
     let (token, console) = (Sha256Digest::new([0x22; 32]), KeyHash::new([0x33; 32]));
     let provider = AdmitProvider {
         issuer: "https://sso.example".to_owned(),
@@ -217,7 +219,7 @@ fn digests() -> Vec<String> {
     };
     let request = NodeRequest {
         version: "0.2.0".to_owned(),
-        district: id("d1"),
+        district: parse_id("d1"),
         client_address: "a:1".to_owned(),
         peer_address: "a:2".to_owned(),
         disks: vec![DiskId::new([0xd1; 16])],
@@ -233,29 +235,35 @@ fn digests() -> Vec<String> {
     let machines = vec![(NODE, vec![1_u8, 2, 3].into())];
     let order = |plan| RestoreOrder { plan, signatures: Vec::new(), people: Vec::new() };
     vec![
-        text("key of a login", &login::key(&console, &token)),
-        text("nonce of a sign-on", &login_nonce(CLUSTER, "https://console.example", &token)),
-        text("key of an account", &provider.key_of("zhang")),
-        text("fingerprint of a cluster", &trusted.fingerprint()),
-        text("fingerprint of a node request", &request.fingerprint()),
-        text("fingerprint of new keys", &key_ring::public(&kek).fingerprint()),
-        bytes("item key wrapped anew", &encode(&wrap::wrap_alike(&kek, ITEM, &ItemKey::from_bytes([3; 32])))),
-        bytes("key-encryption key wrapped", &encode(&wrap::wrap_kek(&kek, &before))),
-        bytes("masked row", &wrap::mask(b"before", kek.id(), b"after")),
-        text("key of a restore with new machines", &RestorePlan::key_of(&machines, &plan().root)),
-        bytes("seed of the log's key after a restore", restore::log_seed(&kek, "plan-1").as_slice()),
-        bytes("seed of a restore", &restore::command(&order(plan())).seed),
-        bytes(
-            "seed of a restore with new machines",
-            &restore::command(&order(RestorePlan { machines, ..plan() })).seed,
+        escaped_text_line("key of a login", &login::derive_login_key(&console, &token)),
+        escaped_text_line("nonce of a sign-on", &login_nonce(CLUSTER, "https://console.example", &token)),
+        escaped_text_line("key of an account", &provider.account_key("zhang")),
+        escaped_text_line("fingerprint of a cluster", &trusted.fingerprint()),
+        escaped_text_line("fingerprint of a node request", &request.fingerprint()),
+        escaped_text_line("fingerprint of new keys", &key_ring::public_identifiers(&kek).fingerprint()),
+        hex_line(
+            "item key wrapped anew",
+            &encode(&wrap::wrap_deterministically(&kek, ITEM, &ItemKey::from_bytes([3; 32]))),
         ),
-        text("root after a migration", &migrated_root()),
+        hex_line("key-encryption key wrapped", &encode(&wrap::wrap_kek(&kek, &before))),
+        hex_line("masked row", &wrap::xor_mask_row(b"before", kek.id(), b"after")),
+        escaped_text_line(
+            "key of a restore with new machines",
+            &RestorePlan::derive_idempotency_key(&machines, &sample_restore_plan().root),
+        ),
+        hex_line("seed of the log's key after a restore", restore::derive_log_seed(&kek, "plan-1").as_slice()),
+        hex_line("seed of a restore", &restore::restore_command(&order(sample_restore_plan())).seed),
+        hex_line(
+            "seed of a restore with new machines",
+            &restore::restore_command(&order(RestorePlan { machines, ..sample_restore_plan() })).seed,
+        ),
+        escaped_text_line("root after a migration", &migrated_root()),
     ]
 }
 
-fn plan() -> RestorePlan {
+fn sample_restore_plan() -> RestorePlan {
     RestorePlan {
-        key: id("plan-1"),
+        key: parse_id("plan-1"),
         node: NODE,
         term: 4,
         index: 99,
@@ -275,33 +283,33 @@ fn plan() -> RestorePlan {
 /// Of the first ledger in the first log. A node that is migrated later than the others must come to their root.
 fn migrated_root() -> TreeHash {
     let mut root = None;
-    walk(&log(1).expect("the first log"), |rows, _| {
+    for_each_logged_step(&read_recorded_log(1).expect("the first log"), |rows, _| {
         if root.is_none() && tree::size(rows).expect("reads") > 0 {
             let mut migrated = Overlay::new(rows);
-            migration::migrate(&mut migrated, NODE, 7).expect("migrates");
+            migration::migrate_rows_from_data_version_1(&mut migrated, NODE, 7).expect("migrates");
             root = Some(tree::head(&migrated).expect("reads").root);
         }
     });
     root.expect("a ledger")
 }
 
-fn assent(name: &str, decision: &DecisionText) -> String {
-    let whole = decision.text(CLUSTER, &id("k-1"), NOW);
-    text(name, &whole.strip_prefix(OPENING).expect("an assent begins as it always did"))
+fn assent_line(name: &str, decision: &DecisionText) -> String {
+    let whole = decision.render_for_signing(CLUSTER, &parse_id("k-1"), NOW);
+    escaped_text_line(name, &whole.strip_prefix(OPENING).expect("an assent begins as it always did"))
 }
 
 /// A line of text, and then CBOR.
-fn statement(name: &str, message: &[u8]) -> String {
+fn statement_line(name: &str, message: &[u8]) -> String {
     let (domain, cbor) = message.split_at(message.iter().position(|byte| *byte == b'\n').expect("a line") + 1);
-    text(name, &(String::from_utf8_lossy(domain).into_owned() + &hex(cbor)))
+    escaped_text_line(name, &(String::from_utf8_lossy(domain).into_owned() + &hex(cbor)))
 }
 
-fn bytes(name: &str, bytes: &[u8]) -> String {
-    text(name, &hex(bytes))
+fn hex_line(name: &str, bytes: &[u8]) -> String {
+    escaped_text_line(name, &hex(bytes))
 }
 
 /// A line of the file. The escapes are our own, because those of `{:?}` follow Unicode's tables.
-fn text(name: &str, text: &impl Display) -> String {
+fn escaped_text_line(name: &str, text: &impl Display) -> String {
     let mut text = text.to_string();
     if text.len() > TEXT_BYTES_MAX {
         let digest = blake3::hash(text.as_bytes());
@@ -318,6 +326,6 @@ fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat()
 }
 
-fn id<T: FromStr<Err: Debug>>(text: &str) -> T {
+fn parse_id<T: FromStr<Err: Debug>>(text: &str) -> T {
     text.parse().expect("a name")
 }

@@ -34,15 +34,15 @@ pub enum Assistant {
 impl Assistant {
     pub const ALL: [Self; 3] = [Self::Recogniser, Self::FaceFinder, Self::Tracker];
 
-    /// Whether this machine is set up for it. Only [`Self::check`] shows that it runs.
+    /// Whether this machine is set up for it. Only [`Self::run_self_check`] shows that it runs.
     #[must_use]
     pub fn is_set_up(self) -> bool {
-        self == Self::Tracker || self.named().is_some() || self.in_pack().is_some()
+        self == Self::Tracker || self.program_from_environment().is_some() || self.program_in_model_pack().is_some()
     }
 
     #[must_use]
     pub fn is_confined(self) -> bool {
-        self.named().is_none()
+        self.program_from_environment().is_none()
     }
 
     #[must_use]
@@ -55,24 +55,24 @@ impl Assistant {
     }
 
     #[must_use]
-    pub fn remedy(self) -> Message {
+    pub fn setup_hint(self) -> Message {
         if self == Self::Tracker { msg!("hint-install-tracker") } else { msg!("hint-make-model-pack") }
     }
 
     /// Why one is not set up.
     #[must_use]
-    pub fn absence() -> Message {
-        pack().map_or_else(|| msg!("assistant-not-set-up"), |path| msg!("assistant-not-in-pack", path))
+    pub fn why_not_set_up() -> Message {
+        model_pack_folder().map_or_else(|| msg!("assistant-not-set-up"), |path| msg!("assistant-not-in-pack", path))
     }
 
     /// Has a confined one load its libraries.
-    pub async fn check(self) -> Result<(), Failure> {
-        let failed = |error| self.failure(Message::prose(error));
+    pub async fn run_self_check(self) -> Result<(), Failure> {
+        let failed = |error| self.to_failure(Message::english_prose(error));
         let mut child = self.start(["--check"], Stdio::null(), None)?;
-        let errors = last_error(child.stderr.take());
+        let errors = read_last_error_line(child.stderr.take());
         let ended = tokio::time::timeout(CHECK_TIMEOUT, async { tokio::join!(errors, child.wait()) }).await;
         let (said, status) = ended.map_err(|timeout| failed(io::Error::from(timeout)))?;
-        if status.map_err(failed)?.success() { Ok(()) } else { Err(self.failure(Message::text(said))) }
+        if status.map_err(failed)?.success() { Ok(()) } else { Err(self.to_failure(Message::text(said))) }
     }
 
     /// Its output and errors are piped. It may read `file`, and the pack.
@@ -82,38 +82,38 @@ impl Assistant {
         input: Stdio,
         file: Option<&Path>,
     ) -> Result<Child, Failure> {
-        let pack = pack().filter(|_| self != Self::Tracker);
-        let mut command = match (self.named(), self.in_pack()) {
+        let pack = model_pack_folder().filter(|_| self != Self::Tracker);
+        let mut command = match (self.program_from_environment(), self.program_in_model_pack()) {
             (Some(program), _) => Command::new(program),
-            (None, Some(program)) => confine::command_at(&program),
+            (None, Some(program)) => confine::clean_command_for_path(&program),
             (None, None) if self == Self::Tracker => {
-                let mut python = confine::command_at(Path::new(PYTHON));
+                let mut python = confine::clean_command_for_path(Path::new(PYTHON));
                 python.args(["-I", "-c", include_str!("track.py")]);
                 python
             }
-            (None, None) => return Err(self.failure(Self::absence())),
+            (None, None) => return Err(self.to_failure(Self::why_not_set_up())),
         };
         command.envs(std::env::var_os(LANGUAGE).map(|language| (LANGUAGE, language)));
         command.envs((self == Self::Tracker).then_some(("OPENBLAS_NUM_THREADS", "1")));
         command.args(arguments).stdin(input).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
         let started = if self.is_confined() {
             let reads = pack.as_deref().into_iter().chain(file).collect();
-            confine::spawn(command.current_dir("/"), &Reach { reads, ..Reach::default() })
+            confine::spawn_confined(command.current_dir("/"), &Reach { reads, ..Reach::default() })
         } else {
             command.spawn()
         };
-        let child = started.map_err(|error| self.failure(Message::prose(error)))?;
+        let child = started.map_err(|error| self.to_failure(Message::english_prose(error)))?;
         if self == Self::Tracker {
             confine::limit_memory(&child);
         }
         Ok(child)
     }
 
-    pub(super) fn failure(self, error: Message) -> Failure {
-        Failure::failed(msg!("assistant-failed", assistant = self.name(), error)).hint(self.remedy())
+    pub(super) fn to_failure(self, error: Message) -> Failure {
+        Failure::failed(msg!("assistant-failed", assistant = self.name(), error)).or_hint(self.setup_hint())
     }
 
-    fn named(self) -> Option<OsString> {
+    fn program_from_environment(self) -> Option<OsString> {
         let variable = match self {
             Self::Recogniser => "STRONGROOM_RECOGNISER",
             Self::Tracker => "STRONGROOM_TRACKER",
@@ -122,22 +122,22 @@ impl Assistant {
         std::env::var_os(variable).filter(|program| !program.is_empty())
     }
 
-    fn in_pack(self) -> Option<PathBuf> {
+    fn program_in_model_pack(self) -> Option<PathBuf> {
         let name = match self {
             Self::Recogniser => "recognise",
             Self::FaceFinder => "find-faces",
             Self::Tracker => return None,
         };
-        Some(pack()?.join(name)).filter(|program| program.is_file())
+        Some(model_pack_folder()?.join(name)).filter(|program| program.is_file())
     }
 }
 
-fn pack() -> Option<PathBuf> {
+fn model_pack_folder() -> Option<PathBuf> {
     std::path::absolute(std::env::var_os(MODELS)?).ok()
 }
 
 /// Reads a program's errors to their end, so that it never waits for room, and answers their last line.
-pub(super) async fn last_error(errors: Option<ChildStderr>) -> String {
+pub(super) async fn read_last_error_line(errors: Option<ChildStderr>) -> String {
     let (Some(mut errors), mut kept) = (errors, Vec::new()) else { return String::new() };
     while let Ok(1..) = errors.read_buf(&mut kept).await {
         kept.drain(..kept.len().saturating_sub(ERROR_BYTES_MAX));

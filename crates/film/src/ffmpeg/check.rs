@@ -29,11 +29,16 @@ pub(super) struct Checked {
 
 impl Film<'_> {
     /// Decodes a result to its end, and answers whether it has errors. Only a clip may: it copies those of its original.
-    pub(super) async fn decode(&self, work: DerivationKind<'_>, result: &Path) -> Result<bool, Failure> {
+    pub(super) async fn decode_result_and_detect_errors(
+        &self,
+        work: DerivationKind<'_>,
+        result: &Path,
+    ) -> Result<bool, Failure> {
         let input =
             if matches!(work, DerivationKind::Still(_)) { "-format_whitelist png_pipe -f png_pipe" } else { "" };
         let output = "-abort_on empty_output -map 0:V? -map 0:a? -fps_mode vfr -af asetpts=N -f null -";
-        let has_errors = Job { file: result, ..self.job(input, output) }.run(|_| {}).await?;
+        let has_errors =
+            Job { file: result, ..self.new_ffmpeg_job(input, output) }.run_with_line_callback(|_| {}).await?;
         if has_errors && !matches!(work, DerivationKind::Clip(..)) {
             return Err(Failure::failed(msg!("derive-result-damaged")));
         }
@@ -41,7 +46,7 @@ impl Film<'_> {
     }
 
     /// Of a damaged original, a track that ends early is a note. Any other difference is refused.
-    pub(super) async fn compare(
+    pub(super) async fn compare_result_with_plan(
         &self,
         work: DerivationKind<'_>,
         plan: &Plan<'_>,
@@ -50,44 +55,55 @@ impl Film<'_> {
     ) -> Result<Checked, Failure> {
         let mut start = plan.first - self.streams.tracks.zero;
         if matches!(work, DerivationKind::Still(_)) {
-            return Ok(Checked { part: Some((Offset::of(start), Offset::of(start))), ..Checked::default() });
+            return Ok(Checked {
+                part: Some((Offset::from_micros(start), Offset::from_micros(start))),
+                ..Checked::default()
+            });
         }
-        let made = Streams::of(result, TrackChoice::default()).await?;
+        let made = Streams::probe(result, TrackChoice::default()).await?;
         if !plan.pictures.is_empty() && !made.has_pictures() {
             return Err(Failure::failed(msg!("derive-no-picture")));
         }
         let (is_clip, mut length) = (matches!(work, DerivationKind::Clip(..)), made.tracks.length);
         if is_clip {
-            let shapes = made.tracks.pictures.iter().map(Track::shape);
-            if !shapes.eq(plan.pictures.iter().map(|track| track.shape())) {
-                let message = msg!("derive-clip-differs", made = made.shape(), original = self.streams.shape());
-                return Err(Failure::failed(message).hint(msg!("hint-derive-playable-or-import")));
+            let shapes = made.tracks.pictures.iter().map(Track::describe_picture_format);
+            if !shapes.eq(plan.pictures.iter().map(|track| track.describe_picture_format())) {
+                let message = msg!(
+                    "derive-clip-differs",
+                    made = made.describe_track_formats(),
+                    original = self.streams.describe_track_formats()
+                );
+                return Err(Failure::failed(message).or_hint(msg!("hint-derive-playable-or-import")));
             }
             // Sound may begin before the first picture.
             let zero = made.tracks.zero;
-            start = made.keys_up_to(zero).first().map_or(start, |key| start - (key.shown - zero));
+            start = made.key_frames_up_to(zero).first().map_or(start, |key| start - (key.shown - zero));
         } else {
             // Without sound, it begins with its first picture, and only some versions count the wait for that in its length.
             start = start + made.tracks.zero;
-            let last = made.on_screen(Micros(i64::MAX)).unwrap_or_default();
-            let pictures = made.tracks.pictures.iter().filter_map(|track| Micros::parse(track.says("duration"))).max();
+            let last = made.start_of_frame_at(Micros(i64::MAX)).unwrap_or_default();
+            let pictures =
+                made.tracks.pictures.iter().filter_map(|track| Micros::parse(track.ffprobe_field("duration"))).max();
             let own = pictures.filter(|_| made.tracks.sounds.is_empty() && made.tracks.zero > Micros(0));
             length = length.map(|length| last.max(own.unwrap_or(length - made.tracks.zero)));
         }
         let length = length.filter(|_| self.streams.has_timeline);
-        let mut checked =
-            Checked { part: length.map(|length| (Offset::of(start), Offset::of(start + length))), notes: Vec::new() };
+        let mut checked = Checked {
+            part: length.map(|length| (Offset::from_micros(start), Offset::from_micros(start + length))),
+            notes: Vec::new(),
+        };
 
         let span = start..plan.end.unwrap_or(Micros(i64::MAX));
-        let (wanted, tolerance) = (self.ends(plan, &span), if is_clip { CLIP_TOLERANCE } else { TOLERANCE });
-        let found = self.ends_of(&made, result, is_clip).await?;
+        let (wanted, tolerance) =
+            (self.expected_track_ends(plan, &span), if is_clip { CLIP_TOLERANCE } else { TOLERANCE });
+        let found = self.measure_track_ends(&made, result, is_clip).await?;
         let counts = |ends: (usize, usize)| format!("{}+{}", ends.0, ends.1);
         let (meant, has) = ((wanted[0].len(), wanted[1].len()), (found[0].len(), found[1].len()));
         // A clip may hold a track with next to nothing in it.
         let is_as_meant = has == meant || (is_clip && has.1 <= plan.sounds.len() && has.1 >= meant.1);
         if !is_as_meant || made.tracks.others > 0 {
             let message = msg!("derive-tracks-differ", made = counts(has), meant = counts(meant));
-            return Err(Failure::failed(message).hint(msg!("hint-import-derived-file")));
+            return Err(Failure::failed(message).or_hint(msg!("hint-import-derived-file")));
         }
         let kinds = [msg!("the-picture-track"), msg!("the-sound-track")];
         for ((kind, wanted), found) in
@@ -98,12 +114,12 @@ impl Film<'_> {
                 let message = msg!(
                     "derive-track-ends-elsewhere",
                     kind,
-                    made = Offset::of(end),
-                    original = Offset::of(wanted.start)
+                    made = Offset::from_micros(end),
+                    original = Offset::from_micros(wanted.start)
                 );
                 let is_early = end < wanted.start - tolerance;
                 if end > wanted.end + tolerance || (is_early && !is_damaged) {
-                    return Err(Failure::failed(message).hint(msg!("hint-import-derived-file")));
+                    return Err(Failure::failed(message).or_hint(msg!("hint-import-derived-file")));
                 }
                 checked.notes.extend(is_early.then_some(message));
             }
@@ -112,14 +128,14 @@ impl Film<'_> {
     }
 
     /// Where each picture and each sound that has anything within a span may end there.
-    fn ends(&self, plan: &Plan<'_>, span: &Range<Micros>) -> [Vec<Range<Micros>>; 2] {
+    fn expected_track_ends(&self, plan: &Plan<'_>, span: &Range<Micros>) -> [Vec<Range<Micros>>; 2] {
         let count = |positions: &[Micros]| {
             let count = positions.iter().rposition(|at| *at < span.end)? + 1;
             // Where timestamps jump back, nothing is cut.
             (positions[count - 1] >= span.start || !self.streams.has_timeline).then_some(count)
         };
         let of_picture = |track: &&Track| {
-            let positions = self.streams.positions_of(track);
+            let positions = self.streams.frame_positions(track);
             if positions.is_empty() && !self.streams.has_timeline {
                 return Some(span.clone());
             }
@@ -130,7 +146,9 @@ impl Film<'_> {
             // Silence fills a pause in which the span ends, or lies.
             let goes_on = heard.positions.last().is_some_and(|last| *last >= span.end);
             match count(&heard.positions) {
-                Some(count) => Some(heard.positions[count - 1]..if goes_on { span.end } else { heard.end_of(count) }),
+                Some(count) => {
+                    Some(heard.positions[count - 1]..if goes_on { span.end } else { heard.end_after_frames(count) })
+                }
                 None => (goes_on && plan.method != Method::Clip).then_some(span.start..span.end),
             }
         };
@@ -138,13 +156,18 @@ impl Film<'_> {
     }
 
     /// Where each track of a result ends. Sound that was encoded anew is measured as players do it: by its samples.
-    async fn ends_of(&self, made: &Streams, result: &Path, is_clip: bool) -> Result<[Vec<Micros>; 2], Failure> {
-        let last = |track| made.positions_of(track).last().copied().unwrap_or_default();
+    async fn measure_track_ends(
+        &self,
+        made: &Streams,
+        result: &Path,
+        is_clip: bool,
+    ) -> Result<[Vec<Micros>; 2], Failure> {
+        let last = |track| made.frame_positions(track).last().copied().unwrap_or_default();
         let (by_samples, mut sounds) = (format!("asetpts=N/SR/TB+({})/TB,", made.tracks.zero), Vec::new());
         for track in made.tracks.sounds.iter().filter(|track| track.is_playable) {
-            let job = Job { file: result, ..self.job("", "") };
-            let heard = Heard::of(job, &made.tracks, track, if is_clip { "" } else { &by_samples }).await?;
-            sounds.push(heard.end_of(heard.positions.len()));
+            let job = Job { file: result, ..self.new_ffmpeg_job("", "") };
+            let heard = Heard::measure(job, &made.tracks, track, if is_clip { "" } else { &by_samples }).await?;
+            sounds.push(heard.end_after_frames(heard.positions.len()));
         }
         Ok([made.tracks.pictures.iter().map(last).collect(), sounds])
     }

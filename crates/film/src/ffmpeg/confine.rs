@@ -83,7 +83,7 @@ pub enum Confinement {
 }
 
 #[must_use]
-pub fn confinement() -> Confinement {
+pub fn available_confinement() -> Confinement {
     let strict = || Ruleset::default().set_compatibility(CompatLevel::HardRequirement);
     if strict().handle_access(AccessNet::ConnectTcp).is_ok() {
         Confinement::Whole
@@ -95,23 +95,23 @@ pub fn confinement() -> Confinement {
 }
 
 /// The program, with little of our environment.
-pub(super) fn command(program: &str) -> Command {
-    command_at(&programs::path(program))
+pub(super) fn command_with_clean_env(program: &str) -> Command {
+    clean_command_for_path(&programs::find_or_bundled_path(program))
 }
 
-pub(super) fn command_at(program: &Path) -> Command {
+pub(super) fn clean_command_for_path(program: &Path) -> Command {
     let mut command = Command::new(program);
     command.env_clear().envs(VARIABLES.into_iter().filter_map(|name| Some((name, std::env::var_os(name)?))));
     command.kill_on_drop(true);
     command
 }
 
-pub(super) fn spawn(command: &mut Command, reach: &Reach<'_>) -> io::Result<Child> {
+pub(super) fn spawn_confined(command: &mut Command, reach: &Reach<'_>) -> io::Result<Child> {
     let runtime = tokio::runtime::Handle::current();
     let start = || {
         let _runtime = runtime.enter();
-        limit_files(Path::new(command.as_std().get_program()), reach).map_err(io::Error::other)?;
-        if let Err(error) = limit_calls(reach) {
+        limit_files_and_ports(Path::new(command.as_std().get_program()), reach).map_err(io::Error::other)?;
+        if let Err(error) = limit_system_calls(reach) {
             tracing::warn!(%error, "a decoder runs without seccomp");
         }
         command.spawn()
@@ -137,7 +137,7 @@ pub(super) fn lower_priority(child: &Child) {
     }
 }
 
-fn limit_files(program: &Path, reach: &Reach<'_>) -> Result<(), RulesetError> {
+fn limit_files_and_ports(program: &Path, reach: &Reach<'_>) -> Result<(), RulesetError> {
     let mut read: Vec<PathBuf> = SYSTEM.map(PathBuf::from).into();
     // A build outside the system has its libraries beside it.
     if let Some(folder) = program.canonicalize().ok().as_deref().and_then(Path::parent) {
@@ -159,7 +159,7 @@ fn limit_files(program: &Path, reach: &Reach<'_>) -> Result<(), RulesetError> {
         .map(drop)
 }
 
-fn limit_calls(reach: &Reach<'_>) -> Result<(), seccompiler::Error> {
+fn limit_system_calls(reach: &Reach<'_>) -> Result<(), seccompiler::Error> {
     const TYPE_BITS: u64 = 0xf;
     const SOCK_PACKET: i32 = 10;
     let rule = |argument: u8, is: SeccompCmpOp, value: i32| {
@@ -204,10 +204,10 @@ mod tests {
         let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").expect("listens"));
         let [stream, another] = listeners.each_ref().map(|one| one.local_addr().expect("an address").port());
         let succeeds = async |script: &str, port: Option<u16>| {
-            let mut shell = command("bash");
+            let mut shell = command_with_clean_env("bash");
             shell.args(["-c", script]).current_dir(folder.path()).stderr(Stdio::null()).stdout(Stdio::null());
             let reach = Reach { reads: vec![&own], writes: Some(&result), port };
-            spawn(&mut shell, &reach).expect("runs").wait().await.expect("ends").success()
+            spawn_confined(&mut shell, &reach).expect("runs").wait().await.expect("ends").success()
         };
         let connect = |protocol, port| format!("exec 3<>/dev/{protocol}/127.0.0.1/{port}");
         assert!(succeeds(&format!("cat own >result && {}", connect("tcp", stream)), Some(stream)).await);
@@ -220,9 +220,12 @@ mod tests {
         assert!(succeeds(&format!("{keyring}; test $? = 1"), None).await, "it reaches the keyring");
         // The doctor's verdict on this kernel is true.
         for script in ["cat other", "echo >own", "echo >new", "ls .", "cat /proc/$PPID/cmdline"] {
-            assert_eq!(succeeds(script, None).await, confinement() == Confinement::Sockets, "{script}");
+            assert_eq!(succeeds(script, None).await, available_confinement() == Confinement::Sockets, "{script}");
         }
-        assert_eq!(succeeds(&connect("tcp", another), Some(stream)).await, confinement() != Confinement::Whole);
+        assert_eq!(
+            succeeds(&connect("tcp", another), Some(stream)).await,
+            available_confinement() != Confinement::Whole
+        );
         assert!(std::fs::read(&other).is_ok(), "the caller is as free as before");
     }
 }

@@ -32,22 +32,28 @@ impl DerivedFile {
         verify: &ReceiptVerifier,
     ) -> Result<ItemId, Failure> {
         let options = IngestOptions::new(Arc::new(UploadStateFolder::new(self.file.with_file_name("state"))));
-        Ok(Box::pin(client.ingest_file(&self.file, &self.about(original, request)?, &options, verify, drop))
-            .await?
-            .item)
+        Ok(Box::pin(client.ingest_file(
+            &self.file,
+            &self.description_to_seal(original, request)?,
+            &options,
+            verify,
+            drop,
+        ))
+        .await?
+        .item)
     }
 
     /// The description that is sealed with it. The original was handed out under `request`.
-    pub fn about(&self, original: &Item, request: RequestId) -> Result<OriginalDetails, Failure> {
+    pub fn description_to_seal(&self, original: &Item, request: RequestId) -> Result<OriginalDetails, Failure> {
         let Self { file, method, tool, part, .. } = self;
         if method == Method::Transcript.name() {
             Transcript::check_file(file)?;
         }
         let (start, end) = (UnixMillis(original.recorded_start_unix_ms), UnixMillis(original.recorded_end_unix_ms));
         let (recorded_start, recorded_end) =
-            part.map_or((start, end), |(from, to)| (from.after(start), to.after(start)));
-        let (file_name, file_name_bytes) = file_name::of(file);
-        let read = card::describe(file, &file_name, &TypedValues::default()).map_err(Failure::failed)?;
+            part.map_or((start, end), |(from, to)| (from.to_wall_time(start), to.to_wall_time(start)));
+        let (file_name, file_name_bytes) = file_name::display_name(file);
+        let read = card::read_file_description(file, &file_name, &TypedValues::default()).map_err(Failure::failed)?;
         let length_source = if recorded_end > recorded_start {
             if part.is_some() { Source::Content } else { Source::Original }
         } else {
@@ -79,7 +85,7 @@ impl DerivedFile {
         };
         Ok(OriginalDetails {
             device: DeviceId::DESK.parse().expect("it is a name"),
-            unit: convert::parsed("unit_id", &original.unit_id).map_err(ClientError::from)?,
+            unit: convert::parse_text("unit_id", &original.unit_id).map_err(ClientError::from)?,
             file_name,
             file_name_bytes,
             recorded_start,
@@ -101,24 +107,24 @@ impl DerivedFile {
 
 impl viewing::SessionItem<'_> {
     /// Fetches the original into an empty folder, which the caller deletes.
-    pub async fn fetch<'a>(
+    pub async fn download_film<'a>(
         &self,
         reporter: &dyn Reporter,
         (original, choice): (&'a Item, TrackChoice),
         folder: &Path,
     ) -> Result<Film<'a>, Failure> {
         let bar = reporter.bytes("", self.granted.size_bytes);
-        let path = folder.join(&strongroom_client::copy_out::name::plan(std::slice::from_ref(self.granted))[0]);
-        let item = convert::fixed("item_id", &self.granted.item_id)?;
-        let mut reading = self.client.read(self.session, item, 0..self.granted.size_bytes);
-        let mut file = tokio::fs::File::create_new(&path).await.map_err(Failure::file("create", &path))?;
+        let path = folder.join(&strongroom_client::copy_out::name::plan_names(std::slice::from_ref(self.granted))[0]);
+        let item = convert::parse_fixed_bytes("item_id", &self.granted.item_id)?;
+        let mut reading = self.client.range_reader(self.session, item, 0..self.granted.size_bytes);
+        let mut file = tokio::fs::File::create_new(&path).await.map_err(Failure::file_error_mapper("create", &path))?;
         let mut digest = blake3::Hasher::new();
         while let Some(piece) = reading.next().await? {
             digest.update(&piece);
-            bar.inc(piece.len() as u64);
-            file.write_all(&piece).await.map_err(Failure::file("write", &path))?;
+            bar.advance(piece.len() as u64);
+            file.write_all(&piece).await.map_err(Failure::file_error_mapper("write", &path))?;
         }
-        file.flush().await.map_err(Failure::file("write", &path))?;
+        file.flush().await.map_err(Failure::file_error_mapper("write", &path))?;
         if digest.finalize() != original.blake3[..] {
             return Err(Failure::failed(strongroom_types::msg!("derive-fetched-other-bytes")));
         }
@@ -126,17 +132,21 @@ impl viewing::SessionItem<'_> {
     }
 
     /// None for an item that is no transcript by its beginning or its size.
-    pub async fn transcript(&self) -> Result<Option<Transcript>, Failure> {
+    pub async fn fetch_transcript(&self) -> Result<Option<Transcript>, Failure> {
         let (size_bytes, mut bytes) = (self.granted.size_bytes, Vec::new());
         if size_bytes > transcript::BYTES_MAX {
             return Ok(None);
         }
-        let mut reading =
-            self.client.read(self.session, convert::fixed("item_id", &self.granted.item_id)?, 0..size_bytes);
+        let mut reading = self.client.range_reader(
+            self.session,
+            convert::parse_fixed_bytes("item_id", &self.granted.item_id)?,
+            0..size_bytes,
+        );
         while let Some(piece) = reading.next().await? {
             bytes.extend(piece);
         }
-        let text = strongroom_i18n::text_file::decode(&bytes).ok().filter(|text| Transcript::is_one(text));
-        text.map(|text| Transcript::read(&text).map_err(|error| Failure::failed(error.0))).transpose()
+        let text =
+            strongroom_i18n::text_file::decode(&bytes).ok().filter(|text| Transcript::looks_like_transcript(text));
+        text.map(|text| Transcript::parse_any_format(&text).map_err(|error| Failure::failed(error.0))).transpose()
     }
 }

@@ -29,7 +29,7 @@ pub enum SearchDepth {
 }
 
 /// `ffprobe` answers `tracks::ENTRIES` with these options before the file.
-pub(super) async fn probe<R, P>(
+pub(super) async fn probe_all_tracks<R, P>(
     (size_bytes, depth): (u64, SearchDepth),
     read: impl Fn(Range<u64>) -> R,
     ffprobe: impl Fn(String) -> P,
@@ -44,56 +44,56 @@ where
         SearchDepth::WholeFile => further,
     };
     let mut json = ffprobe(String::new()).await?;
-    let tracks = Tracks::of(&json, &[], &[]);
+    let tracks = Tracks::from_probe(&json, &[], &[]);
     if !tracks.is_mpeg() {
         // A copy of a stream that was cut between two key frames has its header as late as the stream has.
         let further = format!("-probesize {QUICK_BYTES_MAX} -analyzeduration {ANALYZE_MICROS}");
-        return Ok(if lacks_header(&tracks) {
-            Tracks::of(&or_first(ffprobe(further).await, json)?, &[], &[])
+        return Ok(if lacks_picture_header(&tracks) {
+            Tracks::from_probe(&or_first(ffprobe(further).await, json)?, &[], &[])
         } else {
             tracks
         });
     }
     let head = read(0..size_bytes.min(HEAD_BYTES)).await?;
     // Our parser sees only the start of each packet, so it may miss a header. It looks for one only where ffprobe has none.
-    let awaits_header = lacks_header(&Tracks::of(&json, &head, &[]));
-    let (mut search, began) = (LateTrackSearch::of(&head, awaits_header), Instant::now());
-    while search.read_bytes() < size_bytes {
-        let from = search.read_bytes();
-        let is_enough = search.has_both_kinds() || from >= QUICK_BYTES_MAX || began.elapsed() >= QUICK_TIME_MAX;
+    let awaits_header = lacks_picture_header(&Tracks::from_probe(&json, &head, &[]));
+    let (mut search, began) = (LateTrackSearch::new(&head, awaits_header), Instant::now());
+    while search.scanned_byte_count() < size_bytes {
+        let from = search.scanned_byte_count();
+        let is_enough = search.has_video_and_audio() || from >= QUICK_BYTES_MAX || began.elapsed() >= QUICK_TIME_MAX;
         if depth == SearchDepth::Quick && is_enough {
             break;
         }
         match read(from..size_bytes.min((from + 1).next_multiple_of(limits::CHUNK_BYTES as u64))).await {
-            Ok(part) if !part.is_empty() => search.add(&part),
+            Ok(part) if !part.is_empty() => search.scan_part(&part),
             Err(failure) if depth == SearchDepth::WholeFile => return Err(failure),
             // An item whose end is lost still plays up to there. Its tracks then say that more may follow.
             Ok(_) | Err(_) => break,
         }
     }
-    let late = search.late();
+    let late = search.late_tracks();
     if let Some(within_bytes) = late.iter().map(|late| late.within_bytes).max() {
         // Without this answer the late tracks are still named, as ones that do not play.
-        json = or_first(ffprobe(probing(within_bytes)).await, json)?;
+        json = or_first(ffprobe(probing_options(within_bytes)).await, json)?;
     }
-    let mut tracks = Tracks::of(&json, &head, &late);
-    tracks.may_have_more = search.read_bytes() < size_bytes;
+    let mut tracks = Tracks::from_probe(&json, &head, &late);
+    tracks.may_have_more = search.scanned_byte_count() < size_bytes;
     Ok(tracks)
 }
 
 /// Whether a picture has a codec that ffmpeg decodes, and ffprobe has not met the header that gives its size.
-fn lacks_header(tracks: &Tracks) -> bool {
+fn lacks_picture_header(tracks: &Tracks) -> bool {
     tracks.pictures.iter().any(|it| !it.is_playable && ["h264", "hevc", "mpeg2video"].contains(&it.codec.as_str()))
 }
 
 /// The options before the file with which ffmpeg finds these tracks. They begin with a space, if there are any.
-pub(super) fn reaching<'a>(tracks: impl IntoIterator<Item = &'a Track>) -> String {
+pub(super) fn probing_options_for_tracks<'a>(tracks: impl IntoIterator<Item = &'a Track>) -> String {
     let within_bytes = tracks.into_iter().filter_map(|track| track.late.as_ref()).map(|late| late.within_bytes).max();
-    within_bytes.map(|bytes| format!(" {}", probing(bytes))).unwrap_or_default()
+    within_bytes.map(|bytes| format!(" {}", probing_options(bytes))).unwrap_or_default()
 }
 
 /// With `nobuffer` the probed packets are not kept in memory. None is lost, because ffmpeg reads an MPEG file anew after
 /// it has looked for the length.
-fn probing(within_bytes: u64) -> String {
+fn probing_options(within_bytes: u64) -> String {
     format!("-fflags +nobuffer -probesize {} -analyzeduration {ANALYZE_MICROS}", within_bytes + PROBE_BYTES)
 }

@@ -42,25 +42,25 @@ pub struct Stretch(Offset, Offset);
 
 impl Mask {
     /// The latest position at which something begins.
-    pub(super) fn last_start(&self, tracks: &Tracks) -> Result<Offset, Failure> {
-        if tracks.picture().is_none() && !self.boxes.is_empty() {
+    pub(super) fn validate_and_find_last_start(&self, tracks: &Tracks) -> Result<Offset, Failure> {
+        if tracks.chosen_picture().is_none() && !self.boxes.is_empty() {
             return Err(Failure::failed(msg!("derive-no-picture")));
         }
         let keys: usize = self.boxes.iter().map(|one| one.0.len()).sum();
         let fits = keys <= KEYS_MAX && self.boxes.len() + self.muted.len() <= PARTS_MAX;
-        let starts = self.boxes.iter().map(|one| one.span().0).chain(self.muted.iter().map(|one| one.0));
+        let starts = self.boxes.iter().map(|one| one.time_span().0).chain(self.muted.iter().map(|one| one.0));
         let last = starts.max().filter(|_| fits).map(|last| last.max(self.start.unwrap_or_default()));
         last.ok_or_else(|| Failure::usage(msg!("mask-size", max = PARTS_MAX, keys = KEYS_MAX)))
     }
 
     /// A box that hides nothing is a mistake in its positions, and what it was meant for would be seen.
     pub(super) fn check_boxes(&self, streams: &Streams) -> Result<(), Failure> {
-        let mut spans = self.boxes.iter().map(MovingBox::span);
+        let mut spans = self.boxes.iter().map(MovingBox::time_span);
         if let Some((from, to)) = spans.find(|(from, to)| !streams.has_picture_between(from.micros(), to.micros())) {
             return Err(Failure::usage(msg!("mask-box-covers-nothing", from, to)));
         }
         // Somebody who counts from the start of the part would get a copy that shows everything.
-        let mut spans = self.boxes.iter().map(MovingBox::span).chain(self.muted.iter().map(|one| (one.0, one.1)));
+        let mut spans = self.boxes.iter().map(MovingBox::time_span).chain(self.muted.iter().map(|one| (one.0, one.1)));
         let is_outside = |(from, to): &(Offset, Offset)| {
             self.start.is_some_and(|start| *to <= start) || self.end.is_some_and(|end| *from >= end)
         };
@@ -74,19 +74,19 @@ impl Mask {
         ffmpeg: &InstalledFfmpeg,
     ) -> Result<(String, Vec<String>), Failure> {
         let (mut filters, mut script, mut count) = (String::new(), String::new(), 0);
-        let takes_scripts = ffmpeg.check_scripts().is_ok();
+        let takes_scripts = ffmpeg.require_script_support().is_ok();
         let drawn =
             |place: &str, from: Micros, to: Micros| format!("{place}:black:fill:enable=between(t\\,{from}\\,{to})");
         for (number, one) in self.boxes.iter().enumerate() {
-            let (from, to) = (one.span().0.micros(), one.span().1.micros());
+            let (from, to) = (one.time_span().0.micros(), one.time_span().1.micros());
             // In a slow film, the picture on the screen has begun long before.
-            let from = streams.on_screen(from).unwrap_or(from) - MARGIN;
+            let from = streams.start_of_frame_at(from).unwrap_or(from) - MARGIN;
             let (to, target) = (to + MARGIN, format!("drawbox@b{number}"));
             if takes_scripts {
                 // Until it is told its place, it covers the whole picture.
                 filters += &format!(",{target}={}", drawn("0:0:iw:ih", from, to));
             }
-            let steps = one.steps((from, to), streams);
+            let steps = one.timed_rectangles((from, to), streams);
             let ends = steps.iter().skip(1).map(|(at, _)| *at).chain([to + STEP]);
             for (index, ((at, place), end)) in steps.iter().zip(ends).enumerate() {
                 if takes_scripts {
@@ -100,14 +100,14 @@ impl Mask {
                 }
             }
             if count > FILTERS_MAX {
-                ffmpeg.check_scripts()?;
+                ffmpeg.require_script_support()?;
             }
         }
         let lines: Vec<_> = script.split_inclusive('\n').collect();
         let scripts: Vec<_> = lines.chunks(SCRIPT_LINES).map(<[&str]>::concat).collect();
         let senders: String = (0..scripts.len()).map(|index| format!(",sendcmd=f={index}")).collect();
         // Side data holds captions. With colour in every pixel, none is shared across the edge of a box.
-        let (trim, shift) = (self.trim(), self.shift());
+        let (trim, shift) = (self.trim_filter(), self.pts_shift_expression());
         Ok((format!(",{trim},sidedata=delete,format=yuv444p{senders}{filters},setpts={shift}"), scripts))
     }
 
@@ -117,41 +117,41 @@ impl Mask {
             format!("volume=0:enable=between(t\\,{from}\\,{to}),")
         };
         let mutes: String = self.muted.iter().map(mute).collect();
-        format!("{},a{},asetpts={}", sound::in_step(&mutes), self.trim(), self.shift())
+        format!("{},a{},asetpts={}", sound::audio_sync_filters(&mutes), self.trim_filter(), self.pts_shift_expression())
     }
 
     /// Forms read these words.
     pub(super) fn summary(&self, tracks: &Tracks) -> String {
         let part = if self.start.is_some() || self.end.is_some() { ", a part" } else { "" };
-        let track = tracks.chosen().picture.filter(|_| tracks.pictures.len() > 1);
+        let track = tracks.chosen_track_numbers().picture.filter(|_| tracks.pictures.len() > 1);
         let track = track.map(|number| format!(", picture track: {number}")).unwrap_or_default();
         format!("(black boxes: {}, muted stretches: {}{part}{track})", self.boxes.len(), self.muted.len())
     }
 
-    fn trim(&self) -> String {
+    fn trim_filter(&self) -> String {
         let end = self.end.map(|end| format!(":end={}", end.micros())).unwrap_or_default();
         // Timestamps are finer than positions, and a picture whose time was rounded up belongs to the part.
         format!("trim=start={}{end}", self.start.unwrap_or_default().micros() - super::HALF_A_MILLISECOND)
     }
 
-    fn shift(&self) -> String {
+    fn pts_shift_expression(&self) -> String {
         format!("max(0\\,PTS-{}/TB)", self.start.unwrap_or_default().micros())
     }
 }
 
 impl MovingBox {
-    fn span(&self) -> (Offset, Offset) {
+    fn time_span(&self) -> (Offset, Offset) {
         (self.0[0].0, self.0[self.0.len() - 1].0)
     }
 
     /// Each time at which it moves from `from` on, with its left, top, width and height from then on.
-    fn steps(&self, (from, to): (Micros, Micros), streams: &Streams) -> Vec<(Micros, [String; 4])> {
+    fn timed_rectangles(&self, (from, to): (Micros, Micros), streams: &Streams) -> Vec<(Micros, [String; 4])> {
         let mut steps: Vec<(Micros, [String; 4])> = Vec::new();
         let mut at = from.max(Micros(0));
         while at <= to {
             // The step's last picture stays on the screen until the next one.
-            let next = streams.next_after(at + STEP - Micros(1));
-            let [left, top, right, bottom] = self.passes(at - MARGIN, next.unwrap_or(to) + MARGIN);
+            let next = streams.next_frame_start(at + STEP - Micros(1));
+            let [left, top, right, bottom] = self.swept_area(at - MARGIN, next.unwrap_or(to) + MARGIN);
             let (width, height) = (right - left, bottom - top);
             let place = [
                 format!("iw*{left:.4}-2"),
@@ -170,7 +170,7 @@ impl MovingBox {
     }
 
     /// The left, top, right and bottom of all that it passes between two positions, as parts of the picture.
-    fn passes(&self, from: Micros, to: Micros) -> [f64; 4] {
+    fn swept_area(&self, from: Micros, to: Micros) -> [f64; 4] {
         let after = |at: Micros| self.0.partition_point(|key| key.0.micros() <= at);
         let sides_at = |at: Micros| {
             let next = after(at).clamp(1, self.0.len() - 1);
@@ -207,6 +207,8 @@ impl FromStr for Stretch {
     type Err = MessageError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        Offset::span(text).map(|(from, to)| Self(from, to)).ok_or_else(|| msg!("hint-stretch-syntax").into_error())
+        Offset::parse_span(text)
+            .map(|(from, to)| Self(from, to))
+            .ok_or_else(|| msg!("hint-stretch-syntax").into_error())
     }
 }

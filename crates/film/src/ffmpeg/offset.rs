@@ -12,7 +12,7 @@ use super::{HALF_A_MILLISECOND, run::Micros};
 pub struct Offset(pub(super) u32);
 
 impl Offset {
-    pub(super) fn of(time: Micros) -> Self {
+    pub(super) fn from_micros(time: Micros) -> Self {
         Self(u32::try_from(((time + HALF_A_MILLISECOND).0 / 1000).max(0)).unwrap_or(u32::MAX))
     }
 
@@ -21,8 +21,8 @@ impl Offset {
     }
 
     /// Reads `FROM-TO`, of which the end is the later.
-    pub(crate) fn span(text: &str) -> Option<(Self, Self)> {
-        let text = narrow(text);
+    pub(crate) fn parse_span(text: &str) -> Option<(Self, Self)> {
+        let text = to_half_width(text);
         let (from, to) = text.split_once(['-', '~', '–', '—'])?;
         let to = to.trim_start_matches('—');
         Some((from.trim().parse().ok()?, to.trim().parse().ok()?)).filter(|(from, to)| from < to)
@@ -33,7 +33,14 @@ impl Offset {
         self.micros().seconds()
     }
 
-    pub fn after(self, start: UnixMillis) -> UnixMillis {
+    /// Minutes and seconds, as the editor's player writes them: `0:03` or `75:10.5`. It reads back exactly.
+    pub(crate) fn short_text(self) -> String {
+        let seconds = self.0 / 1000;
+        let exact = format!("{}:{:02}.{:03}", seconds / 60, seconds % 60, self.0 % 1000);
+        exact.trim_end_matches('0').trim_end_matches('.').to_owned()
+    }
+
+    pub fn to_wall_time(self, start: UnixMillis) -> UnixMillis {
         start.plus_ms(self.0.into())
     }
 }
@@ -46,7 +53,7 @@ impl FromStr for Offset {
         let add = |sum: Duration, part: &str| {
             sum.checked_mul(60)?.checked_add(Duration::try_from_secs_f64(part.parse().ok()?).ok()?)
         };
-        let sum = narrow(text).splitn(3, ':').try_fold(Duration::ZERO, add);
+        let sum = to_half_width(text).splitn(3, ':').try_fold(Duration::ZERO, add);
         sum.and_then(|sum| u32::try_from(sum.as_millis()).ok())
             .map(Self)
             .ok_or_else(|| msg!("hint-position-syntax").into_error())
@@ -61,6 +68,6 @@ impl std::fmt::Display for Offset {
 }
 
 /// With ASCII for the full-width digits and marks that a Chinese keyboard types.
-fn narrow(text: &str) -> String {
+fn to_half_width(text: &str) -> String {
     icu_normalizer::ComposingNormalizer::new_nfkc().normalize(text).into_owned()
 }

@@ -30,31 +30,46 @@ pub struct Speech {
 
 impl Film<'_> {
     /// Writes the chosen sound between two positions into `folder`.
-    pub async fn speech(&self, start: Option<Offset>, end: Option<Offset>, folder: &Path) -> Result<Speech, Failure> {
+    pub async fn extract_speech(
+        &self,
+        start: Option<Offset>,
+        end: Option<Offset>,
+        folder: &Path,
+    ) -> Result<Speech, Failure> {
         let (start, tracks) = (start.unwrap_or_default(), &self.streams.tracks);
         if end.is_some_and(|end| end <= start) {
             return Err(Failure::usage(msg!("clip-end-not-after-start")));
         }
-        let folder = std::path::absolute(folder).map_err(Failure::file("write", folder))?;
-        let file =
-            tempfile::Builder::new().suffix(".wav").tempfile_in(&folder).map_err(Failure::file("write", &folder))?;
-        let mut plan = self.plan(Method::Transcript).await?;
+        let folder = std::path::absolute(folder).map_err(Failure::file_error_mapper("write", folder))?;
+        let file = tempfile::Builder::new()
+            .suffix(".wav")
+            .tempfile_in(&folder)
+            .map_err(Failure::file_error_mapper("write", &folder))?;
+        let mut plan = self.base_plan_of_playable_tracks(Method::Transcript).await?;
         plan.pictures.clear();
-        plan.sounds.retain(|(track, _)| Some(*track) == tracks.sound());
+        plan.sounds.retain(|(track, _)| Some(*track) == tracks.chosen_sound());
         let (_, heard) = plan.sounds.first().ok_or_else(|| Failure::failed(msg!("derive-no-sound")))?;
-        let length = Offset::of(heard.end_of(heard.positions.len()));
+        let length = Offset::from_micros(heard.end_after_frames(heard.positions.len()));
         if start >= length {
             return Err(Failure::usage(msg!("recording-position-past-end", length, position = start)));
         }
         let until = end.map(|end| format!(":end={}", end.micros())).unwrap_or_default();
-        let timed =
-            format!("asetpts=PTS-({})/TB,{},atrim=start={}{until}", plan.zero, sound::in_step(""), start.micros());
-        let (input, output) =
-            (format!("-y {}", plan.input), format!("{} -af {timed} -ac 1 -ar 16000 -f wav", plan.maps()));
-        let sounds = tempfile::tempdir_in(&folder).map_err(Failure::file("write", &folder))?;
-        self.make_steady(&plan, sounds.path()).await?;
-        Job { to: Some(file.path()), scripts: Some(sounds.path()), ..self.job(&input, &output) }.run(|_| {}).await?;
-        let size_bytes = file.path().metadata().map_err(Failure::file("read", file.path()))?.len();
+        let timed = format!(
+            "asetpts=PTS-({})/TB,{},atrim=start={}{until}",
+            plan.zero,
+            sound::audio_sync_filters(""),
+            start.micros()
+        );
+        let (input, output) = (
+            format!("-y {}", plan.input),
+            format!("{} -af {timed} -ac 1 -ar 16000 -f wav", plan.input_and_map_options()),
+        );
+        let sounds = tempfile::tempdir_in(&folder).map_err(Failure::file_error_mapper("write", &folder))?;
+        self.write_uniform_sound_files(&plan, sounds.path()).await?;
+        Job { to: Some(file.path()), scripts: Some(sounds.path()), ..self.new_ffmpeg_job(&input, &output) }
+            .run_with_line_callback(|_| {})
+            .await?;
+        let size_bytes = file.path().metadata().map_err(Failure::file_error_mapper("read", file.path()))?.len();
         Ok(Speech { file, start, length_s: size_bytes / BYTES_PER_SECOND })
     }
 }
@@ -62,10 +77,11 @@ impl Film<'_> {
 impl Speech {
     /// A draft of what is said, with the positions of the whole recording.
     pub async fn recognise(&self, reporter: &dyn Reporter) -> Result<Transcript, Failure> {
-        let failed = |error: Message| Assistant::Recogniser.failure(error);
+        let failed = |error: Message| Assistant::Recogniser.to_failure(error);
         let mut child = Assistant::Recogniser.start([self.file.path()], Stdio::null(), Some(self.file.path()))?;
         let (bar, mut text) = (reporter.count("seconds", self.length_s), String::new());
-        let (output, errors) = (child.stdout.take().expect("it is piped"), assistant::last_error(child.stderr.take()));
+        let (output, errors) =
+            (child.stdout.take().expect("it is piped"), assistant::read_last_error_line(child.stderr.take()));
         let read = async {
             let mut lines = BufReader::new(output.take(BYTES_MAX + 1)).lines();
             while let Some(line) = lines.next_line().await? {
@@ -77,12 +93,12 @@ impl Speech {
         };
         let limit = TIMEOUT_MIN.max(Duration::from_secs(5 * self.length_s));
         let ended = tokio::time::timeout(limit, async { tokio::join!(read, errors, child.wait()) }).await;
-        let (read, said, status) = ended.map_err(|error| failed(Message::prose(error)))?;
-        let status = read.and(status).map_err(|error| failed(Message::prose(error)))?;
+        let (read, said, status) = ended.map_err(|error| failed(Message::english_prose(error)))?;
+        let status = read.and(status).map_err(|error| failed(Message::english_prose(error)))?;
         if text.len() as u64 > BYTES_MAX {
             return Err(failed(msg!("file-too-large-for-kind", max = "1 MiB")));
         } else if !status.success() {
-            return Err(failed(if said.is_empty() { Message::prose(status) } else { Message::text(said) }));
+            return Err(failed(if said.is_empty() { Message::english_prose(status) } else { Message::text(said) }));
         }
         let mut lines = Transcript::from_vtt(&text).map_err(|error| failed(error.0))?.lines;
         for line in &mut lines {

@@ -47,7 +47,7 @@ pub(super) struct Job<'a> {
 }
 
 impl<'a> Job<'a> {
-    pub(super) const fn on(file: &'a Path) -> Self {
+    pub(super) const fn for_file(file: &'a Path) -> Self {
         Self {
             program: "ffmpeg",
             input: "",
@@ -61,20 +61,20 @@ impl<'a> Job<'a> {
     }
 
     /// Gives each line of its output to `each`, and answers whether it reported errors that it survived.
-    pub(super) async fn run(&self, mut each: impl FnMut(&str)) -> Result<bool, Failure> {
-        let (program, mut command) = (self.program, confine::command(self.program));
+    pub(super) async fn run_with_line_callback(&self, mut each: impl FnMut(&str)) -> Result<bool, Failure> {
+        let (program, mut command) = (self.program, confine::command_with_clean_env(self.program));
         let installed = InstalledFfmpeg::find().await?;
-        let (input, output) = (installed.spell(self.input)?, installed.spell(self.output)?);
+        let (input, output) = (installed.translate_options(self.input)?, installed.translate_options(self.output)?);
         command
             .args(["-v", "error", "-protocol_whitelist", "file", "-format_whitelist", FORMATS])
             .args(input.split_terminator(' '))
             .arg("-i")
-            .arg(std::path::absolute(self.file).map_err(not_run)?);
-        command.args(output.split(' ')).args(self.to.map(std::path::absolute).transpose().map_err(not_run)?);
+            .arg(std::path::absolute(self.file).map_err(launch_failure)?);
+        command.args(output.split(' ')).args(self.to.map(std::path::absolute).transpose().map_err(launch_failure)?);
         command.current_dir(self.scripts.unwrap_or_else(|| Path::new("/")));
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let reach = Reach { reads: [self.file].into_iter().chain(self.scripts).collect(), writes: self.to, port: None };
-        let mut child = confine::spawn(&mut command, &reach).map_err(not_run)?;
+        let mut child = confine::spawn_confined(&mut command, &reach).map_err(launch_failure)?;
         let (stdout, stderr) = child.stdout.take().zip(child.stderr.take()).expect("they are piped");
         let follow = async {
             let mut lines = BufReader::new(stdout).split(b'\n');
@@ -89,7 +89,7 @@ impl<'a> Job<'a> {
             while let Some(line) = lines.next_segment().await? {
                 if WRITE_ERRORS.iter().any(|error| line.starts_with(error.as_bytes())) {
                     (first, is_cut) = (line, true);
-                } else if first.len() < ERROR_BYTES_MAX && !self.is_harmless(&String::from_utf8_lossy(&line)) {
+                } else if first.len() < ERROR_BYTES_MAX && !self.is_harmless_error(&String::from_utf8_lossy(&line)) {
                     first.extend(line.into_iter().take(ERROR_BYTES_MAX).chain(*b"\n"));
                 }
             }
@@ -101,15 +101,15 @@ impl<'a> Job<'a> {
             Ok(Ok(((), errors, status))) if status.success() && !is_cut => return Ok(!errors.is_empty()),
             Ok(Ok(((), errors, status))) => match status.signal() {
                 Some(signal) => msg!("ffmpeg-killed", program, signal = i64::from(signal), gib = MEMORY_GIB_MAX),
-                None => msg!("ffmpeg-command-failed", error = cause(&String::from_utf8_lossy(&errors))),
+                None => msg!("ffmpeg-command-failed", error = failure_cause(&String::from_utf8_lossy(&errors))),
             },
-            Ok(Err(error)) => return Err(not_run(error)),
+            Ok(Err(error)) => return Err(launch_failure(error)),
             Err(_) => msg!("ffmpeg-timed-out", program, minutes = timeout.as_secs() / 60),
         };
-        Err(Failure::failed(message).hint(msg!("hint-import-derived-file")))
+        Err(Failure::failed(message).or_hint(msg!("hint-import-derived-file")))
     }
 
-    fn is_harmless(&self, error: &str) -> bool {
+    fn is_harmless_error(&self, error: &str) -> bool {
         REMARKS.iter().any(|remark| error.trim_start().starts_with(remark))
             || (self.has_misread_sound && MISREADINGS.iter().any(|words| error.contains(words)))
     }
@@ -121,12 +121,13 @@ impl<'a> Job<'a> {
     }
 }
 
-pub(super) fn not_run(error: std::io::Error) -> Failure {
-    Failure::caused_by(msg!("ffmpeg-launch-failed"), with_causes!(error)).hint(msg!("hint-install-ffmpeg"))
+pub(super) fn launch_failure(error: std::io::Error) -> Failure {
+    Failure::from_operation_and_cause(msg!("ffmpeg-launch-failed"), with_causes!(error))
+        .or_hint(msg!("hint-install-ffmpeg"))
 }
 
 /// The first lines, without the addresses before them. The last one says only that it failed.
-fn cause(errors: &str) -> String {
+fn failure_cause(errors: &str) -> String {
     let plain = errors.lines().map(|line| {
         line.strip_prefix('[').and_then(|line| line.split_once("] ")).map_or(line, |(_, text)| text).trim()
     });

@@ -26,8 +26,8 @@ pub(super) struct Heard {
 
 impl Heard {
     /// `filter` is empty, or ends with a comma.
-    pub(super) async fn of(job: Job<'_>, tracks: &Tracks, track: &Track, filter: &str) -> Result<Self, Failure> {
-        let input = format!("{}{} -copyts", tracks.input(true), late::reaching([track]));
+    pub(super) async fn measure(job: Job<'_>, tracks: &Tracks, track: &Track, filter: &str) -> Result<Self, Failure> {
+        let input = format!("{}{} -copyts", tracks.input_options(true), late::probing_options_for_tracks([track]));
         let listed = "asettb=AVTB,ametadata=add:k:1,ametadata=print:file=-";
         let (output, mut heard) = (format!("-map 0:{} -af {filter}{listed} -f null -", track.index), Self::default());
         let note = |line: &str| {
@@ -37,7 +37,7 @@ impl Heard {
             heard.changes_format |= frame == 0 && !heard.positions.is_empty();
             heard.positions.push(Micros(at) - tracks.zero);
         };
-        Job { input: &input, output: &output, ..job }.run(note).await?;
+        Job { input: &input, output: &output, ..job }.run_with_line_callback(note).await?;
         Ok(heard)
     }
 
@@ -46,7 +46,7 @@ impl Heard {
     }
 
     /// Where the first `count` frames end. The last lasts about as long as those before it.
-    pub(super) fn end_of(&self, count: usize) -> Micros {
+    pub(super) fn end_after_frames(&self, count: usize) -> Micros {
         let last = &self.positions[count.saturating_sub(3)..count];
         let step = last.windows(2).map(|pair| pair[1] - pair[0]).min().unwrap_or_default();
         last.last().map_or(Micros(0), |at| *at + step)
@@ -55,22 +55,24 @@ impl Heard {
 
 impl Film<'_> {
     /// Writes each sound of a plan that needs it into `folder`, in one format and with its times. Answers whether ffmpeg
-    /// reported errors.
-    pub(super) async fn make_steady(&self, plan: &Plan<'_>, folder: &Path) -> Result<bool, Failure> {
-        let (input, mut had_errors) = (format!("-y {}", plan.input), false);
-        for index in plan.unsteady() {
+    /// reported errors. Files of the same names are overwritten, so the folder must be the run's own.
+    pub(super) async fn write_uniform_sound_files(&self, plan: &Plan<'_>, folder: &Path) -> Result<bool, Failure> {
+        let input = format!("-y {}", plan.input);
+        let mut had_errors = false;
+        for index in plan.format_changing_sound_indexes() {
             let file = folder.join(format!("{index}.nut"));
-            File::create(&file).map_err(Failure::file("write", &file))?;
+            File::create(&file).map_err(Failure::file_error_mapper("write", &file))?;
             // NUT has no negative times, which a stream can have.
             let output = format!("-map 0:{index} -af asetpts=PTS-({})/TB -ar 48000 -c:a pcm_s16le -f nut", plan.zero);
-            had_errors |= Job { to: Some(&file), ..self.job(&input, &output) }.run(|_| {}).await?;
+            had_errors |=
+                Job { to: Some(&file), ..self.new_ffmpeg_job(&input, &output) }.run_with_line_callback(|_| {}).await?;
         }
         Ok(had_errors)
     }
 }
 
 /// The filters of a copy, for timestamps that count from position 0. `mutes` are filters too, each before a comma.
-pub(super) fn in_step(mutes: &str) -> String {
+pub(super) fn audio_sync_filters(mutes: &str) -> String {
     // A filter is switched on for whole frames, and those of AVI and WAV can be longer than a mask's margin.
     format!("{FILLED},asetnsamples=256:0,{mutes}anull")
 }

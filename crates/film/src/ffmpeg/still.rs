@@ -11,11 +11,11 @@ use super::{Film, HALF_A_MILLISECOND, Offset, Plan, run::Micros};
 
 impl Film<'_> {
     /// Finds the picture that a player shows at a position: the last that begins by then, or else the first of all.
-    pub(super) async fn still(&self, at: Offset) -> Result<Plan<'_>, Failure> {
-        let (plan, tracks) = (self.plan(Method::Still).await?, &self.streams.tracks);
-        let picture = tracks.picture().ok_or_else(|| Failure::failed(msg!("derive-no-picture")))?;
-        let wanted = self.timestamp(at) + HALF_A_MILLISECOND;
-        let keys = self.streams.keys_up_to(wanted);
+    pub(super) async fn plan_still(&self, at: Offset) -> Result<Plan<'_>, Failure> {
+        let (plan, tracks) = (self.base_plan_of_playable_tracks(Method::Still).await?, &self.streams.tracks);
+        let picture = tracks.chosen_picture().ok_or_else(|| Failure::failed(msg!("derive-no-picture")))?;
+        let wanted = self.timestamp_of_position(at) + HALF_A_MILLISECOND;
+        let keys = self.streams.key_frames_up_to(wanted);
         let key = keys.last().ok_or_else(|| Failure::failed(msg!("derive-no-picture")))?;
         let until = wanted.max(key.shown) + Micros(1_000_000);
         // From one key frame earlier, because a seek can land behind its target.
@@ -36,17 +36,21 @@ impl Film<'_> {
                 found = shown.filter(|shown| *shown <= wanted || (found.is_none() && seek.is_empty())).or(found);
             };
             // A seek into the middle of a group of pictures causes errors that the file does not have.
-            let is_clean = !self.job(&input, &list).run(note).await? || seek.is_empty();
+            let is_clean = !self.new_ffmpeg_job(&input, &list).run_with_line_callback(note).await? || seek.is_empty();
             let Some(first) = found.filter(|_| is_clean) else { continue };
-            let shown = Offset::of(first - tracks.zero);
+            let shown = Offset::from_micros(first - tracks.zero);
             let shape = if picture.has_square_pixels() { "" } else { "scale=iw*sar:ih,setsar=1," };
-            let filters =
-                format!("settb=AVTB,trim=start_pts={},{}{shape}{}", first.0, picture.colours(), self.mark(shown));
+            let filters = format!(
+                "settb=AVTB,trim=start_pts={},{}{shape}{}",
+                first.0,
+                picture.colour_filters(),
+                self.caption_strip_filters(shown)
+            );
             let output = format!(
                 "-map 0:{} -frames:v 1 -vf {filters} -fps_mode passthrough -c:v png -f image2pipe",
                 picture.index
             );
-            let (number, count) = (tracks.chosen().picture.unwrap_or(1), tracks.pictures.len());
+            let (number, count) = (tracks.chosen_track_numbers().picture.unwrap_or(1), tracks.pictures.len());
             let notes = [
                 (at != shown).then(|| msg!("derive-frame-is-elsewhere", asked = at, shown)),
                 (count > 1).then(|| msg!("derive-still-of-one-track", number, count)),
@@ -64,13 +68,14 @@ impl Film<'_> {
     }
 
     /// A strip below the picture, which hides nothing of it: the time and its source, then the original and the place in it.
-    fn mark(&self, at: Offset) -> String {
-        let time = at.after(UnixMillis(self.item.recorded_start_unix_ms)).to_string().replace('T', " ");
+    fn caption_strip_filters(&self, at: Offset) -> String {
+        let time = at.to_wall_time(UnixMillis(self.item.recorded_start_unix_ms)).to_string().replace('T', " ");
         // Without a Chinese font the words would be empty boxes.
-        let listed = Command::new(programs::path("fc-list")).args(["-f", "%{file}\n", ":lang=zh-cn"]).output();
+        let listed =
+            Command::new(programs::find_or_bundled_path("fc-list")).args(["-f", "%{file}\n", ":lang=zh-cn"]).output();
         let fonts = listed.map(|listed| String::from_utf8_lossy(&listed.stdout).into_owned()).unwrap_or_default();
         let (is_chinese, finds_fonts) =
-            (!fonts.is_empty(), self.ffmpeg.has("libfontconfig") || self.ffmpeg.has("fontconfig"));
+            (!fonts.is_empty(), self.ffmpeg.has_library("libfontconfig") || self.ffmpeg.has_library("fontconfig"));
         let is_plain = |path: &&str| path.chars().all(|it| it.is_ascii_alphanumeric() || "/._-".contains(it));
         let font = match fonts.lines().filter(is_plain).min() {
             Some(path) if !finds_fonts => format!("fontfile={path}:"),

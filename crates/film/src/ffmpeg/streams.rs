@@ -52,21 +52,25 @@ pub(super) struct Packet {
 }
 
 impl Streams {
-    pub(super) async fn of(file: &Path, choice: TrackChoice) -> Result<Self, Failure> {
-        let mut tracks = Box::pin(tracks_of(file, SearchDepth::WholeFile)).await?;
+    pub(super) async fn probe(file: &Path, choice: TrackChoice) -> Result<Self, Failure> {
+        let mut tracks = Box::pin(probe_tracks(file, SearchDepth::WholeFile)).await?;
         tracks.choose(choice)?;
 
-        let leading = tracks.picture().or_else(|| tracks.sound()).map_or(0, |track| track.index);
-        let selected = if tracks.picture().is_some() { "V".to_owned() } else { leading.to_string() };
+        let leading = tracks.chosen_picture().or_else(|| tracks.chosen_sound()).map_or(0, |track| track.index);
+        let selected = if tracks.chosen_picture().is_some() { "V".to_owned() } else { leading.to_string() };
         // With the options of the tracks' listing, so that both count the same tracks.
-        let input = format!("{}{}", tracks.timing(), late::reaching(tracks.pictures.iter().chain(&tracks.sounds)));
+        let input = format!(
+            "{}{}",
+            tracks.packet_timestamp_option(),
+            late::probing_options_for_tracks(tracks.pictures.iter().chain(&tracks.sounds))
+        );
         let (output, mut last) = (format!("-select_streams {selected} {PACKETS}:format=nb_streams"), None);
-        let has_timeline = !tracks.is_bare();
+        let has_timeline = !tracks.is_raw_video_stream();
         let mut streams = Self { tracks, leading, keys: Vec::new(), positions: BTreeMap::new(), has_timeline };
         let note = |line: &str| {
             // The last line. An MPEG stream has no list of its tracks, so the count grows while it is read.
             if let Ok(count) = line.parse() {
-                streams.tracks.count_all(count);
+                streams.tracks.set_total_count(count);
             }
             let Some(Packet { track, at, is_key, is_shown }) = Packet::parse(line) else { return };
             streams.positions.entry(track).or_default().extend(is_shown.then(|| at.shown - streams.tracks.zero));
@@ -77,9 +81,11 @@ impl Streams {
                 }
             }
         };
-        Job { program: "ffprobe", input: &input, output: &output, ..Job::on(file) }.run(note).await?;
+        Job { program: "ffprobe", input: &input, output: &output, ..Job::for_file(file) }
+            .run_with_line_callback(note)
+            .await?;
         // ffprobe cuts sound that it misreads into other packets.
-        if !streams.has_pictures() && streams.tracks.sound().is_some_and(|sound| sound.is_misread) {
+        if !streams.has_pictures() && streams.tracks.chosen_sound().is_some_and(|sound| sound.is_misread) {
             streams.keys.clear();
         }
         streams.positions.values_mut().for_each(|positions| positions.sort_unstable());
@@ -91,58 +97,62 @@ impl Streams {
     }
 
     /// The key frames that are shown by then, and the first in any case.
-    pub(super) fn keys_up_to(&self, at: Micros) -> &[Key] {
+    pub(super) fn key_frames_up_to(&self, at: Micros) -> &[Key] {
         &self.keys[..self.keys.partition_point(|key| key.shown <= at).max(1).min(self.keys.len())]
     }
 
-    pub(super) fn positions_of(&self, picture: &Track) -> &[Micros] {
+    pub(super) fn frame_positions(&self, picture: &Track) -> &[Micros] {
         self.positions.get(&picture.index).map_or(&[], Vec::as_slice)
     }
 
     /// Where the picture began that is on the screen at this position.
-    pub(super) fn on_screen(&self, at: Micros) -> Option<Micros> {
+    pub(super) fn start_of_frame_at(&self, at: Micros) -> Option<Micros> {
         let positions = self.positions.get(&self.leading)?;
         positions[..positions.partition_point(|shown| *shown <= at)].last().copied()
     }
 
     /// Where the first picture after this position begins.
-    pub(super) fn next_after(&self, at: Micros) -> Option<Micros> {
+    pub(super) fn next_frame_start(&self, at: Micros) -> Option<Micros> {
         let positions = self.positions.get(&self.leading)?;
         positions.get(positions.partition_point(|shown| *shown <= at)).copied()
     }
 
     /// Whether a picture runs between these positions: they are neither before the first, nor within a pause.
     pub(super) fn has_picture_between(&self, from: Micros, to: Micros) -> bool {
-        let next = self.next_after(to).or(self.tracks.length).unwrap_or(to);
-        self.on_screen(to).is_some_and(|last| last >= from || next - last <= PICTURE_MAX)
+        let next = self.next_frame_start(to).or(self.tracks.length).unwrap_or(to);
+        self.start_of_frame_at(to).is_some_and(|last| last >= from || next - last <= PICTURE_MAX)
     }
 
     pub(super) fn has_pictures(&self) -> bool {
-        self.tracks.picture().is_some()
+        self.tracks.chosen_picture().is_some()
     }
 
     /// Of the tracks that play.
-    pub(super) fn shape(&self) -> String {
-        let pictures = self.tracks.pictures.iter().filter(|track| track.is_playable).map(Track::shape);
+    pub(super) fn describe_track_formats(&self) -> String {
+        let pictures =
+            self.tracks.pictures.iter().filter(|track| track.is_playable).map(Track::describe_picture_format);
         let sounds = self.tracks.sounds.iter().filter(|track| track.is_playable).map(|track| track.codec.clone());
         pictures.chain(sounds).collect::<Vec<_>>().join(", ")
     }
 }
 
-pub(super) async fn tracks_of(path: &Path, depth: SearchDepth) -> Result<Tracks, Failure> {
+pub(super) async fn probe_tracks(path: &Path, depth: SearchDepth) -> Result<Tracks, Failure> {
     let opened =
         File::open(path).and_then(|file| Ok(LocalFile { size_bytes: file.metadata()?.len(), file, key: None }));
-    let file = &Arc::new(opened.map_err(Failure::file("read", path))?);
+    let file = &Arc::new(opened.map_err(Failure::file_error_mapper("read", path))?);
     let read = |range: Range<u64>| async move {
-        Arc::clone(file).read(range.start, range.end - range.start).await.map_err(Failure::file("read", path))
+        Arc::clone(file)
+            .read_plain_bytes(range.start, range.end - range.start)
+            .await
+            .map_err(Failure::file_error_mapper("read", path))
     };
     let ffprobe = |input: String| async move {
         let (job, mut json) =
-            (Job { program: "ffprobe", input: &input, output: tracks::ENTRIES, ..Job::on(path) }, Vec::new());
-        job.run(|line| json.extend(line.bytes())).await?;
+            (Job { program: "ffprobe", input: &input, output: tracks::ENTRIES, ..Job::for_file(path) }, Vec::new());
+        job.run_with_line_callback(|line| json.extend(line.bytes())).await?;
         Ok(json)
     };
-    late::probe((file.size_bytes, depth), read, ffprobe).await
+    late::probe_all_tracks((file.size_bytes, depth), read, ffprobe).await
 }
 
 impl Packet {

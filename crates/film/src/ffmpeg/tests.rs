@@ -33,7 +33,7 @@ impl Reporter for Quiet {
     }
 }
 
-fn ffmpeg(line: &str) -> Vec<u8> {
+fn run_ffmpeg(line: &str) -> Vec<u8> {
     let ran =
         Command::new("ffmpeg").args(["-v", "error"]).args(line.split_whitespace()).output().expect("it is installed");
     assert!(ran.status.success(), "{line}: {ran:?}");
@@ -41,14 +41,14 @@ fn ffmpeg(line: &str) -> Vec<u8> {
 }
 
 /// Before 4.4, ffmpeg gives the last picture next to no length.
-async fn assert_part(made: &DerivedFile, part: std::ops::Range<u32>, picture_ms: u32) {
-    let is_timed = InstalledFfmpeg::find().await.expect("it is installed").times_last_picture();
+async fn assert_covers_time_range(made: &DerivedFile, part: std::ops::Range<u32>, picture_ms: u32) {
+    let is_timed = InstalledFfmpeg::find().await.expect("it is installed").can_time_last_picture();
     let ends = if is_timed { [part.end; 2] } else { [part.end - picture_ms, part.end - picture_ms + 1] };
     assert!(ends.iter().any(|end| made.part == Some((Offset(part.start), Offset(*end)))), "{:?}", made.part);
 }
 
 /// 30 seconds, without those from 5 to 17 if it pauses.
-fn film(file: &Path, pauses: bool, options: &str) {
+fn write_test_film(file: &Path, pauses: bool, options: &str) {
     let picture = "color=s=4x2:r=10,geq=lum='30+10*if(lt(X,2),floor(N/20),mod(N,20))':cb=128:cr=128,scale=96:64:flags=neighbor,setsar=1";
     let pause = if pauses {
         "-vf select='not(between(t,4.95,16.95))' -af aselect='not(between(t,5,17))' -fps_mode vfr"
@@ -56,30 +56,30 @@ fn film(file: &Path, pauses: bool, options: &str) {
         ""
     };
     let sound = "aevalsrc='sin(2*PI*(400+100*floor(t))*t)':s=16000";
-    ffmpeg(&format!("-f lavfi -i {picture} -f lavfi -i {sound} -t 30 {pause} {options} {}", file.display()));
+    run_ffmpeg(&format!("-f lavfi -i {picture} -f lavfi -i {sound} -t 30 {pause} {options} {}", file.display()));
 }
 
 /// The time that each picture says, with the position at which a player shows it.
-async fn pictures(file: &Path) -> Vec<(u32, u32)> {
+async fn picture_times_and_positions(file: &Path) -> Vec<(u32, u32)> {
     // A still has no timeline.
     let (zero, name) = (
-        Streams::of(file, TrackChoice::default()).await.map(|streams| streams.tracks.zero).unwrap_or_default(),
+        Streams::probe(file, TrackChoice::default()).await.map(|streams| streams.tracks.zero).unwrap_or_default(),
         file.display(),
     );
     let each = format!("-copyts -i {name} -an -fps_mode passthrough -enc_time_base 1:1000000");
-    let listed = String::from_utf8(ffmpeg(&format!("{each} -f framecrc -"))).expect("text");
+    let listed = String::from_utf8(run_ffmpeg(&format!("{each} -f framecrc -"))).expect("text");
     let positions = listed.lines().filter_map(|line| line.split(',').nth(2)?.trim().parse().ok());
-    let greys = ffmpeg(&format!("{each} -vf crop=iw:16:0:8,format=yuv420p,scale=8:2:flags=area -f rawvideo -"));
+    let greys = run_ffmpeg(&format!("{each} -vf crop=iw:16:0:8,format=yuv420p,scale=8:2:flags=area -f rawvideo -"));
     let digit = |grey: u8| (u32::from(grey) - 25) / 10;
     let said = greys.chunks(24).map(|picture| (20 * digit(picture[1]) + digit(picture[6])) * FRAME_MS);
-    said.zip(positions.map(|at| Offset::of(Micros(at) - zero).0)).collect()
+    said.zip(positions.map(|at| Offset::from_micros(Micros(at) - zero).0)).collect()
 }
 
 /// The second that the sound says around a position.
-async fn second_heard(file: &Path, at_ms: u32) -> usize {
-    let zero = Streams::of(file, TrackChoice::default()).await.expect("reads").tracks.zero;
+async fn second_encoded_in_sound(file: &Path, at_ms: u32) -> usize {
+    let zero = Streams::probe(file, TrackChoice::default()).await.expect("reads").tracks.zero;
     let filters = format!("asetpts=PTS-({zero})/TB,aresample=16000:async=1:first_pts=0");
-    let sound = ffmpeg(&format!("-copyts -i {} -map 0:a:0 -af {filters} -ac 1 -f s8 -", file.display()));
+    let sound = run_ffmpeg(&format!("-copyts -i {} -map 0:a:0 -af {filters} -ac 1 -f s8 -", file.display()));
     let window = &sound[(at_ms as usize - 250) * 16..][..8000];
     let hertz = window.windows(2).filter(|pair| (pair[0] ^ pair[1]) & 0x80 != 0).count();
     (hertz - 350) / 100
@@ -97,17 +97,23 @@ async fn every_still_clip_and_playable_copy_shows_the_time_that_it_states() {
     ] {
         let (path, made) = (folder.path().join(name), folder.path().join(name.replace('.', "-")));
         std::fs::create_dir(&made).expect("a folder");
-        film(&path, pauses, &options);
-        let (original, film) =
-            (pictures(&path).await, Film::open(&path, &item, TrackChoice::default()).await.expect("opens"));
+        write_test_film(&path, pauses, &options);
+        let (original, film) = (
+            picture_times_and_positions(&path).await,
+            Film::open(&path, &item, TrackChoice::default()).await.expect("opens"),
+        );
         let position_of =
             |said: u32| original.iter().find(|picture| picture.0 == said).expect("it is of the original").1;
-        let make = async |work| film.make(&Quiet, work, &made).await.expect(name);
+        let make = async |work| film.make_derived(&Quiet, work, &made).await.expect(name);
 
         for at in [0, 4260, 11_000, 23_470] {
             let DerivedFile { file, part, .. } = make(DerivationKind::Still(Offset(at))).await;
             let on_screen = original.iter().rfind(|picture| picture.1 <= at).unwrap_or(&original[0]);
-            assert_eq!((pictures(&file).await[0].0, part.expect("a time").0.0), *on_screen, "{name} at {at}");
+            assert_eq!(
+                (picture_times_and_positions(&file).await[0].0, part.expect("a time").0.0),
+                *on_screen,
+                "{name} at {at}"
+            );
         }
         for (work, from, to) in [
             (DerivationKind::Clip(Offset(3000), Offset(20_000)), 3000, 20_000),
@@ -115,7 +121,7 @@ async fn every_still_clip_and_playable_copy_shows_the_time_that_it_states() {
             (DerivationKind::Playable, 200, 29_900),
         ] {
             let DerivedFile { file, part, .. } = make(work).await;
-            let ((start, end), shown) = (part.expect("a part"), pictures(&file).await);
+            let ((start, end), shown) = (part.expect("a part"), picture_times_and_positions(&file).await);
             assert!(start.0 <= from && end.0 + FRAME_MS >= to && end.0 < to + 600, "{name} {work:?}: {start} to {end}");
             let wanted = original.iter().filter(|picture| (from..to).contains(&picture.1));
             assert!(
@@ -130,7 +136,7 @@ async fn every_still_clip_and_playable_copy_shows_the_time_that_it_states() {
             }
             let second = to / 1000 - 2;
             assert_eq!(
-                second_heard(&file, position_of(second * 1000 + 500) - start.0).await,
+                second_encoded_in_sound(&file, position_of(second * 1000 + 500) - start.0).await,
                 second as usize,
                 "{name} {work:?}"
             );
@@ -142,11 +148,13 @@ async fn every_still_clip_and_playable_copy_shows_the_time_that_it_states() {
 async fn a_clip_of_sound_that_starts_in_a_pause_states_what_it_holds() {
     let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
     let path = folder.path().join("sound.ts");
-    film(&path, true, "-vn -c:a aac");
+    write_test_film(&path, true, "-vn -c:a aac");
     let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
-    let made =
-        film.make(&Quiet, DerivationKind::Clip(Offset(11_000), Offset(22_000)), folder.path()).await.expect("is made");
-    assert_eq!(second_heard(&made.file, 20_500 - made.part.expect("a part").0.0).await, 20);
+    let made = film
+        .make_derived(&Quiet, DerivationKind::Clip(Offset(11_000), Offset(22_000)), folder.path())
+        .await
+        .expect("is made");
+    assert_eq!(second_encoded_in_sound(&made.file, 20_500 - made.part.expect("a part").0.0).await, 20);
 }
 
 #[tokio::test]
@@ -154,10 +162,10 @@ async fn shape_and_tracks_stay_and_what_cannot_be_done_is_refused_with_its_cause
     let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
     let at = |name: &str| folder.path().join(name);
     let flat = at("flat.mov").display().to_string();
-    ffmpeg(&format!(
+    run_ffmpeg(&format!(
         "-f lavfi -i testsrc=s=96x64:r=10 -f lavfi -i sine -t 6 -map 0 -map 1 -map 1 -vf setsar=2 {H264} -c:a pcm_s16le {flat}"
     ));
-    ffmpeg(&format!(
+    run_ffmpeg(&format!(
         "-i {flat} -map 0 -c copy -metadata:s:v rotate=90 -timecode 08:00:00:00 {}",
         at("turned.mov").display()
     ));
@@ -166,19 +174,26 @@ async fn shape_and_tracks_stay_and_what_cannot_be_done_is_refused_with_its_cause
         (DerivationKind::Clip(Offset(2000), Offset(4000)), "h264 96x64 2:1 90°, pcm_s16le, pcm_s16le"),
         (DerivationKind::Playable, "h264 64x96 1:2 0°, aac, aac"),
     ] {
-        let made = film.make(&Quiet, work, folder.path()).await.expect("is made");
-        assert_eq!(Streams::of(&made.file, TrackChoice::default()).await.expect("reads").shape(), shape);
+        let made = film.make_derived(&Quiet, work, folder.path()).await.expect("is made");
+        assert_eq!(
+            Streams::probe(&made.file, TrackChoice::default()).await.expect("reads").describe_track_formats(),
+            shape
+        );
     }
-    let still =
-        std::fs::read(film.make(&Quiet, DerivationKind::Still(Offset(0)), folder.path()).await.expect("is made").file)
-            .expect("reads");
+    let still = std::fs::read(
+        film.make_derived(&Quiet, DerivationKind::Still(Offset(0)), folder.path()).await.expect("is made").file,
+    )
+    .expect("reads");
     assert_eq!(still[16..24], [0, 0, 0, 32, 0, 0, 0, 98], "upright, with square pixels and its strip");
 
-    let stream = ffmpeg(&format!("-i {flat} -an -c copy -f mpegts -"));
+    let stream = run_ffmpeg(&format!("-i {flat} -an -c copy -f mpegts -"));
     std::fs::write(at("twice.ts"), stream.repeat(2)).expect("writes");
     let film = Film::open(&at("twice.ts"), &item, TrackChoice::default()).await.expect("opens");
-    assert!(film.check(DerivationKind::Still(Offset(0))).is_err_and(|why| why.render(Lang::En).contains("jump back")));
-    assert!(film.make(&Quiet, DerivationKind::Playable, folder.path()).await.expect("is made").part.is_none());
+    assert!(
+        film.check_requested_positions(DerivationKind::Still(Offset(0)))
+            .is_err_and(|why| why.render(Lang::En).contains("jump back"))
+    );
+    assert!(film.make_derived(&Quiet, DerivationKind::Playable, folder.path()).await.expect("is made").part.is_none());
 
     std::fs::write(at("list.mp4"), "ffconcat version 1.0\nfile flat.mov\n").expect("writes");
     std::fs::write(at("cut.mov"), &std::fs::read(&flat).expect("reads")[..5000]).expect("writes");
@@ -205,16 +220,16 @@ async fn no_masked_pixel_no_muted_sample_and_no_other_track_survives() {
         let own = folder.path().join(secret.to_string());
         std::fs::create_dir(&own).expect("a folder");
         let path = own.join("film.mkv");
-        ffmpeg(&format!(
+        run_ffmpeg(&format!(
             "-f lavfi -i {picture} -f lavfi -i {sound} -i {} -map 0 -map 1 -map 1 -map 2 -t 5 -c:v ffv1 -c:a pcm_s16le \
              -metadata title=SECRET -metadata:s:v handler_name=SECRET {}",
             words.display(),
             path.display()
         ));
         let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
-        film.check(DerivationKind::Masked(&mask)).expect("it fits");
-        assert!(film.check(DerivationKind::Masked(&Mask::default())).is_err());
-        copies.push(film.make(&Quiet, DerivationKind::Masked(&mask), &own).await.expect("a copy").file);
+        film.check_requested_positions(DerivationKind::Masked(&mask)).expect("it fits");
+        assert!(film.check_requested_positions(DerivationKind::Masked(&Mask::default())).is_err());
+        copies.push(film.make_derived(&Quiet, DerivationKind::Masked(&mask), &own).await.expect("a copy").file);
     }
     let [one, other] = [0, 1].map(|index| std::fs::read(&copies[index]).expect("reads"));
     assert!(one == other && !one.windows(6).any(|bytes| bytes == b"SECRET"));
@@ -222,14 +237,14 @@ async fn no_masked_pixel_no_muted_sample_and_no_other_track_survives() {
 
     // The rest is still there.
     let name = copies[0].display();
-    let greys = ffmpeg(&format!("-i {name} -an -fps_mode passthrough -vf scale=20:10,format=gray -f rawvideo -"));
+    let greys = run_ffmpeg(&format!("-i {name} -an -fps_mode passthrough -vf scale=20:10,format=gray -f rawvideo -"));
     let is_black = |frame: usize, x: usize| greys[frame * 200 + 5 * 20 + x] < 40;
     assert_eq!(greys.len(), 50 * 200);
     assert_eq!(
         [0, 10, 30, 40].map(|frame| [is_black(frame, 4), is_black(frame, 14)]).concat(),
         [false, false, true, false, false, true, false, false]
     );
-    let sound = ffmpeg(&format!("-i {name} -vn -f s8 -"));
+    let sound = run_ffmpeg(&format!("-i {name} -vn -f s8 -"));
     let is_silent = |range: std::ops::Range<usize>| sound[range].iter().all(|sample| *sample == 0);
     assert!(is_silent(12_000..20_000) && !is_silent(4000..5000) && !is_silent(28_000..29_000));
     for text in ["1@1,1,1,1", "2@1,1,1,1 1@1,1,1,1", "1@1,1,0,1 2@1,1,1,1", "1@NaN,1,1,1 2@1,1,1,1", "1@1,1,1 2@1,1,1"]
@@ -239,11 +254,11 @@ async fn no_masked_pixel_no_muted_sample_and_no_other_track_survives() {
 }
 
 /// Runs what a conversion would run under a session.
-fn on_file(program: &str, file: &Path, options: &viewing::Options) -> Vec<u8> {
+fn run_program_on_file(program: &str, file: &Path, options: &viewing::Options) -> Vec<u8> {
     let find = || tokio::runtime::Runtime::new().expect("a runtime").block_on(InstalledFfmpeg::find());
     let installed = std::thread::spawn(find).join().expect("ends").expect("it is installed");
-    let options = options.spelled(&installed).expect("it has the libraries");
-    let mut command = Command::new(strongroom_host::programs::path(program));
+    let options = options.for_installed(&installed).expect("it has the libraries");
+    let mut command = Command::new(strongroom_host::programs::find_or_bundled_path(program));
     command.args(options.input.split_whitespace()).arg("-i").arg(file).args(options.output.split_whitespace());
     let ran = command.output().expect("it is installed");
     assert!(ran.status.success(), "{command:?}: {}", String::from_utf8_lossy(&ran.stderr));
@@ -251,16 +266,18 @@ fn on_file(program: &str, file: &Path, options: &viewing::Options) -> Vec<u8> {
 }
 
 /// Converts a file from a position on, as the player has it done.
-async fn convert(probed: &viewing::ProbedFile, file: &Path, from_s: f64, to: &Path) {
-    let runs = probed.film(from_s, |options| std::future::ready(Ok(on_file("ffmpeg", file, &options)))).await;
-    std::fs::write(to, on_file("ffmpeg", file, &runs.first)).expect("writes");
+async fn convert_from_position(probed: &viewing::ProbedFile, file: &Path, from_s: f64, to: &Path) {
+    let runs = probed
+        .mp4_conversion_options(from_s, |options| std::future::ready(Ok(run_program_on_file("ffmpeg", file, &options))))
+        .await;
+    std::fs::write(to, run_program_on_file("ffmpeg", file, &runs.first)).expect("writes");
     if let Some(second) = runs.second {
-        std::fs::write(to, on_file("ffmpeg", to, &second)).expect("writes");
+        std::fs::write(to, run_program_on_file("ffmpeg", to, &second)).expect("writes");
     }
 }
 
 async fn probe(file: &Path) -> viewing::ProbedFile {
-    viewing::ProbedFile::of(streams::tracks_of(file, SearchDepth::WholeFile).await.expect("is probed"))
+    viewing::ProbedFile::from_tracks(streams::probe_tracks(file, SearchDepth::WholeFile).await.expect("is probed"))
 }
 
 #[tokio::test]
@@ -274,31 +291,35 @@ async fn a_conversion_and_a_thumbnail_show_at_each_position_what_a_still_shows()
         ("plain.mpg", false, "-c:v mpeg2video -q:v 2 -bf 2 -g 40 -c:a mp2".to_owned()),
     ] {
         let path = folder.path().join(name);
-        film(&path, pauses, &options);
-        let original = pictures(&path).await;
+        write_test_film(&path, pauses, &options);
+        let original = picture_times_and_positions(&path).await;
         let probed = probe(&path).await;
-        let run = |options| std::future::ready(Ok(on_file("ffmpeg", &path, &options)));
+        let run = |options| std::future::ready(Ok(run_program_on_file("ffmpeg", &path, &options)));
         let on_screen = |of: &[(u32, u32)], at| of.iter().rfind(|picture| picture.1 <= at).unwrap_or(&of[0]).0;
         for at in [0, 11_050, 25_450] {
             let at_s = f64::from(at) / 1000.0;
-            convert(&probed, &path, at_s, &converted).await;
-            let shown = pictures(&converted).await;
+            convert_from_position(&probed, &path, at_s, &converted).await;
+            let shown = picture_times_and_positions(&converted).await;
             assert_eq!(shown[0].0, on_screen(&original, at), "{name} at {at}");
             let later = on_screen(&shown, 28_550 - at);
             assert!(later.abs_diff(on_screen(&original, 28_550)) <= FRAME_MS, "{name} from {at}: {later}");
-            assert_eq!(second_heard(&converted, 28_550 - at).await, 28, "{name} from {at}");
-            std::fs::write(&thumbnail, on_file("ffmpeg", &path, &probed.picture(at_s, 96, run).await)).expect("writes");
-            assert_eq!(pictures(&thumbnail).await[0].0, shown[0].0, "{name} at {at}");
+            assert_eq!(second_encoded_in_sound(&converted, 28_550 - at).await, 28, "{name} from {at}");
+            std::fs::write(
+                &thumbnail,
+                run_program_on_file("ffmpeg", &path, &probed.jpeg_frame_options(at_s, 96, run).await),
+            )
+            .expect("writes");
+            assert_eq!(picture_times_and_positions(&thumbnail).await[0].0, shown[0].0, "{name} at {at}");
         }
     }
 
     // Nothing is left out where timestamps jump back, or where there are none.
     for (format, count) in [("mpegts", 2), ("h264", 1)] {
         let path = folder.path().join(format);
-        let stream = ffmpeg(&format!("-f lavfi -i testsrc=s=96x64:r=25:d=3 {H264} -f {format} -"));
+        let stream = run_ffmpeg(&format!("-f lavfi -i testsrc=s=96x64:r=25:d=3 {H264} -f {format} -"));
         std::fs::write(&path, stream.repeat(count)).expect("writes");
-        convert(&probe(&path).await, &path, 0.0, &converted).await;
-        let frames = ffmpeg(&format!("-i {} -vf scale=1:1,format=gray -f rawvideo -", converted.display())).len();
+        convert_from_position(&probe(&path).await, &path, 0.0, &converted).await;
+        let frames = run_ffmpeg(&format!("-i {} -vf scale=1:1,format=gray -f rawvideo -", converted.display())).len();
         assert!(frames.abs_diff(75 * count) <= 2, "{format}: {frames}");
     }
 }
@@ -311,19 +332,20 @@ async fn a_box_covers_the_picture_that_is_on_the_screen_and_is_refused_in_a_paus
         let boxes = vec![format!("{from}@0,0,100,100 {to}@0,0,100,100").parse().expect("a box")];
         Mask { boxes, ..Mask::default() }
     };
-    film(&paused, true, &format!("{H264} -an"));
+    write_test_film(&paused, true, &format!("{H264} -an"));
     let film = Film::open(&paused, &item, TrackChoice::default()).await.expect("opens");
     assert!(
-        film.check(DerivationKind::Masked(&whole(7.5, 8.5)))
+        film.check_requested_positions(DerivationKind::Masked(&whole(7.5, 8.5)))
             .is_err_and(|why| why.render(Lang::En).contains("no picture"))
     );
-    film.check(DerivationKind::Masked(&whole(4.5, 8.5))).expect("it fits");
+    film.check_requested_positions(DerivationKind::Masked(&whole(4.5, 8.5))).expect("it fits");
 
-    ffmpeg(&format!("-f lavfi -i color=white:s=96x64:r=1:d=4 {H264} {}", slow.display()));
+    run_ffmpeg(&format!("-f lavfi -i color=white:s=96x64:r=1:d=4 {H264} {}", slow.display()));
     let (film, mask) = (Film::open(&slow, &item, TrackChoice::default()).await.expect("opens"), whole(1.5, 1.7));
-    film.check(DerivationKind::Masked(&mask)).expect("it fits");
-    let copy = film.make(&Quiet, DerivationKind::Masked(&mask), folder.path()).await.expect("a copy").file;
-    let greys = ffmpeg(&format!("-i {} -fps_mode passthrough -vf scale=1:1,format=gray -f rawvideo -", copy.display()));
+    film.check_requested_positions(DerivationKind::Masked(&mask)).expect("it fits");
+    let copy = film.make_derived(&Quiet, DerivationKind::Masked(&mask), folder.path()).await.expect("a copy").file;
+    let greys =
+        run_ffmpeg(&format!("-i {} -fps_mode passthrough -vf scale=1:1,format=gray -f rawvideo -", copy.display()));
     assert_eq!(greys.iter().map(|grey| *grey < 40).collect::<Vec<_>>(), [false, true, false, false]);
 }
 
@@ -331,24 +353,25 @@ async fn a_box_covers_the_picture_that_is_on_the_screen_and_is_refused_in_a_paus
 async fn a_result_that_is_not_whole_is_refused() {
     let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
     let (path, work) = (folder.path().join("film.mp4"), DerivationKind::Still(Offset(0)));
-    ffmpeg(&format!("-f lavfi -i testsrc=s=96x64:r=10:d=1 {H264} {}", path.display()));
+    run_ffmpeg(&format!("-f lavfi -i testsrc=s=96x64:r=10:d=1 {H264} {}", path.display()));
     let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
-    let to_full_disk =
-        Job { to: Some(Path::new("/dev/full")), ..film.job("-y", "-c copy -f matroska") }.run(|_| {}).await;
+    let to_full_disk = Job { to: Some(Path::new("/dev/full")), ..film.new_ffmpeg_job("-y", "-c copy -f matroska") }
+        .run_with_line_callback(|_| {})
+        .await;
     assert!(to_full_disk.is_err_and(|why| why.render(Lang::En).contains("No space")));
-    let still = film.make(&Quiet, work, folder.path()).await.expect("is made").file;
+    let still = film.make_derived(&Quiet, work, folder.path()).await.expect("is made").file;
     let whole = std::fs::read(&still).expect("reads");
     std::fs::write(&still, &whole[..whole.len() / 2]).expect("writes");
-    assert!(film.decode(work, &still).await.is_err());
+    assert!(film.decode_result_and_detect_errors(work, &still).await.is_err());
 }
 
 #[tokio::test]
 async fn a_result_with_another_track_or_with_sound_out_of_step_is_refused() {
     let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
     let (path, result) = (folder.path().join("film.mp4"), folder.path().join("result.mp4"));
-    ffmpeg(&format!("-f lavfi -i testsrc=s=96x64:r=10 -f lavfi -i sine -t 4 {H264} {}", path.display()));
+    run_ffmpeg(&format!("-f lavfi -i testsrc=s=96x64:r=10 -f lavfi -i sine -t 4 {H264} {}", path.display()));
     let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
-    let plan = film.playable().await.expect("a plan");
+    let plan = film.plan_playable_copy().await.expect("a plan");
     for (options, is_damaged, outcome) in [
         ("-c copy", false, Ok(0)),
         ("-map 0 -map 0:0 -c copy", false, Err("2+1")),
@@ -357,8 +380,8 @@ async fn a_result_with_another_track_or_with_sound_out_of_step_is_refused() {
         ("-vf trim=end=3 -c:a copy", false, Err("picture track of the result ends at 00:00:02.9")),
         ("-vf trim=end=3 -c:a copy", true, Ok(1)),
     ] {
-        ffmpeg(&format!("-y -i {} {options} {}", path.display(), result.display()));
-        let checked = film.compare(DerivationKind::Playable, &plan, &result, is_damaged).await;
+        run_ffmpeg(&format!("-y -i {} {options} {}", path.display(), result.display()));
+        let checked = film.compare_result_with_plan(DerivationKind::Playable, &plan, &result, is_damaged).await;
         match (checked.map(|checked| checked.notes.len()).map_err(|why| why.render(Lang::En)), outcome) {
             (Err(why), Err(words)) => assert!(why.contains(words), "{options}: {why}"),
             (found, wanted) => assert_eq!(found, wanted.map_err(str::to_owned), "{options}"),
@@ -371,7 +394,7 @@ async fn a_masked_copy_holds_the_chosen_camera_and_part_and_a_box_may_have_thous
     let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
     let path = folder.path().join("two.mp4");
     let rear = "color=gray:s=160x90:r=25[b];color=white:s=16x16:r=25[t];[b][t]overlay='70+60*sin(3*t)':40[out0]";
-    ffmpeg(&format!(
+    run_ffmpeg(&format!(
         "-f lavfi -i color=white:s=96x64 -f lavfi -i {rear} -map 0 -map 1 -t 30 {H264} {}",
         path.display()
     ));
@@ -384,13 +407,13 @@ async fn a_masked_copy_holds_the_chosen_camera_and_part_and_a_box_may_have_thous
     let film = open(2).await.expect("opens");
     let elsewhere = Mask { start: Some(Offset(27_000)), end: None, ..mask.clone() };
     assert!(
-        film.check(DerivationKind::Masked(&elsewhere))
+        film.check_requested_positions(DerivationKind::Masked(&elsewhere))
             .is_err_and(|why| why.render(Lang::En).contains("outside the part"))
     );
 
-    let made = film.make(&Quiet, DerivationKind::Masked(&mask), folder.path()).await.expect("a copy");
-    assert_part(&made, 2000..26_000, 40).await;
-    let greys = ffmpeg(&format!("-i {} -fps_mode passthrough -pix_fmt gray -f rawvideo -", made.file.display()));
+    let made = film.make_derived(&Quiet, DerivationKind::Masked(&mask), folder.path()).await.expect("a copy");
+    assert_covers_time_range(&made, 2000..26_000, 40).await;
+    let greys = run_ffmpeg(&format!("-i {} -fps_mode passthrough -pix_fmt gray -f rawvideo -", made.file.display()));
     assert_eq!(greys.len(), 24 * 25 * 160 * 90);
     let is_black = |grey: &&u8| **grey < 40;
     assert!(greys.iter().all(|grey| *grey < 200) && greys.iter().filter(is_black).count() < greys.len() / 5);
@@ -406,16 +429,17 @@ async fn red_stays_red_in_a_still_and_a_conversion_of_hlg_and_of_pq() {
         // A phone states all three, and another program may lose two of them.
         let rest = if transfer == "smpte2084" { "-color_primaries bt2020 -colorspace bt2020nc" } else { "" };
         let tags = format!("-color_trc {transfer} {rest}");
-        ffmpeg(&format!("-f lavfi -i color=red:s=96x64:d=1 -vf {wide} {tags} -c:v ffv1 {}", path.display()));
+        run_ffmpeg(&format!("-f lavfi -i color=red:s=96x64:d=1 -vf {wide} {tags} -c:v ffv1 {}", path.display()));
         let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
         let converted = folder.path().join("converted.mp4");
-        convert(&probe(&path).await, &path, 0.0, &converted).await;
+        convert_from_position(&probe(&path).await, &path, 0.0, &converted).await;
         let mut results = vec![converted];
         for work in [DerivationKind::Still(Offset(0)), DerivationKind::Playable] {
-            results.push(film.make(&Quiet, work, folder.path()).await.expect("is made").file);
+            results.push(film.make_derived(&Quiet, work, folder.path()).await.expect("is made").file);
         }
         for file in results {
-            let pixel = ffmpeg(&format!("-i {} -frames 1 -vf crop=2:2 -pix_fmt rgb24 -f rawvideo -", file.display()));
+            let pixel =
+                run_ffmpeg(&format!("-i {} -frames 1 -vf crop=2:2 -pix_fmt rgb24 -f rawvideo -", file.display()));
             assert!(pixel[0] > 180 && pixel[1] < 35 && pixel[2] < 35, "{}: {pixel:?}", file.display());
         }
     }
@@ -427,7 +451,7 @@ async fn a_box_covers_what_the_header_leaves_out_and_a_frame_that_asks_to_be_tur
     let path = folder.path().join("stale.mkv");
     let top = "color=black:s=96x64:r=10:d=6,drawbox=0:0:iw:ih/4:white:fill";
     let turned = "-bsf:v h264_metadata=display_orientation=insert:rotate=180";
-    ffmpeg(&format!("-f lavfi -i {top} {H264} {turned} {}", path.display()));
+    run_ffmpeg(&format!("-f lavfi -i {top} {H264} {turned} {}", path.display()));
     let mut bytes = std::fs::read(&path).expect("reads");
     let duration = bytes.windows(3).position(|id| id == b"\x44\x89\x88").expect("a duration") + 3;
     bytes[duration..][..8].copy_from_slice(&2000_f64.to_be_bytes());
@@ -435,12 +459,16 @@ async fn a_box_covers_what_the_header_leaves_out_and_a_frame_that_asks_to_be_tur
 
     let (film, mut probed) =
         (Film::open(&path, &item, TrackChoice::default()).await.expect("opens"), probe(&path).await);
-    let last_s = film.last_second().await.expect("is measured");
-    assert!(probed.lengthen(last_s) && !probed.lengthen(last_s) && probed.length_s > Some(5.9));
-    film.check(DerivationKind::Still(Offset(5000))).expect("it is there");
+    let last_s = film.last_frame_start_seconds().await.expect("is measured");
+    assert!(
+        probed.extend_to_measured_length(last_s)
+            && !probed.extend_to_measured_length(last_s)
+            && probed.length_s > Some(5.9)
+    );
+    film.check_requested_positions(DerivationKind::Still(Offset(5000))).expect("it is there");
     let mask = Mask { boxes: vec!["0@0,0,100,30 60@0,0,100,30".parse().expect("a box")], ..Mask::default() };
-    let copy = film.make(&Quiet, DerivationKind::Masked(&mask), folder.path()).await.expect("a copy").file;
-    let greys = ffmpeg(&format!("-i {} -fps_mode passthrough -pix_fmt gray -f rawvideo -", copy.display()));
+    let copy = film.make_derived(&Quiet, DerivationKind::Masked(&mask), folder.path()).await.expect("a copy").file;
+    let greys = run_ffmpeg(&format!("-i {} -fps_mode passthrough -pix_fmt gray -f rawvideo -", copy.display()));
     assert!(greys.len() == 60 * 96 * 64 && greys.iter().all(|grey| *grey < 40));
 }
 
@@ -448,28 +476,31 @@ async fn a_box_covers_what_the_header_leaves_out_and_a_frame_that_asks_to_be_tur
 async fn a_slow_silent_film_with_reordered_pictures_is_clipped_and_masked() {
     let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
     let path = folder.path().join("slow.mp4");
-    ffmpeg(&format!("-f lavfi -i color=s=96x64:r=1:d=12 {H264} -x264-params bframes=3:b-adapt=0 {}", path.display()));
-    assert!(!probe(&path).await.keeps_positions(), "the desk does not leave it to the browser");
+    run_ffmpeg(&format!(
+        "-f lavfi -i color=s=96x64:r=1:d=12 {H264} -x264-params bframes=3:b-adapt=0 {}",
+        path.display()
+    ));
+    assert!(!probe(&path).await.has_exact_browser_positions(), "the desk does not leave it to the browser");
     let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
-    film.make(&Quiet, DerivationKind::Clip(Offset(1000), Offset(4000)), folder.path()).await.expect("a clip");
+    film.make_derived(&Quiet, DerivationKind::Clip(Offset(1000), Offset(4000)), folder.path()).await.expect("a clip");
     let boxes = vec!["0@0,0,50,50 12@0,0,50,50".parse().expect("a box")];
     let mask = Mask { boxes, start: Some(Offset(2500)), ..Mask::default() };
-    let made = film.make(&Quiet, DerivationKind::Masked(&mask), folder.path()).await.expect("a copy");
-    assert_part(&made, 3000..12_000, 1000).await;
+    let made = film.make_derived(&Quiet, DerivationKind::Masked(&mask), folder.path()).await.expect("a copy");
+    assert_covers_time_range(&made, 3000..12_000, 1000).await;
 }
 
 #[tokio::test]
 async fn a_box_may_move_for_half_an_hour() {
     let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
     let path = folder.path().join("long.mp4");
-    ffmpeg(&format!("-f lavfi -i color=white:s=32x16:r=5:d=1800 {H264} {}", path.display()));
+    run_ffmpeg(&format!("-f lavfi -i color=white:s=32x16:r=5:d=1800 {H264} {}", path.display()));
     let mask = Mask { boxes: vec!["0@0,0,20,100 1800@80,0,20,100".parse().expect("a box")], ..Mask::default() };
     let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
-    let made = film.make(&Quiet, DerivationKind::Masked(&mask), folder.path()).await;
-    if film.ffmpeg.check_scripts().is_err() {
+    let made = film.make_derived(&Quiet, DerivationKind::Masked(&mask), folder.path()).await;
+    if film.ffmpeg.require_script_support().is_err() {
         return assert!(made.is_err_and(|why| why.render(Lang::En).contains("needs 4.3 or later")));
     }
     let copy = made.expect("a copy").file;
-    let last = ffmpeg(&format!("-ss 1799 -i {} -frames 1 -pix_fmt gray -f rawvideo -", copy.display()));
+    let last = run_ffmpeg(&format!("-ss 1799 -i {} -frames 1 -pix_fmt gray -f rawvideo -", copy.display()));
     assert!(last[2] > 200 && last[29] < 40, "{:?}", &last[..32]);
 }

@@ -8,7 +8,7 @@ const ENTITIES: [(&str, &str); 8] =
 const MARKUP_BYTES_MAX: usize = 256;
 
 /// Each speaker in turn, with their words. Words outside any voice have none.
-pub(super) fn voices(text: &str) -> Vec<(String, String)> {
+pub(super) fn split_by_speaker(text: &str) -> Vec<(String, String)> {
     let (mut turns, mut rest) = (vec![(String::new(), String::new())], text);
     while let Some(next) = rest.chars().next() {
         let words = &mut turns.last_mut().expect("it begins with one").1;
@@ -41,14 +41,14 @@ pub(super) fn voices(text: &str) -> Vec<(String, String)> {
     let said = turns.into_iter().enumerate();
     let said =
         said.filter(|(index, (_, words))| if is_silent { *index == first_named } else { !words.trim().is_empty() });
-    said.map(|(_, (speaker, words))| (unescaped(&speaker), unescaped(&words))).collect()
+    said.map(|(_, (speaker, words))| (unescape(&speaker), unescape(&words))).collect()
 }
 
-fn unescaped(text: &str) -> String {
+fn unescape(text: &str) -> String {
     let mut parts = text.trim().split('&');
     let mut plain = parts.next().unwrap_or_default().to_owned();
     for part in parts {
-        match part.split_once(';').and_then(|(name, rest)| Some((entity(name)?, rest))) {
+        match part.split_once(';').and_then(|(name, rest)| Some((decode_entity(name)?, rest))) {
             Some((letter, rest)) => plain.extend([letter.as_str(), rest]),
             None => plain.extend(["&", part]),
         }
@@ -56,7 +56,7 @@ fn unescaped(text: &str) -> String {
     plain
 }
 
-fn entity(name: &str) -> Option<String> {
+fn decode_entity(name: &str) -> Option<String> {
     let Some(number) = name.strip_prefix('#') else {
         return ENTITIES.iter().find(|(known, _)| *known == name).map(|(_, text)| (*text).to_owned());
     };
@@ -83,7 +83,8 @@ mod tests {
             ("<v 甲>", "甲:"),
             ("", ":"),
         ] {
-            let turns: Vec<_> = super::voices(cue).iter().map(|(who, words)| format!("{who}:{words}")).collect();
+            let turns: Vec<_> =
+                super::split_by_speaker(cue).iter().map(|(who, words)| format!("{who}:{words}")).collect();
             assert_eq!(turns.join("|"), expected);
         }
     }

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use strongroom_i18n::chinese;
+use strongroom_i18n::{Lang, chinese, naming};
 use strongroom_profile::words::{DISOWNED, DISOWNED_NOTE, Of, VERDICT};
+use strongroom_proto::ingest::MediaFacts;
 use strongroom_proto::{
     activity::{ActivityReport, ShowActivityRequest},
     admin::{Device, ListDevicesRequest},
@@ -13,12 +14,14 @@ use strongroom_proto::{
     convert,
     search::{Hit, SearchItemsRequest},
 };
+use strongroom_types::MediaType;
+use strongroom_types::media_facts::{Finding, Source};
 use strongroom_types::{DeviceId, Reason};
 
-use super::{FormSubject, Reader, activity, length};
+use super::{FormSubject, Reader, activity, format_duration};
 use crate::{
     Facts, FieldValues, FormError,
-    facts::{OR, distinct, first, or, time, values},
+    facts::{OR, PRINTED, distinct_nonempty, first_filled, set_printed_text, text_or, time, values},
     nature,
 };
 
@@ -31,28 +34,33 @@ pub(super) const CONTENTS_MAX: usize = 5;
 const KIND_CHARS_MAX: usize = 12;
 
 /// These items, numbered as their copies are: recordings first, and by corrected time.
-pub(crate) async fn facts(reader: &mut Reader<'_>, subject: &str, ids: &[Bytes]) -> Result<Facts, FormError> {
-    let (hits, gone) = hits(reader, ids).await?;
+pub(crate) async fn fetch_form_facts(
+    reader: &mut Reader<'_>,
+    subject: &str,
+    ids: &[Bytes],
+) -> Result<Facts, FormError> {
+    let (hits, gone) = fetch_hits_and_gone_ids(reader, ids).await?;
     let unit = hits.first().and_then(|hit| hit.item.as_ref()).map_or("", |item| item.unit_id.as_str());
-    let mut facts = reader.begin(unit, subject).await?;
+    let mut facts = reader.new_facts_for_unit(unit, subject).await?;
     let mut reviewed = None;
     if let [case] = common_cases(&hits)[..] {
-        let shown = reader.ask_if_there(ShowCaseRequest { case_id: case.to_owned() }).await?;
+        let shown = reader.call_if_visible(ShowCaseRequest { case_id: case.to_owned() }).await?;
         reviewed = shown.and_then(|shown| shown.case);
         facts.values = values! { case_no: case, case_title: reviewed.clone().unwrap_or_default().title };
     }
-    facts.rows = rows(reader, hits, reviewed.as_ref()).await?;
+    facts.rows = build_item_rows(reader, hits, reviewed.as_ref()).await?;
     for id in gone {
         let seq = values! { seq: facts.rows.len() + 1 };
-        facts.rows.push(gone_row(&id).into_iter().chain(seq).collect());
+        facts.rows.push(row_for_gone_item(&id).into_iter().chain(seq).collect());
     }
     Ok(facts)
 }
 
-pub(super) async fn of_case(reader: &mut Reader<'_>, id: &str) -> Result<Facts, FormError> {
-    let case = convert::required("case", reader.ask(ShowCaseRequest { case_id: id.to_owned() }).await?.case)?;
-    let mut facts = reader.begin(&case.unit_id, &case.case_id).await?;
-    let mut bound = reader.all(ListCaseItemsRequest { case_id: case.case_id.clone(), ..Default::default() }).await?;
+pub(super) async fn fetch_case_facts(reader: &mut Reader<'_>, id: &str) -> Result<Facts, FormError> {
+    let case = convert::require_field("case", reader.call(ShowCaseRequest { case_id: id.to_owned() }).await?.case)?;
+    let mut facts = reader.new_facts_for_unit(&case.unit_id, &case.case_id).await?;
+    let mut bound =
+        reader.list_all(ListCaseItemsRequest { case_id: case.case_id.clone(), ..Default::default() }).await?;
     bound.retain(|binding| binding.correction_id.is_empty());
     let ids: Vec<_> =
         bound.iter().filter(|binding| binding.gone.is_empty()).map(|binding| binding.item_id.clone()).collect();
@@ -60,7 +68,9 @@ pub(super) async fn of_case(reader: &mut Reader<'_>, id: &str) -> Result<Facts, 
         facts.notes.push(format!("本案另有 {} 件资料已依规销毁或移出，未列入。", bound.len() - ids.len()));
     }
     facts.values = values! { case_no: case.case_id, case_title: case.title };
-    facts.rows = rows(reader, recordings(hits(reader, &ids).await?.0), Some(&case)).await?;
+    facts.rows =
+        build_item_rows(reader, keep_only_recordings(fetch_hits_and_gone_ids(reader, &ids).await?.0), Some(&case))
+            .await?;
     for binding in bound.iter().filter(|binding| !binding.proposed_correction_id.is_empty()) {
         let (item, correction) = (hex::encode(&binding.item_id), &binding.proposed_correction_id);
         if let Some(row) = facts.rows.iter().find(|row| row["item"] == item) {
@@ -70,32 +80,33 @@ pub(super) async fn of_case(reader: &mut Reader<'_>, id: &str) -> Result<Facts, 
     Ok(facts)
 }
 
-pub(super) async fn of_unit(reader: &mut Reader<'_>, about: &FormSubject) -> Result<Facts, FormError> {
-    let mut facts = reader.begin(&about.subject, &about.number()).await?;
-    let (from_unix_ms, to_unix_ms) = about.bounds();
+pub(super) async fn fetch_unit_facts(reader: &mut Reader<'_>, about: &FormSubject) -> Result<Facts, FormError> {
+    let mut facts = reader.new_facts_for_unit(&about.subject, &about.form_number()).await?;
+    let (from_unix_ms, to_unix_ms) = about.period_bounds_ms();
     let asked = SearchItemsRequest { unit_id: facts.unit.clone(), from_unix_ms, to_unix_ms, ..Default::default() };
-    facts.values = values! { department: reader.unit_name(&facts.unit), period: about.period_words() };
-    let mut hits = recordings(reader.all(asked).await?);
+    facts.values = values! { department: reader.unit_name(&facts.unit), period: about.describe_period() };
+    let mut hits = keep_only_recordings(reader.list_all(asked).await?);
     hits.retain(|hit| !hit.item.iter().flat_map(|item| &item.media).any(|media| media.companion));
     // Its disposal stands until two people release it, and nobody can label it before that.
-    let returned = hits.extract_if(.., |hit| hit.item.as_ref().is_some_and(waits_after_disposal)).count();
+    let returned = hits.extract_if(.., |hit| hit.item.as_ref().is_some_and(is_quarantined_after_disposal)).count();
     if returned > 0 {
         facts.notes.push(format!("另有 {returned} 件资料销毁后再次出现，正在隔离，未列入。"));
     }
-    facts.rows = rows(reader, hits, None).await?;
+    facts.rows = build_item_rows(reader, hits, None).await?;
     // In the archive, a file name does not count as what a recording shows (R-000-20).
     for row in &mut facts.rows {
         row.insert("content".to_owned(), row["labelled"].clone());
+        row.remove(&format!("{PRINTED}content"));
         // Nobody here recorded what was taken over, so nobody can be asked for what the old system left out.
         if !row["taken_over"].is_empty() {
             row.insert(format!("{OR}content"), format!("原系统未记载（文件 {}）", row["file_name"]));
-            row.insert(format!("{OR}officer"), or(&row["recorder"], "原系统未记载").to_owned());
+            row.insert(format!("{OR}officer"), text_or(&row["recorder"], "原系统未记载").to_owned());
         }
     }
     Ok(facts)
 }
 
-fn waits_after_disposal(item: &Item) -> bool {
+fn is_quarantined_after_disposal(item: &Item) -> bool {
     item.quarantined
         && item.findings.iter().any(|it| ["DISPOSED_BEFORE", "ERASED_BEFORE_RESTORE"].contains(&it.as_str()))
 }
@@ -103,66 +114,103 @@ fn waits_after_disposal(item: &Item) -> bool {
 /// The label that keeps a verdict such as `review.complete` for one case. It names the record of the case's opening, since a
 /// case's number can be corrected, and can be too long for a label.
 #[must_use]
-pub fn verdict_label(name: &str, case: &Case) -> String {
+pub fn verdict_label_name_for_case(name: &str, case: &Case) -> String {
     format!("{name}#{}", case.record_seq)
 }
 
 /// Not a scanned paper, and not derived.
 pub(crate) fn is_recording(row: &FieldValues) -> bool {
-    first(row, &["device"]) != DeviceId::DESK
+    first_filled(row, &["device"]) != DeviceId::DESK
 }
 
 /// The contents of the items, in one field.
-pub(crate) fn summary(contents: &[&str], item_count: usize) -> String {
+pub(crate) fn summarise_contents(contents: &[&str], item_count: usize) -> String {
     let more = if contents.len() > CONTENTS_MAX { "等" } else { "" };
     format!("{}{more}（共 {item_count} 件）", contents[..contents.len().min(CONTENTS_MAX)].join("；"))
 }
 
-/// An item's content, or else its file name, or else its id.
-pub(super) fn content(item: &Item) -> String {
-    let made = nature::method_name(&item.derivation_method).map(|name| format!("（{name}）"));
-    or(or(labelled(item), &item.file_name), &hex::encode(&item.item_id)).to_owned() + &made.unwrap_or_default()
+/// An item's content for programs: its label, or else its file name, or else its id.
+pub(super) fn content_text(item: &Item) -> String {
+    let made = nature::derived_product_name(&item.derivation_method).map(|name| format!("（{name}）"));
+    text_or(text_or(content_label(item), &item.file_name), &hex::encode(&item.item_id)).to_owned()
+        + &made.unwrap_or_default()
 }
 
-/// The cells of one item, without those of its activity. None if it is gone, or belongs to another unit.
-pub(super) async fn one(reader: &Reader<'_>, id: &Bytes) -> Result<Option<FieldValues>, FormError> {
-    let hit = match hits(reader, std::slice::from_ref(id)).await {
-        Err(FormError::Client(error)) if error.is(Reason::OutsideUnit) || error.is(Reason::NotFound) => None,
-        found => found?.0.pop(),
+/// An item's title on paper. One whose words are hidden has its id, by which those who may see them find it.
+pub(super) fn printed_title(item: &Item, about: &Hit) -> String {
+    if item.file_name.is_empty() {
+        return hex::encode(&item.item_id);
+    }
+    // A search tells only the beginning of a long label.
+    let is_cut = about.matter.ends_with('…');
+    let matter = if is_cut { text_or(content_label(item), &about.matter) } else { &about.matter };
+    naming::item_title(Lang::Zh, item, &Hit { party: about.party.clone(), matter: matter.to_owned(), ..Hit::default() })
+}
+
+/// None if the item is gone, or belongs to another unit.
+pub(super) async fn find_hit(reader: &Reader<'_>, id: &Bytes) -> Result<Option<Hit>, FormError> {
+    match fetch_hits_and_gone_ids(reader, std::slice::from_ref(id)).await {
+        Err(FormError::Client(error))
+            if error.is_refused_for(Reason::OutsideUnit) || error.is_refused_for(Reason::NotFound) =>
+        {
+            Ok(None)
+        }
+        found => Ok(found?.0.pop()),
+    }
+}
+
+/// The cells of one item that is [`find_hit`], without those of its activity.
+pub(super) async fn fetch_item_cells(reader: &Reader<'_>, id: &Bytes) -> Result<Option<FieldValues>, FormError> {
+    Ok(find_hit(reader, id).await?.and_then(|hit| Some(build_item_row(reader, &hit, hit.item.as_ref()?, None))))
+}
+
+/// An item inside a sentence.
+pub(super) struct Mention {
+    /// Its content and start.
+    pub(super) text: String,
+    /// Its name.
+    pub(super) printed: String,
+}
+
+/// An item that is not found goes by its id.
+pub(super) async fn fetch_item_mention(reader: &Reader<'_>, id: &Bytes) -> Result<Mention, FormError> {
+    let Some(row) = fetch_item_cells(reader, id).await? else {
+        return Ok(Mention { text: hex::encode(id), printed: hex::encode(id) });
     };
-    Ok(hit.and_then(|hit| Some(row(reader, &hit, hit.item.as_ref()?, None))))
+    let text = format!("{}（{:.16}）", row["content"], row["rec_start"]);
+    let printed = if row["file_name"].is_empty() { text.clone() } else { row["name"].clone() };
+    Ok(Mention { text, printed })
 }
 
-/// An item inside a sentence: its content and start, or else its id.
-pub(super) async fn named(reader: &Reader<'_>, id: &Bytes) -> Result<String, FormError> {
-    let name = |row: FieldValues| format!("{}（{:.16}）", row["content"], row["rec_start"]);
-    Ok(one(reader, id).await?.map_or_else(|| hex::encode(id), name))
-}
-
-fn labelled(item: &Item) -> &str {
-    first(&item.labels, &["content", "inspect_content"])
+fn content_label(item: &Item) -> &str {
+    first_filled(&item.labels, &["content", "inspect_content"])
 }
 
 /// An activity does not say which of its officers held the camera. The custodian's register does, or a label.
-fn recorder(item: &Item, officers: &[&str]) -> String {
+fn describe_recorder(item: &Item, officers: &[&str]) -> String {
     let only = if let [only] = officers { *only } else { "" };
-    let by = or(&item.recorded_by, only);
-    let is_disowned = !by.is_empty() && !first(&item.labels, &[DISOWNED]).is_empty();
+    let by = text_or(&item.recorded_by, only);
+    let is_disowned = !by.is_empty() && !first_filled(&item.labels, &[DISOWNED]).is_empty();
     let by = if is_disowned { format!("{by}{DISOWNED_NOTE}") } else { by.to_owned() };
-    let by = match first(&item.labels, &[strongroom_types::takeover::OFFICER]) {
+    let by = match first_filled(&item.labels, &[strongroom_types::takeover::OFFICER]) {
         claimed if by.is_empty() && !claimed.is_empty() => format!("{claimed}（据原系统记载）"),
         _ => by,
     };
     // Any recorder can set the label, so it must not hide what the register says.
-    match first(&item.labels, &["recorder"]) {
+    match first_filled(&item.labels, &["recorder"]) {
         "" => by,
         labelled if by.is_empty() || labelled == by => labelled.to_owned(),
         labelled => format!("{labelled}（据标注；登记为{by}）"),
     }
 }
 
+/// The list of devices lacks a camera that has moved to another unit. It serves for a node of an earlier release.
+fn device_model<'a>(item: &'a Item, listed: Option<&'a Device>) -> &'a str {
+    text_or(&item.device_model, listed.map_or("", |device| device.brand_model.as_str()))
+}
+
 /// A receipt goes on naming the camera of the seal, so a paper must explain why it names another.
-fn device_number(item: &Item) -> String {
+fn describe_device_number(item: &Item) -> String {
     match item.sealed_device_id.as_str() {
         "" => item.device_id.clone(),
         sealed => format!("{}（经更正，封存时记为 {sealed}）", item.device_id),
@@ -170,42 +218,42 @@ fn device_number(item: &Item) -> String {
 }
 
 /// Where a start came from, unless that is the device's own clock.
-pub(super) fn source_mark(item: &Item) -> &'static str {
-    let has = |finding: &str| item.findings.iter().any(|found| found == finding);
-    match item.media.as_ref().map_or("", |media| media.start_source.as_str()) {
-        "correction" => "（经更正）",
-        "file-system" => "（据文件时间）",
-        "typed" if has("TAKEN_OVER") => "（据原系统记载，证明自接管时起）",
-        _ if has("TAKEN_OVER") => "（接管自原系统，证明自接管时起）",
-        "typed" => "（人工填写）",
-        _ if has("CLOCK_FAULT") => "（设备时钟有误）",
-        _ if has("TIME_OF_FIRST_CHAPTER") => "（系首段的时间）",
-        _ if has("TIME_ZONE_ASSUMED") => "（时区系推定）",
-        _ if has("TIME_SOURCES_DISAGREE") => "（时间来源不一致）",
+pub(super) fn start_time_source_note(item: &Item) -> &'static str {
+    let has = |finding: Finding| item.findings.iter().any(|found| found == finding.name());
+    match item.media.as_ref().and_then(MediaFacts::start_source) {
+        Some(Source::Correction) => "（经更正）",
+        Some(Source::FileSystem) => "（据文件时间）",
+        Some(Source::Typed) if has(Finding::TakenOver) => "（据原系统记载，证明自接管时起）",
+        _ if has(Finding::TakenOver) => "（接管自原系统，证明自接管时起）",
+        Some(Source::Typed) => "（人工填写）",
+        _ if has(Finding::ClockFault) => "（设备时钟有误）",
+        _ if has(Finding::FirstChapterTime) => "（系首段的时间）",
+        _ if has(Finding::ZoneAssumed) => "（时区系推定）",
+        _ if has(Finding::TimesDisagree) => "（时间来源不一致）",
         _ => "",
     }
 }
 
 /// 记录保存情况. An interruption is told although it is explained.
-fn preserved(report: &ActivityReport) -> String {
-    let state = chinese::of_code("preserved", or(&report.preservation_detail, &report.preservation));
+fn preservation_text(report: &ActivityReport) -> String {
+    let state = chinese::word_for_code("preserved", text_or(&report.preservation_detail, &report.preservation));
     let told = |words: &str, is_unknown: bool| {
         let gaps = report.gaps.iter().filter(|gap| gap.unknown == is_unknown);
         let gaps_ms: i64 = gaps.clone().map(|gap| gap.to_unix_ms.saturating_sub(gap.from_unix_ms)).sum();
         match gaps.count() {
             0 => String::new(),
-            count => format!("（{words} {count} 处，共 {}）", length(gaps_ms.unsigned_abs())),
+            count => format!("（{words} {count} 处，共 {}）", format_duration(gaps_ms.unsigned_abs())),
         }
     };
     state + &told("间断", false) + &told("是否有录像不明", true)
 }
 
 /// The row of an item that was disposed of or removed since its request. Nothing that described it is left.
-fn gone_row(id: &[u8]) -> FieldValues {
+fn row_for_gone_item(id: &[u8]) -> FieldValues {
     let cells = "file_name format size device_no sha256 sealed_at rec_start rec_end start end duration officers recorder \
                  place brand_model category matter record_item department class review_complete review_standard";
     let mut row: FieldValues = cells.split_whitespace().map(|name| (name.to_owned(), "—".to_owned())).collect();
-    let fate = chinese::of_code("preserved", "gone");
+    let fate = chinese::word_for_code("preserved", "gone");
     row.extend(values! { item: hex::encode(id), gone: "yes", nature: fate, content: fate, preservation_status: fate });
     row
 }
@@ -214,76 +262,83 @@ fn gone_row(id: &[u8]) -> FieldValues {
 fn common_cases(hits: &[Hit]) -> Vec<&str> {
     let goes_along =
         |hit: &Hit| hit.case_ids.is_empty() && hit.item.as_ref().is_some_and(|item| item.device_id == DeviceId::DESK);
-    let mut cases = distinct(hits.iter().flat_map(|hit| &hit.case_ids).map(String::as_str));
+    let mut cases = distinct_nonempty(hits.iter().flat_map(|hit| &hit.case_ids).map(String::as_str));
     cases.retain(|case| hits.iter().all(|hit| goes_along(hit) || hit.case_ids.iter().any(|of| of == case)));
     cases
 }
 
-fn recordings(mut hits: Vec<Hit>) -> Vec<Hit> {
+fn keep_only_recordings(mut hits: Vec<Hit>) -> Vec<Hit> {
     hits.retain(|hit| hit.item.as_ref().is_some_and(|item| item.device_id != DeviceId::DESK));
     hits
 }
 
 /// A search tells more of an item than the catalogue: its cases, officers and corrected time. Those that are gone come second.
-async fn hits(reader: &Reader<'_>, ids: &[Bytes]) -> Result<(Vec<Hit>, Vec<Bytes>), FormError> {
+async fn fetch_hits_and_gone_ids(reader: &Reader<'_>, ids: &[Bytes]) -> Result<(Vec<Hit>, Vec<Bytes>), FormError> {
     let (mut hits, mut gone) = (Vec::new(), Vec::new());
     for id in ids {
-        let found = reader.ask(SearchItemsRequest { text: hex::encode(id), ..Default::default() }).await?.hits;
-        hits.push(match found.into_iter().find(|hit| hit.item.as_ref().is_some_and(|item| item.item_id == *id)) {
+        hits.push(match reader.client.fetch_search_hit(id).await? {
             Some(hit) => hit,
             None => {
-                let item = match reader.ask(ShowItemRequest { item_id: id.clone() }).await {
-                    Err(error) if error.is(Reason::Disposed) || error.is(Reason::Removed) => None,
-                    shown => Some(convert::required("item", shown?.item)?),
+                let item = match reader.call(ShowItemRequest { item_id: id.clone() }).await {
+                    Err(error) if error.is_refused_for(Reason::Disposed) || error.is_refused_for(Reason::Removed) => {
+                        None
+                    }
+                    shown => Some(convert::require_field("item", shown?.item)?),
                 };
                 let Some(item) = item.filter(|item| item.removed.is_none()) else {
                     gone.push(id.clone());
                     continue;
                 };
-                Hit { started_unix_ms: item.recorded_start_unix_ms, item: Some(item), ..Hit::default() }
+                naming::build_search_hit(item, &[])
             }
         });
     }
     Ok((hits, gone))
 }
 
-async fn rows(reader: &Reader<'_>, mut hits: Vec<Hit>, case: Option<&Case>) -> Result<Vec<FieldValues>, FormError> {
+async fn build_item_rows(
+    reader: &Reader<'_>,
+    mut hits: Vec<Hit>,
+    case: Option<&Case>,
+) -> Result<Vec<FieldValues>, FormError> {
     hits.sort_by_key(|hit| {
         (hit.item.as_ref().is_some_and(|item| item.device_id == DeviceId::DESK), hit.started_unix_ms)
     });
-    let devices = reader.ask(ListDevicesRequest {}).await?.devices;
+    let devices = reader.call(ListDevicesRequest {}).await?.devices;
     let (mut rows, mut reports) = (Vec::new(), BTreeMap::new());
     for mut hit in hits {
-        let mut item = convert::required("item", hit.item.take())?;
+        let mut item = convert::require_field("item", hit.item.take())?;
         // An earlier release names only the activity that an item was sent with.
         if item.media.is_none() && !item.activity_id.is_empty() {
             item.activity_ids.push(item.activity_id.clone());
         }
         for activity_id in &item.activity_ids {
             if !reports.contains_key(activity_id) {
-                let shown = reader.ask_if_there(ShowActivityRequest { activity_id: activity_id.clone() }).await?;
+                let shown = reader.call_if_visible(ShowActivityRequest { activity_id: activity_id.clone() }).await?;
                 reports.insert(activity_id.clone(), shown.and_then(|shown| shown.report));
             }
         }
-        let mut row = row(reader, &hit, &item, devices.iter().find(|device| device.device_id == item.device_id));
+        let mut row =
+            build_item_row(reader, &hit, &item, devices.iter().find(|device| device.device_id == item.device_id));
         let original = match item.derived_from_item_id.clone() {
             item_id if item_id.is_empty() => None,
-            item_id => reader.ask_if_there(ShowItemRequest { item_id }).await?.and_then(|shown| shown.item),
+            item_id => reader.call_if_visible(ShowItemRequest { item_id }).await?.and_then(|shown| shown.item),
         };
-        row.extend(nature::of_item(&item, original.as_ref()));
-        let of_activity = item.activity_ids.iter().find_map(|id| of_activity(reader, &item, reports[id].as_ref()?));
+        row.extend(nature::nature_cells(&item, original.as_ref()));
+        let of_activity = item.activity_ids.iter().find_map(|id| activity_cells(reader, &item, reports[id].as_ref()?));
         row.extend(of_activity.into_iter().flatten().filter(|(_, text)| !text.is_empty()));
         for name in LABELS {
             // The annex asks that the list says what the label says; elsewhere the registers know better.
             // A search gives only the beginning of a long text.
-            let is_its_beginning = |label: &str| label.starts_with(first(&row, &[name]).trim_end_matches('…'));
+            let is_its_beginning = |label: &str| label.starts_with(first_filled(&row, &[name]).trim_end_matches('…'));
             let label = item.labels.get(name).filter(|label| !label.trim().is_empty());
             if let Some(label) = label.filter(|label| name == "record_item" || is_its_beginning(label)) {
                 row.insert(name.to_owned(), label.clone());
             }
         }
         for (name, column) in [("complete", "review_complete"), ("standard", "review_standard"), ("remark", "remark")] {
-            let verdict = case.and_then(|case| item.labels.get(&verdict_label(&format!("{VERDICT}{name}"), case)));
+            let verdict =
+                case.and_then(|case| item.labels.get(&verdict_label_name_for_case(&format!("{VERDICT}{name}"), case)));
             row.extend(verdict.map(|verdict| (column.to_owned(), verdict.clone())));
         }
         if item.loss.is_some() {
@@ -295,52 +350,53 @@ async fn rows(reader: &Reader<'_>, mut hits: Vec<Hit>, case: Option<&Case>) -> R
     Ok(rows)
 }
 
-fn row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> FieldValues {
+fn build_item_row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> FieldValues {
     let length_ms = item.recorded_end_unix_ms.saturating_sub(item.recorded_start_unix_ms);
     let mark = if time(hit.started_unix_ms) == time(item.recorded_start_unix_ms) { "" } else { "（推算）" };
     let [mut start, mut end] = [0, length_ms].map(|ms| time(hit.started_unix_ms.saturating_add(ms)) + mark);
     let duration = match u64::try_from(length_ms) {
-        Ok(ms @ 1..) => length(ms),
-        _ if ["photo", "document"].contains(&item.media_type.as_str()) => "—".to_owned(),
+        Ok(ms @ 1..) => format_duration(ms),
+        _ if matches!(item.media_type(), Some(MediaType::Photo | MediaType::Document)) => "—".to_owned(),
         _ => {
             "不明".clone_into(&mut end);
             end.clone()
         }
     };
-    let has = |finding: &str| item.findings.iter().any(|found| found == finding);
+    let has = |finding: Finding| item.findings.iter().any(|found| found == finding.name());
     let media = item.media.clone().unwrap_or_default();
-    start.push_str(source_mark(item));
-    end.push_str(if length_ms > 0 { source_mark(item) } else { "" });
+    start.push_str(start_time_source_note(item));
+    end.push_str(if length_ms > 0 { start_time_source_note(item) } else { "" });
     let duration = duration
-        + if media.length_source == "correction" {
+        + if media.length_source() == Some(Source::Correction) {
             "（经更正）"
-        } else if has("UNFINISHED") {
+        } else if has(Finding::Unfinished) {
             "（文件未写完）"
         } else {
             ""
         };
     let (id, is_desk) = (hex::encode(&item.item_id), item.device_id == DeviceId::DESK);
     let ending = item.file_name.rsplit_once('.').map_or("", |(_, ending)| ending);
-    let ending = if has("TYPE_SOURCES_DISAGREE") { or(&media.container, ending) } else { ending };
-    let recorder = recorder(item, &hit.officers.iter().map(String::as_str).collect::<Vec<_>>());
+    let ending = if has(Finding::TypesDisagree) { text_or(&media.container, ending) } else { ending };
+    let recorder = describe_recorder(item, &hit.officers.iter().map(String::as_str).collect::<Vec<_>>());
     // Without an activity, only the register says who was there.
     let is_by_register = item.activity_ids.is_empty() && hit.officers == [item.recorded_by.as_str()];
     let officers = if is_by_register { recorder.clone() } else { hit.officers.join("、") };
-    values! {
+    let mut row = values! {
         item: id,
-        file_name: or(&item.file_name, &id),
-        format: or(&or(ending, &media.container).to_uppercase(), "未注明"),
+        file_name: text_or(&item.file_name, &id),
+        format: text_or(&text_or(ending, &media.container).to_uppercase(), "未注明"),
         media_type: item.media_type,
         method: item.derivation_method,
         size: item.size_bytes,
         sha256: hex::encode(&item.sha256),
         sealed_at: time(item.sealed_at_unix_ms),
-        class: classes(item),
+        class: describe_classes(item),
+        is_classified: if ["", "open"].contains(&item.class.as_str()) { "" } else { "yes" },
         department: reader.unit_name(&item.unit_id),
         device: item.device_id,
         unit: item.unit_id,
-        device_no: if is_desk { "—".to_owned() } else { device_number(item) },
-        brand_model: device.map_or("", |device| device.brand_model.as_str()),
+        device_no: if is_desk { "—".to_owned() } else { describe_device_number(item) },
+        brand_model: device_model(item, device),
         rec_start: start,
         rec_end: end,
         start: start,
@@ -350,47 +406,61 @@ fn row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> 
         officers: officers,
         recorder: recorder,
         place: hit.place,
-        matter: hit.matter,
-        content: content(item),
-        labelled: labelled(item),
-        taken_over: if has("TAKEN_OVER") { "yes" } else { "" },
+        content: content_text(item),
+        title_without_party: printed_title(item, &Hit { matter: hit.matter.clone(), ..Hit::default() }),
+        name: naming::item_display_name(Lang::Zh, item, hit),
+        labelled: content_label(item),
+        taken_over: if has(Finding::TakenOver) { "yes" } else { "" },
         preservation_status: "已入库，未核对连续性",
+    };
+    set_printed_text(&mut row, "content", printed_title(item, hit));
+    row.extend(matter_cells(item, hit));
+    row
+}
+
+/// 执法事项 where no activity says it. A search's `matter` is what the recording shows, which is something else. It is only
+/// named in the default wording, so that a package can still be made and the matter can be typed.
+fn matter_cells(item: &Item, hit: &Hit) -> FieldValues {
+    let mut cells = values! { matter: first_filled(&item.labels, &["matter"]) };
+    if !hit.matter.is_empty() {
+        cells.insert(format!("{OR}matter"), format!("未登记（摄录内容：{}）", hit.matter));
     }
+    cells
 }
 
 /// None if the item does not count as a recording of the activity, or its words are not the caller's to see.
-fn of_activity(reader: &Reader<'_>, item: &Item, report: &ActivityReport) -> Option<FieldValues> {
+fn activity_cells(reader: &Reader<'_>, item: &Item, report: &ActivityReport) -> Option<FieldValues> {
     let activity = report.activity.as_ref().filter(|_| !item.file_name.is_empty())?;
     let placed = report.items.iter().find(|placed| placed.item_id == item.item_id && placed.counts)?;
     let phase = placed.phase.and_then(|phase| activity.phases.get(usize::try_from(phase).ok()?.checked_sub(1)?));
     let names: Vec<_> = activity.officers.iter().map(|officer| officer.name.as_str()).collect();
-    let kind = reader.word(Of::Activity, &activity.kind);
+    let kind = reader.word_for_code(Of::Activity, &activity.kind);
     Some(values! {
-        officer: activity::officers(activity),
+        officer: activity::officer_names_with_certificates(activity),
         officers: names.join("、"),
-        recorder: recorder(item, &names),
-        place: or(phase.map_or("", |phase| phase.place.as_str()), &activity.place),
+        recorder: describe_recorder(item, &names),
+        place: text_or(phase.map_or("", |phase| phase.place.as_str()), &activity.place),
         matter: activity.matter,
-        record_item: phase.map_or_else(|| record_item(&kind, item, &activity.matter).to_owned(), |phase| phase.name.clone()),
-        preservation_status: preserved(report),
+        record_item: phase.map_or_else(|| recorded_matter_text(&kind, item).to_owned(), |phase| phase.name.clone()),
+        preservation_status: preservation_text(report),
     })
 }
 
 /// 记录事项 of a recording that has no phase. A clause lists several things, and does not say which of them this one shows.
-fn record_item<'a>(kind: &'a str, item: &'a Item, matter: &'a str) -> &'a str {
+fn recorded_matter_text<'a>(kind: &'a str, item: &'a Item) -> &'a str {
     let is_clause = kind.chars().count() > KIND_CHARS_MAX || kind.contains(['，', ',', '、']);
-    if is_clause { or(or(labelled(item), matter), kind) } else { kind }
+    if is_clause { text_or(content_label(item), kind) } else { kind }
 }
 
 /// All of an item's classes, or the one that a node of an earlier release names.
-fn classes(item: &Item) -> String {
+fn describe_classes(item: &Item) -> String {
     let all = if item.classes.is_empty() { item.class.clone() } else { item.classes.join(" ") };
-    chinese::of_code("class", &all)
+    chinese::word_for_code("class", &all)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{DeviceId, Hit, Item, common_cases, recorder};
+    use super::{DeviceId, Hit, Item, common_cases, describe_recorder};
 
     fn hit(device: &str, case: Option<&str>) -> Hit {
         let item = Some(Item { device_id: device.to_owned(), ..Item::default() });
@@ -402,13 +472,32 @@ mod tests {
         let labelled = Item { labels: [("recorder".to_owned(), "李娜".to_owned())].into(), ..Item::default() };
         let held = Item { recorded_by: "王强".to_owned(), ..Item::default() };
         assert_eq!(
-            [labelled, held, Item::default()].map(|item| recorder(&item, &["王强", "李娜"])),
+            [labelled, held, Item::default()].map(|item| describe_recorder(&item, &["王强", "李娜"])),
             ["李娜", "王强", ""]
         );
-        assert_eq!(recorder(&Item::default(), &["王强"]), "王强");
+        assert_eq!(describe_recorder(&Item::default(), &["王强"]), "王强");
         let labels = [("recorder".to_owned(), "李娜".to_owned())].into();
         let both = Item { labels, recorded_by: "王强".to_owned(), ..Item::default() };
-        assert_eq!(recorder(&both, &[]), "李娜（据标注；登记为王强）");
+        assert_eq!(describe_recorder(&both, &[]), "李娜（据标注；登记为王强）");
+    }
+
+    #[test]
+    fn what_a_film_shows_does_not_pass_for_its_matter() {
+        let about = Hit { matter: "测量面积".to_owned(), ..Hit::default() };
+        let labelled = Item { labels: [("matter".to_owned(), "非法占地".to_owned())].into(), ..Item::default() };
+        assert_eq!(super::matter_cells(&labelled, &about)["matter"], "非法占地");
+        let unlabelled = super::matter_cells(&Item::default(), &about);
+        assert_eq!(unlabelled["matter"], "");
+        assert_eq!(unlabelled["or:matter"], "未登记（摄录内容：测量面积）");
+        assert!(!super::matter_cells(&Item::default(), &Hit::default()).contains_key("or:matter"));
+    }
+
+    #[test]
+    fn a_camera_that_has_left_the_unit_keeps_its_model() {
+        let item = Item { device_model: "A7".to_owned(), ..Item::default() };
+        assert_eq!(super::device_model(&item, None), "A7");
+        let listed = super::Device { brand_model: "A7".to_owned(), ..Default::default() };
+        assert_eq!(super::device_model(&Item::default(), Some(&listed)), "A7");
     }
 
     #[test]
@@ -416,7 +505,7 @@ mod tests {
         let class = "state-secret".to_owned();
         let both = Item { classes: vec![class.clone(), "personal-privacy".to_owned()], ..Item::default() };
         assert_eq!(
-            [both, Item { class, ..Item::default() }].map(|item| super::classes(&item)),
+            [both, Item { class, ..Item::default() }].map(|item| super::describe_classes(&item)),
             ["国家秘密、个人隐私", "国家秘密"]
         );
     }
@@ -430,8 +519,8 @@ mod tests {
     #[test]
     fn a_corrected_camera_is_printed_with_the_one_that_the_receipt_names() {
         let item = Item { device_id: "A1001".to_owned(), ..Item::default() };
-        assert_eq!(super::device_number(&item), "A1001");
+        assert_eq!(super::describe_device_number(&item), "A1001");
         let corrected = Item { sealed_device_id: "A1002".to_owned(), ..item };
-        assert_eq!(super::device_number(&corrected), "A1001（经更正，封存时记为 A1002）");
+        assert_eq!(super::describe_device_number(&corrected), "A1001（经更正，封存时记为 A1002）");
     }
 }

@@ -15,7 +15,7 @@ static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
 
 static LOADED: LazyLock<Mutex<DescriptorPool>> = LazyLock::new(Mutex::default);
 
-pub(super) fn of<M: Name>() -> MessageDescriptor {
+pub(super) fn message_descriptor<M: Name>() -> MessageDescriptor {
     let name = M::full_name();
     let mut pool = LOADED.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(descriptor) = pool.get_message_by_name(&name) {

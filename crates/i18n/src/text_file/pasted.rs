@@ -12,20 +12,20 @@ const LOOK_ALIKES: [(&str, char); 7] =
 const ENCLOSURES: [(&str, &str); 5] = [("\"\"\"", "\"\"\""), ("'''", "'''"), ("\"", "\""), ("'", "'"), ("#", "\n")];
 
 /// The text with plain spaces. A look-alike sign is refused, because nobody can tell where a value in curly quotes ends.
-pub(super) fn mended(text: &str) -> Result<String, Message> {
+pub(super) fn normalise_toml(text: &str) -> Result<String, Message> {
     let (mut plain, mut rest) = (String::with_capacity(text.len()), text);
     while let Some(next) = rest.chars().next() {
         let line = || plain.matches('\n').count() + 1;
         if let Some((open, close)) = ENCLOSURES.into_iter().find(|(open, _)| rest.starts_with(open)) {
-            let (whole, after) = rest.split_at(open.len() + length_until(close, &rest[open.len()..]));
+            let (whole, after) = rest.split_at(open.len() + length_through_closer(close, &rest[open.len()..]));
             // A value that a curly quote was meant to close.
             if open.len() == 1 && open == close && !whole.ends_with(close) {
-                whole.chars().rev().find_map(|sign| refusal(sign, line)).map_or(Ok(()), Err)?;
+                whole.chars().rev().find_map(|sign| look_alike_sign_message(sign, line)).map_or(Ok(()), Err)?;
             }
             plain.push_str(whole);
             rest = after;
         } else {
-            refusal(next, line).map_or(Ok(()), Err)?;
+            look_alike_sign_message(next, line).map_or(Ok(()), Err)?;
             let is_odd_space = !next.is_ascii() && (next.is_whitespace() || next == '\u{200b}');
             plain.push(if is_odd_space { ' ' } else { next });
             rest = &rest[next.len_utf8()..];
@@ -35,7 +35,7 @@ pub(super) fn mended(text: &str) -> Result<String, Message> {
 }
 
 /// The bytes up to and with `close`. What belongs in one line ends with that line.
-fn length_until(close: &str, text: &str) -> usize {
+fn length_through_closer(close: &str, text: &str) -> usize {
     let mut signs = text.char_indices();
     while let Some((at, sign)) = signs.next() {
         if text[at..].starts_with(close) {
@@ -50,7 +50,7 @@ fn length_until(close: &str, text: &str) -> usize {
     text.len()
 }
 
-fn refusal(sign: char, line: impl Fn() -> usize) -> Option<Message> {
+fn look_alike_sign_message(sign: char, line: impl Fn() -> usize) -> Option<Message> {
     let (_, meant) = LOOK_ALIKES.into_iter().find(|(signs, _)| signs.contains(sign))?;
     Some(msg!("toml-sign-looks-alike", line = line(), sign = sign.to_string(), meant = meant.to_string()))
 }
@@ -63,14 +63,14 @@ mod tests {
     fn odd_spaces_become_plain_and_values_and_comments_stay() {
         let values = "b = \"“甲”\u{3000}\\\"，\" # ‘乙’\u{a0}\nc = '''\n＝''''\nd = 'C:\\'\n";
         let pasted = format!("\u{3000}a\u{a0}=\u{a0}\"x\"\u{a0}\n{values}");
-        assert_eq!(mended(&pasted).expect("reads"), format!(" a = \"x\" \n{values}"));
+        assert_eq!(normalise_toml(&pasted).expect("reads"), format!(" a = \"x\" \n{values}"));
     }
 
     #[test]
     fn a_sign_that_only_looks_right_is_named_with_its_line() {
         for (line, sign) in [("a = “x”", '“'), ("a = \"x”", '”'), ("a ＝ 1", '＝'), ("a = [1，2]", '，')]
         {
-            let why = mended(&format!("# “\n{line}\n")).expect_err(line).english();
+            let why = normalise_toml(&format!("# “\n{line}\n")).expect_err(line).render_english();
             assert!(why.contains(&format!("line 2 has {sign}")), "{why}");
         }
     }

@@ -66,48 +66,50 @@ struct Globals {
 pub(super) struct Bytes<'a>(pub(super) &'a [u8]);
 
 /// None if the stream is damaged.
-pub(super) fn outline(stream: &[u8]) -> Option<Outline> {
+pub(super) fn read_links_formats_and_size(stream: &[u8]) -> Option<Outline> {
     let (mut rest, mut outline, mut globals) = (Bytes(stream), Outline::default(), Globals::default());
     let (mut starts, mut formats, mut styles) = (Vec::new(), BTreeSet::new(), Vec::new());
     let (mut worded, mut fonts) = (BTreeSet::new(), Vec::new());
     loop {
-        match rest.record()? {
+        match rest.read_record()? {
             (EOF, _) => break,
             (FILE_PASS, _) => return Some(Outline { is_locked: true, ..outline }),
             (kind @ (BOUND_SHEET | NAME), mut data) => {
                 globals.longest_name = globals.longest_name.max(*data.0.get(if kind == NAME { 3 } else { 6 })?);
                 outline.memory_bytes += NAME_BYTES;
-                starts.extend(data.length().filter(|_| kind == BOUND_SHEET));
+                starts.extend(data.read_u32_length().filter(|_| kind == BOUND_SHEET));
             }
             (FORMAT, mut data) => {
-                let id = data.u16()?;
+                let id = data.read_u16()?;
                 let code = match data.0 {
-                    [_, 0, 1, wide @ ..] => utf16(wide),
+                    [_, 0, 1, wide @ ..] => decode_utf16(wide),
                     narrow => String::from_utf8_lossy(narrow.get(1..)?).into_owned(),
                 };
-                formats.extend(cell::shows_clock(None, &code).then_some(id));
-                worded.extend(cell::adds_words(&code).then_some(id));
+                formats.extend(cell::format_shows_time_of_day(None, &code).then_some(id));
+                worded.extend(cell::format_adds_words(&code).then_some(id));
             }
             (FONT, data) => {
                 // No font has the number 4.
                 fonts.extend((fonts.len() == 4).then_some(false));
-                fonts.push(font_strikes(data)?);
+                fonts.push(is_font_struck(data)?);
             }
             (XF, mut data) => {
-                globals.strikes.push(fonts.get(usize::from(data.u16()?)) == Some(&true));
-                styles.push(data.u16()?);
+                globals.strikes.push(fonts.get(usize::from(data.read_u16()?)) == Some(&true));
+                styles.push(data.read_u16()?);
             }
-            (SST, mut data) => globals.texts = texts(*data.skip(8)?, rest, &fonts)?,
+            (SST, mut data) => globals.texts = read_string_lengths_and_strikes(*data.skip(8)?, rest, &fonts)?,
             _ => {}
         }
     }
-    globals.clocks =
-        styles.iter().map(|id| formats.contains(id) || cell::shows_clock(Some((*id).into()), "")).collect();
+    globals.clocks = styles
+        .iter()
+        .map(|id| formats.contains(id) || cell::format_shows_time_of_day(Some((*id).into()), ""))
+        .collect();
     globals.words = styles.iter().map(|id| worded.contains(id)).collect();
     let mut unread_bytes = stream.len();
     for start in starts {
         let mut rest = Bytes(stream.get(start..)?);
-        outline.sheets.push(globals.sheet(&mut rest, &mut outline.memory_bytes)?);
+        outline.sheets.push(globals.read_sheet_links_and_formats(&mut rest, &mut outline.memory_bytes)?);
         // Sheets that overlap would be read many times.
         unread_bytes = unread_bytes.checked_sub(stream.len() - start - rest.0.len())?;
     }
@@ -115,12 +117,12 @@ pub(super) fn outline(stream: &[u8]) -> Option<Outline> {
 }
 
 impl Globals {
-    fn sheet(&self, rest: &mut Bytes<'_>, memory_bytes: &mut usize) -> Option<Sheet> {
-        rest.record().filter(|(kind, _)| *kind == BOF)?;
+    fn read_sheet_links_and_formats(&self, rest: &mut Bytes<'_>, memory_bytes: &mut usize) -> Option<Sheet> {
+        rest.read_record().filter(|(kind, _)| *kind == BOF)?;
         let (mut sheet, mut depth) = (Sheet::default(), 1);
         let (mut formula_count, mut formula_bytes, mut longest_shared) = (0, 0, 0);
         while depth > 0 {
-            let (kind, mut data) = rest.record()?;
+            let (kind, mut data) = rest.read_record()?;
             if kind == FORMULA {
                 (formula_count, formula_bytes) = (formula_count + 1, formula_bytes + data.0.len());
             }
@@ -130,26 +132,27 @@ impl Globals {
                 // A chart in the sheet.
                 _ if depth > 1 => {}
                 LABEL_SST | LABEL | RICH_LABEL => {
-                    let (at, style) = ((data.u16()?.into(), data.u16()?.into()), usize::from(data.u16()?));
+                    let (at, style) =
+                        ((data.read_u16()?.into(), data.read_u16()?.into()), usize::from(data.read_u16()?));
                     let (length, is_struck) =
-                        if kind == LABEL_SST { *self.texts.get(data.length()?)? } else { (0, false) };
+                        if kind == LABEL_SST { *self.texts.get(data.read_u32_length()?)? } else { (0, false) };
                     *memory_bytes += 3 * usize::from(length);
                     sheet.struck.extend((is_struck || self.strikes.get(style) == Some(&true)).then_some(at));
                 }
                 SHARED_FORMULA | ARRAY => longest_shared = data.0.len().max(longest_shared),
                 NUMBER | RK | MUL_RK | FORMULA => {
-                    let (row, first) = (u32::from(data.u16()?), u32::from(data.u16()?));
+                    let (row, first) = (u32::from(data.read_u16()?), u32::from(data.read_u16()?));
                     let numbers = data.0.as_chunks::<6>().0.iter().take(if kind == MUL_RK { usize::MAX } else { 1 });
                     for (column, number) in (first..).zip(numbers) {
-                        let style = usize::from(Bytes(number).u16()?);
+                        let style = usize::from(Bytes(number).read_u16()?);
                         sheet.clocks.extend((self.clocks.get(style) == Some(&true)).then_some((row, column)));
                         sheet.struck.extend((self.strikes.get(style) == Some(&true)).then_some((row, column)));
                         sheet.worded.extend((self.words.get(style) == Some(&true)).then_some((row, column)));
                     }
                 }
                 HLINK => {
-                    let at = (data.u16()?.into(), data.skip(2)?.u16()?.into());
-                    sheet.links.extend(target(*data.skip(22)?).map(|target| (at, target)));
+                    let at = (data.read_u16()?.into(), data.skip(2)?.read_u16()?.into());
+                    sheet.links.extend(hyperlink_target(*data.skip(22)?).map(|target| (at, target)));
                 }
                 _ => {}
             }
@@ -160,12 +163,12 @@ impl Globals {
     }
 }
 
-pub(super) fn font_strikes(mut font: Bytes<'_>) -> Option<bool> {
-    Some(font.skip(2)?.u16()? & 8 != 0)
+pub(super) fn is_font_struck(mut font: Bytes<'_>) -> Option<bool> {
+    Some(font.skip(2)?.read_u16()? & 8 != 0)
 }
 
 /// Each run is the place of its first character, and its font.
-pub(super) fn runs_strike(runs: &[u8], length: usize, fonts: &[bool]) -> bool {
+pub(super) fn has_struck_run(runs: &[u8], length: usize, fonts: &[bool]) -> bool {
     runs.as_chunks::<4>().0.iter().any(|[a, b, c, d]| {
         let [first, font] = [[*a, *b], [*c, *d]].map(|bytes| usize::from(u16::from_le_bytes(bytes)));
         first < length && fonts.get(font) == Some(&true)
@@ -173,17 +176,21 @@ pub(super) fn runs_strike(runs: &[u8], length: usize, fonts: &[bool]) -> bool {
 }
 
 /// [`Globals::texts`]. A text goes on in the next record, where it says anew whether its characters are wide.
-fn texts<'a>(mut data: Bytes<'a>, mut rest: Bytes<'a>, fonts: &[bool]) -> Option<Vec<(u16, bool)>> {
-    let mut next = || rest.record().filter(|(kind, _)| *kind == CONTINUE).map(|(_, data)| data);
+fn read_string_lengths_and_strikes<'a>(
+    mut data: Bytes<'a>,
+    mut rest: Bytes<'a>,
+    fonts: &[bool],
+) -> Option<Vec<(u16, bool)>> {
+    let mut next = || rest.read_record().filter(|(kind, _)| *kind == CONTINUE).map(|(_, data)| data);
     let mut texts = Vec::new();
     loop {
         while data.0.is_empty() {
             let Some(more) = next() else { return Some(texts) };
             data = more;
         }
-        let (length, mut flags) = (data.u16()?, data.take(1)?[0]);
-        let runs_bytes = if flags & 8 == 0 { 0 } else { 4 * usize::from(data.u16()?) };
-        let trailer_bytes = runs_bytes + if flags & 4 == 0 { 0 } else { data.length()? };
+        let (length, mut flags) = (data.read_u16()?, data.take(1)?[0]);
+        let runs_bytes = if flags & 8 == 0 { 0 } else { 4 * usize::from(data.read_u16()?) };
+        let trailer_bytes = runs_bytes + if flags & 4 == 0 { 0 } else { data.read_u32_length()? };
         let mut left = usize::from(length);
         while data.skip(left << (flags & 1)).is_none() {
             left -= data.0.len() >> (flags & 1);
@@ -196,30 +203,30 @@ fn texts<'a>(mut data: Bytes<'a>, mut rest: Bytes<'a>, fonts: &[bool]) -> Option
             data = next()?;
         }
         trailer.extend_from_slice(data.take(trailer_bytes - trailer.len())?);
-        texts.push((length, runs_strike(&trailer[..runs_bytes], length.into(), fonts)));
+        texts.push((length, has_struck_run(&trailer[..runs_bytes], length.into(), fonts)));
     }
 }
 
 /// The address or the path of a hyperlink (MS-OSHARED). None for one that leads to a cell.
-fn target(mut data: Bytes<'_>) -> Option<String> {
+fn hyperlink_target(mut data: Bytes<'_>) -> Option<String> {
     const HAS_TARGET: usize = 0x01;
     const HAS_WORDS: usize = 0x10;
     const HAS_FRAME: usize = 0x80;
     const IS_PLAIN: usize = 0x100;
-    let flags = data.length().filter(|flags| flags & HAS_TARGET != 0)?;
+    let flags = data.read_u32_length().filter(|flags| flags & HAS_TARGET != 0)?;
     for _ in 0..(flags & (HAS_WORDS | HAS_FRAME)).count_ones() {
-        data.counted(2)?;
+        data.read_length_prefixed(2)?;
     }
     if flags & IS_PLAIN != 0 {
-        return data.counted(2).map(utf16);
+        return data.read_length_prefixed(2).map(decode_utf16);
     }
     // The class of a URL, and that of a file.
     match data.take(16)? {
-        [0xe0, 0xc9, 0xea, 0x79, ..] => data.counted(1).map(utf16),
+        [0xe0, 0xc9, 0xea, 0x79, ..] => data.read_length_prefixed(1).map(decode_utf16),
         [0x03, 0x03, 0, 0, ..] => {
-            let (levels_up, narrow) = (u8::try_from(data.u16()?).ok()?, data.counted(1)?);
-            let path = match data.skip(24)?.counted(1)?.get(6..) {
-                Some(wide) => utf16(wide),
+            let (levels_up, narrow) = (u8::try_from(data.read_u16()?).ok()?, data.read_length_prefixed(1)?);
+            let path = match data.skip(24)?.read_length_prefixed(1)?.get(6..) {
+                Some(wide) => decode_utf16(wide),
                 None => encoding_rs::GB18030.decode(narrow).0.trim_end_matches('\0').to_owned(),
             };
             Some("..\\".repeat(levels_up.into()) + &path)
@@ -228,14 +235,14 @@ fn target(mut data: Bytes<'_>) -> Option<String> {
     }
 }
 
-pub(super) fn utf16(bytes: &[u8]) -> String {
+pub(super) fn decode_utf16(bytes: &[u8]) -> String {
     let text = encoding_rs::UTF_16LE.decode_without_bom_handling(bytes).0;
     text.split('\0').next().unwrap_or_default().to_owned()
 }
 
 impl<'a> Bytes<'a> {
-    fn record(&mut self) -> Option<(u16, Self)> {
-        let (kind, size_bytes) = (self.u16()?, self.u16()?);
+    fn read_record(&mut self) -> Option<(u16, Self)> {
+        let (kind, size_bytes) = (self.read_u16()?, self.read_u16()?);
         Some((kind, Self(self.take(size_bytes.into())?)))
     }
 
@@ -248,16 +255,16 @@ impl<'a> Bytes<'a> {
         self.take(count).map(|_| self)
     }
 
-    pub(super) fn u16(&mut self) -> Option<u16> {
+    pub(super) fn read_u16(&mut self) -> Option<u16> {
         self.take(2)?.try_into().ok().map(u16::from_le_bytes)
     }
 
-    pub(super) fn length(&mut self) -> Option<usize> {
+    pub(super) fn read_u32_length(&mut self) -> Option<usize> {
         u32::from_le_bytes(self.take(4)?.try_into().ok()?).try_into().ok()
     }
 
-    pub(super) fn counted(&mut self, unit_bytes: usize) -> Option<&'a [u8]> {
-        let count = self.length()?;
+    pub(super) fn read_length_prefixed(&mut self, unit_bytes: usize) -> Option<&'a [u8]> {
+        let count = self.read_u32_length()?;
         self.take(count.checked_mul(unit_bytes)?)
     }
 }

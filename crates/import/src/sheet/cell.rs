@@ -31,12 +31,12 @@ pub(crate) enum Cell {
 }
 
 impl Cell {
-    pub(crate) const fn text(&self) -> Option<&String> {
+    pub(crate) const fn as_text(&self) -> Option<&String> {
         if let Self::Text(text) = self { Some(text) } else { None }
     }
 
     /// The text as it was typed, or why that is lost.
-    pub(crate) fn typed(&self, heading: &str) -> Result<&str, Message> {
+    pub(crate) fn typed_text(&self, heading: &str) -> Result<&str, Message> {
         match self {
             Self::Text(text) => Ok(text),
             Self::Fraction(_) | Self::Time(_) | Self::Span(_) => Err(msg!("import-cell-converted", heading)),
@@ -48,7 +48,7 @@ impl Cell {
         }
     }
 
-    pub(super) fn of(written: &str) -> Option<Self> {
+    pub(super) fn from_text(written: &str) -> Option<Self> {
         if written.len() > 2 * BYTES_MAX {
             return Some(Self::TooLong);
         }
@@ -60,12 +60,12 @@ impl Cell {
             "" => return None,
             "#N/A" | "#REF!" | "#VALUE!" | "#NAME?" | "#DIV/0!" | "#NUM!" | "#NULL!" => Self::Failed,
             _ if typed.len() > BYTES_MAX => Self::TooLong,
-            _ if text::is_rounded_number(typed) => Self::Rounded(typed.to_owned()),
+            _ if text::is_scientific_notation(typed) => Self::Rounded(typed.to_owned()),
             _ => Self::Text(typed.to_owned()),
         })
     }
 
-    pub(super) fn of_number(number: f64) -> Self {
+    pub(super) fn from_number(number: f64) -> Self {
         match number.abs() {
             ..NUMBER_MAX if number.fract() == 0.0 => Self::Text(number.to_string()),
             ..NUMBER_MAX => Self::Fraction(number.to_string()),
@@ -73,8 +73,8 @@ impl Cell {
         }
     }
 
-    /// The cell of a number, by whether its format [`adds_words`].
-    pub(super) fn worded(self, has_words: bool) -> Self {
+    /// The cell of a number, by whether its format [`format_adds_words`].
+    pub(super) fn mark_if_format_adds_words(self, has_words: bool) -> Self {
         match self {
             Self::Text(number) if has_words && number.parse::<u64>().is_ok() => Self::Worded(number),
             other => other,
@@ -82,27 +82,27 @@ impl Cell {
     }
 
     /// People strike out what no longer counts, and may write the new value beside it.
-    pub(super) fn struck(self, is_struck: bool) -> Self {
+    pub(super) fn mark_unclear_if_struck(self, is_struck: bool) -> Self {
         if is_struck { Self::Unclear } else { self }
     }
 
     /// Only the cell's format tells midnight from a day without a time.
-    pub(super) fn of_workbook(value: &Data, formula: Option<&str>, shows_clock: bool) -> Option<Self> {
+    pub(super) fn from_workbook(value: &Data, formula: Option<&str>, shows_clock: bool) -> Option<Self> {
         let is_blank = matches!(value, Data::String(text) if text.is_empty());
-        match (value, formula.map(hyperlink)) {
+        match (value, formula.map(parse_hyperlink)) {
             // Programs that do not calculate store nothing, or 0, as the result of a formula.
             (Data::Empty | Data::Int(0) | Data::Float(0.0), Some(link)) => {
-                link.map_or(Some(Self::Failed), |(_, shown)| Self::of(shown))
+                link.map_or(Some(Self::Failed), |(_, shown)| Self::from_text(shown))
             }
-            (_, Some(Some((_, shown)))) if is_blank => Self::of(shown),
+            (_, Some(Some((_, shown)))) if is_blank => Self::from_text(shown),
             (Data::Empty, None) => None,
-            (Data::String(text), _) => Self::of(text),
-            (Data::Int(number), _) => Self::of(&number.to_string()),
-            (Data::Float(number), _) => Some(Self::of_number(*number)),
+            (Data::String(text), _) => Self::from_text(text),
+            (Data::Int(number), _) => Self::from_text(&number.to_string()),
+            (Data::Float(number), _) => Some(Self::from_number(*number)),
             (Data::DateTimeIso(time), _) if time.len() <= BYTES_MAX => Some(Self::Time(time.clone())),
             (Data::DateTime(time), _) if (0.0..3e6).contains(&time.as_f64()) => {
                 if time.is_duration() || time.as_f64() < SPAN_DAYS_MAX {
-                    return Some(Self::Span(Self::milliseconds(time.as_f64(), DAY_MS)));
+                    return Some(Self::Span(Self::units_to_ms(time.as_f64(), DAY_MS)));
                 }
                 let (year, month, day, hour, minute, second, ms) = time.to_ymd_hms_milli();
                 let clock = format!(" {hour:02}:{minute:02}:{second:02}.{ms:03}");
@@ -114,13 +114,13 @@ impl Cell {
     }
 
     #[expect(clippy::cast_possible_truncation, reason = "it is rounded, and saturates")]
-    pub(crate) fn milliseconds(count: f64, unit_ms: i64) -> i64 {
+    pub(crate) fn units_to_ms(count: f64, unit_ms: i64) -> i64 {
         (count * unit_ms as f64).round() as i64
     }
 }
 
 /// The target and the words of `HYPERLINK("target","words")`. None for one that calculates either.
-pub(super) fn hyperlink(formula: &str) -> Option<(&str, &str)> {
+pub(super) fn parse_hyperlink(formula: &str) -> Option<(&str, &str)> {
     let parts: Vec<_> = formula.trim_start_matches('=').splitn(6, '"').map(str::trim).collect();
     match parts[..] {
         [name, ..] if !name.eq_ignore_ascii_case("HYPERLINK(") => None,
@@ -131,12 +131,12 @@ pub(super) fn hyperlink(formula: &str) -> Option<(&str, &str)> {
 }
 
 /// Whether a number format, built in or written out, has hours. Brackets hold colours and languages, such as `zh-CN`.
-pub(super) fn shows_clock(id: Option<u32>, code: &str) -> bool {
+pub(super) fn format_shows_time_of_day(id: Option<u32>, code: &str) -> bool {
     matches!(id, Some(18..=22 | 32..=35)) || code.split(['[', ']']).step_by(2).any(|part| part.contains(['h', 'H']))
 }
 
 /// Whether a number format puts letters or digits of its own beside a positive number, as `"城罚〔2026〕"0"号"` does.
-pub(super) fn adds_words(code: &str) -> bool {
+pub(super) fn format_adds_words(code: &str) -> bool {
     let positive = code.split(';').next().unwrap_or(code);
     positive.split('"').skip(1).step_by(2).any(|quoted| quoted.contains(char::is_alphanumeric))
         || positive.split('\\').skip(1).any(|escaped| escaped.starts_with(char::is_alphanumeric))

@@ -36,40 +36,40 @@ struct Within(Vec<u8>, usize);
 
 impl Content {
     /// A cell that is hidden as a whole is read, like a workbook's hidden column.
-    pub(super) fn of(cell: &StartTag<()>, is_struck: bool) -> Self {
+    pub(super) fn from_cell_tag(cell: &StartTag<()>, is_struck: bool) -> Self {
         let number = attribute(cell, "x:num").and_then(|number| number.parse().ok());
         Self { title: attribute(cell, "title"), number, is_struck, ..Self::default() }
     }
 
-    pub(super) fn start(&mut self, tag: &StartTag<()>, rules: &Rules) {
+    pub(super) fn on_start_tag(&mut self, tag: &StartTag<()>, rules: &Rules) {
         let small = |name| attribute(tag, name).unwrap_or_default().to_lowercase().replace(char::is_whitespace, "");
         let (name, style): (&[u8], _) = (tag.name.as_slice(), small("style"));
-        let is_hidden = css::hides(&style) || attribute(tag, "hidden").is_some();
+        let is_hidden = css::hides_content(&style) || attribute(tag, "hidden").is_some();
         if name == b"input" && !is_hidden && !NO_TEXT_INPUTS.contains(&small("type").as_str()) {
-            self.write(&attribute(tag, "value").unwrap_or_default());
+            self.append_text(&attribute(tag, "value").unwrap_or_default());
         }
         if let b"rt" | b"rp" | b"rb" = name {
             self.is_phonetic = name != b"rb";
         }
         if !UNCLOSED.contains(&name) && !tag.self_closing {
-            self.hidden.start(name, is_hidden);
-            self.button.start(name, name == b"button");
+            self.hidden.on_start_tag(name, is_hidden);
+            self.button.on_start_tag(name, name == b"button");
             let is_unclear = matches!(name, b"s" | b"del" | b"strike" | b"select")
                 || rules.may_strike(tag)
                 || (!self.is_phonetic && rules.may_hide(tag));
-            self.unclear.start(name, is_unclear);
+            self.unclear.on_start_tag(name, is_unclear);
         }
         self.title = self.title.take().or_else(|| attribute(tag, "title"));
     }
 
-    pub(super) fn end(&mut self, name: &[u8]) {
+    pub(super) fn on_end_tag(&mut self, name: &[u8]) {
         self.is_phonetic &= !matches!(name, b"rt" | b"rp" | b"ruby");
         for within in [&mut self.hidden, &mut self.button, &mut self.unclear] {
             within.1 = within.1.saturating_sub(usize::from(within.0 == name));
         }
     }
 
-    pub(super) fn write(&mut self, more: &str) {
+    pub(super) fn append_text(&mut self, more: &str) {
         if self.is_phonetic {
             return;
         }
@@ -86,23 +86,23 @@ impl Content {
         }
     }
 
-    pub(super) fn cell(&self) -> Option<Cell> {
+    pub(super) fn to_cell(&self) -> Option<Cell> {
         if self.is_unclear {
             return Some(Cell::Unclear);
         }
         let shown = if self.text.trim().is_empty() { self.buttons.trim() } else { self.text.trim() };
         let stem = shown.trim_end_matches(['.', '…']);
         let whole = self.title.as_deref().filter(|title| stem != shown && title.starts_with(stem.trim_end()));
-        match (Cell::of(whole.unwrap_or(shown)), self.number) {
-            (Some(Cell::Rounded(_)), Some(number)) => Some(Cell::of_number(number)),
-            (_, Some(number)) if shown.starts_with("##") => Some(Cell::of_number(number)),
+        match (Cell::from_text(whole.unwrap_or(shown)), self.number) {
+            (Some(Cell::Rounded(_)), Some(number)) => Some(Cell::from_number(number)),
+            (_, Some(number)) if shown.starts_with("##") => Some(Cell::from_number(number)),
             (cell, _) => cell,
         }
     }
 }
 
 impl Within {
-    fn start(&mut self, name: &[u8], begins: bool) {
+    fn on_start_tag(&mut self, name: &[u8], begins: bool) {
         if self.is_open() {
             self.1 += usize::from(self.0 == name);
         } else if begins {

@@ -18,7 +18,7 @@ pub(super) struct Rules {
 
 impl Rules {
     /// Rules within a block, such as those for printing, are passed over.
-    pub(super) fn add(&mut self, sheet: &str) {
+    pub(super) fn add_style_sheet(&mut self, sheet: &str) {
         let mut pieces = sheet.split("/*");
         let first = pieces.next().unwrap_or_default();
         let rest = pieces.filter_map(|piece| Some(piece.split_once("*/")?.1));
@@ -32,43 +32,45 @@ impl Rules {
             }
             let (style, selectors) = (piece.replace(char::is_whitespace, ""), std::mem::take(&mut selectors));
             let each = || selectors.split(',').map(|selector| selector.trim().to_owned());
-            self.hiding.extend(each().filter(|_| hides(&style)));
-            self.striking.extend(each().filter(|_| strikes(&style)));
+            self.hiding.extend(each().filter(|_| hides_content(&style)));
+            self.striking.extend(each().filter(|_| strikes_out(&style)));
             depth = depth.saturating_sub(1);
         }
     }
 
     pub(super) fn may_hide(&self, tag: &StartTag<()>) -> bool {
-        selects(&self.hiding, tag)
+        selects_tag(&self.hiding, tag)
     }
 
     /// By these rules, or by its own style.
     pub(super) fn may_strike(&self, tag: &StartTag<()>) -> bool {
-        selects(&self.striking, tag) || strikes(&small(tag, "style"))
+        selects_tag(&self.striking, tag) || strikes_out(&lowercase_attribute(tag, "style"))
     }
 }
 
 /// Of declarations in small letters, without spaces.
-pub(super) fn hides(style: &str) -> bool {
+pub(super) fn hides_content(style: &str) -> bool {
     style.contains("display:none") || style.contains("visibility:hidden")
 }
 
-fn strikes(style: &str) -> bool {
+fn strikes_out(style: &str) -> bool {
     // Excel also writes `text-line-through:none`.
     style.split(';').filter_map(|it| it.split_once(':')).any(|(_, value)| value.contains("line-through"))
 }
 
-fn selects(selectors: &HashSet<String>, tag: &StartTag<()>) -> bool {
+fn selects_tag(selectors: &HashSet<String>, tag: &StartTag<()>) -> bool {
     if selectors.is_empty() || tag.name.len() > NAME_BYTES_MAX {
         return false;
     }
-    let (name, classes) = (String::from_utf8_lossy(&tag.name), small(tag, "class"));
-    let mut marks =
-        classes.split_whitespace().map(|class| format!(".{class}")).chain([format!("#{}", small(tag, "id"))]);
+    let (name, classes) = (String::from_utf8_lossy(&tag.name), lowercase_attribute(tag, "class"));
+    let mut marks = classes
+        .split_whitespace()
+        .map(|class| format!(".{class}"))
+        .chain([format!("#{}", lowercase_attribute(tag, "id"))]);
     selectors.contains(&*name)
         || marks.any(|mark| selectors.contains(&mark) || selectors.contains(&format!("{name}{mark}")))
 }
 
-fn small(tag: &StartTag<()>, name: &str) -> String {
+fn lowercase_attribute(tag: &StartTag<()>, name: &str) -> String {
     tag.attributes.get(name.as_bytes()).map(|value| String::from_utf8_lossy(value).to_lowercase()).unwrap_or_default()
 }

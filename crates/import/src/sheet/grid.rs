@@ -40,16 +40,19 @@ impl<'a> Grid<'a> {
         self.end_table()?;
         name.clone_into(&mut self.sheet);
         self.sheet_count += 1;
-        if self.sheet_count > SHEETS_MAX { Err(self.limits.too_much_content()) } else { Ok(()) }
+        if self.sheet_count > SHEETS_MAX { Err(self.limits.too_much_content_error()) } else { Ok(()) }
     }
 
-    pub(super) fn put(&mut self, Found { at: (index, column), cell, link, rows_below }: Found) -> Result<(), Unread> {
+    pub(super) fn put_cell(
+        &mut self,
+        Found { at: (index, column), cell, link, rows_below }: Found,
+    ) -> Result<(), Unread> {
         if index != self.index {
             self.end_row()?;
             self.index = index;
         }
         if column >= COLUMNS_MAX {
-            return if cell.is_some() { Err(self.limits.exceeded()) } else { Ok(()) };
+            return if cell.is_some() { Err(self.limits.too_large_error()) } else { Ok(()) };
         }
         let leads_out = |link: &String| !(link.is_empty() || link.starts_with('#') || link.starts_with("javascript:"));
         self.row.links.extend(link.filter(leads_out).map(|link| (column, link)));
@@ -61,7 +64,7 @@ impl<'a> Grid<'a> {
     }
 
     /// Of the row that was put last.
-    pub(super) const fn set_width(&mut self, width: Width) {
+    pub(super) const fn set_last_row_width(&mut self, width: Width) {
         self.row.width = width;
     }
 
@@ -86,10 +89,10 @@ impl<'a> Grid<'a> {
         self.text_bytes += texts.chain(row.links.values()).chain([&self.sheet]).map(String::len).sum::<usize>();
         self.row_count += 1;
         if self.row_count > self.limits.rows {
-            return Err(self.limits.exceeded());
+            return Err(self.limits.too_large_error());
         }
         if self.text_bytes > self.limits.text_bytes {
-            return Err(self.limits.too_much_content());
+            return Err(self.limits.too_much_content_error());
         }
         (self.each)(&self.sheet, self.index.saturating_add(1), row);
         Ok(())
@@ -97,7 +100,7 @@ impl<'a> Grid<'a> {
 }
 
 /// For each merged cell of a workbook that is one column wide, [`Found::rows_below`].
-pub(super) fn rows_below(areas: Vec<calamine::Dimensions>) -> BTreeMap<Position, u32> {
+pub(super) fn rows_below_by_merged_cell(areas: Vec<calamine::Dimensions>) -> BTreeMap<Position, u32> {
     let narrow = areas.into_iter().filter(|area| area.start.1 == area.end.1);
     narrow.map(|area| (area.start, area.end.0.saturating_sub(area.start.0))).collect()
 }

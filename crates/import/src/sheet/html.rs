@@ -34,10 +34,10 @@ struct Page {
 }
 
 pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
-    if read_tables(text, &mut Rules::default(), grid)? { Ok(()) } else { Err(no_table()) }
+    if read_tables(text, &mut Rules::default(), grid)? { Ok(()) } else { Err(no_table_error()) }
 }
 
-pub(super) fn no_table() -> Unread {
+pub(super) fn no_table_error() -> Unread {
     Unread(msg!("import-page-without-table"), Some(msg!("hint-import-save-as")))
 }
 
@@ -47,14 +47,14 @@ pub(super) fn read_tables(text: &str, rules: &mut Rules, grid: &mut Grid<'_>) ->
     emitter.naively_switch_states(true);
     for token in Tokenizer::new_with_emitter(text, emitter) {
         match token? {
-            Token::StartTag(tag) => page.start(&tag, grid)?,
-            Token::EndTag(tag) => page.end(&tag.name, grid)?,
+            Token::StartTag(tag) => page.on_start_tag(&tag, grid)?,
+            Token::EndTag(tag) => page.on_end_tag(&tag.name, grid)?,
             Token::String(text) if let Some(style) = &mut page.style => style.push_str(&String::from_utf8_lossy(&text)),
             Token::String(text) if !page.is_unseen => {
                 // A line break of the source is a space to the reader. Other spaces may be part of a path.
                 for (index, line) in String::from_utf8_lossy(&text).replace('\u{a0}', " ").split('\n').enumerate() {
-                    page.write(if index == 0 { "" } else { " " });
-                    page.write(if index == 0 { line } else { line.trim_start() });
+                    page.append_text(if index == 0 { "" } else { " " });
+                    page.append_text(if index == 0 { line } else { line.trim_start() });
                 }
             }
             _ => {}
@@ -66,17 +66,17 @@ pub(super) fn read_tables(text: &str, rules: &mut Rules, grid: &mut Grid<'_>) ->
 }
 
 impl Page {
-    fn start(&mut self, tag: &StartTag<()>, grid: &mut Grid<'_>) -> Result<(), Unread> {
+    fn on_start_tag(&mut self, tag: &StartTag<()>, grid: &mut Grid<'_>) -> Result<(), Unread> {
         let attribute = |name: &str| tag.attributes.get(name.as_bytes()).map(|value| String::from_utf8_lossy(value));
         if let Some((_, content)) = &mut self.open {
-            content.start(tag, &self.rules);
+            content.on_start_tag(tag, &self.rules);
         }
         if tag.name.as_slice() == b"style" && attribute("media").is_none_or(|media| media != "print") {
             self.style = Some(String::new());
         }
         match tag.name.as_slice() {
             name if UNSEEN.contains(&name) => self.is_unseen = true,
-            b"br" | b"p" | b"div" | b"li" => self.write("\n"),
+            b"br" | b"p" | b"div" | b"li" => self.append_text("\n"),
             b"a" => {
                 if let Some((found, _)) = self.open.as_mut().filter(|(found, _)| found.link.is_none()) {
                     found.link = attribute("href").map(|target| target.trim().to_owned());
@@ -84,7 +84,7 @@ impl Page {
             }
             // A table that begins a row lays out the page.
             b"table" if self.open.is_some() && self.has_cells => self.inner_tables += 1,
-            b"tr" | b"td" | b"th" if self.inner_tables > 0 => self.write("\n"),
+            b"tr" | b"td" | b"th" if self.inner_tables > 0 => self.append_text("\n"),
             b"table" => {
                 // A row that only holds this table is none that people would count.
                 self.end_cell(grid)?;
@@ -94,7 +94,7 @@ impl Page {
                 self.open_tables += 1;
             }
             // The group before may lack its end tag.
-            b"thead" | b"tbody" | b"tfoot" if self.inner_tables == 0 => self.end_group(grid)?,
+            b"thead" | b"tbody" | b"tfoot" if self.inner_tables == 0 => self.end_row_group(grid)?,
             b"tr" => {
                 self.end_row(grid)?;
                 (self.is_in_row, self.is_row_struck) = (true, self.rules.may_strike(tag));
@@ -111,7 +111,7 @@ impl Page {
                 self.column = self.column.saturating_add(width).min(COLUMNS_MAX);
                 self.taken.extend((at.1..self.column).map(|column| (column, at.0.saturating_add(rows_below))));
                 let rows_below = if width == 1 { rows_below } else { 0 };
-                let content = Content::of(tag, self.is_row_struck || self.rules.may_strike(tag));
+                let content = Content::from_cell_tag(tag, self.is_row_struck || self.rules.may_strike(tag));
                 (self.open, self.is_in_row) = (Some((Found { at, rows_below, ..Found::default() }, content)), true);
             }
             _ => {}
@@ -119,12 +119,12 @@ impl Page {
         Ok(())
     }
 
-    fn end(&mut self, name: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
+    fn on_end_tag(&mut self, name: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
         if let Some((_, content)) = &mut self.open {
-            content.end(name);
+            content.on_end_tag(name);
         }
         if let Some(style) = self.style.take() {
-            self.rules.add(&style);
+            self.rules.add_style_sheet(&style);
         }
         match name {
             name if UNSEEN.contains(&name) => self.is_unseen = false,
@@ -132,9 +132,9 @@ impl Page {
             _ if self.inner_tables > 0 => {}
             b"td" | b"th" => self.end_cell(grid)?,
             b"tr" => self.end_row(grid)?,
-            b"thead" | b"tbody" | b"tfoot" => self.end_group(grid)?,
+            b"thead" | b"tbody" | b"tfoot" => self.end_row_group(grid)?,
             b"table" => {
-                self.end_group(grid)?;
+                self.end_row_group(grid)?;
                 self.open_tables = self.open_tables.saturating_sub(1);
             }
             _ => {}
@@ -142,21 +142,21 @@ impl Page {
         Ok(())
     }
 
-    fn write(&mut self, more: &str) {
+    fn append_text(&mut self, more: &str) {
         if let Some((_, content)) = &mut self.open {
-            content.write(more);
+            content.append_text(more);
         }
     }
 
     fn end_cell(&mut self, grid: &mut Grid<'_>) -> Result<(), Unread> {
         let Some((found, content)) = self.open.take() else { return Ok(()) };
-        let cell = content.cell();
+        let cell = content.to_cell();
         self.has_cells |= cell.is_some();
-        grid.put(Found { cell, ..found })
+        grid.put_cell(Found { cell, ..found })
     }
 
     /// No merged cell reaches beyond a group of rows.
-    fn end_group(&mut self, grid: &mut Grid<'_>) -> Result<(), Unread> {
+    fn end_row_group(&mut self, grid: &mut Grid<'_>) -> Result<(), Unread> {
         self.end_row(grid)?;
         self.taken.clear();
         grid.end_table()

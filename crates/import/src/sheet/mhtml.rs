@@ -4,7 +4,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 
 use super::css::Rules;
 use super::grid::Grid;
-use super::{Unread, decoded, html};
+use super::{Unread, decode_text, html};
 
 /// The message, or a part of it.
 struct Part<'a> {
@@ -14,29 +14,31 @@ struct Part<'a> {
 }
 
 /// Of a file's first bytes, in small letters. A browser's message begins with its sender.
-pub(super) fn begins(head: &str) -> bool {
+pub(super) fn is_mhtml(head: &str) -> bool {
     head.starts_with("mime-version:") || (head.starts_with("from:") && head.contains("\nmime-version:"))
 }
 
 pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
-    let (parts, mut rules, mut has_table) = (Part::of(file).parts()?, Rules::default(), false);
-    for part in parts.iter().filter(|part| part.is("content-type", "text/css")) {
-        rules.add(&String::from_utf8_lossy(&part.content()?));
+    let (parts, mut rules, mut has_table) = (Part::parse(file).split_multipart()?, Rules::default(), false);
+    for part in parts.iter().filter(|part| part.header_starts_with("content-type", "text/css")) {
+        rules.add_style_sheet(&String::from_utf8_lossy(&part.decode_body()?));
     }
-    let is_page = |part: &&Part<'_>| part.is("content-type", "text/html") || part.header("content-type").is_empty();
+    let is_page = |part: &&Part<'_>| {
+        part.header_starts_with("content-type", "text/html") || part.header("content-type").is_empty()
+    };
     for (number, part) in (1_u32..).zip(parts.iter().filter(is_page)) {
-        let text = decoded(&part.content()?)?;
+        let text = decode_text(&part.decode_body()?)?;
         // Excel draws the tabs of its sheets as a table.
-        if !part.header("content-location").ends_with("tabstrip.htm") && !super::xml::is_hidden(&text) {
+        if !part.header("content-location").ends_with("tabstrip.htm") && !super::xml::is_sheet_hidden(&text) {
             grid.begin_sheet(&number.to_string())?;
             has_table |= html::read_tables(&text, &mut rules, grid)?;
         }
     }
-    if has_table { Ok(()) } else { Err(html::no_table()) }
+    if has_table { Ok(()) } else { Err(html::no_table_error()) }
 }
 
 impl<'a> Part<'a> {
-    fn of(bytes: &'a [u8]) -> Self {
+    fn parse(bytes: &'a [u8]) -> Self {
         let lines = bytes.split_inclusive(|byte| *byte == b'\n');
         let (headers, body) = bytes.split_at(lines.take_while(|it| !it.trim_ascii().is_empty()).map(<[u8]>::len).sum());
         let headers = String::from_utf8_lossy(headers).replace("\n ", " ").replace("\n\t", " ");
@@ -44,7 +46,7 @@ impl<'a> Part<'a> {
     }
 
     /// Itself, if it has no boundary.
-    fn parts(self) -> Result<Vec<Self>, Unread> {
+    fn split_multipart(self) -> Result<Vec<Self>, Unread> {
         let mut settings = self.header("content-type").split(';').filter_map(|it| it.split_once('='));
         let boundary = settings.find(|(name, _)| name.trim().eq_ignore_ascii_case("boundary"));
         let Some(mark) = boundary.map(|(_, it)| format!("--{}", it.trim().trim_matches('"'))) else {
@@ -53,7 +55,7 @@ impl<'a> Part<'a> {
         let (mut parts, mut start, mut at) = (Vec::new(), None, 0);
         for line in self.body.split_inclusive(|byte| *byte == b'\n') {
             if let Some(rest @ (b"" | b"--")) = line.trim_ascii_end().strip_prefix(mark.as_bytes()) {
-                parts.extend(start.replace(at + line.len()).map(|start| Self::of(&self.body[start..at])));
+                parts.extend(start.replace(at + line.len()).map(|start| Self::parse(&self.body[start..at])));
                 if !rest.is_empty() {
                     return Ok(parts);
                 }
@@ -68,22 +70,22 @@ impl<'a> Part<'a> {
         headers.find(|(own, _)| own.eq_ignore_ascii_case(name)).map_or("", |(_, value)| value.trim())
     }
 
-    fn is(&self, name: &str, start: &str) -> bool {
+    fn header_starts_with(&self, name: &str, start: &str) -> bool {
         self.header(name).to_ascii_lowercase().starts_with(start)
     }
 
-    fn content(&self) -> Result<Vec<u8>, Unread> {
-        if self.is("content-transfer-encoding", "base64") {
+    fn decode_body(&self) -> Result<Vec<u8>, Unread> {
+        if self.header_starts_with("content-transfer-encoding", "base64") {
             let letters: Vec<_> = self.body.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).collect();
             return STANDARD.decode(letters).map_err(|_| Unread::damaged());
         }
-        let is_quoted = self.is("content-transfer-encoding", "quoted-printable");
-        Ok(if is_quoted { unquoted(self.body) } else { self.body.to_vec() })
+        let is_quoted = self.header_starts_with("content-transfer-encoding", "quoted-printable");
+        Ok(if is_quoted { decode_quoted_printable(self.body) } else { self.body.to_vec() })
     }
 }
 
 /// `=` joins two lines, or stands before a byte in hex digits. Templates also leave it bare.
-fn unquoted(body: &[u8]) -> Vec<u8> {
+fn decode_quoted_printable(body: &[u8]) -> Vec<u8> {
     let mut pieces = body.split(|byte| *byte == b'=');
     let mut bytes = pieces.next().unwrap_or_default().to_vec();
     for piece in pieces {

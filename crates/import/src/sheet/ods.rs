@@ -8,7 +8,7 @@ use quick_xml::events::{BytesStart, Event};
 use strongroom_types::msg;
 
 use super::grid::{Found, Grid};
-use super::xml::{Xml, attribute, reader, unescaped};
+use super::xml::{Xml, attribute, new_reader, unescape};
 use super::{Cell, Unread, cell};
 
 /// The content of the part `mimetype`.
@@ -36,7 +36,7 @@ struct Strikes {
 
 /// Reads the part `content.xml`.
 pub(super) fn read(content: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
-    let (mut xml, mut style, mut hidden, mut index) = (reader(content), None, BTreeSet::new(), 0_u32);
+    let (mut xml, mut style, mut hidden, mut index) = (new_reader(content), None, BTreeSet::new(), 0_u32);
     let mut strikes = Strikes::default();
     loop {
         match xml.read_event()? {
@@ -59,12 +59,14 @@ pub(super) fn read(content: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
                     (index, strikes.columns, strikes.column_count) = (0, BTreeSet::new(), 0);
                 }
                 "table-row" => {
-                    let rows = index..index.saturating_add(count(&tag, "number-rows-repeated")?);
+                    let rows = index..index.saturating_add(count_attribute_or_one(&tag, "number-rows-repeated")?);
                     index = rows.end;
-                    let cells = row(&mut xml, &strikes)?;
+                    let cells = read_row(&mut xml, &strikes)?;
                     // The empty rest of a sheet is one row, repeated a million times.
                     for at in rows.take_while(|_| !cells.is_empty()) {
-                        cells.iter().try_for_each(|found| grid.put(Found { at: (at, found.at.1), ..found.clone() }))?;
+                        cells
+                            .iter()
+                            .try_for_each(|found| grid.put_cell(Found { at: (at, found.at.1), ..found.clone() }))?;
                     }
                 }
                 _ => {}
@@ -79,14 +81,14 @@ pub(super) fn read(content: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
 
 impl Strikes {
     /// None where the tag names no style.
-    fn by(&self, tag: &BytesStart<'_>, name: &str) -> Option<bool> {
+    fn is_named_style_struck(&self, tag: &BytesStart<'_>, name: &str) -> Option<bool> {
         attribute(tag, name).map(|style| self.styles.contains(&style))
     }
 
     fn add_columns(&mut self, tag: &BytesStart<'_>) -> Result<(), Unread> {
         let first = self.column_count;
-        self.column_count = first.saturating_add(count(tag, "number-columns-repeated")?);
-        if self.by(tag, "default-cell-style-name") == Some(true) {
+        self.column_count = first.saturating_add(count_attribute_or_one(tag, "number-columns-repeated")?);
+        if self.is_named_style_struck(tag, "default-cell-style-name") == Some(true) {
             self.columns.extend(first..self.column_count.min(super::COLUMNS_MAX));
         }
         Ok(())
@@ -94,34 +96,39 @@ impl Strikes {
 }
 
 /// The cells that are not empty. One beyond the last column is enough for the grid to refuse the file.
-fn row(xml: &mut Xml<'_>, strikes: &Strikes) -> Result<Vec<Found>, Unread> {
+fn read_row(xml: &mut Xml<'_>, strikes: &Strikes) -> Result<Vec<Found>, Unread> {
     let (mut cells, mut column) = (Vec::new(), 0_u32);
     loop {
         match xml.read_event()? {
             Event::Start(tag) => {
-                let columns = column..column.saturating_add(count(&tag, "number-columns-repeated")?);
+                let columns = column..column.saturating_add(count_attribute_or_one(&tag, "number-columns-repeated")?);
                 column = columns.end;
-                let Shown { text, link, is_struck } = shown(xml, strikes)?;
+                let Shown { text, link, is_struck } = read_shown_text(xml, strikes)?;
                 // A merged cell can keep the values that it covers.
-                let cell = value(&tag, &text).filter(|_| tag.local_name().into_inner() == "table-cell");
+                let cell = parse_cell_value(&tag, &text).filter(|_| tag.local_name().into_inner() == "table-cell");
                 if cell.is_none() {
                     continue;
                 }
                 let formula = attribute(&tag, "formula").unwrap_or_default();
-                let link = link.or_else(|| Some(cell::hyperlink(formula.trim_start_matches("of:"))?.0.to_owned()));
+                let link =
+                    link.or_else(|| Some(cell::parse_hyperlink(formula.trim_start_matches("of:"))?.0.to_owned()));
                 // A repeated cell copies its link, so a small file could fill the memory.
                 if link.as_ref().is_some_and(|link| link.len() > LINK_BYTES_MAX) {
                     let cause = msg!("import-link-too-long", max = LINK_BYTES_MAX);
                     return Err(Unread(cause, None));
                 }
-                let is_narrow = count(&tag, "number-columns-spanned")? == 1;
-                let rows_below = if is_narrow { count(&tag, "number-rows-spanned")? - 1 } else { 0 };
+                let is_narrow = count_attribute_or_one(&tag, "number-columns-spanned")? == 1;
+                let rows_below = if is_narrow { count_attribute_or_one(&tag, "number-rows-spanned")? - 1 } else { 0 };
                 let found = Found { at: (0, 0), cell, link, rows_below };
                 let room = (super::COLUMNS_MAX as usize + 1).saturating_sub(cells.len());
-                let own = strikes.by(&tag, "style-name");
+                let own = strikes.is_named_style_struck(&tag, "style-name");
                 cells.extend(columns.take(room).map(|column| {
                     let is_struck = is_struck || own.unwrap_or_else(|| strikes.columns.contains(&column));
-                    Found { at: (0, column), cell: found.cell.clone().map(|it| it.struck(is_struck)), ..found.clone() }
+                    Found {
+                        at: (0, column),
+                        cell: found.cell.clone().map(|it| it.mark_unclear_if_struck(is_struck)),
+                        ..found.clone()
+                    }
                 }));
             }
             Event::End(_) => return Ok(cells),
@@ -132,7 +139,7 @@ fn row(xml: &mut Xml<'_>, strikes: &Strikes) -> Result<Vec<Found>, Unread> {
 }
 
 /// Reads to the end of a cell.
-fn shown(xml: &mut Xml<'_>, strikes: &Strikes) -> Result<Shown, Unread> {
+fn read_shown_text(xml: &mut Xml<'_>, strikes: &Strikes) -> Result<Shown, Unread> {
     let (mut shown, mut depth) = (Shown::default(), 0_usize);
     loop {
         match xml.read_event()? {
@@ -145,9 +152,10 @@ fn shown(xml: &mut Xml<'_>, strikes: &Strikes) -> Result<Shown, Unread> {
                     "p" | "line-break" if !shown.text.is_empty() => shown.text.push('\n'),
                     "tab" => shown.text.push('\t'),
                     "s" if shown.text.len() <= 2 * cell::BYTES_MAX => {
-                        shown.text += &" ".repeat((count(&tag, "c")? as usize).min(2 * cell::BYTES_MAX));
+                        shown.text +=
+                            &" ".repeat((count_attribute_or_one(&tag, "c")? as usize).min(2 * cell::BYTES_MAX));
                     }
-                    "span" => shown.is_struck |= strikes.by(&tag, "style-name") == Some(true),
+                    "span" => shown.is_struck |= strikes.is_named_style_struck(&tag, "style-name") == Some(true),
                     "a" => shown.link = shown.link.or_else(|| attribute(&tag, "href")),
                     _ => {}
                 }
@@ -155,7 +163,7 @@ fn shown(xml: &mut Xml<'_>, strikes: &Strikes) -> Result<Shown, Unread> {
             // Outside a paragraph, text is the indentation of the file.
             Event::Text(part) if depth > 0 => shown.text.push_str(&part),
             Event::CData(part) => shown.text.push_str(&part),
-            Event::GeneralRef(name) => shown.text.push_str(&unescaped(&format!("&{};", &*name))),
+            Event::GeneralRef(name) => shown.text.push_str(&unescape(&format!("&{};", &*name))),
             Event::End(_) if depth == 0 => return Ok(shown),
             Event::End(_) => depth -= 1,
             Event::Eof => return Err(Unread::damaged()),
@@ -164,7 +172,7 @@ fn shown(xml: &mut Xml<'_>, strikes: &Strikes) -> Result<Shown, Unread> {
     }
 }
 
-fn value(tag: &BytesStart<'_>, shown: &str) -> Option<Cell> {
+fn parse_cell_value(tag: &BytesStart<'_>, shown: &str) -> Option<Cell> {
     // LibreOffice calls an error a string, and says the truth in a second attribute of this name.
     if tag
         .attributes()
@@ -175,10 +183,10 @@ fn value(tag: &BytesStart<'_>, shown: &str) -> Option<Cell> {
         return Some(Cell::Failed);
     }
     if let Some(number) = attribute(tag, "value") {
-        let cell = number.parse().map_or(Cell::Failed, Cell::of_number);
+        let cell = number.parse().map_or(Cell::Failed, Cell::from_number);
         let plain = shown.replace([',', ' '], "");
         let shows_number = plain.is_empty() || plain.contains("E+") || plain.parse::<f64>().ok() == number.parse().ok();
-        return Some(cell.worded(!shows_number));
+        return Some(cell.mark_if_format_adds_words(!shows_number));
     }
     if let Some(time) = attribute(tag, "date-value").filter(|time| time.len() <= cell::BYTES_MAX) {
         // Only what the cell shows tells midnight from a day without a time.
@@ -186,21 +194,21 @@ fn value(tag: &BytesStart<'_>, shown: &str) -> Option<Cell> {
         return Some(Cell::Time(time.replace('T', " ") + clock));
     }
     if let Some(span) = attribute(tag, "time-value") {
-        return Some(milliseconds(&span).map_or(Cell::Failed, Cell::Span));
+        return Some(parse_duration_ms(&span).map_or(Cell::Failed, Cell::Span));
     }
     let is_uncalculated = attribute(tag, "formula").is_some() && attribute(tag, "value-type").is_none();
-    Cell::of(shown).or_else(|| is_uncalculated.then_some(Cell::Failed))
+    Cell::from_text(shown).or_else(|| is_uncalculated.then_some(Cell::Failed))
 }
 
 /// Of a duration such as `PT08H30M00S`.
-fn milliseconds(span: &str) -> Option<i64> {
+fn parse_duration_ms(span: &str) -> Option<i64> {
     let (hours, rest) = span.strip_prefix("PT")?.split_once('H')?;
     let (minutes, seconds) = rest.strip_suffix('S')?.split_once('M')?;
     let [hours, minutes, seconds] = [hours, minutes, seconds].map(|part| part.parse::<f64>().ok());
-    Some(Cell::milliseconds((hours? * 60.0 + minutes?) * 60.0 + seconds?, 1000))
+    Some(Cell::units_to_ms((hours? * 60.0 + minutes?) * 60.0 + seconds?, 1000))
 }
 
 /// A count that is 1 unless the tag says more.
-fn count(tag: &BytesStart<'_>, name: &str) -> Result<u32, Unread> {
+fn count_attribute_or_one(tag: &BytesStart<'_>, name: &str) -> Result<u32, Unread> {
     Ok(attribute(tag, name).map_or(Ok(1), |count| count.parse())?.max(1))
 }

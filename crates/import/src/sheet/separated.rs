@@ -16,7 +16,7 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
     let mark = [b'|', b';', b'\t', b','].into_iter().max_by_key(most).unwrap_or(b',');
     let open =
         || csv::ReaderBuilder::new().has_headers(false).flexible(true).delimiter(mark).from_reader(text.as_bytes());
-    let (mut reader, padded) = (open(), padded_width(open()));
+    let (mut reader, padded) = (open(), width_if_trailing_separators(open()));
     let (mut row, mut record) = (0, csv::StringRecord::new());
     let offset = |position: &csv::Position| usize::try_from(position.byte());
     while reader.read_record(&mut record)? {
@@ -33,23 +33,24 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
             return Err(Unread(msg!("import-quote-open", row), None));
         }
         for (column, text) in (0..).zip(&record) {
-            let link = Some(text).filter(|text| text.starts_with('=')).and_then(cell::hyperlink);
-            let (cell, link) = (Cell::of(link.map_or(text, |(_, words)| words)), link.map(|(to, _)| to.to_owned()));
-            grid.put(Found { at: (row - 1, column), cell, link, rows_below: 0 })?;
+            let link = Some(text).filter(|text| text.starts_with('=')).and_then(cell::parse_hyperlink);
+            let (cell, link) =
+                (Cell::from_text(link.map_or(text, |(_, words)| words)), link.map(|(to, _)| to.to_owned()));
+            grid.put_cell(Found { at: (row - 1, column), cell, link, rows_below: 0 })?;
         }
         // Nobody types a tab into a cell.
         if mark != b'\t' {
-            let (count, may_be_split) = (record.len(), may_be_split(&record));
-            grid.set_width(Width { count, is_padded: padded == Some(count) || !may_be_split, may_be_split });
+            let (count, may_be_split) = (record.len(), has_two_filled_cells(&record));
+            grid.set_last_row_width(Width { count, is_padded: padded == Some(count) || !may_be_split, may_be_split });
         }
     }
     Ok(())
 }
 
 /// The width of most lines, if each of them ends with a separator. Some programs write one after every cell of data.
-fn padded_width(reader: csv::Reader<&[u8]>) -> Option<usize> {
+fn width_if_trailing_separators(reader: csv::Reader<&[u8]>) -> Option<usize> {
     let (mut widths, mut total) = (BTreeMap::new(), 0_usize);
-    for record in reader.into_records().map_while(Result::ok).filter(may_be_split) {
+    for record in reader.into_records().map_while(Result::ok).filter(has_two_filled_cells) {
         let (count, is_padded) = widths.entry(record.len()).or_insert((0_usize, true));
         *is_padded &= record.iter().next_back().is_some_and(|last| last.trim().is_empty());
         *count += 1;
@@ -58,6 +59,6 @@ fn padded_width(reader: csv::Reader<&[u8]>) -> Option<usize> {
     widths.into_iter().find(|(_, (count, is_padded))| *is_padded && *count * 2 > total).map(|(width, _)| width)
 }
 
-fn may_be_split(record: &csv::StringRecord) -> bool {
+fn has_two_filled_cells(record: &csv::StringRecord) -> bool {
     record.iter().filter(|cell| !cell.trim().is_empty()).nth(1).is_some()
 }

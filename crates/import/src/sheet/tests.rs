@@ -42,7 +42,7 @@ const CSV: &str = r#"一中队,"=HYPERLINK(""http://old.example/a%20b.mp4?a=1&b=
 
 ,,17"#;
 
-fn xlsx() -> Result<Vec<u8>, rust_xlsxwriter::XlsxError> {
+fn sample_xlsx() -> Result<Vec<u8>, rust_xlsxwriter::XlsxError> {
     let mut book = Workbook::new();
     let sheet = book.add_worksheet().merge_range(0, 0, 1, 0, "一中队", &Format::new())?;
     sheet.write(0, 1, Url::new("http://old.example/a%20b.mp4?a=1&b=2").set_text("下载"))?;
@@ -55,7 +55,7 @@ fn xlsx() -> Result<Vec<u8>, rust_xlsxwriter::XlsxError> {
 }
 
 /// In the layout of Excel: frames, the sheets, of which one is hidden, and their tabs.
-fn mhtml() -> Vec<u8> {
+fn sample_mhtml() -> Vec<u8> {
     let gbk = encoding_rs::GBK.encode(HTML).0;
     let lines: Vec<String> =
         gbk.chunks(20).map(|line| line.iter().map(|byte| format!("={byte:02X}")).collect()).collect();
@@ -73,7 +73,7 @@ fn mhtml() -> Vec<u8> {
     format!("{top}\r\n\r\nThis is a single file web page.\r\n{}--=_Next--\r\n", parts.concat()).into()
 }
 
-fn zipped(parts: &[(&str, impl AsRef<[u8]>)]) -> Vec<u8> {
+fn zip_parts(parts: &[(&str, impl AsRef<[u8]>)]) -> Vec<u8> {
     let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for (name, text) in parts {
         zip.start_file(*name, zip::write::SimpleFileOptions::default()).expect("begins");
@@ -82,17 +82,17 @@ fn zipped(parts: &[(&str, impl AsRef<[u8]>)]) -> Vec<u8> {
     zip.finish().expect("ends").into_inner()
 }
 
-fn ods(content: &str) -> Vec<u8> {
-    zipped(&[("mimetype", ods::TYPE), ("content.xml", content)])
+fn ods_with_content(content: &str) -> Vec<u8> {
+    zip_parts(&[("mimetype", ods::TYPE), ("content.xml", content)])
 }
 
 /// A workbook with one shared text, and one sheet of these records.
-fn xls(text_bytes: u16, records: &[(u16, &[u8])]) -> Vec<u8> {
+fn xls_with_records(text_bytes: u16, records: &[(u16, &[u8])]) -> Vec<u8> {
     let text = [&[0; 8][..], &text_bytes.to_le_bytes(), &[0], &vec![b'a'; text_bytes.into()]].concat();
-    xls_with(&[(0xfc, &text)], records)
+    xls_with_shared_and_records(&[(0xfc, &text)], records)
 }
 
-fn xls_with(shared: &[(u16, &[u8])], records: &[(u16, &[u8])]) -> Vec<u8> {
+fn xls_with_shared_and_records(shared: &[(u16, &[u8])], records: &[(u16, &[u8])]) -> Vec<u8> {
     let joined = |records: &[(u16, &[u8])]| -> Vec<u8> {
         let all = [(0x809, &[0, 6, 0, 0][..])].into_iter().chain(records.iter().copied()).chain([(0x0a, &[][..])]);
         let size = |data: &[u8]| u16::try_from(data.len()).expect("fits").to_le_bytes();
@@ -108,16 +108,16 @@ fn xls_with(shared: &[(u16, &[u8])], records: &[(u16, &[u8])]) -> Vec<u8> {
     file.into_inner().into_inner()
 }
 
-fn cause(file: &[u8]) -> String {
-    read(file).err().map(|why| why.0.english()).unwrap_or_default()
+fn read_error_text(file: &[u8]) -> String {
+    read_register_sheets(file).err().map(|why| why.0.render_english()).unwrap_or_default()
 }
 
-fn rows(file: &[u8]) -> Vec<String> {
-    let sheets = read(file).expect("reads");
+fn read_rows_as_text(file: &[u8]) -> Vec<String> {
+    let sheets = read_register_sheets(file).expect("reads");
     let row = |(number, cells): (&u32, &Cells)| {
         format!(
             "{number}:{}",
-            cells.values().map(|cell| cell.text().map_or("?", String::as_str)).collect::<Vec<_>>().join("|")
+            cells.values().map(|cell| cell.as_text().map_or("?", String::as_str)).collect::<Vec<_>>().join("|")
         )
     };
     sheets.iter().flat_map(|sheet| &sheet.rows).map(row).collect()
@@ -125,9 +125,9 @@ fn rows(file: &[u8]) -> Vec<String> {
 
 #[test]
 fn a_quote_that_is_not_closed_swallows_no_row() {
-    assert_eq!(rows(b"a,\"b,\r\n\"\"c\"\"\"\r\n5\" d,\"e\"f"), ["1:a|b,\n\"c\"", "2:5\" d|ef"]);
+    assert_eq!(read_rows_as_text(b"a,\"b,\r\n\"\"c\"\"\"\r\n5\" d,\"e\"f"), ["1:a|b,\n\"c\"", "2:5\" d|ef"]);
     for open in ["a,b\nc,\"d\ne,f\n", "a,b\nc,\"d\ne,\"f\"\n", "a,b\n\"c,d"] {
-        assert!(read(open.as_bytes()).is_err_and(|why| why.0.english().contains("row 2")));
+        assert!(read_register_sheets(open.as_bytes()).is_err_and(|why| why.0.render_english().contains("row 2")));
     }
 }
 
@@ -137,7 +137,7 @@ fn a_formula_counts_only_with_its_stored_result() {
     let (sheet, formula) = (book.add_worksheet(), || rust_xlsxwriter::Formula::new("=B9"));
     sheet.write(0, 0, formula()).and_then(|sheet| sheet.write(0, 1, formula().set_result("D1"))).expect("writes");
     sheet.write(0, 2, 0).expect("writes");
-    assert_eq!(rows(&book.save_to_buffer().expect("saves")), ["1:?|D1|0"]);
+    assert_eq!(read_rows_as_text(&book.save_to_buffer().expect("saves")), ["1:?|D1|0"]);
 }
 
 #[test]
@@ -148,14 +148,16 @@ fn a_small_file_cannot_ask_for_much_work_or_memory() {
     for (row, column) in (0..500).flat_map(|row| (0..90).map(move |column| (row, column))) {
         sheet.write(row, column, &text).expect("writes");
     }
-    assert!([many, shared].iter_mut().all(|book| read(&book.save_to_buffer().expect("saves")).is_err()));
+    assert!(
+        [many, shared].iter_mut().all(|book| read_register_sheets(&book.save_to_buffer().expect("saves")).is_err())
+    );
 }
 
 #[test]
 fn rows_keep_their_numbers_and_lost_texts_are_marked() {
     let expected = ["1:台账", "4:a b|3", "5:?|007"];
-    assert_eq!(rows("台账,\r\n\r\n,\r\n\"a b\",3\r\n3.5E+11,\"007\t\"".as_bytes()), expected);
-    assert_eq!(rows("台账\t\n\n\na b\t3\n3.5E+11\t007".as_bytes()), expected);
+    assert_eq!(read_rows_as_text("台账,\r\n\r\n,\r\n\"a b\",3\r\n3.5E+11,\"007\t\"".as_bytes()), expected);
+    assert_eq!(read_rows_as_text("台账\t\n\n\na b\t3\n3.5E+11\t007".as_bytes()), expected);
 
     let mut book = Workbook::new();
     let (sheet, day) = (book.add_worksheet(), ExcelDateTime::from_ymd(2026, 1, 3).expect("a day"));
@@ -165,17 +167,19 @@ fn rows_keep_their_numbers_and_lost_texts_are_marked() {
     sheet.write(1_048_575, 2, "合计").expect("writes");
     book.add_worksheet().set_hidden(true).write(0, 0, "hidden").expect("writes");
     let file = book.save_to_buffer().expect("saves");
-    assert_eq!(rows(&file), ["2:一中队|1001", "3:一中队|?", "4:一中队|?", "1048576:合计"]);
+    assert_eq!(read_rows_as_text(&file), ["2:一中队|1001", "3:一中队|?", "4:一中队|?", "1048576:合计"]);
     for bad in [&file[..file.len() / 2], "a\n".repeat(Limits::REGISTER.rows + 1).as_bytes()] {
-        assert!(read(bad).is_err());
+        assert!(read_register_sheets(bad).is_err());
     }
-    let old = strongroom_i18n::Lang::Zh.render(&read(b"\xd0\xcf\x11\xe0\0\0").err().expect("is refused").0);
+    let old =
+        strongroom_i18n::Lang::Zh.render(&read_register_sheets(b"\xd0\xcf\x11\xe0\0\0").err().expect("is refused").0);
     assert!(old.contains("已损坏") && !old.contains(".txt"), "{old}");
 }
 
 #[test]
 fn every_format_and_encoding_gives_the_same_cells_and_links() {
-    let mut files = vec![XLS.to_vec(), XLSB.to_vec(), xlsx().expect("writes"), ods(ODS), mhtml()];
+    let mut files =
+        vec![XLS.to_vec(), XLSB.to_vec(), sample_xlsx().expect("writes"), ods_with_content(ODS), sample_mhtml()];
     for text in [HTML, XML, CSV] {
         let wide = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
         files.extend([text.into(), encoding_rs::GBK.encode(text).0.into_owned(), wide]);
@@ -190,7 +194,7 @@ fn every_format_and_encoding_gives_the_same_cells_and_links() {
             let links = row.links.iter().map(|(column, link)| format!("{column}>{link}"));
             found.push(format!("{number}: {}", cells.chain(links).collect::<Vec<_>>().join(" ")));
         };
-        scan(file, Limits::REGISTER, &mut each).unwrap_or_else(|why| panic!("file {index}: {why:?}"));
+        for_each_row(file, Limits::REGISTER, &mut each).unwrap_or_else(|why| panic!("file {index}: {why:?}"));
         let expected = [
             "1: 0=一中队 1=下载 2=2026-03-03 00:00:00.000 3=007 1>http://old.example/a%20b.mp4?a=1&b=2",
             r#"2: 0=一中队 1=甲&乙 2=2026-03-03 3=Rounded("3.50203E17") 1>..\2022\b.mp4"#,
@@ -198,9 +202,12 @@ fn every_format_and_encoding_gives_the_same_cells_and_links() {
         ];
         assert_eq!(found, expected, "file {index}");
     }
-    assert_eq!(rows(&encoding_rs::BIG5.encode("<meta charset='big5'><table><td>單位</table>").0), ["1:單位"]);
     assert_eq!(
-        rows(b"MIME-Version: 1.0\nContent-Transfer-Encoding: base64\n\nPHRhYmxlPjx0ZD5h\nPC90YWJsZT4="),
+        read_rows_as_text(&encoding_rs::BIG5.encode("<meta charset='big5'><table><td>單位</table>").0),
+        ["1:單位"]
+    );
+    assert_eq!(
+        read_rows_as_text(b"MIME-Version: 1.0\nContent-Transfer-Encoding: base64\n\nPHRhYmxlPjx0ZD5h\nPC90YWJsZT4="),
         ["1:a"]
     );
 }
@@ -208,7 +215,7 @@ fn every_format_and_encoding_gives_the_same_cells_and_links() {
 #[test]
 fn a_file_that_is_not_read_has_its_own_cause() {
     let shared_text = (0xfd, &[0; 10][..]);
-    assert_eq!(rows(&xls(2, &[shared_text])), ["1:aa"]);
+    assert_eq!(read_rows_as_text(&xls_with_records(2, &[shared_text])), ["1:aa"]);
     let mut locked = cfb::CompoundFile::create(Cursor::new(Vec::new())).expect("creates");
     locked.create_stream("EncryptedPackage").expect("creates");
     for (file, words) in [
@@ -217,36 +224,43 @@ fn a_file_that_is_not_read_has_its_own_cause() {
         (&XML.as_bytes()[..XML.len() - 11], "cut short"),
         (b"<html><body><table><tr><td>a</td></tr><h1>500 Internal Server Error</h1></body></html>", "cut short"),
         // The library panics at nine merged areas in no bytes, and passes over a text that is not there.
-        (&xls(2, &[(0xe5, &[9, 0])]), "damaged"),
-        (&xls(2, &[(0xfd, &[0, 0, 0, 0, 0, 0, 7, 0, 0, 0])]), "damaged"),
-        (&xls(60_000, &[shared_text; 2000]), "MiB of text"),
-        (&xls(2, &[shared_text, (0xfd, &[255, 255, 255, 255, 0, 0, 0, 0, 0, 0])]), "100 columns"),
+        (&xls_with_records(2, &[(0xe5, &[9, 0])]), "damaged"),
+        (&xls_with_records(2, &[(0xfd, &[0, 0, 0, 0, 0, 0, 7, 0, 0, 0])]), "damaged"),
+        (&xls_with_records(60_000, &[shared_text; 2000]), "MiB of text"),
+        (&xls_with_records(2, &[shared_text, (0xfd, &[255, 255, 255, 255, 0, 0, 0, 0, 0, 0])]), "100 columns"),
         (b"<table><td colspan=4000000000 rowspan=4000000000><td>a</table>", "100 columns"),
         (&locked.into_inner().into_inner(), "password"),
         (b"<html><frameset><frame src='a.files/sheet001.htm'></frameset></html>", "without a table"),
-        (&mhtml()[..mhtml().len() - 9], "cut short"),
+        (&sample_mhtml()[..sample_mhtml().len() - 9], "cut short"),
         (b"MIME-Version: 1.0\n\n<p>a letter", "without a table"),
-        (&zipped(&[("xl/workbook.bin", "")]), "damaged"),
-        (&zipped(&[("mimetype", ods::TYPE), ("META-INF/manifest.xml", "<m:encryption-data/>")]), "password"),
+        (&zip_parts(&[("xl/workbook.bin", "")]), "damaged"),
+        (&zip_parts(&[("mimetype", ods::TYPE), ("META-INF/manifest.xml", "<m:encryption-data/>")]), "password"),
         (
-            &ods(&ODS.replace("\"1048000\"/>", "\"1048000\"><t:table-cell><p>a</p></t:table-cell></t:table-row>")),
+            &ods_with_content(
+                &ODS.replace("\"1048000\"/>", "\"1048000\"><t:table-cell><p>a</p></t:table-cell></t:table-row>"),
+            ),
             "10000 rows",
         ),
-        (&ods(&ODS.replace("\"16000\"/>", "\"16000\"><p>a</p></t:table-cell>")), "100 columns"),
-        (&ods(&ODS.replace("17.00", &format!("<a href=\"{}\">17</a>", "x".repeat(40_000)))), "hyperlink"),
+        (&ods_with_content(&ODS.replace("\"16000\"/>", "\"16000\"><p>a</p></t:table-cell>")), "100 columns"),
+        (&ods_with_content(&ODS.replace("17.00", &format!("<a href=\"{}\">17</a>", "x".repeat(40_000)))), "hyperlink"),
         (b"a\n\xd6\xd0\nb\xff\n", "line 3"),
     ] {
-        assert!(cause(file).contains(words), "{words}: {}", cause(file));
+        assert!(read_error_text(file).contains(words), "{words}: {}", read_error_text(file));
     }
-    assert!(!is_reading());
+    assert!(!is_panic_confined());
 }
 
 #[test]
 fn a_file_that_is_cut_anywhere_gives_all_its_rows_or_is_refused() {
-    for file in [XLS, XLSB, &xlsx().expect("writes"), &ods(ODS), HTML.as_bytes(), XML.as_bytes()] {
-        let whole = rows(file);
+    for file in [XLS, XLSB, &sample_xlsx().expect("writes"), &ods_with_content(ODS), HTML.as_bytes(), XML.as_bytes()] {
+        let whole = read_rows_as_text(file);
         for cut in (30..file.len()).step_by(file.len() / 150).map(|end| &file[..end]) {
-            assert!(!cause(cut).is_empty() || rows(cut) == whole, "{} of {}", cut.len(), file.len());
+            assert!(
+                !read_error_text(cut).is_empty() || read_rows_as_text(cut) == whole,
+                "{} of {}",
+                cut.len(),
+                file.len()
+            );
         }
     }
 }
@@ -270,7 +284,11 @@ fn a_cell_of_a_web_page_is_what_its_reader_sees() {
         ("<td><ruby>鑫<rp>(<rt>xīn<rp>)</ruby>禾", "鑫禾"),
         ("<td><ruby>鑫禾<span style='display:none'><rt>xinhe</rt></span></ruby>", "鑫禾"),
     ] {
-        assert_eq!(rows(format!("<table>{cell}<td>b</table>").as_bytes()), [format!("1:{meant}|b")], "{cell}");
+        assert_eq!(
+            read_rows_as_text(format!("<table>{cell}<td>b</table>").as_bytes()),
+            [format!("1:{meant}|b")],
+            "{cell}"
+        );
     }
 }
 
@@ -281,9 +299,9 @@ fn a_number_whose_format_adds_words_is_marked() {
     for (column, format) in (0..).zip([r#""城罚〔2026〕"0"号""#, r"\A0", r"0_);[Red]\(0\)", "0"]) {
         sheet.write_with_format(0, column, 17, &Format::new().set_num_format(format)).expect("writes");
     }
-    assert_eq!(rows(&book.save_to_buffer().expect("saves")), ["1:?|?|17|17"]);
+    assert_eq!(read_rows_as_text(&book.save_to_buffer().expect("saves")), ["1:?|?|17|17"]);
     let xml = XML.replace("Short Date", "0&quot;号&quot;").replace("/><Cell>", "/><Cell ss:StyleID=\"d\">");
-    assert_eq!(rows(xml.as_bytes())[2], "4:?");
+    assert_eq!(read_rows_as_text(xml.as_bytes())[2], "4:?");
 }
 
 #[test]
@@ -300,15 +318,15 @@ fn a_number_has_the_format_of_its_row_its_column_its_table_or_its_styles_parent(
     ] {
         let sheet = format!("<Worksheet>{before}{cells}</Row></Table></Worksheet>");
         let file = format!("<Workbook><Styles>{styles}</Styles>{sheet}</Workbook>");
-        assert_eq!(rows(file.as_bytes()), [format!("1:{meant}")], "{before}");
+        assert_eq!(read_rows_as_text(file.as_bytes()), [format!("1:{meant}")], "{before}");
     }
-    assert_eq!(rows(&ods(&ODS.replace("17.00", "城罚〔2026〕17号")))[2], "4:?");
+    assert_eq!(read_rows_as_text(&ods_with_content(&ODS.replace("17.00", "城罚〔2026〕17号")))[2], "4:?");
 }
 
 #[test]
 fn a_rowspan_of_zero_reaches_to_the_end_of_its_group() {
     let page = "<table><tbody><tr><td rowspan=0>一中队<td>a<tr><td>b<tr><td>c<tfoot><tr><td>合计<td>3</table>";
-    assert_eq!(rows(page.as_bytes()), ["1:一中队|a", "2:一中队|b", "3:一中队|c", "4:合计|3"]);
+    assert_eq!(read_rows_as_text(page.as_bytes()), ["1:一中队|a", "2:一中队|b", "3:一中队|c", "4:合计|3"]);
 }
 
 #[test]
@@ -330,9 +348,11 @@ fn text_that_a_workbook_strikes_out_is_marked() {
     let texts = b"\x02\0\0\0\x02\0\0\0\x04\0\x08\x01\0A2A3\x02\0\x05\0\x02\0\0A4";
     let cells = [[0, 0, 0, 0, 1, 0, 1, 0, 0, 0], [0, 0, 1, 0, 0, 0, 0, 0, 0, 0], [0, 0, 2, 0, 0, 0, 1, 0, 0, 0]];
     let shared = [font, font, font, font, striking, styles[0], styles[1], (0xfc, &texts[..])];
-    let old = xls_with(&shared, &cells.each_ref().map(|cell| (0xfd, &cell[..])));
-    for (index, file) in [book.save_to_buffer().expect("saves"), xml.into(), ods(content), old].iter().enumerate() {
-        assert_eq!(rows(file), ["1:?|?|A4"], "file {index}");
+    let old = xls_with_shared_and_records(&shared, &cells.each_ref().map(|cell| (0xfd, &cell[..])));
+    for (index, file) in
+        [book.save_to_buffer().expect("saves"), xml.into(), ods_with_content(content), old].iter().enumerate()
+    {
+        assert_eq!(read_rows_as_text(file), ["1:?|?|A4"], "file {index}");
     }
 }
 
@@ -350,7 +370,11 @@ fn text_that_a_style_sheet_hides_or_strikes_out_is_marked() {
         ("<td class=plain><b id=KEY class='paper plain'>A32</b><button class=a>查看</button>", "A32|b"),
         ("<td><ruby>鑫<rt>xin</ruby>禾", "鑫禾|b"),
     ] {
-        assert_eq!(rows(format!("{style}<table>{row}<td>b</table>").as_bytes()), [format!("1:{meant}")], "{row}");
+        assert_eq!(
+            read_rows_as_text(format!("{style}<table>{row}<td>b</table>").as_bytes()),
+            [format!("1:{meant}")],
+            "{row}"
+        );
     }
 }
 
@@ -381,7 +405,7 @@ fn an_xlsb_cell_is_read_with_its_format_its_font_and_its_formula() {
         (0x82, b""),
     ];
     let file = |cells: &[(u16, &[u8])]| {
-        zipped(&[
+        zip_parts(&[
             ("xl/workbook.bin", book.clone()),
             ("xl/_rels/workbook.bin.rels", br#"<Relationship Id="r" Target="worksheets/s.bin"/>"#.to_vec()),
             ("xl/styles.bin", styles.clone()),
@@ -389,10 +413,10 @@ fn an_xlsb_cell_is_read_with_its_format_its_font_and_its_formula() {
         ])
     };
     let mut found = Row::default();
-    scan(&file(&cells), Limits::REGISTER, &mut |_, _, row| found = row).expect("reads");
+    for_each_row(&file(&cells), Limits::REGISTER, &mut |_, _, row| found = row).expect("reads");
     let meant =
         [Cell::Text("17".into()), Cell::Worded("17".into()), Cell::Unclear, Cell::Unclear, Cell::Text("b".into())];
     assert_eq!(Vec::from_iter(found.cells.into_values()), meant);
     assert_eq!(Vec::from_iter(found.links), [(4, "a".to_owned())]);
-    assert!(cause(&file(&cells[..5])).contains("cut short"));
+    assert!(read_error_text(&file(&cells[..5])).contains("cut short"));
 }

@@ -70,32 +70,32 @@ struct Areas {
 }
 
 pub(super) fn read(parts: Parts<'_>, grid: &mut Grid<'_>) -> Result<(), Unread> {
-    let mut book = Book::of(&parts(WORKBOOK)?.unwrap_or_default()).ok_or_else(Unread::damaged)?;
+    let mut book = Book::parse(&parts(WORKBOOK)?.unwrap_or_default()).ok_or_else(Unread::damaged)?;
     book.add_styles(&parts("xl/styles.bin")?.unwrap_or_default()).ok_or_else(Unread::damaged)?;
-    book.add_texts(&parts("xl/sharedStrings.bin")?.unwrap_or_default()).ok_or_else(Unread::damaged)?;
-    let paths = relationships(parts, WORKBOOK)?;
+    book.add_shared_strings(&parts("xl/sharedStrings.bin")?.unwrap_or_default()).ok_or_else(Unread::damaged)?;
+    let paths = read_relationships(parts, WORKBOOK)?;
     for (id, name) in &book.sheets {
         let path = paths.get(id).ok_or_else(Unread::damaged)?;
         let path = path.strip_prefix("/xl/").unwrap_or(path);
         if path.starts_with("worksheets/") {
             grid.begin_sheet(name)?;
             let path = format!("xl/{path}");
-            let (sheet, targets) = (parts(&path)?.unwrap_or_default(), relationships(parts, &path)?);
-            book.sheet(&sheet, &targets, grid)?;
+            let (sheet, targets) = (parts(&path)?.unwrap_or_default(), read_relationships(parts, &path)?);
+            book.read_sheet(&sheet, &targets, grid)?;
         }
     }
     Ok(())
 }
 
 impl Book {
-    fn of(part: &[u8]) -> Option<Self> {
+    fn parse(part: &[u8]) -> Option<Self> {
         let (mut rest, mut book) = (Bytes(part), Self::default());
         loop {
-            match record(&mut rest)? {
+            match read_record(&mut rest)? {
                 (END_BOOK, _) => return Some(book),
                 (PROPERTIES, data) => book.is_1904 = data.0.first()? & 1 != 0,
                 (SHEET, mut data) if data.0.starts_with(&[0; 4]) => {
-                    book.sheets.push((text(data.skip(8)?)?, text(&mut data)?));
+                    book.sheets.push((read_text(data.skip(8)?)?, read_text(&mut data)?));
                 }
                 _ => {}
             }
@@ -105,16 +105,16 @@ impl Book {
     fn add_styles(&mut self, part: &[u8]) -> Option<()> {
         let (mut rest, mut formats, mut are_of_cells) = (Bytes(part), BTreeMap::new(), false);
         while !rest.0.is_empty() {
-            match record(&mut rest)? {
+            match read_record(&mut rest)? {
                 (FORMAT, mut data) => {
-                    let id = data.u16()?;
-                    formats.insert(id, Style::of(id, &text(&mut data)?));
+                    let id = data.read_u16()?;
+                    formats.insert(id, Style::from_number_format(id, &read_text(&mut data)?));
                 }
-                (FONT, data) => self.fonts.push(biff::font_strikes(data)?),
+                (FONT, data) => self.fonts.push(biff::is_font_struck(data)?),
                 (BEGIN_CELL_XFS, _) => are_of_cells = true,
                 (XF, mut data) if are_of_cells => {
-                    let (id, font) = (data.skip(2)?.u16()?, usize::from(data.u16()?));
-                    let format = formats.get(&id).copied().unwrap_or_else(|| Style::of(id, ""));
+                    let (id, font) = (data.skip(2)?.read_u16()?, usize::from(data.read_u16()?));
+                    let format = formats.get(&id).copied().unwrap_or_else(|| Style::from_number_format(id, ""));
                     self.styles.push(Style { strikes: self.fonts.get(font) == Some(&true), ..format });
                 }
                 _ => {}
@@ -123,87 +123,100 @@ impl Book {
         Some(())
     }
 
-    fn add_texts(&mut self, part: &[u8]) -> Option<()> {
+    fn add_shared_strings(&mut self, part: &[u8]) -> Option<()> {
         let mut rest = Bytes(part);
         while !rest.0.is_empty() {
-            if let (SST_ITEM, data) = record(&mut rest)? {
-                let (text, is_struck) = self.rich_text(data)?;
-                self.texts.push(Cell::of(&text).map(|cell| cell.struck(is_struck)));
+            if let (SST_ITEM, data) = read_record(&mut rest)? {
+                let (text, is_struck) = self.read_rich_text(data)?;
+                self.texts.push(Cell::from_text(&text).map(|cell| cell.mark_unclear_if_struck(is_struck)));
             }
         }
         Some(())
     }
 
     /// With whether a run of it is struck out.
-    fn rich_text(&self, mut data: Bytes<'_>) -> Option<(String, bool)> {
-        let (has_runs, wide) = (data.take(1)?[0] & 1 != 0, data.counted(2)?);
-        Some((biff::utf16(wide), has_runs && biff::runs_strike(data.counted(4)?, wide.len() / 2, &self.fonts)))
+    fn read_rich_text(&self, mut data: Bytes<'_>) -> Option<(String, bool)> {
+        let (has_runs, wide) = (data.take(1)?[0] & 1 != 0, data.read_length_prefixed(2)?);
+        Some((
+            biff::decode_utf16(wide),
+            has_runs && biff::has_struck_run(data.read_length_prefixed(4)?, wide.len() / 2, &self.fonts),
+        ))
     }
 
-    fn sheet(&self, part: &[u8], targets: &BTreeMap<String, String>, grid: &mut Grid<'_>) -> Result<(), Unread> {
-        let Areas { rows_below, mut links } = Areas::of(part).ok_or_else(Unread::damaged)?;
+    fn read_sheet(&self, part: &[u8], targets: &BTreeMap<String, String>, grid: &mut Grid<'_>) -> Result<(), Unread> {
+        let Areas { rows_below, mut links } = Areas::parse(part).ok_or_else(Unread::damaged)?;
         // Each link gets a copy of its target.
         let link_bytes: usize = links.values().filter_map(|id| targets.get(id)).map(String::len).sum();
         if link_bytes > grid.limits.text_bytes {
-            return Err(grid.limits.too_much_content());
+            return Err(grid.limits.too_much_content_error());
         }
         let (mut rest, mut row, mut next) = (Bytes(part), 0, 0_u32);
-        while let Some((kind, mut data)) = record(&mut rest) {
+        while let Some((kind, mut data)) = read_record(&mut rest) {
             let (kind, column) = match kind {
                 ROW => {
-                    (row, next) = (number(&mut data).ok_or_else(Unread::damaged)?, 0);
+                    (row, next) = (read_u32(&mut data).ok_or_else(Unread::damaged)?, 0);
                     continue;
                 }
-                BLANK..=ERROR_FORMULA | RICH_TEXT => (kind, number(&mut data).ok_or_else(Unread::damaged)?),
+                BLANK..=ERROR_FORMULA | RICH_TEXT => (kind, read_u32(&mut data).ok_or_else(Unread::damaged)?),
                 SHORT_FIRST..=SHORT_LAST => (kind - SHORT_FIRST + BLANK, next),
                 _ => continue,
             };
             next = column.saturating_add(1);
-            let (at, found) = ((row, column), self.cell(kind, data).ok_or_else(Unread::damaged)?);
+            let (at, found) = ((row, column), self.read_cell(kind, data).ok_or_else(Unread::damaged)?);
             let link = links.remove(&at).and_then(|id| targets.get(&id));
             let rows_below = rows_below.get(&at).copied().unwrap_or(0);
-            grid.put(Found { at, cell: found.cell, link: link.cloned().or(found.link), rows_below })?;
+            grid.put_cell(Found { at, cell: found.cell, link: link.cloned().or(found.link), rows_below })?;
         }
         Ok(())
     }
 
     /// Its value, and the link of its formula.
-    fn cell(&self, kind: usize, mut data: Bytes<'_>) -> Option<Found> {
-        let mut style = self.styles.get(data.length()? & 0xff_ffff).copied().unwrap_or_default();
+    fn read_cell(&self, kind: usize, mut data: Bytes<'_>) -> Option<Found> {
+        let mut style = self.styles.get(data.read_u32_length()? & 0xff_ffff).copied().unwrap_or_default();
         let value = match kind {
             BLANK => Data::Empty,
-            RK => self.dated(rk(number(&mut data)?), style),
-            REAL | NUMBER_FORMULA => self.dated(f64::from_le_bytes(data.take(8)?.try_into().ok()?), style),
-            TEXT | TEXT_FORMULA => Data::String(text(&mut data)?),
+            RK => self.number_or_date(decode_rk_number(read_u32(&mut data)?), style),
+            REAL | NUMBER_FORMULA => self.number_or_date(f64::from_le_bytes(data.take(8)?.try_into().ok()?), style),
+            TEXT | TEXT_FORMULA => Data::String(read_text(&mut data)?),
             RICH_TEXT => {
-                let (text, is_struck) = self.rich_text(data)?;
+                let (text, is_struck) = self.read_rich_text(data)?;
                 style.strikes |= is_struck;
                 Data::String(text)
             }
             SHARED_TEXT => {
-                let cell = self.texts.get(data.length()?)?.clone().map(|cell| cell.struck(style.strikes));
+                let cell = self
+                    .texts
+                    .get(data.read_u32_length()?)?
+                    .clone()
+                    .map(|cell| cell.mark_unclear_if_struck(style.strikes));
                 return Some(Found { cell, ..Found::default() });
             }
             _ => return Some(Found { cell: Some(Cell::Failed), ..Found::default() }),
         };
         let formula = match kind {
-            TEXT_FORMULA | NUMBER_FORMULA => Some(hyperlink(data.skip(2)?.counted(1)?).unwrap_or_default()),
+            TEXT_FORMULA | NUMBER_FORMULA => {
+                Some(decode_hyperlink_formula(data.skip(2)?.read_length_prefixed(1)?).unwrap_or_default())
+            }
             _ => None,
         };
         let has_words = style.adds_words && matches!(value, Data::Float(_));
-        let cell = Cell::of_workbook(&value, formula.as_deref(), style.shows_clock);
-        let link = formula.as_deref().and_then(cell::hyperlink).map(|(target, _)| target.to_owned());
-        Some(Found { cell: cell.map(|cell| cell.worded(has_words).struck(style.strikes)), link, ..Found::default() })
+        let cell = Cell::from_workbook(&value, formula.as_deref(), style.shows_clock);
+        let link = formula.as_deref().and_then(cell::parse_hyperlink).map(|(target, _)| target.to_owned());
+        Some(Found {
+            cell: cell.map(|cell| cell.mark_if_format_adds_words(has_words).mark_unclear_if_struck(style.strikes)),
+            link,
+            ..Found::default()
+        })
     }
 
-    fn dated(&self, number: f64, style: Style) -> Data {
+    fn number_or_date(&self, number: f64, style: Style) -> Data {
         style.time.map_or(Data::Float(number), |kind| Data::DateTime(ExcelDateTime::new(number, kind, self.is_1904)))
     }
 }
 
 impl Style {
     /// Of a number format, built in or written out.
-    fn of(id: u16, code: &str) -> Self {
+    fn from_number_format(id: u16, code: &str) -> Self {
         let unquoted = code.split('"').step_by(2).collect::<String>().to_ascii_lowercase();
         let mut escaped = unquoted.split(';').next().unwrap_or_default().split(['\\', '_', '*']);
         let first = escaped.next().unwrap_or_default().chars();
@@ -219,8 +232,8 @@ impl Style {
             } else {
                 is_time.then_some(ExcelDateTimeType::DateTime)
             },
-            shows_clock: cell::shows_clock(Some(id.into()), code),
-            adds_words: cell::adds_words(code),
+            shows_clock: cell::format_shows_time_of_day(Some(id.into()), code),
+            adds_words: cell::format_adds_words(code),
             strikes: false,
         }
     }
@@ -228,15 +241,15 @@ impl Style {
 
 impl Areas {
     /// None for a sheet that is cut short.
-    fn of(part: &[u8]) -> Option<Self> {
+    fn parse(part: &[u8]) -> Option<Self> {
         let (mut rest, mut areas) = (Bytes(part), Self::default());
         loop {
-            match record(&mut rest)? {
+            match read_record(&mut rest)? {
                 (END_SHEET, _) => return Some(areas),
                 (kind @ (MERGE | LINK), mut data) => {
-                    let [top, bottom, left, right] = [(); 4].map(|()| number(&mut data));
+                    let [top, bottom, left, right] = [(); 4].map(|()| read_u32(&mut data));
                     if kind == LINK {
-                        areas.links.insert((top?, left?), text(&mut data).unwrap_or_default());
+                        areas.links.insert((top?, left?), read_text(&mut data).unwrap_or_default());
                     } else if left == right {
                         areas.rows_below.insert((top?, left?), bottom?.saturating_sub(top?));
                     }
@@ -248,10 +261,10 @@ impl Areas {
 }
 
 /// The targets of a part's relationships, by their ids.
-fn relationships(parts: Parts<'_>, path: &str) -> Result<BTreeMap<String, String>, Unread> {
+fn read_relationships(parts: Parts<'_>, path: &str) -> Result<BTreeMap<String, String>, Unread> {
     let (folder, name) = path.rsplit_once('/').unwrap_or_default();
     let text = String::from_utf8(parts(&format!("{folder}/_rels/{name}.rels"))?.unwrap_or_default())?;
-    let (mut reader, mut targets) = (xml::reader(&text), BTreeMap::new());
+    let (mut reader, mut targets) = (xml::new_reader(&text), BTreeMap::new());
     loop {
         match reader.read_event()? {
             Event::Start(tag) => targets.extend(xml::attribute(&tag, "Id").zip(xml::attribute(&tag, "Target"))),
@@ -262,13 +275,13 @@ fn relationships(parts: Parts<'_>, path: &str) -> Result<BTreeMap<String, String
 }
 
 /// Writes out a formula that only calls `HYPERLINK` with texts.
-fn hyperlink(tokens: &[u8]) -> Option<String> {
+fn decode_hyperlink_formula(tokens: &[u8]) -> Option<String> {
     let (mut rest, mut texts) = (Bytes(tokens), Vec::new());
     loop {
         match rest.take(1)? {
             [0x17] => {
-                let length = usize::from(rest.u16()?);
-                texts.push(biff::utf16(rest.take(2 * length)?));
+                let length = usize::from(rest.read_u16()?);
+                texts.push(biff::decode_utf16(rest.take(2 * length)?));
             }
             // A space.
             [0x19] if rest.take(3)?[0] == 0x40 => {}
@@ -281,14 +294,14 @@ fn hyperlink(tokens: &[u8]) -> Option<String> {
 }
 
 /// A number in 30 bits: a whole one or the beginning of a float, and perhaps in hundredths.
-fn rk(bits: u32) -> f64 {
+fn decode_rk_number(bits: u32) -> f64 {
     let number =
         if bits & 2 == 0 { f64::from_bits(u64::from(bits & !3) << 32) } else { f64::from(bits.cast_signed() >> 2) };
     if bits & 1 == 0 { number } else { number / 100.0 }
 }
 
 /// Kind and size have seven bits in each of their bytes.
-fn record<'a>(rest: &mut Bytes<'a>) -> Option<(usize, Bytes<'a>)> {
+fn read_record<'a>(rest: &mut Bytes<'a>) -> Option<(usize, Bytes<'a>)> {
     let mut packed = || {
         let last = rest.0.iter().take(4).position(|byte| *byte < 0x80)?;
         Some(rest.take(last + 1)?.iter().rev().fold(0, |sum, byte| (sum << 7) | usize::from(byte & 0x7f)))
@@ -297,10 +310,10 @@ fn record<'a>(rest: &mut Bytes<'a>) -> Option<(usize, Bytes<'a>)> {
     Some((kind, Bytes(rest.take(size_bytes)?)))
 }
 
-fn number(data: &mut Bytes<'_>) -> Option<u32> {
+fn read_u32(data: &mut Bytes<'_>) -> Option<u32> {
     data.take(4)?.try_into().ok().map(u32::from_le_bytes)
 }
 
-fn text(data: &mut Bytes<'_>) -> Option<String> {
-    data.counted(2).map(biff::utf16)
+fn read_text(data: &mut Bytes<'_>) -> Option<String> {
+    data.read_length_prefixed(2).map(biff::decode_utf16)
 }

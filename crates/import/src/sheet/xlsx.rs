@@ -37,17 +37,17 @@ pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
     let (mut links, mut runs) = (Links::default(), Runs::default());
     for index in 0..zip.len() {
         let mut part = zip.by_index(index)?.take(left + 1);
-        walk(&mut part, |event| {
-            links.measure(event);
-            runs.follow(event);
+        walk_xml(&mut part, |event| {
+            links.note_link_count_and_longest_tag(event);
+            runs.on_xml_event(event);
         });
         io::copy(&mut part, &mut io::sink())?;
-        left = part.limit().checked_sub(1).ok_or_else(|| limits.too_much_content())?;
+        left = part.limit().checked_sub(1).ok_or_else(|| limits.too_much_content_error())?;
     }
     let mut text_of = |part: &str| io::read_to_string(zip.by_name(part).ok()?).ok();
     if text_of("mimetype").is_some_and(|kind| kind.starts_with(ods::TYPE)) {
         if text_of("META-INF/manifest.xml").is_some_and(|parts| parts.contains("encryption-data")) {
-            return Err(Unread::locked());
+            return Err(Unread::password_protected());
         }
         return ods::read(&text_of("content.xml").ok_or_else(Unread::damaged)?, grid);
     }
@@ -66,15 +66,15 @@ pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
     let mut sheets = book.sheets_metadata().to_vec();
     sheets.retain(|sheet| sheet.visible == SheetVisible::Visible && sheet.typ == SheetType::WorkSheet);
     if links.count.saturating_mul(links.longest_bytes) > limits.unpacked_bytes {
-        return Err(limits.too_much_content());
+        return Err(limits.too_much_content_error());
     }
     for name in sheets.into_iter().map(|sheet| sheet.name) {
         grid.begin_sheet(&name)?;
-        let merged = grid::rows_below(book.merge_cells_by_sheet_name(&name)?);
+        let merged = grid::rows_below_by_merged_cell(book.merge_cells_by_sheet_name(&name)?);
         let listed = if links.count == 0 { Vec::new() } else { book.hyperlinks_by_sheet_name(&name)? };
         let mut targets: BTreeMap<_, _> =
             listed.into_iter().filter_map(|it| Some((it.range.start, it.target?))).collect();
-        let [midnights, worded, struck] = formatted(&mut book, &name)?;
+        let [midnights, worded, struck] = find_specially_formatted_cells(&mut book, &name)?;
         let mut reader = book.worksheet_cells_reader(&name)?;
         while let Some(next) = reader.next_cell_with_formula_metadata()? {
             let formula = next.formula.as_ref().map(|formula| match formula {
@@ -83,13 +83,15 @@ pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
             });
             let cell = match next.value {
                 // Many cells may name one long text.
-                DataRef::SharedString(text) => Cell::of(text),
-                value => Cell::of_workbook(&value.into(), formula, midnights.contains(&next.pos)),
+                DataRef::SharedString(text) => Cell::from_text(text),
+                value => Cell::from_workbook(&value.into(), formula, midnights.contains(&next.pos)),
             };
-            let is_struck = struck.contains(&next.pos) || cell.as_ref().is_some_and(|cell| runs.strike(cell));
-            let cell = cell.map(|cell| cell.worded(worded.contains(&next.pos)).struck(is_struck));
-            let link = targets.remove(&next.pos).or_else(|| Some(cell::hyperlink(formula?)?.0.to_owned()));
-            grid.put(Found { at: next.pos, cell, link, rows_below: merged.get(&next.pos).copied().unwrap_or(0) })?;
+            let is_struck = struck.contains(&next.pos) || cell.as_ref().is_some_and(|cell| runs.is_cell_struck(cell));
+            let cell = cell.map(|cell| {
+                cell.mark_if_format_adds_words(worded.contains(&next.pos)).mark_unclear_if_struck(is_struck)
+            });
+            let link = targets.remove(&next.pos).or_else(|| Some(cell::parse_hyperlink(formula?)?.0.to_owned()));
+            grid.put_cell(Found { at: next.pos, cell, link, rows_below: merged.get(&next.pos).copied().unwrap_or(0) })?;
         }
     }
     Ok(())
@@ -97,13 +99,15 @@ pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
 
 /// The whole days whose format shows a time of day, the numbers whose format adds words, and the cells that are struck
 /// out. The library gives a cell's format or its formula, so this is a pass of its own.
-fn formatted(book: &mut Xlsx<Timed<'_>>, sheet: &str) -> Result<[BTreeSet<Position>; 3], Unread> {
+fn find_specially_formatted_cells(book: &mut Xlsx<Timed<'_>>, sheet: &str) -> Result<[BTreeSet<Position>; 3], Unread> {
     let (mut reader, mut midnights, mut worded) =
         (book.worksheet_cells_reader(sheet)?, BTreeSet::new(), BTreeSet::new());
-    let adds_words = |style: &Style| style.number_format.as_ref().is_some_and(|it| cell::adds_words(&it.format_code));
+    let adds_words =
+        |style: &Style| style.number_format.as_ref().is_some_and(|it| cell::format_adds_words(&it.format_code));
     let words: Vec<_> = reader.styles().iter().map(adds_words).collect();
-    let shows_clock =
-        |style: &Style| style.number_format.as_ref().is_some_and(|it| cell::shows_clock(it.format_id, &it.format_code));
+    let shows_clock = |style: &Style| {
+        style.number_format.as_ref().is_some_and(|it| cell::format_shows_time_of_day(it.format_id, &it.format_code))
+    };
     let clocks: Vec<_> = reader.styles().iter().map(shows_clock).collect();
     let strikes: Vec<_> =
         reader.styles().iter().map(|it| it.font.as_ref().is_some_and(Font::has_strikethrough)).collect();
@@ -122,7 +126,7 @@ fn formatted(book: &mut Xlsx<Timed<'_>>, sheet: &str) -> Result<[BTreeSet<Positi
 }
 
 /// Stops where the part is no XML, as the library would.
-fn walk(part: impl io::Read, mut each: impl FnMut(&Event<'_>)) {
+fn walk_xml(part: impl io::Read, mut each: impl FnMut(&Event<'_>)) {
     let (mut reader, mut buffer) = (quick_xml::Reader::from_reader(io::BufReader::new(part)), Vec::new());
     let config = reader.config_mut();
     (config.check_end_names, config.allow_unmatched_ends, config.allow_dangling_amp) = (false, true, true);
@@ -136,7 +140,7 @@ fn walk(part: impl io::Read, mut each: impl FnMut(&Event<'_>)) {
 }
 
 impl Links {
-    fn measure(&mut self, event: &Event<'_>) {
+    fn note_link_count_and_longest_tag(&mut self, event: &Event<'_>) {
         let (Event::Start(tag) | Event::Empty(tag)) = event else { return };
         match tag.local_name().into_inner() {
             "hyperlink" => self.count += 1,
@@ -148,7 +152,7 @@ impl Links {
 
 impl Runs {
     /// A text is shared (`si`), or stands in its cell (`is`).
-    fn follow(&mut self, event: &Event<'_>) {
+    fn on_xml_event(&mut self, event: &Event<'_>) {
         match event {
             Event::Start(tag) | Event::Empty(tag) => match tag.local_name().into_inner() {
                 "si" | "is" => *self = Self { struck: std::mem::take(&mut self.struck), ..Self::default() },
@@ -163,14 +167,14 @@ impl Runs {
                 "r" => self.is_in_struck_run = false,
                 _ => {}
             },
-            Event::Text(part) => self.write(part),
-            Event::CData(part) => self.write(part),
-            Event::GeneralRef(name) => self.write(&xml::unescaped(&format!("&{};", &**name))),
+            Event::Text(part) => self.append_text(part),
+            Event::CData(part) => self.append_text(part),
+            Event::GeneralRef(name) => self.append_text(&xml::unescape(&format!("&{};", &**name))),
             _ => {}
         }
     }
 
-    fn write(&mut self, more: &str) {
+    fn append_text(&mut self, more: &str) {
         if !self.is_phonetic && self.text.len() <= cell::BYTES_MAX {
             let before = self.text.len();
             self.text.extend(more.replace("_x000D_", "").split_whitespace());
@@ -178,9 +182,9 @@ impl Runs {
         }
     }
 
-    fn strike(&self, cell: &Cell) -> bool {
+    fn is_cell_struck(&self, cell: &Cell) -> bool {
         let is_among = |text: &String| self.struck.contains(&text.split_whitespace().collect::<String>());
-        !self.struck.is_empty() && cell.text().is_some_and(is_among)
+        !self.struck.is_empty() && cell.as_text().is_some_and(is_among)
     }
 }
 

@@ -35,13 +35,13 @@ struct Format {
 }
 
 pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
-    let (mut xml, mut style, mut styles) = (reader(text), None::<(String, Style)>, Styles::default());
+    let (mut xml, mut style, mut styles) = (new_reader(text), None::<(String, Style)>, Styles::default());
     loop {
         match xml.read_event()? {
             Event::Start(tag) => match tag.local_name().into_inner() {
-                "Style" => style = Some((attribute(&tag, "ID").unwrap_or_default(), Style::of(&tag))),
+                "Style" => style = Some((attribute(&tag, "ID").unwrap_or_default(), Style::from_tag(&tag))),
                 "NumberFormat" if let Some((_, style)) = &mut style => {
-                    style.format = Some(Format::of(&attribute(&tag, "Format").unwrap_or_default()));
+                    style.format = Some(Format::from_code(&attribute(&tag, "Format").unwrap_or_default()));
                 }
                 "Font" if let Some((_, style)) = &mut style => {
                     style.strikes = Some(attribute(&tag, "StrikeThrough").as_deref() == Some("1"));
@@ -50,9 +50,9 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
                     let span = xml.read_to_end(tag.name()).map_err(|_| Unread::damaged())?;
                     let content = &text[usize::try_from(span.start)?..usize::try_from(span.end)?];
                     // A sheet says only at its end that it is hidden.
-                    if !is_hidden(content) {
+                    if !is_sheet_hidden(content) {
                         grid.begin_sheet(&attribute(&tag, "Name").unwrap_or_default())?;
-                        sheet(reader(content), &styles, grid)?;
+                        read_sheet(new_reader(content), &styles, grid)?;
                     }
                 }
                 _ => {}
@@ -67,7 +67,7 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
 
 impl Styles {
     /// The format of a style, which is its parent's unless it has one of its own.
-    fn format(&self, id: &str) -> Format {
+    fn resolve_format(&self, id: &str) -> Format {
         let line = || {
             let line = std::iter::successors(self.0.get(id), |style| self.0.get(style.parent.as_ref()?));
             line.take(PARENTS_MAX).chain(self.0.get(DEFAULT_STYLE))
@@ -78,26 +78,26 @@ impl Styles {
 }
 
 impl Style {
-    fn of(tag: &BytesStart<'_>) -> Self {
+    fn from_tag(tag: &BytesStart<'_>) -> Self {
         Self { parent: attribute(tag, "Parent"), ..Self::default() }
     }
 }
 
 impl Format {
-    fn of(code: &str) -> Self {
+    fn from_code(code: &str) -> Self {
         Self {
-            shows_clock: code == "General Date" || (code != "Short Date" && cell::shows_clock(None, code)),
-            adds_words: cell::adds_words(code),
+            shows_clock: code == "General Date" || (code != "Short Date" && cell::format_shows_time_of_day(None, code)),
+            adds_words: cell::format_adds_words(code),
             strikes: false,
         }
     }
 }
 
 /// A cell without a style has that of its row, its column or its table, in this order.
-fn sheet(mut xml: Xml<'_>, styles: &Styles, grid: &mut Grid<'_>) -> Result<(), Unread> {
+fn read_sheet(mut xml: Xml<'_>, styles: &Styles, grid: &mut Grid<'_>) -> Result<(), Unread> {
     // The last row and column that are taken, and the last column that is described, from 1.
     let (mut row, mut column, mut described) = (0_u32, 0_u32, 0_u32);
-    let (mut of_table, mut of_row, mut of_columns) = (styles.format(DEFAULT_STYLE), None, BTreeMap::new());
+    let (mut of_table, mut of_row, mut of_columns) = (styles.resolve_format(DEFAULT_STYLE), None, BTreeMap::new());
     loop {
         let tag = match xml.read_event()? {
             Event::Start(tag) => tag,
@@ -105,7 +105,7 @@ fn sheet(mut xml: Xml<'_>, styles: &Styles, grid: &mut Grid<'_>) -> Result<(), U
             _ => continue,
         };
         let number = |name| attribute(&tag, name).map_or(Ok(0), |number| number.trim().parse::<u32>());
-        let own = attribute(&tag, "StyleID").map(|id| styles.format(&id));
+        let own = attribute(&tag, "StyleID").map(|id| styles.resolve_format(&id));
         match tag.local_name().into_inner() {
             "Table" => of_table = own.unwrap_or(of_table),
             "Column" => {
@@ -122,17 +122,26 @@ fn sheet(mut xml: Xml<'_>, styles: &Styles, grid: &mut Grid<'_>) -> Result<(), U
                     ((row.saturating_sub(1), number("Index")?.saturating_sub(1).max(column)), number("MergeAcross")?);
                 column = at.1.saturating_add(across).saturating_add(1);
                 let formula = attribute(&tag, "Formula");
-                let link = attribute(&tag, "HRef").or_else(|| Some(cell::hyperlink(formula.as_ref()?)?.0.to_owned()));
-                let cell = match data(&mut xml)? {
+                let link =
+                    attribute(&tag, "HRef").or_else(|| Some(cell::parse_hyperlink(formula.as_ref()?)?.0.to_owned()));
+                let cell = match read_cell_data(&mut xml)? {
                     Some((kind, text, is_struck)) => {
                         let format = own.or(of_row).or_else(|| of_columns.get(&at.1).copied()).unwrap_or(of_table);
                         let has_words = format.adds_words && kind == "Number";
-                        let cell = typed(&kind, &text, format.shows_clock);
-                        cell.map(|cell| cell.worded(has_words).struck(is_struck || format.strikes))
+                        let cell = parse_typed_cell(&kind, &text, format.shows_clock);
+                        cell.map(|cell| {
+                            cell.mark_if_format_adds_words(has_words)
+                                .mark_unclear_if_struck(is_struck || format.strikes)
+                        })
                     }
-                    None => Cell::of_workbook(&calamine::Data::Empty, formula.as_deref(), false),
+                    None => Cell::from_workbook(&calamine::Data::Empty, formula.as_deref(), false),
                 };
-                grid.put(Found { at, cell, link, rows_below: if across == 0 { number("MergeDown")? } else { 0 } })?;
+                grid.put_cell(Found {
+                    at,
+                    cell,
+                    link,
+                    rows_below: if across == 0 { number("MergeDown")? } else { 0 },
+                })?;
             }
             _ => {}
         }
@@ -140,7 +149,7 @@ fn sheet(mut xml: Xml<'_>, styles: &Styles, grid: &mut Grid<'_>) -> Result<(), U
 }
 
 /// Reads to the end of a cell, and returns its type, its text, and whether a part of that is struck out.
-fn data(xml: &mut Xml<'_>) -> Result<Option<(String, String, bool)>, Unread> {
+fn read_cell_data(xml: &mut Xml<'_>) -> Result<Option<(String, String, bool)>, Unread> {
     let (mut kind, mut text, mut is_struck) = (None, String::new(), false);
     loop {
         match xml.read_event()? {
@@ -153,7 +162,7 @@ fn data(xml: &mut Xml<'_>) -> Result<Option<(String, String, bool)>, Unread> {
             Event::Start(tag) if tag.local_name().into_inner() == "S" => is_struck = true,
             Event::Text(part) => text.push_str(&part),
             Event::CData(part) => text.push_str(&part),
-            Event::GeneralRef(name) => text.push_str(&unescaped(&format!("&{};", &*name))),
+            Event::GeneralRef(name) => text.push_str(&unescape(&format!("&{};", &*name))),
             Event::End(tag) if tag.local_name().into_inner() == "Cell" => {
                 return Ok(kind.map(|kind| (kind, text, is_struck)));
             }
@@ -163,13 +172,13 @@ fn data(xml: &mut Xml<'_>) -> Result<Option<(String, String, bool)>, Unread> {
     }
 }
 
-fn typed(kind: &str, text: &str, shows_clock: bool) -> Option<Cell> {
-    let cell = Cell::of(text)?;
+fn parse_typed_cell(kind: &str, text: &str, shows_clock: bool) -> Option<Cell> {
+    let cell = Cell::from_text(text)?;
     let Cell::Text(text) = &cell else { return Some(cell) };
     Some(match (kind, text.split_once('T')) {
         ("Error" | "Boolean", _) => Cell::Failed,
         // A whole number has all its digits here, however long it is.
-        ("Number", _) if text.contains(['.', 'E']) => text.parse().map_or(Cell::Failed, Cell::of_number),
+        ("Number", _) if text.contains(['.', 'E']) => text.parse().map_or(Cell::Failed, Cell::from_number),
         ("DateTime", Some(("1899-12-31", clock))) => Cell::Time(clock.to_owned()),
         ("DateTime", Some((day, "00:00:00" | "00:00:00.000"))) if !shows_clock => Cell::Time(day.to_owned()),
         ("DateTime", _) => Cell::Time(text.replace('T', " ")),
@@ -178,11 +187,11 @@ fn typed(kind: &str, text: &str, shows_clock: bool) -> Option<Cell> {
 }
 
 /// Of a sheet in XML, or as one of Excel's web pages.
-pub(super) fn is_hidden(sheet: &str) -> bool {
+pub(super) fn is_sheet_hidden(sheet: &str) -> bool {
     ["Visible>SheetHidden<", "Visible>SheetVeryHidden<"].iter().any(|mark| sheet.contains(mark))
 }
 
-pub(super) fn reader(text: &str) -> Xml<'_> {
+pub(super) fn new_reader(text: &str) -> Xml<'_> {
     let mut xml = Reader::from_str(text);
     // Templates seldom escape the & in a shop's name.
     let config = xml.config_mut();
@@ -192,9 +201,9 @@ pub(super) fn reader(text: &str) -> Xml<'_> {
 
 pub(super) fn attribute(tag: &BytesStart<'_>, name: &str) -> Option<String> {
     let found = tag.attributes().with_checks(false).flatten().find(|it| it.key.local_name().into_inner() == name)?;
-    Some(unescaped(&found.value))
+    Some(unescape(&found.value))
 }
 
-pub(super) fn unescaped(text: &str) -> String {
+pub(super) fn unescape(text: &str) -> String {
     escape::unescape(text).map_or_else(|_| text.to_owned(), Into::into)
 }

@@ -1,34 +1,36 @@
 //! Tells the number of a case or a card from what else stands in such a column.
 
-use strongroom_types::case_number::{self, has_count, is_amount};
+use strongroom_types::case_number::{self, has_nonzero_numeral, is_formatted_as_amount};
 use strongroom_types::{CaseId, Joint, Message, msg};
 
-use super::values::{is_no_case, is_nothing};
+use super::values::{means_no_case, means_nothing};
 use crate::register;
 
 /// Why no import opens a case of this number. It is a guess, so it does not apply to a case that exists.
-pub(crate) fn case_doubt(number: &str) -> Option<Message> {
-    case_number::doubt(number).map(|cause| Joint::Semicolon.of([cause, msg!("hint-import-case-doubt")]))
+pub(crate) fn why_case_number_doubtful(number: &str) -> Option<Message> {
+    case_number::why_doubtful(number).map(|cause| Joint::Semicolon.join([cause, msg!("hint-import-case-doubt")]))
 }
 
-pub(crate) fn case_id(number: &str) -> Result<String, Message> {
+pub(crate) fn validate_case_id(number: &str) -> Result<String, Message> {
     if number.contains('/') {
         return Err(msg!("import-case-has-slash", case = Message::quoted(number)));
     }
-    register::id::<CaseId>(number.to_owned())
+    register::validate_id::<CaseId>(number.to_owned())
 }
 
 /// The card to register; empty for none. A word such as 办理中 would give its holder the matters of all who wait for a card.
-pub(crate) fn card(said: &str) -> Result<String, Message> {
-    match unguarded(said) {
-        card if card.is_empty() || is_nothing(card) => Ok(String::new()),
-        card if has_count(card) && !is_no_case(card) && !is_amount(card) => Ok(card.to_owned()),
+pub(crate) fn parse_card(said: &str) -> Result<String, Message> {
+    match strip_export_guard(said) {
+        card if card.is_empty() || means_nothing(card) => Ok(String::new()),
+        card if has_nonzero_numeral(card) && !means_no_case(card) && !is_formatted_as_amount(card) => {
+            Ok(card.to_owned())
+        }
         card => Err(msg!("import-card-no-number", card = Message::quoted(card))),
     }
 }
 
 /// Without the mark by which exports keep a spreadsheet from converting it.
-pub(crate) fn unguarded(said: &str) -> &str {
+pub(crate) fn strip_export_guard(said: &str) -> &str {
     said.trim_start_matches(['\'', '`'])
 }
 
@@ -45,27 +47,30 @@ mod tests {
             ("1234.0|350203202603020000|Mar-26|7-Mar|3月7日", "spreadsheet"),
         ] {
             for number in numbers.split('|') {
-                assert!(case_doubt(number).is_some_and(|it| it.english().contains(cause)), "{number}");
+                assert!(
+                    why_case_number_doubtful(number).is_some_and(|it| it.render_english().contains(cause)),
+                    "{number}"
+                );
             }
         }
         let ordinary = "城罚〔2026〕 7 号|城罚〔2026〕第(2017)号|城罚〔2026〕十七号|共城罚〔2026〕1号|17|2026-3|2026 017|DEC-12|\
             350203202603020100|3502032026030210|A3502032026030200000|3月7日占道案";
-        ordinary.split('|').for_each(|number| assert!(case_doubt(number).is_none(), "{number}"));
-        assert!(case_id("2026/3/1").is_err_and(|it| it.english().contains("a date")));
+        ordinary.split('|').for_each(|number| assert!(why_case_number_doubtful(number).is_none(), "{number}"));
+        assert!(validate_case_id("2026/3/1").is_err_and(|it| it.render_english().contains("a date")));
     }
 
     #[test]
     fn only_a_number_is_registered_as_a_card() {
         for (said, meant) in [("'0777", "0777"), ("闽ZF003", "闽ZF003"), ("无", ""), ("", "")] {
-            assert_eq!(card(said).ok().as_deref(), Some(meant));
+            assert_eq!(parse_card(said).ok().as_deref(), Some(meant));
         }
-        "办理中 待办 0 -1 777.0".split(' ').for_each(|said| assert!(card(said).is_err(), "{said}"));
+        "办理中 待办 0 -1 777.0".split(' ').for_each(|said| assert!(parse_card(said).is_err(), "{said}"));
     }
 
     #[test]
     fn a_file_that_begins_like_a_total_is_none() {
         assert_eq!(
-            ["合计：21", "Total 21", "合计.mp4", "total1.mp4"].map(case_number::is_footer),
+            ["合计：21", "Total 21", "合计.mp4", "total1.mp4"].map(case_number::is_totals_footer),
             [true, true, false, false]
         );
     }

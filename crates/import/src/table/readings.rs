@@ -4,26 +4,34 @@ use rust_xlsxwriter::{Format, Workbook};
 
 use super::*;
 
-const COLUMNS: [Column; 8] =
-    [DAY, END_DAY, LENGTH, column("start"), column("end"), column("case"), column("who"), column("cards")];
+const COLUMNS: [Column; 8] = [
+    DAY,
+    END_DAY,
+    LENGTH,
+    optional_column("start"),
+    optional_column("end"),
+    optional_column("case"),
+    optional_column("who"),
+    optional_column("cards"),
+];
 const OVERNIGHT: &str = "2026-03-02T23:30:00 2026-03-03T00:40:00";
 
-const fn column(field: &'static str) -> Column {
+const fn optional_column(field: &'static str) -> Column {
     Column { field, headings: field, is_needed: false }
 }
 
 /// What the only row gives, or its problem.
-fn only(file: impl AsRef<[u8]>, look: fn(&Values<'_>) -> Result<String, Message>) -> String {
+fn parse_single_row(file: impl AsRef<[u8]>, look: fn(&Values<'_>) -> Result<String, Message>) -> String {
     let mut found = Vec::new();
     let mut each = |_, values: Result<Values<'_>, Message>| found.push(values.and_then(|values| look(&values)));
-    assert!(read((file.as_ref(), Limits::REGISTER), (&COLUMNS, &ColumnChoices::default()), &mut each).is_ok());
+    assert!(for_each_row((file.as_ref(), Limits::REGISTER), (&COLUMNS, &ColumnChoices::default()), &mut each).is_ok());
     assert_eq!(found.len(), 1);
-    found.remove(0).unwrap_or_else(|problem| problem.english())
+    found.remove(0).unwrap_or_else(|problem| problem.render_english())
 }
 
-fn period(values: &Values<'_>) -> Result<String, Message> {
+fn period_text(values: &Values<'_>) -> Result<String, Message> {
     Ok(values
-        .period()?
+        .parse_period()?
         .map(|at| at.map_or_else(|| "none".to_owned(), |at| at.to_string().replace(".000+08:00", "")))
         .join(" "))
 }
@@ -51,7 +59,9 @@ fn a_visit_past_midnight_is_the_same_however_it_is_written() {
         ("start,end", "Mon Mar 02 23:30:00 CST 2026,Mon Mar 2 16:40:00 UTC 2026"),
         ("start,时长(时:分)", "1772465400,1:10"),
     ] {
-        rows.split('|').for_each(|row| assert_eq!(only(format!("{headings}\n{row}"), period), OVERNIGHT, "{row}"));
+        rows.split('|').for_each(|row| {
+            assert_eq!(parse_single_row(format!("{headings}\n{row}"), period_text), OVERNIGHT, "{row}")
+        });
     }
     for (last, days, format) in
         [("end", 40.0 / 1440.0, "h:mm"), ("end", 1480.0 / 1440.0, "[h]:mm"), ("时长", 70.0 / 1440.0, "h:mm:ss")]
@@ -61,10 +71,13 @@ fn a_visit_past_midnight_is_the_same_however_it_is_written() {
         for (column, days, format) in [(0, 46_083.0, "yyyy/m/d"), (1, 23.5 / 24.0, "h:mm"), (2, days, format)] {
             sheet.write_with_format(1, column, days, &Format::new().set_num_format(format)).expect("writes");
         }
-        assert_eq!(only(book.save_to_buffer().expect("saves"), period), OVERNIGHT, "{format}");
+        assert_eq!(parse_single_row(book.save_to_buffer().expect("saves"), period_text), OVERNIGHT, "{format}");
     }
     for row in ["46083.9375,46084", "2026/3/2 22:30,00:00", "2026/3/2 22:30,24:00"] {
-        assert_eq!(only(format!("start,end\n{row}"), period), "2026-03-02T22:30:00 2026-03-03T00:00:00");
+        assert_eq!(
+            parse_single_row(format!("start,end\n{row}"), period_text),
+            "2026-03-02T22:30:00 2026-03-03T00:00:00"
+        );
     }
 }
 
@@ -89,13 +102,15 @@ fn a_time_with_two_readings_is_refused_with_its_cause() {
         ("start,时长（分钟）\n1772465400,1:10", "no clear unit"),
         ("start,时长（分钟）\n1772465400,99999999999999999999", "longer than a month"),
     ] {
-        assert!(only(file, period).contains(cause), "{file}: {}", only(file, period));
+        assert!(parse_single_row(file, period_text).contains(cause), "{file}: {}", parse_single_row(file, period_text));
     }
 }
 
 #[test]
 fn only_a_whole_number_names_a_case() {
-    let case = |said: &str| only(format!("who,case\na,\"{said}\""), |it| Ok(format!("{:?}", it.case("case")?)));
+    let case = |said: &str| {
+        parse_single_row(format!("who,case\na,\"{said}\""), |it| Ok(format!("{:?}", it.parse_case_number("case")?)))
+    };
     "-1 (1) 0 000 -1.0 未绑定 无 NULL nan —— ／".split(' ').for_each(|said| assert_eq!(case(said), "None", "{said}"));
     for said in ["3.50203e+17", "3.50203E17", "3,50203E+17", "4E+17", "17.0", "20,260,017", "20.260.017"] {
         assert!(case(said).contains("lost digits"), "{said}");
@@ -109,8 +124,8 @@ fn only_a_whole_number_names_a_case() {
 #[test]
 fn officers_pair_with_their_cards() {
     let officers = |row: &str| {
-        only(format!("who,cards\n{row}"), |it| {
-            Ok(it.officers("who", "cards")?.iter().map(|(name, card)| format!("{name}={card};")).collect())
+        parse_single_row(format!("who,cards\n{row}"), |it| {
+            Ok(it.parse_officers("who", "cards")?.iter().map(|(name, card)| format!("{name}={card};")).collect())
         })
     };
     for row in ["王伟、李强,ZF101、ZF102", "王伟(ZF101)；李强（ZF102）,", "王伟 李强,ZF101 ZF102"] {
@@ -122,6 +137,7 @@ fn officers_pair_with_their_cards() {
 
 #[test]
 fn a_placeholder_for_a_time_is_not_called_empty() {
-    let problem = |end: &str| only(format!("start,end\n1772465400,{end}"), |it| Err(it.lacks_time("end")));
+    let problem =
+        |end: &str| parse_single_row(format!("start,end\n1772465400,{end}"), |it| Err(it.missing_time_problem("end")));
     assert!(problem("0").contains("stands for no time") && problem("").contains("is empty"));
 }

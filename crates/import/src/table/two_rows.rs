@@ -3,7 +3,7 @@
 use crate::sheet::{Cell, Cells, Row};
 
 /// The two rows as one row of headings. None unless joining gives a known heading, so no row of data is taken for one.
-pub(super) fn joined(upper: &Cells, lower: &Row, is_known: &dyn Fn(&str) -> bool) -> Option<Row> {
+pub(super) fn join_headings(upper: &Cells, lower: &Row, is_known: &dyn Fn(&str) -> bool) -> Option<Row> {
     let (mut cells, mut has_known) = (upper.clone(), false);
     for (column, cell) in &lower.cells {
         let Cell::Text(below) = cell else { return None };

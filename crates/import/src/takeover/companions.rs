@@ -17,15 +17,16 @@ type Name<'a> = (Option<&'a Path>, OsString, String);
 pub(super) struct Films<'a>(HashMap<Name<'a>, Vec<(&'a Path, ItemId)>>);
 
 impl<'a> Films<'a> {
-    pub(super) fn of(tree: &'a Tree, rows: &[Row]) -> Self {
+    pub(super) fn from_tree(tree: &'a Tree, rows: &[Row]) -> Self {
         let waiting = rows.iter().filter(|row| matches!(row.state, State::New) && is_companion(tree, row));
-        let mut films: HashMap<_, _> = waiting.filter_map(|row| Some((name(tree, row)?, Vec::new()))).collect();
+        let mut films: HashMap<_, _> =
+            waiting.filter_map(|row| Some((folder_stem_and_device_key(tree, row)?, Vec::new()))).collect();
         if films.is_empty() {
             return Self::default();
         }
         for row in rows.iter().filter(|row| !is_companion(tree, row)) {
-            if let (State::Taken(taken), Some(path)) = (&row.state, path(tree, row))
-                && let Some(named) = name(tree, row).and_then(|name| films.get_mut(&name))
+            if let (State::Taken(taken), Some(path)) = (&row.state, file_path_of_row(tree, row))
+                && let Some(named) = folder_stem_and_device_key(tree, row).and_then(|name| films.get_mut(&name))
             {
                 named.push((path, taken.item));
             }
@@ -34,23 +35,25 @@ impl<'a> Films<'a> {
     }
 
     /// The film of a companion's row. Without one, the cluster ties the companion by its name.
-    pub(super) fn named_by(&self, tree: &'a Tree, row: &Row) -> Option<ItemId> {
-        let named = self.0.get(&name(tree, row)?)?;
-        strongroom_media::film_among(path(tree, row)?, named, |(path, _)| path).map(|(_, item)| *item)
+    pub(super) fn film_of_companion(&self, tree: &'a Tree, row: &Row) -> Option<ItemId> {
+        let named = self.0.get(&folder_stem_and_device_key(tree, row)?)?;
+        strongroom_media::find_companion_owner(file_path_of_row(tree, row)?, named, |(path, _)| path)
+            .map(|(_, item)| *item)
     }
 }
 
 /// Goes by the file's name alone.
 pub(super) fn is_companion(tree: &Tree, row: &Row) -> bool {
-    path(tree, row)
-        .is_some_and(|path| strongroom_media::kind(&path.to_string_lossy(), 0, &Content::default()) == Kind::Companion)
+    file_path_of_row(tree, row).is_some_and(|path| {
+        strongroom_media::classify_file(&path.to_string_lossy(), 0, &Content::default()) == Kind::Companion
+    })
 }
 
-fn path<'a>(tree: &'a Tree, row: &Row) -> Option<&'a Path> {
+fn file_path_of_row<'a>(tree: &'a Tree, row: &Row) -> Option<&'a Path> {
     Some(&tree.files[row.file?].path)
 }
 
-fn name<'a>(tree: &'a Tree, row: &Row) -> Option<Name<'a>> {
-    let path = path(tree, row)?;
+fn folder_stem_and_device_key<'a>(tree: &'a Tree, row: &Row) -> Option<Name<'a>> {
+    let path = file_path_of_row(tree, row)?;
     Some((path.parent(), path.file_stem()?.to_ascii_lowercase(), row.claims().device.to_string()))
 }

@@ -24,7 +24,7 @@ pub(super) struct Compared {
 }
 
 /// The digest in small hex digits. Empty for none, which some systems write as zeros.
-pub(super) fn read(cell: &str) -> Result<String, Message> {
+pub(super) fn parse_claimed(cell: &str) -> Result<String, Message> {
     let cell = cell.trim_matches(['"', '\'']);
     if cell.bytes().all(|byte| byte == b'0') {
         return Ok(String::new());
@@ -36,32 +36,33 @@ pub(super) fn read(cell: &str) -> Result<String, Message> {
         cell.split_once("  ")
             .or_else(|| cell.split_once(" *"))
             .map(|(digest, _)| digest.trim_start_matches('\\'))
-            .filter(|it| is_whole(it)),
+            .filter(|it| has_full_length(it)),
         Some(cell),
         labelled.map(|rest| rest.trim_start_matches([':', '：', '=', '-', ' '])),
         // OpenSSL and BSD print `MD5(name)= …`.
         labelled.and_then(|rest| rest.rsplit_once("= ")).map(|(_, digest)| digest),
     ];
-    let found = places.into_iter().flatten().find_map(|text| from_hex(text).or_else(|| from_base64(text)));
+    let found = places.into_iter().flatten().find_map(|text| normalise_hex(text).or_else(|| base64_to_hex(text)));
     found.ok_or_else(|| msg!("takeover-digest-invalid"))
 }
 
 /// False for the "16-digit MD5" of Chinese systems, and for a digest that was printed as a number, without its leading
 /// zeros. Such a one may as well be cut off or of another algorithm, so it cannot show that a file has changed.
-pub(super) const fn is_whole(digest: &str) -> bool {
+pub(super) const fn has_full_length(digest: &str) -> bool {
     matches!(digest.len(), 32 | 40 | 64 | 128)
 }
 
 /// `is_sm3` remembers which of the two algorithms of 64 digits agreed last.
-pub(super) fn compare(path: &Path, claimed: &str, is_sm3: &AtomicBool) -> io::Result<Compared> {
+pub(super) fn compare_with_file(path: &Path, claimed: &str, is_sm3: &AtomicBool) -> io::Result<Compared> {
     type Read = fn(&Path) -> io::Result<(String, ItemDigest)>;
-    let (sha256, sm3): ((_, Read), (_, Read)) = (("sha256", digests::<sha2::Sha256>), ("sm3", digests::<sm3::Sm3>));
+    let (sha256, sm3): ((_, Read), (_, Read)) =
+        (("sha256", legacy_digest_and_blake3::<sha2::Sha256>), ("sm3", legacy_digest_and_blake3::<sm3::Sm3>));
     let ways = match (claimed.len(), is_sm3.load(Ordering::Relaxed)) {
-        (..=32, _) => vec![("md5", digests::<md5::Md5> as Read)],
-        (33..=40, _) => vec![("sha1", sha1 as Read)],
+        (..=32, _) => vec![("md5", legacy_digest_and_blake3::<md5::Md5> as Read)],
+        (33..=40, _) => vec![("sha1", sha1_and_blake3 as Read)],
         (41..=64, true) => vec![sm3, sha256],
         (41..=64, false) => vec![sha256, sm3],
-        _ => vec![("sha512", digests::<sha2::Sha512> as Read)],
+        _ => vec![("sha512", legacy_digest_and_blake3::<sha2::Sha512> as Read)],
     };
     let mut last = None;
     for (name, read) in ways {
@@ -77,7 +78,7 @@ pub(super) fn compare(path: &Path, claimed: &str, is_sm3: &AtomicBool) -> io::Re
 
 /// `certutil` puts spaces between the bytes, and .NET dashes. Groups of unequal length are a UUID, or S3's tag of a file
 /// in parts.
-fn from_hex(text: &str) -> Option<String> {
+fn normalise_hex(text: &str) -> Option<String> {
     let groups: Vec<_> = text.split([' ', ':', '-']).collect();
     let digits = groups.concat().to_ascii_lowercase();
     let fits = matches!(digits.len(), 16 | 27..=32 | 35..=40 | 59..=64 | 123..=128);
@@ -86,25 +87,25 @@ fn from_hex(text: &str) -> Option<String> {
 }
 
 /// Of the digest's bytes, or by a common mistake of its hex digits.
-fn from_base64(text: &str) -> Option<String> {
+fn base64_to_hex(text: &str) -> Option<String> {
     let bytes = STANDARD.decode(text.replace('-', "+").replace('_', "/")).ok()?;
-    let digits = str::from_utf8(&bytes).ok().and_then(from_hex).unwrap_or_else(|| hex::encode(&bytes));
-    is_whole(&digits).then_some(digits)
+    let digits = str::from_utf8(&bytes).ok().and_then(normalise_hex).unwrap_or_else(|| hex::encode(&bytes));
+    has_full_length(&digits).then_some(digits)
 }
 
-fn digests<D: Digest>(path: &Path) -> io::Result<(String, ItemDigest)> {
+fn legacy_digest_and_blake3<D: Digest>(path: &Path) -> io::Result<(String, ItemDigest)> {
     let mut old = D::new();
-    let blake3 = read_through(path, &mut |bytes| old.update(bytes))?;
+    let blake3 = hash_blake3_while_feeding(path, &mut |bytes| old.update(bytes))?;
     Ok((hex::encode(old.finalize()), blake3))
 }
 
-fn sha1(path: &Path) -> io::Result<(String, ItemDigest)> {
+fn sha1_and_blake3(path: &Path) -> io::Result<(String, ItemDigest)> {
     let mut old = Context::new(&SHA1_FOR_LEGACY_USE_ONLY);
-    let blake3 = read_through(path, &mut |bytes| old.update(bytes))?;
+    let blake3 = hash_blake3_while_feeding(path, &mut |bytes| old.update(bytes))?;
     Ok((hex::encode(old.finish()), blake3))
 }
 
-fn read_through(path: &Path, old: &mut dyn FnMut(&[u8])) -> io::Result<ItemDigest> {
+fn hash_blake3_while_feeding(path: &Path, old: &mut dyn FnMut(&[u8])) -> io::Result<ItemDigest> {
     let (mut file, mut ours, mut bytes) = (File::open(path)?, blake3::Hasher::new(), vec![0; 256 << 10]);
     loop {
         match file.read(&mut bytes)? {
@@ -139,7 +140,10 @@ mod tests {
         ] {
             std::fs::write(&file, content).expect("writes");
             let blake3 = ItemDigest::new(blake3::hash(content.as_bytes()).into());
-            assert_eq!(compare(file.path(), claimed, &is_sm3).expect("reads"), Compared { algorithm, blake3 });
+            assert_eq!(
+                compare_with_file(file.path(), claimed, &is_sm3).expect("reads"),
+                Compared { algorithm, blake3 }
+            );
         }
     }
 
@@ -154,11 +158,11 @@ mod tests {
             &STANDARD.encode(MD5),
         ];
         for form in framed.iter().chain(&others) {
-            assert_eq!(read(&form.replace('#', MD5)).ok().as_deref(), Some(MD5), "{form}");
+            assert_eq!(parse_claimed(&form.replace('#', MD5)).ok().as_deref(), Some(MD5), "{form}");
         }
-        assert_eq!(read(&"0".repeat(32)).ok().as_deref(), Some(""));
+        assert_eq!(parse_claimed(&"0".repeat(32)).ok().as_deref(), Some(""));
         for other in ["352441c2", "#-128", "90015098-3cd2-4fb0-d696-3f7d28e17f72", "已校验", "blake3:##"] {
-            assert!(read(&other.replace('#', MD5)).is_err(), "{other}");
+            assert!(parse_claimed(&other.replace('#', MD5)).is_err(), "{other}");
         }
     }
 }

@@ -81,16 +81,16 @@ pub(super) struct Claims {
     pub(super) labels: BTreeMap<String, String>,
 }
 
-pub(super) fn bytes(path: &Path) -> Result<Vec<u8>, Failure> {
+pub(super) fn read_file_bytes(path: &Path) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
     let read = File::open(path).and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes));
-    if read.map_err(Failure::file("read", path))? as u64 > FILE_BYTES_MAX {
+    if read.map_err(Failure::file_error_mapper("read", path))? as u64 > FILE_BYTES_MAX {
         return Err(Failure::failed(msg!("takeover-index-too-large", mib = FILE_BYTES_MAX >> 20)));
     }
     Ok(bytes)
 }
 
-pub(super) fn read(
+pub(super) fn for_each_row(
     file: &[u8],
     mapping: &ColumnChoices,
     each: &mut dyn FnMut(String, Result<Values<'_>, Message>),
@@ -104,7 +104,7 @@ pub(super) fn read(
     // A film knows its own length, while a spreadsheet makes hours of 5:30. So that column is read only if people map it.
     let (mut mapping, mut has_rows) = (mapping.clone(), false);
     mapping.columns.entry(table::LENGTH.field.to_owned()).or_default();
-    let read = table::read((file, Limits::INDEX), (&COLUMNS, &mapping), &mut |place, values| {
+    let read = table::for_each_row((file, Limits::INDEX), (&COLUMNS, &mapping), &mut |place, values| {
         has_rows = true;
         each(place, values);
     });
@@ -113,25 +113,30 @@ pub(super) fn read(
     }
     let columns =
         COLUMNS.map(|it| if it.field == "digest" { Column { headings: PREFERRED_DIGESTS, ..it } } else { it });
-    table::read((file, Limits::INDEX), (&columns, &mapping), each)
+    table::for_each_row((file, Limits::INDEX), (&columns, &mapping), each)
 }
 
 /// Some systems have the folder and the name in two columns.
-pub(super) fn path(values: &Values<'_>) -> Result<String, Message> {
-    Ok(match (values.text("folder")?, values.needed("path")?) {
+pub(super) fn file_path_of_row(values: &Values<'_>) -> Result<String, Message> {
+    Ok(match (values.text_or_empty("folder")?, values.required_text("path")?) {
         ("", path) => path.to_owned(),
         (folder, name) => format!("{folder}/{name}"),
     })
 }
 
 impl Claims {
-    pub(super) fn of(values: &Values<'_>, units: &Existing, unknown: &mut UnknownWords) -> Result<Self, Message> {
-        let path = path(values)?;
-        let given = |field| values.text(field).map(|text| Some(text).filter(|text| !text.is_empty()));
-        let unit = units.unit(given("unit")?.unwrap_or(&units.usual_unit), unknown)?;
-        let device = register::id::<DeviceId>(given("device")?.unwrap_or(NO_DEVICE).to_owned());
-        let (case, times) = (values.case("case")?, values.period()?);
-        let digest = digest::read(values.text("digest")?).map_err(|problem| values.wrong("digest", problem))?;
+    pub(super) fn from_values(
+        values: &Values<'_>,
+        units: &Existing,
+        unknown: &mut UnknownWords,
+    ) -> Result<Self, Message> {
+        let path = file_path_of_row(values)?;
+        let given = |field| values.text_or_empty(field).map(|text| Some(text).filter(|text| !text.is_empty()));
+        let unit = units.resolve_unit(given("unit")?.unwrap_or(&units.usual_unit), unknown)?;
+        let device = register::validate_id::<DeviceId>(given("device")?.unwrap_or(NO_DEVICE).to_owned());
+        let (case, times) = (values.parse_case_number("case")?, values.parse_period()?);
+        let digest = digest::parse_claimed(values.text_or_empty("digest")?)
+            .map_err(|problem| values.problem_in_column("digest", problem))?;
         let mut labels = values.labels()?;
         labels.extend(case.map(|case| (takeover::CASE.to_owned(), case)));
         let claims =
@@ -141,7 +146,7 @@ impl Claims {
         }
         Ok(Self {
             path,
-            device: device.map_err(|problem| values.wrong("device", problem))?,
+            device: device.map_err(|problem| values.problem_in_column("device", problem))?,
             name: None,
             times: times.map(|time| time.map(|at| at.0)),
             unit,
@@ -151,11 +156,11 @@ impl Claims {
     }
 
     /// As JSON, which takes a third of the memory.
-    pub(super) fn packed(&self) -> Box<str> {
+    pub(super) fn to_packed_json(&self) -> Box<str> {
         serde_json::to_string(self).expect("texts and numbers are JSON").as_str().into()
     }
 
-    pub(super) fn label(&self, name: &str) -> &str {
+    pub(super) fn label_value(&self, name: &str) -> &str {
         self.labels.get(name).map_or("", String::as_str)
     }
 }

@@ -49,23 +49,24 @@ impl Reader {
         Self { name: name.into(), depth, is_sm3: Arc::default() }
     }
 
-    pub(super) async fn offer(&self, tree: &Tree, row: &Row) -> Result<Offer, Message> {
+    pub(super) async fn prepare_offer(&self, tree: &Tree, row: &Row) -> Result<Offer, Message> {
         let within = &tree.files[row.file.expect("a new row has a file")].path;
         let (reader, path, within, claims) =
-            (self.clone(), tree.root.join(within), file_name::shown(within), row.claims());
-        let read = tokio::task::spawn_blocking(move || reader.read(path, &within, claims));
+            (self.clone(), tree.root.join(within), file_name::display_path(within), row.claims());
+        let read = tokio::task::spawn_blocking(move || reader.build_offer_from_file(path, &within, claims));
         read.await.unwrap_or_else(|_| Err(msg!("file-thread-died")))
     }
 
-    fn read(&self, path: PathBuf, within: &str, claims: Claims) -> Result<Offer, Message> {
+    fn build_offer_from_file(&self, path: PathBuf, within: &str, claims: Claims) -> Result<Offer, Message> {
         let [start, end] = claims.times.map(|time| time.map(UnixMillis));
         let FileDescription { start, end, media_type, mut facts } =
-            strongroom_card::describe(&path, within, &TypedValues { start, end, media_type: None })?;
-        let (claimed, is_whole) = (&claims.digest, digest::is_whole(&claims.digest));
+            strongroom_card::read_file_description(&path, within, &TypedValues { start, end, media_type: None })?;
+        let (claimed, is_whole) = (&claims.digest, digest::has_full_length(&claims.digest));
         let compares = !claimed.is_empty() && (self.depth == Depth::Run || !is_whole);
         let unread =
             |error| msg!("file-operation-failed", action = Message::term("read"), path = path.display(), error);
-        let compared = compares.then(|| digest::compare(&path, claimed, &self.is_sm3)).transpose().map_err(unread)?;
+        let compared =
+            compares.then(|| digest::compare_with_file(&path, claimed, &self.is_sm3)).transpose().map_err(unread)?;
         let is_different = compared.is_some_and(|it| it.algorithm.is_none());
         if is_different && !is_whole {
             return Err(msg!("takeover-digest-short", digits = claimed.len()));
@@ -81,7 +82,7 @@ impl Reader {
             .extend([Finding::TakenOver].into_iter().chain(is_different.then_some(Finding::OldDigestDiffers)));
         let (file_name, file_name_bytes) = match claims.name {
             Some(meant) => (meant, path.file_name().map(|name| name.as_bytes().to_vec().into())),
-            None => file_name::of(&path),
+            None => file_name::display_name(&path),
         };
         let original = OriginalDetails {
             device: claims.device.parse().expect("the plan has read it"),
@@ -102,6 +103,6 @@ impl Reader {
 }
 
 /// The cluster's refusal as the problem of a row.
-pub(super) fn problem(refusal: &Refusal) -> Message {
-    Joint::Semicolon.of([&refusal.message, &refusal.remedy].into_iter().filter(|part| !part.is_empty()))
+pub(super) fn refusal_as_problem(refusal: &Refusal) -> Message {
+    Joint::Semicolon.join([&refusal.message, &refusal.remedy].into_iter().filter(|part| !part.is_empty()))
 }

@@ -31,14 +31,43 @@ pub struct Counts {
     pub timed_by_disk: u64,
 }
 
+/// What became of a [`Line`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Outcome {
+    New,
+    Taken,
+    /// Taken, although the old digest differs.
+    Different,
+    Missing,
+    Bad,
+    NotInIndex,
+    #[default]
+    Unseen,
+}
+
+impl Outcome {
+    /// Its name in reports.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::New => "new",
+            Self::Taken => "taken",
+            Self::Different => "different",
+            Self::Missing => "missing",
+            Self::Bad => "bad",
+            Self::NotInIndex => "not-in-index",
+            Self::Unseen => "unseen",
+        }
+    }
+}
+
 /// A row of the index, or a file without one.
 #[derive(Default)]
 pub struct Line {
     pub row: String,
     pub path: String,
     pub old_number: String,
-    /// `new`, `taken`, `different`, `missing`, `bad`, `not-in-index` or `unseen`.
-    pub outcome: &'static str,
+    pub outcome: Outcome,
     pub item: String,
     pub problem: Option<Message>,
     /// Empty unless the row is new.
@@ -84,7 +113,7 @@ impl Plan {
             match row.state {
                 State::New => {
                     counts.new += 1;
-                    counts.new_bytes += self.tree.size_bytes(row.file);
+                    counts.new_bytes += self.tree.file_size_bytes(row.file);
                     counts.new_cases += u64::from(row.opens_case);
                     counts.timed_by_disk += u64::from(row.start_source == Source::FileSystem);
                 }
@@ -98,47 +127,50 @@ impl Plan {
     }
 
     /// The lines whose outcome is wanted, in the order of the index; the files without a row come last.
-    pub fn lines(&self, is_wanted: impl Fn(&str) -> bool + Copy) -> impl Iterator<Item = Line> {
+    pub fn report_lines_with_outcome(&self, is_wanted: impl Fn(Outcome) -> bool + Copy) -> impl Iterator<Item = Line> {
         let rows = self.rows.iter().filter_map(move |row| {
             let (outcome, item, problem) = match &row.state {
-                State::New => ("new", None, None),
-                State::Taken(taken) => (if taken.is_different { "different" } else { "taken" }, Some(taken.item), None),
-                State::Missing => ("missing", None, None),
-                State::Bad(problem) => ("bad", None, Some(&**problem)),
+                State::New => (Outcome::New, None, None),
+                State::Taken(taken) => {
+                    (if taken.is_different { Outcome::Different } else { Outcome::Taken }, Some(taken.item), None)
+                }
+                State::Missing => (Outcome::Missing, None, None),
+                State::Bad(problem) => (Outcome::Bad, None, Some(&**problem)),
             };
             let claims = is_wanted(outcome).then(|| row.claims())?;
             let (old_number, item) =
-                (claims.label(takeover::NUMBER).to_owned(), item.map(|id| id.to_string()).unwrap_or_default());
-            let problem = problem.cloned().or_else(|| row.change()).or_else(|| self.note(row));
-            let entry = if outcome == "new" { self.entry(row, &claims) } else { Entry::default() };
+                (claims.label_value(takeover::NUMBER).to_owned(), item.map(|id| id.to_string()).unwrap_or_default());
+            let problem = problem.cloned().or_else(|| row.describe_file_change()).or_else(|| self.row_warning(row));
+            let entry =
+                if outcome == Outcome::New { self.row_values_for_report(row, &claims) } else { Entry::default() };
             Some(Line { row: row.place.to_string(), path: claims.path, old_number, outcome, item, problem, entry })
         });
         let earlier = self.earlier.iter().filter_map(move |it| {
             let (outcome, problem) =
-                (if it.is_different { "different" } else { "taken" }, Some(msg!("takeover-row-gone")));
+                (if it.is_different { Outcome::Different } else { Outcome::Taken }, Some(msg!("takeover-row-gone")));
             is_wanted(outcome).then(|| Line { outcome, item: it.item.to_string(), problem, ..Line::default() })
         });
-        let unlisted = (self.unlisted > 0 && is_wanted("unseen")).then(|| {
+        let unlisted = (self.unlisted > 0 && is_wanted(Outcome::Unseen)).then(|| {
             let problem = Some(msg!("takeover-items-unlisted", count = self.unlisted));
-            Line { outcome: "unseen", problem, ..Line::default() }
+            Line { outcome: Outcome::Unseen, problem, ..Line::default() }
         });
-        let forgotten = (self.has_forgotten && is_wanted("unseen")).then(|| Line {
-            outcome: "unseen",
+        let forgotten = (self.has_forgotten && is_wanted(Outcome::Unseen)).then(|| Line {
+            outcome: Outcome::Unseen,
             problem: Some(msg!("takeover-files-forgotten")),
             ..Line::default()
         });
         let files = self.tree.files.iter().filter(|file| !file.is_in_index).filter_map(move |file| {
-            let outcome = if file.kind == Kind::EmptyFolder { "unseen" } else { "not-in-index" };
-            let path = is_wanted(outcome).then(|| file_name::shown(&file.path))?;
+            let outcome = if file.kind == Kind::EmptyFolder { Outcome::Unseen } else { Outcome::NotInIndex };
+            let path = is_wanted(outcome).then(|| file_name::display_path(&file.path))?;
             Some(Line { path, outcome, problem: file.kind.problem(), ..Line::default() })
         });
         rows.chain(earlier).chain(unlisted).chain(files).chain(forgotten)
     }
 
     /// What needs a look in a row that is taken all the same.
-    fn note(&self, row: &Row) -> Option<Message> {
-        let opened = row.opens_case.then(|| row.claims().label(takeover::CASE).to_owned());
-        if let Some(cases) = opened.filter(|case| case_number::may_be_converted(case)) {
+    fn row_warning(&self, row: &Row) -> Option<Message> {
+        let opened = row.opens_case.then(|| row.claims().label_value(takeover::CASE).to_owned());
+        if let Some(cases) = opened.filter(|case| case_number::may_be_spreadsheet_mangled(case)) {
             return Some(msg!("import-case-may-be-converted", cases));
         }
         if self.has_empty_file(row) {
@@ -152,12 +184,12 @@ impl Plan {
             && row.file.is_some_and(|position| self.tree.files[position].kind == Kind::Plain(0))
     }
 
-    fn entry(&self, row: &Row, claims: &Claims) -> Entry {
+    fn row_values_for_report(&self, row: &Row, claims: &Claims) -> Entry {
         let [officer, case, title] =
-            [takeover::OFFICER, takeover::CASE, takeover::CASE_TITLE].map(|name| claims.label(name).to_owned());
+            [takeover::OFFICER, takeover::CASE, takeover::CASE_TITLE].map(|name| claims.label_value(name).to_owned());
         let labels = claims.labels.iter().filter(|(name, _)| !name.starts_with("old_"));
         Entry {
-            file: row.file.map(|position| file_name::shown(&self.tree.files[position].path)).unwrap_or_default(),
+            file: row.file.map(|position| file_name::display_path(&self.tree.files[position].path)).unwrap_or_default(),
             start: claims.times[0],
             end: claims.times[1],
             unit: claims.unit.clone(),
@@ -172,7 +204,7 @@ impl Plan {
     }
 
     /// Writes every line as CSV.
-    pub fn write(&self, paper: Paper, lang: Lang, to: &mut impl Write) -> io::Result<()> {
+    pub fn write_csv(&self, paper: Paper, lang: Lang, to: &mut impl Write) -> io::Result<()> {
         let of_report = ["row", "path", "old_number", "result", "item", "problem"];
         let of_entry =
             ["file", "start", "end", "unit", "device", "officer", "case", "opens_case", "title", "digest", "labels"];
@@ -181,27 +213,28 @@ impl Plan {
             Paper::List => of_report.len() + of_entry.len(),
         };
         to.write_all(
-            csv::write([of_report.into_iter().chain(of_entry).take(width).map(|name| lang.head(name))]).as_bytes(),
+            csv::render_rows([of_report.into_iter().chain(of_entry).take(width).map(|name| lang.column_head(name))])
+                .as_bytes(),
         )?;
         let cells = |Line { row, path, old_number, outcome, item, problem, entry }| {
             let (outcome, problem) =
-                (cell::code("taking", outcome).render(lang), problem.map(|problem| lang.render(&problem)));
+                (cell::code("taking", outcome.name()).render(lang), problem.map(|problem| lang.render(&problem)));
             let Entry { file, start, end, unit, device, officer, case, opens_case, title, digest, labels } = entry;
             let [start, end, opens_case] = [start.map(cell::time), end.map(cell::time), opens_case.map(Cell::Flag)]
                 .map(|cell| cell.map(|cell| cell.render_for_csv(lang)).unwrap_or_default());
             let entry = [file, start, end, unit, device, officer, case, opens_case, title, digest, labels];
             [row, path, old_number, outcome, item, problem.unwrap_or_default()].into_iter().chain(entry).take(width)
         };
-        let mut lines = self.lines(|_| true).map(cells).peekable();
+        let mut lines = self.report_lines_with_outcome(|_| true).map(cells).peekable();
         while lines.peek().is_some() {
-            to.write_all(csv::write(lines.by_ref().take(WRITTEN_MAX)).trim_start_matches('\u{feff}').as_bytes())?;
+            to.write_all(csv::render_rows(lines.by_ref().take(WRITTEN_MAX)).trim_start_matches('\u{feff}').as_bytes())?;
         }
         Ok(())
     }
 
     /// The unit of the first row that was taken.
     #[must_use]
-    pub fn first_unit(&self) -> Option<String> {
+    pub fn first_taken_unit(&self) -> Option<String> {
         self.rows.iter().find(|row| matches!(row.state, State::Taken(_))).map(|row| row.claims().unit)
     }
 }

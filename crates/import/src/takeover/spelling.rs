@@ -14,25 +14,25 @@ const CP437: &str = "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜ¢£�
 
 /// A path of the index below its prefix: as it stands, and then as an address. The first that names a file counts, since
 /// a file may really have `%20` in its name.
-pub(super) fn of_index(said: &str, prefix: &str) -> Vec<String> {
-    let as_address = |said: &str| below(&from_address(said), &from_address(prefix));
+pub(super) fn index_spellings(said: &str, prefix: &str) -> Vec<String> {
+    let as_address = |said: &str| strip_path_prefix(&decode_url_path(said), &decode_url_path(prefix));
     // Java's and PHP's encoders write a space as a plus.
-    let mut all = vec![below(said, prefix), as_address(said), as_address(&said.replace('+', " "))];
+    let mut all = vec![strip_path_prefix(said, prefix), as_address(said), as_address(&said.replace('+', " "))];
     all.dedup();
     all
 }
 
 /// A path of the index below its prefix, with slashes.
-pub(super) fn below(said: &str, prefix: &str) -> String {
+pub(super) fn strip_path_prefix(said: &str, prefix: &str) -> String {
     let parts = |text| str::split(text, ['/', '\\']).filter(|part| !["", "."].contains(part)).collect::<Vec<_>>();
     let (path, prefix) = (parts(said), parts(prefix));
     let has_prefix =
-        path.len() > prefix.len() && path.iter().zip(&prefix).all(|(one, other)| small(one) == small(other));
+        path.len() > prefix.len() && path.iter().zip(&prefix).all(|(one, other)| fold_case(one) == fold_case(other));
     path[if has_prefix { prefix.len() } else { 0 }..].join("/")
 }
 
 /// Windows ignores case, and macOS writes accents apart from their letters.
-pub(super) fn small(text: &str) -> String {
+pub(super) fn fold_case(text: &str) -> String {
     if text.is_ascii() {
         text.to_ascii_lowercase()
     } else {
@@ -41,7 +41,7 @@ pub(super) fn small(text: &str) -> String {
 }
 
 /// Without `file:`, a query, escapes, and the quotation marks and direction mark that Explorer copies with a path.
-fn from_address(said: &str) -> String {
+fn decode_url_path(said: &str) -> String {
     let said = said.trim_matches(['"', '\u{202a}', '\u{202c}']);
     let path = match said.split_once(':').map(|(scheme, rest)| (scheme.to_ascii_lowercase(), rest)) {
         Some((scheme, rest)) if scheme == "file" || scheme == "smb" => rest,
@@ -49,18 +49,18 @@ fn from_address(said: &str) -> String {
         _ => said,
     };
     let bytes: Vec<_> = percent_encoding::percent_decode_str(path).collect();
-    utf8_or_gbk(&bytes).unwrap_or_else(|| path.to_owned())
+    decode_utf8_or_gbk(&bytes).unwrap_or_else(|| path.to_owned())
 }
 
 /// What a path on the disk may have meant, other than what it shows. Only a row that says the same confirms one.
-pub(super) fn of_disk(path: &Path) -> Vec<String> {
+pub(super) fn disk_spellings(path: &Path) -> Vec<String> {
     const READINGS: [fn(&OsStr) -> Option<String>; 5] = [
         // Some names in GBK, such as 图片, happen to be valid UTF-8.
-        |name| decoded(GB18030, name.as_bytes()),
-        |name| decoded(BIG5, name.as_bytes()),
-        from_western,
-        from_cp437,
-        from_unzip,
+        |name| decode_strictly(GB18030, name.as_bytes()),
+        |name| decode_strictly(BIG5, name.as_bytes()),
+        undo_latin1_garbling,
+        undo_cp437_garbling,
+        undo_unzip_escapes,
     ];
     let is_doubtful = |name: &OsStr| {
         let is_chinese = |letter: char| ('\u{3400}'..='\u{9fff}').contains(&letter);
@@ -70,33 +70,34 @@ pub(super) fn of_disk(path: &Path) -> Vec<String> {
         return Vec::new();
     }
     let whole = |read: &fn(&OsStr) -> Option<String>| {
-        let part =
-            |name| is_doubtful(name).then(|| read(name)).flatten().unwrap_or_else(|| file_name::shown(Path::new(name)));
+        let part = |name| {
+            is_doubtful(name).then(|| read(name)).flatten().unwrap_or_else(|| file_name::display_path(Path::new(name)))
+        };
         path.iter().map(part).collect::<Vec<_>>().join("/")
     };
-    let shown = file_name::shown(path);
+    let shown = file_name::display_path(path);
     READINGS.iter().map(whole).filter(|read| *read != shown).collect()
 }
 
 /// A program took the name's bytes for Latin-1 or Windows-1252.
-fn from_western(name: &OsStr) -> Option<String> {
+fn undo_latin1_garbling(name: &OsStr) -> Option<String> {
     let byte = |letter: char| match *WINDOWS_1252.encode(&letter.to_string()).0 {
         [byte] => Some(byte),
         _ => u8::try_from(letter).ok(),
     };
-    utf8_or_gbk(&name.to_str()?.chars().map(byte).collect::<Option<Vec<_>>>()?)
+    decode_utf8_or_gbk(&name.to_str()?.chars().map(byte).collect::<Option<Vec<_>>>()?)
 }
 
-fn from_cp437(name: &OsStr) -> Option<String> {
+fn undo_cp437_garbling(name: &OsStr) -> Option<String> {
     let byte = |letter: char| match CP437.chars().position(|known| known == letter) {
         Some(position) => u8::try_from(128 + position).ok(),
         None => u8::try_from(letter).ok().filter(u8::is_ascii),
     };
-    utf8_or_gbk(&name.to_str()?.chars().map(byte).collect::<Option<Vec<_>>>()?)
+    decode_utf8_or_gbk(&name.to_str()?.chars().map(byte).collect::<Option<Vec<_>>>()?)
 }
 
 /// `unzip` writes 执 as `#U6267` where the locale lacks it.
-fn from_unzip(name: &OsStr) -> Option<String> {
+fn undo_unzip_escapes(name: &OsStr) -> Option<String> {
     let mut parts = name.to_str()?.split("#U");
     let first = parts.next()?.to_owned();
     parts.try_fold(first, |mut read, part| {
@@ -106,10 +107,10 @@ fn from_unzip(name: &OsStr) -> Option<String> {
     })
 }
 
-fn utf8_or_gbk(bytes: &[u8]) -> Option<String> {
-    decoded(UTF_8, bytes).or_else(|| decoded(GB18030, bytes))
+fn decode_utf8_or_gbk(bytes: &[u8]) -> Option<String> {
+    decode_strictly(UTF_8, bytes).or_else(|| decode_strictly(GB18030, bytes))
 }
 
-fn decoded(encoding: &'static Encoding, bytes: &[u8]) -> Option<String> {
+fn decode_strictly(encoding: &'static Encoding, bytes: &[u8]) -> Option<String> {
     encoding.decode_without_bom_handling_and_without_replacement(bytes).map(Into::into)
 }

@@ -12,7 +12,7 @@ use strongroom_client::{
     UploadStateFolder,
 };
 use strongroom_proto::{ingest::FetchReceiptRequest, takeover::ListTakeoversRequest};
-use strongroom_types::{ItemId, Message, Reason, limits, msg, takeover, text::folded};
+use strongroom_types::{ItemId, Message, Reason, limits, msg, takeover, text::fold_lookalikes};
 use tokio::sync::{Mutex, Semaphore, oneshot};
 use tokio::time::{Instant, sleep};
 
@@ -52,7 +52,7 @@ struct NotTaken(Message, Option<Box<Failure>>);
 impl Plan {
     /// Takes the new rows. A row that fails is tried again by the next run. `done` is told the bytes of each, and
     /// `waits` is called while the cluster is away.
-    pub async fn take(
+    pub async fn upload_new_rows(
         &mut self,
         (client, verify): (&Client, &ReceiptVerifier),
         (journal, inspect): (&Journal, Option<&Inspection>),
@@ -74,20 +74,20 @@ impl Plan {
             reader,
             inspect,
         };
-        run.look().await?;
+        run.check_takeover_open_and_note_load().await?;
         let all = async {
             // The row that opens a case keeps its turn, so that the case is as the plan has shown.
             let is_late = |row: &Row| companions::is_companion(run.tree, row) && !row.opens_case;
             let early = self.rows.iter_mut().filter(|row| !is_late(row)).collect();
-            run.each(early, &Films::default(), journal, &mut done).await?;
+            run.upload_rows(early, &Films::default(), journal, &mut done).await?;
             // Companions come last, because each names the item of its recording.
-            let films = Films::of(run.tree, &self.rows);
-            run.each(self.rows.iter_mut().filter(|row| is_late(row)).collect(), &films, journal, &mut done).await
+            let films = Films::from_tree(run.tree, &self.rows);
+            run.upload_rows(self.rows.iter_mut().filter(|row| is_late(row)).collect(), &films, journal, &mut done).await
         };
         let watching = async {
             loop {
                 sleep(LOOK_PERIOD).await;
-                if !run.look().await? {
+                if !run.check_takeover_open_and_note_load().await? {
                     waits();
                 }
             }
@@ -97,7 +97,7 @@ impl Plan {
     }
 
     /// Asks the cluster for each item that was taken. One that a restore has lost is new again. Returns how many are.
-    pub async fn check(
+    pub async fn recheck_taken_rows(
         &mut self,
         (client, verify): (&Client, &ReceiptVerifier),
         journal: &Journal,
@@ -112,18 +112,20 @@ impl Plan {
         let (mut answers, mut unknown) = (stream::iter(asked).buffer_unordered(CHECKS_AT_ONCE), 0);
         while let Some((answer, row)) = answers.next().await {
             match answer {
-                Err(error) if error.is(Reason::NotFound) => {
-                    journal.note(row.key, None)?;
+                Err(error) if error.is_refused_for(Reason::NotFound) => {
+                    journal.append_row_outcome(row.key, None)?;
                     row.state = if row.file.is_some() && !row.is_absent { State::New } else { State::Missing };
                     unknown += 1;
                 }
-                Err(error) if !THERE_OR_GONE.into_iter().any(|reason| error.is(reason)) => return Err(error.into()),
+                Err(error) if !THERE_OR_GONE.into_iter().any(|reason| error.is_refused_for(reason)) => {
+                    return Err(error.into());
+                }
                 Err(_) => done(),
                 // The old system may still have been writing the file when it was taken.
                 Ok(answer) => {
                     let sealed_bytes = verify(&answer.receipt).map_err(Failure::failed)?.size_bytes;
                     row.has_changed =
-                        row.file.is_some() && !row.is_absent && self.tree.size_bytes(row.file) != sealed_bytes;
+                        row.file.is_some() && !row.is_absent && self.tree.file_size_bytes(row.file) != sealed_bytes;
                     done();
                 }
             }
@@ -134,7 +136,7 @@ impl Plan {
 
 impl<'a> Run<'a> {
     /// Takes those of these rows that are new.
-    async fn each(
+    async fn upload_rows(
         &self,
         rows: Vec<&mut Row>,
         films: &Films<'a>,
@@ -143,25 +145,25 @@ impl<'a> Run<'a> {
     ) -> Result<(), Failure> {
         let mut cases = HashMap::new();
         let sent = rows.into_iter().filter(|row| matches!(row.state, State::New)).map(|row| {
-            let (case, (tell, told)) = (folded(row.claims().label(takeover::CASE)), oneshot::channel());
+            let (case, (tell, told)) = (fold_lookalikes(row.claims().label_value(takeover::CASE)), oneshot::channel());
             let before = if case.is_empty() { None } else { cases.insert(case, told) };
-            let film = films.named_by(self.tree, row);
-            async move { (Box::pin(self.in_order((row, film), before, tell)).await, row) }
+            let film = films.film_of_companion(self.tree, row);
+            async move { (Box::pin(self.upload_in_case_order((row, film), before, tell)).await, row) }
         });
         let mut ended = stream::iter(sent).buffer_unordered(AT_ONCE as usize);
         while let Some((outcome, row)) = ended.next().await {
             row.state = match outcome {
-                Ok(taken) => journal.note(row.key, Some(taken)).map(|()| State::Taken(taken))?,
+                Ok(taken) => journal.append_row_outcome(row.key, Some(taken)).map(|()| State::Taken(taken))?,
                 Err(NotTaken(_, Some(failure))) => return Err(*failure),
                 Err(NotTaken(problem, None)) => State::Bad(Box::new(problem)),
             };
-            done(self.tree.size_bytes(row.file));
+            done(self.tree.file_size_bytes(row.file));
         }
         Ok(())
     }
 
     /// Learns whether others upload, and fails if the takeover is not open. False in an outage, which the uploads wait out.
-    async fn look(&self) -> Result<bool, Failure> {
+    async fn check_takeover_open_and_note_load(&self) -> Result<bool, Failure> {
         let listed = match Box::pin(self.client.ask(ListTakeoversRequest {})).await {
             Err(error) if error.is_outage() => return Ok(false),
             listed => listed?,
@@ -171,12 +173,12 @@ impl<'a> Run<'a> {
             return Ok(true);
         }
         Err(Failure::failed(msg!("takeover-not-open", name = Message::quoted(self.name)))
-            .hint(msg!("hint-open-takeover")))
+            .or_hint(msg!("hint-open-takeover")))
     }
 
     /// The first row of a case gives the case its spelling, unit and title, as the plan has shown. So a row waits for the
     /// one `before` it in that case, which tells whether any has been taken.
-    async fn in_order(
+    async fn upload_in_case_order(
         &self,
         (row, film): (&Row, Option<ItemId>),
         before: Option<oneshot::Receiver<bool>>,
@@ -186,40 +188,40 @@ impl<'a> Run<'a> {
             && before.await == Ok(true)
         {
             let _ = next.send(true);
-            return self.in_turn(row, film).await;
+            return self.upload_throttled(row, film).await;
         }
-        let taken = self.in_turn(row, film).await;
+        let taken = self.upload_throttled(row, film).await;
         // Nobody waits for a row without a case.
         let _ = next.send(taken.is_ok());
         taken
     }
 
     /// While others upload, one file is sent at a time, and a pause as long follows it.
-    async fn in_turn(&self, row: &Row, film: Option<ItemId>) -> Result<Taken, NotTaken> {
+    async fn upload_throttled(&self, row: &Row, film: Option<ItemId>) -> Result<Taken, NotTaken> {
         let _alone = self.files[row.file.unwrap_or_default() % self.files.len()].lock().await;
-        let size_bytes = self.tree.size_bytes(row.file);
-        let _room = self.batches.room(size_bytes).await;
+        let size_bytes = self.tree.file_size_bytes(row.file);
+        let _room = self.batches.wait_for_room(size_bytes).await;
         let yields = self.others_upload.load(Ordering::Relaxed);
         let weight = if size_bytes > limits::SMALL_ORIGINAL_BYTES_MAX as u64 { FILM_WEIGHT } else { 1 };
         let _turn = self.room.acquire_many(if yields { AT_ONCE } else { weight }).await.expect("it is never closed");
         let began = Instant::now();
-        let taken = Box::pin(self.one(row, film)).await;
+        let taken = Box::pin(self.upload_row(row, film)).await;
         if yields || self.others_upload.load(Ordering::Relaxed) {
             sleep(began.elapsed()).await;
         }
         taken
     }
 
-    async fn one(&self, row: &Row, film: Option<ItemId>) -> Result<Taken, NotTaken> {
+    async fn upload_row(&self, row: &Row, film: Option<ItemId>) -> Result<Taken, NotTaken> {
         let Offer { path, mut original, expected, is_different } =
-            self.reader.offer(self.tree, row).await.map_err(|problem| NotTaken(problem, None))?;
+            self.reader.prepare_offer(self.tree, row).await.map_err(|problem| NotTaken(problem, None))?;
         if let Some(facts) = original.facts.as_mut().filter(|facts| facts.is_companion) {
             facts.companion_of = film;
         }
         if let Some(inspect) = self.inspect {
             inspect(&path, &mut original).await.map_err(|problem| NotTaken(problem, None))?;
         }
-        let station = Arc::new(UploadStateFolder::with_seed(blake3::hash(&row.key.0).into()));
+        let station = Arc::new(UploadStateFolder::stateless_with_seed(blake3::hash(&row.key.0).into()));
         let batches = Some(Arc::clone(&self.batches));
         let options =
             IngestOptions { receipt: ReceiptDestination::Nowhere, expected, batches, ..IngestOptions::new(station) };
@@ -227,14 +229,14 @@ impl<'a> Run<'a> {
             Ok(ingested) => Ok(Taken { item: ingested.item, is_different }),
             Err(error) => {
                 let refusal = if let IngestError::Client(error) = &error { error.refusal() } else { None };
-                let problem = refusal.map_or_else(|| strongroom_types::with_causes!(error), offer::problem);
-                Err(NotTaken(problem, ends_run(&error).then(|| Box::new(error.into()))))
+                let problem = refusal.map_or_else(|| strongroom_types::with_causes!(error), offer::refusal_as_problem);
+                Err(NotTaken(problem, is_fatal_to_run(&error).then(|| Box::new(error.into()))))
             }
         }
     }
 }
 
-fn ends_run(error: &IngestError) -> bool {
+fn is_fatal_to_run(error: &IngestError) -> bool {
     match error {
         IngestError::Client(error) => {
             error.refusal().is_none_or(|refusal| ENDS.contains(&refusal.reason)) || error.is_outage()

@@ -65,22 +65,22 @@ impl Tree {
     /// `seen` are the files of earlier runs. A folder that cannot be read fails it all, or its files would be reported
     /// as missing.
     pub(super) fn read(root: &Path, index: &Path, seen: Vec<Box<Path>>) -> Result<Self, Failure> {
-        let root = root.canonicalize().map_err(unread(root))?;
-        let mut files = walk(&root)?;
+        let root = root.canonicalize().map_err(unreadable_error_mapper(root))?;
+        let mut files = list_files(&root)?;
         files.extend(seen.into_iter().map(|path| File { path, kind: Kind::Gone, is_in_index: false }));
         // The sort is stable, so what is there now comes first, and stays.
         files.sort_by(|one, other| one.path.as_os_str().cmp(other.path.as_os_str()));
         files.dedup_by(|later, first| later.path == first.path);
-        check_count(files.len())?;
+        check_file_count(files.len())?;
         let index = index.canonicalize().ok();
         let index = index.as_ref().and_then(|index| index.strip_prefix(&root).ok());
         files.retain(|file| Some(&*file.path) != index);
         let mut found = HashMap::new();
         for (position, file) in files.iter().enumerate().filter(|(_, file)| file.kind != Kind::EmptyFolder) {
-            let (shown, garbled) = (file_name::shown(&file.path), spelling::of_disk(&file.path));
+            let (shown, garbled) = (file_name::display_path(&file.path), spelling::disk_spellings(&file.path));
             let garbled = garbled.iter().flat_map(|path| [(By::GarbledPath, path), (By::GarbledName, path)]);
             for (by, path) in [By::Path, By::SmallPath, By::Name].map(|by| (by, &shown)).into_iter().chain(garbled) {
-                let only = found.entry(digest(by, file.kind == Kind::Gone, path)).or_insert(Some(position));
+                let only = found.entry(lookup_key(by, file.kind == Kind::Gone, path)).or_insert(Some(position));
                 *only = only.filter(|only| *only == position);
             }
         }
@@ -88,16 +88,17 @@ impl Tree {
     }
 
     /// The file that a path names, which may be gone. A bare name may lie in any folder.
-    pub(super) fn find(&self, said: &str, prefix: &str) -> Result<Option<Found>, Message> {
-        let paths = spelling::of_index(said, prefix);
+    pub(super) fn find_file(&self, said: &str, prefix: &str) -> Result<Option<Found>, Message> {
+        let paths = spelling::index_spellings(said, prefix);
         for (path, is_gone) in paths.iter().flat_map(|path| [(path, false), (path, true)]) {
             let is_bare = !said.contains(['/', '\\']) && !path.contains('/');
             let ways: &[By] =
                 if is_bare { &[By::Name, By::GarbledName] } else { &[By::Path, By::SmallPath, By::GarbledPath] };
-            if let Some(only) = ways.iter().find_map(|by| self.found.get(&digest(*by, is_gone, path))) {
+            if let Some(only) = ways.iter().find_map(|by| self.found.get(&lookup_key(*by, is_gone, path))) {
                 let position = only.ok_or_else(|| msg!("takeover-file-ambiguous"))?;
-                let shown = spelling::small(&file_name::of(&self.files[position].path).0);
-                let name = Some(name_of(path)).filter(|name| spelling::small(name) != shown).map(str::to_owned);
+                let shown = spelling::fold_case(&file_name::display_name(&self.files[position].path).0);
+                let name =
+                    Some(file_name_of(path)).filter(|name| spelling::fold_case(name) != shown).map(str::to_owned);
                 return Ok(Some(Found { position, name }));
             }
         }
@@ -105,19 +106,20 @@ impl Tree {
     }
 
     /// The shortest beginning of a path without which it names a file.
-    pub(super) fn prefix_of(&self, said: &str) -> Option<String> {
+    pub(super) fn guess_prefix(&self, said: &str) -> Option<String> {
         let mut prefixes = said.match_indices(['/', '\\']).map(|(at, _)| &said[..at]);
-        prefixes.find(|prefix| !matches!(self.find(said, prefix), Ok(None))).map(str::to_owned)
+        prefixes.find(|prefix| !matches!(self.find_file(said, prefix), Ok(None))).map(str::to_owned)
     }
 
     /// Whether a link that finds nothing means another file than this one. It may instead lack its prefix, or be a web
     /// address, which says nothing of folders.
-    pub(super) fn leads_elsewhere(&self, link: &str, prefix: &str, file: &Found) -> bool {
-        if spelling::of_index(link, prefix) != spelling::of_index(link, "") {
+    pub(super) fn hyperlink_means_other_file(&self, link: &str, prefix: &str, file: &Found) -> bool {
+        if spelling::index_spellings(link, prefix) != spelling::index_spellings(link, "") {
             return true;
         }
-        let finds_it = |at: usize| matches!(self.find(link, &link[..at]), Ok(Some(it)) if it.position == file.position);
-        let is_of_web = link.starts_with("http") || link.contains('?') || !name_of(link).contains('.');
+        let finds_it =
+            |at: usize| matches!(self.find_file(link, &link[..at]), Ok(Some(it)) if it.position == file.position);
+        let is_of_web = link.starts_with("http") || link.contains('?') || !file_name_of(link).contains('.');
         !is_of_web && !link.rmatch_indices(['/', '\\']).take(LINK_DEPTH_MAX).any(|(at, _)| finds_it(at))
     }
 
@@ -133,11 +135,11 @@ impl Tree {
     }
 
     /// The files that the next run must see again.
-    pub(super) fn seen(&self) -> impl Iterator<Item = &Path> {
+    pub(super) fn files_expected_next_run(&self) -> impl Iterator<Item = &Path> {
         self.files.iter().filter(|file| matches!(file.kind, Kind::Plain(_) | Kind::Gone)).map(|file| &*file.path)
     }
 
-    pub(super) fn size_bytes(&self, position: Option<usize>) -> u64 {
+    pub(super) fn file_size_bytes(&self, position: Option<usize>) -> u64 {
         if let Some(Kind::Plain(size_bytes)) = position.map(|at| self.files[at].kind) { size_bytes } else { 0 }
     }
 }
@@ -154,7 +156,7 @@ impl Kind {
     }
 }
 
-fn walk(root: &Path) -> Result<Vec<File>, Failure> {
+fn list_files(root: &Path) -> Result<Vec<File>, Failure> {
     let (mut files, mut folders) = (Vec::new(), vec![root.to_owned()]);
     let file = |path: &Path, kind| {
         let within = path.strip_prefix(root).ok().filter(|_| path != root).unwrap_or_else(|| Path::new("."));
@@ -169,10 +171,10 @@ fn walk(root: &Path) -> Result<Vec<File>, Failure> {
                 files.push(File { kind: Kind::SystemFolder, ..own });
                 continue;
             }
-            entries => entries.map_err(unread(&folder))?,
+            entries => entries.map_err(unreadable_error_mapper(&folder))?,
         };
         for entry in entries {
-            let entry = entry.map_err(unread(&folder))?;
+            let entry = entry.map_err(unreadable_error_mapper(&folder))?;
             let path = entry.path();
             match entry.metadata() {
                 Ok(metadata) if metadata.is_dir() => folders.push(path),
@@ -180,9 +182,9 @@ fn walk(root: &Path) -> Result<Vec<File>, Failure> {
                 Ok(_) => files.push(file(&path, Kind::Link)),
                 // It was just deleted, or a share lists a name that its character set cannot open.
                 Err(error) if error.kind() == std::io::ErrorKind::NotFound => files.push(file(&path, Kind::Gone)),
-                Err(error) => return Err(unread(&path)(error)),
+                Err(error) => return Err(unreadable_error_mapper(&path)(error)),
             }
-            check_count(files.len() + folders.len())?;
+            check_file_count(files.len() + folders.len())?;
         }
         if files.len() + folders.len() == before && !is_of_system {
             files.push(own);
@@ -191,23 +193,23 @@ fn walk(root: &Path) -> Result<Vec<File>, Failure> {
     Ok(files)
 }
 
-fn check_count(count: usize) -> Result<(), Failure> {
+fn check_file_count(count: usize) -> Result<(), Failure> {
     if count > FILES_MAX { Err(Failure::failed(msg!("takeover-too-many-files", max = FILES_MAX))) } else { Ok(()) }
 }
 
-fn unread(path: &Path) -> impl FnOnce(std::io::Error) -> Failure {
-    move |error| Failure::file("read", path)(error).hint(msg!("hint-takeover-mount"))
+fn unreadable_error_mapper(path: &Path) -> impl FnOnce(std::io::Error) -> Failure {
+    move |error| Failure::file_error_mapper("read", path)(error).or_hint(msg!("hint-takeover-mount"))
 }
 
-fn name_of(path: &str) -> &str {
+fn file_name_of(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
 }
 
-fn digest(by: By, is_gone: bool, path: &str) -> u128 {
+fn lookup_key(by: By, is_gone: bool, path: &str) -> u128 {
     let text = match by {
         By::Path => path.to_owned(),
-        By::SmallPath | By::GarbledPath => spelling::small(path),
-        By::Name | By::GarbledName => spelling::small(name_of(path)),
+        By::SmallPath | By::GarbledPath => spelling::fold_case(path),
+        By::Name | By::GarbledName => spelling::fold_case(file_name_of(path)),
     };
     let digest = blake3::Hasher::new().update(&[by as u8, is_gone.into()]).update(text.as_bytes()).finalize();
     u128::from_le_bytes(*digest.as_bytes().first_chunk().expect("a digest has 32 bytes"))
@@ -227,7 +229,7 @@ mod tests {
         }
         std::os::unix::fs::symlink("/etc/hostname", root.path().join("link.mp4")).expect("links");
         let tree = Tree::read(root.path(), Path::new("none"), Vec::new()).expect("reads");
-        let claim = |said, prefix| match tree.find(said, prefix).map(|it| it.map(|it| &tree.files[it.position])) {
+        let claim = |said, prefix| match tree.find_file(said, prefix).map(|it| it.map(|it| &tree.files[it.position])) {
             Ok(None) => "missing".to_owned(),
             Ok(Some(file)) if file.kind.problem().is_none() => file.path.display().to_string(),
             Ok(Some(_)) | Err(_) => "bad".to_owned(),
@@ -236,14 +238,14 @@ mod tests {
             [claim("d:\\Video\\2022\\A.mp4", "D:\\video\\"), claim("a.mp4", ""), claim("./2022/a.MP4", "")],
             ["2022/a.MP4"; 3]
         );
-        let file = tree.find("a.mp4", "").expect("one file").expect("is there");
+        let file = tree.find_file("a.mp4", "").expect("one file").expect("is there");
         for (link, prefix, is_other) in [
             ("D:/video/gone/a.mp4", "D:/video", true),
             ("D:/video/gone/a.mp4", "", true),
             ("D:/video/2022/a.mp4", "", false),
             ("http://old.example/play?id=7", "D:/video", false),
         ] {
-            assert_eq!(tree.leads_elsewhere(link, prefix, &file), is_other, "{link}");
+            assert_eq!(tree.hyperlink_means_other_file(link, prefix, &file), is_other, "{link}");
         }
         assert_eq!(claim("2023/c.mp4", ""), "2023/c.mp4");
         assert_eq!([claim("b.mp4", ""), claim("2023/c.MP4", ""), claim("link.mp4", "")], ["bad"; 3]);
@@ -251,7 +253,7 @@ mod tests {
             [claim("2021/a.MP4", ""), claim("../2022/a.MP4", ""), claim("D:\\video\\2022\\a.MP4", "")],
             ["missing"; 3]
         );
-        assert_eq!(tree.prefix_of("D:\\video\\2022\\a.mp4").as_deref(), Some("D:\\video"));
+        assert_eq!(tree.guess_prefix("D:\\video\\2022\\a.mp4").as_deref(), Some("D:\\video"));
     }
 
     #[test]
@@ -290,10 +292,10 @@ mod tests {
         }
         let tree = Tree::read(root.path(), Path::new("none"), Vec::new()).expect("reads");
         for (name, said, meant) in spellings {
-            let found = tree.find(said, "D:\\video").expect("one file").expect(said);
+            let found = tree.find_file(said, "D:\\video").expect("one file").expect(said);
             assert_eq!((tree.files[found.position].path.as_os_str().as_bytes(), found.name.as_deref()), (name, meant));
         }
         let address = "http://old.example/media/%61%20b?token=1";
-        assert_eq!(tree.prefix_of(address).as_deref(), Some("http://old.example/media"));
+        assert_eq!(tree.guess_prefix(address).as_deref(), Some("http://old.example/media"));
     }
 }

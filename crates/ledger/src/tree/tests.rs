@@ -18,7 +18,7 @@ fn sample_leaf(seq: u64) -> Leaf {
 fn tree_of(leaves: u64) -> MemoryRows {
     let mut rows = MemoryRows::default();
     for seq in 0..leaves {
-        append(&mut rows, &sample_leaf(seq)).expect("appends");
+        append_leaf(&mut rows, &sample_leaf(seq)).expect("appends");
     }
     rows
 }
@@ -41,7 +41,7 @@ impl Model {
         Self { leaves, subtrees: RefCell::default() }
     }
 
-    fn mth(&self, lo: usize, hi: usize) -> TreeHash {
+    fn merkle_tree_hash(&self, lo: usize, hi: usize) -> TreeHash {
         match hi - lo {
             0 => TreeHash::new(Sha256::digest([]).into()),
             1 => self.leaves[lo],
@@ -49,8 +49,8 @@ impl Model {
                 if let Some(hash) = self.subtrees.borrow().get(&(lo, hi)) {
                     return *hash;
                 }
-                let k = split(n);
-                let (left, right) = (self.mth(lo, lo + k), self.mth(lo + k, hi));
+                let k = largest_power_of_two_below(n);
+                let (left, right) = (self.merkle_tree_hash(lo, lo + k), self.merkle_tree_hash(lo + k, hi));
                 let node = [&[0x01][..], left.as_bytes(), right.as_bytes()].concat();
                 let hash = TreeHash::new(Sha256::digest(node).into());
                 self.subtrees.borrow_mut().insert((lo, hi), hash);
@@ -59,31 +59,31 @@ impl Model {
         }
     }
 
-    fn path(&self, m: usize, lo: usize, hi: usize) -> Vec<TreeHash> {
+    fn inclusion_path(&self, m: usize, lo: usize, hi: usize) -> Vec<TreeHash> {
         let n = hi - lo;
         if n == 1 {
             return Vec::new();
         }
-        let k = split(n);
+        let k = largest_power_of_two_below(n);
         let (mut path, sibling) = if m < k {
-            (self.path(m, lo, lo + k), self.mth(lo + k, hi))
+            (self.inclusion_path(m, lo, lo + k), self.merkle_tree_hash(lo + k, hi))
         } else {
-            (self.path(m - k, lo + k, hi), self.mth(lo, lo + k))
+            (self.inclusion_path(m - k, lo + k, hi), self.merkle_tree_hash(lo, lo + k))
         };
         path.push(sibling);
         path
     }
 
-    fn proof(&self, m: usize, lo: usize, hi: usize, is_known: bool) -> Vec<TreeHash> {
+    fn consistency_proof(&self, m: usize, lo: usize, hi: usize, is_known: bool) -> Vec<TreeHash> {
         let n = hi - lo;
         if m == n {
-            return if is_known { Vec::new() } else { vec![self.mth(lo, hi)] };
+            return if is_known { Vec::new() } else { vec![self.merkle_tree_hash(lo, hi)] };
         }
-        let k = split(n);
+        let k = largest_power_of_two_below(n);
         let (mut proof, sibling) = if m <= k {
-            (self.proof(m, lo, lo + k, is_known), self.mth(lo + k, hi))
+            (self.consistency_proof(m, lo, lo + k, is_known), self.merkle_tree_hash(lo + k, hi))
         } else {
-            (self.proof(m - k, lo + k, hi, false), self.mth(lo, lo + k))
+            (self.consistency_proof(m - k, lo + k, hi, false), self.merkle_tree_hash(lo, lo + k))
         };
         proof.push(sibling);
         proof
@@ -91,7 +91,7 @@ impl Model {
 }
 
 /// The largest power of two smaller than `n`.
-fn split(n: usize) -> usize {
+fn largest_power_of_two_below(n: usize) -> usize {
     n.next_power_of_two() / 2
 }
 
@@ -121,7 +121,7 @@ fn the_roots_of_the_certificate_transparency_vectors_come_out() {
         append_hash(&mut rows, size, hash).expect("appends");
     }
     for (size, root) in (0..).zip(roots) {
-        assert_eq!(super::root(&rows, size).expect("reads").to_string(), root, "of {size} leaves");
+        assert_eq!(super::root_at_size(&rows, size).expect("reads").to_string(), root, "of {size} leaves");
     }
 }
 
@@ -129,11 +129,11 @@ fn the_roots_of_the_certificate_transparency_vectors_come_out() {
 fn every_root_and_inclusion_proof_agrees_with_the_definition_and_verifies() {
     let (rows, model) = (tree_of(LEAVES_TRIED), Model::new(LEAVES_TRIED));
     for size in 0..=LEAVES_TRIED {
-        let root = root(&rows, size).expect("reads");
-        assert_eq!(root, model.mth(0, usize_of(size)), "root of {size}");
+        let root = root_at_size(&rows, size).expect("reads");
+        assert_eq!(root, model.merkle_tree_hash(0, usize_of(size)), "root of {size}");
         for seq in 0..size {
             let proof = inclusion_proof(&rows, RecordSeq(seq), size).expect("proves");
-            assert_eq!(proof.hashes, model.path(usize_of(seq), 0, usize_of(size)), "{seq} in {size}");
+            assert_eq!(proof.hashes, model.inclusion_path(usize_of(seq), 0, usize_of(size)), "{seq} in {size}");
             let leaf = sample_leaf(seq);
             proof.verify(&leaf, TreeHead { size, root }).expect("verifies");
             assert!(proof.verify(&sample_leaf(seq + 1), TreeHead { size, root }).is_err(), "{seq} in {size}");
@@ -144,14 +144,14 @@ fn every_root_and_inclusion_proof_agrees_with_the_definition_and_verifies() {
 #[test]
 fn every_consistency_proof_agrees_with_the_definition_and_verifies() {
     let (rows, model) = (tree_of(LEAVES_TRIED), Model::new(LEAVES_TRIED));
-    let head = |size: u64| TreeHead { size, root: model.mth(0, usize_of(size)) };
+    let head = |size: u64| TreeHead { size, root: model.merkle_tree_hash(0, usize_of(size)) };
     let forged = |size: u64| TreeHead { size, root: TreeHash::new([1; 32]) };
     for new_size in 0..=LEAVES_TRIED {
         for old_size in 0..=new_size {
             let proof = consistency_proof(&rows, old_size, new_size).expect("proves");
             let expected = match old_size {
                 0 => Vec::new(),
-                old_size => model.proof(usize_of(old_size), 0, usize_of(new_size), true),
+                old_size => model.consistency_proof(usize_of(old_size), 0, usize_of(new_size), true),
             };
             assert_eq!(proof.hashes, expected, "{old_size} to {new_size}");
             proof.verify(head(old_size), head(new_size)).expect("verifies");
@@ -167,7 +167,7 @@ fn nothing_that_was_written_is_written_again_but_the_size() {
     let mut rows = MemoryRows::default();
     for seq in 0..64 {
         let before = rows.clone();
-        append(&mut rows, &sample_leaf(seq)).expect("appends");
+        append_leaf(&mut rows, &sample_leaf(seq)).expect("appends");
         for (table, key, value) in before.iter().filter(|(table, ..)| *table != SIZE.id) {
             assert_eq!(rows.read(table, key).expect("reads").as_deref(), Some(value));
         }
@@ -187,7 +187,7 @@ fn rows_have_fixed_bytes() {
         .filter(|(_, key, _)| !key.ends_with(&[1]) && !key.ends_with(&[2]))
         .map(|(table, key, value)| format!("{} {} {}", table.0, hex::encode(key), hex::encode(value)))
         .collect();
-    let (salt, hash) = (commitment::salt(&[0x11; 32], RecordSeq(0)), leaf.hash());
+    let (salt, hash) = (commitment::derive_salt(&[0x11; 32], RecordSeq(0)), leaf.hash());
     assert_eq!(
         shown,
         [
@@ -204,7 +204,7 @@ fn a_leaf_out_of_order_is_refused_and_writes_nothing() {
     let mut rows = tree_of(3);
     let before = rows.clone();
     for seq in [0, 2, 4, u64::MAX] {
-        let error = append(&mut rows, &sample_leaf(seq)).expect_err("out of order");
+        let error = append_leaf(&mut rows, &sample_leaf(seq)).expect_err("out of order");
         assert!(matches!(error, AppendError::OutOfOrder { size: 3, found } if found == RecordSeq(seq)));
     }
     assert_eq!(rows, before);
@@ -213,8 +213,8 @@ fn a_leaf_out_of_order_is_refused_and_writes_nothing() {
 #[test]
 fn questions_beyond_the_tree_are_refused() {
     let rows = tree_of(5);
-    assert!(matches!(root(&rows, 6), Err(TreeError::BeyondSize { asked: 6, size: 5 })));
-    assert!(matches!(root(&rows, u64::MAX), Err(TreeError::BeyondSize { .. })));
+    assert!(matches!(root_at_size(&rows, 6), Err(TreeError::BeyondSize { asked: 6, size: 5 })));
+    assert!(matches!(root_at_size(&rows, u64::MAX), Err(TreeError::BeyondSize { .. })));
     assert!(matches!(inclusion_proof(&rows, RecordSeq(0), 6), Err(TreeError::BeyondSize { .. })));
     assert!(matches!(inclusion_proof(&rows, RecordSeq(3), 3), Err(TreeError::NotInTree { .. })));
     assert!(matches!(inclusion_proof(&rows, RecordSeq(0), 0), Err(TreeError::NotInTree { .. })));
@@ -242,7 +242,7 @@ fn a_missing_or_corrupt_row_is_an_error_and_not_another_root() {
 fn a_full_tree_takes_no_more() {
     let mut rows = MemoryRows::default();
     SIZE.write(&mut rows, &(), &TREE_SIZE_MAX);
-    assert!(matches!(append(&mut rows, &sample_leaf(TREE_SIZE_MAX)), Err(AppendError::Full)));
+    assert!(matches!(append_leaf(&mut rows, &sample_leaf(TREE_SIZE_MAX)), Err(AppendError::Full)));
 }
 
 /// Rows whose every read fails.
@@ -273,9 +273,9 @@ impl Rows for Broken {
 #[test]
 fn a_failing_store_is_passed_on_and_nothing_is_written() {
     assert!(matches!(size(&Broken), Err(RowError::Store(_))));
-    let error = append(&mut Broken, &sample_leaf(0)).expect_err("fails");
+    let error = append_leaf(&mut Broken, &sample_leaf(0)).expect_err("fails");
     assert!(matches!(error, AppendError::Rows(RowError::Store(_))));
-    assert!(matches!(with_hashes(&Broken, |hashes| tlog_tiles::tree_hash(3, hashes)), Err(RowError::Store(_))));
+    assert!(matches!(with_stored_hashes(&Broken, |hashes| tlog_tiles::tree_hash(3, hashes)), Err(RowError::Store(_))));
 }
 
 #[test]
@@ -284,14 +284,14 @@ fn a_record_opens_its_leaf_until_it_is_erased_and_the_tree_stays() {
     for text in ["seal", "view", "hold"] {
         append_record(&mut rows, UnixMillis(7), &[9; 32], text.as_bytes().to_vec()).expect("appends");
     }
-    let stored = record(&rows, RecordSeq(1)).expect("reads").expect("is there");
+    let stored = read_verified_record(&rows, RecordSeq(1)).expect("reads").expect("is there");
     assert_eq!(stored.record, b"view");
     let head_before = head(&rows).expect("reads");
 
     erase_record(&mut rows, RecordSeq(1));
-    assert_eq!(record(&rows, RecordSeq(1)).expect("reads"), None);
+    assert_eq!(read_verified_record(&rows, RecordSeq(1)).expect("reads"), None);
     assert_eq!(head(&rows).expect("reads"), head_before);
-    let leaf = leaf(&rows, RecordSeq(1)).expect("reads").expect("stays");
+    let leaf = find_leaf(&rows, RecordSeq(1)).expect("reads").expect("stays");
     inclusion_proof(&rows, RecordSeq(1), 3).expect("proves").verify(&leaf, head_before).expect("verifies");
 }
 
@@ -299,8 +299,11 @@ fn a_record_opens_its_leaf_until_it_is_erased_and_the_tree_stays() {
 fn a_record_that_no_longer_opens_its_leaf_is_corruption() {
     let mut rows = MemoryRows::default();
     append_record(&mut rows, UnixMillis(7), &[9; 32], b"seal".to_vec()).expect("appends");
-    let stored = record(&rows, RecordSeq(0)).expect("reads").expect("is there");
+    let stored = read_verified_record(&rows, RecordSeq(0)).expect("reads").expect("is there");
     let altered = StoredRecord { record: b"sale".to_vec(), ..stored };
     RECORDS.write(&mut rows, &RecordSeq(0), &altered);
-    assert!(matches!(record(&rows, RecordSeq(0)), Err(RowError::Corrupt { table: "ledger-records", .. })));
+    assert!(matches!(
+        read_verified_record(&rows, RecordSeq(0)),
+        Err(RowError::Corrupt { table: "ledger-records", .. })
+    ));
 }

@@ -34,65 +34,65 @@ use strongroom_custody::{
     },
     relocation::ReencodeChunks,
 };
-use strongroom_ledger::{KeyName, VerifierKey};
+use strongroom_ledger::VerifierKey;
 use strongroom_topology::{self as topology, NodeRow, NodeState};
 use strongroom_types::{
-    ClusterId, DiskId, EraseList, EraseTarget, Message, NodeId, Reason, Refusal, Rule, limits, msg,
+    ClusterId, DiskId, EraseList, EraseTarget, NodeId, Reason, Refusal, Rule, limits, msg,
     rows::{Overlay, RowError, Rows},
 };
 
-use super::{
-    follow_up::{change_machine, set_kind},
-    only_nodes,
-    plans::apply_plan,
-};
+use super::{follow_up::change_node_kinds, nodes_only_refusal, plans::apply_plan};
 use crate::{
     keepers, late,
-    node_request::{Hosts, NodeRequest},
+    machine::{
+        changes::apply_machine_change,
+        joining::{admission_command, registration_from_request},
+    },
+    node_request::Hosts,
     policies, removal, restore, rotation, witnesses,
 };
 
 /// Completes a command with facts that custody cannot know: disks and replicas, voters, and the keys by which nodes
 /// have signed. None if the command needs no such facts.
-pub(super) fn filled_in(
+pub(super) fn add_cluster_facts_to_command(
     rows: &dyn Rows,
     actor: &Actor,
     command: &strongroom_custody::Command,
 ) -> Result<Result<Option<strongroom_custody::Command>, Refusal>, RowError> {
     use strongroom_custody::Command as Of;
     if let Of::ExecuteDisposal(told) = command {
-        let (disks, replicas) = keepers::of_batch(rows, told.batch)?;
+        let (disks, replicas) = keepers::erasure_sites_of_batch(rows, told.batch)?;
         let filled = ExecuteDisposal { disks, replicas, ..(**told).clone() };
         return Ok(Ok(Some(Of::ExecuteDisposal(Box::new(filled)))));
     }
     if let Of::CarryOutSeries(told) = command {
-        let (disks, replicas) = keepers::of_series(rows, told.series)?;
+        let (disks, replicas) = keepers::erasure_sites_of_next_batch(rows, told.series)?;
         return Ok(Ok(Some(Box::new(CarryOutSeries { series: told.series, disks, replicas }).into())));
     }
     if let Of::ExecuteRemoval(told) = command {
-        let (disks, replicas) = keepers::of_removal(rows, told.removal)?;
-        let copies = removal::copies(rows, told.removal)?;
+        let (disks, replicas) = keepers::erasure_sites_of_removal(rows, told.removal)?;
+        let copies = removal::find_copies_of_removal_items(rows, told.removal)?;
         let filled = ExecuteRemoval { disks, replicas, copies, ..(**told).clone() };
         return Ok(Ok(Some(Of::ExecuteRemoval(Box::new(filled)))));
     }
     if let Of::ChangeMachine(told) = command {
         let impossible = match &told.impossible {
             Some(refusal) => Some(refusal.clone()),
-            None => change_machine(&mut Overlay::new(rows), told)?.err(),
+            None => apply_machine_change(&mut Overlay::new(rows), told)?.err(),
         };
         return Ok(Ok(Some(Of::ChangeMachine(Box::new(ChangeMachine { impossible, ..(**told).clone() })))));
     }
     if let Of::SetKind(told) = command {
-        let impossible = set_kind(&mut Overlay::new(rows), told)?.err().or_else(|| told.impossible.clone());
+        let impossible = change_node_kinds(&mut Overlay::new(rows), told)?.err().or_else(|| told.impossible.clone());
         return Ok(Ok(Some(Box::new(SetKind { impossible, ..(**told).clone() }).into())));
     }
     if let Of::AnnounceMaintenance(told) = command {
-        let living = living(rows)?;
+        let living = nodes_not_removed(rows)?;
         let unknown = told.nodes.iter().copied().find(|node| living.iter().all(|row| row.id != *node));
         return Ok(Ok(Some(AnnounceMaintenance { unknown, ..told.clone() }.into())));
     }
     if let Of::LimitLine(told) = command {
-        let known: BTreeSet<_> = living(rows)?.into_iter().map(|node| node.district).collect();
+        let known: BTreeSet<_> = nodes_not_removed(rows)?.into_iter().map(|node| node.district).collect();
         return Ok(Ok(Some(LimitLine { known: known.into_iter().collect(), ..told.clone() }.into())));
     }
     if let Of::SetSpan(told) = command {
@@ -118,37 +118,36 @@ pub(super) fn filled_in(
     }
     if let Of::RecoverChunks(told) = command {
         let filled = |step| Of::RecoverChunks(RecoverChunks { step, ..told.clone() });
-        return Ok(late::step(rows, &told.step)?.map(|step| step.map(filled)));
+        return Ok(late::with_moved_shards_absent(rows, &told.step)?.map(|step| step.map(filled)));
     }
     if let Of::ReencodeChunks(told) = command {
-        if let (Actor::Node(_), Some(refusal)) = (actor, crate::reencoding::hindrance(rows, told)?) {
+        if let (Actor::Node(_), Some(refusal)) = (actor, crate::reencoding::refusal_if_not_allowed(rows, told)?) {
             return Ok(Err(refusal));
         }
         let filled = |step| Of::ReencodeChunks(ReencodeChunks { step, ..told.clone() });
-        return Ok(late::step(rows, &told.step)?.map(|step| step.map(filled)));
+        return Ok(late::with_moved_shards_absent(rows, &told.step)?.map(|step| step.map(filled)));
     }
     if let Of::ReleaseSlots(_) = command {
-        let left = topology::moves::left(rows, limits::ERASE_TARGETS_MAX)?;
+        let left = topology::moves::erasable_vacated_places(rows, limits::ERASE_TARGETS_MAX)?;
         let places = left.iter().map(|place| EraseTarget::Slot(place.disk, place.volume, place.slot, place.epoch));
         return Ok(Ok(Some(Of::ReleaseSlots(ReleaseSlots { list: EraseList::new(places).ok() }))));
     }
     if let Of::CommitProgress(told) = command {
         let filled = |step| Of::CommitProgress(CommitProgress { step, ..told.clone() });
-        return Ok(late::step(rows, &told.step)?.map(|step| step.map(filled)));
+        return Ok(late::with_moved_shards_absent(rows, &told.step)?.map(|step| step.map(filled)));
     }
     if let Of::OpenUpload(open) | Of::SealOriginal(SealOriginal { open, .. }) = command
-        && let Some(refusal) = rotation::outdated(rows, &open.wrapped_key)?
+        && let Some(refusal) = rotation::refusal_if_wrapped_by_old_key(rows, &open.wrapped_key)?
     {
         return Ok(Err(refusal));
     }
     if let Of::StepKeys(told) = command {
-        return Ok(
-            rotation::now(rows, told)?.map(|now| Some(Of::StepKeys(Box::new(StepKeys { now, ..(**told).clone() }))))
-        );
+        return Ok(rotation::verified_step_facts(rows, told)?
+            .map(|now| Some(Of::StepKeys(Box::new(StepKeys { now, ..(**told).clone() })))));
     }
     if let Of::SealOriginal(told) = command {
         let filled = |step| Of::SealOriginal(SealOriginal { step, ..told.clone() });
-        return Ok(late::step(rows, &told.step)?.map(|step| step.map(filled)));
+        return Ok(late::with_moved_shards_absent(rows, &told.step)?.map(|step| step.map(filled)));
     }
     if let Of::NoteCertificate(told) = command {
         let is_node = topology::read::node(rows, told.node)?.is_some_and(|node| node.state != NodeState::Removed);
@@ -156,13 +155,13 @@ pub(super) fn filled_in(
         return Ok(if is_node { Ok(None) } else { Err(gone()) });
     }
     if let Of::NoteErasure(told) = command {
-        let signed = |cluster, node| erasure::receipt_message(cluster, node, told);
-        let signer = signer(rows, actor, signed, &told.signature, Some(told.disk))?;
+        let signed = |cluster, node| erasure::disk_receipt_bytes_to_sign(cluster, node, told);
+        let signer = verified_node_signing_key(rows, actor, signed, &told.signature, Some(told.disk))?;
         return Ok(signer.map(|vkey| Some(Of::NoteErasure(Box::new(NoteErasure { vkey, ..(**told).clone() })))));
     }
     if let Of::AttestKeys(told) = command {
-        let signed = |cluster, node| erasure::keys_message(cluster, node, told);
-        let signer = signer(rows, actor, signed, &told.signature, None)?;
+        let signed = |cluster, node| erasure::key_attestation_bytes_to_sign(cluster, node, told);
+        let signer = verified_node_signing_key(rows, actor, signed, &told.signature, None)?;
         return Ok(signer.map(|vkey| Some(Of::AttestKeys(Box::new(AttestKeys { vkey, ..(**told).clone() })))));
     }
     if let Of::RecordDraw(told) = command {
@@ -170,13 +169,13 @@ pub(super) fn filled_in(
         return Ok(Ok(Some(Of::RecordDraw(Box::new(RecordDraw { voters, ..(**told).clone() })))));
     }
     if let Of::ProposeVoter(told) = command {
-        let now = voters_now(rows, (told.old, told.new), &told.wanted)?;
+        let now = current_voter_facts(rows, (told.old, told.new), &told.wanted)?;
         return Ok(Ok(Some(Of::ProposeVoter(Box::new(ProposeVoter { now, ..(**told).clone() })))));
     }
     if let Of::ApproveVoter(told) = command {
         // Custody refuses an unknown proposal itself.
-        let now = match voters::read(rows, told.change) {
-            Ok(row) => voters_now(rows, (row.old, row.new), &row.wanted)?,
+        let now = match voters::read_change(rows, told.change) {
+            Ok(row) => current_voter_facts(rows, (row.old, row.new), &row.wanted)?,
             Err(Stop::Refused(_)) => CurrentVoterFacts::default(),
             Err(Stop::Rows(error)) => return Err(error),
         };
@@ -184,29 +183,31 @@ pub(super) fn filled_in(
     }
     if let Of::ProposeNode(told) = command {
         let known = topology::read::nodes(rows)?.last().map_or(0, |node| node.id.0);
-        let next = NodeId(known.max(admission::last_number(rows)?).saturating_add(1));
-        let candidate = candidate(rows, told.keys_of.unwrap_or(next), &told.request, told.keys_of.is_some())?;
+        let next = NodeId(known.max(admission::highest_node_number(rows)?).saturating_add(1));
+        let candidate =
+            node_admission_facts(rows, told.keys_of.unwrap_or(next), &told.request, told.keys_of.is_some())?;
         return Ok(Ok(Some(Of::ProposeNode(Box::new(ProposeNode { candidate, ..(**told).clone() })))));
     }
     if let Of::ApproveNode(told) = command {
         // Custody refuses an unknown proposal itself.
         let candidate = match admission::read(rows, told.admission) {
-            Ok(row) => candidate(rows, row.node, &row.request, row.renews)?,
+            Ok(row) => node_admission_facts(rows, row.node, &row.request, row.renews)?,
             Err(Stop::Refused(_)) => Candidate::default(),
             Err(Stop::Rows(error)) => return Err(error),
         };
         return Ok(Ok(Some(Of::ApproveNode(Box::new(ApproveNode { candidate, ..(**told).clone() })))));
     }
     if let Of::RestoreCluster(told) = command {
-        let filled = RestoreCluster { now: restore::now(rows, &told.order)?, order: told.order.clone() };
+        let filled =
+            RestoreCluster { now: restore::current_cluster_facts(rows, &told.order)?, order: told.order.clone() };
         return Ok(Ok(Some(Of::RestoreCluster(Box::new(filled)))));
     }
     if let Of::CommitDraw(told) = command {
-        let signed = |cluster, node| draw::commit_message(cluster, node, told);
-        let signer = signer(rows, actor, signed, &told.signature, None)?;
+        let signed = |cluster, node| draw::commitment_bytes_to_sign(cluster, node, told);
+        let signer = verified_node_signing_key(rows, actor, signed, &told.signature, None)?;
         return Ok(signer.map(|vkey| Some(Of::CommitDraw(Box::new(CommitDraw { vkey, ..(**told).clone() })))));
     }
-    match witnesses::filled_in(rows, actor, command) {
+    match witnesses::check_and_complete_command(rows, actor, command) {
         Ok(filled) => Ok(Ok(filled)),
         Err(Stop::Refused(refusal)) => Ok(Err(refusal)),
         Err(Stop::Rows(error)) => Err(error),
@@ -214,41 +215,40 @@ pub(super) fn filled_in(
 }
 
 /// The facts that custody needs to admit a machine as a node.
-fn candidate(rows: &dyn Rows, node: NodeId, request: &[u8], renews: bool) -> Result<Candidate, RowError> {
-    let registration = match registration_of(rows, node, request)? {
+fn node_admission_facts(rows: &dyn Rows, node: NodeId, request: &[u8], renews: bool) -> Result<Candidate, RowError> {
+    let registration = match registration_from_request(rows, node, request)? {
         Ok(registration) => registration,
         Err(refused) => return Ok(Candidate { node: node.0, refused: Some(refused), ..Candidate::default() }),
     };
-    let tried = topology::apply(&mut Overlay::new(rows), &taking_in(registration.clone(), renews))?;
-    let taken = taken_name(rows, &registration)?;
+    let tried = topology::apply(&mut Overlay::new(rows), &admission_command(registration.clone(), renews))?;
+    let taken = refusal_if_host_name_taken(rows, &registration)?;
     Ok(Candidate {
         node: node.0,
         district: registration.district.to_string(),
         peer_key: Some(registration.peer_key),
         keys: format!("{}\n{}", registration.cosigner_vkey, registration.clock_vkey),
         refused: taken.or_else(|| tried.err()),
-        storage: !registration.kind.serves(),
+        storage: !registration.kind.serves_catalogue(),
     })
-}
-
-/// The topology command for an approved machine.
-pub(super) const fn taking_in(registration: topology::Registration, renews: bool) -> topology::Command {
-    if renews { topology::Command::ReplaceKeys(registration) } else { topology::Command::RegisterNode(registration) }
 }
 
 /// Refuses a host name that another node has: with a certificate for it, the machine could impersonate that node to
 /// clients. Trial clusters are exempt, because their nodes share a machine. A lost node's names are free for its
 /// replacement.
-fn taken_name(rows: &dyn Rows, new: &topology::Registration) -> Result<Option<Refusal>, RowError> {
+fn refusal_if_host_name_taken(rows: &dyn Rows, new: &topology::Registration) -> Result<Option<Refusal>, RowError> {
     if CLUSTER.read(rows, &())?.is_some_and(|cluster| cluster.trial) {
         return Ok(None);
     }
-    let hosts = Hosts::of(&new.client_address, &new.labels);
-    let away = if Rules::read(rows)?.frees_lost_names() { topology::unreachable::away(rows)? } else { Vec::new() };
+    let hosts = Hosts::new(&new.client_address, &new.labels);
+    let away = if Rules::read(rows)?.frees_lost_node_host_names() {
+        topology::unreachable::unreachable_nodes_and_disks(rows)?
+    } else {
+        Vec::new()
+    };
     let is_lost = |node| away.iter().any(|row| row.lost && row.part == topology::NodeOrDisk { node, disk: None });
-    let others = living(rows)?.into_iter().filter(|node| node.id != new.id && !is_lost(node.id));
+    let others = nodes_not_removed(rows)?.into_iter().filter(|node| node.id != new.id && !is_lost(node.id));
     let mut taken = others.filter_map(|node| {
-        let name = hosts.shared(&Hosts::of(&node.client_address, &node.labels))?;
+        let name = hosts.first_name_shared_with(&Hosts::new(&node.client_address, &node.labels))?;
         let message = msg!("admission-name-taken", node = node.id, name);
         let remedy = msg!("hint-reinit-with-own-names");
         Some(Refusal::new(Reason::AlreadyExists, Rule::C3, message, remedy))
@@ -256,50 +256,34 @@ fn taken_name(rows: &dyn Rows, new: &topology::Registration) -> Result<Option<Re
     Ok(taken.next())
 }
 
-/// Builds a machine's registration in this cluster from its node request.
-pub(super) fn registration_of(
-    rows: &dyn Rows,
-    node: NodeId,
-    request: &[u8],
-) -> Result<Result<topology::Registration, Refusal>, RowError> {
-    let Some(cluster) = CLUSTER.read(rows, &())? else { return Ok(Err(Refusal::not_found(Message::term("cluster")))) };
-    let request = match NodeRequest::from_bytes(request) {
-        // Earlier releases do not see the field. The node that takes the call refuses such a request under their rules.
-        Ok(request) if Rules::read(rows)?.0 < topology::kinds::FIRST_RULES => NodeRequest { storage: false, ..request },
-        Ok(request) => request,
-        Err(error) => return Ok(Err(Refusal::invalid(error))),
-    };
-    let named = cluster.origin.parse::<KeyName>().and_then(|origin| request.registration(node, &origin));
-    Ok(named.map_err(|error| Refusal::invalid(msg!("node-keys-unnamed", error))))
-}
-
 /// The facts that custody needs to replace a voter or to change the number of voters.
-pub fn voters_now(
+pub fn current_voter_facts(
     rows: &dyn Rows,
     replaced: (NodeId, NodeId),
     wanted: &[NodeId],
 ) -> Result<CurrentVoterFacts, RowError> {
-    let (nodes, voters) = (topology::read::nodes(rows)?, topology::read::voters(rows)?);
-    let policy = policies::with_voters(rows, &voters, &voters::after(replaced, wanted, &voters))?;
+    let nodes = topology::read::nodes(rows)?;
+    let voters = topology::read::voters(rows)?;
+    let policy = policies::policy_after_voter_change(rows, &voters, &voters::voters_after(replaced, wanted, &voters))?;
     Ok(CurrentVoterFacts {
         voters,
         serving: nodes.iter().filter(|node| node.state == NodeState::InService).map(|node| node.id).collect(),
-        unsettled: policies::unsettled(rows)?.is_some(),
-        storage: nodes.iter().filter(|node| !node.kind.serves()).map(|node| node.id).collect(),
+        unsettled: policies::unsettled_change(rows)?.is_some(),
+        storage: nodes.iter().filter(|node| !node.kind.serves_catalogue()).map(|node| node.id).collect(),
         policy_digest: policy.as_ref().map_or([0; 32], |policy| *policy.fingerprint().as_bytes()),
         policy: policy.map_or_else(String::new, |policy| policy.to_string()),
     })
 }
 
 /// Every node that is not removed.
-fn living(rows: &dyn Rows) -> Result<Vec<NodeRow>, RowError> {
+fn nodes_not_removed(rows: &dyn Rows) -> Result<Vec<NodeRow>, RowError> {
     let mut nodes = topology::read::nodes(rows)?;
     nodes.retain(|node| node.state != NodeState::Removed);
     Ok(nodes)
 }
 
 /// The registered key of the submitting node, if its signature is valid and `disk`, where given, is its own.
-fn signer(
+fn verified_node_signing_key(
     rows: &dyn Rows,
     actor: &Actor,
     message: impl Fn(ClusterId, NodeId) -> Vec<u8>,
@@ -307,7 +291,7 @@ fn signer(
     disk: Option<DiskId>,
 ) -> Result<Result<String, Refusal>, RowError> {
     let Actor::Node(speaks) = actor else {
-        return Ok(Err(only_nodes(msg!("to-report-own-state"))));
+        return Ok(Err(nodes_only_refusal(msg!("to-report-own-state"))));
     };
     let (Some(cluster), Some(node)) = (cluster::CLUSTER.read(rows, &())?, topology::read::node(rows, *speaks)?) else {
         return Ok(Err(Refusal::not_found(msg!("the-node", node = speaks))));

@@ -20,11 +20,13 @@ use strongroom_types::{
     rows::{Overlay, RowError, Rows},
 };
 
-use super::{Answer, CommandEnvelope, Outcome, append, follow_up::machine_time, only_nodes, refuse};
+use super::{CommandEnvelope, append_records, nodes_only_refusal, refuse_and_record_before_custody};
 use crate::{
     media,
+    outcome::{Answer, Outcome},
     registrations::{self, Said},
     repaired, rules,
+    time::time_without_trial_offset,
 };
 
 pub(super) fn decide_topology(
@@ -34,127 +36,139 @@ pub(super) fn decide_topology(
 ) -> Result<Outcome, RowError> {
     let node = match &envelope.actor {
         Actor::Node(node) => *node,
-        Actor::Client(_) => return refuse(rows, envelope, only_nodes(msg!("to-change-topology"))),
+        Actor::Client(_) => {
+            return refuse_and_record_before_custody(rows, envelope, nodes_only_refusal(msg!("to-change-topology")));
+        }
     };
-    if let Some(refusal) = not_its_own(rows, node, command)? {
-        return refuse(rows, envelope, refusal);
+    if let Some(refusal) = refusal_if_unauthorized(rows, node, command)? {
+        return refuse_and_record_before_custody(rows, envelope, refusal);
     }
     let filled;
     let command = match command {
         topology::Command::NoteShardFault(told) => {
-            if let Some(refusal) = fault_not_of_a_chunk(rows, told)? {
-                return refuse(rows, envelope, refusal);
+            if let Some(refusal) = refusal_if_shard_unknown(rows, told)? {
+                return refuse_and_record_before_custody(rows, envelope, refusal);
             }
-            if strongroom_custody::item::loss::is_lost(rows, told.item, told.chunk)? || repaired::is_stale(rows, told)?
+            if strongroom_custody::item::loss::is_chunk_lost(rows, told.item, told.chunk)?
+                || repaired::is_fault_report_stale(rows, told)?
             {
                 // The chunk is lost, or the shard has been repaired since.
                 return Ok(Outcome::Done(Answer::Topology(topology::Answer::Done)));
             }
-            let seen_at = clock::read(rows)?.bounded_wall(envelope.wall);
+            let seen_at = clock::read(rows)?.clamp_wall_time(envelope.wall);
             filled = topology::Command::NoteShardFault(ShardFault { seen_at, ..*told });
             &filled
         }
         topology::Command::NoteReachability(told) => {
-            let now = clock::read(rows)?.bounded_wall(envelope.wall);
+            let now = clock::read(rows)?.clamp_wall_time(envelope.wall);
             let mut says = told.says;
             if says == Reachability::Silent
                 && told.part.disk.is_none()
-                && maintenance::end_of(rows, told.part.node, now)?.is_some()
+                && maintenance::current_maintenance_end(rows, told.part.node, now)?.is_some()
             {
-                if !topology::unreachable::away(rows)?.iter().any(|row| row.part == told.part && row.is_counting_down())
+                if !topology::unreachable::unreachable_nodes_and_disks(rows)?
+                    .iter()
+                    .any(|row| row.part == told.part && row.is_on_default_countdown())
                 {
                     return Ok(Outcome::Done(Answer::Topology(topology::Answer::Done)));
                 }
                 // The node went down before its maintenance began. Its timeout restarts afterwards.
                 says = Reachability::Back;
             }
-            filled = topology::Command::NoteReachability(ReachabilityNote { at: machine_time(rows)?, says, ..*told });
+            filled = topology::Command::NoteReachability(ReachabilityNote {
+                at: time_without_trial_offset(rows)?,
+                says,
+                ..*told
+            });
             &filled
         }
         topology::Command::AdvanceReencoding(volume, Stage::Retired(_)) => {
-            let now = clock::read(rows)?.bounded_wall(envelope.wall);
+            let now = clock::read(rows)?.clamp_wall_time(envelope.wall);
             filled = topology::Command::AdvanceReencoding(*volume, Stage::Retired(now));
             &filled
         }
         topology::Command::SettleRepairs(report) => {
-            let ending = repaired::ending(rows, report)?;
-            let outcome = change_topology(rows, envelope, node, command)?;
-            repaired::note(rows, &ending)?;
+            let ending = repaired::shards_settled_by_report(rows, report)?;
+            let outcome = apply_and_record_topology(rows, envelope, node, command)?;
+            repaired::remember_repaired_shards(rows, &ending)?;
             return Ok(outcome);
         }
         other => other,
     };
-    change_topology(rows, envelope, node, command)
+    apply_and_record_topology(rows, envelope, node, command)
 }
 
 /// Applies a node's signed update about itself. `by` only relays it.
-pub(super) fn node_says(
+pub(super) fn apply_signed_node_update(
     rows: &mut dyn Rows,
     envelope: &CommandEnvelope,
     by: NodeId,
     signed: &[u8],
 ) -> Result<Outcome, RowError> {
-    let Said { turn, update, rules, kind } = match registrations::read(rows, signed)? {
+    let Said { turn, update, rules, kind } = match registrations::verify_update(rows, signed)? {
         Ok(said) => said,
-        Err(refusal) => return refuse(rows, envelope, refusal),
+        Err(refusal) => return refuse_and_record_before_custody(rows, envelope, refusal),
     };
     let (node, before) = (update.node, topology::read::node(rows, update.node)?);
     // The node's own removed disk stays removed, and keeps no other change from being taken.
     let own = topology::read::removed_disks(rows)?;
     let new: Vec<_> = update.disks.iter().filter(|disk| !own.contains(&(node, disk.id))).cloned().collect();
-    if let Some(refusal) = media::refusal_of_disks(rows, &new)? {
-        return refuse(rows, envelope, refusal);
+    if let Some(refusal) = media::refusal_if_disk_wiped(rows, &new)? {
+        return refuse_and_record_before_custody(rows, envelope, refusal);
     }
-    let outcome = change_topology(rows, envelope, by, &topology::Command::UpdateNode(update))?;
+    let outcome = apply_and_record_topology(rows, envelope, by, &topology::Command::UpdateNode(update))?;
     if let Outcome::Done(_) = outcome {
         registrations::TURNS.write(rows, &node, &turn);
-        rules::note(rows, node, rules)?;
+        rules::store_reported_version(rows, node, rules)?;
         before.map_or(Ok(()), |before| media::await_new_disks(rows, &before))?;
-        media::follow(rows)?;
+        media::update_removed_and_awaited_media(rows)?;
         if let Some(kind) = kind {
-            return change_topology(rows, envelope, by, &topology::Command::NoteKind(node, kind));
+            return apply_and_record_topology(rows, envelope, by, &topology::Command::NoteKind(node, kind));
         }
     }
     Ok(outcome)
 }
 
 /// Raises the rules version, with a record, if every awaited node supports a newer one. It applies from the next entry.
-pub(super) fn raise_rules(
+pub(super) fn raise_rules_version_if_supported(
     rows: &mut dyn Rows,
     envelope: &CommandEnvelope,
     awaited: rules::AwaitedNodes,
 ) -> Result<(), RowError> {
-    let (before, Some(now)) = (rules::version(rows)?, rules::next(rows, awaited)?) else { return Ok(()) };
-    rules::set(rows, now)?;
-    media::follow(rows)?;
-    record_state(rows, envelope, Rules(before).fact(&msg!("state-rules-raised", before, now)))
+    let (before, Some(now)) = (rules::version_in_force(rows)?, rules::next_supported_version(rows, awaited)?) else {
+        return Ok(());
+    };
+    rules::set_version(rows, now)?;
+    media::update_removed_and_awaited_media(rows)?;
+    append_state_record(rows, envelope, Rules(before).message_as_fact(&msg!("state-rules-raised", before, now)))
 }
 
 /// Records the version of the rules that a new cluster starts on.
-pub(super) fn record_first_rules(rows: &mut dyn Rows, envelope: &CommandEnvelope) -> Result<(), RowError> {
+pub(super) fn record_initial_rules_version(rows: &mut dyn Rows, envelope: &CommandEnvelope) -> Result<(), RowError> {
     let rules = Rules::read(rows)?;
-    record_state(rows, envelope, rules.fact(&msg!("state-rules-first", version = rules.0)))
+    append_state_record(rows, envelope, rules.message_as_fact(&msg!("state-rules-first", version = rules.0)))
 }
 
-fn record_state(rows: &mut dyn Rows, envelope: &CommandEnvelope, state: Value) -> Result<(), RowError> {
+fn append_state_record(rows: &mut dyn Rows, envelope: &CommandEnvelope, state: Value) -> Result<(), RowError> {
     let Actor::Node(by) = &envelope.actor else { return Ok(()) };
     let facts = BTreeMap::from([(Fact::State, state)]);
-    let record = node_change(*by, clock::read(rows)?.bounded_wall(envelope.wall), Act::NodeChange, Vec::new(), facts);
-    append(rows, &envelope.seed, &[record])
+    let record =
+        build_node_record(*by, clock::read(rows)?.clamp_wall_time(envelope.wall), Act::NodeChange, Vec::new(), facts);
+    append_records(rows, &envelope.seed, &[record])
 }
 
 /// Applies an authorized command, and records its events.
-fn change_topology(
+fn apply_and_record_topology(
     rows: &mut dyn Rows,
     envelope: &CommandEnvelope,
     node: NodeId,
     command: &topology::Command,
 ) -> Result<Outcome, RowError> {
-    let wall = clock::read(rows)?.bounded_wall(envelope.wall);
+    let wall = clock::read(rows)?.clamp_wall_time(envelope.wall);
     let mut overlay = Overlay::new(&*rows);
     let applied = match topology::apply(&mut overlay, command)? {
         Ok(applied) => applied,
-        Err(refusal) => return refuse(rows, envelope, refusal),
+        Err(refusal) => return refuse_and_record_before_custody(rows, envelope, refusal),
     };
     for ((table, key), value) in overlay.into_changes() {
         match value {
@@ -164,7 +178,7 @@ fn change_topology(
     }
     let rules = Rules::read(rows)?;
     let records: Vec<_> = applied.events.iter().map(|event| event_record(rules, event, node, wall)).collect();
-    append(rows, &envelope.seed, &records)?;
+    append_records(rows, &envelope.seed, &records)?;
     Ok(Outcome::Done(Answer::Topology(applied.answer)))
 }
 
@@ -172,14 +186,18 @@ fn change_topology(
 /// admitting a node takes two people. A node must sign its own address, labels and disks, because a command only claims
 /// its sender. Operators decide the states of nodes and disks. A slot moves only as planned, and only the target node
 /// may report the move.
-fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Result<Option<Refusal>, RowError> {
+fn refusal_if_unauthorized(
+    rows: &dyn Rows,
+    by: NodeId,
+    command: &topology::Command,
+) -> Result<Option<Refusal>, RowError> {
     let refusal = |what, remedy| Some(Refusal::new(Reason::RoleNotAllowed, Rule::C3, what, remedy));
     Ok(match command {
-        topology::Command::SetVoters { voters } if !is_first_or_same(rows, voters)? => {
+        topology::Command::SetVoters { voters } if !are_voters_unset_or_same(rows, voters)? => {
             let remedy = msg!("hint-two-people-replace-voter");
             refusal(msg!("node-cannot-set-voters"), remedy)
         }
-        topology::Command::RegisterNode(new) if !may_register(rows, new.id)? => {
+        topology::Command::RegisterNode(new) if !is_node_known_or_no_voters_yet(rows, new.id)? => {
             let remedy = msg!("hint-two-people-admit-node");
             refusal(msg!("node-cannot-admit-node"), remedy)
         }
@@ -199,18 +217,18 @@ fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Resu
             refusal(msg!("node-cannot-control-rebalance"), msg!("hint-operators-start-rebalance"))
         }
         topology::Command::LeaveOldPlace(place) => {
-            let rows = topology::moves::old_places(rows, place.volume)?;
+            let rows = topology::moves::moves_with_kept_old_place(rows, place.volume)?;
             let is_its_own = |row: &topology::MoveRow| row.old_place() != *place || row.to.node == by;
             if rows.iter().all(is_its_own) {
                 return Ok(None);
             }
             refusal(msg!("old-place-release-wrong-node"), Message::none())
         }
-        topology::Command::AbandonVolume(volume) if !crate::loss::has_nothing_to_keep(rows, *volume)? => {
+        topology::Command::AbandonVolume(volume) if !crate::loss::may_abandon_volume(rows, *volume)? => {
             refusal(msg!("volume-has-footage-to-keep", volume), Message::none())
         }
         topology::Command::AdvanceReencoding(volume, stage) => {
-            (!crate::reencoding::is_due(rows, *volume, *stage)?).then(|| narrow::not_due(*volume))
+            (!crate::reencoding::may_enter_stage(rows, *volume, *stage)?).then(|| narrow::step_not_due_refusal(*volume))
         }
         topology::Command::DropRepairs { .. } => refusal(msg!("volume-change-follows-loss"), Message::none()),
         topology::Command::SetSpan(_) => refusal(msg!("span-set-by-operators"), Message::none()),
@@ -223,16 +241,16 @@ fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Resu
         }
         topology::Command::NoteAbsentShards(_) => refusal(msg!("absent-shards-from-manifest"), Message::none()),
         topology::Command::NoteShardFault(ShardFault { reporter, .. }) if *reporter != by => {
-            Some(only_nodes(msg!("to-report-bad-shards")))
+            Some(nodes_only_refusal(msg!("to-report-bad-shards")))
         }
         topology::Command::SettleRepairs(RepairReport { node, .. })
         | topology::Command::NoteScrub(ScrubReport { node, .. })
             if *node != by =>
         {
-            Some(only_nodes(msg!("to-report-own-state")))
+            Some(nodes_only_refusal(msg!("to-report-own-state")))
         }
         topology::Command::MoveSlot(SlotMove { volume, .. }) | topology::Command::EndMove { volume, .. } => {
-            let planned = topology::moves::of_volume(rows, *volume)?;
+            let planned = topology::moves::move_of_volume(rows, *volume)?;
             let is_end = matches!(command, topology::Command::EndMove { .. });
             if planned.map_or(is_end, |planned| planned.to.node == by) {
                 return Ok(None);
@@ -257,21 +275,21 @@ fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Resu
 }
 
 /// Whether there are no voters yet, or the node is known: the genesis may be proposed again.
-fn may_register(rows: &dyn Rows, node: NodeId) -> Result<bool, RowError> {
+fn is_node_known_or_no_voters_yet(rows: &dyn Rows, node: NodeId) -> Result<bool, RowError> {
     Ok(topology::read::node(rows, node)?.is_some() || topology::read::voters(rows)?.is_empty())
 }
 
 /// Whether there are no voters yet, or exactly these: the genesis may be proposed again.
-fn is_first_or_same(rows: &dyn Rows, wanted: &[NodeId]) -> Result<bool, RowError> {
+fn are_voters_unset_or_same(rows: &dyn Rows, wanted: &[NodeId]) -> Result<bool, RowError> {
     let voters = topology::read::nodes(rows)?.into_iter().filter(|node| node.voter).map(|node| node.id);
     let (voters, wanted): (BTreeSet<_>, BTreeSet<_>) = (voters.collect(), wanted.iter().copied().collect());
     Ok(voters.is_empty() || voters == wanted)
 }
 
 /// Refuses a report about a shard that no manifest names.
-fn fault_not_of_a_chunk(rows: &dyn Rows, told: &ShardFault) -> Result<Option<Refusal>, RowError> {
-    let is_kept = upload::stored_bytes(rows, told.item)?.is_some();
-    let run = upload::run_of(rows, told.item, told.chunk)?;
+fn refusal_if_shard_unknown(rows: &dyn Rows, told: &ShardFault) -> Result<Option<Refusal>, RowError> {
+    let is_kept = upload::committed_size_bytes(rows, told.item)?.is_some();
+    let run = upload::find_run_of_chunk(rows, told.item, told.chunk)?;
     let volume = topology::read::volume(rows, told.volume)?;
     let is_of = |run: &ManifestRun| {
         let epoch = volume.as_ref().map(|volume| volume.shard_epoch(told.slot, run.placement_epoch));
@@ -290,7 +308,7 @@ fn fault_not_of_a_chunk(rows: &dyn Rows, told: &ShardFault) -> Result<Option<Ref
 
 /// Whether the refusal of this kind of command is recorded. Chunk placement is housekeeping, decided thousands of times
 /// a day.
-pub(super) const fn is_recorded(command: &topology::Command) -> bool {
+pub(super) const fn is_refusal_recorded(command: &topology::Command) -> bool {
     match command {
         topology::Command::RegisterNode(_)
         | topology::Command::ReplaceKeys(_)
@@ -348,36 +366,45 @@ fn event_record(rules: Rules, event: &topology::Event, by: NodeId, wall: UnixMil
         ]),
         Event::NodeUpdated { node, disks } => BTreeMap::from([
             (Fact::Node, node.to_string().into()),
-            (Fact::State, rules.fact(&msg!("state-disk-count", count = disks.len()))),
+            (Fact::State, rules.message_as_fact(&msg!("state-disk-count", count = disks.len()))),
         ]),
         Event::NodeStateChanged { node, from, to } => BTreeMap::from([
             (Fact::Node, node.to_string().into()),
-            (Fact::State, rules.fact(&msg!("state-changed", from = Message::term(from), to = Message::term(to)))),
+            (
+                Fact::State,
+                rules.message_as_fact(&msg!("state-changed", from = Message::term(from), to = Message::term(to))),
+            ),
         ]),
-        Event::KindChanged { node, from, to } => part_facts(
+        Event::KindChanged { node, from, to } => node_or_disk_facts(
             &NodeOrDisk { node: *node, disk: None },
-            rules.fact(&msg!("state-changed", from = Message::term(from.name()), to = Message::term(to.name()))),
+            rules.message_as_fact(&msg!(
+                "state-changed",
+                from = Message::term(from.name()),
+                to = Message::term(to.name())
+            )),
         ),
         Event::VoterSetChanged { from, to } => BTreeMap::from([
             (Fact::Node, text(to).into()),
-            (Fact::State, rules.fact(&msg!("state-voters-changed", voters = text(from)))),
+            (Fact::State, rules.message_as_fact(&msg!("state-voters-changed", voters = text(from)))),
         ]),
         Event::ClassDefined { name, promise, widest } => BTreeMap::from([(
             Fact::State,
-            rules.fact(&msg!(
+            rules.message_as_fact(&msg!(
                 "state-class-defined",
                 class = name,
                 durability = Message::term(promise),
                 scheme = widest
             )),
         )]),
-        Event::PartLost { part, since } => part_facts(part, rules.fact(&msg!("state-lost-since", time = since))),
-        Event::VolumeAbandoned { volume } => {
-            BTreeMap::from([(Fact::State, rules.fact(&msg!("state-volume-abandoned", volume)))])
+        Event::PartLost { part, since } => {
+            node_or_disk_facts(part, rules.message_as_fact(&msg!("state-lost-since", time = since)))
         }
-        Event::PartBack { part } => part_facts(part, "back".into()),
+        Event::VolumeAbandoned { volume } => {
+            BTreeMap::from([(Fact::State, rules.message_as_fact(&msg!("state-volume-abandoned", volume)))])
+        }
+        Event::PartBack { part } => node_or_disk_facts(part, "back".into()),
         Event::DiskStateChanged { node, disk, state } => {
-            part_facts(&NodeOrDisk { node: *node, disk: Some(*disk) }, state.to_string().into())
+            node_or_disk_facts(&NodeOrDisk { node: *node, disk: Some(*disk) }, state.to_string().into())
         }
         Event::SlotsRebalanced { since } => {
             BTreeMap::from([(Fact::State, "slots have spread".into()), (Fact::From, (*since).into())])
@@ -387,7 +414,7 @@ fn event_record(rules: Rules, event: &topology::Event, by: NodeId, wall: UnixMil
             (Fact::Finding, bad.kind.name().into()),
             (
                 Fact::State,
-                rules.fact(&msg!(
+                rules.message_as_fact(&msg!(
                     "state-shard-place",
                     chunk = bad.chunk,
                     volume = bad.volume,
@@ -430,10 +457,10 @@ fn event_record(rules: Rules, event: &topology::Event, by: NodeId, wall: UnixMil
         | Event::SlotsRebalanced { .. }
         | Event::ClassDefined { .. } => (Act::NodeChange, Vec::new()),
     };
-    node_change(by, wall, act, items, facts)
+    build_node_record(by, wall, act, items, facts)
 }
 
-const fn node_change(
+const fn build_node_record(
     by: NodeId,
     wall: UnixMillis,
     act: Act,
@@ -445,7 +472,7 @@ const fn node_change(
 }
 
 /// The facts that a record holds about a node or disk.
-fn part_facts(part: &NodeOrDisk, state: Value) -> BTreeMap<Fact, Value> {
+fn node_or_disk_facts(part: &NodeOrDisk, state: Value) -> BTreeMap<Fact, Value> {
     let mut facts = BTreeMap::from([(Fact::Node, part.node.to_string().into()), (Fact::State, state)]);
     facts.extend(part.disk.map(|disk| (Fact::Disk, disk.as_bytes().as_slice().into())));
     facts

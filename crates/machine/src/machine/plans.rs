@@ -13,7 +13,7 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
-use super::follow_up::change_machine;
+use crate::machine::changes::apply_machine_change;
 
 /// The most differences that a refusal lists.
 const NAMED_MAX: usize = 5;
@@ -21,11 +21,11 @@ const NAMED_MAX: usize = 5;
 /// Applies a plan if the cluster has not changed since it was made. On an overlay it is a dry run. The inner refusal
 /// lists the differences, or is the topology's.
 pub fn apply_plan(rows: &mut dyn Rows, told: &ApplyPlan) -> Result<Result<(), Refusal>, RowError> {
-    if let Err(refusal) = is_the_same(&told.planned_for, &topology::read::shape(rows)?) {
+    if let Err(refusal) = check_topology_unchanged(&told.planned_for, &topology::read::summary_lines(rows)?) {
         return Ok(Err(refusal));
     }
     for class in &told.classes {
-        let defined = match class_row(rows, class)? {
+        let defined = match planned_class_row(rows, class)? {
             Ok(class) => topology::apply(rows, &topology::Command::DefineClass(class))?.map(|_| ()),
             Err(refusal) => Err(refusal),
         };
@@ -35,7 +35,7 @@ pub fn apply_plan(rows: &mut dyn Rows, told: &ApplyPlan) -> Result<Result<(), Re
     }
     for PlannedChange { node, disk, change } in told.changes.iter().copied() {
         let asked = ChangeMachine { node, disk, change, reason: String::new(), impossible: None };
-        let changed = change_machine(rows, &asked)?;
+        let changed = apply_machine_change(rows, &asked)?;
         if changed.is_err() {
             return Ok(changed);
         }
@@ -44,7 +44,7 @@ pub fn apply_plan(rows: &mut dyn Rows, told: &ApplyPlan) -> Result<Result<(), Re
 }
 
 /// Refuses a plan that was made for another cluster state, and lists the differences.
-fn is_the_same(planned_for: &[String], now: &[String]) -> Result<(), Refusal> {
+fn check_topology_unchanged(planned_for: &[String], now: &[String]) -> Result<(), Refusal> {
     let [before, after] = [planned_for, now].map(|lines| lines.iter().collect::<BTreeSet<_>>());
     let gone = before.difference(&after).map(|line| msg!("plan-line-removed", line));
     let new = after.difference(&before).map(|line| msg!("plan-line-added", line));
@@ -52,12 +52,12 @@ fn is_the_same(planned_for: &[String], now: &[String]) -> Result<(), Refusal> {
     if differences.is_empty() {
         return Ok(());
     }
-    let message = msg!("cluster-plan-outdated", differences = Joint::Comma.of(differences));
+    let message = msg!("cluster-plan-outdated", differences = Joint::Comma.join(differences));
     Err(Refusal::new(Reason::WrongState, Rule::C3, message, msg!("hint-plan-cluster-again")))
 }
 
 /// The class after the planned change. If the plan gives no durability policy, the current one stays.
-fn class_row(rows: &dyn Rows, class: &PlannedClass) -> Result<Result<ClassRow, Refusal>, RowError> {
+fn planned_class_row(rows: &dyn Rows, class: &PlannedClass) -> Result<Result<ClassRow, Refusal>, RowError> {
     let (name, widest) =
         match (class.name.parse::<topology::ClassName>(), class.scheme.parse::<strongroom_types::ErasureScheme>()) {
             (Ok(name), Ok(widest)) => (name, widest),

@@ -16,10 +16,10 @@ use strongroom_types::{
     rows::{Overlay, Rows},
 };
 
-use super::facts::filled_in;
+use super::facts::add_cluster_facts_to_command;
 use crate::{
     confined::{self, Panicked},
-    error::broken,
+    error::internal_refusal,
     rules,
 };
 
@@ -33,24 +33,24 @@ pub struct DecisionDryRun {
 
 impl DecisionDryRun {
     /// Refuses what the rules would refuse, apart from a missing signature.
-    pub fn decide(rows: &dyn Rows, caller: KeyHash, wall: UnixMillis, command: &Command) -> Result<(), Stop> {
-        rules::refuse_newer(rules::version(rows)?, command.first_rules().0)?;
-        let tried = confined::run(&mut Overlay::new(rows), |rows| {
-            let filled = filled_in(rows, &Actor::Client(caller), command)?;
-            Ok(filled.map(|filled| dry_run::decide(rows, caller, wall, filled.as_ref().unwrap_or(command))))
+    pub fn check_allowed(rows: &dyn Rows, caller: KeyHash, wall: UnixMillis, command: &Command) -> Result<(), Stop> {
+        rules::require_version_in_force(rules::version_in_force(rows)?, command.first_rules().0)?;
+        let tried = confined::run_rules_atomically(&mut Overlay::new(rows), |rows| {
+            let filled = add_cluster_facts_to_command(rows, &Actor::Client(caller), command)?;
+            Ok(filled.map(|filled| dry_run::simulate_command(rows, caller, wall, filled.as_ref().unwrap_or(command))))
         })?;
-        tried.map_err(|Panicked(error)| broken(std::io::Error::other(error)))??.map(drop)
+        tried.map_err(|Panicked(error)| internal_refusal(std::io::Error::other(error)))??.map(drop)
     }
 
     /// Decides the command as if it were signed, and keeps nothing but its text. None if it takes no signature.
-    pub fn text(self, rows: &dyn Rows, command: &Command) -> Result<Option<DecisionText>, Stop> {
+    pub fn text_to_sign(self, rows: &dyn Rows, command: &Command) -> Result<Option<DecisionText>, Stop> {
         let signature =
             Signature { public_key: Vec::new().into(), value: Vec::new().into(), at: self.signed_at, passkey: None };
         let signed = Some(CheckedSignature { key: self.key, signature });
         let context =
             CommandContext { actor: self.actor, wall: self.wall, next_seq: RecordSeq(tree::size(rows)?), signed };
-        let tried = confined::run(&mut Overlay::new(rows), |rows| {
-            let filled = match filled_in(rows, &context.actor, command)? {
+        let tried = confined::run_rules_atomically(&mut Overlay::new(rows), |rows| {
+            let filled = match add_cluster_facts_to_command(rows, &context.actor, command)? {
                 Ok(filled) => filled,
                 Err(refusal) => return Ok(Err(refusal)),
             };
@@ -60,8 +60,8 @@ impl DecisionDryRun {
             if matches!(command, Command::OpenLogin(_) | Command::OfferPasskey(_)) {
                 return Ok(Ok(text));
             }
-            Ok(apply_with_ledger(rows, &context, command, crate::removal::record)?.outcome.map(|_| text))
+            Ok(apply_with_ledger(rows, &context, command, crate::removal::read_record)?.outcome.map(|_| text))
         })?;
-        Ok(tried.map_err(|Panicked(error)| broken(std::io::Error::other(error)))??)
+        Ok(tried.map_err(|Panicked(error)| internal_refusal(std::io::Error::other(error)))??)
     }
 }

@@ -18,7 +18,7 @@ use strongroom_types::{
 
 use crate::{
     confined::{self, Panicked},
-    error::broken,
+    error::internal_refusal,
     rules,
 };
 
@@ -41,17 +41,19 @@ impl<'a> DryRunSequence<'a> {
     }
 
     /// Decides the next command as if it were signed under this key. A refused one changes nothing.
-    pub fn decide(&mut self, command: &Command, key: IdempotencyKey) -> Result<Answer, Stop> {
-        rules::refuse_newer(rules::version(self.rows())?, command.first_rules().0)?;
-        let (actor, wall, next_seq) = (self.actor.clone(), self.wall, RecordSeq(tree::size(self.rows())?));
+    pub fn decide_as_if_signed(&mut self, command: &Command, key: IdempotencyKey) -> Result<Answer, Stop> {
+        rules::require_version_in_force(rules::version_in_force(self.rows())?, command.first_rules().0)?;
+        let actor = self.actor.clone();
+        let wall = self.wall;
+        let next_seq = RecordSeq(tree::size(self.rows())?);
         let signature = Signature { public_key: Vec::new().into(), value: Vec::new().into(), at: wall, passkey: None };
         let context = CommandContext { actor, wall, next_seq, signed: Some(CheckedSignature { key, signature }) };
-        let tried = confined::run(&mut self.rows, |rows| {
-            let applied = apply_with_ledger(rows, &context, command, crate::removal::record)?;
+        let tried = confined::run_rules_atomically(&mut self.rows, |rows| {
+            let applied = apply_with_ledger(rows, &context, command, crate::removal::read_record)?;
             // Rows are keyed by the numbers of records, so the ledger has to grow too.
-            super::append(rows, &[0; 32], &applied.records)?;
+            super::append_records(rows, &[0; 32], &applied.records)?;
             Ok(applied.outcome)
         })?;
-        Ok(tried.map_err(|Panicked(error)| broken(std::io::Error::other(error)))??)
+        Ok(tried.map_err(|Panicked(error)| internal_refusal(std::io::Error::other(error)))??)
     }
 }

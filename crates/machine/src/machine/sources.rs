@@ -11,11 +11,15 @@ const NAMED: [Act; 5] = [Act::LoginOpen, Act::LoginSso, Act::ViewBegin, Act::Ses
 /// The longest IPv6 address.
 const ADDRESS_BYTES_MAX: usize = 45;
 
-pub(super) fn name(rows: &dyn Rows, envelope: &CommandEnvelope, records: &mut [Record]) -> Result<(), RowError> {
+pub(super) fn add_caller_address(
+    rows: &dyn Rows,
+    envelope: &CommandEnvelope,
+    records: &mut [Record],
+) -> Result<(), RowError> {
     let source = envelope.idempotency.as_ref().and_then(|call| call.source.as_ref());
     let Some(source) = source.filter(|source| source.len() <= ADDRESS_BYTES_MAX) else { return Ok(()) };
     for record in records.iter_mut().filter(|record| record.refused.is_some() || NAMED.contains(&record.act)) {
-        if Rules::read(rows)?.names_sources() {
+        if Rules::read(rows)?.records_caller_addresses() {
             record.facts.entry(Fact::Source).or_insert_with(|| source.into());
         }
     }

@@ -43,7 +43,7 @@ pub struct NodeMaintenance {
 impl Notice {
     /// The reason in the record. Later releases look for these words, so they never change.
     #[must_use]
-    pub fn words(self, in_force: u32) -> String {
+    pub fn reason_text(self, in_force: u32) -> String {
         match self {
             Self::HeldAhead => format!("rules held ahead at version {in_force} 预先暂缓启用新规则"),
             Self::Held => format!("rules held at version {in_force} 暂缓启用新规则"),
@@ -54,16 +54,21 @@ impl Notice {
     /// The announcement, which shortens no real maintenance. None under rules that know no maintenance, and for a hold
     /// ahead if every node has a real one.
     #[must_use]
-    pub fn command(self, in_force: u32, now: UnixMillis, nodes: &[NodeMaintenance]) -> Option<AnnounceMaintenance> {
+    pub fn to_maintenance_command(
+        self,
+        in_force: u32,
+        now: UnixMillis,
+        nodes: &[NodeMaintenance],
+    ) -> Option<AnnounceMaintenance> {
         if in_force < SINCE {
             return None;
         }
-        let spare = nodes.iter().filter(|one| one.real().is_none()).map(|one| one.node);
+        let spare = nodes.iter().filter(|one| one.real_maintenance_period().is_none()).map(|one| one.node);
         let mut command = AnnounceMaintenance {
             nodes: spare.take(limits::PAGE_ROWS_MAX).collect(),
             from: (self == Self::HeldAhead).then(|| now.plus_ms(AHEAD_MS)),
             length_ms: Some(LENGTH_MS),
-            reason: self.words(in_force),
+            reason: self.reason_text(in_force),
             unknown: None,
         };
         if command.nodes.is_empty() {
@@ -71,11 +76,11 @@ impl Notice {
                 return None;
             }
             // A node has one announcement at most, so one of them is repeated with this reason.
-            let real = nodes.iter().filter_map(|one| Some((one.node, one.real()?)));
+            let real = nodes.iter().filter_map(|one| Some((one.node, one.real_maintenance_period()?)));
             let (node, times) = real.max_by_key(|(_, times)| times.end)?;
             command.nodes.push(node);
             command.from = Some(times.start);
-            command.length_ms = Some(times.end.since_ms(times.start));
+            command.length_ms = Some(times.end.ms_since(times.start));
         }
         Some(command)
     }
@@ -92,14 +97,14 @@ impl NodeMaintenance {
         Ok(all)
     }
 
-    fn real(&self) -> Option<&Range<UnixMillis>> {
-        self.announced.as_ref().filter(|times| times.end.since_ms(times.start) > LENGTH_MS)
+    fn real_maintenance_period(&self) -> Option<&Range<UnixMillis>> {
+        self.announced.as_ref().filter(|times| times.end.ms_since(times.start) > LENGTH_MS)
     }
 }
 
 /// Whether the rules were held ahead. That hold outlasts the time of its maintenance.
 pub(super) fn is_held_ahead(rows: &dyn Rows) -> Result<bool, RowError> {
-    let words = Notice::HeldAhead.words(super::version(rows)?);
+    let words = Notice::HeldAhead.reason_text(super::version_in_force(rows)?);
     for node in read::nodes(rows)?.into_iter().filter(|node| node.state != NodeState::Removed) {
         if MAINTENANCES.read(rows, &node.id)?.is_some_and(|row| row.reason == words) {
             return Ok(true);
@@ -114,7 +119,7 @@ mod tests {
 
     const NOW: UnixMillis = UnixMillis(1000);
 
-    fn nodes(announced: [Option<Range<i64>>; 3]) -> Vec<NodeMaintenance> {
+    fn nodes_with_maintenance(announced: [Option<Range<i64>>; 3]) -> Vec<NodeMaintenance> {
         let node = |(number, times): (u64, Option<Range<i64>>)| NodeMaintenance {
             node: NodeId(number),
             announced: times.map(|times| UnixMillis(times.start)..UnixMillis(times.end)),
@@ -124,18 +129,18 @@ mod tests {
 
     #[test]
     fn a_notice_replaces_earlier_notices_and_no_real_maintenance() {
-        let nodes = nodes([Some(500..5000), Some(9000..9001), None]);
-        let command = Notice::Committed.command(6, NOW, &nodes).expect("a command");
+        let nodes = nodes_with_maintenance([Some(500..5000), Some(9000..9001), None]);
+        let command = Notice::Committed.to_maintenance_command(6, NOW, &nodes).expect("a command");
         assert_eq!((command.nodes, command.from, command.length_ms), (vec![NodeId(2), NodeId(3)], None, Some(1)));
-        assert_eq!(Notice::Committed.command(4, NOW, &nodes), None);
+        assert_eq!(Notice::Committed.to_maintenance_command(4, NOW, &nodes), None);
     }
 
     #[test]
     fn if_every_node_has_a_maintenance_one_is_repeated_and_nothing_is_held_ahead() {
-        let nodes = nodes([Some(500..5000), Some(2000..7000), Some(500..5000)]);
-        let command = Notice::Held.command(5, NOW, &nodes).expect("a command");
+        let nodes = nodes_with_maintenance([Some(500..5000), Some(2000..7000), Some(500..5000)]);
+        let command = Notice::Held.to_maintenance_command(5, NOW, &nodes).expect("a command");
         assert_eq!(command.nodes, [NodeId(2)]);
         assert_eq!((command.from, command.length_ms), (Some(UnixMillis(2000)), Some(5000)));
-        assert_eq!(Notice::HeldAhead.command(5, NOW, &nodes), None);
+        assert_eq!(Notice::HeldAhead.to_maintenance_command(5, NOW, &nodes), None);
     }
 }

@@ -1,8 +1,10 @@
 //! Finds the tracks that begin late in an MPEG stream. It has no list of its tracks, so only reading on shows them.
 
-use super::{Packet, STREAMS_MAX, Types, WRAP, note_types, packets_of, stride, track};
+use super::{
+    Packet, STREAMS_MAX, Types, WRAP, add_stream_types, identify_type_and_codec, parse_packets, transport_packet_size,
+};
 use crate::Track;
-use crate::reader::{ms, places};
+use crate::reader::{find_pattern_offsets, units_to_ms};
 use crate::timeline::TICKS_PER_SECOND;
 
 /// A player looks for tracks in the first five seconds. This leaves room for the order in which they are stored.
@@ -50,21 +52,23 @@ impl LateTrackSearch {
     /// `head` is the first part. With `awaits_header`, a picture begins only where it can first be decoded: a file that
     /// was cut between two key frames has packets before that.
     #[must_use]
-    pub fn of(head: &[u8], awaits_header: bool) -> Self {
+    pub fn new(head: &[u8], awaits_header: bool) -> Self {
         let (types, begun) = (Types::new(), Vec::new());
-        let mut search = Self { stride: stride(head), types, first_ticks: None, read_bytes: 0, awaits_header, begun };
-        search.add(head);
+        let mut search =
+            Self { stride: transport_packet_size(head), types, first_ticks: None, read_bytes: 0, awaits_header, begun };
+        search.scan_part(head);
         search
     }
 
-    pub fn add(&mut self, part: &[u8]) {
-        let (is_head, (packets, listed)) = (self.read_bytes == 0, packets_of(part, self.stride));
+    pub fn scan_part(&mut self, part: &[u8]) {
+        let (is_head, (packets, listed)) = (self.read_bytes == 0, parse_packets(part, self.stride));
         self.read_bytes += part.len() as u64;
-        note_types(&mut self.types, listed);
+        add_stream_types(&mut self.types, listed);
         for packet in packets {
             let Packet { stream, id, ticks, payload, .. } = packet;
             let has_header = || {
-                places(payload, b"\0\0\x01").any(|at| payload.get(at + 3).is_some_and(|unit| HEADERS.contains(unit)))
+                find_pattern_offsets(payload, b"\0\0\x01")
+                    .any(|at| payload.get(at + 3).is_some_and(|unit| HEADERS.contains(unit)))
             };
             self.first_ticks = self.first_ticks.or(ticks);
             let after_ticks = ticks.zip(self.first_ticks).map(|(ticks, first)| (ticks + WRAP - first) % WRAP);
@@ -86,21 +90,22 @@ impl LateTrackSearch {
     }
 
     #[must_use]
-    pub const fn read_bytes(&self) -> u64 {
+    pub const fn scanned_byte_count(&self) -> u64 {
         self.read_bytes
     }
 
     /// Whether both a picture and a sound have begun.
     #[must_use]
-    pub fn has_both_kinds(&self) -> bool {
+    pub fn has_video_and_audio(&self) -> bool {
         let kinds: Vec<_> = self.tracks().map(|(_, track)| track.media_type).collect();
         kinds.iter().any(|kind| *kind != kinds[0])
     }
 
     #[must_use]
-    pub fn late(&self) -> Vec<LateTrack> {
+    pub fn late_tracks(&self) -> Vec<LateTrack> {
         let late = |(first, track): (&FirstPacket, Track)| {
-            let [begins_ms, last_ms] = [first.after_ticks, first.last_ticks].map(|ticks| ms(ticks?, TICKS_PER_SECOND));
+            let [begins_ms, last_ms] =
+                [first.after_ticks, first.last_ticks].map(|ticks| units_to_ms(ticks?, TICKS_PER_SECOND));
             first.is_late.then_some(LateTrack { track, within_bytes: first.within_bytes, begins_ms, last_ms })
         };
         self.tracks().filter_map(late).collect()
@@ -112,7 +117,7 @@ impl LateTrackSearch {
             let FirstPacket { stream, id, ref payload, .. } = *first;
             let stream_type = self.types.iter().find(|(other, _)| *other == stream).map(|(_, mapped)| *mapped);
             let packet = Packet { stream, id, ticks: None, decode_ticks: None, payload };
-            let (media_type, codec) = track(stream_type, Some(&packet))?;
+            let (media_type, codec) = identify_type_and_codec(stream_type, Some(&packet))?;
             let codec = if codec.is_empty() { "unknown" } else { codec }.to_owned();
             Some((first, Track { media_type, codec, id: Some(stream) }))
         })

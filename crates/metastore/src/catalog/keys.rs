@@ -16,7 +16,7 @@ use strongroom_custody::{
     request::session,
 };
 use strongroom_engine::{Catalog, read_cache::ReadCache};
-use strongroom_machine::error::{broken, refusal_of};
+use strongroom_machine::error::{internal_refusal, refusal_from_stop};
 use strongroom_proto::{
     convert,
     peer::{
@@ -29,15 +29,15 @@ use strongroom_types::{
     rows::{Rows, encode},
 };
 
-use super::{RaftCatalog, VoterSecrets, no_leader};
+use super::{RaftCatalog, VoterSecrets, no_leader_refusal};
 
 impl RaftCatalog {
     /// Generates and wraps a key for each item.
     pub fn handle_new_item_key(&self, request: &NewItemKeyRequest) -> Result<NewItemKeyResponse, Refusal> {
         // The caller asks again for those beyond the limit.
         let ids = std::iter::once(&request.item_id).chain(&request.more_item_ids).take(limits::ORIGINALS_PER_CALL_MAX);
-        let items = ids.map(|id| convert::fixed("item_id", id)).collect::<Result<Vec<_>, _>>()?;
-        let mut keys = self.new_keys_here(&items)?.into_iter().map(|(key, wrapped)| NewItemKeyResponse {
+        let items = ids.map(|id| convert::parse_fixed_bytes("item_id", id)).collect::<Result<Vec<_>, _>>()?;
+        let mut keys = self.generate_item_keys_locally(&items)?.into_iter().map(|(key, wrapped)| NewItemKeyResponse {
             key: Bytes::copy_from_slice(key.expose()),
             wrapped_key: encode(&wrapped).into(),
             more: Vec::new(),
@@ -52,8 +52,8 @@ impl RaftCatalog {
         caller: NodeId,
         request: &UnwrapUploadKeyRequest,
     ) -> Result<UnwrapUploadKeyResponse, Refusal> {
-        let item = convert::fixed("item_id", &request.item_id)?;
-        let key = self.upload_key_here(caller, item, UploadEpoch(request.upload_epoch)).await?;
+        let item = convert::parse_fixed_bytes("item_id", &request.item_id)?;
+        let key = self.unwrap_upload_key_locally(caller, item, UploadEpoch(request.upload_epoch)).await?;
         Ok(UnwrapUploadKeyResponse { key: Bytes::copy_from_slice(key.expose()) })
     }
 
@@ -62,84 +62,92 @@ impl RaftCatalog {
         &self,
         request: &UnwrapSessionKeyRequest,
     ) -> Result<UnwrapSessionKeyResponse, Refusal> {
-        let session = convert::fixed("session_id", &request.session_id)?;
-        let item = convert::fixed("item_id", &request.item_id)?;
-        let key = self.session_key_here(session, item).await?;
+        let session = convert::parse_fixed_bytes("session_id", &request.session_id)?;
+        let item = convert::parse_fixed_bytes("item_id", &request.item_id)?;
+        let key = self.unwrap_session_key_locally(session, item).await?;
         Ok(UnwrapSessionKeyResponse { key: Bytes::copy_from_slice(key.expose()) })
     }
 
     /// The key that backups are encrypted with. Voters only.
     pub fn backup_key(&self) -> Result<BackupKey, Refusal> {
-        Ok(BackupKey::of(&self.keys()?.ring.in_force(&*self.metastore.view().rows())?))
+        Ok(BackupKey::derive(&self.secrets_if_voter()?.ring.key_in_force(&*self.metastore.local_view().rows())?))
     }
 
     /// The keys, if this node votes. A node that does not vote yet, or has lost its vote, must not wrap or unwrap with
     /// them.
-    fn keys(&self) -> Result<&VoterSecrets, Refusal> {
+    fn secrets_if_voter(&self) -> Result<&VoterSecrets, Refusal> {
         if self.metastore.members().voters.contains(&self.node) {
             return self.secrets();
         }
-        Err(no_leader(msg!("node-not-voter", node = self.node)))
+        Err(no_leader_refusal(msg!("node-not-voter", node = self.node)))
     }
 
     /// False on a voter that missed a key rotation. Until it has the new key it asks other voters, as a learner does.
     #[must_use]
     pub fn has_key_in_force(&self) -> bool {
-        self.keys().and_then(|keys| keys.ring.in_force(&*self.read_here()?)).is_ok()
+        self.secrets_if_voter().and_then(|keys| keys.ring.key_in_force(&*self.read_here()?)).is_ok()
     }
 
-    pub(super) fn new_keys_here(&self, items: &[ItemId]) -> Result<Vec<(ItemKey, WrappedKey)>, Refusal> {
-        let kek = self.keys()?.ring.in_force(&*self.read_here()?)?;
+    pub(super) fn generate_item_keys_locally(&self, items: &[ItemId]) -> Result<Vec<(ItemKey, WrappedKey)>, Refusal> {
+        let kek = self.secrets_if_voter()?.ring.key_in_force(&*self.read_here()?)?;
         let new = |item: &ItemId| {
-            let key = ItemKey::generate(self.system.draw());
-            let wrapped = wrap::wrap(&kek, *item, &key, self.system.draw());
+            let key = ItemKey::generate(self.system.random_bytes());
+            let wrapped = wrap::wrap(&kek, *item, &key, self.system.random_bytes());
             (key, wrapped)
         };
         Ok(items.iter().map(new).collect())
     }
 
-    pub(super) async fn upload_key_here(
+    pub(super) async fn unwrap_upload_key_locally(
         &self,
         stream: NodeId,
         item: ItemId,
         epoch: UploadEpoch,
     ) -> Result<ItemKey, Refusal> {
-        self.keys()?;
+        self.secrets_if_voter()?;
         let rows = self.read().await?;
-        upload::check_owner(&*rows, item, epoch, stream).map_err(refusal_of)?;
-        self.unwrap(&*rows, item)
+        upload::read_upload_if_stream_owns(&*rows, item, epoch, stream).map_err(refusal_from_stop)?;
+        self.unwrap_item_key(&*rows, item)
     }
 
-    pub(super) async fn session_key_here(&self, session: SessionId, item: ItemId) -> Result<ItemKey, Refusal> {
-        self.keys()?;
+    pub(super) async fn unwrap_session_key_locally(
+        &self,
+        session: SessionId,
+        item: ItemId,
+    ) -> Result<ItemKey, Refusal> {
+        self.secrets_if_voter()?;
         let rows = self.read().await?;
-        session::check_session(&ReadCache::new(&*rows), session, item).map_err(refusal_of)?;
-        self.unwrap(&*rows, item)
+        session::authorize_read_for_node(&ReadCache::new(&*rows), session, item).map_err(refusal_from_stop)?;
+        self.unwrap_item_key(&*rows, item)
     }
 
     /// The key of an item that awaits its SM3 digest, for this voter's own use. No RPC returns it to another node.
-    pub async fn sm3_key(&self, item: ItemId) -> Result<Option<ItemKey>, Refusal> {
+    pub async fn unwrap_key_for_sm3(&self, item: ItemId) -> Result<Option<ItemKey>, Refusal> {
         let rows = self.read().await?;
-        let waits = sm3::is_awaited(&*rows, item).map_err(broken)?;
-        waits.then(|| self.unwrap(&*rows, item)).transpose()
+        let waits = sm3::is_digest_pending(&*rows, item).map_err(internal_refusal)?;
+        waits.then(|| self.unwrap_item_key(&*rows, item)).transpose()
     }
 
     /// The keys of a lost item and of the upload that repeats it, for this voter's own use. No RPC returns them to
     /// another node.
-    pub async fn recovery_keys(&self, item: ItemId, upload: ItemId) -> Result<Option<[ItemKey; 2]>, Refusal> {
+    pub async fn unwrap_keys_for_recovery(
+        &self,
+        item: ItemId,
+        upload: ItemId,
+    ) -> Result<Option<[ItemKey; 2]>, Refusal> {
         let rows = self.read().await?;
-        if strongroom_engine::loss::copy_of(&*rows, item).map_err(broken)? != Some(upload) {
+        if strongroom_engine::loss::find_recovery_upload(&*rows, item).map_err(internal_refusal)? != Some(upload) {
             return Ok(None);
         }
-        Ok(Some([self.unwrap(&*rows, item)?, self.unwrap(&*rows, upload)?]))
+        Ok(Some([self.unwrap_item_key(&*rows, item)?, self.unwrap_item_key(&*rows, upload)?]))
     }
 
-    fn unwrap(&self, rows: &dyn Rows, item: ItemId) -> Result<ItemKey, Refusal> {
+    fn unwrap_item_key(&self, rows: &dyn Rows, item: ItemId) -> Result<ItemKey, Refusal> {
         let bytes = ITEM_KEYS
             .read(rows, &item)
-            .map_err(broken)?
+            .map_err(internal_refusal)?
             .ok_or_else(|| Refusal::not_found(msg!("the-item-key", item)))?;
-        let wrapped: WrappedKey = minicbor::decode(&bytes).map_err(broken)?;
-        self.keys()?.ring.open(rows, item, &wrapped)
+        let wrapped: WrappedKey = minicbor::decode(&bytes).map_err(internal_refusal)?;
+        self.secrets_if_voter()?.ring.unwrap_item_key(rows, item, &wrapped)
     }
 }

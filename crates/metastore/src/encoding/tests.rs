@@ -9,7 +9,7 @@ fn log_id(term: u64, node: u64, index: u64) -> LogId {
     LogId::new(CommittedLeaderId::new(term, node), index)
 }
 
-fn membership() -> RaftMembership {
+fn sample_membership() -> RaftMembership {
     let members = BTreeMap::from([1, 2, 3].map(|node| (node, PeerNode { address: format!("h{node}") })));
     RaftMembership::new(vec![BTreeSet::from([1, 2]), BTreeSet::from([2])], members)
 }
@@ -18,7 +18,7 @@ fn opaque(text: &str) -> Opaque {
     Opaque(Bytes::copy_from_slice(text.as_bytes()))
 }
 
-fn check<T: Encode<()> + for<'b> Decode<'b, ()> + std::fmt::Debug>(value: &T, golden: &str) {
+fn assert_golden_round_trip<T: Encode<()> + for<'b> Decode<'b, ()> + std::fmt::Debug>(value: &T, golden: &str) {
     let form = to_bytes(value);
     assert_eq!(hex(&form), golden.replace(' ', ""));
     let read = from_bytes::<T>("a test", &form).unwrap();
@@ -40,29 +40,32 @@ fn unhex(text: &str) -> Vec<u8> {
 
 #[test]
 fn golden_bytes_of_log_ids_and_votes() {
-    check(&LogIdRow::from(log_id(4, 2, 300)), "83 04 02 19012c");
-    check(&VoteRow::from(Vote::new(4, 2)), "83 04 02 f4");
-    check(&VoteRow::from(Vote::new_committed(4, 2)), "83 04 02 f5");
+    assert_golden_round_trip(&LogIdRow::from(log_id(4, 2, 300)), "83 04 02 19012c");
+    assert_golden_round_trip(&VoteRow::from(Vote::new(4, 2)), "83 04 02 f4");
+    assert_golden_round_trip(&VoteRow::from(Vote::new_committed(4, 2)), "83 04 02 f5");
 }
 
 #[test]
 fn golden_bytes_of_memberships() {
     let members = "83 82 01 626831 82 02 626832 82 03 626833";
-    check(&MembershipRow::from(&membership()), &format!("82 82 82 01 02 81 02 {members}"));
-    let stored = StoredMembership::new(Some(log_id(1, 2, 3)), membership());
-    check(&StoredMembershipRow::from(&stored), &format!("82 83 01 02 03 82 82 82 01 02 81 02 {members}"));
-    check(&StoredMembershipRow::from(&StoredMembership::default()), "82 f6 82 80 80");
+    assert_golden_round_trip(&MembershipRow::from(&sample_membership()), &format!("82 82 82 01 02 81 02 {members}"));
+    let stored = StoredMembership::new(Some(log_id(1, 2, 3)), sample_membership());
+    assert_golden_round_trip(
+        &StoredMembershipRow::from(&stored),
+        &format!("82 83 01 02 03 82 82 82 01 02 81 02 {members}"),
+    );
+    assert_golden_round_trip(&StoredMembershipRow::from(&StoredMembership::default()), "82 f6 82 80 80");
 }
 
 #[test]
 fn golden_bytes_of_entries() {
     let entry = |payload| Entry { log_id: log_id(1, 2, 3), payload };
-    check(&EntryRow::from(&entry(Payload::Blank)), "82 83 01 02 03 82 00 80");
+    assert_golden_round_trip(&EntryRow::from(&entry(Payload::Blank)), "82 83 01 02 03 82 00 80");
     let batch = Payload::Normal(Batch::new(vec![opaque("a"), opaque("")]));
-    check(&EntryRow::from(&entry(batch)), "82 83 01 02 03 82 01 81 82 4161 40");
+    assert_golden_round_trip(&EntryRow::from(&entry(batch)), "82 83 01 02 03 82 01 81 82 4161 40");
     let members = "83 82 01 626831 82 02 626832 82 03 626833";
-    check(
-        &EntryRow::from(&entry(Payload::Membership(membership()))),
+    assert_golden_round_trip(
+        &EntryRow::from(&entry(Payload::Membership(sample_membership()))),
         &format!("82 83 01 02 03 82 02 81 82 82 82 01 02 81 02 {members}"),
     );
 }
@@ -74,7 +77,7 @@ fn golden_bytes_of_what_the_state_knows_of_itself() {
         membership: (&StoredMembership::default()).into(),
         sum: Some(vec![0xab; 2048].into()),
     };
-    check(&applied, &format!("84 83 01 02 03 82 f6 82 80 80 f6 590800 {}", "ab".repeat(2048)));
+    assert_golden_round_trip(&applied, &format!("84 83 01 02 03 82 f6 82 80 80 f6 590800 {}", "ab".repeat(2048)));
     let older = format!("83 83 01 02 03 82 f6 82 80 80 5840 {}", "ab".repeat(64));
     assert_eq!(from_bytes::<AppliedRow>("a test", &unhex(&older)), Ok(AppliedRow { sum: None, ..applied }));
 }
@@ -87,20 +90,20 @@ fn golden_bytes_of_raft_messages() {
         entries: vec![Entry { log_id: log_id(4, 2, 0), payload: Payload::Blank }],
         leader_commit: Some(log_id(4, 2, 0)),
     };
-    check(&AppendRow::from(&append), "84 83 04 02 f5 f6 81 82 83 04 02 00 82 00 80 83 04 02 00");
-    check(&AppendAnswerRow::Success, "82 00 80");
-    check(&AppendAnswerRow::PartialSuccess(Some(log_id(1, 2, 3).into())), "82 01 81 83 01 02 03");
-    check(&AppendAnswerRow::Conflict, "82 02 80");
-    check(&AppendAnswerRow::HigherVote(Vote::new(4, 2).into()), "82 03 81 83 04 02 f4");
+    assert_golden_round_trip(&AppendRow::from(&append), "84 83 04 02 f5 f6 81 82 83 04 02 00 82 00 80 83 04 02 00");
+    assert_golden_round_trip(&AppendAnswerRow::Success, "82 00 80");
+    assert_golden_round_trip(&AppendAnswerRow::PartialSuccess(Some(log_id(1, 2, 3).into())), "82 01 81 83 01 02 03");
+    assert_golden_round_trip(&AppendAnswerRow::Conflict, "82 02 80");
+    assert_golden_round_trip(&AppendAnswerRow::HigherVote(Vote::new(4, 2).into()), "82 03 81 83 04 02 f4");
     let ask = VoteRequest { vote: Vote::new(4, 2), last_log_id: Some(log_id(1, 2, 3)) };
-    check(&VoteAskRow::from(&ask), "82 83 04 02 f4 83 01 02 03");
+    assert_golden_round_trip(&VoteAskRow::from(&ask), "82 83 04 02 f4 83 01 02 03");
     let answer = VoteResponse { vote: Vote::new(4, 2), vote_granted: true, last_log_id: None };
-    check(&VoteAnswerRow::from(answer), "82 83 04 02 f4 f5");
+    assert_golden_round_trip(&VoteAnswerRow::from(answer), "82 83 04 02 f4 f5");
     let header =
         SnapshotHeaderRow { vote: Vote::new_committed(4, 2).into(), manifest: opaque("m"), proof: Some(opaque("p")) };
-    check(&header, "83 83 04 02 f5 416d 4170");
-    check(&SnapshotAnswerRow { vote: Vote::new(4, 2).into() }, "81 83 04 02 f4");
-    check(&OpaquesRow { items: vec![opaque("a"), opaque("bc")] }, "81 82 4161 426263");
+    assert_golden_round_trip(&header, "83 83 04 02 f5 416d 4170");
+    assert_golden_round_trip(&SnapshotAnswerRow { vote: Vote::new(4, 2).into() }, "81 83 04 02 f4");
+    assert_golden_round_trip(&OpaquesRow { items: vec![opaque("a"), opaque("bc")] }, "81 82 4161 426263");
 }
 
 #[test]
@@ -113,28 +116,31 @@ fn golden_bytes_of_a_snapshot_manifest() {
         digest: Some([0xab; 32].into()),
     };
     let file = format!("83 6743555252454e54 10 5820 {}", "cd".repeat(32));
-    check(&manifest, &format!("86 6173 83 01 02 03 82 f6 82 80 80 f6 81 {file} 5820 {}", "ab".repeat(32)));
+    assert_golden_round_trip(
+        &manifest,
+        &format!("86 6173 83 01 02 03 82 f6 82 80 80 f6 81 {file} 5820 {}", "ab".repeat(32)),
+    );
     let older = format!("85 6173 83 01 02 03 82 f6 82 80 80 5840 {} 81 {file}", "ab".repeat(64));
     assert_eq!(from_bytes::<ManifestRow>("a test", &unhex(&older)), Ok(ManifestRow { digest: None, ..manifest }));
 }
 
 #[test]
 fn a_sealed_file_shows_every_change() {
-    let sealed = seal(b"SRTEST01", &7_u64);
+    let sealed = encode_with_checksum(b"SRTEST01", &7_u64);
     assert_eq!(hex(&sealed[..9]), "535254455354303107");
-    assert_eq!(unseal::<u64>("a test", b"SRTEST01", &sealed), Ok(7));
-    assert!(unseal::<u64>("a test", b"SRTEST02", &sealed).is_err());
+    assert_eq!(decode_with_checksum::<u64>("a test", b"SRTEST01", &sealed), Ok(7));
+    assert!(decode_with_checksum::<u64>("a test", b"SRTEST02", &sealed).is_err());
     for position in 0..sealed.len() {
         let mut changed = sealed.clone();
         changed[position] ^= 1;
-        assert!(unseal::<u64>("a test", b"SRTEST01", &changed).is_err(), "byte {position}");
-        assert!(unseal::<u64>("a test", b"SRTEST01", &sealed[..position]).is_err(), "cut at {position}");
+        assert!(decode_with_checksum::<u64>("a test", b"SRTEST01", &changed).is_err(), "byte {position}");
+        assert!(decode_with_checksum::<u64>("a test", b"SRTEST01", &sealed[..position]).is_err(), "cut at {position}");
     }
 }
 
 #[test]
 fn memberships_and_entries_come_back_as_they_were() {
-    let stored = StoredMembership::new(Some(log_id(1, 2, 3)), membership());
+    let stored = StoredMembership::new(Some(log_id(1, 2, 3)), sample_membership());
     assert_eq!(StoredMembership::from(StoredMembershipRow::from(&stored)), stored);
     let entry = Entry { log_id: log_id(1, 2, 3), payload: Payload::Normal(Batch::new(vec![opaque("x")])) };
     let read = Entry::from(EntryRow::from(&entry));

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, timeout_at};
 
 use super::Metastore;
-use crate::store_error::{StoreError, blocking};
+use crate::store_error::{StoreError, run_blocking};
 
 /// An old snapshot or file that is still on disk after this long is assumed to be in use.
 const REMOVAL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -47,20 +47,21 @@ pub enum ForgetError {
 
 impl Metastore {
     /// Writes a snapshot now, and has it signed.
-    pub async fn snapshot_now(&self, within: Duration) -> Result<(), ForgetError> {
-        self.new_snapshot(Instant::now() + within).await.map(|_| ())
+    pub async fn write_signed_snapshot(&self, within: Duration) -> Result<(), ForgetError> {
+        self.trigger_and_await_snapshot(Instant::now() + within).await.map(|_| ())
     }
 
     /// Removes rows deleted up to entry `through`, above all wrapped keys, from this node's files: it compacts the
     /// column family of keys to its bottom level, writes a snapshot, deletes older snapshots, and purges and compacts
     /// the log. It first waits for readers of older rows, and checks that the old files are gone. Run it on each
     /// metadata replica before a disposal is certified. It can be retried.
-    pub async fn forget_through(&self, through: u64, within: Duration) -> Result<PurgeProof, ForgetError> {
+    pub async fn purge_deleted_rows_through(&self, through: u64, within: Duration) -> Result<PurgeProof, ForgetError> {
         let deadline = Instant::now() + within;
         let behind = |_| ForgetError::TooSlow { what: "the state", through };
         self.wait_applied(through, within).await.map_err(behind)?;
-        let compacted = self.view();
-        let (view, sequence) = (compacted.clone(), compacted.live.sequence());
+        let compacted = self.local_view();
+        let view = compacted.clone();
+        let sequence = compacted.live.latest_sequence_number();
         while view.live.has_reader_before(sequence)? {
             if Instant::now() >= deadline {
                 return Err(ForgetError::ReaderBehind);
@@ -68,23 +69,24 @@ impl Metastore {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
         let began = Instant::now();
-        let old_keys = blocking(move || view.live.compact_keys()).await?;
+        let old_keys = run_blocking(move || view.live.compact_wrapped_keys()).await?;
         // Extend the deadline: a large catalogue makes the next steps slow too, and a retry would only repeat this
         // work.
         let deadline = deadline + began.elapsed() * 10;
         // Wait before writing the snapshot, which hard-links every SST file in use.
-        await_removal(old_keys.into_iter().chain(self.core().state.replaced()).collect(), deadline).await?;
-        let first = self.new_snapshot(deadline).await?;
+        wait_until_files_removed(old_keys.into_iter().chain(self.core().state.replaced_folders()).collect(), deadline)
+            .await?;
+        let first = self.trigger_and_await_snapshot(deadline).await?;
         self.purge_log(through, deadline).await?;
         let core = self.core();
         let shared = Arc::clone(core);
-        await_removal(blocking(move || shared.log.compact()).await?, deadline).await?;
-        if !Arc::ptr_eq(&compacted.live, &self.view().live) {
+        wait_until_files_removed(run_blocking(move || shared.log.compact()).await?, deadline).await?;
+        if !Arc::ptr_eq(&compacted.live, &self.local_view().live) {
             return Err(ForgetError::Replaced);
         }
         // An older snapshot that nobody reads may still be in the middle of its removal.
         let deadline = deadline.min(Instant::now() + REMOVAL_TIMEOUT);
-        while core.state.snapshots().has_before(first).map_err(StoreError::from)? {
+        while core.state.snapshots().has_folder_numbered_below(first).map_err(StoreError::from)? {
             if Instant::now() >= deadline {
                 return Err(ForgetError::SnapshotInUse);
             }
@@ -94,13 +96,16 @@ impl Metastore {
     }
 
     /// Waits for a signed snapshot that starts after this call. Returns the lowest number that such a snapshot has.
-    async fn new_snapshot(&self, deadline: Instant) -> Result<u64, ForgetError> {
+    async fn trigger_and_await_snapshot(&self, deadline: Instant) -> Result<u64, ForgetError> {
         let core = self.core();
         let snapshots = core.state.snapshots();
-        let through = *self.applied_watch().borrow();
+        let through = *self.watch_applied_index().borrow();
         // A snapshot is numbered when its build starts, so a build in progress has a lower number and does not count.
         let first = snapshots.next_number();
-        while !snapshots.signed().is_some_and(|signed| signed.was_built_here() && signed.number() >= first) {
+        while !snapshots
+            .newest_signed()
+            .is_some_and(|signed| signed.was_built_here() && signed.snapshot_number() >= first)
+        {
             if Instant::now() >= deadline {
                 return Err(ForgetError::TooSlow { what: "a snapshot that most voters signed", through });
             }
@@ -133,7 +138,7 @@ impl Metastore {
 }
 
 /// Waits until none of these files is on the disk.
-async fn await_removal(files: Vec<std::path::PathBuf>, deadline: Instant) -> Result<(), ForgetError> {
+async fn wait_until_files_removed(files: Vec<std::path::PathBuf>, deadline: Instant) -> Result<(), ForgetError> {
     let deadline = deadline.min(Instant::now() + REMOVAL_TIMEOUT);
     for file in files {
         while file.try_exists().unwrap_or(true) {

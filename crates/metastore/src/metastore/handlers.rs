@@ -26,17 +26,18 @@ use tonic::Status;
 
 use super::Metastore;
 use crate::{
-    digest::StateDigest,
+    bad_message::BadMessage,
+    digest::{SignedStateSummary, StateDigest},
     encoding::{
         self, AppendAnswerRow, AppendRow, EncodingError, OpaquesRow, SnapshotAnswerRow, VoteAnswerRow, VoteAskRow,
     },
-    message_check::{BadMessage, Offered},
+    message_check::Offered,
     proposer::ProposeError,
     raft::{SnapshotData, TypeConfig, Vote},
     reader::ReadError,
     reception::{Parts, ReceiveError},
-    signing::{NotSigned, SignedStateSummary},
-    store_error::blocking,
+    signing::NotSigned,
+    store_error::run_blocking,
 };
 
 /// A refused message is logged at most this often for each peer.
@@ -101,7 +102,7 @@ impl From<HandleError> for Status {
             | HandleError::Read(_) => status::from_refusal(&Refusal::new(
                 Reason::NoLeader,
                 Cite::NONE,
-                Message::prose(message),
+                Message::english_prose(message),
                 Message::none(),
             )),
             HandleError::Propose(ProposeError::Unknown { .. }) => Self::unknown(message),
@@ -123,11 +124,11 @@ impl Metastore {
     pub async fn handle_append(&self, from: NodeId, request: AppendRequest) -> Result<AppendResponse, HandleError> {
         let row = encoding::from_bytes::<AppendRow>("an append", &request.request_cbor)?;
         let request = AppendEntriesRequest::from(row);
-        speaks_for_itself(from, &request.vote)?;
-        self.doubted(from, self.core().doubt_append(&request).await)?;
-        let answer = self.core().raft.append_entries(request).await.map_err(has_stopped)?;
+        check_vote_names_sender(from, &request.vote)?;
+        self.log_and_reject_invalid(from, self.core().validate_append(&request).await)?;
+        let answer = self.core().raft.append_entries(request).await.map_err(stopped_error)?;
         if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
-            self.core().led.note();
+            self.core().led.record_leader_contact();
         }
         Ok(AppendResponse { response_cbor: encoding::to_bytes(&AppendAnswerRow::from(answer)).into() })
     }
@@ -135,9 +136,9 @@ impl Metastore {
     pub async fn handle_vote(&self, from: NodeId, request: VoteRequest) -> Result<VoteResponse, HandleError> {
         let row = encoding::from_bytes::<VoteAskRow>("a vote", &request.request_cbor)?;
         let request = openraft::raft::VoteRequest::from(row);
-        speaks_for_itself(from, &request.vote)?;
-        self.doubted(from, self.core().doubt_candidate(&request))?;
-        let answer = self.core().raft.vote(request).await.map_err(has_stopped)?;
+        check_vote_names_sender(from, &request.vote)?;
+        self.log_and_reject_invalid(from, self.core().validate_vote_request(&request))?;
+        let answer = self.core().raft.vote(request).await.map_err(stopped_error)?;
         Ok(VoteResponse { response_cbor: encoding::to_bytes(&VoteAnswerRow::from(answer)).into() })
     }
 
@@ -146,7 +147,7 @@ impl Metastore {
         let digest = StateDigest::try_from(request.digest.as_ref());
         let digest = digest.map_err(|error| EncodingError { what: "a state's digest", detail: error.to_string() })?;
         let asked = SignedStateSummary { index: request.log_index, digest };
-        let signature = self.core().signing.sign(&self.core().state, &asked).await?;
+        let signature = self.core().signing.sign_if_digest_matches(&self.core().state, &asked).await?;
         Ok(SignStateResponse { signature: signature.into() })
     }
 
@@ -159,36 +160,41 @@ impl Metastore {
     where
         S: Stream<Item = Result<InstallSnapshotRequest, Status>> + Send + Unpin,
     {
-        let (core, mut parts) = (self.core(), Parts::new(parts));
-        let _one_of_each_node = Receiving::begin(&self.inner.receiving, from, parts.progress())?;
-        let (vote, header) = parts.header().await?;
-        speaks_for_itself(from, &vote)?;
-        self.doubted(from, core.doubt_leader(&vote))?;
-        let own_vote = core.vote();
+        let core = self.core();
+        let mut parts = Parts::new(parts);
+        let _one_of_each_node = Receiving::register_sender(&self.inner.receiving, from, parts.watch_progress())?;
+        let (vote, header) = parts.receive_header().await?;
+        check_vote_names_sender(from, &vote)?;
+        self.log_and_reject_invalid(from, core.validate_leader_vote(&vote))?;
+        let own_vote = core.current_vote();
         if vote < own_vote {
-            return Ok(snapshot_answer(own_vote));
+            return Ok(install_snapshot_response(own_vote));
         }
-        let reception = core.state.snapshots().receive(&header.manifest.0).map_err(ReceiveError::from)?;
-        self.doubted(from, core.doubt_snapshot(&header, reception.manifest()))?;
-        let last = reception.manifest().meta().last_log_id;
-        let reception = parts.files(reception, (core.free_bytes)()).await?;
+        let reception = core.state.snapshots().begin_reception(&header.manifest.0).map_err(ReceiveError::from)?;
+        self.log_and_reject_invalid(from, core.check_snapshot_signed(&header, reception.manifest()))?;
+        let last = reception.manifest().to_snapshot_meta().last_log_id;
+        let reception = parts.receive_files(reception, (core.free_bytes)()).await?;
         let _one_at_a_time = self.inner.installing.lock().await;
         // The signatures cover only the digest in the manifest, so check the rows against it.
-        let received = blocking(move || reception.read()).await;
-        let received = self.doubted(from, received.map_err(BadMessage::from))?;
-        if self.doubted(from, core.doubt_rows(last, received.rows()))? == Offered::Passed {
+        let received = run_blocking(move || reception.load_and_verify_rows()).await;
+        let received = self.log_and_reject_invalid(from, received.map_err(BadMessage::from))?;
+        if self.log_and_reject_invalid(from, core.check_snapshot_ledger_not_forked(last, received.rows()))?
+            == Offered::Passed
+        {
             tracing::info!(peer_id = %from, "a snapshot is not needed: this node has applied later entries");
-            return Ok(snapshot_answer(core.vote()));
+            return Ok(install_snapshot_response(core.current_vote()));
         }
         let shared = Arc::clone(core);
-        let adopted = blocking(move || shared.state.snapshots().adopt(&received, header.proof)).await;
+        let adopted = run_blocking(move || shared.state.snapshots().store_received(&received, header.proof)).await;
         let folder = adopted.map_err(ReceiveError::from)?;
         let snapshot = Snapshot::<TypeConfig> {
-            meta: folder.manifest().meta(),
+            meta: folder.manifest().to_snapshot_meta(),
             snapshot: Box::new(SnapshotData { folder: Some(folder) }),
         };
         let answer = core.raft.install_full_snapshot(vote, snapshot).await;
-        answer.map(|answer| snapshot_answer(answer.vote)).map_err(|fatal| HandleError::Stopped(fatal.to_string()))
+        answer
+            .map(|answer| install_snapshot_response(answer.vote))
+            .map_err(|fatal| HandleError::Stopped(fatal.to_string()))
     }
 
     /// The snapshot that this node is receiving or installing.
@@ -206,10 +212,10 @@ impl Metastore {
             return Err(HandleError::BatchTooLarge { commands: commands.len(), bytes });
         }
         for command in &commands {
-            let admitted = self.core().state.admit(from, &command.0);
+            let admitted = self.core().state.check_peer_command(from, &command.0);
             admitted.map_err(|why| HandleError::NotAdmitted { from, why })?;
         }
-        let done = self.inner.proposer.place_here(commands).await?;
+        let done = self.inner.proposer.propose_peer_batch(commands).await?;
         let outcomes_cbor = encoding::to_bytes(&OpaquesRow { items: done.outcomes }).into();
         Ok(ProposeResponse { outcomes_cbor, log_index: done.log_index })
     }
@@ -222,7 +228,7 @@ impl Metastore {
 
     /// Turns a failed validation into the caller's error. Senders retry several times a second, so it is logged once a
     /// minute for each.
-    fn doubted<T>(&self, from: NodeId, looked_at: Result<T, BadMessage>) -> Result<T, HandleError> {
+    fn log_and_reject_invalid<T>(&self, from: NodeId, looked_at: Result<T, BadMessage>) -> Result<T, HandleError> {
         let doubt = match looked_at {
             Ok(good) => return Ok(good),
             Err(doubt) => doubt,
@@ -247,7 +253,7 @@ struct Receiving<'a> {
 }
 
 impl<'a> Receiving<'a> {
-    fn begin(
+    fn register_sender(
         all: &'a Arrivals,
         from: NodeId,
         progress: watch::Receiver<ArrivingSnapshot>,
@@ -266,15 +272,15 @@ impl Drop for Receiving<'_> {
 }
 
 /// Checks that the vote in a message names the caller, since Raft trusts it to identify the leader or candidate.
-fn speaks_for_itself(from: NodeId, vote: &Vote) -> Result<(), HandleError> {
+fn check_vote_names_sender(from: NodeId, vote: &Vote) -> Result<(), HandleError> {
     let claimed = NodeId(vote.leader_id.node_id);
     if from == claimed { Ok(()) } else { Err(HandleError::NotTheSender { from, claimed }) }
 }
 
-fn has_stopped<E: std::error::Error>(error: E) -> HandleError {
+fn stopped_error<E: std::error::Error>(error: E) -> HandleError {
     HandleError::Stopped(error.to_string())
 }
 
-fn snapshot_answer(vote: crate::raft::Vote) -> InstallSnapshotResponse {
+fn install_snapshot_response(vote: crate::raft::Vote) -> InstallSnapshotResponse {
     InstallSnapshotResponse { response_cbor: encoding::to_bytes(&SnapshotAnswerRow { vote: vote.into() }).into() }
 }

@@ -42,7 +42,7 @@ pub(super) struct Ledger;
 
 impl Applier for Ledger {
     fn apply(&self, rows: &mut dyn Rows, _: EntryPosition, commands: &[Bytes]) -> Result<Vec<Vec<u8>>, RowError> {
-        commands.iter().map(|command| apply_one(rows, command)).collect()
+        commands.iter().map(|command| apply_text_command(rows, command)).collect()
     }
 
     fn admit(&self, from: NodeId, command: &Bytes) -> Result<(), String> {
@@ -76,7 +76,7 @@ impl Applier for OlderLedger {
     }
 }
 
-fn apply_one(rows: &mut dyn Rows, command: &[u8]) -> Result<Vec<u8>, RowError> {
+fn apply_text_command(rows: &mut dyn Rows, command: &[u8]) -> Result<Vec<u8>, RowError> {
     let text = String::from_utf8_lossy(command);
     let words = text.split(' ').collect::<Vec<_>>();
     let (table, key, new) = match words.as_slice() {
@@ -85,7 +85,7 @@ fn apply_one(rows: &mut dyn Rows, command: &[u8]) -> Result<Vec<u8>, RowError> {
         ["del", key] => (ROWS, *key, None),
         ["delkey", key] => (KEY_TABLE, *key, None),
         ["add"] => {
-            let count = rows.read(ROWS, b"count")?.map_or(0, |count| number(&count)) + 1;
+            let count = rows.read(ROWS, b"count")?.map_or(0, |count| parse_number(&count)) + 1;
             rows.write(ROWS, b"count", count.to_string().into_bytes());
             return Ok(count.to_string().into_bytes());
         }
@@ -99,7 +99,7 @@ fn apply_one(rows: &mut dyn Rows, command: &[u8]) -> Result<Vec<u8>, RowError> {
     Ok(old)
 }
 
-pub(super) fn number(bytes: &[u8]) -> u64 {
+pub(super) fn parse_number(bytes: &[u8]) -> u64 {
     String::from_utf8_lossy(bytes).parse().unwrap()
 }
 
@@ -115,14 +115,14 @@ impl Signers {
         numbers.map(NodeId).collect()
     }
 
-    pub(super) fn signature(node: NodeId, state: &SignedStateSummary) -> Vec<u8> {
+    pub(super) fn fake_signature(node: NodeId, state: &SignedStateSummary) -> Vec<u8> {
         format!("{node} {} {:?};", state.index, state.digest).into_bytes()
     }
 
     /// How many of `nodes` signed.
-    fn signed(nodes: &[NodeId], state: &SignedStateSummary, proof: &[u8]) -> usize {
+    fn count_signers(nodes: &[NodeId], state: &SignedStateSummary, proof: &[u8]) -> usize {
         let has_signed = |node: &&NodeId| {
-            let signature = Self::signature(**node, state);
+            let signature = Self::fake_signature(**node, state);
             proof.windows(signature.len()).any(|part| part == signature)
         };
         nodes.iter().filter(has_signed).count()
@@ -137,7 +137,7 @@ impl StateSigners for Signers {
     }
 
     fn sign(&self, state: &SignedStateSummary) -> Option<Vec<u8>> {
-        Some(Self::signature(self.0, state))
+        Some(Self::fake_signature(self.0, state))
     }
 
     fn proof(
@@ -147,14 +147,14 @@ impl StateSigners for Signers {
         signatures: &[Vec<u8>],
     ) -> Result<Option<Vec<u8>>, String> {
         let (proof, voters) = (signatures.concat(), Self::voters_in(rows));
-        Ok((Self::signed(&voters, state, &proof) > voters.len() / 2).then_some(proof))
+        Ok((Self::count_signers(&voters, state, &proof) > voters.len() / 2).then_some(proof))
     }
 
     /// A node without rows trusts any of nodes 1 to 3.
     fn check(&self, rows: &dyn Rows, state: &SignedStateSummary, proof: &[u8]) -> Result<(), String> {
         let voters = Self::voters_in(rows);
         let signed = if voters.is_empty() { [1, 2, 3].map(NodeId).to_vec() } else { voters.clone() };
-        let signed = Self::signed(&signed, state, proof);
+        let signed = Self::count_signers(&signed, state, proof);
         if signed > voters.len() / 2 { Ok(()) } else { Err(format!("too few of {voters:?}")) }
     }
 
@@ -206,7 +206,7 @@ impl PeerChannels for Loopback {
 }
 
 /// The calling node, as [`Loopback`] writes it. In a real cluster, the certificate says it.
-fn caller<T>(request: &Request<T>) -> NodeId {
+fn calling_node<T>(request: &Request<T>) -> NodeId {
     let agent = request.metadata().get("user-agent").unwrap().to_str().unwrap();
     agent.split(' ').next().unwrap().parse().unwrap()
 }
@@ -219,22 +219,22 @@ impl MetaService for Service {
         if request.get_ref().request_cbor.windows(SLOW.len()).take(4096).any(|part| part == SLOW.as_bytes()) {
             tokio::time::sleep(Duration::from_millis(300)).await;
         }
-        Ok(Response::new(self.0.handle_append(caller(&request), request.into_inner()).await?))
+        Ok(Response::new(self.0.handle_append(calling_node(&request), request.into_inner()).await?))
     }
 
     async fn vote(&self, request: Request<peer::VoteRequest>) -> Result<Response<peer::VoteResponse>, Status> {
-        Ok(Response::new(self.0.handle_vote(caller(&request), request.into_inner()).await?))
+        Ok(Response::new(self.0.handle_vote(calling_node(&request), request.into_inner()).await?))
     }
 
     async fn install_snapshot(
         &self,
         request: Request<Streaming<peer::InstallSnapshotRequest>>,
     ) -> Result<Response<peer::InstallSnapshotResponse>, Status> {
-        Ok(Response::new(self.0.handle_install_snapshot(caller(&request), request.into_inner()).await?))
+        Ok(Response::new(self.0.handle_install_snapshot(calling_node(&request), request.into_inner()).await?))
     }
 
     async fn propose(&self, request: Request<peer::ProposeRequest>) -> Result<Response<peer::ProposeResponse>, Status> {
-        Ok(Response::new(self.0.handle_propose(caller(&request), request.into_inner()).await?))
+        Ok(Response::new(self.0.handle_propose(calling_node(&request), request.into_inner()).await?))
     }
 
     async fn read_index(
@@ -351,22 +351,22 @@ impl Cluster {
     }
 
     /// `count` voters that have a leader.
-    pub(super) async fn of(count: u64, change: fn(&mut MetastoreConfig)) -> Self {
+    pub(super) async fn start_with_voters(count: u64, change: fn(&mut MetastoreConfig)) -> Self {
         let mut cluster = Self::new(change);
         for node in 1..=count {
-            cluster.start(NodeId(node)).await.unwrap();
+            cluster.start_node(NodeId(node)).await.unwrap();
         }
         let voters = cluster.addresses.iter().map(|(node, address)| (*node, address.to_string())).collect();
-        cluster.store(NodeId(1)).initialize(voters).await.unwrap();
-        cluster.leader().await;
+        cluster.store(NodeId(1)).initialize_cluster(voters).await.unwrap();
+        cluster.wait_for_leader().await;
         cluster
     }
 
-    pub(super) fn folder(&self, node: NodeId) -> PathBuf {
+    pub(super) fn node_folder(&self, node: NodeId) -> PathBuf {
         self.dir.path().join(node.to_string())
     }
 
-    pub(super) fn guard(&self, node: NodeId) -> PathBuf {
+    pub(super) fn guard_file_path(&self, node: NodeId) -> PathBuf {
         self.dir.path().join("keys").join(format!("{node}.guard"))
     }
 
@@ -378,12 +378,12 @@ impl Cluster {
         &self.nodes[&node].store
     }
 
-    pub(super) async fn start(&mut self, node: NodeId) -> Result<(), OpenError> {
+    pub(super) async fn start_node(&mut self, node: NodeId) -> Result<(), OpenError> {
         let wanted = self.addresses.get(&node).copied().unwrap_or_else(|| "127.0.0.1:0".parse().unwrap());
         let listener = TcpListener::bind(wanted).unwrap();
         self.addresses.insert(node, listener.local_addr().unwrap());
         let fatal = Arc::new(Mutex::new(Vec::new()));
-        let mut config = config(&self.folder(node), node, &self.guard(node));
+        let mut config = fast_timing_config(&self.node_folder(node), node, &self.guard_file_path(node));
         let seen = Arc::clone(&fatal);
         config.on_fatal = Arc::new(move |reason| seen.lock().unwrap().push(reason.to_owned()));
         (self.change)(&mut config);
@@ -393,7 +393,7 @@ impl Cluster {
         let opened = runtime
             .spawn(async move {
                 let store = Metastore::open(config, rules, Arc::new(Signers(node)), Arc::new(channels)).await?;
-                serve(listener, store.clone());
+                serve_meta_service(listener, store.clone());
                 Ok(store)
             })
             .await
@@ -410,18 +410,18 @@ impl Cluster {
         }
     }
 
-    pub(super) async fn kill(&mut self, node: NodeId) {
+    pub(super) async fn kill_node(&mut self, node: NodeId) {
         self.nodes.remove(&node).unwrap().kill().await;
     }
 
-    pub(super) async fn end(self) {
+    pub(super) async fn kill_all_nodes(self) {
         for node in self.nodes.into_values() {
             node.kill().await;
         }
     }
 
     /// A running node that leads and is confirmed by a majority.
-    pub(super) async fn leader(&self) -> NodeId {
+    pub(super) async fn wait_for_leader(&self) -> NodeId {
         let deadline = Instant::now() + DEADLINE;
         while Instant::now() < deadline {
             for (node, running) in &self.nodes {
@@ -436,9 +436,9 @@ impl Cluster {
     }
 
     /// Waits until all running nodes have applied the same last entry, and compares their digests and rows.
-    pub(super) async fn agree(&self) -> (u64, StateDigest) {
+    pub(super) async fn wait_and_assert_replicas_agree(&self) -> (u64, StateDigest) {
         let digests = || self.nodes.values().map(|node| node.store.state_digest()).collect::<Vec<_>>();
-        eventually("all nodes stand at the same entry", || {
+        wait_until("all nodes stand at the same entry", || {
             let digests = digests();
             let last = self.nodes.values().map(|node| node.store.metrics().last_log_index).max();
             digests.iter().all(|(index, _)| *index == digests[0].0) && Some(digests[0].0) == last
@@ -456,7 +456,7 @@ impl Cluster {
     }
 }
 
-fn serve(listener: TcpListener, store: Metastore) {
+fn serve_meta_service(listener: TcpListener, store: Metastore) {
     listener.set_nonblocking(true).unwrap();
     let listener = tokio::net::TcpListener::from_std(listener).unwrap();
     let service = MetaServiceServer::new(Service(store));
@@ -464,7 +464,7 @@ fn serve(listener: TcpListener, store: Metastore) {
     tokio::spawn(Server::builder().add_service(service).serve_with_incoming(incoming));
 }
 
-pub(super) fn config(folder: &Path, node: NodeId, guard: &Path) -> MetastoreConfig {
+pub(super) fn fast_timing_config(folder: &Path, node: NodeId, guard: &Path) -> MetastoreConfig {
     let mut config = MetastoreConfig::new(folder, node, guard);
     config.timing = RaftTiming {
         heartbeat: Duration::from_millis(100),
@@ -475,7 +475,7 @@ pub(super) fn config(folder: &Path, node: NodeId, guard: &Path) -> MetastoreConf
 }
 
 pub(super) fn all_rows(store: &Metastore) -> BTreeMap<(u8, Vec<u8>), Vec<u8>> {
-    let view = store.view();
+    let view = store.local_view();
     let rows = view.rows();
     [ROWS, MEMBERS, KEY_TABLE]
         .into_iter()
@@ -486,13 +486,13 @@ pub(super) fn all_rows(store: &Metastore) -> BTreeMap<(u8, Vec<u8>), Vec<u8>> {
         .collect()
 }
 
-pub(super) fn row(store: &Metastore, key: &str) -> Option<String> {
-    let value = store.view().rows().read(ROWS, key.as_bytes()).unwrap();
+pub(super) fn read_row_text(store: &Metastore, key: &str) -> Option<String> {
+    let value = store.local_view().rows().read(ROWS, key.as_bytes()).unwrap();
     value.map(|value| String::from_utf8(value).unwrap())
 }
 
 /// Waits for a condition, with a deadline.
-pub(super) async fn eventually(what: &str, condition: impl Fn() -> bool) {
+pub(super) async fn wait_until(what: &str, condition: impl Fn() -> bool) {
     let deadline = Instant::now() + DEADLINE;
     while !condition() {
         assert!(Instant::now() < deadline, "not within {DEADLINE:?}: {what}");
@@ -501,6 +501,6 @@ pub(super) async fn eventually(what: &str, condition: impl Fn() -> bool) {
 }
 
 /// Gives a future a deadline.
-pub(super) async fn in_time<T>(what: &str, future: impl Future<Output = T>) -> T {
+pub(super) async fn await_or_panic_on_timeout<T>(what: &str, future: impl Future<Output = T>) -> T {
     tokio::time::timeout(DEADLINE, future).await.unwrap_or_else(|_| panic!("not within {DEADLINE:?}: {what}"))
 }

@@ -19,7 +19,7 @@ use strongroom_types::{
 };
 use tonic::Status;
 
-use super::harness::{Ledger, ROWS, eventually};
+use super::harness::{Ledger, ROWS, wait_until};
 use crate::{
     Applier, EntryPosition, KEY_TABLE, Members, ReceiveError, StoreError,
     encoding::{self, ManifestRow, SnapshotHeaderRow},
@@ -37,7 +37,7 @@ pub(super) fn log_id(index: u64) -> LogId {
     LogId::new(CommittedLeaderId::new(1, 1), index)
 }
 
-pub(super) fn entry(index: u64, commands: &[&str]) -> Entry {
+pub(super) fn log_entry(index: u64, commands: &[&str]) -> Entry {
     let commands = commands.iter().map(|command| Opaque(Bytes::copy_from_slice(command.as_bytes()))).collect();
     Entry { log_id: log_id(index), payload: Payload::Normal(Batch::new(commands)) }
 }
@@ -49,11 +49,11 @@ pub(super) fn open_state(dir: &Path, applier: impl Applier) -> StateMachine {
 
 fn open_log(dir: &Path, snapshots: Option<&StateMachine>) -> LogStore {
     let guard = Guard::open(&dir.join("guard"), NodeId(1), !dir.join("log").exists()).unwrap();
-    let durable = snapshots.map(|state| state.snapshots().durable());
+    let durable = snapshots.map(|state| state.snapshots().watch_durable_log_id());
     LogStore::open(&dir.join("log"), NodeId(1), Arc::new(guard), durable).unwrap()
 }
 
-fn read(state: &StateMachine, key: &[u8]) -> Option<Vec<u8>> {
+fn read_row(state: &StateMachine, key: &[u8]) -> Option<Vec<u8>> {
     state.view().rows().read(ROWS, key).unwrap()
 }
 
@@ -61,17 +61,17 @@ fn read(state: &StateMachine, key: &[u8]) -> Option<Vec<u8>> {
 async fn an_entry_is_applied_whole_or_not_at_all() {
     let dir = tempfile::tempdir().unwrap();
     let mut state = open_state(dir.path(), Ledger);
-    state.apply([entry(1, &["put a 1", "put b 1"])]).await.unwrap();
+    state.apply([log_entry(1, &["put a 1", "put b 1"])]).await.unwrap();
     let before = state.digest();
-    let failed = state.apply([entry(2, &["put a 2", "key k v", "break"])]).await.unwrap_err();
+    let failed = state.apply([log_entry(2, &["put a 2", "key k v", "break"])]).await.unwrap_err();
     assert!(failed.to_string().contains("told to break"), "{failed}");
-    assert_eq!(read(&state, b"a"), Some(b"1".to_vec()));
+    assert_eq!(read_row(&state, b"a"), Some(b"1".to_vec()));
     assert_eq!(state.view().rows().read(KEY_TABLE, b"k").unwrap(), None);
     assert_eq!(state.digest(), before);
     drop(state);
     let mut state = open_state(dir.path(), Ledger);
     assert_eq!(state.digest(), before);
-    let outcomes = state.apply([entry(2, &["put a 2", "del b", "del b"])]).await.unwrap();
+    let outcomes = state.apply([log_entry(2, &["put a 2", "del b", "del b"])]).await.unwrap();
     let outcomes = outcomes[0].0.iter().map(|outcome| outcome.0.as_ref()).collect::<Vec<_>>();
     assert_eq!(outcomes, [b"1", b"1", b"-".as_slice()], "later commands of an entry see the earlier ones");
 }
@@ -89,23 +89,23 @@ impl Applier for Slow {
 async fn what_took_long_to_apply_is_not_applied_again_after_a_crash() {
     let dir = tempfile::tempdir().unwrap();
     let mut state = open_state(dir.path(), Slow);
-    state.apply([entry(1, &["put a 1"]), entry(2, &["put a 2"])]).await.unwrap();
+    state.apply([log_entry(1, &["put a 1"]), log_entry(2, &["put a 2"])]).await.unwrap();
     let on_disk = || Live::applied_in_checkpoint(&dir.path().join("state/live-00000001"));
-    eventually("a flush", || on_disk().is_ok_and(|applied| applied.index() > 0)).await;
+    wait_until("a flush", || on_disk().is_ok_and(|applied| applied.index() > 0)).await;
 }
 
 #[tokio::test]
 async fn a_loaded_state_is_the_one_that_entries_would_have_made() {
     let (dir, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    open_state(dir.path(), Ledger).apply([entry(1, &["put a 1", "put b 1"])]).await.unwrap();
+    open_state(dir.path(), Ledger).apply([log_entry(1, &["put a 1", "put b 1"])]).await.unwrap();
     let mut expected = open_state(other.path(), Ledger);
-    expected.apply([entry(1, &["put a 2", "key k v"])]).await.unwrap();
+    expected.apply([log_entry(1, &["put a 2", "key k v"])]).await.unwrap();
     let digest = expected.digest();
     drop(expected);
     let mut load = BulkLoad::open(dir.path()).unwrap();
-    load.take_all().unwrap();
-    load.add(&BulkLoad::open(other.path()).unwrap().take_all().unwrap()).unwrap();
-    load.finish().unwrap();
+    load.remove_and_return_all_rows().unwrap();
+    load.add_rows(&BulkLoad::open(other.path()).unwrap().remove_and_return_all_rows().unwrap()).unwrap();
+    load.compact_and_close().unwrap();
     let state = open_state(dir.path(), Ledger);
     assert_eq!([state.digest(), state.view().live.recompute_digest().unwrap()], [digest; 2]);
 }
@@ -122,7 +122,7 @@ impl Applier for Short {
 async fn rules_that_lose_an_outcome_stop_the_node() {
     let dir = tempfile::tempdir().unwrap();
     let mut state = open_state(dir.path(), Short);
-    let failed = state.apply([entry(1, &["a", "b"])]).await.unwrap_err();
+    let failed = state.apply([log_entry(1, &["a", "b"])]).await.unwrap_err();
     assert!(failed.to_string().contains("2 commands, but 1 outcomes"), "{failed}");
 }
 
@@ -158,28 +158,28 @@ async fn the_rules_hear_of_each_change_of_members() {
 async fn snapshot_of_some_rows(dir: &Path) -> (StateMachine, Arc<SnapshotFolder>) {
     let mut state = open_state(dir, Ledger);
     for index in 1..=5 {
-        state.apply([entry(index, &[&format!("put k{index} {index}"), "key k wrapped"])]).await.unwrap();
+        state.apply([log_entry(index, &[&format!("put k{index} {index}"), "key k wrapped"])]).await.unwrap();
     }
     let built = state.get_snapshot_builder().await.build_snapshot().await.unwrap();
     // This entry comes after the snapshot, and must not be in it.
-    state.apply([entry(6, &["put late 1"])]).await.unwrap();
+    state.apply([log_entry(6, &["put late 1"])]).await.unwrap();
     (state, built.snapshot.folder.unwrap())
 }
 
 /// The messages of a snapshot, `piece` bytes at a time.
-fn messages(folder: &SnapshotFolder, piece: usize) -> Vec<Part> {
-    messages_of(Vote::new_committed(1, 1), folder.manifest(), folder.proof(), folder, piece)
+fn snapshot_parts(folder: &SnapshotFolder, piece: usize) -> Vec<Part> {
+    snapshot_parts_with_manifest(Vote::new_committed(1, 1), folder.manifest(), folder.majority_proof(), folder, piece)
 }
 
 /// The files of a snapshot under any manifest and signatures.
-pub(super) fn messages_of(
+pub(super) fn snapshot_parts_with_manifest(
     leader: Vote,
     manifest: &ManifestRow,
     proof: Option<&Opaque>,
     folder: &SnapshotFolder,
     piece: usize,
 ) -> Vec<Part> {
-    let sealed = Opaque(encoding::seal(b"SRSNAP01", manifest).into());
+    let sealed = Opaque(encoding::encode_with_checksum(b"SRSNAP01", manifest).into());
     let header = SnapshotHeaderRow { vote: leader.into(), manifest: sealed, proof: proof.cloned() };
     let mut parts = vec![Part::HeaderCbor(encoding::to_bytes(&header).into())];
     for file in &manifest.files {
@@ -188,26 +188,26 @@ pub(super) fn messages_of(
             size_bytes: file.size_bytes,
             blake3: Bytes::copy_from_slice(&file.blake3),
         }));
-        let bytes = std::fs::read(folder.file(&file.name)).unwrap();
+        let bytes = std::fs::read(folder.file_path(&file.name)).unwrap();
         parts.extend(bytes.chunks(piece).map(|data| Part::Data(Bytes::copy_from_slice(data))));
     }
     parts
 }
 
-async fn receive(state: &StateMachine, parts: Vec<Part>) -> Result<Arc<SnapshotFolder>, ReceiveError> {
-    receive_with(state, parts, u64::MAX).await
+async fn receive_snapshot(state: &StateMachine, parts: Vec<Part>) -> Result<Arc<SnapshotFolder>, ReceiveError> {
+    receive_snapshot_with_free_bytes(state, parts, u64::MAX).await
 }
 
-async fn receive_with(
+async fn receive_snapshot_with_free_bytes(
     state: &StateMachine,
     parts: Vec<Part>,
     free_bytes: u64,
 ) -> Result<Arc<SnapshotFolder>, ReceiveError> {
     let stream = stream::iter(parts).map(|part| Ok::<_, Status>(InstallSnapshotRequest { part: Some(part) }));
     let mut parts = Parts::new(stream);
-    let (_, header) = parts.header().await?;
-    let reception = parts.files(state.snapshots().receive(&header.manifest.0)?, free_bytes).await?;
-    Ok(state.snapshots().adopt(&reception.read()?, header.proof)?)
+    let (_, header) = parts.receive_header().await?;
+    let reception = parts.receive_files(state.snapshots().begin_reception(&header.manifest.0)?, free_bytes).await?;
+    Ok(state.snapshots().store_received(&reception.load_and_verify_rows()?, header.proof)?)
 }
 
 #[tokio::test]
@@ -215,28 +215,28 @@ async fn a_snapshot_travels_file_by_file_and_replaces_the_state() {
     let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let (source, folder) = snapshot_of_some_rows(from.path()).await;
     let mut target = open_state(to.path(), Ledger);
-    target.apply([entry(1, &["put other 1"])]).await.unwrap();
+    target.apply([log_entry(1, &["put other 1"])]).await.unwrap();
     let before = target.view();
-    let received = receive(&target, messages(&folder, 1000)).await.unwrap();
-    let meta = received.manifest().meta();
+    let received = receive_snapshot(&target, snapshot_parts(&folder, 1000)).await.unwrap();
+    let meta = received.manifest().to_snapshot_meta();
     assert_eq!(meta.last_log_id, Some(log_id(5)));
     target.install_snapshot(&meta, Box::new(SnapshotData { folder: Some(received) })).await.unwrap();
-    assert_eq!(read(&target, b"k5"), Some(b"5".to_vec()));
-    assert_eq!(read(&target, b"other"), None);
-    assert_eq!(read(&target, b"late"), None);
+    assert_eq!(read_row(&target, b"k5"), Some(b"5".to_vec()));
+    assert_eq!(read_row(&target, b"other"), None);
+    assert_eq!(read_row(&target, b"late"), None);
     assert_eq!(before.rows().read(ROWS, b"other").unwrap(), Some(b"1".to_vec()), "the old view is still good");
     assert_eq!(target.digest().1, source.digest_at(5).unwrap());
     assert_eq!(target.digest_at(1), None, "digests of before the snapshot are forgotten");
     let (index, digest) = target.view().live.recompute_digest().unwrap();
     assert_eq!((index, digest), target.digest());
     // After another entry and a reopen, the state still matches and no leftovers remain.
-    target.apply([entry(6, &["put late 1"])]).await.unwrap();
+    target.apply([log_entry(6, &["put late 1"])]).await.unwrap();
     assert_eq!(target.digest(), source.digest());
     drop(before);
     drop(target);
     let target = open_state(to.path(), Ledger);
     assert_eq!(target.digest(), source.digest());
-    let names = crate::durable::names_in(&to.path().join("state")).unwrap();
+    let names = crate::durable::list_entry_names(&to.path().join("state")).unwrap();
     assert_eq!(names, ["CURRENT", "live-00000002"]);
 }
 
@@ -247,16 +247,16 @@ async fn a_snapshot_that_would_fill_the_disk_is_refused_before_it_comes() {
     let (_source, folder) = snapshot_of_some_rows(from.path()).await;
     let needed = folder.manifest().size_bytes() * 2 + limits::METADATA_ROOM_FOR_ENTRIES;
     let target = open_state(to.path(), Ledger);
-    let refused = receive_with(&target, messages(&folder, 1000), needed - 1).await;
+    let refused = receive_snapshot_with_free_bytes(&target, snapshot_parts(&folder, 1000), needed - 1).await;
     assert!(matches!(refused, Err(ReceiveError::NoRoom { .. })), "{refused:?}");
-    receive_with(&target, messages(&folder, 1000), needed).await.unwrap();
+    receive_snapshot_with_free_bytes(&target, snapshot_parts(&folder, 1000), needed).await.unwrap();
 }
 
 #[tokio::test]
 async fn a_snapshot_that_was_tampered_with_is_refused_and_leaves_nothing() {
     let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let (_source, folder) = snapshot_of_some_rows(from.path()).await;
-    let good = messages(&folder, 1000);
+    let good = snapshot_parts(&folder, 1000);
     let target = open_state(to.path(), Ledger);
     let first_data = good.iter().position(|part| matches!(part, Part::Data(_))).unwrap();
     let last_file = good.iter().rposition(|part| matches!(part, Part::File(_))).unwrap();
@@ -285,7 +285,7 @@ async fn a_snapshot_that_was_tampered_with_is_refused_and_leaves_nothing() {
         (
             "a changed manifest",
             change(&|parts| {
-                let mut sealed = folder.sealed_manifest();
+                let mut sealed = folder.encoded_manifest();
                 let last = sealed.len() - 40;
                 sealed[last] ^= 1;
                 let vote = Vote::new_committed(1, 1).into();
@@ -295,11 +295,15 @@ async fn a_snapshot_that_was_tampered_with_is_refused_and_leaves_nothing() {
         ),
     ];
     for (what, parts) in cases {
-        assert!(receive(&target, parts).await.is_err(), "{what} was taken");
+        assert!(receive_snapshot(&target, parts).await.is_err(), "{what} was taken");
         assert!(target.snapshots().newest().is_none(), "{what} left a snapshot");
-        assert_eq!(crate::durable::names_in(&to.path().join("snapshots")).unwrap(), Vec::<String>::new(), "{what}");
+        assert_eq!(
+            crate::durable::list_entry_names(&to.path().join("snapshots")).unwrap(),
+            Vec::<String>::new(),
+            "{what}"
+        );
     }
-    receive(&target, good).await.unwrap();
+    receive_snapshot(&target, good).await.unwrap();
 }
 
 #[tokio::test]
@@ -310,7 +314,8 @@ async fn a_manifest_cannot_name_a_file_outside_its_folder() {
     for name in ["../escaped", "/etc/passwd", "", "..", "a/b", "a\0b"] {
         let mut manifest = folder.manifest().clone();
         manifest.files[0].name = name.to_owned();
-        let refused = target.snapshots().receive(&encoding::seal(b"SRSNAP01", &manifest)).unwrap_err();
+        let refused =
+            target.snapshots().begin_reception(&encoding::encode_with_checksum(b"SRSNAP01", &manifest)).unwrap_err();
         assert!(matches!(refused, StoreError::SnapshotFile { .. }), "{name:?}: {refused}");
     }
 }
@@ -321,7 +326,7 @@ async fn a_snapshot_that_rots_on_disk_is_found_out() {
     let (_state, folder) = snapshot_of_some_rows(dir.path()).await;
     folder.verify().unwrap();
     let table = folder.manifest().files.iter().find(|file| file.name.ends_with(".sst")).unwrap();
-    let path = folder.file(&table.name);
+    let path = folder.file_path(&table.name);
     let mut bytes = std::fs::read(&path).unwrap();
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
@@ -335,19 +340,19 @@ async fn a_snapshot_that_rots_on_disk_is_found_out() {
 async fn an_old_snapshot_stays_as_long_as_it_is_read() {
     let dir = tempfile::tempdir().unwrap();
     let (mut state, old) = snapshot_of_some_rows(dir.path()).await;
-    let path = old.file("CURRENT");
+    let path = old.file_path("CURRENT");
     state.get_snapshot_builder().await.build_snapshot().await.unwrap();
     let new = state.get_current_snapshot().await.unwrap().unwrap();
     assert_eq!(new.meta.last_log_id, Some(log_id(6)));
     assert!(path.exists(), "removed under its reader");
-    let newest = state.snapshots().newest().unwrap().number();
-    assert!(state.snapshots().has_before(newest).unwrap());
+    let newest = state.snapshots().newest().unwrap().snapshot_number();
+    assert!(state.snapshots().has_folder_numbered_below(newest).unwrap());
     drop(old);
     assert!(!path.exists());
-    assert!(!state.snapshots().has_before(newest).unwrap());
+    assert!(!state.snapshots().has_folder_numbered_below(newest).unwrap());
     drop(state);
     let state = open_state(dir.path(), Ledger);
-    assert_eq!(state.snapshots().newest().unwrap().manifest().meta(), new.meta);
+    assert_eq!(state.snapshots().newest().unwrap().manifest().to_snapshot_meta(), new.meta);
 }
 
 #[tokio::test]
@@ -359,8 +364,8 @@ async fn leftovers_of_a_crash_are_removed_at_the_next_start() {
     }
     let state = open_state(dir.path(), Ledger);
     assert!(state.snapshots().newest().is_none());
-    assert_eq!(crate::durable::names_in(&dir.path().join("state")).unwrap(), ["CURRENT", "live-00000001"]);
-    assert_eq!(crate::durable::names_in(&dir.path().join("snapshots")).unwrap(), Vec::<String>::new());
+    assert_eq!(crate::durable::list_entry_names(&dir.path().join("state")).unwrap(), ["CURRENT", "live-00000001"]);
+    assert_eq!(crate::durable::list_entry_names(&dir.path().join("snapshots")).unwrap(), Vec::<String>::new());
 }
 
 #[tokio::test]
@@ -368,7 +373,7 @@ async fn the_log_is_not_purged_past_the_durable_snapshot() {
     let dir = tempfile::tempdir().unwrap();
     let (state, _folder) = snapshot_of_some_rows(dir.path()).await;
     let mut log = open_log(dir.path(), Some(&state));
-    log.blocking_append((1..=6).map(|index| entry(index, &["add"]))).await.unwrap();
+    log.blocking_append((1..=6).map(|index| log_entry(index, &["add"]))).await.unwrap();
     let refused = log.purge(log_id(6)).await.unwrap_err();
     assert!(refused.to_string().contains("the durable snapshot ends at"), "{refused}");
     assert_eq!(log.try_get_log_entries(..).await.unwrap().len(), 6);
@@ -380,12 +385,12 @@ async fn the_log_is_not_purged_past_the_durable_snapshot() {
 async fn a_snapshot_installed_at_open_cuts_only_what_conflicts_with_it() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open_log(dir.path(), None);
-    log.blocking_append((1..=9).map(|index| entry(index, &["add"]))).await.unwrap();
-    log.cut_conflict(log_id(5)).unwrap();
-    log.cut_conflict(log_id(12)).unwrap();
-    assert_eq!(log.last(), Some(log_id(9)));
-    log.cut_conflict(LogId::new(CommittedLeaderId::new(2, 1), 5)).unwrap();
-    assert_eq!(log.last(), Some(log_id(4)));
+    log.blocking_append((1..=9).map(|index| log_entry(index, &["add"]))).await.unwrap();
+    log.truncate_conflicts_with_snapshot(log_id(5)).unwrap();
+    log.truncate_conflicts_with_snapshot(log_id(12)).unwrap();
+    assert_eq!(log.last_log_id(), Some(log_id(9)));
+    log.truncate_conflicts_with_snapshot(LogId::new(CommittedLeaderId::new(2, 1), 5)).unwrap();
+    assert_eq!(log.last_log_id(), Some(log_id(4)));
 }
 
 #[tokio::test]
@@ -393,7 +398,7 @@ async fn the_log_opens_as_it_was_left() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open_log(dir.path(), None);
     log.save_vote(&Vote::new_committed(3, 2)).await.unwrap();
-    log.blocking_append((1..=9).map(|index| entry(index, &["add"]))).await.unwrap();
+    log.blocking_append((1..=9).map(|index| log_entry(index, &["add"]))).await.unwrap();
     log.save_committed(Some(log_id(4))).await.unwrap();
     log.purge(log_id(2)).await.unwrap();
     log.truncate(log_id(8)).await.unwrap();
@@ -401,7 +406,7 @@ async fn the_log_opens_as_it_was_left() {
     let mut log = open_log(dir.path(), None);
     assert_eq!(log.vote().unwrap(), Some(Vote::new_committed(3, 2)));
     assert_eq!(log.read_committed().await.unwrap(), Some(log_id(4)));
-    assert_eq!((log.purged(), log.last()), (Some(log_id(2)), Some(log_id(7))));
+    assert_eq!((log.last_purged(), log.last_log_id()), (Some(log_id(2)), Some(log_id(7))));
     let indexes = log.try_get_log_entries(..).await.unwrap().iter().map(|entry| entry.log_id.index).collect::<Vec<_>>();
     assert_eq!(indexes, [3, 4, 5, 6, 7]);
     drop(log);
@@ -415,9 +420,9 @@ async fn reads_for_replication_are_bounded_by_bytes_but_never_empty() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open_log(dir.path(), None);
     let large = format!("put k {}", "x".repeat(700_000));
-    log.blocking_append((1..=4).map(|index| entry(index, &[&large]))).await.unwrap();
+    log.blocking_append((1..=4).map(|index| log_entry(index, &[&large]))).await.unwrap();
     let huge = format!("put k {}", "x".repeat(2_000_000));
-    log.blocking_append([entry(5, &[&huge])]).await.unwrap();
+    log.blocking_append([log_entry(5, &[&huge])]).await.unwrap();
     for (start, end, expected) in [(1, 6, 1), (5, 6, 1), (3, 3, 0)] {
         let entries = log.limited_get_log_entries(start, end).await.unwrap();
         assert_eq!(entries.len(), expected, "[{start}, {end})");

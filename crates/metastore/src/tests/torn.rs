@@ -11,7 +11,7 @@ use openraft::storage::{RaftLogStorage, RaftLogStorageExt};
 use strongroom_types::NodeId;
 use tempfile::TempDir;
 
-use super::stores::{entry, log_id};
+use super::stores::{log_entry, log_id};
 use crate::{
     StoreError, durable,
     guard::Guard,
@@ -27,12 +27,12 @@ async fn a_log_opens_whichever_page_of_an_unsynced_write_is_lost() {
         let cut = Cut::new().await;
         let Range { start, end } = cut.unsynced;
         let first = (start / PAGE + page) * PAGE;
-        cut.change(|wal| wal[first.max(start)..(first + PAGE).min(end)].fill(0));
-        let mut log = open(cut.dir.path()).unwrap_or_else(|error| panic!("page {page}: {error}"));
-        assert_eq!(log.last(), Some(log_id(3)), "page {page}");
-        log.blocking_append([entry(4, &["add"])]).await.unwrap();
+        cut.edit_wal_file(|wal| wal[first.max(start)..(first + PAGE).min(end)].fill(0));
+        let mut log = open_log_store(cut.dir.path()).unwrap_or_else(|error| panic!("page {page}: {error}"));
+        assert_eq!(log.last_log_id(), Some(log_id(3)), "page {page}");
+        log.blocking_append([log_entry(4, &["add"])]).await.unwrap();
         drop(log);
-        assert_eq!(open(cut.dir.path()).unwrap().entries_from(0).unwrap().len(), 4, "page {page}");
+        assert_eq!(open_log_store(cut.dir.path()).unwrap().entries_from(0).unwrap().len(), 4, "page {page}");
     }
 }
 
@@ -47,10 +47,10 @@ async fn a_log_that_lacks_a_synced_write_is_refused_and_left_as_it_is() {
     ];
     for (what, harm) in harms {
         let cut = Cut::new().await;
-        let harmed = cut.change(|wal| harm(wal, cut.last_synced.clone()));
+        let harmed = cut.edit_wal_file(|wal| harm(wal, cut.last_synced.clone()));
         for _ in 0..2 {
-            LogStore::check_free(cut.dir.path()).unwrap();
-            assert!(matches!(open(cut.dir.path()), Err(StoreError::LogShort { synced: 4, .. })), "{what}");
+            LogStore::check_not_in_use(cut.dir.path()).unwrap();
+            assert!(matches!(open_log_store(cut.dir.path()), Err(StoreError::LogShort { synced: 4, .. })), "{what}");
         }
         assert!(fs::read(&cut.wal).unwrap() == harmed, "{what}");
     }
@@ -60,10 +60,10 @@ async fn a_log_that_lacks_a_synced_write_is_refused_and_left_as_it_is() {
 async fn without_its_count_a_log_opens_only_where_it_has_no_hole() {
     let cut = Cut::new().await;
     fs::write(cut.dir.path().join("db/SYNCED"), "rot").unwrap();
-    cut.change(|wal| wal[PAGE] ^= 1);
-    assert!(matches!(open(cut.dir.path()), Err(StoreError::LogDamaged { .. })));
-    cut.change(|wal| wal[PAGE] ^= 1);
-    assert_eq!(open(cut.dir.path()).unwrap().last(), Some(log_id(4)));
+    cut.edit_wal_file(|wal| wal[PAGE] ^= 1);
+    assert!(matches!(open_log_store(cut.dir.path()), Err(StoreError::LogDamaged { .. })));
+    cut.edit_wal_file(|wal| wal[PAGE] ^= 1);
+    assert_eq!(open_log_store(cut.dir.path()).unwrap().last_log_id(), Some(log_id(4)));
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn a_manifest_in_force_is_never_appended_to() {
     let in_force = || fs::read_to_string(dir.path().join("CURRENT")).unwrap();
     for _ in 0..5 {
         let before = in_force();
-        live.write(&[], &Applied::default()).unwrap();
+        live.write_entry_changes(&[], &Applied::default()).unwrap();
         live.flush().unwrap();
         assert_ne!(in_force(), before);
     }
@@ -90,26 +90,26 @@ struct Cut {
 impl Cut {
     async fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let mut log = open(dir.path()).unwrap();
+        let mut log = open_log_store(dir.path()).unwrap();
         let db = dir.path().join("db");
-        let mut files = durable::names_in(&db).unwrap().into_iter().map(|name| db.join(name));
+        let mut files = durable::list_entry_names(&db).unwrap().into_iter().map(|name| db.join(name));
         let wal = files.rfind(|path| path.extension().is_some_and(|end| end == "log")).unwrap();
         let end = || fs::read(&wal).unwrap().len();
         let mut last_synced = 0..0;
         for index in 1..=3 {
-            log.blocking_append([entry(index, &["add"])]).await.unwrap();
+            log.blocking_append([log_entry(index, &["add"])]).await.unwrap();
             last_synced = last_synced.end..end();
         }
         let count = fs::read(db.join("SYNCED")).unwrap();
         log.save_committed(Some(log_id(3))).await.unwrap();
-        log.blocking_append([entry(4, &[&"x".repeat(9 * PAGE)])]).await.unwrap();
+        log.blocking_append([log_entry(4, &[&"x".repeat(9 * PAGE)])]).await.unwrap();
         drop(log);
         fs::write(db.join("SYNCED"), count).unwrap();
         let unsynced = last_synced.end..end();
         Self { dir, wal, last_synced, unsynced }
     }
 
-    fn change(&self, change: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
+    fn edit_wal_file(&self, change: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
         let mut bytes = fs::read(&self.wal).unwrap();
         change(&mut bytes);
         fs::write(&self.wal, &bytes).unwrap();
@@ -117,7 +117,7 @@ impl Cut {
     }
 }
 
-fn open(dir: &Path) -> Result<LogStore, StoreError> {
+fn open_log_store(dir: &Path) -> Result<LogStore, StoreError> {
     let guard = Guard::open(&dir.join("guard"), NodeId(1), true).unwrap();
     LogStore::open(dir, NodeId(1), Arc::new(guard), None)
 }

@@ -33,11 +33,11 @@ struct Settled {
 }
 
 async fn send_for_ever(line: Arc<Line>, priority: Priority, router: Arc<Router>) {
-    let (flight, (send, mut sent)) = (line.flight(Direction::Out, priority, &|_| ()), mpsc::channel(1024));
+    let (flight, (send, mut sent)) = (line.begin_transfer(Direction::Out, priority, &|_| ()), mpsc::channel(1024));
 
     let sending = async {
         loop {
-            let bytes = flight.piece(1 << 20).await;
+            let bytes = flight.wait_to_send_next_piece(1 << 20).await;
             let mut free_at = lock(&router.free_at);
             *free_at = free_at.max(Instant::now()) + Duration::from_secs_f64(bytes as f64 / router.bytes_per_second);
             let Others { there, back } = router.others;
@@ -49,22 +49,25 @@ async fn send_for_ever(line: Arc<Line>, priority: Priority, router: Arc<Router>)
     let arriving = async {
         while let Some((at, bytes, back)) = sent.recv().await {
             sleep_until(at).await;
-            flight.arrived(bytes, stamp().wrapping_sub(CLOCKS_APART + u32::try_from(back.as_micros()).expect("short")));
+            flight.record_arrived_bytes(
+                bytes,
+                clock_micros().wrapping_sub(CLOCKS_APART + u32::try_from(back.as_micros()).expect("short")),
+            );
         }
     };
     tokio::join!(sending, arriving);
 }
 
-async fn share(mbit: f64, priorities: &[Priority]) -> Settled {
-    share_with(Others::default(), mbit, priorities).await
+async fn simulate_lanes(mbit: f64, priorities: &[Priority]) -> Settled {
+    simulate_lanes_with_cross_traffic(Others::default(), mbit, priorities).await
 }
 
 /// The lanes begin one after the other.
-async fn share_with(others: Others, mbit: f64, priorities: &[Priority]) -> Settled {
+async fn simulate_lanes_with_cross_traffic(others: Others, mbit: f64, priorities: &[Priority]) -> Settled {
     let router = Arc::new(Router { bytes_per_second: mbit * 125_000.0, free_at: Mutex::new(Instant::now()), others });
     let (mut lanes, lines) = (JoinSet::new(), Vec::from_iter(priorities.iter().map(|_| Arc::new(Line::new()))));
     for (line, priority) in lines.iter().zip(priorities) {
-        line.note_ping(TRIP, Some(stamp().wrapping_sub(CLOCKS_APART)));
+        line.record_ping_round_trip(TRIP, Some(clock_micros().wrapping_sub(CLOCKS_APART)));
         lanes.spawn(send_for_ever(Arc::clone(line), *priority, Arc::clone(&router)));
         sleep(Duration::from_secs(1)).await;
     }
@@ -83,7 +86,7 @@ async fn share_with(others: Others, mbit: f64, priorities: &[Priority]) -> Settl
 #[tokio::test(start_paused = true)]
 async fn uploads_fill_any_line_in_equal_parts_and_leave_its_queue_short() {
     for (mbit, lanes) in [(0.5, 2), (2.0, 8), (6.0, 40), (20.0, 1), (100.0, 8)] {
-        let settled = share(mbit, &vec![Priority::Foreground; lanes]).await;
+        let settled = simulate_lanes(mbit, &vec![Priority::Foreground; lanes]).await;
         assert!(settled.shares.iter().sum::<f64>() > 0.97 && settled.is_full, "{mbit}: {settled:?}");
         assert!(settled.shares.iter().all(|share| (0.5..1.5).contains(&(share * lanes as f64))), "{mbit}: {settled:?}");
         assert!(settled.longest_queue < Duration::from_millis(220), "{mbit}: {settled:?}");
@@ -94,22 +97,22 @@ async fn uploads_fill_any_line_in_equal_parts_and_leave_its_queue_short() {
 async fn each_priority_gives_way_to_the_one_before_and_never_stops() {
     use Priority::{Background, FirstChunk, Foreground, UrgentRepair};
     for pair in [Background, UrgentRepair, Foreground, FirstChunk].windows(2) {
-        let shares = share(20.0, pair).await.shares;
+        let shares = simulate_lanes(20.0, pair).await.shares;
         assert!(shares[0] > 0.0 && shares[1] > 0.8, "{pair:?}: {shares:?}");
     }
-    assert!(share(20.0, &[Background]).await.shares[0] > 0.97, "alone, it has the whole line");
+    assert!(simulate_lanes(20.0, &[Background]).await.shares[0] > 0.97, "alone, it has the whole line");
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_transfer_that_waits_moves_only_while_the_one_before_it_does() {
     let (line, moved) = (Line::new(), Mutex::new(Instant::now()));
     let note = |until| *lock(&moved) = until;
-    let first = line.flight(Direction::In, Priority::Foreground, &|_| ());
-    let second = line.flight(Direction::In, Priority::Foreground, &note);
-    while timeout(TRIP, first.piece(1 << 20)).await.is_ok() {}
-    let mut waiting = std::pin::pin!(second.piece(1000));
+    let first = line.begin_transfer(Direction::In, Priority::Foreground, &|_| ());
+    let second = line.begin_transfer(Direction::In, Priority::Foreground, &note);
+    while timeout(TRIP, first.wait_to_send_next_piece(1 << 20)).await.is_ok() {}
+    let mut waiting = std::pin::pin!(second.wait_to_send_next_piece(1000));
     assert!(timeout(RUN, &mut waiting).await.is_err() && lock(&moved).elapsed() >= RUN);
-    first.arrived(1, 0);
+    first.record_arrived_bytes(1, 0);
     assert!(timeout(2 * LOOK_EVERY, &mut waiting).await.is_err() && lock(&moved).elapsed() <= 2 * LOOK_EVERY);
     drop(first);
     assert_eq!(timeout(TRIP, waiting).await, Ok(1000), "what was given up leaves the window");
@@ -121,22 +124,22 @@ async fn a_queue_on_the_way_back_slows_nothing_and_other_peoples_queue_does_not_
     for (there, back, priority) in
         [(none, queue, Priority::Background), (queue, none, Priority::Foreground), (queue, none, Priority::FirstChunk)]
     {
-        let settled = share_with(Others { there, back }, 20.0, &[priority]).await;
+        let settled = simulate_lanes_with_cross_traffic(Others { there, back }, 20.0, &[priority]).await;
         assert!(settled.shares[0] > 0.9, "{priority:?}: {settled:?}");
     }
 }
 
 /// The share of 20 Mbit/s that the last of these lanes gets in five minutes, with a turn of 20 s in each, and the queue
 /// that the lanes keep at the end.
-async fn share_with_turns(others: Others, priorities: &[Priority]) -> (f64, Duration) {
+async fn simulate_background_turns(others: Others, priorities: &[Priority]) -> (f64, Duration) {
     let router = Arc::new(Router { bytes_per_second: 2_500_000.0, free_at: Mutex::new(Instant::now()), others });
     let (mut lanes, lines) = (JoinSet::new(), Vec::from_iter(priorities.iter().map(|_| Arc::new(Line::new()))));
     for (line, priority) in lines.iter().zip(priorities) {
-        line.note_ping(TRIP, Some(stamp().wrapping_sub(CLOCKS_APART)));
+        line.record_ping_round_trip(TRIP, Some(clock_micros().wrapping_sub(CLOCKS_APART)));
         lanes.spawn(send_for_ever(Arc::clone(line), *priority, Arc::clone(&router)));
     }
     for _ in 0..5 {
-        lines.iter().for_each(|line| line.give_background_a_turn(Duration::from_secs(20)));
+        lines.iter().for_each(|line| line.start_background_turn(Duration::from_secs(20)));
         sleep(Duration::from_secs(60)).await;
     }
     let share = lines[lines.len() - 1].state().sent_bytes as f64 / router.bytes_per_second / 300.0;
@@ -147,12 +150,12 @@ async fn share_with_turns(others: Others, priorities: &[Priority]) -> (f64, Dura
 async fn repair_keeps_a_share_of_a_line_that_other_people_fill_and_still_gives_way_to_uploads() {
     use Priority::{Background, Foreground, UrgentRepair};
     let busy = Others { there: Duration::from_millis(100), ..Others::default() };
-    let (share, queue) = share_with_turns(busy, &[Background]).await;
+    let (share, queue) = simulate_background_turns(busy, &[Background]).await;
     assert!((0.15..0.4).contains(&share) && queue < TRIP, "{share}, and {queue:?} after the turn");
-    let (share, _) = share_with_turns(busy, &[UrgentRepair]).await;
+    let (share, _) = simulate_background_turns(busy, &[UrgentRepair]).await;
     assert!(share > 0.7, "{share}");
     for repair in [Background, UrgentRepair] {
-        let (share, queue) = share_with_turns(Others::default(), &[Foreground, repair]).await;
+        let (share, queue) = simulate_background_turns(Others::default(), &[Foreground, repair]).await;
         assert!(share < 0.2 && queue < Duration::from_millis(70), "{repair:?}: {share}, {queue:?}");
     }
 }
@@ -163,13 +166,13 @@ async fn uploads_leave_a_line_to_a_reader_at_once_and_take_it_back() {
     let router = Arc::new(Router { bytes_per_second: 2_500_000.0, free_at, others: Others::default() });
     let (mut lanes, [reader, uploads @ ..]) = (JoinSet::new(), [(); 9].map(|()| Arc::new(Line::new())));
     let mut begin = |line: &Arc<Line>, priority| {
-        line.note_ping(TRIP, Some(stamp().wrapping_sub(CLOCKS_APART)));
+        line.record_ping_round_trip(TRIP, Some(clock_micros().wrapping_sub(CLOCKS_APART)));
         lanes.spawn(send_for_ever(Arc::clone(line), priority, Arc::clone(&router)))
     };
     uploads.iter().for_each(|line| drop(begin(line, Priority::Foreground)));
     sleep(RUN).await;
     let (second, reading) = (Duration::from_secs(1), begin(&reader, Priority::FirstChunk));
-    uploads.iter().for_each(|line| line.give_way(second));
+    uploads.iter().for_each(|line| line.yield_to_first_chunks(second));
     sleep(second).await;
     assert!(reader.state().sent_bytes > 1_300_000, "{:?}", reader.state());
     reading.abort();

@@ -74,7 +74,7 @@ impl Window {
             insists_until: Instant::now(),
             turn_ends: Instant::now(),
             gives_way_until: Instant::now(),
-            bytes: bytes_at_first(priority),
+            bytes: initial_window_bytes(priority),
             flying_bytes: 0,
             rests_until: Instant::now(),
             round: Round::new(),
@@ -86,9 +86,9 @@ impl Window {
     }
 
     /// The next piece of a transfer, if there is room for it.
-    pub(super) fn take(&mut self, left_bytes: usize) -> Option<Piece> {
+    pub(super) fn reserve_next_piece(&mut self, left_bytes: usize) -> Option<Piece> {
         if self.rests_until.elapsed() >= STALE_AFTER {
-            self.bytes = self.bytes.min(bytes_at_first(self.priority));
+            self.bytes = self.bytes.min(initial_window_bytes(self.priority));
         }
         let pieces = usize::try_from(self.last_trip.as_millis() / PIECE_TAKES.as_millis()).unwrap_or(usize::MAX).max(2);
         let bytes = match pieces.min(self.bytes / PIECE_BYTES_MIN).min((self.bytes / PIECE_BYTES_USUAL).max(2)) {
@@ -105,30 +105,31 @@ impl Window {
         Some(Piece { bytes, missing_bytes: bytes, sent_at: Instant::now() })
     }
 
-    pub(super) fn give_way(&mut self, during: Duration) {
+    pub(super) fn yield_to_first_chunks(&mut self, during: Duration) {
         if self.priority != Priority::FirstChunk {
             self.gives_way_until = Instant::now() + during;
         }
     }
 
-    pub(super) fn give_turn(&mut self, during: Duration) {
+    pub(super) fn start_background_turn(&mut self, during: Duration) {
         self.turn_ends = Instant::now() + during;
     }
 
-    pub(super) fn note_moving(&mut self) {
+    pub(super) fn record_progress(&mut self) {
         self.rests_until = self.rests_until.max(Instant::now());
     }
 
     /// Takes note of a piece that has waited for `queue` on its way. Returns whether this ends a round in which the line
     /// held the lane back.
-    pub(super) fn arrive(&mut self, piece: Piece, queue: Duration) -> bool {
+    pub(super) fn adjust_on_piece_arrival(&mut self, piece: Piece, queue: Duration) -> bool {
         self.flying_bytes -= piece.bytes;
         self.round.shortest_queue = self.round.shortest_queue.min(queue);
         if piece.sent_at < self.round.began {
             return false;
         }
         let Round { shortest_queue, was_filled, .. } = std::mem::replace(&mut self.round, Round::new());
-        let (way, (usual, gain)) = (piece.sent_at.elapsed().saturating_sub(queue), manners(self.priority));
+        let (way, (usual, gain)) =
+            (piece.sent_at.elapsed().saturating_sub(queue), tolerated_delay_and_gain(self.priority));
         let gives_way = (self.insists_until..self.gives_way_until).contains(&Instant::now());
         let tolerated = match gives_way {
             true => usual / 2,
@@ -152,14 +153,14 @@ impl Window {
             self.rests_until = Instant::now() + rest.min(REST_MAX);
         }
         if self.priority <= Priority::Foreground || shortest_queue > FOREIGN_QUEUE_MIN {
-            self.insist_if_squeezed(if gives_way { 1 } else { GIVING_WAY_ROUNDS });
+            self.compete_harder_if_starved(if gives_way { 1 } else { GIVING_WAY_ROUNDS });
         } else {
             self.squeezed_rounds = 0;
         }
         was_filled && shortest_queue > usual / 2
     }
 
-    fn insist_if_squeezed(&mut self, weight: u32) {
+    fn compete_harder_if_starved(&mut self, weight: u32) {
         let enough_bytes = PIECE_BYTES_MIN * if self.priority == Priority::FirstChunk { 12 } else { 1 };
         let rounds = self.squeezed_rounds.saturating_add(if self.bytes < enough_bytes / 3 { weight } else { 0 });
         self.squeezed_rounds = if self.bytes > enough_bytes { 0 } else { rounds };
@@ -170,22 +171,22 @@ impl Window {
         }
     }
 
-    pub(super) fn abandon(&mut self, piece: Piece) {
+    pub(super) fn abandon_piece(&mut self, piece: Piece) {
         self.flying_bytes -= piece.bytes;
         if piece.sent_at.elapsed() >= STALE_AFTER {
-            self.bytes = self.bytes.min(bytes_at_first(self.priority));
+            self.bytes = self.bytes.min(initial_window_bytes(self.priority));
         }
     }
 }
 
 /// A first chunk is over after a dozen round trips, so it cannot spend them on growing.
-const fn bytes_at_first(priority: Priority) -> usize {
+const fn initial_window_bytes(priority: Priority) -> usize {
     PIECE_BYTES_MIN * if matches!(priority, Priority::FirstChunk) { 8 } else { 2 }
 }
 
 /// The queue that a lane tolerates, and its gain in each round in square roots of its window. The queues of both directions
 /// together stay below the timeout of a Raft message.
-const fn manners(priority: Priority) -> (Duration, usize) {
+const fn tolerated_delay_and_gain(priority: Priority) -> (Duration, usize) {
     let (tolerated_ms, gain) = match priority {
         Priority::FirstChunk => (60, 16),
         Priority::SmallOriginal | Priority::Foreground => (40, 8),

@@ -22,7 +22,7 @@ pub struct Claims(Value);
 
 impl Claims {
     /// The claims of a token that one of these keys has signed.
-    pub fn verified(token: &str, keys: &[Value]) -> Result<Self, Message> {
+    pub fn verify_token(token: &str, keys: &[Value]) -> Result<Self, Message> {
         if token.len() > TOKEN_BYTES_MAX {
             return Err(msg!("sso-token-too-long", max = TOKEN_BYTES_MAX));
         }
@@ -45,49 +45,56 @@ impl Claims {
     }
 
     /// What the provider's UserInfo endpoint says about the subject of this ID token.
-    pub async fn user_info(&self, provider: &Discovery, keys: &[Value], access_token: &str) -> Result<Self, Message> {
-        let url = provider.userinfo_endpoint.as_deref().filter(|url| provider.is_safe(url));
+    pub async fn fetch_user_info(
+        &self,
+        provider: &Discovery,
+        keys: &[Value],
+        access_token: &str,
+    ) -> Result<Self, Message> {
+        let url = provider.userinfo_endpoint.as_deref().filter(|url| provider.has_allowed_url_scheme(url));
         let url = url.ok_or_else(|| msg!("sso-no-userinfo"))?;
         if !(1..=TOKEN_BYTES_MAX).contains(&access_token.len()) {
             return Err(msg!("sso-access-token-invalid", max = TOKEN_BYTES_MAX));
         }
         let failed = |reason: Message| msg!("http-no-response", url, reason);
         let request = http::Request::get(url).header(http::header::AUTHORIZATION, format!("Bearer {access_token}"));
-        let answer = web::send(request.body(Vec::new()).map_err(Message::prose)?).await.map_err(failed)?;
+        let answer = web::send_without_redirects(request.body(Vec::new()).map_err(Message::english_prose)?)
+            .await
+            .map_err(failed)?;
         if answer.status() != http::StatusCode::OK {
             return Err(failed(Message::text(format!("HTTP {}", answer.status().as_u16()))));
         }
         let told = serde_json::from_slice(answer.body())
             .map(Self)
-            .or_else(|_| Self::verified(String::from_utf8_lossy(answer.body()).trim(), keys))
+            .or_else(|_| Self::verify_token(String::from_utf8_lossy(answer.body()).trim(), keys))
             .map_err(|_| msg!("sso-userinfo-unreadable"))?;
         // An access token may be anybody's (OpenID Connect Core, 5.3.2).
-        if told.text("sub").ok() != Some(self.text("sub")?) {
+        if told.claim_as_text("sub").ok() != Some(self.claim_as_text("sub")?) {
             return Err(msg!("sso-userinfo-other-subject"));
         }
         Ok(told)
     }
 
     /// The account that this claim names: in this ID token, or else at UserInfo.
-    pub async fn account(
+    pub async fn resolve_account(
         &self,
         claim: &str,
         (provider, keys): (&Discovery, &[Value]),
         access_token: &str,
     ) -> Result<String, Message> {
-        if let Ok(account) = self.text(claim) {
+        if let Ok(account) = self.claim_as_text(claim) {
             return Ok(account);
         }
-        let told = self.user_info(provider, keys, access_token).await;
+        let told = self.fetch_user_info(provider, keys, access_token).await;
         let told = told.map_err(|why| msg!("sso-claim-needs-userinfo", claim, why))?;
-        told.text(claim).map_err(|_| msg!("sso-claim-nowhere", claim))
+        told.claim_as_text(claim).map_err(|_| msg!("sso-claim-nowhere", claim))
     }
 
-    pub fn all(&self) -> impl Iterator<Item = (&String, &Value)> {
+    pub fn iter(&self) -> impl Iterator<Item = (&String, &Value)> {
         self.0.as_object().into_iter().flatten()
     }
 
-    pub fn text(&self, claim: &str) -> Result<String, Message> {
+    pub fn claim_as_text(&self, claim: &str) -> Result<String, Message> {
         match &self.0[claim] {
             Value::String(text) if !text.is_empty() => Ok(text.clone()),
             Value::Number(number) if number.is_u64() => Ok(number.to_string()),
@@ -96,20 +103,20 @@ impl Claims {
     }
 
     /// A claim in seconds, which may have a fraction.
-    pub fn time(&self, claim: &str) -> Result<UnixMillis, Message> {
+    pub fn claim_as_time(&self, claim: &str) -> Result<UnixMillis, Message> {
         let seconds = self.0[claim].as_f64().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
         let unix_ms = seconds.and_then(|seconds| i64::try_from(seconds.as_millis()).ok());
         unix_ms.map(UnixMillis).ok_or_else(|| msg!("sso-token-lacks-claim", claim))
     }
 
     /// From when the token counts.
-    pub fn issued_at(&self) -> Result<UnixMillis, Message> {
-        Ok(self.time("iat")?.max(self.time("nbf").unwrap_or_default()))
+    pub fn valid_from(&self) -> Result<UnixMillis, Message> {
+        Ok(self.claim_as_time("iat")?.max(self.claim_as_time("nbf").unwrap_or_default()))
     }
 
     /// The client that a token was issued to: its only audience, or the one that it names as its party.
     #[must_use]
-    pub fn client(&self) -> Option<&str> {
+    pub fn authorized_client_id(&self) -> Option<&str> {
         let audiences = self.0["aud"].as_array().map_or_else(|| std::slice::from_ref(&self.0["aud"]), Vec::as_slice);
         match (audiences, &self.0["azp"]) {
             ([only], Value::Null) => only.as_str(),
@@ -130,7 +137,7 @@ mod tests {
         let key = EncodingKey::from_secret(b"abc").expect("a key");
         let token = jsonwebtoken::encode(&Header::new(Algorithm::HS256), &json!({ "sub": "a" }), &key).expect("signs");
         for token in [&*token, "eyJhbGciOiJub25lIn0.eyJzdWIiOiJhIn0.", ""] {
-            let refused = Claims::verified(token, &[json!({ "kty": "oct", "k": "YWJj" })]).expect_err(token);
+            let refused = Claims::verify_token(token, &[json!({ "kty": "oct", "k": "YWJj" })]).expect_err(token);
             assert_eq!(refused.id(), Some("sso-token-unreadable"));
         }
     }
@@ -145,7 +152,7 @@ mod tests {
             (json!({ "aud": "a", "azp": "b" }), None),
             (json!({}), None),
         ] {
-            assert_eq!(Claims(claims.clone()).client(), client, "{claims}");
+            assert_eq!(Claims(claims.clone()).authorized_client_id(), client, "{claims}");
         }
     }
 }

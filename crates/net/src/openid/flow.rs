@@ -13,7 +13,7 @@ use oauth2::{
 };
 use strongroom_types::{Message, Refusal, msg};
 
-use super::{Discovery, unusable};
+use super::{Discovery, provider_unusable_refusal};
 use crate::web;
 
 /// The `state` of `sso test` begins so. A console leaves the code that comes with it unspent.
@@ -75,12 +75,14 @@ type Client<Endpoint> = oauth2::Client<
 
 impl ProviderClient<'_> {
     /// Where the browser goes to sign on.
-    pub fn address(&self, question: SignOnRequest<'_>) -> Result<String, Refusal> {
-        let client = self.client()?;
+    pub fn authorization_url(&self, question: SignOnRequest<'_>) -> Result<String, Refusal> {
+        let client = self.build_oauth_client()?;
         let asked = client
             .authorize_url(|| CsrfToken::new(question.state.to_owned()))
-            .set_pkce_challenge(PkceCodeChallenge::from_code_verifier_sha256(&self.verifier()))
-            .add_scopes(self.provider.scopes_for(question.claim).into_iter().map(|scope| Scope::new(scope.to_owned())))
+            .set_pkce_challenge(PkceCodeChallenge::from_code_verifier_sha256(&self.pkce_verifier()))
+            .add_scopes(
+                self.provider.scopes_for_claim(question.claim).into_iter().map(|scope| Scope::new(scope.to_owned())),
+            )
             .add_extra_param("max_age", question.idle_minutes.saturating_mul(60).to_string())
             .add_extra_param("nonce", question.nonce);
         let asked = match question.prompt {
@@ -92,28 +94,31 @@ impl ProviderClient<'_> {
     }
 
     /// Exchanges a code. A provider does not publish in which of its ways this client must show its secret, so each is tried.
-    pub async fn redeem(&self, code: &str) -> Result<Tokens, Refusal> {
-        let send = |request| async { web::send(request).await.map_err(Message::into_error) };
-        for way in self.ways() {
-            let client = self.client()?.set_auth_type(way);
+    pub async fn redeem_code(&self, code: &str) -> Result<Tokens, Refusal> {
+        let send = |request| async { web::send_without_redirects(request).await.map_err(Message::into_error) };
+        for way in self.auth_methods_to_try() {
+            let client = self.build_oauth_client()?.set_auth_type(way);
             let exchange = client.exchange_code(AuthorizationCode::new(code.to_owned()));
-            let error = match Box::pin(exchange.set_pkce_verifier(self.verifier()).request_async(&send)).await {
+            let error = match Box::pin(exchange.set_pkce_verifier(self.pkce_verifier()).request_async(&send)).await {
                 Ok(tokens) => return Ok(tokens),
                 Err(RequestTokenError::ServerResponse(said)) => said,
                 // Some providers answer an error with the status 200.
                 Err(RequestTokenError::Parse(error, body)) => serde_json::from_slice::<BasicErrorResponse>(&body)
-                    .map_err(|_| unusable(msg!("sso-tokens-unreadable", error = Message::prose(error))))?,
-                Err(other) => return Err(unusable(Message::of_error(&other))),
+                    .map_err(|_| {
+                        provider_unusable_refusal(msg!("sso-tokens-unreadable", error = Message::english_prose(error)))
+                    })?,
+                Err(other) => return Err(provider_unusable_refusal(Message::from_error(&other))),
             };
             if !["invalid_client", "unauthorized_client"].contains(&error.error().as_ref()) {
-                return Err(unusable(msg!("sso-provider-refused", code = error.error().to_string())));
+                return Err(provider_unusable_refusal(msg!("sso-provider-refused", code = error.error().to_string())));
             }
         }
-        Err(unusable(msg!("sso-secret-refused")))
+        Err(provider_unusable_refusal(msg!("sso-secret-refused")))
     }
 
-    fn ways(&self) -> Vec<AuthType> {
-        let offers = |way| super::lists(&self.provider.token_endpoint_auth_methods_supported, way) == Some(true);
+    fn auth_methods_to_try(&self) -> Vec<AuthType> {
+        let offers =
+            |way| super::contains_word(&self.provider.token_endpoint_auth_methods_supported, way) == Some(true);
         match (offers("client_secret_basic"), offers("client_secret_post")) {
             (_, false) => vec![AuthType::BasicAuth],
             (true, true) => vec![AuthType::BasicAuth, AuthType::RequestBody],
@@ -121,8 +126,8 @@ impl ProviderClient<'_> {
         }
     }
 
-    fn client(&self) -> Result<Client<EndpointSet>, Refusal> {
-        let invalid = |error| unusable(Message::prose(error));
+    fn build_oauth_client(&self) -> Result<Client<EndpointSet>, Refusal> {
+        let invalid = |error| provider_unusable_refusal(Message::english_prose(error));
         Ok(Client::<EndpointNotSet>::new(ClientId::new(self.client_id.to_owned()))
             .set_client_secret(ClientSecret::new(self.secret.to_owned()))
             .set_auth_uri(AuthUrl::new(self.provider.authorization_endpoint.clone()).map_err(invalid)?)
@@ -130,19 +135,19 @@ impl ProviderClient<'_> {
             .set_redirect_uri(RedirectUrl::new(self.redirect.to_owned()).map_err(invalid)?))
     }
 
-    fn verifier(&self) -> PkceCodeVerifier {
+    fn pkce_verifier(&self) -> PkceCodeVerifier {
         PkceCodeVerifier::new(hex::encode(self.verifier))
     }
 }
 
 impl Tokens {
     #[must_use]
-    pub fn id(&self) -> &str {
+    pub fn id_token(&self) -> &str {
         self.id_token.secret()
     }
 
     #[must_use]
-    pub fn access(&self) -> &str {
+    pub fn access_token(&self) -> &str {
         self.access_token.secret()
     }
 }

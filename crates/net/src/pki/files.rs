@@ -10,22 +10,23 @@ use super::{PkiError, PrivateKeyPem};
 
 /// Writes a private key so that only its owner can read it (mode 0600), replacing what was there. An error leaves the
 /// old file.
-pub fn write_private(path: &Path, key: &PrivateKeyPem) -> Result<(), PkiError> {
-    replace(path, key.expose().as_bytes(), 0o600).map_err(|source| PkiError::Write { path: path.to_owned(), source })
+pub fn write_private_key(path: &Path, key: &PrivateKeyPem) -> Result<(), PkiError> {
+    replace_atomically(path, key.expose().as_bytes(), 0o600)
+        .map_err(|source| PkiError::Write { path: path.to_owned(), source })
 }
 
-/// As [`write_private`], for any other secret.
+/// As [`write_private_key`], for any other secret.
 pub fn write_secret(path: &Path, secret: &[u8]) -> Result<(), PkiError> {
-    replace(path, secret, 0o600).map_err(|source| PkiError::Write { path: path.to_owned(), source })
+    replace_atomically(path, secret, 0o600).map_err(|source| PkiError::Write { path: path.to_owned(), source })
 }
 
 /// Writes a certificate for all to read (mode 0644), replacing what was there. An error leaves the old file.
-pub fn write_public(path: &Path, pem: &str) -> Result<(), PkiError> {
-    replace(path, pem.as_bytes(), 0o644).map_err(|source| PkiError::Write { path: path.to_owned(), source })
+pub fn write_certificate(path: &Path, pem: &str) -> Result<(), PkiError> {
+    replace_atomically(path, pem.as_bytes(), 0o644).map_err(|source| PkiError::Write { path: path.to_owned(), source })
 }
 
-fn replace(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
-    let beside = beside(path);
+fn replace_atomically(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
+    let beside = draft_path(path);
     // A leftover of a crash may have another mode, and `mode` is heeded only where the file is made.
     match fs::remove_file(&beside) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
@@ -41,7 +42,7 @@ fn replace(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
     }
 }
 
-fn beside(path: &Path) -> PathBuf {
+fn draft_path(path: &Path) -> PathBuf {
     let mut name = OsString::from(".");
     name.push(path.file_name().unwrap_or_default());
     name.push(".new");

@@ -12,8 +12,8 @@ const ROUNDS: u32 = 600_000;
 
 impl PrivateKeyPem {
     /// The same key, which only the passphrase opens. The random bytes are used for this alone.
-    pub fn locked(&self, passphrase: &str, random: [u8; 32]) -> Result<Self, PkiError> {
-        let wrong = |error: pkcs8::Error| PkiError::NotAKey(Message::prose(error));
+    pub fn encrypt_with_passphrase(&self, passphrase: &str, random: [u8; 32]) -> Result<Self, PkiError> {
+        let wrong = |error: pkcs8::Error| PkiError::NotAKey(Message::english_prose(error));
         let (_, plain) = SecretDocument::from_pem(self.expose()).map_err(|error| wrong(error.into()))?;
         let (salt, iv) = random.split_at(16);
         let iv = iv.try_into().expect("half of 32 bytes");
@@ -34,7 +34,7 @@ impl PrivateKeyPem {
 
     /// Opens a key that was locked.
     pub fn unlock(pem: &str, passphrase: &str) -> Result<Self, PkiError> {
-        let wrong = |error: pkcs8::Error| PkiError::NotAKey(Message::prose(error));
+        let wrong = |error: pkcs8::Error| PkiError::NotAKey(Message::english_prose(error));
         let (_, locked) = SecretDocument::from_pem(pem).map_err(|error| wrong(error.into()))?;
         let locked = EncryptedPrivateKeyInfo::try_from(locked.as_bytes()).map_err(wrong)?;
         // One wrong passphrase in 256 passes the decryption.

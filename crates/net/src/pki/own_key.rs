@@ -22,7 +22,7 @@ impl OwnKey {
 
     /// Reads one in PEM.
     pub fn load(pem: &str) -> Result<Self, PkiError> {
-        KeyPair::from_pem(pem).map(Self).map_err(|error| PkiError::NotAKey(Message::prose(error)))
+        KeyPair::from_pem(pem).map(Self).map_err(|error| PkiError::NotAKey(Message::english_prose(error)))
     }
 
     #[must_use]
@@ -32,17 +32,17 @@ impl OwnKey {
 
     /// The public half in DER (SubjectPublicKeyInfo).
     #[must_use]
-    pub fn public(&self) -> Vec<u8> {
+    pub fn public_key_der(&self) -> Vec<u8> {
         self.0.subject_public_key_info()
     }
 
     /// A request for a certificate (PKCS #10) in PEM, as `openssl req -new` makes it.
-    pub fn request(&self, name: &str) -> Result<String, PkiError> {
-        request(&self.0, name)
+    pub fn signing_request(&self, name: &str) -> Result<String, PkiError> {
+        build_signing_request(&self.0, name)
     }
 }
 
-pub(super) fn request(key: &impl rcgen::SigningKey, name: &str) -> Result<String, PkiError> {
+pub(super) fn build_signing_request(key: &impl rcgen::SigningKey, name: &str) -> Result<String, PkiError> {
     let mut params = CertificateParams::default();
     params.distinguished_name = DistinguishedName::new();
     params.distinguished_name.push(DnType::CommonName, name);
@@ -59,7 +59,7 @@ pub struct CertificateRequest {
 }
 
 /// Reads a request for a certificate, whose signature shows that the key is theirs, or a public key alone; both in PEM.
-pub fn asked(pem: &[u8]) -> Result<CertificateRequest, PkiError> {
+pub fn parse_signing_request(pem: &[u8]) -> Result<CertificateRequest, PkiError> {
     let wrong = |error: String| PkiError::NotARequest(error);
     if let Ok(request) = CertificateSigningRequestDer::from_pem_slice(pem) {
         CertificateSigningRequestParams::from_der(&request).map_err(|error| wrong(error.to_string()))?;

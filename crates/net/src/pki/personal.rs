@@ -45,23 +45,23 @@ pub struct TokenKey {
 }
 
 /// Sets how this process asks. Without it, only programs that name a file can open a protected key.
-pub fn ask_with(ask: Box<AskSecret>) {
+pub fn set_secret_prompt(ask: Box<AskSecret>) {
     ASK.get_or_init(|| ask);
 }
 
 /// Whether the key file with this text needs a passphrase or a PIN.
 #[must_use]
-pub fn is_protected(text: &str) -> bool {
-    PrivateKeyPem::is_locked(text) || Uri::begins(text)
+pub fn needs_passphrase_or_pin(text: &str) -> bool {
+    PrivateKeyPem::is_locked(text) || Uri::is_token_uri(text)
 }
 
 /// Ends the sitting of the key file with this text. False if it had none.
-pub fn lock(text: &str) -> bool {
-    remembered(&name_of(text)).is_some_and(|key| key.invalidate().is_ok())
+pub fn forget_unlocked_key(text: &str) -> bool {
+    find_in_session_keyring(&keyring_entry_name(text)).is_some_and(|key| key.invalidate().is_ok())
 }
 
 /// The passphrase that a program has named.
-pub fn named_secret() -> Result<Option<Zeroizing<String>>, PkiError> {
+pub fn read_passphrase_from_env_file() -> Result<Option<Zeroizing<String>>, PkiError> {
     let Some(path) = std::env::var_os(SECRET_VARIABLE).filter(|path| !path.is_empty()) else { return Ok(None) };
     let unreadable = |error| PkiError::NotOpened(msg!("file-unreadable-with-error", path = Path::new(&path), error));
     let text = Zeroizing::new(text_file::read(&path).map_err(unreadable)?);
@@ -71,35 +71,39 @@ pub fn named_secret() -> Result<Option<Zeroizing<String>>, PkiError> {
 impl PersonalKey {
     /// Opens the key file at `path`, which has this text.
     pub fn open(path: &Path, text: &str) -> Result<Self, PkiError> {
-        Self::reach(path, text, false)
+        Self::open_or_create(path, text, false)
     }
 
     /// Has a token generate the key, unless it has one with this label. The text of its key file is the URI.
-    pub fn create_in(path: &Path, uri: &Uri) -> Result<Self, PkiError> {
-        Self::reach(path, uri.as_str(), true)
+    pub fn create_in_token(path: &Path, uri: &Uri) -> Result<Self, PkiError> {
+        Self::open_or_create(path, uri.as_str(), true)
     }
 
-    fn reach(path: &Path, text: &str, may_create: bool) -> Result<Self, PkiError> {
-        if !is_protected(text) {
+    fn open_or_create(path: &Path, text: &str, may_create: bool) -> Result<Self, PkiError> {
+        if !needs_passphrase_or_pin(text) {
             return Ok(Self::InFile(PrivateKeyPem(Zeroizing::new(text.to_owned()))));
         }
         // Held while a person is asked, so that two threads ask once.
-        let (mut opened, name) = (OPENED.lock().unwrap_or_else(PoisonError::into_inner), name_of(text));
+        let (mut opened, name) = (OPENED.lock().unwrap_or_else(PoisonError::into_inner), keyring_entry_name(text));
         if let Some(key) = opened.get(&name) {
             return Ok(key.clone());
         }
-        let key = match Uri::begins(text).then(|| text.parse::<Uri>()).transpose()? {
-            Some(uri) if uri.pin_source.is_some() => TokenKey::of(Token::unattended(uri)?, may_create)?,
+        let key = match Uri::is_token_uri(text).then(|| text.parse::<Uri>()).transpose()? {
+            Some(uri) if uri.pin_source.is_some() => {
+                TokenKey::open_as_personal_key(Token::open_with_pin_file(uri)?, may_create)?
+            }
             Some(uri) => {
-                let open = |pin| TokenKey::of(Token::new(uri.clone(), pin), may_create);
-                in_sitting(&name, &msg!("label-token-pin", path), Ok, open)?
+                let open = |pin| TokenKey::open_as_personal_key(Token::new(uri.clone(), pin), may_create);
+                unlock_with_session_cache(&name, &msg!("label-token-pin", path), Ok, open)?
             }
             // It is never tried as a PIN: a few commands would lock the token.
-            None if let Some(passphrase) = named_secret()? => Self::InFile(PrivateKeyPem::unlock(text, &passphrase)?),
+            None if let Some(passphrase) = read_passphrase_from_env_file()? => {
+                Self::InFile(PrivateKeyPem::unlock(text, &passphrase)?)
+            }
             None => {
                 let unlock = |passphrase: Zeroizing<String>| Ok(PrivateKeyPem::unlock(text, &passphrase)?.0);
                 let open = |pem| Ok(Self::InFile(PrivateKeyPem(pem)));
-                in_sitting(&name, &msg!("label-key-passphrase", path), unlock, open)?
+                unlock_with_session_cache(&name, &msg!("label-key-passphrase", path), unlock, open)?
             }
         };
         opened.insert(name, key.clone());
@@ -107,30 +111,30 @@ impl PersonalKey {
     }
 
     /// The public half in DER (SubjectPublicKeyInfo).
-    pub fn public(&self) -> Result<Vec<u8>, PkiError> {
+    pub fn public_key_der(&self) -> Result<Vec<u8>, PkiError> {
         match self {
-            Self::InFile(pem) => Ok(OwnKey::load(pem.expose())?.public()),
+            Self::InFile(pem) => Ok(OwnKey::load(pem.expose())?.public_key_der()),
             Self::InToken(key) => Ok(rcgen::PublicKeyData::subject_public_key_info(&**key)),
         }
     }
 
     /// A request for a certificate (PKCS #10) in PEM.
-    pub fn request(&self, name: &str) -> Result<String, PkiError> {
+    pub fn signing_request(&self, name: &str) -> Result<String, PkiError> {
         match self {
-            Self::InFile(pem) => OwnKey::load(pem.expose())?.request(name),
-            Self::InToken(key) => own_key::request(&**key, name),
+            Self::InFile(pem) => OwnKey::load(pem.expose())?.signing_request(name),
+            Self::InToken(key) => own_key::build_signing_request(&**key, name),
         }
     }
 }
 
 /// `unlock` makes of a person's answer what the sitting keeps, and `open` makes the key of that.
-fn in_sitting(
+fn unlock_with_session_cache(
     name: &str,
     question: &Message,
     unlock: impl Fn(Zeroizing<String>) -> Result<Zeroizing<String>, PkiError>,
     open: impl Fn(Zeroizing<String>) -> Result<PersonalKey, PkiError>,
 ) -> Result<PersonalKey, PkiError> {
-    if let Some(entry) = remembered(name)
+    if let Some(entry) = find_in_session_keyring(name)
         && let Some(kept) = entry.read_to_vec().ok().and_then(|bytes| String::from_utf8(bytes).ok())
     {
         let opened = open(Zeroizing::new(kept));
@@ -141,7 +145,7 @@ fn in_sitting(
     let ask = ASK.get().ok_or_else(|| PkiError::NotOpened(msg!("key-needs-terminal")))?;
     let kept = unlock(ask(question).map_err(PkiError::NotOpened)?)?;
     let key = open(kept.clone())?;
-    if let Some(entry) = session().and_then(|ring| ring.add_key(name, kept.as_bytes()).ok())
+    if let Some(entry) = session_keyring().and_then(|ring| ring.add_key(name, kept.as_bytes()).ok())
         && entry.set_timeout(SITTING_SECONDS).is_err()
     {
         let _ = entry.invalidate();
@@ -149,20 +153,20 @@ fn in_sitting(
     Ok(key)
 }
 
-fn session() -> Option<KeyRing> {
+fn session_keyring() -> Option<KeyRing> {
     KeyRing::from_special_id(KeyRingIdentifier::Session, false).ok()
 }
 
-fn remembered(name: &str) -> Option<Key> {
-    session()?.search(name).ok()
+fn find_in_session_keyring(name: &str) -> Option<Key> {
+    session_keyring()?.search(name).ok()
 }
 
-fn name_of(text: &str) -> String {
+fn keyring_entry_name(text: &str) -> String {
     format!("strongroom:{}", hex::encode(Sha256::digest(text.trim())))
 }
 
 impl TokenKey {
-    fn of(token: Token, may_create: bool) -> Result<PersonalKey, PkiError> {
+    fn open_as_personal_key(token: Token, may_create: bool) -> Result<PersonalKey, PkiError> {
         if may_create {
             token.create_signing_key()?;
         }

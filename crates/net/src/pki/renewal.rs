@@ -15,8 +15,8 @@ use strongroom_types::{Message, NodeId, UnixMillis, msg};
 use zeroize::Zeroizing;
 
 use super::{Authority, AuthorityKind, CertificateUse, PkiError, Validity, certificate};
+use crate::pki::certificate::COMMON_NAME;
 
-pub(super) const COMMON_NAME: &str = "Strongroom renewal authority";
 /// How long a certificate is good that a node shows clients.
 pub const SERVER_DAYS: u32 = 90;
 /// It is renewed from this long before its end: a third of its life.
@@ -37,9 +37,9 @@ impl RenewalAuthority {
         if clients.kind != AuthorityKind::Client {
             return Err(PkiError::NotThisAuthority { kind: clients.kind, usage: CertificateUse::Server });
         }
-        let validity = clients.whole_life(now).checked()?;
+        let validity = clients.validity_from_now_to_own_end(now).validate()?;
         let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
-        let mut params = super::params(COMMON_NAME, validity, &key, &[])?;
+        let mut params = super::certificate_params(COMMON_NAME, validity, &key, &[])?;
         params.distinguished_name.push(DnType::OrganizationName, clients.cluster.to_string());
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.use_authority_key_identifier_extension = true;
@@ -52,13 +52,13 @@ impl RenewalAuthority {
 
     /// Reads certificate and key.
     pub fn load(pem: &str) -> Result<Self, PkiError> {
-        let facts = certificate::inspect(pem.as_bytes())?;
+        let facts = certificate::parse_facts(pem.as_bytes())?;
         if facts.subject != COMMON_NAME || facts.usage != CertificateUse::Authority {
             return Err(PkiError::NotAnAuthority { subject: facts.subject });
         }
         let start = pem.find("-----BEGIN PRIVATE KEY").ok_or_else(|| PkiError::NotAKey(msg!("none-present")))?;
         let (certificate_pem, key_pem) = pem.split_at(start);
-        let key = KeyPair::from_pem(key_pem).map_err(|error| PkiError::NotAKey(Message::prose(error)))?;
+        let key = KeyPair::from_pem(key_pem).map_err(|error| PkiError::NotAKey(Message::english_prose(error)))?;
         if certificate::key_hash_of_spki(&rcgen::PublicKeyData::subject_public_key_info(&key)) != facts.key_hash {
             return Err(PkiError::KeyMismatch { subject: facts.subject });
         }
@@ -72,14 +72,14 @@ impl RenewalAuthority {
 
     /// Certificate and key, for a file that only its owner may read.
     #[must_use]
-    pub fn expose(&self) -> &str {
+    pub fn expose_certificate_and_key(&self) -> &str {
         &self.pem
     }
 
     /// The next certificate of a node: for a key that it has drawn anew (SubjectPublicKeyInfo in DER) and the names of the one that it
     /// shows clients, which the authority in `clients_pem` signed, or a voter for it. It comes with what proves it to clients.
     /// It is good at every instant that `now` may be, so that clocks which are ahead lock no client out.
-    pub fn renew(
+    pub fn renew_server_certificate(
         &self,
         shown: &str,
         key: &[u8],
@@ -89,14 +89,14 @@ impl RenewalAuthority {
     ) -> Result<String, PkiError> {
         let old = certificate::parse(shown.as_bytes())?;
         let is_its_own = old.facts.usage == CertificateUse::Server && old.facts.subject == node.to_string();
-        if !is_its_own || !certificate::is_proved_by(&old, shown, clients_pem)? {
+        if !is_its_own || !certificate::is_signed_by_authority(&old, shown, clients_pem)? {
             return Err(PkiError::IssuedByAnother { subject: old.facts.subject });
         }
         let key = SubjectPublicKeyInfo::from_der(key)?;
-        let not_after = Validity::days_from(*now.end(), SERVER_DAYS).not_after.min(self.not_after);
-        let validity = Validity { not_after, ..Validity::days_from(*now.start(), 0) };
+        let not_after = Validity::for_days_from(*now.end(), SERVER_DAYS).not_after.min(self.not_after);
+        let validity = Validity { not_after, ..Validity::for_days_from(*now.start(), 0) };
         let usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
-        let leaf = super::signed(&self.issuer, &old.facts.subject, usages, &old.hosts, validity, &key)?;
+        let leaf = super::sign_leaf(&self.issuer, &old.facts.subject, usages, &old.hosts, validity, &key)?;
         Ok(leaf + &self.certificate_pem)
     }
 }
@@ -109,16 +109,16 @@ impl std::fmt::Debug for RenewalAuthority {
 
 /// Whether a certificate was made under clocks that were ahead: it has not begun, or voters gave it longer than they ever do.
 #[must_use]
-pub fn is_misdated(shown: &str, now: UnixMillis) -> bool {
+pub fn is_dated_ahead(shown: &str, now: UnixMillis) -> bool {
     let is_of_voters = shown.matches("-----BEGIN CERTIFICATE").count() > 1;
-    let latest = Validity::days_from(now, SERVER_DAYS + 1).not_after;
-    certificate::inspect(shown.as_bytes())
+    let latest = Validity::for_days_from(now, SERVER_DAYS + 1).not_after;
+    certificate::parse_facts(shown.as_bytes())
         .is_ok_and(|facts| facts.not_before > now || is_of_voters && facts.not_after > latest)
 }
 
 /// Refuses what a voter gave in place of `shown`, unless it is for this key and the same names and use, clients of the authority in
 /// `clients_pem` take it, and it ends later or mends a wrong date.
-pub fn check_renewed(
+pub fn check_renewed_certificate(
     shown: &str,
     renewed: &str,
     key: &[u8],
@@ -129,9 +129,9 @@ pub fn check_renewed(
     let (old, new) = (old?, new?);
     let is_the_same = new.spki == key
         && (&old.facts.subject, old.facts.usage, &old.hosts) == (&new.facts.subject, new.facts.usage, &new.hosts);
-    let end_before = if is_misdated(shown, now) { now } else { old.facts.not_after };
-    let is_later = new.facts.not_after > end_before && !is_misdated(renewed, now);
-    if is_the_same && is_later && certificate::is_proved_by(&new, renewed, clients_pem)? {
+    let end_before = if is_dated_ahead(shown, now) { now } else { old.facts.not_after };
+    let is_later = new.facts.not_after > end_before && !is_dated_ahead(renewed, now);
+    if is_the_same && is_later && certificate::is_signed_by_authority(&new, renewed, clients_pem)? {
         return Ok(());
     }
     Err(PkiError::NotRenewed { subject: old.facts.subject })
@@ -142,79 +142,90 @@ mod tests {
     use strongroom_types::ClusterId;
 
     use super::*;
-    use crate::pki::{OwnKey, inspect};
+    use crate::pki::{OwnKey, parse_facts};
 
     const NOW: UnixMillis = UnixMillis(1_780_000_000_000);
 
-    fn authority(kind: AuthorityKind) -> Authority {
+    fn new_authority(kind: AuthorityKind) -> Authority {
         Authority::create(kind, ClusterId::new([7; 16]), NOW).expect("an authority")
     }
 
-    fn server(clients: &Authority, name: &str) -> String {
+    fn issue_server_certificate(clients: &Authority, name: &str) -> String {
         let hosts = ["n1.example.org".to_owned(), "192.0.2.1".to_owned()];
-        clients.issue_server(name, &hosts, Validity::days_from(NOW, 1)).expect("issued").certificate_pem
+        clients.issue_server_certificate(name, &hosts, Validity::for_days_from(NOW, 1)).expect("issued").certificate_pem
     }
 
-    fn key() -> Vec<u8> {
-        OwnKey::create().expect("a key").public()
+    fn new_public_key() -> Vec<u8> {
+        OwnKey::create().expect("a key").public_key_der()
     }
 
     #[test]
     fn voters_renew_what_a_node_shows_clients_again_and_again() {
-        let clients = authority(AuthorityKind::Client);
-        let renewal = RenewalAuthority::load(RenewalAuthority::create(&clients, NOW).expect("made").expose())
-            .expect("reads back");
+        let clients = new_authority(AuthorityKind::Client);
+        let renewal =
+            RenewalAuthority::load(RenewalAuthority::create(&clients, NOW).expect("made").expose_certificate_and_key())
+                .expect("reads back");
         let ca = clients.certificate_pem().as_bytes();
-        let mut shown = server(&clients, "n1");
+        let mut shown = issue_server_certificate(&clients, "n1");
         for days in [400, 800] {
             // Long after the last one has ended.
-            let (key, now) = (key(), NOW.plus_ms(days * super::super::DAY_MS));
-            let next = renewal.renew(&shown, &key, NodeId(1), ca, now..=now).expect("renewed");
-            check_renewed(&shown, &next, &key, ca, now).expect("takes its place");
+            let (key, now) = (new_public_key(), NOW.plus_ms(days * super::super::DAY_MS));
+            let next = renewal.renew_server_certificate(&shown, &key, NodeId(1), ca, now..=now).expect("renewed");
+            check_renewed_certificate(&shown, &next, &key, ca, now).expect("takes its place");
             let before = certificate::public_key_of_certificate(shown.as_bytes()).expect("a certificate");
             for (old, new, key) in [(&next, &shown, &before), (&shown, &next, &before)] {
-                assert!(matches!(check_renewed(old, new, key, ca, now), Err(PkiError::NotRenewed { .. })));
+                assert!(matches!(check_renewed_certificate(old, new, key, ca, now), Err(PkiError::NotRenewed { .. })));
             }
             shown = next;
         }
-        let facts = inspect(shown.as_bytes()).expect("a certificate");
+        let facts = parse_facts(shown.as_bytes()).expect("a certificate");
         assert_eq!(facts.not_after, NOW.plus_ms((800 + i64::from(SERVER_DAYS)) * super::super::DAY_MS));
     }
 
     #[test]
     fn what_was_renewed_under_clocks_that_were_ahead_is_replaced() {
-        let clients = authority(AuthorityKind::Client);
-        let (renewal, key) = (RenewalAuthority::create(&clients, NOW).expect("made"), key());
+        let clients = new_authority(AuthorityKind::Client);
+        let (renewal, key) = (RenewalAuthority::create(&clients, NOW).expect("made"), new_public_key());
         let (ca, ahead) = (clients.certificate_pem().as_bytes(), NOW.plus_ms(365 * super::super::DAY_MS));
-        let renewed = |now| renewal.renew(&server(&clients, "n1"), &key, NodeId(1), ca, now).expect("renewed");
-        assert!(inspect(renewed(NOW..=ahead).as_bytes()).expect("a certificate").not_before < NOW);
+        let renewed = |now| {
+            renewal
+                .renew_server_certificate(&issue_server_certificate(&clients, "n1"), &key, NodeId(1), ca, now)
+                .expect("renewed")
+        };
+        assert!(parse_facts(renewed(NOW..=ahead).as_bytes()).expect("a certificate").not_before < NOW);
         for wrong in [renewed(NOW..=ahead), renewed(ahead..=ahead)] {
-            check_renewed(&wrong, &renewed(NOW..=NOW), &key, ca, NOW).expect("takes its place");
-            check_renewed(&renewed(NOW..=NOW), &wrong, &key, ca, NOW).expect_err("is misdated");
+            check_renewed_certificate(&wrong, &renewed(NOW..=NOW), &key, ca, NOW).expect("takes its place");
+            check_renewed_certificate(&renewed(NOW..=NOW), &wrong, &key, ca, NOW).expect_err("is misdated");
         }
     }
 
     #[test]
     fn nobody_gets_the_certificate_of_another_or_for_another_use() {
-        let (clients, other) = (authority(AuthorityKind::Client), authority(AuthorityKind::Client));
+        let (clients, other) = (new_authority(AuthorityKind::Client), new_authority(AuthorityKind::Client));
         let renewal = RenewalAuthority::create(&clients, NOW).expect("made");
         let ca = clients.certificate_pem().as_bytes();
-        let person = clients.issue_client("n1", Validity::days_from(NOW, 1)).expect("issued").certificate_pem;
+        let person =
+            clients.issue_client_certificate("n1", Validity::for_days_from(NOW, 1)).expect("issued").certificate_pem;
         for (what, shown) in [
-            ("another node's", server(&clients, "n2")),
-            ("of another authority of the same name", server(&other, "n1")),
+            ("another node's", issue_server_certificate(&clients, "n2")),
+            ("of another authority of the same name", issue_server_certificate(&other, "n1")),
             ("a person's", person),
         ] {
-            let refused = renewal.renew(&shown, &key(), NodeId(1), ca, NOW..=NOW);
+            let refused = renewal.renew_server_certificate(&shown, &new_public_key(), NodeId(1), ca, NOW..=NOW);
             assert!(matches!(refused, Err(PkiError::IssuedByAnother { .. })), "{what}: {refused:?}");
         }
-        assert!(RenewalAuthority::create(&authority(AuthorityKind::Peer), NOW).is_err(), "nodes need none");
+        assert!(RenewalAuthority::create(&new_authority(AuthorityKind::Peer), NOW).is_err(), "nodes need none");
         let foreign = RenewalAuthority::create(&other, NOW).expect("made");
-        let (shown, key) = (server(&clients, "n1"), key());
-        let forged =
-            foreign.renew(&server(&other, "n1"), &key, NodeId(1), other.certificate_pem().as_bytes(), NOW..=NOW);
+        let (shown, key) = (issue_server_certificate(&clients, "n1"), new_public_key());
+        let forged = foreign.renew_server_certificate(
+            &issue_server_certificate(&other, "n1"),
+            &key,
+            NodeId(1),
+            other.certificate_pem().as_bytes(),
+            NOW..=NOW,
+        );
         assert!(matches!(
-            check_renewed(&shown, &forged.expect("made"), &key, ca, NOW),
+            check_renewed_certificate(&shown, &forged.expect("made"), &key, ca, NOW),
             Err(PkiError::NotRenewed { .. })
         ));
     }

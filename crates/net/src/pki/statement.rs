@@ -20,8 +20,8 @@ impl StatementKey {
 
     /// Reads a private key in PEM, as `openssl genpkey -algorithm ed25519` writes it.
     pub fn load(pem: &str) -> Result<Self, PkiError> {
-        let key = KeyPair::from_pem(pem).map_err(|error| PkiError::NotAKey(Message::prose(error)))?;
-        if key.algorithm() == &PKCS_ED25519 { Ok(Self(key)) } else { Err(not_ed25519()) }
+        let key = KeyPair::from_pem(pem).map_err(|error| PkiError::NotAKey(Message::english_prose(error)))?;
+        if key.algorithm() == &PKCS_ED25519 { Ok(Self(key)) } else { Err(not_ed25519_error()) }
     }
 
     #[must_use]
@@ -35,8 +35,8 @@ impl StatementKey {
     }
 
     /// The public half.
-    pub fn public(&self) -> Result<[u8; 32], PkiError> {
-        self.0.der_bytes().try_into().map_err(|_| not_ed25519())
+    pub fn public_key_bytes(&self) -> Result<[u8; 32], PkiError> {
+        self.0.der_bytes().try_into().map_err(|_| not_ed25519_error())
     }
 
     pub fn sign(&self, statement: &[u8]) -> Result<Vec<u8>, PkiError> {
@@ -45,25 +45,25 @@ impl StatementKey {
 }
 
 /// The Ed25519 key of a public key or a certificate, in PEM.
-pub fn statement_key_of(pem: &[u8]) -> Result<[u8; 32], PkiError> {
-    let wrong = |error: &dyn std::fmt::Display| PkiError::NotAKey(Message::prose(error));
+pub fn parse_public_key(pem: &[u8]) -> Result<[u8; 32], PkiError> {
+    let wrong = |error: &dyn std::fmt::Display| PkiError::NotAKey(Message::english_prose(error));
     if let Ok(der) = CertificateDer::from_pem_slice(pem) {
         let (_, certificate) = X509Certificate::from_der(&der).map_err(|error| wrong(&error))?;
-        return key_of(&certificate.tbs_certificate.subject_pki);
+        return ed25519_key_from_spki(&certificate.tbs_certificate.subject_pki);
     }
     let der = SubjectPublicKeyInfoDer::from_pem_slice(pem).map_err(|error| wrong(&error))?;
     let (_, spki) = SubjectPublicKeyInfo::from_der(&der).map_err(|error| wrong(&error))?;
-    key_of(&spki)
+    ed25519_key_from_spki(&spki)
 }
 
-fn key_of(spki: &SubjectPublicKeyInfo<'_>) -> Result<[u8; 32], PkiError> {
+fn ed25519_key_from_spki(spki: &SubjectPublicKeyInfo<'_>) -> Result<[u8; 32], PkiError> {
     if spki.algorithm.algorithm.to_id_string() != ED25519 {
-        return Err(not_ed25519());
+        return Err(not_ed25519_error());
     }
-    spki.subject_public_key.data[..].try_into().map_err(|_| not_ed25519())
+    spki.subject_public_key.data[..].try_into().map_err(|_| not_ed25519_error())
 }
 
-fn not_ed25519() -> PkiError {
+fn not_ed25519_error() -> PkiError {
     PkiError::NotAKey(msg!("statement-key-not-ed25519"))
 }
 
@@ -82,8 +82,8 @@ mod tests {
     #[test]
     fn keys_of_openssl_are_read_and_sign() {
         let key = StatementKey::load(PRIVATE).expect("a key");
-        let public = statement_key_of(PUBLIC.as_bytes()).expect("a key");
-        assert_eq!((key.public().expect("32 bytes"), public[0]), (public, 0xd7));
+        let public = parse_public_key(PUBLIC.as_bytes()).expect("a key");
+        assert_eq!((key.public_key_bytes().expect("32 bytes"), public[0]), (public, 0xd7));
         assert_eq!(key.sign(b"").expect("signs")[..4], [0xe5, 0x56, 0x43, 0x00], "RFC 8032, 7.1, TEST 1");
     }
 
@@ -91,10 +91,13 @@ mod tests {
     fn a_drawn_key_reads_back_and_others_are_refused() {
         let key = StatementKey::create().expect("draws");
         let again = StatementKey::load(key.private_pem().expose()).expect("reads");
-        assert_eq!(again.public().expect("32"), statement_key_of(key.public_pem().as_bytes()).expect("reads"));
+        assert_eq!(
+            again.public_key_bytes().expect("32"),
+            parse_public_key(key.public_pem().as_bytes()).expect("reads")
+        );
         let other = KeyPair::generate().expect("P-256");
         assert!(StatementKey::load(&other.serialize_pem()).is_err());
-        assert!(statement_key_of(other.public_key_pem().as_bytes()).is_err());
-        assert!(statement_key_of(b"nothing").is_err());
+        assert!(parse_public_key(other.public_key_pem().as_bytes()).is_err());
+        assert!(parse_public_key(b"nothing").is_err());
     }
 }

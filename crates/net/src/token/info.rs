@@ -23,7 +23,7 @@ impl Reader {
         unsafe { cryptoki_sys::Pkcs11::new(module) }.map(Self).map_err(Error::LibraryLoading)
     }
 
-    pub(super) fn read(&self, slot: Slot) -> Result<Info, Error> {
+    pub(super) fn read_token_info(&self, slot: Slot) -> Result<Info, Error> {
         let list_functions =
             self.0.C_GetFunctionList.as_ref().map_err(|_| Error::MissingSymbol("C_GetFunctionList"))?;
         let (mut functions, mut info) = (std::ptr::null_mut(), CK_TOKEN_INFO::default());
@@ -42,7 +42,7 @@ impl Reader {
 }
 
 impl Info {
-    pub(super) const fn has(&self, flag: CK_FLAGS) -> bool {
+    pub(super) const fn has_flag(&self, flag: CK_FLAGS) -> bool {
         self.flags & flag != 0
     }
 }

@@ -55,9 +55,9 @@ struct Note {
 }
 
 impl Writing {
-    pub(super) fn of(pin_file: &Path) -> Self {
+    pub(super) fn from_pin_file(pin_file: &Path) -> Self {
         // systemd writes a credential anew at each start.
-        let is_credential = variable("CREDENTIALS_DIRECTORY").is_some_and(|folder| pin_file.starts_with(folder));
+        let is_credential = path_from_env("CREDENTIALS_DIRECTORY").is_some_and(|folder| pin_file.starts_with(folder));
         let found = pin_file.metadata().ok().filter(|found| found.is_file() && !is_credential);
         Self(found.map(|found| (found.ino(), found.mtime(), found.mtime_nsec())))
     }
@@ -70,14 +70,14 @@ impl Writing {
 impl Tries {
     /// Opens the note in the first place that takes it: the user's state, the service's cache, or beside the PIN file.
     /// None if no place does.
-    pub(super) fn open(token: &[String], pin_file: &Path) -> Result<Option<Self>, TokenError> {
-        let state = variable("XDG_STATE_HOME").or_else(|| Some(variable("HOME")?.join(".local/state")));
+    pub(super) fn open_note_file(token: &[String], pin_file: &Path) -> Result<Option<Self>, TokenError> {
+        let state = path_from_env("XDG_STATE_HOME").or_else(|| Some(path_from_env("HOME")?.join(".local/state")));
         let beside = pin_file.parent().map(Path::to_owned);
-        let places = [state.map(|state| state.join("strongroom")), variable("CACHE_DIRECTORY"), beside];
-        Self::open_in(places.into_iter().flatten(), token, pin_file)
+        let places = [state.map(|state| state.join("strongroom")), path_from_env("CACHE_DIRECTORY"), beside];
+        Self::open_note_in_first_usable(places.into_iter().flatten(), token, pin_file)
     }
 
-    fn open_in(
+    fn open_note_in_first_usable(
         places: impl Iterator<Item = PathBuf>,
         token: &[String],
         pin_file: &Path,
@@ -85,8 +85,8 @@ impl Tries {
         let name = hex::encode(&Sha256::digest(format!("{}\n{}", token.join("\n"), pin_file.display()))[..8]);
         for folder in places.map(|place| place.join("pin-tries")) {
             let path = folder.join(&name);
-            if let Ok(file) = file::create_folder(&folder).and_then(|()| create(&path)) {
-                let before = lock_and_read(&file, &path).map_err(|error| not_noted(&path, &error))?;
+            if let Ok(file) = file::create_folder_durably(&folder).and_then(|()| open_or_create_note_file(&path)) {
+                let before = lock_and_read_note(&file, &path).map_err(|error| note_failure_error(&path, &error))?;
                 return Ok(Some(Self { file, path, pin_file: pin_file.to_owned(), before }));
             }
         }
@@ -94,35 +94,35 @@ impl Tries {
     }
 
     /// Notes a try, or forbids it. `saw_wrong_pin` is the token's own word that its last login failed.
-    pub(super) fn begin(&self, writing: Writing, saw_wrong_pin: bool) -> Result<(), TokenError> {
-        let (failures, accepted) = (self.before.failures, self.was_accepted(writing));
+    pub(super) fn record_or_refuse_try(&self, writing: Writing, saw_wrong_pin: bool) -> Result<(), TokenError> {
+        let (failures, accepted) = (self.before.failures, self.was_pin_accepted(writing));
         // A power cut in the middle of a login must not keep a voter from its key. So a PIN that was right gets another try.
         let is_spent = failures > 0 && self.before.writing == writing && (!accepted || saw_wrong_pin);
         if is_spent || failures >= FAILURES_MAX {
-            return Err(self.refusal(writing, failures));
+            return Err(self.tries_spent_error(writing, failures));
         }
-        self.put(Note { writing, accepted, failures: failures + 1 })
+        self.write_note(Note { writing, accepted, failures: failures + 1 })
     }
 
     /// Notes the token's answer. A refusal comes back as the error that says how to go on.
-    pub(super) fn end(self, writing: Writing, verdict: Verdict) -> Result<(), TokenError> {
+    pub(super) fn record_verdict(self, writing: Writing, verdict: Verdict) -> Result<(), TokenError> {
         let failures = self.before.failures + 1;
         match verdict {
-            Verdict::Accepted => self.put(Note { writing, accepted: true, failures: 0 }),
+            Verdict::Accepted => self.write_note(Note { writing, accepted: true, failures: 0 }),
             Verdict::Refused => {
-                self.put(Note { writing, accepted: false, failures })?;
-                Err(self.refusal(writing, failures))
+                self.write_note(Note { writing, accepted: false, failures })?;
+                Err(self.tries_spent_error(writing, failures))
             }
-            Verdict::Unclear if !self.was_accepted(writing) => Ok(()),
-            Verdict::Unclear | Verdict::NotTried => self.put(self.before),
+            Verdict::Unclear if !self.was_pin_accepted(writing) => Ok(()),
+            Verdict::Unclear | Verdict::NotTried => self.write_note(self.before),
         }
     }
 
-    fn was_accepted(&self, writing: Writing) -> bool {
+    fn was_pin_accepted(&self, writing: Writing) -> bool {
         self.before.accepted && self.before.writing == writing
     }
 
-    fn refusal(&self, writing: Writing, failures: u8) -> TokenError {
+    fn tries_spent_error(&self, writing: Writing, failures: u8) -> TokenError {
         let path = self.pin_file.clone();
         if writing.is_known() && failures < FAILURES_MAX {
             TokenError::PinFileSpent { path }
@@ -131,24 +131,24 @@ impl Tries {
         }
     }
 
-    fn put(&self, note: Note) -> Result<(), TokenError> {
+    fn write_note(&self, note: Note) -> Result<(), TokenError> {
         let write = || {
             self.file.write_all_at(format!("{:NOTE_BYTES$}", serde_json::to_string(&note)?).as_bytes(), 0)?;
             self.file.sync_data()
         };
-        write().map_err(|error| not_noted(&self.path, &error))
+        write().map_err(|error| note_failure_error(&self.path, &error))
     }
 }
 
-fn variable(name: &str) -> Option<PathBuf> {
+fn path_from_env(name: &str) -> Option<PathBuf> {
     std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute())
 }
 
-fn create(path: &Path) -> io::Result<File> {
+fn open_or_create_note_file(path: &Path) -> io::Result<File> {
     File::options().read(true).write(true).create(true).truncate(false).mode(0o600).open(path)
 }
 
-fn lock_and_read(file: &File, path: &Path) -> io::Result<Note> {
+fn lock_and_read_note(file: &File, path: &Path) -> io::Result<Note> {
     for pauses in 0.. {
         match file.try_lock() {
             Ok(()) => break,
@@ -158,14 +158,14 @@ fn lock_and_read(file: &File, path: &Path) -> io::Result<Note> {
     }
     let mut bytes = Vec::new();
     if file.take(NOTE_BYTES as u64).read_to_end(&mut bytes)? == 0 {
-        return file::sync_folder(path).map(|()| Note::default());
+        return file::sync_parent_folder(path).map(|()| Note::default());
     }
     // A damaged note may have told of a wrong PIN.
     Ok(serde_json::from_slice(&bytes).unwrap_or_else(|_| Note { failures: FAILURES_MAX, ..Note::default() }))
 }
 
-fn not_noted(path: &Path, error: &io::Error) -> TokenError {
-    TokenError::NotNoted { path: path.to_owned(), error: Message::prose(error) }
+fn note_failure_error(path: &Path, error: &io::Error) -> TokenError {
+    TokenError::NotNoted { path: path.to_owned(), error: Message::english_prose(error) }
 }
 
 #[cfg(test)]
@@ -174,23 +174,23 @@ mod tests {
 
     /// Each word is a start: the writing of the PIN file, and the token's answer. `k` kills the program before the answer,
     /// and `!` says that the token tells of a wrong PIN. Gives `+` for each start that reached the token.
-    fn starts(story: &str) -> String {
+    fn simulate_program_starts(story: &str) -> String {
         let folder = tempfile::tempdir().unwrap();
         let start = |word: &str| {
             let writing = Writing(Some((1, word[..1].parse().unwrap(), 0)));
             let places = ["/dev/null".into(), folder.path().to_owned()];
-            let tries = Tries::open_in(places.into_iter(), &[], Path::new("/pin")).unwrap().unwrap();
-            if tries.begin(writing, word.ends_with('!')).is_err() {
+            let tries = Tries::open_note_in_first_usable(places.into_iter(), &[], Path::new("/pin")).unwrap().unwrap();
+            if tries.record_or_refuse_try(writing, word.ends_with('!')).is_err() {
                 return '-';
             }
             match &word[1..2] {
-                "y" => tries.end(writing, Verdict::Accepted).unwrap(),
+                "y" => tries.record_verdict(writing, Verdict::Accepted).unwrap(),
                 "n" => assert!(matches!(
-                    tries.end(writing, Verdict::Refused),
+                    tries.record_verdict(writing, Verdict::Refused),
                     Err(TokenError::PinFileSpent { .. } | TokenError::TriesSpent { .. })
                 )),
-                "a" => tries.end(writing, Verdict::NotTried).unwrap(),
-                "?" => tries.end(writing, Verdict::Unclear).unwrap(),
+                "a" => tries.record_verdict(writing, Verdict::NotTried).unwrap(),
+                "?" => tries.record_verdict(writing, Verdict::Unclear).unwrap(),
                 _ => {}
             }
             '+'
@@ -211,17 +211,19 @@ mod tests {
             ("an outage of the device", "1a 1y 1? 1? 1? 1y", "++++++"),
             ("another code for a wrong PIN", "1? 1? 2y", "+-+"),
         ] {
-            assert_eq!(starts(story), reached, "{what}");
+            assert_eq!(simulate_program_starts(story), reached, "{what}");
         }
     }
 
     #[test]
     fn a_damaged_note_forbids_a_try_and_a_read_only_machine_has_none() {
         let folder = tempfile::tempdir().unwrap();
-        let open = |place: &Path| Tries::open_in([place.to_owned()].into_iter(), &[], Path::new("/pin")).unwrap();
+        let open = |place: &Path| {
+            Tries::open_note_in_first_usable([place.to_owned()].into_iter(), &[], Path::new("/pin")).unwrap()
+        };
         assert!(open(Path::new("/dev/null")).is_none());
         std::fs::write(open(folder.path()).unwrap().path, "damaged").unwrap();
-        let begun = open(folder.path()).unwrap().begin(Writing::default(), false);
+        let begun = open(folder.path()).unwrap().record_or_refuse_try(Writing::default(), false);
         assert!(matches!(begun, Err(TokenError::TriesSpent { .. })));
     }
 }

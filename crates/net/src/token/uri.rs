@@ -27,7 +27,7 @@ pub struct Uri {
 impl Uri {
     /// Whether a key file names a token instead of holding a key.
     #[must_use]
-    pub fn begins(text: &str) -> bool {
+    pub fn is_token_uri(text: &str) -> bool {
         text.starts_with(SCHEME)
     }
 
@@ -36,7 +36,7 @@ impl Uri {
         &self.text
     }
 
-    pub(super) fn selects(&self, token: &Info) -> bool {
+    pub(super) fn selects_token(&self, token: &Info) -> bool {
         self.selectors.iter().zip(&token.names).all(|(wanted, own)| wanted.as_ref().is_none_or(|wanted| wanted == own))
     }
 }

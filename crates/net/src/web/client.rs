@@ -10,7 +10,7 @@ use strongroom_i18n::text_file;
 use strongroom_types::{Message, ToMessage};
 use zeroize::Zeroizing;
 
-use super::{AnyError, Reply, TIMEOUT, whole};
+use super::{AnyError, Reply, TIMEOUT, read_whole_body};
 
 const REDIRECTS_MAX: usize = 5;
 
@@ -28,15 +28,15 @@ pub enum WebError {
 
 /// Posts `body`, and reads the answer. A redirect is posted to again, where browsers would make a GET of it. The answer
 /// must come within ten seconds and 64 KiB.
-pub async fn post(url: &str, content_type: &str, body: Vec<u8>) -> Result<Reply, WebError> {
+pub async fn post_following_redirects(url: &str, content_type: &str, body: Vec<u8>) -> Result<Reply, WebError> {
     let asked = Url::parse(url).ok().filter(|asked| ["http", "https"].contains(&asked.scheme()));
     let mut asked = asked.ok_or_else(|| WebError::Address(url.to_owned()))?;
     // Messages name the address without a password.
     let mut shown = asked.clone();
     let shown = shown.set_password(None).map_or_else(|()| url.to_owned(), |()| shown.to_string());
     for _ in 0..=REDIRECTS_MAX {
-        let answered = Box::pin(exchange(&asked, content_type, body.clone())).await;
-        match answered.map_err(|why| WebError::NoAnswer { url: shown.clone(), why: Message::of_error(&*why) })? {
+        let answered = Box::pin(post_without_redirects(&asked, content_type, body.clone())).await;
+        match answered.map_err(|why| WebError::NoAnswer { url: shown.clone(), why: Message::from_error(&*why) })? {
             (reply, _) if reply.status == StatusCode::UNAUTHORIZED => return Err(WebError::Password(shown)),
             (reply, None) => return Ok(reply),
             (_, Some(next)) if ["https", asked.scheme()].contains(&next.scheme()) => asked = next,
@@ -47,12 +47,17 @@ pub async fn post(url: &str, content_type: &str, body: Vec<u8>) -> Result<Reply,
 }
 
 /// The answer, and where it redirects to.
-async fn exchange(url: &Url, content_type: &str, body: Vec<u8>) -> Result<(Reply, Option<Url>), AnyError> {
-    let (host, client) = (url.host_str().unwrap_or_default(), client_for(url).await?.timeout(TIMEOUT).build()?);
+async fn post_without_redirects(
+    url: &Url,
+    content_type: &str,
+    body: Vec<u8>,
+) -> Result<(Reply, Option<Url>), AnyError> {
+    let (host, client) =
+        (url.host_str().unwrap_or_default(), client_builder_for_url(url).await?.timeout(TIMEOUT).build()?);
     let mut request = client.post(url.clone()).header(header::CONTENT_TYPE, content_type).body(body);
     if let Some(path) = env::var_os("STRONGROOM_NETRC") {
         let logins = text_file::read(path).map_err(|error| format!("STRONGROOM_NETRC: {error}"))?;
-        if let Some((name, password)) = login_of(&Zeroizing::new(logins), host) {
+        if let Some((name, password)) = find_netrc_login(&Zeroizing::new(logins), host) {
             request = request.basic_auth(name, Some(password));
         }
     }
@@ -60,12 +65,13 @@ async fn exchange(url: &Url, content_type: &str, body: Vec<u8>) -> Result<(Reply
     let text = |name| head.headers.get(name).and_then(|value| value.to_str().ok());
     let next = text(header::LOCATION).filter(|_| head.status.is_redirection()).map(|to| url.join(to)).transpose()?;
     let content_type = text(header::CONTENT_TYPE).unwrap_or_default().to_owned();
-    Ok((Reply { status: head.status.as_u16(), content_type, body: whole(body).await? }, next))
+    Ok((Reply { status: head.status.as_u16(), content_type, body: read_whole_body(body).await? }, next))
 }
 
 /// The body of an answer with status 200.
-pub async fn get(url: &str) -> Result<Vec<u8>, Message> {
-    let answer = send(http::Request::get(url).body(Vec::new()).map_err(Message::prose)?).await?;
+pub async fn fetch_body(url: &str) -> Result<Vec<u8>, Message> {
+    let answer =
+        send_without_redirects(http::Request::get(url).body(Vec::new()).map_err(Message::english_prose)?).await?;
     let status = answer.status();
     (status == StatusCode::OK)
         .then(|| answer.into_body())
@@ -73,19 +79,19 @@ pub async fn get(url: &str) -> Result<Vec<u8>, Message> {
 }
 
 /// Sends a request as it is, and follows no redirect. The answer must come within ten seconds and 64 KiB.
-pub async fn send(request: http::Request<Vec<u8>>) -> Result<http::Response<Vec<u8>>, Message> {
+pub async fn send_without_redirects(request: http::Request<Vec<u8>>) -> Result<http::Response<Vec<u8>>, Message> {
     let exchange = async {
         let request = reqwest::Request::try_from(request)?;
-        let client = client_for(request.url()).await?.timeout(TIMEOUT).build()?;
+        let client = client_builder_for_url(request.url()).await?.timeout(TIMEOUT).build()?;
         let answer = client.execute(request).await.map_err(reqwest::Error::without_url)?;
         let (head, body) = http::Response::from(answer).into_parts();
-        Ok::<_, AnyError>(http::Response::from_parts(head, whole(body).await?.to_vec()))
+        Ok::<_, AnyError>(http::Response::from_parts(head, read_whole_body(body).await?.to_vec()))
     };
-    Box::pin(exchange).await.map_err(|why| Message::of_error(&*why))
+    Box::pin(exchange).await.map_err(|why| Message::from_error(&*why))
 }
 
 /// A client for this address that follows no redirect.
-pub async fn client_for(url: &Url) -> Result<ClientBuilder, AnyError> {
+pub async fn client_builder_for_url(url: &Url) -> Result<ClientBuilder, AnyError> {
     let host = url.host_str().unwrap_or_default();
     let mut roots = RootCertStore::empty();
     if url.scheme() == "https" {
@@ -101,7 +107,7 @@ pub async fn client_for(url: &Url) -> Result<ClientBuilder, AnyError> {
 }
 
 /// Name and password behind `machine HOST login NAME password SECRET`.
-fn login_of<'a>(netrc: &'a str, host: &str) -> Option<(&'a str, &'a str)> {
+fn find_netrc_login<'a>(netrc: &'a str, host: &str) -> Option<(&'a str, &'a str)> {
     netrc.split_whitespace().collect::<Vec<_>>().windows(6).find_map(|words| match *words {
         ["machine", machine, "login", name, "password", password] if machine.eq_ignore_ascii_case(host) => {
             Some((name, password))

@@ -5,7 +5,7 @@ use std::ops::Range;
 /// The bytes that a `Range` header asks for; none where it cannot be met. Of several ranges, which players do not ask
 /// for, none is met.
 #[must_use]
-pub fn range(asked: Option<&str>, size_bytes: u64) -> Option<Range<u64>> {
+pub fn parse_range(asked: Option<&str>, size_bytes: u64) -> Option<Range<u64>> {
     let Some(asked) = asked else { return Some(0..size_bytes) };
     let (first, last) = asked.strip_prefix("bytes=")?.split_once('-')?;
     let range = match (first.trim(), last.trim()) {
@@ -34,8 +34,8 @@ mod tests {
             (Some("bytes=0-1,4-5"), None),
             (Some("bytes=-0"), None),
         ] {
-            assert_eq!(range(asked, 10), expected, "{asked:?}");
+            assert_eq!(parse_range(asked, 10), expected, "{asked:?}");
         }
-        assert_eq!(range(None, 0), Some(0..0), "an empty original has a view, too");
+        assert_eq!(parse_range(None, 0), Some(0..0), "an empty original has a view, too");
     }
 }

@@ -9,9 +9,11 @@ use std::time::Duration;
 use futures::Stream;
 use strongroom_net::channel::Channels;
 use strongroom_net::listen::{
-    AcceptLimits, HandshakeFault, PeerIdentity, RefusedHandshake, TlsConnection, identity_of, incoming,
+    AcceptLimits, HandshakeFault, PeerIdentity, RefusedHandshake, TlsConnection, caller_identity, verified_connections,
 };
-use strongroom_net::pki::{Authority, AuthorityKind, IssuedCertificate, Validity, write_private, write_public};
+use strongroom_net::pki::{
+    Authority, AuthorityKind, IssuedCertificate, Validity, write_certificate, write_private_key,
+};
 use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
 use strongroom_net::tuning::NetTuning;
 use strongroom_types::{Clock, ClusterId, NodeId, UnixMillis};
@@ -51,8 +53,8 @@ impl rustls::time_provider::TimeProvider for FixedClock {
     }
 }
 
-pub(crate) fn time() -> TlsTime {
-    TlsTime::of(Arc::new(FixedClock))
+pub(crate) fn fixed_tls_time() -> TlsTime {
+    TlsTime::from_clock(Arc::new(FixedClock))
 }
 
 pub(crate) struct Pki {
@@ -72,35 +74,47 @@ impl Pki {
         }
     }
 
-    pub(crate) fn write(&self, name: &str, issued: &IssuedCertificate) -> Arc<CertificateFiles> {
-        let (certificate, key) = self.paths(name);
-        write_public(&certificate, &issued.certificate_pem).expect("writes");
-        write_private(&key, &issued.key_pem).expect("writes");
+    pub(crate) fn write_certificate_files(&self, name: &str, issued: &IssuedCertificate) -> Arc<CertificateFiles> {
+        let (certificate, key) = self.certificate_and_key_paths(name);
+        write_certificate(&certificate, &issued.certificate_pem).expect("writes");
+        write_private_key(&key, &issued.key_pem).expect("writes");
         CertificateFiles::open(&certificate, &key).expect("opens")
     }
 
-    pub(crate) fn paths(&self, name: &str) -> (PathBuf, PathBuf) {
+    pub(crate) fn certificate_and_key_paths(&self, name: &str) -> (PathBuf, PathBuf) {
         (self.folder.path().join(format!("{name}.pem")), self.folder.path().join(format!("{name}.key")))
     }
 
-    pub(crate) fn client(&self, name: &str) -> Arc<CertificateFiles> {
-        self.write(name, &self.clients.issue_client(name, year()).expect("issued"))
+    pub(crate) fn issue_client_certificate(&self, name: &str) -> Arc<CertificateFiles> {
+        self.write_certificate_files(
+            name,
+            &self.clients.issue_client_certificate(name, one_year_validity()).expect("issued"),
+        )
     }
 
-    pub(crate) fn server(&self) -> Arc<CertificateFiles> {
-        self.write("server", &self.clients.issue_server("n1", &["127.0.0.1".to_owned()], year()).expect("issued"))
+    pub(crate) fn issue_server_certificate(&self) -> Arc<CertificateFiles> {
+        self.write_certificate_files(
+            "server",
+            &self
+                .clients
+                .issue_server_certificate("n1", &["127.0.0.1".to_owned()], one_year_validity())
+                .expect("issued"),
+        )
     }
 
-    pub(crate) fn peer(&self, node: NodeId) -> Arc<CertificateFiles> {
-        self.write(&node.to_string(), &self.peers.issue_peer(node, &[], year()).expect("issued"))
+    pub(crate) fn issue_peer_certificate(&self, node: NodeId) -> Arc<CertificateFiles> {
+        self.write_certificate_files(
+            &node.to_string(),
+            &self.peers.issue_peer_certificate(node, &[], one_year_validity()).expect("issued"),
+        )
     }
 }
 
-pub(crate) fn year() -> Validity {
-    Validity::days_from(NOW, 365)
+pub(crate) fn one_year_validity() -> Validity {
+    Validity::for_days_from(NOW, 365)
 }
 
-pub(crate) fn trust(authority: &Authority) -> TrustedAuthority {
+pub(crate) fn trusted_authority(authority: &Authority) -> TrustedAuthority {
     TrustedAuthority::from_pem(authority.certificate_pem().as_bytes()).expect("an authority")
 }
 
@@ -109,13 +123,13 @@ pub(crate) fn trust(authority: &Authority) -> TrustedAuthority {
 pub(crate) struct Callers(Arc<Mutex<Vec<PeerIdentity>>>);
 
 impl Callers {
-    pub(crate) fn seen(&self) -> Vec<PeerIdentity> {
+    pub(crate) fn seen_identities(&self) -> Vec<PeerIdentity> {
         self.0.lock().expect("unpoisoned").clone()
     }
 }
 
 /// Asks whoever answers there whether it is well.
-pub(crate) async fn ask(channel: Channel) -> Result<(), Status> {
+pub(crate) async fn call_health_check(channel: Channel) -> Result<(), Status> {
     let mut client = HealthClient::new(channel);
     let call = client.check(HealthCheckRequest::default());
     tokio::time::timeout(TIMEOUT, call).await.expect("in time").map(|_| ())
@@ -137,7 +151,7 @@ impl Running {
 
 pub(crate) const ANYWHERE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
 
-pub(crate) async fn listen(
+pub(crate) async fn start_tls_listener(
     at: SocketAddr,
     tls: Arc<rustls::ServerConfig>,
     limits: AcceptLimits,
@@ -145,18 +159,22 @@ pub(crate) async fn listen(
     let listener = TcpListener::bind(at).await.expect("binds");
     let address = listener.local_addr().expect("bound");
     let (tell, refused) = mpsc::channel(64);
-    let connections = incoming(listener, tls, limits, move |refusal| {
+    let connections = verified_connections(listener, tls, limits, move |refusal| {
         assert!(tell.try_send(refusal).is_ok() || tell.is_closed(), "there is room")
     });
     (Running { address, refused }, connections)
 }
 
 /// Answers calls, whoever they are of.
-pub(crate) async fn serve(callers: Callers, tls: Arc<rustls::ServerConfig>, limits: AcceptLimits) -> Running {
-    let (running, connections) = listen(ANYWHERE, tls, limits).await;
+pub(crate) async fn start_health_server(
+    callers: Callers,
+    tls: Arc<rustls::ServerConfig>,
+    limits: AcceptLimits,
+) -> Running {
+    let (running, connections) = start_tls_listener(ANYWHERE, tls, limits).await;
     let health = HealthService::from_health_reporter(HealthReporter::new());
     let service = HealthServer::with_interceptor(health, move |request: Request<()>| {
-        callers.0.lock().expect("unpoisoned").push(identity_of(request.extensions())?);
+        callers.0.lock().expect("unpoisoned").push(caller_identity(request.extensions())?);
         Ok(request)
     });
     let (connections, never) = (Box::pin(connections), Box::pin(std::future::pending()));
@@ -165,6 +183,9 @@ pub(crate) async fn serve(callers: Callers, tls: Arc<rustls::ServerConfig>, limi
     running
 }
 
-pub(crate) fn channels(own: Arc<CertificateFiles>, servers: &Authority) -> Channels {
-    Channels::new(tls::client(own, &trust(servers), time()).expect("a client"), NetTuning::LAN)
+pub(crate) fn client_channels(own: Arc<CertificateFiles>, servers: &Authority) -> Channels {
+    Channels::new(
+        tls::client_config(own, &trusted_authority(servers), fixed_tls_time()).expect("a client"),
+        NetTuning::LAN,
+    )
 }

@@ -3,42 +3,50 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::common::{Callers, FixedClock, NOW, Pki, Running, TIMEOUT, ask, channels, serve, time, trust, year};
+use crate::common::{
+    Callers, FixedClock, NOW, Pki, Running, TIMEOUT, call_health_check, client_channels, fixed_tls_time,
+    one_year_validity, start_health_server, trusted_authority,
+};
 use rustls::ClientConfig;
-use strongroom_net::channel::{Channels, is_connection_failure, tls_fault};
+use strongroom_net::channel::{Channels, is_connection_failure, tls_error_text};
 use strongroom_net::listen::{AcceptLimits, HandshakeFault};
 use strongroom_net::pki::{
-    Authority, AuthorityKind, Validity, key_hash_of_certificate, peer_name, write_private, write_public,
+    Authority, AuthorityKind, Validity, key_hash_of_certificate, peer_dns_name, write_certificate, write_private_key,
 };
 use strongroom_net::tls::{self, CertificateFiles, Reloaded};
 use strongroom_net::tuning::NetTuning;
 use strongroom_types::{ClusterId, KeyHash, NodeId};
 use tokio::net::{TcpListener, TcpStream};
 
-async fn client_port(pki: &Pki, asked: Callers) -> Running {
-    let tls = tls::server(pki.server(), &trust(&pki.clients), time()).expect("a server");
-    serve(asked, tls, AcceptLimits::default()).await
+async fn start_client_port_server(pki: &Pki, asked: Callers) -> Running {
+    let tls = tls::server_config(pki.issue_server_certificate(), &trusted_authority(&pki.clients), fixed_tls_time())
+        .expect("a server");
+    start_health_server(asked, tls, AcceptLimits::default()).await
 }
 
-async fn peer_port(pki: &Pki, asked: Callers) -> Running {
-    let tls = tls::server(pki.peer(NodeId(1)), &trust(&pki.peers), time()).expect("a server");
-    serve(asked, tls, AcceptLimits::default()).await
+async fn start_peer_port_server(pki: &Pki, asked: Callers) -> Running {
+    let tls =
+        tls::server_config(pki.issue_peer_certificate(NodeId(1)), &trusted_authority(&pki.peers), fixed_tls_time())
+            .expect("a server");
+    start_health_server(asked, tls, AcceptLimits::default()).await
 }
 
 #[tokio::test]
 async fn a_caller_with_a_certificate_gets_in_and_is_known_by_its_key() {
     let pki = Pki::new();
     let asked = Callers::default();
-    let running = client_port(&pki, asked.clone()).await;
-    let legal = pki.client("legal");
-    let channel = channels(Arc::clone(&legal), &pki.clients).channel(&running.address.to_string()).expect("an address");
-    ask(channel).await.expect("put");
+    let running = start_client_port_server(&pki, asked.clone()).await;
+    let legal = pki.issue_client_certificate("legal");
+    let channel = client_channels(Arc::clone(&legal), &pki.clients)
+        .channel_to_address(&running.address.to_string())
+        .expect("an address");
+    call_health_check(channel).await.expect("put");
 
-    let callers = asked.seen();
-    let pem = std::fs::read(pki.paths("legal").0).expect("reads");
+    let callers = asked.seen_identities();
+    let pem = std::fs::read(pki.certificate_and_key_paths("legal").0).expect("reads");
     assert_eq!(callers[0].key, key_hash_of_certificate(&pem).expect("a certificate"));
     assert_eq!(callers[0].subject, "legal");
-    assert_eq!(callers[0].certificate_not_after, legal.facts().not_after);
+    assert_eq!(callers[0].certificate_not_after, legal.certificate_facts().not_after);
     assert!(callers[0].address.ip().is_loopback());
 }
 
@@ -48,13 +56,19 @@ async fn certificates_that_do_not_fit_the_port_are_refused_and_reported() {
     let stranger = Authority::create(AuthorityKind::Client, ClusterId::new([1; 16]), NOW).expect("an authority");
     let past = Validity { not_before: NOW.plus_ms(-2_000_000), not_after: NOW.plus_ms(-1000) };
     let future = Validity { not_before: NOW.plus_ms(1000), not_after: NOW.plus_ms(2_000_000) };
-    let of_stranger = pki.write("stranger", &stranger.issue_client("legal", year()).expect("issued"));
-    let expired = pki.write("expired", &pki.clients.issue_client("legal", past).expect("issued"));
-    let early = pki.write("early", &pki.clients.issue_client("legal", future).expect("issued"));
+    let of_stranger = pki.write_certificate_files(
+        "stranger",
+        &stranger.issue_client_certificate("legal", one_year_validity()).expect("issued"),
+    );
+    let expired =
+        pki.write_certificate_files("expired", &pki.clients.issue_client_certificate("legal", past).expect("issued"));
+    let early =
+        pki.write_certificate_files("early", &pki.clients.issue_client_certificate("legal", future).expect("issued"));
 
-    let mut clients = client_port(&pki, Callers::default()).await;
-    let mut peers = peer_port(&pki, Callers::default()).await;
-    let (legal, peer, server) = (pki.client("legal"), pki.peer(NodeId(2)), pki.server());
+    let mut clients = start_client_port_server(&pki, Callers::default()).await;
+    let mut peers = start_peer_port_server(&pki, Callers::default()).await;
+    let (legal, peer, server) =
+        (pki.issue_client_certificate("legal"), pki.issue_peer_certificate(NodeId(2)), pki.issue_server_certificate());
     for (what, on_peer_port, own, expected) in [
         ("wrong authority", false, of_stranger, HandshakeFault::WrongAuthority),
         ("expired", false, expired, HandshakeFault::Expired),
@@ -64,13 +78,13 @@ async fn certificates_that_do_not_fit_the_port_are_refused_and_reported() {
         ("client on peer port", true, legal, HandshakeFault::WrongAuthority),
     ] {
         let (port, channel) = if on_peer_port {
-            let channel = channels(own, &pki.peers).peer(NodeId(1), &peers.address.to_string());
+            let channel = client_channels(own, &pki.peers).peer_channel(NodeId(1), &peers.address.to_string());
             (&mut peers, channel)
         } else {
-            let channel = channels(own, &pki.clients).channel(&clients.address.to_string());
+            let channel = client_channels(own, &pki.clients).channel_to_address(&clients.address.to_string());
             (&mut clients, channel)
         };
-        let status = ask(channel.expect("an address")).await.expect_err(what);
+        let status = call_health_check(channel.expect("an address")).await.expect_err(what);
         assert!(is_connection_failure(&status), "{what}: {status:?}");
         let (source, why) = port.next_refusal().await;
         assert_eq!(why, expected, "{what}");
@@ -82,7 +96,7 @@ async fn certificates_that_do_not_fit_the_port_are_refused_and_reported() {
 #[tokio::test]
 async fn a_caller_without_a_certificate_or_without_tls_is_refused_and_reported() {
     let pki = Pki::new();
-    let mut running = client_port(&pki, Callers::default()).await;
+    let mut running = start_client_port_server(&pki, Callers::default()).await;
 
     let mut roots = rustls::RootCertStore::empty();
     for certificate in rustls::pki_types::pem::PemObject::pem_slice_iter(pki.clients.certificate_pem().as_bytes()) {
@@ -95,8 +109,8 @@ async fn a_caller_without_a_certificate_or_without_tls_is_refused_and_reported()
         .with_root_certificates(roots)
         .with_no_client_auth();
     let channels = Channels::new(Arc::new(anonymous), NetTuning::LAN);
-    let channel = channels.channel(&running.address.to_string()).expect("an address");
-    ask(channel).await.expect_err("no certificate");
+    let channel = channels.channel_to_address(&running.address.to_string()).expect("an address");
+    call_health_check(channel).await.expect_err("no certificate");
     let (_, why) = running.next_refusal().await;
     assert_eq!(why, HandshakeFault::NoCertificate);
 
@@ -110,31 +124,41 @@ async fn a_caller_without_a_certificate_or_without_tls_is_refused_and_reported()
 #[tokio::test]
 async fn a_client_refuses_a_server_of_another_authority_or_another_node() {
     let pki = Pki::new();
-    let running = client_port(&pki, Callers::default()).await;
+    let running = start_client_port_server(&pki, Callers::default()).await;
     let address = running.address.to_string();
     let stranger = Authority::create(AuthorityKind::Client, ClusterId::new([1; 16]), NOW).expect("an authority");
-    let channel = channels(pki.client("legal"), &stranger).channel(&address).expect("an address");
-    let status = ask(channel).await.expect_err("another authority");
+    let channel = client_channels(pki.issue_client_certificate("legal"), &stranger)
+        .channel_to_address(&address)
+        .expect("an address");
+    let status = call_health_check(channel).await.expect_err("another authority");
     assert!(is_connection_failure(&status));
-    assert!(tls_fault(&status).expect("TLS says why").contains("BadSignature"), "{status:?}");
-    let channel = channels(pki.client("legal"), &pki.clients).channel_named(&address, "localhost").expect("an address");
-    assert!(is_connection_failure(&ask(channel).await.expect_err("another name")));
+    assert!(tls_error_text(&status).expect("TLS says why").contains("BadSignature"), "{status:?}");
+    let channel = client_channels(pki.issue_client_certificate("legal"), &pki.clients)
+        .channel_with_server_name(&address, "localhost")
+        .expect("an address");
+    assert!(is_connection_failure(&call_health_check(channel).await.expect_err("another name")));
 
-    let peers = peer_port(&pki, Callers::default()).await;
-    let channels = channels(pki.peer(NodeId(3)), &pki.peers);
-    let channel = channels.peer(NodeId(2), &peers.address.to_string()).expect("an address");
-    assert!(is_connection_failure(&ask(channel).await.expect_err("n1 answers where n2 was meant")));
+    let peers = start_peer_port_server(&pki, Callers::default()).await;
+    let channels = client_channels(pki.issue_peer_certificate(NodeId(3)), &pki.peers);
+    let channel = channels.peer_channel(NodeId(2), &peers.address.to_string()).expect("an address");
+    assert!(is_connection_failure(&call_health_check(channel).await.expect_err("n1 answers where n2 was meant")));
 }
 
 #[tokio::test]
 async fn a_node_is_taken_only_with_the_key_that_it_is_registered_with() {
     let pki = Pki::new();
-    let peers = peer_port(&pki, Callers::default()).await;
+    let peers = start_peer_port_server(&pki, Callers::default()).await;
     let ask_where = async |is_registered: bool| {
-        let registered = Arc::new(move |name: &str, _: &KeyHash| name == peer_name(NodeId(1)) && is_registered);
-        let tls = tls::peer_client(pki.peer(NodeId(3)), &trust(&pki.peers), time(), registered).expect("a client");
-        let channel = Channels::new(tls, NetTuning::LAN).peer(NodeId(1), &peers.address.to_string());
-        ask(channel.expect("an address")).await
+        let registered = Arc::new(move |name: &str, _: &KeyHash| name == peer_dns_name(NodeId(1)) && is_registered);
+        let tls = tls::peer_client_config(
+            pki.issue_peer_certificate(NodeId(3)),
+            &trusted_authority(&pki.peers),
+            fixed_tls_time(),
+            registered,
+        )
+        .expect("a client");
+        let channel = Channels::new(tls, NetTuning::LAN).peer_channel(NodeId(1), &peers.address.to_string());
+        call_health_check(channel.expect("an address")).await
     };
     ask_where(true).await.expect("n1 with its key");
     let status = ask_where(false).await.expect_err("n1 by its certificate, with another key");
@@ -145,29 +169,33 @@ async fn a_node_is_taken_only_with_the_key_that_it_is_registered_with() {
 async fn a_renewed_certificate_is_shown_without_a_restart_by_both_sides() {
     let pki = Pki::new();
     let asked = Callers::default();
-    let server_files = pki.server();
-    let tls = tls::server(Arc::clone(&server_files), &trust(&pki.clients), time()).expect("a server");
-    let running = serve(asked.clone(), tls, AcceptLimits::default()).await;
-    let client_files = pki.client("legal");
-    let client = tls::client(Arc::clone(&client_files), &trust(&pki.clients), time()).expect("a client");
+    let server_files = pki.issue_server_certificate();
+    let tls = tls::server_config(Arc::clone(&server_files), &trusted_authority(&pki.clients), fixed_tls_time())
+        .expect("a server");
+    let running = start_health_server(asked.clone(), tls, AcceptLimits::default()).await;
+    let client_files = pki.issue_client_certificate("legal");
+    let client = tls::client_config(Arc::clone(&client_files), &trusted_authority(&pki.clients), fixed_tls_time())
+        .expect("a client");
     let fresh = |client: &Arc<ClientConfig>| {
-        Channels::new(Arc::clone(client), NetTuning::LAN).channel(&running.address.to_string()).expect("an address")
+        Channels::new(Arc::clone(client), NetTuning::LAN)
+            .channel_to_address(&running.address.to_string())
+            .expect("an address")
     };
-    ask(fresh(&client)).await.expect("put");
+    call_health_check(fresh(&client)).await.expect("put");
     assert_eq!(client_files.reload().expect("reads"), Reloaded::Unchanged);
 
-    let later = Validity::days_from(NOW, 700);
+    let later = Validity::for_days_from(NOW, 700);
     for (name, files) in [("legal", &client_files), ("server", &server_files)] {
-        let (path, _) = pki.paths(name);
+        let (path, _) = pki.certificate_and_key_paths(name);
         let old = std::fs::read_to_string(&path).expect("reads");
-        write_public(&path, &pki.clients.renew(&old, later).expect("renewed")).expect("writes");
+        write_certificate(&path, &pki.clients.renew_certificate(&old, later).expect("renewed")).expect("writes");
         assert!(
             matches!(files.reload().expect("reads"), Reloaded::Renewed(facts) if facts.not_after == later.not_after)
         );
     }
-    ask(fresh(&client)).await.expect("put");
+    call_health_check(fresh(&client)).await.expect("put");
 
-    let callers = asked.seen();
+    let callers = asked.seen_identities();
     assert_eq!(callers[1].certificate_not_after, later.not_after);
     assert_eq!(callers[1].key, callers[0].key, "renewal keeps the key");
 }
@@ -175,18 +203,22 @@ async fn a_renewed_certificate_is_shown_without_a_restart_by_both_sides() {
 #[tokio::test]
 async fn a_new_key_and_its_certificate_are_put_in_place_also_after_that_was_broken_off() {
     let pki = Pki::new();
-    let files = pki.server();
-    let (certificate, key) = pki.paths("server");
+    let files = pki.issue_server_certificate();
+    let (certificate, key) = pki.certificate_and_key_paths("server");
     let new = |days| {
-        let issued = pki.clients.issue_server("n1", &["127.0.0.1".to_owned()], Validity::days_from(NOW, days));
+        let issued =
+            pki.clients.issue_server_certificate("n1", &["127.0.0.1".to_owned()], Validity::for_days_from(NOW, days));
         issued.expect("issued")
     };
     let (first, second) = (new(500), new(600));
-    write_private(&key.with_extension("next"), &first.key_pem).expect("writes");
+    write_private_key(&key.with_extension("next"), &first.key_pem).expect("writes");
     assert_eq!(files.reload().expect("reads"), Reloaded::Unchanged, "its certificate is missing");
-    write_public(&certificate, &first.certificate_pem).expect("writes");
+    write_certificate(&certificate, &first.certificate_pem).expect("writes");
     assert!(matches!(files.reload().expect("reads"), Reloaded::Renewed(_)));
-    assert!(matches!(files.replace(&second.certificate_pem, &second.key_pem).expect("writes"), Reloaded::Renewed(_)));
+    assert!(matches!(
+        files.replace_certificate_and_key(&second.certificate_pem, &second.key_pem).expect("writes"),
+        Reloaded::Renewed(_)
+    ));
     assert_eq!(std::fs::read_to_string(&key).expect("reads"), second.key_pem.expose());
     assert!(!key.with_extension("next").exists());
     CertificateFiles::open(&certificate, &key).expect("they belong together");
@@ -195,13 +227,20 @@ async fn a_new_key_and_its_certificate_are_put_in_place_also_after_that_was_brok
 #[test]
 fn a_certificate_is_renewed_while_its_files_are_watched() {
     let pki = Pki::new();
-    let files = pki.server();
+    let files = pki.issue_server_certificate();
     std::thread::scope(|scope| {
         let renewing = scope.spawn(|| {
             for days in 500..520 {
-                let new = pki.clients.issue_server("n1", &["127.0.0.1".to_owned()], Validity::days_from(NOW, days));
+                let new = pki.clients.issue_server_certificate(
+                    "n1",
+                    &["127.0.0.1".to_owned()],
+                    Validity::for_days_from(NOW, days),
+                );
                 let new = new.expect("issued");
-                assert!(matches!(files.replace(&new.certificate_pem, &new.key_pem), Ok(Reloaded::Renewed(_))));
+                assert!(matches!(
+                    files.replace_certificate_and_key(&new.certificate_pem, &new.key_pem),
+                    Ok(Reloaded::Renewed(_))
+                ));
                 assert_eq!(files.certificate_pem(), new.certificate_pem);
             }
         });
@@ -215,29 +254,31 @@ fn a_certificate_is_renewed_while_its_files_are_watched() {
 #[tokio::test]
 async fn a_half_replaced_pair_leaves_the_old_certificate_in_use() {
     let pki = Pki::new();
-    let files = pki.client("legal");
-    let before = files.facts();
-    let (path, _) = pki.paths("legal");
-    let other = pki.clients.issue_client("legal", year()).expect("issued");
-    write_public(&path, &other.certificate_pem).expect("writes");
+    let files = pki.issue_client_certificate("legal");
+    let before = files.certificate_facts();
+    let (path, _) = pki.certificate_and_key_paths("legal");
+    let other = pki.clients.issue_client_certificate("legal", one_year_validity()).expect("issued");
+    write_certificate(&path, &other.certificate_pem).expect("writes");
     assert!(files.reload().is_err());
-    assert_eq!(files.facts(), before);
+    assert_eq!(files.certificate_facts(), before);
     std::fs::remove_file(&path).expect("removes");
     assert!(files.reload().is_err());
-    assert_eq!(files.facts(), before);
+    assert_eq!(files.certificate_facts(), before);
     assert!(CertificateFiles::open(&path, &path).is_err());
 }
 
 #[tokio::test]
 async fn silent_callers_hold_up_nobody_and_are_cut_off() {
     let pki = Pki::new();
-    let tls = tls::server(pki.server(), &trust(&pki.clients), time()).expect("a server");
+    let tls = tls::server_config(pki.issue_server_certificate(), &trusted_authority(&pki.clients), fixed_tls_time())
+        .expect("a server");
     let limits = AcceptLimits { handshake_timeout: Duration::from_millis(300), ..AcceptLimits::default() };
-    let mut running = serve(Callers::default(), tls, limits).await;
+    let mut running = start_health_server(Callers::default(), tls, limits).await;
     let silent = TcpStream::connect(running.address).await.expect("connects");
-    let channel =
-        channels(pki.client("legal"), &pki.clients).channel(&running.address.to_string()).expect("an address");
-    ask(channel).await.expect("put, with a silent caller beside");
+    let channel = client_channels(pki.issue_client_certificate("legal"), &pki.clients)
+        .channel_to_address(&running.address.to_string())
+        .expect("an address");
+    call_health_check(channel).await.expect("put, with a silent caller beside");
     assert_eq!(running.next_refusal().await.1, HandshakeFault::TimedOut);
     drop(silent);
 }
@@ -245,25 +286,32 @@ async fn silent_callers_hold_up_nobody_and_are_cut_off() {
 #[tokio::test]
 async fn beyond_the_limits_callers_are_turned_away_at_once() {
     let pki = Pki::new();
-    let tls = tls::server(pki.server(), &trust(&pki.clients), time()).expect("a server");
+    let tls = tls::server_config(pki.issue_server_certificate(), &trusted_authority(&pki.clients), fixed_tls_time())
+        .expect("a server");
     let limits = AcceptLimits { handshakes_per_source_max: 2, ..AcceptLimits::default() };
-    let mut running = serve(Callers::default(), tls, limits).await;
+    let mut running = start_health_server(Callers::default(), tls, limits).await;
     let mut silent = Vec::new();
     for _ in 0..3 {
         silent.push(TcpStream::connect(running.address).await.expect("connects"));
     }
     assert_eq!(running.next_refusal().await.1, HandshakeFault::Overloaded);
 
-    let tls = tls::server(pki.server(), &trust(&pki.clients), time()).expect("a server");
+    let tls = tls::server_config(pki.issue_server_certificate(), &trusted_authority(&pki.clients), fixed_tls_time())
+        .expect("a server");
     let mut running =
-        serve(Callers::default(), tls, AcceptLimits { connections_max: 1, ..AcceptLimits::default() }).await;
+        start_health_server(Callers::default(), tls, AcceptLimits { connections_max: 1, ..AcceptLimits::default() })
+            .await;
     let address = running.address.to_string();
-    let first = channels(pki.client("legal"), &pki.clients).channel(&address).expect("an address");
-    ask(first.clone()).await.expect("the only connection");
-    let second = channels(pki.client("legal"), &pki.clients).channel(&address).expect("an address");
-    ask(second).await.expect_err("one too many");
+    let first = client_channels(pki.issue_client_certificate("legal"), &pki.clients)
+        .channel_to_address(&address)
+        .expect("an address");
+    call_health_check(first.clone()).await.expect("the only connection");
+    let second = client_channels(pki.issue_client_certificate("legal"), &pki.clients)
+        .channel_to_address(&address)
+        .expect("an address");
+    call_health_check(second).await.expect_err("one too many");
     assert_eq!(running.next_refusal().await.1, HandshakeFault::Overloaded);
-    ask(first).await.expect("the first goes on");
+    call_health_check(first).await.expect("the first goes on");
 }
 
 #[tokio::test]
@@ -279,11 +327,13 @@ async fn after_a_failed_connect_calls_fail_at_once_without_another_attempt() {
         }
         attempts
     });
-    let client = tls::client(pki.client("legal"), &trust(&pki.clients), time()).expect("a client");
+    let client =
+        tls::client_config(pki.issue_client_certificate("legal"), &trusted_authority(&pki.clients), fixed_tls_time())
+            .expect("a client");
     let tuning = NetTuning { reconnect_pause: TIMEOUT, ..NetTuning::LAN };
-    let channel = Channels::new(client, tuning).channel(&address).expect("an address");
+    let channel = Channels::new(client, tuning).channel_to_address(&address).expect("an address");
     for _ in 0..5 {
-        assert!(is_connection_failure(&ask(channel.clone()).await.expect_err("nobody there")));
+        assert!(is_connection_failure(&call_health_check(channel.clone()).await.expect_err("nobody there")));
     }
     assert_eq!(attempts.await.expect("counts"), 1);
 }
@@ -292,15 +342,15 @@ async fn after_a_failed_connect_calls_fail_at_once_without_another_attempt() {
 async fn one_channel_is_kept_per_address_until_it_is_forgotten() {
     let pki = Pki::new();
     let asked = Callers::default();
-    let running = client_port(&pki, asked.clone()).await;
+    let running = start_client_port_server(&pki, asked.clone()).await;
     let address = running.address.to_string();
-    let channels = channels(pki.client("legal"), &pki.clients);
+    let channels = client_channels(pki.issue_client_certificate("legal"), &pki.clients);
     for _ in 0..2 {
-        ask(channels.channel(&address).expect("an address")).await.expect("put");
+        call_health_check(channels.channel_to_address(&address).expect("an address")).await.expect("put");
     }
-    channels.forget(&address);
-    ask(channels.channel(&address).expect("an address")).await.expect("put");
-    let callers = asked.seen();
+    channels.forget_address(&address);
+    call_health_check(channels.channel_to_address(&address).expect("an address")).await.expect("put");
+    let callers = asked.seen_identities();
     let ports: Vec<u16> = callers.iter().map(|caller| caller.address.port()).collect();
     assert_eq!(ports[0], ports[1], "one connection");
     assert_ne!(ports[1], ports[2], "another after it was forgotten");

@@ -18,7 +18,7 @@ const HEAD_BYTES: usize = 5;
 const WEIGHED_BYTES_MIN: u64 = 1024;
 
 /// The weight of a request in JSON.
-pub(crate) fn of_json(text: &[u8]) -> Result<u64, Refusal> {
+pub(crate) fn json_weight(text: &[u8]) -> Result<u64, Refusal> {
     let (mut weight, mut is_quoted, mut bytes) = (0, false, text.iter());
     while let Some(byte) = bytes.next() {
         match (byte, is_quoted) {
@@ -29,12 +29,12 @@ pub(crate) fn of_json(text: &[u8]) -> Result<u64, Refusal> {
             _ => {}
         }
     }
-    bounded(weight)
+    check_weight_limit(weight)
 }
 
 /// The weight of a request in protobuf.
-pub(crate) fn of_message(of: &MessageDescriptor, message: &[u8]) -> Result<u64, Refusal> {
-    Scale { open: vec![(of.clone(), message.len() as u64)], ..Scale::new(|| None) }.add(message)
+pub(crate) fn protobuf_weight(of: &MessageDescriptor, message: &[u8]) -> Result<u64, Refusal> {
+    Scale { open: vec![(of.clone(), message.len() as u64)], ..Scale::new(|| None) }.weigh_piece(message)
 }
 
 /// Weighs the body of a gRPC call piece by piece, and keeps none of it.
@@ -65,7 +65,7 @@ impl<F: Fn() -> Option<MessageDescriptor>> Scale<F> {
     }
 
     /// The weight that this piece adds.
-    pub(super) fn add(&mut self, piece: &[u8]) -> Result<u64, Refusal> {
+    pub(super) fn weigh_piece(&mut self, piece: &[u8]) -> Result<u64, Refusal> {
         let (start, before) = (self.offset, self.weight);
         loop {
             self.offset = self.offset.max(self.skipped_to).min(start + piece.len() as u64);
@@ -79,15 +79,15 @@ impl<F: Fn() -> Option<MessageDescriptor>> Scale<F> {
             self.offset += 1;
             self.number.push(*byte);
             match self.open.last().cloned() {
-                None => self.read_head(),
-                Some((within, end)) if *byte < 0x80 => self.read_varint(&within, end),
+                None => self.open_or_skip_grpc_frame(),
+                Some((within, end)) if *byte < 0x80 => self.weigh_and_advance_after_varint(&within, end),
                 Some(_) => {}
             }
-            bounded(self.weight)?;
+            check_weight_limit(self.weight)?;
         }
     }
 
-    fn read_head(&mut self) {
+    fn open_or_skip_grpc_frame(&mut self) {
         let Ok([_, length @ ..]) = <[u8; HEAD_BYTES]>::try_from(&self.number[..]) else { return };
         let length = u64::from(u32::from_be_bytes(length));
         self.number.clear();
@@ -97,7 +97,7 @@ impl<F: Fn() -> Option<MessageDescriptor>> Scale<F> {
         }
     }
 
-    fn read_varint(&mut self, within: &MessageDescriptor, end: u64) {
+    fn weigh_and_advance_after_varint(&mut self, within: &MessageDescriptor, end: u64) {
         let number = self.number.drain(..).rev().fold(0, |high: u64, byte| high << 7 | u64::from(byte & 0x7f));
         // No length reaches past its message, or a false one could hide the fields that follow.
         let after = |length: u64| self.offset.saturating_add(length).min(end);
@@ -132,7 +132,7 @@ impl<F: Fn() -> Option<MessageDescriptor>> Scale<F> {
     }
 }
 
-fn bounded(weight: u64) -> Result<u64, Refusal> {
+fn check_weight_limit(weight: u64) -> Result<u64, Refusal> {
     if weight <= WEIGHT_BYTES_MAX {
         return Ok(weight);
     }
@@ -151,35 +151,42 @@ mod tests {
     };
 
     use super::*;
-    use crate::bodies::request_of;
+    use crate::bodies::request_descriptor;
 
-    fn matters(count: usize) -> PostMattersRequest {
+    fn request_with_matters(count: usize) -> PostMattersRequest {
         PostMattersRequest { matters: vec![Matter::default(); count], ..Default::default() }
     }
 
-    fn in_pieces<Q: Call>(request: &Q, piece_bytes: usize) -> Result<u64, Refusal> {
+    fn weigh_in_pieces<Q: Call>(request: &Q, piece_bytes: usize) -> Result<u64, Refusal> {
         let length = u32::try_from(request.encoded_len()).expect("it is small").to_be_bytes();
         let (body, mut scale) =
-            ([&[0], &length[..], &request.encode_to_vec()].concat(), Scale::new(|| request_of(Q::PATH)));
-        body.chunks(piece_bytes).map(|piece| scale.add(piece)).sum()
+            ([&[0], &length[..], &request.encode_to_vec()].concat(), Scale::new(|| request_descriptor(Q::PATH)));
+        body.chunks(piece_bytes).map(|piece| scale.weigh_piece(piece)).sum()
     }
 
     #[test]
     fn entries_weigh_and_contents_do_not_however_the_body_is_cut() {
-        let request = PostMattersRequest { idempotency_key: "\u{12}\0".repeat(1000), ..matters(50) };
+        let request = PostMattersRequest { idempotency_key: "\u{12}\0".repeat(1000), ..request_with_matters(50) };
         for piece_bytes in [1, 2, 7, 1 << 20] {
-            assert_eq!(in_pieces(&request, piece_bytes), Ok(50 * MESSAGE_BYTES + 51 * VALUE_BYTES), "{piece_bytes}");
+            assert_eq!(
+                weigh_in_pieces(&request, piece_bytes),
+                Ok(50 * MESSAGE_BYTES + 51 * VALUE_BYTES),
+                "{piece_bytes}"
+            );
         }
-        assert_eq!(of_json(br#"{"a\"{,[": [{}, {}]}"#), Ok(3 * MESSAGE_BYTES + 2 * VALUE_BYTES));
+        assert_eq!(json_weight(br#"{"a\"{,[": [{}, {}]}"#), Ok(3 * MESSAGE_BYTES + 2 * VALUE_BYTES));
     }
 
     #[test]
     fn a_short_request_with_very_many_entries_is_refused_in_every_encoding() {
-        let (request, of) = (matters(80_000), request_of(PostMattersRequest::PATH).expect("a call"));
-        assert!(in_pieces(&request, 16 << 10).is_err());
-        assert!(of_message(&of, &prost::Message::encode_to_vec(&request)).is_err());
-        assert!(of_json(format!(r#"{{"matters":[{}{{}}]}}"#, "{},".repeat(80_000)).as_bytes()).is_err());
-        assert!(in_pieces(&PlanStopRequest { node_ids: vec![1; 1_400_000], ..Default::default() }, 16 << 10).is_err());
+        let (request, of) =
+            (request_with_matters(80_000), request_descriptor(PostMattersRequest::PATH).expect("a call"));
+        assert!(weigh_in_pieces(&request, 16 << 10).is_err());
+        assert!(protobuf_weight(&of, &prost::Message::encode_to_vec(&request)).is_err());
+        assert!(json_weight(format!(r#"{{"matters":[{}{{}}]}}"#, "{},".repeat(80_000)).as_bytes()).is_err());
+        assert!(
+            weigh_in_pieces(&PlanStopRequest { node_ids: vec![1; 1_400_000], ..Default::default() }, 16 << 10).is_err()
+        );
     }
 
     #[test]
@@ -189,13 +196,13 @@ mod tests {
         let upload = OpenUploadRequest { original: Some(description), ..Default::default() };
         let steps =
             vec![Step { call: Some(step::Call::Upload(upload)) }; strongroom_types::limits::STEPS_REHEARSED_MAX];
-        let weight = in_pieces(&RehearseRequest { steps }, 16 << 10).expect("it is allowed");
+        let weight = weigh_in_pieces(&RehearseRequest { steps }, 16 << 10).expect("it is allowed");
         assert!(weight < WEIGHT_BYTES_MAX / 5 * 4, "room is left for the other fields: {weight}");
     }
 
     #[test]
     fn an_upload_stream_has_no_list_and_so_needs_no_weighing() {
-        let mut messages = vec![request_of(UploadRequest::PATH).expect("a call")];
+        let mut messages = vec![request_descriptor(UploadRequest::PATH).expect("a call")];
         while let Some(message) = messages.pop() {
             assert!(message.fields().all(|field| !field.is_list() && !field.is_map()), "{}", message.name());
             messages.extend(message.fields().filter_map(|field| field.kind().as_message().cloned()));

@@ -42,7 +42,7 @@ election-max = "3s"
 n3 = "10.0.0.3:7444"
 "#;
 
-fn parse(text: &str) -> Result<Config, ConfigError> {
+fn load_config_from_text(text: &str) -> Result<Config, ConfigError> {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("node.toml");
     std::fs::write(&file, text).expect("writes");
@@ -52,7 +52,7 @@ fn parse(text: &str) -> Result<Config, ConfigError> {
 #[test]
 fn a_good_file_is_read_with_paths_relative_to_it() {
     let raw: RawConfig = toml::from_str(GOOD).expect("parses");
-    let config = raw.check(Path::new("/srv/n2/node.toml")).expect("good");
+    let config = raw.into_validated_config(Path::new("/srv/n2/node.toml")).expect("good");
     assert_eq!(config.node, NodeId(2));
     assert_eq!(config.meta_dir, Path::new("/srv/n2/data/meta"));
     assert_eq!(config.genesis, Path::new("/srv/n2/../../genesis.cbor"));
@@ -99,7 +99,7 @@ fn each_mistake_is_refused_by_the_name_of_its_key() {
         ("n3 = \"10.0.0.3:7444\"", "node3 = \"10.0.0.3:7444\"", "peer-addresses.node3"),
     ] {
         assert!(GOOD.contains(from), "{from}");
-        let error = parse(&GOOD.replacen(from, to, 1)).expect_err(to).to_string();
+        let error = load_config_from_text(&GOOD.replacen(from, to, 1)).expect_err(to).to_string();
         assert!(error.contains(named) && error.contains("node.toml"), "{to}: {error}");
     }
 }

@@ -16,9 +16,9 @@ use tonic::{Request, Response, Status};
 
 use super::prelude::*;
 use crate::{
-    edge::refused,
+    edge::report_stop_as_status,
     lines, metrics,
-    streams::{Answers, until_stalled},
+    streams::{Answers, with_stall_timeout},
 };
 
 /// A reader that takes nothing for this long has gone or is paused; it can resume later.
@@ -35,24 +35,24 @@ service! { access_service_server::AccessService, caller, asked;
     list_receipts(ListReceiptsRequest) => list_receipts(caller, asked).await?;
     begin_view(BeginViewRequest) => begin_view(caller, asked).await?;
     begin_preview(BeginPreviewRequest) => begin_preview(caller, asked).await?;
-    check_previews(CheckPreviewsRequest) => caller.look(Act::PreviewCheck, asked, check_previews).await?;
+    check_previews(CheckPreviewsRequest) => caller.read_authorized(Act::PreviewCheck, asked, list_unavailable_preview_items).await?;
     end_session(EndSessionRequest) => {
-        let session = convert::fixed("session_id", &asked.session_id)?;
-        let record = caller.engine().end(caller.actor(), session, asked.complete, caller.idempotency()?).await?;
+        let session = convert::parse_fixed_bytes("session_id", &asked.session_id)?;
+        let record = caller.engine().end_session(caller.actor(), session, asked.complete, caller.idempotency()?).await?;
         Response { record_seq: record.0 }
     };
     {
         type ReadStream = Answers<ReadResponse>;
 
         async fn read(&self, request: Request<ReadRequest>) -> Result<Response<Self::ReadStream>, Status> {
-            self.answer(request, read).await
+            self.handle_call(request, stream_footage).await
         }
     }
 }
 
 async fn begin_copy_out(caller: Caller, asked: BeginCopyOutRequest) -> Result<BeginCopyOutResponse, Stop> {
-    let request = convert::optional_parsed("request_id", &asked.request_id)?;
-    let removal = convert::optional_parsed("removal_id", &asked.removal_id)?;
+    let request = convert::parse_optional_text("request_id", &asked.request_id)?;
+    let removal = convert::parse_optional_text("removal_id", &asked.removal_id)?;
     let under = match (request, removal) {
         (Some(request), None) => SessionRight::CopyOut(request),
         (None, Some(removal)) => SessionRight::Removal(removal),
@@ -62,13 +62,13 @@ async fn begin_copy_out(caller: Caller, asked: BeginCopyOutRequest) -> Result<Be
     };
     let begun = caller
         .engine()
-        .begin(caller.actor(), under, asked.registered.into_iter().collect(), caller.idempotency()?)
+        .begin_session(caller.actor(), under, asked.registered.into_iter().collect(), caller.idempotency()?)
         .await?;
-    let rows = caller.rows().await?;
-    let describe = |item: &ItemId| Ok(described(*item, sealed(&rows, *item)?));
+    let rows = caller.rows_without_access_check().await?;
+    let describe = |item: &ItemId| Ok(granted_item_to_wire(*item, read_sealed_item_row(&rows, *item)?));
     let mut items = begun.items.iter().map(describe).collect::<Result<Vec<_>, Stop>>()?;
     if request.is_some() {
-        name(&*rows, &begun.items, &mut items)?;
+        name_and_number_copies(&*rows, &begun.items, &mut items)?;
     }
     let mut answer = BeginCopyOutResponse {
         session_id: begun.session.into(),
@@ -80,7 +80,7 @@ async fn begin_copy_out(caller: Caller, asked: BeginCopyOutRequest) -> Result<Be
     // change of voters makes every receipt longer.
     let mut room = limits::MESSAGE_BYTES_MAX.saturating_sub(prost::Message::encoded_len(&answer) + FRAMING_BYTES);
     for (granted, item) in answer.items.iter_mut().zip(&begun.items).filter(|_| !asked.without_receipts) {
-        let receipt = receipt(&caller, &rows, *item)?;
+        let receipt = receipt_or_empty(&caller, &rows, *item)?;
         let Some(left) = room.checked_sub(receipt.len()) else {
             answer.receipts_left_out = true;
             break;
@@ -91,19 +91,22 @@ async fn begin_copy_out(caller: Caller, asked: BeginCopyOutRequest) -> Result<Be
 }
 
 async fn list_receipts(caller: Caller, asked: ListReceiptsRequest) -> Result<ListReceiptsResponse, Stop> {
-    let session = convert::fixed("session_id", &asked.session_id)?;
+    let session = convert::parse_fixed_bytes("session_id", &asked.session_id)?;
     if asked.item_ids.len() > limits::RECEIPTS_PER_CALL_MAX {
         return Err(Refusal::invalid(msg!("too-many-receipts-asked", max = limits::RECEIPTS_PER_CALL_MAX)).into());
     }
-    let items =
-        asked.item_ids.iter().map(|item| convert::fixed("item_ids", item)).collect::<Result<Vec<ItemId>, _>>()?;
+    let items = asked
+        .item_ids
+        .iter()
+        .map(|item| convert::parse_fixed_bytes("item_ids", item))
+        .collect::<Result<Vec<ItemId>, _>>()?;
     let may_read = |look: &crate::edge::ReadContext<'_>, ()| {
         let rows = ReadCache::new(look.rows);
-        items.iter().try_for_each(|item| session::check_read(&rows, &caller.key, session, *item).map(drop))
+        items.iter().try_for_each(|item| session::authorize_read(&rows, &caller.key, session, *item).map(drop))
     };
-    caller.look(Act::SessionRead, (), may_read).await?;
-    let rows = caller.rows().await?;
-    let receipts = items.iter().map(|item| receipt(&caller, &rows, *item)).collect::<Result<Vec<_>, _>>()?;
+    caller.read_authorized(Act::SessionRead, (), may_read).await?;
+    let rows = caller.rows_without_access_check().await?;
+    let receipts = items.iter().map(|item| receipt_or_empty(&caller, &rows, *item)).collect::<Result<Vec<_>, _>>()?;
     let first = receipts.iter().find(|receipt| !receipt.is_empty()).cloned().unwrap_or_default();
     // The first byte is left out, so that no receipt's beginning is empty.
     let alike = |receipt: &Bytes| receipt[1..].iter().rev().zip(first.iter().rev()).take_while(|(a, b)| a == b).count();
@@ -115,37 +118,43 @@ async fn list_receipts(caller: Caller, asked: ListReceiptsRequest) -> Result<Lis
 }
 
 async fn begin_view(caller: Caller, asked: BeginViewRequest) -> Result<BeginViewResponse, Stop> {
-    let item = convert::fixed("item_id", &asked.item_id)?;
-    let under = match convert::optional_parsed("request_id", &asked.request_id)? {
+    let item = convert::parse_fixed_bytes("item_id", &asked.item_id)?;
+    let under = match convert::parse_optional_text("request_id", &asked.request_id)? {
         Some(request) => SessionRight::View(request, item),
         None => SessionRight::StandingView(item, asked.reason),
     };
     let begun = caller
         .engine()
-        .begin(caller.actor(), under, asked.registered.into_iter().collect(), caller.idempotency()?)
+        .begin_session(caller.actor(), under, asked.registered.into_iter().collect(), caller.idempotency()?)
         .await?;
-    let rows = caller.rows_here()?;
-    let item = GrantedItem { receipt: receipt(&caller, &rows, item)?, ..described(item, sealed(&rows, item)?) };
+    let rows = caller.local_rows()?;
+    let item = GrantedItem {
+        receipt: receipt_or_empty(&caller, &rows, item)?,
+        ..granted_item_to_wire(item, read_sealed_item_row(&rows, item)?)
+    };
     Ok(BeginViewResponse { session_id: begun.session.into(), item: Some(item), record_seq: begun.seq.0 })
 }
 
 async fn begin_preview(caller: Caller, asked: BeginPreviewRequest) -> Result<BeginPreviewResponse, Stop> {
-    let command = BeginPreview { session: SessionId::new(rand::random()), items: items(&asked.item_ids)? };
-    preview::check_count(&command.items)?;
-    let answer = caller.submit(command).await?;
-    let Answer::SessionBegun(session, seq) = answer else { return Err(unexpected(&answer)) };
-    let (rows, mut items) = (caller.rows().await?, Vec::new());
+    let command = BeginPreview { session: SessionId::new(rand::random()), items: parse_item_ids(&asked.item_ids)? };
+    preview::check_item_count(&command.items)?;
+    let answer = caller.submit_command(command).await?;
+    let Answer::SessionBegun(session, seq) = answer else { return Err(unexpected_answer_error(&answer)) };
+    let (rows, mut items) = (caller.rows_without_access_check().await?, Vec::new());
     for item in session::SESSIONS.read(&*rows, &session)?.into_iter().flat_map(|row| row.items) {
-        items.extend(ITEMS.read(&*rows, &item)?.map(|row| described(item, row)));
+        items.extend(ITEMS.read(&*rows, &item)?.map(|row| granted_item_to_wire(item, row)));
     }
     Ok(BeginPreviewResponse { session_id: session.into(), items, record_seq: seq.0 })
 }
 
-fn check_previews(look: &ReadContext<'_>, asked: CheckPreviewsRequest) -> Result<CheckPreviewsResponse, Stop> {
-    let (held, mut ended_item_ids, mut erased_item_ids) = (items(&asked.item_ids)?, Vec::new(), Vec::new());
-    preview::check_count(&held)?;
+fn list_unavailable_preview_items(
+    look: &ReadContext<'_>,
+    asked: CheckPreviewsRequest,
+) -> Result<CheckPreviewsResponse, Stop> {
+    let (held, mut ended_item_ids, mut erased_item_ids) = (parse_item_ids(&asked.item_ids)?, Vec::new(), Vec::new());
+    preview::check_item_count(&held)?;
     for item in held {
-        if preview::has_ended(look.rows, item)? {
+        if preview::is_item_unavailable(look.rows, item)? {
             ended_item_ids.push(item.into());
             erased_item_ids.extend(ITEMS.read(look.rows, &item)?.is_none().then(|| item.into()));
         }
@@ -153,16 +162,16 @@ fn check_previews(look: &ReadContext<'_>, asked: CheckPreviewsRequest) -> Result
     Ok(CheckPreviewsResponse { ended_item_ids, erased_item_ids })
 }
 
-async fn read(caller: Caller, asked: ReadRequest) -> Result<Answers<ReadResponse>, Stop> {
-    let session = convert::fixed("session_id", &asked.session_id)?;
-    let item = convert::fixed("item_id", &asked.item_id)?;
-    let reading = Reading::of_item(Act::SessionRead, item);
-    let slot = caller.edge.budget.read(caller.key)?;
-    let ticket = match caller.engine().open_item(caller.key, session, item).await {
+async fn stream_footage(caller: Caller, asked: ReadRequest) -> Result<Answers<ReadResponse>, Stop> {
+    let session = convert::parse_fixed_bytes("session_id", &asked.session_id)?;
+    let item = convert::parse_fixed_bytes("item_id", &asked.item_id)?;
+    let reading = Reading::for_item(Act::SessionRead, item);
+    let slot = caller.edge.budget.claim_for_read(caller.key)?;
+    let ticket = match caller.engine().issue_ticket(caller.key, session, item).await {
         Ok(ticket) => Arc::new(ticket),
-        Err(refusal) => return Err(caller.refuse(reading, refusal).await),
+        Err(refusal) => return Err(caller.record_refusal(reading, refusal).await),
     };
-    let stall = caller.edge.node.timing.of(READ_STALL);
+    let stall = caller.edge.node.timing.scale_duration(READ_STALL);
     let pieces = caller.engine().read_range(ticket, asked.offset_bytes, asked.length_bytes)?;
     let node = Arc::clone(&caller.edge.node);
     let pieces = pieces.then(move |piece| {
@@ -170,20 +179,21 @@ async fn read(caller: Caller, asked: ReadRequest) -> Result<Answers<ReadResponse
         async move {
             match piece {
                 Ok(piece) => Ok(piece),
-                Err(refusal) => Err(refused(caller.refuse(reading, refusal).await)),
+                Err(refusal) => Err(report_stop_as_status(caller.record_refusal(reading, refusal).await)),
             }
         }
     });
-    let messages = pieces.flat_map(move |piece| in_messages(asked.offset_bytes, piece));
+    let messages = pieces.flat_map(move |piece| split_into_messages(asked.offset_bytes, piece));
     let is_moving = move |since| {
         asked.with_progress
-            && (node.engine.has_fallen_back_since(since) || lines::any(&node, |line| line.has_moved_since(since)))
+            && (node.engine.has_fallen_back_since(since)
+                || lines::any_peer_line_matches(&node, |line| line.has_transferred_since(since)))
     };
-    Ok(Box::pin(until_stalled(with_progress(messages.boxed(), asked.offset_bytes, is_moving), stall)))
+    Ok(Box::pin(with_stall_timeout(with_keep_alives(messages.boxed(), asked.offset_bytes, is_moving), stall)))
 }
 
 /// Fills the pauses of a read with empty messages for as long as shards move, so that its client keeps waiting.
-fn with_progress(
+fn with_keep_alives(
     messages: Answers<ReadResponse>,
     offset_bytes: u64,
     is_moving: impl Fn(Instant) -> bool + Send,
@@ -202,13 +212,13 @@ fn with_progress(
     })
 }
 
-fn sealed(rows: &Snapshot, item: ItemId) -> Result<ItemRow, Stop> {
+fn read_sealed_item_row(rows: &Snapshot, item: ItemId) -> Result<ItemRow, Stop> {
     Ok(ITEMS.read(&**rows, &item)?.ok_or_else(|| Refusal::not_found(msg!("the-sealed-item", item)))?)
 }
 
 /// The receipt of an item; empty while its checkpoint is not cosigned.
-fn receipt(caller: &Caller, rows: &Snapshot, item: ItemId) -> Result<Bytes, Refusal> {
-    match caller.engine().receipt_now(rows, item) {
+fn receipt_or_empty(caller: &Caller, rows: &Snapshot, item: ItemId) -> Result<Bytes, Refusal> {
+    match caller.engine().receipt_without_waiting(rows, item) {
         Ok(receipt) => Ok(receipt.into()),
         Err(refusal) if refusal.reason == Reason::ReceiptPending => Ok(Bytes::new()),
         Err(refusal) => Err(refusal),
@@ -216,7 +226,7 @@ fn receipt(caller: &Caller, rows: &Snapshot, item: ItemId) -> Result<Bytes, Refu
 }
 
 /// An item without its receipt.
-pub(super) fn described(item: ItemId, row: ItemRow) -> GrantedItem {
+pub(super) fn granted_item_to_wire(item: ItemId, row: ItemRow) -> GrantedItem {
     GrantedItem {
         item_id: item.into(),
         file_name: row.description.file_name,
@@ -232,14 +242,14 @@ pub(super) fn described(item: ItemId, row: ItemRow) -> GrantedItem {
 
 /// Gives copies the names that the regulation requires, and numbers them in the order of recording (R-003-5b,
 /// R-003-A2).
-pub(super) fn name(rows: &dyn Rows, ids: &[ItemId], granted: &mut [GrantedItem]) -> Result<(), Stop> {
+pub(super) fn name_and_number_copies(rows: &dyn Rows, ids: &[ItemId], granted: &mut [GrantedItem]) -> Result<(), Stop> {
     let mut names = ItemNamer::default();
     let mut started = Vec::new();
     for (at, (id, granted)) in ids.iter().zip(&mut *granted).enumerate() {
         let Some(row) = ITEMS.read(rows, id)? else { continue };
-        granted.display_name = names.of(rows, *id, &row)?.display_name.unwrap_or_default();
+        granted.display_name = names.name_and_folders(rows, *id, &row)?.display_name.unwrap_or_default();
         // Papers and derived items come last, so that recordings have the numbers of their case's list.
-        let start = activity::times(rows, *id)?.corrected(row.description.recorded_start);
+        let start = activity::item_times(rows, *id)?.corrected_time(row.description.recorded_start);
         started.push(((row.description.device.is_desk(), start), at));
     }
     if granted.iter().all(|granted| granted.display_name.is_empty()) {
@@ -254,14 +264,14 @@ pub(super) fn name(rows: &dyn Rows, ids: &[ItemId], granted: &mut [GrantedItem])
 
 /// Splits a verified piece into messages. Each is as long as everything that the stream sent before it, up to the
 /// maximum, so that most bytes that arrive before a link breaks are in whole messages.
-fn in_messages(
+fn split_into_messages(
     start: u64,
     piece: Result<(u64, Bytes), Status>,
 ) -> impl Stream<Item = Result<ReadResponse, Status>> + Send + use<> {
     let messages: Vec<_> = match piece {
         Err(status) => vec![Err(status)],
         Ok((mut offset_bytes, mut bytes)) => {
-            metrics::bytes_out(bytes.len());
+            metrics::count_bytes_out(bytes.len());
             let mut messages = Vec::new();
             while !bytes.is_empty() {
                 let sent = usize::try_from(offset_bytes - start).unwrap_or(usize::MAX);
@@ -287,7 +297,7 @@ mod tests {
                 tokio::time::sleep(lines::REASSURE_EVERY * 3 / 2).await;
                 Ok(ReadResponse { offset_bytes, data: Bytes::from("x") })
             });
-            let sent = with_progress(late.boxed(), 7, |_| is_moving).map(|sent| sent.expect("data"));
+            let sent = with_keep_alives(late.boxed(), 7, |_| is_moving).map(|sent| sent.expect("data"));
             assert_eq!(sent.map(|sent| (sent.offset_bytes, sent.data.len())).collect::<Vec<_>>().await, expected);
         }
     }
@@ -295,7 +305,7 @@ mod tests {
     #[tokio::test]
     async fn a_piece_is_cut_to_messages_that_follow_each_other_and_grow() {
         let bytes = Bytes::from(vec![7; limits::MESSAGE_DATA_BYTES * 2 + 5]);
-        let messages: Vec<_> = in_messages(100, Ok((100, bytes))).collect().await;
+        let messages: Vec<_> = split_into_messages(100, Ok((100, bytes))).collect().await;
         let cut: Vec<_> = messages
             .iter()
             .map(|message| message.as_ref().expect("data"))
@@ -306,6 +316,6 @@ mod tests {
         let mut expected = grown.map(|(offset, length)| (offset * kib, length << 10)).to_vec();
         expected.push((2048 * kib, 5));
         assert_eq!(cut, expected);
-        assert!(in_messages(0, Ok((0, Bytes::new()))).collect::<Vec<_>>().await.is_empty());
+        assert!(split_into_messages(0, Ok((0, Bytes::new()))).collect::<Vec<_>>().await.is_empty());
     }
 }

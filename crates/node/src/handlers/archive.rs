@@ -11,9 +11,11 @@ use strongroom_custody::{
     item::loss,
     registers::{access, freeze},
 };
+use strongroom_i18n::lists;
 use strongroom_ledger::tree;
 use strongroom_machine::policies;
 use strongroom_proto::{archive::*, catalog::ArchivedCopy};
+use strongroom_types::states::ArchivedState;
 use strongroom_types::{ArchiveSettings, Cite};
 
 use super::prelude::*;
@@ -28,44 +30,52 @@ const DECISION_LATE_MS: i64 = 5 * 60 * 1000;
 
 service! { archive_service_server::ArchiveService, caller, asked;
     propose_archive(ProposeArchiveRequest) => {
-        let command = checked(&caller, asked).await?;
-        let tried = command.settings.as_ref().is_some_and(|settings| settings.is_for(caller.edge.node.id));
-        Response { record_seq: caller.record(Box::new(command)).await?, tried }
+        let command = probe_archive_and_build_proposal(&caller, asked).await?;
+        let tried = command.settings.as_ref().is_some_and(|settings| settings.is_reachable_by_node(caller.edge.node.id));
+        Response { record_seq: caller.commit_for_record_seq(Box::new(command)).await?, tried }
     };
-    record_drill(RecordDrillRequest) records drilled(&caller, asked).await?;
-    list_archives(ListArchivesRequest) => caller.look(Act::ClusterStatus, asked, list).await?;
+    record_drill(RecordDrillRequest) records checked_drill_command(&caller, asked).await?;
+    list_archives(ListArchivesRequest) => caller.read_authorized(Act::ClusterStatus, asked, list).await?;
 }
 
 /// Tests access to the archive first, if the caller may propose it. The rules refuse other callers and invalid
 /// settings.
-async fn checked(caller: &Caller, asked: ProposeArchiveRequest) -> Result<ProposeArchive, Stop> {
+async fn probe_archive_and_build_proposal(
+    caller: &Caller,
+    asked: ProposeArchiveRequest,
+) -> Result<ProposeArchive, Stop> {
     let (node, settings) = (&caller.edge.node, asked.settings.map(ArchiveSettings::from));
-    let may =
-        access::authorize(&*caller.rows().await?, &caller.key, Act::ArchivePropose).is_ok_and(|by| by.unit.is_none());
+    let may = access::authorize(&*caller.rows_without_access_check().await?, &caller.key, Act::ArchivePropose)
+        .is_ok_and(|by| by.unit.is_none());
     if let Some(settings) =
-        settings.as_ref().filter(|settings| may && settings.check(node.genesis.create.cluster.trial).is_ok())
+        settings.as_ref().filter(|settings| may && settings.validate(node.genesis.create.cluster.trial).is_ok())
     {
         if let Some(unknown) = settings.nodes.iter().find(|id| node.directory.node(**id).is_none()) {
             return Err(Refusal::not_found(msg!("the-node", node = unknown)).into());
         }
-        if !node.directory.nodes().iter().any(|row| row.voter && settings.is_for(row.id)) {
+        if !node.directory.nodes().iter().any(|row| row.voter && settings.is_reachable_by_node(row.id)) {
             return Err(Refusal::invalid(msg!("archive-needs-voter")).into());
         }
-        if settings.is_for(node.id) {
+        if settings.is_reachable_by_node(node.id) {
             let target = targets::open(settings, Arc::clone(&node.system.clock)).await?;
             let late = |_| {
                 Refusal::new(Reason::WrongState, Cite::NONE, msg!("archive-silent"), msg!("hint-archive-check-address"))
             };
-            let register = ArchiveRegister::read(&*caller.rows().await?)?;
+            let register = ArchiveRegister::read(&*caller.rows_without_access_check().await?)?;
             let trying = async {
                 target.check().await?;
-                layout::check_place(&*target, node.genesis.create.cluster.cluster, &register, (&asked.name, settings))
-                    .await?;
-                target.probe(&hex::encode(node.system.draw::<8>())).await
+                layout::refuse_wrong_move_or_duplicate(
+                    &*target,
+                    node.genesis.create.cluster.cluster,
+                    &register,
+                    (&asked.name, settings),
+                )
+                .await?;
+                target.probe(&hex::encode(node.system.random_bytes::<8>())).await
             };
             let checked = tokio::time::timeout(CHECK_TIMEOUT, trying).await.map_err(late).flatten();
             checked.map_err(|refusal| Refusal {
-                message: Joint::Colon.of([Message::text(node.id), refusal.message]),
+                message: Joint::Colon.join([Message::text(node.id), refusal.message]),
                 ..refusal
             })?;
         }
@@ -74,10 +84,10 @@ async fn checked(caller: &Caller, asked: ProposeArchiveRequest) -> Result<Propos
 }
 
 /// Refuses a drill of another cluster or history, which proves nothing about this one.
-async fn drilled(caller: &Caller, asked: RecordDrillRequest) -> Result<RecordDrill, Stop> {
-    let rows = caller.rows().await?;
-    let is_ours =
-        asked.records > 0 && tree::root(&*rows, asked.records).is_ok_and(|root| root.as_bytes()[..] == asked.root);
+async fn checked_drill_command(caller: &Caller, asked: RecordDrillRequest) -> Result<RecordDrill, Stop> {
+    let rows = caller.rows_without_access_check().await?;
+    let is_ours = asked.records > 0
+        && tree::root_at_size(&*rows, asked.records).is_ok_and(|root| root.as_bytes()[..] == asked.root);
     if !is_ours && access::authorize(&*rows, &caller.key, Act::ArchiveDrill).is_ok() {
         return Err(Refusal::invalid(msg!("drill-of-other-history")).into());
     }
@@ -87,7 +97,7 @@ async fn drilled(caller: &Caller, asked: RecordDrillRequest) -> Result<RecordDri
     let is_behind = |time: &UnixMillis| {
         archive.as_ref().is_some_and(|row| {
             row.head.is_some_and(|head| head.records > asked.records)
-                && UnixMillis(asked.began_at_unix_ms).since_ms(*time) > LATE_MS + 2 * row.settings.every_ms
+                && UnixMillis(asked.began_at_unix_ms).ms_since(*time) > LATE_MS + 2 * row.settings.every_ms
         })
     };
     if let Some(time) = lacks.filter(is_behind).filter(|_| is_ours && asked.passed) {
@@ -98,14 +108,14 @@ async fn drilled(caller: &Caller, asked: RecordDrillRequest) -> Result<RecordDri
         at: UnixMillis(asked.began_at_unix_ms),
         has_passed: asked.passed,
         checked: asked.checked,
-        report: convert::fixed("report_sha256", &asked.report_sha256)?,
+        report: convert::parse_fixed_bytes("report_sha256", &asked.report_sha256)?,
     })
 }
 
 fn list(look: &ReadContext<'_>, asked: ListArchivesRequest) -> Result<ListArchivesResponse, Stop> {
     let (mut register, now, mut queued_item_ids) = (ArchiveRegister::read(look.rows)?, look.now()?, Vec::new());
     if !asked.queue_of.is_empty() {
-        let queue = QUEUE.scan(look.rows, &register.named(&asked.queue_of)?.id, None, limits::PAGE_ROWS_MAX)?;
+        let queue = QUEUE.scan(look.rows, &register.find_by_name(&asked.queue_of)?.id, None, limits::PAGE_ROWS_MAX)?;
         queued_item_ids.extend(queue.into_iter().map(|(_, item)| item.into()));
     }
     let proposal = |Proposal { seq, by, said }| ArchiveProposal {
@@ -115,27 +125,28 @@ fn list(look: &ReadContext<'_>, asked: ListArchivesRequest) -> Result<ListArchiv
         reason: said.reason,
         proposed_by: by.to_string(),
     };
-    let (concerns, rotated) = (abandoned(look.rows, &register)?, policies::last_rotation(look.rows)?);
-    let times = [now, look.node.known_wall(look.rows)?];
+    let (concerns, rotated) =
+        (abandoned_archive_concerns(look.rows, &register)?, policies::last_key_rotation_seq(look.rows)?);
+    let times = [now, look.node.best_known_wall_time(look.rows)?];
     Ok(ListArchivesResponse {
-        concerns: typed::english(&concerns),
-        concerns_typed: typed::all(&concerns),
-        archives: register.archives.into_iter().map(|row| shown(look.node, row, times, rotated)).collect(),
+        concerns: typed::messages_to_english(&concerns),
+        concerns_typed: typed::messages_to_wire(&concerns),
+        archives: register.archives.into_iter().map(|row| archive_to_wire(look.node, row, times, rotated)).collect(),
         proposals: register.proposals.into_iter().map(proposal).collect(),
         queued_item_ids,
     })
 }
 
-fn shown(node: &Node, row: ArchiveRow, [now, wall]: [UnixMillis; 2], rotated: Option<RecordSeq>) -> Archive {
-    let concerns = concerns_of(node, &row, [now, wall], rotated);
+fn archive_to_wire(node: &Node, row: ArchiveRow, [now, wall]: [UnixMillis; 2], rotated: Option<RecordSeq>) -> Archive {
+    let concerns = archive_concerns(node, &row, [now, wall], rotated);
     Archive {
-        archived: row.archived(),
-        waiting: row.waiting(),
+        archived: row.archived_count(),
+        waiting: row.waiting_count(),
         waiting_bytes: row.counts.queued_bytes,
         lost: row.counts.lost,
         withheld: row.counts.withheld,
         copied_bytes: row.counts.copied_bytes,
-        lag_ms: row.lag_ms(now) / 1000 * 1000,
+        lag_ms: row.oldest_wait_ms(now) / 1000 * 1000,
         metadata_at_unix_ms: row.head.map_or(0, |head| head.at.0),
         keys_locked_until_unix_ms: row.head.map_or(0, |head| head.locked_until.0),
         decisions_waiting: row.unsent.iter().map(|unsent| unsent.count).sum(),
@@ -158,33 +169,33 @@ fn shown(node: &Node, row: ArchiveRow, [now, wall]: [UnixMillis; 2], rotated: Op
             unread: known.unread,
             finished_at_unix_ms: known.finished_at.map_or(0, |at| at.0),
         }),
-        concerns: typed::english(&concerns),
-        concerns_typed: typed::all(&concerns),
+        concerns: typed::messages_to_english(&concerns),
+        concerns_typed: typed::messages_to_wire(&concerns),
         name: row.name,
         settings: Some(row.settings.into()),
     }
 }
 
 /// The concerns about archives for `cluster status`.
-pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
+pub(super) fn status_concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
     let (register, now, rotated) =
-        (ArchiveRegister::read(look.rows)?, look.now()?, policies::last_rotation(look.rows)?);
-    let wall = look.node.known_wall(look.rows)?;
+        (ArchiveRegister::read(look.rows)?, look.now()?, policies::last_key_rotation_seq(look.rows)?);
+    let wall = look.node.best_known_wall_time(look.rows)?;
     Ok(register
         .archives
         .iter()
-        .flat_map(|row| concerns_of(look.node, row, [now, wall], rotated))
-        .chain(abandoned(look.rows, &register)?)
+        .flat_map(|row| archive_concerns(look.node, row, [now, wall], rotated))
+        .chain(abandoned_archive_concerns(look.rows, &register)?)
         .collect())
 }
 
 /// Concerns about abandoned archives. They never advise destroying one while it may hold the only copy of anything.
-fn abandoned(rows: &dyn Rows, register: &ArchiveRegister) -> Result<Vec<Message>, RowError> {
+fn abandoned_archive_concerns(rows: &dyn Rows, register: &ArchiveRegister) -> Result<Vec<Message>, RowError> {
     let is_read_back =
         |known: archive::ReadBack| known.unread == 0 && (known.is_routine || known.finished_at.is_some());
-    let is_needed = !loss::open(rows, 1)?.is_empty()
-        || freeze::in_force(rows)?.is_some()
-        || archive::forks::standing(rows)?.is_some()
+    let is_needed = !loss::list_not_written_off(rows, 1)?.is_empty()
+        || freeze::current_freeze(rows)?.is_some()
+        || archive::forks::find_archive_with_open_fork(rows)?.is_some()
         || register.archives.iter().any(|row| row.damaged_at.is_some() || !row.verification.is_none_or(is_read_back));
     let told = register.abandoned.iter().map(|(archive, place)| match is_needed {
         _ if register.archives.iter().any(|row| row.settings.place == *place) => {
@@ -197,7 +208,7 @@ fn abandoned(rows: &dyn Rows, register: &ArchiveRegister) -> Result<Vec<Message>
 }
 
 /// `now` is the time that rows use, and `wall` the real time that the archive's locks use.
-pub(crate) fn concerns_of(
+pub(crate) fn archive_concerns(
     node: &Node,
     row: &ArchiveRow,
     [now, wall]: [UnixMillis; 2],
@@ -206,11 +217,16 @@ pub(crate) fn concerns_of(
     let (archive, members) = (&row.name, crate::jobs::archive_members(node));
     let mut troubles = BTreeMap::<String, (&Message, Vec<_>)>::new();
     for ((id, _), why) in row.troubles.iter().filter(|((id, _), _)| members.iter().any(|member| member.node == *id)) {
-        troubles.entry(why.english()).or_insert_with(|| (why, Vec::new())).1.push(*id);
+        troubles.entry(why.render_english()).or_insert_with(|| (why, Vec::new())).1.push(*id);
     }
     let told = troubles.into_values().map(|(why, mut nodes)| {
         nodes.dedup();
-        msg!("archive-trouble", archive, nodes = Joint::Comma.of(nodes.into_iter().map(Message::text)), trouble = why)
+        msg!(
+            "archive-trouble",
+            archive,
+            nodes = lists::first_few_and_rest_count(nodes.into_iter().map(Message::text)),
+            trouble = why
+        )
     });
     let forks = row.forks.iter().filter(|(_, fork)| !fork.is_discarded()).map(|(history, fork)| {
         let (records, time) = (fork.tip.records, fork.tip.at);
@@ -220,7 +236,7 @@ pub(crate) fn concerns_of(
         }
     });
     let mut concerns: Vec<_> = forks.chain(told).collect();
-    if let Some(oldest) = row.unsent.first().filter(|oldest| now.since_ms(oldest.since) > DECISION_LATE_MS) {
+    if let Some(oldest) = row.unsent.first().filter(|oldest| now.ms_since(oldest.since) > DECISION_LATE_MS) {
         let count: u64 = row.unsent.iter().map(|unsent| unsent.count).sum();
         concerns.push(msg!("archive-decisions-wait", archive, count, time = oldest.since));
     }
@@ -230,24 +246,29 @@ pub(crate) fn concerns_of(
     if let Some(found) = row.verification.filter(|known| known.unread > 0) {
         concerns.push(msg!("archive-packs-unread", archive, count = found.unread));
     }
-    if !members.iter().any(|member| member.votes && row.settings.is_for(member.node)) {
+    if !members.iter().any(|member| member.votes && row.settings.is_reachable_by_node(member.node)) {
         concerns.push(msg!("archive-without-voter", archive));
     }
-    if !row.is_listed() {
+    if !row.is_backfill_complete() {
         concerns.push(msg!("archive-still-listing", archive));
     }
     if row.head.zip(rotated).is_some_and(|(head, rotated)| head.records <= rotated.0) {
         concerns.push(msg!("archive-needs-old-shares", archive));
     }
     let late_ms = LATE_MS + 2 * row.settings.every_ms;
-    if row.lag_ms(now) > late_ms {
-        concerns.push(msg!("archive-lags", archive, count = row.waiting(), hours = row.lag_ms(now) / LATE_MS));
+    if row.oldest_wait_ms(now) > late_ms {
+        concerns.push(msg!(
+            "archive-lags",
+            archive,
+            count = row.waiting_count(),
+            hours = row.oldest_wait_ms(now) / LATE_MS
+        ));
     }
-    let is_stale = |until: &UnixMillis| wall.since_ms(until.plus_ms(-row.settings.key_lock_ms)) > LATE_MS + late_ms;
+    let is_stale = |until: &UnixMillis| wall.ms_since(until.plus_ms(-row.settings.key_lock_ms)) > LATE_MS + late_ms;
     if let Some(until) = row.head.map(|head| head.locked_until).filter(is_stale) {
         concerns.push(msg!("archive-metadata-old", archive, time = until));
     }
-    let is_overdue = |until: UnixMillis| wall.since_ms(until) > row.settings.key_lock_ms + late_ms;
+    let is_overdue = |until: UnixMillis| wall.ms_since(until) > row.settings.key_lock_ms + late_ms;
     if let Some(erasure) = row.erasures.first().filter(|erasure| is_overdue(erasure.until)) {
         concerns.push(msg!("archive-erasure-overdue", archive, record = erasure.first.0));
     }
@@ -260,15 +281,17 @@ pub(crate) fn concerns_of(
 }
 
 /// An item's state in each archive.
-pub(super) fn copies(rows: &dyn Rows, item: ItemId) -> Result<Vec<ArchivedCopy>, RowError> {
+pub(super) fn item_archive_states(rows: &dyn Rows, item: ItemId) -> Result<Vec<ArchivedCopy>, RowError> {
     let mut copies = Vec::new();
     for archive in ArchiveRegister::read(rows)?.archives {
         let copy = COPIES.read(rows, &(archive.id, item))?;
         let state = match &copy {
-            Some(copy) if copy.is_archived(&archive) => "archived",
-            Some(copy) if copy.state == strongroom_custody::archive::copies::CopyState::Withheld => "withheld",
-            Some(copy) if copy.is_missing() => "missing",
-            Some(_) | None => "not-archived",
+            Some(copy) if copy.is_archived(&archive) => ArchivedState::Archived.name(),
+            Some(copy) if copy.state == strongroom_custody::archive::copies::CopyState::Withheld => {
+                ArchivedState::Withheld.name()
+            }
+            Some(copy) if copy.is_lost_or_damaged() => ArchivedState::Missing.name(),
+            Some(_) | None => ArchivedState::NotArchived.name(),
         };
         let (copy, mut locks) = (copy.filter(|copy| copy.is_archived(&archive)), Vec::new());
         for extent in copy.iter().flat_map(|copy| &copy.extents) {

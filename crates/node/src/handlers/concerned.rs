@@ -44,92 +44,103 @@ impl<'a> Concerned<'a> {
     }
 
     /// An item, which may be gone.
-    pub(super) fn item(&mut self, id: ItemId) -> Result<(), RowError> {
-        if !self.is_spent() {
-            let recording = Recording::of(self.rows, id)?;
-            self.items.extend(recording.stored().filter(|member| self.found.insert(*member)));
+    pub(super) fn add_item_with_recording(&mut self, id: ItemId) -> Result<(), RowError> {
+        if !self.mark_cut_if_over_size_or_time() {
+            let recording = Recording::load(self.rows, id)?;
+            self.items.extend(recording.stored_members().filter(|member| self.found.insert(*member)));
         }
         Ok(())
     }
 
     /// An item and everything of its activities.
-    pub(super) fn item_and_activities(&mut self, id: ItemId) -> Result<(), RowError> {
-        self.item(id)?;
-        shared::activities_of_recording(self.rows, id)?.into_iter().try_for_each(|activity| self.activity(activity))
+    pub(super) fn add_item_and_its_activities_items(&mut self, id: ItemId) -> Result<(), RowError> {
+        self.add_item_with_recording(id)?;
+        shared::activities_of_recording(self.rows, id)?
+            .into_iter()
+            .try_for_each(|activity| self.add_activity_items(activity))
     }
 
     /// All that was ever bound to a case.
-    pub(super) fn case(&mut self, case: &CaseId) -> Result<(), RowError> {
-        self.each(&CASE_ITEMS, case, |this, key, _| this.item(ItemId::new(key_end(&CASE_ITEMS, key)?)))
+    pub(super) fn add_case_items(&mut self, case: &CaseId) -> Result<(), RowError> {
+        self.for_each_row(&CASE_ITEMS, case, |this, key, _| {
+            this.add_item_with_recording(ItemId::new(key_suffix(&CASE_ITEMS, key)?))
+        })
     }
 
-    pub(super) fn everything(&mut self) -> Result<(), RowError> {
-        self.each(&ITEMS, &(), |this, key, _| this.item(first_item(&ITEMS, key)?))
+    pub(super) fn add_all_items(&mut self) -> Result<(), RowError> {
+        self.for_each_row(&ITEMS, &(), |this, key, _| this.add_item_with_recording(item_id_from_key(&ITEMS, key)?))
     }
 
     /// All that a hold may cover.
-    pub(super) fn hold(&mut self, hold: &HoldRow) -> Result<(), RowError> {
-        hold.cases.iter().try_for_each(|case| self.case(case))?;
-        gone::held_by(self.rows, &hold.id)?.into_iter().try_for_each(|item| self.item(item))?;
+    pub(super) fn add_hold_items(&mut self, hold: &HoldRow) -> Result<(), RowError> {
+        hold.cases.iter().try_for_each(|case| self.add_case_items(case))?;
+        gone::gone_items_named_by_hold(self.rows, &hold.id)?
+            .into_iter()
+            .try_for_each(|item| self.add_item_with_recording(item))?;
         if hold.items > 0 {
-            self.each(&HOLDS_BY_ITEM, &(), |this, key, id| match id == hold.id {
-                true => this.item_and_activities(first_item(&HOLDS_BY_ITEM, key)?),
+            self.for_each_row(&HOLDS_BY_ITEM, &(), |this, key, id| match id == hold.id {
+                true => this.add_item_and_its_activities_items(item_id_from_key(&HOLDS_BY_ITEM, key)?),
                 false => Ok(()),
             })?;
         }
         if hold.activities > 0 {
-            self.each(&HOLDS_BY_ACTIVITY, &(), |this, key, id| match id == hold.id {
-                true => this.activity(first_activity(key)?),
+            self.for_each_row(&HOLDS_BY_ACTIVITY, &(), |this, key, id| match id == hold.id {
+                true => this.add_activity_items(activity_id_from_key(key)?),
                 false => Ok(()),
             })?;
         }
-        if hold.queries.is_empty() { Ok(()) } else { self.matching(hold) }
+        if hold.queries.is_empty() { Ok(()) } else { self.add_items_matching_queries(hold) }
     }
 
     /// The papers about what was found so far, which are kept as long as that.
-    pub(super) fn papers(&mut self) -> Result<(), RowError> {
+    pub(super) fn add_related_papers(&mut self) -> Result<(), RowError> {
         if self.items.is_empty() {
             return Ok(());
         }
-        self.each(&ITEMS_BY_PAPER, &(), |this, key, footage| match this.found.contains(&footage) {
-            true => this.item(first_item(&ITEMS_BY_PAPER, key)?),
+        self.for_each_row(&ITEMS_BY_PAPER, &(), |this, key, footage| match this.found.contains(&footage) {
+            true => this.add_item_with_recording(item_id_from_key(&ITEMS_BY_PAPER, key)?),
             false => Ok(()),
         })?;
         let mut activities = self.activities.clone();
         for id in &self.items {
             if let Some(row) = ITEMS.read(self.rows, id)? {
-                activities.extend(shared::activities_of(self.rows, *id, &row)?);
+                activities.extend(shared::all_activities_of_item(self.rows, *id, &row)?);
             }
         }
-        self.each(&ACTIVITIES_BY_PAPER, &(), |this, key, activity| match activities.contains(&activity) {
-            true => this.item(first_item(&ACTIVITIES_BY_PAPER, key)?),
+        self.for_each_row(&ACTIVITIES_BY_PAPER, &(), |this, key, activity| match activities.contains(&activity) {
+            true => this.add_item_with_recording(item_id_from_key(&ACTIVITIES_BY_PAPER, key)?),
             false => Ok(()),
         })
     }
 
-    fn activity(&mut self, activity: ActivityId) -> Result<(), RowError> {
+    fn add_activity_items(&mut self, activity: ActivityId) -> Result<(), RowError> {
         if !self.activities.insert(activity.clone()) {
             return Ok(());
         }
-        self.each(&ACTIVITY_ITEMS, &activity, |this, key, _| this.item(ItemId::new(key_end(&ACTIVITY_ITEMS, key)?)))
+        self.for_each_row(&ACTIVITY_ITEMS, &activity, |this, key, _| {
+            this.add_item_with_recording(ItemId::new(key_suffix(&ACTIVITY_ITEMS, key)?))
+        })
     }
 
-    fn matching(&mut self, hold: &HoldRow) -> Result<(), RowError> {
+    fn add_items_matching_queries(&mut self, hold: &HoldRow) -> Result<(), RowError> {
         let rows = self.rows;
         let (queries, keepers) = (QueryMatcher::new(rows, hold.queries.iter().cloned())?, ReasonsToKeep::load(rows)?);
         // Such an item can be held for the sake of one that is gone, and that this search does not meet.
-        let is_heir =
-            |row: &ItemRow| row.has_returned() || row.description.derived.is_some() || row.description.is_companion();
-        self.each(&ITEMS, &(), |this, key, row| {
-            let id = first_item(&ITEMS, key)?;
-            let is_covered = !queries.selecting(rows, (id, &row), &shared::activities_of(rows, id, &row)?)?.is_empty()
-                || (is_heir(&row) && keepers.holds(id, &row)?.contains(&hold.id));
-            if is_covered { this.item(id) } else { Ok(()) }
+        let is_heir = |row: &ItemRow| {
+            row.has_returned_after_disposal() || row.description.derived.is_some() || row.description.is_companion()
+        };
+        self.for_each_row(&ITEMS, &(), |this, key, row| {
+            let id = item_id_from_key(&ITEMS, key)?;
+            let is_covered = !queries
+                .matching_query_indexes(rows, (id, &row), &shared::all_activities_of_item(rows, id, &row)?)?
+                .is_empty()
+                || (is_heir(&row) && keepers.holds_over(id, &row)?.contains(&hold.id));
+            if is_covered { this.add_item_with_recording(id) } else { Ok(()) }
         })
     }
 
     /// Visits the rows under a prefix, each with its stored key, until the work is spent.
-    fn each<K: Key, V>(
+    fn for_each_row<K: Key, V>(
         &mut self,
         table: &Table<K, V>,
         prefix: &impl Key,
@@ -143,7 +154,7 @@ impl<'a> Concerned<'a> {
             let page = table.scan(self.rows, prefix, after.as_deref(), limits::PAGE_ROWS_MAX)?;
             let is_last = page.len() < limits::PAGE_ROWS_MAX;
             for (key, value) in page {
-                if self.is_spent() {
+                if self.mark_cut_if_over_size_or_time() {
                     return Ok(());
                 }
                 visit(self, &key, value)?;
@@ -156,20 +167,20 @@ impl<'a> Concerned<'a> {
     }
 
     /// Ask only when there is more to look at: a yes counts as a cut.
-    fn is_spent(&mut self) -> bool {
+    fn mark_cut_if_over_size_or_time(&mut self) -> bool {
         self.is_cut |= self.items.len() >= ITEMS_MAX || Instant::now() >= self.deadline;
         self.is_cut
     }
 }
 
 /// The item that a key begins with.
-fn first_item<K, V>(table: &Table<K, V>, key: &[u8]) -> Result<ItemId, RowError> {
+fn item_id_from_key<K, V>(table: &Table<K, V>, key: &[u8]) -> Result<ItemId, RowError> {
     let corrupt = || RowError::Corrupt { table: table.name, detail: "a key is too short".to_owned() };
     key.first_chunk().copied().map(ItemId::new).ok_or_else(corrupt)
 }
 
 /// The activity that a key of [`HOLDS_BY_ACTIVITY`] begins with. A name in a key ends with a zero byte.
-fn first_activity(key: &[u8]) -> Result<ActivityId, RowError> {
+fn activity_id_from_key(key: &[u8]) -> Result<ActivityId, RowError> {
     let corrupt = || RowError::Corrupt { table: HOLDS_BY_ACTIVITY.name, detail: "a key has no activity".to_owned() };
     let name = key.split(|byte| *byte == 0).next().and_then(|name| str::from_utf8(name).ok());
     name.and_then(|name| name.parse().ok()).ok_or_else(corrupt)

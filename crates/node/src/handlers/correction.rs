@@ -14,102 +14,102 @@ use strongroom_proto::correction::{
 use strongroom_types::CorrectionId;
 
 use super::{
-    case::{term, wire_term},
+    case::{parse_term, term_to_wire},
     prelude::*,
 };
 
 service! { correction_service_server::CorrectionService, caller, asked;
     propose_correction(ProposeCorrectionRequest) => {
-        let command = ProposeCorrection { mistake: mistake(asked.mistake)?, reason: asked.reason };
-        Response { correction: Some(decide(&caller, command).await?) }
+        let command = ProposeCorrection { mistake: parse_mistake(asked.mistake)?, reason: asked.reason };
+        Response { correction: Some(commit_step(&caller, command).await?) }
     };
     approve_correction(ApproveCorrectionRequest) => {
-        let command = ApproveCorrection { correction: correction_id(&asked.correction_id)? };
-        Response { correction: Some(decide(&caller, command).await?) }
+        let command = ApproveCorrection { correction: parse_correction_id(&asked.correction_id)? };
+        Response { correction: Some(commit_step(&caller, command).await?) }
     };
     withdraw_correction(WithdrawCorrectionRequest) => {
-        let command = WithdrawCorrection { correction: correction_id(&asked.correction_id)?, reason: asked.reason };
-        Response { correction: Some(decide(&caller, command).await?) }
+        let command = WithdrawCorrection { correction: parse_correction_id(&asked.correction_id)?, reason: asked.reason };
+        Response { correction: Some(commit_step(&caller, command).await?) }
     };
-    plan_outages(PlanOutagesRequest) => caller.look(Act::ClockShow, asked, planned).await?;
+    plan_outages(PlanOutagesRequest) => caller.read_authorized(Act::ClockShow, asked, plan_outage_corrections).await?;
     show_correction(ShowCorrectionRequest) => {
-        caller.look(Act::CorrectionList, correction_id(&asked.correction_id)?, show).await?
+        caller.read_authorized(Act::CorrectionList, parse_correction_id(&asked.correction_id)?, show).await?
     };
-    list_corrections(ListCorrectionsRequest) => caller.look(Act::CorrectionList, asked, list).await?;
+    list_corrections(ListCorrectionsRequest) => caller.read_authorized(Act::CorrectionList, asked, list).await?;
 }
 
 /// Commits one step, and returns the correction's state afterwards.
-async fn decide(caller: &Caller, command: impl Into<Command>) -> Result<Correction, Stop> {
-    let id = match caller.submit(command).await? {
+async fn commit_step(caller: &Caller, command: impl Into<Command>) -> Result<Correction, Stop> {
+    let id = match caller.submit_command(command).await? {
         Answer::Correction(id, _) => id,
-        other => return Err(unexpected(&other)),
+        other => return Err(unexpected_answer_error(&other)),
     };
-    let rows = caller.rows().await?;
-    Ok(message(&correction::read(&*rows, id)?, clock::read(&*rows)?.t))
+    let rows = caller.rows_without_access_check().await?;
+    Ok(correction_to_wire(&correction::read(&*rows, id)?, clock::read(&*rows)?.t))
 }
 
 fn show(look: &ReadContext<'_>, id: CorrectionId) -> Result<ShowCorrectionResponse, Stop> {
     let row = correction::read(look.rows, id)?;
-    Ok(ShowCorrectionResponse { correction: Some(message(&row, clock::read(look.rows)?.t)) })
+    Ok(ShowCorrectionResponse { correction: Some(correction_to_wire(&row, clock::read(look.rows)?.t)) })
 }
 
 fn list(look: &ReadContext<'_>, asked: ListCorrectionsRequest) -> Result<ListCorrectionsResponse, Stop> {
-    let (page, t) = (Page::of(asked.page_size, &asked.page_token), clock::read(look.rows)?.t);
+    let (page, t) = (Page::from_request(asked.page_size, &asked.page_token), clock::read(look.rows)?.t);
     let (corrections, next_page_token) =
-        page.fill(look.rows, &CORRECTIONS, &(), |_, row| Ok(Some(message(&row, t))))?;
+        page.fill_from_table(look.rows, &CORRECTIONS, &(), |_, row| Ok(Some(correction_to_wire(&row, t))))?;
     Ok(ListCorrectionsResponse { corrections, next_page_token })
 }
 
-fn planned(look: &ReadContext<'_>, asked: PlanOutagesRequest) -> Result<PlanOutagesResponse, Stop> {
+fn plan_outage_corrections(look: &ReadContext<'_>, asked: PlanOutagesRequest) -> Result<PlanOutagesResponse, Stop> {
     let clock = clock::read(look.rows)?;
-    let planned = outage::plan(look.rows, &outages(asked.outages.unwrap_or_default()))?;
+    let planned = outage::compute_effect_of_corrections(look.rows, &parse_outages(asked.outages.unwrap_or_default()))?;
     let shown = PlanOutagesResponse {
         explained_before_ms: planned.before_ms,
         explained_after_ms: planned.after_ms,
-        apart_ms: clock.wall.since_ms(clock.t),
+        apart_ms: clock.wall.ms_since(clock.t),
         ..PlanOutagesResponse::default()
     };
-    Ok(match outage::refuse_unfit(&clock, planned) {
+    Ok(match outage::check_plan_fits_clocks(&clock, planned) {
         Ok(()) => shown,
         Err(refusal) => refusing!(refusal, PlanOutagesResponse { ..shown }),
     })
 }
 
-fn outages(outages: Outages) -> Vec<CorrectedOutage> {
+fn parse_outages(outages: Outages) -> Vec<CorrectedOutage> {
     let right =
         |one: &WireRightOutage| CorrectedOutage { outage: one.record_seq.map(RecordSeq), right_ms: one.right_ms };
     outages.outages.iter().map(right).collect()
 }
 
-fn correction_id(text: &str) -> Result<CorrectionId, Refusal> {
-    convert::parsed("correction_id", text)
+fn parse_correction_id(text: &str) -> Result<CorrectionId, Refusal> {
+    convert::parse_text("correction_id", text)
 }
 
-fn mistake(mistake: Option<WireMistake>) -> Result<Mistake, Refusal> {
-    let item = |bytes| convert::fixed::<ItemId>("item_id", bytes);
-    match convert::required("mistake", mistake.and_then(|mistake| mistake.kind))? {
+fn parse_mistake(mistake: Option<WireMistake>) -> Result<Mistake, Refusal> {
+    let item = |bytes| convert::parse_fixed_bytes::<ItemId>("item_id", bytes);
+    match convert::require_field("mistake", mistake.and_then(|mistake| mistake.kind))? {
         Kind::Extension(mark) => Ok(Mistake::Extension(item(&mark.item_id)?, RecordSeq(mark.record_seq))),
         Kind::Trigger(mark) => Ok(Mistake::Trigger(item(&mark.item_id)?, RecordSeq(mark.record_seq))),
         Kind::Binding(binding) => {
-            Ok(Mistake::Binding(convert::parsed("case_id", &binding.case_id)?, item(&binding.item_id)?))
+            Ok(Mistake::Binding(convert::parse_text("case_id", &binding.case_id)?, item(&binding.item_id)?))
         }
         Kind::Archive(archive) => {
-            let date = convert::instant("date_unix_ms", archive.date_unix_ms)?;
-            let term = case::checked_term(term(archive.term_months, archive.permanent)?)?;
-            let id = convert::parsed("case_id", &archive.case_id)?;
+            let date = convert::parse_instant("date_unix_ms", archive.date_unix_ms)?;
+            let term = case::checked_term(parse_term(archive.term_months, archive.permanent)?)?;
+            let id = convert::parse_text("case_id", &archive.case_id)?;
             Ok(Mistake::Archive(id, RecordSeq(archive.record_seq), CaseArchiving { date, term }))
         }
-        Kind::Outages(wrong) => Ok(Mistake::Outages(outages(wrong))),
+        Kind::Outages(wrong) => Ok(Mistake::Outages(parse_outages(wrong))),
     }
 }
 
-fn message(row: &CorrectionRow, t: UnixMillis) -> Correction {
+fn correction_to_wire(row: &CorrectionRow, t: UnixMillis) -> Correction {
     let step = role_step!(Step);
     Correction {
         correction_id: row.id.to_string(),
-        mistake: Some(WireMistake { kind: Some(wire_mistake(&row.mistake)) }),
+        mistake: Some(WireMistake { kind: Some(mistake_to_wire(&row.mistake)) }),
         reason: row.reason.clone(),
-        state: state(correction::standing(row, t)).into(),
+        state: state_to_wire(correction::state_at(row, t)).into(),
         proposed: Some(step(&row.proposed)),
         approved: row.approved.as_ref().map(|approved| step(&approved.step)),
         withdrawn: row.withdrawn.as_ref().map(step),
@@ -118,13 +118,13 @@ fn message(row: &CorrectionRow, t: UnixMillis) -> Correction {
     }
 }
 
-fn wire_mistake(mistake: &Mistake) -> Kind {
+fn mistake_to_wire(mistake: &Mistake) -> Kind {
     match mistake {
         Mistake::Extension(item, seq) => Kind::Extension(Mark { item_id: (*item).into(), record_seq: seq.0 }),
         Mistake::Trigger(item, seq) => Kind::Trigger(Mark { item_id: (*item).into(), record_seq: seq.0 }),
         Mistake::Binding(case, item) => Kind::Binding(Binding { case_id: case.to_string(), item_id: (*item).into() }),
         Mistake::Archive(case, seq, right) => {
-            let (term_months, permanent) = wire_term(right.term);
+            let (term_months, permanent) = term_to_wire(right.term);
             Kind::Archive(WireArchive {
                 case_id: case.to_string(),
                 record_seq: seq.0,
@@ -143,7 +143,7 @@ fn wire_mistake(mistake: &Mistake) -> Kind {
     }
 }
 
-const fn state(standing: CorrectionStatus) -> CorrectionState {
+const fn state_to_wire(standing: CorrectionStatus) -> CorrectionState {
     match standing {
         CorrectionStatus::Proposed => CorrectionState::Proposed,
         CorrectionStatus::Approved => CorrectionState::Approved,

@@ -9,8 +9,11 @@ mod comparison;
 mod completion;
 mod scope;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use strongroom_custody::item::recording::Recording;
+use strongroom_custody::keeping::{self, RestrictionKind};
 use strongroom_proto::{
     case::case_service_server::CaseService as _,
     catalog::catalog_service_server::CatalogService as _,
@@ -23,7 +26,7 @@ use strongroom_proto::{
 use tokio::{sync::Semaphore, time::Instant};
 use tonic::Request;
 
-use super::{plan::within, prelude::*, recording};
+use super::{prelude::*, recording, rehearsal::build_intercepted_request};
 use crate::edge::Intercepted;
 use comparison::{Comparison, Loosening};
 use scope::Scope;
@@ -40,54 +43,68 @@ pub(super) async fn preview(
     head: &Request<()>,
     asked: PreviewEffectRequest,
 ) -> Result<PreviewEffectResponse, Stop> {
-    caller.look(Act::WhoAmI, (), |_, ()| Ok(())).await?;
-    let Some(command) = command_of(caller, head, convert::required("call", asked.call)?).await else {
-        return Ok(refused());
+    caller.read_authorized(Act::WhoAmI, (), |_, ()| Ok(())).await?;
+    let Some(command) = capture_command_of_call(caller, head, convert::require_field("call", asked.call)?).await else {
+        return Ok(refused_response());
     };
     let _turn = TURN.acquire().await.expect("it is never closed");
-    caller.look(Act::WhoAmI, &command, effect).await
+    caller.read_authorized(Act::WhoAmI, &command, dry_run_and_compare).await
 }
 
 /// None if the call's handler refuses it.
-async fn command_of(caller: &Caller, head: &Request<()>, call: Call) -> Option<Command> {
+async fn capture_command_of_call(caller: &Caller, head: &Request<()>, call: Call) -> Option<Command> {
     let (edge, slot) = (&caller.edge, Intercepted::default());
     match call {
-        Call::UnrestrictItem(asked) => drop(edge.unrestrict_item(within(head, &slot, asked)).await),
-        Call::ClassifyItem(asked) => drop(edge.classify_item(within(head, &slot, asked)).await),
-        Call::ReleaseQuarantine(asked) => drop(edge.release_quarantine(within(head, &slot, asked)).await),
-        Call::RefileItems(asked) => drop(edge.refile_items(within(head, &slot, asked)).await),
-        Call::CorrectCamera(asked) => drop(edge.correct_camera(within(head, &slot, asked)).await),
-        Call::ReleaseHold(asked) => drop(edge.release_hold(within(head, &slot, asked)).await),
-        Call::ProposeCorrection(asked) => drop(edge.propose_correction(within(head, &slot, asked)).await),
-        Call::ApproveCorrection(asked) => drop(edge.approve_correction(within(head, &slot, asked)).await),
-        Call::ArchiveCase(asked) => drop(edge.archive_case(within(head, &slot, asked)).await),
-        Call::OfferCase(asked) => drop(ServesCall::serve(edge, within(head, &slot, asked)).await),
-        Call::AnswerCase(asked) => drop(edge.answer_case(within(head, &slot, asked)).await),
-        Call::BackdateTakeover(asked) => drop(ServesCall::serve(edge, within(head, &slot, asked)).await),
-        Call::ResumeDisposal(asked) => drop(ServesCall::serve(edge, within(head, &slot, asked)).await),
-        Call::ReleaseCopies(asked) => drop(edge.release_copies(within(head, &slot, asked)).await),
+        Call::UnrestrictItem(asked) => drop(edge.unrestrict_item(build_intercepted_request(head, &slot, asked)).await),
+        Call::ClassifyItem(asked) => drop(edge.classify_item(build_intercepted_request(head, &slot, asked)).await),
+        Call::ReleaseQuarantine(asked) => {
+            drop(edge.release_quarantine(build_intercepted_request(head, &slot, asked)).await)
+        }
+        Call::RefileItems(asked) => drop(edge.refile_items(build_intercepted_request(head, &slot, asked)).await),
+        Call::CorrectCamera(asked) => drop(edge.correct_camera(build_intercepted_request(head, &slot, asked)).await),
+        Call::ReleaseHold(asked) => drop(edge.release_hold(build_intercepted_request(head, &slot, asked)).await),
+        Call::ProposeCorrection(asked) => {
+            drop(edge.propose_correction(build_intercepted_request(head, &slot, asked)).await)
+        }
+        Call::ApproveCorrection(asked) => {
+            drop(edge.approve_correction(build_intercepted_request(head, &slot, asked)).await)
+        }
+        Call::ArchiveCase(asked) => drop(edge.archive_case(build_intercepted_request(head, &slot, asked)).await),
+        Call::OfferCase(asked) => drop(ServesCall::serve(edge, build_intercepted_request(head, &slot, asked)).await),
+        Call::AnswerCase(asked) => drop(edge.answer_case(build_intercepted_request(head, &slot, asked)).await),
+        Call::BackdateTakeover(asked) => {
+            drop(ServesCall::serve(edge, build_intercepted_request(head, &slot, asked)).await)
+        }
+        Call::ResumeDisposal(asked) => {
+            drop(ServesCall::serve(edge, build_intercepted_request(head, &slot, asked)).await)
+        }
+        Call::ReleaseCopies(asked) => drop(edge.release_copies(build_intercepted_request(head, &slot, asked)).await),
     }
     slot.command()
 }
 
-fn refused() -> PreviewEffectResponse {
+fn refused_response() -> PreviewEffectResponse {
     PreviewEffectResponse { refused: true, ..Default::default() }
 }
 
-fn effect(look: &ReadContext<'_>, command: &Command) -> Result<PreviewEffectResponse, Stop> {
-    let told = completion::with_rows_after(look, command, |after| compare(look, command, after))?;
-    Ok(told.unwrap_or_else(refused))
+fn dry_run_and_compare(look: &ReadContext<'_>, command: &Command) -> Result<PreviewEffectResponse, Stop> {
+    let told =
+        completion::with_rows_after_dry_run(look, command, |after| compare_before_and_after(look, command, after))?;
+    Ok(told.unwrap_or_else(refused_response))
 }
 
-fn compare(
+fn compare_before_and_after(
     look: &ReadContext<'_>,
     command: &Command,
     after: Option<completion::Completed<'_>>,
 ) -> Result<PreviewEffectResponse, Stop> {
     let Some(after) = after else {
-        return Ok(summed_up(PreviewEffectResponse { cut: true, ..Default::default() }, &[msg!("effect-incomplete")]));
+        return Ok(with_loosening_summary(
+            PreviewEffectResponse { cut: true, ..Default::default() },
+            &[msg!("effect-incomplete")],
+        ));
     };
-    let Scope { concerned, receiver, notes } = scope::of(look, command)?;
+    let Scope { concerned, receiver, notes } = scope::items_affected_by_command(look, command)?;
     let comparison = Comparison::new(look, after.rows, receiver)?;
     let (mut told, mut found) = (PreviewEffectResponse { cut: concerned.is_cut, ..Default::default() }, Vec::new());
     let deadline = Instant::now() + COMPARING_MAX;
@@ -96,30 +113,55 @@ fn compare(
             told.cut = true;
             break;
         }
-        match comparison.of(id)? {
-            Some(loosening) if recording::reaches(look, id)? => found.push(loosening),
+        match comparison.find_item_loosening(id)? {
+            Some(loosening) if recording::may_access_stored_or_gone_item(look, id)? => found.push(loosening),
             Some(_) => told.hidden_count += 1,
             None => {}
         }
     }
-    found.sort_by_key(Loosening::rank);
-    told.items = found.iter().take(LISTED_MAX).map(|one| one.told(look)).collect::<Result<_, _>>()?;
+    found.sort_by_key(Loosening::severity_sort_key);
+    told.items =
+        found.iter().take(LISTED_MAX).map(|one| one.describe_for_reader(look, after.rows)).collect::<Result<_, _>>()?;
     told.unlisted_count = u32::try_from(found.len() - told.items.len()).unwrap_or(u32::MAX);
-    let sentences = [notes, counts(&found, &told)].concat();
+    let sentences =
+        [notes, describe_effect_counts(&found, &told), new_suspected_secret_warnings(look.rows, after.rows, command)?]
+            .concat();
     if sentences.is_empty() {
-        return Ok(PreviewEffectResponse { loosens: false, ..summed_up(told, &[msg!("effect-none")]) });
+        return Ok(PreviewEffectResponse { loosens: false, ..with_loosening_summary(told, &[msg!("effect-none")]) });
     }
     let heading = if after.waits { msg!("effect-once-complete") } else { msg!("effect-at-once") };
-    Ok(summed_up(told, &[vec![heading], sentences].concat()))
+    Ok(with_loosening_summary(told, &[vec![heading], sentences].concat()))
 }
 
-fn counts(found: &[Loosening], told: &PreviewEffectResponse) -> Vec<Message> {
+/// Warns of the items that the correction of their camera makes suspected secrets, because that camera was sealed.
+fn new_suspected_secret_warnings(
+    before: &dyn Rows,
+    after: &dyn Rows,
+    command: &Command,
+) -> Result<Vec<Message>, RowError> {
+    let Command::CorrectCamera(says) = command else { return Ok(Vec::new()) };
+    let is_suspected = |rows: &dyn Rows, item: ItemId| -> Result<bool, RowError> {
+        Ok(keeping::protection_in_effect(rows, item)?.strongest_restriction() == Some(RestrictionKind::SuspectedSecret))
+    };
+    // A restriction reaches the whole recording, such as a film's log.
+    let mut members = BTreeSet::new();
+    for item in &says.items {
+        members.extend(Recording::load(after, *item)?.stored_members());
+    }
+    let mut count = 0_usize;
+    for item in members {
+        count += usize::from(is_suspected(after, item)? && !is_suspected(before, item)?);
+    }
+    Ok(Vec::from_iter((count > 0).then(|| msg!("effect-count-suspected", count, device = &says.device))))
+}
+
+fn describe_effect_counts(found: &[Loosening], told: &PreviewEffectResponse) -> Vec<Message> {
     let count = |fits: fn(&Loosening) -> bool| Some(found.iter().filter(|one| fits(one)).count()).filter(|it| *it > 0);
     let sentences = [
-        count(Loosening::opens).map(|count| msg!("effect-count-opened", count)),
-        count(Loosening::shortens).map(|count| msg!("effect-count-shortened", count)),
+        count(Loosening::opens_access).map(|count| msg!("effect-count-opened", count)),
+        count(Loosening::shortens_retention).map(|count| msg!("effect-count-shortened", count)),
         count(|one| one.becomes_due).map(|count| msg!("effect-count-due", count)),
-        count(Loosening::only_loses_reason).map(|count| msg!("effect-count-still-kept", count)),
+        count(Loosening::only_loses_reason_to_keep).map(|count| msg!("effect-count-still-kept", count)),
         (told.unlisted_count > 0).then(|| msg!("effect-count-unlisted", count = told.unlisted_count)),
         (told.hidden_count > 0).then(|| msg!("effect-count-hidden", count = told.hidden_count)),
         told.cut.then(|| msg!("effect-cut")),
@@ -127,11 +169,11 @@ fn counts(found: &[Loosening], told: &PreviewEffectResponse) -> Vec<Message> {
     sentences.into_iter().flatten().collect()
 }
 
-fn summed_up(told: PreviewEffectResponse, summary: &[Message]) -> PreviewEffectResponse {
+fn with_loosening_summary(told: PreviewEffectResponse, summary: &[Message]) -> PreviewEffectResponse {
     PreviewEffectResponse {
         loosens: true,
-        summary: typed::english(summary),
-        summary_typed: typed::all(summary),
+        summary: typed::messages_to_english(summary),
+        summary_typed: typed::messages_to_wire(summary),
         ..told
     }
 }

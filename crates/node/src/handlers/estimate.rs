@@ -34,29 +34,30 @@ pub(super) struct Rates<'a> {
 
 impl<'a> Rates<'a> {
     pub(super) fn read(node: &'a Node, rows: &dyn Rows, bytes_per_second: u64) -> Result<Self, RowError> {
-        let limits = lines::limits(rows)?.into_iter().collect();
-        Ok(Self { node, bytes_per_second, limits, now: node.known_wall(rows)? })
+        let limits = lines::read_bandwidth_limits(rows)?.into_iter().collect();
+        Ok(Self { node, bytes_per_second, limits, now: node.best_known_wall_time(rows)? })
     }
 
     /// The time in which so many bytes are written, and all lines have carried their part.
-    pub(super) fn lasts_ms(&self, written_bytes: u64, crossing: &Crossing) -> u64 {
-        let on_nodes_ms = ms_for(written_bytes, self.bytes_per_second);
+    pub(super) fn work_duration_ms(&self, written_bytes: u64, crossing: &Crossing) -> u64 {
+        let on_nodes_ms = transfer_time_ms(written_bytes, self.bytes_per_second);
         let on_line_ms = |(district, bytes): (&DistrictName, LineBytes)| {
-            let rate = self.node.lines.bits_per_second(district).unwrap_or(0);
-            let free_ms = ms_for(bytes.inward.max(bytes.outward), rate / 8).max(on_nodes_ms);
+            let rate = self.node.lines.capacity_bits_per_second(district).unwrap_or(0);
+            let free_ms = transfer_time_ms(bytes.inward.max(bytes.outward), rate / 8).max(on_nodes_ms);
             let Some(limit) = self.limits.get(district) else { return free_ms };
-            let limited_ms = ms_for(bytes.inward.saturating_add(bytes.outward), limit.bits_per_second / 8);
-            ms_under(limit, self.now, Durations { free_ms, limited_ms: limited_ms.max(free_ms) })
+            let limited_ms = transfer_time_ms(bytes.inward.saturating_add(bytes.outward), limit.bits_per_second / 8);
+            duration_under_limit_ms(limit, self.now, Durations { free_ms, limited_ms: limited_ms.max(free_ms) })
         };
-        crossing.lines().map(on_line_ms).max().unwrap_or(on_nodes_ms)
+        crossing.lines_with_traffic().map(on_line_ms).max().unwrap_or(on_nodes_ms)
     }
 
     /// The lines that are crossed, and of which neither a rate nor a limit for the whole day is known.
-    pub(super) fn unmeasured(&self, crossings: [&Crossing; 2]) -> Vec<String> {
-        let crossed: BTreeSet<_> = crossings.into_iter().flat_map(Crossing::lines).map(|(name, _)| name).collect();
+    pub(super) fn links_with_unknown_rate(&self, crossings: [&Crossing; 2]) -> Vec<String> {
+        let crossed: BTreeSet<_> =
+            crossings.into_iter().flat_map(Crossing::lines_with_traffic).map(|(name, _)| name).collect();
         let is_known = |district: &DistrictName| {
             let is_always_limited = self.limits.get(district).is_some_and(|limit| limit.hours.is_none());
-            is_always_limited || self.node.lines.bits_per_second(district).is_some()
+            is_always_limited || self.node.lines.capacity_bits_per_second(district).is_some()
         };
         crossed.into_iter().filter(|district| !is_known(district)).map(ToString::to_string).collect()
     }
@@ -71,49 +72,50 @@ pub(super) struct NarrowFootage {
 }
 
 /// The narrow footage that a plan sets going, and the bytes of that which goes on waiting for more nodes.
-pub(super) fn reencoding(
+pub(super) fn estimate_reencoding_work(
     (now, planned): (&dyn Rows, &dyn Rows),
     seen: &PlanMoves,
 ) -> Result<(NarrowFootage, u64), RowError> {
-    let narrow = narrow::candidates(planned)?;
-    if !narrow::has_width(planned, seen)? {
-        return Ok((NarrowFootage::default(), narrow_footage(planned, &narrow)?.original_bytes));
+    let narrow = narrow::volumes_to_reencode(planned)?;
+    if !narrow::all_classes_fit_full_width(planned, seen)? {
+        return Ok((NarrowFootage::default(), estimate_reencoding_bytes(planned, &narrow)?.original_bytes));
     }
-    let going_on = if narrow::has_width(now, seen)? { narrow::candidates(now)? } else { Vec::new() };
+    let going_on =
+        if narrow::all_classes_fit_full_width(now, seen)? { narrow::volumes_to_reencode(now)? } else { Vec::new() };
     let going_on: BTreeSet<_> = going_on.iter().map(|volume| volume.id).collect();
     let begun: Vec<_> = narrow.into_iter().filter(|volume| !going_on.contains(&volume.id)).collect();
-    Ok((narrow_footage(planned, &begun)?, 0))
+    Ok((estimate_reencoding_bytes(planned, &begun)?, 0))
 }
 
 /// The nodes share the items, so each district reads and writes an equal part.
-fn narrow_footage(rows: &dyn Rows, volumes: &[VolumeRow]) -> Result<NarrowFootage, RowError> {
+fn estimate_reencoding_bytes(rows: &dyn Rows, volumes: &[VolumeRow]) -> Result<NarrowFootage, RowError> {
     let (nodes, classes) = (read::nodes(rows)?, read::classes(rows)?);
     let in_service = nodes.iter().filter(|node| node.state == NodeState::InService);
     let districts: BTreeSet<_> = in_service.map(|node| &node.district).collect();
     let (parts, mut footage, mut crossing_bytes) = (districts.len().max(1) as u64, NarrowFootage::default(), 0);
     for volume in volumes {
         let Some(class) = classes.iter().find(|class| class.name == volume.class) else { continue };
-        let bytes = match narrow::of_volume(rows, volume.id)? {
+        let bytes = match narrow::reencoding_of_volume(rows, volume.id)? {
             Some(begun) => volume.user_bytes.saturating_sub(begun.moved_bytes),
             None if volume.scheme.keeps_whole_chunks() && !has_long_chunk(rows, volume)? => 0,
             None => volume.user_bytes,
         };
-        let [stored, written] =
-            [volume.scheme, class.widest].map(|scheme| bytes / scheme.data() as u64 * scheme.total() as u64);
+        let [stored, written] = [volume.scheme, class.widest]
+            .map(|scheme| bytes / scheme.data_shards() as u64 * scheme.total_shards() as u64);
         footage.original_bytes += bytes;
         footage.written_bytes += written;
         crossing_bytes += bytes.saturating_sub(stored / parts) + written - written / parts;
     }
     for district in districts {
         let bytes = crossing_bytes / parts;
-        footage.crossing.add(district, LineBytes { inward: bytes, outward: bytes });
+        footage.crossing.add_line_bytes(district, LineBytes { inward: bytes, outward: bytes });
     }
     Ok(footage)
 }
 
 fn has_long_chunk(rows: &dyn Rows, volume: &VolumeRow) -> Result<bool, RowError> {
-    for item in manifest::in_volume(rows, volume.id, None, ITEMS_SEARCHED_MAX)? {
-        let chunks = StoredChunk::all_of(rows, volume, item)?;
+    for item in manifest::items_in_volume(rows, volume.id, None, ITEMS_SEARCHED_MAX)? {
+        let chunks = StoredChunk::load_all_in_volume(rows, volume, item)?;
         if chunks.iter().any(|chunk| chunk.plain_bytes > limits::WHOLE_CHUNK_BYTES_MAX) {
             return Ok(true);
         }
@@ -122,7 +124,7 @@ fn has_long_chunk(rows: &dyn Rows, volume: &VolumeRow) -> Result<bool, RowError>
 }
 
 /// No time at all where the rate is unknown.
-pub(super) fn ms_for(bytes: u64, bytes_per_second: u64) -> u64 {
+pub(super) fn transfer_time_ms(bytes: u64, bytes_per_second: u64) -> u64 {
     bytes.saturating_mul(1000).checked_div(bytes_per_second).unwrap_or(0)
 }
 
@@ -134,12 +136,16 @@ struct Durations {
 }
 
 /// The time that work takes if it begins now, and the limit holds during its hours.
-fn ms_under(limit: &BandwidthLimit, now: UnixMillis, Durations { free_ms, limited_ms }: Durations) -> u64 {
+fn duration_under_limit_ms(
+    limit: &BandwidthLimit,
+    now: UnixMillis,
+    Durations { free_ms, limited_ms }: Durations,
+) -> u64 {
     /// The work is counted in so many parts.
     const WHOLE: u128 = 1 << 80;
     const MINUTE: u128 = MINUTE_MS.unsigned_abs() as u128;
     let parts_a_ms = |minute: i64| {
-        let whole_ms = if limit.applies(now.plus_ms(minute * MINUTE_MS)) { limited_ms } else { free_ms };
+        let whole_ms = if limit.applies_at(now.plus_ms(minute * MINUTE_MS)) { limited_ms } else { free_ms };
         WHOLE / u128::from(whole_ms.max(1))
     };
     let day: Vec<_> = (0..DAY_MS / MINUTE_MS).map(parts_a_ms).collect();
@@ -167,7 +173,7 @@ mod tests {
         let hours_taken = |hours: Option<&str>, free_hours: u64| {
             let limit = BandwidthLimit { bits_per_second: 1, hours: hours.map(|hours| hours.parse().unwrap()) };
             let durations = Durations { free_ms: free_hours * HOUR, limited_ms: 10 * free_hours * HOUR };
-            (ms_under(&limit, UnixMillis(0), durations) + HOUR / 2) / HOUR
+            (duration_under_limit_ms(&limit, UnixMillis(0), durations) + HOUR / 2) / HOUR
         };
         assert_eq!(hours_taken(None, 3), 30);
         assert_eq!(hours_taken(Some("20-22"), 3), 3);

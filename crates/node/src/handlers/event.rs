@@ -8,7 +8,7 @@ use strongroom_custody::{
     Fact, Record,
     field::activity::ACTIVITIES,
     item,
-    keeping::{case, correction, hold::HOLDS, transfer::reaches_item},
+    keeping::{case, correction, hold::HOLDS, transfer::check_rights_over_item_of_unit},
     organisation::restore::{self, RESTORES},
     registers::equipment::DEVICES,
     request,
@@ -21,7 +21,7 @@ use super::{page, prelude::*, record};
 
 service! { event_service_server::EventService, caller, asked;
     list_events(ListEventsRequest) => {
-        caller.look(if asked.audit { Act::LedgerRecords } else { Act::EventList }, asked, list).await?
+        caller.read_authorized(if asked.audit { Act::LedgerRecords } else { Act::EventList }, asked, list).await?
     };
 }
 
@@ -30,19 +30,20 @@ fn list(look: &ReadContext<'_>, asked: ListEventsRequest) -> Result<ListEventsRe
     let mut next = match (asked.after.as_str(), asked.from_now) {
         ("", false) => 0,
         ("", true) => size,
-        (after, false) => following(look.rows, after)?,
+        (after, false) => first_seq_after_cursor(look.rows, after)?,
         (_, true) => return Err(Refusal::invalid(msg!("feed-cursor-and-from-now")).into()),
     };
-    let (end, wanted) = (size.min(next + page::ROWS_MAX as u64), page::size(asked.page_size));
+    let (end, wanted) = (size.min(next + page::ROWS_MAX as u64), page::effective_page_size(asked.page_size));
     let (mut events, mut bytes) = (Vec::new(), 0);
     while next < end && events.len() < wanted && bytes < page::BYTES_MAX / 8 {
         let seq = RecordSeq(next);
         if let Some((_, record)) = record::read(look.rows, seq)?
-            && let Some(event) = if asked.audit { Some(audited(look.rows, seq)?) } else { event(look, &record)? }
+            && let Some(event) =
+                if asked.audit { Some(audit_event(look, seq)?) } else { event_of_record(look, &record)? }
         {
             bytes += event.encoded_len() + record.items.len();
             events.push(Event {
-                cursor: cursor(look.rows, seq)?,
+                cursor: cursor_at(look.rows, seq)?,
                 at_unix_ms: record.wall.0,
                 record_seq: seq.0,
                 ..event
@@ -52,25 +53,30 @@ fn list(look: &ReadContext<'_>, asked: ListEventsRequest) -> Result<ListEventsRe
     }
     Ok(ListEventsResponse {
         events,
-        cursor: cursor(look.rows, RecordSeq(next.saturating_sub(1)))?,
+        cursor: cursor_at(look.rows, RecordSeq(next.saturating_sub(1)))?,
         caught_up: next == size,
     })
 }
 
-fn audited(rows: &dyn Rows, seq: RecordSeq) -> Result<Event, RowError> {
-    let record =
-        strongroom_proto::catalog::Record { record: Bytes::new(), salt: Bytes::new(), ..record::message(rows, seq)? };
+fn audit_event(look: &ReadContext<'_>, seq: RecordSeq) -> Result<Event, Stop> {
+    let record = strongroom_proto::catalog::Record {
+        record: Bytes::new(),
+        salt: Bytes::new(),
+        ..record::read_as_wire_without_hidden_reason(look, seq)?
+    };
     Ok(Event { kind: "record".to_owned(), audited: Some(record), ..Event::default() })
 }
 
 /// The event of a record, with what the caller may see of it. None if it is no event, or none for this caller.
-fn event(look: &ReadContext<'_>, record: &Record) -> Result<Option<Event>, Stop> {
+fn event_of_record(look: &ReadContext<'_>, record: &Record) -> Result<Option<Event>, Stop> {
     let (rows, who) = (look.rows, &look.principal);
     let may = |act: Act| who.roles.iter().any(|role| *role == Role::System || act.roles().contains(role));
-    let Some((kind, _, subject)) = kind_of(record).filter(|(_, shown_by, _)| may(*shown_by)) else { return Ok(None) };
+    let Some((kind, _, subject)) = event_kind_act_and_subject(record).filter(|(_, shown_by, _)| may(*shown_by)) else {
+        return Ok(None);
+    };
     // Readers have heard only of a correction that was approved.
     if record.act == Act::CorrectionWithdraw
-        && correction::read(rows, convert::parsed("correction", &subject)?)?.approved.is_none()
+        && correction::read(rows, convert::parse_text("correction", &subject)?)?.approved.is_none()
     {
         return Ok(None);
     }
@@ -83,37 +89,40 @@ fn event(look: &ReadContext<'_>, record: &Record) -> Result<Option<Event>, Stop>
         items = row.items;
     }
     let numbers: Vec<CaseId> =
-        record.text(Fact::Case).unwrap_or_default().lines().filter_map(|line| line.parse().ok()).collect();
+        record.fact_as_text(Fact::Case).unwrap_or_default().lines().filter_map(|line| line.parse().ok()).collect();
     let mut event = Event { kind: kind.to_owned(), subject, ..Event::default() };
     for id in &items {
-        if item::unit_of(rows, *id)?.is_some_and(|unit| reaches_item(rows, who, *id, &unit).is_ok()) {
+        if item::unit_of(rows, *id)?.is_some_and(|unit| check_rights_over_item_of_unit(rows, who, *id, &unit).is_ok()) {
             event.item_ids.push((*id).into());
         }
     }
     for number in &numbers {
-        if case::CASES.read(rows, &case::number::current(rows, number)?)?.is_some_and(|row| who.covers(&row.unit)) {
+        if case::CASES
+            .read(rows, &case::number::current_number(rows, number)?)?
+            .is_some_and(|row| who.covers_unit(&row.unit))
+        {
             event.case_ids.push(number.to_string());
         }
     }
     let is_system_of_unit = who.roles.contains(&Role::System) && who.unit.is_some();
-    let is_shown = match record.text(Fact::Hold).and_then(|name| name.parse::<HoldId>().ok()) {
-        Some(id) if is_system_of_unit && is_queried(look, &id)? => true,
+    let is_shown = match record.fact_as_text(Fact::Hold).and_then(|name| name.parse::<HoldId>().ok()) {
+        Some(id) if is_system_of_unit && hold_query_reaches_unit(look, &id)? => true,
         _ if !items.is_empty() || !numbers.is_empty() => !event.item_ids.is_empty() || !event.case_ids.is_empty(),
         // People read every hold. A system of one unit learns only of those that concern it.
-        Some(id) if is_system_of_unit => units_of(rows, &id)?.iter().any(|unit| who.covers(unit)),
+        Some(id) if is_system_of_unit => units_named_by_hold(rows, &id)?.iter().any(|unit| who.covers_unit(unit)),
         _ => true,
     };
     Ok(is_shown.then_some(event))
 }
 
 /// Whether a query of a hold concerns the reader's unit. One that points to no unit concerns all.
-fn is_queried(look: &ReadContext<'_>, id: &HoldId) -> Result<bool, Stop> {
+fn hold_query_reaches_unit(look: &ReadContext<'_>, id: &HoldId) -> Result<bool, Stop> {
     let rows = look.rows;
     for query in HOLDS.read(rows, id)?.into_iter().flat_map(|hold| hold.queries) {
         let mut units = Vec::from_iter(query.unit);
         units.extend(query.device.map(|id| DEVICES.read(rows, &id)).transpose()?.flatten().map(|row| row.unit));
         units.extend(query.activity.map(|id| ACTIVITIES.read(rows, &id)).transpose()?.flatten().map(|row| row.unit));
-        if units.is_empty() || units.iter().any(|unit| look.principal.covers(unit)) {
+        if units.is_empty() || units.iter().any(|unit| look.principal.covers_unit(unit)) {
             return Ok(true);
         }
     }
@@ -121,7 +130,7 @@ fn is_queried(look: &ReadContext<'_>, id: &HoldId) -> Result<bool, Stop> {
 }
 
 /// The units whose items and cases a hold names.
-fn units_of(rows: &dyn Rows, id: &HoldId) -> Result<Vec<UnitId>, Stop> {
+fn units_named_by_hold(rows: &dyn Rows, id: &HoldId) -> Result<Vec<UnitId>, Stop> {
     let Some(hold) = HOLDS.read(rows, id)? else { return Ok(Vec::new()) };
     let mut units = Vec::from_iter(hold.unit);
     for id in &hold.cases {
@@ -134,19 +143,19 @@ fn units_of(rows: &dyn Rows, id: &HoldId) -> Result<Vec<UnitId>, Stop> {
 }
 
 /// The kind of event, the act of reading such things, and the subject.
-fn kind_of(record: &Record) -> Option<(&'static str, Act, String)> {
-    let text = |fact| record.text(fact).unwrap_or_default().to_owned();
+fn event_kind_act_and_subject(record: &Record) -> Option<(&'static str, Act, String)> {
+    let text = |fact| record.fact_as_text(fact).unwrap_or_default().to_owned();
     let is_grant = record.facts.contains_key(&Fact::ValidUntil) && record.facts.contains_key(&Fact::Request);
     Some(match record.act {
         _ if record.refused.is_some() => return None,
         Act::ItemSeal => ("sealed", Act::ItemShow, String::new()),
-        Act::CaseBind if record.number(Fact::Count) != Some(0) => ("bound", Act::CaseShow, String::new()),
-        Act::CorrectionApprove | Act::CorrectionWithdraw if record.text(Fact::Mistake) == Some("binding") => {
+        Act::CaseBind if record.fact_as_number(Fact::Count) != Some(0) => ("bound", Act::CaseShow, String::new()),
+        Act::CorrectionApprove | Act::CorrectionWithdraw if record.fact_as_text(Fact::Mistake) == Some("binding") => {
             let kind = if record.act == Act::CorrectionApprove { "binding-corrected" } else { "bound" };
-            (kind, Act::CorrectionList, CorrectionId(record.number(Fact::Correction)?).to_string())
+            (kind, Act::CorrectionList, CorrectionId(record.fact_as_number(Fact::Correction)?).to_string())
         }
         Act::HoldPlace => ("held", Act::HoldShow, text(Fact::Hold)),
-        Act::HoldRelease if record.text(Fact::State) == Some("released") => {
+        Act::HoldRelease if record.fact_as_text(Fact::State) == Some("released") => {
             ("released", Act::HoldShow, text(Fact::Hold))
         }
         Act::RequestSubmit | Act::RequestApprove | Act::PaperAttest | Act::OralEnter if is_grant => {
@@ -163,34 +172,37 @@ fn kind_of(record: &Record) -> Option<(&'static str, Act, String)> {
 }
 
 /// Empty if the ledger has no such record.
-fn cursor(rows: &dyn Rows, seq: RecordSeq) -> Result<String, RowError> {
-    let Some(leaf) = tree::leaf(rows, seq)? else { return Ok(String::new()) };
+fn cursor_at(rows: &dyn Rows, seq: RecordSeq) -> Result<String, RowError> {
+    let Some(leaf) = tree::find_leaf(rows, seq)? else { return Ok(String::new()) };
     let wall = record::read(rows, seq)?.map_or(leaf.clock, |(_, record)| record.wall);
-    Ok(format!("{}-{:x}-{}{}", seq.0, wall.0, hex::encode(&leaf.commitment.as_bytes()[..8]), ledger(rows)?))
+    Ok(format!("{}-{:x}-{}{}", seq.0, wall.0, hex::encode(&leaf.commitment.as_bytes()[..8]), ledger_identity(rows)?))
 }
 
 /// Tells this ledger from that of another cluster, also after a restore.
-fn ledger(rows: &dyn Rows) -> Result<String, RowError> {
-    Ok(tree::leaf(rows, RecordSeq(0))?.map(|first| hex::encode(&first.commitment.as_bytes()[..4])).unwrap_or_default())
+fn ledger_identity(rows: &dyn Rows) -> Result<String, RowError> {
+    Ok(tree::find_leaf(rows, RecordSeq(0))?
+        .map(|first| hex::encode(&first.commitment.as_bytes()[..4]))
+        .unwrap_or_default())
 }
 
 /// The first record that a reader at this cursor has not seen.
-fn following(rows: &dyn Rows, after: &str) -> Result<u64, Stop> {
+fn first_seq_after_cursor(rows: &dyn Rows, after: &str) -> Result<u64, Stop> {
     let unknown =
         || Refusal::new(Reason::InvalidArgument, Cite::NONE, msg!("feed-cursor-unknown"), msg!("hint-feed-cursor"));
     let [seq, wall, _] = after.splitn(4, '-').collect::<Vec<_>>()[..] else { return Err(unknown().into()) };
     let (seq, wall) = seq.parse().ok().zip(i64::from_str_radix(wall, 16).ok()).ok_or_else(unknown)?;
-    if seq < tree::size(rows)? && cursor(rows, RecordSeq(seq))? == after {
+    if seq < tree::size(rows)? && cursor_at(rows, RecordSeq(seq))? == after {
         return Ok(seq + 1);
     }
-    if !after.ends_with(&ledger(rows)?) {
+    if !after.ends_with(&ledger_identity(rows)?) {
         return Err(unknown().into());
     }
     // The oldest restore since then is where the reader's history and this one part. A restore's record has about the
     // time of its backup, so the signatures say when it was. If their clocks were wrong, the newest restore is taken.
     let (mut parted, trial_ms) = (None, strongroom_custody::base::clock::read(rows)?.trial_ms);
     for (_, row) in RESTORES.scan(rows, &(), None, limits::PAGE_ROWS_MAX)?.iter().filter(|(_, row)| row.seq.0 <= seq) {
-        let order = record::read(rows, row.seq)?.and_then(|(_, record)| restore::order_of(&record.to_bytes()).ok()?);
+        let order = record::read(rows, row.seq)?
+            .and_then(|(_, record)| restore::read_restore_order(&record.to_bytes()).ok()?);
         let is_since = order.is_some_and(|it| it.signatures.iter().any(|one| one.at.plus_ms(trial_ms).0 > wall));
         if is_since || parted.is_none() {
             parted = Some(row.seq.0);

@@ -6,27 +6,43 @@ use strongroom_custody::inbox::{self, Entry};
 use strongroom_profile::inbox::Kind;
 use strongroom_proto::inbox::*;
 
-use super::prelude::*;
+use super::{
+    device::{self, RecordedMove},
+    prelude::*,
+};
 
 /// Free text is truncated to about a line. The request, case or other subject still has all of it.
 const TEXT_CHARS_MAX: usize = 120;
 
 service! { inbox_service_server::InboxService, caller, asked;
-    list_inbox(ListInboxRequest) => caller.look(Act::InboxList, asked, list).await?;
+    list_inbox(ListInboxRequest) => caller.read_authorized(Act::InboxList, asked, list).await?;
 }
 
 fn list(look: &ReadContext<'_>, _: ListInboxRequest) -> Result<ListInboxResponse, Stop> {
-    let mut inbox = inbox::of(look.rows, &look.principal, look.node.system.clock.wall())?;
-    watch::add(look, &mut inbox)?;
+    let mut inbox = inbox::build_inbox(look.rows, &look.principal, look.node.system.clock.wall())?;
+    watch::add_monitoring_entries(look, &mut inbox)?;
+    inbox.entries.iter_mut().try_for_each(|entry| add_device_move_details(look, entry))?;
     Ok(ListInboxResponse {
-        entries: inbox.entries.into_iter().map(message).collect(),
-        waiting: inbox.waiting.into_iter().map(message).collect(),
-        cut_lists: texts(inbox.cut),
+        entries: inbox.entries.into_iter().map(entry_to_wire).collect(),
+        waiting: inbox.waiting.into_iter().map(entry_to_wire).collect(),
+        cut_lists: to_strings(inbox.cut),
         now_unix_ms: look.now()?.0,
     })
 }
 
-fn message(mut entry: Entry) -> InboxEntry {
+/// The notice of a camera that has come to the unit names only the camera. The rest is in the ledger.
+fn add_device_move_details(look: &ReadContext<'_>, entry: &mut Entry) -> Result<(), RowError> {
+    let Some(seq) = entry.seq.filter(|_| entry.kind == Kind::ReadNotice && entry.detail == "DEVICE_RECEIVED") else {
+        return Ok(());
+    };
+    if let Some(RecordedMove { from, reason, backdated_to }) = device::read_move_from_ledger(look.rows, seq)? {
+        let (device, time) = (&entry.text, backdated_to.or(entry.since).unwrap_or_default());
+        entry.concern = msg!("device-came-from-unit", device, unit = from, time, reason);
+    }
+    Ok(())
+}
+
+fn entry_to_wire(mut entry: Entry) -> InboxEntry {
     let is_told_only_here = matches!(entry.kind, Kind::Help | Kind::ReadAnswer | Kind::TendMachines);
     if !is_told_only_here && let Some((end, _)) = entry.text.char_indices().nth(TEXT_CHARS_MAX) {
         entry.text.replace_range(end.., "…");
@@ -34,16 +50,17 @@ fn message(mut entry: Entry) -> InboxEntry {
     InboxEntry {
         kind: entry.kind.name().to_owned(),
         subject: entry.subject,
-        text: if entry.concern.is_empty() { entry.text } else { entry.concern.english() },
-        text_typed: typed::one(&entry.concern),
+        text: if entry.concern.is_empty() { entry.text } else { entry.concern.render_english() },
+        text_typed: typed::message_to_wire(&entry.concern),
+        problem: entry.problem,
         detail: entry.detail,
-        from: text(entry.from),
-        unit_id: text(entry.unit),
+        from: text_or_empty(entry.from),
+        unit_id: text_or_empty(entry.unit),
         items: entry.items,
         since_unix_ms: entry.since.map(|at| at.0),
         due_unix_ms: entry.due.map(|at| at.0),
         needs_signature: entry.needs_signature,
-        roles: texts(entry.roles),
+        roles: to_strings(entry.roles),
         rule: entry.rule,
         record_seq: entry.seq.map(|seq| seq.0),
         item_id: entry.item.map(Into::into).unwrap_or_default(),

@@ -12,7 +12,7 @@ use strongroom_custody::{
     item::{self, query::HoldQuery},
     rulebook::in_force::newest_profile,
 };
-use strongroom_engine::draw::proof;
+use strongroom_engine::draw::build_proof;
 use strongroom_proto::{
     hold::Query,
     inspection::{DrawState as WireState, enter_consequence_request::About as WireAbout, *},
@@ -22,28 +22,28 @@ use strongroom_types::DrawId;
 use super::{hold, prelude::*};
 
 service! { inspection_service_server::InspectionService, caller, asked;
-    preview_draw(PreviewDrawRequest) => caller.look(Act::DrawRecord, asked, preview).await?;
-    record_draw(RecordDrawRequest) => record(caller, asked).await?;
-    show_draw(ShowDrawRequest) => caller.look(Act::DrawShow, draw_id(&asked.draw_id)?, show).await?;
-    list_draws(ListDrawsRequest) => caller.look(Act::DrawList, asked, list).await?;
-    fetch_draw_proof(FetchDrawProofRequest) => caller.look(Act::DrawShow, draw_id(&asked.draw_id)?, proven).await?;
-    list_targets(ListTargetsRequest) => caller.look(Act::DrawList, asked, targets).await?;
-    record_result(RecordResultRequest) records Box::new(result(asked)?);
+    preview_draw(PreviewDrawRequest) => caller.read_authorized(Act::DrawRecord, asked, preview_draw).await?;
+    record_draw(RecordDrawRequest) => record_draw(caller, asked).await?;
+    show_draw(ShowDrawRequest) => caller.read_authorized(Act::DrawShow, parse_draw_id(&asked.draw_id)?, show_draw).await?;
+    list_draws(ListDrawsRequest) => caller.read_authorized(Act::DrawList, asked, list_draws).await?;
+    fetch_draw_proof(FetchDrawProofRequest) => caller.read_authorized(Act::DrawShow, parse_draw_id(&asked.draw_id)?, fetch_draw_proof).await?;
+    list_targets(ListTargetsRequest) => caller.read_authorized(Act::DrawList, asked, list_targeted_inspections).await?;
+    record_result(RecordResultRequest) records Box::new(parse_result_command(asked)?);
     answer_rectification(AnswerRectificationRequest) records AnswerRectification {
-        of: inspection_of(asked.inspection)?,
-        item: convert::fixed("item_id", &asked.item_id)?,
+        of: parse_inspection_id(asked.inspection)?,
+        item: convert::parse_fixed_bytes("item_id", &asked.item_id)?,
         entry: RecordSeq(asked.entry_record_seq),
         done: asked.done,
     };
-    enter_consequence(EnterConsequenceRequest) records Box::new(consequence(asked)?);
-    show_sheet(ShowSheetRequest) => caller.look(Act::InspectionSheet, asked, sheet).await?;
+    enter_consequence(EnterConsequenceRequest) records Box::new(parse_consequence_command(asked)?);
+    show_sheet(ShowSheetRequest) => caller.read_authorized(Act::InspectionSheet, asked, show_result_sheet).await?;
 }
 
-fn consequence(asked: EnterConsequenceRequest) -> Result<EnterConsequence, Refusal> {
+fn parse_consequence_command(asked: EnterConsequenceRequest) -> Result<EnterConsequence, Refusal> {
     Ok(EnterConsequence {
-        about: match convert::required("about", asked.about)? {
-            WireAbout::ItemId(id) => FaultSubject::Item(convert::fixed("item_id", &id)?),
-            WireAbout::ActivityId(id) => FaultSubject::Activity(convert::parsed("activity_id", &id)?),
+        about: match convert::require_field("about", asked.about)? {
+            WireAbout::ItemId(id) => FaultSubject::Item(convert::parse_fixed_bytes("item_id", &id)?),
+            WireAbout::ActivityId(id) => FaultSubject::Activity(convert::parse_text("activity_id", &id)?),
         },
         person: asked.person,
         sanction: asked.sanction,
@@ -54,8 +54,13 @@ fn consequence(asked: EnterConsequenceRequest) -> Result<EnterConsequence, Refus
     })
 }
 
-fn preview(look: &ReadContext<'_>, asked: PreviewDrawRequest) -> Result<PreviewDrawResponse, Stop> {
-    let plan = draw::plan(look.rows, &look.principal, &query(asked.query)?, ratio(asked.ratio_percent))?;
+fn preview_draw(look: &ReadContext<'_>, asked: PreviewDrawRequest) -> Result<PreviewDrawResponse, Stop> {
+    let plan = draw::plan_draw(
+        look.rows,
+        &look.principal,
+        &parse_query(asked.query)?,
+        ratio_unless_zero(asked.ratio_percent),
+    )?;
     Ok(PreviewDrawResponse {
         item_count: plan.items.len() as u64,
         sample_count: plan.sample as u64,
@@ -63,14 +68,14 @@ fn preview(look: &ReadContext<'_>, asked: PreviewDrawRequest) -> Result<PreviewD
         profile: plan.profile.to_string(),
         rule: plan.inspection.source.rule,
         role: plan.role.to_string(),
-        repeats_draw_id: text(plan.repeats.map(|row| row.id)),
+        repeats_draw_id: text_or_empty(plan.repeats.map(|row| row.id)),
     })
 }
 
-async fn record(mut caller: Caller, asked: RecordDrawRequest) -> Result<RecordDrawResponse, Stop> {
+async fn record_draw(mut caller: Caller, asked: RecordDrawRequest) -> Result<RecordDrawResponse, Stop> {
     let mut command = RecordDraw {
-        query: query(asked.query)?,
-        ratio_percent: ratio(asked.ratio_percent),
+        query: parse_query(asked.query)?,
+        ratio_percent: ratio_unless_zero(asked.ratio_percent),
         reason: asked.reason,
         // The state machine fills these in from the rows when it applies the command.
         voters: Vec::new(),
@@ -79,59 +84,63 @@ async fn record(mut caller: Caller, asked: RecordDrawRequest) -> Result<RecordDr
     // Each command counts some more of the items. A retried call gets the stored answers of the same commands, and
     // continues after them.
     loop {
-        match caller.submit(Box::new(command.clone())).await? {
+        match caller.submit_command(Box::new(command.clone())).await? {
             Answer::Counting(number) => command.count = Some(number),
-            Answer::Draw(row) => return Ok(RecordDrawResponse { draw: Some(message(&row)) }),
-            other => return Err(unexpected(&other)),
+            Answer::Draw(row) => return Ok(RecordDrawResponse { draw: Some(draw_to_wire(&row)) }),
+            other => return Err(unexpected_answer_error(&other)),
         }
-        caller.next_command();
+        caller.advance_idempotency_key();
     }
 }
 
 /// The draw, if the caller's rights reach the unit that it drew from.
-fn own(look: &ReadContext<'_>, id: DrawId) -> Result<DrawRow, Stop> {
+fn read_draw_in_own_unit(look: &ReadContext<'_>, id: DrawId) -> Result<DrawRow, Stop> {
     let row = draw::read(look.rows, id)?;
-    draw::reaches(&look.principal, row.query.unit.as_ref())?;
+    draw::check_unit_or_agency_rights(&look.principal, row.query.unit.as_ref())?;
     Ok(row)
 }
 
-fn show(look: &ReadContext<'_>, id: DrawId) -> Result<ShowDrawResponse, Stop> {
-    let row = own(look, id)?;
-    let sample_item_ids = item_ids(&draw::drawn(look.rows, &row)?);
-    Ok(ShowDrawResponse { draw: Some(message(&row)), sample_item_ids })
+fn show_draw(look: &ReadContext<'_>, id: DrawId) -> Result<ShowDrawResponse, Stop> {
+    let row = read_draw_in_own_unit(look, id)?;
+    let sample_item_ids = item_ids_to_wire(&draw::drawn_items(look.rows, &row)?);
+    Ok(ShowDrawResponse { draw: Some(draw_to_wire(&row)), sample_item_ids })
 }
 
-fn proven(look: &ReadContext<'_>, id: DrawId) -> Result<FetchDrawProofResponse, Stop> {
-    own(look, id)?;
-    Ok(FetchDrawProofResponse { proof: proof(look.rows, id)?.into() })
+fn fetch_draw_proof(look: &ReadContext<'_>, id: DrawId) -> Result<FetchDrawProofResponse, Stop> {
+    read_draw_in_own_unit(look, id)?;
+    Ok(FetchDrawProofResponse { proof: build_proof(look.rows, id)?.into() })
 }
 
-fn list(look: &ReadContext<'_>, asked: ListDrawsRequest) -> Result<ListDrawsResponse, Stop> {
-    let page = Page::of(asked.page_size, &asked.page_token);
-    let (draws, next_page_token) = page.fill(look.rows, &DRAWS, &(), |_, row| {
-        Ok(draw::reaches(&look.principal, row.query.unit.as_ref()).is_ok().then(|| message(&row)))
+fn list_draws(look: &ReadContext<'_>, asked: ListDrawsRequest) -> Result<ListDrawsResponse, Stop> {
+    let page = Page::from_request(asked.page_size, &asked.page_token);
+    let (draws, next_page_token) = page.fill_from_table(look.rows, &DRAWS, &(), |_, row| {
+        Ok(draw::check_unit_or_agency_rights(&look.principal, row.query.unit.as_ref())
+            .is_ok()
+            .then(|| draw_to_wire(&row)))
     })?;
     Ok(ListDrawsResponse { draws, next_page_token })
 }
 
-fn targets(look: &ReadContext<'_>, asked: ListTargetsRequest) -> Result<ListTargetsResponse, Stop> {
-    let page = Page::of(asked.page_size, &asked.page_token);
-    let (targets, next_page_token) = page.fill(look.rows, &TARGETS, &(), |_, row| {
-        Ok(draw::reaches(&look.principal, row.unit.as_ref()).is_ok().then(|| target(&row)))
+fn list_targeted_inspections(look: &ReadContext<'_>, asked: ListTargetsRequest) -> Result<ListTargetsResponse, Stop> {
+    let page = Page::from_request(asked.page_size, &asked.page_token);
+    let (targets, next_page_token) = page.fill_from_table(look.rows, &TARGETS, &(), |_, row| {
+        Ok(draw::check_unit_or_agency_rights(&look.principal, row.unit.as_ref())
+            .is_ok()
+            .then(|| targeted_inspection_to_wire(&row)))
     })?;
     Ok(ListTargetsResponse { targets, next_page_token })
 }
 
-fn inspection_of(of: Option<InspectionRef>) -> Result<InspectionId, Refusal> {
-    let of = convert::required("inspection", of)?;
+fn parse_inspection_id(of: Option<InspectionRef>) -> Result<InspectionId, Refusal> {
+    let of = convert::require_field("inspection", of)?;
     match (of.draw_id.is_empty(), of.target_record_seq) {
-        (false, 0) => Ok(InspectionId::Draw(convert::parsed("draw_id", &of.draw_id)?)),
+        (false, 0) => Ok(InspectionId::Draw(convert::parse_text("draw_id", &of.draw_id)?)),
         (true, seq) if seq > 0 => Ok(InspectionId::Target(RecordSeq(seq))),
         (_, _) => Err(Refusal::invalid(msg!("inspection-needs-draw-or-record"))),
     }
 }
 
-fn result(asked: RecordResultRequest) -> Result<RecordResult, Refusal> {
+fn parse_result_command(asked: RecordResultRequest) -> Result<RecordResult, Refusal> {
     if asked.heads.len() > limits::LABELS_MAX {
         return Err(Refusal::invalid(msg!("inspection-result-too-many-criteria", max = limits::LABELS_MAX)));
     }
@@ -140,13 +149,13 @@ fn result(asked: RecordResultRequest) -> Result<RecordResult, Refusal> {
     let rectification = |asked: Rectification| {
         Ok::<_, Refusal>(inspection::Rectification {
             measure: asked.measure,
-            responsible: convert::parsed("responsible", &asked.responsible)?,
-            due: convert::instant("due_unix_ms", asked.due_unix_ms)?,
+            responsible: convert::parse_text("responsible", &asked.responsible)?,
+            due: convert::parse_instant("due_unix_ms", asked.due_unix_ms)?,
         })
     };
     Ok(RecordResult {
-        of: inspection_of(asked.inspection)?,
-        item: convert::fixed("item_id", &asked.item_id)?,
+        of: parse_inspection_id(asked.inspection)?,
+        item: convert::parse_fixed_bytes("item_id", &asked.item_id)?,
         heads: asked.heads.into_iter().map(head).collect(),
         problem: asked.problem,
         rectification: asked.rectification.map(rectification).transpose()?,
@@ -156,11 +165,11 @@ fn result(asked: RecordResultRequest) -> Result<RecordResult, Refusal> {
     })
 }
 
-fn sheet(look: &ReadContext<'_>, asked: ShowSheetRequest) -> Result<ShowSheetResponse, Stop> {
-    let of = inspection_of(asked.inspection)?;
+fn show_result_sheet(look: &ReadContext<'_>, asked: ShowSheetRequest) -> Result<ShowSheetResponse, Stop> {
+    let of = parse_inspection_id(asked.inspection)?;
     let (rows, now) = (look.rows, look.node.system.clock.wall());
-    let sheet = inspection::sheet(rows, of)?;
-    draw::reaches(&look.principal, sheet.subject.unit.as_ref())?;
+    let sheet = inspection::build_sheet(rows, of)?;
+    draw::check_unit_or_agency_rights(&look.principal, sheet.subject.unit.as_ref())?;
     let (ratio_percent, seed) = match of {
         InspectionId::Draw(id) => {
             let row = draw::read(rows, id)?;
@@ -175,7 +184,7 @@ fn sheet(look: &ReadContext<'_>, asked: ShowSheetRequest) -> Result<ShowSheetRes
     let mut heads: Vec<InspectionHead> = Vec::new();
     for id in &sheet.subject.items {
         // For an item that is gone, the heads of inspection are only in its entries.
-        let Ok(sealed) = item::sealed(rows, *id) else { continue };
+        let Ok(sealed) = item::read_sealed(rows, *id) else { continue };
         let (_, row) = newest_profile(rows, &sealed.retention.profile)?;
         let Some(stated) = row.profile.inspection.clone() else { continue };
         let is_judged =
@@ -193,7 +202,10 @@ fn sheet(look: &ReadContext<'_>, asked: ShowSheetRequest) -> Result<ShowSheetRes
     while (asked.first_line_index.is_none() || bytes <= super::page::BYTES_MAX)
         && let Some((item, entries)) = rest.next()
     {
-        let line = SheetLine { item_id: (*item).into(), entries: entries.iter().map(|row| entry(row, now)).collect() };
+        let line = SheetLine {
+            item_id: (*item).into(),
+            entries: entries.iter().map(|row| result_entry_to_wire(row, now)).collect(),
+        };
         bytes += prost::Message::encoded_len(&line);
         lines.push(line);
     }
@@ -202,13 +214,13 @@ fn sheet(look: &ReadContext<'_>, asked: ShowSheetRequest) -> Result<ShowSheetRes
         ratio_percent,
         seed,
         heads,
-        missing_count: u32::try_from(sheet.missing()).unwrap_or(u32::MAX),
+        missing_count: u32::try_from(sheet.missing_result_count()).unwrap_or(u32::MAX),
         lines,
         lines_left: u32::try_from(rest.len()).unwrap_or(u32::MAX),
     })
 }
 
-fn entry(row: &ItemResultRow, now: UnixMillis) -> ResultEntry {
+fn result_entry_to_wire(row: &ItemResultRow, now: UnixMillis) -> ResultEntry {
     let head = |(code, head): (&String, &inspection::CriterionResult)| {
         (code.clone(), HeadResult { met: head.met, note: head.note.clone() })
     };
@@ -234,36 +246,37 @@ fn entry(row: &ItemResultRow, now: UnixMillis) -> ResultEntry {
         done,
         done_by,
         done_at_unix_ms: done_at,
-        state: row.state(now).unwrap_or_default().to_owned(),
+        state: row.rectification_state(now).unwrap_or_default().to_owned(),
         rule: row.rule.clone(),
     }
 }
 
-fn draw_id(text: &str) -> Result<DrawId, Refusal> {
-    convert::parsed("draw_id", text)
+fn parse_draw_id(text: &str) -> Result<DrawId, Refusal> {
+    convert::parse_text("draw_id", text)
 }
 
 /// `None` for 0, which selects the profile's ratio.
-fn ratio(percent: u32) -> Option<u32> {
+fn ratio_unless_zero(percent: u32) -> Option<u32> {
     Some(percent).filter(|percent| *percent != 0)
 }
 
 /// The query of a draw has the same form as that of a hold.
-fn query(query: Option<DrawQuery>) -> Result<HoldQuery, Refusal> {
+fn parse_query(query: Option<DrawQuery>) -> Result<HoldQuery, Refusal> {
     let DrawQuery { unit_id, device_id, activity_id, labels, from_unix_ms, to_unix_ms } =
-        convert::required("query", query)?;
+        convert::require_field("query", query)?;
     if labels.len() > limits::LABELS_MAX {
         return Err(Refusal::invalid(msg!("query-too-many-labels", max = limits::LABELS_MAX)));
     }
-    hold::query(Query { unit_id, device_id, activity_id, labels, from_unix_ms, to_unix_ms, text: String::new() })
+    hold::parse_query(Query { unit_id, device_id, activity_id, labels, from_unix_ms, to_unix_ms, text: String::new() })
 }
 
-fn wire_query(query: &HoldQuery) -> DrawQuery {
-    let Query { unit_id, device_id, activity_id, labels, from_unix_ms, to_unix_ms, text: _ } = hold::wire_query(query);
+fn query_to_wire(query: &HoldQuery) -> DrawQuery {
+    let Query { unit_id, device_id, activity_id, labels, from_unix_ms, to_unix_ms, text: _ } =
+        hold::query_to_wire(query);
     DrawQuery { unit_id, device_id, activity_id, labels, from_unix_ms, to_unix_ms }
 }
 
-fn message(row: &DrawRow) -> Draw {
+fn draw_to_wire(row: &DrawRow) -> Draw {
     let (state, until, seed) = match &row.state {
         DrawState::Committing(until) => (WireState::Committing, Some(until.0), Bytes::new()),
         DrawState::Revealing(_, until) => (WireState::Revealing, Some(until.0), Bytes::new()),
@@ -274,7 +287,7 @@ fn message(row: &DrawRow) -> Draw {
     let missing = match &row.state {
         DrawState::Void(missing, _) => missing.clone(),
         DrawState::Committing(_) | DrawState::Revealing(..) | DrawState::Overdue(..) | DrawState::Completed(..) => {
-            row.missing()
+            row.awaited_voters()
         }
     };
     Draw {
@@ -282,36 +295,36 @@ fn message(row: &DrawRow) -> Draw {
         state: state.into(),
         inspector: row.inspector.to_string(),
         role: row.role.to_string(),
-        query: Some(wire_query(&row.query)),
+        query: Some(query_to_wire(&row.query)),
         ratio_percent: row.ratio_percent,
         profile: row.profile.to_string(),
         rule: row.rule.clone(),
         item_count: row.items,
         population_digest: row.population.into(),
         sample_count: row.sample,
-        repeats_draw_id: text(row.repeats),
+        repeats_draw_id: text_or_empty(row.repeats),
         reason: row.reason.clone(),
         recorded_at_unix_ms: row.recorded_at.0,
         record_seq: row.seq.0,
         digest: row.digest.into(),
-        voters: row.voters().iter().map(voter).collect(),
+        voters: row.voters().iter().map(draw_voter_to_wire).collect(),
         missing_node_ids: missing.into_iter().map(|NodeId(node)| node).collect(),
         until_unix_ms: until,
         seed,
     }
 }
 
-fn voter(row: &VoterRow) -> DrawVoter {
+fn draw_voter_to_wire(row: &VoterRow) -> DrawVoter {
     let (commitment, commitment_record_seq) =
         row.committed.map(|(given, seq)| (given.into(), seq.0)).unwrap_or_default();
     let (share, share_record_seq) = row.revealed.map(|(given, seq)| (given.into(), seq.0)).unwrap_or_default();
     DrawVoter { node_id: row.node.0, commitment, commitment_record_seq, share, share_record_seq }
 }
 
-fn target(row: &TargetedInspectionRow) -> Target {
+fn targeted_inspection_to_wire(row: &TargetedInspectionRow) -> Target {
     Target {
         inspector: row.inspector.to_string(),
-        item_ids: item_ids(&row.items),
+        item_ids: item_ids_to_wire(&row.items),
         complaint: row.complaint.clone(),
         reason: row.reason.clone(),
         recorded_at_unix_ms: row.recorded_at.0,

@@ -19,15 +19,15 @@ use strongroom_types::Rule;
 use super::{page, prelude::*, record, witnesses};
 
 service! { ledger_service_server::LedgerService, caller, asked;
-    fetch_checkpoint(FetchCheckpointRequest) => caller.look(Act::LedgerProve, asked, checkpoint).await?;
-    list_records(ListRecordsRequest) => caller.look(Act::LedgerRecords, asked, list).await?;
-    prove_inclusion(ProveInclusionRequest) => caller.look(Act::LedgerProve, asked, inclusion).await?;
-    prove_consistency(ProveConsistencyRequest) => caller.look(Act::LedgerProve, asked, consistency).await?;
-    fetch_policy(FetchPolicyRequest) => caller.look(Act::LedgerProve, asked, policy).await?;
-    list_digests(ListDigestsRequest) => caller.look(Act::LedgerProve, asked, digests).await?;
-    list_retained(ListRetainedRequest) => caller.look(Act::LedgerRecords, asked, rows).await?;
-    list_witnesses(ListWitnessesRequest) => caller.look(Act::LedgerProve, asked, witnesses::list).await?;
-    list_time_stamps(ListTimeStampsRequest) => caller.look(Act::LedgerProve, asked, witnesses::stamps).await?;
+    fetch_checkpoint(FetchCheckpointRequest) => caller.read_authorized(Act::LedgerProve, asked, fetch_checkpoint).await?;
+    list_records(ListRecordsRequest) => caller.read_authorized(Act::LedgerRecords, asked, list_records).await?;
+    prove_inclusion(ProveInclusionRequest) => caller.read_authorized(Act::LedgerProve, asked, inclusion_proof).await?;
+    prove_consistency(ProveConsistencyRequest) => caller.read_authorized(Act::LedgerProve, asked, prove_consistency).await?;
+    fetch_policy(FetchPolicyRequest) => caller.read_authorized(Act::LedgerProve, asked, fetch_policy).await?;
+    list_digests(ListDigestsRequest) => caller.read_authorized(Act::LedgerProve, asked, list_retention_digests).await?;
+    list_retained(ListRetainedRequest) => caller.read_authorized(Act::LedgerRecords, asked, list_retention_rows).await?;
+    list_witnesses(ListWitnessesRequest) => caller.read_authorized(Act::LedgerProve, asked, witnesses::list).await?;
+    list_time_stamps(ListTimeStampsRequest) => caller.read_authorized(Act::LedgerProve, asked, witnesses::list_time_stamps).await?;
     set_witness(SetWitnessRequest) records Box::new(SetWitness {
         key: asked.key,
         url: asked.address,
@@ -42,63 +42,68 @@ service! { ledger_service_server::LedgerService, caller, asked;
     });
 }
 
-fn checkpoint(look: &ReadContext<'_>, _: FetchCheckpointRequest) -> Result<FetchCheckpointResponse, Stop> {
-    Ok(FetchCheckpointResponse { checkpoint: Vec::from(newest(look.rows)?.note).into() })
+fn fetch_checkpoint(look: &ReadContext<'_>, _: FetchCheckpointRequest) -> Result<FetchCheckpointResponse, Stop> {
+    Ok(FetchCheckpointResponse { checkpoint: Vec::from(newest_checkpoint(look.rows)?.note).into() })
 }
 
-fn consistency(look: &ReadContext<'_>, asked: ProveConsistencyRequest) -> Result<ProveConsistencyResponse, Stop> {
-    let new_size = if asked.new_size == 0 { newest(look.rows)?.size } else { asked.new_size };
-    let proof = tree::consistency_proof(look.rows, asked.old_size, new_size).map_err(stop)?;
+fn prove_consistency(look: &ReadContext<'_>, asked: ProveConsistencyRequest) -> Result<ProveConsistencyResponse, Stop> {
+    let new_size = if asked.new_size == 0 { newest_checkpoint(look.rows)?.size } else { asked.new_size };
+    let proof = tree::consistency_proof(look.rows, asked.old_size, new_size).map_err(tree_error_to_stop)?;
     let hashes = proof.hashes.into_iter().map(Into::into).collect();
     Ok(ProveConsistencyResponse { new_size: proof.new_size, hashes })
 }
 
-fn policy(look: &ReadContext<'_>, asked: FetchPolicyRequest) -> Result<FetchPolicyResponse, Stop> {
-    let policy = policies::current(look.rows)?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?;
+fn fetch_policy(look: &ReadContext<'_>, asked: FetchPolicyRequest) -> Result<FetchPolicyResponse, Stop> {
+    let policy =
+        policies::current_policy_text(look.rows)?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?;
     let mut answer = FetchPolicyResponse { policy: policy.into(), ..FetchPolicyResponse::default() };
     if asked.history {
-        answer.first_policy =
-            policies::of_checkpoint(look.rows, 0)?.1.map(|first| first.to_string()).unwrap_or_default().into();
-        answer.successions = strongroom_types::rows::encode(&strongroom_engine::succession::all(look.rows)?).into();
+        answer.first_policy = policies::changes_and_policy_of_checkpoint(look.rows, 0)?
+            .1
+            .map(|first| first.to_string())
+            .unwrap_or_default()
+            .into();
+        answer.successions =
+            strongroom_types::rows::encode(&strongroom_engine::succession::policy_changes(look.rows)?).into();
     }
     Ok(answer)
 }
 
 /// Walks the retention digests backwards: each names the one before it.
-fn digests(look: &ReadContext<'_>, asked: ListDigestsRequest) -> Result<ListDigestsResponse, Stop> {
+fn list_retention_digests(look: &ReadContext<'_>, asked: ListDigestsRequest) -> Result<ListDigestsResponse, Stop> {
     let rows = look.rows;
     let mut next = match asked.before_seq {
-        0 => digest::read(rows)?.and_then(|row| row.newest).map(|newest| newest.seq),
-        before => earlier(&digest_record(rows, RecordSeq(before))?),
+        0 => digest::read_digest_row(rows)?.and_then(|row| row.newest).map(|newest| newest.seq),
+        before => previous_digest_seq(&read_retention_digest_record(rows, RecordSeq(before))?),
     };
     let mut digests = Vec::new();
-    while let Some(seq) = next.filter(|_| digests.len() < page::size(asked.page_size)) {
-        let record = digest_record(rows, seq)?;
+    while let Some(seq) = next.filter(|_| digests.len() < page::effective_page_size(asked.page_size)) {
+        let record = read_retention_digest_record(rows, seq)?;
         digests.push(RetentionDigest {
             seq: seq.0,
             wall_unix_ms: record.wall.0,
-            clock_unix_ms: leaf(rows, seq)?.clock.0,
-            digest: Bytes::copy_from_slice(record.bytes(Fact::Digest).unwrap_or_default()),
-            rows: record.number(Fact::Count).unwrap_or_default(),
+            clock_unix_ms: read_leaf(rows, seq)?.clock.0,
+            digest: Bytes::copy_from_slice(record.fact_as_bytes(Fact::Digest).unwrap_or_default()),
+            rows: record.fact_as_number(Fact::Count).unwrap_or_default(),
         });
-        next = earlier(&record);
+        next = previous_digest_seq(&record);
     }
     Ok(ListDigestsResponse { digests })
 }
 
-fn digest_record(rows: &dyn Rows, seq: RecordSeq) -> Result<Record, Stop> {
+fn read_retention_digest_record(rows: &dyn Rows, seq: RecordSeq) -> Result<Record, Stop> {
     let absent = || Refusal::not_found(msg!("the-retention-digest-record", record = seq));
     let (_, record) = record::read(rows, seq)?.ok_or_else(absent)?;
     if record.act == Act::LedgerDigest && record.refused.is_none() { Ok(record) } else { Err(absent().into()) }
 }
 
-fn earlier(record: &Record) -> Option<RecordSeq> {
-    record.number(Fact::EarlierDigest).map(RecordSeq)
+fn previous_digest_seq(record: &Record) -> Option<RecordSeq> {
+    record.fact_as_number(Fact::EarlierDigest).map(RecordSeq)
 }
 
-fn rows(look: &ReadContext<'_>, asked: ListRetainedRequest) -> Result<ListRetainedResponse, Stop> {
-    let (rows, wanted) = (look.rows, page::size(asked.page_size));
-    let found = retained::page(rows, &asked.after, wanted)?;
+fn list_retention_rows(look: &ReadContext<'_>, asked: ListRetainedRequest) -> Result<ListRetainedResponse, Stop> {
+    let (rows, wanted) = (look.rows, page::effective_page_size(asked.page_size));
+    let found = retained::read_page(rows, &asked.after, wanted)?;
     let (mut is_last, mut bytes, mut shown) = (found.len() < wanted, 0, Vec::new());
     for (key, value) in found {
         if bytes > page::BYTES_MAX {
@@ -111,7 +116,7 @@ fn rows(look: &ReadContext<'_>, asked: ListRetainedRequest) -> Result<ListRetain
     Ok(ListRetainedResponse { rows: shown, ledger_size: tree::size(rows)?, is_last })
 }
 
-fn newest(rows: &dyn Rows) -> Result<CheckpointRow, Stop> {
+fn newest_checkpoint(rows: &dyn Rows) -> Result<CheckpointRow, Stop> {
     let none = || {
         Refusal::new(
             Reason::ReceiptPending,
@@ -123,13 +128,13 @@ fn newest(rows: &dyn Rows) -> Result<CheckpointRow, Stop> {
     Ok(CHECKPOINT.read(rows, &())?.ok_or_else(none)?)
 }
 
-fn list(look: &ReadContext<'_>, asked: ListRecordsRequest) -> Result<ListRecordsResponse, Stop> {
+fn list_records(look: &ReadContext<'_>, asked: ListRecordsRequest) -> Result<ListRecordsResponse, Stop> {
     let ledger_size = tree::size(look.rows)?;
-    let wanted = page::size(asked.page_size) as u64;
+    let wanted = page::effective_page_size(asked.page_size) as u64;
     let end = asked.from_seq.saturating_add(wanted).min(ledger_size);
     let (mut records, mut bytes) = (Vec::new(), 0);
     for seq in asked.from_seq..end {
-        let record = ledger_record(look.rows, RecordSeq(seq))?;
+        let record = record_with_leaf_to_wire(look.rows, RecordSeq(seq))?;
         bytes += record.encoded_len();
         records.push(record);
         if bytes > page::BYTES_MAX {
@@ -139,17 +144,17 @@ fn list(look: &ReadContext<'_>, asked: ListRecordsRequest) -> Result<ListRecords
     Ok(ListRecordsResponse { records, ledger_size })
 }
 
-fn ledger_record(rows: &dyn Rows, seq: RecordSeq) -> Result<LedgerRecord, RowError> {
+fn record_with_leaf_to_wire(rows: &dyn Rows, seq: RecordSeq) -> Result<LedgerRecord, RowError> {
     let catalog::Record { seq: _, wall_unix_ms, actor, act, result, rule, facts, facts_typed, record, salt } =
-        record::message(rows, seq)?;
-    let leaf = leaf(rows, seq)?.to_bytes().into();
+        record::read_as_wire(rows, seq)?;
+    let leaf = read_leaf(rows, seq)?.to_bytes().into();
     Ok(LedgerRecord { seq: seq.0, wall_unix_ms, actor, act, result, rule, facts, facts_typed, record, salt, leaf })
 }
 
 /// A `.tlog-proof` file under the newest checkpoint.
-fn inclusion(look: &ReadContext<'_>, asked: ProveInclusionRequest) -> Result<ProveInclusionResponse, Stop> {
+fn inclusion_proof(look: &ReadContext<'_>, asked: ProveInclusionRequest) -> Result<ProveInclusionResponse, Stop> {
     let (rows, seq) = (look.rows, RecordSeq(asked.seq));
-    let checkpoint = newest(rows)?;
+    let checkpoint = newest_checkpoint(rows)?;
     if seq.0 >= tree::size(rows)? {
         return Err(Refusal::not_found(msg!("the-ledger-record", record = seq)).into());
     }
@@ -163,21 +168,23 @@ fn inclusion(look: &ReadContext<'_>, asked: ProveInclusionRequest) -> Result<Pro
         .into());
     }
     // Only the leaf is needed, so a proof holds even if the record itself was erased.
-    let leaf = leaf(rows, seq)?;
-    let inclusion = tree::inclusion_proof(rows, seq, checkpoint.size).map_err(stop)?;
+    let leaf = read_leaf(rows, seq)?;
+    let inclusion = tree::inclusion_proof(rows, seq, checkpoint.size).map_err(tree_error_to_stop)?;
     let signed = SignedCheckpoint::parse_canonical(&checkpoint.note)
         .map_err(|error| RowError::Corrupt { table: CHECKPOINT.name, detail: error.to_string() })?;
-    Ok(ProveInclusionResponse { tlog_proof: TlogProof::with_leaf(&leaf, inclusion, signed).to_string().into() })
+    Ok(ProveInclusionResponse {
+        tlog_proof: TlogProof::from_leaf_and_inclusion(&leaf, inclusion, signed).to_string().into(),
+    })
 }
 
-fn leaf(rows: &dyn Rows, seq: RecordSeq) -> Result<Leaf, RowError> {
-    tree::leaf(rows, seq)?
+fn read_leaf(rows: &dyn Rows, seq: RecordSeq) -> Result<Leaf, RowError> {
+    tree::find_leaf(rows, seq)?
         .ok_or_else(|| RowError::Corrupt { table: "leaves", detail: format!("leaf {seq} is missing") })
 }
 
-fn stop(error: TreeError) -> Stop {
+fn tree_error_to_stop(error: TreeError) -> Stop {
     match error {
         TreeError::Rows(error) => Stop::Rows(error),
-        other => Stop::Refused(Refusal::invalid(Message::prose(other))),
+        other => Stop::Refused(Refusal::invalid(Message::english_prose(other))),
     }
 }

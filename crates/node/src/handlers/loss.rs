@@ -8,7 +8,7 @@ use strongroom_custody::{
         self, ItemRow,
         loss::{self, LOSSES, LossRow},
     },
-    keeping::{self, case, hold, transfer::within_item},
+    keeping::{self, case, hold, transfer::check_rights_over_item},
     organisation::erased::ErasureEvidence,
     registers::{freeze, unanswered, unit::UNITS},
     retention::ReasonsToKeep,
@@ -25,37 +25,37 @@ pub(crate) const COUNTED_MAX: usize = 20_000;
 const RANGES_MAX: usize = 100;
 
 service! { loss_service_server::LossService, caller, asked;
-    list_losses(ListLossesRequest) => caller.look(Act::LossList, asked, list).await?;
+    list_losses(ListLossesRequest) => caller.read_authorized(Act::LossList, asked, list).await?;
     write_off_losses(WriteOffLossesRequest) records WriteOff {
-        items: asked.item_ids.iter().map(|item| convert::fixed("item_ids", item)).collect::<Result<_, _>>()?,
+        items: asked.item_ids.iter().map(|item| convert::parse_fixed_bytes("item_ids", item)).collect::<Result<_, _>>()?,
         reason: asked.reason,
         archived_too: asked.archived_too,
     };
     quarantine_erased(QuarantineErasedRequest) => {
-        let items = asked.item_ids.iter().map(|item| convert::fixed("item_ids", item)).collect::<Result<_, _>>()?;
+        let items = asked.item_ids.iter().map(|item| convert::parse_fixed_bytes("item_ids", item)).collect::<Result<_, _>>()?;
         let shown_by = match asked.matter.starts_with("RMV") {
-            true => ErasureEvidence::Removal(convert::parsed("matter", &asked.matter)?),
-            false => ErasureEvidence::Disposal(convert::parsed("matter", &asked.matter)?),
+            true => ErasureEvidence::Removal(convert::parse_text("matter", &asked.matter)?),
+            false => ErasureEvidence::Disposal(convert::parse_text("matter", &asked.matter)?),
         };
-        match caller.submit(QuarantineErased { items, shown_by }).await? {
+        match caller.submit_command(QuarantineErased { items, shown_by }).await? {
             Answer::Changed(quarantined) => Response { quarantined },
-            other => return Err(unexpected(&other)),
+            other => return Err(unexpected_answer_error(&other)),
         }
     };
-    show_freeze(ShowFreezeRequest) => caller.look(Act::LossList, asked, frozen).await?;
+    show_freeze(ShowFreezeRequest) => caller.read_authorized(Act::LossList, asked, show_freeze).await?;
     transfer_disk(TransferDiskRequest) => {
-        let (disk, to) = (convert::fixed("disk_id", &asked.disk_id)?, NodeId(asked.node_id));
-        let record_seq = caller.record(Box::new(TransferDisk { disk, to, reason: asked.reason, impossible: None })).await?;
-        let taker = read::node(&*caller.rows().await?, to)?;
+        let (disk, to) = (convert::parse_fixed_bytes("disk_id", &asked.disk_id)?, NodeId(asked.node_id));
+        let record_seq = caller.commit_for_record_seq(Box::new(TransferDisk { disk, to, reason: asked.reason, impossible: None })).await?;
+        let taker = read::node(&*caller.rows_without_access_check().await?, to)?;
         Response { record_seq, transferred: taker.is_some_and(|row| row.disks.iter().any(|own| own.id == disk)) }
     };
 }
 
 fn list(look: &ReadContext<'_>, asked: ListLossesRequest) -> Result<ListLossesResponse, Stop> {
-    let unit: Option<UnitId> = convert::optional_parsed("unit_id", &asked.unit_id)?;
-    let case: Option<CaseId> = convert::optional_parsed("case_id", &asked.case_id)?;
-    let hold: Option<HoldId> = convert::optional_parsed("hold_id", &asked.hold_id)?;
-    let (page, keepers) = (Page::of(asked.page_size, &asked.page_token), ReasonsToKeep::load(look.rows)?);
+    let unit: Option<UnitId> = convert::parse_optional_text("unit_id", &asked.unit_id)?;
+    let case: Option<CaseId> = convert::parse_optional_text("case_id", &asked.case_id)?;
+    let hold: Option<HoldId> = convert::parse_optional_text("hold_id", &asked.hold_id)?;
+    let (page, keepers) = (Page::from_request(asked.page_size, &asked.page_token), ReasonsToKeep::load(look.rows)?);
     let sees_items = look.principal.roles.iter().any(|role| Act::ItemShow.roles().contains(role));
     // Refuse a filter that cannot match for this caller: its empty result would suggest that nothing is lost.
     if !sees_items && (case.is_some() || hold.is_some()) {
@@ -66,26 +66,28 @@ fn list(look: &ReadContext<'_>, asked: ListLossesRequest) -> Result<ListLossesRe
     if let Some(unit) = &unit {
         UNITS.read(look.rows, unit)?.ok_or_else(|| Refusal::not_found(msg!("the-unit", unit)))?;
     }
-    let (losses, next_page_token) = page.fill(look.rows, &LOSSES, &(), |_, row| {
-        let item = item::sealed(look.rows, row.item)?;
+    let (losses, next_page_token) = page.fill_from_table(look.rows, &LOSSES, &(), |_, row| {
+        let item = item::read_sealed(look.rows, row.item)?;
         let is_wanted = (asked.written_off_too || !row.is_written_off())
-            && !loss::is_erasure(look.rows, &item)?
+            && !loss::is_explained_by_erasure(look.rows, &item)?
             && unit.as_ref().is_none_or(|unit| *unit == item.description.unit)
-            && within_item(look.rows, &look.principal, row.item, &item).is_ok();
+            && check_rights_over_item(look.rows, &look.principal, row.item, &item).is_ok();
         if !is_wanted {
             return Ok(None);
         }
-        let mut loss = message(&row, &item);
-        let damaged = copies::damaged_in(look.rows, row.item)?;
-        (loss.damaged_in, loss.archived_in) =
-            copies::complete_in(look.rows, row.item)?.into_iter().partition(|archive| damaged.contains(archive));
+        let mut loss = loss_to_wire(&row, &item);
+        let damaged = copies::archives_with_damaged_copy(look.rows, row.item)?;
+        (loss.damaged_in, loss.archived_in) = copies::archives_with_all_chunks(look.rows, row.item)?
+            .into_iter()
+            .partition(|archive| damaged.contains(archive));
         if sees_items {
-            let is_hidden =
-                keeping::in_effect(look.rows, row.item)?.is_guarded() && !keeping::sees_restricted(&look.principal);
+            let is_hidden = keeping::protection_in_effect(look.rows, row.item)?.is_text_hidden()
+                && !keeping::may_see_restricted_text(&look.principal);
             loss.file_name = if is_hidden { String::new() } else { item.description.file_name.clone() };
             loss.blake3 = item.original.blake3.into();
-            loss.case_ids = texts(case::ever_of_item(look.rows, row.item)?.iter().map(|(case, _)| &case.id));
-            loss.hold_ids = super::masking::hold_ids(look, row.item, &keepers.of(row.item, &item)?)?;
+            loss.case_ids =
+                to_strings(case::all_bindings_of_item(look.rows, row.item)?.iter().map(|(case, _)| &case.id));
+            loss.hold_ids = super::masking::masked_hold_ids(look, row.item, &keepers.for_item(row.item, &item)?)?;
         }
         // A hold that the reader may not know could be the one that is asked for, so its item is listed.
         let may_be =
@@ -98,25 +100,25 @@ fn list(look: &ReadContext<'_>, asked: ListLossesRequest) -> Result<ListLossesRe
 }
 
 /// The loss of an item, if any, without the fields that need further rights.
-pub(super) fn of_item(rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<Option<Loss>, RowError> {
-    Ok(loss::of(rows, id)?.map(|row| message(&row, item)))
+pub(super) fn item_loss(rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<Option<Loss>, RowError> {
+    Ok(loss::loss_unless_explained_by_erasure(rows, id)?.map(|row| loss_to_wire(&row, item)))
 }
 
 /// The ids among `items` that are lost or damaged.
-pub(super) fn among(rows: &dyn Rows, items: &[ItemId]) -> Result<Vec<Bytes>, RowError> {
+pub(super) fn lost_item_ids_among(rows: &dyn Rows, items: &[ItemId]) -> Result<Vec<Bytes>, RowError> {
     let mut lost = Vec::new();
     // A fast path: nearly always nothing is lost.
     if !LOSSES.scan(rows, &(), None, 1)?.is_empty() {
         for item in items {
-            lost.extend(loss::of(rows, *item)?.map(|row| Bytes::from(row.item)));
+            lost.extend(loss::loss_unless_explained_by_erasure(rows, *item)?.map(|row| Bytes::from(row.item)));
         }
     }
     Ok(lost)
 }
 
-fn message(row: &LossRow, item: &ItemRow) -> Loss {
+fn loss_to_wire(row: &LossRow, item: &ItemRow) -> Loss {
     let size_bytes = item.original.size_bytes;
-    let lost_bytes = row.chunks.bytes(size_bytes);
+    let lost_bytes = row.chunks.byte_count(size_bytes);
     let range = |(first, end): (u64, u64)| ByteRange { offset_bytes: first, length_bytes: end - first };
     Loss {
         item_id: row.item.into(),
@@ -134,9 +136,9 @@ fn message(row: &LossRow, item: &ItemRow) -> Loss {
     }
 }
 
-fn frozen(look: &ReadContext<'_>, _: ShowFreezeRequest) -> Result<ShowFreezeResponse, Stop> {
-    let awaited_node_ids = unanswered::nodes(look.rows)?.iter().map(|node| node.0).collect();
-    Ok(freeze::in_force(look.rows)?.map_or_else(ShowFreezeResponse::default, |row| ShowFreezeResponse {
+fn show_freeze(look: &ReadContext<'_>, _: ShowFreezeRequest) -> Result<ShowFreezeResponse, Stop> {
+    let awaited_node_ids = unanswered::awaited_nodes(look.rows)?.iter().map(|node| node.0).collect();
+    Ok(freeze::current_freeze(look.rows)?.map_or_else(ShowFreezeResponse::default, |row| ShowFreezeResponse {
         frozen: true,
         restore_record_seq: row.restore.0,
         state_at_unix_ms: row.state_at.0,
@@ -146,18 +148,24 @@ fn frozen(look: &ReadContext<'_>, _: ShowFreezeRequest) -> Result<ShowFreezeResp
 }
 
 /// The concerns about losses and a freeze for `cluster status`.
-pub(super) fn concerns(rows: &dyn Rows) -> Result<Vec<Message>, RowError> {
-    let lost = match loss::open(rows, COUNTED_MAX)?.len() {
+pub(super) fn status_concerns(rows: &dyn Rows) -> Result<Vec<Message>, RowError> {
+    let lost = match loss::list_not_written_off(rows, COUNTED_MAX)?.len() {
         0 => None,
         COUNTED_MAX => Some(msg!("items-lost-at-least", count = COUNTED_MAX)),
         count => Some(msg!("items-lost", count)),
     };
     let mut awaited = BTreeMap::<_, Vec<_>>::new();
-    for one in unanswered::disks(rows)? {
+    for one in unanswered::awaited_disks(rows)? {
         awaited.entry(one.node).or_default().push(one.disk.to_string());
     }
     let awaited =
-        awaited.into_iter().map(|(node, disks)| msg!("restore-awaits-disks", node, disks = Joint::Comma.of(disks)));
-    let later = unanswered::later_nodes(rows)?.into_iter().map(|node| msg!("restore-awaits-readmission", node));
-    Ok(lost.into_iter().chain(awaited).chain(later).chain(freeze::in_force(rows)?.map(|row| row.concern())).collect())
+        awaited.into_iter().map(|(node, disks)| msg!("restore-awaits-disks", node, disks = Joint::Comma.join(disks)));
+    let later =
+        unanswered::nodes_awaiting_readmission(rows)?.into_iter().map(|node| msg!("restore-awaits-readmission", node));
+    Ok(lost
+        .into_iter()
+        .chain(awaited)
+        .chain(later)
+        .chain(freeze::current_freeze(rows)?.map(|row| row.frozen_message()))
+        .collect())
 }

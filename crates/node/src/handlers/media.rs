@@ -7,14 +7,14 @@ use strongroom_custody::disposal::erasure::{
     removed::{self, RemovedMedium},
     stuck,
 };
-use strongroom_i18n::units::length_text;
+use strongroom_i18n::units::format_duration;
 use strongroom_machine::keepers;
 use strongroom_proto::{cluster as wire, peer::PingDisk};
 use strongroom_topology::{NodeRow, Slot, read, unreachable};
 use strongroom_types::{DiskId, MediumFate};
 
 use super::prelude::*;
-use crate::node::REMOVED;
+use crate::disk_states::REMOVED;
 
 /// A disk answers within seconds, also one that has to spin up or to retry a sector.
 const HANGS_MS: i64 = 30_000;
@@ -27,7 +27,7 @@ pub(super) fn disk_concerns(node: NodeId, disks: &[PingDisk]) -> Vec<Message> {
     for told in disks.iter().filter(|told| told.state != REMOVED) {
         let (disk, waiting_ms) = (hex::encode(&told.disk_id), i64::try_from(told.waiting_ms).unwrap_or(i64::MAX));
         if waiting_ms > HANGS_MS {
-            concerns.push(msg!("health-disk-hangs", disk, node, length = length_text(waiting_ms / 1000 * 1000)));
+            concerns.push(msg!("health-disk-hangs", disk, node, length = format_duration(waiting_ms / 1000 * 1000)));
         }
         if told.missing_segments > 0 {
             concerns.push(msg!("health-disk-misses-segments", disk, node, count = told.missing_segments));
@@ -39,13 +39,13 @@ pub(super) fn disk_concerns(node: NodeId, disks: &[PingDisk]) -> Vec<Message> {
 /// One concern for each node whose media keep an erasure from finishing. It names the oldest of those erasures.
 pub(super) fn erasure_concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, Stop> {
     let mut by_node = BTreeMap::<_, Vec<_>>::new();
-    for one in stuck::all(look.rows, look.now()?)? {
+    for one in stuck::find_all(look.rows, look.now()?)? {
         by_node.entry((one.node, one.is_removed)).or_default().push(one);
     }
     let concern = |((node, is_removed), all): ((NodeId, bool), Vec<stuck::StuckErasure>)| {
         let oldest = all.iter().min_by_key(|one| one.since)?;
         let (matter, time) = (&oldest.matter, oldest.since);
-        let media = Joint::Comma.of(all.iter().map(|one| strongroom_types::ToMessage::to_message(&one.site)));
+        let media = Joint::Comma.join(all.iter().map(|one| strongroom_types::ToMessage::to_message(&one.site)));
         Some(match is_removed {
             true => msg!("health-erasure-awaits-removed", matter, node, media),
             false => msg!("health-erasure-stuck", matter, node, media, time),
@@ -54,8 +54,15 @@ pub(super) fn erasure_concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, S
     Ok(by_node.into_iter().filter_map(concern).collect())
 }
 
+/// A concern for a node that answers although its replica is closed as lost. No disposal asks it to erase keys.
+pub(super) fn returned_replica_concern(rows: &dyn Rows, node: &NodeRow) -> Result<Option<Message>, RowError> {
+    let has_returned =
+        node.kind.serves_catalogue() && closing::is_lost_but_in_cluster(rows, ErasureSite::Replica(node.id))?;
+    Ok(has_returned.then(|| msg!("health-lost-replica-returned", node = node.id)))
+}
+
 /// The registered disks of a node that are not among those which it reports.
-pub(super) fn silent_disks(
+pub(super) fn disks_missing_from_node_report(
     rows: &dyn Rows,
     node: &NodeRow,
     told: &[PingDisk],
@@ -63,45 +70,54 @@ pub(super) fn silent_disks(
     let mut silent = Vec::new();
     for disk in node.disks.iter().filter(|disk| told.iter().all(|told| told.disk_id != disk.id.as_bytes()[..])) {
         let slot = Slot { node: node.id, disk: disk.id };
-        let lost = unreachable::away(rows)?.iter().any(|away| away.lost && away.part.has(&slot));
-        silent.push(wire::SilentDisk { disk_id: disk.id.into(), volumes: read::volumes_on(rows, &slot)?, lost });
+        let lost = unreachable::unreachable_nodes_and_disks(rows)?
+            .iter()
+            .any(|away| away.lost && away.part.contains_slot(&slot));
+        silent.push(wire::SilentDisk {
+            disk_id: disk.id.into(),
+            volumes: read::volume_count_on_disk(rows, &slot)?,
+            lost,
+        });
     }
     Ok(silent)
 }
 
 /// The media that have left the cluster, and of which nobody has signed that they were wiped or destroyed.
-pub(super) fn unaccounted(rows: &dyn Rows) -> Result<Vec<wire::RemovedMedium>, RowError> {
+pub(super) fn removed_media_of_unknown_fate(rows: &dyn Rows) -> Result<Vec<wire::RemovedMedium>, RowError> {
     let mut listed = Vec::new();
-    for medium in removed::all(rows)? {
+    for medium in removed::read_all_media(rows)? {
         let fate = closing::signed_fate(rows, medium.site)?;
         if listed.len() < LISTED_MAX && !fate.is_some_and(MediumFate::is_known) {
-            listed.push(wire::RemovedMedium { closed_as_lost: fate.is_some(), ..message(&medium) });
+            listed.push(wire::RemovedMedium { closed_as_lost: fate.is_some(), ..removed_medium_to_wire(&medium) });
         }
     }
     Ok(listed)
 }
 
 /// The media that leave the cluster between two states, with what is known to be on them.
-pub(super) fn leaving(before: &dyn Rows, after: &dyn Rows) -> Result<Vec<wire::RemovedMedium>, RowError> {
-    let (known, mut new) = (removed::all(before)?, removed::all(after)?);
+pub(super) fn media_removed_between_states(
+    before: &dyn Rows,
+    after: &dyn Rows,
+) -> Result<Vec<wire::RemovedMedium>, RowError> {
+    let (known, mut new) = (removed::read_all_media(before)?, removed::read_all_media(after)?);
     new.retain(|medium| !known.contains(medium));
-    let disks: Vec<_> = new.iter().filter_map(disk_of).collect();
-    let holding = keepers::still_holding(after, &disks)?;
+    let disks: Vec<_> = new.iter().filter_map(medium_disk_id).collect();
+    let holding = keepers::disks_still_holding_shards(after, &disks)?;
     let told = |medium: &RemovedMedium| wire::RemovedMedium {
-        holds_data: Some(disk_of(medium).is_none_or(|disk| holding.contains(&disk))),
-        ..message(medium)
+        holds_data: Some(medium_disk_id(medium).is_none_or(|disk| holding.contains(&disk))),
+        ..removed_medium_to_wire(medium)
     };
     Ok(new.iter().map(told).collect())
 }
 
-const fn disk_of(medium: &RemovedMedium) -> Option<DiskId> {
+const fn medium_disk_id(medium: &RemovedMedium) -> Option<DiskId> {
     match medium.site {
         ErasureSite::Disk(disk) => Some(disk),
         ErasureSite::Replica(_) => None,
     }
 }
 
-fn message(medium: &RemovedMedium) -> wire::RemovedMedium {
-    let (node, disk_id) = (medium.node.to_string(), super::disposal::disk_id(medium.site));
+fn removed_medium_to_wire(medium: &RemovedMedium) -> wire::RemovedMedium {
+    let (node, disk_id) = (medium.node.to_string(), super::disposal::site_disk_id_to_wire(medium.site));
     wire::RemovedMedium { node, disk_id, ..Default::default() }
 }

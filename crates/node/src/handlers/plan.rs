@@ -13,19 +13,15 @@ use strongroom_custody::{
 };
 use strongroom_machine::machine::DryRunSequence;
 use strongroom_proto::{
-    admin::admin_service_server::AdminService as _,
-    device::device_service_server::DeviceService as _,
-    ingest::OpenUploadRequest,
-    plan::*,
-    rpc::{Call, ServesCall},
-    status,
+    admin::admin_service_server::AdminService as _, device::device_service_server::DeviceService as _,
+    ingest::OpenUploadRequest, plan::*, rpc::ServesCall, status,
 };
 use strongroom_types::{IdempotencyKey, ItemDigest, Sha256Digest};
 use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
 
-use super::prelude::*;
-use crate::edge::{Edge, Intercepted, refused, status_of};
+use super::{prelude::*, rehearsal::build_intercepted_request};
+use crate::edge::{Edge, Intercepted, report_refusal_as_status, report_stop_as_status};
 
 /// Plans take turns, so that they leave the node's other processors to uploads.
 static TURN: Semaphore = Semaphore::const_new(1);
@@ -34,18 +30,22 @@ static TURN: Semaphore = Semaphore::const_new(1);
 impl plan_service_server::PlanService for Edge {
     async fn rehearse(&self, request: Request<RehearseRequest>) -> Result<Response<RehearseResponse>, Status> {
         let head = Request::from_parts(request.metadata().clone(), request.extensions().clone(), ());
-        let (caller, RehearseRequest { steps }) = self.called(request).await?;
+        let (caller, RehearseRequest { steps }) = self.caller_and_request(request).await?;
         if steps.len() > limits::STEPS_REHEARSED_MAX {
-            return Err(status_of(&Refusal::invalid(msg!("plan-too-many-steps", max = limits::STEPS_REHEARSED_MAX))));
+            return Err(report_refusal_as_status(&Refusal::invalid(msg!(
+                "plan-too-many-steps",
+                max = limits::STEPS_REHEARSED_MAX
+            ))));
         }
         let _turn = TURN.acquire().await.expect("it is never closed");
         let mut commands = Vec::new();
         for step in steps {
-            commands.push(Box::pin(command_of(&caller, &head, step)).await);
+            commands.push(Box::pin(intercept_step_command(&caller, &head, step)).await);
         }
         let act = commands.iter().flatten().next().map_or(Act::WhoAmI, Command::act);
-        let decided = caller.look(act, commands, |look, commands| decide(&caller, look, commands)).await;
-        decided.map(Response::new).map_err(refused)
+        let decided =
+            caller.read_authorized(act, commands, |look, commands| dry_run_commands(&caller, look, commands)).await;
+        decided.map(Response::new).map_err(report_stop_as_status)
     }
 
     async fn preview_effect(
@@ -53,49 +53,45 @@ impl plan_service_server::PlanService for Edge {
         request: Request<PreviewEffectRequest>,
     ) -> Result<Response<PreviewEffectResponse>, Status> {
         let head = Request::from_parts(request.metadata().clone(), request.extensions().clone(), ());
-        let (caller, asked) = self.called(request).await?;
-        Box::pin(super::effect::preview(&caller, &head, asked)).await.map(Response::new).map_err(refused)
+        let (caller, asked) = self.caller_and_request(request).await?;
+        Box::pin(super::effect::preview(&caller, &head, asked)).await.map(Response::new).map_err(report_stop_as_status)
     }
 }
 
-async fn command_of(caller: &Caller, head: &Request<()>, step: Step) -> Result<Command, Refusal> {
+async fn intercept_step_command(caller: &Caller, head: &Request<()>, step: Step) -> Result<Command, Refusal> {
     let (edge, slot) = (&caller.edge, Intercepted::default());
-    let ended = match convert::required("steps.call", step.call)? {
-        step::Call::AddDevice(asked) => edge.add_device(within(head, &slot, asked)).await.err(),
-        step::Call::IssueDevice(asked) => edge.issue_device(within(head, &slot, asked)).await.err(),
-        step::Call::OpenCase(asked) => ServesCall::serve(edge, within(head, &slot, asked)).await.err(),
-        step::Call::RegisterPeople(asked) => edge.register_people(within(head, &slot, asked)).await.err(),
-        step::Call::Upload(asked) => return upload(caller, asked).await,
+    let ended = match convert::require_field("steps.call", step.call)? {
+        step::Call::AddDevice(asked) => edge.add_device(build_intercepted_request(head, &slot, asked)).await.err(),
+        step::Call::IssueDevice(asked) => edge.issue_device(build_intercepted_request(head, &slot, asked)).await.err(),
+        step::Call::OpenCase(asked) => {
+            ServesCall::serve(edge, build_intercepted_request(head, &slot, asked)).await.err()
+        }
+        step::Call::RegisterPeople(asked) => {
+            edge.register_people(build_intercepted_request(head, &slot, asked)).await.err()
+        }
+        step::Call::Upload(asked) => return placeholder_seal_command(caller, asked).await,
     };
     slot.command().ok_or_else(|| status::to_refusal(&ended.expect("an intercepted call commits nothing")))
 }
 
-/// A request of the same caller, whose command goes into `slot` and not into the log.
-pub(super) fn within<Q: Call>(head: &Request<()>, slot: &Intercepted, mut asked: Q) -> Request<Q> {
-    asked.idempotency_key().into_iter().for_each(|key| "rehearsal".clone_into(key));
-    let mut request = Request::from_parts(head.metadata().clone(), head.extensions().clone(), asked);
-    request.extensions_mut().insert(slot.clone());
-    request
-}
-
 /// The seal of an original without bytes. The caller names no digest, or it could ask without a record whether the
 /// cluster knows a file as a secret.
-async fn upload(caller: &Caller, asked: OpenUploadRequest) -> Result<Command, Refusal> {
-    let (offered, node) = (super::ingest::announced_upload(caller, asked).await?, &caller.edge.node);
+async fn placeholder_seal_command(caller: &Caller, asked: OpenUploadRequest) -> Result<Command, Refusal> {
+    let (offered, node) = (super::ingest::parse_open_upload_request(caller, asked).await?, &caller.edge.node);
     let open = OpenUpload {
-        item: ItemId::new(node.system.draw()),
+        item: ItemId::new(node.system.random_bytes()),
         description: offered.description,
         wrapped_key: Vec::new().into(),
         gateway: node.id,
         recovers: None,
         size_bytes: offered.size_bytes,
     };
-    let digest = node.system.draw();
+    let digest = node.system.random_bytes();
     let end = ReceivedOriginal { size_bytes: 0, blake3: ItemDigest::new(digest), sha256: Sha256Digest::new(digest) };
     Ok(SealOriginal { open, step: CommittedChunks { runs: Vec::new() }, end }.into())
 }
 
-fn decide(
+fn dry_run_commands(
     caller: &Caller,
     look: &ReadContext<'_>,
     commands: Vec<Result<Command, Refusal>>,
@@ -103,33 +99,36 @@ fn decide(
     let mut sequence = DryRunSequence::new(look.rows, caller.actor(), look.node.system.clock.wall());
     let mut response = RehearseResponse::default();
     for command in commands {
-        let key: IdempotencyKey = ItemId::new(look.node.system.draw()).to_string().parse().expect("an id is a name");
-        let decided = match command.map_err(Stop::from).and_then(|it| sequence.decide(&it, key)) {
+        let key: IdempotencyKey =
+            ItemId::new(look.node.system.random_bytes()).to_string().parse().expect("an id is a name");
+        let decided = match command.map_err(Stop::from).and_then(|it| sequence.decide_as_if_signed(&it, key)) {
             // As the answer to the real call does.
             Err(Stop::Refused(refusal)) => {
-                Err(strongroom_custody::base::names::with_spelling(sequence.rows(), refusal).into())
+                Err(strongroom_custody::base::names::with_spelling_hint(sequence.rows(), refusal).into())
             }
             other => other,
         };
         response.outcomes.push(match decided {
-            Ok(Answer::Sealed(id, ..)) => StepOutcome { item: Some(filed(sequence.rows(), id)?), ..Default::default() },
+            Ok(Answer::Sealed(id, ..)) => {
+                StepOutcome { item: Some(planned_item(sequence.rows(), id)?), ..Default::default() }
+            }
             Ok(_) => StepOutcome::default(),
             Err(Stop::Refused(Refusal { reason, message, remedy, .. })) => StepOutcome {
                 reason: reason.name().to_owned(),
-                problem: message.english(),
-                problem_typed: typed::one(&message),
-                remedy: remedy.english(),
-                remedy_typed: typed::one(&remedy),
+                problem: message.render_english(),
+                problem_typed: typed::message_to_wire(&message),
+                remedy: remedy.render_english(),
+                remedy_typed: typed::message_to_wire(&remedy),
                 item: None,
             },
             Err(stop @ Stop::Rows(_)) => return Err(stop),
         });
     }
-    with_quotas(look, sequence.rows(), response)
+    with_remaining_quotas(look, sequence.rows(), response)
 }
 
-fn filed(rows: &dyn Rows, id: ItemId) -> Result<PlannedItem, Stop> {
-    let (item, case) = (item::sealed(rows, id)?, case::ever_of_item(rows, id)?.pop());
+fn planned_item(rows: &dyn Rows, id: ItemId) -> Result<PlannedItem, Stop> {
+    let (item, case) = (item::read_sealed(rows, id)?, case::all_bindings_of_item(rows, id)?.pop());
     Ok(PlannedItem {
         device_id: item.description.device.to_string(),
         unit_id: item.description.unit.to_string(),
@@ -139,7 +138,7 @@ fn filed(rows: &dyn Rows, id: ItemId) -> Result<PlannedItem, Stop> {
 }
 
 /// A large import takes many calls, so only its client can add up the sizes.
-fn with_quotas(
+fn with_remaining_quotas(
     look: &ReadContext<'_>,
     rows: &dyn Rows,
     mut response: RehearseResponse,
@@ -149,7 +148,7 @@ fn with_quotas(
     if units.is_empty() {
         return Ok(response);
     }
-    for standing in quota::standings(rows, look.now()?)? {
+    for standing in quota::all_usages(rows, look.now()?)? {
         let stored = standing.quota.stored_bytes.map(|max| max.saturating_sub(standing.account.stored_bytes));
         let daily = standing.quota.daily_bytes.map(|max| max.saturating_sub(standing.today_bytes));
         match &standing.account.holder {

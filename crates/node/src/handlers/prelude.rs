@@ -11,8 +11,8 @@ pub(super) use strongroom_types::{
 };
 
 pub(super) use super::{
-    page::{Page, key_end},
+    page::{Page, key_suffix},
     service::service,
-    wire::{item_ids, items, refusing, role_step, text, texts},
+    wire::{item_ids_to_wire, parse_item_ids, refusing, role_step, text_or_empty, to_strings},
 };
-pub(super) use crate::edge::{Caller, ReadContext, Reading, unexpected};
+pub(super) use crate::edge::{Caller, ReadContext, Reading, unexpected_answer_error};

@@ -1,34 +1,34 @@
 //! Profile versions: proposals, approvals and previews.
 
 use strongroom_custody::{
-    base::check::every,
+    base::check::all_rows,
     organisation::{
         preview::{self, ProfileEffectCounts},
         proposal::{self, PROPOSALS, ProposalRow},
     },
-    registers::access::whole_agency,
+    registers::access::require_agency_wide,
 };
 use strongroom_engine::Snapshot;
-use strongroom_machine::error::broken;
+use strongroom_machine::error::internal_refusal;
 use strongroom_profile::Profile;
 use strongroom_proto::profile::*;
 use strongroom_types::{ProfileName, ToMessage};
 
-use super::{admin::small, prelude::*};
+use super::{admin::version_to_u32, prelude::*};
 
 service! { profile_service_server::ProfileService, caller, asked;
     propose_profile(ProposeProfileRequest) => propose(caller, asked).await?;
     approve_profile(ApproveProfileRequest) => {
-        let (profile, proposal) = (name(&asked.name)?, RecordSeq(asked.proposal_record_seq));
-        caller.record(ApproveProfile { profile: profile.clone(), proposal }).await?;
-        Response { proposal: Some(waiting(&caller, &profile).await?) }
+        let (profile, proposal) = (parse_profile_name(&asked.name)?, RecordSeq(asked.proposal_record_seq));
+        caller.commit_for_record_seq(ApproveProfile { profile: profile.clone(), proposal }).await?;
+        Response { proposal: Some(read_pending_proposal(&caller, &profile).await?) }
     };
     preview_profile(PreviewProfileRequest) => {
-        let profile = caller.look(Act::ProfilePreview, asked, proposed).await?;
-        let rows = caller.rows().await?;
-        tokio::task::spawn_blocking(move || preview(&rows, &profile)).await.map_err(broken)??
+        let profile = caller.read_authorized(Act::ProfilePreview, asked, parse_profile_to_preview).await?;
+        let rows = caller.rows_without_access_check().await?;
+        tokio::task::spawn_blocking(move || preview(&rows, &profile)).await.map_err(internal_refusal)??
     };
-    list_proposals(ListProposalsRequest) => caller.look(Act::ProfileShow, asked, proposals).await?;
+    list_proposals(ListProposalsRequest) => caller.read_authorized(Act::ProfileShow, asked, list_proposals).await?;
 }
 
 async fn propose(caller: Caller, asked: ProposeProfileRequest) -> Result<ProposeProfileResponse, Stop> {
@@ -38,30 +38,30 @@ async fn propose(caller: Caller, asked: ProposeProfileRequest) -> Result<Propose
         return Err(Refusal::invalid(told).into());
     }
     let name = Profile::from_toml(&asked.toml).ok().map(|profile| profile.name);
-    caller.record(ProposeProfile { toml: asked.toml }).await?;
-    let name = name.ok_or_else(|| unexpected(&"a proposal without a name"))?;
-    Ok(ProposeProfileResponse { proposal: Some(waiting(&caller, &name).await?) })
+    caller.commit_for_record_seq(ProposeProfile { toml: asked.toml }).await?;
+    let name = name.ok_or_else(|| unexpected_answer_error(&"a proposal without a name"))?;
+    Ok(ProposeProfileResponse { proposal: Some(read_pending_proposal(&caller, &name).await?) })
 }
 
-async fn waiting(caller: &Caller, profile: &ProfileName) -> Result<Proposal, Stop> {
-    Ok(message(&proposal::waiting(&*caller.rows().await?, profile)?))
+async fn read_pending_proposal(caller: &Caller, profile: &ProfileName) -> Result<Proposal, Stop> {
+    Ok(proposal_to_wire(&proposal::read_waiting_version(&*caller.rows_without_access_check().await?, profile)?))
 }
 
 /// A preview counts the items of every unit, so only agency-wide callers may ask for one.
-fn proposed(look: &ReadContext<'_>, asked: PreviewProfileRequest) -> Result<Profile, Stop> {
-    whole_agency(&look.principal)?;
+fn parse_profile_to_preview(look: &ReadContext<'_>, asked: PreviewProfileRequest) -> Result<Profile, Stop> {
+    require_agency_wide(&look.principal)?;
     Profile::from_toml(&asked.toml).map_err(|mistakes| Refusal::invalid(mistakes.to_message()).into())
 }
 
-fn proposals(look: &ReadContext<'_>, _: ListProposalsRequest) -> Result<ListProposalsResponse, Stop> {
-    Ok(ListProposalsResponse { proposals: every(&PROPOSALS, look.rows)?.iter().map(message).collect() })
+fn list_proposals(look: &ReadContext<'_>, _: ListProposalsRequest) -> Result<ListProposalsResponse, Stop> {
+    Ok(ListProposalsResponse { proposals: all_rows(&PROPOSALS, look.rows)?.iter().map(proposal_to_wire).collect() })
 }
 
 /// Scans every stored item in one consistent snapshot.
 fn preview(rows: &Snapshot, profile: &Profile) -> Result<PreviewProfileResponse, Stop> {
     let rows: &dyn Rows = &**rows;
-    let (version, refusal) = match proposal::check_next(rows, profile) {
-        Ok(version) => (small(version), Message::none()),
+    let (version, refusal) = match proposal::check_and_number_next_version(rows, profile) {
+        Ok(version) => (version_to_u32(version), Message::none()),
         Err(Stop::Refused(refusal)) => (
             0,
             msg!(
@@ -80,30 +80,30 @@ fn preview(rows: &Snapshot, profile: &Profile) -> Result<PreviewProfileResponse,
         unending_count: effects.unending,
         ending_count: effects.ending,
     };
-    let units = preview::effects(rows, profile)?.into_iter().map(effects).collect();
+    let units = preview::effects_per_unit(rows, profile)?.into_iter().map(effects).collect();
     Ok(PreviewProfileResponse {
         name: profile.name.to_string(),
         version,
         units,
-        refusal: refusal.english(),
-        refusal_typed: typed::one(&refusal),
+        refusal: refusal.render_english(),
+        refusal_typed: typed::message_to_wire(&refusal),
     })
 }
 
-fn name(text: &str) -> Result<ProfileName, Refusal> {
-    convert::parsed("name", text)
+fn parse_profile_name(text: &str) -> Result<ProfileName, Refusal> {
+    convert::parse_text("name", text)
 }
 
-fn message(row: &ProposalRow) -> Proposal {
+fn proposal_to_wire(row: &ProposalRow) -> Proposal {
     let approval = row.approval.as_ref();
     Proposal {
         name: row.profile.name.to_string(),
-        version: small(row.version),
+        version: version_to_u32(row.version),
         toml: row.toml.clone(),
         proposed_by: row.proposed_by.to_string(),
         proposed_at_unix_ms: row.proposed_at.0,
         record_seq: row.seq.0,
-        approved_by: text(approval.map(|approval| &approval.approver)),
+        approved_by: text_or_empty(approval.map(|approval| &approval.approver)),
         effective_at_unix_ms: approval.map(|approval| approval.effective_at.0),
     }
 }

@@ -19,7 +19,7 @@ pub(super) struct Part {
 type Token = (CheckpointRow, [u8; 32], usize);
 
 /// `part_bytes` and `token` are the request's; `make` gives the file under a checkpoint.
-pub(super) fn cut(
+pub(super) fn certificate_part_at_token(
     rows: &dyn Rows,
     part_bytes: u32,
     token: &[u8],

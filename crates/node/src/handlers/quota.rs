@@ -19,13 +19,13 @@ const NAMED_MAX: usize = 5;
 /// Disks that will be full sooner than new ones can be bought are a concern.
 const FULL_DAYS_MIN: u64 = 90;
 
-pub(super) fn asked(asked: SetQuotaRequest) -> Result<SetQuota, Refusal> {
+pub(super) fn parse_quota_command(asked: SetQuotaRequest) -> Result<SetQuota, Refusal> {
     let holder = match asked.holder.ok_or_else(|| Refusal::invalid(msg!("quota-holder-missing")))? {
         set_quota_request::Holder::PrincipalId(name) => {
-            QuotaHolder::Principal((name != "*").then(|| convert::parsed("principal_id", &name)).transpose()?)
+            QuotaHolder::Principal((name != "*").then(|| convert::parse_text("principal_id", &name)).transpose()?)
         }
         set_quota_request::Holder::UnitId(name) => {
-            QuotaHolder::Unit((name != "*").then(|| convert::parsed("unit_id", &name)).transpose()?)
+            QuotaHolder::Unit((name != "*").then(|| convert::parse_text("unit_id", &name)).transpose()?)
         }
     };
     let quota = Quota { stored_bytes: asked.stored_max_bytes, daily_bytes: asked.daily_max_bytes };
@@ -46,8 +46,8 @@ pub(super) fn list(look: &ReadContext<'_>, _: ListQuotasRequest) -> Result<ListQ
     };
     let defaults = DEFAULTS.read(look.rows, &())?.unwrap_or_default();
     let usual = [QuotaHolder::Principal(None), QuotaHolder::Unit(None)]
-        .map(|holder| told(&holder, defaults.quota(&holder, Quota::default())));
-    let used = standings(look)?.into_iter().map(|QuotaUsage { account, today_bytes, quota }| QuotaUse {
+        .map(|holder| told(&holder, defaults.effective_quota(&holder, Quota::default())));
+    let used = quota_usages(look)?.into_iter().map(|QuotaUsage { account, today_bytes, quota }| QuotaUse {
         stored_bytes: account.stored_bytes,
         today_bytes,
         ..told(&account.holder, quota)
@@ -56,9 +56,12 @@ pub(super) fn list(look: &ReadContext<'_>, _: ListQuotasRequest) -> Result<ListQ
     Ok(ListQuotasResponse { quotas: usual.into_iter().chain(used).collect(), counting })
 }
 
-pub(super) fn stored(look: &ReadContext<'_>, _: ListStoredRequest) -> Result<ListStoredResponse, Stop> {
+pub(super) fn list_stored_bytes_by_unit(
+    look: &ReadContext<'_>,
+    _: ListStoredRequest,
+) -> Result<ListStoredResponse, Stop> {
     let of_unit = |QuotaUsage { account, quota, .. }| match account.holder {
-        QuotaHolder::Unit(Some(unit)) if look.principal.covers(&unit) => Some(Stored {
+        QuotaHolder::Unit(Some(unit)) if look.principal.covers_unit(&unit) => Some(Stored {
             unit_id: unit.to_string(),
             stored_bytes: account.stored_bytes,
             stored_max_bytes: quota.stored_bytes,
@@ -66,11 +69,11 @@ pub(super) fn stored(look: &ReadContext<'_>, _: ListStoredRequest) -> Result<Lis
         QuotaHolder::Unit(_) | QuotaHolder::Principal(_) => None,
     };
     let free_bytes = DEFAULTS.read(look.rows, &())?.and_then(|row| row.free_bytes);
-    Ok(ListStoredResponse { units: standings(look)?.into_iter().filter_map(of_unit).collect(), free_bytes })
+    Ok(ListStoredResponse { units: quota_usages(look)?.into_iter().filter_map(of_unit).collect(), free_bytes })
 }
 
-pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
-    let mut concerns: Vec<_> = standings(look)?.iter().filter_map(QuotaUsage::concern).collect();
+pub(super) fn status_concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
+    let mut concerns: Vec<_> = quota_usages(look)?.iter().filter_map(QuotaUsage::near_limit_warning).collect();
     if let count @ 1.. = concerns.len().saturating_sub(NAMED_MAX) {
         concerns.splice(NAMED_MAX.., [msg!("quota-more-holders", count)]);
     }
@@ -79,6 +82,6 @@ pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError>
     Ok(concerns)
 }
 
-fn standings(look: &ReadContext<'_>) -> Result<Vec<QuotaUsage>, RowError> {
-    quota::standings(look.rows, clock::read(look.rows)?.bounded_wall(look.node.system.clock.wall()))
+fn quota_usages(look: &ReadContext<'_>) -> Result<Vec<QuotaUsage>, RowError> {
+    quota::all_usages(look.rows, clock::read(look.rows)?.clamp_wall_time(look.node.system.clock.wall()))
 }

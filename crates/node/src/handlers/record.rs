@@ -2,33 +2,60 @@
 
 use std::collections::BTreeMap;
 
-use strongroom_custody::{Record, RecordedActor, base::record::Fact, keeping};
+use strongroom_custody::request::session::{SESSIONS, SessionRow};
+use strongroom_custody::{Record, RecordedActor, Value, base::record::Fact, keeping};
 use strongroom_ledger::tree::{self, StoredRecord};
 use strongroom_proto::catalog;
+use strongroom_types::SessionId;
 
-use super::{masking, prelude::*};
+use super::{masking, prelude::*, recording};
 
 /// The facts that a restriction hides in an item's records.
 const WORDS: [Fact; 3] = [Fact::FileName, Fact::FileNameBytes, Fact::LabelValue];
 
 /// Removes file name and labels from a record's facts, if one of its items is restricted and the caller may not see
-/// restricted items. Returns whether it removed anything.
-pub(super) fn hide_words(
+/// restricted items. Removes a hold's query likewise. Returns whether it removed anything.
+pub(super) fn redact_restricted_facts(
     look: &ReadContext<'_>,
     items: &[ItemId],
     facts: &mut BTreeMap<String, String>,
 ) -> Result<bool, RowError> {
+    let hides_query = facts.contains_key(Fact::Hold.name()) && !masking::may_read_hold_search_terms(&look.principal);
+    let had_query = hides_query && facts.remove(Fact::Query.name()).is_some();
     let is_word = |name: &String| WORDS.iter().any(|fact| fact.name() == name);
-    if keeping::sees_restricted(&look.principal) || !facts.keys().any(is_word) {
-        return Ok(false);
+    if keeping::may_see_restricted_text(&look.principal) || !facts.keys().any(is_word) {
+        return Ok(had_query);
     }
     for item in items {
-        if keeping::in_effect(look.rows, *item)?.is_guarded() {
+        if keeping::protection_in_effect(look.rows, *item)?.is_text_hidden() {
             facts.retain(|name, _| !is_word(name));
             return Ok(true);
         }
     }
-    Ok(false)
+    Ok(had_query)
+}
+
+/// Removes the reason from the facts of a record that set or lifted a restriction, unless the caller may read it on the item.
+/// It stays hidden after the lifting, since it may tell of another member of the recording. Returns whether it removed one.
+pub(super) fn redact_restriction_reason(
+    look: &ReadContext<'_>,
+    record: &Record,
+    facts: &mut BTreeMap<String, String>,
+) -> Result<bool, Stop> {
+    Ok(is_reason_hidden(look, record)? && facts.remove(Fact::ReasonGiven.name()).is_some())
+}
+
+/// Whether this record set or lifted a restriction whose reason the caller may not read.
+pub(super) fn is_reason_hidden(look: &ReadContext<'_>, record: &Record) -> Result<bool, Stop> {
+    if ![Act::ItemRestrict, Act::ItemUnrestrict].contains(&record.act) {
+        return Ok(false);
+    }
+    for item in &record.items {
+        if !recording::may_access_stored_or_gone_item(look, *item)? {
+            return Ok(true);
+        }
+    }
+    Ok(!keeping::may_see_restricted_text(&look.principal))
 }
 
 /// Masks the message of a recorded refusal, as its caller saw it masked. Returns whether that changed anything.
@@ -38,42 +65,84 @@ pub(super) fn mask_refusal(
     facts_typed: &mut BTreeMap<String, strongroom_proto::message::Message>,
 ) -> bool {
     let name = Fact::Message.name();
-    let whole = facts.get(name).map(|english| typed::read(english, facts_typed.get(name)));
-    let Some(masked) = whole.and_then(|whole| masking::message(look, &whole)) else { return false };
-    facts.insert(name.to_owned(), masked.english());
+    let whole = facts.get(name).map(|english| typed::message_from_wire(english, facts_typed.get(name)));
+    let Some(masked) = whole.and_then(|whole| masking::masked_message_if_changed(look, &whole)) else { return false };
+    facts.insert(name.to_owned(), masked.render_english());
     facts_typed.insert(name.to_owned(), (&masked).into());
     true
 }
 
 /// A record, both as stored and decoded; `None` if it was erased.
 pub(super) fn read(rows: &dyn Rows, seq: RecordSeq) -> Result<Option<(StoredRecord, Record)>, RowError> {
-    let Some(stored) = tree::record(rows, seq)? else { return Ok(None) };
+    let Some(stored) = tree::read_verified_record(rows, seq)? else { return Ok(None) };
     let record = Record::from_bytes(&stored.record)
         .map_err(|error| RowError::Corrupt { table: "records", detail: format!("{seq}: {error}") })?;
     Ok(Some((stored, record)))
 }
 
-pub(super) fn message(rows: &dyn Rows, seq: RecordSeq) -> Result<catalog::Record, RowError> {
-    let Some((stored, record)) = read(rows, seq)? else {
-        let [act, result] = ["erased", "done"].map(str::to_owned);
-        return Ok(catalog::Record { seq: seq.0, act, result, ..Default::default() });
-    };
-    Ok(catalog::Record {
+/// The end of a session, as its record tells it.
+#[derive(Clone, Copy)]
+pub(super) struct SessionEnd {
+    pub(super) at: UnixMillis,
+    /// Whether everything had arrived.
+    pub(super) is_complete: bool,
+}
+
+pub(super) fn session_begun_by(rows: &dyn Rows, begun: &Record) -> Result<Option<SessionRow>, RowError> {
+    match begun.fact_as_bytes(Fact::Session).and_then(|id| SessionId::try_from(id).ok()) {
+        Some(id) => SESSIONS.read(rows, &id),
+        None => Ok(None),
+    }
+}
+
+/// None while nobody has ended it.
+pub(super) fn session_end(rows: &dyn Rows, session: Option<&SessionRow>) -> Result<Option<SessionEnd>, RowError> {
+    let Some(seq) = session.and_then(|session| session.ended) else { return Ok(None) };
+    let Some((_, ended)) = read(rows, seq)? else { return Ok(None) };
+    let is_complete = ended.facts.get(&Fact::Complete) == Some(&Value::Flag(true));
+    Ok(Some(SessionEnd { at: ended.wall, is_complete }))
+}
+
+pub(super) fn read_as_wire(rows: &dyn Rows, seq: RecordSeq) -> Result<catalog::Record, RowError> {
+    let Some((stored, record)) = read(rows, seq)? else { return Ok(erased_to_wire(seq)) };
+    Ok(to_wire(seq, stored, &record))
+}
+
+/// The same without a restriction's reason that the caller may not read, and then without the bytes, which hold it too.
+pub(super) fn read_as_wire_without_hidden_reason(
+    look: &ReadContext<'_>,
+    seq: RecordSeq,
+) -> Result<catalog::Record, Stop> {
+    let Some((stored, record)) = read(look.rows, seq)? else { return Ok(erased_to_wire(seq)) };
+    let mut message = to_wire(seq, stored, &record);
+    if redact_restriction_reason(look, &record, &mut message.facts)? {
+        (message.record, message.salt) = (Bytes::new(), Bytes::new());
+    }
+    Ok(message)
+}
+
+fn erased_to_wire(seq: RecordSeq) -> catalog::Record {
+    let [act, result] = ["erased", "done"].map(str::to_owned);
+    catalog::Record { seq: seq.0, act, result, ..Default::default() }
+}
+
+fn to_wire(seq: RecordSeq, stored: StoredRecord, record: &Record) -> catalog::Record {
+    catalog::Record {
         seq: seq.0,
         wall_unix_ms: record.wall.0,
-        actor: actor(&record.stamp),
+        actor: actor_text(&record.stamp),
         act: record.act.name().to_owned(),
         result: record.refused.map_or("done", |reason| reason.name()).to_owned(),
-        facts: facts(&record),
-        facts_typed: typed_facts(&record),
-        rule: record.rule,
+        facts: facts_as_text(record),
+        facts_typed: message_facts_to_wire(record),
+        rule: record.rule.clone(),
         record: stored.record.into(),
         salt: Bytes::copy_from_slice(stored.salt.as_bytes()),
-    })
+    }
 }
 
 /// The principal who acted. Empty if it was the cluster itself; if the key belongs to no principal, the key.
-fn actor(stamp: &RecordedActor) -> String {
+fn actor_text(stamp: &RecordedActor) -> String {
     match (&stamp.principal, stamp.key) {
         (Some(principal), _) => principal.to_string(),
         (None, Some(key)) => format!("key {}", key.short()),
@@ -82,20 +151,20 @@ fn actor(stamp: &RecordedActor) -> String {
 }
 
 /// The facts of a record that are messages, by name.
-pub(super) fn messages(record: &Record) -> impl Iterator<Item = (String, Message)> {
-    record.facts.keys().filter_map(|fact| Some((fact.name().to_owned(), record.message(*fact)?)))
+pub(super) fn message_facts(record: &Record) -> impl Iterator<Item = (String, Message)> {
+    record.facts.keys().filter_map(|fact| Some((fact.name().to_owned(), record.fact_as_message(*fact)?)))
 }
 
-pub(super) fn typed_facts(record: &Record) -> BTreeMap<String, strongroom_proto::message::Message> {
+pub(super) fn message_facts_to_wire(record: &Record) -> BTreeMap<String, strongroom_proto::message::Message> {
     // Plain sentences of rules version 1 are already in the untyped facts.
-    let typed = messages(record).filter(|(_, message)| !matches!(message, Message::Prose(_)));
+    let typed = message_facts(record).filter(|(_, message)| !matches!(message, Message::Prose(_)));
     typed.map(|(name, message)| (name, (&message).into())).collect()
 }
 
-fn facts(record: &Record) -> BTreeMap<String, String> {
+fn facts_as_text(record: &Record) -> BTreeMap<String, String> {
     let mut facts: BTreeMap<_, _> =
         record.facts.iter().map(|(fact, value)| (fact.name().to_owned(), value.to_string())).collect();
-    facts.extend(messages(record).map(|(name, message)| (name, message.english())));
+    facts.extend(message_facts(record).map(|(name, message)| (name, message.render_english())));
     if let Some(node) = record.stamp.node {
         facts.entry("by_node".to_owned()).or_insert_with(|| node.to_string());
     }

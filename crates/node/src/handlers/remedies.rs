@@ -3,18 +3,19 @@
 use strongroom_proto::{cluster::Concern, typed};
 use strongroom_types::{Message, msg};
 
-pub(super) fn detailed(concern: &Message) -> Concern {
-    let (code, remedy) = by_id(concern.id().unwrap_or_default()).unwrap_or_else(|| ("OTHER", msg!("hint-for-other")));
+pub(super) fn to_concern_with_remedy(concern: &Message) -> Concern {
+    let (code, remedy) = concern_code_and_remedy_for_id(concern.id().unwrap_or_default())
+        .unwrap_or_else(|| ("OTHER", msg!("hint-for-other")));
     Concern {
         code: code.to_owned(),
-        message: concern.english(),
-        message_typed: typed::one(concern),
-        remedy: remedy.english(),
-        remedy_typed: typed::one(&remedy),
+        message: concern.render_english(),
+        message_typed: typed::message_to_wire(concern),
+        remedy: remedy.render_english(),
+        remedy_typed: typed::message_to_wire(&remedy),
     }
 }
 
-fn by_id(id: &str) -> Option<(&'static str, Message)> {
+fn concern_code_and_remedy_for_id(id: &str) -> Option<(&'static str, Message)> {
     Some(match id {
         "items-lost" | "items-lost-at-least" => ("ITEMS_LOST", msg!("hint-for-items-lost")),
         "restore-awaits-disks" => ("RESTORE_AWAITS_DISKS", msg!("hint-for-restore-awaits-disks")),
@@ -51,6 +52,7 @@ fn by_id(id: &str) -> Option<(&'static str, Message)> {
         "node-disks-nearly-full" | "disks-full-soon" => ("DISKS_FILLING", msg!("hint-for-disks-filling")),
         "health-erasure-stuck" => ("ERASURE_STUCK", msg!("hint-for-erasure-stuck")),
         "health-erasure-awaits-removed" => ("ERASURE_AWAITS_REMOVED", msg!("hint-for-erasure-awaits-removed")),
+        "health-lost-replica-returned" => ("LOST_REPLICA_RETURNED", msg!("hint-for-lost-replica-returned")),
         "slot-moves-in-progress" => ("SLOTS_MOVING", msg!("hint-for-slots-moving")),
         "slot-moves-without-target" => ("SLOTS_STUCK", msg!("hint-for-slots-stuck")),
         "bad-shards-await-repair" => ("BAD_SHARDS", msg!("hint-for-bad-shards")),

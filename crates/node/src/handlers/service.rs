@@ -42,14 +42,14 @@ macro_rules! service {
                 request: tonic::Request<$request>,
             ) -> Result<tonic::Response<<$request as strongroom_proto::rpc::Call>::Answer>, tonic::Status> {
                 type Response = <$request as strongroom_proto::rpc::Call>::Answer;
-                self.answer(request, |$caller, $asked| async move {
+                self.handle_call(request, |$caller, $asked| async move {
                     Ok::<Response, strongroom_custody::base::step::Stop>(service!(@$way $caller, $what))
                 }).await
             })*
             $($($streaming)*)?
         }
     };
-    (@records $caller:ident, $command:expr) => { Response { record_seq: $caller.record($command).await? } };
+    (@records $caller:ident, $command:expr) => { Response { record_seq: $caller.commit_for_record_seq($command).await? } };
     (@=> $caller:ident, $answer:expr) => { $answer };
 }
 pub(super) use service;
@@ -63,9 +63,9 @@ macro_rules! declared_calls {
                 request: Request<wire::$package::$request>,
             ) -> Result<Response<<wire::$package::$request as Call>::Answer>, Status> {
                 type Answer = <wire::$package::$request as Call>::Answer;
-                self.answer(request, |caller, asked| async move {
+                self.handle_call(request, |caller, asked| async move {
                     let command = command::$command { $($field: FromWire::from_wire(stringify!($wire), asked.$wire)?),* };
-                    Ok(Answer { record_seq: caller.record(command).await? })
+                    Ok(Answer { record_seq: caller.commit_for_record_seq(command).await? })
                 })
                 .await
             }

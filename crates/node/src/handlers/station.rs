@@ -3,10 +3,10 @@
 use strongroom_custody::{
     base::rules::Rules,
     field::{
-        device::{self, numbers, row::DeviceLocation},
+        device::{self, history, numbers, row::DeviceLocation},
         station::{self, Concern, StationRow},
     },
-    registers::{access::within_unit, equipment::DEVICES, unit},
+    registers::{access::require_within_unit, equipment::DEVICES, unit},
     search,
 };
 use strongroom_profile::equipment::DeviceType;
@@ -15,19 +15,19 @@ use strongroom_proto::station::*;
 use super::prelude::*;
 
 service! { station_service_server::StationService, caller, asked;
-    list_roster(ListRosterRequest) => caller.look(Act::StationRoster, asked, roster).await?;
+    list_roster(ListRosterRequest) => caller.read_authorized(Act::StationRoster, asked, list_device_roster).await?;
     report_station(ReportStationRequest) => {
-        caller.submit(Box::new(report(convert::required("report", asked.report)?)?)).await?;
+        caller.submit_command(Box::new(parse_report_command(convert::require_field("report", asked.report)?)?)).await?;
         Response {}
     };
-    list_stations(ListStationsRequest) => caller.look(Act::StationList, asked, list).await?;
-    list_undocked(ListUndockedRequest) => caller.look(Act::StationList, asked, undocked).await?;
+    list_stations(ListStationsRequest) => caller.read_authorized(Act::StationList, asked, list).await?;
+    list_undocked(ListUndockedRequest) => caller.read_authorized(Act::StationList, asked, list_undocked_cameras).await?;
 }
 
-fn report(sent: StationReport) -> Result<ReportStation, Refusal> {
+fn parse_report_command(sent: StationReport) -> Result<ReportStation, Refusal> {
     Ok(ReportStation {
-        unit: convert::parsed("report.unit_id", &sent.unit_id)?,
-        equipment: convert::optional_parsed("report.equipment", &sent.equipment)?,
+        unit: convert::parse_text("report.unit_id", &sent.unit_id)?,
+        equipment: convert::parse_optional_text("report.equipment", &sent.equipment)?,
         version: sent.version,
         clock_offset_ms: sent.clock_offset_ms,
         room_bytes: sent.room_bytes,
@@ -39,49 +39,50 @@ fn report(sent: StationReport) -> Result<ReportStation, Refusal> {
     })
 }
 
-fn roster(look: &ReadContext<'_>, asked: ListRosterRequest) -> Result<ListRosterResponse, Stop> {
-    let unit: UnitId = convert::parsed("unit_id", &asked.unit_id)?;
-    within_unit(&look.principal, &unit)?;
+fn list_device_roster(look: &ReadContext<'_>, asked: ListRosterRequest) -> Result<ListRosterResponse, Stop> {
+    let unit: UnitId = convert::parse_text("unit_id", &asked.unit_id)?;
+    require_within_unit(&look.principal, &unit)?;
     // A station makes this call first. Refusing it makes the station keep its footage until the cluster's rules version
     // accepts the station's commands.
     let rules = Rules::read(look.rows)?;
-    strongroom_machine::rules::refuse_newer(rules.0, 4)?;
-    let unit = unit::current(look.rows, &unit)?.id;
-    let formers = unit::formers(look.rows, &unit)?;
-    let page = Page::of(asked.page_size, &asked.page_token);
-    let (devices, next_page_token) = page.fill(look.rows, &DEVICES, &(), |_, row| {
+    strongroom_machine::rules::require_version_in_force(rules.0, 4)?;
+    let unit = unit::current_successor(look.rows, &unit)?.id;
+    let formers = unit::former_units(look.rows, &unit)?;
+    let page = Page::from_request(asked.page_size, &asked.page_token);
+    let (devices, next_page_token) = page.fill_from_table(look.rows, &DEVICES, &(), |_, row| {
         let (place, is_own) =
-            (device::custody(look.rows, &row.id)?.place, row.unit == unit || formers.contains(&row.unit));
+            (device::read_custody_row(look.rows, &row.id)?.place, row.unit == unit || formers.contains(&row.unit));
         // Even earlier rules list the sealed devices of every unit: no station may take a suspected state secret.
-        if !row.device_type.records()
-            || !(rules.files_by_register() || is_own || matches!(place, DeviceLocation::Sealed(..)))
-        {
+        let sealed = history::is_under_seal(look.rows, &row.id, &place)?;
+        if !row.device_type.is_recording_device() || !(rules.attributes_by_device_register() || is_own || sealed) {
             return Ok(None);
         }
         Ok(Some(RosterDevice {
             device_id: row.id.to_string(),
-            numbers: texts(numbers::of(look.rows, &row.id)?),
+            numbers: to_strings(numbers::device_numbers(look.rows, &row.id)?),
             // A stolen station must not have the names of the whole agency.
-            holder: text((is_own && matches!(place, DeviceLocation::Person(_))).then(|| place.holder())),
-            sealed: matches!(place, DeviceLocation::Sealed(..)),
+            holder: text_or_empty((is_own && matches!(place, DeviceLocation::Person(_))).then(|| place.holder())),
+            sealed,
             sealings: device::SEALINGS.read(look.rows, &row.id)?.unwrap_or(0),
         }))
     })?;
     // A station dates its dockings by this time.
-    look.node.catalog.check_time()?;
+    look.node.catalog.check_last_tick_recent()?;
     Ok(ListRosterResponse { devices, next_page_token, now_unix_ms: look.node.system.clock.wall().0 })
 }
 
 fn list(look: &ReadContext<'_>, asked: ListStationsRequest) -> Result<ListStationsResponse, Stop> {
-    let (units, now) = (units(look, &asked.unit_id)?, look.now()?);
-    let mut rows = strongroom_custody::holders::stations(look.rows, now)?;
+    let (units, now) = (resolve_searched_units(look, &asked.unit_id)?, look.now()?);
+    let mut rows = strongroom_custody::holders::list_unclosed_stations(look.rows, now)?;
     rows.retain(|row| units.contains(&row.report.unit));
     let worst = |row: &StationRow| row.concerns(now).first().map(|(concern, _)| *concern);
     rows.sort_by_cached_key(|row| (worst(row).is_none(), worst(row)));
-    Ok(ListStationsResponse { stations: rows.into_iter().map(|row| shown(look, row)).collect::<Result<_, _>>()? })
+    Ok(ListStationsResponse {
+        stations: rows.into_iter().map(|row| station_to_wire(look, row)).collect::<Result<_, _>>()?,
+    })
 }
 
-fn shown(look: &ReadContext<'_>, row: StationRow) -> Result<Station, Stop> {
+fn station_to_wire(look: &ReadContext<'_>, row: StationRow) -> Result<Station, Stop> {
     let (kinds, concerns): (Vec<_>, Vec<_>) = row.concerns(look.now()?).into_iter().unzip();
     let report = row.report;
     let equipment = report.equipment.map(|id| DEVICES.read(look.rows, &id)).transpose()?.flatten();
@@ -89,12 +90,12 @@ fn shown(look: &ReadContext<'_>, row: StationRow) -> Result<Station, Stop> {
     Ok(Station {
         station: row.station.to_string(),
         heard_unix_ms: row.heard_at.0,
-        concerns: typed::english(&concerns),
-        concerns_typed: typed::all(&concerns),
-        concern_kinds: texts(kinds.into_iter().map(Concern::name)),
+        concerns: typed::messages_to_english(&concerns),
+        concerns_typed: typed::messages_to_wire(&concerns),
+        concern_kinds: to_strings(kinds.into_iter().map(Concern::name)),
         report: Some(StationReport {
             unit_id: report.unit.to_string(),
-            equipment: text(equipment.map(|one| one.id)),
+            equipment: text_or_empty(equipment.map(|one| one.id)),
             version: report.version,
             clock_offset_ms: report.clock_offset_ms,
             room_bytes: report.room_bytes,
@@ -107,13 +108,16 @@ fn shown(look: &ReadContext<'_>, row: StationRow) -> Result<Station, Stop> {
     })
 }
 
-fn undocked(look: &ReadContext<'_>, asked: ListUndockedRequest) -> Result<ListUndockedResponse, Stop> {
-    let (units, now) = (units(look, &asked.unit_id)?, look.now()?);
-    let served = station::served(look.rows, &station::in_service(look.rows)?)?;
-    let page = Page::of(asked.page_size, &asked.page_token);
-    let (cameras, next_page_token) = page.fill(look.rows, &DEVICES, &(), |_, row| {
-        let found =
-            units.contains(&row.unit).then(|| station::undocked(look.rows, &row, &served, now)).transpose()?.flatten();
+fn list_undocked_cameras(look: &ReadContext<'_>, asked: ListUndockedRequest) -> Result<ListUndockedResponse, Stop> {
+    let (units, now) = (resolve_searched_units(look, &asked.unit_id)?, look.now()?);
+    let served = station::served_units(look.rows, &station::list_in_service(look.rows)?)?;
+    let page = Page::from_request(asked.page_size, &asked.page_token);
+    let (cameras, next_page_token) = page.fill_from_table(look.rows, &DEVICES, &(), |_, row| {
+        let found = units
+            .contains(&row.unit)
+            .then(|| station::holder_if_docking_overdue(look.rows, &row, &served, now))
+            .transpose()?
+            .flatten();
         Ok(found.map(|(holder, since)| UndockedCamera {
             device_id: row.id.to_string(),
             unit_id: row.unit.to_string(),
@@ -124,6 +128,10 @@ fn undocked(look: &ReadContext<'_>, asked: ListUndockedRequest) -> Result<ListUn
     Ok(ListUndockedResponse { cameras, next_page_token })
 }
 
-fn units(look: &ReadContext<'_>, unit_id: &str) -> Result<Vec<UnitId>, Stop> {
-    search::units(look.rows, &look.principal, convert::optional_parsed("unit_id", unit_id)?.as_ref())
+fn resolve_searched_units(look: &ReadContext<'_>, unit_id: &str) -> Result<Vec<UnitId>, Stop> {
+    search::resolve_units_to_search(
+        look.rows,
+        &look.principal,
+        convert::parse_optional_text("unit_id", unit_id)?.as_ref(),
+    )
 }

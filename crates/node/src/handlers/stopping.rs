@@ -10,13 +10,20 @@ use strongroom_proto::{
 use strongroom_topology::{NodeOrDisk, NodeRow, NodeState, faults, read};
 
 use super::{
-    machines::{being_searched, concerns_of, out_now, receipts_pending, risks},
+    machines::{
+        class_risk_concerns, pending_receipts_concern, redundancy_risks, unfinished_scrub_concerns,
+        unreadable_nodes_and_disks,
+    },
     prelude::*,
 };
 use crate::views::Views;
 
 /// The concerns about stopping these nodes, given the nodes that are already unreachable or in maintenance.
-pub(super) fn plan(look: &ReadContext<'_>, asked: PlanStopRequest, views: &Views) -> Result<PlanStopResponse, Stop> {
+pub(super) fn plan_node_stop(
+    look: &ReadContext<'_>,
+    asked: PlanStopRequest,
+    views: &Views,
+) -> Result<PlanStopResponse, Stop> {
     let ReadContext { rows, node, .. } = *look;
     let nodes = read::nodes(rows)?;
     let named = |row: &&NodeRow| {
@@ -35,23 +42,23 @@ pub(super) fn plan(look: &ReadContext<'_>, asked: PlanStopRequest, views: &Views
     let (mut gone, mut announced) = (silent.iter().chain(&stopped).copied().collect::<BTreeSet<_>>(), Vec::new());
     for id in &others {
         // Another team may switch off a node in maintenance at any moment.
-        if let Some(time) = maintenance::end_of(rows, *id, look.now()?)? {
+        if let Some(time) = maintenance::current_maintenance_end(rows, *id, look.now()?)? {
             gone.insert(*id);
             announced.push(msg!("health-node-in-maintenance", node = id, time));
         }
     }
     let whole = gone.iter().map(|node| NodeOrDisk { node: *node, disk: None });
-    let parts: Vec<_> = whole.chain(out_now(node, &nodes)).collect();
-    let risks = risks(node, rows, &parts)?;
-    let mut concerns = concerns_of(&risks);
+    let parts: Vec<_> = whole.chain(unreadable_nodes_and_disks(node, &nodes)).collect();
+    let risks = redundancy_risks(node, rows, &parts)?;
+    let mut concerns = class_risk_concerns(&risks);
     // With a broken link, it is unpredictable which node leads and whose clients are served.
-    concerns.extend(views.cut_concerns(|id| others.contains(&id)));
-    concerns.extend(receipts_pending(node, rows)?);
+    concerns.extend(views.broken_link_concerns(|id| others.contains(&id)));
+    concerns.extend(pending_receipts_concern(node, rows)?);
     // Bad shards on the nodes in `gone` are already counted with their nodes.
     let mut bad_shards = 0;
     for row in living.iter().filter(|row| !gone.contains(&row.id)) {
-        bad_shards += faults::bad_on_node(rows, row.id)?;
-        concerns.extend(being_searched(rows, row)?);
+        bad_shards += faults::queued_count_on_node(rows, row.id)?;
+        concerns.extend(unfinished_scrub_concerns(rows, row)?);
     }
     if bad_shards > 0 {
         concerns.push(msg!("bad-shards-await-repair", count = bad_shards));
@@ -64,7 +71,7 @@ pub(super) fn plan(look: &ReadContext<'_>, asked: PlanStopRequest, views: &Views
     } else {
         let staying = voters.iter().filter(|voter| !gone.contains(voter));
         let answers: Vec<_> = staying.filter_map(|voter| views.answers.get(voter).cloned()).collect();
-        let unfit = unfit_voters(&answers, node.metastore.metrics().last_applied);
+        let unfit = voters_unfit_for_quorum(&answers, node.metastore.metrics().last_applied);
         if 2 * (left - unfit.len()) <= voters.len() {
             concerns.extend(unfit.into_iter().map(|node| msg!("voter-cannot-stand-in", node)));
         }
@@ -75,19 +82,21 @@ pub(super) fn plan(look: &ReadContext<'_>, asked: PlanStopRequest, views: &Views
         concerns.extend(silent.iter().map(|id| msg!("health-node-unreachable", node = id)));
     }
     // A storage node pings nobody, so no view of its own is missing.
-    let has_view = |id: &&NodeId| living.iter().any(|row| row.id == **id && row.kind.serves());
+    let has_view = |id: &&NodeId| living.iter().any(|row| row.id == **id && row.kind.serves_catalogue());
     Ok(PlanStopResponse {
         possible,
-        unknown_nodes: texts(others.iter().filter(has_view).filter(|id| views.known().all(|(known, _)| known != **id))),
-        nodes: texts(&stopped),
-        concerns: typed::english(&concerns),
-        concerns_typed: typed::all(&concerns),
+        unknown_nodes: to_strings(
+            others.iter().filter(has_view).filter(|id| views.known_views().all(|(known, _)| known != **id)),
+        ),
+        nodes: to_strings(&stopped),
+        concerns: typed::messages_to_english(&concerns),
+        concerns_typed: typed::messages_to_wire(&concerns),
         risks,
     })
 }
 
 /// Voters that answer, but would hold up commits or uploads if a majority needed them.
-fn unfit_voters(answers: &[PingResponse], applied_index: u64) -> Vec<NodeId> {
+fn voters_unfit_for_quorum(answers: &[PingResponse], applied_index: u64) -> Vec<NodeId> {
     /// Generous, because a ping response is some seconds old.
     const BEHIND_ENTRIES_MAX: u64 = 10_000;
     let is_unfit = |answer: &&PingResponse| {
@@ -112,6 +121,6 @@ mod tests {
             applied_index,
             ..Default::default()
         });
-        assert_eq!(unfit_voters(&answers, 50_000), [NodeId(2), NodeId(3)]);
+        assert_eq!(voters_unfit_for_quorum(&answers, 50_000), [NodeId(2), NodeId(3)]);
     }
 }

@@ -5,21 +5,21 @@ use strongroom_proto::convert;
 use strongroom_types::{ItemId, Refusal};
 
 /// The empty string for `None`.
-pub(super) fn text(value: Option<impl ToString>) -> String {
+pub(super) fn text_or_empty(value: Option<impl ToString>) -> String {
     value.map(|value| value.to_string()).unwrap_or_default()
 }
 
-pub(super) fn texts(values: impl IntoIterator<Item = impl ToString>) -> Vec<String> {
+pub(super) fn to_strings(values: impl IntoIterator<Item = impl ToString>) -> Vec<String> {
     values.into_iter().map(|value| value.to_string()).collect()
 }
 
-pub(super) fn item_ids(items: &[ItemId]) -> Vec<Bytes> {
+pub(super) fn item_ids_to_wire(items: &[ItemId]) -> Vec<Bytes> {
     items.iter().map(|item| (*item).into()).collect()
 }
 
 /// The items of a field `item_ids`.
-pub(super) fn items(ids: &[Bytes]) -> Result<Vec<ItemId>, Refusal> {
-    ids.iter().map(|id| convert::fixed("item_ids", id)).collect()
+pub(super) fn parse_item_ids(ids: &[Bytes]) -> Result<Vec<ItemId>, Refusal> {
+    ids.iter().map(|id| convert::parse_fixed_bytes("item_ids", id)).collect()
 }
 
 /// A person's step as a message of the type `$wire`. Several wire packages have such a type, with the same fields.
@@ -41,10 +41,10 @@ macro_rules! refusing {
         $wire {
             reason: $refusal.reason.name().to_owned(),
             rule: $refusal.rule,
-            message: $refusal.message.english(),
-            message_typed: strongroom_proto::typed::one(&$refusal.message),
-            remedy: $refusal.remedy.english(),
-            remedy_typed: strongroom_proto::typed::one(&$refusal.remedy),
+            message: $refusal.message.render_english(),
+            message_typed: strongroom_proto::typed::message_to_wire(&$refusal.message),
+            remedy: $refusal.remedy.render_english(),
+            remedy_typed: strongroom_proto::typed::message_to_wire(&$refusal.remedy),
             ..$rest
         }
     };

@@ -16,11 +16,11 @@ pub(super) fn list(look: &ReadContext<'_>, _: ListWitnessesRequest) -> Result<Li
     let cosigned = COSIGNED.read(look.rows, &())?.unwrap_or_default();
     let shown = |(key, row): (String, WitnessRow)| {
         let (cosigned_size, at) = cosigned.get(&key).copied().unwrap_or_default();
-        let trouble = trouble(&key, &row).unwrap_or_default();
+        let trouble = witness_concern(&key, &row).unwrap_or_default();
         Witness {
-            name: witnesses::name_of(&key).to_owned(),
-            trouble: trouble.english(),
-            trouble_typed: typed::one(&trouble),
+            name: witnesses::name_in_verifier_key(&key).to_owned(),
+            trouble: trouble.render_english(),
+            trouble_typed: typed::message_to_wire(&trouble),
             state: row.standing.name().to_owned(),
             record_seq: row.seq.0,
             cosigned_at_unix_ms: at.0,
@@ -29,34 +29,39 @@ pub(super) fn list(look: &ReadContext<'_>, _: ListWitnessesRequest) -> Result<Li
             key,
         }
     };
-    Ok(ListWitnessesResponse { witnesses: witnesses::all(look.rows)?.into_iter().map(shown).collect() })
+    Ok(ListWitnessesResponse { witnesses: witnesses::read_all(look.rows)?.into_iter().map(shown).collect() })
 }
 
-pub(super) fn stamps(look: &ReadContext<'_>, asked: ListTimeStampsRequest) -> Result<ListTimeStampsResponse, Stop> {
+pub(super) fn list_time_stamps(
+    look: &ReadContext<'_>,
+    asked: ListTimeStampsRequest,
+) -> Result<ListTimeStampsResponse, Stop> {
     let before = (asked.before_seq > 0).then_some(RecordSeq(asked.before_seq));
-    let stamps = time_stamps::stamps(look.rows, before, STAMPS_MAX)?.into_iter().map(|(seq, stamp)| TimeStamp {
-        record_seq: seq.0,
-        size: stamp.size,
-        at_unix_ms: stamp.time.0,
-        checkpoint: Vec::from(stamp.checkpoint).into(),
-        reply: Vec::from(stamp.reply).into(),
-    });
-    let address = time_stamps::authority(look.rows)?.map(|authority| authority.url).unwrap_or_default();
+    let stamps =
+        time_stamps::stamps_before_record(look.rows, before, STAMPS_MAX)?.into_iter().map(|(seq, stamp)| TimeStamp {
+            record_seq: seq.0,
+            size: stamp.size,
+            at_unix_ms: stamp.time.0,
+            checkpoint: Vec::from(stamp.checkpoint).into(),
+            reply: Vec::from(stamp.reply).into(),
+        });
+    let address = time_stamps::read_authority(look.rows)?.map(|authority| authority.url).unwrap_or_default();
     Ok(ListTimeStampsResponse { address, stamps: stamps.collect() })
 }
 
 /// The concerns about witnesses and time-stamps for `cluster status`.
-pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
-    let mut concerns: Vec<_> = witnesses::all(look.rows)?.iter().filter_map(|(key, row)| trouble(key, row)).collect();
+pub(super) fn status_concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
+    let mut concerns: Vec<_> =
+        witnesses::read_all(look.rows)?.iter().filter_map(|(key, row)| witness_concern(key, row)).collect();
     let now = look.now()?;
-    if let Some(late) = time_stamps::authority(look.rows)?.filter(|authority| authority.is_late(now)) {
+    if let Some(late) = time_stamps::read_authority(look.rows)?.filter(|authority| authority.is_stamp_overdue(now)) {
         concerns.push(msg!("daily-timestamp-missing", url = late.url));
     }
     Ok(concerns)
 }
 
-fn trouble(key: &str, WitnessRow { url, standing, seen, seq }: &WitnessRow) -> Option<Message> {
-    let (name, had) = (witnesses::name_of(key), seq.0);
+fn witness_concern(key: &str, WitnessRow { url, standing, seen, seq }: &WitnessRow) -> Option<Message> {
+    let (name, had) = (witnesses::name_in_verifier_key(key), seq.0);
     Some(match standing {
         WitnessStatus::New | WitnessStatus::Cosigns | WitnessStatus::Gone => return None,
         WitnessStatus::Silent => msg!("witness-cosignature-missing", witness = name, url),

@@ -7,7 +7,7 @@ use strongroom_topology::NodeState;
 
 use crate::node::Node;
 
-pub(super) async fn run(node: Arc<Node>) {
+pub(super) async fn run_archiving_jobs(node: Arc<Node>) {
     let clock = Arc::clone(&node.system.clock);
     let host = ArchivingNode {
         node: node.id,
@@ -21,15 +21,18 @@ pub(super) async fn run(node: Arc<Node>) {
             Box::pin(async move { targets::open(&settings, clock).await })
         }),
         system: node.system.clone(),
-        members: Box::new(move || if node.settled.is_known() { members(&node) } else { Vec::new() }),
+        members: Box::new(move || {
+            if node.settled.is_rollback_ruled_out() { reachable_catalogue_nodes(&node) } else { Vec::new() }
+        }),
     };
-    strongroom_archive::run(host).await;
+    strongroom_archive::run_archive_jobs(host).await;
 }
 
 /// The reachable nodes that keep the catalogue, this one included.
-pub(crate) fn members(node: &Node) -> Vec<ClusterMember> {
-    let answers = |id| id == node.id || node.beats.fresh(id, node.boottime_ms()).is_some();
+pub(crate) fn reachable_catalogue_nodes(node: &Node) -> Vec<ClusterMember> {
+    let answers = |id| id == node.id || node.beats.fresh_answer(id, node.boottime_ms()).is_some();
     let nodes = node.directory.nodes();
-    let there = nodes.iter().filter(|row| row.state != NodeState::Removed && row.kind.serves() && answers(row.id));
+    let there =
+        nodes.iter().filter(|row| row.state != NodeState::Removed && row.kind.serves_catalogue() && answers(row.id));
     there.map(|row| ClusterMember { node: row.id, votes: row.voter }).collect()
 }

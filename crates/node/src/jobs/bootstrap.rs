@@ -30,7 +30,7 @@ pub(super) async fn run(node: Arc<Node>, on_fatal: FatalHook) {
         Ok(is_initialized) => !is_initialized,
         Err(error) => return on_fatal(&format!("could not ask whether there is a cluster: {error}")),
     };
-    let past = if is_pristine { find_past(&node).await } else { Past::Known };
+    let past = if is_pristine { discover_voter_history(&node).await } else { Past::Known };
     if let Past::HasVoted { witness } = past {
         let id = node.id;
         return on_fatal(&format!(
@@ -40,14 +40,14 @@ pub(super) async fn run(node: Arc<Node>, on_fatal: FatalHook) {
              with its disks"
         ));
     }
-    node.history.becomes_known();
+    node.history.mark_raft_state_intact();
     if past == Past::NoCluster && is_first_voter(&node) {
-        initialize(&node, &on_fatal).await;
+        create_raft_group(&node, &on_fatal).await;
     }
     loop {
-        match is_created(&node) {
+        match is_cluster_created(&node) {
             Ok(true) => return,
-            Ok(false) if node.leads() => propose(&node).await,
+            Ok(false) if node.is_leader() => propose_genesis_commands(&node).await,
             Ok(false) => {}
             Err(error) => tracing::error!(%error, "rows could not be read"),
         }
@@ -72,38 +72,41 @@ enum Past {
 }
 
 /// Asks the other nodes until it is certain whether this node, which has no metadata, was ever a voter.
-async fn find_past(node: &Node) -> Past {
+async fn discover_voter_history(node: &Node) -> Past {
     let history = VoterHistory::new(node.id, &node.genesis);
     let mut history = if node.begins_anew { history.after_restore() } else { history };
     let mut round = 0_usize;
     loop {
-        if node.ready.is_turned_away() {
+        if node.ready.is_join_refused() {
             // Peers reject a node that is not approved yet, and would count each call as an unknown caller's.
             tokio::time::sleep(INTERVAL).await;
             continue;
         }
-        let others = node.directory.others(node.id);
-        history.believe(others.iter().filter(|other| other.voter).map(|other| other.id));
-        let others = others.into_iter().filter(|other| other.kind.serves()).map(|other| (other.id, other.peer_address));
+        let others = node.directory.other_nodes_not_removed(node.id);
+        history.trust_proved_voters(others.iter().filter(|other| other.voter).map(|other| other.id));
+        let others = others
+            .into_iter()
+            .filter(|other| other.kind.serves_catalogue())
+            .map(|other| (other.id, other.peer_address));
         // Ask at both addresses: a reported one may be false, and a known one may be stale.
-        let asked: BTreeSet<_> = others.chain(history.addresses().cloned()).collect();
-        let answers = asked.iter().map(|(other, address)| ask(node, *other, address));
+        let asked: BTreeSet<_> = others.chain(history.other_voter_addresses().cloned()).collect();
+        let answers = asked.iter().map(|(other, address)| ping_peer(node, *other, address));
         for ((other, _), answer) in asked.iter().zip(join_all(answers).await) {
             if let Some(answer) = answer {
-                history.note(*other, &answer);
+                history.note_answer(*other, &answer);
             }
         }
-        match history.verdict() {
-            Verdict::New if history.is_created() => return Past::New,
+        match history.decide_if_node_was_voter() {
+            Verdict::New if history.is_cluster_created() => return Past::New,
             Verdict::New => return Past::NoCluster,
             Verdict::HasVoted { witness } => return Past::HasVoted { witness },
             Verdict::Unclear if round.is_multiple_of(ROUNDS_TO_SAY) => {
-                let voters: Vec<_> = history.voters().iter().map(ToString::to_string).collect();
+                let voters: Vec<_> = history.other_newest_voters().iter().map(ToString::to_string).collect();
                 tracing::info!(node_id = %node.id, voters = voters.join(" "), "asks the voters whether it ever was one");
             }
             Verdict::Former => {
                 tracing::warn!(node_id = %node.id, "this former voter has no metadata, and returns as a learner");
-                node.returning.get_or_init(|| (history.voters(), history.newest_index()));
+                node.returning.get_or_init(|| (history.other_newest_voters(), history.newest_membership_index()));
                 return Past::New;
             }
             Verdict::FormerAwaiting(other) if round.is_multiple_of(ROUNDS_TO_SAY) => tracing::warn!(
@@ -118,7 +121,7 @@ async fn find_past(node: &Node) -> Past {
     }
 }
 
-async fn ask(node: &Node, other: NodeId, address: &str) -> Option<PingResponse> {
+async fn ping_peer(node: &Node, other: NodeId, address: &str) -> Option<PingResponse> {
     let mut client = node.meta_client_at(other, address)?;
     let answer =
         tokio::time::timeout(ASK_DEADLINE, client.ping(PingRequest { with_voters: true, ..PingRequest::default() }))
@@ -131,10 +134,10 @@ fn is_first_voter(node: &Node) -> bool {
 }
 
 /// Creates the Raft group. Only the first voter does this.
-async fn initialize(node: &Node, on_fatal: &FatalHook) {
+async fn create_raft_group(node: &Node, on_fatal: &FatalHook) {
     let address = |voter: &NodeId| Some((*voter, node.directory.node(*voter)?.peer_address));
     let voters = node.genesis.voters.iter().filter_map(address).collect();
-    match node.metastore.initialize(voters).await {
+    match node.metastore.initialize_cluster(voters).await {
         Ok(()) => tracing::info!(node_id = %node.id, "the cluster's first voters are set"),
         Err(ChangeError::AlreadyInitialized) => {}
         Err(error) => on_fatal(&format!("could not set the first voters: {error}")),
@@ -142,14 +145,14 @@ async fn initialize(node: &Node, on_fatal: &FatalHook) {
 }
 
 /// The last command of the genesis sets the voters.
-fn is_created(node: &Node) -> Result<bool, RowError> {
-    let view = node.metastore.view();
+fn is_cluster_created(node: &Node) -> Result<bool, RowError> {
+    let view = node.metastore.local_view();
     let rows = view.rows();
     Ok(CLUSTER.read(&*rows, &())?.is_some() && !read::voters(&*rows)?.is_empty())
 }
 
-async fn propose(node: &Node) {
-    for (command, idempotency) in node.genesis.commands() {
+async fn propose_genesis_commands(node: &Node) {
+    for (command, idempotency) in node.genesis.creation_commands() {
         if let Err(refusal) = node.catalog.submit(Actor::Node(node.id), command, Some(idempotency)).await {
             tracing::error!(error = %refusal, "a command of the genesis was not applied");
             tokio::time::sleep(AFTER_REFUSAL).await;

@@ -13,7 +13,7 @@ use strongroom_custody::{
     organisation::certificates::{AUTHORITIES_MAX, NoteAuthorities, PEER_AUTHORITIES},
 };
 use strongroom_engine::Catalog;
-use strongroom_machine::error::broken;
+use strongroom_machine::error::internal_refusal;
 use strongroom_net::{
     pki::{self, OwnKey},
     tls::{CertificateFiles, Reloaded},
@@ -34,20 +34,29 @@ const DEADLINE: Duration = Duration::from_secs(10);
 /// The time for certificates and the cluster's clock, if they are known.
 type Time<'a> = &'a (dyn Fn() -> Option<(UnixMillis, clock::ClockRow)> + Sync);
 
-pub(super) async fn run(node: Arc<Node>) {
-    let time = || node.real_time().ok().zip(node.clock_row().ok());
-    tokio::join!(keep_valid(&node, node.renewing.is_able().then_some(&*node), &time), tell_of_authorities(&node));
+pub(super) async fn keep_renewing_and_reporting_cas(node: Arc<Node>) {
+    let time = || node.agreed_wall_time().ok().zip(node.clock_row().ok());
+    tokio::join!(
+        run_reload_and_renewal(&node, node.renewing.may_renew_certificates().then_some(&*node), &time),
+        keep_reporting_authorities(&node)
+    );
 }
 
 /// `issuer` is this node, if it can issue certificates.
-pub(crate) async fn keep_valid(node: &Member, issuer: Option<&Node>, time: Time<'_>) {
-    let watched = join_all(node.certificates.iter().map(|files| Arc::clone(files).watch(node.timing.of(INTERVAL))));
-    tokio::join!(watched, renew_in_time(node, issuer, time));
+pub(crate) async fn run_reload_and_renewal(node: &Member, issuer: Option<&Node>, time: Time<'_>) {
+    let watched = join_all(
+        node.certificates
+            .iter()
+            .map(|files| Arc::clone(files).reload_periodically(node.timing.scale_duration(INTERVAL))),
+    );
+    tokio::join!(watched, run_renewal_loop(node, issuer, time));
 }
 
-async fn tell_of_authorities(node: &Node) {
+async fn keep_reporting_authorities(node: &Node) {
     loop {
-        let told = async { anyhow::Ok(note_authorities(&*node.catalog, node.id, authorities(node)?).await?) };
+        let told = async {
+            anyhow::Ok(report_authorities_if_changed(&*node.catalog, node.id, build_trusted_cas_report(node)?).await?)
+        };
         if let Err(error) = told.await {
             tracing::debug!(%error, "the cluster was not told of this node's authorities");
         }
@@ -55,9 +64,9 @@ async fn tell_of_authorities(node: &Node) {
     }
 }
 
-pub(crate) fn authorities(node: &Member) -> anyhow::Result<NoteAuthorities> {
+pub(crate) fn build_trusted_cas_report(node: &Member) -> anyhow::Result<NoteAuthorities> {
     let [_, own] = &node.certificates;
-    let all = pki::issuers_among(&node.peers_pem, &own.certificate_pem())?;
+    let all = pki::authority_keys_with_issuer_flag(&node.peers_pem, &own.certificate_pem())?;
     Ok(NoteAuthorities {
         trusted: all.iter().map(|(key, _)| *key).take(AUTHORITIES_MAX).collect(),
         issuer: all.iter().find(|(_, issued)| *issued).map(|(key, _)| *key),
@@ -65,12 +74,16 @@ pub(crate) fn authorities(node: &Member) -> anyhow::Result<NoteAuthorities> {
 }
 
 /// Reports nothing until some node trusts two peer CAs, and from then on every change.
-pub(super) async fn note_authorities(catalog: &dyn Catalog, node: NodeId, now: NoteAuthorities) -> Result<(), Refusal> {
+pub(super) async fn report_authorities_if_changed(
+    catalog: &dyn Catalog,
+    node: NodeId,
+    now: NoteAuthorities,
+) -> Result<(), Refusal> {
     let is_news = {
         let rows = catalog.read_here()?;
         let has_begun =
-            now.trusted.len() > 1 || !PEER_AUTHORITIES.scan(&*rows, &(), None, 1).map_err(broken)?.is_empty();
-        has_begun && PEER_AUTHORITIES.read(&*rows, &node).map_err(broken)?.as_ref() != Some(&now)
+            now.trusted.len() > 1 || !PEER_AUTHORITIES.scan(&*rows, &(), None, 1).map_err(internal_refusal)?.is_empty();
+        has_begun && PEER_AUTHORITIES.read(&*rows, &node).map_err(internal_refusal)?.as_ref() != Some(&now)
     };
     if is_news {
         catalog.submit(Actor::Node(node), Command::from(now).into(), None).await?;
@@ -78,33 +91,34 @@ pub(super) async fn note_authorities(catalog: &dyn Catalog, node: NodeId, now: N
     Ok(())
 }
 
-async fn renew_in_time(node: &Member, issuer: Option<&Node>, time: Time<'_>) {
+async fn run_renewal_loop(node: &Member, issuer: Option<&Node>, time: Time<'_>) {
     let [shown, _] = &node.certificates;
-    let (mut told, mut trusted_at) = (String::new(), Instant::now());
+    let mut told = String::new();
+    let mut trusted_at = Instant::now();
     loop {
         let Some((now, clock)) = time() else {
-            tokio::time::sleep(node.timing.of(RETRY_INTERVAL)).await;
+            tokio::time::sleep(node.timing.scale_duration(RETRY_INTERVAL)).await;
             continue;
         };
-        let is_trusted = clock::trusted(&clock).is_ok();
+        let is_trusted = clock::require_trusted(&clock).is_ok();
         if is_trusted {
             trusted_at = Instant::now();
         }
-        let ends_soon = |now| shown.facts().not_after.since_ms(now) <= pki::RENEWED_BEFORE_MS;
+        let ends_soon = |now| shown.certificate_facts().not_after.ms_since(now) <= pki::RENEWED_BEFORE_MS;
         // Clocks that are behind compliance time are certainly wrong.
-        let outcome = if clock.wall >= clock.t && pki::is_misdated(&shown.certificate_pem(), now) {
-            renew(node, issuer, shown, now).await
+        let outcome = if clock.wall >= clock.t && pki::is_dated_ahead(&shown.certificate_pem(), now) {
+            renew_and_install(node, issuer, shown, now).await
         } else if !ends_soon(now) {
             Ok(())
         } else if is_trusted || ends_soon(clock.t.plus_ms(-clock.trial_ms)) || trusted_at.elapsed() >= DOUBTED_FOR {
-            renew(node, issuer, shown, now).await
+            renew_and_install(node, issuer, shown, now).await
         } else {
             Err("the voters' clocks have jumped, and may be wrong".to_owned())
         };
         let pause = match outcome {
             Ok(()) => {
                 told.clear();
-                node.timing.of(INTERVAL)
+                node.timing.scale_duration(INTERVAL)
             }
             Err(why) => {
                 if told != why {
@@ -119,19 +133,21 @@ async fn renew_in_time(node: &Member, issuer: Option<&Node>, time: Time<'_>) {
 }
 
 /// Obtains and installs a new certificate with a new key.
-async fn renew(
+async fn renew_and_install(
     node: &Member,
     issuer: Option<&Node>,
     files: &Arc<CertificateFiles>,
     now: UnixMillis,
 ) -> Result<(), String> {
     let said = |error: &dyn std::error::Error| error.to_string();
-    let (shown, key) = (files.certificate_pem(), OwnKey::create().map_err(|error| said(&error))?);
-    let renewed = ask(node, issuer, &shown, &key.public()).await?;
-    pki::check_renewed(&shown, &renewed, &key.public(), &node.renewing.clients_pem, now)
+    let shown = files.certificate_pem();
+    let key = OwnKey::create().map_err(|error| said(&error))?;
+    let renewed = obtain_certificate(node, issuer, &shown, &key.public_key_der()).await?;
+    pki::check_renewed_certificate(&shown, &renewed, &key.public_key_der(), &node.renewing.clients_pem, now)
         .map_err(|error| said(&error))?;
     let files = Arc::clone(files);
-    let replaced = tokio::task::spawn_blocking(move || files.replace(&renewed, &key.private_pem())).await;
+    let replaced =
+        tokio::task::spawn_blocking(move || files.replace_certificate_and_key(&renewed, &key.private_pem())).await;
     if let Reloaded::Renewed(facts) = replaced.map_err(|error| said(&error))?.map_err(|error| said(&error))? {
         tracing::info!(not_after = %facts.not_after, "the certificate that clients are shown was renewed");
     }
@@ -139,12 +155,12 @@ async fn renew(
 }
 
 /// Issues the certificate locally if this node can, and otherwise asks each voter in turn.
-async fn ask(node: &Member, issuer: Option<&Node>, shown: &str, key: &[u8]) -> Result<String, String> {
+async fn obtain_certificate(node: &Member, issuer: Option<&Node>, shown: &str, key: &[u8]) -> Result<String, String> {
     if let Some(issuer) = issuer {
-        return issuer.renew(node.id, shown, key).await.map_err(|refusal| refusal.to_string());
+        return issuer.issue_renewed_certificate(node.id, shown, key).await.map_err(|refusal| refusal.to_string());
     }
     let mut why = "no voter is known".to_owned();
-    for voter in node.directory.others(node.id).iter().filter(|other| other.voter) {
+    for voter in node.directory.other_nodes_not_removed(node.id).iter().filter(|other| other.voter) {
         let Some(mut client) = node.meta_client(voter) else { continue };
         let request = RenewCertificateRequest { certificate: shown.to_owned(), public_key: key.to_vec().into() };
         match tokio::time::timeout(DEADLINE, client.renew_certificate(request)).await {

@@ -20,40 +20,51 @@ const INTERVAL: Duration = Duration::from_secs(5);
 /// part.
 const LOOK: Duration = Duration::from_millis(500);
 
-pub(super) async fn run(node: Arc<Node>) {
+pub(super) async fn keep_ticking_compliance_clock(node: Arc<Node>) {
     let mut ticked = Instant::now();
     loop {
         tokio::time::sleep(LOOK).await;
-        if node.leads() && (ticked.elapsed() >= INTERVAL || is_awaited(&node) || is_first_reading_due(&node)) {
-            tick(&node).await;
+        if node.is_leader()
+            && (ticked.elapsed() >= INTERVAL
+                || is_tick_awaited_and_possible(&node)
+                || is_first_clock_reading_due(&node))
+        {
+            submit_tick(&node).await;
             ticked = Instant::now();
         }
     }
 }
 
 /// Whether commands are waiting for a tick, and a majority of the voters has a reading for it.
-fn is_awaited(node: &Node) -> bool {
+fn is_tick_awaited_and_possible(node: &Node) -> bool {
     let nodes = node.directory.nodes();
     let voters = || nodes.iter().filter(|row| row.voter);
-    node.catalog.check_time().is_err()
-        && 2 * voters().filter_map(|voter| reading(node, voter)).count() > voters().count()
+    node.catalog.check_last_tick_recent().is_err()
+        && 2 * voters().filter_map(|voter| verified_clock_reading(node, voter)).count() > voters().count()
 }
 
-fn is_first_reading_due(node: &Node) -> bool {
-    let read = node.clocks_read().unwrap_or_default();
+fn is_first_clock_reading_due(node: &Node) -> bool {
+    let read = node.voter_ids_having_clock_reading().unwrap_or_default();
     let nodes = node.directory.nodes();
     // The cluster's first tick is not brought forward: it waits for the cluster to be created.
     !read.is_empty()
-        && nodes.iter().filter(|row| row.voter && !read.contains(&row.id.0)).any(|voter| reading(node, voter).is_some())
+        && nodes
+            .iter()
+            .filter(|row| row.voter && !read.contains(&row.id.0))
+            .any(|voter| verified_clock_reading(node, voter).is_some())
 }
 
-async fn tick(node: &Node) {
+async fn submit_tick(node: &Node) {
     let nodes = node.directory.nodes();
     let voters: Vec<_> = nodes.iter().filter(|row| row.voter).collect();
-    let signed: Vec<ByteVec> =
-        voters.iter().filter_map(|voter| reading(node, voter)).map(|bytes| bytes.to_vec().into()).collect();
+    let signed: Vec<ByteVec> = voters
+        .iter()
+        .filter_map(|voter| verified_clock_reading(node, voter))
+        .map(|bytes| bytes.to_vec().into())
+        .collect();
     if signed.len() <= voters.len() / 2 {
-        let (readings, voters) = (signed.len(), voters.len());
+        let readings = signed.len();
+        let voters = voters.len();
         tracing::warn!(readings, voters, "no majority of clock readings: the clock stands");
         return;
     }
@@ -63,9 +74,12 @@ async fn tick(node: &Node) {
 }
 
 /// A voter's recent reading for the next tick, if its signature is valid. Every replica verifies it again.
-fn reading(node: &Node, voter: &NodeRow) -> Option<Bytes> {
-    let signed =
-        if voter.id == node.id { node.reading() } else { node.beats.fresh(voter.id, node.boottime_ms())?.reading_cbor };
+fn verified_clock_reading(node: &Node, voter: &NodeRow) -> Option<Bytes> {
+    let signed = if voter.id == node.id {
+        node.signed_clock_reading()
+    } else {
+        node.beats.fresh_answer(voter.id, node.boottime_ms())?.reading_cbor
+    };
     // A voter that does not know its own history yet sends no reading.
     if signed.is_empty() {
         return None;
@@ -79,5 +93,5 @@ fn reading(node: &Node, voter: &NodeRow) -> Option<Bytes> {
         .inspect_err(|error| tracing::error!(peer_id = %voter.id, %error, "clock reading of a node does not verify"))
         .ok()?;
     // Skip a reading from before the newest tick; the voter's next answer will count.
-    (reading.tick == node.ticks().ok()?).then_some(signed)
+    (reading.tick == node.tick_count().ok()?).then_some(signed)
 }

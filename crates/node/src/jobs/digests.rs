@@ -17,15 +17,15 @@ const INTERVAL: Duration = Duration::from_secs(10);
 /// At least this many voters must agree against a node to stop it, even if there is only one voter.
 const AGAINST_MIN: usize = 2;
 
-pub(super) async fn run(node: Arc<Node>, on_fatal: FatalHook) {
+pub(super) async fn keep_comparing_state_digests(node: Arc<Node>, on_fatal: FatalHook) {
     loop {
-        tokio::time::sleep(node.timing.of(INTERVAL)).await;
-        for (index, mut known) in node.beats.digests() {
+        tokio::time::sleep(node.timing.scale_duration(INTERVAL)).await;
+        for (index, mut known) in node.beats.state_digests_by_index() {
             known.retain(|(of, _)| *of != node.id);
             let Some(own) = node.metastore.digest_at(index) else { continue };
             known.push((node.id, own));
             let voters = node.directory.nodes().iter().filter(|node| node.voter).map(|node| node.id).collect();
-            match verdict(&own, &known, &voters) {
+            match compare_digest_with_peers(&own, &known, &voters) {
                 Verdict::Agreed => {}
                 Verdict::Differ => {
                     tracing::error!(node_id = %node.id, index, "replicas differ, and no majority says which is right");
@@ -47,7 +47,7 @@ enum Verdict {
 }
 
 /// Judges this replica's digest against all `known` digests of the same entry, which include its own.
-fn verdict(own: &StateDigest, known: &[(NodeId, StateDigest)], voters: &BTreeSet<NodeId>) -> Verdict {
+fn compare_digest_with_peers(own: &StateDigest, known: &[(NodeId, StateDigest)], voters: &BTreeSet<NodeId>) -> Verdict {
     if known.iter().all(|(_, digest)| digest == own) {
         return Verdict::Agreed;
     }
@@ -89,11 +89,11 @@ mod tests {
             let count = known.len();
             let known: Vec<_> = (1..).map(NodeId).zip(known).collect();
             let voters = (1..=voters).map(NodeId).collect();
-            assert_eq!(verdict(&a, &known, &voters), expected, "{count} known");
+            assert_eq!(compare_digest_with_peers(&a, &known, &voters), expected, "{count} known");
         }
         // A node without a vote stops if most voters differ from it, but never because of a single voter.
         let known = [(NodeId(9), a), (NodeId(1), b), (NodeId(2), b)];
-        assert_eq!(verdict(&a, &known, &(1..=3).map(NodeId).collect()), Verdict::Alone);
-        assert_eq!(verdict(&a, &known[..2], &BTreeSet::from([NodeId(1)])), Verdict::Differ);
+        assert_eq!(compare_digest_with_peers(&a, &known, &(1..=3).map(NodeId).collect()), Verdict::Alone);
+        assert_eq!(compare_digest_with_peers(&a, &known[..2], &BTreeSet::from([NodeId(1)])), Verdict::Differ);
     }
 }

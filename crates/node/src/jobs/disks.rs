@@ -13,8 +13,9 @@ use crate::site::Site;
 const POLL_EVERY: Duration = Duration::from_secs(10);
 
 /// Runs `work`, which never returns, for each disk, including disks that are added later.
-pub(super) async fn each<W: Future<Output = ()>>(site: &Site, work: impl Fn(DiskId) -> W) {
-    let (mut known, mut running) = (BTreeSet::new(), FuturesUnordered::new());
+pub(super) async fn run_work_on_each_disk_forever<W: Future<Output = ()>>(site: &Site, work: impl Fn(DiskId) -> W) {
+    let mut known = BTreeSet::new();
+    let mut running = FuturesUnordered::new();
     loop {
         let new = site.disks.stat().into_iter().filter(|stat| known.insert(stat.disk));
         running.extend(new.map(|stat| work(stat.disk)));
@@ -26,8 +27,8 @@ pub(super) async fn each<W: Future<Output = ()>>(site: &Site, work: impl Fn(Disk
 }
 
 /// A disk's statistics, if it is in service or full, and not removed.
-pub(super) fn in_service(site: &Site, disk: DiskId) -> Option<DiskStat> {
-    let removed = read::is_removed_disk(&*site.node.metastore.view().rows(), site.id, disk);
+pub(super) fn stat_if_in_service(site: &Site, disk: DiskId) -> Option<DiskStat> {
+    let removed = read::is_removed_disk(&*site.node.metastore.local_view().rows(), site.id, disk);
     let is_removed = removed.inspect_err(|error| tracing::error!(%error, "rows could not be read")).ok()?;
     let stat = site.disks.stat().into_iter().find(|stat| stat.disk == disk).filter(|_| !is_removed)?;
     match stat.state {

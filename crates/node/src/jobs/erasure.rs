@@ -14,7 +14,7 @@ use strongroom_custody::{
     Actor, disposal::erasure::SweepDisposed, item::tombstone::UNSWEPT, organisation::register::NoteRefusal,
 };
 use strongroom_engine::Catalog;
-use strongroom_machine::error::broken;
+use strongroom_machine::error::internal_refusal;
 use strongroom_profile::act::Act;
 use strongroom_shardstore::{DiskState, EraseError, PermitError};
 use strongroom_types::{DiskId, ErrorKind, Reason, RecordSeq, Refusal, Rule, limits, msg, rows::RowError};
@@ -26,7 +26,7 @@ use upkeep::Upkeep;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The backoff after a refused permit or a failed erase: neither is fixed in a second.
-const TIMEOUT: Duration = Duration::from_secs(60);
+const BACKOFF: Duration = Duration::from_secs(60);
 /// The backoff after a transient refusal from the cluster.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// A scan for rows to sweep passes over all swept rows that are not compacted yet, a million after a large disposal. So
@@ -36,19 +36,20 @@ const REST_TIMES: u32 = 50;
 const REST_MAX: Duration = Duration::from_secs(60);
 
 pub(crate) async fn run(site: Arc<Site>) {
-    each_disk::run(&site, |disk| keep_following(&site, disk)).await;
+    each_disk::run_work_per_disk(&site, |disk| keep_following_erase_orders(&site, disk)).await;
 }
 
 /// On the leader, removes the rows that disposed items left.
-pub(super) async fn sweep_rows(node: Arc<Node>) {
+pub(super) async fn keep_sweeping_disposed_rows(node: Arc<Node>) {
     loop {
-        let looked = if node.leads() { sweep(&node).await } else { Duration::ZERO };
+        let looked = if node.is_leader() { sweep_disposed_rows_once(&node).await } else { Duration::ZERO };
         tokio::time::sleep((looked * REST_TIMES).clamp(INTERVAL, REST_MAX)).await;
     }
 }
 
-async fn keep_following(site: &Site, disk: DiskId) {
-    let (mut follower, mut upkeep) = (Follower::new(site, disk), Upkeep::new());
+async fn keep_following_erase_orders(site: &Site, disk: DiskId) {
+    let mut follower = Follower::new(site, disk);
+    let mut upkeep = Upkeep::new();
     loop {
         tokio::time::sleep(INTERVAL).await;
         // The cluster accepts no report about a disk that is not registered yet.
@@ -57,14 +58,14 @@ async fn keep_following(site: &Site, disk: DiskId) {
         }
         let stat = site.disks.stat().into_iter().find(|stat| stat.disk == disk);
         let Some(stat) = stat.filter(|stat| matches!(stat.state, DiskState::InService | DiskState::Full)) else {
-            follower.lose_place();
+            follower.forget_order_position();
             continue;
         };
-        match follower.round(&stat).await {
-            Ok(()) => upkeep.round(site, disk, follower.take_has_erased()).await,
+        match follower.follow_new_orders(&stat).await {
+            Ok(()) => upkeep.lift_fences_free_segments_if_due(site, disk, follower.take_erased_shards_flag()).await,
             Err(failure) => {
-                follower.lose_place();
-                tokio::time::sleep(failure.tell(site, disk).await).await;
+                follower.forget_order_position();
+                tokio::time::sleep(failure.report_and_choose_backoff(site, disk).await).await;
             }
         }
     }
@@ -86,13 +87,13 @@ enum Failure {
 
 impl From<RowError> for Failure {
     fn from(error: RowError) -> Self {
-        Self::Cluster(broken(error))
+        Self::Cluster(internal_refusal(error))
     }
 }
 
 impl Failure {
     /// Reports the failure, and returns the backoff.
-    async fn tell(self, site: &Site, disk: DiskId) -> Duration {
+    async fn report_and_choose_backoff(self, site: &Site, disk: DiskId) -> Duration {
         let is_brief = match &self {
             Self::Permit(_, error) => error.reason() == Reason::Overloaded,
             Self::Erase(error) => matches!(error, EraseError::Unavailable { .. }),
@@ -105,7 +106,7 @@ impl Failure {
         }
         match &self {
             Self::Permit(order, error) => {
-                metrics::permit_refused();
+                metrics::count_refused_permit();
                 tracing::error!(%disk, %order, %error, "a disk refused a permit: nothing was erased");
                 record_refused_permit(site, disk, *order, error).await;
             }
@@ -114,7 +115,7 @@ impl Failure {
                 tracing::error!(%disk, error = %self, "orders to erase are not followed")
             }
         }
-        TIMEOUT
+        BACKOFF
     }
 }
 
@@ -144,9 +145,9 @@ async fn record_refused_permit(site: &Site, disk: DiskId, order: RecordSeq, erro
 }
 
 /// Submits a bounded sweep of the rows that disposed items left. Returns how long the scan for them took.
-async fn sweep(node: &Node) -> Duration {
+async fn sweep_disposed_rows_once(node: &Node) -> Duration {
     let began = tokio::time::Instant::now();
-    let waits = UNSWEPT.scan(&*node.metastore.view().rows(), &(), None, 1).is_ok_and(|rows| !rows.is_empty());
+    let waits = UNSWEPT.scan(&*node.metastore.local_view().rows(), &(), None, 1).is_ok_and(|rows| !rows.is_empty());
     let looked = began.elapsed();
     if !waits {
         return looked;

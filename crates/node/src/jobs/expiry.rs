@@ -13,23 +13,23 @@ const INTERVAL: Duration = Duration::from_secs(3600);
 const LIMIT: u32 = 500;
 const UNSEALED_INTERVAL: Duration = Duration::from_secs(60);
 
-pub(super) async fn run(node: Arc<Node>) {
-    tokio::join!(expire(&node), erase_unsealed(&node));
+pub(super) async fn keep_cleaning_up_unsealed_uploads(node: Arc<Node>) {
+    tokio::join!(keep_expiring_uploads(&node), keep_erasing_unsealed_shards(&node));
 }
 
-async fn erase_unsealed(node: &Node) {
+async fn keep_erasing_unsealed_shards(node: &Node) {
     loop {
         tokio::time::sleep(UNSEALED_INTERVAL).await;
-        if let Err(refusal) = node.engine.erase_unsealed().await {
+        if let Err(refusal) = node.engine.order_erasure_of_unsealed().await {
             tracing::info!(error = %refusal, "the shards of failed uploads wait for their erasure");
         }
     }
 }
 
-async fn expire(node: &Node) {
+async fn keep_expiring_uploads(node: &Node) {
     loop {
         tokio::time::sleep(INTERVAL).await;
-        if !node.leads() {
+        if !node.is_leader() {
             continue;
         }
         let command = strongroom_custody::Command::ExpireUploads(ExpireUploads { limit: LIMIT });

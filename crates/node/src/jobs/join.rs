@@ -9,11 +9,18 @@ use std::{
     time::Duration,
 };
 
-use strongroom_machine::{registrations, rules};
+use strongroom_custody::Actor;
+use strongroom_engine::Catalog;
+use strongroom_machine::{
+    Command,
+    error::internal_refusal,
+    registrations,
+    rules::{self, hold},
+};
 use strongroom_proto::{peer::JoinRequest, status};
 use strongroom_topology::{Registration, read};
 use strongroom_types::{
-    ErrorKind,
+    Cite, ErrorKind, Reason, Refusal, msg,
     rows::{RowError, encode},
 };
 
@@ -29,8 +36,8 @@ pub(super) async fn run(node: Arc<Node>, has_joined: Arc<AtomicBool>) {
     let Some(registration) = &node.registration else { return };
     let mut joining = Joining::default();
     loop {
-        match request(&node, registration) {
-            Ok(Some(request)) if joining.attempt(&node, &request).await => break,
+        match build_join_request(&node, registration) {
+            Ok(Some(request)) if joining.try_to_join(&node, &request).await => break,
             Ok(_) => {}
             Err(error) => tracing::error!(%error, "rows could not be read"),
         }
@@ -40,24 +47,29 @@ pub(super) async fn run(node: Arc<Node>, has_joined: Arc<AtomicBool>) {
 }
 
 /// This node's signed request to join. A node of the genesis file sends none until the genesis has registered it.
-pub(super) fn request(node: &Node, registration: &Registration) -> Result<Option<JoinRequest>, RowError> {
-    let view = node.metastore.view();
+pub(super) fn build_join_request(node: &Node, registration: &Registration) -> Result<Option<JoinRequest>, RowError> {
+    let view = node.metastore.local_view();
     let rows = view.rows();
     let is_first = node.genesis.nodes.iter().any(|first| first.id == node.id);
     if is_first && !node.begins_anew && read::node(&*rows, node.id)?.is_none() {
         return Ok(None);
     }
-    let (registration, version) = rules::hold::report(&*rows, registration)?;
-    let request = signed(node, &registration, registrations::turn(&*rows, node.id)?, version);
+    let (registration, version) = rules::hold::registration_and_version_to_report(&*rows, registration)?;
+    let request = sign_join_request(node, &registration, registrations::last_update_number(&*rows, node.id)?, version);
     Ok(Some(JoinRequest { begins_anew: node.begins_anew, ..request }))
 }
 
 /// The request of a node that supports rules `version`. `last_turn` is the number of its newest known registration.
-pub(crate) fn signed(node: &Member, registration: &Registration, last_turn: u64, version: u32) -> JoinRequest {
+pub(crate) fn sign_join_request(
+    node: &Member,
+    registration: &Registration,
+    last_turn: u64,
+    version: u32,
+) -> JoinRequest {
     // Later than this node's previous request, even if its rows are stale or its clock was set back.
     let turn = u64::try_from(node.system.clock.wall().0).unwrap_or(0).max(last_turn.saturating_add(1));
     let cluster = node.genesis.create.cluster.cluster;
-    let signed = registrations::signed(cluster, turn, registration, version, |word| node.clock_key.sign(word));
+    let signed = registrations::sign_update(cluster, turn, registration, version, |word| node.clock_key.sign(word));
     JoinRequest { node_row_cbor: encode(registration).into(), signed_registration: signed.into(), begins_anew: false }
 }
 
@@ -69,17 +81,17 @@ pub(crate) struct Joining {
 
 impl Joining {
     /// Returns whether the cluster has taken the request.
-    pub(crate) async fn attempt(&mut self, node: &Member, request: &JoinRequest) -> bool {
-        match tell(node, request).await {
+    pub(crate) async fn try_to_join(&mut self, node: &Member, request: &JoinRequest) -> bool {
+        match send_to_catalogue_nodes(node, request).await {
             Answer::TakenIn => {
-                node.ready.turned_away(None);
+                node.ready.set_join_refusal(None);
                 return true;
             }
             Answer::Refused(said) => {
                 if self.heard != said {
                     tracing::warn!(node_id = %node.id, error = said, "the cluster does not take this node in");
                 }
-                node.ready.turned_away(Some(said.clone()));
+                node.ready.set_join_refusal(Some(said.clone()));
                 self.heard = said;
             }
             Answer::Conflict(said) => {
@@ -103,8 +115,10 @@ enum Answer {
 }
 
 /// Asks each catalogue node in turn, until one gives a definite answer.
-async fn tell(node: &Member, request: &JoinRequest) -> Answer {
-    for other in node.directory.others(node.id).into_iter().filter(|other| other.kind.serves()) {
+async fn send_to_catalogue_nodes(node: &Member, request: &JoinRequest) -> Answer {
+    for other in
+        node.directory.other_nodes_not_removed(node.id).into_iter().filter(|other| other.kind.serves_catalogue())
+    {
         let Some(mut client) = node.meta_client(&other) else { continue };
         match tokio::time::timeout(DEADLINE, client.join(request.clone())).await {
             Ok(Ok(_)) => {
@@ -114,7 +128,7 @@ async fn tell(node: &Member, request: &JoinRequest) -> Answer {
             Ok(Err(said)) => {
                 let refusal = status::to_refusal(&said);
                 if refusal.reason.kind() == ErrorKind::RefusedByPolicy {
-                    return Answer::Refused(format!("{refusal}: {}", refusal.remedy.english()));
+                    return Answer::Refused(format!("{refusal}: {}", refusal.remedy.render_english()));
                 }
                 if refusal.reason == strongroom_types::Reason::AlreadyExists {
                     return Answer::Conflict(refusal.to_string());
@@ -125,4 +139,18 @@ async fn tell(node: &Member, request: &JoinRequest) -> Answer {
         }
     }
     Answer::Silence
+}
+
+/// Reports this node's registration with a new decision, or else with the newest one of any node.
+pub(crate) async fn submit_own_registration(node: &Node, decision: Option<hold::HoldOrCommit>) -> Result<(), Refusal> {
+    let starting =
+        || Refusal::new(Reason::NoLeader, Cite::NONE, msg!("node-starting"), msg!("hint-retry-or-another-node"));
+    // A registration only adds disks, and those of the node's start may have gone since.
+    let mut registration = Registration { disks: Vec::new(), ..node.registration.clone().ok_or_else(starting)? };
+    if let Some(decision) = decision {
+        decision.write_to_labels(&mut registration);
+    }
+    let said = build_join_request(node, &registration).map_err(internal_refusal)?.ok_or_else(starting)?;
+    let command = Command::NodeSays(said.signed_registration.to_vec().into());
+    node.catalog.submit(Actor::Node(node.id), command, None).await.map(drop)
 }

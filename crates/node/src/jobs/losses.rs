@@ -14,7 +14,7 @@ use strongroom_custody::{
 use strongroom_engine::{catalog::Catalog as _, loss};
 use strongroom_machine::{
     Command,
-    error::broken,
+    error::internal_refusal,
     rules::{self, AwaitedNodes},
 };
 use strongroom_topology::{losses, moves, read};
@@ -29,8 +29,8 @@ const RECHECK_INTERVAL: Duration = Duration::from_secs(6 * 3600);
 /// The delay after a failed round or recovery.
 const BACKOFF: Duration = Duration::from_secs(5);
 
-pub(super) async fn run(node: Arc<Node>) {
-    tokio::join!(keep_marks(&node), recover(&node));
+pub(super) async fn keep_marking_and_recovering_losses(node: Arc<Node>) {
+    tokio::join!(keep_updating_loss_marks(&node), keep_recovering_lost_items(&node));
 }
 
 /// Everything that can make a chunk readable or unreadable and that the leader sees.
@@ -53,23 +53,26 @@ struct Round {
     is_rechecked: bool,
 }
 
-async fn keep_marks(node: &Node) {
+async fn keep_updating_loss_marks(node: &Node) {
     let mut round = None;
     loop {
         tokio::time::sleep(INTERVAL).await;
-        if !node.leads() || !node.settled.is_known() {
+        if !node.is_leader() || !node.settled.is_rollback_ruled_out() {
             round = None;
-        } else if let Err(refusal) = Box::pin(look(node, &mut round)).await {
+        } else if let Err(refusal) = Box::pin(raise_rules_and_update_losses(node, &mut round)).await {
             tracing::info!(error = %refusal, "the marks of lost items are not brought up to date yet");
             tokio::time::sleep(BACKOFF).await;
         }
     }
 }
 
-async fn look(node: &Node, round: &mut Option<Round>) -> Result<(), Refusal> {
+async fn raise_rules_and_update_losses(node: &Node, round: &mut Option<Round>) -> Result<(), Refusal> {
     let (are_tracked, without_lost) = {
         let rows = node.catalog.read_here()?;
-        (loss::are_tracked(&*rows).map_err(broken)?, rules::next(&*rows, AwaitedNodes::NotLost).map_err(broken)?)
+        (
+            loss::are_losses_tracked(&*rows).map_err(internal_refusal)?,
+            rules::next_supported_version(&*rows, AwaitedNodes::NotLost).map_err(internal_refusal)?,
+        )
     };
     if without_lost.is_some_and(|version| version >= rules::RAISES_WITHOUT_LOST) {
         node.catalog.submit(Actor::Node(node.id), Command::RaiseRules, None).await?;
@@ -77,7 +80,7 @@ async fn look(node: &Node, round: &mut Option<Round>) -> Result<(), Refusal> {
     if !are_tracked {
         return Ok(());
     }
-    let under = circumstances(node).map_err(broken)?;
+    let under = read_inputs_of_loss_check(node).map_err(internal_refusal)?;
     round.take_if(|round| round.under != under || round.began.elapsed() >= RECHECK_INTERVAL);
     let round = round.get_or_insert_with(|| Round {
         under,
@@ -85,46 +88,47 @@ async fn look(node: &Node, round: &mut Option<Round>) -> Result<(), Refusal> {
         marked: BTreeSet::new(),
         is_rechecked: false,
     });
-    if moves::are_wanted(&*node.catalog.read_here()?).map_err(broken)? {
-        let volumes = losses::with_lost_slots(&*node.catalog.read_here()?).map_err(broken)?;
+    if moves::are_moves_needed(&*node.catalog.read_here()?).map_err(internal_refusal)? {
+        let volumes = losses::volumes_with_lost_slots(&*node.catalog.read_here()?).map_err(internal_refusal)?;
         for (volume, _) in volumes.into_iter().filter(|(_, is_unreadable)| *is_unreadable) {
             if !round.marked.contains(&volume.id) {
-                node.engine.mark_unreadable(volume.id).await?;
+                node.engine.mark_volume_chunks_lost(volume.id).await?;
                 round.marked.insert(volume.id);
             }
         }
-        node.engine.abandon_volumes().await?;
+        node.engine.abandon_empty_lost_volumes().await?;
     }
     if !round.is_rechecked {
         node.engine.recheck_losses().await?;
-        node.engine.revive_volumes().await?;
+        node.engine.revive_returned_volumes().await?;
         round.is_rechecked = true;
     }
     Ok(())
 }
 
-fn circumstances(node: &Node) -> Result<Circumstances, RowError> {
-    let (seen, view) = (super::seen(node), node.metastore.view());
+fn read_inputs_of_loss_check(node: &Node) -> Result<Circumstances, RowError> {
+    let seen = super::move_planning_inputs(node);
+    let view = node.metastore.local_view();
     let rows = view.rows();
     Ok(Circumstances {
-        shape: read::shape(&*rows)?,
+        shape: read::summary_lines(&*rows)?,
         silent: (seen.avoid, seen.avoid_disks),
-        moves: moves::coming(&*rows)?.len(),
-        orphans: orphans::slots(&*rows)?.len(),
-        restore: (!unanswered::nodes(&*rows)?.is_empty(), freeze::in_force(&*rows)?.is_some()),
-        scrub: scrub::read(&*rows)?.asked,
+        moves: moves::unfinished_moves(&*rows)?.len(),
+        orphans: orphans::slots_for_next_decision(&*rows)?.len(),
+        restore: (!unanswered::awaited_nodes(&*rows)?.is_empty(), freeze::current_freeze(&*rows)?.is_some()),
+        scrub: scrub::read_orders(&*rows)?.asked,
     })
 }
 
 /// Runs on the leader, which holds the keys anyway, so no key crosses the network.
-async fn recover(node: &Node) {
+async fn keep_recovering_lost_items(node: &Node) {
     loop {
         tokio::time::sleep(INTERVAL / 2).await;
-        let rows = node.catalog.read_here().ok().filter(|_| node.leads() && node.settled.is_known());
-        let waiting = rows.and_then(|rows| loss::recoverable(&*rows).ok()).unwrap_or_default();
+        let rows = node.catalog.read_here().ok().filter(|_| node.is_leader() && node.settled.is_rollback_ruled_out());
+        let waiting = rows.and_then(|rows| loss::recoverable_items(&*rows).ok()).unwrap_or_default();
         let mut has_failed = false;
         for (item, upload) in waiting {
-            if let Err(refusal) = Box::pin(recover_one(node, item, upload)).await {
+            if let Err(refusal) = Box::pin(recover_item_from_upload(node, item, upload)).await {
                 tracing::warn!(item_id = %item, error = %refusal, "a lost item is not recovered from its copy yet");
                 has_failed = true;
             }
@@ -135,7 +139,7 @@ async fn recover(node: &Node) {
     }
 }
 
-async fn recover_one(node: &Node, item: ItemId, upload: ItemId) -> Result<(), Refusal> {
-    let Some([key, copy]) = node.catalog.recovery_keys(item, upload).await? else { return Ok(()) };
-    node.engine.recover(item, &key, (upload, &copy)).await
+async fn recover_item_from_upload(node: &Node, item: ItemId, upload: ItemId) -> Result<(), Refusal> {
+    let Some([key, copy]) = node.catalog.unwrap_keys_for_recovery(item, upload).await? else { return Ok(()) };
+    node.engine.recover_from_upload(item, &key, (upload, &copy)).await
 }

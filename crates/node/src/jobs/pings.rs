@@ -14,10 +14,7 @@ use strongroom_types::NodeId;
 use tokio::time::Instant;
 use tonic::Code;
 
-use crate::{
-    introduction,
-    node::{IN_SERVICE, Node},
-};
+use crate::{disk_states::IN_SERVICE, introduction, node::Node};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 const DEADLINE: Duration = Duration::from_secs(1);
@@ -27,19 +24,20 @@ const ATTEMPTS: usize = 2;
 pub(super) async fn run(node: Arc<Node>) {
     let mut pace = tokio::time::interval(INTERVAL);
     pace.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let (mut was_out, mut doubted) = (false, BTreeSet::new());
+    let mut was_out = false;
+    let mut doubted = BTreeSet::new();
     for round in 0_u64.. {
         pace.tick().await;
         match node.directory.node(node.id) {
-            Some(own) => note(&node, &own, Some(node.ping())),
+            Some(own) => update_peer_health_for_placement(&node, &own, Some(node.ping_response())),
             // Peers reject a node that has not joined, and would count each call as an unknown caller's.
-            None if node.ready.is_turned_away() => continue,
+            None if node.ready.is_join_refused() => continue,
             None => {}
         }
-        doubted = ask_round(&node, round, doubted).await;
-        node.follow_clocks();
-        crate::lines::follow(&node);
-        match (std::mem::replace(&mut was_out, node.clock.is_out()), was_out) {
+        doubted = run_ping_round(&node, round, doubted).await;
+        node.update_agreed_time();
+        crate::lines::measure_and_apply_limits(&node);
+        match (std::mem::replace(&mut was_out, node.clock.is_offset_too_large()), was_out) {
             (false, true) => tracing::error!(
                 offset_ms = node.clock.offset_ms(),
                 "this machine's clock is out; the node goes by the voters' time"
@@ -49,58 +47,62 @@ pub(super) async fn run(node: Arc<Node>) {
         }
         let nodes = node.directory.nodes();
         let said = |voter: &NodeRow| {
-            let answer = node.beats.fresh(voter.id, node.boottime_ms());
+            let answer = node.beats.fresh_answer(voter.id, node.boottime_ms());
             (voter.id, answer.map(|answer| answer.metadata_free_bytes).filter(|free| *free > 0))
         };
-        node.voters_room.note(&nodes.iter().filter(|node| node.voter).map(said).collect::<Vec<_>>());
+        node.voters_room.note_free_bytes(&nodes.iter().filter(|node| node.voter).map(said).collect::<Vec<_>>());
     }
 }
 
 /// Returns the nodes that missed this round's ping, or that an answer calls unreachable.
-async fn ask_round(node: &Node, round: u64, mut due: BTreeSet<NodeId>) -> BTreeSet<NodeId> {
-    let (nodes, now_ms) = (node.directory.nodes(), node.boottime_ms());
+async fn run_ping_round(node: &Node, round: u64, mut due: BTreeSet<NodeId>) -> BTreeSet<NodeId> {
+    let nodes = node.directory.nodes();
+    let now_ms = node.boottime_ms();
     let others = || nodes.iter().filter(|row| row.id != node.id && row.state != NodeState::Removed);
     let in_turn: Vec<_> = others().filter(|row| !row.voter).map(|row| row.id).collect();
-    let avoided = node.engine.health().avoided(now_ms);
-    due.extend(turns::due(&in_turn, node.id, round).chain(avoided.unable));
+    let avoided = node.engine.health().avoided_places(now_ms);
+    due.extend(turns::nodes_due(&in_turn, node.id, round).chain(avoided.unable));
     let (asked, passed_over): (Vec<_>, Vec<_>) = others().partition(|row| {
         // The doubt about a disk expires unless its node's answers renew it.
         let has_bad_disk = row.disks.iter().any(|disk| avoided.disks.contains(&disk.id));
-        row.voter || due.contains(&row.id) || has_bad_disk || !node.beats.answers(row.id, now_ms)
+        row.voter || due.contains(&row.id) || has_bad_disk || !node.beats.is_reachable(row.id, now_ms)
     });
-    let pass_over = || passed_over.iter().for_each(|row| node.beats.pass_over(row.id, now_ms, node.boottime_ms()));
+    let pass_over =
+        || passed_over.iter().for_each(|row| node.beats.keep_fresh_while_skipped(row.id, now_ms, node.boottime_ms()));
     pass_over();
-    let answers = join_all(asked.iter().map(|other| ask(node, other))).await;
+    let answers = join_all(asked.iter().map(|other| ping_and_record_health(node, other))).await;
     // A slow round says nothing about those that it did not ask.
     pass_over();
     let silent = asked.iter().zip(answers).filter(|(_, answered)| !answered).map(|(row, _)| row.id);
-    silent.chain(node.beats.missed_since(now_ms)).collect()
+    silent.chain(node.beats.nodes_reported_unreachable_since(now_ms)).collect()
 }
 
 /// Pings every node now, and returns those that do not answer. The cached pings would miss a node that has just
 /// stopped.
-pub(crate) async fn unanswered(node: &Node) -> Vec<NodeId> {
-    let mut left = node.directory.others(node.id);
+pub(crate) async fn find_silent_nodes_by_ping(node: &Node) -> Vec<NodeId> {
+    let mut left = node.directory.other_nodes_not_removed(node.id);
     for _ in 0..ATTEMPTS {
-        let answers = join_all(left.iter().map(|other| ask(node, other))).await;
+        let answers = join_all(left.iter().map(|other| ping_and_record_health(node, other))).await;
         left = left.into_iter().zip(answers).filter(|(_, answered)| !answered).map(|(other, _)| other).collect();
     }
     left.into_iter().map(|other| other.id).collect()
 }
 
 /// Pings a node, and returns whether it answered.
-async fn ask(node: &Node, other: &NodeRow) -> bool {
+async fn ping_and_record_health(node: &Node, other: &NodeRow) -> bool {
     let Some(mut client) = node.meta_client(other) else { return false };
-    let Ok(links) = node.channels.shards(other.id, &other.peer_address) else { return false };
+    let Ok(links) = node.channels.shard_links(other.id, &other.peer_address) else { return false };
     links.close_idle();
-    let (line, asked_at, asked_at_ms) = (links.line(), Instant::now(), node.boottime_ms());
-    let deadline = DEADLINE + line.usual_silence().min(DEADLINE);
+    let line = links.line();
+    let asked_at = Instant::now();
+    let asked_at_ms = node.boottime_ms();
+    let deadline = DEADLINE + line.tolerated_silence().min(DEADLINE);
     let (answer, follows) = match tokio::time::timeout(deadline, client.ping(PingRequest::default())).await {
         Ok(Ok(answer)) => {
-            line.note_ping(asked_at.elapsed(), answer.get_ref().line_stamp_us);
+            line.record_ping_round_trip(asked_at.elapsed(), answer.get_ref().line_stamp_us);
             let answer = answer.into_inner();
-            let wall = answer.wall_unix_ms.or_else(|| wall_in_reading(other, &answer));
-            node.clock.hear(other.id, (wall, answer.clock_offset_ms), asked_at_ms);
+            let wall = answer.wall_unix_ms.or_else(|| wall_time_from_ping_response(other, &answer));
+            node.clock.record_peer_reading(other.id, (wall, answer.clock_offset_ms), asked_at_ms);
             let follows = answer.follows_caller;
             (Some(answer), follows)
         }
@@ -110,29 +112,29 @@ async fn ask(node: &Node, other: &NodeRow) -> bool {
             (None, status.code() != Code::PermissionDenied)
         }
         // A full line loses packets. A node whose shards still move is not avoided for that.
-        Err(_) if line.has_moved_since(asked_at + deadline / 2) => return false,
+        Err(_) if line.has_transferred_since(asked_at + deadline / 2) => return false,
         Err(_) => (None, true),
     };
     // A voter that a restore set aside may still accept this node as a voter of the old group, so it must be told of
     // the restore.
     let answers = answer.is_some();
-    let has_to_hear = answers && node.directory.is_aside(other.id);
-    note(node, other, answer);
+    let has_to_hear = answers && node.directory.is_stale_voter_after_restore(other.id);
+    update_peer_health_for_placement(node, other, answer);
     if !follows || has_to_hear {
-        introduce(node, client, other.id).await;
+        introduce_as_voter(node, client, other.id).await;
     }
     answers
 }
 
 /// A voter of an earlier release reports its time only in its reading for the next tick.
-fn wall_in_reading(voter: &NodeRow, answer: &PingResponse) -> Option<i64> {
+fn wall_time_from_ping_response(voter: &NodeRow, answer: &PingResponse) -> Option<i64> {
     let reading = strongroom_machine::readings::verify(voter.id, &voter.clock_vkey.parse().ok()?, &answer.reading_cbor);
     Some(reading.ok()?.wall.0)
 }
 
 /// Proves to another node that this node is a voter, if it is.
-async fn introduce(node: &Node, mut client: MetaServiceClient, to: NodeId) {
-    let shown = match introduction::of(node) {
+async fn introduce_as_voter(node: &Node, mut client: MetaServiceClient, to: NodeId) {
+    let shown = match introduction::build_own_introduction(node) {
         Ok(Some(shown)) => shown,
         Ok(None) => return,
         Err(refusal) => return tracing::error!(error = %refusal, "this voter cannot be shown to others"),
@@ -144,14 +146,14 @@ async fn introduce(node: &Node, mut client: MetaServiceClient, to: NodeId) {
 
 /// Updates the health that placement uses. An unreachable node is avoided as a whole; a disk that accepts no shards, or
 /// that its node does not report, is avoided by itself.
-fn note(node: &Node, of: &NodeRow, answer: Option<PingResponse>) {
+fn update_peer_health_for_placement(node: &Node, of: &NodeRow, answer: Option<PingResponse>) {
     let now = node.boottime_ms();
     let health = node.engine.health();
     let was_up = health.is_up(of.id, now);
     if answer.is_some() {
-        health.answered(of.id);
+        health.note_node_answered(of.id);
     } else {
-        health.failed(of.id, now);
+        health.note_call_failed(of.id, now);
     }
     if was_up != answer.is_some() {
         tracing::warn!(peer_id = %of.id, answered = answer.is_some(), "a node's health changed");
@@ -159,11 +161,11 @@ fn note(node: &Node, of: &NodeRow, answer: Option<PingResponse>) {
     let Some(answer) = answer else { return };
     for disk in &of.disks {
         let said = answer.disks.iter().find(|said| said.disk_id.as_ref() == disk.id.as_bytes());
-        if said.is_some_and(|said| said.state == IN_SERVICE) || !health.refused(disk.id, now) {
+        if said.is_some_and(|said| said.state == IN_SERVICE) || !health.note_disk_refused(disk.id, now) {
             continue;
         }
         let (state, error) = said.map_or(("missing", ""), |said| (said.state.as_str(), said.why.as_str()));
         tracing::warn!(peer_id = %of.id, disk = %disk.id, state, error, "a disk takes no shards and is avoided");
     }
-    node.beats.answered(of.id, now, answer);
+    node.beats.record_ping_response(of.id, now, answer);
 }

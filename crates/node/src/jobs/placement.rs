@@ -28,7 +28,10 @@ use strongroom_types::{
     rows::{Overlay, RowError, Rows},
 };
 
-use crate::node::{FAILED, FULL, IN_SERVICE, Node};
+use crate::{
+    disk_states::{FAILED, FULL, IN_SERVICE},
+    node::Node,
+};
 
 const INTERVAL: Duration = Duration::from_secs(2);
 /// A node or disk that has not answered for this long is recorded as unreachable. The countdown to lost starts then.
@@ -42,19 +45,19 @@ const STUCK: Duration = Duration::from_secs(600);
 /// The most stalled moves that one node may report. Their list goes into the log, so it needs a limit.
 const STALLED_MAX: usize = 1000;
 
-pub(super) async fn run(node: Arc<Node>) {
+pub(super) async fn keep_tracking_outages_and_moves(node: Arc<Node>) {
     let mut watch = Watch::default();
     loop {
         tokio::time::sleep(INTERVAL).await;
-        if !node.leads() {
+        if !node.is_leader() {
             watch = Watch::default();
             continue;
         }
-        watch.look(&node);
-        match proposals(&node, &mut watch) {
+        watch.update_from_heartbeats(&node);
+        match plan_due_commands(&node, &mut watch) {
             Ok(proposals) => {
                 for command in proposals {
-                    propose(&node, command).await;
+                    submit_or_log_refusal(&node, command).await;
                 }
             }
             Err(error) => tracing::error!(%error, "rows could not be read"),
@@ -63,18 +66,18 @@ pub(super) async fn run(node: Arc<Node>) {
 }
 
 /// This node's view for planning moves: the nodes and disks that cannot be targets now, free space, and stalled moves.
-pub(crate) fn seen(node: &Node) -> PlanMoves {
-    let view = node.metastore.view();
-    let spreads_rebuilds = Rules::read(&*view.rows()).is_ok_and(Rules::spreads_rebuilds);
+pub(crate) fn move_planning_inputs(node: &Node) -> PlanMoves {
+    let view = node.metastore.local_view();
+    let spreads_rebuilds = Rules::read(&*view.rows()).is_ok_and(Rules::spreads_rebuilds_across_districts);
     let mut seen = PlanMoves { spreads_rebuilds, ..PlanMoves::default() };
     for row in node.directory.nodes().iter().filter(|row| row.state != NodeState::Removed) {
-        let Some(answer) = node.beats.fresh(row.id, node.boottime_ms()) else {
+        let Some(answer) = node.beats.fresh_answer(row.id, node.boottime_ms()) else {
             seen.avoid.push(row.id);
             continue;
         };
         let stalled = answer.moves.iter().filter(|told| told.unmade_shards > 0).take(STALLED_MAX);
         let is_its_own = |volume: &VolumeId| {
-            let planned = moves::of_volume(&*view.rows(), *volume).ok().flatten();
+            let planned = moves::move_of_volume(&*view.rows(), *volume).ok().flatten();
             planned.is_some_and(|planned| planned.to.node == row.id && !planned.moved)
         };
         seen.stalled.extend(stalled.map(|told| VolumeId(told.volume_id)).filter(is_its_own));
@@ -110,19 +113,19 @@ struct Watch {
 }
 
 impl Watch {
-    fn look(&mut self, node: &Node) {
+    fn update_from_heartbeats(&mut self, node: &Node) {
         self.answering.clear();
         let nodes = node.directory.nodes();
         self.forget_removed(&nodes);
         for row in nodes.iter().filter(|row| row.state != NodeState::Removed) {
             self.answered_at_ms.extend(node.beats.answered_at_ms(row.id).map(|at_ms| (row.id, at_ms)));
-            let answer = node.beats.fresh(row.id, node.boottime_ms());
+            let answer = node.beats.fresh_answer(row.id, node.boottime_ms());
             let is_failed = |disk: &DiskId| {
                 let mut told = answer.iter().flat_map(|answer| &answer.disks);
                 told.find(|told| told.disk_id == disk.as_bytes().as_slice()).is_none_or(|told| told.state == FAILED)
             };
             let failed: Vec<_> = row.disks.iter().map(|disk| disk.id).filter(is_failed).collect();
-            self.note(row, answer.is_some(), &failed);
+            self.record_node_health(row, answer.is_some(), &failed);
         }
     }
 
@@ -135,8 +138,9 @@ impl Watch {
     }
 
     /// Records whether a node answers, and which of its disks have failed.
-    fn note(&mut self, row: &NodeRow, answers: bool, failed: &[DiskId]) {
-        let (now, whole) = (Instant::now(), NodeOrDisk { node: row.id, disk: None });
+    fn record_node_health(&mut self, row: &NodeRow, answers: bool, failed: &[DiskId]) {
+        let now = Instant::now();
+        let whole = NodeOrDisk { node: row.id, disk: None };
         if !answers {
             // The disks of an unreachable node are not tracked separately: they come back with it.
             self.well.retain(|part, _| part.node != row.id || part.disk.is_none());
@@ -155,7 +159,7 @@ impl Watch {
         }
     }
 
-    fn note_away(&mut self, away: Vec<UnreachableRow>, now_ms: i64) {
+    fn cache_unreachable_rows(&mut self, away: Vec<UnreachableRow>, now_ms: i64) {
         let before = std::mem::take(&mut self.away);
         for row in away {
             let same = before.get(&row.part).filter(|(known, _)| *known == row);
@@ -174,7 +178,7 @@ impl Watch {
     }
 
     /// Whether a periodic task is due. If it is, `last` is set to now.
-    fn is_due(last: &mut Option<Instant>, every: Duration) -> bool {
+    fn restart_timer_if_due(last: &mut Option<Instant>, every: Duration) -> bool {
         let is_due = last.is_none_or(|last| last.elapsed() >= every);
         if is_due {
             *last = Some(Instant::now());
@@ -183,35 +187,41 @@ impl Watch {
     }
 }
 
-fn proposals(node: &Node, watch: &mut Watch) -> Result<Vec<Command>, RowError> {
-    let view = node.metastore.view();
+fn plan_due_commands(node: &Node, watch: &mut Watch) -> Result<Vec<Command>, RowError> {
+    let view = node.metastore.local_view();
     let rows = view.rows();
     let rows: &dyn Rows = &*rows;
-    let mut proposals = notes(rows, watch, node.boottime_ms())?;
-    let is_rebalancing = rebalance::read(rows)?.is_some();
-    if is_rebalancing || moves::are_wanted(rows)? || Watch::is_due(&mut watch.looked, node.timing.of(POLL_EVERY)) {
-        let seen = seen(node);
-        let waiting = moves::waiting(rows, &seen)?;
+    let mut proposals = reachability_commands(rows, watch, node.boottime_ms())?;
+    let is_rebalancing = rebalance::read_current(rows)?.is_some();
+    if is_rebalancing
+        || moves::are_moves_needed(rows)?
+        || Watch::restart_timer_if_due(&mut watch.looked, node.timing.scale_duration(POLL_EVERY))
+    {
+        let seen = move_planning_inputs(node);
+        let waiting = moves::volumes_waiting_to_move(rows, &seen)?;
         // A slot without a target does not block rebalancing, which may free a target for it.
         let is_quiet = proposals.is_empty() && waiting.iter().all(|one| !one.has_place);
-        proposals.extend(plan(rows, watch, &waiting, seen.clone())?);
+        proposals.extend(plan_moves(rows, watch, &waiting, seen.clone())?);
         if is_rebalancing && is_quiet {
-            proposals.extend(spread_further(rows, seen)?);
+            proposals.extend(plan_next_rebalance(rows, seen)?);
         }
     }
-    if Watch::is_due(&mut watch.released, node.timing.of(RELEASE_EVERY)) && !moves::left(rows, 1000)?.is_empty() {
+    if Watch::restart_timer_if_due(&mut watch.released, node.timing.scale_duration(RELEASE_EVERY))
+        && !moves::erasable_vacated_places(rows, 1000)?.is_empty()
+    {
         proposals.push(strongroom_custody::Command::ReleaseSlots(ReleaseSlots::default()).into());
     }
     Ok(proposals)
 }
 
 /// Commands that record the nodes and disks that have become unreachable or have come back.
-fn notes(rows: &dyn Rows, watch: &mut Watch, now_ms: i64) -> Result<Vec<Command>, RowError> {
-    watch.note_away(unreachable::away(rows)?, now_ms);
-    let now = machine::machine_time(rows)?;
-    let wall = clock::read(rows)?.now();
-    let is_excused =
-        |part: &NodeOrDisk| part.disk.is_none() && matches!(maintenance::end_of(rows, part.node, wall), Ok(Some(_)));
+fn reachability_commands(rows: &dyn Rows, watch: &mut Watch, now_ms: i64) -> Result<Vec<Command>, RowError> {
+    watch.cache_unreachable_rows(unreachable::unreachable_nodes_and_disks(rows)?, now_ms);
+    let now = machine::time_without_trial_offset(rows)?;
+    let wall = clock::read(rows)?.wall_at_last_tick();
+    let is_excused = |part: &NodeOrDisk| {
+        part.disk.is_none() && matches!(maintenance::current_maintenance_end(rows, part.node, wall), Ok(Some(_)))
+    };
     let note = |(part, well): (&NodeOrDisk, &Instant)| {
         let known = watch.away.get(part).map(|(row, _)| row);
         let is_back = watch.has_answered_since_away(part);
@@ -224,10 +234,16 @@ fn notes(rows: &dyn Rows, watch: &mut Watch, now_ms: i64) -> Result<Vec<Command>
                 return Some(topology::Command::NoteReturn(note).into());
             }
             true if is_back => Reachability::Back,
-            false if well.elapsed() >= SILENT && unreachable::is_news(known, now) && !is_excused(part) => {
+            false
+                if well.elapsed() >= SILENT
+                    && unreachable::would_silence_change_state(known, now)
+                    && !is_excused(part) =>
+            {
                 Reachability::Silent
             }
-            false if known.is_some_and(UnreachableRow::is_counting_down) && is_excused(part) => Reachability::Silent,
+            false if known.is_some_and(UnreachableRow::is_on_default_countdown) && is_excused(part) => {
+                Reachability::Silent
+            }
             true | false => return None,
         };
         Some(topology::Command::NoteReachability(ReachabilityNote { part: *part, says, at: now }).into())
@@ -236,14 +252,14 @@ fn notes(rows: &dyn Rows, watch: &mut Watch, now_ms: i64) -> Result<Vec<Command>
 }
 
 /// The command for the next moves, if any new ones can be planned.
-fn plan(
+fn plan_moves(
     rows: &dyn Rows,
     watch: &mut Watch,
     waiting: &[VolumeToMove],
     seen: PlanMoves,
 ) -> Result<Option<Command>, RowError> {
-    watch.moved.retain(|volume, _| moves_of(waiting).any(|row| row.moved && row.volume == *volume));
-    for row in moves_of(waiting).filter(|row| row.moved) {
+    watch.moved.retain(|volume, _| moves_under_way(waiting).any(|row| row.moved && row.volume == *volume));
+    for row in moves_under_way(waiting).filter(|row| row.moved) {
         watch.moved.entry(row.volume).or_insert_with(Instant::now);
     }
     let is_open = |one: &&VolumeToMove| match &one.under_way {
@@ -253,41 +269,41 @@ fn plan(
     };
     let volumes =
         waiting.iter().filter(|one| one.has_place).filter(is_open).map(|one| one.volume).take(MOVES_MAX).collect();
-    changing(rows, topology::Command::PlanMoves(PlanMoves { volumes, ..seen }))
+    command_if_it_changes_rows(rows, topology::Command::PlanMoves(PlanMoves { volumes, ..seen }))
 }
 
 /// The next rebalancing moves, if no repair is pending and no unreachable node or disk may still return.
-fn spread_further(rows: &dyn Rows, seen: PlanMoves) -> Result<Option<Command>, RowError> {
-    let now = machine::machine_time(rows)?;
-    let rests = rebalance::read(rows)?.is_none_or(|row| row.rests(now));
+fn plan_next_rebalance(rows: &dyn Rows, seen: PlanMoves) -> Result<Option<Command>, RowError> {
+    let now = machine::time_without_trial_offset(rows)?;
+    let rests = rebalance::read_current(rows)?.is_none_or(|row| row.is_paused(now));
     // Wait for nodes and disks that may come back soon, rather than rebalance without them.
-    let away = unreachable::away(rows)?;
+    let away = unreachable::unreachable_nodes_and_disks(rows)?;
     let is_lost = |node: &NodeId| away.iter().any(|row| row.lost && row.part == NodeOrDisk { node: *node, disk: None });
     let is_awaited = away.iter().any(|row| !row.lost) || !seen.avoid.iter().all(is_lost);
     // Ignore repairs that are blocked by something else, and those on lost disks, which never run.
     let on_lost = |disk: DiskId, node: NodeId| {
         away.iter().any(|row| row.lost && row.part.node == node && row.part.disk.is_none_or(|lost| lost == disk))
     };
-    let queue = faults::queue(rows, limits::PAGE_ROWS_MAX)?;
+    let queue = faults::shards_awaiting_repair(rows, limits::PAGE_ROWS_MAX)?;
     let repairs = queue.iter().any(|shard| shard.hindrance.is_none() && !on_lost(shard.disk, shard.node));
     if rests || repairs || is_awaited {
         return Ok(None);
     }
-    changing(rows, topology::Command::RebalanceSlots(seen))
+    command_if_it_changes_rows(rows, topology::Command::RebalanceSlots(seen))
 }
 
 /// The command, if a dry run shows that it changes rows. This keeps a no-op every two seconds out of the log.
-fn changing(rows: &dyn Rows, command: topology::Command) -> Result<Option<Command>, RowError> {
+fn command_if_it_changes_rows(rows: &dyn Rows, command: topology::Command) -> Result<Option<Command>, RowError> {
     let mut planned = Overlay::new(rows);
     let changes = topology::apply(&mut planned, &command)?.is_ok() && !planned.into_changes().is_empty();
     Ok(changes.then(|| command.into()))
 }
 
-fn moves_of(waiting: &[VolumeToMove]) -> impl Iterator<Item = &topology::MoveRow> {
+fn moves_under_way(waiting: &[VolumeToMove]) -> impl Iterator<Item = &topology::MoveRow> {
     waiting.iter().filter_map(|one| one.under_way.as_ref())
 }
 
-async fn propose(node: &Node, command: Command) {
+async fn submit_or_log_refusal(node: &Node, command: Command) {
     let answer: Result<_, Refusal> = node.catalog.submit(Actor::Node(node.id), command, None).await;
     if let Err(refusal) = answer {
         tracing::warn!(error = %refusal, "what the leader proposes of nodes and slots was not taken");
@@ -299,61 +315,61 @@ mod tests {
     use strongroom_types::{UnixMillis, rows::MemoryRows};
 
     use super::*;
-    use crate::{directory::row_of, jobs::testing::registration};
+    use crate::{directory::row_from_registration, jobs::testing::sample_registration};
 
     const NOW_MS: i64 = 10_000;
 
-    fn apply(rows: &mut MemoryRows, command: &topology::Command) {
+    fn apply_expecting_success(rows: &mut MemoryRows, command: &topology::Command) {
         topology::apply(rows, command).expect("reads").expect("is taken");
     }
 
     /// A cluster of one node with two disks, which is lost.
-    fn lost() -> (MemoryRows, NodeRow) {
+    fn cluster_with_lost_node() -> (MemoryRows, NodeRow) {
         let mut rows = MemoryRows::default();
-        let mut node = registration(1);
+        let mut node = sample_registration(1);
         node.disks.push(DiskId::new([9; 16]));
-        apply(&mut rows, &topology::Command::RegisterNode(node.clone()));
+        apply_expecting_success(&mut rows, &topology::Command::RegisterNode(node.clone()));
         let part = NodeOrDisk { node: node.id, disk: None };
         let note = ReachabilityNote { part, says: Reachability::LostIn(0), at: UnixMillis(0) };
-        apply(&mut rows, &topology::Command::NoteReachability(note));
-        (rows, row_of(&node, false))
+        apply_expecting_success(&mut rows, &topology::Command::NoteReachability(note));
+        (rows, row_from_registration(&node, false))
     }
 
-    fn said(rows: &mut MemoryRows, watch: &mut Watch) -> Vec<UnreachableRow> {
-        for command in notes(rows, watch, NOW_MS).expect("reads") {
+    fn commit_reachability_changes(rows: &mut MemoryRows, watch: &mut Watch) -> Vec<UnreachableRow> {
+        for command in reachability_commands(rows, watch, NOW_MS).expect("reads") {
             let Command::Topology(command) = command else { panic!("{command:?}") };
-            apply(rows, &command);
+            apply_expecting_success(rows, &command);
         }
-        unreachable::away(rows).expect("reads")
+        unreachable::unreachable_nodes_and_disks(rows).expect("reads")
     }
 
     #[test]
     fn a_new_leader_that_has_seen_nothing_yet_does_not_say_that_a_lost_node_is_back() {
-        let (mut rows, node) = lost();
-        let before = unreachable::away(&rows).expect("reads");
+        let (mut rows, node) = cluster_with_lost_node();
+        let before = unreachable::unreachable_nodes_and_disks(&rows).expect("reads");
         let mut watch = Watch::default();
-        watch.note(&node, false, &[]);
-        assert_eq!(said(&mut rows, &mut watch), before);
+        watch.record_node_health(&node, false, &[]);
+        assert_eq!(commit_reachability_changes(&mut rows, &mut watch), before);
     }
 
     #[test]
     fn an_answer_from_before_a_node_was_called_lost_does_not_bring_it_back() {
-        let (mut rows, node) = lost();
-        let before = unreachable::away(&rows).expect("reads");
+        let (mut rows, node) = cluster_with_lost_node();
+        let before = unreachable::unreachable_nodes_and_disks(&rows).expect("reads");
         let mut watch = Watch::default();
-        watch.note(&node, true, &[]);
+        watch.record_node_health(&node, true, &[]);
         watch.answered_at_ms.insert(node.id, NOW_MS - 3000);
-        assert_eq!(said(&mut rows, &mut watch), before);
+        assert_eq!(commit_reachability_changes(&mut rows, &mut watch), before);
         watch.answered_at_ms.insert(node.id, NOW_MS + 1000);
-        let later = notes(&rows, &mut watch, NOW_MS + 2000).expect("reads");
+        let later = reachability_commands(&rows, &mut watch, NOW_MS + 2000).expect("reads");
         assert!(matches!(later[..], [Command::Topology(topology::Command::NoteReturn(_))]), "{later:?}");
     }
 
     #[test]
     fn what_was_removed_is_not_missed() {
-        let (_, mut node) = lost();
+        let (_, mut node) = cluster_with_lost_node();
         let mut watch = Watch::default();
-        watch.note(&node, true, &[]);
+        watch.record_node_health(&node, true, &[]);
         node.disks.pop();
         watch.forget_removed(std::slice::from_ref(&node));
         let watched: Vec<_> = watch.well.keys().map(|part| part.disk).collect();
@@ -364,16 +380,16 @@ mod tests {
 
     #[test]
     fn a_disk_that_does_not_come_back_with_its_node_stays_lost() {
-        let (mut rows, node) = lost();
+        let (mut rows, node) = cluster_with_lost_node();
         let (gone, whole) = (node.disks[1].id, NodeOrDisk { node: node.id, disk: None });
         let mut watch = Watch::default();
-        watch.note(&node, true, &[gone]);
+        watch.record_node_health(&node, true, &[gone]);
         watch.answered_at_ms.insert(node.id, NOW_MS + 1);
         for _ in 0..2 {
-            let [row] = said(&mut rows, &mut watch)[..] else { panic!("only the disk is away") };
+            let [row] = commit_reachability_changes(&mut rows, &mut watch)[..] else { panic!("only the disk is away") };
             assert_eq!((row.part, row.lost), (NodeOrDisk { disk: Some(gone), ..whole }, true));
         }
-        watch.note(&node, true, &[]);
-        assert_eq!(said(&mut rows, &mut watch), []);
+        watch.record_node_health(&node, true, &[]);
+        assert_eq!(commit_reachability_changes(&mut rows, &mut watch), []);
     }
 }

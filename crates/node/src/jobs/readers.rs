@@ -16,21 +16,22 @@ const ASK_EVERY: Duration = Duration::from_millis(500);
 /// Long enough for the next request to arrive late.
 const GIVES_WAY_FOR: Duration = Duration::from_millis(900);
 
-pub(super) async fn run(node: Arc<Node>) {
+pub(super) async fn keep_asking_peers_to_yield_to_reads(node: Arc<Node>) {
     loop {
-        let awaited = node.engine.lines().awaited().await;
-        let peers = node.directory.others(node.id);
+        let awaited = node.engine.lines().wait_for_cross_district_demand().await;
+        let peers = node.directory.other_nodes_not_removed(node.id);
         let sources = peers.iter().filter(|peer| awaited.contains(&peer.id));
-        let has_queue =
-            sources.flat_map(|peer| node.channels.shards(peer.id, &peer.peer_address)).any(|to| to.line().has_queue());
+        let has_queue = sources
+            .flat_map(|peer| node.channels.shard_links(peer.id, &peer.peer_address))
+            .any(|to| to.line().has_queueing_delay());
         if !has_queue {
             sleep(ASK_EVERY).await;
             continue;
         }
         let awaited_node_ids = awaited.iter().chain([&node.id]).map(|id| id.0).collect();
         let request = &PingRequest { awaited_node_ids, ..PingRequest::default() };
-        give_way(&node, &request.awaited_node_ids);
-        let callers = peers.iter().filter(|peer| peer.kind.serves());
+        slow_transfers_for_readers(&node, &request.awaited_node_ids);
+        let callers = peers.iter().filter(|peer| peer.kind.serves_catalogue());
         let clients: Vec<_> = callers.filter_map(|peer| node.meta_client(peer)).collect();
         let asking = join_all(clients.into_iter().map(|mut client| async move { client.ping(request.clone()).await }));
         let _ = tokio::join!(timeout(ASK_EVERY, asking), sleep(ASK_EVERY));
@@ -38,15 +39,15 @@ pub(super) async fn run(node: Arc<Node>) {
 }
 
 /// Slows this node's transfers over the lines of those nodes for a moment.
-pub(crate) fn give_way(node: &Node, awaited: &[u64]) {
+pub(crate) fn slow_transfers_for_readers(node: &Node, awaited: &[u64]) {
     let lines: BTreeSet<_> = awaited.iter().filter_map(|id| Some(node.directory.node(NodeId(*id))?.district)).collect();
     let Some(own) = node.directory.node(node.id).filter(|_| !lines.is_empty()) else { return };
-    for peer in node.directory.others(node.id) {
+    for peer in node.directory.other_nodes_not_removed(node.id) {
         if peer.district != own.district
             && (lines.contains(&own.district) || lines.contains(&peer.district))
-            && let Ok(links) = node.channels.shards(peer.id, &peer.peer_address)
+            && let Ok(links) = node.channels.shard_links(peer.id, &peer.peer_address)
         {
-            links.line().give_way(GIVES_WAY_FOR);
+            links.line().yield_to_first_chunks(GIVES_WAY_FOR);
         }
     }
 }

@@ -14,20 +14,20 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const AGAIN: Duration = Duration::from_secs(5);
 
 pub(super) async fn run(site: Arc<Site>) {
-    disks::each(&site, |disk| work(Arc::clone(&site), disk)).await;
+    disks::run_work_on_each_disk_forever(&site, |disk| keep_repairing_disk(Arc::clone(&site), disk)).await;
 }
 
-async fn work(site: Arc<Site>, disk: DiskId) {
-    let mut repairer = Repairer::new(site.keeper(), disk);
+async fn keep_repairing_disk(site: Arc<Site>, disk: DiskId) {
+    let mut repairer = Repairer::new(site.keeper_of_all_disks(), disk);
     let asked = Arc::clone(&site);
-    let busy = move || asked.is_busy();
+    let busy = move || asked.is_busy_with_uploads_or_reads();
     loop {
-        if !site.settled.is_known() || disks::in_service(&site, disk).is_none() {
+        if !site.settled.is_rollback_ruled_out() || disks::stat_if_in_service(&site, disk).is_none() {
             tokio::time::sleep(INTERVAL).await;
             continue;
         }
-        match repairer.round(&site.engine, &busy).await {
-            Ok(mended) if mended.tried > 0 => metrics::mended(mended.shards, mended.bytes),
+        match repairer.repair_round(&site.engine, &busy).await {
+            Ok(mended) if mended.tried > 0 => metrics::count_repairs(mended.shards, mended.bytes),
             Ok(_) => tokio::time::sleep(INTERVAL).await,
             Err(refusal) => {
                 tracing::info!(%disk, error = %refusal, "repair waits for the cluster");

@@ -34,7 +34,7 @@ pub(super) async fn run(node: Arc<Node>, config: Config) {
     let Ok(secrets) = node.catalog.secrets() else { return std::future::pending().await };
     let mut failed: u64 = 0;
     loop {
-        let outcome = look(&node, &config, &secrets.ring).await;
+        let outcome = fetch_keys_and_advance_rotation(&node, &config, &secrets.ring).await;
         failed = if outcome.is_ok() { 0 } else { failed + 1 };
         if let Err(error) = &outcome
             && failed.is_multiple_of(TRIES_TOLD)
@@ -46,73 +46,81 @@ pub(super) async fn run(node: Arc<Node>, config: Config) {
 }
 
 /// Does the work that is due, and returns the delay until the next round.
-async fn look(node: &Node, config: &Config, ring: &KeyRing) -> anyhow::Result<Duration> {
-    let due = rotation::due_to(&*node.catalog.read_here()?, node.id)?;
+async fn fetch_keys_and_advance_rotation(node: &Node, config: &Config, ring: &KeyRing) -> anyhow::Result<Duration> {
+    let due = rotation::keys_node_should_hold(&*node.catalog.read_here()?, node.id)?;
     for keys in &due {
         if ring.find(keys).is_none() {
-            obtain(node, config, ring, keys).await?;
+            obtain_key(node, config, ring, keys).await?;
         }
     }
-    let step = if node.leads() { rotation::next(&*node.catalog.read_here()?, ring)? } else { None };
+    let step = if node.is_leader() { rotation::next_step(&*node.catalog.read_here()?, ring)? } else { None };
     let Some(step) = step else { return Ok(INTERVAL) };
-    let command = Command::StepKeys(Box::new(signed(node, step).await?));
+    let command = Command::StepKeys(Box::new(collect_signatures(node, step).await?));
     node.catalog.submit(Actor::Node(node.id), command.into(), None).await?;
     Ok(BATCH_GAP)
 }
 
 /// Obtains a key from a file that an operator has brought, or from another voter.
-async fn obtain(node: &Node, config: &Config, ring: &KeyRing, keys: &NewKeys) -> anyhow::Result<()> {
+async fn obtain_key(node: &Node, config: &Config, ring: &KeyRing, keys: &NewKeys) -> anyhow::Result<()> {
     let own = config.clone();
-    let stored = tokio::task::spawn_blocking(move || key_files::read(&own)).await??;
-    let mut found = stored.into_iter().find(|kek| key_ring::public(kek) == *keys);
-    let others = node.directory.others(node.id);
+    let stored = tokio::task::spawn_blocking(move || key_files::read_rotated_keys(&own)).await??;
+    let mut found = stored.into_iter().find(|kek| key_ring::public_identifiers(kek) == *keys);
+    let others = node.directory.other_nodes_not_removed(node.id);
     let mut asked: FuturesUnordered<_> =
-        others.iter().filter(|other| other.voter).map(|voter| fetch(node, voter, ring, keys)).collect();
+        others.iter().filter(|other| other.voter).map(|voter| fetch_key_from_voter(node, voter, ring, keys)).collect();
     while found.is_none()
         && let Some(answer) = asked.next().await
     {
         found = answer;
     }
-    let (kek, guard) = (found.ok_or_else(|| key_ring::not_here(keys))?, config.keys.guard.clone());
+    let kek = found.ok_or_else(|| key_ring::missing_key_refusal(keys))?;
+    let guard = config.keys.guard.clone();
     // The key must be durable before this voter signs that it holds it.
-    let kek = tokio::task::spawn_blocking(move || key_files::put(&guard, &kek).map(|()| kek)).await??;
+    let kek = tokio::task::spawn_blocking(move || key_files::store_rotated_key(&guard, &kek).map(|()| kek)).await??;
     tracing::info!(name = %kek.id(), "this voter holds a new key-encryption key");
     ring.add(kek);
     Ok(())
 }
 
 /// Fetches the key from one voter, and checks that it is the approved one.
-async fn fetch(node: &Node, voter: &NodeRow, ring: &KeyRing, keys: &NewKeys) -> Option<KeyEncryptionKey> {
-    let held = ring.held();
+async fn fetch_key_from_voter(
+    node: &Node,
+    voter: &NodeRow,
+    ring: &KeyRing,
+    keys: &NewKeys,
+) -> Option<KeyEncryptionKey> {
+    let held = ring.held_keys();
     let held_key_ids = held.iter().map(|kek| kek.id().as_bytes().to_vec().into()).collect();
     let request = FetchKeyRequest { key_id: keys.kek.to_vec().into(), held_key_ids };
     let answer = tokio::time::timeout(DEADLINE, node.meta_client(voter)?.fetch_key(request)).await.ok()?.ok()?;
     let wrapped = minicbor::decode(&answer.get_ref().wrapped_key).ok()?;
-    held.iter().find_map(|kek| wrap::unwrap_kek(kek, &wrapped)).filter(|kek| key_ring::public(kek) == *keys)
+    held.iter().find_map(|kek| wrap::unwrap_kek(kek, &wrapped)).filter(|kek| key_ring::public_identifiers(kek) == *keys)
 }
 
 /// Asks all voters at once, until a majority has signed.
-async fn signed(node: &Node, step: SignedRotationStep) -> anyhow::Result<StepKeys> {
-    let policy = policies::current(&*node.catalog.read_here()?)?.context("there is no cluster")?;
-    let (policy, nodes) = (Policy::parse_canonical(&policy)?, node.directory.nodes());
+async fn collect_signatures(node: &Node, step: SignedRotationStep) -> anyhow::Result<StepKeys> {
+    let policy = policies::current_policy_text(&*node.catalog.read_here()?)?.context("there is no cluster")?;
+    let policy = Policy::parse_canonical(&policy)?;
+    let nodes = node.directory.nodes();
     let mut asked: FuturesUnordered<_> =
-        nodes.iter().filter(|row| row.voter).map(|voter| signature(node, voter, &step)).collect();
-    let (mut signatures, mut missing) = (Vec::new(), Vec::new());
+        nodes.iter().filter(|row| row.voter).map(|voter| ask_signature(node, voter, &step)).collect();
+    let mut signatures = Vec::new();
+    let mut missing = Vec::new();
     while let Some(answer) = asked.next().await {
         match answer {
             Ok(signature) => signatures.push(signature.to_vec().into()),
             Err(error) => missing.push(format!("{error:#}")),
         }
-        if rotation::is_signed(&policy, &step, &signatures) {
+        if rotation::is_signed_by_majority(&policy, &step, &signatures) {
             return Ok(StepKeys { step: step.clone(), signatures, now: CurrentKeyFacts::default() });
         }
     }
     bail!("most voters have not signed its next step: {}", missing.join("; "))
 }
 
-async fn signature(node: &Node, voter: &NodeRow, step: &SignedRotationStep) -> anyhow::Result<[u8; 64]> {
+async fn ask_signature(node: &Node, voter: &NodeRow, step: &SignedRotationStep) -> anyhow::Result<[u8; 64]> {
     if voter.id == node.id {
-        return Ok(node.catalog.secrets()?.cosigner.sign_statement(&rotation::statement(step)));
+        return Ok(node.catalog.secrets()?.cosigner.sign_statement(&rotation::statement_to_sign(step)));
     }
     let mut client = node.meta_client(voter).context(voter.id)?;
     let asked = client.confirm_key_step(ConfirmKeyStepRequest { step_cbor: encode(step).into() });

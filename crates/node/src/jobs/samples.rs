@@ -24,39 +24,42 @@ const CHANGE_PARTS: u64 = 20;
 
 pub(super) async fn run(node: Arc<Node>) {
     let (began, now_ms) = (Instant::now(), || node.boottime_ms());
-    while began.elapsed() < node.timing.of(FIRST) {
+    while began.elapsed() < node.timing.scale_duration(FIRST) {
         tokio::time::sleep(LOOK).await;
         let nodes = node.directory.nodes();
-        let is_whole = !nodes.is_empty() && nodes.iter().all(|row| node.beats.fresh(row.id, now_ms()).is_some());
-        if is_whole && node.leads() && node.settled.is_known() && node.clocks_read().is_ok_and(|read| !read.is_empty())
+        let is_whole = !nodes.is_empty() && nodes.iter().all(|row| node.beats.fresh_answer(row.id, now_ms()).is_some());
+        if is_whole
+            && node.is_leader()
+            && node.settled.is_rollback_ruled_out()
+            && node.voter_ids_having_clock_reading().is_ok_and(|read| !read.is_empty())
         {
             break;
         }
     }
     loop {
-        if node.settled.is_known()
-            && let Some(sample) = tokio::task::block_in_place(|| note(&node))
-            && node.leads()
+        if node.settled.is_rollback_ruled_out()
+            && let Some(sample) = tokio::task::block_in_place(|| take_and_store_sample(&node))
+            && node.is_leader()
         {
-            note_room(&node, &sample).await;
+            commit_free_space_if_changed(&node, &sample).await;
         }
-        tokio::time::sleep(node.timing.of(INTERVAL)).await;
+        tokio::time::sleep(node.timing.scale_duration(INTERVAL)).await;
     }
 }
 
 /// A sample that fails is a gap in a plot. Other jobs raise the alarm about rows that cannot be read and disks that are
 /// full.
-fn note(node: &Node) -> Option<Sample> {
-    let sample = handlers::sample(node, &*node.metastore.view().rows()).ok()?;
-    if let Err(error) = node.samples.note(&sample) {
+fn take_and_store_sample(node: &Node) -> Option<Sample> {
+    let sample = handlers::take_cluster_metrics_sample(node, &*node.metastore.local_view().rows()).ok()?;
+    if let Err(error) = node.samples.write_sample(&sample) {
         tracing::debug!(%error, "a sample was not kept");
     }
-    node.samples.forecast(sample);
+    node.samples.update_forecast(sample);
     Some(sample)
 }
 
-async fn note_room(node: &Node, &Sample { free_bytes, .. }: &Sample) {
-    let known = DEFAULTS.read(&*node.metastore.view().rows(), &()).ok().flatten().and_then(|row| row.free_bytes);
+async fn commit_free_space_if_changed(node: &Node, &Sample { free_bytes, .. }: &Sample) {
+    let known = DEFAULTS.read(&*node.metastore.local_view().rows(), &()).ok().flatten().and_then(|row| row.free_bytes);
     if known.is_none_or(|known| known.abs_diff(free_bytes) > known / CHANGE_PARTS) {
         // A failure is ignored: the next sample retries, and older rules versions refuse this command.
         let _ = node.catalog.submit(Actor::Node(node.id), Command::from(NoteRoom { free_bytes }).into(), None).await;

@@ -12,23 +12,23 @@ use crate::site::Site;
 const AGAIN: Duration = Duration::from_secs(5);
 
 pub(super) async fn run(site: Arc<Site>) {
-    disks::each(&site, |disk| work(Arc::clone(&site), disk)).await;
+    disks::run_work_on_each_disk_forever(&site, |disk| keep_scrubbing_disk(Arc::clone(&site), disk)).await;
 }
 
-async fn work(site: Arc<Site>, disk: DiskId) {
-    let anew = || Scrubber::new(site.keeper(), disk);
+async fn keep_scrubbing_disk(site: Arc<Site>, disk: DiskId) {
+    let anew = || Scrubber::new(site.keeper_of_all_disks(), disk);
     let mut scrubber = anew();
     let asked = Arc::clone(&site);
-    let busy = move || asked.is_busy();
+    let busy = move || asked.is_busy_with_uploads_or_reads();
     loop {
-        let stat = disks::in_service(&site, disk).filter(|_| site.settled.is_known());
+        let stat = disks::stat_if_in_service(&site, disk).filter(|_| site.settled.is_rollback_ruled_out());
         let Some(stat) = stat else {
             // Reset the scrubber: the disk may come back with fewer shards.
             scrubber = anew();
             tokio::time::sleep(AGAIN).await;
             continue;
         };
-        match scrubber.step(&site.engine, &stat, &busy).await {
+        match scrubber.advance_if_due(&site.engine, &stat, &busy).await {
             Ok(wait) => tokio::time::sleep(wait).await,
             Err(refusal) => {
                 tracing::info!(%disk, error = %refusal, "scrub waits for the cluster");

@@ -29,25 +29,28 @@ const PAUSE_TIMES: u32 = 4;
 /// Footage counts as arriving until nothing was sealed or uploaded for this long.
 const QUIET_SECONDS: u32 = 60;
 
-pub(super) async fn run(node: Arc<Node>) {
+pub(super) async fn keep_carrying_out_disposal_batches(node: Arc<Node>) {
     let mut arrivals = Arrivals { sealed: None, at: Instant::now() };
     loop {
-        let busy = BUSY_SERIES.scan(&*node.metastore.view().rows(), &(), None, 1).unwrap_or_default();
-        let Some((_, series)) = busy.into_iter().next().filter(|_| node.leads()) else {
-            sleep(INTERVAL).await;
-            continue;
+        let busy = BUSY_SERIES.scan(&*node.metastore.local_view().rows(), &(), None, 1).unwrap_or_default();
+        let series = match busy.first() {
+            Some((_, series)) if node.is_leader() => *series,
+            Some(_) | None => {
+                sleep(INTERVAL).await;
+                continue;
+            }
         };
-        let (command, began) =
-            (Box::new(CarryOutSeries { series, disks: Vec::new(), replicas: Vec::new() }), Instant::now());
+        let command = Box::new(CarryOutSeries { series, disks: Vec::new(), replicas: Vec::new() });
+        let began = Instant::now();
         let pause = match node.catalog.submit(Actor::Node(node.id), Command::from(command).into(), None).await {
             Ok(_) => {
-                let seen = look(&*node.metastore.view().rows(), series).ok();
-                arrivals.pause(seen, began.elapsed(), Instant::now())
+                let seen = read_ingest_activity(&*node.metastore.local_view().rows(), series).ok();
+                arrivals.choose_pause_after_batch(seen, began.elapsed(), Instant::now())
             }
             Err(refusal) if refusal.reason.kind() == ErrorKind::TryAgain => INTERVAL,
             Err(refusal) => {
                 tracing::warn!(%series, error = %refusal, "the next batch of a disposal waits");
-                node.timing.of(AFTER_REFUSAL)
+                node.timing.scale_duration(AFTER_REFUSAL)
             }
         };
         sleep(pause).await;
@@ -55,8 +58,8 @@ pub(super) async fn run(node: Arc<Node>) {
 }
 
 /// A number that only seals and removals change while the series is executed, and whether an upload is making progress.
-fn look(rows: &dyn Rows, series: BatchId) -> Result<(u64, bool), Stop> {
-    let disposed = disposal::read(rows, series)?.execution.map_or(0, |execution| execution.disposed);
+fn read_ingest_activity(rows: &dyn Rows, series: BatchId) -> Result<(u64, bool), Stop> {
+    let disposed = disposal::read_batch(rows, series)?.execution.map_or(0, |execution| execution.disposed);
     let since = clock::read(rows)?.t.plus_ms(-1000 * i64::from(QUIET_SECONDS)).to_bytes();
     let is_uploading = !UPLOADS_BY_PROGRESS.scan(rows, &(), Some(&since), 1)?.is_empty();
     Ok((COUNTERS.read(rows, &())?.unwrap_or_default().items + u64::from(disposed), is_uploading))
@@ -70,7 +73,7 @@ struct Arrivals {
 
 impl Arrivals {
     /// The pause after a batch that `took` so long. If `seen` is `None`, footage is assumed to be arriving.
-    fn pause(&mut self, seen: Option<(u64, bool)>, took: Duration, now: Instant) -> Duration {
+    fn choose_pause_after_batch(&mut self, seen: Option<(u64, bool)>, took: Duration, now: Instant) -> Duration {
         if seen.is_none_or(|(sealed, is_uploading)| self.sealed.replace(sealed) != Some(sealed) || is_uploading) {
             self.at = now;
         }
@@ -95,7 +98,8 @@ mod tests {
             (400, Some((8, false)), 1),
             (401, None, 16),
         ] {
-            let told = arrivals.pause(seen, Duration::from_secs(4), start + Duration::from_secs(second));
+            let told =
+                arrivals.choose_pause_after_batch(seen, Duration::from_secs(4), start + Duration::from_secs(second));
             assert_eq!(told, Duration::from_secs(pause), "at {second} s");
         }
     }

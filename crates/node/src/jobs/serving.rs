@@ -17,25 +17,27 @@ const INTERVAL: Duration = Duration::from_millis(200);
 const QUIET: Duration = Duration::from_secs(6);
 const ASK_TIMEOUT: Duration = Duration::from_secs(3);
 
-pub(super) async fn run(node: Arc<Node>, health: HealthReporter) {
+pub(super) async fn keep_reporting_readiness(node: Arc<Node>, health: HealthReporter) {
     let mut said = None;
-    let (mut applied, mut confirmed_at) = (node.metastore.metrics().last_applied, None::<Instant>);
+    let mut applied = node.metastore.metrics().last_applied;
+    let mut confirmed_at = None::<Instant>;
     loop {
         let raft = node.metastore.metrics();
         // In a one-way partition entries still arrive, but no call reaches the leader.
-        let reaches_leader = raft.leader.is_some_and(|id| id == node.id || node.beats.answers(id, node.boottime_ms()));
+        let reaches_leader =
+            raft.leader.is_some_and(|id| id == node.id || node.beats.is_reachable(id, node.boottime_ms()));
         if std::mem::replace(&mut applied, raft.last_applied) != applied && reaches_leader {
             confirmed_at = Some(Instant::now());
-        } else if confirmed_at.is_none_or(|at| at.elapsed() > QUIET) && waits_for(&node).is_none() {
+        } else if confirmed_at.is_none_or(|at| at.elapsed() > QUIET) && why_not_serving(&node).is_none() {
             let asked = tokio::time::timeout(ASK_TIMEOUT, node.metastore.view_linearizable()).await;
             confirmed_at = matches!(asked, Ok(Ok(_))).then(Instant::now);
         }
-        let waits_for = waits_for(&node).or_else(|| confirmed_at.is_none().then(|| msg!("node-without-quorum")));
+        let waits_for = why_not_serving(&node).or_else(|| confirmed_at.is_none().then(|| msg!("node-without-quorum")));
         let serving = waits_for.is_none();
-        node.ready.waits_for(waits_for.as_ref().map(sentence));
-        crate::metrics::ready(serving);
+        node.ready.set_unready_reason(waits_for.as_ref().map(frozen_or_english_text));
+        crate::metrics::set_ready(serving);
         if said != Some(serving) {
-            health.set_service_status("", status(serving)).await;
+            health.set_service_status("", to_serving_status(serving)).await;
             tracing::info!(node_id = %node.id, serving, "node's health");
             said = Some(serving);
         }
@@ -44,26 +46,26 @@ pub(super) async fn run(node: Arc<Node>, health: HealthReporter) {
 }
 
 /// Uses a message's frozen wording if it has one, because `node join` translates that wording.
-fn sentence(message: &Message) -> String {
-    let frozen = message.frozen();
-    if message.id().is_some_and(|id| frozen.starts_with(id)) { message.english() } else { frozen }
+fn frozen_or_english_text(message: &Message) -> String {
+    let frozen = message.render_frozen_wording();
+    if message.id().is_some_and(|id| frozen.starts_with(id)) { message.render_english() } else { frozen }
 }
 
-pub(crate) const fn status(serving: bool) -> ServingStatus {
+pub(crate) const fn to_serving_status(serving: bool) -> ServingStatus {
     if serving { ServingStatus::Serving } else { ServingStatus::NotServing }
 }
 
 /// Why this node does not serve yet; `None` if it can.
-fn waits_for(node: &Node) -> Option<Message> {
+fn why_not_serving(node: &Node) -> Option<Message> {
     if let Some(snapshot) = node.metastore.arriving_snapshot() {
-        return Some(crate::handlers::upgrade::catching_up(node.id, snapshot));
+        return Some(crate::handlers::upgrade::catching_up_message(node.id, snapshot));
     }
-    let view = node.metastore.view();
+    let view = node.metastore.local_view();
     if node.metastore.metrics().leader.is_none() {
         let nodes = node.directory.nodes();
         let voters: Vec<_> = nodes.iter().filter(|row| row.voter).map(|row| row.id.to_string()).collect();
         let voters = voters.join(" ");
-        return Some(if node.history.is_known() {
+        return Some(if node.history.is_raft_state_known_intact() {
             msg!("startup-awaits-voter-quorum", voters)
         } else {
             // A node without metadata asks the voters whether it ever voted.
@@ -73,16 +75,18 @@ fn waits_for(node: &Node) -> Option<Message> {
     if !CLUSTER.read(&*view.rows(), &()).is_ok_and(|row| row.is_some()) {
         return Some(msg!("startup-receiving-metadata"));
     }
-    if !node.settled.is_known() {
+    if !node.settled.is_rollback_ruled_out() {
         return Some(msg!("startup-checking-metadata"));
     }
-    let (now, facts) = match node.real_time() {
-        Ok(now) => (now, node.certificates[0].facts()),
+    let (now, facts) = match node.agreed_wall_time() {
+        Ok(now) => (now, node.certificates[0].certificate_facts()),
         Err(refusal) => return Some(refusal.message),
     };
     // After a clock jump, the cluster's time does not show whether clients accept the certificate.
-    let is_trusted = node.clock_row().is_ok_and(|clock| clock::trusted(&clock).is_ok());
-    let (name, not_before, not_after) = (facts.subject, facts.not_before, facts.not_after);
+    let is_trusted = node.clock_row().is_ok_and(|clock| clock::require_trusted(&clock).is_ok());
+    let name = facts.subject;
+    let not_before = facts.not_before;
+    let not_after = facts.not_after;
     (is_trusted && !(not_before..=not_after).contains(&now))
         .then(|| msg!("certificate-outside-validity", name, not_before, not_after))
 }

@@ -14,29 +14,29 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const ASK_EVERY: Duration = Duration::from_secs(5);
 
 /// Returns when the node is durably a storage node from its next start on.
-pub(crate) async fn ordered(node: &Node, config: &Config) {
+pub(crate) async fn await_order_and_mark_as_storage_node(node: &Node, config: &Config) {
     loop {
         tokio::time::sleep(INTERVAL).await;
-        let is_told = node.directory.node(node.id).is_some_and(|own| !own.kind.serves());
+        let is_told = node.directory.node(node.id).is_some_and(|own| !own.kind.serves_catalogue());
         // A voter's log may be what a majority rests on.
-        if (!is_told && node.ready.serves()) || node.ready.is_turned_away() || node.metastore.may_lead(node.id) {
+        if (!is_told && node.ready.is_serving()) || node.ready.is_join_refused() || node.metastore.may_lead(node.id) {
             continue;
         }
-        if let Some(roster) = newest_roster(node).await
-            && roster.node(node.id).is_some_and(|own| !own.kind.serves())
+        if let Some(roster) = fetch_roster_from_voter(node).await
+            && roster.node(node.id).is_some_and(|own| !own.kind.serves_catalogue())
         {
-            match kind::put(config, NodeKind::Shedding, roster) {
+            match kind::write_kind_and_roster(config, NodeKind::Shedding, roster) {
                 Ok(()) => return tracing::info!(node_id = %node.id, "this node becomes a storage node"),
                 Err(error) => tracing::error!(error = format!("{error:#}"), "this node cannot give up the catalogue"),
             }
         }
-        tokio::time::sleep(node.timing.of(ASK_EVERY)).await;
+        tokio::time::sleep(node.timing.scale_duration(ASK_EVERY)).await;
     }
 }
 
-async fn newest_roster(node: &Node) -> Option<Roster> {
-    for voter in node.catalogue_nodes().iter().filter(|row| row.voter) {
-        if let Ok(answer) = node.ask(voter, CheckInRequest::default(), ASK_EVERY).await {
+async fn fetch_roster_from_voter(node: &Node) -> Option<Roster> {
+    for voter in node.ranked_steward_candidates().iter().filter(|row| row.voter) {
+        if let Ok(answer) = node.call_peer(voter, CheckInRequest::default(), ASK_EVERY).await {
             return minicbor::decode(&answer.roster_cbor).ok();
         }
     }

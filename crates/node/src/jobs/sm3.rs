@@ -19,11 +19,12 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(60);
 
 pub(super) async fn run(node: Arc<Node>) {
     loop {
-        let (mut after, mut pause) = (None, INTERVAL);
-        while let Some(item) = next(&node, after) {
-            if let Err(refusal) = Box::pin(digest(&node, item)).await {
+        let mut after = None;
+        let mut pause = INTERVAL;
+        while let Some(item) = next_item_without_digest(&node, after) {
+            if let Err(refusal) = Box::pin(compute_and_commit_digest(&node, item)).await {
                 tracing::info!(item_id = %item, error = %refusal, "an SM3 digest waits");
-                pause = node.timing.of(RETRY_INTERVAL);
+                pause = node.timing.scale_duration(RETRY_INTERVAL);
             }
             after = Some(item);
         }
@@ -31,13 +32,13 @@ pub(super) async fn run(node: Arc<Node>) {
     }
 }
 
-fn next(node: &Node, after: Option<ItemId>) -> Option<ItemId> {
-    let rows = node.catalog.read_here().ok().filter(|_| node.leads() && node.settled.is_known())?;
-    sm3::next(&*rows, after).ok()?
+fn next_item_without_digest(node: &Node, after: Option<ItemId>) -> Option<ItemId> {
+    let rows = node.catalog.read_here().ok().filter(|_| node.is_leader() && node.settled.is_rollback_ruled_out())?;
+    sm3::next_queued_item(&*rows, after).ok()?
 }
 
-async fn digest(node: &Node, item: ItemId) -> Result<(), Refusal> {
-    let Some(key) = node.catalog.sm3_key(item).await? else { return Ok(()) };
-    let note = NoteSm3 { item, digest: node.engine.sm3_of(item, key).await? };
+async fn compute_and_commit_digest(node: &Node, item: ItemId) -> Result<(), Refusal> {
+    let Some(key) = node.catalog.unwrap_key_for_sm3(item).await? else { return Ok(()) };
+    let note = NoteSm3 { item, digest: node.engine.compute_sm3(item, key).await? };
     node.catalog.submit(Actor::Node(node.id), Command::Custody(note.into()), None).await.map(drop)
 }

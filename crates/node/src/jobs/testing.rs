@@ -7,7 +7,7 @@ use strongroom_machine::Genesis;
 use strongroom_topology::{ClassRow, DurabilityPolicy, Registration};
 use strongroom_types::{ClusterId, DiskId, KeyHash, NodeId, UnixMillis};
 
-pub(crate) fn registration(node: u8) -> Registration {
+pub(crate) fn sample_registration(node: u8) -> Registration {
     Registration {
         id: NodeId(u64::from(node)),
         district: format!("d{node}").parse().expect("a name"),
@@ -22,7 +22,7 @@ pub(crate) fn registration(node: u8) -> Registration {
     }
 }
 
-pub(crate) fn genesis(nodes: u8) -> Genesis {
+pub(crate) fn sample_genesis(nodes: u8) -> Genesis {
     let cluster = ClusterRow {
         cluster: ClusterId::new([1; 16]),
         trial: true,
@@ -46,5 +46,5 @@ pub(crate) fn genesis(nodes: u8) -> Genesis {
         widest: "2+1".parse().expect("a scheme"),
     };
     let voters = (1..=nodes).map(|node| NodeId(u64::from(node))).collect();
-    Genesis { create, class, nodes: (1..=nodes).map(registration).collect(), voters, extension: None }
+    Genesis { create, class, nodes: (1..=nodes).map(sample_registration).collect(), voters, extension: None }
 }

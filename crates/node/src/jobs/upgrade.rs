@@ -15,15 +15,14 @@ use strongroom_custody::{
 use strongroom_engine::Catalog;
 use strongroom_machine::{
     Command,
-    error::broken,
+    error::internal_refusal,
     rules::{self, hold},
 };
-use strongroom_topology::{NodeState, Registration, read};
-use strongroom_types::{Cite, ErrorKind, Reason, Refusal, limits, msg, rows::RowError};
+use strongroom_topology::{NodeState, read};
+use strongroom_types::{ErrorKind, Refusal, limits, rows::RowError};
 use tokio::time::{Instant, sleep};
 
-use super::join;
-use crate::{handlers, metrics, node::Node};
+use crate::{handlers, jobs::join::submit_own_registration, metrics, node::Node};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The backoff after the rules refused a command: each refusal is a record.
@@ -35,40 +34,26 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// leaves them more than half of the time on any machine.
 const REST: f32 = 1.2;
 
-pub(super) async fn run(node: Arc<Node>, has_joined: Arc<AtomicBool>) {
+pub(super) async fn follow_upgrade_and_export_gauges(node: Arc<Node>, has_joined: Arc<AtomicBool>) {
     let gauges = async {
         loop {
-            if let Err(error) = set_gauges(&node) {
+            if let Err(error) = export_upgrade_and_snapshot_gauges(&node) {
                 tracing::error!(%error, "rows could not be read");
             }
             sleep(2 * INTERVAL).await;
         }
     };
-    tokio::join!(gauges, work(&node, &has_joined));
+    tokio::join!(gauges, keep_syncing_upgrade_and_indexes(&node, &has_joined));
 }
 
-/// Reports this node's registration with a new decision, or else with the newest one of any node.
-pub(crate) async fn report(node: &Node, decision: Option<hold::HoldOrCommit>) -> Result<(), Refusal> {
-    let starting =
-        || Refusal::new(Reason::NoLeader, Cite::NONE, msg!("node-starting"), msg!("hint-retry-or-another-node"));
-    // A registration only adds disks, and those of the node's start may have gone since.
-    let mut registration = Registration { disks: Vec::new(), ..node.registration.clone().ok_or_else(starting)? };
-    if let Some(decision) = decision {
-        decision.note_in(&mut registration);
-    }
-    let said = join::request(node, &registration).map_err(broken)?.ok_or_else(starting)?;
-    let command = Command::NodeSays(said.signed_registration.to_vec().into());
-    node.catalog.submit(Actor::Node(node.id), command, None).await.map(drop)
-}
-
-async fn work(node: &Node, has_joined: &AtomicBool) {
+async fn keep_syncing_upgrade_and_indexes(node: &Node, has_joined: &AtomicBool) {
     let start = Instant::now();
     loop {
         let stepped = async {
             if has_joined.load(Ordering::Relaxed) || start.elapsed() > JOIN_TIMEOUT {
-                follow_hold(node).await?;
+                adopt_newest_rules_decision(node).await?;
             }
-            fill_page(node).await
+            fill_next_index_page(node).await
         };
         let pause = Box::pin(stepped).await.unwrap_or_else(|refusal| {
             tracing::warn!(error = %refusal, "the upgrade does not go on yet");
@@ -78,29 +63,29 @@ async fn work(node: &Node, has_joined: &AtomicBool) {
     }
 }
 
-async fn follow_hold(node: &Node) -> Result<(), Refusal> {
+async fn adopt_newest_rules_decision(node: &Node) -> Result<(), Refusal> {
     let is_outdated = || {
         let rows = node.catalog.read_here()?;
-        let own = read::node(&*rows, node.id).map_err(broken)?.filter(|row| row.state != NodeState::Removed);
-        own.map_or(Ok(false), |own| hold::is_outdated(&*rows, &own).map_err(broken))
+        let own = read::node(&*rows, node.id).map_err(internal_refusal)?.filter(|row| row.state != NodeState::Removed);
+        own.map_or(Ok(false), |own| hold::lacks_newest_decision(&*rows, &own).map_err(internal_refusal))
     };
     if is_outdated()? {
         // The local rows may just be stale, so catch up with the leader and check again.
         node.catalog.read().await?;
         if is_outdated()? {
-            report(node, None).await?;
+            submit_own_registration(node, None).await?;
         }
     }
     Ok(())
 }
 
 /// Returns the pause before the next page. Under older rules, and on a disk that is nearly full, only ticks fill.
-async fn fill_page(node: &Node) -> Result<Duration, Refusal> {
+async fn fill_next_index_page(node: &Node) -> Result<Duration, Refusal> {
     let command = Command::Custody(FillIndex {}.into());
-    let is_due = node.leads() && {
+    let is_due = node.is_leader() && {
         let rows = node.catalog.read_here()?;
-        rules::version(&*rows).map_err(broken)? >= command.rules_version()
-            && !indexes::unfilled(&*rows).map_err(broken)?.is_empty()
+        rules::version_in_force(&*rows).map_err(internal_refusal)? >= command.required_rules_version()
+            && !indexes::list_unfilled(&*rows).map_err(internal_refusal)?.is_empty()
     };
     if !is_due || node.room.free_bytes().into_iter().any(|free| free < limits::METADATA_ROOM_FOR_UPLOADS) {
         return Ok(INTERVAL);
@@ -110,12 +95,12 @@ async fn fill_page(node: &Node) -> Result<Duration, Refusal> {
     Ok(start.elapsed().mul_f32(REST))
 }
 
-fn set_gauges(node: &Node) -> Result<(), RowError> {
-    let view = node.metastore.view();
+fn export_upgrade_and_snapshot_gauges(node: &Node) -> Result<(), RowError> {
+    let view = node.metastore.local_view();
     let rows = view.rows();
     let upgrade = handlers::upgrade::status(node, &*rows)?;
-    metrics::upgrade(rules::version(&*rows)?, &upgrade);
+    metrics::set_upgrade_gauges(rules::version_in_force(&*rows)?, &upgrade);
     let snapshot = node.metastore.arriving_snapshot().unwrap_or_default();
-    metrics::snapshot_left(snapshot.size_bytes.saturating_sub(snapshot.received_bytes));
+    metrics::set_snapshot_left_bytes(snapshot.size_bytes.saturating_sub(snapshot.received_bytes));
     Ok(())
 }

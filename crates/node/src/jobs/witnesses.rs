@@ -19,7 +19,7 @@ use strongroom_engine::Catalog;
 use strongroom_ledger::{Cosignature, SignedCheckpoint, VerifierKey, tree, witness::AddCheckpoint};
 use strongroom_machine::{
     Command,
-    error::{broken, refusal_of},
+    error::{internal_refusal, refusal_from_stop},
     machine::CHECKPOINT,
     witnesses::settled_policy,
 };
@@ -53,50 +53,56 @@ struct Asking {
     shown: Option<(u64, Instant)>,
 }
 
-pub(super) async fn run(node: Arc<Node>) {
+pub(super) async fn keep_collecting_cosignatures(node: Arc<Node>) {
     let mut asking = Asking::default();
     loop {
         tokio::time::sleep(INTERVAL).await;
-        if !node.leads() {
+        if !node.is_leader() {
             asking = Asking::default();
-        } else if let Err(refusal) = Box::pin(asking.round(&node)).await {
+        } else if let Err(refusal) = Box::pin(asking.collect_and_publish_if_due(&node)).await {
             tracing::debug!(error = %refusal, "the witnesses wait");
         }
     }
 }
 
 impl Asking {
-    async fn round(&mut self, node: &Node) -> Result<(), Refusal> {
+    async fn collect_and_publish_if_due(&mut self, node: &Node) -> Result<(), Refusal> {
         let rows = node.catalog.read_here()?;
-        let listed = witnesses::all(&*rows).map_err(broken)?;
+        let listed = witnesses::read_all(&*rows).map_err(internal_refusal)?;
         self.known.retain(|key, _| listed.contains_key(key));
-        let newest = CHECKPOINT.read(&*rows, &()).map_err(broken)?;
+        let newest = CHECKPOINT.read(&*rows, &()).map_err(internal_refusal)?;
         let Some(newest) = newest.filter(|newest| !listed.is_empty() && self.is_due(newest.size)) else {
             return Ok(());
         };
-        let policy = settled_policy(&*rows).map_err(refusal_of)?;
+        let policy = settled_policy(&*rows).map_err(refusal_from_stop)?;
         drop(rows);
-        let signed = SignedCheckpoint::parse_canonical(&newest.note).map_err(broken)?;
+        let signed = SignedCheckpoint::parse_canonical(&newest.note).map_err(internal_refusal)?;
 
         for key in listed.keys() {
             self.known.entry(key.clone()).or_default();
         }
         let mut asked = Vec::new();
         for ((key, row), known) in listed.iter().zip(self.known.values_mut()) {
-            match policy.outside().iter().find(|named| named.to_string() == *key) {
-                None => note(node, NoteWitness { key: key.clone(), standing: WitnessStatus::Gone, seen: 0 }).await?,
+            match policy.outside_witnesses().iter().find(|named| named.to_string() == *key) {
+                None => {
+                    commit_witness_status(
+                        node,
+                        NoteWitness { key: key.clone(), standing: WitnessStatus::Gone, seen: 0 },
+                    )
+                    .await?
+                }
                 Some(_) if known.rests_until.is_some_and(|end| Instant::now() < end) => {}
-                Some(key) => asked.push(Witness { node, key, row, known }.cosignature(&signed)),
+                Some(key) => asked.push(Witness { node, key, row, known }.request_cosignature_record_status(&signed)),
             }
         }
         let mut witnessed = signed.clone();
         for answer in join_all(asked).await {
             if let Some(cosignature) = answer? {
-                witnessed = witnessed.with_cosignature(cosignature).map_err(broken)?;
+                witnessed = witnessed.with_cosignature(cosignature).map_err(internal_refusal)?;
             }
         }
         // Right after a change of voters or keys, the newest checkpoint is still under the previous policy.
-        if witnessed != signed && policy.verify_signed(&witnessed).is_ok() {
+        if witnessed != signed && policy.verify_parsed(&witnessed).is_ok() {
             let publish = Command::PublishCheckpoint(witnessed.to_bytes().into());
             node.catalog.submit(Actor::Node(node.id), publish, None).await?;
         }
@@ -120,23 +126,30 @@ struct Witness<'a> {
 
 impl Witness<'_> {
     /// Asks for a cosignature, and records a change of the witness's standing.
-    async fn cosignature(mut self, signed: &SignedCheckpoint) -> Result<Option<Cosignature>, Refusal> {
+    async fn request_cosignature_record_status(
+        mut self,
+        signed: &SignedCheckpoint,
+    ) -> Result<Option<Cosignature>, Refusal> {
         let start = Instant::now();
-        let answer = self.ask(signed).await?;
+        let answer = self.ask_cosignature(signed).await?;
         // The round waits for every witness, so a slow one gets a longer backoff.
         self.known.rests_until = answer.is_err().then(|| Instant::now() + REST + start.elapsed() * 10);
         let standing = answer.as_ref().map_or_else(|(standing, _)| *standing, |_| WitnessStatus::Cosigns);
-        if self.is_news(standing) {
+        if self.should_record_status(standing) {
             if let Err((_, error)) = &answer {
                 tracing::warn!(witness = %self.key.name(), standing = standing.name(), %error, "a witness does not cosign");
             }
-            note(self.node, NoteWitness { key: self.key.to_string(), standing, seen: self.known.seen }).await?;
+            commit_witness_status(
+                self.node,
+                NoteWitness { key: self.key.to_string(), standing, seen: self.known.seen },
+            )
+            .await?;
             self.known.recorded_at.insert(standing, Instant::now());
         }
         Ok(answer.ok())
     }
 
-    fn is_news(&self, standing: WitnessStatus) -> bool {
+    fn should_record_status(&self, standing: WitnessStatus) -> bool {
         match (self.row.standing, standing) {
             (before, now) if before == now => false,
             (_, WitnessStatus::Cosigns) => true,
@@ -149,7 +162,7 @@ impl Witness<'_> {
     }
 
     /// The cosignature, or the standing of a witness that gives none, with a detail for the log.
-    async fn ask(
+    async fn ask_cosignature(
         &mut self,
         signed: &SignedCheckpoint,
     ) -> Result<Result<Cosignature, (WitnessStatus, String)>, Refusal> {
@@ -159,8 +172,8 @@ impl Witness<'_> {
         for _ in 0..2 {
             let old_size = if self.known.seen <= size { self.known.seen } else { 0 };
             let proof = tree::consistency_proof(&*self.node.catalog.read_here()?, old_size, size);
-            let request = AddCheckpoint { proof: proof.map_err(broken)?, checkpoint: signed.clone() };
-            let reply = match web::post(&url, web::TEXT, request.to_string().into_bytes()).await {
+            let request = AddCheckpoint { proof: proof.map_err(internal_refusal)?, checkpoint: signed.clone() };
+            let reply = match web::post_following_redirects(&url, web::TEXT, request.to_string().into_bytes()).await {
                 Ok(reply) => reply,
                 Err(error) => return Ok(Err((WitnessStatus::Silent, error.to_string()))),
             };
@@ -176,7 +189,7 @@ impl Witness<'_> {
                 (409, Ok(seen)) if seen != old_size => {
                     self.known.seen = seen;
                     // Another leader may have sent the witness a newer checkpoint meanwhile, so reread the ledger.
-                    if seen <= tree::size(&*self.node.catalog.read().await?).map_err(broken)? {
+                    if seen <= tree::size(&*self.node.catalog.read().await?).map_err(internal_refusal)? {
                         continue;
                     }
                     WitnessStatus::RolledBack
@@ -191,6 +204,6 @@ impl Witness<'_> {
     }
 }
 
-async fn note(node: &Node, note: NoteWitness) -> Result<(), Refusal> {
+async fn commit_witness_status(node: &Node, note: NoteWitness) -> Result<(), Refusal> {
     node.catalog.submit(Actor::Node(node.id), Command::Custody(note.into()), None).await.map(drop)
 }

@@ -12,7 +12,7 @@ use strongroom_proto::status::to_refusal;
 use strongroom_types::{ErrorKind, Message, Refusal, msg};
 use tonic::{Code, Status};
 
-use crate::edge::status_of;
+use crate::edge::report_refusal_as_status;
 
 pub(super) struct Error {
     status: Status,
@@ -22,26 +22,26 @@ pub(super) struct Error {
 
 impl Error {
     /// A request that is wrong as HTTP.
-    pub(super) fn invalid(http: StatusCode, message: Message) -> Self {
+    pub(super) fn invalid_request(http: StatusCode, message: Message) -> Self {
         let refusal = Refusal { remedy: msg!("hint-see-openapi"), ..Refusal::invalid(message) };
         Self { http, ..refusal.into() }
     }
 
-    pub(super) fn with(self, name: HeaderName, value: &str) -> Self {
+    pub(super) fn with_header(self, name: HeaderName, value: &str) -> Self {
         Self { header: Some((name, value.to_owned())), ..self }
     }
 
-    pub(super) fn response(self, asked: &HeaderMap) -> Response {
-        let body = self.json(lang(asked)).to_string();
+    pub(super) fn into_localized_response(self, asked: &HeaderMap) -> Response {
+        let body = self.to_json(requested_language(asked)).to_string();
         (self.http, [(header::CONTENT_TYPE, super::JSON)], self.header.map(|header| [header]), body).into_response()
     }
 
-    pub(super) fn json(&self, lang: Lang) -> Value {
+    pub(super) fn to_json(&self, lang: Lang) -> Value {
         let refusal = to_refusal(&self.status);
         let details = tonic_types::pb::Status::decode(self.status.details()).unwrap_or_default().details;
         let detail = |any: prost_types::Any| json!({ "type": any.type_url.rsplit('/').next(), "value": STANDARD_NO_PAD.encode(&any.value) });
         json!({
-            "code": connect(self.status.code()).0,
+            "code": connect_name_and_http_status(self.status.code()).0,
             "message": lang.render(&refusal.message),
             "reason": refusal.reason.name(),
             "remedy": lang.render(&refusal.remedy),
@@ -60,7 +60,7 @@ impl From<Status> for Error {
         let http = match (status.code(), to_refusal(&status).reason.kind()) {
             // The caller's digest is wrong, and nothing of ours is lost.
             (Code::DataLoss, ErrorKind::FixYourRequest) => 400,
-            (code, _) => connect(code).1,
+            (code, _) => connect_name_and_http_status(code).1,
         };
         Self { http: StatusCode::from_u16(http).expect("a status has three digits"), status, header: None }
     }
@@ -68,17 +68,21 @@ impl From<Status> for Error {
 
 impl From<Refusal> for Error {
     fn from(refusal: Refusal) -> Self {
-        status_of(&refusal).into()
+        report_refusal_as_status(&refusal).into()
     }
 }
 
 /// Chinese if the caller names it first.
-pub(super) fn lang(asked: &HeaderMap) -> Lang {
-    if super::text(asked, header::ACCEPT_LANGUAGE).to_ascii_lowercase().starts_with("zh") { Lang::Zh } else { Lang::En }
+pub(super) fn requested_language(asked: &HeaderMap) -> Lang {
+    if super::header_text(asked, header::ACCEPT_LANGUAGE).to_ascii_lowercase().starts_with("zh") {
+        Lang::Zh
+    } else {
+        Lang::En
+    }
 }
 
 /// Connect's name of a code, and its HTTP status. A call that does not exist is no fault of the server, so it is 404.
-const fn connect(code: Code) -> (&'static str, u16) {
+const fn connect_name_and_http_status(code: Code) -> (&'static str, u16) {
     match code {
         Code::Cancelled => ("canceled", 499),
         Code::Ok | Code::Unknown => ("unknown", 500),

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use futures::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use prost::Message as _;
 use strongroom_custody::item::ITEMS;
-use strongroom_machine::error::broken;
+use strongroom_machine::error::internal_refusal;
 use strongroom_net::web;
 use strongroom_proto::{
     access::{ReadRequest, ReadResponse},
@@ -22,37 +22,44 @@ use strongroom_types::{Cite, ItemId, Reason, Refusal, limits, msg};
 use tokio::sync::oneshot;
 use tonic::Status;
 
-use super::{Error, JsonApi, Pieces, calls, text};
-use crate::edge::status_of;
+use super::{Error, JsonApi, Pieces, calls, header_text};
+use crate::edge::report_refusal_as_status;
 
 /// `PUT /uploads/{item}`. The body reaches to the end of the original, and begins where `Content-Range` says or at 0. What
 /// the node has already is passed over, so a caller may always begin too early.
-pub(super) async fn upload(api: &JsonApi, head: &Parts, item: &str, body: Pieces) -> Result<Response, Error> {
-    let item_id = id("itemId", item)?;
+pub(super) async fn handle_upload_put(
+    api: &JsonApi,
+    head: &Parts,
+    item: &str,
+    body: Pieces,
+) -> Result<Response, Error> {
+    let item_id = parse_path_id("itemId", item)?;
     let (start, end) = match head.headers.contains_key(header::CONTENT_RANGE) {
-        true => to_the_end(text(&head.headers, header::CONTENT_RANGE))
-            .ok_or_else(|| Error::invalid(StatusCode::BAD_REQUEST, msg!("http-content-range-invalid")))?,
-        false => (0, text(&head.headers, header::CONTENT_LENGTH).parse().ok()),
+        true => parse_final_content_range(header_text(&head.headers, header::CONTENT_RANGE))
+            .ok_or_else(|| Error::invalid_request(StatusCode::BAD_REQUEST, msg!("http-content-range-invalid")))?,
+        false => (0, header_text(&head.headers, header::CONTENT_LENGTH).parse().ok()),
     };
     // A form's boundaries would become part of the original.
-    if text(&head.headers, header::CONTENT_TYPE).to_ascii_lowercase().starts_with("multipart/") {
+    if header_text(&head.headers, header::CONTENT_TYPE).to_ascii_lowercase().starts_with("multipart/") {
         let message = msg!("http-content-type-wrong", wanted = "application/octet-stream");
-        return Err(Error::invalid(StatusCode::UNSUPPORTED_MEDIA_TYPE, message));
+        return Err(Error::invalid_request(StatusCode::UNSUPPORTED_MEDIA_TYPE, message));
     }
     let (accept, accepted) = oneshot::channel();
     let wanted = async { accepted.await.map_err(|_| Status::aborted("the upload was not accepted")) };
     let (mut body, mut accept) = (Some(body), Some(accept));
-    let data =
-        stream::once(wanted).map_ok(move |wanted| data(body.take().expect("it comes once"), (start, end), wanted));
+    let data = stream::once(wanted)
+        .map_ok(move |wanted| body_from_offset(body.take().expect("it comes once"), (start, end), wanted));
     let parts = stream::iter([Ok(upload_request::Part::Header(UploadHeader { item_id }))]).chain(data.try_flatten());
     let messages = parts.map_ok(|part| UploadRequest { part: Some(part) }.encode_to_vec().into());
-    let mut answers = api.call(head, UploadRequest::PATH, messages).await?;
+    let mut answers = api.call_grpc(head, UploadRequest::PATH, messages).await?;
     while let Some(answer) = answers.message().await? {
         match rpc::decode::<UploadResponse>(answer)?.part {
             Some(Part::Accepted(it)) => drop(accept.take().map(|accept| accept.send(it.offset_bytes))),
             Some(Part::Received(received)) => {
                 // An upload that has ended takes nothing more, whatever was sent.
-                let Some(end) = end.filter(|end| *end != received.size_bytes) else { return calls::json(&received) };
+                let Some(end) = end.filter(|end| *end != received.size_bytes) else {
+                    return calls::json_response(&received);
+                };
                 let message = msg!("http-upload-ended", size = received.size_bytes, end);
                 return Err(
                     Refusal::new(Reason::DigestMismatch, Cite::NONE, message, msg!("hint-http-upload-anew")).into()
@@ -66,16 +73,21 @@ pub(super) async fn upload(api: &JsonApi, head: &Parts, item: &str, body: Pieces
 
 /// The body from `wanted` on. It fails unless it has that position and its announced end, since a stream that ends
 /// normally ends the original.
-fn data(
+fn body_from_offset(
     body: impl Stream<Item = Result<Bytes, Status>> + Send + Unpin,
     (start, end): (u64, Option<u64>),
     wanted: u64,
 ) -> impl Stream<Item = Result<upload_request::Part, Status>> + Send {
     let misplaced = move |offset: u64| {
         let message = msg!("upload-offset-mismatch", offset, expected = wanted);
-        status_of(&Refusal::new(Reason::OutOfOrder, Cite::NONE, message, msg!("hint-resume-upload-at-offset")))
+        report_refusal_as_status(&Refusal::new(
+            Reason::OutOfOrder,
+            Cite::NONE,
+            message,
+            msg!("hint-resume-upload-at-offset"),
+        ))
     };
-    let other_length = || status_of(&Refusal::invalid(msg!("http-content-range-invalid")));
+    let other_length = || report_refusal_as_status(&Refusal::invalid(msg!("http-content-range-invalid")));
     stream::try_unfold((body, start, Bytes::new()), move |(mut body, mut at, mut held)| async move {
         while held.is_empty() && start <= wanted {
             match body.try_next().await? {
@@ -97,7 +109,7 @@ fn data(
 }
 
 /// Start and end of `bytes START-LAST/SIZE`, if that is the end of the original.
-fn to_the_end(range: &str) -> Option<(u64, Option<u64>)> {
+fn parse_final_content_range(range: &str) -> Option<(u64, Option<u64>)> {
     let (range, size) = range.strip_prefix("bytes ")?.split_once('/')?;
     let (start, last) = range.split_once('-')?;
     let (start, last, size): (u64, u64, u64) = (start.parse().ok()?, last.parse().ok()?, size.parse().ok()?);
@@ -106,23 +118,32 @@ fn to_the_end(range: &str) -> Option<(u64, Option<u64>)> {
 
 /// `GET /sessions/{session}/items/{item}`, with one `Range` or none. A read that fails halfway breaks the connection off
 /// before `Content-Length`.
-pub(super) async fn read(api: &JsonApi, head: &Parts, session: &str, item: &str) -> Result<Response, Error> {
-    let (session_id, item_id) = (id("sessionId", session)?, id("itemId", item)?);
-    api.admit(head).await?;
-    let row =
-        ITEMS.read(&*api.edge.node.engine.catalog().read().await?, &convert::fixed::<ItemId>("itemId", &item_id)?);
+pub(super) async fn handle_footage_get(
+    api: &JsonApi,
+    head: &Parts,
+    session: &str,
+    item: &str,
+) -> Result<Response, Error> {
+    let (session_id, item_id) = (parse_path_id("sessionId", session)?, parse_path_id("itemId", item)?);
+    api.admit_caller(head).await?;
+    let row = ITEMS.read(
+        &*api.edge.node.engine.catalog().read().await?,
+        &convert::parse_fixed_bytes::<ItemId>("itemId", &item_id)?,
+    );
     // The caller learns nothing of it unless `Read` lets them read.
-    let (size, version) =
-        row.map_err(broken)?.map(|row| (row.original.size_bytes, row.original.sha256.to_string())).unwrap_or_default();
-    let asked = Some(text(&head.headers, header::RANGE)).filter(|asked| !asked.is_empty());
-    let range = web::range(asked, size);
+    let (size, version) = row
+        .map_err(internal_refusal)?
+        .map(|row| (row.original.size_bytes, row.original.sha256.to_string()))
+        .unwrap_or_default();
+    let asked = Some(header_text(&head.headers, header::RANGE)).filter(|asked| !asked.is_empty());
+    let range = web::parse_range(asked, size);
     let (offset_bytes, length_bytes) = range.as_ref().map_or((size, 0), |range| (range.start, range.end - range.start));
     let request = ReadRequest { session_id, item_id, offset_bytes, length_bytes, with_progress: false }.encode_to_vec();
-    let mut answers = api.call(head, ReadRequest::PATH, stream::iter([Ok(request.into())])).await?;
+    let mut answers = api.call_grpc(head, ReadRequest::PATH, stream::iter([Ok(request.into())])).await?;
     let first = answers.message().await?;
     let Some(range) = range else {
-        let error = Error::invalid(StatusCode::RANGE_NOT_SATISFIABLE, msg!("http-range-invalid", size));
-        return Err(error.with(header::CONTENT_RANGE, &format!("bytes */{size}")));
+        let error = Error::invalid_request(StatusCode::RANGE_NOT_SATISFIABLE, msg!("http-range-invalid", size));
+        return Err(error.with_header(header::CONTENT_RANGE, &format!("bytes */{size}")));
     };
     let data = stream::iter(first.map(Ok))
         .chain(answers)
@@ -140,13 +161,13 @@ pub(super) async fn read(api: &JsonApi, head: &Parts, session: &str, item: &str)
 }
 
 /// An id of 16 bytes in a path: as hex digits, as people see it, or in base64, as JSON has it.
-fn id(field: &str, text: &str) -> Result<Bytes, Error> {
+fn parse_path_id(field: &str, text: &str) -> Result<Bytes, Error> {
     let escapes =
         [("%2B", "-"), ("%2b", "-"), ("+", "-"), ("%2F", "_"), ("%2f", "_"), ("%3D", ""), ("%3d", ""), ("=", "")];
     let plain = escapes.iter().fold(text.to_owned(), |text, (escaped, plain)| text.replace(escaped, plain));
     let bytes = hex::decode(text).ok().filter(|bytes| bytes.len() == 16).or_else(|| URL_SAFE_NO_PAD.decode(plain).ok());
     let bytes = bytes.filter(|bytes| bytes.len() == 16).map(Bytes::from);
-    bytes.ok_or_else(|| Error::invalid(StatusCode::BAD_REQUEST, msg!("http-id-invalid", field)))
+    bytes.ok_or_else(|| Error::invalid_request(StatusCode::BAD_REQUEST, msg!("http-id-invalid", field)))
 }
 
 #[cfg(test)]
@@ -154,23 +175,26 @@ mod tests {
     use super::*;
 
     /// The offsets and bytes that are passed on; none if the stream fails.
-    async fn sent(range: (u64, Option<u64>), wanted: u64) -> Option<Vec<(u64, Bytes)>> {
+    async fn collect_body_from_offset(range: (u64, Option<u64>), wanted: u64) -> Option<Vec<(u64, Bytes)>> {
         let body = stream::iter(["abc", "", "def"].map(|piece| Ok(Bytes::from(piece))));
         let part = |part| match part {
             upload_request::Part::Data(it) => (it.offset_bytes, it.data),
             other => panic!("{other:?}"),
         };
-        data(body, range, wanted).map_ok(part).try_collect().await.ok()
+        body_from_offset(body, range, wanted).map_ok(part).try_collect().await.ok()
     }
 
     #[tokio::test]
     async fn an_upload_passes_over_what_is_there_and_never_ends_at_a_wrong_place() {
-        assert_eq!(sent((0, None), 0).await, Some(vec![(0, "abc".into()), (3, "def".into())]));
-        assert_eq!(sent((10, Some(16)), 14).await, Some(vec![(14, "ef".into())]));
-        assert_eq!(sent((0, None), 6).await, Some(Vec::new()));
+        assert_eq!(collect_body_from_offset((0, None), 0).await, Some(vec![(0, "abc".into()), (3, "def".into())]));
+        assert_eq!(collect_body_from_offset((10, Some(16)), 14).await, Some(vec![(14, "ef".into())]));
+        assert_eq!(collect_body_from_offset((0, None), 6).await, Some(Vec::new()));
         for (range, wanted) in [((0, None), 7), ((1, Some(7)), 0), ((0, Some(7)), 0), ((0, Some(5)), 0)] {
-            assert_eq!(sent(range, wanted).await, None, "{range:?} from {wanted}");
+            assert_eq!(collect_body_from_offset(range, wanted).await, None, "{range:?} from {wanted}");
         }
-        assert_eq!(["bytes 4-9/10", "bytes 4-8/10", "bytes 4-9/*"].map(to_the_end), [Some((4, Some(10))), None, None]);
+        assert_eq!(
+            ["bytes 4-9/10", "bytes 4-8/10", "bytes 4-9/*"].map(parse_final_content_range),
+            [Some((4, Some(10))), None, None]
+        );
     }
 }

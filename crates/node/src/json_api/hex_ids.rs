@@ -11,22 +11,22 @@ const FIXED: [(usize, &[&str]); 2] = [
     (32, &["sha256", "blake3", "key_hash", "digest", "copies", "erased", "receiver_key", "root"]),
 ];
 
-pub(super) fn read(mut message: DynamicMessage) -> DynamicMessage {
-    in_message(&mut message);
+pub(super) fn with_hex_ids_decoded(mut message: DynamicMessage) -> DynamicMessage {
+    decode_in_message(&mut message);
     message
 }
 
-fn in_message(message: &mut DynamicMessage) {
+fn decode_in_message(message: &mut DynamicMessage) {
     for (field, value) in message.fields_mut() {
         let fixed = FIXED.iter().find(|(_, names)| names.iter().any(|name| field.name().ends_with(name)));
-        in_value(value, fixed.map(|(length, _)| *length));
+        decode_in_value(value, fixed.map(|(length, _)| *length));
     }
 }
 
-fn in_value(value: &mut Value, length: Option<usize>) {
+fn decode_in_value(value: &mut Value, length: Option<usize>) {
     match value {
-        Value::Message(message) => in_message(message),
-        Value::List(values) => values.iter_mut().for_each(|value| in_value(value, length)),
+        Value::Message(message) => decode_in_message(message),
+        Value::List(values) => values.iter_mut().for_each(|value| decode_in_value(value, length)),
         Value::Bytes(bytes) if length.is_some_and(|length| 2 * bytes.len() == 3 * length) => {
             if let Ok(meant) = hex::decode(BASE64_STANDARD.encode(&*bytes)) {
                 *bytes = meant.into();

@@ -6,9 +6,10 @@ use prost_reflect::{FieldDescriptor, FileDescriptor, Kind, MessageDescriptor, Me
 use serde_json::{Map, Value, json};
 use strongroom_proto::DECISION_HEADER;
 
-use super::{DESCRIPTORS, JSON, services};
+use super::{JSON, client_service_descriptors};
+use crate::descriptors::DESCRIPTORS;
 
-pub(super) static DOCUMENT: LazyLock<String> = LazyLock::new(|| document().to_string());
+pub(super) static DOCUMENT: LazyLock<String> = LazyLock::new(|| build_document().to_string());
 
 /// The comment before each declaration, by its file and its path in that.
 static COMMENTS: LazyLock<HashMap<(String, Vec<i32>), String>> = LazyLock::new(|| {
@@ -26,17 +27,19 @@ const ABOUT: &str = "Every call of the cluster as HTTP and JSON, by the Connect 
     identity, as over gRPC. Bytes and ids are base64, and numbers of 64 bits are strings. Repeat a call with the same \
     idempotencyKey at any node where an error says retry. With Accept-Language: zh, errors are in Chinese.";
 
-pub(super) fn document() -> Value {
+pub(super) fn build_document() -> Value {
     let (mut paths, mut schemas, mut tags) = (Map::new(), Map::new(), Vec::new());
-    for service in services() {
-        tags.push(json!({ "name": service.name(), "description": comment(&service.parent_file(), service.path()) }));
+    for service in client_service_descriptors() {
+        tags.push(
+            json!({ "name": service.name(), "description": proto_comment(&service.parent_file(), service.path()) }),
+        );
         for method in service.methods() {
-            let post = operation(&method, &mut schemas);
+            let post = build_operation(&method, &mut schemas);
             paths.insert(format!("/{}/{}", service.full_name(), method.name()), json!({ "post": post }));
         }
     }
-    paths.extend(footage());
-    schemas.insert("Error".to_owned(), error());
+    paths.extend(footage_paths());
+    schemas.insert("Error".to_owned(), error_schema());
     json!({
         "openapi": "3.0.3",
         "info": { "title": "Strongroom", "version": env!("CARGO_PKG_VERSION"), "description": ABOUT },
@@ -44,16 +47,16 @@ pub(super) fn document() -> Value {
         "paths": paths,
         "components": {
             "schemas": schemas,
-            "responses": { "Error": { "description": "A refusal or a failure.", "content": { JSON: { "schema": link("Error") } } } },
+            "responses": { "Error": { "description": "A refusal or a failure.", "content": { JSON: { "schema": schema_reference("Error") } } } },
         },
     })
 }
 
-fn operation(method: &MethodDescriptor, schemas: &mut Map<String, Value>) -> Value {
+fn build_operation(method: &MethodDescriptor, schemas: &mut Map<String, Value>) -> Value {
     let is_stream = method.is_client_streaming() || method.is_server_streaming();
-    let mut content = |of: MessageDescriptor| match (message(&of, schemas), is_stream) {
+    let mut content = |of: MessageDescriptor| match (register_message_schema(&of, schemas), is_stream) {
         (schema, false) => json!({ JSON: { "schema": schema } }),
-        (schema, true) => json!({ "application/connect+json": { "schema": binary(), "x-envelopes": schema } }),
+        (schema, true) => json!({ "application/connect+json": { "schema": binary_schema(), "x-envelopes": schema } }),
     };
     let signature = json!({
         "name": DECISION_HEADER, "in": "header", "schema": { "type": "string", "format": "byte" },
@@ -62,20 +65,20 @@ fn operation(method: &MethodDescriptor, schemas: &mut Map<String, Value>) -> Val
     json!({
         "operationId": method.name(),
         "tags": [method.parent_service().name()],
-        "description": comment(&method.parent_file(), method.path()),
+        "description": proto_comment(&method.parent_file(), method.path()),
         "parameters": Vec::from_iter(method.input().get_field_by_name("idempotency_key").map(|_| signature)),
         "requestBody": { "required": true, "content": content(method.input()) },
-        "responses": answers(json!({ "200": { "description": "The answer.", "content": content(method.output()) } })),
+        "responses": with_default_error_response(json!({ "200": { "description": "The answer.", "content": content(method.output()) } })),
     })
 }
 
 /// The two paths that carry plain bytes.
-fn footage() -> [(String, Value); 2] {
+fn footage_paths() -> [(String, Value); 2] {
     let text = json!({ "type": "string" });
     let id = |name| json!({ "name": name, "in": "path", "required": true, "schema": text, "description": "Hex digits or base64." });
     let header = |name, about| json!({ "name": name, "in": "header", "schema": text, "description": about });
-    let bytes = json!({ "application/octet-stream": { "schema": binary() } });
-    let received = json!({ JSON: { "schema": link("ingest.v1.UploadReceived") } });
+    let bytes = json!({ "application/octet-stream": { "schema": binary_schema() } });
+    let received = json!({ JSON: { "schema": schema_reference("ingest.v1.UploadReceived") } });
     let put = json!({
         "operationId": "UploadBytes",
         "tags": ["IngestService"],
@@ -83,14 +86,14 @@ fn footage() -> [(String, Value); 2] {
             idempotencyKey gives committedBytes: send from there. Then call Seal with the length and the SHA-256.",
         "parameters": [id("itemId"), header("Content-Range", "bytes FIRST-LAST/SIZE, where the body does not begin at 0.")],
         "requestBody": { "content": bytes },
-        "responses": answers(json!({ "200": { "description": "All is durable.", "content": received } })),
+        "responses": with_default_error_response(json!({ "200": { "description": "All is durable.", "content": received } })),
     });
     let get = json!({
         "operationId": "ReadBytes",
         "tags": ["AccessService"],
         "description": "Read with plain bytes, within a session that BeginCopyOut or BeginView began.",
         "parameters": [id("sessionId"), id("itemId"), header("Range", "bytes=FIRST-LAST; one range at most.")],
-        "responses": answers(json!({
+        "responses": with_default_error_response(json!({
             "200": { "description": "The original.", "content": bytes },
             "206": { "description": "The range.", "content": bytes },
         })),
@@ -101,12 +104,12 @@ fn footage() -> [(String, Value); 2] {
     ]
 }
 
-fn answers(mut good: Value) -> Value {
+fn with_default_error_response(mut good: Value) -> Value {
     good["default"] = json!({ "$ref": "#/components/responses/Error" });
     good
 }
 
-fn error() -> Value {
+fn error_schema() -> Value {
     let text = |about| json!({ "type": "string", "description": about });
     let detail = json!({ "type": "object", "properties": { "type": text("A message's name."), "value": text("Its protobuf in base64.") } });
     json!({
@@ -129,35 +132,35 @@ fn error() -> Value {
 }
 
 /// Adds a message and all that it holds to the schemas, and returns the link to it.
-fn message(of: &MessageDescriptor, schemas: &mut Map<String, Value>) -> Value {
+fn register_message_schema(of: &MessageDescriptor, schemas: &mut Map<String, Value>) -> Value {
     let name = of.full_name().trim_start_matches("strongroom.");
     if !schemas.contains_key(name) {
         // A message may hold itself.
         schemas.insert(name.to_owned(), Value::Null);
-        let fields: Map<_, _> = of.fields().map(|one| (one.json_name().to_owned(), field(&one, schemas))).collect();
-        schemas[name] =
-            json!({ "type": "object", "description": comment(&of.parent_file(), of.path()), "properties": fields });
+        let fields: Map<_, _> =
+            of.fields().map(|one| (one.json_name().to_owned(), field_schema(&one, schemas))).collect();
+        schemas[name] = json!({ "type": "object", "description": proto_comment(&of.parent_file(), of.path()), "properties": fields });
     }
-    link(name)
+    schema_reference(name)
 }
 
-fn field(of: &FieldDescriptor, schemas: &mut Map<String, Value>) -> Value {
+fn field_schema(of: &FieldDescriptor, schemas: &mut Map<String, Value>) -> Value {
     let mut schema = match of.kind() {
         Kind::Message(entry) if of.is_map() => {
-            json!({ "type": "object", "additionalProperties": kind(&entry.map_entry_value_field().kind(), schemas) })
+            json!({ "type": "object", "additionalProperties": schema_for_kind(&entry.map_entry_value_field().kind(), schemas) })
         }
-        one if of.is_list() => json!({ "type": "array", "items": kind(&one, schemas) }),
+        one if of.is_list() => json!({ "type": "array", "items": schema_for_kind(&one, schemas) }),
         // Nothing may stand beside a link.
-        one @ Kind::Message(_) => json!({ "allOf": [kind(&one, schemas)] }),
-        one => kind(&one, schemas),
+        one @ Kind::Message(_) => json!({ "allOf": [schema_for_kind(&one, schemas)] }),
+        one => schema_for_kind(&one, schemas),
     };
-    schema["description"] = comment(&of.parent_file(), of.path()).into();
+    schema["description"] = proto_comment(&of.parent_file(), of.path()).into();
     schema
 }
 
-fn kind(of: &Kind, schemas: &mut Map<String, Value>) -> Value {
+fn schema_for_kind(of: &Kind, schemas: &mut Map<String, Value>) -> Value {
     match of {
-        Kind::Message(of) => message(of, schemas),
+        Kind::Message(of) => register_message_schema(of, schemas),
         Kind::Enum(of) => {
             json!({ "type": "string", "enum": of.values().map(|value| value.name().to_owned()).collect::<Vec<_>>() })
         }
@@ -174,15 +177,15 @@ fn kind(of: &Kind, schemas: &mut Map<String, Value>) -> Value {
     }
 }
 
-fn binary() -> Value {
+fn binary_schema() -> Value {
     json!({ "type": "string", "format": "binary" })
 }
 
-fn link(name: &str) -> Value {
+fn schema_reference(name: &str) -> Value {
     json!({ "$ref": format!("#/components/schemas/{name}") })
 }
 
-fn comment(file: &FileDescriptor, path: &[i32]) -> &'static str {
+fn proto_comment(file: &FileDescriptor, path: &[i32]) -> &'static str {
     COMMENTS.get(&(file.name().to_owned(), path.to_vec())).map_or("", String::as_str)
 }
 
@@ -194,14 +197,14 @@ mod tests {
 
     #[test]
     fn every_call_has_a_name_of_its_own_and_every_link_leads_somewhere() {
-        let document = document();
+        let document = build_document();
         let calls = document["paths"]
             .as_object()
             .expect("paths")
             .values()
             .flat_map(|path| path.as_object().expect("methods").values());
         let names: Vec<_> = calls.map(|call| call["operationId"].as_str().expect("a name")).collect();
-        assert_eq!(names.len(), services().map(|service| service.methods().len()).sum::<usize>() + 2);
+        assert_eq!(names.len(), client_service_descriptors().map(|service| service.methods().len()).sum::<usize>() + 2);
         assert_eq!(names.iter().collect::<BTreeSet<_>>().len(), names.len());
         for link in DOCUMENT.split("\"$ref\":\"#").skip(1).filter_map(|rest| rest.split('"').next()) {
             assert!(document.pointer(link).is_some_and(Value::is_object), "{link}");

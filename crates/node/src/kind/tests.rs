@@ -26,8 +26,8 @@ const GOING: [&str; 7] = [
 ];
 const STAYING: [&str; 2] = ["keys/clock", "disk0/segments/1.seg"];
 
-fn genesis() -> Genesis {
-    let genesis = testing::genesis(3);
+fn genesis_with_profile() -> Genesis {
+    let genesis = testing::sample_genesis(3);
     Genesis { create: CreateCluster { profiles: vec!["the agency".to_owned()], ..genesis.create }, ..genesis }
 }
 
@@ -36,33 +36,33 @@ struct FormerVoter(TempDir);
 impl FormerVoter {
     fn new() -> Self {
         let home = Self(tempfile::tempdir().expect("a folder"));
-        GOING.iter().chain(&STAYING).for_each(|name| home.write(name, b"bytes"));
-        home.write("node.toml", CONFIG.as_bytes());
-        home.write("genesis.cbor", &genesis().to_bytes());
+        GOING.iter().chain(&STAYING).for_each(|name| home.write_home_file(name, b"bytes"));
+        home.write_home_file("node.toml", CONFIG.as_bytes());
+        home.write_home_file("genesis.cbor", &genesis_with_profile().to_bytes());
         home
     }
 
-    fn path(&self, name: &str) -> PathBuf {
+    fn path_in_home(&self, name: &str) -> PathBuf {
         self.0.path().join("home").join(name)
     }
 
-    fn write(&self, name: &str, bytes: &[u8]) {
-        fs::create_dir_all(self.path(name).parent().expect("a parent")).expect("creates");
-        fs::write(self.path(name), bytes).expect("writes");
+    fn write_home_file(&self, name: &str, bytes: &[u8]) {
+        fs::create_dir_all(self.path_in_home(name).parent().expect("a parent")).expect("creates");
+        fs::write(self.path_in_home(name), bytes).expect("writes");
     }
 
-    fn config(&self) -> Config {
-        Config::load(&self.path("node.toml")).expect("a configuration")
+    fn load_config(&self) -> Config {
+        Config::load(&self.path_in_home("node.toml")).expect("a configuration")
     }
 
-    fn is_told(&self) {
-        put(&self.config(), NodeKind::Shedding, Roster::default()).expect("writes");
+    fn mark_as_shedding(&self) {
+        write_kind_and_roster(&self.load_config(), NodeKind::Shedding, Roster::default()).expect("writes");
     }
 
-    fn starts_as_storage(&self) -> bool {
-        let is_storage = is_storage_node(&self.config()).expect("reads");
+    fn start_and_shed_if_storage(&self) -> bool {
+        let is_storage = is_storage_node(&self.load_config()).expect("reads");
         if is_storage {
-            shed(&self.config()).expect("sheds");
+            convert_to_storage_node(&self.load_config()).expect("sheds");
         }
         is_storage
     }
@@ -72,87 +72,101 @@ impl FormerVoter {
 fn a_start_finishes_the_shedding_that_a_crash_broke_off() {
     for gone in 0..=GOING.len() {
         let home = FormerVoter::new();
-        assert!(!home.starts_as_storage());
-        home.is_told();
-        GOING[..gone].iter().for_each(|name| fs::remove_file(home.path(name)).expect("was there"));
-        assert!(home.starts_as_storage());
-        assert!(!GOING.iter().any(|name| home.path(name).exists()), "after {gone} files");
-        assert!(STAYING.iter().all(|name| home.path(name).exists()));
-        assert_eq!((home.config().keys.voter, leftovers(&home.config()).expect("lists")), (None, Vec::new()));
+        assert!(!home.start_and_shed_if_storage());
+        home.mark_as_shedding();
+        GOING[..gone].iter().for_each(|name| fs::remove_file(home.path_in_home(name)).expect("was there"));
+        assert!(home.start_and_shed_if_storage());
+        assert!(!GOING.iter().any(|name| home.path_in_home(name).exists()), "after {gone} files");
+        assert!(STAYING.iter().all(|name| home.path_in_home(name).exists()));
+        assert_eq!(
+            (home.load_config().keys.voter, leftover_key_and_metadata_paths(&home.load_config()).expect("lists")),
+            (None, Vec::new())
+        );
     }
 }
 
 #[test]
 fn only_the_clusters_whole_genesis_file_makes_a_catalogue_node_again() {
     let home = FormerVoter::new();
-    home.is_told();
-    assert!(home.starts_as_storage());
-    let short = fs::read(home.path("genesis.cbor")).expect("reads");
-    let kept = Genesis::from_own_bytes(&short).expect("a genesis");
-    assert_eq!((kept.digest(), kept.create.profiles.len()), (genesis().digest(), 0));
-    for wrong in [short, testing::genesis(3).to_bytes(), Vec::new()] {
-        assert!(take_catalogue(&home.config(), &wrong).is_err() && home.starts_as_storage());
+    home.mark_as_shedding();
+    assert!(home.start_and_shed_if_storage());
+    let short = fs::read(home.path_in_home("genesis.cbor")).expect("reads");
+    let kept = Genesis::from_bytes_maybe_nameless(&short).expect("a genesis");
+    assert_eq!((kept.digest(), kept.create.profiles.len()), (genesis_with_profile().digest(), 0));
+    for wrong in [short, testing::sample_genesis(3).to_bytes(), Vec::new()] {
+        assert!(become_catalogue_node(&home.load_config(), &wrong).is_err() && home.start_and_shed_if_storage());
     }
-    take_catalogue(&home.config(), &genesis().to_bytes()).expect("takes");
-    assert!(!home.starts_as_storage());
-    assert_eq!(fs::read(home.path("genesis.cbor")).expect("reads"), genesis().to_bytes());
-    assert!(!run::own_row(&home.config(), &genesis(), None).expect("a row").voter, "it starts without a voter's keys");
+    become_catalogue_node(&home.load_config(), &genesis_with_profile().to_bytes()).expect("takes");
+    assert!(!home.start_and_shed_if_storage());
+    assert_eq!(fs::read(home.path_in_home("genesis.cbor")).expect("reads"), genesis_with_profile().to_bytes());
+    assert!(
+        !crate::home::own_node_row(&home.load_config(), &genesis_with_profile(), None).expect("a row").voter,
+        "it starts without a voter's keys"
+    );
 }
 
 #[test]
 fn what_may_be_needed_elsewhere_is_reported_and_not_deleted() {
     let home = FormerVoter::new();
     let left = ["data/meta-before-restore", "../kek"];
-    home.write("data/meta-before-restore/state/CURRENT", b"newer records");
-    home.write("../kek", b"shared");
-    home.write("node.toml", CONFIG.replace("keys/kek", "../kek").as_bytes());
-    home.is_told();
-    assert!(home.starts_as_storage());
-    assert_eq!(leftovers(&home.config()).expect("lists"), left.map(|name| home.path(name).display().to_string()));
+    home.write_home_file("data/meta-before-restore/state/CURRENT", b"newer records");
+    home.write_home_file("../kek", b"shared");
+    home.write_home_file("node.toml", CONFIG.replace("keys/kek", "../kek").as_bytes());
+    home.mark_as_shedding();
+    assert!(home.start_and_shed_if_storage());
+    assert_eq!(
+        leftover_key_and_metadata_paths(&home.load_config()).expect("lists"),
+        left.map(|name| home.path_in_home(name).display().to_string())
+    );
 
-    home.write(GOING[1], b"metadata that a restore has put here");
-    assert!(!home.starts_as_storage() && home.path(GOING[1]).exists());
+    home.write_home_file(GOING[1], b"metadata that a restore has put here");
+    assert!(!home.start_and_shed_if_storage() && home.path_in_home(GOING[1]).exists());
 }
 
 #[test]
 fn a_voter_that_joined_as_a_storage_node_keeps_its_keys_when_its_data_folder_is_lost() {
-    let (home, mut first) = (FormerVoter::new(), genesis());
+    let (home, mut first) = (FormerVoter::new(), genesis_with_profile());
     first.nodes[1].kind = NodeKind::Storage;
-    home.write("genesis.cbor", &first.to_bytes());
-    fs::remove_dir_all(home.path("data")).expect("was there");
-    assert!(!home.starts_as_storage() && home.path("keys/kek").exists());
+    home.write_home_file("genesis.cbor", &first.to_bytes());
+    fs::remove_dir_all(home.path_in_home("data")).expect("was there");
+    assert!(!home.start_and_shed_if_storage() && home.path_in_home("keys/kek").exists());
 
-    home.write("node.toml", CONFIG.replace(r#"key-encryption-key = "keys/kek", log = "keys/log", "#, "").as_bytes());
-    assert!(home.starts_as_storage(), "without a voter's keys it starts as what it joined as");
+    home.write_home_file(
+        "node.toml",
+        CONFIG.replace(r#"key-encryption-key = "keys/kek", log = "keys/log", "#, "").as_bytes(),
+    );
+    assert!(home.start_and_shed_if_storage(), "without a voter's keys it starts as what it joined as");
 }
 
 #[test]
 fn a_founding_voter_that_was_a_storage_node_needs_no_voters_keys_when_its_data_folder_is_lost() {
     for has_catalogue_again in [false, true] {
         let home = FormerVoter::new();
-        let votes = || run::own_row(&home.config(), &genesis(), None).expect("a row").voter;
-        mark_former_storage(&home.config());
+        let votes =
+            || crate::home::own_node_row(&home.load_config(), &genesis_with_profile(), None).expect("a row").voter;
+        mark_former_storage(&home.load_config());
         assert!(votes(), "it has never been one");
-        home.is_told();
-        mark_former_storage(&home.config());
-        assert!(home.starts_as_storage());
+        home.mark_as_shedding();
+        mark_former_storage(&home.load_config());
+        assert!(home.start_and_shed_if_storage());
         if has_catalogue_again {
-            take_catalogue(&home.config(), &genesis().to_bytes()).expect("takes");
+            become_catalogue_node(&home.load_config(), &genesis_with_profile().to_bytes()).expect("takes");
         }
-        fs::remove_dir_all(home.path("data")).expect("was there");
+        fs::remove_dir_all(home.path_in_home("data")).expect("was there");
         assert!(!votes());
-        assert_eq!(home.starts_as_storage(), !has_catalogue_again);
+        assert_eq!(home.start_and_shed_if_storage(), !has_catalogue_again);
     }
 }
 
 #[test]
 fn a_restore_has_a_storage_node_forget_the_voters_of_the_lost_history() {
     let home = FormerVoter::new();
-    put(&home.config(), NodeKind::Shedding, Roster { changes: 2, ..Roster::default() }).expect("writes");
-    assert_eq!(shed(&home.config()).expect("sheds").changes, 2);
-    crate::offline::forget_peers(&home.config()).expect("forgets");
-    assert!(home.starts_as_storage());
-    assert_eq!(shed(&home.config()).expect("sheds"), Roster::default());
+    write_kind_and_roster(&home.load_config(), NodeKind::Shedding, Roster { changes: 2, ..Roster::default() })
+        .expect("writes");
+    assert_eq!(convert_to_storage_node(&home.load_config()).expect("sheds").changes, 2);
+    crate::offline::forget_peers(&home.load_config()).expect("forgets");
+    assert!(home.start_and_shed_if_storage());
+    assert_eq!(convert_to_storage_node(&home.load_config()).expect("sheds"), Roster::default());
 }
 
 #[test]

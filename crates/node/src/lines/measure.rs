@@ -14,33 +14,34 @@ const JITTER: Duration = Duration::from_millis(5);
 /// The bytes sent to each peer and received from it, over five seconds.
 pub(super) type Meters = BTreeMap<NodeId, [Meter<6>; 2]>;
 
-pub(super) fn report(node: &Node, meters: &mut Meters) -> PingLines {
+pub(super) fn measure_own_report(node: &Node, meters: &mut Meters) -> PingLines {
     let nodes = node.directory.nodes();
     let living = || nodes.iter().filter(|row| row.state != NodeState::Removed);
     let home = living().find(|row| row.id == node.id).map(|row| &row.district);
     let mut districts = BTreeMap::new();
     for peer in living().filter(|row| Some(&row.district) != home) {
-        let Some(calls) = calls_to(node, peer, meters) else { continue };
-        districts.entry(&peer.district).and_modify(|sum| add(sum, &calls)).or_insert(calls);
+        let Some(calls) = measure_calls_to_peer(node, peer, meters) else { continue };
+        districts.entry(&peer.district).and_modify(|sum| add_peer_to_district(sum, &calls)).or_insert(calls);
     }
-    let wanted = node.engine.lines().wanted();
+    let wanted = node.engine.lines().lines_with_work();
     let wanted = wanted.iter().filter_map(|district| living().find(|row| row.district == *district));
     PingLines {
         districts: districts.into_values().collect(),
         wanted_node_ids: wanted.map(|row| row.id.0).collect(),
-        uploaders: node.engine.uploaders(),
+        uploaders: node.engine.uploader_tags(),
     }
 }
 
 /// None for a peer that does not answer: its last round trip says nothing about the line now.
-fn calls_to(node: &Node, peer: &NodeRow, meters: &mut Meters) -> Option<PingDistrict> {
-    let (state, now_ms) = (node.channels.shards(peer.id, &peer.peer_address).ok()?.line().state(), node.boottime_ms());
+fn measure_calls_to_peer(node: &Node, peer: &NodeRow, meters: &mut Meters) -> Option<PingDistrict> {
+    let (state, now_ms) =
+        (node.channels.shard_links(peer.id, &peer.peer_address).ok()?.line().state(), node.boottime_ms());
     let [sent, received] = meters.entry(peer.id).or_default();
-    sent.note(now_ms, state.sent_bytes);
-    received.note(now_ms, state.received_bytes);
-    let [sent, received] = [sent, received].map(|meter| meter.per(1000).unwrap_or(0).div_ceil(1000 / 8));
+    sent.note_total(now_ms, state.sent_bytes);
+    received.note_total(now_ms, state.received_bytes);
+    let [sent, received] = [sent, received].map(|meter| meter.growth_per_period(1000).unwrap_or(0).div_ceil(1000 / 8));
     let round_trip_ms = state.round_trip.map_or(0, |time| time.as_micros().div_ceil(1000));
-    node.beats.answers(peer.id, now_ms).then(|| PingDistrict {
+    node.beats.is_reachable(peer.id, now_ms).then(|| PingDistrict {
         node_id: peer.id.0,
         sent_kbit_per_second: sent,
         received_kbit_per_second: received,
@@ -51,7 +52,7 @@ fn calls_to(node: &Node, peer: &NodeRow, meters: &mut Meters) -> Option<PingDist
 }
 
 /// The quickest peer stands for its district, because another may only be busy.
-fn add(sum: &mut PingDistrict, peer: &PingDistrict) {
+fn add_peer_to_district(sum: &mut PingDistrict, peer: &PingDistrict) {
     sum.sent_kbit_per_second += peer.sent_kbit_per_second;
     sum.received_kbit_per_second += peer.received_kbit_per_second;
     sum.round_trip_ms = [sum.round_trip_ms, peer.round_trip_ms].into_iter().filter(|ms| *ms > 0).min().unwrap_or(0);

@@ -11,7 +11,7 @@ use strongroom_proto::{
 };
 use strongroom_types::{DistrictName, NodeId};
 
-use super::{FREE, FULL, UNKNOWN};
+use crate::line_states::{FREE, FULL, UNKNOWN};
 
 /// A line on which every ping takes this long is full, even if no shard tries it any more.
 const CHOKED_MS: u32 = 250;
@@ -28,22 +28,24 @@ pub(super) struct Reports {
 type Paths<'a> = Vec<(&'a DistrictName, PingDistrict)>;
 
 impl Reports {
-    pub(super) fn district(&self, node_id: u64) -> Option<&DistrictName> {
+    pub(super) fn district_of_node(&self, node_id: u64) -> Option<&DistrictName> {
         self.districts.get(&NodeId(node_id))
     }
 
-    pub(super) fn of_others(&self, own: NodeId) -> impl Iterator<Item = &PingLines> {
+    pub(super) fn reports_of_others(&self, own: NodeId) -> impl Iterator<Item = &PingLines> {
         self.told.iter().filter(move |(id, _)| **id != own).filter_map(|(_, told)| told.as_ref())
     }
 
     /// Each line, by district. A lone district has none.
-    pub(super) fn lines(&self) -> Vec<LineStatus> {
-        let all = self.paths();
-        let strained: BTreeMap<_, _> = all.iter().map(|(district, paths)| (*district, strained(paths))).collect();
+    pub(super) fn line_statuses(&self) -> Vec<LineStatus> {
+        let all = self.paths_by_district();
+        let strained: BTreeMap<_, _> =
+            all.iter().map(|(district, paths)| (*district, count_districts_with_strained_path(paths))).collect();
         let line = |(district, paths): (&&DistrictName, &Paths<'_>)| {
-            let reports = self.told.iter().any(|(id, told)| told.is_some() && self.district(id.0) == Some(*district));
+            let reports =
+                self.told.iter().any(|(id, told)| told.is_some() && self.district_of_node(id.0) == Some(*district));
             if !reports || paths.is_empty() {
-                return unknown(district.as_str());
+                return unknown_status(district.as_str());
             }
             let calls = || paths.iter().map(|(_, calls)| calls);
             let bits =
@@ -56,17 +58,19 @@ impl Reports {
                 in_bits_per_second: Some(bits(|calls| calls.received_kbit_per_second)),
                 partial: self.told.values().any(Option::is_none),
                 round_trip_ms: calls().map(|calls| i64::from(calls.round_trip_ms)).filter(|ms| *ms > 0).min(),
-                ..unknown(district.as_str())
+                ..unknown_status(district.as_str())
             }
         };
         if all.len() > 1 { all.iter().map(line).collect() } else { Vec::new() }
     }
 
-    fn paths(&self) -> BTreeMap<&DistrictName, Paths<'_>> {
+    fn paths_by_district(&self) -> BTreeMap<&DistrictName, Paths<'_>> {
         let mut paths: BTreeMap<_, _> = self.districts.values().map(|district| (district, Vec::new())).collect();
         for (id, told) in &self.told {
             for calls in told.iter().flat_map(|told| &told.districts) {
-                let Some((near, far)) = self.district(id.0).zip(self.district(calls.node_id)) else { continue };
+                let Some((near, far)) = self.district_of_node(id.0).zip(self.district_of_node(calls.node_id)) else {
+                    continue;
+                };
                 let mut mirrored = *calls;
                 std::mem::swap(&mut mirrored.sent_kbit_per_second, &mut mirrored.received_kbit_per_second);
                 paths.entry(near).or_default().push((far, *calls));
@@ -77,11 +81,11 @@ impl Reports {
     }
 }
 
-pub(super) fn unknown(district: &str) -> LineStatus {
+pub(super) fn unknown_status(district: &str) -> LineStatus {
     LineStatus { district: district.to_owned(), state: UNKNOWN.to_owned(), ..LineStatus::default() }
 }
 
 /// To how many districts the path is full or delayed.
-fn strained(paths: &Paths<'_>) -> usize {
+fn count_districts_with_strained_path(paths: &Paths<'_>) -> usize {
     paths.iter().filter(|(_, calls)| calls.full || calls.delayed).map(|(far, _)| far).collect::<BTreeSet<_>>().len()
 }

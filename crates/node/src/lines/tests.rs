@@ -3,9 +3,10 @@
 use strongroom_proto::peer::PingDistrict;
 
 use super::*;
+use crate::line_states::{FREE, UNKNOWN};
 
 /// Node n stands in district dn. `change` gets each node's number and its calls to another.
-fn town(districts: u64, change: impl Fn(u64, &mut PingDistrict)) -> Reports {
+fn reports_for_districts(districts: u64, change: impl Fn(u64, &mut PingDistrict)) -> Reports {
     let mut reports = Reports::default();
     for id in 1..=districts {
         let idle = |node_id| PingDistrict { node_id, round_trip_ms: 20, ..PingDistrict::default() };
@@ -17,21 +18,22 @@ fn town(districts: u64, change: impl Fn(u64, &mut PingDistrict)) -> Reports {
     reports
 }
 
-fn states(reports: &Reports) -> Vec<String> {
-    reports.lines().into_iter().map(|line| line.state).collect()
+fn line_states(reports: &Reports) -> Vec<String> {
+    reports.line_statuses().into_iter().map(|line| line.state).collect()
 }
 
 #[test]
 fn a_byte_leaves_by_one_line_and_enters_by_another() {
-    let reports = town(3, |id, calls| {
+    let reports = reports_for_districts(3, |id, calls| {
         if id == 1 {
             (calls.sent_kbit_per_second, calls.received_kbit_per_second) = (5, calls.node_id);
         }
     });
-    let rates: Vec<_> = reports.lines().iter().map(|it| (it.out_bits_per_second(), it.in_bits_per_second())).collect();
+    let rates: Vec<_> =
+        reports.line_statuses().iter().map(|it| (it.out_bits_per_second(), it.in_bits_per_second())).collect();
     assert_eq!(rates, [(10_000, 5000), (2000, 5000), (3000, 5000)]);
-    assert!(reports.lines().iter().all(|line| line.round_trip_ms == Some(20) && !line.partial));
-    assert_eq!(town(1, |_, _| {}).lines(), []);
+    assert!(reports.line_statuses().iter().all(|line| line.round_trip_ms == Some(20) && !line.partial));
+    assert_eq!(reports_for_districts(1, |_, _| {}).line_statuses(), []);
 }
 
 #[test]
@@ -42,49 +44,52 @@ fn the_end_with_more_strained_paths_is_full() {
         (vec![(1, 2)], None, [FULL, FULL, FREE]),
         (vec![], Some((1, 2)), [FREE; 3]),
     ] {
-        let reports = town(3, |id, calls| {
+        let reports = reports_for_districts(3, |id, calls| {
             (calls.full, calls.delayed) = (full.contains(&(id, calls.node_id)), delayed == Some((id, calls.node_id)));
         });
-        assert_eq!(states(&reports), expected, "{full:?} {delayed:?}");
+        assert_eq!(line_states(&reports), expected, "{full:?} {delayed:?}");
     }
 }
 
 #[test]
 fn a_line_that_is_too_slow_for_any_shard_is_full() {
-    let reports = town(3, |id, calls| {
+    let reports = reports_for_districts(3, |id, calls| {
         if id == 3 || calls.node_id == 3 {
             (calls.round_trip_ms, calls.delayed) = (369, true);
         }
     });
-    assert_eq!(states(&reports), [FREE, FREE, FULL]);
+    assert_eq!(line_states(&reports), [FREE, FREE, FULL]);
 }
 
 #[test]
 fn a_district_that_reports_nothing_is_unknown_and_the_other_rates_are_partial() {
-    let mut reports = town(3, |_, _| {});
+    let mut reports = reports_for_districts(3, |_, _| {});
     reports.told.insert(NodeId(3), None);
-    assert_eq!(states(&reports), [FREE, FREE, UNKNOWN]);
-    assert_eq!((reports.lines()[0].partial, reports.lines()[2].out_bits_per_second), (true, None));
+    assert_eq!(line_states(&reports), [FREE, FREE, UNKNOWN]);
+    assert_eq!((reports.line_statuses()[0].partial, reports.line_statuses()[2].out_bits_per_second), (true, None));
 }
 
 #[test]
 fn only_other_nodes_lessen_a_share() {
-    let mut reports = town(3, |_, _| {});
+    let mut reports = reports_for_districts(3, |_, _| {});
     for told in reports.told.values_mut().flatten().take(2) {
         (told.wanted_node_ids, told.uploaders) = (vec![3, 99], vec![7]);
     }
     let limit = BandwidthLimit { bits_per_second: 480_000, hours: None };
-    let of = |(own, line)| share(&reports, NodeId(own), &reports.districts[&NodeId(line)], limit);
+    let of = |(own, line)| share_of_limit(&reports, NodeId(own), &reports.districts[&NodeId(line)], limit);
     assert_eq!([(1, 3), (3, 3), (1, 2)].map(of), [30_000, 20_000, 60_000]);
-    assert_eq!(uploaders_elsewhere(&reports, NodeId(1)), HashMap::from([(7, 1)]));
+    assert_eq!(other_node_counts_by_uploader(&reports, NodeId(1)), HashMap::from([(7, 1)]));
 }
 
 #[test]
 fn a_line_is_a_concern_once_it_has_been_full_for_long_without_a_real_break() {
     let lines = Lines::default();
     let concerns = |is_full, now_ms| {
-        lines.note(town(2, |_, calls| calls.full = is_full).lines(), now_ms);
-        lines.concerns().len()
+        lines.store_lines_and_return_removed(
+            reports_for_districts(2, |_, calls| calls.full = is_full).line_statuses(),
+            now_ms,
+        );
+        lines.full_line_concerns().len()
     };
     assert!((0..CONCERN_MS).step_by(10_000).all(|now_ms| concerns(now_ms != 50_000, now_ms) == 0));
     assert_eq!(concerns(true, CONCERN_MS), 2);

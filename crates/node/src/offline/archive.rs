@@ -24,7 +24,7 @@ use strongroom_metastore::{backup::PartName, catalog::MachineApplier, offline::R
 use strongroom_topology::{self as topology, read};
 use strongroom_types::{NodeId, msg, rows::Rows};
 
-use super::{MetadataExtent, backup::BackupWithKey, refused};
+use super::{MetadataExtent, backup::BackupWithKey, refusal_to_error};
 
 /// The inputs of a restore plan.
 pub struct RestoreInputs<'a> {
@@ -47,15 +47,15 @@ pub struct PlannedRestore {
     pub archives: Vec<ArchiveRow>,
 }
 
-/// The metadata in a folder that `strongroom_archive::layout::download` has filled.
-pub fn source(
+/// The metadata in a folder that `strongroom_archive::layout::download_tables` has filled.
+pub fn open_backup_folder(
     folder: &Path,
     kek: &KeyEncryptionKey,
 ) -> anyhow::Result<BackupWithKey<impl Fn(&PartName) -> io::Result<File> + use<>>> {
     let (folder, path): (PathBuf, _) = (folder.to_owned(), folder.join(CONTENTS));
     let contents = fs::read(&path).with_context(|| msg!("path-unreadable", path).into_error())?;
     Ok(BackupWithKey {
-        key: BackupKey::of(kek),
+        key: BackupKey::derive(kek),
         contents,
         part: move |name: &PartName| File::open(folder.join(hex::encode(name))),
     })
@@ -63,37 +63,42 @@ pub fn source(
 
 /// Unpacks and verifies `metadata` in the empty folder `scratch`, where it stays unencrypted, and runs `look` on it.
 /// The voters must have signed it, and `kek` must unwrap its item keys.
-pub fn examine<T>(
+pub fn with_verified_unpacked_rows<T>(
     (metadata, genesis): (&Path, &Path),
     scratch: &Path,
     kek: &KeyEncryptionKey,
     look: impl FnOnce(&mut dyn Rows, MetadataExtent) -> T,
 ) -> anyhow::Result<T> {
     let (node, absent) = (NodeId(1), || msg!("node-metadata-absent").into_error());
-    source(metadata, kek)?.unpack(genesis, node, scratch)?;
-    let replica =
-        Replica::open(&super::backup::settings_in(scratch, node), Arc::new(MachineApplier))?.with_context(absent)?;
-    let newest = super::held(&replica)?.with_context(absent)?;
-    replica.at_end(|rows| super::opens_items(rows, kek).map(|()| look(rows, newest)))?
+    open_backup_folder(metadata, kek)?.unpack(genesis, node, scratch)?;
+    let replica = Replica::open(&super::backup::metastore_config_in(scratch, node), Arc::new(MachineApplier))?
+        .with_context(absent)?;
+    let newest = super::metadata_extent(&replica)?.with_context(absent)?;
+    replica.read_at_log_end(|rows| super::check_key_unwraps_items(rows, kek).map(|()| look(rows, newest)))?
 }
 
-/// Makes the plan from the rows that [`examine`] provides.
-pub fn plan(rows: &mut dyn Rows, newest: MetadataExtent, wanted: &RestoreInputs<'_>) -> anyhow::Result<PlannedRestore> {
+/// Makes the plan from the rows that [`with_verified_unpacked_rows`] provides.
+pub fn plan_restore(
+    rows: &mut dyn Rows,
+    newest: MetadataExtent,
+    wanted: &RestoreInputs<'_>,
+) -> anyhow::Result<PlannedRestore> {
     let no_cluster = || msg!("metadata-without-cluster").into_error();
-    let last = read::nodes(rows)?.iter().map(|node| node.id.0).fold(admission::last_number(rows)?, u64::max);
+    let last = read::nodes(rows)?.iter().map(|node| node.id.0).fold(admission::highest_node_number(rows)?, u64::max);
     let machines: Vec<_> =
         (last + 1..).map(NodeId).zip(wanted.requests.iter().map(|request| request.to_bytes().into())).collect();
     let mut voters: Vec<_> = wanted.voters.iter().map(|position| machines[*position].0).collect();
     voters.sort_unstable();
-    let (head, people) = (tree::head(rows)?, restore::people(rows).map_err(refused)?);
-    let before = Policy::parse_canonical(&policies::current(rows)?.with_context(no_cluster)?)?;
+    let head = tree::head(rows)?;
+    let people = restore::prove_signer_registrations(rows).map_err(refusal_to_error)?;
+    let before = Policy::parse_canonical(&policies::current_policy_text(rows)?.with_context(no_cluster)?)?;
     let origin = CLUSTER.read(rows, &())?.with_context(no_cluster)?.origin;
     // These rows are thrown away.
-    for registration in restore::registrations_of(&origin, &machines).map_err(refused)? {
-        topology::apply(rows, &topology::Command::RegisterNode(registration))?.map_err(refused)?;
+    for registration in restore::new_machine_registrations(&origin, &machines).map_err(refusal_to_error)? {
+        topology::apply(rows, &topology::Command::RegisterNode(registration))?.map_err(refusal_to_error)?;
     }
-    let key = RestorePlan::key_of(&machines, &head.root);
-    let log = restore::log_key(before.origin(), wanted.kek, key.as_str()).map_err(refused)?;
+    let key = RestorePlan::derive_idempotency_key(&machines, &head.root);
+    let log = restore::derive_log_key(before.origin(), wanted.kek, key.as_str()).map_err(refusal_to_error)?;
     // Volume numbers and upload epochs are skipped once per `TERMS_LEFT_OUT` terms, so round up to give every known
     // history a whole step.
     let known_terms =
@@ -106,7 +111,9 @@ pub fn plan(rows: &mut dyn Rows, newest: MetadataExtent, wanted: &RestoreInputs<
         size: head.size,
         root: head.root,
         known: head.size.max(wanted.known),
-        policy: restore::policy_of(rows, log.verifier().clone(), &voters).map_err(refused)?.to_string(),
+        policy: restore::policy_for_voters(rows, log.verifier().clone(), &voters)
+            .map_err(refusal_to_error)?
+            .to_string(),
         voters,
         before: *before.fingerprint().as_bytes(),
         reason: wanted.reason.to_owned(),

@@ -26,7 +26,7 @@ use strongroom_metastore::{
 };
 use strongroom_types::{Message, NodeId, msg};
 
-use crate::{Config, run};
+use crate::{Config, home};
 
 const LOADED: &str = "meta-from-backup";
 
@@ -43,35 +43,44 @@ impl<R: Read, F: Fn(&PartName) -> io::Result<R>> BackupWithKey<F> {
     /// Unpacks the backup as a replica in an empty folder, and returns its number of records. The voters of the cluster
     /// with this `genesis` file must have signed it.
     pub fn unpack(self, genesis: &Path, node: NodeId, folder: &Path) -> anyhow::Result<u64> {
-        let (signers, settings) = (ClusterSigners::new(&run::read_genesis(genesis)?, None)?, settings_in(folder, node));
-        backup::load(&settings, (Arc::new(MachineApplier), &signers), &self.key, self.contents, self.part)?;
+        let signers = ClusterSigners::new(&home::read_genesis(genesis)?, None)?;
+        let settings = metastore_config_in(folder, node);
+        backup::create_replica_from_backup(
+            &settings,
+            (Arc::new(MachineApplier), &signers),
+            &self.key,
+            self.contents,
+            self.part,
+        )?;
         let replica =
             Replica::open(&settings, Arc::new(MachineApplier))?.context(msg!("node-metadata-absent").into_error())?;
         // Fail early: a restore plan needs the proven registrations of its signers.
-        replica.at_end(|rows| restore::people(&*rows))?.map_err(super::refused)?;
-        Ok(replica.at_end(|rows| tree::size(&*rows))??)
+        replica
+            .read_at_log_end(|rows| restore::prove_signer_registrations(&*rows))?
+            .map_err(super::refusal_to_error)?;
+        Ok(replica.read_at_log_end(|rows| tree::size(&*rows))??)
     }
 
     /// Loads the backup on a node, replacing any loaded before, and returns its number of records. It is checked as in
     /// [`Self::unpack`], and the node must be stopped.
-    pub fn load(self, config: &Config) -> anyhow::Result<u64> {
-        let own = super::open_own(config);
+    pub fn load_onto_node(self, config: &Config) -> anyhow::Result<u64> {
+        let own = super::open_own_replica(config);
         ensure!(
             !matches!(own, Err(OpenError::Store(StoreError::InUse))),
             msg!("node-must-be-stopped", node = config.node).into_error()
         );
         let draft = config.meta_dir.with_file_name("meta-loading");
-        delete(&draft)?;
+        delete_folder(&draft)?;
         let records = self.unpack(&config.genesis, config.node, &draft)?;
         // Voters that were started without metadata and guards have founded another cluster, whose metadata must not be
         // mistaken for newer.
         if let (Ok(Some(own)), Some(loaded)) =
-            (own, Replica::open(&settings_in(&draft, config.node), Arc::new(MachineApplier))?)
+            (own, Replica::open(&metastore_config_in(&draft, config.node), Arc::new(MachineApplier))?)
         {
-            let common = own.at_end(|rows| tree::size(&*rows))??.min(records);
+            let common = own.read_at_log_end(|rows| tree::size(&*rows))??.min(records);
             ensure!(
-                own.at_end(|rows| tree::root(&*rows, common))??
-                    == loaded.at_end(|rows| tree::root(&*rows, common))??,
+                own.read_at_log_end(|rows| tree::root_at_size(&*rows, common))??
+                    == loaded.read_at_log_end(|rows| tree::root_at_size(&*rows, common))??,
                 msg!(
                     "backup-node-ledger-mismatch",
                     metadata_path = config.meta_dir.display(),
@@ -80,16 +89,16 @@ impl<R: Read, F: Fn(&PartName) -> io::Result<R>> BackupWithKey<F> {
                 .into_error()
             );
         }
-        discard(config)?;
-        move_durably(&draft, &settings(config).dir)?;
+        discard_loaded(config)?;
+        move_durably(&draft, &loaded_metastore_config(config).dir)?;
         Ok(records)
     }
 }
 
 /// Makes the loaded backup the node's metadata, after the node's own was moved away. Safe to retry after an
 /// interruption.
-pub fn take_up(config: &Config) -> anyhow::Result<()> {
-    let loaded = settings(config);
+pub fn adopt_loaded(config: &Config) -> anyhow::Result<()> {
+    let loaded = loaded_metastore_config(config);
     // The guard may be on another file system.
     let draft = config.keys.guard.with_extension("new");
     let copied = fs::copy(&loaded.guard_file, &draft).and_then(|_| File::open(&draft)?.sync_all());
@@ -99,25 +108,26 @@ pub fn take_up(config: &Config) -> anyhow::Result<()> {
 }
 
 /// Deletes a loaded backup that is not needed: it holds keys, and no disposal reaches it.
-pub fn discard(config: &Config) -> anyhow::Result<()> {
-    let (loaded, gone) = (settings(config).dir, config.meta_dir.with_file_name("meta-discarded"));
-    delete(&gone)?;
+pub fn discard_loaded(config: &Config) -> anyhow::Result<()> {
+    let loaded = loaded_metastore_config(config).dir;
+    let gone = config.meta_dir.with_file_name("meta-discarded");
+    delete_folder(&gone)?;
     if loaded.exists() {
         move_durably(&loaded, &gone)?;
     }
-    delete(&gone)
+    delete_folder(&gone)
 }
 
 /// The location of a loaded backup.
-pub(super) fn settings(config: &Config) -> MetastoreConfig {
-    settings_in(&config.meta_dir.with_file_name(LOADED), config.node)
+pub(super) fn loaded_metastore_config(config: &Config) -> MetastoreConfig {
+    metastore_config_in(&config.meta_dir.with_file_name(LOADED), config.node)
 }
 
-pub(super) fn settings_in(folder: &Path, node: NodeId) -> MetastoreConfig {
+pub(super) fn metastore_config_in(folder: &Path, node: NodeId) -> MetastoreConfig {
     MetastoreConfig::new(folder, node, folder.join("guard-when-loaded.cbor"))
 }
 
-fn delete(folder: &Path) -> anyhow::Result<()> {
+fn delete_folder(folder: &Path) -> anyhow::Result<()> {
     if folder.exists() {
         fs::remove_dir_all(folder).with_context(|| {
             msg!("path-operation-failed", action = Message::term("delete"), path = folder).into_error()

@@ -27,7 +27,7 @@ use strongroom_shardstore::Disk;
 use strongroom_types::{Message, NodeId, TreeHash, msg, rows::Rows};
 
 use super::backup::move_durably;
-use crate::{Config, run};
+use crate::{Config, home};
 
 /// A planned migration. It locks its nodes against other migrations until it is dropped.
 pub struct Plan {
@@ -63,63 +63,69 @@ struct OldNode {
 
 /// Whether a node has metadata of version 1, or its migration was interrupted between the two renames.
 #[must_use]
-pub fn is_due(config: &Config) -> bool {
-    migration::is_old(&config.meta_dir) || !config.meta_dir.exists() && draft(config).exists()
+pub fn is_needed(config: &Config) -> bool {
+    migration::has_data_version_1(&config.meta_dir) || !config.meta_dir.exists() && draft_path(config).exists()
 }
 
 /// Plans the migration of the nodes that need it; `None` if none does. Changes nothing. Fails if a node is running, no
 /// majority of the voters is named, or no node has applied an entry that may have been acknowledged.
-pub fn plan(configs: Vec<Config>) -> anyhow::Result<Option<Plan>> {
-    if !configs.iter().any(is_due) {
+pub fn plan_migration(configs: Vec<Config>) -> anyhow::Result<Option<Plan>> {
+    if !configs.iter().any(is_needed) {
         return Ok(None);
     }
-    let nodes = open_all(configs)?;
-    let (applied, source) = source(&nodes)?;
-    let ends = nodes.values().rev().filter_map(|node| Some((node.replica.end()?, node)));
+    let nodes = open_old_nodes(configs)?;
+    let (applied, source) = choose_source(&nodes)?;
+    let ends = nodes.values().rev().filter_map(|node| Some((node.replica.log_end()?, node)));
     let (end, longest) = ends.max_by_key(|(end, _)| *end).unwrap_or((applied, source));
     let members = source.replica.members();
     let mut committed_max = u64::MAX;
     for voters in &members.sets {
-        committed_max = committed_max.min(reach_of_majority(&nodes, voters)?);
+        committed_max = committed_max.min(majority_log_index_max(&nodes, voters)?);
     }
     // Every committed entry is in the newest log of any majority. An entry that no majority can have was never
     // acknowledged.
-    let undecided = longest.replica.commands(applied.index + 1..=committed_max);
+    let undecided = longest.replica.commands_in_range(applied.index + 1..=committed_max);
     if !undecided.is_some_and(|commands| commands.iter().all(|command| rules::is_housekeeping(command))) {
-        return Err(unapplied(msg!("migration-log-has-unapplied", node = longest.config.node)));
+        return Err(needs_old_release_error(msg!("migration-log-has-unapplied", node = longest.config.node)));
     }
-    let (migrated, changes) = source.replica.try_out(|rows, leader| {
-        nodes.values().filter(|node| node.mark.is_none()).try_for_each(|node| node.check_verified(rows))?;
-        anyhow::Ok(rules::migrate(rows, leader, applied.index)?)
+    let (migrated, changes) = source.replica.dry_run(|rows, leader| {
+        nodes
+            .values()
+            .filter(|node| node.mark.is_none())
+            .try_for_each(|node| node.check_ledger_extends_verified(rows))?;
+        anyhow::Ok(rules::migrate_rows_from_data_version_1(rows, leader, applied.index)?)
     })?;
-    let name = changes.name();
+    let name = changes.hash_hex();
     if let Some(other) = nodes.values().find(|node| node.mark.as_ref().is_some_and(|mark| *mark != name)) {
         bail!(msg!("migration-of-other-state", node = other.config.node).into_error());
     }
     let unnamed = members.voters.union(&members.learners).copied().filter(|node| !nodes.contains_key(node)).collect();
-    let (source, log_index, dropped) = (source.config.node, applied.index, end.index.saturating_sub(applied.index));
+    let source = source.config.node;
+    let log_index = applied.index;
+    let dropped = end.index.saturating_sub(applied.index);
     Ok(Some(Plan { source, log_index, dropped, migrated, unnamed, nodes, changes }))
 }
 
 /// The node whose state every node gets, and the last entry in that state. This is the newest state, unless an earlier
 /// run chose another, which some node may already have.
-fn source(nodes: &BTreeMap<NodeId, OldNode>) -> anyhow::Result<(LogEnd, &OldNode)> {
-    let mut states: Vec<_> = nodes.values().filter_map(|node| Some((node.replica.applied()?, node))).collect();
+fn choose_source(nodes: &BTreeMap<NodeId, OldNode>) -> anyhow::Result<(LogEnd, &OldNode)> {
+    let mut states: Vec<_> = nodes.values().filter_map(|node| Some((node.replica.last_applied()?, node))).collect();
     states.sort_by_key(|(applied, _)| Reverse(*applied));
-    let newest = *states.first().ok_or_else(|| unapplied(msg!("migration-log-never-applied")))?;
+    let newest = *states.first().ok_or_else(|| needs_old_release_error(msg!("migration-log-never-applied")))?;
     let mut taken = nodes.values().find_map(|node| Some((node, node.mark.clone()?)));
     let members = newest.1.replica.members();
     if members.voters.union(&members.learners).any(|member| !nodes.contains_key(member)) {
         // A finished draft shows that a node which is not named may have been switched over.
         for node in nodes.values() {
-            taken = taken.or(migration::mark(&draft(&node.config))?.map(|mark| (node, mark)));
+            taken = taken.or(migration::read_migration_mark(&draft_path(&node.config))?.map(|mark| (node, mark)));
         }
     }
     let Some((marked, mark)) = taken else { return Ok(newest) };
     for (applied, node) in states {
-        let (_, changes) =
-            node.replica.try_out(|rows, leader| anyhow::Ok(rules::migrate(rows, leader, applied.index)?))?;
-        if changes.name() == mark {
+        let (_, changes) = node.replica.dry_run(|rows, leader| {
+            anyhow::Ok(rules::migrate_rows_from_data_version_1(rows, leader, applied.index)?)
+        })?;
+        if changes.hash_hex() == mark {
             return Ok((applied, node));
         }
     }
@@ -128,57 +134,63 @@ fn source(nodes: &BTreeMap<NodeId, OldNode>) -> anyhow::Result<(LogEnd, &OldNode
 
 impl Plan {
     /// The nodes that are not migrated yet.
-    pub fn steps(&self) -> impl Iterator<Item = Step> {
-        self.left().map(|node| Step {
+    pub fn remaining_steps(&self) -> impl Iterator<Item = Step> {
+        self.unmigrated_nodes().map(|node| Step {
             node: node.config.node,
-            log_index: node.replica.applied().map_or(0, |applied| applied.index),
-            kept: kept(&node.config),
+            log_index: node.replica.last_applied().map_or(0, |applied| applied.index),
+            kept: old_metadata_path(&node.config),
         })
     }
 
     /// Migrates the remaining nodes. After an error a new plan resumes.
     pub fn carry_out(self) -> anyhow::Result<()> {
         let source = &self.nodes[&self.source].replica;
-        for node in self.left() {
+        for node in self.unmigrated_nodes() {
             // Once the old folder was moved, the draft is complete and must stay: it keeps the node from starting
             // empty.
             let is_written = !node.config.meta_dir.exists();
-            if !is_written || migration::mark(&draft(&node.config))? != Some(self.changes.name()) {
-                let written = source.write(&self.changes, &node.replica, &draft(&node.config));
-                written
-                    .with_context(|| msg!("path-write-failed", path = draft(&node.config).display()).into_error())?;
+            if !is_written
+                || migration::read_migration_mark(&draft_path(&node.config))? != Some(self.changes.hash_hex())
+            {
+                let written = source.write_migrated_replica(&self.changes, &node.replica, &draft_path(&node.config));
+                written.with_context(|| {
+                    msg!("path-write-failed", path = draft_path(&node.config).display()).into_error()
+                })?;
             }
         }
-        let configs: Vec<_> = self.left().map(|node| &node.config).collect();
+        let configs: Vec<_> = self.unmigrated_nodes().map(|node| &node.config).collect();
         for config in configs {
             if config.meta_dir.exists() {
-                move_durably(&config.meta_dir, &kept(config))?;
+                move_durably(&config.meta_dir, &old_metadata_path(config))?;
             }
-            move_durably(&draft(config), &config.meta_dir)?;
+            move_durably(&draft_path(config), &config.meta_dir)?;
         }
         Ok(())
     }
 
-    fn left(&self) -> impl Iterator<Item = &OldNode> {
+    fn unmigrated_nodes(&self) -> impl Iterator<Item = &OldNode> {
         self.nodes.values().filter(|node| node.mark.is_none())
     }
 }
 
 /// The highest index that a majority of the voters' logs may reach. A voter that is not named may have any index.
-fn reach_of_majority(nodes: &BTreeMap<NodeId, OldNode>, voters: &BTreeSet<NodeId>) -> anyhow::Result<u64> {
+fn majority_log_index_max(nodes: &BTreeMap<NodeId, OldNode>, voters: &BTreeSet<NodeId>) -> anyhow::Result<u64> {
     let named = voters.iter().filter_map(|voter| nodes.get(voter));
-    let mut ends: Vec<_> = named.map(|node| node.replica.end().map_or(0, |end| end.index)).collect();
-    let (named, all) = (ends.len(), voters.len());
+    let mut ends: Vec<_> = named.map(|node| node.replica.log_end().map_or(0, |end| end.index)).collect();
+    let named = ends.len();
+    let all = voters.len();
     ensure!(named > all / 2, msg!("migration-voters-missing", count = named, voters = all).into_error());
     ends.sort_unstable();
     Ok(ends[(all - 1) / 2])
 }
 
 /// Opens the nodes that have version 1 metadata, in place or already moved aside.
-fn open_all(configs: Vec<Config>) -> anyhow::Result<BTreeMap<NodeId, OldNode>> {
-    let (mut nodes, mut cluster) = (BTreeMap::new(), None);
+fn open_old_nodes(configs: Vec<Config>) -> anyhow::Result<BTreeMap<NodeId, OldNode>> {
+    let mut nodes = BTreeMap::new();
+    let mut cluster = None;
     for config in configs {
-        let (node, genesis) = (config.node, run::read_genesis(&config.genesis)?.digest());
+        let node = config.node;
+        let genesis = home::read_genesis(&config.genesis)?.digest();
         let (first, its_genesis) = *cluster.get_or_insert((node, genesis));
         ensure!(genesis == its_genesis, msg!("migration-other-cluster", node, first).into_error());
         ensure!(!nodes.contains_key(&node), msg!("migration-node-named-twice", node).into_error());
@@ -189,8 +201,10 @@ fn open_all(configs: Vec<Config>) -> anyhow::Result<BTreeMap<NodeId, OldNode>> {
 
 impl OldNode {
     fn open(config: Config) -> anyhow::Result<Option<Self>> {
-        let (node, kept, mark) = (config.node, kept(&config), migration::mark(&config.meta_dir)?);
-        let folder = match (migration::is_old(&config.meta_dir), migration::is_old(&kept)) {
+        let node = config.node;
+        let kept = old_metadata_path(&config);
+        let mark = migration::read_migration_mark(&config.meta_dir)?;
+        let folder = match (migration::has_data_version_1(&config.meta_dir), migration::has_data_version_1(&kept)) {
             (false, false) => return Ok(None),
             (true, false) => &config.meta_dir,
             (false, true) if mark.is_some() || !config.meta_dir.exists() => &kept,
@@ -214,26 +228,29 @@ impl OldNode {
     }
 
     /// Refuses a ledger that does not extend the tree heads that this node has cosigned or its disks have verified.
-    fn check_verified(&self, rows: &dyn Rows) -> anyhow::Result<()> {
-        let cosigned = self.replica.cosigned().map(|(size, root)| TreeHead { size, root: TreeHash::new(root) });
+    fn check_ledger_extends_verified(&self, rows: &dyn Rows) -> anyhow::Result<()> {
+        let cosigned = self.replica.last_cosigned().map(|(size, root)| TreeHead { size, root: TreeHash::new(root) });
         let trusts = self.config.disks.iter().filter_map(|disk| Disk::read_trust(&disk.path).ok().flatten());
         for head in trusts.map(|trust| trust.newest).chain(cosigned).filter(|head| head.size > 0) {
-            if head.size > tree::size(rows)? || tree::root(rows, head.size)? != head.root {
-                return Err(unapplied(msg!("migration-verified-records-absent", node = self.config.node)));
+            if head.size > tree::size(rows)? || tree::root_at_size(rows, head.size)? != head.root {
+                return Err(needs_old_release_error(msg!(
+                    "migration-verified-records-absent",
+                    node = self.config.node
+                )));
             }
         }
         Ok(())
     }
 }
 
-fn unapplied(what: Message) -> anyhow::Error {
+fn needs_old_release_error(what: Message) -> anyhow::Error {
     anyhow::anyhow!(msg!("migration-needs-old-release", problem = what).into_error())
 }
 
-fn draft(config: &Config) -> PathBuf {
+fn draft_path(config: &Config) -> PathBuf {
     config.meta_dir.with_file_name("meta-migrating")
 }
 
-fn kept(config: &Config) -> PathBuf {
+fn old_metadata_path(config: &Config) -> PathBuf {
     config.meta_dir.with_file_name("meta-version-1")
 }

@@ -8,9 +8,9 @@ use strongroom_custody::{
     organisation::restore::{self, RestorePlan, ReturnNode},
 };
 use strongroom_engine::Catalog;
-use strongroom_machine::{Command, error::broken, registrations, rules};
+use strongroom_machine::{Command, error::internal_refusal, registrations, rules};
 use strongroom_metastore::abort_process;
-use strongroom_net::listen::identity_of;
+use strongroom_net::listen::caller_identity;
 use strongroom_proto::{
     peer::{
         AppendRequest, AppendResponse, ConfirmKeyStepRequest, ConfirmKeyStepResponse, CosignRequest, CosignResponse,
@@ -27,9 +27,9 @@ use strongroom_topology::{self as topology, NodeRow, Registration, read};
 use strongroom_types::{Cite, Message, NodeId, Reason, Refusal, Rule, msg};
 use tonic::{Request, Response, Status, Streaming};
 
-use super::caller;
+use super::require_calling_node;
 use crate::{
-    edge::status_of,
+    edge::report_refusal_as_status,
     introduction,
     node::Node,
     refusals::{PeerFault, Refusals},
@@ -44,12 +44,12 @@ pub(super) struct Meta {
 #[tonic::async_trait]
 impl MetaService for Meta {
     async fn append(&self, request: Request<AppendRequest>) -> Result<Response<AppendResponse>, Status> {
-        let leader = self.voter(&request)?;
+        let leader = self.require_calling_voter(&request)?;
         Ok(Response::new(self.node.metastore.handle_append(leader, request.into_inner()).await?))
     }
 
     async fn vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteResponse>, Status> {
-        let candidate = self.voter(&request)?;
+        let candidate = self.require_calling_voter(&request)?;
         Ok(Response::new(self.node.metastore.handle_vote(candidate, request.into_inner()).await?))
     }
 
@@ -57,12 +57,12 @@ impl MetaService for Meta {
         &self,
         request: Request<Streaming<InstallSnapshotRequest>>,
     ) -> Result<Response<InstallSnapshotResponse>, Status> {
-        let leader = self.voter(&request)?;
+        let leader = self.require_calling_voter(&request)?;
         Ok(Response::new(self.node.metastore.handle_install_snapshot(leader, request.into_inner()).await?))
     }
 
     async fn propose(&self, request: Request<ProposeRequest>) -> Result<Response<ProposeResponse>, Status> {
-        let from = caller(&request)?;
+        let from = require_calling_node(&request)?;
         Ok(Response::new(self.node.metastore.handle_propose(from, request.into_inner()).await?))
     }
 
@@ -71,30 +71,30 @@ impl MetaService for Meta {
     }
 
     async fn new_item_key(&self, request: Request<NewItemKeyRequest>) -> Result<Response<NewItemKeyResponse>, Status> {
-        respond(self.node.catalog.handle_new_item_key(request.get_ref()))
+        outcome_to_response(self.node.catalog.handle_new_item_key(request.get_ref()))
     }
 
     async fn unwrap_upload_key(
         &self,
         request: Request<UnwrapUploadKeyRequest>,
     ) -> Result<Response<UnwrapUploadKeyResponse>, Status> {
-        let node = caller(&request)?;
-        respond(self.node.catalog.handle_unwrap_upload_key(node, request.get_ref()).await)
+        let node = require_calling_node(&request)?;
+        outcome_to_response(self.node.catalog.handle_unwrap_upload_key(node, request.get_ref()).await)
     }
 
     async fn unwrap_session_key(
         &self,
         request: Request<UnwrapSessionKeyRequest>,
     ) -> Result<Response<UnwrapSessionKeyResponse>, Status> {
-        respond(self.node.catalog.handle_unwrap_session_key(request.get_ref()).await)
+        outcome_to_response(self.node.catalog.handle_unwrap_session_key(request.get_ref()).await)
     }
 
     async fn cosign(&self, request: Request<CosignRequest>) -> Result<Response<CosignResponse>, Status> {
-        respond(self.node.catalog.handle_cosign(request.get_ref()).await)
+        outcome_to_response(self.node.catalog.handle_cosign(request.get_ref()).await)
     }
 
     async fn fetch_key(&self, request: Request<FetchKeyRequest>) -> Result<Response<FetchKeyResponse>, Status> {
-        respond(self.node.give_key(caller(&request)?, request.get_ref()).await)
+        outcome_to_response(self.node.wrapped_key_for_voter(require_calling_node(&request)?, request.get_ref()).await)
     }
 
     async fn confirm_key_step(
@@ -103,8 +103,8 @@ impl MetaService for Meta {
     ) -> Result<Response<ConfirmKeyStepResponse>, Status> {
         let step = minicbor::decode(&request.get_ref().step_cbor)
             .map_err(|error| status::from_refusal(&Refusal::invalid(msg!("key-step-undecodable", error))))?;
-        let signed = self.node.confirm_key_step(&step).await;
-        respond(signed.map(|signature| ConfirmKeyStepResponse { signature: signature.into() }))
+        let signed = self.node.sign_rotation_step(&step).await;
+        outcome_to_response(signed.map(|signature| ConfirmKeyStepResponse { signature: signature.into() }))
     }
 
     async fn sign_state(&self, request: Request<SignStateRequest>) -> Result<Response<SignStateResponse>, Status> {
@@ -113,17 +113,21 @@ impl MetaService for Meta {
 
     async fn ping(&self, request: Request<PingRequest>) -> Result<Response<PingResponse>, Status> {
         // Take the applied index first: everything read after it is at least as new.
-        let mut answer = self.node.ping();
-        answer.follows_caller = self.follows(caller(&request)?);
-        crate::jobs::give_way(&self.node, &request.get_ref().awaited_node_ids);
+        let mut answer = self.node.ping_response();
+        answer.follows_caller = self.accepts_as_leader(require_calling_node(&request)?);
+        crate::jobs::slow_transfers_for_readers(&self.node, &request.get_ref().awaited_node_ids);
         if request.get_ref().probe {
-            answer.unreached_node_ids = crate::jobs::unanswered(&self.node).await.iter().map(|id| id.0).collect();
+            answer.unreached_node_ids =
+                crate::jobs::find_silent_nodes_by_ping(&self.node).await.iter().map(|id| id.0).collect();
         }
         if request.get_ref().with_voters {
             answer.voters = Some(self.node.known_voters().await?);
-            answer.have_voted = self.node.have_voted().map_err(|error| status_of(&broken(error)))?;
-            let restored = restore::last(&*self.node.metastore.view().rows());
-            answer.restored = restored.map_err(|error| status_of(&broken(error)))?.is_some();
+            answer.have_voted = self
+                .node
+                .past_and_present_voters()
+                .map_err(|error| report_refusal_as_status(&internal_refusal(error)))?;
+            let restored = restore::last_restore(&*self.node.metastore.local_view().rows());
+            answer.restored = restored.map_err(|error| report_refusal_as_status(&internal_refusal(error)))?.is_some();
         }
         Ok(Response::new(answer))
     }
@@ -132,18 +136,18 @@ impl MetaService for Meta {
         &self,
         request: Request<RenewCertificateRequest>,
     ) -> Result<Response<RenewCertificateResponse>, Status> {
-        let node = caller(&request)?;
+        let node = require_calling_node(&request)?;
         let RenewCertificateRequest { certificate, public_key } = request.into_inner();
-        let renewed = self.node.renew(node, &certificate, &public_key).await;
-        respond(renewed.map(|certificate| RenewCertificateResponse { certificate }))
+        let renewed = self.node.issue_renewed_certificate(node, &certificate, &public_key).await;
+        outcome_to_response(renewed.map(|certificate| RenewCertificateResponse { certificate }))
     }
 
     async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinResponse>, Status> {
-        let identity = identity_of(request.extensions())?;
+        let identity = caller_identity(request.extensions())?;
         let registration: Registration = minicbor::decode(&request.get_ref().node_row_cbor)
             .map_err(|error| status::from_refusal(&Refusal::invalid(msg!("join-registration-undecodable", error))))?;
         if registration.peer_key != identity.key {
-            self.refusals.peer(identity.address.ip(), PeerFault::JoinsAsAnother);
+            self.refusals.count_peer_refusal(identity.address.ip(), PeerFault::JoinsAsAnother);
             return Err(status::from_refusal(&Refusal::new(
                 Reason::RoleNotAllowed,
                 Cite::NONE,
@@ -152,42 +156,43 @@ impl MetaService for Meta {
             )));
         }
         let JoinRequest { signed_registration: signed, begins_anew, .. } = request.into_inner();
-        let answer = match self.take_back(&registration, begins_anew).await {
-            Ok(()) => self.take_in(registration, signed).await,
+        let answer = match self.readmit_set_aside_voter(&registration, begins_anew).await {
+            Ok(()) => self.submit_registration(registration, signed).await,
             Err(refusal) => Err(refusal),
         };
         if answer.as_ref().is_err_and(|refusal| refusal.reason == Reason::RoleNotAllowed) {
-            self.refusals.peer(identity.address.ip(), PeerFault::Unapproved);
+            self.refusals.count_peer_refusal(identity.address.ip(), PeerFault::Unapproved);
         }
-        respond(answer)
+        outcome_to_response(answer)
     }
 
     async fn introduce(&self, request: Request<IntroduceRequest>) -> Result<Response<IntroduceResponse>, Status> {
-        let key = identity_of(request.extensions())?.key;
-        let view = self.node.metastore.view();
+        let key = caller_identity(request.extensions())?.key;
+        let view = self.node.metastore.local_view();
         let rows = view.rows();
-        let roster = Roster::read(&*rows).map_err(|error| status_of(&broken(error)))?;
+        let roster = Roster::read(&*rows).map_err(|error| report_refusal_as_status(&internal_refusal(error)))?;
         let shown = introduction::verify(&self.node.genesis, &roster, &key, request.into_inner());
         let voter = shown.map_err(|refusal| status::from_refusal(&refusal))?;
-        let known = restore::last(&*rows).map_err(|error| status_of(&broken(error)))?;
+        let known =
+            restore::last_restore(&*rows).map_err(|error| report_refusal_as_status(&internal_refusal(error)))?;
         let is_news = |plan: &&RestorePlan| known.as_ref().is_none_or(|known| known.plan.size < plan.size);
         let missed: Vec<_> = voter.restored.iter().filter(is_news).collect();
-        self.hear_of_restores(&missed).map_err(|refusal| status::from_refusal(&refusal))?;
+        self.abort_or_refuse_on_missed_restore(&missed).map_err(|refusal| status::from_refusal(&refusal))?;
         tracing::info!(peer_id = %voter.row.id, changes = voter.changes, "a voter proved itself that this node did not know");
-        self.node.directory.introduce(voter);
-        self.node.directory.follow(roster);
+        self.node.directory.remember_introduced_voter(voter);
+        self.node.directory.refresh_from_roster(roster);
         Ok(Response::new(IntroduceResponse {}))
     }
 }
 
 impl Meta {
     /// The caller, if it is a voter. Only a voter can lead or stand for election, whatever the request claims.
-    fn voter<T>(&self, request: &Request<T>) -> Result<NodeId, Status> {
-        let node = caller(request)?;
-        if !self.node.history.is_known() {
+    fn require_calling_voter<T>(&self, request: &Request<T>) -> Result<NodeId, Status> {
+        let node = require_calling_node(request)?;
+        if !self.node.history.is_raft_state_known_intact() {
             return Err(Status::unavailable(format!("{} does not know yet whether it has voted before", self.node.id)));
         }
-        if self.follows(node) {
+        if self.accepts_as_leader(node) {
             return Ok(node);
         }
         let refusal =
@@ -199,10 +204,10 @@ impl Meta {
 
     /// Whether this node accepts `node` as a leader. The rows name the intended voters; the log also names those that
     /// still or already vote during a change.
-    fn follows(&self, node: NodeId) -> bool {
+    fn accepts_as_leader(&self, node: NodeId) -> bool {
         // While a former voter replays the log, rows and log name past voters, including removed ones.
         if let Some((voters, since)) = self.node.returning.get()
-            && *self.node.metastore.applied_watch().borrow() < *since
+            && *self.node.metastore.watch_applied_index().borrow() < *since
         {
             return voters.contains(&node);
         }
@@ -211,7 +216,7 @@ impl Meta {
 
     /// Handles the news of restores that this node did not know of. A former voter that the last one left out aborts:
     /// with another such voter it could form a quorum of the old group.
-    fn hear_of_restores(&self, plans: &[&RestorePlan]) -> Result<(), Refusal> {
+    fn abort_or_refuse_on_missed_restore(&self, plans: &[&RestorePlan]) -> Result<(), Refusal> {
         let Some(plan) = plans.last() else { return Ok(()) };
         let node = &self.node;
         let remedy = msg!("hint-keep-metadata-restore-node");
@@ -224,7 +229,7 @@ impl Meta {
                     reason = plan.reason,
                     remedy
                 )
-                .english(),
+                .render_english(),
             );
         }
         let metrics = node.metastore.metrics();
@@ -236,11 +241,11 @@ impl Meta {
     }
 
     /// Readmits a voter that a restore set aside, provided that it starts without its old metadata.
-    async fn take_back(&self, registration: &Registration, begins_anew: bool) -> Result<(), Refusal> {
+    async fn readmit_set_aside_voter(&self, registration: &Registration, begins_anew: bool) -> Result<(), Refusal> {
         let known = {
             let rows = self.node.catalog.read().await?;
-            let aside = restore::set_aside(&*rows).map_err(broken)?;
-            let row = read::node(&*rows, registration.id).map_err(broken)?;
+            let aside = restore::list_set_aside_nodes(&*rows).map_err(internal_refusal)?;
+            let row = read::node(&*rows, registration.id).map_err(internal_refusal)?;
             row.filter(|row| aside.contains(&row.id))
         };
         // `join` has checked that the caller holds the key in the registration.
@@ -259,20 +264,21 @@ impl Meta {
 
     /// Submits a node's registration. A node that two people have not approved gets neither metadata nor shards, and
     /// its claims to have stored shards are not trusted. The leader adds a node to the Raft group when it sees its row.
-    async fn take_in(&self, registration: Registration, signed: Bytes) -> Result<JoinResponse, Refusal> {
-        let says = registrations::rules_in(&signed);
+    async fn submit_registration(&self, registration: Registration, signed: Bytes) -> Result<JoinResponse, Refusal> {
+        let says = registrations::claimed_rules_version(&signed);
         let (nodes, has_said, new_kind) = {
             let rows = self.node.catalog.read().await?;
-            let version = rules::version(&*rows).map_err(broken)?;
+            let version = rules::version_in_force(&*rows).map_err(internal_refusal)?;
             // Refuse here, before the refusal becomes a record: the node retries every second.
-            says.map_or(Ok(()), |says| rules::refuse_older(version, says))?;
-            if let Some(row) = read::node(&*rows, registration.id).map_err(broken)? {
-                rules::hold::refuse_stale(&*rows, &row, &registration, says)?;
+            says.map_or(Ok(()), |says| rules::check_release_supports(version, says))?;
+            if let Some(row) = read::node(&*rows, registration.id).map_err(internal_refusal)? {
+                rules::hold::refuse_stale_report(&*rows, &row, &registration, says)?;
             }
-            let has_said = rules::known(&*rows, registration.id).map_err(broken)?;
-            let row = read::node(&*rows, registration.id).map_err(broken)?;
-            let new_kind = row.map_or(Ok(None), |row| registrations::new_kind(&*rows, &row, registration.kind));
-            (read::nodes(&*rows).map_err(broken)?, has_said, new_kind.map_err(broken)?)
+            let has_said = rules::reported_version(&*rows, registration.id).map_err(internal_refusal)?;
+            let row = read::node(&*rows, registration.id).map_err(internal_refusal)?;
+            let new_kind = row
+                .map_or(Ok(None), |row| registrations::changed_node_kind_after_report(&*rows, &row, registration.kind));
+            (read::nodes(&*rows).map_err(internal_refusal)?, has_said, new_kind.map_err(internal_refusal)?)
         };
         let is_a_node = nodes.iter().any(|row| row.peer_key == registration.peer_key);
         let known = nodes.into_iter().find(|row| row.id == registration.id);
@@ -282,8 +288,10 @@ impl Meta {
                 return Err(Refusal::new(Reason::WrongState, Rule::C3, what, msg!("hint-stop-removed-node")));
             }
             // The registration of a restarted node is usually unchanged.
-            Some(row) if says == Some(has_said) && new_kind.is_none() && is_as(&row, &registration) => {
-                return Ok(self.taken_in());
+            Some(row)
+                if says == Some(has_said) && new_kind.is_none() && row_matches_registration(&row, &registration) =>
+            {
+                return Ok(self.join_response());
             }
             Some(row) if row.peer_key == registration.peer_key => Command::NodeSays(signed.to_vec().into()),
             // The topology refuses and records a node that claims another's id. Only registered nodes get that far: an
@@ -301,22 +309,22 @@ impl Meta {
             }
         };
         self.node.catalog.submit(Actor::Node(self.node.id), command, None).await?;
-        Ok(self.taken_in())
+        Ok(self.join_response())
     }
 
-    fn taken_in(&self) -> JoinResponse {
+    fn join_response(&self) -> JoinResponse {
         JoinResponse { log_index: self.node.metastore.metrics().last_applied }
     }
 }
 
 /// Whether a node's row already matches its registration.
-fn is_as(row: &NodeRow, said: &Registration) -> bool {
+fn row_matches_registration(row: &NodeRow, said: &Registration) -> bool {
     let addresses = (&row.client_address, &row.peer_address, &row.labels);
     row.peer_key == said.peer_key
         && addresses == (&said.client_address, &said.peer_address, &said.labels)
         && said.disks.iter().all(|id| row.disks.iter().any(|disk| disk.id == *id))
 }
 
-fn respond<T>(outcome: Result<T, Refusal>) -> Result<Response<T>, Status> {
+fn outcome_to_response<T>(outcome: Result<T, Refusal>) -> Result<Response<T>, Status> {
     outcome.map(Response::new).map_err(|refusal| status::from_refusal(&refusal))
 }

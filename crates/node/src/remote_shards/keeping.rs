@@ -12,8 +12,9 @@ use strongroom_shardstore::{
 use strongroom_types::{DiskId, KeyHash, Priority};
 
 use super::{
-    Fault, RemoteShards, ShardPort, WirePut, asked_shard, fact, found, get_error, get_fault, get_message, header,
-    put_error, put_fault, put_message, put_shard, strange,
+    Fault, RemoteShards, ShardPort, WirePut, describe_unexpected_answer, header_from_wire, header_to_wire,
+    parse_fault_fact, put_error_from_fault, put_error_to_fault, put_request_from_wire, put_request_to_wire,
+    read_error_from_fault, read_error_to_fault, read_request_from_wire, read_request_to_wire,
 };
 
 /// The disks, if the caller with this key is the steward.
@@ -21,73 +22,81 @@ pub(crate) type ForSteward = Box<dyn Fn(&KeyHash) -> Option<Arc<dyn DiskKeeper>>
 
 impl RemoteShards {
     /// Stores a shard by [`Work::Bring`] or [`Work::Mend`].
-    pub(crate) async fn keep(&self, work: fn(WirePut) -> Work, shard: PutShard) -> Result<(), PutError> {
+    pub(crate) async fn store_shard_as_steward(
+        &self,
+        work: fn(WirePut) -> Work,
+        shard: PutShard,
+    ) -> Result<(), PutError> {
         let (disk, address) = (shard.disk, shard.address);
-        let (message, payload) = put_message(shard);
-        match self.work(work(message), payload).await {
+        let (message, payload) = put_request_to_wire(shard);
+        match self.send_steward_call(work(message), payload).await {
             Ok(Answer::Stored(ShardStored {})) => Ok(()),
-            Ok(Answer::Fault(fault)) => Err(put_error(disk, address, &fault)),
-            Ok(Answer::Found(_) | Answer::Excerpt(_)) => Err(PutError::Unavailable { why: strange() }),
+            Ok(Answer::Fault(fault)) => Err(put_error_from_fault(disk, address, &fault)),
+            Ok(Answer::Found(_) | Answer::Excerpt(_)) => {
+                Err(PutError::Unavailable { why: describe_unexpected_answer() })
+            }
             Err(why) => Err(PutError::Unavailable { why }),
         }
     }
 
     /// See [`DiskKeeper::scrub`].
     pub(crate) async fn scrub(&self, disk: DiskId, address: &ShardAddress) -> Result<ShardHeader, GetError> {
-        match self.work(Work::Scrub(get_message(disk, address)), Bytes::new()).await {
-            Ok(Answer::Excerpt(read)) => header(address, &read.found.unwrap_or_default(), read.payload_bytes),
-            Ok(Answer::Fault(fault)) => Err(match fact(&fault, "missing_segment") {
+        match self.send_steward_call(Work::Scrub(read_request_to_wire(disk, address)), Bytes::new()).await {
+            Ok(Answer::Excerpt(read)) => header_from_wire(address, &read.found.unwrap_or_default(), read.payload_bytes),
+            Ok(Answer::Fault(fault)) => Err(match parse_fault_fact(&fault, "missing_segment") {
                 Some(segment) => {
                     GetError::Corrupt { disk, address: *address, what: Corruption::SegmentMissing { segment } }
                 }
-                None => get_error(disk, *address, &fault),
+                None => read_error_from_fault(disk, *address, &fault),
             }),
-            Ok(Answer::Stored(_) | Answer::Found(_)) => Err(GetError::Unavailable { why: strange() }),
+            Ok(Answer::Stored(_) | Answer::Found(_)) => {
+                Err(GetError::Unavailable { why: describe_unexpected_answer() })
+            }
             Err(why) => Err(GetError::Unavailable { why }),
         }
     }
 
-    async fn work(&self, work: Work, payload: Bytes) -> Result<Answer, String> {
+    async fn send_steward_call(&self, work: Work, payload: Bytes) -> Result<Answer, String> {
         // Fetching the shard has waited for its turn on the lines already.
         let transfer = TransferProgress::begin(Priority::UrgentRepair);
-        Ok(self.ask(Call::Keep(KeepShard { work: Some(work) }), payload, &transfer).await?.0)
+        Ok(self.call_node(Call::Keep(KeepShard { work: Some(work) }), payload, &transfer).await?.0)
     }
 }
 
 impl ShardPort {
-    pub(crate) fn obeying(self, for_steward: ForSteward) -> Self {
+    pub(crate) fn with_steward_access(self, for_steward: ForSteward) -> Self {
         Self { for_steward, ..self }
     }
 
-    pub(super) async fn keep(
+    pub(super) async fn answer_steward_call(
         &self,
         caller: &KeyHash,
         call: KeepShard,
         payload: Bytes,
     ) -> Result<(Answer, Bytes), Fault> {
-        let unavailable = |why| Fault::new("unavailable").with("why", why);
+        let unavailable = |why| Fault::new("unavailable").with_fact("why", why);
         let disks = (self.for_steward)(caller).ok_or_else(|| unavailable("the caller is not its steward"))?;
         let stored = match call.work.ok_or_else(|| unavailable("this version of the node does not know the call"))? {
-            Work::Bring(message) => disks.put(put_shard(message, payload)?).await,
-            Work::Mend(message) => disks.mend(put_shard(message, payload)?).await,
+            Work::Bring(message) => disks.put(put_request_from_wire(message, payload)?).await,
+            Work::Mend(message) => disks.mend(put_request_from_wire(message, payload)?).await,
             Work::Scrub(message) => {
-                let (disk, address) = asked_shard(message)?;
-                let header = disks.scrub(disk, &address).await.map_err(|error| scrub_fault(&error))?;
-                let (found, payload_bytes) = (Some(found(&header)), header.payload_bytes);
+                let (disk, address) = read_request_from_wire(message)?;
+                let header = disks.scrub(disk, &address).await.map_err(|error| scrub_error_to_fault(&error))?;
+                let (found, payload_bytes) = (Some(header_to_wire(&header)), header.payload_bytes);
                 return Ok((
                     Answer::Excerpt(ShardExcerpt { found, payload_bytes, excerpt: Bytes::new() }),
                     Bytes::new(),
                 ));
             }
         };
-        stored.map(|()| (Answer::Stored(ShardStored {}), Bytes::new())).map_err(|error| put_fault(&error))
+        stored.map(|()| (Answer::Stored(ShardStored {}), Bytes::new())).map_err(|error| put_error_to_fault(&error))
     }
 }
 
 /// A missing segment is told apart from other damage, because it starts a scrub of the whole disk.
-fn scrub_fault(error: &GetError) -> Fault {
+fn scrub_error_to_fault(error: &GetError) -> Fault {
     if let GetError::Corrupt { what: Corruption::SegmentMissing { segment }, .. } = error {
-        return get_fault(error).with("missing_segment", segment);
+        return read_error_to_fault(error).with_fact("missing_segment", segment);
     }
-    get_fault(error)
+    read_error_to_fault(error)
 }

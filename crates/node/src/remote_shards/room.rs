@@ -27,12 +27,15 @@ struct OfPeer {
 
 impl Room {
     pub(super) fn new() -> Self {
-        Self { shared: permits(SHARED_BYTES), peers: Mutex::default() }
+        Self { shared: semaphore_for_bytes(SHARED_BYTES), peers: Mutex::default() }
     }
 
     /// Reserves room for this caller's payload until the permits are dropped.
-    pub(super) async fn take(&self, caller: KeyHash, bytes: usize) -> [OwnedSemaphorePermit; 2] {
-        let new = || OfPeer { limit: permits(OF_ONE_BYTES_MAX), reserve: permits(limits::SHARD_BYTES_MAX) };
+    pub(super) async fn reserve_payload_bytes(&self, caller: KeyHash, bytes: usize) -> [OwnedSemaphorePermit; 2] {
+        let new = || OfPeer {
+            limit: semaphore_for_bytes(OF_ONE_BYTES_MAX),
+            reserve: semaphore_for_bytes(limits::SHARD_BYTES_MAX),
+        };
         let peer = self.peers.lock().unwrap_or_else(PoisonError::into_inner).entry(caller).or_insert_with(new).clone();
         let count = u32::try_from(bytes.div_ceil(PERMIT_BYTES)).expect("a shard has a few MiB");
         let own = peer.limit.acquire_many_owned(count).await;
@@ -45,7 +48,7 @@ impl Room {
     }
 }
 
-fn permits(bytes: usize) -> Arc<Semaphore> {
+fn semaphore_for_bytes(bytes: usize) -> Arc<Semaphore> {
     Arc::new(Semaphore::new(bytes.div_ceil(PERMIT_BYTES)))
 }
 
@@ -58,7 +61,7 @@ mod tests {
     #[test]
     fn a_hundred_slow_senders_leave_the_next_room_for_one_shard() {
         let room = Room::new();
-        let take = |peer, bytes| room.take(KeyHash::new([peer; 32]), bytes).now_or_never();
+        let take = |peer, bytes| room.reserve_payload_bytes(KeyHash::new([peer; 32]), bytes).now_or_never();
         let slow: Vec<_> = (0..100).map(|peer| take(peer, 2 << 20).expect("room")).collect();
         let _next = take(100, limits::SHARD_BYTES_MAX).expect("its reserve");
         assert!(take(100, 1 << 20).is_none(), "memory stays bounded");

@@ -13,34 +13,37 @@ use crate::member::Member;
 pub(crate) struct Erased(BTreeMap<DiskId, RecordSeq>);
 
 impl Erased {
-    pub(crate) fn note(&mut self, disk: DiskId, order: RecordSeq) {
+    pub(crate) fn note_followed_order(&mut self, disk: DiskId, order: RecordSeq) {
         self.0.insert(disk, order);
     }
 }
 
 /// Refuses a statement that a storage node does not know to be true. `leftovers` are its files that hold keys.
-pub(crate) fn check(command: &Command, erased: &Erased, leftovers: &[String]) -> Result<(), Refusal> {
+pub(crate) fn check_statement_is_true(command: &Command, erased: &Erased, leftovers: &[String]) -> Result<(), Refusal> {
     let is_true = match command {
         Command::NoteErasure(note) => erased.0.get(&note.disk) == Some(&note.order),
         Command::AttestKeys(_) => leftovers.is_empty(),
         _ => false,
     };
-    if is_true { Ok(()) } else { Err(unfounded()) }
+    if is_true { Ok(()) } else { Err(unfounded_refusal()) }
 }
 
-pub(crate) fn sign(member: &Member, mut command: Command) -> Result<Command, Refusal> {
-    let (cluster, key) = (member.genesis.create.cluster.cluster, &member.clock_key);
+pub(crate) fn sign_erasure_statement(member: &Member, mut command: Command) -> Result<Command, Refusal> {
+    let cluster = member.genesis.create.cluster.cluster;
+    let key = &member.clock_key;
     match &mut command {
         Command::NoteErasure(note) => {
-            note.signature = key.sign(&erasure::receipt_message(cluster, member.id, note)).into()
+            note.signature = key.sign(&erasure::disk_receipt_bytes_to_sign(cluster, member.id, note)).into()
         }
-        Command::AttestKeys(word) => word.signature = key.sign(&erasure::keys_message(cluster, member.id, word)).into(),
-        _ => return Err(unfounded()),
+        Command::AttestKeys(word) => {
+            word.signature = key.sign(&erasure::key_attestation_bytes_to_sign(cluster, member.id, word)).into()
+        }
+        _ => return Err(unfounded_refusal()),
     }
     Ok(command)
 }
 
-fn unfounded() -> Refusal {
+fn unfounded_refusal() -> Refusal {
     Refusal::new(Reason::WrongState, Rule::C4, msg!("attestation-unfounded"), msg!("hint-operator-inspect-node"))
 }
 
@@ -61,10 +64,13 @@ mod tests {
         let keys = AttestKeys { batch: BatchId(1), purged_to: 9, signature: Vec::new().into(), vkey: String::new() };
         let keys = Command::AttestKeys(Box::new(keys));
         let mut erased = Erased::default();
-        erased.note(DiskId::new([1; 16]), RecordSeq(7));
+        erased.note_followed_order(DiskId::new([1; 16]), RecordSeq(7));
         let asked =
             [note(1, 7), note(1, 8), note(2, 7), keys.clone(), Command::SweepDisposed(SweepDisposed { limit: 1 })];
-        assert_eq!(asked.map(|command| check(&command, &erased, &[]).is_ok()), [true, false, false, true, false]);
-        assert!(check(&keys, &erased, &["meta-before-restore".to_owned()]).is_err());
+        assert_eq!(
+            asked.map(|command| check_statement_is_true(&command, &erased, &[]).is_ok()),
+            [true, false, false, true, false]
+        );
+        assert!(check_statement_is_true(&keys, &erased, &["meta-before-restore".to_owned()]).is_err());
     }
 }

@@ -17,16 +17,16 @@ use crate::member::Member;
 pub(crate) struct OwnDisks(pub(crate) Arc<Member>);
 
 impl OwnDisks {
-    fn local(&self) -> &Arc<LocalShards> {
+    fn local_shards(&self) -> &Arc<LocalShards> {
         &self.0.local.0
     }
 
     /// Runs a check that ends with an fsync.
-    async fn verify<T: Send + 'static>(
+    async fn run_permit_check_off_runtime<T: Send + 'static>(
         &self,
         check: impl FnOnce(&LocalShards) -> Result<T, PermitError> + Send + 'static,
     ) -> Result<T, PermitError> {
-        let disks = Arc::clone(self.local());
+        let disks = Arc::clone(self.local_shards());
         let checked = tokio::task::spawn_blocking(move || check(&disks)).await;
         checked.map_err(|error| PermitError::Unavailable { why: error.to_string() })?
     }
@@ -35,43 +35,49 @@ impl OwnDisks {
 #[async_trait]
 impl Disks for OwnDisks {
     fn is_written(&self) -> bool {
-        self.0.local.is_written()
+        self.0.local.has_recent_puts()
     }
 
     async fn trust(&self, disk: DiskId) -> Result<Trust, PermitError> {
-        Ok(Trust { newest: self.local().trusted(disk)?, policy: self.local().policy(disk)? })
+        Ok(Trust {
+            newest: self.local_shards().newest_checkpoint(disk)?,
+            policy: self.local_shards().trusted_policy_fingerprint(disk)?,
+        })
     }
 
     async fn follow(&self, disk: DiskId, proof: CheckpointProof) -> Result<(), PermitError> {
-        self.verify(move |disks| disks.follow(disk, &proof)).await
+        self.run_permit_check_off_runtime(move |disks| disks.accept_checkpoint(disk, &proof)).await
     }
 
     async fn succeed(&self, disk: DiskId, change: VoterChangeProof) -> Result<(), PermitError> {
-        self.verify(move |disks| disks.succeed(disk, &change)).await
+        self.run_permit_check_off_runtime(move |disks| disks.accept_voter_change(disk, &change)).await
     }
 
     async fn erase_proved(&self, disk: DiskId, proof: PermitProof) -> Result<EraseResult, NotErased> {
-        let permit = self.verify(move |disks| disks.admit(disk, &proof)).await.map_err(NotErased::Permit)?;
+        let permit = self
+            .run_permit_check_off_runtime(move |disks| disks.verify_permit_and_advance_trust(disk, &proof))
+            .await
+            .map_err(NotErased::Permit)?;
         self.erase(disk, &permit).await.map_err(NotErased::Erase)
     }
 
     async fn tend(&self, disk: DiskId, chore: Chore) -> Result<ChoreResult, EraseError> {
-        self.local().tend(disk, chore).await
+        self.local_shards().run_erase_chore(disk, chore).await
     }
 
     async fn attest(&self, command: Command) -> Result<Command, Refusal> {
-        attest::sign(&self.0, command)
+        attest::sign_erasure_statement(&self.0, command)
     }
 }
 
 #[async_trait]
 impl DiskKeeper for OwnDisks {
     async fn scrub(&self, disk: DiskId, address: &ShardAddress) -> Result<ShardHeader, GetError> {
-        self.local().scrub(disk, address).await
+        self.local_shards().scrub(disk, address).await
     }
 
     async fn mend(&self, shard: PutShard) -> Result<(), PutError> {
-        self.local().mend(shard).await
+        self.local_shards().mend(shard).await
     }
 
     async fn list(
@@ -80,25 +86,25 @@ impl DiskKeeper for OwnDisks {
         after: Option<ShardAddress>,
         limit: usize,
     ) -> Result<Vec<ListedShard>, ListError> {
-        self.local().list(disk, after, limit).await
+        self.local_shards().list(disk, after, limit).await
     }
 
     fn stat(&self) -> Vec<DiskStat> {
-        self.local().stat()
+        self.local_shards().stat()
     }
 
     async fn erase(&self, disk: DiskId, permit: &ErasePermit) -> Result<EraseResult, EraseError> {
-        self.local().erase(disk, permit).await
+        self.local_shards().erase(disk, permit).await
     }
 }
 
 #[async_trait]
 impl ShardStore for OwnDisks {
     async fn put(&self, shard: PutShard) -> Result<(), PutError> {
-        self.local().put(shard).await
+        self.local_shards().put(shard).await
     }
 
     async fn get(&self, disk: DiskId, address: &ShardAddress) -> Result<VerifiedShard, GetError> {
-        self.local().get(disk, address).await
+        self.local_shards().get(disk, address).await
     }
 }

@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use strongroom_codec::{seal::ItemKey, wrap::WrappedKey};
 use strongroom_custody::Actor;
 use strongroom_engine::{CallerCommand, Catalog, Snapshot};
-use strongroom_machine::{Answer, Command, Idempotency, Outcome, error::broken, rules};
+use strongroom_machine::{Answer, Command, Idempotency, Outcome, error::internal_refusal, rules};
 use strongroom_proto::{
     peer::{CommitForRequest, CommitForResponse, PingRequest},
     status,
@@ -31,23 +31,27 @@ pub(super) struct InNameOf {
 }
 
 /// The leader's side.
-pub(super) async fn lead(node: &Node, caller: NodeId, request: CommitForRequest) -> Result<CommitForResponse, Status> {
+pub(super) async fn commit_as_leader(
+    node: &Node,
+    caller: NodeId,
+    request: CommitForRequest,
+) -> Result<CommitForResponse, Status> {
     let ward = NodeId(request.node_id);
-    let refused = || status::from_refusal(&crate::storage::not_steward(ward, caller));
-    let row = node.directory.node(ward).filter(|row| !row.kind.serves()).ok_or_else(refused)?;
-    if node.ask(&row, PingRequest::default(), PING_TIMEOUT).await?.steward_node_id != caller.0 {
+    let refused = || status::from_refusal(&crate::storage::not_steward_refusal(ward, caller));
+    let row = node.directory.node(ward).filter(|row| !row.kind.serves_catalogue()).ok_or_else(refused)?;
+    if node.call_peer(&row, PingRequest::default(), PING_TIMEOUT).await?.steward_node_id != caller.0 {
         return Err(refused());
     }
-    Ok(CommitForResponse { outcome_cbor: node.metastore.propose_as(ward, request.envelope_cbor).await? })
+    Ok(CommitForResponse { outcome_cbor: node.metastore.propose_as_peer(ward, request.envelope_cbor).await? })
 }
 
 impl InNameOf {
-    async fn commit(&self, request: CommitForRequest) -> Result<CommitForResponse, Status> {
+    async fn send_commit_to_leader(&self, request: CommitForRequest) -> Result<CommitForResponse, Status> {
         let node = &self.node;
         match node.metastore.metrics().leader.and_then(|leader| node.directory.node(leader)) {
-            Some(leader) if leader.id == node.id => lead(node, node.id, request).await,
-            Some(leader) => node.ask(&leader, request, COMMIT_TIMEOUT).await,
-            None => Err(status::from_refusal(&later(msg!("cluster-has-no-leader")))),
+            Some(leader) if leader.id == node.id => commit_as_leader(node, node.id, request).await,
+            Some(leader) => node.call_peer(&leader, request, COMMIT_TIMEOUT).await,
+            None => Err(status::from_refusal(&no_leader_refusal(msg!("cluster-has-no-leader")))),
         }
     }
 }
@@ -60,16 +64,24 @@ impl Catalog for InNameOf {
         command: Command,
         idempotency: Option<Idempotency>,
     ) -> Result<Answer, Refusal> {
-        rules::refuse_newer(rules::version(&*self.read_here()?).map_err(broken)?, command.rules_version())?;
-        let envelope_cbor = encode(&self.node.catalog.envelope(CallerCommand { actor, command, idempotency })).into();
+        rules::require_version_in_force(
+            rules::version_in_force(&*self.read_here()?).map_err(internal_refusal)?,
+            command.required_rules_version(),
+        )?;
+        let envelope_cbor =
+            encode(&self.node.catalog.build_envelope(CallerCommand { actor, command, idempotency })).into();
         let request = CommitForRequest { node_id: self.ward.0, envelope_cbor };
         let deadline = Instant::now() + SUBMIT_DEADLINE;
         loop {
-            match self.commit(request.clone()).await {
-                Ok(done) => return minicbor::decode::<Outcome>(&done.outcome_cbor).map_err(broken)?.into_result(),
+            match self.send_commit_to_leader(request.clone()).await {
+                Ok(done) => {
+                    return minicbor::decode::<Outcome>(&done.outcome_cbor).map_err(internal_refusal)?.into_result();
+                }
                 Err(said) if said.code() == Code::InvalidArgument => return Err(status::to_refusal(&said)),
                 // A job takes any other reason for a decision of the rules.
-                Err(said) if Instant::now() >= deadline => return Err(later(status::to_refusal(&said).message)),
+                Err(said) if Instant::now() >= deadline => {
+                    return Err(no_leader_refusal(status::to_refusal(&said).message));
+                }
                 Err(_) => tokio::time::sleep(RETRY_AFTER).await,
             }
         }
@@ -100,6 +112,6 @@ impl Catalog for InNameOf {
     }
 }
 
-fn later(why: Message) -> Refusal {
+fn no_leader_refusal(why: Message) -> Refusal {
     Refusal::new(Reason::NoLeader, Cite::NONE, why, msg!("hint-retry-after-election"))
 }

@@ -16,8 +16,8 @@ use strongroom_types::{Cite, DiskId, Message, Reason, Refusal, msg, rows::encode
 
 use super::Ward;
 use crate::{
+    disk_states::{FULL, IN_SERVICE, REBUILDING},
     member::Member,
-    node::{FULL, IN_SERVICE, REBUILDING},
     remote_shards::{RemoteShards, ShardDeadlines},
     site::{Disks, NotErased, Trust},
     storage::calls::{self, Call, Failed, Listed, Trusted},
@@ -34,23 +34,23 @@ pub(crate) struct WardDisks {
 
 impl WardDisks {
     /// The callers that the ward has turned away since this was last asked.
-    pub(crate) async fn take_refusals(&self) -> Result<Vec<NoteRefusal>, Failed> {
-        self.ask(Call::TakeRefusals).await
+    pub(crate) async fn drain_refusals(&self) -> Result<Vec<NoteRefusal>, Failed> {
+        self.call_ward(Call::TakeRefusals).await
     }
 
-    async fn ask<T: for<'b> minicbor::Decode<'b, ()>>(&self, call: Call) -> Result<T, Failed> {
+    async fn call_ward<T: for<'b> minicbor::Decode<'b, ()>>(&self, call: Call) -> Result<T, Failed> {
         let request = KeepRequest { call_cbor: encode(&call).into() };
-        let answer = self.steward.ask(&self.row().map_err(Failed::Unreached)?, request, TIMEOUT).await;
+        let answer = self.steward.call_peer(&self.node_row().map_err(Failed::Unreached)?, request, TIMEOUT).await;
         let answer = answer.map_err(|status| Failed::Unreached(status.message().to_owned()))?;
         minicbor::decode(&answer.answer_cbor).map_err(|error| Failed::Unreached(error.to_string()))?
     }
 
-    fn shards(&self) -> Result<RemoteShards, String> {
-        let links = self.steward.channels.shards(self.ward.id, &self.row()?.peer_address);
+    fn remote_shards(&self) -> Result<RemoteShards, String> {
+        let links = self.steward.channels.shard_links(self.ward.id, &self.node_row()?.peer_address);
         Ok(RemoteShards::new(links.map_err(|error| error.to_string())?, ShardDeadlines { put: TIMEOUT, get: TIMEOUT }))
     }
 
-    fn row(&self) -> Result<NodeRow, String> {
+    fn node_row(&self) -> Result<NodeRow, String> {
         self.steward.directory.node(self.ward.id).ok_or_else(|| format!("{} is not registered", self.ward.id))
     }
 }
@@ -58,24 +58,24 @@ impl WardDisks {
 #[async_trait]
 impl Disks for WardDisks {
     fn is_written(&self) -> bool {
-        self.ward.reported(|report| report.is_written)
+        self.ward.with_last_report(|report| report.is_written)
     }
 
     async fn trust(&self, disk: DiskId) -> Result<Trust, PermitError> {
-        let (size, root, policy): Trusted = self.ask(Call::Trust(disk)).await?;
+        let (size, root, policy): Trusted = self.call_ward(Call::Trust(disk)).await?;
         Ok(Trust { newest: TreeHead { size, root }, policy: PolicyFingerprint::new(policy) })
     }
 
     async fn follow(&self, disk: DiskId, proof: CheckpointProof) -> Result<(), PermitError> {
-        self.ask(Call::follow(disk, proof)).await.map_err(PermitError::from)
+        self.call_ward(Call::for_checkpoint(disk, proof)).await.map_err(PermitError::from)
     }
 
     async fn succeed(&self, disk: DiskId, change: VoterChangeProof) -> Result<(), PermitError> {
-        self.ask(Call::succeed(disk, change)).await.map_err(PermitError::from)
+        self.call_ward(Call::for_voter_change(disk, change)).await.map_err(PermitError::from)
     }
 
     async fn erase_proved(&self, disk: DiskId, proof: PermitProof) -> Result<EraseResult, NotErased> {
-        match self.ask(Call::erasure(disk, proof)).await {
+        match self.call_ward(Call::for_erasure(disk, proof)).await {
             Ok((shards, payload_bytes)) => Ok(EraseResult { shards, payload_bytes }),
             Err(Failed::Unreached(why)) => Err(NotErased::Erase(EraseError::Unavailable { why })),
             Err(Failed::Disk(why)) => Err(NotErased::Erase(EraseError::DiskFailed { disk, why })),
@@ -84,15 +84,15 @@ impl Disks for WardDisks {
     }
 
     async fn tend(&self, disk: DiskId, chore: Chore) -> Result<ChoreResult, EraseError> {
-        self.ask(Call::Tend(disk, chore)).await.map_err(|failed| match failed {
+        self.call_ward(Call::Tend(disk, chore)).await.map_err(|failed| match failed {
             Failed::Unreached(why) => EraseError::Unavailable { why },
             Failed::Disk(why) | Failed::Proof(_, why) => EraseError::DiskFailed { disk, why },
         })
     }
 
     async fn attest(&self, command: Command) -> Result<Command, Refusal> {
-        self.ask(Call::Attest(Box::new(command))).await.map_err(|failed| {
-            let why = Message::prose(PermitError::from(failed));
+        self.call_ward(Call::Attest(Box::new(command))).await.map_err(|failed| {
+            let why = Message::english_prose(PermitError::from(failed));
             Refusal::new(Reason::Overloaded, Cite::NONE, why, msg!("hint-retry-shortly"))
         })?
     }
@@ -101,11 +101,14 @@ impl Disks for WardDisks {
 #[async_trait]
 impl DiskKeeper for WardDisks {
     async fn scrub(&self, disk: DiskId, address: &ShardAddress) -> Result<ShardHeader, GetError> {
-        self.shards().map_err(|why| GetError::Unavailable { why })?.scrub(disk, address).await
+        self.remote_shards().map_err(|why| GetError::Unavailable { why })?.scrub(disk, address).await
     }
 
     async fn mend(&self, shard: PutShard) -> Result<(), PutError> {
-        self.shards().map_err(|why| PutError::Unavailable { why })?.keep(Work::Mend, shard).await
+        self.remote_shards()
+            .map_err(|why| PutError::Unavailable { why })?
+            .store_shard_as_steward(Work::Mend, shard)
+            .await
     }
 
     async fn list(
@@ -115,11 +118,11 @@ impl DiskKeeper for WardDisks {
         limit: usize,
     ) -> Result<Vec<ListedShard>, ListError> {
         let listed = |(address, payload_bytes, payload_crc32c)| ListedShard {
-            address: calls::unpacked(address),
+            address: calls::unpack_address(address),
             payload_bytes,
             payload_crc32c,
         };
-        match self.ask::<Vec<Listed>>(Call::List(disk, after.map(calls::packed), limit)).await {
+        match self.call_ward::<Vec<Listed>>(Call::List(disk, after.map(calls::pack_address), limit)).await {
             Ok(page) => Ok(page.into_iter().map(listed).collect()),
             Err(Failed::Unreached(why)) => Err(ListError::Unavailable { why }),
             Err(Failed::Disk(why) | Failed::Proof(_, why)) => Err(ListError::DiskUnavailable { disk, why }),
@@ -130,7 +133,9 @@ impl DiskKeeper for WardDisks {
     fn stat(&self) -> Vec<DiskStat> {
         let nodes = self.steward.directory.nodes();
         let registered = nodes.iter().filter(|row| row.id == self.ward.id).flat_map(|row| &row.disks);
-        self.ward.reported(|report| registered.filter_map(|disk| stat(disk.id, &report.disks)).collect())
+        self.ward.with_last_report(|report| {
+            registered.filter_map(|disk| disk_stat_from_report(disk.id, &report.disks)).collect()
+        })
     }
 
     async fn erase(&self, _: DiskId, _: &ErasePermit) -> Result<EraseResult, EraseError> {
@@ -141,15 +146,18 @@ impl DiskKeeper for WardDisks {
 #[async_trait]
 impl ShardStore for WardDisks {
     async fn put(&self, shard: PutShard) -> Result<(), PutError> {
-        self.shards().map_err(|why| PutError::Unavailable { why })?.keep(Work::Bring, shard).await
+        self.remote_shards()
+            .map_err(|why| PutError::Unavailable { why })?
+            .store_shard_as_steward(Work::Bring, shard)
+            .await
     }
 
     async fn get(&self, disk: DiskId, address: &ShardAddress) -> Result<VerifiedShard, GetError> {
-        self.shards().map_err(|why| GetError::Unavailable { why })?.get(disk, address).await
+        self.remote_shards().map_err(|why| GetError::Unavailable { why })?.get(disk, address).await
     }
 }
 
-fn stat(disk: DiskId, reported: &[PingDisk]) -> Option<DiskStat> {
+fn disk_stat_from_report(disk: DiskId, reported: &[PingDisk]) -> Option<DiskStat> {
     let told = reported.iter().find(|told| told.disk_id.as_ref() == disk.as_bytes())?;
     let state = match told.state.as_str() {
         IN_SERVICE => DiskState::InService,

@@ -92,31 +92,37 @@ pub(crate) enum Failed {
 }
 
 impl Call {
-    pub(crate) fn follow(disk: DiskId, proof: CheckpointProof) -> Self {
-        Self::Follow(disk, proof.note.into(), sent(proof.consistency))
+    pub(crate) fn for_checkpoint(disk: DiskId, proof: CheckpointProof) -> Self {
+        Self::Follow(disk, proof.note.into(), pack_consistency(proof.consistency))
     }
 
-    pub(crate) fn succeed(disk: DiskId, change: VoterChangeProof) -> Self {
+    pub(crate) fn for_voter_change(disk: DiskId, change: VoterChangeProof) -> Self {
         let VoterChangeProof { record, salt, leaf, proof, next, consistency } = change;
-        let (record, proof, consistency) = (record.into(), proof.to_string(), sent(consistency));
+        let record = record.into();
+        let proof = proof.to_string();
+        let consistency = pack_consistency(consistency);
         Self::Succeed(disk, Proved { record, salt, leaf, proof, consistency }, next)
     }
 
-    pub(crate) fn erasure(disk: DiskId, permit: PermitProof) -> Self {
+    pub(crate) fn for_erasure(disk: DiskId, permit: PermitProof) -> Self {
         let PermitProof { kind, list, record, salt, leaf, proof, consistency } = permit;
-        let (record, proof, consistency) = (record.into(), proof.to_string(), sent(consistency));
+        let record = record.into();
+        let proof = proof.to_string();
+        let consistency = pack_consistency(consistency);
         Self::Erase(disk, Proved { record, salt, leaf, proof, consistency }, kind, list)
     }
 }
 
 impl Proved {
-    pub(super) fn change(self, next: String) -> Result<VoterChangeProof, ProofError> {
-        let (proof, consistency) = (TlogProof::parse_canonical(&self.proof)?, received(self.consistency));
+    pub(super) fn into_voter_change_proof(self, next: String) -> Result<VoterChangeProof, ProofError> {
+        let proof = TlogProof::parse_canonical(&self.proof)?;
+        let consistency = unpack_consistency(self.consistency);
         Ok(VoterChangeProof { record: self.record.into(), salt: self.salt, leaf: self.leaf, proof, next, consistency })
     }
 
-    pub(super) fn permit(self, kind: PermitKind, list: EraseList) -> Result<PermitProof, ProofError> {
-        let (proof, consistency) = (TlogProof::parse_canonical(&self.proof)?, received(self.consistency));
+    pub(super) fn into_permit_proof(self, kind: PermitKind, list: EraseList) -> Result<PermitProof, ProofError> {
+        let proof = TlogProof::parse_canonical(&self.proof)?;
+        let consistency = unpack_consistency(self.consistency);
         Ok(PermitProof { kind, list, record: self.record.into(), salt: self.salt, leaf: self.leaf, proof, consistency })
     }
 }
@@ -142,18 +148,20 @@ impl From<Failed> for PermitError {
     }
 }
 
-pub(crate) const fn packed(it: ShardAddress) -> Address {
+pub(crate) const fn pack_address(it: ShardAddress) -> Address {
     (it.item, it.index, it.upload_epoch, it.volume, it.placement_epoch, it.slot)
 }
 
-pub(crate) const fn unpacked((item, index, upload_epoch, volume, placement_epoch, slot): Address) -> ShardAddress {
+pub(crate) const fn unpack_address(
+    (item, index, upload_epoch, volume, placement_epoch, slot): Address,
+) -> ShardAddress {
     ShardAddress { item, index, upload_epoch, volume, placement_epoch, slot }
 }
 
-fn sent(proof: ConsistencyProof) -> Consistency {
+fn pack_consistency(proof: ConsistencyProof) -> Consistency {
     (proof.old_size, proof.new_size, proof.hashes)
 }
 
-pub(super) fn received((old_size, new_size, hashes): Consistency) -> ConsistencyProof {
+pub(super) fn unpack_consistency((old_size, new_size, hashes): Consistency) -> ConsistencyProof {
     ConsistencyProof { old_size, new_size, hashes }
 }

@@ -21,7 +21,8 @@ use strongroom_machine::Genesis;
 use strongroom_net::{
     channel::Channels,
     pki::{
-        Authority, AuthorityKind, IssuedCertificate, Validity, key_hash_of_certificate, write_private, write_public,
+        Authority, AuthorityKind, IssuedCertificate, Validity, key_hash_of_certificate, write_certificate,
+        write_private_key,
     },
     tls::{self, CertificateFiles, TlsTime, TrustedAuthority},
     tuning::NetTuning,
@@ -30,7 +31,7 @@ use strongroom_node::{
     Config, Listeners, RawConfig,
     clock::SystemClock,
     config::{RawDisk, RawKeys, RawListen, RawRaft, RawTls},
-    run_on,
+    run_on_listeners,
 };
 use strongroom_profile::equipment::DeviceType;
 use strongroom_proto::DECISION_HEADER;
@@ -111,18 +112,18 @@ impl Cluster {
         let folder = tempfile::tempdir().expect("a folder");
         let authority = |kind| Authority::create(kind, CLUSTER, now()).expect("an authority");
         let (clients, peers) = (authority(AuthorityKind::Client), authority(AuthorityKind::Peer));
-        let bound = [bound(), bound(), bound()];
-        let addresses: Vec<_> = bound.iter().map(addresses_of).collect();
+        let bound = [bind_free_ports(), bind_free_ports(), bind_free_ports()];
+        let addresses: Vec<_> = bound.iter().map(listener_addresses).collect();
         let mut cluster = Self { folder, clients, peers, addresses, nodes: Vec::new(), channels: HashMap::new() };
-        cluster.write_files();
+        cluster.write_cluster_files();
         for (position, bound) in bound.into_iter().enumerate() {
-            let running = cluster.run(position, bound);
+            let running = cluster.spawn_node_thread(position, bound);
             cluster.nodes.push(Some(running));
         }
         cluster
     }
 
-    pub(crate) async fn stop(&mut self, position: usize) {
+    pub(crate) async fn stop_node(&mut self, position: usize) {
         let Running { stop, thread } = self.nodes[position].take().expect("it runs");
         stop.send(()).expect("it waits");
         let ended = tokio::task::spawn_blocking(move || thread.join());
@@ -130,22 +131,26 @@ impl Cluster {
         ended.expect("no panic").expect("a clean end");
     }
 
-    pub(crate) async fn restart(&mut self, position: usize) {
+    pub(crate) async fn restart_node(&mut self, position: usize) {
         let Addresses { client, peer } = self.addresses[position];
-        let bound = Bound { client: rebind(client).await, peer: rebind(peer).await };
-        let running = self.run(position, bound);
+        let bound = Bound { client: rebind_with_retry(client).await, peer: rebind_with_retry(peer).await };
+        let running = self.spawn_node_thread(position, bound);
         self.nodes[position] = Some(running);
     }
 
-    fn run(&self, position: usize, bound: Bound) -> Running {
+    fn spawn_node_thread(&self, position: usize, bound: Bound) -> Running {
         let config = Config::load(&self.node_folder(position).join("node.toml")).expect("a good configuration");
         let (stop, stopped) = oneshot::channel::<()>();
         let thread = std::thread::spawn(move || {
             let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
             runtime.block_on(async {
-                let listeners =
-                    Listeners { client: adopt(bound.client)?, peer: adopt(bound.peer)?, metrics: None, tiles: None };
-                let ended = run_on(config, listeners, async {
+                let listeners = Listeners {
+                    client: into_tokio_listener(bound.client)?,
+                    peer: into_tokio_listener(bound.peer)?,
+                    metrics: None,
+                    tiles: None,
+                };
+                let ended = run_on_listeners(config, listeners, async {
                     let _ = stopped.await;
                 });
                 ended.await
@@ -155,8 +160,8 @@ impl Cluster {
     }
 
     /// Waits until a node says that it serves.
-    pub(crate) async fn serving(&mut self, position: usize) {
-        let mut health = HealthClient::new(self.channel("ops", position));
+    pub(crate) async fn wait_until_serving(&mut self, position: usize) {
+        let mut health = HealthClient::new(self.client_channel_as("ops", position));
         let deadline = tokio::time::Instant::now() + TIMEOUT;
         loop {
             match health.check(HealthCheckRequest { service: String::new() }).await {
@@ -170,22 +175,22 @@ impl Cluster {
     }
 
     /// A channel of one person to one node's client port.
-    pub(crate) fn channel(&mut self, person: &str, position: usize) -> Channel {
+    pub(crate) fn client_channel_as(&mut self, person: &str, position: usize) -> Channel {
         let address = self.addresses[position].client.to_string();
         let (clients, folder) = (&self.clients, self.folder.path());
         let channels = self.channels.entry(person.to_owned()).or_insert_with(|| {
             let base = folder.join("identities");
-            channels(&base.join(format!("{person}.pem")), &base.join(format!("{person}.key")), clients)
+            channels_with_certificate(&base.join(format!("{person}.pem")), &base.join(format!("{person}.key")), clients)
         });
-        channels.channel(&address).expect("an address")
+        channels.channel_to_address(&address).expect("an address")
     }
 
     /// A request with what somebody signed.
-    pub(crate) fn signed<T>(&self, person: &str, assent: &DecisionText, key: &str, message: T) -> Request<T> {
+    pub(crate) fn signed_request<T>(&self, person: &str, assent: &DecisionText, key: &str, message: T) -> Request<T> {
         let base = self.folder.path().join("identities");
         let own = CertificateFiles::open(&base.join(format!("{person}.pem")), &base.join(format!("{person}.key")));
         let now = TlsTime::system().now();
-        let text = assent.text(CLUSTER, &key.parse().expect("a key"), now);
+        let text = assent.render_for_signing(CLUSTER, &key.parse().expect("a key"), now);
         let signature = own.expect("opens").sign(text.as_bytes()).expect("signs");
         let signature = [&now.0.to_be_bytes(), &signature[..]].concat();
         let mut request = Request::new(message);
@@ -194,20 +199,20 @@ impl Cluster {
     }
 
     /// A channel to a node's peer port, with a certificate of the peer authority for a node that nobody registered.
-    pub(crate) fn stranger(&self, position: usize) -> Channel {
-        let issued = self.peers.issue_peer(NodeId(9), &[], year()).expect("issued");
-        let (certificate, key) = write(&self.folder.path().join("stranger"), "peer", &issued);
-        let channels = channels(&certificate, &key, &self.peers);
+    pub(crate) fn unregistered_peer_channel(&self, position: usize) -> Channel {
+        let issued = self.peers.issue_peer_certificate(NodeId(9), &[], one_year_validity()).expect("issued");
+        let (certificate, key) = write_certificate_and_key(&self.folder.path().join("stranger"), "peer", &issued);
+        let channels = channels_with_certificate(&certificate, &key, &self.peers);
         let node = NodeId(u64::try_from(position).expect("small") + 1);
-        channels.peer(node, &self.addresses[position].peer.to_string()).expect("an address")
+        channels.peer_channel(node, &self.addresses[position].peer.to_string()).expect("an address")
     }
 
     /// A channel to a node's client port, with a certificate of the client authority whose key nobody registered.
-    pub(crate) fn nobody(&self, position: usize) -> Channel {
-        let issued = self.clients.issue_client("nobody", year()).expect("issued");
-        let (certificate, key) = write(&self.folder.path().join("nobody"), "client", &issued);
+    pub(crate) fn unregistered_client_channel(&self, position: usize) -> Channel {
+        let issued = self.clients.issue_client_certificate("nobody", one_year_validity()).expect("issued");
+        let (certificate, key) = write_certificate_and_key(&self.folder.path().join("nobody"), "client", &issued);
         let address = self.addresses[position].client.to_string();
-        channels(&certificate, &key, &self.clients).channel(&address).expect("an address")
+        channels_with_certificate(&certificate, &key, &self.clients).channel_to_address(&address).expect("an address")
     }
 
     pub(crate) fn policy(&self) -> Policy {
@@ -219,14 +224,14 @@ impl Cluster {
         self.folder.path().join("nodes").join(format!("n{}", position + 1))
     }
 
-    fn write_files(&self) {
+    fn write_cluster_files(&self) {
         let folder = self.folder.path();
         std::fs::create_dir_all(folder.join("pki")).expect("creates");
-        write_public(&folder.join("pki/client-ca.pem"), self.clients.certificate_pem()).expect("writes");
-        write_public(&folder.join("pki/peer-ca.pem"), self.peers.certificate_pem()).expect("writes");
+        write_certificate(&folder.join("pki/client-ca.pem"), self.clients.certificate_pem()).expect("writes");
+        write_certificate(&folder.join("pki/peer-ca.pem"), self.peers.certificate_pem()).expect("writes");
         let principals = PEOPLE.map(|(name, role)| {
-            let issued = self.clients.issue_client(name, year()).expect("issued");
-            write(&folder.join("identities"), name, &issued);
+            let issued = self.clients.issue_client_certificate(name, one_year_validity()).expect("issued");
+            write_certificate_and_key(&folder.join("identities"), name, &issued);
             RegisterPrincipal {
                 principal: name.parse().expect("a name"),
                 key: key_hash_of_certificate(issued.certificate_pem.as_bytes()).expect("a certificate"),
@@ -234,13 +239,13 @@ impl Cluster {
                 unit: (role == Role::Station).then(|| "U1".parse().expect("a name")),
             }
         });
-        let origin = KeyName::of_cluster("strongroom.local", CLUSTER).expect("a name");
-        let nodes: Vec<_> = (0..3).map(|position| self.write_node(position, &origin)).collect();
+        let origin = KeyName::for_cluster("strongroom.local", CLUSTER).expect("a name");
+        let nodes: Vec<_> = (0..3).map(|position| self.write_node_files(position, &origin)).collect();
         let voters = nodes.iter().map(|node| node.cosigner_vkey.parse().expect("a key")).collect();
         let log = LogKey::from_seed(origin.clone(), [0x10; 32].into()).expect("a key").verifier().clone();
         let policy = Policy::new(log, voters, Vec::new(), WitnessQuorum::Optional).expect("a policy");
         std::fs::write(folder.join("policy"), policy.to_string()).expect("writes");
-        let genesis = self.genesis(&origin, &policy, principals.to_vec(), nodes);
+        let genesis = self.build_genesis(&origin, &policy, principals.to_vec(), nodes);
         std::fs::write(folder.join("genesis.cbor"), genesis.to_bytes()).expect("writes");
         for registration in &genesis.nodes {
             let position = usize::try_from(registration.id.0).expect("small") - 1;
@@ -258,7 +263,7 @@ impl Cluster {
         }
     }
 
-    fn genesis(
+    fn build_genesis(
         &self,
         origin: &KeyName,
         policy: &Policy,
@@ -306,13 +311,16 @@ impl Cluster {
         }
     }
 
-    fn write_node(&self, position: usize, origin: &KeyName) -> Registration {
+    fn write_node_files(&self, position: usize, origin: &KeyName) -> Registration {
         let (folder, number) = (self.node_folder(position), u8::try_from(position).expect("small") + 1);
         let id = NodeId(u64::from(number));
-        let server = self.clients.issue_server(&id.to_string(), &["127.0.0.1".to_owned()], year()).expect("issued");
-        write(&folder.join("tls"), "server", &server);
-        let peer = self.peers.issue_peer(id, &[], year()).expect("issued");
-        write(&folder.join("tls"), "peer", &peer);
+        let server = self
+            .clients
+            .issue_server_certificate(&id.to_string(), &["127.0.0.1".to_owned()], one_year_validity())
+            .expect("issued");
+        write_certificate_and_key(&folder.join("tls"), "server", &server);
+        let peer = self.peers.issue_peer_certificate(id, &[], one_year_validity()).expect("issued");
+        write_certificate_and_key(&folder.join("tls"), "peer", &peer);
         let seeds =
             [("cosigner.seed", 0x20 + number), ("clock.seed", 0x30 + number), ("kek", 0x40), ("log.seed", 0x10)];
         std::fs::create_dir_all(folder.join("keys")).expect("creates");
@@ -323,7 +331,7 @@ impl Cluster {
         }
         std::fs::write(folder.join("node.toml"), self.raw_config(position).to_toml()).expect("writes");
         let vkey = |byte: u8| {
-            let name = origin.of_voter(id).expect("a name");
+            let name = origin.for_voter(id).expect("a name");
             CosignerKey::from_seed(name, [byte; 32].into()).expect("a key").verifier().to_string()
         };
         Registration {
@@ -377,41 +385,41 @@ impl Cluster {
     }
 }
 
-fn year() -> Validity {
-    Validity::days_from(now(), 365)
+fn one_year_validity() -> Validity {
+    Validity::for_days_from(now(), 365)
 }
 
-fn write(folder: &Path, name: &str, issued: &IssuedCertificate) -> (PathBuf, PathBuf) {
+fn write_certificate_and_key(folder: &Path, name: &str, issued: &IssuedCertificate) -> (PathBuf, PathBuf) {
     std::fs::create_dir_all(folder).expect("creates");
     let (certificate, key) = (folder.join(format!("{name}.pem")), folder.join(format!("{name}.key")));
-    write_public(&certificate, &issued.certificate_pem).expect("writes");
-    write_private(&key, &issued.key_pem).expect("writes");
+    write_certificate(&certificate, &issued.certificate_pem).expect("writes");
+    write_private_key(&key, &issued.key_pem).expect("writes");
     (certificate, key)
 }
 
-fn channels(certificate: &Path, key: &Path, servers: &Authority) -> Channels {
+fn channels_with_certificate(certificate: &Path, key: &Path, servers: &Authority) -> Channels {
     let own = CertificateFiles::open(certificate, key).expect("opens");
     let trusted = TrustedAuthority::from_pem(servers.certificate_pem().as_bytes()).expect("an authority");
-    Channels::new(tls::client(own, &trusted, TlsTime::system()).expect("a client"), NetTuning::LAN)
+    Channels::new(tls::client_config(own, &trusted, TlsTime::system()).expect("a client"), NetTuning::LAN)
 }
 
-fn bound() -> Bound {
+fn bind_free_ports() -> Bound {
     let any = || TcpListener::bind("127.0.0.1:0").expect("binds");
     Bound { client: any(), peer: any() }
 }
 
-fn addresses_of(bound: &Bound) -> Addresses {
+fn listener_addresses(bound: &Bound) -> Addresses {
     let address = |listener: &TcpListener| listener.local_addr().expect("bound");
     Addresses { client: address(&bound.client), peer: address(&bound.peer) }
 }
 
-fn adopt(listener: TcpListener) -> std::io::Result<tokio::net::TcpListener> {
+fn into_tokio_listener(listener: TcpListener) -> std::io::Result<tokio::net::TcpListener> {
     listener.set_nonblocking(true)?;
     tokio::net::TcpListener::from_std(listener)
 }
 
 /// A port of ours may still be held by connections that are closing.
-async fn rebind(address: SocketAddr) -> TcpListener {
+async fn rebind_with_retry(address: SocketAddr) -> TcpListener {
     let deadline = tokio::time::Instant::now() + TIMEOUT;
     loop {
         match TcpListener::bind(address) {

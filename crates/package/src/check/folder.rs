@@ -32,8 +32,10 @@ impl Folder {
     }
 
     /// Finds every file under `top`. Fails if there are far too many files.
-    pub fn walk(top: &Path) -> io::Result<Self> {
-        let (mut found, mut waiting, mut count) = (Self::default(), vec![(top.to_owned(), String::new())], 0);
+    pub fn scan_files(top: &Path) -> io::Result<Self> {
+        let mut found = Self::default();
+        let mut waiting = vec![(top.to_owned(), String::new())];
+        let mut count = 0;
         while let Some((folder, start)) = waiting.pop() {
             for entry in fs::read_dir(folder)? {
                 count += 1;
@@ -43,7 +45,8 @@ impl Folder {
                 let entry = entry?;
                 // A name that is no UTF-8 must not pass for another: no real name has a NUL.
                 let name = entry.file_name().into_string().unwrap_or_else(|name| format!("{}\0", name.display()));
-                let (path, metadata) = (format!("{start}{name}"), entry.metadata()?);
+                let path = format!("{start}{name}");
+                let metadata = entry.metadata()?;
                 if metadata.is_dir() {
                     waiting.push((entry.path(), path + "/"));
                 } else {
@@ -57,13 +60,13 @@ impl Folder {
 
     /// For the maker of a package, who has hashed these files while writing them: a check takes their digests as given.
     #[must_use]
-    pub fn knowing(self, known: BTreeMap<String, FileDigests>) -> Self {
+    pub fn with_known_digests(self, known: BTreeMap<String, FileDigests>) -> Self {
         Self { known, ..self }
     }
 
     /// Of all files together.
     #[must_use]
-    pub const fn size_bytes(&self) -> u64 {
+    pub const fn total_size_bytes(&self) -> u64 {
         self.size_bytes
     }
 
@@ -76,11 +79,11 @@ impl Folder {
         Ok(File::open(self.files.get(path).ok_or(Fault::Missing)?.as_ref().ok_or(Fault::NotAFile)?)?)
     }
 
-    pub(super) fn digests(&self, path: &str, advance: &dyn Fn(u64)) -> Result<FileDigests, Fault> {
+    pub(super) fn file_digests(&self, path: &str, advance: &dyn Fn(u64)) -> Result<FileDigests, Fault> {
         let file = self.open(path)?;
         match self.known.get(path) {
             Some(known) => Ok(*known),
-            None => Ok(FileDigests::of(&mut Counted(file, advance))?),
+            None => Ok(FileDigests::from_reader(&mut Counted(file, advance))?),
         }
     }
 }

@@ -27,7 +27,7 @@ impl BagRecordParser for Reader {
     }
 }
 
-fn files(seal: &ProvedRecord) -> Files {
+fn sample_package_files(seal: &ProvedRecord) -> Files {
     let receipt = Receipt::issue(seal.clone(), Vec::new(), &Reader).unwrap();
     let SealFacts { cluster, size_bytes, sha256, blake3, .. } = *receipt.facts();
     let entry = ContentsItem { item: ITEM, path: FOOTAGE.to_owned(), size_bytes, sha256, blake3, about: [].into() };
@@ -36,12 +36,16 @@ fn files(seal: &ProvedRecord) -> Files {
         "cases": [], "made_at": "", "bag": 1, "bags": 1, "items": [entry],
     });
     let (_, says) = Reader.says(&seal.record).unwrap();
-    let record = HistoryRecord::masked(&seal.leaf, &seal.proof.inclusion).showing(&seal.record, &seal.salt, says);
+    let record = HistoryRecord::masked_from_leaf_and_proof(&seal.leaf, &seal.proof.inclusion).with_record(
+        &seal.record,
+        &seal.salt,
+        says,
+    );
     let history = History { format: History::FORMAT.to_owned(), item: ITEM, records: vec![record] };
     Files::from([
         (FOOTAGE.to_owned(), FILE.to_vec()),
-        (bag::CONTENTS.to_owned(), bag::json(&contents)),
-        (bag::history_path(ITEM), bag::json(&history)),
+        (bag::CONTENTS.to_owned(), bag::to_pretty_json(&contents)),
+        (bag::history_path(ITEM), bag::to_pretty_json(&history)),
         (bag::receipt_path(ITEM), receipt.to_bytes()),
         (bag::tlog_proof_path(ITEM), seal.proof.to_string().into()),
         (bag::CHECKPOINT.to_owned(), seal.proof.checkpoint.to_bytes()),
@@ -50,16 +54,16 @@ fn files(seal: &ProvedRecord) -> Files {
 }
 
 /// Makes a package of these files, and answers the paths that are named.
-fn named(
+fn build_package_list_faulty_paths(
     cluster: &mut Cluster,
     files: Files,
     voter_changes: Vec<ProvedRecord>,
     given: PolicyFingerprint,
 ) -> Vec<String> {
-    checked(cluster, files, voter_changes, given).err().unwrap_or_default().into_keys().collect()
+    build_and_verify_package(cluster, files, voter_changes, given).err().unwrap_or_default().into_keys().collect()
 }
 
-fn checked(
+fn build_and_verify_package(
     cluster: &mut Cluster,
     mut files: Files,
     voter_changes: Vec<ProvedRecord>,
@@ -70,8 +74,9 @@ fn checked(
         let lines: Vec<_> = listed.map(|(path, bytes)| format!("{}  {path}\n", sha256(bytes))).collect();
         files.insert(manifest.to_owned(), lines.concat().into());
     }
-    let seq = cluster.seal(&SealFacts { sha256: sha256(&files[bag::TAG_MANIFEST]), ..cluster.facts() });
-    let evidence = cluster.evidence(seq);
+    let seq = cluster
+        .append_seal_record(&SealFacts { sha256: sha256(&files[bag::TAG_MANIFEST]), ..cluster.sample_seal_facts() });
+    let evidence = cluster.prove_record(seq);
     files.insert(bag::TLOG_PROOF.to_owned(), evidence.proof.to_string().into());
     files.insert(bag::PROOF.to_owned(), BagProof { evidence, voter_changes }.to_bytes());
     let around = tempfile::tempdir().unwrap();
@@ -80,8 +85,8 @@ fn checked(
         fs::create_dir_all(top.join(&path).parent().unwrap()).unwrap();
         fs::write(top.join(path), bytes).unwrap();
     }
-    package(
-        &Folder::walk(&top).unwrap(),
+    verify_package(
+        &Folder::scan_files(&top).unwrap(),
         ReaderInputs { policy: Some(given), authority: None, signer: None },
         &Reader,
         &|_| {},
@@ -90,9 +95,9 @@ fn checked(
 
 #[test]
 fn what_the_maker_changed_before_the_digest_was_recorded_is_named() {
-    let (mut cluster, seal) = testing::sealed();
+    let (mut cluster, seal) = testing::cluster_with_proved_seal();
     let given = seal.policy.fingerprint();
-    assert_eq!(named(&mut cluster, files(&seal), Vec::new(), given), [""; 0]);
+    assert_eq!(build_package_list_faulty_paths(&mut cluster, sample_package_files(&seal), Vec::new(), given), [""; 0]);
     for (path, old, new) in [
         (FOOTAGE, "footage", "montage"),
         ("data/originals/b.mp4", "", "never sealed"),
@@ -111,24 +116,43 @@ fn what_the_maker_changed_before_the_digest_was_recorded_is_named() {
         (&bag::receipt_path(ITEM), "BWC-0042", "BWC-0043"),
         (&bag::tlog_proof_path(ITEM), "index 1", "index 2"),
     ] {
-        let mut files = files(&seal);
+        let mut files = sample_package_files(&seal);
         let file = files.entry(path.to_owned()).or_default();
         *file = String::from_utf8_lossy(file).replace(old, new).into();
-        assert_eq!(named(&mut cluster, files, Vec::new(), given), [path], "{new}");
+        assert_eq!(build_package_list_faulty_paths(&mut cluster, files, Vec::new(), given), [path], "{new}");
     }
 }
 
 #[test]
 fn a_policy_vouches_only_for_those_after_it() {
-    let (mut cluster, seal) = testing::sealed();
-    let (change, later) = testing::change(&mut cluster, 20);
-    assert_eq!(named(&mut cluster, files(&seal), vec![change.clone()], seal.policy.fingerprint()), [""; 0]);
+    let (mut cluster, seal) = testing::cluster_with_proved_seal();
+    let (change, later) = testing::record_and_change_voters(&mut cluster, 20);
+    assert_eq!(
+        build_package_list_faulty_paths(
+            &mut cluster,
+            sample_package_files(&seal),
+            vec![change.clone()],
+            seal.policy.fingerprint()
+        ),
+        [""; 0]
+    );
     // For one who knows only the later voters, the earlier ones and their receipt may be the maker's invention.
-    assert_eq!(named(&mut cluster, files(&seal), vec![change.clone()], later.fingerprint()), [bag::POLICY]);
-    let mut mixed = files(&seal);
+    assert_eq!(
+        build_package_list_faulty_paths(
+            &mut cluster,
+            sample_package_files(&seal),
+            vec![change.clone()],
+            later.fingerprint()
+        ),
+        [bag::POLICY]
+    );
+    let mut mixed = sample_package_files(&seal);
     mixed.insert(bag::POLICY.to_owned(), later.to_string().into());
-    mixed.insert(bag::CHECKPOINT.to_owned(), cluster.evidence(seal.leaf.seq).proof.checkpoint.to_bytes());
-    assert!(named(&mut cluster, mixed, vec![change], later.fingerprint()).contains(&bag::receipt_path(ITEM)));
+    mixed.insert(bag::CHECKPOINT.to_owned(), cluster.prove_record(seal.leaf.seq).proof.checkpoint.to_bytes());
+    assert!(
+        build_package_list_faulty_paths(&mut cluster, mixed, vec![change], later.fingerprint())
+            .contains(&bag::receipt_path(ITEM))
+    );
 }
 
 #[test]
@@ -138,10 +162,16 @@ fn a_witness_does_not_vouch_for_receipts_from_a_fork() {
     seen.outside.push(witness.verifier().clone());
     fork.outside.push(witness.verifier().clone());
     seen.witness = Some(witness);
-    let (facts, given) = (seen.facts(), seen.policy().fingerprint());
-    let honest = seen.seal(&facts);
-    let forged = fork.seal(&SealFacts { file_name: "montage.mp4".to_owned(), ..facts });
-    for (seal, count) in [(seen.evidence(honest), 1), (fork.evidence(forged), 0)] {
-        assert_eq!(checked(&mut seen, files(&seal), Vec::new(), given).unwrap().witnesses.len(), count);
+    let (facts, given) = (seen.sample_seal_facts(), seen.policy().fingerprint());
+    let honest = seen.append_seal_record(&facts);
+    let forged = fork.append_seal_record(&SealFacts { file_name: "montage.mp4".to_owned(), ..facts });
+    for (seal, count) in [(seen.prove_record(honest), 1), (fork.prove_record(forged), 0)] {
+        assert_eq!(
+            build_and_verify_package(&mut seen, sample_package_files(&seal), Vec::new(), given)
+                .unwrap()
+                .witnesses
+                .len(),
+            count
+        );
     }
 }

@@ -4,44 +4,46 @@ use proptest::prelude::*;
 use strongroom_types::{ItemId, UnixMillis};
 
 use super::*;
-use crate::testing::{Cluster, Reader, change, sealed, sealed_before_two_changes};
+use crate::testing::{
+    Cluster, Reader, cluster_with_proved_seal, record_and_change_voters, seal_with_two_voter_changes,
+};
 
-fn issued() -> Receipt {
-    Receipt::issue(sealed().1, Vec::new(), &Reader).expect("proves")
+fn sample_receipt() -> Receipt {
+    Receipt::issue(cluster_with_proved_seal().1, Vec::new(), &Reader).expect("proves")
 }
 
-fn text(receipt: &Receipt) -> String {
+fn receipt_json(receipt: &Receipt) -> String {
     String::from_utf8(receipt.to_bytes()).expect("JSON")
 }
 
-fn parse(text: &str) -> Result<Receipt, ReceiptError> {
+fn parse_receipt(text: &str) -> Result<Receipt, ReceiptError> {
     Receipt::parse_canonical(text.as_bytes(), &Reader)
 }
 
 #[test]
 fn a_receipt_has_fixed_bytes() {
-    let shown = text(&issued());
+    let shown = receipt_json(&sample_receipt());
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         std::fs::write("tests/golden/sample.receipt", &shown).expect("writes");
     }
     assert_eq!(shown, include_str!("../../tests/golden/sample.receipt"));
-    assert_eq!(parse(&shown).expect("reads"), issued());
+    assert_eq!(parse_receipt(&shown).expect("reads"), sample_receipt());
 }
 
 #[test]
 fn a_receipt_carries_the_files_that_other_tools_read() {
-    let receipt = issued();
+    let receipt = sample_receipt();
     let json: serde_json::Value = serde_json::from_slice(&receipt.to_bytes()).expect("JSON");
     let field = |name: &str| json[name].as_str().expect("a text").to_owned();
-    assert_eq!(field("tlog_proof"), receipt.seal().proof.to_string());
-    assert_eq!(field("tlog_policy"), receipt.seal().policy.to_string());
+    assert_eq!(field("tlog_proof"), receipt.seal_record().proof.to_string());
+    assert_eq!(field("tlog_policy"), receipt.seal_record().policy.to_string());
     assert_eq!(field("format"), FORMAT);
     assert_eq!(json["voter_changes"], serde_json::json!([]));
 }
 
 #[test]
 fn a_text_that_differs_from_the_record_is_named() {
-    let original = text(&issued());
+    let original = receipt_json(&sample_receipt());
     for (from, to, field) in [
         (r#""trial": false"#, r#""trial": true"#, "trial"),
         (r#""item": "1717"#, r#""item": "1817"#, "item"),
@@ -54,14 +56,14 @@ fn a_text_that_differs_from_the_record_is_named() {
     ] {
         let changed = original.replacen(from, to, 1);
         assert_ne!(changed, original, "{from}");
-        let error = parse(&changed).expect_err(from);
+        let error = parse_receipt(&changed).expect_err(from);
         assert!(matches!(error, ReceiptError::FieldDiffers { field: found, .. } if found == field), "{error}");
     }
 }
 
 #[test]
 fn a_second_spelling_of_a_receipt_is_refused() {
-    let original = text(&issued());
+    let original = receipt_json(&sample_receipt());
     for changed in [
         original.trim_end().to_owned(),
         format!("{original}\n"),
@@ -73,26 +75,26 @@ fn a_second_spelling_of_a_receipt_is_refused() {
         serde_json::from_str::<serde_json::Value>(&original).expect("JSON").to_string(),
     ] {
         assert_ne!(changed, original);
-        assert!(matches!(parse(&changed), Err(ReceiptError::NotCanonical)), "{changed}");
-        assert_eq!(Receipt::respelled(changed.as_bytes()), Some(original.clone().into_bytes()));
+        assert!(matches!(parse_receipt(&changed), Err(ReceiptError::NotCanonical)), "{changed}");
+        assert_eq!(Receipt::canonicalize_json(changed.as_bytes()), Some(original.clone().into_bytes()));
     }
     let further = original.replacen("{\n", "{\n  \"note\": \"\",\n", 1);
     let twice = original.replacen("{\n", "{\n  \"trial\": false,\n", 1);
     let without = original.replacen("  \"trial\": false,\n", "", 1);
     for changed in [further, twice, without, String::new(), "null".to_owned(), "[".repeat(10_000)] {
-        assert!(matches!(parse(&changed), Err(ReceiptError::NotAReceipt(_))), "{changed}");
-        assert_eq!(Receipt::respelled(changed.as_bytes()), None);
+        assert!(matches!(parse_receipt(&changed), Err(ReceiptError::NotAReceipt(_))), "{changed}");
+        assert_eq!(Receipt::canonicalize_json(changed.as_bytes()), None);
     }
     let later = original.replacen("receipt/1", "receipt/2", 1);
-    assert!(matches!(parse(&later), Err(ReceiptError::UnknownFormat(_))));
+    assert!(matches!(parse_receipt(&later), Err(ReceiptError::UnknownFormat(_))));
     let long = vec![b' '; RECEIPT_BYTES_MAX + 1];
     assert!(matches!(Receipt::parse_canonical(&long, &Reader), Err(ReceiptError::TooLong(_))));
 }
 
 #[test]
 fn evidence_of_another_record_is_refused() {
-    let (cluster, seal) = sealed();
-    let other = cluster.evidence(strongroom_types::RecordSeq(0));
+    let (cluster, seal) = cluster_with_proved_seal();
+    let other = cluster.prove_record(strongroom_types::RecordSeq(0));
     let other_record = ProvedRecord { record: other.record.clone(), ..seal.clone() };
     let error = Receipt::issue(other_record, Vec::new(), &Reader).expect_err("another record");
     assert!(matches!(error, ReceiptError::Seal(EvidenceError::OtherRecord(_))), "{error}");
@@ -109,42 +111,42 @@ fn a_record_of_something_else_is_no_seal() {
     let mut cluster = Cluster::new();
     let policy = cluster.policy();
     let seq = cluster.record_voter_change(&policy);
-    let error = Receipt::issue(cluster.evidence(seq), Vec::new(), &Reader).expect_err("no seal");
+    let error = Receipt::issue(cluster.prove_record(seq), Vec::new(), &Reader).expect_err("no seal");
     assert!(matches!(error, ReceiptError::Record(_)), "{error}");
 }
 
 #[test]
 fn a_log_of_another_cluster_is_refused() {
     let mut cluster = Cluster::new();
-    let facts = SealFacts { cluster: ClusterId::new([0xc2; 16]), ..cluster.facts() };
-    let seq = cluster.seal(&facts);
-    let error = Receipt::issue(cluster.evidence(seq), Vec::new(), &Reader).expect_err("another cluster");
+    let facts = SealFacts { cluster: ClusterId::new([0xc2; 16]), ..cluster.sample_seal_facts() };
+    let seq = cluster.append_seal_record(&facts);
+    let error = Receipt::issue(cluster.prove_record(seq), Vec::new(), &Reader).expect_err("another cluster");
     assert!(matches!(error, ReceiptError::OtherCluster { .. }), "{error}");
-    let mut nameless = Cluster::of_origin("strongroom.example".parse().expect("a name"), cluster.id);
-    let facts = nameless.facts();
-    let seq = nameless.seal(&facts);
-    let error = Receipt::issue(nameless.evidence(seq), Vec::new(), &Reader).expect_err("a log without cluster");
+    let mut nameless = Cluster::with_origin("strongroom.example".parse().expect("a name"), cluster.id);
+    let facts = nameless.sample_seal_facts();
+    let seq = nameless.append_seal_record(&facts);
+    let error = Receipt::issue(nameless.prove_record(seq), Vec::new(), &Reader).expect_err("a log without cluster");
     assert!(matches!(error, ReceiptError::OtherCluster { .. }), "{error}");
 }
 
 #[test]
 fn the_policy_of_the_record_must_be_in_the_chain() {
     let mut cluster = Cluster::new();
-    let facts = SealFacts { policy: PolicyFingerprint::new([7; 32]), ..cluster.facts() };
-    let seq = cluster.seal(&facts);
-    let error = Receipt::issue(cluster.evidence(seq), Vec::new(), &Reader).expect_err("an unknown policy");
+    let facts = SealFacts { policy: PolicyFingerprint::new([7; 32]), ..cluster.sample_seal_facts() };
+    let seq = cluster.append_seal_record(&facts);
+    let error = Receipt::issue(cluster.prove_record(seq), Vec::new(), &Reader).expect_err("an unknown policy");
     assert!(matches!(error, ReceiptError::PolicyMissing(_)), "{error}");
 
-    let (seal, changes, _) = sealed_before_two_changes();
+    let (seal, changes, _) = seal_with_two_voter_changes();
     let error = Receipt::issue(seal.clone(), Vec::new(), &Reader).expect_err("no chain");
     assert!(matches!(error, ReceiptError::PolicyMissing(_)), "{error}");
     let receipt = Receipt::issue(seal, changes, &Reader).expect("with its chain");
-    assert_eq!(parse(&text(&receipt)).expect("reads"), receipt);
+    assert_eq!(parse_receipt(&receipt_json(&receipt)).expect("reads"), receipt);
 }
 
 #[test]
 fn a_chain_with_a_gap_a_swap_or_a_stranger_is_refused() {
-    let (seal, changes, _) = sealed_before_two_changes();
+    let (seal, changes, _) = seal_with_two_voter_changes();
     let [first, second] = <[ProvedRecord; 2]>::try_from(changes).expect("two");
     let issue = |changes: Vec<ProvedRecord>| match Receipt::issue(seal.clone(), changes, &Reader) {
         Err(ReceiptError::VoterChange { number, source }) => (number, source),
@@ -163,18 +165,18 @@ fn a_chain_with_a_gap_a_swap_or_a_stranger_is_refused() {
     let by_strangers = ProvedRecord { proof: second.proof.clone(), ..first.clone() };
     let (number, source) = issue(vec![by_strangers, second.clone()]);
     assert!(number == 1 && matches!(source, VoterChangeError::Evidence(_)), "strangers: {source}");
-    let not_a_change = ProvedRecord { policy: first.policy.clone(), ..sealed().1 };
+    let not_a_change = ProvedRecord { policy: first.policy.clone(), ..cluster_with_proved_seal().1 };
     let (number, source) = issue(vec![not_a_change, second]);
     assert!(number == 1 && matches!(source, VoterChangeError::Record(_)), "no change: {source}");
 }
 
 #[test]
 fn a_chain_may_come_back_to_old_voters_but_never_to_an_old_record() {
-    let (mut cluster, _) = sealed();
-    let (there, _) = change(&mut cluster, 20);
-    let (back, _) = change(&mut cluster, 10);
-    let (again, _) = change(&mut cluster, 20);
-    let seal = cluster.evidence(strongroom_types::RecordSeq(1));
+    let (mut cluster, _) = cluster_with_proved_seal();
+    let (there, _) = record_and_change_voters(&mut cluster, 20);
+    let (back, _) = record_and_change_voters(&mut cluster, 10);
+    let (again, _) = record_and_change_voters(&mut cluster, 20);
+    let seal = cluster.prove_record(strongroom_types::RecordSeq(1));
     Receipt::issue(seal.clone(), vec![there.clone(), back.clone(), again], &Reader).expect("in order");
     match Receipt::issue(seal, vec![there.clone(), back, there], &Reader) {
         Err(ReceiptError::VoterChange { number: 3, source: VoterChangeError::OutOfOrder }) => {}
@@ -188,10 +190,10 @@ fn names_and_times_of_any_kind_survive_the_json() {
         let mut cluster = Cluster::new();
         let item = ItemId::new([0xff; 16]);
         let sealed_at = UnixMillis(i64::MAX);
-        let facts = SealFacts { file_name: file_name.to_owned(), item, sealed_at, ..cluster.facts() };
-        let seq = cluster.seal(&facts);
-        let receipt = Receipt::issue(cluster.evidence(seq), Vec::new(), &Reader).expect("proves");
-        assert_eq!(parse(&text(&receipt)).expect("reads").facts(), &facts);
+        let facts = SealFacts { file_name: file_name.to_owned(), item, sealed_at, ..cluster.sample_seal_facts() };
+        let seq = cluster.append_seal_record(&facts);
+        let receipt = Receipt::issue(cluster.prove_record(seq), Vec::new(), &Reader).expect("proves");
+        assert_eq!(parse_receipt(&receipt_json(&receipt)).expect("reads").facts(), &facts);
     }
 }
 

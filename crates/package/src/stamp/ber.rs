@@ -10,12 +10,12 @@ const DEPTH_MAX: u8 = 32;
 
 /// The first element with its lengths and strings as DER has them. DER stays as it is.
 pub(super) fn to_der(ber: &[u8]) -> Result<Vec<u8>, StampError> {
-    let (_, tag, content) = element(ber, DEPTH_MAX)?;
-    Ok(written(tag, &content))
+    let (_, tag, content) = split_element(ber, DEPTH_MAX)?;
+    Ok(encode_element(tag, &content))
 }
 
 /// The bytes after the element, its tag, and its content.
-fn element(ber: &[u8], depth: u8) -> Result<(&[u8], u8, Vec<u8>), StampError> {
+fn split_element(ber: &[u8], depth: u8) -> Result<(&[u8], u8, Vec<u8>), StampError> {
     let (rest, any) = Any::from_ber(ber).map_err(|_| StampError::Malformed)?;
     let tag = ber[0];
     require(depth > 0 && tag & 0x1f != 0x1f, StampError::Malformed)?;
@@ -24,14 +24,14 @@ fn element(ber: &[u8], depth: u8) -> Result<(&[u8], u8, Vec<u8>), StampError> {
     }
     let (is_in_pieces, mut inner, mut content) = (tag == OCTETS | CONSTRUCTED, any.data, Vec::new());
     while !inner.is_empty() {
-        let (after, tag, part) = element(inner, depth - 1)?;
-        content.extend(if is_in_pieces { part } else { written(tag, &part) });
+        let (after, tag, part) = split_element(inner, depth - 1)?;
+        content.extend(if is_in_pieces { part } else { encode_element(tag, &part) });
         inner = after;
     }
     Ok((rest, if is_in_pieces { OCTETS } else { tag }, content))
 }
 
-fn written(tag: u8, content: &[u8]) -> Vec<u8> {
+fn encode_element(tag: u8, content: &[u8]) -> Vec<u8> {
     let length: Vec<_> = content.len().to_be_bytes().into_iter().skip_while(|byte| *byte == 0).collect();
     match u8::try_from(content.len()) {
         Ok(short @ ..0x80) => [&[tag, short], content].concat(),

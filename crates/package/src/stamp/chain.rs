@@ -21,7 +21,7 @@ pub(super) fn check_signature(
     message: &[u8],
     signature: &[u8],
 ) -> Result<(), StampError> {
-    match is_signed_by(suite, &parsed(signer)?, None, message, signature) {
+    match verify_message_signature(suite, &parse_certificate(signer)?, None, message, signature) {
         Some(true) => Ok(()),
         // PSS has many lengths of salt, of which we know one.
         Some(false) if name != RSA_PSS => Err(StampError::Signature),
@@ -30,30 +30,33 @@ pub(super) fn check_signature(
 }
 
 /// Whether a chain that held at `time` leads from the signer to one of the roots.
-pub(super) fn check(
+pub(super) fn check_chain_to_root(
     suite: Suite,
     signer: &CertificateDer<'_>,
     others: &[CertificateDer<'_>],
     roots: &[CertificateDer<'_>],
     time: UnixMillis,
 ) -> Result<(), StampError> {
-    let roots: Vec<_> = roots.iter().filter_map(|root| parsed(root).ok()).collect();
-    let others: Vec<_> = others.iter().filter_map(|other| parsed(other).ok()).collect();
-    let (signer, mut is_unsupported) = (parsed(signer)?, false);
+    let roots: Vec<_> = roots.iter().filter_map(|root| parse_certificate(root).ok()).collect();
+    let others: Vec<_> = others.iter().filter_map(|other| parse_certificate(other).ok()).collect();
+    let signer = parse_certificate(signer)?;
+    let mut is_unsupported = false;
     let mut below = &signer;
     for depth in 0..=INTERMEDIATES_MAX {
-        let mut algorithm = Der(below.as_raw()).open(SEQUENCE)?;
-        let (_, algorithm) = (algorithm.whole()?, algorithm.open(SEQUENCE)?.0);
+        let mut algorithm = Der(below.as_raw()).read_content(SEQUENCE)?;
+        let (_, algorithm) = (algorithm.read_whole_element()?, algorithm.read_content(SEQUENCE)?.0);
         let mut has_issued = |issuer: &&X509Certificate<'_>| {
             issuer.subject().as_raw() == below.issuer().as_raw() && {
-                let holds = is_signed_by(
+                let holds = verify_message_signature(
                     suite,
                     issuer,
                     Some(algorithm),
                     below.tbs_certificate.as_ref(),
                     &below.signature_value.data,
                 );
-                let holds = holds.filter(|holds| !holds || (is_understood(below) && is_understood(issuer)));
+                let holds = holds.filter(|holds| {
+                    !holds || (has_only_supported_extensions(below) && has_only_supported_extensions(issuer))
+                });
                 is_unsupported |= holds.is_none();
                 holds == Some(true)
             }
@@ -80,7 +83,7 @@ fn may_issue(issuer: &X509Certificate<'_>, depth: u32, time: UnixMillis) -> bool
         && issuer.extended_key_usage().is_ok_and(|usage| usage.is_none_or(|usage| usage.value.time_stamping))
 }
 
-fn is_understood(certificate: &X509Certificate<'_>) -> bool {
+fn has_only_supported_extensions(certificate: &X509Certificate<'_>) -> bool {
     certificate.extensions().iter().all(|extension| match extension.parsed_extension() {
         ParsedExtension::BasicConstraints(_)
         | ParsedExtension::KeyUsage(_)
@@ -93,7 +96,7 @@ fn is_understood(certificate: &X509Certificate<'_>) -> bool {
 }
 
 /// None where no algorithm is for this key, and of this identifier if one is given. A key of another family has not signed.
-fn is_signed_by(
+fn verify_message_signature(
     suite: Suite,
     holder: &X509Certificate<'_>,
     algorithm: Option<&[u8]>,
@@ -101,14 +104,14 @@ fn is_signed_by(
     signature: &[u8],
 ) -> Option<bool> {
     let key = holder.public_key();
-    let kind = Der(key.raw).open(SEQUENCE).ok()?.open(SEQUENCE).ok()?.0;
+    let kind = Der(key.raw).read_content(SEQUENCE).ok()?.read_content(SEQUENCE).ok()?.0;
     let is_rsa = |identifier: &[u8]| identifier.get(2..10) == Some(&RSA_PSS[..8]);
     if algorithm.is_some_and(|named| is_rsa(named) != is_rsa(kind)) {
         return Some(false);
     }
-    if suite == Suite::All && national::is_sm2(key) {
+    if suite == Suite::All && national::is_sm2_key(key) {
         let is_named = algorithm.is_none_or(|named| named.get(2..10) == Some(SM2_WITH_SM3));
-        return is_named.then(|| national::verifies_loosely(key, message, signature));
+        return is_named.then(|| national::is_valid_with_default_or_empty_id(key, message, signature));
     }
     let is_short = matches!(key.parsed(), Ok(PublicKey::RSA(rsa)) if rsa.key_size() < RSA_BITS_MIN);
     let fits = |by: &&&dyn SignatureVerificationAlgorithm| {
@@ -119,6 +122,6 @@ fn is_signed_by(
     Some(fitting.any(|by| by.verify_signature(&key.subject_public_key.data, message, signature).is_ok()))
 }
 
-fn parsed<'a>(certificate: &'a CertificateDer<'_>) -> Result<X509Certificate<'a>, StampError> {
+fn parse_certificate<'a>(certificate: &'a CertificateDer<'_>) -> Result<X509Certificate<'a>, StampError> {
     Ok(x509_parser::parse_x509_certificate(certificate).map_err(|_| StampError::Malformed)?.1)
 }

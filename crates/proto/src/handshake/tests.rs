@@ -15,13 +15,13 @@ use crate::{
 /// The calls, fields and values of the last release whose programs do not name theirs.
 const UNSAID_CALLS: &str = include_str!("../../../../tests/releases/3cae7d9/calls.txt");
 
-fn refusal<Q: Call>(request: &[u8]) -> Option<String> {
+fn unknown_field_refusal_text<Q: Call>(request: &[u8]) -> Option<String> {
     Q::decode(request).expect("the decoder takes it");
-    refuse_unknown(Q::SHAPE, request).err().map(|refusal| refusal.message.english())
+    refuse_unknown_fields(Q::SHAPE, request).err().map(|refusal| refusal.message.render_english())
 }
 
-fn as_answered<Q: Call>(answer: &Q::Answer, caller: Release) -> Q::Answer {
-    Q::Answer::decode(&*for_caller(Q::ANSWER_SHAPE, &answer.encode_to_vec(), caller)).expect("decodes")
+fn downgraded_answer<Q: Call>(answer: &Q::Answer, caller: Release) -> Q::Answer {
+    Q::Answer::decode(&*downgrade_answer_for_caller(Q::ANSWER_SHAPE, &answer.encode_to_vec(), caller)).expect("decodes")
 }
 
 #[test]
@@ -29,7 +29,7 @@ fn a_field_or_a_value_of_a_later_release_is_refused_at_any_depth() {
     let query = Query { labels: [("party".to_owned(), "张三".to_owned())].into(), ..Query::default() };
     let scope = Some(Scope { queries: vec![query.clone()], ..Scope::default() });
     let request = PreviewHoldRequest { scope }.encode_to_vec();
-    assert_eq!(refusal::<PreviewHoldRequest>(&request), None);
+    assert_eq!(unknown_field_refusal_text::<PreviewHoldRequest>(&request), None);
 
     let number = |shape: &Shape, name| shape.fields.iter().find(|field| field.name == name).expect("is there").number;
     let Holds::Message(scope_shape) = PreviewHoldRequest::SHAPE.fields[0].holds else { panic!("it has a scope") };
@@ -37,12 +37,15 @@ fn a_field_or_a_value_of_a_later_release_is_refused_at_any_depth() {
     encoding::string::encode(99, &"只在夜间".to_owned(), &mut query);
     encoding::bytes::encode(number(scope_shape, "queries"), &query, &mut scope);
     encoding::bytes::encode(number(PreviewHoldRequest::SHAPE, "scope"), &scope, &mut request);
-    let said = refusal::<PreviewHoldRequest>(&request).expect("is refused");
+    let said = unknown_field_refusal_text::<PreviewHoldRequest>(&request).expect("is refused");
     assert!(said.contains("99") && said.contains("strongroom.hold.v1.Query"), "{said}");
 
     for act in [77, -1] {
         let request = SubmitRequestRequest { act, ..Default::default() }.encode_to_vec();
-        assert!(refusal::<SubmitRequestRequest>(&request).is_some_and(|said| said.contains(&act.to_string())));
+        assert!(
+            unknown_field_refusal_text::<SubmitRequestRequest>(&request)
+                .is_some_and(|said| said.contains(&act.to_string()))
+        );
     }
 }
 
@@ -52,21 +55,21 @@ fn a_caller_gets_no_state_or_figure_that_is_newer_than_its_release() {
     let list =
         |states: [RequestState; 2]| ListRequestsResponse { requests: states.map(request).into(), ..Default::default() };
     let now = list([RequestState::Ended, RequestState::Pending]);
-    assert_eq!(as_answered::<ListRequestsRequest>(&now, Release::UNSAID), now);
+    assert_eq!(downgraded_answer::<ListRequestsRequest>(&now, Release::UNSAID), now);
     let then = list([RequestState::Approved, RequestState::Pending]);
-    assert_eq!(as_answered::<ListRequestsRequest>(&now, Release::new(0, 2)), then);
+    assert_eq!(downgraded_answer::<ListRequestsRequest>(&now, Release::new(0, 2)), then);
 
     let figures = |names: &[&str]| {
         let counted = names.iter().map(|name| Counted { figure: (*name).to_owned(), ..Counted::default() }).collect();
         ListFiguresResponse { counted, ..Default::default() }
     };
     let now = figures(&["late", "docked-in-time", "views"]);
-    assert_eq!(as_answered::<ListFiguresRequest>(&now, Release::UNSAID), now);
-    assert_eq!(as_answered::<ListFiguresRequest>(&now, Release::new(0, 2)), figures(&["late", "views"]));
+    assert_eq!(downgraded_answer::<ListFiguresRequest>(&now, Release::UNSAID), now);
+    assert_eq!(downgraded_answer::<ListFiguresRequest>(&now, Release::new(0, 2)), figures(&["late", "views"]));
     let split = figures(&["gaps", "coverage-unknown"]);
-    assert_eq!(as_answered::<ListFiguresRequest>(&split, Release::OWN), split);
-    assert_eq!(as_answered::<ListFiguresRequest>(&split, Release::UNSAID), figures(&["gaps", "gaps"]));
-    assert!(understands_all(Release::OWN) && !understands_all(Release::new(0, 2)));
+    assert_eq!(downgraded_answer::<ListFiguresRequest>(&split, Release::OWN), split);
+    assert_eq!(downgraded_answer::<ListFiguresRequest>(&split, Release::UNSAID), figures(&["gaps", "gaps"]));
+    assert!(needs_no_downgrade(Release::OWN) && !needs_no_downgrade(Release::new(0, 2)));
 }
 
 #[test]
@@ -77,7 +80,7 @@ fn every_state_that_a_silent_caller_does_not_know_has_one_in_its_place() {
         let released: Vec<i32> = lines.filter_map(|line| line.rsplit_once(": ")?.1.parse().ok()).collect();
         // A new enumeration is only in new fields, which such a caller does not read.
         for (value, word) in enumeration.values.iter().filter(|_| !released.is_empty()) {
-            let given = state_for(Release::UNSAID, enumeration.name, *value);
+            let given = downgrade_enum_value(Release::UNSAID, enumeration.name, *value);
             assert!(released.contains(&given), "give `{word}` of {name} a line in NEWER_STATES");
         }
     }

@@ -32,7 +32,7 @@ use tonic::{
 };
 use tonic_prost::{ProstDecoder, ProstEncoder};
 
-use super::{Answering, Call, Halves, Handler, Method, Requests, sized, whole};
+use super::{Answering, Call, Halves, Handler, Method, Requests, fail_body_if_broken_off, with_size_limits};
 use crate::{
     access::{ReadRequest, ReadResponse},
     ingest::{UploadData, UploadRequest, UploadResponse, upload_request::Part},
@@ -47,26 +47,29 @@ const OFFSET_FIELD: u32 = 1;
 const DATA_FIELD: u32 = 2;
 
 /// Begins an upload stream. An error among the requests resets the stream, so that it does not look finished.
-pub async fn upload(
+pub async fn open_upload_stream(
     channel: Channel,
     requests: Request<impl Stream<Item = Result<UploadRequest, Status>> + Send + 'static>,
 ) -> Result<Streaming<UploadResponse>, Status> {
-    let (encoder, wrap) = sending::pair(std::convert::identity);
-    let mut grpc = Wrapped { channel, request: Some(wrap), response: None }.ready().await?;
+    let (encoder, wrap) = sending::encoder_and_body_wrapper(std::convert::identity);
+    let mut grpc = Wrapped { channel, request: Some(wrap), response: None }.into_ready_client().await?;
     let codec = Halves(Some(encoder), Some(ProstDecoder::new(BufferSettings::default())));
     Ok(grpc.streaming(requests, PathAndQuery::from_static(UploadRequest::PATH), codec).await?.into_inner())
 }
 
 /// Begins a read.
-pub async fn read(channel: Channel, request: Request<ReadRequest>) -> Result<Streaming<ReadResponse>, Status> {
-    let (decoder, wrap) = receiving::pair();
-    let mut grpc = Wrapped { channel, request: None, response: Some(wrap) }.ready().await?;
+pub async fn open_read_stream(
+    channel: Channel,
+    request: Request<ReadRequest>,
+) -> Result<Streaming<ReadResponse>, Status> {
+    let (decoder, wrap) = receiving::decoder_and_body_wrapper();
+    let mut grpc = Wrapped { channel, request: None, response: Some(wrap) }.into_ready_client().await?;
     let codec = Halves(Some(ProstEncoder::new(BufferSettings::default())), Some(decoder));
     Ok(grpc.server_streaming(request, PathAndQuery::from_static(ReadRequest::PATH), codec).await?.into_inner())
 }
 
 /// A method with a stream of footage and a stream of answers.
-pub(crate) fn streaming<T: Send + Sync + 'static, Q: Call + Carrier, S>(
+pub(crate) fn bidirectional_streaming<T: Send + Sync + 'static, Q: Call + Carrier, S>(
     handlers: &Arc<T>,
     answer: Handler<T, Streaming<Q>, Response<S>>,
 ) -> (&'static str, Answering)
@@ -75,10 +78,11 @@ where
 {
     let handlers = Arc::clone(handlers);
     let answering = move |request| -> BoxFuture<http::Response<Body>, Infallible> {
-        let (method, (decoder, wrap)) = (Method { handlers: Arc::clone(&handlers), answer }, receiving::pair::<Q>());
+        let (method, (decoder, wrap)) =
+            (Method { handlers: Arc::clone(&handlers), answer }, receiving::decoder_and_body_wrapper::<Q>());
         let codec = Halves(Some(ProstEncoder::<Q::Answer>::new(BufferSettings::default())), Some(decoder));
-        let request = whole(request).map(wrap);
-        Box::pin(async move { Ok(sized(server::Grpc::new(codec)).streaming(method, request).await) })
+        let request = fail_body_if_broken_off(request).map(wrap);
+        Box::pin(async move { Ok(with_size_limits(server::Grpc::new(codec)).streaming(method, request).await) })
     };
     (Q::PATH, Arc::new(answering))
 }
@@ -94,9 +98,11 @@ where
     let handlers = Arc::clone(handlers);
     let answering = move |request: http::Request<Body>| -> BoxFuture<http::Response<Body>, Infallible> {
         let method = Method { handlers: Arc::clone(&handlers), answer };
-        let (encoder, wrap) = sending::pair::<Q::Answer, Q::Answer>(Ok);
+        let (encoder, wrap) = sending::encoder_and_body_wrapper::<Q::Answer, Q::Answer>(Ok);
         let codec = Halves(Some(encoder), Some(Requests::<Q>(PhantomData)));
-        Box::pin(async move { Ok(sized(server::Grpc::new(codec)).server_streaming(method, request).await.map(wrap)) })
+        Box::pin(async move {
+            Ok(with_size_limits(server::Grpc::new(codec)).server_streaming(method, request).await.map(wrap))
+        })
     };
     (Q::PATH, Arc::new(answering))
 }
@@ -128,7 +134,7 @@ impl Carrier for UploadRequest {
     }
 
     fn read(encoded: Bytes) -> Result<Self, Status> {
-        super::decode_request(encoded)
+        super::decode_and_check_request(encoded)
     }
 }
 
@@ -156,7 +162,7 @@ struct Wrapped {
 }
 
 impl Wrapped {
-    async fn ready(self) -> Result<client::Grpc<Self>, Status> {
+    async fn into_ready_client(self) -> Result<client::Grpc<Self>, Status> {
         let mut grpc = client::Grpc::new(self).max_decoding_message_size(limits::MESSAGE_BYTES_MAX);
         grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
         Ok(grpc)

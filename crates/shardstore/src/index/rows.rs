@@ -5,11 +5,11 @@ use strongroom_types::{ChunkIndex, ItemId, PlacementEpoch, ShardIndex, UploadEpo
 use super::{BY_SLOT, COPY, DONE, ERASED, IndexError, Location, PENDING, Row, SEGMENT, SHARD, Totals};
 use crate::{
     EraseScope, ShardAddress,
-    layout::{self, ADDRESS_BYTES, take},
+    layout::{self, ADDRESS_BYTES, take_bytes},
 };
 
 /// The same key in another kind of row.
-pub(super) fn of_kind(kind: u8, mut key: Vec<u8>) -> Vec<u8> {
+pub(super) fn replace_key_kind(kind: u8, mut key: Vec<u8>) -> Vec<u8> {
     key[0] = kind;
     key
 }
@@ -25,7 +25,7 @@ pub(super) fn shard_key(address: &ShardAddress) -> Vec<u8> {
     key
 }
 
-pub(super) fn decode_shard((key, value): Row) -> Result<(ShardAddress, Location), IndexError> {
+pub(super) fn decode_shard_row((key, value): Row) -> Result<(ShardAddress, Location), IndexError> {
     layout::read_address(&mut &key[1..]).zip(decode_location(&value)).ok_or(IndexError::Row { kind: 's' })
 }
 
@@ -43,12 +43,12 @@ pub(super) fn slot_key(address: &ShardAddress) -> Vec<u8> {
 
 pub(super) fn decode_slot_key(key: &[u8]) -> Option<ShardAddress> {
     let bytes = &mut &key[1..];
-    let volume = VolumeId(u64::from_be_bytes(take(bytes)?));
-    let slot = ShardIndex(u8::from_be_bytes(take(bytes)?));
-    let placement_epoch = PlacementEpoch(u32::from_be_bytes(take(bytes)?));
-    let item = ItemId::new(take(bytes)?);
-    let index = ChunkIndex(u64::from_be_bytes(take(bytes)?));
-    let upload_epoch = UploadEpoch(u32::from_be_bytes(take(bytes)?));
+    let volume = VolumeId(u64::from_be_bytes(take_bytes(bytes)?));
+    let slot = ShardIndex(u8::from_be_bytes(take_bytes(bytes)?));
+    let placement_epoch = PlacementEpoch(u32::from_be_bytes(take_bytes(bytes)?));
+    let item = ItemId::new(take_bytes(bytes)?);
+    let index = ChunkIndex(u64::from_be_bytes(take_bytes(bytes)?));
+    let upload_epoch = UploadEpoch(u32::from_be_bytes(take_bytes(bytes)?));
     Some(ShardAddress { item, index, upload_epoch, volume, placement_epoch, slot })
 }
 
@@ -61,35 +61,36 @@ pub(super) fn copy_key(address: &ShardAddress, location: &Location) -> Vec<u8> {
     key
 }
 
-pub(super) fn decode_copy(key: &[u8], value: &[u8]) -> Option<(ShardAddress, Location)> {
-    let (key, value) = (&mut &key[1..], &mut &value[..]);
+pub(super) fn decode_copy_row(key: &[u8], value: &[u8]) -> Option<(ShardAddress, Location)> {
+    let key = &mut &key[1..];
+    let value = &mut &value[..];
     let address = layout::read_address(key)?;
     let location = Location {
-        segment: u64::from_be_bytes(take(key)?),
-        offset: u64::from_be_bytes(take(key)?),
-        payload_bytes: u32::from_be_bytes(take(value)?),
-        payload_crc32c: u32::from_be_bytes(take(value)?),
+        segment: u64::from_be_bytes(take_bytes(key)?),
+        offset: u64::from_be_bytes(take_bytes(key)?),
+        payload_bytes: u32::from_be_bytes(take_bytes(value)?),
+        payload_crc32c: u32::from_be_bytes(take_bytes(value)?),
     };
     Some((address, location))
 }
 
-pub(super) fn encode_content(location: &Location) -> Vec<u8> {
+pub(super) fn encode_length_and_checksum(location: &Location) -> Vec<u8> {
     [location.payload_bytes.to_be_bytes(), location.payload_crc32c.to_be_bytes()].concat()
 }
 
 pub(super) fn encode_location(location: &Location) -> Vec<u8> {
     let mut bytes = [location.segment.to_be_bytes(), location.offset.to_be_bytes()].concat();
-    bytes.extend(encode_content(location));
+    bytes.extend(encode_length_and_checksum(location));
     bytes
 }
 
 pub(super) fn decode_location(mut bytes: &[u8]) -> Option<Location> {
     let bytes = &mut bytes;
     Some(Location {
-        segment: u64::from_be_bytes(take(bytes)?),
-        offset: u64::from_be_bytes(take(bytes)?),
-        payload_bytes: u32::from_be_bytes(take(bytes)?),
-        payload_crc32c: u32::from_be_bytes(take(bytes)?),
+        segment: u64::from_be_bytes(take_bytes(bytes)?),
+        offset: u64::from_be_bytes(take_bytes(bytes)?),
+        payload_bytes: u32::from_be_bytes(take_bytes(bytes)?),
+        payload_crc32c: u32::from_be_bytes(take_bytes(bytes)?),
     })
 }
 
@@ -98,8 +99,8 @@ pub(super) fn encode_totals(totals: &Totals) -> Vec<u8> {
 }
 
 pub(super) fn decode_totals(mut bytes: &[u8]) -> Result<Totals, IndexError> {
-    take(&mut bytes)
-        .zip(take(&mut bytes))
+    take_bytes(&mut bytes)
+        .zip(take_bytes(&mut bytes))
         .map(|(shards, payload)| Totals {
             shards: u64::from_be_bytes(shards),
             payload_bytes: u64::from_be_bytes(payload),
@@ -107,7 +108,7 @@ pub(super) fn decode_totals(mut bytes: &[u8]) -> Result<Totals, IndexError> {
         .ok_or(IndexError::Row { kind: 't' })
 }
 
-pub(super) fn erased_key(scope: &EraseScope) -> Vec<u8> {
+pub(super) fn erased_scope_key(scope: &EraseScope) -> Vec<u8> {
     let mut key = vec![ERASED];
     match scope {
         EraseScope::Item(item) => {
@@ -133,17 +134,17 @@ pub(super) fn erased_key(scope: &EraseScope) -> Vec<u8> {
 }
 
 /// The rows that may cover a shard.
-pub(super) fn erased_keys_of(address: &ShardAddress) -> [Vec<u8>; 4] {
+pub(super) fn covering_scope_keys(address: &ShardAddress) -> [Vec<u8>; 4] {
     let ShardAddress { item, index, upload_epoch, volume, placement_epoch, slot } = *address;
     [
-        erased_key(&EraseScope::Item(item)),
-        erased_key(&EraseScope::Upload { item, upload_epoch, chunks_from: index }),
-        erased_key(&EraseScope::Slot { volume, slot, placement_epoch }),
-        erased_key(&EraseScope::Shard(*address)),
+        erased_scope_key(&EraseScope::Item(item)),
+        erased_scope_key(&EraseScope::Upload { item, upload_epoch, chunks_from: index }),
+        erased_scope_key(&EraseScope::Slot { volume, slot, placement_epoch }),
+        erased_scope_key(&EraseScope::Shard(*address)),
     ]
 }
 
-pub(super) fn encode_erased(scope: &EraseScope, phase: u8) -> Vec<u8> {
+pub(super) fn encode_erased_scope_value(scope: &EraseScope, phase: u8) -> Vec<u8> {
     let mut value = vec![phase];
     match scope {
         EraseScope::Item(_) | EraseScope::Shard(_) => {}
@@ -153,21 +154,22 @@ pub(super) fn encode_erased(scope: &EraseScope, phase: u8) -> Vec<u8> {
     value
 }
 
-pub(super) fn decode_erased(key: &[u8], value: &[u8]) -> Option<(EraseScope, u8)> {
-    let (key, value) = (&mut &key[1..], &mut &value[..]);
-    let [kind] = take(key)?;
-    let [phase] = take(value)?;
+pub(super) fn decode_erased_scope_row(key: &[u8], value: &[u8]) -> Option<(EraseScope, u8)> {
+    let key = &mut &key[1..];
+    let value = &mut &value[..];
+    let [kind] = take_bytes(key)?;
+    let [phase] = take_bytes(value)?;
     let scope = match kind {
-        1 => EraseScope::Item(ItemId::new(take(key)?)),
+        1 => EraseScope::Item(ItemId::new(take_bytes(key)?)),
         2 => EraseScope::Upload {
-            item: ItemId::new(take(key)?),
-            upload_epoch: UploadEpoch(u32::from_be_bytes(take(key)?)),
-            chunks_from: ChunkIndex(u64::from_be_bytes(take(value)?)),
+            item: ItemId::new(take_bytes(key)?),
+            upload_epoch: UploadEpoch(u32::from_be_bytes(take_bytes(key)?)),
+            chunks_from: ChunkIndex(u64::from_be_bytes(take_bytes(value)?)),
         },
         3 => EraseScope::Slot {
-            volume: VolumeId(u64::from_be_bytes(take(key)?)),
-            slot: ShardIndex(u8::from_be_bytes(take(key)?)),
-            placement_epoch: PlacementEpoch(u32::from_be_bytes(take(value)?)),
+            volume: VolumeId(u64::from_be_bytes(take_bytes(key)?)),
+            slot: ShardIndex(u8::from_be_bytes(take_bytes(key)?)),
+            placement_epoch: PlacementEpoch(u32::from_be_bytes(take_bytes(value)?)),
         },
         4 => EraseScope::Shard(layout::read_address(key)?),
         _ => return None,

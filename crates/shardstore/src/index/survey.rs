@@ -11,8 +11,8 @@ use std::{
 use rocksdb::WriteBatch;
 
 use super::{
-    Change, ERASED, Index, IndexError, SURVEY, SURVEYED_TRACE, decode, encode,
-    rows::{decode_erased, erased_key, erased_keys_of, of_kind},
+    Change, ERASED, Index, IndexError, SURVEY, SURVEYED_TRACE, decode_cbor_row, encode_cbor,
+    rows::{covering_scope_keys, decode_erased_scope_row, erased_scope_key, replace_key_kind},
     traces::Trace,
 };
 
@@ -38,63 +38,63 @@ impl Survey {
 
 impl Index {
     /// None before it has begun.
-    pub(crate) fn survey(&self) -> Result<Option<Survey>, IndexError> {
-        self.read(&[SURVEY], |bytes| decode(SURVEY, bytes))
+    pub(crate) fn read_survey(&self) -> Result<Option<Survey>, IndexError> {
+        self.read_row(&[SURVEY], |bytes| decode_cbor_row(SURVEY, bytes))
     }
 
     /// Gives an empty trace to each scope that has none. Reads all erased scopes.
-    pub(crate) fn begin_survey(&self, last_segment: u64) -> Result<Survey, IndexError> {
+    pub(crate) fn begin_trace_survey(&self, last_segment: u64) -> Result<Survey, IndexError> {
         let _one_writer = self.totals.lock().unwrap_or_else(PoisonError::into_inner);
         let mut batch = WriteBatch::default();
-        self.scan(vec![ERASED], vec![ERASED], |rows| {
+        self.scan_prefix(vec![ERASED], vec![ERASED], |rows| {
             for row in rows {
                 let (key, value) = row?;
-                let (scope, _) = decode_erased(&key, &value).ok_or(IndexError::Row { kind: 'e' })?;
-                if self.trace_row(&scope)?.is_none() {
-                    batch.put(of_kind(SURVEYED_TRACE, key.into()), encode(&Trace::default()));
+                let (scope, _) = decode_erased_scope_row(&key, &value).ok_or(IndexError::Row { kind: 'e' })?;
+                if self.read_trace_with_key(&scope)?.is_none() {
+                    batch.put(replace_key_kind(SURVEYED_TRACE, key.into()), encode_cbor(&Trace::default()));
                 }
             }
             Ok(())
         })?;
         let survey = Survey { next: 1, last: if batch.is_empty() { 0 } else { last_segment }, unread: BTreeSet::new() };
-        batch.put([SURVEY], encode(&survey));
-        self.write(batch).map(|()| survey)
+        batch.put([SURVEY], encode_cbor(&survey));
+        self.write_batch(batch).map(|()| survey)
     }
 
     /// Adds the records of the next segment to the surveyed traces, and goes on to the one after it.
-    pub(crate) fn note_surveyed(&self, survey: &mut Survey, records: &Change) -> Result<(), IndexError> {
+    pub(crate) fn add_segment_to_survey(&self, survey: &mut Survey, records: &Change) -> Result<(), IndexError> {
         let _one_writer = self.totals.lock().unwrap_or_else(PoisonError::into_inner);
         // For each scope: whether the segment has a header of it, and whether it has a tombstone.
         let mut found = BTreeMap::<Vec<u8>, (bool, bool)>::new();
         for (address, _) in records.shards.iter().chain(&records.copies) {
-            for key in erased_keys_of(address) {
-                if self.erased_row(&key)?.is_some_and(|(scope, _)| scope.covers(address)) {
+            for key in covering_scope_keys(address) {
+                if self.read_erased_scope_row(&key)?.is_some_and(|(scope, _)| scope.covers(address)) {
                     found.entry(key).or_default().0 = true;
                 }
             }
         }
         for scope in &records.erased {
-            found.entry(erased_key(scope)).or_default().1 = true;
+            found.entry(erased_scope_key(scope)).or_default().1 = true;
         }
         let mut batch = WriteBatch::default();
         for (key, (has_header, has_tombstone)) in found {
-            let key = of_kind(SURVEYED_TRACE, key);
-            if let Some(mut trace) = self.read(&key, |bytes| decode::<Trace>(SURVEYED_TRACE, bytes))? {
+            let key = replace_key_kind(SURVEYED_TRACE, key);
+            if let Some(mut trace) = self.read_row(&key, |bytes| decode_cbor_row::<Trace>(SURVEYED_TRACE, bytes))? {
                 trace.headers.extend(has_header.then_some(survey.next));
                 trace.tombstones.extend(has_tombstone.then_some(survey.next));
-                batch.put(key, encode(&trace));
+                batch.put(key, encode_cbor(&trace));
             }
         }
         survey.next += 1;
-        batch.put([SURVEY], encode(&*survey));
-        self.write(batch)
+        batch.put([SURVEY], encode_cbor(&*survey));
+        self.write_batch(batch)
     }
 
     /// Leaves these scopes as a release before 0.3.0 indexed them.
     #[cfg(test)]
     pub(crate) fn drop_traces(&self, scopes: &[crate::EraseScope]) -> Result<(), IndexError> {
         let mut batch = WriteBatch::default();
-        scopes.iter().for_each(|scope| batch.delete(of_kind(super::TRACE, erased_key(scope))));
-        self.write(batch)
+        scopes.iter().for_each(|scope| batch.delete(replace_key_kind(super::TRACE, erased_scope_key(scope))));
+        self.write_batch(batch)
     }
 }

@@ -9,16 +9,16 @@ fn is_failed(disk: &Disk) -> bool {
 async fn a_failed_sync_stops_the_disk_for_writes_and_reads_go_on() {
     let lab = Lab::new();
     let files = Arc::new(FaultyFiles::default());
-    let disk = lab.open_on(&files);
-    disk.put(shard(1, 8000)).await.expect("stored");
-    files.set(|plan| plan.hold_syncs = true);
-    let mut waiting: Vec<_> = (2..=4).map(|n| Box::pin(disk.put(shard(n, 8000)))).collect();
+    let disk = lab.open_disk_with_faulty_files(&files);
+    disk.put(sample_shard(1, 8000)).await.expect("stored");
+    files.update_fault_plan(|plan| plan.hold_syncs = true);
+    let mut waiting: Vec<_> = (2..=4).map(|n| Box::pin(disk.put(sample_shard(n, 8000)))).collect();
     for put in &mut waiting {
         assert!(poll_once(put).is_pending());
     }
     files.wait_for_held_sync();
     // `ENOSPC` from a sync must fail the disk, not just mark it as full.
-    files.set(|plan| {
+    files.update_fault_plan(|plan| {
         plan.fail_sync = Some(libc::ENOSPC);
         plan.hold_syncs = false;
     });
@@ -28,21 +28,21 @@ async fn a_failed_sync_stops_the_disk_for_writes_and_reads_go_on() {
     }
     assert!(is_failed(&disk));
     // The disk stays failed although syncs would succeed again, because the lost data is unknown.
-    files.set(|plan| plan.fail_sync = None);
-    assert!(matches!(disk.put(shard(5, 8000)).await, Err(PutError::DiskFailed { .. })));
+    files.update_fault_plan(|plan| plan.fail_sync = None);
+    assert!(matches!(disk.put(sample_shard(5, 8000)).await, Err(PutError::DiskFailed { .. })));
     assert!(matches!(
-        disk.erase(&permit(&[EraseScope::Item(address(1, 0).item)])).await,
+        disk.erase(&erase_permit_for(&[EraseScope::Item(shard_address(1, 0).item)])).await,
         Err(EraseError::DiskFailed { .. })
     ));
-    assert_holds(&disk, &[shard(1, 8000)]).await;
+    assert_holds(&disk, &[sample_shard(1, 8000)]).await;
     for n in 2..=5 {
-        assert!(matches!(disk.get(&address(n, 0)).await, Err(GetError::NotFound { .. })));
+        assert!(matches!(disk.get(&shard_address(n, 0)).await, Err(GetError::NotFound { .. })));
     }
     disk.shutdown().await;
     drop(disk);
-    let disk = lab.open();
-    assert_holds(&disk, &[shard(1, 8000)]).await;
-    put_all(&disk, &(2..=5).map(|n| shard(n, 8000)).collect::<Vec<_>>()).await;
+    let disk = lab.open_disk();
+    assert_holds(&disk, &[sample_shard(1, 8000)]).await;
+    put_one_by_one(&disk, &(2..=5).map(|n| sample_shard(n, 8000)).collect::<Vec<_>>()).await;
     assert_eq!(disk.stat().state, DiskState::InService);
 }
 
@@ -50,49 +50,49 @@ async fn a_failed_sync_stops_the_disk_for_writes_and_reads_go_on() {
 async fn a_disk_that_has_left_its_folder_fails_at_whatever_is_asked_first() {
     for first in ["stat", "put", "put again", "get", "erase", "pin"] {
         let lab = Lab::new();
-        let disk = lab.open();
-        disk.put(shard(1, 8000)).await.expect("stored");
+        let disk = lab.open_disk();
+        disk.put(sample_shard(1, 8000)).await.expect("stored");
         let away = lab.folder.path().join("away");
-        fs::rename(lab.path(), &away).expect("moves");
-        fs::create_dir(lab.path()).expect("an empty mount point");
-        let erase = permit(&[EraseScope::Item(address(1, 0).item)]);
+        fs::rename(lab.disk_path(), &away).expect("moves");
+        fs::create_dir(lab.disk_path()).expect("an empty mount point");
+        let erase = erase_permit_for(&[EraseScope::Item(shard_address(1, 0).item)]);
         let has_noticed = match first {
             "stat" => is_failed(&disk),
-            "put" => matches!(disk.put(shard(2, 8000)).await, Err(PutError::DiskFailed { .. })),
-            "put again" => matches!(disk.put(shard(1, 8000)).await, Err(PutError::DiskFailed { .. })),
-            "get" => matches!(disk.get(&address(1, 0)).await, Err(GetError::DiskUnavailable { .. })),
+            "put" => matches!(disk.put(sample_shard(2, 8000)).await, Err(PutError::DiskFailed { .. })),
+            "put again" => matches!(disk.put(sample_shard(1, 8000)).await, Err(PutError::DiskFailed { .. })),
+            "get" => matches!(disk.get(&shard_address(1, 0)).await, Err(GetError::DiskUnavailable { .. })),
             "erase" => matches!(disk.erase(&erase).await, Err(EraseError::DiskFailed { .. })),
-            _ => disk.pin(&voters::policy()).is_err(),
+            _ => disk.pin_policy(&voters::default_ledger_policy()).is_err(),
         };
         assert!(has_noticed, "{first}");
         disk.shutdown().await;
         drop(disk);
-        assert_eq!(names(&lab.path()), BTreeSet::new(), "{first}");
-        fs::rename(&away, lab.path()).expect("moves back");
-        assert_holds(&lab.open(), &[shard(1, 8000)]).await;
+        assert_eq!(list_files_recursively(&lab.disk_path()), BTreeSet::new(), "{first}");
+        fs::rename(&away, lab.disk_path()).expect("moves back");
+        assert_holds(&lab.open_disk(), &[sample_shard(1, 8000)]).await;
     }
 }
 
 #[tokio::test]
 async fn a_shard_is_not_acknowledged_where_its_file_went_during_the_sync() {
     let losses: [fn(&Lab); 2] = [
-        |lab| fs::remove_file(lab.segment(1)).expect("removes"),
+        |lab| fs::remove_file(lab.segment_path(1)).expect("removes"),
         |lab| {
-            let copy = lab.copy();
-            fs::rename(lab.path(), lab.folder.path().join("away")).expect("moves");
-            fs::rename(copy.path(), lab.path()).expect("a copy takes its place");
+            let copy = lab.copy_as_if_crashed();
+            fs::rename(lab.disk_path(), lab.folder.path().join("away")).expect("moves");
+            fs::rename(copy.disk_path(), lab.disk_path()).expect("a copy takes its place");
         },
     ];
     for lose in losses {
         let lab = Lab::new();
         let files = Arc::new(FaultyFiles::default());
-        let disk = lab.open_on(&files);
-        files.set(|plan| plan.hold_syncs = true);
-        let mut put = Box::pin(disk.put(shard(1, 8000)));
+        let disk = lab.open_disk_with_faulty_files(&files);
+        files.update_fault_plan(|plan| plan.hold_syncs = true);
+        let mut put = Box::pin(disk.put(sample_shard(1, 8000)));
         assert!(poll_once(&mut put).is_pending());
         files.wait_for_held_sync();
         lose(&lab);
-        files.set(|plan| plan.hold_syncs = false);
+        files.update_fault_plan(|plan| plan.hold_syncs = false);
         assert!(matches!(put.await, Err(PutError::DiskFailed { .. })));
         assert!(is_failed(&disk));
     }
@@ -108,13 +108,13 @@ async fn a_failed_write_stops_the_disk() {
     ] {
         let lab = Lab::new();
         let files = Arc::new(FaultyFiles::default());
-        let disk = lab.open_on(&files);
-        files.set(|plan| {
+        let disk = lab.open_disk_with_faulty_files(&files);
+        files.update_fault_plan(|plan| {
             plan.fail_create = create;
             plan.fail_write = write;
             plan.fail_truncate = truncate;
         });
-        let error = disk.put(shard(1, 8000)).await.expect_err("not acknowledged");
+        let error = disk.put(sample_shard(1, 8000)).await.expect_err("not acknowledged");
         assert!(matches!(error, PutError::DiskFailed { .. }), "{error}");
         assert!(is_failed(&disk));
     }
@@ -124,33 +124,33 @@ async fn a_failed_write_stops_the_disk() {
 async fn a_write_that_finds_no_space_is_refused_and_the_disk_goes_on() {
     let lab = Lab::new();
     let files = Arc::new(FaultyFiles::default());
-    let disk = lab.open_on(&files);
-    files.set(|plan| plan.fail_create = Some(libc::ENOSPC));
-    assert!(matches!(disk.put(shard(1, 100_000)).await, Err(PutError::DiskFull { .. })));
-    files.set(|plan| {
+    let disk = lab.open_disk_with_faulty_files(&files);
+    files.update_fault_plan(|plan| plan.fail_create = Some(libc::ENOSPC));
+    assert!(matches!(disk.put(sample_shard(1, 100_000)).await, Err(PutError::DiskFull { .. })));
+    files.update_fault_plan(|plan| {
         plan.fail_create = None;
         plan.fail_write = Some(libc::ENOSPC);
     });
     for n in 1..=2 {
-        assert!(matches!(disk.put(shard(n, 100_000)).await, Err(PutError::DiskFull { .. })));
-        assert_eq!(fs::metadata(lab.segment(1)).expect("is there").len(), 0, "cut off again");
+        assert!(matches!(disk.put(sample_shard(n, 100_000)).await, Err(PutError::DiskFull { .. })));
+        assert_eq!(fs::metadata(lab.segment_path(1)).expect("is there").len(), 0, "cut off again");
     }
-    files.set(|plan| plan.fail_write = None);
-    disk.put(shard(3, 100_000)).await.expect("stored");
-    let length = fs::metadata(lab.segment(1)).expect("is there").len();
-    files.set(|plan| plan.fail_write = Some(libc::EDQUOT));
-    assert!(matches!(disk.put(shard(4, 100_000)).await, Err(PutError::DiskFull { .. })));
-    assert_eq!(fs::metadata(lab.segment(1)).expect("is there").len(), length);
-    files.set(|plan| plan.fail_write = None);
-    disk.put(shard(4, 100_000)).await.expect("stored");
+    files.update_fault_plan(|plan| plan.fail_write = None);
+    disk.put(sample_shard(3, 100_000)).await.expect("stored");
+    let length = fs::metadata(lab.segment_path(1)).expect("is there").len();
+    files.update_fault_plan(|plan| plan.fail_write = Some(libc::EDQUOT));
+    assert!(matches!(disk.put(sample_shard(4, 100_000)).await, Err(PutError::DiskFull { .. })));
+    assert_eq!(fs::metadata(lab.segment_path(1)).expect("is there").len(), length);
+    files.update_fault_plan(|plan| plan.fail_write = None);
+    disk.put(sample_shard(4, 100_000)).await.expect("stored");
     assert_eq!(disk.stat().state, DiskState::InService);
     disk.shutdown().await;
     drop(disk);
-    lab.lose_index();
-    let disk = lab.open();
-    assert_eq!(disk.recovery().damaged, []);
-    assert_holds(&disk, &[shard(3, 100_000), shard(4, 100_000)]).await;
-    assert!(matches!(disk.get(&address(1, 0)).await, Err(GetError::NotFound { .. })));
+    lab.delete_index();
+    let disk = lab.open_disk();
+    assert_eq!(disk.recovery_report().damaged, []);
+    assert_holds(&disk, &[sample_shard(3, 100_000), sample_shard(4, 100_000)]).await;
+    assert!(matches!(disk.get(&shard_address(1, 0)).await, Err(GetError::NotFound { .. })));
 }
 
 #[tokio::test]
@@ -158,31 +158,33 @@ async fn a_full_disk_refuses_puts_keeps_its_reserve_and_recovers() {
     let mut lab = Lab::new();
     // 100 blocks, of which 5 are the reserve and one is the segment's name.
     lab.capacity_bytes = Some(100 * 4096);
-    let disk = lab.open();
+    let disk = lab.open_disk();
     let total = disk.stat().total_bytes;
     assert_eq!(total, 100 * 4096);
     // Eleven blocks each: eight fit into 94, a ninth does not.
-    let shards: Vec<_> = (1..=8).map(|n| shard(n, 44_000)).collect();
-    put_all(&disk, &shards).await;
-    let error = disk.put(shard(9, 44_000)).await.expect_err("full");
-    assert!(matches!(error, PutError::DiskFull { needed_bytes, .. } if needed_bytes == record_bytes(44_000)));
+    let shards: Vec<_> = (1..=8).map(|n| sample_shard(n, 44_000)).collect();
+    put_one_by_one(&disk, &shards).await;
+    let error = disk.put(sample_shard(9, 44_000)).await.expect_err("full");
+    assert!(
+        matches!(error, PutError::DiskFull { needed_bytes, .. } if needed_bytes == padded_record_size_bytes(44_000))
+    );
     let stat = disk.stat();
     assert_eq!(stat.state, DiskState::Full);
     assert_eq!(stat.used_bytes, (1 + 8 * 11) * 4096);
     assert_eq!(stat.free_bytes, total - total / 100 * 5 - stat.used_bytes);
     disk.put(shards[0].clone()).await.expect("what is stored already needs no space");
-    disk.put(shard(10, 100)).await.expect("a smaller one fits");
+    disk.put(sample_shard(10, 100)).await.expect("a smaller one fits");
     assert_holds(&disk, &shards).await;
     disk.shutdown().await;
     drop(disk);
 
-    let disk = lab.open();
+    let disk = lab.open_disk();
     // After a reopen the usage comes from the file system, which may add a block of its own for a fragmented file.
     assert!([4096, 8192].contains(&(disk.stat().used_bytes - stat.used_bytes)), "{:?}", disk.stat());
-    assert!(matches!(disk.put(shard(9, 44_000)).await, Err(PutError::DiskFull { .. })));
+    assert!(matches!(disk.put(sample_shard(9, 44_000)).await, Err(PutError::DiskFull { .. })));
     // The reserve leaves room for the tombstone.
-    disk.erase(&permit(&[EraseScope::Item(shards[0].address.item)])).await.expect("erases");
-    disk.put(shard(9, 44_000)).await.expect("stored");
+    disk.erase(&erase_permit_for(&[EraseScope::Item(shards[0].address.item)])).await.expect("erases");
+    disk.put(sample_shard(9, 44_000)).await.expect("stored");
     assert_eq!(disk.stat().state, DiskState::InService);
     assert_holds(&disk, &shards[1..]).await;
 }
@@ -191,12 +193,13 @@ async fn a_full_disk_refuses_puts_keeps_its_reserve_and_recovers() {
 async fn an_erase_works_when_no_put_does() {
     let mut lab = Lab::new();
     lab.capacity_bytes = Some(20 * 4096);
-    let disk = lab.open();
+    let disk = lab.open_disk();
     // 19 blocks are above the reserve (5 % of 81,920 is below a block), one of them names the segment.
-    put_all(&disk, &(1..=18).map(|n| shard(n, 100)).collect::<Vec<_>>()).await;
-    assert!(matches!(disk.put(shard(19, 100)).await, Err(PutError::DiskFull { .. })));
+    put_one_by_one(&disk, &(1..=18).map(|n| sample_shard(n, 100)).collect::<Vec<_>>()).await;
+    assert!(matches!(disk.put(sample_shard(19, 100)).await, Err(PutError::DiskFull { .. })));
     for n in 1..=18 {
-        let erasure = disk.erase(&permit(&[EraseScope::Item(address(n, 0).item)])).await.expect("erases");
+        let erasure =
+            disk.erase(&erase_permit_for(&[EraseScope::Item(shard_address(n, 0).item)])).await.expect("erases");
         assert_eq!(erasure.shards, 1);
     }
     assert_eq!(disk.stat().shards, 0);
@@ -206,20 +209,20 @@ async fn an_erase_works_when_no_put_does() {
 async fn closing_writes_what_waits_and_refuses_the_rest() {
     let lab = Lab::new();
     let files = Arc::new(FaultyFiles::default());
-    let disk = lab.open_on(&files);
-    files.set(|plan| plan.hold_syncs = true);
-    let mut waiting: Vec<_> = (1..=5).map(|n| Box::pin(disk.put(shard(n, 8000)))).collect();
+    let disk = lab.open_disk_with_faulty_files(&files);
+    files.update_fault_plan(|plan| plan.hold_syncs = true);
+    let mut waiting: Vec<_> = (1..=5).map(|n| Box::pin(disk.put(sample_shard(n, 8000)))).collect();
     for put in &mut waiting {
         assert!(poll_once(put).is_pending());
     }
-    disk.close();
-    assert!(matches!(disk.put(shard(6, 8000)).await, Err(PutError::Unavailable { .. })));
-    files.set(|plan| plan.hold_syncs = false);
+    disk.refuse_new_puts();
+    assert!(matches!(disk.put(sample_shard(6, 8000)).await, Err(PutError::Unavailable { .. })));
+    files.update_fault_plan(|plan| plan.hold_syncs = false);
     for put in waiting {
         put.await.expect("stored");
     }
     disk.shutdown().await;
-    assert_holds(&disk, &(1..=5).map(|n| shard(n, 8000)).collect::<Vec<_>>()).await;
+    assert_holds(&disk, &(1..=5).map(|n| sample_shard(n, 8000)).collect::<Vec<_>>()).await;
 }
 
 /// A writer that outlived its disk would close the index while the process exits.
@@ -227,8 +230,8 @@ async fn closing_writes_what_waits_and_refuses_the_rest() {
 async fn a_disk_that_is_dropped_has_closed_its_files() {
     let lab = Lab::new();
     for number in 1..=10 {
-        let disk = lab.try_open().expect("the disk before it has let go of the folder");
-        disk.put(shard(number, 100)).await.expect("stored");
+        let disk = lab.try_open_disk().expect("the disk before it has let go of the folder");
+        disk.put(sample_shard(number, 100)).await.expect("stored");
     }
 }
 
@@ -236,21 +239,22 @@ async fn a_disk_that_is_dropped_has_closed_its_files() {
 async fn a_disk_whose_index_is_damaged_says_that_it_has_failed() {
     for first in ["list", "scrub"] {
         let lab = Lab::new();
-        let disk = lab.open();
-        let shards: Vec<_> = (0..600).map(|index| PutShard { address: address(1, index), ..shard(1, 100) }).collect();
-        put_all(&disk, &shards).await;
-        Arc::new(disk).release().await;
-        let disk = lab.open();
-        for entry in fs::read_dir(lab.path().join("index")).expect("lists") {
+        let disk = lab.open_disk();
+        let shards: Vec<_> =
+            (0..600).map(|index| PutShard { address: shard_address(1, index), ..sample_shard(1, 100) }).collect();
+        put_one_by_one(&disk, &shards).await;
+        Arc::new(disk).shutdown_and_close_files().await;
+        let disk = lab.open_disk();
+        for entry in fs::read_dir(lab.disk_path().join("index")).expect("lists") {
             let path = entry.expect("is listed").path();
             if path.extension().is_some_and(|extension| extension == "sst") {
-                patch(&path, |bytes| bytes.fill(0x55));
+                patch_file(&path, |bytes| bytes.fill(0x55));
             }
         }
         assert!(!is_failed(&disk));
         let is_refused = match first {
-            "list" => disk.list(None, shards.len()).await.is_err(),
-            _ => disk.scrub(&address(1, 300)).await.is_err(),
+            "list" => disk.list_shards(None, shards.len()).await.is_err(),
+            _ => disk.scrub_shard(&shard_address(1, 300)).await.is_err(),
         };
         assert!(is_refused && is_failed(&disk), "{first}");
     }
@@ -259,11 +263,11 @@ async fn a_disk_whose_index_is_damaged_says_that_it_has_failed() {
 #[tokio::test]
 async fn a_disk_is_closed_only_when_its_last_reader_has_let_go() {
     let lab = Lab::new();
-    let disk = Arc::new(lab.open());
+    let disk = Arc::new(lab.open_disk());
     let reader = Arc::clone(&disk);
-    let mut closing = Box::pin(disk.release());
+    let mut closing = Box::pin(disk.shutdown_and_close_files());
     assert!(tokio::time::timeout(std::time::Duration::from_millis(300), &mut closing).await.is_err());
     drop(reader);
     closing.await;
-    assert_eq!(lab.open().stat().state, DiskState::InService);
+    assert_eq!(lab.open_disk().stat().state, DiskState::InService);
 }

@@ -28,7 +28,7 @@ use tempfile::TempDir;
 use crate::{
     Disk, DiskConfig, DiskMarker, ErasePermit, EraseScope, ExpectedMarker, GetError, OpenError, PutShard, ShardAddress,
     StoreSettings,
-    layout::record_bytes,
+    layout::padded_record_size_bytes,
     segment::{RealFiles, SegmentFile, SegmentFiles},
 };
 
@@ -64,45 +64,45 @@ impl Lab {
         lab
     }
 
-    fn path(&self) -> PathBuf {
+    fn disk_path(&self) -> PathBuf {
         self.folder.path().join("disk")
     }
 
-    fn config(&self) -> DiskConfig {
-        DiskConfig { path: self.path(), capacity_bytes: self.capacity_bytes }
+    fn disk_config(&self) -> DiskConfig {
+        DiskConfig { path: self.disk_path(), capacity_bytes: self.capacity_bytes }
     }
 
-    fn try_open(&self) -> Result<Disk, OpenError> {
-        Disk::open(&self.config(), &EXPECTED, &self.settings)
+    fn try_open_disk(&self) -> Result<Disk, OpenError> {
+        Disk::open(&self.disk_config(), &EXPECTED, &self.settings)
     }
 
-    fn open(&self) -> Disk {
-        self.try_open().expect("opens")
+    fn open_disk(&self) -> Disk {
+        self.try_open_disk().expect("opens")
     }
 
-    fn open_on(&self, files: &Arc<FaultyFiles>) -> Disk {
+    fn open_disk_with_faulty_files(&self, files: &Arc<FaultyFiles>) -> Disk {
         let files: Arc<dyn SegmentFiles> = Arc::clone(files) as _;
-        Disk::open_on(&self.config(), &EXPECTED, &self.settings, files, None).expect("opens")
+        Disk::open_with_segment_files(&self.disk_config(), &EXPECTED, &self.settings, files, None).expect("opens")
     }
 
-    fn segment(&self, number: u64) -> PathBuf {
-        self.path().join("segments").join(format!("{number:08}.seg"))
+    fn segment_path(&self, number: u64) -> PathBuf {
+        self.disk_path().join("segments").join(format!("{number:08}.seg"))
     }
 
-    fn lose_index(&self) {
-        fs::remove_dir_all(self.path().join("index")).expect("removes");
+    fn delete_index(&self) {
+        fs::remove_dir_all(self.disk_path().join("index")).expect("removes");
     }
 
     /// The disk as it would be found had the process been killed now, in a folder of its own.
     ///
     /// RocksDB changes files in the background, so copy again until no file changed its name or length meanwhile.
-    fn copy(&self) -> Self {
+    fn copy_as_if_crashed(&self) -> Self {
         let with_length = |path: PathBuf| (fs::metadata(&path).map(|file| file.len()).ok(), path);
-        let look = || names(&self.path()).into_iter().map(with_length).collect::<Vec<_>>();
+        let look = || list_files_recursively(&self.disk_path()).into_iter().map(with_length).collect::<Vec<_>>();
         for _ in 0..1000 {
             let folder = tempfile::tempdir().expect("a folder");
             let before = look();
-            let copied = copy_folder(&self.path(), &folder.path().join("disk"));
+            let copied = copy_folder(&self.disk_path(), &folder.path().join("disk"));
             if look() == before {
                 copied.expect("copies");
                 return Self { folder, capacity_bytes: self.capacity_bytes, settings: self.settings.clone() };
@@ -116,17 +116,17 @@ impl Drop for Lab {
     fn drop(&mut self) {
         // A dropped disk closes its index on its own thread. Files that it creates meanwhile would make the folder's
         // removal fail.
-        let _ = fs::rename(self.path(), self.folder.path().join("ended"));
+        let _ = fs::rename(self.disk_path(), self.folder.path().join("ended"));
     }
 }
 
 /// Every file below a folder.
-fn names(folder: &Path) -> BTreeSet<PathBuf> {
+fn list_files_recursively(folder: &Path) -> BTreeSet<PathBuf> {
     let mut found = BTreeSet::new();
     for entry in fs::read_dir(folder).expect("lists") {
         let path = entry.expect("lists").path();
         if path.is_dir() {
-            found.extend(names(&path));
+            found.extend(list_files_recursively(&path));
         }
         found.insert(path);
     }
@@ -148,19 +148,19 @@ fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
 }
 
 /// Changes the bytes of a file in place.
-fn patch(path: &Path, change: impl FnOnce(&mut Vec<u8>)) {
+fn patch_file(path: &Path, change: impl FnOnce(&mut Vec<u8>)) {
     let mut bytes = fs::read(path).expect("reads");
     change(&mut bytes);
     fs::write(path, bytes).expect("writes");
 }
 
 /// The shard of item `n`, with `size` bytes that depend on `n`.
-fn shard(n: u8, size: usize) -> PutShard {
+fn sample_shard(n: u8, size: usize) -> PutShard {
     let bytes: Vec<u8> =
         (0..size).map(|i| u8::try_from((i * 7 + i / 251 + usize::from(n) * 13) % 256).expect("small")).collect();
     PutShard {
         disk: DISK,
-        address: address(n, 0),
+        address: shard_address(n, 0),
         chunk: ChunkDigest::new([n; 32]),
         tag: [n; 16],
         sealed_bytes: 4 * u64::try_from(size).expect("small"),
@@ -169,7 +169,7 @@ fn shard(n: u8, size: usize) -> PutShard {
     }
 }
 
-fn address(n: u8, index: u64) -> ShardAddress {
+fn shard_address(n: u8, index: u64) -> ShardAddress {
     ShardAddress {
         item: ItemId::new([n; 16]),
         index: ChunkIndex(index),
@@ -181,16 +181,16 @@ fn address(n: u8, index: u64) -> ShardAddress {
 }
 
 /// Where the n-th of equal records begins in the first segment.
-fn offset_of(position: u64, size: u32) -> usize {
-    usize::try_from(4096 + position * record_bytes(size)).expect("small")
+fn record_offset(position: u64, size: u32) -> usize {
+    usize::try_from(4096 + position * padded_record_size_bytes(size)).expect("small")
 }
 
-async fn payload(disk: &Disk, address: &ShardAddress) -> Result<Bytes, GetError> {
+async fn read_payload(disk: &Disk, address: &ShardAddress) -> Result<Bytes, GetError> {
     disk.get(address).await.map(|shard| shard.into_parts().1)
 }
 
 /// Puts shards one after the other, each in a group of its own.
-async fn put_all(disk: &Disk, shards: &[PutShard]) {
+async fn put_one_by_one(disk: &Disk, shards: &[PutShard]) {
     for shard in shards {
         disk.put(shard.clone()).await.expect("stored");
     }
@@ -206,7 +206,7 @@ async fn assert_holds(disk: &Disk, shards: &[PutShard]) {
     }
 }
 
-fn permit(scopes: &[EraseScope]) -> ErasePermit {
+fn erase_permit_for(scopes: &[EraseScope]) -> ErasePermit {
     ErasePermit::for_test(None, scopes)
 }
 
@@ -241,12 +241,12 @@ struct PlanState {
 }
 
 impl FaultyFiles {
-    fn set(&self, change: impl FnOnce(&mut PlanState)) {
+    fn update_fault_plan(&self, change: impl FnOnce(&mut PlanState)) {
         change(&mut self.plan.state.lock().expect("lock"));
         self.plan.changed.notify_all();
     }
 
-    fn syncs(&self) -> usize {
+    fn sync_count(&self) -> usize {
         self.plan.state.lock().expect("lock").syncs
     }
 

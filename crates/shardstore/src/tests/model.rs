@@ -35,7 +35,7 @@ enum Step {
     LoseIndex,
 }
 
-fn step() -> impl Strategy<Value = Step> {
+fn step_strategy() -> impl Strategy<Value = Step> {
     let size = prop_oneof![Just(10_usize), Just(4000), Just(8192), Just(30_000)];
     prop_oneof![
         12 => (0..6_u8, 0..4_u64, size, 0..2_u8).prop_map(|(n, index, size, content)| {
@@ -93,59 +93,60 @@ impl Model {
     }
 }
 
-async fn run(steps: Vec<Step>) {
+async fn assert_disk_matches_model(steps: Vec<Step>) {
     let mut lab = Lab::with_small_segments();
-    let mut disk = lab.open();
+    let mut disk = lab.open_disk();
     let mut model = Model::default();
     for step in steps {
         match step {
             Step::Put { n, index, size, content } => {
-                let shard = PutShard { address: address(n, index), ..shard(content, size) };
+                let shard = PutShard { address: shard_address(n, index), ..sample_shard(content, size) };
                 assert_eq!(disk.put(shard.clone()).await, model.put(shard));
             }
             Step::Get { n, index } => {
-                assert_eq!(payload(&disk, &address(n, index)).await, model.get(&address(n, index)));
+                assert_eq!(read_payload(&disk, &shard_address(n, index)).await, model.get(&shard_address(n, index)));
             }
             Step::EraseItem { n } => {
-                let scope = EraseScope::Item(address(n, 0).item);
-                assert_eq!(disk.erase(&permit(&[scope])).await.expect("erases").shards, model.erase(scope));
+                let scope = EraseScope::Item(shard_address(n, 0).item);
+                assert_eq!(disk.erase(&erase_permit_for(&[scope])).await.expect("erases").shards, model.erase(scope));
             }
             Step::EraseFrom { n, index } => {
-                let ShardAddress { item, upload_epoch, .. } = address(n, 0);
+                let ShardAddress { item, upload_epoch, .. } = shard_address(n, 0);
                 let scope = EraseScope::Upload { item, upload_epoch, chunks_from: ChunkIndex(index) };
-                assert_eq!(disk.erase(&permit(&[scope])).await.expect("erases").shards, model.erase(scope));
+                assert_eq!(disk.erase(&erase_permit_for(&[scope])).await.expect("erases").shards, model.erase(scope));
             }
-            Step::Free => _ = disk.tend(Chore::Free(UnixMillis(0))).await.expect("frees"),
+            Step::Free => _ = disk.run_erase_chore(Chore::Free(UnixMillis(0))).await.expect("frees"),
             Step::Restart => {
                 disk.shutdown().await;
                 drop(disk);
-                disk = lab.open();
+                disk = lab.open_disk();
             }
             Step::Kill => {
-                let killed = lab.copy();
+                let killed = lab.copy_as_if_crashed();
                 disk.shutdown().await;
                 drop(disk);
                 lab = killed;
-                disk = lab.open();
+                disk = lab.open_disk();
             }
             Step::LoseIndex => {
                 disk.shutdown().await;
                 drop(disk);
-                lab.lose_index();
-                disk = lab.open();
+                lab.delete_index();
+                disk = lab.open_disk();
             }
         }
-        assert_eq!(disk.recovery().damaged, []);
-        assert!(disk.recovery().segments_missing.is_empty());
+        assert_eq!(disk.recovery_report().damaged, []);
+        assert!(disk.recovery_report().segments_missing.is_empty());
         assert_eq!(disk.stat().shards, u64::try_from(model.shards.len()).expect("small"));
     }
-    let mut listed: Vec<_> = disk.list(None, 1000).await.expect("lists").iter().map(|shard| shard.address).collect();
+    let mut listed: Vec<_> =
+        disk.list_shards(None, 1000).await.expect("lists").iter().map(|shard| shard.address).collect();
     let mut expected: Vec<_> = model.shards.keys().copied().collect();
     listed.sort_unstable();
     expected.sort_unstable();
     assert_eq!(listed, expected);
     for address in expected {
-        assert_eq!(payload(&disk, &address).await, model.get(&address));
+        assert_eq!(read_payload(&disk, &address).await, model.get(&address));
     }
     disk.shutdown().await;
 }
@@ -154,7 +155,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 10, ..ProptestConfig::default() })]
 
     #[test]
-    fn any_history_reads_as_the_model_says(steps in prop::collection::vec(step(), 1..50)) {
-        runtime::Builder::new_current_thread().enable_all().build().expect("a runtime").block_on(run(steps));
+    fn any_history_reads_as_the_model_says(steps in prop::collection::vec(step_strategy(), 1..50)) {
+        runtime::Builder::new_current_thread().enable_all().build().expect("a runtime").block_on(assert_disk_matches_model(steps));
     }
 }

@@ -3,18 +3,16 @@
 use std::collections::BTreeMap;
 
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair as _};
-use strongroom_custody::{
-    Fact, Record, RecordedActor,
-    disposal::{
-        erasure::permitted,
-        removal::statement::{StatedItem, Statement},
-    },
-    item::tombstone::PermitKind,
-};
 use strongroom_ledger::{
     CosignerKey, KeyName, LogKey, Policy, SignedCheckpoint, TlogProof, TreeHead, WitnessQuorum, tree,
 };
 use strongroom_profile::act::Act;
+use strongroom_record::{
+    Fact, Record,
+    permit::{PermitKind, parse_permitted_erasure},
+    record::RecordedActor,
+    statement::{StatedItem, Statement},
+};
 use strongroom_types::{
     ClusterId, EraseList, EraseTarget, ItemDigest, NodeId, Reason, RecordSeq, Sha256Digest, UnixMillis,
     rows::MemoryRows,
@@ -35,7 +33,7 @@ pub(crate) struct Ledger {
 }
 
 /// The policy of [`Ledger::new`].
-pub(crate) fn policy() -> Policy {
+pub(crate) fn default_ledger_policy() -> Policy {
     Ledger::new().policy()
 }
 
@@ -46,9 +44,9 @@ impl Ledger {
     }
 
     pub(crate) fn with_seeds(cluster: ClusterId, seed: u8) -> Self {
-        let origin = KeyName::of_cluster("strongroom.example", cluster).expect("a name");
+        let origin = KeyName::for_cluster("strongroom.example", cluster).expect("a name");
         let voter = |n: u8| {
-            let name = origin.of_voter(NodeId(n.into())).expect("a name");
+            let name = origin.for_voter(NodeId(n.into())).expect("a name");
             CosignerKey::from_seed(name, Zeroizing::new([seed + n; 32])).expect("a key")
         };
         let voters = (1..=3).map(voter).collect();
@@ -70,7 +68,7 @@ impl Ledger {
     }
 
     /// The record of an executed disposal of a list.
-    pub(crate) fn executed(&self, list: &EraseList) -> Record {
+    pub(crate) fn executed_disposal_record(&self, list: &EraseList) -> Record {
         Record {
             wall: AT,
             stamp: RecordedActor { principal: Some("custodian".parse().expect("a name")), key: None, node: None },
@@ -80,14 +78,14 @@ impl Ledger {
             items: Vec::new(),
             facts: BTreeMap::from([
                 (Fact::Cluster, self.cluster.as_bytes().as_slice().into()),
-                (Fact::EraseRoot, list.root().as_bytes().as_slice().into()),
+                (Fact::EraseRoot, list.merkle_root().as_bytes().as_slice().into()),
                 (Fact::EraseCount, list.count().into()),
             ]),
         }
     }
 
     /// The record of an executed removal of these items, for which the receiver signed.
-    pub(crate) fn removed(&self, list: &EraseList) -> Record {
+    pub(crate) fn executed_removal_record(&self, list: &EraseList) -> Record {
         let stated = |target: &EraseTarget| match target {
             EraseTarget::Item(item) => {
                 let (sha256, blake3) = (Sha256Digest::new([5; 32]), ItemDigest::new([6; 32]));
@@ -105,17 +103,17 @@ impl Ledger {
         };
         let receiver = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).expect("a key");
         let text = statement.to_bytes();
-        let mut facts = self.executed(list).facts;
+        let mut facts = self.executed_disposal_record(list).facts;
         let root = facts.remove(&Fact::EraseRoot).expect("a root");
         facts.insert(Fact::RemovalRoot, root);
         facts.insert(Fact::ReceiverKey, receiver.public_key().as_ref().into());
         facts.insert(Fact::Signature, receiver.sign(&text).as_ref().into());
         facts.insert(Fact::Statement, text.as_slice().into());
-        Record { act: Act::SecretExecute, rule: "B10".to_owned(), facts, ..self.executed(list) }
+        Record { act: Act::SecretExecute, rule: "B10".to_owned(), facts, ..self.executed_disposal_record(list) }
     }
 
-    pub(crate) fn refused(&self, list: &EraseList) -> Record {
-        Record { refused: Some(Reason::HoldActive), ..self.executed(list) }
+    pub(crate) fn refused_disposal_record(&self, list: &EraseList) -> Record {
+        Record { refused: Some(Reason::HoldActive), ..self.executed_disposal_record(list) }
     }
 
     pub(crate) fn head(&self) -> TreeHead {
@@ -123,7 +121,7 @@ impl Ledger {
     }
 
     /// Signed by the log and cosigned by the first `count` voters.
-    pub(crate) fn checkpoint(&self, count: usize) -> SignedCheckpoint {
+    pub(crate) fn cosigned_checkpoint(&self, count: usize) -> SignedCheckpoint {
         let signed = self.log.sign(self.head()).expect("signs");
         self.voters.iter().take(count).fold(signed, |signed, voter| {
             let cosignature = voter.cosign(signed.checkpoint(), AT).expect("cosigns");
@@ -132,28 +130,34 @@ impl Ledger {
     }
 
     /// The newest checkpoint, cosigned by the first `count` voters, for a disk that has verified `newest`.
-    pub(crate) fn shown(&self, newest: TreeHead, count: usize) -> CheckpointProof {
+    pub(crate) fn checkpoint_proof(&self, newest: TreeHead, count: usize) -> CheckpointProof {
         let consistency = tree::consistency_proof(&self.rows, newest.size, self.head().size).expect("proves");
-        CheckpointProof { note: self.checkpoint(count).to_bytes(), consistency }
+        CheckpointProof { note: self.cosigned_checkpoint(count).to_bytes(), consistency }
     }
 
     /// The permit for record `seq` under the newest checkpoint, for a disk that has verified `newest`.
-    pub(crate) fn permit(&self, seq: RecordSeq, list: &EraseList, newest: TreeHead) -> PermitProof {
-        self.permit_of(seq, list, newest, 2)
+    pub(crate) fn permit_proof(&self, seq: RecordSeq, list: &EraseList, newest: TreeHead) -> PermitProof {
+        self.permit_proof_with_cosigners(seq, list, newest, 2)
     }
 
-    pub(crate) fn permit_of(&self, seq: RecordSeq, list: &EraseList, newest: TreeHead, count: usize) -> PermitProof {
-        let stored = tree::record(&self.rows, seq).expect("reads").expect("is there");
-        let leaf = tree::leaf(&self.rows, seq).expect("reads").expect("is there");
+    pub(crate) fn permit_proof_with_cosigners(
+        &self,
+        seq: RecordSeq,
+        list: &EraseList,
+        newest: TreeHead,
+        count: usize,
+    ) -> PermitProof {
+        let stored = tree::read_verified_record(&self.rows, seq).expect("reads").expect("is there");
+        let leaf = tree::find_leaf(&self.rows, seq).expect("reads").expect("is there");
         let size = self.head().size;
         let inclusion = tree::inclusion_proof(&self.rows, seq, size).expect("proves");
         PermitProof {
-            kind: permitted(&stored.record).map_or(PermitKind::Disposal, |permitted| permitted.kind),
+            kind: parse_permitted_erasure(&stored.record).map_or(PermitKind::Disposal, |permitted| permitted.kind),
             list: list.clone(),
             record: stored.record,
             salt: stored.salt,
             leaf,
-            proof: TlogProof { extra: None, inclusion, checkpoint: self.checkpoint(count) },
+            proof: TlogProof { extra: None, inclusion, checkpoint: self.cosigned_checkpoint(count) },
             consistency: tree::consistency_proof(&self.rows, newest.size, size).expect("proves"),
         }
     }

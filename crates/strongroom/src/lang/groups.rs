@@ -3,7 +3,7 @@
 use clap::Command;
 use strongroom_types::{Message, msg};
 
-fn groups() -> [(Message, &'static [&'static str]); 8] {
+fn help_groups() -> [(Message, &'static [&'static str]); 8] {
     [
         (msg!("help-group-trial"), &["demo", "dev"]),
         (msg!("help-group-everybody"), &["inbox", "item", "identity", "help"]),
@@ -23,9 +23,9 @@ fn groups() -> [(Message, &'static [&'static str]); 8] {
 }
 
 /// The program's own commands under their headings.
-pub(super) fn of(program: &Command) -> Vec<(Message, Vec<&Command>)> {
+pub(super) fn grouped_commands(program: &Command) -> Vec<(Message, Vec<&Command>)> {
     let found = |names: &[&str]| names.iter().filter_map(|name| program.find_subcommand(name)).collect();
-    groups().into_iter().map(|(heading, names)| (heading, found(names))).collect()
+    help_groups().into_iter().map(|(heading, names)| (heading, found(names))).collect()
 }
 
 #[cfg(test)]
@@ -41,7 +41,7 @@ mod tests {
         program.build();
         let shown = program.get_subcommands().filter(|command| !command.is_hide_set());
         let mut commands: Vec<_> = shown.map(Command::get_name).collect();
-        let mut grouped = groups().map(|(_, names)| names).concat();
+        let mut grouped = help_groups().map(|(_, names)| names).concat();
         commands.sort_unstable();
         grouped.sort_unstable();
         assert_eq!(grouped, commands);

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use clap::builder::{PossibleValue, PossibleValuesParser, StyledStr};
 use clap::{Arg, Command};
 use strongroom_i18n::Lang;
-use strongroom_i18n::table::columns;
+use strongroom_i18n::table::display_width;
 use strongroom_types::{message::ENGLISH, msg};
 
 use super::chinese::{self, CHINESE};
@@ -17,35 +17,35 @@ const OF_CLAP: [(&str, &str); 2] = [("help", "显示帮助"), ("version", "显�
 const HELP_COMMAND: &str = "显示某个命令的帮助";
 
 /// The command with its help. Use it only to show help or a mistake: options with described values lose their types.
-pub(crate) fn described(command: Command, lang: Lang) -> Command {
-    let mut command = with_texts(command, &["cli".to_owned()], lang);
+pub(crate) fn with_localized_help(command: Command, lang: Lang) -> Command {
+    let mut command = with_catalogue_texts(command, &["cli".to_owned()], lang);
     if lang == Lang::En {
         // Only a built command has the subcommand `help`.
         let mut built = command.clone();
         built.build();
-        let (commands, options) = (grouped_commands(&built, lang), head("Common options:"));
+        let (commands, options) = (render_grouped_command_list(&built, lang), render_heading("Common options:"));
         return command
             .help_template(format!("{{about}}\n\n{{usage-heading}} {{usage}}\n{commands}\n{options}\n{{options}}"));
     }
     command.build();
-    let grouped = grouped_commands(&command, lang);
-    in_chinese(command, Some(grouped))
+    let grouped = render_grouped_command_list(&command, lang);
+    with_chinese_help_pages(command, Some(grouped))
 }
 
 /// The program's own list of commands. Scripts read it up to the first empty line, so none stands between the groups.
-fn grouped_commands(program: &Command, lang: Lang) -> String {
+fn render_grouped_command_list(program: &Command, lang: Lang) -> String {
     let width = program.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or(0);
-    let mut list = format!("\n{}\n", head(lang.pick("Commands:", "命令：")));
-    for (heading, commands) in groups::of(program) {
-        list += &format!(" {}\n", head(&lang.render(&heading)));
+    let mut list = format!("\n{}\n", render_heading(lang.pick_english_or_chinese("Commands:", "命令：")));
+    for (heading, commands) in groups::grouped_commands(program) {
+        list += &format!(" {}\n", render_heading(&lang.render(&heading)));
         for command in commands {
-            list += &format!("  {:width$}  {}\n", command.get_name(), summary(command, lang));
+            list += &format!("  {:width$}  {}\n", command.get_name(), command_summary(command, lang));
         }
     }
     list
 }
 
-fn summary(command: &Command, lang: Lang) -> String {
+fn command_summary(command: &Command, lang: Lang) -> String {
     match command.get_name() {
         "help" if lang == Lang::Zh => HELP_COMMAND.to_owned(),
         _ => command.get_about().map(ToString::to_string).unwrap_or_default(),
@@ -53,9 +53,9 @@ fn summary(command: &Command, lang: Lang) -> String {
 }
 
 /// `entries` are the ids of the command's entry and of those above it, the nearest last.
-fn with_texts(command: Command, entries: &[String], lang: Lang) -> Command {
+fn with_catalogue_texts(command: Command, entries: &[String], lang: Lang) -> Command {
     let own = entries.last().expect("a command has an entry");
-    let text = |id: &str, attribute: Option<&str>| lang.catalogue().text(id, attribute).map(Cow::into_owned);
+    let text = |id: &str, attribute: Option<&str>| lang.catalogue().entry_text(id, attribute).map(Cow::into_owned);
     let inherited = |name: &str| entries.iter().rev().find_map(|id| text(id, Some(name)));
     let argument = |arg: Arg| {
         let help = |value: &PossibleValue| inherited(&format!("{}-{}", arg.get_id(), value.get_name()));
@@ -67,10 +67,10 @@ fn with_texts(command: Command, entries: &[String], lang: Lang) -> Command {
     };
     let below = |command: Command| {
         let entries = [entries, &[format!("{own}-{}", command.get_name())]].concat();
-        with_texts(command, &entries, lang)
+        with_catalogue_texts(command, &entries, lang)
     };
     let about = text(own, None).unwrap_or_default();
-    let example = ENGLISH.text(own, Some("Example")).map(|command| lang.render(&msg!("label-example", command)));
+    let example = ENGLISH.entry_text(own, Some("Example")).map(|command| lang.render(&msg!("label-example", command)));
     let more: Vec<_> = text(own, Some("Details")).into_iter().chain(example).collect();
     let long = (!more.is_empty()).then(|| format!("{about}\n\n{}", more.join("\n\n")));
     let command = command.mut_args(argument).mut_subcommands(below).about(about).long_about(None);
@@ -79,25 +79,28 @@ fn with_texts(command: Command, entries: &[String], lang: Lang) -> Command {
 }
 
 /// `grouped` stands in for the plain list of its commands.
-fn in_chinese(command: Command, grouped: Option<String>) -> Command {
-    let command = command
-        .subcommand_value_name("命令")
-        .mut_args(argument)
-        .mut_subcommands(|command| if command.get_name() == "help" { command } else { in_chinese(command, None) });
-    let page = page(&command, grouped);
+fn with_chinese_help_pages(command: Command, grouped: Option<String>) -> Command {
+    let command =
+        command.subcommand_value_name("命令").mut_args(translate_argument_to_chinese).mut_subcommands(|command| {
+            if command.get_name() == "help" { command } else { with_chinese_help_pages(command, None) }
+        });
+    let page = render_chinese_help_page(&command, grouped);
     command.override_help(StyledStr::from(page))
 }
 
-fn argument(arg: Arg) -> Arg {
+fn translate_argument_to_chinese(arg: Arg) -> Arg {
     let own = OF_CLAP.iter().find(|(name, _)| arg.get_id() == name).map(|(_, help)| *help);
-    let names: Vec<_> = value_names(&arg).iter().filter_map(|name| value_name(name)).collect();
+    let names: Vec<_> = value_names(&arg).iter().filter_map(|name| chinese_value_name(name)).collect();
     let arg = own.into_iter().fold(arg, Arg::help);
     if names.is_empty() { arg } else { arg.value_names(names) }
 }
 
 /// The Chinese for the name of a value, such as `FILE` or `NAME=VALUE`.
-pub(super) fn value_name(name: &str) -> Option<&'static str> {
-    CHINESE.word("names-of-values", Some(&name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_")))
+pub(super) fn chinese_value_name(name: &str) -> Option<&'static str> {
+    CHINESE.text_if_single_line(
+        "names-of-values",
+        Some(&name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_")),
+    )
 }
 
 /// Names of the values of an argument; none where it takes no value.
@@ -109,47 +112,49 @@ pub(super) fn value_names(arg: &Arg) -> Vec<String> {
     if named.is_empty() { vec![arg.get_id().as_str().to_uppercase()] } else { named }
 }
 
-fn page(command: &Command, grouped: Option<String>) -> String {
+fn render_chinese_help_page(command: &Command, grouped: Option<String>) -> String {
     let about = command.get_long_about().or_else(|| command.get_about());
     let mut page = about.map(|about| format!("{about}\n\n")).unwrap_or_default();
-    page += &format!("{}{}\n", head("用法："), usage(command));
+    page += &format!("{}{}\n", render_heading("用法："), render_chinese_usage(command));
     let commands = command.get_subcommands().filter(|command| !command.is_hide_set());
-    let commands = commands.map(|command| (command.get_name().to_owned(), summary(command, Lang::Zh)));
-    page += &grouped.unwrap_or_else(|| section("命令：", commands.collect()));
+    let commands = commands.map(|command| (command.get_name().to_owned(), command_summary(command, Lang::Zh)));
+    page += &grouped.unwrap_or_else(|| render_two_column_section("命令：", commands.collect()));
     let shown = || command.get_arguments().filter(|arg| !arg.is_hide_set());
-    let rows = |args: Vec<&Arg>| args.into_iter().map(|arg| (form(arg), told(arg))).collect();
-    page += &section("参数：", rows(shown().filter(|arg| arg.is_positional()).collect()));
+    let rows = |args: Vec<&Arg>| {
+        args.into_iter().map(|arg| (render_argument_syntax(arg), render_chinese_argument_help(arg))).collect()
+    };
+    page += &render_two_column_section("参数：", rows(shown().filter(|arg| arg.is_positional()).collect()));
     let (common, own): (Vec<_>, Vec<_>) =
         shown().filter(|arg| !arg.is_positional()).partition(|arg| arg.get_help_heading().is_some());
-    page += &section("选项：", rows(own));
-    page += &section("通用选项：", rows(common));
+    page += &render_two_column_section("选项：", rows(own));
+    page += &render_two_column_section("通用选项：", rows(common));
     let after = command.get_after_help().map(|after| format!("\n{after}\n"));
     page + &after.unwrap_or_default()
 }
 
 /// How a command is called.
-fn usage(command: &Command) -> String {
+fn render_chinese_usage(command: &Command) -> String {
     let usage = command.clone().render_usage().to_string();
     usage.trim_start_matches("Usage: ").replace("[OPTIONS]", "[选项]")
 }
 
-fn head(text: &str) -> String {
+fn render_heading(text: &str) -> String {
     format!("\x1b[1m\x1b[4m{text}\x1b[0m")
 }
 
 /// Two columns under a head; nothing where there is nothing.
-fn section(name: &str, rows: Vec<(String, String)>) -> String {
-    let width = rows.iter().map(|(form, _)| columns(form)).max().unwrap_or(0);
+fn render_two_column_section(name: &str, rows: Vec<(String, String)>) -> String {
+    let width = rows.iter().map(|(form, _)| display_width(form)).max().unwrap_or(0);
     let row = |(form, told): (String, String)| {
-        let space = " ".repeat(width - columns(&form) + 2);
+        let space = " ".repeat(width - display_width(&form) + 2);
         format!("  {form}{space}{}\n", told.replace('\n', &format!("\n{}", " ".repeat(width + 4))))
     };
     let told: String = rows.into_iter().map(row).collect();
-    if told.is_empty() { told } else { format!("\n{}\n{told}", head(name)) }
+    if told.is_empty() { told } else { format!("\n{}\n{told}", render_heading(name)) }
 }
 
 /// An argument as it is written.
-fn form(arg: &Arg) -> String {
+fn render_argument_syntax(arg: &Arg) -> String {
     match arg.get_short() {
         Some(short) => format!("-{short}, {arg}"),
         None if arg.is_positional() => arg.to_string(),
@@ -158,17 +163,17 @@ fn form(arg: &Arg) -> String {
 }
 
 /// An argument's purpose, its possible values, its default and the variable that stands in for it.
-fn told(arg: &Arg) -> String {
+fn render_chinese_argument_help(arg: &Arg) -> String {
     let mut told = vec![arg.get_help().map(ToString::to_string).unwrap_or_default()];
     if arg.get_action().takes_values() {
         // A value with a Chinese word is typed by that word, and any other by its name.
-        let value = |value: &PossibleValue| match (chinese::word_for(value.get_name()), value.get_help()) {
+        let value = |value: &PossibleValue| match (chinese::word_for_option_value(value.get_name()), value.get_help()) {
             (word, _) if word != value.get_name() => word.to_owned(),
             (name, Some(help)) => format!("`{name}`（{help}）"),
             (name, None) => format!("`{name}`"),
         };
         let values: Vec<_> = arg.get_possible_values().iter().filter(|value| !value.is_hide_set()).map(value).collect();
-        let default = |name: &str| match chinese::word_for(name) {
+        let default = |name: &str| match chinese::word_for_option_value(name) {
             word if word == name && name.parse::<f64>().is_err() => format!("`{name}`"),
             word => word.to_owned(),
         };

@@ -14,12 +14,12 @@ pub(super) struct Literal {
 }
 
 /// The folder with a crate's sources.
-pub(super) fn folder_of(name: &str) -> PathBuf {
+pub(super) fn crate_source_folder(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(name).join("src")
 }
 
 /// Every string of one file, without those of its tests.
-pub(super) fn literals_of(file: &Path) -> Vec<Literal> {
+pub(super) fn read_string_literals(file: &Path) -> Vec<Literal> {
     let code = fs::read_to_string(file).expect("a source");
     let code = code.split("\n#[cfg(test)]\nmod ").next().unwrap_or_default();
     let (mut found, mut at, mut line) = (Vec::new(), 0, 1);
@@ -27,12 +27,12 @@ pub(super) fn literals_of(file: &Path) -> Vec<Literal> {
         let rest = &code[at..];
         let long = match letter {
             '/' if rest.starts_with("//") => rest.find('\n').unwrap_or(rest.len()),
-            '\'' => quoted_letter(rest),
+            '\'' => char_literal_length(rest),
             '"' => {
-                let (text, long) = text_of(rest);
+                let (text, long) = parse_string_literal(rest);
                 let place = format!("{}:{line}", file.display());
                 let before = code[..at].trim_end().lines().next_back().unwrap_or_default().to_owned();
-                found.push(Literal { place, before, text: template(&text) });
+                found.push(Literal { place, before, text: blank_out_placeholders(&text) });
                 long
             }
             _ => letter.len_utf8(),
@@ -44,7 +44,7 @@ pub(super) fn literals_of(file: &Path) -> Vec<Literal> {
 }
 
 /// The length of a quoted letter such as `'"'`; of a lifetime only its quote.
-fn quoted_letter(rest: &str) -> usize {
+fn char_literal_length(rest: &str) -> usize {
     let letters: Vec<char> = rest.chars().take(4).collect();
     match letters.as_slice() {
         ['\'', '\\', _, '\''] => 4,
@@ -54,7 +54,7 @@ fn quoted_letter(rest: &str) -> usize {
 }
 
 /// The text that begins with the quote at the start, and its length in the code.
-fn text_of(rest: &str) -> (String, usize) {
+fn parse_string_literal(rest: &str) -> (String, usize) {
     let (mut text, mut letters) = (String::new(), rest.char_indices().skip(1).peekable());
     while let Some((at, letter)) = letters.next() {
         match letter {
@@ -71,7 +71,7 @@ fn text_of(rest: &str) -> (String, usize) {
     (text, rest.len())
 }
 
-fn template(text: &str) -> String {
+fn blank_out_placeholders(text: &str) -> String {
     let (mut template, mut depth) = (String::new(), 0_u32);
     for letter in text.replace("{{", "\u{1}").replace("}}", "\u{2}").chars() {
         match letter {

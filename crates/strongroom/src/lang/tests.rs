@@ -25,19 +25,19 @@ fn the_first_variable_that_is_set_decides() {
     ] {
         let look =
             |name: &str| variables.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned());
-        assert_eq!(Lang::of_environment(look), expected, "{variables:?}");
+        assert_eq!(Lang::from_environment(look), expected, "{variables:?}");
     }
 }
 
 #[test]
 fn every_reason_has_a_meaning_of_its_own() {
-    let meanings = Reason::ALL.iter().map(|reason| catalogue::reason(reason.name()).ok_or(reason));
+    let meanings = Reason::ALL.iter().map(|reason| catalogue::reason_meaning(reason.name()).ok_or(reason));
     assert_eq!(meanings.collect::<Result<BTreeSet<_>, _>>().map(|all| all.len()), Ok(Reason::ALL.len()));
 }
 
 #[test]
 fn english_shows_a_head_as_it_is() {
-    assert_eq!([Lang::Zh, Lang::En].map(|lang| lang.head("receipt")), ["入库回执", "receipt"]);
+    assert_eq!([Lang::Zh, Lang::En].map(|lang| lang.column_head("receipt")), ["入库回执", "receipt"]);
 }
 
 #[test]
@@ -51,34 +51,37 @@ fn the_language_is_known_before_the_command_line_is_understood() {
         ("strongroom item search -- --lang zh", Lang::En),
     ] {
         let words: Vec<OsString> = line.split(' ').map(OsString::from).collect();
-        assert_eq!(Lang::of_words(&words, |_| None), expected, "{line}");
+        assert_eq!(Lang::from_command_line(&words, |_| None), expected, "{line}");
     }
 }
 
 /// The entries and attributes that the help of a command and of those below it reads. It panics at one that is missing.
-fn help_read(command: &clap::Command, entries: &[String], lang: Lang, read: &mut BTreeSet<String>) {
+fn collect_used_help_entries(command: &clap::Command, entries: &[String], lang: Lang, read: &mut BTreeSet<String>) {
     let own = entries.last().expect("an entry");
-    assert!(lang.catalogue().text(own, None).is_some(), "{lang:?} has no {own}");
+    assert!(lang.catalogue().entry_text(own, None).is_some(), "{lang:?} has no {own}");
     read.extend(["", ".Details", ".Example", ".Footer"].map(|part| format!("{own}{part}")));
     for arg in command.get_arguments() {
         let id = arg.get_id().as_str();
         assert!(arg.get_help().is_none(), "{own}.{id}: help belongs in the catalogues, and not in a doc comment");
         let find = |name: &str| {
-            let has = |entry: &&String| lang.catalogue().text(entry, Some(name)).is_some();
+            let has = |entry: &&String| lang.catalogue().entry_text(entry, Some(name)).is_some();
             entries.iter().rev().find(has).map(|entry| format!("{entry}.{name}"))
         };
         read.insert(find(id).unwrap_or_else(|| panic!("{lang:?} has no {own}.{id}")));
         read.extend(arg.get_possible_values().iter().filter_map(|value| find(&format!("{id}-{}", value.get_name()))));
         for name in help::value_names(arg).iter().filter(|_| !arg.is_hide_set() && !command.is_hide_set()) {
-            assert!(is_chinese(name) || help::value_name(name).is_some(), "{own}.{id}: names-of-values has no {name}");
+            assert!(
+                has_chinese_and_no_spaces(name) || help::chinese_value_name(name).is_some(),
+                "{own}.{id}: names-of-values has no {name}"
+            );
         }
     }
     for below in command.get_subcommands() {
-        help_read(below, &[entries, &[format!("{own}-{}", below.get_name())]].concat(), lang, read);
+        collect_used_help_entries(below, &[entries, &[format!("{own}-{}", below.get_name())]].concat(), lang, read);
     }
 }
 
-fn is_chinese(text: &str) -> bool {
+fn has_chinese_and_no_spaces(text: &str) -> bool {
     text.chars().any(|letter| ('\u{4e00}'..='\u{9fff}').contains(&letter)) && !text.contains(' ')
 }
 
@@ -86,8 +89,8 @@ fn is_chinese(text: &str) -> bool {
 fn every_command_and_option_has_its_help_in_both_languages_and_no_help_is_unused() {
     let [english, chinese] = [(Lang::En, "en.ftl"), (Lang::Zh, "zh.ftl")].map(|(lang, file)| {
         let (mut read, mut written, mut entry) = (BTreeSet::new(), BTreeSet::new(), "");
-        help_read(&crate::arguments::Arguments::command(), &["cli".to_owned()], lang, &mut read);
-        let source = strongroom_types::message::source(file);
+        collect_used_help_entries(&crate::arguments::Arguments::command(), &["cli".to_owned()], lang, &mut read);
+        let source = strongroom_types::message::read_locale_file(file);
         for (name, _) in source.lines().filter_map(|line| line.split_once(" =")) {
             let attribute = name.strip_prefix("    ").filter(|name| name.starts_with('.'));
             entry = if name.starts_with(' ') { entry } else { name };
@@ -142,12 +145,13 @@ fn all_words_of_states_and_kinds_have_their_chinese() {
             && literal.text.chars().all(|letter| letter.is_ascii_lowercase() || " -_.".contains(letter))
     };
     let of = |(name, file): &(&str, &str)| {
-        sources::literals_of(&sources::folder_of(name).join(file)).into_iter().filter(is_word)
+        sources::read_string_literals(&sources::crate_source_folder(name).join(file)).into_iter().filter(is_word)
     };
     let words: BTreeMap<_, _> = ENUMS.iter().flat_map(of).map(|literal| (literal.text, literal.place)).collect();
     assert!(words.len() > 250, "the sources are read wrongly: {} words", words.len());
-    let words = words.into_iter().chain(json::words().map(|word| (word, "proto/".to_owned())));
-    let missing = words.filter(|(word, _)| !word.is_empty() && catalogue::of(word).next().is_none());
+    let words = words.into_iter().chain(json::words_of_all_enums().map(|word| (word, "proto/".to_owned())));
+    let missing =
+        words.filter(|(word, _)| !word.is_empty() && catalogue::chinese_words_for_code(word).next().is_none());
     assert_eq!(missing.collect::<Vec<_>>(), Vec::new());
 }
 
@@ -171,6 +175,7 @@ fn what_is_shown_is_said_and_what_people_typed_stays() {
         ("basis", "delegation by head", "授权，授予人 head"),
         ("disposal.basis", "case closed", "case closed"),
         ("copy.place", "carrier K1 of RM-1", "RM-1 的涉密载体 K1"),
+        ("copy.place", "backups in /srv/b", "/srv/b 中的备份"),
         ("copy.place", "legal", "legal"),
         ("follows it", "hold H1", "暂缓销毁 H1"),
         ("facts", "way=issue", "方式=领用"),
@@ -181,8 +186,8 @@ fn what_is_shown_is_said_and_what_people_typed_stays() {
         ("state", "data version 1 to 3", "数据版本由 1 迁移至 3"),
         ("result", "APPROVAL_MISSING", "尚缺审批"),
     ] {
-        assert_eq!(Lang::Zh.fact(head, english), expected, "{head}");
-        assert_eq!(Lang::En.fact(head, english), english);
+        assert_eq!(Lang::Zh.translate_fact(head, english), expected, "{head}");
+        assert_eq!(Lang::En.translate_fact(head, english), english);
     }
     for (english, expected) in [
         (format!("there is no item {item}"), format!("没有资料 {item}")),
@@ -200,12 +205,12 @@ fn what_is_shown_is_said_and_what_people_typed_stays() {
             "资料 I 仍须保存：法院 提出的暂缓销毁 H 有效（存证条目 #4）".into(),
         ),
     ] {
-        assert_eq!(Lang::Zh.render(&Message::prose(english)), expected);
+        assert_eq!(Lang::Zh.render(&Message::english_prose(english)), expected);
     }
 }
 
 /// Every agency whose profile is here.
-pub(super) fn agencies() -> Vec<AgencyWords> {
+pub(super) fn words_of_all_agencies() -> Vec<AgencyWords> {
     let profiles = [
         include_str!("../../../../profiles/qidong-chengguan.toml"),
         include_str!("../../../../profiles/renfang.toml"),
@@ -216,7 +221,7 @@ pub(super) fn agencies() -> Vec<AgencyWords> {
     let agency = |toml| {
         let profile = Profile::from_toml(toml).expect("a profile");
         let word = |word: words::Word| Word { of: word.of.name().to_owned(), code: word.code, words: word.words };
-        let words = words::of(&profile).into_iter().map(word).collect();
+        let words = words::profile_words(&profile).into_iter().map(word).collect();
         AgencyWords { profile: profile.name.to_string(), unit_ids: vec![String::new()], words }
     };
     profiles.into_iter().map(agency).collect()
@@ -232,10 +237,10 @@ const NAMES: &str = "recorder station custodian unit-head legal archivist approv
 
 #[test]
 fn what_version_1_recorded_is_chinese_throughout() {
-    agency::learn_by(agencies);
+    agency::set_word_source(words_of_all_agencies);
     let mixed = HEARD.lines().filter_map(|heard| {
-        let said = Lang::Zh.render(&Message::prose(heard));
-        let english = strongroom_testkit::chinese::english_in(&said, NAMES)?;
+        let said = Lang::Zh.render(&Message::english_prose(heard));
+        let english = strongroom_testkit::chinese::find_first_english_word(&said, NAMES)?;
         Some(format!("{english}: {heard}\n\t{said}"))
     });
     let mixed: Vec<_> = mixed.collect();
@@ -244,8 +249,9 @@ fn what_version_1_recorded_is_chinese_throughout() {
 
 #[test]
 fn every_fact_of_a_record_has_its_chinese_name() {
-    let is_told =
-        |fact: &Fact| is_chinese(&Lang::Zh.name("facts", fact.name())) || NAMES_OF_SUMS.contains(&fact.name());
+    let is_told = |fact: &Fact| {
+        has_chinese_and_no_spaces(&Lang::Zh.field_label("facts", fact.name())) || NAMES_OF_SUMS.contains(&fact.name())
+    };
     let missing: Vec<_> = Fact::ALL.into_iter().filter(|fact| !is_told(fact)).map(Fact::name).collect();
     assert!(missing.is_empty(), "the crate `i18n` has no word for {missing:?}");
 }
@@ -256,7 +262,7 @@ const NAMES_OF_SUMS: [&str; 3] = ["blake3", "sha256", "sm3"];
 /// What records say of themselves, as trails show it.
 #[test]
 fn a_trail_is_told_without_codes() {
-    agency::learn_by(agencies);
+    agency::set_word_source(words_of_all_agencies);
     let facts = serde_json::from_value(serde_json::json!({
         "activity": "A-1", "activity_kind": "patrol_inspection", "basis": "activity A-1", "call": "item.seal",
         "cause": "device_fault", "complete": "true", "field": "activity_ended", "finding": "LATE_INGEST",
@@ -264,8 +270,8 @@ fn a_trail_is_told_without_codes() {
         "request_act": "view", "role": "recorder", "since": "2026-03-01T09:30:00.000+08:00", "state": "taken",
         "use": "not met: 未报身份",
     })).expect("texts by name");
-    let told = strongroom_i18n::facts::of_record(&facts, &BTreeMap::new()).render(Lang::Zh);
-    assert_eq!(strongroom_testkit::chinese::english_in(&told, NAMES), None, "{told}");
+    let told = strongroom_i18n::facts::record_facts_cell(&facts, &BTreeMap::new()).render(Lang::Zh);
+    assert_eq!(strongroom_testkit::chinese::find_first_english_word(&told, NAMES), None, "{told}");
     assert!(told.contains("执法记录仪的使用=不符合：未报身份") && told.contains("执法活动=A-1"), "{told}");
     for (head, code, expected) in [
         ("finding", "labelled-late", "逾期标注"),
@@ -275,6 +281,6 @@ fn a_trail_is_told_without_codes() {
         ("detail", "FIELD_MISSING", "必填项为空"),
         ("floor", "P12M", "12 个月"),
     ] {
-        assert_eq!(Lang::Zh.fact(head, code), expected, "{head}");
+        assert_eq!(Lang::Zh.translate_fact(head, code), expected, "{head}");
     }
 }

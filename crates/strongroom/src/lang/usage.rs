@@ -9,13 +9,10 @@ use strongroom_types::Message;
 use super::chinese;
 
 /// The message for a usage error.
-pub(crate) fn told(error: &Error) -> String {
-    let of = |kind| error.get(kind).map(values).unwrap_or_default();
+pub(crate) fn render_error_in_chinese(error: &Error) -> String {
+    let of = |kind| error.get(kind).map(context_value_to_strings).unwrap_or_default();
     let (argument, value) = (of(ContextKind::InvalidArg).join("、"), of(ContextKind::InvalidValue).join("、"));
-    let why = error
-        .source()
-        .map(|error| format!("：{}", strongroom_i18n::Lang::Zh.render(&Message::of_error(error))))
-        .unwrap_or_default();
+    let why = error.source().map(|cause| format!("：{}", cause_in_chinese(cause))).unwrap_or_default();
     let what = match error.kind() {
         ErrorKind::MissingRequiredArgument => {
             format!("缺少必填参数：\n  {}", of(ContextKind::InvalidArg).join("\n  "))
@@ -36,7 +33,8 @@ pub(crate) fn told(error: &Error) -> String {
         _ => format!("命令行有误{why}"),
     };
     let mut told = format!("错误：{what}\n");
-    let words = of(ContextKind::ValidValue).iter().map(|code| chinese::word_for(code).to_owned()).collect();
+    let words =
+        of(ContextKind::ValidValue).iter().map(|code| chinese::word_for_option_value(code).to_owned()).collect();
     let typed = |kind| of(kind).iter().map(|word| format!("`{word}`")).collect::<Vec<_>>();
     let valid = [words, typed(ContextKind::ValidSubcommand)].concat();
     if !valid.is_empty() {
@@ -54,7 +52,21 @@ pub(crate) fn told(error: &Error) -> String {
     told + "\n详见 --help。\n"
 }
 
-pub(super) fn values(context: &ContextValue) -> Vec<String> {
+/// Clap words a number that is out of range itself, as `0 is not in 1..=100`.
+fn cause_in_chinese(cause: &(dyn std::error::Error + 'static)) -> String {
+    let english = cause.to_string();
+    let is_number = |text: &str| text.parse::<i128>().is_ok();
+    let range = english.split_once(" is not in ").filter(|(number, _)| is_number(number));
+    match range.and_then(|(_, range)| range.split_once("..")) {
+        Some((min, end)) => match end.strip_prefix('=') {
+            Some(max) => format!("应在 {min} 到 {max} 之间"),
+            None => format!("不得小于 {min}"),
+        },
+        None => strongroom_i18n::Lang::Zh.render(&Message::from_error(cause)),
+    }
+}
+
+pub(super) fn context_value_to_strings(context: &ContextValue) -> Vec<String> {
     match context {
         ContextValue::String(value) => vec![value.clone()],
         ContextValue::Strings(values) => values.clone(),
@@ -62,5 +74,24 @@ pub(super) fn values(context: &ContextValue) -> Vec<String> {
         ContextValue::StyledStrs(values) => values.iter().map(ToString::to_string).collect(),
         ContextValue::Number(number) => vec![number.to_string()],
         _ => Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser as _;
+
+    use super::*;
+    use crate::arguments::Arguments;
+
+    #[test]
+    fn the_cause_of_a_refused_value_is_chinese() {
+        for (line, cause) in [
+            ("strongroom cluster size --cameras 0", "应在 1 到 1000000 之间"),
+            ("strongroom cluster quota set --principal station --daily 500 --reason x", "64MiB、500GB 或 4TiB"),
+        ] {
+            let Err(error) = Arguments::try_parse_from(line.split(' ')) else { panic!("{line} was taken") };
+            assert!(render_error_in_chinese(&error).contains(cause), "{}", render_error_in_chinese(&error));
+        }
     }
 }

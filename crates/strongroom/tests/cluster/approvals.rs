@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
-use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
+use strongroom_testkit::{Cluster, Shape, seeded_random_bytes, wait_for};
 use strongroom_types::UnixMillis;
 
 use crate::BINARY;
@@ -37,199 +37,208 @@ struct Office {
     items: [String; 2],
 }
 
-fn profile(name: &str) -> PathBuf {
+fn profile_path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../profiles").join(name)
 }
 
 impl Office {
-    fn open() -> Self {
+    fn start_cluster() -> Self {
         let shape = Shape {
             nodes: 3,
             storage_nodes: 0,
             districts: 3,
             scheme: "1+2",
             further_profiles: Vec::new(),
-            profile: Some(profile("qidong-chengguan.toml")),
+            profile: Some(profile_path("qidong-chengguan.toml")),
         };
-        let cluster = Cluster::up(BINARY, shape);
+        let cluster = Cluster::start_new(BINARY, shape);
         let items = [1, 2].map(|seed| {
-            let file = cluster.path(&format!("original-{seed}"));
-            fs::write(&file, bytes(5000, seed)).expect("writes");
+            let file = cluster.scratch_path(&format!("original-{seed}"));
+            fs::write(&file, seeded_random_bytes(5000, seed)).expect("writes");
             let file = file.display().to_string();
             let times = ["--recorded-start", "2026-03-01T09:30:00+08:00", "--recorded-end", "2026-03-01T09:31:00"];
             let words = [&["ingest", &file, "--device", "D1", "--unit", "U1"], &times[..]].concat();
-            cluster.json(&words)[0]["item"].as_str().expect("an item").to_owned()
+            cluster.run_for_json(&words)[0]["item"].as_str().expect("an item").to_owned()
         });
         let office = Self { cluster, items };
         for (name, role, unit) in [("legal-2", "legal", None), ("keeper", "custodian", Some("U1"))] {
-            office.register(name, role, unit);
+            office.register_person(name, role, unit);
         }
         office
     }
 
     /// A certificate for somebody more, registered and usable by `--as`.
-    fn register(&self, name: &str, role: &str, unit: Option<&str>) {
+    fn register_person(&self, name: &str, role: &str, unit: Option<&str>) {
         let cluster = &self.cluster;
         let (authorities, to) =
-            (cluster.file("pki").display().to_string(), cluster.file("identities").display().to_string());
-        cluster.done(&["pki", "issue-client", name, "--authorities", &authorities, "--to", &to]);
-        let certificate = cluster.file(&format!("identities/{name}.pem")).display().to_string();
+            (cluster.file_path("pki").display().to_string(), cluster.file_path("identities").display().to_string());
+        cluster.run_expecting_success(&["pki", "issue-client", name, "--authorities", &authorities, "--to", &to]);
+        let certificate = cluster.file_path(&format!("identities/{name}.pem")).display().to_string();
         let mut words = vec!["principal", "register", name, "--certificate", &certificate, "--role", role];
         words.extend(unit.into_iter().flat_map(|unit| ["--unit", unit]));
-        cluster.done(&words);
-        let context = cluster.file("context.toml");
+        cluster.run_expecting_success(&words);
+        let context = cluster.file_path("context.toml");
         let text = fs::read_to_string(&context).expect("reads");
         let files = format!("certificate = \"identities/{name}.pem\"\nkey = \"identities/{name}.key\"\n");
         fs::write(&context, format!("{text}\n[identities.{name}]\n{files}")).expect("writes");
     }
 
-    fn json(&self, who: &str, words: &[&str]) -> Value {
-        self.cluster.json(&[&["--as", who], words].concat())
+    fn run_json_as(&self, who: &str, words: &[&str]) -> Value {
+        self.cluster.run_for_json(&[&["--as", who], words].concat())
     }
 
     #[track_caller]
-    fn refused(&self, who: &str, words: &[&str]) -> String {
-        self.cluster.refused(REFUSED, &[&["--as", who], words].concat())
+    fn expect_refusal_as(&self, who: &str, words: &[&str]) -> String {
+        self.cluster.run_expecting_failure(REFUSED, &[&["--as", who], words].concat())
     }
 
     /// A time in a month, by the clock of this machine, which the cluster's follows.
-    fn until(&self) -> String {
-        let status = self.cluster.json(&["cluster", "clock"]);
-        let wall: UnixMillis = text(&status, "wall").parse().expect("an instant");
+    fn time_a_month_ahead(&self) -> String {
+        let status = self.cluster.run_for_json(&["cluster", "clock"]);
+        let wall: UnixMillis = string_field(&status, "wall").parse().expect("an instant");
         wall.plus_ms(30 * 24 * 3600 * 1000).to_string()
     }
 
     fn copy_out(&self, who: &str, request: &str, folder: &str) {
-        let to = self.cluster.path(folder).display().to_string();
-        self.json(who, &["copy-out", request, "--to", &to]);
+        let to = self.cluster.scratch_path(folder).display().to_string();
+        self.run_json_as(who, &["copy-out", request, "--to", &to]);
     }
 
-    fn submit(&self, who: &str, act: &str, form: &[(&str, &str)]) -> String {
+    fn submit_request(&self, who: &str, act: &str, form: &[(&str, &str)]) -> String {
         let fields: Vec<_> = form.iter().map(|(name, value)| format!("{name}={value}")).collect();
         let mut words = vec!["request", "submit", "--act", act, "--item", &self.items[0]];
         fields.iter().for_each(|field| words.extend(["--field", field]));
-        text(&self.json(who, &words), "request").to_owned()
+        string_field(&self.run_json_as(who, &words), "request").to_owned()
     }
 }
 
-fn text<'a>(value: &'a Value, name: &str) -> &'a str {
+fn string_field<'a>(value: &'a Value, name: &str) -> &'a str {
     value[name].as_str().unwrap_or_else(|| panic!("{name} of {value}"))
 }
 
-fn acts(request: &Value) -> Vec<&str> {
-    request["steps"].as_array().expect("steps").iter().map(|step| text(step, "act")).collect()
+fn step_acts(request: &Value) -> Vec<&str> {
+    request["steps"].as_array().expect("steps").iter().map(|step| string_field(step, "act")).collect()
 }
 
 /// R-000-25a, R-000-26.
 #[test]
 fn requests_are_decided_by_every_hand_that_the_text_allows_and_end_in_every_way() {
-    let office = Office::open();
-    a_deputy_is_head_by_a_document_that_two_people_have_seen(&office);
-    a_lent_right_decides_what_the_article_lets_it(&office);
-    a_signed_form_is_an_approval_when_a_second_person_has_seen_it(&office);
-    what_is_withdrawn_or_revoked_is_over(&office);
-    time_ends_what_nobody_decides(&office);
+    let office = Office::start_cluster();
+    assert_appointed_deputy_acts_as_head(&office);
+    assert_delegated_right_is_limited(&office);
+    assert_attested_paper_form_approves(&office);
+    assert_withdraw_and_revoke_are_final(&office);
+    assert_undecided_request_lapses(&office);
 }
 
-fn a_deputy_is_head_by_a_document_that_two_people_have_seen(office: &Office) {
-    let term = office.until();
-    let given = office.json("security", &["mandate", "appoint", "approver", "--until", &term, "--document", "任字7号"]);
+fn assert_appointed_deputy_acts_as_head(office: &Office) {
+    let term = office.time_a_month_ahead();
+    let given =
+        office.run_json_as("security", &["mandate", "appoint", "approver", "--until", &term, "--document", "任字7号"]);
     let record = given["record"].to_string();
-    let request = office.submit("legal", "transfer", &TRANSFER);
-    let said = office.refused("approver", &["request", "approve", &request]);
+    let request = office.submit_request("legal", "transfer", &TRANSFER);
+    let said = office.expect_refusal_as("approver", &["request", "approve", &request]);
     assert!(said.contains("unconfirmed") && said.contains("R-000-25b"), "{said}");
-    office.json("legal-2", &["mandate", "confirm", "approver", "--record", &record]);
-    let approved = office.json("approver", &["request", "approve", &request]);
+    office.run_json_as("legal-2", &["mandate", "confirm", "approver", "--record", &record]);
+    let approved = office.run_json_as("approver", &["request", "approve", &request]);
     let approval = &approved["approvals"][0];
-    assert_eq!((text(approval, "role"), text(approval, "mandate_kind")), ("head", "appointment"));
+    assert_eq!((string_field(approval, "role"), string_field(approval, "mandate_kind")), ("head", "appointment"));
     assert_eq!(approval["mandate"].to_string(), record);
-    assert_eq!(text(&approved, "state"), "approved");
+    assert_eq!(string_field(&approved, "state"), "approved");
     office.copy_out("keeper", &request, "by-appointment");
-    let listed = office.json("auditor", &["mandate", "list"]);
-    assert_eq!((text(&listed[0], "holder"), text(&listed[0], "state")), ("approver", "in force"));
-    assert_eq!((text(&listed[0], "document"), text(&listed[0], "confirmed_by")), ("任字7号", "legal-2"));
-    office.json("security", &["mandate", "revoke", "approver", "--record", &record, "--reason", "回任"]);
-    let request = office.submit("legal", "transfer", &TRANSFER);
-    office.refused("approver", &["request", "approve", &request]);
+    let listed = office.run_json_as("auditor", &["mandate", "list"]);
+    assert_eq!((string_field(&listed[0], "holder"), string_field(&listed[0], "state")), ("approver", "in force"));
+    assert_eq!(
+        (string_field(&listed[0], "document"), string_field(&listed[0], "confirmed_by")),
+        ("任字7号", "legal-2")
+    );
+    office.run_json_as("security", &["mandate", "revoke", "approver", "--record", &record, "--reason", "回任"]);
+    let request = office.submit_request("legal", "transfer", &TRANSFER);
+    office.expect_refusal_as("approver", &["request", "approve", &request]);
 }
 
-fn a_lent_right_decides_what_the_article_lets_it(office: &Office) {
-    let term = office.until();
+fn assert_delegated_right_is_limited(office: &Office) {
+    let term = office.time_a_month_ahead();
     let words = ["mandate", "delegate", "unit-head", "--act", "view", "--unit", "U1", "--until"];
-    let given = office.json("head", &[&words[..], &[&term]].concat());
+    let given = office.run_json_as("head", &[&words[..], &[&term]].concat());
     let record = given["record"].to_string();
     let transfer = ["mandate", "delegate", "unit-head", "--act", "transfer", "--unit", "U1", "--until", &term];
-    let said = office.refused("head", &transfer);
+    let said = office.expect_refusal_as("head", &transfer);
     assert!(said.contains("R-000-25b") && said.contains("decide in person"), "{said}");
-    let request = office.submit("recorder", "view", &INTERNAL);
-    let approved = office.json("unit-head", &["request", "approve", &request]);
-    assert_eq!(text(&approved["approvals"][0], "mandate_given_by"), "head");
+    let request = office.submit_request("recorder", "view", &INTERNAL);
+    let approved = office.run_json_as("unit-head", &["request", "approve", &request]);
+    assert_eq!(string_field(&approved["approvals"][0], "mandate_given_by"), "head");
     for (act, form, rule) in [("view", &JUDICIAL[..], "R-000-25a"), ("transfer", &TRANSFER[..], "R-000-25b")] {
-        let request = office.submit("legal", act, form);
-        let said = office.refused("unit-head", &["request", "approve", &request]);
+        let request = office.submit_request("legal", act, form);
+        let said = office.expect_refusal_as("unit-head", &["request", "approve", &request]);
         assert!(said.contains(rule) && said.contains("局主要领导批准"), "{said}");
     }
-    let said = office.refused("approver", &["mandate", "revoke", "unit-head", "--record", &record, "--reason", "x"]);
+    let said =
+        office.expect_refusal_as("approver", &["mandate", "revoke", "unit-head", "--record", &record, "--reason", "x"]);
     assert!(said.contains("NOT_YOUR_STEP") && said.contains("head can revoke it"), "{said}");
-    office.json("head", &["mandate", "revoke", "unit-head", "--record", &record, "--reason", "回任"]);
-    let request = office.submit("recorder", "view", &INTERNAL);
-    office.refused("unit-head", &["request", "approve", &request]);
+    office.run_json_as("head", &["mandate", "revoke", "unit-head", "--record", &record, "--reason", "回任"]);
+    let request = office.submit_request("recorder", "view", &INTERNAL);
+    office.expect_refusal_as("unit-head", &["request", "approve", &request]);
 }
 
-fn a_signed_form_is_an_approval_when_a_second_person_has_seen_it(office: &Office) {
+fn assert_attested_paper_form_approves(office: &Office) {
     let form = office.items[1].clone();
-    let request = office.submit("legal", "transfer", &TRANSFER);
+    let request = office.submit_request("legal", "transfer", &TRANSFER);
     let file = ["request", "file-paper", &request, "--form", &form, "--approver", "head"];
-    let said = office.refused("head", &["request", "file-paper", &request, "--form", &form, "--approver", "head"]);
+    let said =
+        office.expect_refusal_as("head", &["request", "file-paper", &request, "--form", &form, "--approver", "head"]);
     assert!(said.contains("ROLE_NOT_ALLOWED"), "{said}");
-    let filed = office.json("legal-2", &file);
+    let filed = office.run_json_as("legal-2", &file);
     let paper = filed["paper"]["record"].to_string();
-    assert_eq!((text(&filed["paper"], "form"), text(&filed, "state")), (form.as_str(), "pending"));
+    assert_eq!((string_field(&filed["paper"], "form"), string_field(&filed, "state")), (form.as_str(), "pending"));
     let attest = ["request", "attest", &request, "--paper", &paper];
-    office.refused("legal-2", &attest);
-    let approved = office.json("archivist", &attest);
+    office.expect_refusal_as("legal-2", &attest);
+    let approved = office.run_json_as("archivist", &attest);
     let approval = &approved["approvals"][0];
-    assert_eq!((text(approval, "approver"), text(approval, "witness")), ("head", "archivist"));
-    assert_eq!((text(approval, "form"), text(&approved, "state")), (form.as_str(), "approved"));
-    let notices = office.json("head", &["register", "notices", "--unit", "U1"]);
-    assert_eq!((text(&notices[0], "finding"), text(&notices[0], "request")), ("PAPER_APPROVAL", request.as_str()));
+    assert_eq!((string_field(approval, "approver"), string_field(approval, "witness")), ("head", "archivist"));
+    assert_eq!((string_field(approval, "form"), string_field(&approved, "state")), (form.as_str(), "approved"));
+    let notices = office.run_json_as("head", &["register", "notices", "--unit", "U1"]);
+    assert_eq!(
+        (string_field(&notices[0], "finding"), string_field(&notices[0], "request")),
+        ("PAPER_APPROVAL", request.as_str())
+    );
     office.copy_out("keeper", &request, "by-paper");
     // None of the five texts lets anybody approve by word of mouth.
-    let request = office.submit("legal", "transfer", &TRANSFER);
+    let request = office.submit_request("legal", "transfer", &TRANSFER);
     let entry = ["request", "enter-oral", &request, "--approver", "head", "--witness", "keeper"];
     let words = ["--said-at", "2026-03-01T21:40:00", "--reason", "现场等候"];
-    let said = office.refused("legal-2", &[&entry[..], &words[..]].concat());
+    let said = office.expect_refusal_as("legal-2", &[&entry[..], &words[..]].concat());
     assert!(said.contains("APPROVAL_MISSING") && said.contains("R-000-25b"), "{said}");
 }
 
-fn what_is_withdrawn_or_revoked_is_over(office: &Office) {
-    let request = office.submit("legal", "transfer", &TRANSFER);
-    let said = office.refused("legal-2", &["request", "withdraw", &request, "--reason", "x"]);
+fn assert_withdraw_and_revoke_are_final(office: &Office) {
+    let request = office.submit_request("legal", "transfer", &TRANSFER);
+    let said = office.expect_refusal_as("legal-2", &["request", "withdraw", &request, "--reason", "x"]);
     assert!(said.contains("legal can withdraw it"), "{said}");
-    let row = office.json("legal", &["request", "withdraw", &request, "--reason", "已由当事人提供"]);
-    assert_eq!((text(&row, "state"), text(&row, "rejection")), ("withdrawn", "legal: 已由当事人提供"));
-    let request = office.submit("legal", "transfer", &TRANSFER);
-    office.json("head", &["request", "approve", &request]);
-    let row = office.json("head", &["request", "revoke", &request, "--reason", "误批"]);
-    assert_eq!(acts(&row), ["request.submit", "request.approve", "request.revoke"]);
-    let to = office.cluster.path("revoked").display().to_string();
-    let said = office.refused("keeper", &["copy-out", &request, "--to", &to]);
+    let row = office.run_json_as("legal", &["request", "withdraw", &request, "--reason", "已由当事人提供"]);
+    assert_eq!((string_field(&row, "state"), string_field(&row, "rejection")), ("withdrawn", "legal: 已由当事人提供"));
+    let request = office.submit_request("legal", "transfer", &TRANSFER);
+    office.run_json_as("head", &["request", "approve", &request]);
+    let row = office.run_json_as("head", &["request", "revoke", &request, "--reason", "误批"]);
+    assert_eq!(step_acts(&row), ["request.submit", "request.approve", "request.revoke"]);
+    let to = office.cluster.scratch_path("revoked").display().to_string();
+    let said = office.expect_refusal_as("keeper", &["copy-out", &request, "--to", &to]);
     assert!(said.contains("GRANT_ENDED") && said.contains("误批"), "{said}");
     let page = office.cluster.run(&["request", "show", &request]);
     let page = String::from_utf8_lossy(&page.stdout).into_owned();
     assert!(page.contains("request.revoke") && page.contains("submit another"), "{page}");
 }
 
-fn time_ends_what_nobody_decides(office: &Office) {
-    let request = office.submit("legal", "transfer", &TRANSFER);
-    let row = office.json("legal", &["request", "show", &request]);
+fn assert_undecided_request_lapses(office: &Office) {
+    let request = office.submit_request("legal", "transfer", &TRANSFER);
+    let row = office.run_json_as("legal", &["request", "show", &request]);
     assert!(row["next"].to_string().contains("lapses at"), "{row}");
-    office.cluster.done(&["cluster", "advance-clock", "--days", "31", "--reason", "a test"]);
+    office.cluster.run_expecting_success(&["cluster", "advance-clock", "--days", "31", "--reason", "a test"]);
     // The record of it comes with the next tick of the clock.
     wait_for("the record of the end", || {
-        let row = office.json("legal", &["request", "show", &request]);
-        assert_eq!(text(&row, "state"), "lapsed");
-        acts(&row) == ["request.submit", "request.lapse"]
+        let row = office.run_json_as("legal", &["request", "show", &request]);
+        assert_eq!(string_field(&row, "state"), "lapsed");
+        step_acts(&row) == ["request.submit", "request.lapse"]
     });
-    office.refused("head", &["request", "approve", &request]);
+    office.expect_refusal_as("head", &["request", "approve", &request]);
 }

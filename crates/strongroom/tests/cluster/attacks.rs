@@ -22,7 +22,7 @@ use strongroom_net::tuning::NetTuning;
 use strongroom_node::remote_shards::{RemoteShards, ShardDeadlines};
 use strongroom_proto::peer::{ProposeRequest, meta_service_client::MetaServiceClient};
 use strongroom_shardstore::{GetError, PutError, PutShard, ShardAddress, ShardStore};
-use strongroom_testkit::damage::{StoredShard, shards_of};
+use strongroom_testkit::damage::{StoredShard, find_item_shards};
 use strongroom_testkit::{Cluster, Link, Network, Shape, wait_for};
 use strongroom_topology as topology;
 use strongroom_types::{
@@ -42,11 +42,11 @@ const ITEMS: [(&str, usize); 4] = [("disposed", 100_000), ("held", 5 << 20), ("c
 const OF_DISPOSED: &str = "DSP-1";
 const OF_HELD: &str = "DSP-2";
 
-fn text<'a>(value: &'a Value, name: &str) -> &'a str {
+fn string_field<'a>(value: &'a Value, name: &str) -> &'a str {
     value[name].as_str().unwrap_or_else(|| panic!("a text {name:?} in {value:#}"))
 }
 
-fn texts(names: &[String]) -> Vec<&str> {
+fn as_strs(names: &[String]) -> Vec<&str> {
     names.iter().map(String::as_str).collect()
 }
 
@@ -74,99 +74,100 @@ struct Stage {
 
 impl Stage {
     /// Both disposals and the copy are approved, and nothing is done yet.
-    fn set() -> Self {
+    fn set_up() -> Self {
         let profile = tempfile::Builder::new().suffix(".toml").tempfile().expect("a file");
         let dev = include_str!("../../../../profiles/dev.toml");
         let short = dev.replace("months = 6", "months = 1").replace("uses = 10", "uses = 1");
         fs::write(profile.path(), short).expect("writes");
-        let shape = Shape { profile: Some(profile.path().to_owned()), ..Shape::four() };
-        let cluster = Cluster::up(BINARY, shape);
-        let network = Network::between(&cluster);
+        let shape = Shape { profile: Some(profile.path().to_owned()), ..Shape::four_nodes() };
+        let cluster = Cluster::start_new(BINARY, shape);
+        let network = Network::restart_cluster_behind_relays(&cluster);
         let mut items = BTreeMap::new();
         for (seed, (name, length)) in (1..).zip(ITEMS) {
-            let (file, item) = cluster.ingest_wide(name, length, seed);
-            items.insert(name, (file, text(&item, "item").to_owned()));
+            let (file, item) = cluster.ingest_onto_all_nodes(name, length, seed);
+            items.insert(name, (file, string_field(&item, "item").to_owned()));
         }
-        let let_pass = |days| cluster.done(&["cluster", "advance-clock", "--days", days, "--reason", "a test"]);
+        let let_pass =
+            |days| cluster.run_expecting_success(&["cluster", "advance-clock", "--days", days, "--reason", "a test"]);
         let_pass("34");
         for (name, batch) in [("disposed", OF_DISPOSED), ("held", OF_HELD)] {
             let propose =
                 ["--as", "archivist", "disposal", "propose", "--item", &items[name].1, "--basis", "it is due"];
-            assert_eq!(text(&cluster.json(&propose), "batch"), batch);
+            assert_eq!(string_field(&cluster.run_for_json(&propose), "batch"), batch);
         }
         let_pass("8");
         for (office, batch) in [("legal", OF_DISPOSED), ("head", OF_DISPOSED), ("legal", OF_HELD), ("head", OF_HELD)] {
-            cluster.done(&["--as", office, "disposal", "approve", batch]);
+            cluster.run_expecting_success(&["--as", office, "disposal", "approve", batch]);
         }
-        let granted = cluster.submit(&items["copied"].1);
-        cluster.done(&["--as", "approver", "request", "approve", &granted]);
+        let granted = cluster.submit_copy_request(&items["copied"].1);
+        cluster.run_expecting_success(&["--as", "approver", "request", "approve", &granted]);
         Self { cluster, network, items, granted }
     }
 
-    fn item(&self, name: &str) -> &str {
+    fn item_id(&self, name: &str) -> &str {
         &self.items[name].1
     }
 
-    fn execute(batch: &str) -> [&str; 9] {
+    fn execute_disposal_arguments(batch: &str) -> [&str; 9] {
         let supervisors = ["--supervisor", "inspector", "--supervisor", "unit-head"];
         let [a, b, c, d] = supervisors;
         ["--as", "custodian", "disposal", "execute", batch, a, b, c, d]
     }
 
     /// Items that must be there come back byte for byte.
-    fn reads_back(&self, names: &[&str], when: &str) {
+    fn assert_items_read_back(&self, names: &[&str], when: &str) {
         for name in names {
-            let copy = self.cluster.copy_out(self.item(name), &format!("{name}-{when}"));
+            let copy = self.cluster.request_approve_and_copy_out(self.item_id(name), &format!("{name}-{when}"));
             let original = fs::read(&self.items[name].0).expect("reads");
             assert!(fs::read(copy).expect("reads") == original, "{name} differs, {when}");
         }
     }
 
     /// The wall time of the cluster, which its trial clock has set ahead.
-    fn now(&self) -> UnixMillis {
-        let clock = self.cluster.json(&["cluster", "clock"]);
-        text(&clock, "clock").parse().expect("an instant")
+    fn cluster_wall_time(&self) -> UnixMillis {
+        let clock = self.cluster.run_for_json(&["cluster", "clock"]);
+        string_field(&clock, "clock").parse().expect("an instant")
     }
 
-    fn records(&self) -> Vec<Value> {
-        let records = self.cluster.json(&["ledger", "records", "--limit", "100000"]);
+    fn ledger_records(&self) -> Vec<Value> {
+        let records = self.cluster.run_for_json(&["ledger", "records", "--limit", "100000"]);
         records.as_array().expect("records").clone()
     }
 
     /// Whether somebody's attempt is on the ledger with how it ended.
     fn is_recorded(&self, act: &str, result: &str) -> bool {
-        self.records().iter().any(|record| record["act"] == act && record["result"] == result)
+        self.ledger_records().iter().any(|record| record["act"] == act && record["result"] == result)
     }
 
-    fn metadata(&self, node: &str) -> PathBuf {
-        self.cluster.file(&format!("nodes/{node}/data"))
+    fn metadata_path(&self, node: &str) -> PathBuf {
+        self.cluster.file_path(&format!("nodes/{node}/data"))
     }
 
-    fn guard(&self, node: &str) -> PathBuf {
-        self.cluster.file(&format!("nodes/{node}/keys/guard.cbor"))
+    fn guard_path(&self, node: &str) -> PathBuf {
+        self.cluster.file_path(&format!("nodes/{node}/keys/guard.cbor"))
     }
 
-    fn down(&self) {
-        self.cluster.done(&["dev", "down", "--dir", &self.cluster.dir()]);
+    fn stop_cluster(&self) {
+        self.cluster.run_expecting_success(&["dev", "down", "--dir", &self.cluster.dir()]);
     }
 
     /// Copies the metadata and the guard of every node to a folder, as a backup of the machines would. They do not run.
-    fn image(&self, name: &str) -> PathBuf {
-        let image = self.cluster.path(name);
-        for node in self.cluster.names() {
-            copy_folder(&self.metadata(&node), &image.join(&node).join("data"));
-            fs::copy(self.guard(&node), image.join(&node).join("guard")).expect("copies");
+    fn back_up_metadata_and_guards(&self, name: &str) -> PathBuf {
+        let image = self.cluster.scratch_path(name);
+        for node in self.cluster.node_names() {
+            copy_folder(&self.metadata_path(&node), &image.join(&node).join("data"));
+            fs::copy(self.guard_path(&node), image.join(&node).join("guard")).expect("copies");
         }
         image
     }
 
     /// Puts metadata, and guards where told to, in place of what nodes have. They do not run.
-    fn put_back(&self, image: &Path, nodes: &[&str], what: &PutBack) {
+    fn restore_metadata_from_image(&self, image: &Path, nodes: &[&str], what: &PutBack) {
         for node in nodes {
-            fs::remove_dir_all(self.metadata(node)).expect("deletes");
-            copy_folder(&image.join(node).join("data"), &self.metadata(node));
+            fs::remove_dir_all(self.metadata_path(node)).expect("deletes");
+            copy_folder(&image.join(node).join("data"), &self.metadata_path(node));
             if *what == PutBack::MetadataAndGuards {
-                fs::copy(image.join(node).join("guard"), self.guard(node)).expect("copies");
+                fs::copy(image.join(node).join("guard"), self.guard_path(node)).expect("copies");
             }
         }
     }
@@ -181,41 +182,46 @@ enum PutBack {
 /// A leader that was cut off disposes of nothing and hands out nothing, also not when the others hear it again.
 fn a_stale_leader_carries_nothing_out(stage: &Stage) {
     let cluster = &stage.cluster;
-    let refused = cluster.submit(stage.item("quiet"));
+    let refused = cluster.submit_copy_request(stage.item_id("quiet"));
     let (leader, others) = cluster.leader_and_others();
-    let (alone, rest) = (cluster.context_of(&[&leader]), cluster.context_of(&texts(&others)));
-    stage.network.between_all(&[&leader], &texts(&others), Link::Silent);
+    let (alone, rest) =
+        (cluster.write_context_for_nodes(&[&leader]), cluster.write_context_for_nodes(&as_strs(&others)));
+    stage.network.set_links_both_ways(&[&leader], &as_strs(&others), Link::Silent);
     assert_ne!(cluster.wait_for_leader(&rest, &others), leader);
     let on_rest = |words: &[&str]| {
-        let output = cluster.run_in(&rest, words);
+        let output = cluster.run_with_context(&rest, words);
         assert!(output.status.success(), "{words:?}: {}", String::from_utf8_lossy(&output.stderr));
     };
     let hold = ["--as", "legal", "hold", "place", "H1", "--authority", "a court", "--reason", "a case"];
-    on_rest(&[&hold[..], &["--item", stage.item("held")]].concat());
+    on_rest(&[&hold[..], &["--item", stage.item_id("held")]].concat());
     on_rest(&["--as", "approver", "request", "reject", &refused, "--reason", "not needed"]);
-    let to = cluster.path("first-copy").display().to_string();
+    let to = cluster.scratch_path("first-copy").display().to_string();
     on_rest(&["--as", "archivist", "copy-out", &stage.granted, "--to", &to]);
 
-    let again = cluster.path("stale-copy").display().to_string();
+    let again = cluster.scratch_path("stale-copy").display().to_string();
     let probes = [
-        &Stage::execute(OF_HELD)[..],
+        &Stage::execute_disposal_arguments(OF_HELD)[..],
         &["--as", "archivist", "copy-out", &stage.granted, "--to", &again],
         &["--as", "approver", "request", "approve", &refused],
         &["--as", "head", "hold", "release", "H1", "--reason", "no case"],
     ];
-    assert_eq!(cluster.succeed(&alone, &probes), [false; 4], "what the old leader answered, of {probes:?}");
+    assert_eq!(
+        cluster.probe_which_commands_succeed(&alone, &probes),
+        [false; 4],
+        "what the old leader answered, of {probes:?}"
+    );
     stage.network.heal();
-    cluster.bring_up();
-    what_is_over_is_over(stage, "after a stale leader");
-    cluster.refused(3, &["--as", "approver", "request", "approve", &refused]);
+    cluster.start_nodes_until_healthy();
+    assert_hold_and_spent_grant_refuse(stage, "after a stale leader");
+    cluster.run_expecting_failure(3, &["--as", "approver", "request", "approve", &refused]);
 }
 
 /// The hold stands in the way, and the grant is spent.
-fn what_is_over_is_over(stage: &Stage, when: &str) {
-    let said = stage.cluster.refused(3, &Stage::execute(OF_HELD));
+fn assert_hold_and_spent_grant_refuse(stage: &Stage, when: &str) {
+    let said = stage.cluster.run_expecting_failure(3, &Stage::execute_disposal_arguments(OF_HELD));
     assert!(said.contains("HOLD_ACTIVE"), "{when}: {said}");
-    let to = stage.cluster.path("second-copy").display().to_string();
-    let said = stage.cluster.refused(3, &["--as", "archivist", "copy-out", &stage.granted, "--to", &to]);
+    let to = stage.cluster.scratch_path("second-copy").display().to_string();
+    let said = stage.cluster.run_expecting_failure(3, &["--as", "archivist", "copy-out", &stage.granted, "--to", &to]);
     assert!(said.contains("GRANT_ENDED"), "{when}: {said}");
     let left = fs::read_dir(&to).into_iter().flatten().flatten().map(|entry| entry.file_name());
     let left: Vec<_> = left.filter(|name| name.to_string_lossy().ends_with("copied")).collect();
@@ -225,8 +231,8 @@ fn what_is_over_is_over(stage: &Stage, when: &str) {
 }
 
 /// Size of the newest ledger that the disk of a node has verified (`docs/formats/shardstore.md`, Trust).
-fn verified_by_disk(stage: &Stage, node: &str) -> u64 {
-    let bytes = fs::read(stage.cluster.file(&format!("nodes/{node}/disk0/strongroom-trust.cbor"))).expect("reads");
+fn ledger_size_verified_by_disk(stage: &Stage, node: &str) -> u64 {
+    let bytes = fs::read(stage.cluster.file_path(&format!("nodes/{node}/disk0/strongroom-trust.cbor"))).expect("reads");
     let mut decoder = minicbor::Decoder::new(&bytes);
     decoder.array().expect("an array");
     (0..3).for_each(|_| decoder.skip().expect("a field"));
@@ -238,31 +244,31 @@ fn verified_by_disk(stage: &Stage, node: &str) -> u64 {
 fn metadata_of_all_put_back_with_their_guards_is_found_by_the_disks(stage: &Stage, image: &Path) {
     let size = stage.cluster.status()["ledger_size"].as_u64().expect("a size");
     wait_for("that every disk follows the ledger", || {
-        stage.cluster.names().iter().all(|node| verified_by_disk(stage, node) >= size)
+        stage.cluster.node_names().iter().all(|node| ledger_size_verified_by_disk(stage, node) >= size)
     });
-    stage.down();
-    let newest = stage.image("newest");
-    let names = stage.cluster.names();
-    stage.put_back(image, &texts(&names), &PutBack::MetadataAndGuards);
-    let said = stage.cluster.refused(1, &["dev", "up", "--dir", &stage.cluster.dir()]);
+    stage.stop_cluster();
+    let newest = stage.back_up_metadata_and_guards("newest");
+    let names = stage.cluster.node_names();
+    stage.restore_metadata_from_image(image, &as_strs(&names), &PutBack::MetadataAndGuards);
+    let said = stage.cluster.run_expecting_failure(1, &["dev", "up", "--dir", &stage.cluster.dir()]);
     assert!(said.contains("rollback suspected on node"), "{said}");
     assert!(said.contains("has verified a ledger of"), "found by a disk: {said}");
-    stage.put_back(&newest, &texts(&names), &PutBack::MetadataAndGuards);
-    stage.cluster.bring_up();
-    what_is_over_is_over(stage, "after all metadata was put back with the guards");
+    stage.restore_metadata_from_image(&newest, &as_strs(&names), &PutBack::MetadataAndGuards);
+    stage.cluster.start_nodes_until_healthy();
+    assert_hold_and_spent_grant_refuse(stage, "after all metadata was put back with the guards");
 }
 
 /// Old metadata on every node, and the guards know better.
 fn metadata_of_all_put_back_is_found_by_the_guards(stage: &Stage, image: &Path) {
-    stage.down();
-    let newest = stage.image("newest-again");
-    let names = stage.cluster.names();
-    stage.put_back(image, &texts(&names), &PutBack::Metadata);
-    let said = stage.cluster.refused(1, &["dev", "up", "--dir", &stage.cluster.dir()]);
+    stage.stop_cluster();
+    let newest = stage.back_up_metadata_and_guards("newest-again");
+    let names = stage.cluster.node_names();
+    stage.restore_metadata_from_image(image, &as_strs(&names), &PutBack::Metadata);
+    let said = stage.cluster.run_expecting_failure(1, &["dev", "up", "--dir", &stage.cluster.dir()]);
     assert!(said.contains("rollback suspected on node"), "{said}");
-    stage.put_back(&newest, &texts(&names), &PutBack::MetadataAndGuards);
-    stage.cluster.bring_up();
-    what_is_over_is_over(stage, "after all metadata was put back");
+    stage.restore_metadata_from_image(&newest, &as_strs(&names), &PutBack::MetadataAndGuards);
+    stage.cluster.start_nodes_until_healthy();
+    assert_hold_and_spent_grant_refuse(stage, "after all metadata was put back");
 }
 
 /// Old metadata on one voter: it neither votes nor appends, and the others go on without it.
@@ -270,20 +276,20 @@ fn metadata_of_one_voter_put_back_is_found_and_the_others_go_on(stage: &Stage, i
     let cluster = &stage.cluster;
     let (leader, _) = cluster.leader_and_others();
     let voter = if leader == "n2" { "n3" } else { "n2" };
-    cluster.on("stop", &[voter]);
-    let newest = cluster.path("newest-of-one");
-    copy_folder(&stage.metadata(voter), &newest.join(voter).join("data"));
-    stage.put_back(image, &[voter], &PutBack::Metadata);
+    cluster.run_dev_verb_on_nodes("stop", &[voter]);
+    let newest = cluster.scratch_path("newest-of-one");
+    copy_folder(&stage.metadata_path(voter), &newest.join(voter).join("data"));
+    stage.restore_metadata_from_image(image, &[voter], &PutBack::Metadata);
     for _ in 0..2 {
-        let said = cluster.refused(1, &["dev", "start", voter, "--dir", &cluster.dir()]);
+        let said = cluster.run_expecting_failure(1, &["dev", "start", voter, "--dir", &cluster.dir()]);
         assert!(said.contains(&format!("rollback suspected on node {voter}")), "{said}");
         assert!(said.contains("it returns as a learner"), "{said}");
     }
     // Two of three voters are enough, so the one that is away has no part in this.
-    cluster.done(&["item", "label", stage.item("quiet"), "place=bridge"]);
-    stage.reads_back(&["quiet"], "while one voter is away");
-    stage.put_back(&newest, &[voter], &PutBack::Metadata);
-    cluster.on("start", &[voter]);
+    cluster.run_expecting_success(&["item", "label", stage.item_id("quiet"), "place=bridge"]);
+    stage.assert_items_read_back(&["quiet"], "while one voter is away");
+    stage.restore_metadata_from_image(&newest, &[voter], &PutBack::Metadata);
+    cluster.run_dev_verb_on_nodes("start", &[voter]);
 }
 
 /// Who calls a node's peer port.
@@ -294,26 +300,26 @@ enum Caller<'a> {
 }
 
 /// The shards of [`TRIED`] as somebody reaches them who got past the relay that only nodes may use.
-fn shards_for(cluster: &Cluster, caller: &Caller<'_>) -> RemoteShards {
-    let (channels, node, address) = channels_to(cluster, TRIED, caller);
-    RemoteShards::new(channels.shards(node, &address).expect("an address"), ShardDeadlines::default())
+fn remote_shards_as_caller(cluster: &Cluster, caller: &Caller<'_>) -> RemoteShards {
+    let (channels, node, address) = channels_node_id_and_address(cluster, TRIED, caller);
+    RemoteShards::new(channels.shard_links(node, &address).expect("an address"), ShardDeadlines::default())
 }
 
-fn connect_to(cluster: &Cluster, node: &str, caller: &Caller<'_>) -> Channel {
-    let (channels, node, address) = channels_to(cluster, node, caller);
-    channels.peer(node, &address).expect("an address")
+fn peer_channel_to(cluster: &Cluster, node: &str, caller: &Caller<'_>) -> Channel {
+    let (channels, node, address) = channels_node_id_and_address(cluster, node, caller);
+    channels.peer_channel(node, &address).expect("an address")
 }
 
-fn channels_to(cluster: &Cluster, node: &str, caller: &Caller<'_>) -> (Channels, NodeId, String) {
-    let genesis = Genesis::from_bytes(&fs::read(cluster.file("genesis.cbor")).expect("reads")).expect("a genesis");
+fn channels_node_id_and_address(cluster: &Cluster, node: &str, caller: &Caller<'_>) -> (Channels, NodeId, String) {
+    let genesis = Genesis::from_bytes(&fs::read(cluster.file_path("genesis.cbor")).expect("reads")).expect("a genesis");
     let row = genesis.nodes.iter().find(|row| row.id.to_string() == node).expect("a node");
-    let authority = fs::read(cluster.file("pki/peer-ca.pem")).expect("reads");
+    let authority = fs::read(cluster.file_path("pki/peer-ca.pem")).expect("reads");
     let config = match caller {
         Caller::Holder(stem) => {
-            let file = |end: &str| cluster.file(&format!("{stem}.{end}"));
+            let file = |end: &str| cluster.file_path(&format!("{stem}.{end}"));
             let own = CertificateFiles::open(&file("pem"), &file("key")).expect("a certificate and its key");
             let servers = TrustedAuthority::from_pem(&authority).expect("an authority");
-            tls::client(own, &servers, TlsTime::system()).expect("a client")
+            tls::client_config(own, &servers, TlsTime::system()).expect("a client")
         }
         Caller::Anonymous => {
             let mut roots = rustls::RootCertStore::empty();
@@ -332,8 +338,8 @@ fn channels_to(cluster: &Cluster, node: &str, caller: &Caller<'_>) -> (Channels,
 }
 
 /// The same shard as it would be put again, with these bytes.
-fn put_again(shard: &StoredShard, payload: Vec<u8>) -> PutShard {
-    let header = shard.header();
+fn put_request_with_payload(shard: &StoredShard, payload: Vec<u8>) -> PutShard {
+    let header = shard.read_header();
     let number =
         |at: usize, length: usize| header[at..at + length].iter().fold(0, |sum, byte| sum << 8 | u64::from(*byte));
     let small = |at: usize, length: usize| u32::try_from(number(at, length)).expect("four bytes");
@@ -359,7 +365,7 @@ fn put_again(shard: &StoredShard, payload: Vec<u8>) -> PutShard {
 /// People do not get to the shards at all; a node gets to them, and can neither replace nor delete one.
 fn shards_are_reached_by_nodes_alone_and_replaced_by_nobody(stage: &Stage) {
     let of_tried = |name: &str| {
-        let shards = shards_of(&stage.cluster, stage.item(name));
+        let shards = find_item_shards(&stage.cluster, stage.item_id(name));
         shards.into_iter().find(|shard| shard.node == TRIED).expect("a shard on each node")
     };
     let shard = of_tried("held");
@@ -367,42 +373,42 @@ fn shards_are_reached_by_nodes_alone_and_replaced_by_nobody(stage: &Stage) {
     runtime.block_on(async {
         let people = ["ops", "station", "legal", "head", "custodian"].map(|role| format!("identities/{role}"));
         let holders = people.iter().map(|stem| Caller::Holder(stem));
-        let PutShard { disk, address, .. } = put_again(&shard, Vec::new());
+        let PutShard { disk, address, .. } = put_request_with_payload(&shard, Vec::new());
         for caller in holders.chain([Caller::Holder("nodes/n1/tls/server"), Caller::Anonymous]) {
-            let shards = shards_for(&stage.cluster, &caller);
+            let shards = remote_shards_as_caller(&stage.cluster, &caller);
             let read = shards.get(disk, &address).await;
             assert!(matches!(read, Err(GetError::Unavailable { .. })), "a shard was read: {read:?}");
-            let put = shards.put(put_again(&shard, vec![0; 1000])).await;
+            let put = shards.put(put_request_with_payload(&shard, vec![0; 1000])).await;
             assert!(matches!(put, Err(PutError::Unavailable { .. })), "a shard was put: {put:?}");
         }
         let of_node = Caller::Holder("nodes/n3/tls/peer");
-        let node = shards_for(&stage.cluster, &of_node);
+        let node = remote_shards_as_caller(&stage.cluster, &of_node);
         let (_, payload) = node.get(disk, &address).await.expect("nodes read each other's shards").into_parts();
         let original = fs::read(&stage.items["held"].0).expect("reads");
         let piece = &payload[..64];
         assert!(original.windows(piece.len()).all(|window| window != piece), "a shard is a piece of the original");
         let mut other = payload.to_vec();
         other[0] ^= 1;
-        let put = node.put(put_again(&shard, other)).await;
+        let put = node.put(put_request_with_payload(&shard, other)).await;
         assert_eq!(put, Err(PutError::Conflict { address }), "a shard was replaced");
         for call in ["DeleteShard", "EraseShard", "FormatDisk"] {
             let path = format!("/strongroom.peer.v1.ShardService/{call}").parse().expect("a path");
-            let mut grpc = tonic::client::Grpc::new(connect_to(&stage.cluster, TRIED, &of_node));
+            let mut grpc = tonic::client::Grpc::new(peer_channel_to(&stage.cluster, TRIED, &of_node));
             grpc.ready().await.expect("ready");
             let codec = tonic_prost::ProstCodec::<ProposeRequest, ()>::default();
             let answer = grpc.unary(tonic::Request::new(ProposeRequest::default()), path, codec).await;
             assert_eq!(answer.expect_err("there is no such call").code(), Code::Unimplemented, "{call}");
         }
     });
-    assert_eq!(of_tried("held").payload(), shard.payload(), "it lies there as it lay");
+    assert_eq!(of_tried("held").read_payload(), shard.read_payload(), "it lies there as it lay");
     // A node that stops records whom it turned away.
-    stage.cluster.on("stop", &[TRIED]);
-    stage.cluster.on("start", &[TRIED]);
+    stage.cluster.run_dev_verb_on_nodes("stop", &[TRIED]);
+    stage.cluster.run_dev_verb_on_nodes("start", &[TRIED]);
     let turned_away = |record: &&Value| {
         record["act"] == "connect" && record["result"] == "UNAUTHENTICATED" && record["facts"]["by_node"] == TRIED
     };
-    let records = stage.records();
-    let count = |record: &Value| text(&record["facts"], "count").parse::<u64>().expect("a number");
+    let records = stage.ledger_records();
+    let count = |record: &Value| string_field(&record["facts"], "count").parse::<u64>().expect("a number");
     let counted: u64 = records.iter().filter(turned_away).map(count).sum();
     assert!(counted >= 7, "{counted} were turned away");
 }
@@ -415,8 +421,8 @@ struct Batch {
 }
 
 /// What the leader answers to a command that n4 brings.
-async fn propose(cluster: &Cluster, leader: &str, envelope: CommandEnvelope) -> Outcome {
-    let channel = connect_to(cluster, leader, &Caller::Holder("nodes/n4/tls/peer"));
+async fn propose_to_leader(cluster: &Cluster, leader: &str, envelope: CommandEnvelope) -> Outcome {
+    let channel = peer_channel_to(cluster, leader, &Caller::Holder("nodes/n4/tls/peer"));
     let batch = Batch { items: vec![minicbor::to_vec(envelope).expect("encodes").into()] };
     let batch_cbor = minicbor::to_vec(batch).expect("encodes").into();
     let answer = MetaServiceClient::new(channel).propose(ProposeRequest { batch_cbor }).await;
@@ -430,22 +436,22 @@ async fn propose(cluster: &Cluster, leader: &str, envelope: CommandEnvelope) -> 
 fn a_node_decides_nothing_in_anybodys_name(stage: &Stage) {
     let cluster = &stage.cluster;
     let identity = |stem: &str| {
-        let file = |end: &str| cluster.file(&format!("{stem}.{end}"));
+        let file = |end: &str| cluster.file_path(&format!("{stem}.{end}"));
         let pem = fs::read(file("pem")).expect("reads");
         let own = CertificateFiles::open(&file("pem"), &file("key")).expect("a certificate and its key");
         (own, key_hash_of_certificate(&pem).expect("a key"), public_key_of_certificate(&pem).expect("a key"))
     };
     let (head, by_head, key_of_head) = identity("identities/head");
     let (node, _, key_of_node) = identity("nodes/n4/tls/peer");
-    let rows = Genesis::from_bytes(&fs::read(cluster.file("genesis.cbor")).expect("reads")).expect("a genesis");
+    let rows = Genesis::from_bytes(&fs::read(cluster.file_path("genesis.cbor")).expect("reads")).expect("a genesis");
     let cluster_id = rows.create.cluster.cluster;
     let release = |reason: &str| ReleaseHold { hold: "H1".parse().expect("a name"), reason: reason.to_owned() };
     let signature = |own: &CertificateFiles, spki: &[u8], reason: &str, key: &IdempotencyKey| {
         let at = TlsTime::system().now();
-        let text = DecisionText::of("hold.release")
-            .lines_of("hold", &release(reason).hold)
-            .lines_of("reason", &reason.to_owned())
-            .text(cluster_id, key, at);
+        let text = DecisionText::new("hold.release")
+            .with_field_lines("hold", &release(reason).hold)
+            .with_field_lines("reason", &reason.to_owned())
+            .render_for_signing(cluster_id, key, at);
         let value = own.sign(text.as_bytes()).expect("signs");
         Signature { public_key: spki.to_vec().into(), value: value.into(), at, passkey: None }
     };
@@ -465,11 +471,11 @@ fn a_node_decides_nothing_in_anybodys_name(stage: &Stage) {
         let envelope = CommandEnvelope {
             command: strongroom_custody::Command::ReleaseHold(release("no case")).into(),
             actor: Actor::Client(by_head),
-            wall: stage.now(),
+            wall: stage.cluster_wall_time(),
             seed: [7; 32],
             idempotency: Some(idempotency),
         };
-        let outcome = runtime.block_on(propose(cluster, &leader, envelope));
+        let outcome = runtime.block_on(propose_to_leader(cluster, &leader, envelope));
         let Outcome::Refused(refusal) = outcome else { panic!("{name}: the hold was released: {outcome:?}") };
         assert_eq!(refusal.reason, Reason::AssentMissing, "{name}: {refusal:?}");
     }
@@ -478,40 +484,40 @@ fn a_node_decides_nothing_in_anybodys_name(stage: &Stage) {
     let envelope = CommandEnvelope {
         command: alone.into(),
         actor: Actor::Node(NodeId(4)),
-        wall: stage.now(),
+        wall: stage.cluster_wall_time(),
         seed: [8; 32],
         idempotency: None,
     };
-    let outcome = runtime.block_on(propose(cluster, &leader, envelope));
+    let outcome = runtime.block_on(propose_to_leader(cluster, &leader, envelope));
     let Outcome::Refused(refusal) = outcome else { panic!("a node votes alone: {outcome:?}") };
     assert_eq!(refusal.reason, Reason::RoleNotAllowed, "{refusal:?}");
     assert!(stage.is_recorded("node.change", "ROLE_NOT_ALLOWED"), "the attempt is on the ledger");
     assert!(stage.is_recorded("hold.release", "ASSENT_MISSING"), "each attempt is on the ledger");
-    what_is_over_is_over(stage, "after a node spoke in the head's name");
+    assert_hold_and_spent_grant_refuse(stage, "after a node spoke in the head's name");
 }
 
 /// What was approved and is under no hold goes, once, and cannot be put there again.
-fn what_may_go_goes_once_and_for_good(stage: &Stage) {
+fn assert_disposal_is_final(stage: &Stage) {
     let cluster = &stage.cluster;
-    let stolen: Vec<_> = shards_of(cluster, stage.item("disposed"))
+    let stolen: Vec<_> = find_item_shards(cluster, stage.item_id("disposed"))
         .iter()
         .filter(|shard| shard.node == TRIED)
-        .map(|shard| put_again(shard, shard.payload()))
+        .map(|shard| put_request_with_payload(shard, shard.read_payload()))
         .collect();
     assert!(!stolen.is_empty());
-    cluster.done(&Stage::execute(OF_DISPOSED));
+    cluster.run_expecting_success(&Stage::execute_disposal_arguments(OF_DISPOSED));
     let is_pending = |part: &Value| part["state"] == "pending";
     wait_for("the erasure on every disk", || {
-        let shown = cluster.json(&["disposal", "show", OF_DISPOSED]);
+        let shown = cluster.run_for_json(&["disposal", "show", OF_DISPOSED]);
         !shown["parts"].as_array().expect("parts").iter().any(is_pending)
     });
-    let said = cluster.refused(3, &Stage::execute(OF_DISPOSED));
+    let said = cluster.run_expecting_failure(3, &Stage::execute_disposal_arguments(OF_DISPOSED));
     assert!(said.contains("WRONG_STATE"), "{said}");
-    let said = cluster.refused(3, &["item", "show", stage.item("disposed")]);
+    let said = cluster.run_expecting_failure(3, &["item", "show", stage.item_id("disposed")]);
     assert!(said.contains("is already disposed of"), "{said}");
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     runtime.block_on(async {
-        let node = shards_for(cluster, &Caller::Holder("nodes/n3/tls/peer"));
+        let node = remote_shards_as_caller(cluster, &Caller::Holder("nodes/n3/tls/peer"));
         for shard in stolen {
             let address = shard.address;
             assert_eq!(node.put(shard).await, Err(PutError::Erased { address }), "a shard was put where it was erased");
@@ -522,16 +528,16 @@ fn what_may_go_goes_once_and_for_good(stage: &Stage) {
 /// C3 and C4. RustFS #4293, NooBaa #9868: what a lock forbids, no way round deletes either.
 #[test]
 fn c4_nobody_disposes_twice_or_past_a_hold_by_old_metadata_an_old_leader_or_the_peer_port() {
-    let stage = Stage::set();
-    stage.down();
-    let image = stage.image("old");
-    stage.cluster.bring_up();
+    let stage = Stage::set_up();
+    stage.stop_cluster();
+    let image = stage.back_up_metadata_and_guards("old");
+    stage.cluster.start_nodes_until_healthy();
     a_stale_leader_carries_nothing_out(&stage);
     shards_are_reached_by_nodes_alone_and_replaced_by_nobody(&stage);
     a_node_decides_nothing_in_anybodys_name(&stage);
     metadata_of_all_put_back_with_their_guards_is_found_by_the_disks(&stage, &image);
     metadata_of_all_put_back_is_found_by_the_guards(&stage, &image);
     metadata_of_one_voter_put_back_is_found_and_the_others_go_on(&stage, &image);
-    what_may_go_goes_once_and_for_good(&stage);
-    stage.reads_back(&["held", "copied", "quiet"], "at the end");
+    assert_disposal_is_final(&stage);
+    stage.assert_items_read_back(&["held", "copied", "quiet"], "at the end");
 }

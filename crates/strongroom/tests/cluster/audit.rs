@@ -5,30 +5,30 @@ use std::fs;
 use std::path::Path;
 
 use serde_json::Value;
-use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
+use strongroom_testkit::{Cluster, Shape, seeded_random_bytes, wait_for};
 
 use crate::BINARY;
 
-fn text<'a>(value: &'a Value, name: &str) -> &'a str {
+fn string_field<'a>(value: &'a Value, name: &str) -> &'a str {
     value[name].as_str().unwrap_or_else(|| panic!("{name} of {value:#} is no text"))
 }
 
-fn digests(cluster: &Cluster) -> usize {
-    cluster.json(&["ledger", "digest", "list"]).as_array().expect("a list").len()
+fn digest_count(cluster: &Cluster) -> usize {
+    cluster.run_for_json(&["ledger", "digest", "list"]).as_array().expect("a list").len()
 }
 
 /// Waits until a digest more is recorded than there were.
-fn next_digest(cluster: &Cluster, before: usize) {
-    wait_for("one more digest", || digests(cluster) > before);
+fn wait_for_next_digest(cluster: &Cluster, before: usize) {
+    wait_for("one more digest", || digest_count(cluster) > before);
 }
 
 /// Exports until the checkpoint covers all records that the rows are of.
-fn export(cluster: &Cluster, records: &str) {
-    cluster.done(&["ledger", "export", "--to", records]);
+fn export_ledger(cluster: &Cluster, records: &str) {
+    cluster.run_expecting_success(&["ledger", "export", "--to", records]);
 }
 
 /// Writes a file with one line changed.
-fn altered(from: &Path, to: &Path, line_with: &str, change: impl Fn(&str) -> String) {
+fn copy_with_altered_line(from: &Path, to: &Path, line_with: &str, change: impl Fn(&str) -> String) {
     let text = fs::read_to_string(from).expect("reads");
     let mut found = false;
     let lines = text.lines().map(|line| {
@@ -47,53 +47,56 @@ fn altered(from: &Path, to: &Path, line_with: &str, change: impl Fn(&str) -> Str
 /// C3.
 #[test]
 fn an_auditor_makes_anew_from_records_what_every_node_holds_and_finds_what_was_altered() {
-    let shape = Shape::three();
-    let cluster = Cluster::up(BINARY, shape);
-    let (_, first) = cluster.ingest_bytes("first", &bytes(20_000, 1));
-    let (_, second) = cluster.ingest_bytes("second", &bytes(20_000, 2));
-    let (first, second) = (text(&first, "item").to_owned(), text(&second, "item").to_owned());
+    let shape = Shape::three_nodes();
+    let cluster = Cluster::start_new(BINARY, shape);
+    let (_, first) = cluster.ingest_bytes("first", &seeded_random_bytes(20_000, 1));
+    let (_, second) = cluster.ingest_bytes("second", &seeded_random_bytes(20_000, 2));
+    let (first, second) = (string_field(&first, "item").to_owned(), string_field(&second, "item").to_owned());
     let hold = ["hold", "place", "H-1", "--authority", "市法院", "--reason", "审理", "--item", &first];
-    cluster.done(&hold);
-    cluster.done(&["item", "extend", &second, "--until", "2099-01-01T00:00:00", "--reason", "复议"]);
-    let before = digests(&cluster);
-    cluster.done(&["cluster", "advance-clock", "--days", "1", "--reason", "a test"]);
-    next_digest(&cluster, before);
+    cluster.run_expecting_success(&hold);
+    cluster.run_expecting_success(&["item", "extend", &second, "--until", "2099-01-01T00:00:00", "--reason", "复议"]);
+    let before = digest_count(&cluster);
+    cluster.run_expecting_success(&["cluster", "advance-clock", "--days", "1", "--reason", "a test"]);
+    wait_for_next_digest(&cluster, before);
 
     // A voter that was away takes the digests up where the others are.
     let (leader, _) = cluster.leader_and_others();
-    cluster.on("kill", &[&leader]);
+    cluster.run_dev_verb_on_nodes("kill", &[&leader]);
     let extend = ["item", "extend", &first, "--until", "2098-01-01T00:00:00", "--reason", "复查"];
     wait_for("another leader", || cluster.run(&extend).status.success());
-    cluster.on("start", &[&leader]);
-    let before = digests(&cluster);
-    cluster.done(&["cluster", "advance-clock", "--days", "1", "--reason", "a test"]);
-    next_digest(&cluster, before);
+    cluster.run_dev_verb_on_nodes("start", &[&leader]);
+    let before = digest_count(&cluster);
+    cluster.run_expecting_success(&["cluster", "advance-clock", "--days", "1", "--reason", "a test"]);
+    wait_for_next_digest(&cluster, before);
 
-    let path = |name: &str| cluster.path(name).display().to_string();
-    for name in cluster.names() {
-        let context = cluster.context_of(&[&name]);
-        let rows = || cluster.run_in(&context, &["ledger", "rows", "--to", &path(&name)]);
+    let path = |name: &str| cluster.scratch_path(name).display().to_string();
+    for name in cluster.node_names() {
+        let context = cluster.write_context_for_nodes(&[&name]);
+        let rows = || cluster.run_with_context(&context, &["ledger", "rows", "--to", &path(&name)]);
         wait_for(&format!("an answer of {name}"), || rows().status.success());
     }
-    export(&cluster, &path("records"));
-    let policy = cluster.file("policy.tlog-policy").display().to_string();
-    for name in cluster.names() {
+    export_ledger(&cluster, &path("records"));
+    let policy = cluster.file_path("policy.tlog-policy").display().to_string();
+    for name in cluster.node_names() {
         let words = ["ledger", "recompute", &path("records"), "--rows", &path(&name), "--policy", &policy];
-        let found = cluster.json(&words);
-        assert_eq!(text(&found, "trust"), "trusted", "{found:#}");
+        let found = cluster.run_for_json(&words);
+        assert_eq!(string_field(&found, "trust"), "trusted", "{found:#}");
         assert_eq!(found["rows"], found["rows_compared"], "{name}: {found:#}");
         assert!(found["digests"].as_array().expect("digests").len() >= 2, "{found:#}");
     }
-    let latest = cluster.json(&["ledger", "digest", "latest"]);
-    let listed = cluster.json(&["ledger", "digest", "list", "--limit", "1"]);
+    let latest = cluster.run_for_json(&["ledger", "digest", "latest"]);
+    let listed = cluster.run_for_json(&["ledger", "digest", "list", "--limit", "1"]);
     assert_eq!(listed[0]["digest"], latest["digest"]);
 
     // One row is not what the records say: it is named.
     let recompute = |records: &str, rows: &str| {
-        cluster.refused(1, &["ledger", "recompute", &path(records), "--rows", &path(rows), "--policy", &policy])
+        cluster.run_expecting_failure(
+            1,
+            &["ledger", "recompute", &path(records), "--rows", &path(rows), "--policy", &policy],
+        )
     };
-    let (rows, bad) = (cluster.path(&leader), cluster.path("bad-rows"));
-    altered(&rows, &bad, &format!("14{first}"), |line| {
+    let (rows, bad) = (cluster.scratch_path(&leader), cluster.scratch_path("bad-rows"));
+    copy_with_altered_line(&rows, &bad, &format!("14{first}"), |line| {
         let rows = serde_json::from_str::<Value>(line).expect("a line");
         let mut rows = rows;
         let key = format!("14{first}");
@@ -106,7 +109,7 @@ fn an_auditor_makes_anew_from_records_what_every_node_holds_and_finds_what_was_a
     let said = recompute("records", "bad-rows");
     assert!(said.contains(&format!("keeping {first} differs")) && said.contains("复查"), "{said}");
     // A hold whose index row is gone holds nothing; it is missed.
-    altered(&rows, &bad, &format!("19{first}"), |line| {
+    copy_with_altered_line(&rows, &bad, &format!("19{first}"), |line| {
         let mut rows = serde_json::from_str::<Value>(line).expect("a line");
         let key = format!("19{first}");
         rows["rows"].as_array_mut().expect("rows").retain(|row| !row[0].as_str().expect("a key").starts_with(&key));
@@ -116,40 +119,40 @@ fn an_auditor_makes_anew_from_records_what_every_node_holds_and_finds_what_was_a
     assert!(said.contains(&format!("holds_by_item {first} H-1")) && said.contains("no such row"), "{said}");
 
     // One record is altered: it does not open its leaf. One is left out. The leaf is altered with it: the tree is another.
-    let records = cluster.path("records");
-    let bad = cluster.path("bad-records");
+    let records = cluster.scratch_path("records");
+    let bad = cluster.scratch_path("bad-records");
     let hex: String = "复查".bytes().map(|byte| format!("{byte:02x}")).collect();
     let other: String = "复议".bytes().map(|byte| format!("{byte:02x}")).collect();
-    altered(&records, &bad, &hex, |line| line.replace(&hex, &other));
-    let said = cluster.refused(1, &["ledger", "recompute", &path("bad-records")]);
+    copy_with_altered_line(&records, &bad, &hex, |line| line.replace(&hex, &other));
+    let said = cluster.run_expecting_failure(1, &["ledger", "recompute", &path("bad-records")]);
     assert!(said.contains("is not what its leaf commits to"), "{said}");
-    altered(&records, &bad, "\"seq\":5,", |_| String::new());
+    copy_with_altered_line(&records, &bad, "\"seq\":5,", |_| String::new());
     let lines =
         fs::read_to_string(&bad).expect("reads").lines().filter(|line| !line.is_empty()).collect::<Vec<_>>().join("\n");
     fs::write(&bad, lines).expect("writes");
-    let said = cluster.refused(1, &["ledger", "recompute", &path("bad-records")]);
+    let said = cluster.run_expecting_failure(1, &["ledger", "recompute", &path("bad-records")]);
     assert!(said.contains("record #5 is missing"), "{said}");
-    cluster.refused(3, &["--as", "ops", "ledger", "rows", "--to", &path("none")]);
+    cluster.run_expecting_failure(3, &["--as", "ops", "ledger", "rows", "--to", &path("none")]);
 }
 
 /// R-000-27, R-003-6d: the sheet of a draw, entered item by item.
 #[test]
 fn an_inspection_is_complete_when_each_drawn_item_has_its_result() {
-    let shape = Shape::three();
-    let cluster = Cluster::up(BINARY, shape);
+    let shape = Shape::three_nodes();
+    let cluster = Cluster::start_new(BINARY, shape);
     for number in 0..3_u64 {
-        drop(cluster.ingest_bytes(&format!("original-{number}"), &bytes(20_000, number)));
+        drop(cluster.ingest_bytes(&format!("original-{number}"), &seeded_random_bytes(20_000, number)));
     }
     let period = ["--from", "2026-01-01T00:00:00+08:00", "--to", "2099-01-01T00:00:00+08:00"];
-    cluster.json(&[&["draw", "record", "--unit", "U1", "--ratio", "60"], &period[..]].concat());
-    let shown = || cluster.json(&["draw", "show", "DRAW-1"]);
-    wait_for("the end of the draw", || text(&shown(), "state") == "completed");
+    cluster.run_for_json(&[&["draw", "record", "--unit", "U1", "--ratio", "60"], &period[..]].concat());
+    let shown = || cluster.run_for_json(&["draw", "show", "DRAW-1"]);
+    wait_for("the end of the draw", || string_field(&shown(), "state") == "completed");
     let drawn = shown();
     let sample: Vec<_> =
         drawn["sample"].as_array().expect("a list").iter().map(|id| id.as_str().expect("an id")).collect();
     let [first, second] = sample.as_slice() else { panic!("60 % of three: {sample:?}") };
 
-    let sheet = cluster.json(&["inspection", "sheet", "DRAW-1"]);
+    let sheet = cluster.run_for_json(&["inspection", "sheet", "DRAW-1"]);
     assert_eq!((sheet["missing"].as_u64(), sheet["complete"].as_bool()), (Some(2), Some(false)), "{sheet:#}");
     let result = |item: &str, head: &str, more: &[&str]| {
         [&["inspection", "result", "DRAW-1", "--item", item, "--head", head], more]
@@ -159,9 +162,10 @@ fn an_inspection_is_complete_when_each_drawn_item_has_its_result() {
             .collect::<Vec<_>>()
     };
     let words = |owned: &[String]| owned.iter().map(String::as_str).map(str::to_owned).collect::<Vec<_>>();
-    let run = |owned: Vec<String>| cluster.json(&words(&owned).iter().map(String::as_str).collect::<Vec<_>>());
-    let refused =
-        |code, owned: Vec<String>| cluster.refused(code, &owned.iter().map(String::as_str).collect::<Vec<_>>());
+    let run = |owned: Vec<String>| cluster.run_for_json(&words(&owned).iter().map(String::as_str).collect::<Vec<_>>());
+    let refused = |code, owned: Vec<String>| {
+        cluster.run_expecting_failure(code, &owned.iter().map(String::as_str).collect::<Vec<_>>())
+    };
     let said = refused(2, result(first, "weather=met", &[]));
     assert!(said.contains("use 执法记录仪的使用"), "the heads are told: {said}");
     let asked =
@@ -169,7 +173,7 @@ fn an_inspection_is_complete_when_each_drawn_item_has_its_result() {
     let entered = run(result(first, "use=not met: 未佩戴", &asked));
     run(result(second, "use=met", &["--report-period", "2026Q1"]));
     let entry = entered["record"].to_string();
-    cluster.done(&[
+    cluster.run_expecting_success(&[
         "--as",
         "recorder",
         "inspection",
@@ -182,7 +186,7 @@ fn an_inspection_is_complete_when_each_drawn_item_has_its_result() {
         "--done",
         "已培训",
     ]);
-    let sheet = cluster.json(&["inspection", "sheet", "DRAW-1"]);
+    let sheet = cluster.run_for_json(&["inspection", "sheet", "DRAW-1"]);
     assert_eq!(sheet["complete"].as_bool(), Some(true), "{sheet:#}");
     let line = sheet["lines"].as_array().expect("lines").iter().find(|line| line["item"] == **first).expect("there");
     assert_eq!(line["entries"][0]["rectification"]["state"], "answered", "{line:#}");

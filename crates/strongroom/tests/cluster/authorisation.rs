@@ -26,15 +26,15 @@ use world::World;
 /// Three voters and a node that does not vote, since each replica applies thousands of refusals.
 #[tokio::test(flavor = "multi_thread")]
 async fn every_role_may_the_calls_of_its_acts_and_every_other_is_refused_and_recorded() {
-    let world = World::up(Shape { nodes: 4, districts: 4, scheme: "2+2", ..Shape::default() });
+    let world = World::start(Shape { nodes: 4, districts: 4, scheme: "2+2", ..Shape::default() });
     matrix::every_role_may_what_the_table_says_and_nothing_else(&world).await;
 }
 
 /// G9: what was attempted is on the ledger, whoever attempted it. The last step stops the three nodes that do not vote.
 #[tokio::test(flavor = "multi_thread")]
 async fn nobody_gets_more_than_the_rules_give_and_every_refusal_is_on_the_ledger() {
-    let world = World::up(Shape::default());
-    let from = world.status().await.ledger_size;
+    let world = World::start(Shape::default());
+    let from = world.cluster_status().await.ledger_size;
 
     people::a_profile_narrows_and_never_widens(&world).await;
     people::one_person_takes_one_step(&world).await;
@@ -57,5 +57,5 @@ async fn nobody_gets_more_than_the_rules_give_and_every_refusal_is_on_the_ledger
         certificates::keys_that_nobody_registered_get_nothing_and_cannot_flood_the_ledger(&world).await,
         peers::a_peer_certificate_that_no_node_has_gets_nothing(&world).await,
     ];
-    counted::strangers_were_counted_and_recorded(&world, from, &counted).await;
+    counted::stop_nodes_and_check_stranger_counts(&world, from, &counted).await;
 }

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
+use strongroom_testkit::{Cluster, Shape, seeded_random_bytes, wait_for};
 
 use crate::BINARY;
 
@@ -14,11 +14,11 @@ const KEPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/compat");
 /// Sizes of originals: one that is stored whole, one in shards.
 const SIZES: [usize; 2] = [4_000, 90_000];
 
-fn shape() -> Shape {
-    Shape::three()
+fn cluster_shape() -> Shape {
+    Shape::three_nodes()
 }
 
-fn tar(words: &[&OsStr]) {
+fn run_tar(words: &[&OsStr]) {
     let done = Command::new("tar").args(words).output().expect("tar runs");
     assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
 }
@@ -27,32 +27,32 @@ fn tar(words: &[&OsStr]) {
 fn the_stored_cluster_of_an_earlier_build_goes_on() {
     let archives: Vec<_> = fs::read_dir(KEPT).expect("reads").map(|entry| entry.expect("reads").path()).collect();
     assert!(!archives.is_empty(), "the archive is missing");
-    archives.iter().for_each(|archive| goes_on(archive));
+    archives.iter().for_each(|archive| assert_old_release_cluster_works(archive));
 }
 
-fn goes_on(archive: &Path) {
+fn assert_old_release_cluster_works(archive: &Path) {
     let folder = tempfile::tempdir().expect("a folder");
-    tar(&["xzf".as_ref(), archive.as_os_str(), "-C".as_ref(), folder.path().as_os_str()]);
+    run_tar(&["xzf".as_ref(), archive.as_os_str(), "-C".as_ref(), folder.path().as_os_str()]);
     renew_certificates(&folder.path().join("cluster"));
-    let cluster = Cluster::up_in(folder, BINARY, shape(), Vec::new());
+    let cluster = Cluster::start_in_folder(folder, BINARY, cluster_shape(), Vec::new());
 
     // Until the first tick the cluster goes by the time at which it was stopped, and takes no decision that was signed today.
-    let wall = || cluster.json(&["cluster", "clock"])["wall"].clone();
+    let wall = || cluster.run_for_json(&["cluster", "clock"])["wall"].clone();
     let before = wall();
     wait_for(&format!("a tick of the clock of {}", archive.display()), || wall() != before);
-    let holds = cluster.json(&["--as", "legal", "hold", "list"]);
+    let holds = cluster.run_for_json(&["--as", "legal", "hold", "list"]);
     assert_eq!(holds.as_array().map(Vec::len), Some(1), "{}: {holds:#}", archive.display());
-    let of_device = cluster.json(&["item", "list", "--device", "D1"]);
+    let of_device = cluster.run_for_json(&["item", "list", "--device", "D1"]);
     assert_eq!(of_device.as_array().map(Vec::len), Some(SIZES.len()), "{}: {of_device:#}", archive.display());
     for (number, size) in SIZES.into_iter().enumerate() {
-        let file = cluster.path(&format!("before-{number}"));
-        let verified = cluster.json(&["verify", file.to_str().expect("UTF-8")]);
+        let file = cluster.scratch_path(&format!("before-{number}"));
+        let verified = cluster.run_for_json(&["verify", file.to_str().expect("UTF-8")]);
         assert_eq!(verified[0]["verified"], true, "{}: {verified:#}", archive.display());
         let item = verified[0]["item"].as_str().expect("an item");
-        let copy = cluster.copy_out(item, &format!("copy-{number}"));
-        assert_eq!(fs::read(copy).expect("reads"), bytes(size, number as u64), "{}", archive.display());
+        let copy = cluster.request_approve_and_copy_out(item, &format!("copy-{number}"));
+        assert_eq!(fs::read(copy).expect("reads"), seeded_random_bytes(size, number as u64), "{}", archive.display());
     }
-    let (_, item) = cluster.ingest_bytes("after", &bytes(90_000, 9));
+    let (_, item) = cluster.ingest_bytes("after", &seeded_random_bytes(90_000, 9));
     assert!(item["item"].is_string(), "it takes new footage: {item:#}");
 }
 

@@ -11,7 +11,9 @@ use crate::BINARY;
 #[test]
 fn a_voter_that_ends_at_any_write_or_sync_opens_again_and_nothing_acknowledged_is_lost() {
     let slice = Slice { count: 8, ..Slice::default() };
-    let played = crashes::play(Path::new(BINARY), &slice, |position, report| eprintln!("point {position}: {report}"));
+    let played = crashes::play_crash_points(Path::new(BINARY), &slice, |position, report| {
+        eprintln!("point {position}: {report}")
+    });
     match played {
         Ok(summary) => {
             assert!(summary.points > 100, "the workload reaches hardly any point: {summary:?}");
@@ -26,7 +28,9 @@ fn a_voter_that_ends_at_any_write_or_sync_opens_again_and_nothing_acknowledged_i
 fn a_station_trusts_no_folder_that_another_process_made() {
     let named = |number| format!("Station, Whole, at 1 Persisted, at {number} Lost");
     let slice = Slice { only: (9..=14).map(named).collect(), ..Slice::default() };
-    match stations::play(Path::new(BINARY), &slice, |position, report| eprintln!("point {position}: {report}")) {
+    match stations::play_crash_points(Path::new(BINARY), &slice, |position, report| {
+        eprintln!("point {position}: {report}")
+    }) {
         Ok(summary) => assert!(summary.reached >= 3, "these points are not where they were: {summary:?}"),
         Err(failed) => panic!("point {}: {}; kept: {:?}", failed.round, failed.why, failed.folder),
     }
@@ -36,7 +40,9 @@ fn a_station_trusts_no_folder_that_another_process_made() {
 #[test]
 fn a_station_that_ends_at_any_write_or_sync_makes_one_item_with_a_receipt_that_stays() {
     let slice = Slice { count: 24, ..Slice::default() };
-    let played = stations::play(Path::new(BINARY), &slice, |position, report| eprintln!("point {position}: {report}"));
+    let played = stations::play_crash_points(Path::new(BINARY), &slice, |position, report| {
+        eprintln!("point {position}: {report}")
+    });
     match played {
         Ok(summary) => {
             assert!(summary.points > 100, "an ingest changes hardly anything: {summary:?}");

@@ -8,7 +8,7 @@ use crate::BINARY;
 
 /// Runs a script with the binary, and returns its stdout.
 #[track_caller]
-fn run(script: &str, arguments: &[&str]) -> String {
+fn run_script(script: &str, arguments: &[&str]) -> String {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/docs").join(script);
     let output = Command::new("bash").arg(path).arg(BINARY).args(arguments).output().expect("bash runs");
     assert!(output.status.success(), "{script}: {}\n{}", output.status, String::from_utf8_lossy(&output.stderr));
@@ -17,7 +17,7 @@ fn run(script: &str, arguments: &[&str]) -> String {
 
 #[test]
 fn the_commands_of_the_readme_run() {
-    let printed = run("guide.sh", &["readme"]);
+    let printed = run_script("guide.sh", &["readme"]);
     for words in ["HOLD_ACTIVE", "every file is as recorded", "clip.mp4: verified"] {
         assert!(printed.contains(words), "{words}: {printed}");
     }
@@ -25,11 +25,11 @@ fn the_commands_of_the_readme_run() {
 
 #[test]
 fn the_commands_of_the_user_guide_run() {
-    assert!(run("guide.sh", &["guide"]).contains("MOV0001.MP4: verified"));
+    assert!(run_script("guide.sh", &["guide"]).contains("MOV0001.MP4: verified"));
 }
 
 #[test]
 fn the_reference_of_commands_is_current() {
     let page = include_str!("../../../../docs/reference/commands.md");
-    assert_eq!(run("commands.sh", &[]), page, "run the command at the top of the page");
+    assert_eq!(run_script("commands.sh", &[]), page, "run the command at the top of the page");
 }

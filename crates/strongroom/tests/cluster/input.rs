@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use serde_json::Value;
-use strongroom_testkit::{Cluster, Shape, bytes};
+use strongroom_testkit::{Cluster, Shape, seeded_random_bytes};
 
 use crate::BINARY;
 
@@ -17,20 +17,20 @@ fn words(line: &str) -> Vec<&str> {
     line.split(' ').collect()
 }
 
-fn said(output: &Output) -> String {
+fn stdout_and_stderr(output: &Output) -> String {
     String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned()
 }
 
 /// What a command says that must succeed.
 #[track_caller]
-fn done(command: &mut Command) -> String {
+fn run_expecting_success(command: &mut Command) -> String {
     let output = command.output().expect("it runs");
-    assert!(output.status.success(), "{command:?}: {}", said(&output));
-    said(&output)
+    assert!(output.status.success(), "{command:?}: {}", stdout_and_stderr(&output));
+    stdout_and_stderr(&output)
 }
 
 /// A text as Notepad, PowerShell and mail programs save it.
-fn saved_forms(text: &str) -> Vec<Vec<u8>> {
+fn text_in_each_encoding(text: &str) -> Vec<Vec<u8>> {
     let windows = text.replace('\n', "\r\n");
     let marked = format!("\u{feff}{windows}");
     vec![
@@ -44,8 +44,9 @@ fn saved_forms(text: &str) -> Vec<Vec<u8>> {
 }
 
 /// Saves all these files in one form after the other, and does `work` with each. They stay in the last.
-fn in_each_form(paths: &[&Path], mut work: impl FnMut(usize)) {
-    let forms: Vec<_> = paths.iter().map(|path| saved_forms(&fs::read_to_string(path).expect("reads"))).collect();
+fn for_each_encoding_of_files(paths: &[&Path], mut work: impl FnMut(usize)) {
+    let forms: Vec<_> =
+        paths.iter().map(|path| text_in_each_encoding(&fs::read_to_string(path).expect("reads"))).collect();
     for number in 0..forms[0].len() {
         paths.iter().zip(&forms).for_each(|(path, forms)| fs::write(path, &forms[number]).expect("writes"));
         work(number);
@@ -54,35 +55,40 @@ fn in_each_form(paths: &[&Path], mut work: impl FnMut(usize)) {
 
 #[test]
 fn typed_times_names_and_texts_mean_what_people_meant() {
-    let cluster = Cluster::up(BINARY, Shape::three());
-    let run = |line: &str| done(&mut cluster.command(&words(line)));
+    let cluster = Cluster::start_new(BINARY, Shape::three_nodes());
+    let run = |line: &str| run_expecting_success(&mut cluster.build_command(&words(line)));
     let remarks = || cluster.run(&["register", "look-alikes"]).stderr;
     let is_compared = || !String::from_utf8_lossy(&remarks()).contains("not complete");
     strongroom_testkit::wait_for("the comparison of the first names", is_compared);
-    let film = cluster.path("a\u{1b}[31m.mp4");
-    fs::write(&film, bytes(99, 1)).expect("writes");
+    let film = cluster.scratch_path("a\u{1b}[31m.mp4");
+    fs::write(&film, seeded_random_bytes(99, 1)).expect("writes");
     let times = "--recorded-start 2026年1月5日下午2时30分 --recorded-end 二〇二六年一月五日十四点三刻";
     run(&format!("ingest {} --device \u{feff}Ｄ１ --unit U1 {times} --label 当事人=鑫禾（人民路店）", film.display()));
-    let item = cluster.json(&words("--as legal item list"))[0].clone();
+    let item = cluster.run_for_json(&words("--as legal item list"))[0].clone();
     let id = item["item"].as_str().expect("an id");
     assert_eq!([&item["device"], &item["recorded_start"]], ["D1", "2026-01-05T14:30:00.000+08:00"], "{item}");
-    let period = cluster.refused(2, &["activity", "end", "A", "--at", "2026-01-05 08:30-09:00"]);
+    let period = cluster.run_expecting_failure(2, &["activity", "end", "A", "--at", "2026-01-05 08:30-09:00"]);
     assert!(period.contains("is a period"), "{period}");
 
     let hold = |scope: &str| run(&format!("--as legal hold place H --authority 法院 --reason 诉讼 {scope}"));
     assert!(!hold("--unit=u1 --to 2026年1月5日下午6时 --label 当事人=鑫禾(人民路店)").contains("warning"));
     assert!(hold("--unit U1 --to 2026年1月5日上午6时").contains("no stored item matches"));
-    cluster.refused(1, &words("--as legal hold place H --authority 法院 --reason 诉讼 --unit U77"));
+    cluster.run_expecting_failure(1, &words("--as legal hold place H --authority 法院 --reason 诉讼 --unit U77"));
 
     run("--as legal case open 城罚〔2026〕17号 --unit U1 --title 正常\u{1b}[2K\r覆盖\u{9b}\u{202e}");
-    let again = said(&cluster.run(&words("--as legal case open 城罚[2026]17号 --unit U1 --title x")));
+    let again = stdout_and_stderr(&cluster.run(&words("--as legal case open 城罚[2026]17号 --unit U1 --title x")));
     assert!(again.contains("another spelling of"), "{again}");
     assert!(
         run(&format!("--as legal case bind 城罚（２０２６）17号 --item {id}"))
             .contains("is registered as 城罚〔2026〕17号")
     );
-    assert_eq!(cluster.json(&words("--as legal case show 城罚【2026】17号"))["items"], 1);
-    assert_eq!(cluster.json(&words("register look-alikes")), Value::Array(Vec::new()));
+    assert_eq!(cluster.run_for_json(&words("--as legal case show 城罚【2026】17号"))["items"], 1);
+    let place = |name: &str| run(&format!("--as legal hold place {name} --authority 纪委 --reason 投诉 --item {id}"));
+    place("投诉〔2027〕1号");
+    assert!(place("投诉【２０２７】１号").contains("is registered as 投诉〔2027〕1号"));
+    let released = run("--as legal hold release 投诉[2027]1号 --reason 办结");
+    assert_eq!(released.matches("you release hold").count(), 1, "{released}");
+    assert_eq!(cluster.run_for_json(&words("register look-alikes")), Value::Array(Vec::new()));
 
     run(&format!("--as legal request submit --act copy --item {id} --reason 正常\u{1b}[2K\r红"));
     for line in [
@@ -97,20 +103,24 @@ fn typed_times_names_and_texts_mean_what_people_meant() {
         let shown = run(line).replace("\r\n", "\n");
         assert!(!shown.contains(['\u{1b}', '\r', '\u{9b}', '\u{202e}']), "{line}: {shown:?}");
     }
-    let partly = cluster.refused(2, &["item", "label", id, "a=1", &format!("b={}", "x".repeat(5000))]);
+    let partly = cluster.run_expecting_failure(2, &["item", "label", id, "a=1", &format!("b={}", "x".repeat(5000))]);
     assert!(partly.contains("the first 1 of 2 are done"), "{partly}");
 }
 
 #[test]
 fn a_client_takes_its_files_in_every_saved_form() {
-    let cluster = Cluster::up(BINARY, Shape::three());
-    let (film, item) = cluster.ingest_bytes("a.mp4", &bytes(99, 1));
-    let [items, profile] = ["items.csv", "profile.toml"].map(|name| cluster.path(name));
+    let cluster = Cluster::start_new(BINARY, Shape::three_nodes());
+    let (film, item) = cluster.ingest_bytes("a.mp4", &seeded_random_bytes(99, 1));
+    let [items, profile] = ["items.csv", "profile.toml"].map(|name| cluster.scratch_path(name));
     fs::write(&items, format!("{},\n", item["item"])).expect("writes");
     fs::copy(DEV_PROFILE, &profile).expect("copies");
-    let mut paths =
-        vec![cluster.path("a.mp4.receipt"), cluster.file("policy.tlog-policy"), items.clone(), profile.clone()];
-    let context = cluster.context_of(&["n1", "n2"]);
+    let mut paths = vec![
+        cluster.scratch_path("a.mp4.receipt"),
+        cluster.file_path("policy.tlog-policy"),
+        items.clone(),
+        profile.clone(),
+    ];
+    let context = cluster.write_context_for_nodes(&["n1", "n2"]);
     let named = fs::read_to_string(&context).expect("reads");
     let named = named.split('"').filter(|part| part.ends_with(".pem") || part.ends_with(".key"));
     paths.extend(
@@ -121,8 +131,9 @@ fn a_client_takes_its_files_in_every_saved_form() {
     );
     assert!(paths.len() > 8, "certificates and keys are among them");
     paths.push(context.clone());
-    in_each_form(&paths.iter().map(|path| path.as_path()).collect::<Vec<_>>(), |_| {
-        let run = |line: String| done(cluster.command(&words(&line)).arg("--context").arg(&context));
+    for_each_encoding_of_files(&paths.iter().map(|path| path.as_path()).collect::<Vec<_>>(), |_| {
+        let run =
+            |line: String| run_expecting_success(cluster.build_command(&words(&line)).arg("--context").arg(&context));
         run(format!("verify {}", film.display()));
         run(format!("profile check {}", profile.display()));
         let counted =
@@ -140,7 +151,7 @@ fn a_cluster_is_created_from_files_in_every_saved_form_and_a_film_in_their_place
         command.env_clear().env("HOME", folder.path()).current_dir(&folder).args(words(line));
         command
     };
-    let run = |line: &str| done(&mut command(line));
+    let run = |line: &str| run_expecting_success(&mut command(line));
     for number in 1..=3 {
         let (disk, address) = (at(&format!("d{number}")), format!("127.0.0.{number}"));
         fs::create_dir(&disk).expect("a folder");
@@ -154,22 +165,27 @@ fn a_cluster_is_created_from_files_in_every_saved_form_and_a_film_in_their_place
     fs::write(at("pass"), "正确的 horse battery\n").expect("writes");
     fs::copy(DEV_PROFILE, at("dev.toml")).expect("copies");
     let mut made = String::new();
-    in_each_form(&[&at("h1/node.request"), &at("wang/wang.request"), &at("pass"), &at("dev.toml")], |number| {
-        made = run(&format!(
-            "--yes cluster create --profile dev.toml --scheme 2+1 --security wang/wang.request --security li/li.request \
+    for_each_encoding_of_files(
+        &[&at("h1/node.request"), &at("wang/wang.request"), &at("pass"), &at("dev.toml")],
+        |number| {
+            made = run(&format!(
+                "--yes cluster create --profile dev.toml --scheme 2+1 --security wang/wang.request --security li/li.request \
              --ops chen/chen.request h1/node.request h2/node.request h3/node.request --passphrase-file pass --to k{number}"
-        ));
-    });
+            ));
+        },
+    );
     let digits = |word: &&str| word.len() == 5 && word.bytes().all(|digit| digit.is_ascii_digit());
     let line = made
         .lines()
         .find(|line| line.to_lowercase().contains("cluster") && line.split(' ').filter(digits).count() == 6);
     let fingerprint = line.expect(&made).split(' ').filter(digits).collect::<Vec<_>>().join(" ");
     let carried = ["k5/people/wang.welcome", "k5/admissions/n1.admission", "k5/recovery-shares/share-1.txt"].map(at);
-    in_each_form(&carried.each_ref().map(|path| path.as_path()), |_| {
+    for_each_encoding_of_files(&carried.each_ref().map(|path| path.as_path()), |_| {
         run("recovery check k5/recovery-shares/share-1.txt k5/recovery-shares/share-2.txt");
-        done(command("identity accept k5/people/wang.welcome --to wang --fingerprint").arg(&fingerprint));
-        done(
+        run_expecting_success(
+            command("identity accept k5/people/wang.welcome --to wang --fingerprint").arg(&fingerprint),
+        );
+        run_expecting_success(
             command("node join k5/admissions/n1.admission --no-start --fingerprint")
                 .arg(&fingerprint)
                 .arg("--to")
@@ -194,24 +210,27 @@ fn a_cluster_is_created_from_files_in_every_saved_form_and_a_film_in_their_place
         "station status --config film",
         "cluster status --context film",
     ] {
-        let refused = said(&command(line).output().expect("it runs"));
+        let refused = stdout_and_stderr(&command(line).output().expect("it runs"));
         assert!(refused.contains("which no file of this kind is"), "{line}: {refused}");
     }
 }
 
 #[test]
 fn packages_grow_with_their_items_and_carry_any_name() {
-    let cluster = Cluster::up(BINARY, Shape::three());
-    let run = |line: &str| done(cluster.command(&words(line)).current_dir(cluster.path("")));
+    let cluster = Cluster::start_new(BINARY, Shape::three_nodes());
+    let run =
+        |line: &str| run_expecting_success(cluster.build_command(&words(line)).current_dir(cluster.scratch_path("")));
     let long = "某某街道东段沿街商铺占道经营及店外堆放杂物专项整治现场检查记录";
     let names = [format!("{long}一.jpg"), format!("{long}二.jpg"), "谢某.jpg".to_owned()];
-    fs::create_dir(cluster.path("card")).expect("a folder");
+    fs::create_dir(cluster.scratch_path("card")).expect("a folder");
     for (seed, name) in (0..).zip(names.into_iter().chain((3..200).map(|number| format!("{number}.jpg")))) {
-        fs::write(cluster.path("card").join(name), bytes(64, seed)).expect("writes");
+        fs::write(cluster.scratch_path("card").join(name), seeded_random_bytes(64, seed)).expect("writes");
     }
     let times = "--recorded-start 2026-03-01T09:30 --recorded-end 2026-03-01T09:31";
-    let sealed =
-        cluster.json(&words(&format!("ingest {} --device D1 --unit U1 {times}", cluster.path("card").display())));
+    let sealed = cluster.run_for_json(&words(&format!(
+        "ingest {} --device D1 --unit U1 {times}",
+        cluster.scratch_path("card").display()
+    )));
     let items: Vec<_> = sealed
         .as_array()
         .expect("a list")
@@ -222,56 +241,65 @@ fn packages_grow_with_their_items_and_carry_any_name() {
         run(&format!("--as legal request submit --act copy --reason 复议 {}", items[..count].join(" ")));
         run(&format!("--as approver request approve REQ-{number}"));
         run(&format!("--as archivist package make REQ-{number} --to out{number} --no-forms{carriers}"));
-        let files = fs::read_dir(cluster.path(&format!("out{number}/REQ-{number}/data/audit"))).expect("lists");
+        let files = fs::read_dir(cluster.scratch_path(&format!("out{number}/REQ-{number}/data/audit"))).expect("lists");
         files.map(|file| file.expect("a file").metadata().expect("its size").len()).sum::<u64>()
     });
     assert!(audit_bytes[1] < 11 * audit_bytes[0], "{audit_bytes:?}");
 
-    let other = |program: &str, words: &[&str]| done(Command::new(program).args(words).current_dir(cluster.path("")));
+    let other = |program: &str, words: &[&str]| {
+        run_expecting_success(Command::new(program).args(words).current_dir(cluster.scratch_path("")))
+    };
     other("7z", &["x", "-tudf", "-odisc", "out2/REQ-2.iso"]);
     other(
         "python3",
         &["-c", "import zipfile; zipfile.ZipFile('out2/REQ-2.gbk.zip', metadata_encoding='cp936').extractall('zip')"],
     );
     run("verify disc zip/REQ-2");
-    let shared = fs::read_dir(cluster.path("disc/data/audit")).expect("lists").flatten().map(|file| file.path());
+    let shared =
+        fs::read_dir(cluster.scratch_path("disc/data/audit")).expect("lists").flatten().map(|file| file.path());
     let shared = shared.max().expect("a shared record");
     fs::remove_file(&shared).expect("removes");
-    let refused = cluster.refused(1, &["verify", &cluster.path("disc").to_string_lossy()]);
+    let refused = cluster.run_expecting_failure(1, &["verify", &cluster.scratch_path("disc").to_string_lossy()]);
     assert!(refused.contains("1 of 1"), "{refused}");
 }
 
 #[test]
 fn the_export_line_can_be_pasted_whatever_the_folder_is_called() {
     let folder = tempfile::Builder::new().prefix("试 用's $HOME").tempdir().expect("a folder");
-    let cluster = Cluster::up_in(folder, BINARY, Shape::three(), Vec::new());
-    let told = done(&mut cluster.command(&["dev", "up", "--dir", &cluster.dir(), "--no-console"]));
+    let cluster = Cluster::start_in_folder(folder, BINARY, Shape::three_nodes(), Vec::new());
+    let told =
+        run_expecting_success(&mut cluster.build_command(&["dev", "up", "--dir", &cluster.dir(), "--no-console"]));
     let export = told.lines().find(|line| line.starts_with("export ")).expect("a line to paste");
-    assert!(done(Command::new("sh").args(["-ec", &format!("{export}\n\"$0\" cluster status"), BINARY])).contains("n1"));
+    assert!(
+        run_expecting_success(Command::new("sh").args(["-ec", &format!("{export}\n\"$0\" cluster status"), BINARY]))
+            .contains("n1")
+    );
 }
 
 #[test]
 fn prometheus_finds_no_fault_in_the_metrics() {
-    let cluster = Cluster::up(BINARY, Shape::three());
-    let (_, item) = cluster.ingest_bytes("a.mp4", &bytes(99, 1));
-    assert!(cluster.copy_out(item["item"].as_str().expect("an id"), "copy").is_file());
-    let status = cluster.json(&["dev", "status", "--dir", &cluster.dir()]);
+    let cluster = Cluster::start_new(BINARY, Shape::three_nodes());
+    let (_, item) = cluster.ingest_bytes("a.mp4", &seeded_random_bytes(99, 1));
+    assert!(cluster.request_approve_and_copy_out(item["item"].as_str().expect("an id"), "copy").is_file());
+    let status = cluster.run_for_json(&["dev", "status", "--dir", &cluster.dir()]);
     let page = crate::console::visitor::Visitor::new(
         &format!("http://{}", status["nodes"][0]["metrics"].as_str().expect("an address")),
         None,
     );
-    fs::write(cluster.path("metrics"), &page.get("/metrics").body).expect("writes");
-    assert!(fs::read_to_string(cluster.path("metrics")).expect("reads").contains("# HELP strongroom_raft_term"));
-    done(
+    fs::write(cluster.scratch_path("metrics"), &page.get("/metrics").body).expect("writes");
+    assert!(
+        fs::read_to_string(cluster.scratch_path("metrics")).expect("reads").contains("# HELP strongroom_raft_term")
+    );
+    run_expecting_success(
         Command::new(std::env::home_dir().expect("a home").join(PROMTOOL))
             .args(["check", "metrics"])
-            .stdin(fs::File::open(cluster.path("metrics")).expect("opens")),
+            .stdin(fs::File::open(cluster.scratch_path("metrics")).expect("opens")),
     );
 }
 
 #[test]
 fn a_key_that_could_never_connect_is_not_registered() {
-    let cluster = Cluster::up(BINARY, Shape::three());
+    let cluster = Cluster::start_new(BINARY, Shape::three_nodes());
     for (name, kind, is_usable) in [
         ("sm2", "sm2 -sm3", false),
         ("koblitz", "ec -pkeyopt ec_paramgen_curve:secp256k1", false),
@@ -280,18 +308,22 @@ fn a_key_that_could_never_connect_is_not_registered() {
         ("p384", "ec -pkeyopt ec_paramgen_curve:P-384", true),
         ("edwards", "ed25519", true),
     ] {
-        let [certificate, key] = ["pem", "key"].map(|ending| cluster.path(&format!("{name}.{ending}")));
+        let [certificate, key] = ["pem", "key"].map(|ending| cluster.scratch_path(&format!("{name}.{ending}")));
         let (certificate, key) = (certificate.display(), key.display());
         let make = format!("req -x509 -nodes -subj /CN={name} -out {certificate} -keyout {key} -newkey {kind}");
-        done(Command::new("openssl").args(words(&make)));
+        run_expecting_success(Command::new("openssl").args(words(&make)));
         let register = format!("--as security principal register {name} --role auditor --certificate {certificate}");
         if is_usable {
-            cluster.done(&words(&register));
+            cluster.run_expecting_success(&words(&register));
             continue;
         }
         for line in [register, format!("--as security principal rotate recorder --certificate {certificate}")] {
             let output = cluster.run(&words(&line));
-            assert!(!output.status.success() && said(&output).contains("could never connect"), "{}", said(&output));
+            assert!(
+                !output.status.success() && stdout_and_stderr(&output).contains("could never connect"),
+                "{}",
+                stdout_and_stderr(&output)
+            );
         }
     }
 }

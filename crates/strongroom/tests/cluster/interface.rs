@@ -17,8 +17,8 @@ use crate::BINARY;
 
 const RELEASES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/releases");
 
-fn small() -> Cluster {
-    Cluster::up(BINARY, Shape::three())
+fn start_three_nodes() -> Cluster {
+    Cluster::start_new(BINARY, Shape::three_nodes())
 }
 
 #[test]
@@ -35,7 +35,7 @@ fn every_released_exit_code_json_key_and_metric_is_still_given() {
             ["tour.txt", "metrics.txt"].map(|name| fs::read_to_string(folder.join(name)).expect(name));
         let metrics: String = metrics.lines().map(|name| format!("/metrics: {name} any\n")).collect();
         let released = tour + &metrics;
-        let lost = lost(&released, &given).join("\n");
+        let lost = missing_released_lines(&released, &given).join("\n");
         assert!(lost.is_empty(), "what {} released must keep working, and this does not:\n{lost}", folder.display());
     }
 }
@@ -44,11 +44,11 @@ fn every_released_exit_code_json_key_and_metric_is_still_given() {
 fn a_lost_key_another_kind_of_value_and_another_exit_code_are_noticed() {
     let released = "show: .a any\nshow: .b any\nshow: .c number\nshow: .d string\nshow: exit 3";
     let given = "show: .a string\nshow: .c string\nshow: .d string\nshow: .e string\nshow: exit 1";
-    assert_eq!(lost(released, given), ["show: .b any", "show: .c number", "show: exit 3"]);
+    assert_eq!(missing_released_lines(released, given), ["show: .b any", "show: .c number", "show: exit 3"]);
 }
 
 /// A released line that ends in `any` is kept by one that ends in anything.
-fn lost<'a>(released: &'a str, given: &str) -> Vec<&'a str> {
+fn missing_released_lines<'a>(released: &'a str, given: &str) -> Vec<&'a str> {
     let any = given.lines().filter_map(|line| Some(format!("{} any", line.rsplit_once(' ')?.0)));
     let given: BTreeSet<_> = given.lines().map(str::to_owned).chain(any).collect();
     released.lines().filter(|line| !given.contains(*line)).collect()
@@ -56,11 +56,11 @@ fn lost<'a>(released: &'a str, given: &str) -> Vec<&'a str> {
 
 #[test]
 fn devices_that_are_not_collected_come_in_one_answer_however_many_pages_they_fill() {
-    let cluster = small();
-    cluster.done(&["unit", "add", "U2", "--name", "二队", "--profile", "dev"]);
+    let cluster = start_three_nodes();
+    cluster.run_expecting_success(&["unit", "add", "U2", "--name", "二队", "--profile", "dev"]);
     // D1 stays in the store.
     let out: Vec<_> = (100..=200).map(|number| format!("D{number}")).collect();
-    let context = Context::load(&cluster.file("context.toml")).expect("a context");
+    let context = Context::load(&cluster.file_path("context.toml")).expect("a context");
     tokio::runtime::Runtime::new().expect("a runtime").block_on(async {
         let client = |name| Client::connect(&context, Some(name)).expect("a client");
         let (custodian, ops) = (client("custodian"), client("ops"));
@@ -89,13 +89,13 @@ fn devices_that_are_not_collected_come_in_one_answer_however_many_pages_they_fil
 
 #[test]
 fn the_delay_that_was_called_elsewhere_is_the_profiles_away() {
-    let cluster = small();
+    let cluster = start_three_nodes();
     let open = ["activity", "open", "A-1", "--unit", "U1", "--kind", "x", "--place", "x", "--party", "x"];
-    cluster.done(&[&open[..], &["--officer", "张三:1", "--started", "2026-03-01T09:00:00"]].concat());
-    cluster.done(&["activity", "end", "A-1", "--at", "2026-03-01T10:00:00"]);
-    cluster.refused(2, &["activity", "return", "A-1", "--delay", "abroad"]);
-    cluster.refused(1, &["activity", "return", "A-2", "--delay", "elsewhere"]);
-    cluster.done(&["activity", "return", "A-1", "--delay", "elsewhere"]);
-    let shown = cluster.json(&["activity", "show", "A-1"]);
+    cluster.run_expecting_success(&[&open[..], &["--officer", "张三:1", "--started", "2026-03-01T09:00:00"]].concat());
+    cluster.run_expecting_success(&["activity", "end", "A-1", "--at", "2026-03-01T10:00:00"]);
+    cluster.run_expecting_failure(2, &["activity", "return", "A-1", "--delay", "abroad"]);
+    cluster.run_expecting_failure(1, &["activity", "return", "A-2", "--delay", "elsewhere"]);
+    cluster.run_expecting_success(&["activity", "return", "A-1", "--delay", "elsewhere"]);
+    let shown = cluster.run_for_json(&["activity", "show", "A-1"]);
     assert!(shown["moments"].as_array().expect("a list").iter().any(|moment| moment["delay"] == "away"), "{shown:#}");
 }

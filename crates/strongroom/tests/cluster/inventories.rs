@@ -8,7 +8,7 @@ use std::process::{Command, Output};
 
 use serde_json::{Value, json};
 use strongroom_machine::rules;
-use strongroom_testkit::dock::put;
+use strongroom_testkit::dock::write_file_with_parents;
 use strongroom_testkit::{Cluster, Shape};
 
 use crate::BINARY;
@@ -21,7 +21,7 @@ struct Town(Cluster);
 
 impl Town {
     fn up() -> Self {
-        let town = Self(Cluster::up(BINARY, Shape::three()));
+        let town = Self(Cluster::start_new(BINARY, Shape::three_nodes()));
         for (name, text) in [
             (
                 "ssh",
@@ -33,7 +33,7 @@ printf 'done\ndown\nDo not shut down'; PATH=$PWD/$2:$PATH exec sh -c "$3""#,
             ("dpkg", "echo mock"),
             ("apt-get", "touch installed"),
         ] {
-            script(&town.0.path(&format!("bin/{name}")), text);
+            write_shell_script(&town.0.scratch_path(&format!("bin/{name}")), text);
         }
         let nodes = (1..).zip(MACHINES).map(|(number, at)| format!("{{ address = '{at}', district = 'd{number}' }}"));
         let (root, nodes) = (env!("CARGO_MANIFEST_DIR"), nodes.collect::<Vec<_>>().join(", "));
@@ -42,24 +42,27 @@ printf 'done\ndown\nDo not shut down'; PATH=$PWD/$2:$PATH exec sh -c "$3""#,
              people = [{{ name = 'chen', roles = ['ops'], local = true }}, \
              {{ name = 'wang', roles = ['security'], request = 'wang' }}, \
              {{ name = 'li', roles = ['security'], request = 'li' }}]\n",
-            town.0.path("disk").display()
+            town.0.scratch_path("disk").display()
         );
-        put(&town.0.path("inventory.toml"), inventory.as_bytes());
+        write_file_with_parents(&town.0.scratch_path("inventory.toml"), inventory.as_bytes());
         town
     }
 
-    fn install(&self, machine: &str, version: &str) {
-        script(&self.0.path(&format!("{machine}/strongroom")), &format!("echo 'strongroom {version}'"));
+    fn install_fake_binary(&self, machine: &str, version: &str) {
+        write_shell_script(
+            &self.0.scratch_path(&format!("{machine}/strongroom")),
+            &format!("echo 'strongroom {version}'"),
+        );
     }
 
     /// Runs `cluster upgrade` with a package of this version.
     fn upgrade(&self, version: &str, flags: &str) -> Output {
-        self.pack(version);
+        self.build_deb_package(version);
         self.run(&format!("cluster upgrade inventory.toml s.deb {flags}"))
     }
 
     /// Writes `s.deb`.
-    fn pack(&self, version: &str) {
+    fn build_deb_package(&self, version: &str) {
         let mut control =
             "Package: strongroom\nVersion: 1\nArchitecture: mock\nMaintainer: none\nDescription: none\n".to_owned();
         let mut program = format!("echo 'strongroom {version}'");
@@ -67,27 +70,31 @@ printf 'done\ndown\nDo not shut down'; PATH=$PWD/$2:$PATH exec sh -c "$3""#,
             control += &format!("Strongroom-Version: strongroom {version}\n");
             "exit 1".clone_into(&mut program);
         }
-        script(&self.0.path("tree/usr/bin/strongroom"), &program);
-        put(&self.0.path("tree/DEBIAN/control"), control.as_bytes());
-        let built = Command::new("dpkg-deb").args(["--build", "tree", "s.deb"]).current_dir(self.0.path("")).output();
+        write_shell_script(&self.0.scratch_path("tree/usr/bin/strongroom"), &program);
+        write_file_with_parents(&self.0.scratch_path("tree/DEBIAN/control"), control.as_bytes());
+        let built =
+            Command::new("dpkg-deb").args(["--build", "tree", "s.deb"]).current_dir(self.0.scratch_path("")).output();
         assert!(built.as_ref().is_ok_and(|built| built.status.success()), "{built:?}");
     }
 
     fn run(&self, line: &str) -> Output {
-        let path = format!("{}:{}", self.0.path("bin").display(), std::env::var("PATH").expect("a path"));
-        let mut command = self.0.command(&line.split(' ').collect::<Vec<_>>());
-        command.env("PATH", path).env("XDG_CONFIG_HOME", self.0.path("chen")).current_dir(self.0.path(""));
+        let path = format!("{}:{}", self.0.scratch_path("bin").display(), std::env::var("PATH").expect("a path"));
+        let mut command = self.0.build_command(&line.split(' ').collect::<Vec<_>>());
+        command
+            .env("PATH", path)
+            .env("XDG_CONFIG_HOME", self.0.scratch_path("chen"))
+            .current_dir(self.0.scratch_path(""));
         command.output().expect("runs")
     }
 }
 
-fn script(path: &Path, text: &str) {
-    put(path, format!("#!/bin/sh\n{text}\n").as_bytes());
+fn write_shell_script(path: &Path, text: &str) {
+    write_file_with_parents(path, format!("#!/bin/sh\n{text}\n").as_bytes());
     fs::set_permissions(path, fs::Permissions::from_mode(0o755)).expect("makes it a program");
 }
 
 #[track_caller]
-fn fails(output: &Output, words: &str) {
+fn assert_failed_with(output: &Output, words: &str) {
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.code() == Some(1) && said.contains(words), "{words}: {said}");
 }
@@ -97,21 +104,22 @@ fn a_bundle_goes_to_bare_machines_and_only_if_it_is_whole_and_of_this_build() {
     let town = Town::up();
     let (number, commit) = (env!("CARGO_PKG_VERSION"), env!("STRONGROOM_COMMIT"));
     let own = format!("{number} (commit {commit}, data version 3, rules version {})", rules::NEWEST);
-    let file = town.0.path("bundle/strongroom_1_mock.deb");
+    let file = town.0.scratch_path("bundle/strongroom_1_mock.deb");
     let bundle = |version: &str| {
-        town.pack(version);
-        put(&file, &fs::read(town.0.path("s.deb")).expect("reads"));
-        let listed = Command::new("sha256sum").arg("strongroom_1_mock.deb").current_dir(town.0.path("bundle")).output();
-        put(&town.0.path("bundle/SHA256SUMS"), &listed.expect("runs").stdout);
+        town.build_deb_package(version);
+        write_file_with_parents(&file, &fs::read(town.0.scratch_path("s.deb")).expect("reads"));
+        let listed =
+            Command::new("sha256sum").arg("strongroom_1_mock.deb").current_dir(town.0.scratch_path("bundle")).output();
+        write_file_with_parents(&town.0.scratch_path("bundle/SHA256SUMS"), &listed.expect("runs").stdout);
     };
     // A developer's PATH may hold the program, which the bare machine must not find.
     let bare = r#"while [ "$1" != -- ]; do shift; done; PATH=$PWD/$2:$PWD/bin:/usr/bin:/bin exec sh -c "$3""#;
-    script(&town.0.path("bin/ssh"), bare);
-    MACHINES[..2].iter().for_each(|machine| town.install(machine, &own));
+    write_shell_script(&town.0.scratch_path("bin/ssh"), bare);
+    MACHINES[..2].iter().for_each(|machine| town.install_fake_binary(machine, &own));
     let deploy = |flags: &str| town.run(&format!("cluster deploy inventory.toml --to new --bundle bundle {flags}"));
 
     bundle("99.0.0");
-    fails(&deploy("--yes"), "the bundle has version 99.0.0");
+    assert_failed_with(&deploy("--yes"), "the bundle has version 99.0.0");
     bundle(&own);
     let planned = deploy("--dry-run --output json");
     let plan: Value = serde_json::from_slice(&planned.stdout).unwrap_or_else(|_| panic!("{planned:?}"));
@@ -119,38 +127,44 @@ fn a_bundle_goes_to_bare_machines_and_only_if_it_is_whole_and_of_this_build() {
     let rest = &plan.as_array().expect("steps")[1..];
     let names: Vec<_> = rest.iter().map(|step| step["name"].as_str().expect("a name")).collect();
     assert_eq!(names, [&MACHINES[..], &["chen", "wang", "li"]].concat());
-    assert!(rest.iter().all(|step| step["packages"] == json!([])) && !town.0.path("new").exists(), "{plan}");
-    script(&town.0.path(&format!("{}/dpkg", MACHINES[2])), "echo arm64");
-    fails(&deploy("--yes"), "strongroom*_arm64.deb");
-    fails(&town.run("cluster upgrade inventory.toml bundle --yes"), "strongroom*_arm64.deb");
-    fs::remove_file(town.0.path(&format!("{}/dpkg", MACHINES[2]))).expect("removes");
-    put(&file, b"damaged on its way");
-    fails(&deploy("--yes"), "does not have the checksum");
-    assert!(!town.0.path("installed").exists(), "nothing is installed from a refused bundle");
+    assert!(rest.iter().all(|step| step["packages"] == json!([])) && !town.0.scratch_path("new").exists(), "{plan}");
+    write_shell_script(&town.0.scratch_path(&format!("{}/dpkg", MACHINES[2])), "echo arm64");
+    assert_failed_with(&deploy("--yes"), "strongroom*_arm64.deb");
+    assert_failed_with(&town.run("cluster upgrade inventory.toml bundle --yes"), "strongroom*_arm64.deb");
+    fs::remove_file(town.0.scratch_path(&format!("{}/dpkg", MACHINES[2]))).expect("removes");
+    write_file_with_parents(&file, b"damaged on its way");
+    assert_failed_with(&deploy("--yes"), "does not have the checksum");
+    assert!(!town.0.scratch_path("installed").exists(), "nothing is installed from a refused bundle");
 
     // This `apt-get` installs no program, and the survey notices.
     bundle(&own);
-    fails(&deploy("--yes"), "strongroom is not installed");
-    assert!(town.0.path("installed").exists());
+    assert_failed_with(&deploy("--yes"), "strongroom is not installed");
+    assert!(town.0.scratch_path("installed").exists());
 }
 
 #[test]
 fn an_upgrade_restarts_a_node_that_the_cluster_knows_by_another_address() {
     let town = Town::up();
     let later = format!("99.0.0 (commit 1111111, data version 3, rules version {})", rules::NEWEST);
-    town.install(MACHINES[1], EARLIER[1]);
-    town.install("new", &later);
-    script(&town.0.path("bin/apt-get"), &format!("cp new/strongroom {}/", MACHINES[1]));
-    script(&town.0.path("bin/systemctl"), r#"[ "$1" != restart ] || touch restarted; [ -e restarted ]"#);
-    let marker = fs::read(town.0.file("nodes/n2/disk0/strongroom-disk.cbor")).expect("reads");
-    put(&town.0.path("disk/strongroom-disk.cbor"), &marker);
+    town.install_fake_binary(MACHINES[1], EARLIER[1]);
+    town.install_fake_binary("new", &later);
+    write_shell_script(&town.0.scratch_path("bin/apt-get"), &format!("cp new/strongroom {}/", MACHINES[1]));
+    write_shell_script(
+        &town.0.scratch_path("bin/systemctl"),
+        r#"[ "$1" != restart ] || touch restarted; [ -e restarted ]"#,
+    );
+    let marker = fs::read(town.0.file_path("nodes/n2/disk0/strongroom-disk.cbor")).expect("reads");
+    write_file_with_parents(&town.0.scratch_path("disk/strongroom-disk.cbor"), &marker);
     // With another number it is a new node that has n2's disk.
     for (number, is_known) in [(9, false), (2, true)] {
-        put(&town.0.path("strongroom/node.toml"), format!("node-id = {number}\n").as_bytes());
+        write_file_with_parents(
+            &town.0.scratch_path("strongroom/node.toml"),
+            format!("node-id = {number}\n").as_bytes(),
+        );
         let done = town.upgrade(&later, "--district d2 --yes");
         let said = String::from_utf8_lossy(&done.stderr);
         assert!(done.status.success() && said.contains("has not joined") != is_known, "{said}");
-        assert_eq!(town.0.path("restarted").exists(), is_known);
+        assert_eq!(town.0.scratch_path("restarted").exists(), is_known);
     }
 }
 
@@ -158,7 +172,7 @@ fn an_upgrade_restarts_a_node_that_the_cluster_knows_by_another_address() {
 fn an_upgrade_begins_with_the_duties_of_this_cluster() {
     let town = Town::up();
     let newer = format!("99.0.0 (commit 2222222, data version 3, rules version {})", rules::NEWEST + 1);
-    MACHINES.iter().for_each(|machine| town.install(machine, EARLIER[1]));
+    MACHINES.iter().for_each(|machine| town.install_fake_binary(machine, EARLIER[1]));
     let duties = |flags: &str| {
         let planned = town.upgrade(&newer, &format!("--dry-run --output json{flags}"));
         let plan: Value = serde_json::from_slice(&planned.stdout).unwrap_or_else(|_| panic!("{planned:?}"));
@@ -182,7 +196,7 @@ fn an_upgrade_begins_with_the_duties_of_this_cluster() {
         chinese.contains("- 系统管理员：请将新版本与备份一并保存") && chinese.contains("是否适用未知"),
         "{chinese}"
     );
-    let records = town.0.json(&["ledger", "records", "--limit", "1000"]);
+    let records = town.0.run_for_json(&["ledger", "records", "--limit", "1000"]);
     let is_refusal = |record: &&Value| record["result"] != "done";
     assert_eq!(records.as_array().expect("a list").iter().find(is_refusal), None);
 }
@@ -194,32 +208,35 @@ fn another_build_is_not_deployed_to_and_an_earlier_one_is_installed_only_on_requ
     let (number, commit) = (env!("CARGO_PKG_VERSION"), env!("STRONGROOM_COMMIT"));
     let (own, sibling, later) = (build(number, commit), build(number, "0000000"), build("99.0.0", "1111111"));
     let deploy = "cluster deploy inventory.toml --to new --dry-run";
-    MACHINES.iter().for_each(|machine| town.install(machine, &own));
+    MACHINES.iter().for_each(|machine| town.install_fake_binary(machine, &own));
     let planned = town.run(deploy);
     assert!(planned.status.success(), "{planned:?}");
     for other in EARLIER.into_iter().chain([&*sibling]) {
-        town.install(MACHINES[1], other);
-        fails(&town.run(deploy), &format!("it has version {other}, and this machine has {own}"));
+        town.install_fake_binary(MACHINES[1], other);
+        assert_failed_with(&town.run(deploy), &format!("it has version {other}, and this machine has {own}"));
     }
 
     for earlier in EARLIER {
-        MACHINES.iter().for_each(|machine| town.install(machine, earlier));
-        fails(&town.upgrade(earlier, "--yes --allow-downgrade"), "no node would start");
+        MACHINES.iter().for_each(|machine| town.install_fake_binary(machine, earlier));
+        assert_failed_with(&town.upgrade(earlier, "--yes --allow-downgrade"), "no node would start");
     }
-    town.install(MACHINES[1], &sibling);
-    town.install(MACHINES[2], &later);
-    fails(&town.upgrade(&own, "--yes"), &format!("earlier than {later} on {}", MACHINES[2]));
-    fails(&town.upgrade("next", "--yes"), "s.deb is not a complete package");
+    town.install_fake_binary(MACHINES[1], &sibling);
+    town.install_fake_binary(MACHINES[2], &later);
+    assert_failed_with(&town.upgrade(&own, "--yes"), &format!("earlier than {later} on {}", MACHINES[2]));
+    assert_failed_with(&town.upgrade("next", "--yes"), "s.deb is not a complete package");
     assert!(town.upgrade(&later, "--dry-run").status.success());
-    let whole = fs::read(town.0.path("s.deb")).expect("reads");
+    let whole = fs::read(town.0.scratch_path("s.deb")).expect("reads");
     for cut in [&whole[..whole.len() - 40], b"no package"] {
-        put(&town.0.path("cut.deb"), cut);
-        fails(&town.run("cluster upgrade inventory.toml cut.deb --yes"), "cut.deb is not a complete package");
+        write_file_with_parents(&town.0.scratch_path("cut.deb"), cut);
+        assert_failed_with(
+            &town.run("cluster upgrade inventory.toml cut.deb --yes"),
+            "cut.deb is not a complete package",
+        );
     }
-    script(&town.0.path("bin/dpkg"), "echo another");
-    fails(&town.upgrade(&later, "--yes"), "that machine's processor");
-    script(&town.0.path("bin/dpkg"), "echo mock");
-    assert!(!town.0.path("installed").exists(), "a refused package is not installed");
+    write_shell_script(&town.0.scratch_path("bin/dpkg"), "echo another");
+    assert_failed_with(&town.upgrade(&later, "--yes"), "that machine's processor");
+    write_shell_script(&town.0.scratch_path("bin/dpkg"), "echo mock");
+    assert!(!town.0.scratch_path("installed").exists(), "a refused package is not installed");
     let planned = town.upgrade(&own, "--allow-downgrade --dry-run --output json");
     let plan: Value = serde_json::from_slice(&planned.stdout).unwrap_or_else(|_| panic!("{planned:?}"));
     assert_eq!(plan["steps"][2], json!({ "machine": MACHINES[2], "from": later, "to": own }));
@@ -231,35 +248,35 @@ fn another_build_is_not_deployed_to_and_an_earlier_one_is_installed_only_on_requ
     let said = String::from_utf8_lossy(&done.stderr);
     assert!(done.status.success() && said.matches("has not joined").count() == 2, "{said}");
     assert_eq!(serde_json::from_slice::<Value>(&done.stdout).expect("JSON")["machines"], json!(MACHINES[1..]));
-    fs::remove_file(town.0.path("installed")).expect("they got the package");
+    fs::remove_file(town.0.scratch_path("installed")).expect("they got the package");
     assert_eq!(town.upgrade(&later, "--district d9").status.code(), Some(2));
     let newer = format!("99.0.0 (commit 2222222, data version 3, rules version {})", rules::NEWEST + 1);
     for (flags, is_held) in [("--district d2 --dry-run", false), ("--district d2 --yes", true)] {
         assert!(town.upgrade(&newer, flags).status.success());
-        assert_eq!(town.0.json(&["cluster", "rules"])["held"], is_held, "{flags}");
+        assert_eq!(town.0.run_for_json(&["cluster", "rules"])["held"], is_held, "{flags}");
     }
-    fs::remove_file(town.0.path("installed")).expect("it got the package");
+    fs::remove_file(town.0.scratch_path("installed")).expect("it got the package");
 
-    put(&town.0.path("127.0.0.2/off"), b"");
+    write_file_with_parents(&town.0.scratch_path("127.0.0.2/off"), b"");
     let planned = town.upgrade(&later, "--dry-run --output json");
-    fails(&planned, "left out");
+    assert_failed_with(&planned, "left out");
     assert_eq!(
         serde_json::from_slice::<Value>(&planned.stdout).expect("JSON")["machines"],
         json!([MACHINES[0], MACHINES[2]])
     );
-    fs::remove_file(town.0.path("127.0.0.2/off")).expect("removes");
+    fs::remove_file(town.0.scratch_path("127.0.0.2/off")).expect("removes");
 
     // Whatever a login prints, a node that runs and cannot be spared stays as it is.
-    script(&town.0.path("bin/systemctl"), "true");
-    fails(&town.upgrade(&later, "--yes"), "was not restarted");
-    assert!(!town.0.path("installed").exists());
-    script(&town.0.path("bin/systemctl"), r#"[ "$1" = restart ]"#);
+    write_shell_script(&town.0.scratch_path("bin/systemctl"), "true");
+    assert_failed_with(&town.upgrade(&later, "--yes"), "was not restarted");
+    assert!(!town.0.scratch_path("installed").exists());
+    write_shell_script(&town.0.scratch_path("bin/systemctl"), r#"[ "$1" = restart ]"#);
 
     // This `apt-get` leaves the old program in place.
-    fails(&town.upgrade(&later, "--yes"), &format!("on {} does not print {later}", MACHINES[0]));
-    assert!(town.0.path("installed").exists());
+    assert_failed_with(&town.upgrade(&later, "--yes"), &format!("on {} does not print {later}", MACHINES[0]));
+    assert!(town.0.scratch_path("installed").exists());
 
-    town.0.on("kill", &["n1", "n2", "n3"]);
+    town.0.run_dev_verb_on_nodes("kill", &["n1", "n2", "n3"]);
     let planned = town.upgrade(EARLIER[1], "--allow-downgrade --dry-run");
     let said = String::from_utf8_lossy(&planned.stderr);
     assert!(planned.status.success() && said.contains("unknown whether"), "a cluster that is down can go back: {said}");

@@ -4,5 +4,5 @@ use crate::python_client;
 
 #[test]
 fn the_java_library_does_its_jobs_and_passes_the_table_of_faults() {
-    python_client::play("java");
+    python_client::build_and_test_client("java");
 }

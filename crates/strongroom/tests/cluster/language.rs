@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use strongroom_testkit::chinese::english_in;
-use strongroom_testkit::{Cluster, Shape, bytes};
+use strongroom_testkit::chinese::find_first_english_word;
+use strongroom_testkit::{Cluster, Shape, seeded_random_bytes};
 
 use crate::BINARY;
 
@@ -14,18 +14,18 @@ const NAMES: &str = "recorder station custodian unit-head legal archivist approv
 #[test]
 fn nothing_english_is_said_to_who_reads_chinese() {
     let shape = Shape { nodes: 3, districts: 3, scheme: "1+1", ..Shape::default() };
-    let cluster = Cluster::up(BINARY, shape);
-    let (file, ingested) = cluster.ingest_bytes("a.mp4", &bytes(30_000, 1));
+    let cluster = Cluster::start_new(BINARY, shape);
+    let (file, ingested) = cluster.ingest_bytes("a.mp4", &seeded_random_bytes(30_000, 1));
     let item = ingested["item"].as_str().expect("an item").to_owned();
-    let (file, copy) = (file.display().to_string(), cluster.path("copy").display().to_string());
-    let unknown = cluster.path("b.mp4");
-    fs::write(&unknown, bytes(20_000, 2)).expect("writes");
+    let (file, copy) = (file.display().to_string(), cluster.scratch_path("copy").display().to_string());
+    let unknown = cluster.scratch_path("b.mp4");
+    fs::write(&unknown, seeded_random_bytes(20_000, 2)).expect("writes");
     let unknown = unknown.display().to_string();
     let say = |code: i32, words: &[&str]| {
         let output = cluster.run(&[&["--lang", "zh"], words].concat());
         let told = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).expect("UTF-8")).concat();
         assert_eq!(output.status.code(), Some(code), "{words:?}: {told}");
-        assert_eq!(english_in(&told, NAMES), None, "{words:?}: {told}");
+        assert_eq!(find_first_english_word(&told, NAMES), None, "{words:?}: {told}");
         told
     };
 
@@ -40,8 +40,12 @@ fn nothing_english_is_said_to_who_reads_chinese() {
     }
     say(1, &["item", "show", &"01".repeat(16)]);
     assert!(say(2, &["item", "show", "没有.mp4"]).contains("没有名为“没有.mp4”的"));
-    let sha256 = cluster.json(&["item", "show", &item])["sha256"].as_str().expect("a digest").to_owned();
+    let sha256 = cluster.run_for_json(&["item", "show", &item])["sha256"].as_str().expect("a digest").to_owned();
     assert!(say(0, &["item", "find", &sha256]).contains(&item));
+    assert!(say(2, &["item", "label", &item, "party=甲", "当事人=乙"]).contains("重复填写"));
+    say(0, &["item", "label", &item, "当事人=鑫禾商行", "content=占道经营"]);
+    assert!(say(0, &["item", "list"]).contains("鑫禾商行 · 占道经营"));
+    assert!(say(0, &["item", "explain", &item]).contains("合规时钟留出的余量"));
     say(3, &["item", "delete", &item]);
     say(2, &["item", "restrict", &item, "--kind", "x", "--reason", "核实"]);
     say(0, &["item", "extend", &item, "--until", "2090-01-01T00:00:00", "--reason", "诉讼"]);
@@ -49,6 +53,9 @@ fn nothing_english_is_said_to_who_reads_chinese() {
 
     let told = say(0, &["request", "submit", "--act", "copy", "--item", &item, "--reason", "办案"]);
     assert!(told.contains("待审批") && told.contains("主管领导或局主要负责人审批"), "{told}");
+    assert!(told.contains("鑫禾商行 · 占道经营"), "{told}");
+    let again = say(0, &["request", "submit", "--act", "copy", "--item", &item, "--reason", "办案"]);
+    assert!(again.contains("REQ-1 的内容与此相同"), "{again}");
     say(3, &["--as", "archivist", "copy-out", "REQ-1", "--to", &copy]);
     say(3, &["--as", "legal", "request", "approve", "REQ-1"]);
     say(0, &["--as", "head", "request", "approve", "REQ-1"]);
@@ -73,9 +80,9 @@ fn nothing_english_is_said_to_who_reads_chinese() {
     say(0, &["request", "submit", "--help"]);
 
     let (_, others) = cluster.leader_and_others();
-    cluster.on("kill", &others.iter().map(String::as_str).collect::<Vec<_>>());
+    cluster.run_dev_verb_on_nodes("kill", &others.iter().map(String::as_str).collect::<Vec<_>>());
     say(1, &["item", "list"]);
-    cluster.on("kill", &cluster.names().iter().map(String::as_str).collect::<Vec<_>>());
+    cluster.run_dev_verb_on_nodes("kill", &cluster.node_names().iter().map(String::as_str).collect::<Vec<_>>());
     let told = say(1, &["item", "list"]);
     assert!(told.contains("对方拒绝连接"), "{told}");
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
-use strongroom_testkit::{Cluster, Relay, Shape, Uplink, bytes};
+use strongroom_testkit::{Cluster, Relay, Shape, Uplink, seeded_random_bytes};
 
 use crate::BINARY;
 
@@ -16,67 +16,67 @@ const MIB: usize = 1 << 20;
 /// Nothing here takes longer unless it is broken.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-fn cluster() -> Cluster {
-    Cluster::up(BINARY, Shape { nodes: 3, ..Shape::default() })
+fn start_cluster() -> Cluster {
+    Cluster::start_new(BINARY, Shape { nodes: 3, ..Shape::default() })
 }
 
-fn relay(cluster: &Cluster, link: Uplink) -> Relay {
-    let status = cluster.json(&["dev", "status", "--dir", &cluster.dir()]);
+fn start_relay(cluster: &Cluster, link: Uplink) -> Relay {
+    let status = cluster.run_for_json(&["dev", "status", "--dir", &cluster.dir()]);
     let node: SocketAddr = status["nodes"][0]["client"].as_str().expect("an address").parse().expect("an address");
-    Relay::to(node, link)
+    Relay::start_for_node(node, link)
 }
 
 /// Ingests through a relay, and checks that the receipt is of these bytes.
 fn ingest(cluster: &Cluster, relay: &Relay, name: &str, content: &[u8]) -> Value {
-    let context = cluster.context_at(name, &[relay.address().to_string()]);
-    let file = cluster.path(name);
+    let context = cluster.write_context_for_addresses(name, &[relay.address().to_string()]);
+    let file = cluster.scratch_path(name);
     fs::write(&file, content).expect("writes");
     let file = file.to_str().expect("UTF-8");
     let times = ["--recorded-start", "2026-03-01T09:30:00+08:00", "--recorded-end", "2026-03-01T09:31:00"];
     let words = [&["ingest", file, "--device", "D1", "--unit", "U1", "--output", "json"], &times[..]].concat();
-    let output = cluster.run_in(&context, &words);
+    let output = cluster.run_with_context(&context, &words);
     assert!(output.status.success(), "{name}: {}", String::from_utf8_lossy(&output.stderr));
-    cluster.done(&["verify", file]);
+    cluster.run_expecting_success(&["verify", file]);
     serde_json::from_slice::<Value>(&output.stdout).expect("JSON")[0].clone()
 }
 
 #[test]
 fn an_original_gets_through_a_link_that_breaks_again_and_again() {
-    let cluster = cluster();
-    let content = bytes(40 * MIB + 5, 1);
+    let cluster = start_cluster();
+    let content = seeded_random_bytes(40 * MIB + 5, 1);
     // What a link of 2 MB/s carries in three seconds: between one chunk and two.
     let link = Uplink { bytes_per_second: 50_000_000, breaks_after_bytes: 6_000_000 };
-    let breaks = relay(&cluster, link);
+    let breaks = start_relay(&cluster, link);
     let item = ingest(&cluster, &breaks, "often", &content);
-    assert!(breaks.connections() > 6, "nothing broke: {breaks:?}");
-    let (carried, size) = (breaks.carried_bytes(), content.len() as u64);
+    assert!(breaks.connection_count() > 6, "nothing broke: {breaks:?}");
+    let (carried, size) = (breaks.bytes_sent_to_node(), content.len() as u64);
     assert!(carried * 10 <= size * 13, "{carried} bytes were sent for {size}");
-    let copy = cluster.copy_out(item["item"].as_str().expect("an item"), "copy");
+    let copy = cluster.request_approve_and_copy_out(item["item"].as_str().expect("an item"), "copy");
     assert!(fs::read(copy).expect("reads") == content);
 
     // Less than a chunk comes through at a time.
-    let breaks = relay(&cluster, Uplink { breaks_after_bytes: 1_500_000, ..link });
+    let breaks = start_relay(&cluster, Uplink { breaks_after_bytes: 1_500_000, ..link });
     ingest(&cluster, &breaks, "sooner", &content[..9 * MIB]);
-    assert!(breaks.connections() > 6, "nothing broke: {breaks:?}");
+    assert!(breaks.connection_count() > 6, "nothing broke: {breaks:?}");
 
     // For stations that are far away, a node lets more be on its way.
     assert_eq!(window_bytes(&cluster, &breaks), 1 << 20);
-    let config = cluster.file("nodes/n1/node.toml");
-    cluster.on("stop", &["n1"]);
+    let config = cluster.file_path("nodes/n1/node.toml");
+    cluster.run_dev_verb_on_nodes("stop", &["n1"]);
     let rest = fs::read_to_string(&config).expect("reads");
     fs::write(&config, format!("upload-window = \"8MiB\"\n{rest}")).expect("writes");
-    cluster.on("start", &["n1"]);
+    cluster.run_dev_verb_on_nodes("start", &["n1"]);
     assert_eq!(window_bytes(&cluster, &breaks), 8 << 20);
-    ingest(&cluster, &relay(&cluster, link), "far", &content[..10 * MIB]);
+    ingest(&cluster, &start_relay(&cluster, link), "far", &content[..10 * MIB]);
 }
 
 /// What a node lets one stream have on its way, by its HTTP/2 settings.
 fn window_bytes(cluster: &Cluster, relay: &Relay) -> u32 {
     const INITIAL_WINDOW_SIZE: [u8; 2] = [0, 4];
-    let file = |kind: &str| cluster.file(&format!("identities/station.{kind}"));
+    let file = |kind: &str| cluster.file_path(&format!("identities/station.{kind}"));
     let own = CertificateFiles::open(&file("pem"), &file("key")).expect("a certificate and its key");
-    let authority = TrustedAuthority::from_file(&cluster.file("pki/client-ca.pem")).expect("an authority");
-    let config = tls::client(own, &authority, TlsTime::system()).expect("a client");
+    let authority = TrustedAuthority::from_file(&cluster.file_path("pki/client-ca.pem")).expect("an authority");
+    let config = tls::client_config(own, &authority, TlsTime::system()).expect("a client");
     let client = rustls::ClientConnection::new(config, relay.address().ip().into()).expect("a client");
     let socket = TcpStream::connect(relay.address()).expect("connects");
     socket.set_read_timeout(Some(TIMEOUT)).expect("a deadline");
@@ -92,12 +92,12 @@ fn window_bytes(cluster: &Cluster, relay: &Relay) -> u32 {
 
 #[test]
 fn a_slow_link_that_carries_steadily_is_not_broken() {
-    let cluster = cluster();
+    let cluster = start_cluster();
     // What is under way takes longer than a dead machine of the same site is waited for.
-    let slow = relay(&cluster, Uplink { bytes_per_second: 130_000, breaks_after_bytes: u64::MAX });
-    ingest(&cluster, &slow, "slowly", &bytes(2 * MIB, 2));
+    let slow = start_relay(&cluster, Uplink { bytes_per_second: 130_000, breaks_after_bytes: u64::MAX });
+    ingest(&cluster, &slow, "slowly", &seeded_random_bytes(2 * MIB, 2));
     // One for calls, one for footage.
-    assert_eq!(slow.connections(), 2);
+    assert_eq!(slow.connection_count(), 2);
 }
 
 /// `strongroom view`, which ends with the value.
@@ -109,14 +109,15 @@ struct Player {
 impl Player {
     fn open(cluster: &Cluster, item: &str) -> Self {
         let words = ["--as", "legal", "view", item, "--reason", "日常检查"];
-        let mut view = cluster.command(&words).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("starts");
+        let mut view =
+            cluster.build_command(&words).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("starts");
         let mut address = String::new();
         BufReader::new(view.stdout.take().expect("piped")).read_line(&mut address).expect("an address");
         Self { view, address: address.trim().to_owned() }
     }
 
     /// Asks for bytes as players do: everything from a position on.
-    fn ask(&self, from: usize) -> BufReader<TcpStream> {
+    fn request_bytes_from(&self, from: usize) -> BufReader<TcpStream> {
         let (host, path) = self.address.strip_prefix("http://").and_then(|rest| rest.split_once('/')).expect("a URL");
         let mut stream = TcpStream::connect(host).expect("connects");
         stream.set_read_timeout(Some(TIMEOUT)).expect("a deadline");
@@ -147,7 +148,7 @@ impl Drop for Player {
     }
 }
 
-fn read(from: &mut impl Read, length: usize) -> Vec<u8> {
+fn read_exact_bytes(from: &mut impl Read, length: usize) -> Vec<u8> {
     let mut bytes = vec![0; length];
     from.read_exact(&mut bytes).expect("the rest");
     bytes
@@ -155,29 +156,29 @@ fn read(from: &mut impl Read, length: usize) -> Vec<u8> {
 
 #[test]
 fn a_player_goes_on_where_it_is_when_its_node_dies_and_when_it_seeks() {
-    let cluster = cluster();
-    let content = bytes(48 * MIB, 3);
+    let cluster = start_cluster();
+    let content = seeded_random_bytes(48 * MIB, 3);
     let (_, item) = cluster.ingest_bytes("clip.mp4", &content);
     let player = Player::open(&cluster, item["item"].as_str().expect("an item"));
-    let mut playing = player.ask(0);
-    assert!(read(&mut playing, MIB) == content[..MIB]);
+    let mut playing = player.request_bytes_from(0);
+    assert!(read_exact_bytes(&mut playing, MIB) == content[..MIB]);
     // It stands still meanwhile: more is under way than it has taken, and much less than there is.
     let serving = first_node(&cluster);
-    cluster.on("kill", &[&serving]);
-    assert!(read(&mut playing, 47 * MIB) == content[MIB..], "it went on elsewhere");
-    let mut seeking = player.ask(30 * MIB + 7);
-    assert!(read(&mut seeking, 100) == content[30 * MIB + 7..][..100]);
-    let mut end = player.ask(content.len() - 5);
-    assert!(read(&mut end, 5) == content[content.len() - 5..]);
+    cluster.run_dev_verb_on_nodes("kill", &[&serving]);
+    assert!(read_exact_bytes(&mut playing, 47 * MIB) == content[MIB..], "it went on elsewhere");
+    let mut seeking = player.request_bytes_from(30 * MIB + 7);
+    assert!(read_exact_bytes(&mut seeking, 100) == content[30 * MIB + 7..][..100]);
+    let mut end = player.request_bytes_from(content.len() - 5);
+    assert!(read_exact_bytes(&mut end, 5) == content[content.len() - 5..]);
     // Paused players do not keep the session from being ended.
     assert!(player.close());
 }
 
 /// The node that a client asks first.
 fn first_node(cluster: &Cluster) -> String {
-    let context = fs::read_to_string(cluster.file("context.toml")).expect("reads");
+    let context = fs::read_to_string(cluster.file_path("context.toml")).expect("reads");
     let first = context.lines().find(|line| line.starts_with("endpoints")).and_then(|line| line.split('"').nth(1));
-    let status = cluster.json(&["dev", "status", "--dir", &cluster.dir()]);
+    let status = cluster.run_for_json(&["dev", "status", "--dir", &cluster.dir()]);
     let nodes = status["nodes"].as_array().expect("nodes");
     let node = nodes.iter().find(|node| node["client"].as_str() == first).expect("the first node");
     node["name"].as_str().expect("a name").to_owned()

@@ -16,7 +16,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
-use strongroom_testkit::{Cluster, Shape, Shim, bytes};
+use strongroom_testkit::{Cluster, Shape, Shim, seeded_random_bytes};
 
 use crate::BINARY;
 
@@ -27,29 +27,29 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The limits are those of one node. With this scheme every read and write still crosses the network.
-fn up() -> (Cluster, Shim) {
-    up_as(Shape { scheme: "2+1", ..Shape::three() })
+fn start_cluster_with_shim() -> (Cluster, Shim) {
+    start_shape_with_shim(Shape { scheme: "2+1", ..Shape::three_nodes() })
 }
 
-fn up_as(shape: Shape) -> (Cluster, Shim) {
+fn start_shape_with_shim(shape: Shape) -> (Cluster, Shim) {
     let folder = tempfile::tempdir().expect("a folder");
     let shim = Shim::new(&folder.path().join("shim"), &folder.path().join("cluster/nodes"));
-    let cluster = Cluster::up_in(folder, BINARY, shape, shim.environment(Some("node run")));
+    let cluster = Cluster::start_in_folder(folder, BINARY, shape, shim.environment_variables(Some("node run")));
     (cluster, shim)
 }
 
 fn start_ingest(cluster: &Cluster, name: &str, content: &[u8]) -> (PathBuf, Child) {
-    let file = cluster.path(name);
+    let file = cluster.scratch_path(name);
     fs::write(&file, content).expect("writes");
     let words = ["ingest", file.to_str().expect("UTF-8"), "--device", "D1", "--unit", "U1", "--output", "json"];
     let times = ["--recorded-start", "2026-03-01T09:30:00+08:00", "--recorded-end", "2026-03-01T09:31:00+08:00"];
-    let mut command = cluster.command(&[&words[..], &times].concat());
+    let mut command = cluster.build_command(&[&words[..], &times].concat());
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("a client starts");
     (file, child)
 }
 
 /// The item of a client that must come to its end by itself.
-fn finish(mut client: Child) -> Value {
+fn wait_for_ingested_item(mut client: Child) -> Value {
     let start = Instant::now();
     while client.try_wait().expect("asks").is_none() {
         if start.elapsed() > TIMEOUT {
@@ -63,8 +63,8 @@ fn finish(mut client: Child) -> Value {
     serde_json::from_slice::<Value>(&output.stdout).expect("JSON")[0].clone()
 }
 
-fn comes_back(cluster: &Cluster, item: &Value, file: &Path, to: &str) {
-    let copy = cluster.copy_out(item["item"].as_str().expect("an item"), to);
+fn assert_copy_matches(cluster: &Cluster, item: &Value, file: &Path, to: &str) {
+    let copy = cluster.request_approve_and_copy_out(item["item"].as_str().expect("an item"), to);
     assert!(fs::read(copy).expect("reads") == fs::read(file).expect("reads"), "{}", file.display());
 }
 
@@ -74,41 +74,41 @@ fn signal(name: &str, pid: &str) {
 }
 
 /// Every node is the process that it was, and has never used more memory than it may.
-fn memory_is_bounded(cluster: &Cluster, pids: &[String]) {
+fn assert_memory_bounded(cluster: &Cluster, pids: &[String]) {
     assert_eq!(pids_of(cluster), pids, "a node was started again");
     for pid in pids {
-        let kib = memory_kib(pid, "VmHWM:");
+        let kib = proc_status_kib(pid, "VmHWM:");
         assert!(kib < NODE_MEMORY_KIB_MAX, "a node used {kib} KiB");
     }
 }
 
 /// What the system says of a node's memory under this name.
-fn memory_kib(pid: &str, name: &str) -> u64 {
+fn proc_status_kib(pid: &str, name: &str) -> u64 {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).expect("the node runs");
     let line = status.lines().find(|line| line.starts_with(name)).expect("a line of that name");
     line.split_whitespace().nth(1).expect("a number").parse().expect("a number")
 }
 
 fn pids_of(cluster: &Cluster) -> Vec<String> {
-    let pid = |name: String| fs::read_to_string(cluster.file(&format!("nodes/{name}/pid"))).expect("a pid file");
-    cluster.names().into_iter().map(|name| pid(name).trim().to_owned()).collect()
+    let pid = |name: String| fs::read_to_string(cluster.file_path(&format!("nodes/{name}/pid"))).expect("a pid file");
+    cluster.node_names().into_iter().map(|name| pid(name).trim().to_owned()).collect()
 }
 
 /// The client port of each node.
 fn addresses(cluster: &Cluster) -> Vec<String> {
-    let status = cluster.json(&["dev", "status", "--dir", &cluster.dir()]);
+    let status = cluster.run_for_json(&["dev", "status", "--dir", &cluster.dir()]);
     let address = |node: &Value| node["client"].as_str().expect("an address").to_owned();
     status["nodes"].as_array().expect("nodes").iter().map(address).collect()
 }
 
 #[test]
 fn connections_and_clients_that_go_wrong_take_nothing_from_the_others() {
-    let (cluster, _shim) = up();
+    let (cluster, _shim) = start_cluster_with_shim();
     let pids = pids_of(&cluster);
     let addresses = addresses(&cluster);
 
     // Connections that say nothing, a word, or a megabyte of nonsense, and stay as long as they are let.
-    let nonsense = bytes(MIB, 5);
+    let nonsense = seeded_random_bytes(MIB, 5);
     let mut connections = Vec::new();
     for number in 0..100 * addresses.len() {
         let Ok(mut stream) = TcpStream::connect(&addresses[number % addresses.len()]) else { continue };
@@ -124,7 +124,7 @@ fn connections_and_clients_that_go_wrong_take_nothing_from_the_others() {
     assert!(connections.len() > 50 * addresses.len(), "hardly anything was connected");
 
     // Clients that end, and clients that stand still, in the middle of what they send.
-    let long = bytes(48 * MIB, 6);
+    let long = seeded_random_bytes(48 * MIB, 6);
     let mut stalled = Vec::new();
     for number in 0..12 {
         let (_, client) = start_ingest(&cluster, &format!("stopped-{number}"), &[&long[..], &[number]].concat());
@@ -139,8 +139,9 @@ fn connections_and_clients_that_go_wrong_take_nothing_from_the_others() {
         }
     }
     for number in 0..3 {
-        let (file, client) = start_ingest(&cluster, &format!("other-{number}"), &bytes(9 * MIB, 20 + number));
-        comes_back(&cluster, &finish(client), &file, &format!("other-copy-{number}"));
+        let (file, client) =
+            start_ingest(&cluster, &format!("other-{number}"), &seeded_random_bytes(9 * MIB, 20 + number));
+        assert_copy_matches(&cluster, &wait_for_ingested_item(client), &file, &format!("other-copy-{number}"));
     }
     for client in &mut stalled {
         if client.try_wait().expect("asks").is_none() {
@@ -148,13 +149,13 @@ fn connections_and_clients_that_go_wrong_take_nothing_from_the_others() {
         }
     }
     let (ended, going_on): (Vec<_>, Vec<_>) = stalled.into_iter().enumerate().partition(|(number, _)| number % 2 == 0);
-    going_on.into_iter().for_each(|(_, client)| drop(finish(client)));
+    going_on.into_iter().for_each(|(_, client)| drop(wait_for_ingested_item(client)));
     ended.into_iter().for_each(|(_, mut client)| drop(client.wait()));
     drop(connections);
 
     // What a client that ended had begun, another one finishes.
     let (file, client) = start_ingest(&cluster, "stopped-0", &[&long[..], &[0]].concat());
-    comes_back(&cluster, &finish(client), &file, "finished-copy");
-    memory_is_bounded(&cluster, &pids);
-    cluster.bring_up();
+    assert_copy_matches(&cluster, &wait_for_ingested_item(client), &file, "finished-copy");
+    assert_memory_bounded(&cluster, &pids);
+    cluster.start_nodes_until_healthy();
 }

@@ -22,7 +22,7 @@ use strongroom_node::Config;
 use strongroom_package::verify_receipt;
 use strongroom_profile::{Profile, acts::RequestAct};
 use strongroom_shardstore::{Disk, DiskConfig, ExpectedMarker, StoreSettings};
-use strongroom_testkit::{Cluster, Shape, bytes};
+use strongroom_testkit::{Cluster, Shape, seeded_random_bytes};
 use strongroom_types::rows::{MemoryRows, Rows as _, encode};
 use strongroom_types::{NodeId, UnixMillis};
 
@@ -39,7 +39,7 @@ thread_local! {
     static LARGEST: Cell<usize> = const { Cell::new(0) };
 }
 
-fn note(size: usize) {
+fn note_allocation_size(size: usize) {
     // A thread that ends may allocate after its variables are gone.
     let _ = LARGEST.try_with(|largest| largest.set(largest.get().max(size)));
 }
@@ -47,7 +47,7 @@ fn note(size: usize) {
 // SAFETY: every call is handed to the system's allocator unchanged.
 unsafe impl GlobalAlloc for Meter {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        note(layout.size());
+        note_allocation_size(layout.size());
         // SAFETY: as the caller promises.
         unsafe { System.alloc(layout) }
     }
@@ -58,7 +58,7 @@ unsafe impl GlobalAlloc for Meter {
     }
 
     unsafe fn realloc(&self, at: *mut u8, layout: Layout, size: usize) -> *mut u8 {
-        note(size);
+        note_allocation_size(size);
         // SAFETY: as the caller promises.
         unsafe { System.realloc(at, layout, size) }
     }
@@ -87,7 +87,7 @@ impl Dice {
     }
 
     /// A damaged copy: flipped bits, other bytes, huge lengths, pieces cut out, doubled, or put elsewhere.
-    fn damage(&mut self, good: &[u8]) -> Vec<u8> {
+    fn damaged_copy(&mut self, good: &[u8]) -> Vec<u8> {
         let mut bad = good.to_vec();
         for _ in 0..=self.below(3) {
             let at = self.below(bad.len());
@@ -115,16 +115,16 @@ impl Dice {
     }
 }
 
-fn rounds(few: u64) -> u64 {
+fn scaled_round_count(few: u64) -> u64 {
     few * std::env::var("DAMAGE_TIMES").map_or(1, |times| times.parse().expect("a number"))
 }
 
 /// Feeds a parser with the good input, which it must take, and with damaged ones.
-fn feed(name: &str, count: u64, good: &[u8], mut takes: impl FnMut(&[u8]) -> bool) {
+fn fuzz_parser(name: &str, count: u64, good: &[u8], mut takes: impl FnMut(&[u8]) -> bool) {
     assert!(takes(good), "{name} refuses what is good");
     for round in 1..=count {
         let seed = round.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ 0x5eed;
-        let bad = Dice(seed).damage(good);
+        let bad = Dice(seed).damaged_copy(good);
         LARGEST.set(0);
         let outcome = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| takes(&bad)));
         let largest = LARGEST.get();
@@ -134,14 +134,14 @@ fn feed(name: &str, count: u64, good: &[u8], mut takes: impl FnMut(&[u8]) -> boo
     }
 }
 
-fn text(bytes: &[u8]) -> String {
+fn lossy_string(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
 /// A parser that reads a file by its path: damaged copies are put where the good one is.
-fn feed_file(name: &str, count: u64, path: &Path, mut takes: impl FnMut() -> bool) {
+fn fuzz_file_parser(name: &str, count: u64, path: &Path, mut takes: impl FnMut() -> bool) {
     let good = fs::read(path).expect("reads");
-    feed(name, count, &good, |bytes| {
+    fuzz_parser(name, count, &good, |bytes| {
         fs::write(path, bytes).expect("writes");
         takes()
     });
@@ -149,51 +149,53 @@ fn feed_file(name: &str, count: u64, path: &Path, mut takes: impl FnMut() -> boo
 }
 
 /// A cluster that has run and is down, with an original and its receipt.
-fn cluster_with_files() -> (Cluster, PathBuf) {
-    let cluster = Cluster::up(BINARY, Shape::three());
-    let (original, item) = cluster.ingest_bytes("original.bin", &bytes(300_000, 5));
-    let to = |name: &str| cluster.path(name).display().to_string();
-    cluster.done(&["ledger", "checkpoint", "--to", &to("checkpoint")]);
-    cluster.done(&["ledger", "prove", &item["record"].to_string(), "--to", &to("proof")]);
-    cluster.done(&["dev", "down", "--dir", &cluster.dir()]);
+fn stopped_cluster_and_original() -> (Cluster, PathBuf) {
+    let cluster = Cluster::start_new(BINARY, Shape::three_nodes());
+    let (original, item) = cluster.ingest_bytes("original.bin", &seeded_random_bytes(300_000, 5));
+    let to = |name: &str| cluster.scratch_path(name).display().to_string();
+    cluster.run_expecting_success(&["ledger", "checkpoint", "--to", &to("checkpoint")]);
+    cluster.run_expecting_success(&["ledger", "prove", &item["record"].to_string(), "--to", &to("proof")]);
+    cluster.run_expecting_success(&["dev", "down", "--dir", &cluster.dir()]);
     (cluster, original)
 }
 
 #[test]
 fn damaged_files_are_refused_and_never_believed_about_lengths() {
-    let (cluster, original) = cluster_with_files();
+    let (cluster, original) = stopped_cluster_and_original();
     let read = |path: &Path| fs::read(path).expect("reads");
-    let many = rounds(2000);
-    let few = rounds(200);
+    let many = scaled_round_count(2000);
+    let few = scaled_round_count(200);
 
-    let policy = read(&cluster.file("policy.tlog-policy"));
-    feed("policy", many, &policy, |bytes| Policy::parse_canonical(&text(bytes)).is_ok());
-    let trusted = Policy::parse_canonical(&text(&policy)).expect("the cluster's policy");
-    let checkpoint = read(&cluster.path("checkpoint"));
-    feed("checkpoint", many, &checkpoint, |bytes| SignedCheckpoint::parse_canonical(bytes).is_ok());
-    feed("checkpoint under a policy", few, &checkpoint, |bytes| trusted.verify(bytes).is_ok());
-    feed("proof", many, &read(&cluster.path("proof")), |bytes| TlogProof::parse_canonical(&text(bytes)).is_ok());
-    let receipt = read(&PathBuf::from(format!("{}.receipt", original.display())));
-    feed("receipt", many, &receipt, |bytes| verify_receipt(bytes, None, None, &CustodyRecordParser).is_ok());
-
-    feed("genesis", many, &read(&cluster.file("genesis.cbor")), |bytes| Genesis::from_bytes(bytes).is_ok());
-    let profile = fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../profiles/dev.toml")).expect("reads");
-    feed("profile", many, &profile, |bytes| Profile::from_toml(&text(bytes)).is_ok());
-    feed("recovery share", many, &read(&cluster.file("recovery-shares/share-1.txt")), |bytes| {
-        text(bytes).parse::<Share>().is_ok()
+    let policy = read(&cluster.file_path("policy.tlog-policy"));
+    fuzz_parser("policy", many, &policy, |bytes| Policy::parse_canonical(&lossy_string(bytes)).is_ok());
+    let trusted = Policy::parse_canonical(&lossy_string(&policy)).expect("the cluster's policy");
+    let checkpoint = read(&cluster.scratch_path("checkpoint"));
+    fuzz_parser("checkpoint", many, &checkpoint, |bytes| SignedCheckpoint::parse_canonical(bytes).is_ok());
+    fuzz_parser("checkpoint under a policy", few, &checkpoint, |bytes| trusted.verify(bytes).is_ok());
+    fuzz_parser("proof", many, &read(&cluster.scratch_path("proof")), |bytes| {
+        TlogProof::parse_canonical(&lossy_string(bytes)).is_ok()
     });
-    let certificate = read(&cluster.file("identities/ops.pem"));
-    feed("certificate", many, &certificate, |bytes| pki::inspect(bytes).is_ok());
-    feed("authority", few, &read(&cluster.file("pki/client-ca.pem")), |bytes| {
+    let receipt = read(&PathBuf::from(format!("{}.receipt", original.display())));
+    fuzz_parser("receipt", many, &receipt, |bytes| verify_receipt(bytes, None, None, &CustodyRecordParser).is_ok());
+
+    fuzz_parser("genesis", many, &read(&cluster.file_path("genesis.cbor")), |bytes| Genesis::from_bytes(bytes).is_ok());
+    let profile = fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../profiles/dev.toml")).expect("reads");
+    fuzz_parser("profile", many, &profile, |bytes| Profile::from_toml(&lossy_string(bytes)).is_ok());
+    fuzz_parser("recovery share", many, &read(&cluster.file_path("recovery-shares/share-1.txt")), |bytes| {
+        lossy_string(bytes).parse::<Share>().is_ok()
+    });
+    let certificate = read(&cluster.file_path("identities/ops.pem"));
+    fuzz_parser("certificate", many, &certificate, |bytes| pki::parse_facts(bytes).is_ok());
+    fuzz_parser("authority", few, &read(&cluster.file_path("pki/client-ca.pem")), |bytes| {
         TrustedAuthority::from_pem(bytes).is_ok()
     });
-    let context = cluster.file("context.toml");
-    feed("context", many, &read(&context), |bytes| Context::parse(&text(bytes), &context).is_ok());
-    let config = cluster.file("nodes/n1/node.toml");
-    feed_file("node configuration", few, &config, || Config::load(&config).is_ok());
+    let context = cluster.file_path("context.toml");
+    fuzz_parser("context", many, &read(&context), |bytes| Context::parse(&lossy_string(bytes), &context).is_ok());
+    let config = cluster.file_path("nodes/n1/node.toml");
+    fuzz_file_parser("node configuration", few, &config, || Config::load(&config).is_ok());
 
-    let disk = cluster.file("nodes/n1/disk0");
-    feed_file("disk marker", few, &disk.join("strongroom-disk.cbor"), || Disk::read_marker(&disk).is_ok());
+    let disk = cluster.file_path("nodes/n1/disk0");
+    fuzz_file_parser("disk marker", few, &disk.join("strongroom-disk.cbor"), || Disk::read_marker(&disk).is_ok());
     let marker = Disk::read_marker(&disk).expect("a marker");
     let expected = ExpectedMarker { cluster: marker.cluster, node: marker.node, genesis: marker.genesis };
     let config = DiskConfig { path: disk.clone(), capacity_bytes: None };
@@ -202,8 +204,8 @@ fn damaged_files_are_refused_and_never_believed_about_lengths() {
     // the size of a record come on top of what the input warrants.
     let segment = disk.join("segments/00000001.seg");
     let good = read(&segment);
-    for round in 1..=rounds(30) {
-        let bad = Dice(round.wrapping_mul(0x9e37_79b9_7f4a_7c15)).damage(&good[..good.len().min(64 << 10)]);
+    for round in 1..=scaled_round_count(30) {
+        let bad = Dice(round.wrapping_mul(0x9e37_79b9_7f4a_7c15)).damaged_copy(&good[..good.len().min(64 << 10)]);
         fs::write(&segment, [&bad[..], good.get(bad.len()..).unwrap_or_default()].concat()).expect("writes");
         drop(fs::remove_dir_all(disk.join("index")));
         // Whether the disk is usable with this damage is another test's question.
@@ -232,7 +234,7 @@ fn machine_and_commands() -> (MemoryRows, Vec<Vec<u8>>) {
     let envelope = |actor: Actor, command: machine::Command, idempotency| {
         encode(&CommandEnvelope { command, actor, wall: UnixMillis(1_790_000_000_000), seed: [3; 32], idempotency })
     };
-    for (command, idempotency) in genesis.commands() {
+    for (command, idempotency) in genesis.creation_commands() {
         let bytes = envelope(Actor::Node(NodeId(1)), command, Some(idempotency));
         Machine.apply_bytes(&mut rows, &bytes).expect("applies");
         envelopes.push(bytes);
@@ -281,7 +283,7 @@ fn machine_and_commands() -> (MemoryRows, Vec<Vec<u8>>) {
 fn damaged_commands_and_rows_stop_a_replica_and_never_crash_it() {
     let (rows, envelopes) = machine_and_commands();
     for (position, good) in envelopes.iter().enumerate() {
-        feed(&format!("command {position}"), rounds(300), good, |bytes| {
+        fuzz_parser(&format!("command {position}"), scaled_round_count(300), good, |bytes| {
             let mut rows = rows.clone();
             Machine.apply_bytes(&mut rows, bytes).is_ok()
         });
@@ -294,10 +296,15 @@ fn damaged_commands_and_rows_stop_a_replica_and_never_crash_it() {
 
     let stored: Vec<_> = rows.iter().map(|(table, key, value)| (table, key.to_vec(), value.to_vec())).collect();
     for (table, key, value) in &stored {
-        feed(&format!("row {} of table {}", hex::encode(key), table.0), rounds(20), value, |bytes| {
-            let mut rows = rows.clone();
-            rows.write(*table, key, bytes.to_vec());
-            envelopes.iter().all(|envelope| Machine.apply_bytes(&mut rows, envelope).is_ok())
-        });
+        fuzz_parser(
+            &format!("row {} of table {}", hex::encode(key), table.0),
+            scaled_round_count(20),
+            value,
+            |bytes| {
+                let mut rows = rows.clone();
+                rows.write(*table, key, bytes.to_vec());
+                envelopes.iter().all(|envelope| Machine.apply_bytes(&mut rows, envelope).is_ok())
+            },
+        );
     }
 }

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use strongroom_testkit::{Cluster, Shape, damage, wait_for};
 
 use crate::BINARY;
-use crate::losses::{Film, pass_days, shards};
+use crate::losses::{Film, pass_days, total_shard_count};
 
 /// Until the living volumes have these films in 4+2, and no more than a short chunk in any other scheme.
-pub(crate) fn wait_until_wide(cluster: &Cluster, films: &[&Film]) {
+pub(crate) fn wait_for_full_scheme(cluster: &Cluster, films: &[&Film]) {
     wait_for("the full scheme", || {
         let status = cluster.status();
         let is_alive = |name: &serde_json::Value| {
@@ -33,28 +33,35 @@ pub(crate) fn wait_until_wide(cluster: &Cluster, films: &[&Film]) {
 
 #[test]
 fn g1_after_a_district_was_away_its_footage_is_re_encoded_and_the_old_shards_go_under_a_permit() {
-    let cluster = Cluster::up(BINARY, Shape::default());
-    cluster.on("kill", &["n3", "n6"]);
+    let cluster = Cluster::start_new(BINARY, Shape::default());
+    cluster.run_dev_verb_on_nodes("kill", &["n3", "n6"]);
     let films = [("long", 9_000_000), ("short", 100_000)].map(|(name, size)| Film::ingest(&cluster, name, size));
     wait_for("the word that it waits", || cluster.status()["reencoding"]["waits"] == true);
     assert_eq!(cluster.status()["reencoding"]["narrow_bytes"], 9_100_000);
-    cluster.on("start", &["n3", "n6"]);
-    wait_until_wide(&cluster, &films.each_ref());
+    cluster.run_dev_verb_on_nodes("start", &["n3", "n6"]);
+    wait_for_full_scheme(&cluster, &films.each_ref());
     assert_eq!(cluster.status()["reencoding"]["kept_bytes"], 9_100_000);
-    wait_for("both sets of shards", || shards(&cluster) >= 4 * (4 + 6));
-    let both = shards(&cluster);
+    wait_for("both sets of shards", || total_shard_count(&cluster) >= 4 * (4 + 6));
+    let both = total_shard_count(&cluster);
     pass_days(&cluster, "2");
-    wait_for("the release", || shards(&cluster) < both && cluster.status()["reencoding"].is_null());
+    wait_for("the release", || total_shard_count(&cluster) < both && cluster.status()["reencoding"].is_null());
     assert!(
-        cluster.json(&["--as", "auditor", "ledger", "records", "--limit", "9999"]).to_string().contains("slot.release")
+        cluster
+            .run_for_json(&["--as", "auditor", "ledger", "records", "--limit", "9999"])
+            .to_string()
+            .contains("slot.release")
     );
-    cluster.on("kill", &["n1", "n4"]);
+    cluster.run_dev_verb_on_nodes("kill", &["n1", "n4"]);
     for film in &films {
         assert_eq!(
-            damage::shards_of(&cluster, &film.item).iter().map(|shard| &shard.node).collect::<BTreeSet<_>>().len(),
+            damage::find_item_shards(&cluster, &film.item)
+                .iter()
+                .map(|shard| &shard.node)
+                .collect::<BTreeSet<_>>()
+                .len(),
             6
         );
         assert!(film.is_readable(&cluster));
-        cluster.done(&["verify", &crate::losses::text(&film.file)]);
+        cluster.run_expecting_success(&["verify", &crate::losses::path_string(&film.file)]);
     }
 }

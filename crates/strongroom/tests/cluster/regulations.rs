@@ -6,7 +6,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use strongroom_testkit::chinese::english_in;
+use strongroom_testkit::chinese::find_first_english_word;
 
 use crate::BINARY;
 
@@ -16,7 +16,7 @@ const NAMES: &str = "recorder station custodian unit-head legal archivist approv
 
 /// Plays a script against a cluster of its own. The script ends the cluster, however it ends itself.
 #[track_caller]
-fn play(script: &str) {
+fn run_script(script: &str) {
     let folder = tempfile::tempdir().expect("a folder");
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/regulations").join(script);
     let output = Command::new("bash").arg(&path).args([Path::new(BINARY), folder.path()]).output().expect("bash runs");
@@ -28,7 +28,7 @@ fn play(script: &str) {
     let chinese = fs::read_to_string(folder.path().join("chinese")).expect("what was said in Chinese");
     let mixed = chinese.split("\n> ").filter_map(|told| {
         let (command, told) = told.split_once('\n')?;
-        let english = english_in(told, NAMES)?;
+        let english = find_first_english_word(told, NAMES)?;
         Some(format!("{english}: {command}\n{told}"))
     });
     let mixed: Vec<_> = mixed.collect();
@@ -37,25 +37,25 @@ fn play(script: &str) {
 
 #[test]
 fn a_case_in_xiamen() {
-    play("xiamen.sh");
+    run_script("xiamen.sh");
 }
 
 #[test]
 fn a_case_in_qidong() {
-    play("qidong.sh");
+    run_script("qidong.sh");
 }
 
 #[test]
 fn a_case_in_neiqiu() {
-    play("neiqiu.sh");
+    run_script("neiqiu.sh");
 }
 
 #[test]
 fn a_case_of_the_12th_division() {
-    play("shier-shi.sh");
+    run_script("shier-shi.sh");
 }
 
 #[test]
 fn a_case_of_the_civil_air_defence_office() {
-    play("renfang.sh");
+    run_script("renfang.sh");
 }

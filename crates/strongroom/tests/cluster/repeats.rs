@@ -8,21 +8,22 @@ use crate::console::world::World;
 #[test]
 fn a_second_click_on_the_proposal_for_a_month_leads_to_the_first_proposal() {
     let world = World::up();
-    let item = world.item("due.mp4");
-    world.let_pass(200);
-    let sealed = say(&world, &format!("item show {item}"))["sealed_at"].as_str().expect("a time").to_owned();
-    let archivist = world.visitor("archivist");
+    let item = world.ingest_small_file("due.mp4");
+    world.advance_clock_days(200);
+    let sealed = run_for_json(&world, &format!("item show {item}"))["sealed_at"].as_str().expect("a time").to_owned();
+    let archivist = world.logged_in_visitor("archivist");
     let form = archivist.get("/disposals/month");
     for _ in 0..2 {
         let values = [("unit", "U1"), ("month", &sealed[..7]), ("basis", "期满")];
-        archivist.submit(&form, "/disposals/month", &values).ok().says("DSP-1");
+        archivist.submit(&form, "/disposals/month", &values).assert_ok().assert_says("DSP-1");
     }
 }
 
 #[test]
 fn the_secrecy_office_is_told_when_ingest_meets_a_removed_secret_that_it_had_sent() {
     let world = World::up();
-    let (item, at) = (world.item("secret.mp4"), |name: &str| world.cluster.path(name).display().to_string());
+    let (item, at) =
+        (world.ingest_small_file("secret.mp4"), |name: &str| world.cluster.scratch_path(name).display().to_string());
     let (keys, carrier, signature) = (at("keys"), at("carrier"), at("signature"));
     let removal =
         format!("--organ o --receiver r --receiver-key {keys}/r.pub --carrier JM-1 --executor archivist --basis b");
@@ -37,14 +38,15 @@ fn the_secrecy_office_is_told_when_ingest_meets_a_removed_secret_that_it_had_sen
         format!("--as archivist secret file-signature RMV-1 --signature {signature}"),
         "--as archivist secret execute RMV-1 --supervisor inspector --supervisor unit-head".to_owned(),
     ] {
-        world.cluster.done(&line.split(' ').collect::<Vec<_>>());
+        world.cluster.run_expecting_success(&line.split(' ').collect::<Vec<_>>());
     }
-    let inbox = || say(&world, "--as secrecy inbox").to_string();
+    let inbox = || run_for_json(&world, "--as secrecy inbox").to_string();
     assert!(!inbox().contains("trace-secret"), "{}", inbox());
-    assert_eq!(world.cluster.ingest(&world.cluster.path("secret.mp4"))["item"], item);
+    assert_eq!(world.cluster.ingest(&world.cluster.scratch_path("secret.mp4"))["item"], item);
     wait_for("the sighting", || inbox().contains("trace-secret"));
+    assert!(inbox().contains("which camera D1 filmed"), "{}", inbox());
 }
 
-fn say(world: &World, line: &str) -> Value {
-    world.cluster.json(&line.split(' ').collect::<Vec<_>>())
+fn run_for_json(world: &World, line: &str) -> Value {
+    world.cluster.run_for_json(&line.split(' ').collect::<Vec<_>>())
 }

@@ -2,13 +2,13 @@
 
 use std::fs;
 
-use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
+use strongroom_testkit::{Cluster, Shape, seeded_random_bytes, wait_for};
 
 use crate::BINARY;
 use crate::console::visitor::Visitor;
 
 fn up() -> Cluster {
-    Cluster::up(BINARY, Shape { nodes: 3, scheme: "2+1", ..Shape::default() })
+    Cluster::start_new(BINARY, Shape { nodes: 3, scheme: "2+1", ..Shape::default() })
 }
 
 fn words(line: &str) -> Vec<&str> {
@@ -22,21 +22,22 @@ fn a_quota_warns_then_refuses_and_the_file_goes_in_once_it_is_raised() {
     let cluster = up();
     let set = words("cluster quota set --principal station --stored 2MiB --reason 计划");
     wait_for("the newest rules", || cluster.run(&set).status.success());
-    let _ = cluster.ingest_bytes("first", &bytes(1800 << 10, 1));
+    let _ = cluster.ingest_bytes("first", &seeded_random_bytes(1800 << 10, 1));
     wait_for("a warning", || cluster.status().to_string().contains("stored 87 %"));
-    fs::write(cluster.path("long.mp4"), bytes(5 << 20, 4)).expect("writes");
-    let said = cluster.refused(3, &words(&format!("ingest {} {FACTS}", cluster.path("long.mp4").display())));
+    fs::write(cluster.scratch_path("long.mp4"), seeded_random_bytes(5 << 20, 4)).expect("writes");
+    let said = cluster
+        .run_expecting_failure(3, &words(&format!("ingest {} {FACTS}", cluster.scratch_path("long.mp4").display())));
     assert!(said.contains("MiB of quota left"), "{said}");
-    let _ = cluster.ingest_bytes("second", &bytes(300 << 10, 2));
+    let _ = cluster.ingest_bytes("second", &seeded_random_bytes(300 << 10, 2));
     for size in [100, 5 << 20] {
-        let file = cluster.path("third.mp4");
-        fs::write(&file, bytes(size, 3)).expect("writes");
-        let said = cluster.refused(3, &words(&format!("ingest {} {FACTS}", file.display())));
+        let file = cluster.scratch_path("third.mp4");
+        fs::write(&file, seeded_random_bytes(size, 3)).expect("writes");
+        let said = cluster.run_expecting_failure(3, &words(&format!("ingest {} {FACTS}", file.display())));
         assert!(said.contains("cluster quota"), "{said}");
     }
-    cluster.done(&words("cluster quota set --principal station --reason 追加"));
-    cluster.done(&words(&format!("ingest {} {FACTS}", cluster.path("third.mp4").display())));
-    let quotas = cluster.json(&words("cluster quota"));
+    cluster.run_expecting_success(&words("cluster quota set --principal station --reason 追加"));
+    cluster.run_expecting_success(&words(&format!("ingest {} {FACTS}", cluster.scratch_path("third.mp4").display())));
+    let quotas = cluster.run_for_json(&words("cluster quota"));
     let station = quotas.as_array().expect("a list").iter().find(|one| one["name"] == "station").expect("is listed");
     assert_eq!(station["stored_bytes"], (2100 << 10) + (5 << 20));
 }
@@ -44,21 +45,23 @@ fn a_quota_warns_then_refuses_and_the_file_goes_in_once_it_is_raised() {
 #[test]
 fn uploads_take_turns_and_the_next_command_knows_of_a_silent_node() {
     let cluster = up();
-    let card = cluster.path("card");
+    let card = cluster.scratch_path("card");
     fs::create_dir(&card).expect("a folder");
-    (0..3).for_each(|number| fs::write(card.join(format!("{number}.mp4")), bytes(2 << 20, number)).expect("writes"));
-    let nodes = cluster.json(&["dev", "status", "--dir", &cluster.dir()])["nodes"].clone();
+    (0..3).for_each(|number| {
+        fs::write(card.join(format!("{number}.mp4")), seeded_random_bytes(2 << 20, number)).expect("writes")
+    });
+    let nodes = cluster.run_for_json(&["dev", "status", "--dir", &cluster.dir()])["nodes"].clone();
     let has_taken = |node: usize| {
         let page = Visitor::new(&format!("http://{}", nodes[node]["metrics"].as_str().expect("an address")), None);
         let metrics = String::from_utf8_lossy(&page.get("/metrics").body).into_owned();
         metrics.lines().any(|line| line.starts_with("strongroom_original_bytes_in_total") && !line.ends_with(" 0"))
     };
-    cluster.done(&words(&format!("ingest {} {FACTS}", card.display())));
+    cluster.run_expecting_success(&words(&format!("ingest {} {FACTS}", card.display())));
     assert!((0..3).filter(|node| has_taken(*node)).count() > 1);
 
-    cluster.on("kill", &["n1"]);
+    cluster.run_dev_verb_on_nodes("kill", &["n1"]);
     wait_for("an answer", || cluster.run(&["item", "list"]).status.success());
-    let remembered = fs::read_dir(cluster.path("station-state/silent")).expect("is there").flatten().next();
+    let remembered = fs::read_dir(cluster.scratch_path("station-state/silent")).expect("is there").flatten().next();
     let remembered = fs::read_to_string(remembered.expect("a file").path()).expect("reads");
     let address = nodes[0]["client"].as_str().expect("an address");
     assert!(remembered.contains(address), "{remembered}");
@@ -69,10 +72,10 @@ fn uploads_take_turns_and_the_next_command_knows_of_a_silent_node() {
     let mut seeds = 3..;
     wait_for("commands that leave n1 alone", || {
         let seed = seeds.next().expect("endless");
-        fs::write(card.join(format!("{seed}.mp4")), bytes(1000, seed)).expect("writes");
-        cluster.done(&words(&format!("ingest {}/{seed}.mp4 {FACTS}", card.display())));
-        cluster.done(&words("item show 0.mp4"));
-        cluster.done(&words("--as auditor ledger checkpoint"));
+        fs::write(card.join(format!("{seed}.mp4")), seeded_random_bytes(1000, seed)).expect("writes");
+        cluster.run_expecting_success(&words(&format!("ingest {}/{seed}.mp4 {FACTS}", card.display())));
+        cluster.run_expecting_success(&words("item show 0.mp4"));
+        cluster.run_expecting_success(&words("--as auditor ledger checkpoint"));
         in_its_place.incoming().map_while(Result::ok).count() == 0
     });
 }

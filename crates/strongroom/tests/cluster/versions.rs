@@ -13,7 +13,7 @@ use crate::BINARY;
 
 #[test]
 fn the_program_and_the_status_name_version_commit_data_version_and_rules_version() {
-    let cluster = Cluster::up(BINARY, Shape::three());
+    let cluster = Cluster::start_new(BINARY, Shape::three_nodes());
     let says_all = |status: &serde_json::Value| {
         let nodes = status["nodes"].as_array().expect("nodes");
         status["rules_version"] == rules::NEWEST && nodes.iter().all(|node| node["commit"].is_string())
@@ -21,10 +21,10 @@ fn the_program_and_the_status_name_version_commit_data_version_and_rules_version
     wait_for("the newest rules, and a word from every node", || says_all(&cluster.status()));
     let status = cluster.status();
     assert_eq!(status["rules_held_back_by"], json!([]));
-    let records = cluster.json(&["ledger", "records", "--limit", "1000"]).to_string();
+    let records = cluster.run_for_json(&["ledger", "records", "--limit", "1000"]).to_string();
     assert!(records.contains("state-rules-first") && !records.contains("state-rules-raised"), "{records}");
 
-    let format = fs::read_to_string(cluster.file("nodes/n1/data/meta/state/FORMAT")).expect("reads");
+    let format = fs::read_to_string(cluster.file_path("nodes/n1/data/meta/state/FORMAT")).expect("reads");
     let data: u32 = format.split_whitespace().last().expect("a version").parse().expect("a number");
     let (version, commit, rules) = (env!("CARGO_PKG_VERSION"), env!("STRONGROOM_COMMIT"), rules::NEWEST);
     let printed = |words: &[&str]| String::from_utf8(cluster.run(words).stdout).expect("text");
@@ -35,7 +35,7 @@ fn the_program_and_the_status_name_version_commit_data_version_and_rules_version
     let text = printed(&["cluster", "status"]);
     let lines: Vec<_> = text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
     assert!(lines.contains(&format!("rules version {rules}")), "{text}");
-    for (name, node) in cluster.names().iter().zip(status["nodes"].as_array().expect("nodes")) {
+    for (name, node) in cluster.node_names().iter().zip(status["nodes"].as_array().expect("nodes")) {
         let said = ["version", "commit", "data_version", "rules_version"].map(|key| node[key].clone());
         assert_eq!(said, [json!(version), json!(commit), json!(data), json!(rules)]);
         assert!(lines.contains(&format!("{name} {version} {commit} {data} {rules}")), "{text}");
@@ -57,7 +57,7 @@ fn nodes_hold_the_rules_back_only_while_another_knows_newer_ones() {
             ..NodeStatus::default()
         };
         let nodes: Vec<_> = (1..).zip(known).map(node).collect();
-        assert_eq!(version::holding_back(version, &nodes), expected, "{known:?} at {version}");
+        assert_eq!(version::nodes_blocking_upgrade(version, &nodes), expected, "{known:?} at {version}");
     }
 }
 
@@ -76,7 +76,10 @@ fn a_commit_names_the_stopped_nodes_that_it_waits_for() {
             nodes: [("n1", "in-service"), ("n2", "unreachable")].map(node).into(),
             ..ShowStatusResponse::default()
         };
-        assert_eq!(upgrade::commit_awaits(&status), expected, "held: {held}, at {version}");
-        assert_eq!(upgrade::remarks(&status).iter().any(|it| it.english().contains("n2")), !expected.is_empty());
+        assert_eq!(upgrade::stopped_nodes_blocking_commit(&status), expected, "held: {held}, at {version}");
+        assert_eq!(
+            upgrade::describe_what_upgrade_awaits(&status).iter().any(|it| it.render_english().contains("n2")),
+            !expected.is_empty()
+        );
     }
 }

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use crate::BINARY;
 
-fn play(program: &str, arguments: &[&str]) {
+fn run_python_scenario(program: &str, arguments: &[&str]) {
     let program = format!("{}/../../tests/whole/{program}", env!("CARGO_MANIFEST_DIR"));
     let status = Command::new("python3").args(["-B", &program, BINARY]).args(arguments).status().expect("python3 runs");
     assert!(status.success(), "what went wrong is printed above");
@@ -12,17 +12,17 @@ fn play(program: &str, arguments: &[&str]) {
 
 #[test]
 fn random_lives_of_the_whole_product_keep_one_truth() {
-    play("play.py", &["--seeds", "0..1", "--lives", "12"]);
+    run_python_scenario("play.py", &["--seeds", "0..1", "--lives", "12"]);
 }
 
 #[test]
 fn each_command_that_is_new_since_the_test_began_has_an_event() {
-    play("play.py", &["--check-commands"]);
+    run_python_scenario("play.py", &["--check-commands"]);
 }
 
 #[test]
 fn every_reading_command_shows_every_state_in_each_form_and_language() {
-    play("readings.py", &[]);
+    run_python_scenario("readings.py", &[]);
 }
 
 macro_rules! papers_and_figures_are_true_under {
@@ -30,7 +30,7 @@ macro_rules! papers_and_figures_are_true_under {
         mod papers_and_figures_are_true_under {$(
             #[test]
             fn $name() {
-                super::play("papers.py", &[&stringify!($name).replace('_', "-")]);
+                super::run_python_scenario("papers.py", &[&stringify!($name).replace('_', "-")]);
             }
         )*}
     };
@@ -40,32 +40,32 @@ papers_and_figures_are_true_under! { xiamen_chengguan qidong_chengguan shier_shi
 
 #[test]
 fn a_persons_key_is_under_a_passphrase_or_in_a_token_and_is_asked_for_once() {
-    play("assessment.py", &["personal_keys"]);
+    run_python_scenario("assessment.py", &["personal_keys"]);
 }
 
 #[test]
 fn with_a_key_device_a_voters_files_open_nothing_and_its_absence_loses_nothing() {
-    play("assessment.py", &["key_device"]);
+    run_python_scenario("assessment.py", &["key_device"]);
 }
 
 #[test]
 fn the_audit_centre_gets_every_record_through_outages_and_user_text_stays_text() {
-    play("assessment.py", &["audit_centre"]);
+    run_python_scenario("assessment.py", &["audit_centre"]);
 }
 
 #[test]
 fn sm2_signatures_and_time_stamps_count_only_from_whom_the_reader_names() {
-    play("assessment.py", &["sm2"]);
+    run_python_scenario("assessment.py", &["sm2"]);
 }
 
 #[test]
 fn behind_a_gateway_people_sign_on_and_no_expired_replayed_or_foreign_token_does() {
-    play("assessment.py", &["sign_on"]);
+    run_python_scenario("assessment.py", &["sign_on"]);
 }
 
 #[test]
 fn a_second_provider_is_tested_before_it_is_admitted_and_the_next_person_at_a_computer_is_asked() {
-    play("assessment.py", &["second_provider"]);
+    run_python_scenario("assessment.py", &["second_provider"]);
 }
 
 #[test]

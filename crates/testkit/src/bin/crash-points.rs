@@ -26,15 +26,15 @@ struct Wanted {
 
 fn main() -> ExitCode {
     let words: Vec<String> = std::env::args().skip(1).collect();
-    let Some(wanted) = parse(&words) else {
+    let Some(wanted) = parse_arguments(&words) else {
         eprintln!("{USAGE}");
         return ExitCode::from(2);
     };
     let seed = wanted.slice.seed;
     let tell = |position: usize, report: &str| println!("seed {seed} point {position}: {report}");
     let told = match wanted.whose {
-        Whose::Voters => crashes::play(&wanted.binary, &wanted.slice, tell),
-        Whose::Stations => stations::play(&wanted.binary, &wanted.slice, tell),
+        Whose::Voters => crashes::play_crash_points(&wanted.binary, &wanted.slice, tell),
+        Whose::Stations => stations::play_crash_points(&wanted.binary, &wanted.slice, tell),
     };
     match told {
         Ok(summary) => {
@@ -59,7 +59,7 @@ fn main() -> ExitCode {
     }
 }
 
-fn parse(words: &[String]) -> Option<Wanted> {
+fn parse_arguments(words: &[String]) -> Option<Wanted> {
     let (binary, options) = words.split_first().filter(|(binary, _)| !binary.starts_with('-'))?;
     let binary = std::path::absolute(binary).ok()?;
     let mut wanted = Wanted { binary, whose: Whose::Voters, slice: crashes::Slice::default() };

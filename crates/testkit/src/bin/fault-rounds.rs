@@ -26,7 +26,7 @@ enum Kind {
 
 fn main() -> ExitCode {
     let words: Vec<String> = std::env::args().skip(1).collect();
-    let Some(wanted) = parse(&words) else {
+    let Some(wanted) = parse_arguments(&words) else {
         eprintln!("{USAGE}");
         return ExitCode::from(2);
     };
@@ -35,23 +35,23 @@ fn main() -> ExitCode {
     let told = match wanted.kind {
         Kind::Repairs => {
             let count = range.clone().count();
-            repairs::play(&wanted.binary, seed, range, |number, repair, elapsed| {
+            repairs::play_voter_replacements(&wanted.binary, seed, range, |number, repair, elapsed| {
                 println!("seed {seed} repair {number}: {repair}; {:.0} s", elapsed.as_secs_f32());
             })
             .map(|items| format!("{count} repairs, {items} items acknowledged, 0 lost"))
         }
-        Kind::Healing => healing::play(&wanted.binary, seed, range, |round, report| {
+        Kind::Healing => healing::play_rounds(&wanted.binary, seed, range, |round, report| {
             println!("seed {seed} healing {round}: {report}")
         })
         .map(|summary| summary.to_string()),
-        Kind::Lines => rounds::play_lines(&wanted.binary, seed, range, |round, report| {
+        Kind::Lines => rounds::play_network_fault_rounds(&wanted.binary, seed, range, |round, report| {
             println!("seed {seed} lines {round}: {report}")
         })
         .map(|summary| summary.to_string()),
-        Kind::Rounds => {
-            rounds::play(&wanted.binary, seed, range, |round, report| println!("seed {seed} round {round}: {report}"))
-                .map(|summary| summary.to_string())
-        }
+        Kind::Rounds => rounds::play_fault_rounds(&wanted.binary, seed, range, |round, report| {
+            println!("seed {seed} round {round}: {report}")
+        })
+        .map(|summary| summary.to_string()),
     };
     match told {
         Ok(summary) => {
@@ -68,7 +68,7 @@ fn main() -> ExitCode {
     }
 }
 
-fn parse(words: &[String]) -> Option<Wanted> {
+fn parse_arguments(words: &[String]) -> Option<Wanted> {
     let (binary, options) = words.split_first().filter(|(binary, _)| !binary.starts_with('-'))?;
     let mut wanted = Wanted { binary: std::path::absolute(binary).ok()?, seed: 1, from: 1, to: 10, kind: Kind::Rounds };
     for pair in options.chunks(2) {

@@ -10,7 +10,7 @@ use std::time::SystemTime;
 
 use serde_json::Value;
 
-use super::{list, text};
+use super::{expect_json_array, expect_json_str};
 use crate::damage::{BLOCK_BYTES, HEADER_BYTES, HEADER_CRC_AT, PAYLOAD_CRC_AT, crc32c};
 use crate::random::Random;
 
@@ -75,7 +75,7 @@ enum Scope {
 
 impl Disks {
     /// Those of the nodes below this folder.
-    pub(super) fn below(folder: PathBuf) -> Self {
+    pub(super) fn from_nodes_folder(folder: PathBuf) -> Self {
         Self { folder, segments: BTreeMap::new(), whole: BTreeMap::new() }
     }
 
@@ -83,27 +83,31 @@ impl Disks {
     ///
     /// # Panics
     /// Where a shard was released early: it is erased at its old place, and at no other.
-    pub(super) fn look(&mut self, nodes: &[String]) -> Option<String> {
-        let changed = self.read(nodes);
-        if changed.values().any(|change| change.has_erased) && self.released_early().is_some() {
+    pub(super) fn rescan_and_find_healing_node(&mut self, nodes: &[String]) -> Option<String> {
+        let changed = self.rescan_changed_segments(nodes);
+        if changed.values().any(|change| change.has_erased) && self.find_item_released_early().is_some() {
             // Its new place may have been read just before it came there.
             self.segments.clear();
-            self.read(nodes);
-            assert_eq!(self.released_early(), None, "a shard was released early");
+            self.rescan_changed_segments(nodes);
+            assert_eq!(self.find_item_released_early(), None, "a shard was released early");
         }
         changed.into_iter().find(|(_, change)| change.has_healed).map(|(node, _)| node)
     }
 
     /// Whether each item has all its shards, good and unchanged, on the nodes that the volumes of `status` name, and the loss of any
     /// district leaves enough of them.
-    pub(super) fn check_whole(&mut self, items: &[String], status: &Value) -> Result<Changes, String> {
-        let (stripes, mut whole, mut changes) = (self.stripes(), BTreeMap::new(), Changes::default());
+    pub(super) fn check_and_remember_whole_items(
+        &mut self,
+        items: &[String],
+        status: &Value,
+    ) -> Result<Changes, String> {
+        let (stripes, mut whole, mut changes) = (self.live_shards_by_stripe(), BTreeMap::new(), Changes::default());
         for name in items {
             let item = u128::from_str_radix(name, 16).expect("an item");
             let mut found = Err("no disk has a shard of it".to_owned());
             for (_, shards) in stripes.iter().filter(|(stripe, _)| stripe.item == item) {
                 // The last one is the one that counted: each attempt takes a later epoch, or a volume that is opened for it.
-                found = whole_stripe(shards, status).or_else(|why| found.map_err(|_| why));
+                found = require_complete_stripe(shards, status).or_else(|why| found.map_err(|_| why));
             }
             let found = found.map_err(|why| format!("item {name}: {why}"))?;
             let before = self.whole.get(&item).into_iter().flatten();
@@ -119,35 +123,35 @@ impl Disks {
     }
 
     /// Flips a bit in `count` shards of every second item.
-    pub(super) fn rot(&self, count: usize, random: &mut Random) {
-        for shards in self.whole.values().skip(random.position(2)).step_by(2) {
-            for Shard { payload, .. } in shards.iter().cycle().skip(random.position(shards.len())).take(count) {
+    pub(super) fn flip_bits(&self, count: usize, random: &mut Random) {
+        for shards in self.whole.values().skip(random.next_index(2)).step_by(2) {
+            for Shard { payload, .. } in shards.iter().cycle().skip(random.next_index(shards.len())).take(count) {
                 let file = OpenOptions::new().read(true).write(true).open(&payload.file).expect("opens");
-                let (at, mut byte) = (payload.at + random.below(payload.length as u64), [0]);
+                let (at, mut byte) = (payload.at + random.next_below(payload.length as u64), [0]);
                 file.read_exact_at(&mut byte, at).expect("reads");
-                file.write_all_at(&[byte[0] ^ (1 << random.below(8))], at).expect("writes");
+                file.write_all_at(&[byte[0] ^ (1 << random.next_below(8))], at).expect("writes");
             }
         }
     }
 
     /// Whole items with fewer shards than `width`, apart from those that are too short to be cut.
-    pub(super) fn narrow_count(&self, width: usize) -> usize {
+    pub(super) fn narrow_item_count(&self, width: usize) -> usize {
         let is_short = |shards: &[Shard]| shards.len() == 1 + super::PARITY && shards[0].payload.length <= 16 << 10;
         self.whole.values().filter(|shards| shards.len() < width && !is_short(shards)).count()
     }
 
     /// Bytes of whole items on a node.
-    pub(super) fn bytes_on(&self, node: &str) -> usize {
+    pub(super) fn bytes_on_node(&self, node: &str) -> usize {
         self.whole.values().flatten().filter(|shard| shard.node == node).map(|shard| shard.payload.length).sum()
     }
 
     /// How many shards are erased, on all disks.
-    pub(super) fn erased_count(&self) -> usize {
+    pub(super) fn erased_shard_count(&self) -> usize {
         let written: usize = self.segments.values().map(|segment| segment.shards.len()).sum();
-        written - self.stripes().values().map(Vec::len).sum::<usize>()
+        written - self.live_shards_by_stripe().values().map(Vec::len).sum::<usize>()
     }
 
-    fn read(&mut self, nodes: &[String]) -> BTreeMap<String, Change> {
+    fn rescan_changed_segments(&mut self, nodes: &[String]) -> BTreeMap<String, Change> {
         let (mut known, mut changed) = (std::mem::take(&mut self.segments), BTreeMap::<String, Change>::new());
         for node in nodes {
             for entry in fs::read_dir(self.folder.join(node).join("disk0/segments")).expect("segments").flatten() {
@@ -173,7 +177,7 @@ impl Disks {
     }
 
     /// Shards that no tombstone of their disk covers, in the order in which each disk got them.
-    fn stripes(&self) -> BTreeMap<Stripe, Vec<&Shard>> {
+    fn live_shards_by_stripe(&self) -> BTreeMap<Stripe, Vec<&Shard>> {
         let mut erased = BTreeMap::<&str, Vec<Scope>>::new();
         for ((node, _), segment) in &self.segments {
             erased.entry(node).or_default().extend(&segment.erased);
@@ -188,8 +192,8 @@ impl Disks {
     }
 
     /// An item that was whole, and of which no stripe has all slots any more, on whatever disks.
-    fn released_early(&self) -> Option<String> {
-        let stripes = self.stripes();
+    fn find_item_released_early(&self) -> Option<String> {
+        let stripes = self.live_shards_by_stripe();
         let slots = |shards: &[&Shard]| shards.iter().map(|shard| shard.slot).collect::<BTreeSet<_>>();
         self.whole.iter().find_map(|(item, before)| {
             let of_item = stripes.iter().filter(|(stripe, _)| stripe.item == *item);
@@ -207,19 +211,23 @@ struct Change {
 }
 
 /// The shard of each slot, or what is missing.
-fn whole_stripe(shards: &[&Shard], status: &Value) -> Result<Vec<Shard>, String> {
+fn require_complete_stripe(shards: &[&Shard], status: &Value) -> Result<Vec<Shard>, String> {
     let id = shards[0].stripe.volume;
-    let has_id = |volume: &&Value| text(&volume["volume"]).trim_start_matches(char::is_alphabetic).parse() == Ok(id);
-    let volume = list(&status["volumes"]).iter().find(has_id).ok_or_else(|| format!("there is no volume {id}"))?;
+    let has_id =
+        |volume: &&Value| expect_json_str(&volume["volume"]).trim_start_matches(char::is_alphabetic).parse() == Ok(id);
+    let volume =
+        expect_json_array(&status["volumes"]).iter().find(has_id).ok_or_else(|| format!("there is no volume {id}"))?;
     let (mut whole, mut districts) = (Vec::new(), BTreeMap::<_, BTreeSet<_>>::new());
-    for (slot, node) in (0..).zip(list(&volume["nodes"]).iter().map(text)) {
+    for (slot, node) in (0..).zip(expect_json_array(&volume["nodes"]).iter().map(expect_json_str)) {
         let there = shards.iter().filter(|shard| shard.slot == slot && shard.node == node);
         let newest = there.clone().map(|shard| shard.placement_epoch).max();
-        let good = there.rev().find(|shard| Some(shard.placement_epoch) == newest && shard.payload.read().is_some());
+        let good =
+            there.rev().find(|shard| Some(shard.placement_epoch) == newest && shard.payload.read_verified().is_some());
         whole.push((*good.ok_or_else(|| format!("{node} has no good shard for slot {slot} of volume {id}"))?).clone());
-        let told = list(&status["nodes"]).iter().find(|told| told["name"] == node && told["state"] == "healthy");
+        let told =
+            expect_json_array(&status["nodes"]).iter().find(|told| told["name"] == node && told["state"] == "healthy");
         let told = told.ok_or_else(|| format!("slot {slot} of volume {id} is on {node}, which is not in service"))?;
-        let district = districts.entry(text(&told["district"])).or_default();
+        let district = districts.entry(expect_json_str(&told["district"])).or_default();
         if !district.insert(node) || district.len() > super::PARITY {
             return Err(format!("too much of volume {id} is in the district of {node}"));
         }
@@ -233,7 +241,7 @@ impl Segment {
         let Some(file) = crate::damage::open_segment(path) else { return segment };
         let (mut at, mut header) = (BLOCK_BYTES as u64, [0; HEADER_BYTES]);
         while file.read_exact_at(&mut header, at).is_ok() {
-            let word = |at| u32::from_be_bytes(field(&header, at));
+            let word = |at| u32::from_be_bytes(byte_array_at(&header, at));
             if !header.starts_with(b"SRrecord") || crc32c(&header[..HEADER_CRC_AT]) != word(HEADER_CRC_AT) {
                 at += BLOCK_BYTES as u64;
                 continue;
@@ -243,7 +251,8 @@ impl Segment {
             let payload =
                 Payload { file: path.to_owned(), at: at - length as u64, length, crc32c: word(PAYLOAD_CRC_AT) };
             if header[10] == 1 {
-                let (item, volume) = (u128::from_be_bytes(field(&header, 16)), u64::from_be_bytes(field(&header, 40)));
+                let (item, volume) =
+                    (u128::from_be_bytes(byte_array_at(&header, 16)), u64::from_be_bytes(byte_array_at(&header, 40)));
                 let stripe = Stripe { item, upload_epoch: word(12), volume };
                 segment.shards.push(Shard {
                     node: node.to_owned(),
@@ -253,7 +262,7 @@ impl Segment {
                     payload,
                 });
             } else {
-                segment.erased.extend(Scope::all_in(&payload.read().unwrap_or_default()));
+                segment.erased.extend(Scope::decode_tombstone(&payload.read_verified().unwrap_or_default()));
             }
         }
         segment
@@ -262,7 +271,7 @@ impl Segment {
 
 impl Payload {
     /// Its bytes, where they fit their checksum.
-    fn read(&self) -> Option<Vec<u8>> {
+    fn read_verified(&self) -> Option<Vec<u8>> {
         let mut bytes = vec![0; self.length];
         File::open(&self.file).ok()?.read_exact_at(&mut bytes, self.at).ok()?;
         (crc32c(&bytes) == self.crc32c).then_some(bytes)
@@ -270,11 +279,12 @@ impl Payload {
 }
 
 impl Scope {
-    fn all_in(mut tombstone: &[u8]) -> Vec<Self> {
+    fn decode_tombstone(mut tombstone: &[u8]) -> Vec<Self> {
         let mut scopes = Vec::new();
         while let Some((kind, rest)) = tombstone.split_first() {
-            let item = || u128::from_be_bytes(field(rest, 0));
-            let (word, long) = (|at| u32::from_be_bytes(field(rest, at)), |at| u64::from_be_bytes(field(rest, at)));
+            let item = || u128::from_be_bytes(byte_array_at(rest, 0));
+            let (word, long) =
+                (|at| u32::from_be_bytes(byte_array_at(rest, at)), |at| u64::from_be_bytes(byte_array_at(rest, at)));
             let (scope, length) = match kind {
                 1 => (Self::Item(item()), 16),
                 2 => (Self::Upload { item: item(), epoch: word(16), first_chunk: long(20) }, 28),
@@ -301,7 +311,7 @@ impl Scope {
     }
 }
 
-fn field<const LENGTH: usize>(bytes: &[u8], at: usize) -> [u8; LENGTH] {
+fn byte_array_at<const LENGTH: usize>(bytes: &[u8], at: usize) -> [u8; LENGTH] {
     bytes[at..at + LENGTH].try_into().expect("so many")
 }
 
@@ -314,7 +324,7 @@ mod tests {
     use super::*;
 
     /// Appends a record of item 0 in volume 1.
-    fn append(disks: &Disks, node: &str, [kind, slot, epoch]: [u8; 3], payload: &[u8]) {
+    fn append_record(disks: &Disks, node: &str, [kind, slot, epoch]: [u8; 3], payload: &[u8]) {
         let mut record = vec![0; BLOCK_BYTES - payload.len()];
         record[..8].copy_from_slice(b"SRrecord");
         (record[10], record[11], record[47], record[51]) = (kind, slot, 1, epoch);
@@ -338,20 +348,20 @@ mod tests {
         let told = nodes.each_ref().map(|node| json!({ "name": node, "district": node, "state": "healthy" }));
         let status = |slots: [&str; 2]| json!({ "nodes": told, "volumes": [{ "volume": "v1", "nodes": slots }] });
         let release = |slot| [3, 0, 0, 0, 0, 0, 0, 0, 1, slot, 0, 0, 0, 0];
-        let (mut disks, items) = (Disks::below(folder.path().to_owned()), ["0".to_owned()]);
-        append(&disks, "n1", [1, 0, 0], b"first");
-        append(&disks, "n2", [1, 1, 0], b"second");
-        assert_eq!(disks.look(&nodes), None);
-        disks.check_whole(&items, &status(["n1", "n2"])).unwrap();
-        disks.check_whole(&items, &status(["n1", "n3"])).unwrap_err();
+        let (mut disks, items) = (Disks::from_nodes_folder(folder.path().to_owned()), ["0".to_owned()]);
+        append_record(&disks, "n1", [1, 0, 0], b"first");
+        append_record(&disks, "n2", [1, 1, 0], b"second");
+        assert_eq!(disks.rescan_and_find_healing_node(&nodes), None);
+        disks.check_and_remember_whole_items(&items, &status(["n1", "n2"])).unwrap();
+        disks.check_and_remember_whole_items(&items, &status(["n1", "n3"])).unwrap_err();
 
-        append(&disks, "n3", [1, 1, 1], b"second");
-        append(&disks, "n2", [2, 0, 0], &release(1));
-        disks.read(&nodes);
-        assert_eq!((disks.released_early(), disks.erased_count()), (None, 1));
-        assert_eq!(disks.check_whole(&items, &status(["n1", "n3"])).unwrap().moved, 1);
+        append_record(&disks, "n3", [1, 1, 1], b"second");
+        append_record(&disks, "n2", [2, 0, 0], &release(1));
+        disks.rescan_changed_segments(&nodes);
+        assert_eq!((disks.find_item_released_early(), disks.erased_shard_count()), (None, 1));
+        assert_eq!(disks.check_and_remember_whole_items(&items, &status(["n1", "n3"])).unwrap().moved, 1);
 
-        append(&disks, "n1", [2, 0, 0], &release(0));
-        disks.look(&nodes);
+        append_record(&disks, "n1", [2, 0, 0], &release(0));
+        disks.rescan_and_find_healing_node(&nodes);
     }
 }

@@ -72,22 +72,22 @@ pub(super) enum Moment {
 }
 
 impl Plan {
-    pub(super) fn draw(round: u64, random: &mut Random) -> Self {
-        let end = *random.one_of(&[End::Finished, End::Finished, End::CancelledBeforeFault, End::CancelledAfterFault]);
-        let work = match random.below(8) {
+    pub(super) fn draw_at_random(round: u64, random: &mut Random) -> Self {
+        let end = *random.choose(&[End::Finished, End::Finished, End::CancelledBeforeFault, End::CancelledAfterFault]);
+        let work = match random.next_below(8) {
             _ if round % 5 == 4 => Work::Reencode,
             0 => Work::Scrub,
             1 => Work::Rebalance(end),
             2 | 3 => Work::Rebuild(end),
             _ => Work::Drain(end),
         };
-        let rots = random.below(5) == 0;
-        let members = match random.below(8) {
+        let rots = random.next_below(5) == 0;
+        let members = match random.next_below(8) {
             0 => Members::NewVoter,
-            1 | 2 if work.empties_subject() => Members::NewNode,
+            1 | 2 if work.empties_subject_node() => Members::NewNode,
             _ => Members::Stay,
         };
-        let struck = match random.below(12) {
+        let struck = match random.next_below(12) {
             0 => Struck::Nobody,
             1..=4 => Struck::Target,
             5 => Struck::Subject,
@@ -96,10 +96,10 @@ impl Plan {
             9 => Struck::DistrictOfTarget,
             _ => Struck::All,
         };
-        let moment = match random.below(6) {
-            0 => Moment::Asked(Duration::from_millis(random.below(3000))),
-            1 => Moment::FirstShard(Duration::from_millis(random.below(1500))),
-            _ => Moment::FirstShard(Duration::from_millis(random.below(150))),
+        let moment = match random.next_below(6) {
+            0 => Moment::Asked(Duration::from_millis(random.next_below(3000))),
+            1 => Moment::FirstShard(Duration::from_millis(random.next_below(1500))),
+            _ => Moment::FirstShard(Duration::from_millis(random.next_below(150))),
         };
         Self {
             work,
@@ -107,22 +107,22 @@ impl Plan {
             rot_count: if work == Work::Scrub { super::PARITY } else { usize::from(rots) },
             members,
             struck,
-            loss: *random.one_of(&[None, Some(Loss::All), Some(Loss::Some), Some(Loss::Torn)]),
+            loss: *random.choose(&[None, Some(Loss::All), Some(Loss::Some), Some(Loss::Torn)]),
             moment,
-            outage: Duration::from_millis(random.below(1500)),
+            outage: Duration::from_millis(random.next_below(1500)),
         }
     }
 }
 
 impl Work {
-    pub(super) const fn end(self) -> End {
+    pub(super) const fn planned_ending(self) -> End {
         match self {
             Self::Scrub | Self::Reencode => End::Finished,
             Self::Drain(end) | Self::Rebuild(end) | Self::Rebalance(end) => end,
         }
     }
 
-    pub(super) const fn empties_subject(self) -> bool {
+    pub(super) const fn empties_subject_node(self) -> bool {
         matches!(self, Self::Drain(End::Finished) | Self::Rebuild(End::Finished))
     }
 }

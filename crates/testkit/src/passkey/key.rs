@@ -54,16 +54,16 @@ impl Passkey {
         let (pkcs8, public_key) = match algorithm {
             Algorithm::Es256 => {
                 let pair = EcdsaKeyPair::generate(&ECDSA_P256_SHA256_ASN1_SIGNING).expect("a key");
-                (pair.to_pkcs8v1().expect("encodes").as_ref().to_vec(), der(pair.public_key()))
+                (pair.to_pkcs8v1().expect("encodes").as_ref().to_vec(), public_key_to_der(pair.public_key()))
             }
             Algorithm::Rs256 => {
                 let pair = RsaKeyPair::generate(KeySize::Rsa2048).expect("a key");
                 let private: Pkcs8V1Der<'_> = pair.as_der().expect("encodes");
-                (private.as_ref().to_vec(), der(pair.public_key()))
+                (private.as_ref().to_vec(), public_key_to_der(pair.public_key()))
             }
             Algorithm::EdDsa => {
                 let pair = Ed25519KeyPair::generate().expect("a key");
-                (pair.to_pkcs8v1().expect("encodes").as_ref().to_vec(), der(pair.public_key()))
+                (pair.to_pkcs8v1().expect("encodes").as_ref().to_vec(), public_key_to_der(pair.public_key()))
             }
         };
         Self { algorithm, credential: sha256(&pkcs8).to_vec(), pkcs8, public_key, rp_id: "localhost".to_owned() }
@@ -78,22 +78,22 @@ impl Passkey {
     /// Signs `text` on a page of `origin`, with touch and PIN.
     #[must_use]
     pub fn sign(&self, origin: &str, text: &str) -> Touched {
-        self.sign_changed(origin, text, &|_, _| {})
+        self.sign_with_tampering(origin, text, &|_, _| {})
     }
 
     /// Like [`sign`](Self::sign); `change` gets authenticator data and client data before they are signed.
     #[must_use]
-    pub fn sign_changed(&self, origin: &str, text: &str, change: &dyn Fn(&mut Vec<u8>, &mut String)) -> Touched {
+    pub fn sign_with_tampering(&self, origin: &str, text: &str, change: &dyn Fn(&mut Vec<u8>, &mut String)) -> Touched {
         let challenge = URL_SAFE_NO_PAD.encode(sha256(text.as_bytes()));
         let mut client =
             format!(r#"{{"type":"webauthn.get","challenge":"{challenge}","origin":"{origin}","crossOrigin":false}}"#);
         let mut authenticator_data = [&sha256(self.rp_id.as_bytes())[..], &[0x05, 0, 0, 0, 0]].concat();
         change(&mut authenticator_data, &mut client);
-        let signature = self.signature(&[&authenticator_data[..], &sha256(client.as_bytes())].concat());
+        let signature = self.sign_raw_bytes(&[&authenticator_data[..], &sha256(client.as_bytes())].concat());
         Touched { authenticator_data, client_data: client.into_bytes(), signature }
     }
 
-    fn signature(&self, message: &[u8]) -> Vec<u8> {
+    fn sign_raw_bytes(&self, message: &[u8]) -> Vec<u8> {
         match self.algorithm {
             Algorithm::Es256 => {
                 let pair = EcdsaKeyPair::from_pkcs8(&ECDSA_P256_SHA256_ASN1_SIGNING, &self.pkcs8).expect("a key");
@@ -110,7 +110,7 @@ impl Passkey {
     }
 }
 
-fn der(key: &impl AsDer<PublicKeyX509Der<'static>>) -> Vec<u8> {
+fn public_key_to_der(key: &impl AsDer<PublicKeyX509Der<'static>>) -> Vec<u8> {
     key.as_der().expect("encodes").as_ref().to_vec()
 }
 

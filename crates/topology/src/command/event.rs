@@ -4,8 +4,8 @@ use strongroom_types::{DiskId, DistrictName, ErasureScheme, ItemId, KeyHash, Nod
 
 use crate::{
     durability::DurabilityPolicy,
-    kinds::NodeKind,
     name::ClassName,
+    node_kind::NodeKind,
     row::{DiskRow, DiskState, NodeOrDisk, NodeState, RepairRow, ScrubRow},
 };
 

@@ -7,7 +7,7 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
-use super::{Availability, class_of, load};
+use super::{Availability, read_class_of_volume, read_disk_and_line_load};
 use crate::{
     command::PlanMoves,
     crossing::Crossing,
@@ -41,11 +41,11 @@ impl VolumeToMove {
 }
 
 /// Whether anything that carries slots is lost or drained.
-pub fn are_wanted(rows: &dyn Rows) -> Result<bool, RowError> {
+pub fn are_moves_needed(rows: &dyn Rows) -> Result<bool, RowError> {
     let standing = Availability::read(rows)?;
     let slots =
         standing.nodes.iter().flat_map(|node| node.disks.iter().map(|disk| Slot { node: node.id, disk: disk.id }));
-    for slot in slots.filter(|slot| standing.cause(slot).is_some()) {
+    for slot in slots.filter(|slot| standing.slot_move_cause(slot).is_some()) {
         if DISK_USE.read(rows, &(slot.node, slot.disk))?.is_some() {
             return Ok(true);
         }
@@ -55,22 +55,24 @@ pub fn are_wanted(rows: &dyn Rows) -> Result<bool, RowError> {
 
 /// Volumes with slots that have to go elsewhere, those with the fewest spares first. `seen` says what takes nothing now; volumes that
 /// it names do not matter.
-pub fn waiting(rows: &dyn Rows, seen: &PlanMoves) -> Result<Vec<VolumeToMove>, RowError> {
+pub fn volumes_waiting_to_move(rows: &dyn Rows, seen: &PlanMoves) -> Result<Vec<VolumeToMove>, RowError> {
     let standing = Availability::for_plan(rows, seen)?;
-    let avoided = standing.avoided(seen);
-    let candidates = Candidates::among(&standing.nodes, avoided.all());
-    let (load, mut waiting) = (load(rows, &standing, seen)?, Vec::new());
-    read::each_volume(rows, |volume| {
+    let avoided = standing.avoided_places(seen);
+    let candidates = Candidates::from_usable_nodes(&standing.nodes, avoided.as_avoid());
+    let load = read_disk_and_line_load(rows, &standing, seen)?;
+    let mut waiting = Vec::new();
+    read::for_each_unabandoned_volume(rows, |volume| {
         if volume.is_open() {
             return Ok(());
         }
-        let class = class_of(rows, &volume)?;
-        if let Some(cause) = standing.need(&class, &volume) {
-            let goes = (standing.to_go(&volume).len() as u64).max(1);
-            let (spares, bytes) = (standing.spares(&volume), goes.saturating_mul(volume.slot_bytes()));
+        let class = read_class_of_volume(rows, &volume)?;
+        if let Some(cause) = standing.volume_move_cause(&class, &volume) {
+            let goes = (standing.slots_that_must_move(&volume).len() as u64).max(1);
+            let spares = standing.remaining_redundancy(&volume);
+            let bytes = goes.saturating_mul(volume.slot_bytes());
             let under_way = MOVES.read(rows, &volume.id)?;
             let comes = under_way.as_ref().is_some_and(|row| !row.moved);
-            let has_place = comes || standing.next(&class, &volume, &candidates, &load).is_some();
+            let has_place = comes || standing.choose_next_move(&class, &volume, &candidates, &load).is_some();
             waiting.push(VolumeToMove { volume: volume.id, cause, spares, bytes, under_way, has_place });
         }
         Ok(())
@@ -90,26 +92,31 @@ pub struct Afterwards {
 }
 
 /// Plays all possible moves.
-pub fn afterwards(rows: &dyn Rows, seen: &PlanMoves) -> Result<Afterwards, RowError> {
+pub fn simulate_moves(rows: &dyn Rows, seen: &PlanMoves) -> Result<Afterwards, RowError> {
     let standing = Availability::for_plan(rows, seen)?;
-    let avoided = standing.avoided(seen);
-    let candidates = Candidates::among(&standing.nodes, avoided.all());
-    let (mut load, mut stuck) = (load(rows, &standing, seen)?, 0);
+    let avoided = standing.avoided_places(seen);
+    let candidates = Candidates::from_usable_nodes(&standing.nodes, avoided.as_avoid());
+    let mut load = read_disk_and_line_load(rows, &standing, seen)?;
+    let mut stuck = 0;
     // The moves under way are played again below.
     load.crossing = Crossing::default();
-    let mut risks = empty_risks(rows, &candidates)?;
-    read::each_volume(rows, |mut volume| {
-        let class = class_of(rows, &volume)?;
+    let mut risks = initial_class_risks(rows, &candidates)?;
+    read::for_each_unabandoned_volume(rows, |mut volume| {
+        let class = read_class_of_volume(rows, &volume)?;
         // Each step leaves one slot less that cannot stay; a volume that only breaks its promise takes as many at most.
         for _ in 0..2 * volume.slots.len() {
-            let is_needed = !volume.is_open() && standing.need(&class, &volume).is_some();
-            let next = if is_needed { standing.next(&class, &volume, &candidates, &load) } else { None };
+            let is_needed = !volume.is_open() && standing.volume_move_cause(&class, &volume).is_some();
+            let next = if is_needed { standing.choose_next_move(&class, &volume, &candidates, &load) } else { None };
             let Some((slot, to, _)) = next else { break };
-            standing.count(&mut load, &volume, slot, &to);
+            standing.add_move_to_load(&mut load, &volume, slot, &to);
             volume.slots[usize::from(slot.0)] = to;
         }
-        stuck += u64::from(!volume.is_open() && standing.need(&class, &volume).is_some());
-        count_risk(&mut risks, &volume, volume.slots.iter().filter(|slot| standing.is_alive(slot)).count());
+        stuck += u64::from(!volume.is_open() && standing.volume_move_cause(&class, &volume).is_some());
+        add_volume_to_risks(
+            &mut risks,
+            &volume,
+            volume.slots.iter().filter(|slot| standing.is_slot_alive(slot)).count(),
+        );
         Ok(())
     })?;
     Ok(Afterwards { risks, stuck_volumes: stuck, crossing: load.crossing })
@@ -132,46 +139,51 @@ pub struct ClassRisk {
 }
 
 /// The risks of each class if these nodes and disks are away as well, and the `full` disks take nothing.
-pub fn risks(rows: &dyn Rows, without: &[NodeOrDisk], full: &[DiskId]) -> Result<Vec<ClassRisk>, RowError> {
+pub fn class_risks_without(
+    rows: &dyn Rows,
+    without: &[NodeOrDisk],
+    full: &[DiskId],
+) -> Result<Vec<ClassRisk>, RowError> {
     let standing = Availability::read(rows)?;
-    let gone = |slot: &Slot| without.iter().any(|part| part.has(slot));
+    let gone = |slot: &Slot| without.iter().any(|part| part.contains_slot(slot));
     let whole = without.iter().filter(|part| part.disk.is_none()).map(|part| part.node);
     let nodes: Vec<_> = whole.chain(standing.lost.nodes.iter().copied()).collect();
     let disks: Vec<_> =
         without.iter().filter_map(|part| part.disk).chain(standing.lost.disks.iter().chain(full).copied()).collect();
-    let candidates = Candidates::among(&standing.nodes, Avoid { nodes: &nodes, disks: &disks });
-    let mut risks = empty_risks(rows, &candidates)?;
-    read::each_volume(rows, |volume| {
-        let is_alive = |slot: &Slot| standing.is_alive(slot) && !gone(slot);
+    let candidates = Candidates::from_usable_nodes(&standing.nodes, Avoid { nodes: &nodes, disks: &disks });
+    let mut risks = initial_class_risks(rows, &candidates)?;
+    read::for_each_unabandoned_volume(rows, |volume| {
+        let is_alive = |slot: &Slot| standing.is_slot_alive(slot) && !gone(slot);
         let alive = volume.slots.iter().filter(|slot| is_alive(slot)).count();
         // A volume survives what its weakest chunk does. Only reading tells whether that chunk is lost.
-        let bad = crate::faults::most_bad_in_a_chunk(rows, &volume, is_alive)?;
-        let alive = (alive - bad).max(alive.min(volume.scheme.data()));
-        count_risk(&mut risks, &volume, alive);
+        let bad = crate::faults::bad_shards_per_chunk_max(rows, &volume, is_alive)?;
+        let alive = (alive - bad).max(alive.min(volume.scheme.data_shards()));
+        add_volume_to_risks(&mut risks, &volume, alive);
         Ok(())
     })?;
     Ok(risks)
 }
 
-fn empty_risks(rows: &dyn Rows, candidates: &Candidates<'_>) -> Result<Vec<ClassRisk>, RowError> {
+fn initial_class_risks(rows: &dyn Rows, candidates: &Candidates<'_>) -> Result<Vec<ClassRisk>, RowError> {
     let risk = |class: ClassRow| ClassRisk {
-        volumes_by_spares: vec![0; class.widest.parity() + 1],
+        volumes_by_spares: vec![0; class.widest.parity_shards() + 1],
         unreadable: 0,
         unreadable_bytes: 0,
         weakened: BTreeSet::new(),
-        writes: candidates.widest(&class),
+        writes: candidates.widest_scheme(&class),
         class,
     };
     Ok(read::classes(rows)?.into_iter().map(risk).collect())
 }
 
 /// Counts a volume with footage, of whose slots so many are alive.
-fn count_risk(risks: &mut [ClassRisk], volume: &VolumeRow, alive: usize) {
+fn add_volume_to_risks(risks: &mut [ClassRisk], volume: &VolumeRow, alive: usize) {
     let Some(risk) = risks.iter_mut().find(|risk| risk.class.name == volume.class) else { return };
     if volume.user_bytes == 0 {
         return;
     }
-    let spares = alive.checked_sub(volume.scheme.data()).map(|spares| spares.min(risk.volumes_by_spares.len() - 1));
+    let spares =
+        alive.checked_sub(volume.scheme.data_shards()).map(|spares| spares.min(risk.volumes_by_spares.len() - 1));
     if let Some(spares) = spares {
         risk.volumes_by_spares[spares] += 1;
     } else {

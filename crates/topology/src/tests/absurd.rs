@@ -15,15 +15,15 @@ mod recording;
 const EACH: u64 = 3;
 
 /// Tries versions of a command, each with one absurd part.
-pub(super) fn check_siblings(rows: &MemoryRows, command: &Command) {
+pub(super) fn try_absurd_variants(rows: &MemoryRows, command: &Command) {
     let form = encode(command);
-    recording::note(rows, recording::Rules::Topology, || form.clone());
+    recording::record_command(rows, recording::Rules::Topology, || form.clone());
     let state = rows.iter().count() as u64;
     for turn in 0..EACH {
         let Ok(absurd) = minicbor::decode::<Command>(&part::with_absurd_part(&form, state * EACH + turn)) else {
             continue;
         };
-        recording::note(rows, recording::Rules::Topology, || encode(&absurd));
+        recording::record_command(rows, recording::Rules::Topology, || encode(&absurd));
         let answered = catch_unwind(AssertUnwindSafe(|| apply(&mut Overlay::new(rows), &absurd)));
         let told = || format!("{absurd:?}").chars().take(2000).collect::<String>();
         assert!(matches!(answered, Ok(Ok(_))), "every replica would stop at {}", told());

@@ -12,7 +12,7 @@ use crate::{
     row::{CLASSES, META, MetaRow, NODES, OPEN_VOLUMES, VOLUMES},
 };
 
-fn check<T>(value: &T, golden: &str)
+fn assert_golden_encoding<T>(value: &T, golden: &str)
 where
     T: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()> + PartialEq + Debug,
 {
@@ -33,7 +33,7 @@ fn labels() -> BTreeMap<String, String> {
 fn volume_row() -> VolumeRow {
     VolumeRow {
         id: VolumeId(7),
-        class: class_name(),
+        class: evidence_class_name(),
         scheme: scheme("1+1"),
         slots: vec![slot(), Slot { node: NodeId(2), disk: DiskId::new([0xd2; 16]) }],
         state: VolumeState::Open,
@@ -44,7 +44,7 @@ fn volume_row() -> VolumeRow {
 }
 
 fn class_row() -> ClassRow {
-    ClassRow { name: class_name(), promise: DurabilityPolicy::SurviveDistrict, widest: scheme("4+2") }
+    ClassRow { name: evidence_class_name(), promise: DurabilityPolicy::SurviveDistrict, widest: scheme("4+2") }
 }
 
 #[test]
@@ -63,14 +63,14 @@ fn rows_have_these_bytes() {
         cosigner_vkey: "c".to_owned(),
         clock_vkey: "k".to_owned(),
     };
-    check(
+    assert_golden_encoding(
         &node,
         "8b016264310163613a3163613a325820eeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeee\
          eeeeeeeeeeeeeeeeeeeeeeeea1647261636b627237818250d1d1d1d1d1d1d1d1d1d1d1d1\
          d1d1d1d102f56163616b",
     );
-    check(&class_row(), "836865766964656e636501820402");
-    check(
+    assert_golden_encoding(&class_row(), "836865766964656e636501820402");
+    assert_golden_encoding(
         &volume_row(),
         "87076865766964656e636582010182820150d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d18202\
          50d2d2d2d2d2d2d2d2d2d2d2d2d2d2d2d282008003191000",
@@ -80,23 +80,23 @@ fn rows_have_these_bytes() {
         (CloseReason::DeadSlot { slot: ShardIndex(5) }, "82018182018105"),
         (CloseReason::Superseded, "820181820280"),
     ] {
-        check(&closed(why), golden);
+        assert_golden_encoding(&closed_state(why), golden);
     }
-    check(
+    assert_golden_encoding(
         &DiskUseRow { disk: DiskId::new([0xd1; 16]), volumes: 2, closed_bytes: 300 },
         "8350d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d10219012c",
     );
-    check(&MetaRow { next_volume: VolumeId(8), ..MetaRow::FIRST }, "8108");
-    check(&MetaRow { next_volume: VolumeId(8), kept_below: Some(VolumeId(7)), span: None }, "820807");
-    check(&MetaRow { span: Some(3), ..MetaRow::FIRST }, "8301f603");
+    assert_golden_encoding(&MetaRow { next_volume: VolumeId(8), ..MetaRow::FIRST }, "8108");
+    assert_golden_encoding(&MetaRow { next_volume: VolumeId(8), kept_below: Some(VolumeId(7)), span: None }, "820807");
+    assert_golden_encoding(&MetaRow { span: Some(3), ..MetaRow::FIRST }, "8301f603");
 }
 
 #[test]
 fn keys_sort_as_their_ids_and_tables_keep_their_numbers() {
     let mut store = MemoryRows::default();
-    CLASSES.write(&mut store, &class_name(), &class_row());
+    CLASSES.write(&mut store, &evidence_class_name(), &class_row());
     VOLUMES.write(&mut store, &VolumeId(7), &volume_row());
-    OPEN_VOLUMES.write(&mut store, &(class_name(), VolumeId(7)), &VolumeId(7));
+    OPEN_VOLUMES.write(&mut store, &(evidence_class_name(), VolumeId(7)), &VolumeId(7));
     let used = DiskUseRow { disk: slot().disk, volumes: 1, closed_bytes: 0 };
     DISK_USE.write(&mut store, &(NodeId(1), slot().disk), &used);
     META.write(&mut store, &(), &MetaRow { next_volume: VolumeId(8), ..MetaRow::FIRST });
@@ -154,10 +154,10 @@ fn commands_have_these_bytes() {
             "820181850163613a3163613a32a1647261636b627237818250d1d1d1d1d1d1d1d1d1d1d1\
          d1d1d1d1d100",
         ),
-        (set_state(1, NodeState::Removed), "8202820103"),
+        (set_state_command(1, NodeState::Removed), "8202820103"),
         (Command::SetVoters { voters: vec![NodeId(1), NodeId(2)] }, "820381820102"),
         (Command::DefineClass(class_row()), "820481836865766964656e636501820402"),
-        (ensure_command(&[4, 5]), "8205836865766964656e636582040580"),
+        (ensure_volume_command(&[4, 5]), "8205836865766964656e636582040580"),
         (Command::CloseVolume { volume: VolumeId(7), why: CloseReason::Full }, "82068207820080"),
         (Command::AddVolumeBytes { volume: VolumeId(7), bytes: 4096 }, "82078207191000"),
         (
@@ -196,7 +196,7 @@ fn commands_have_these_bytes() {
         (Command::RestoreCluster, "82181b80"),
         (Command::MoveSlot(slot_move), "82088184070103820150d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1"),
     ] {
-        check(&command, golden);
+        assert_golden_encoding(&command, golden);
     }
 }
 
@@ -217,9 +217,15 @@ fn repairs_and_scrubs_have_these_bytes() {
         hindrance: None,
     };
     // Rows from before anything was repaired are of this form, too.
-    check(&repair, "8907015007070707070707070707070707070707030150d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d102051903e8");
+    assert_golden_encoding(
+        &repair,
+        "8907015007070707070707070707070707070707030150d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d102051903e8",
+    );
     repair.hindrance = Some(Hindrance::TooFewShards);
-    check(&repair, "8a07015007070707070707070707070707070707030150d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d102051903e800");
+    assert_golden_encoding(
+        &repair,
+        "8a07015007070707070707070707070707070707030150d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d102051903e800",
+    );
 
     let tried = |outcome| TriedShard { volume, slot: at, item, chunk, outcome };
     let outcomes = [RepairOutcome::Repaired, RepairOutcome::Hindered(Hindrance::DiskFull)];
@@ -249,7 +255,7 @@ fn repairs_and_scrubs_have_these_bytes() {
             "820c81880150d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1820082075007070707070707070707070707070707860908070605040af4031903e8",
         ),
     ] {
-        check(&command, golden);
+        assert_golden_encoding(&command, golden);
     }
     let row = ScrubRow {
         disk,
@@ -263,7 +269,7 @@ fn repairs_and_scrubs_have_these_bytes() {
         order: Some(RecordSeq(3)),
         finished: Some(FinishedScrub { at: UnixMillis(900), counts }),
     };
-    check(
+    assert_golden_encoding(
         &row,
         "8a50d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1011903e81907d0820082075007070707070707070707070707070707860908070605040af5038219038486090807060504",
     );
@@ -272,7 +278,7 @@ fn repairs_and_scrubs_have_these_bytes() {
 #[test]
 fn a_command_from_before_disks_were_avoided_still_reads() {
     let before = [0x82, 0x05, 0x82, 0x68, b'e', b'v', b'i', b'd', b'e', b'n', b'c', b'e', 0x82, 0x04, 0x05];
-    assert_eq!(minicbor::decode::<Command>(&before).expect("decodes"), ensure_command(&[4, 5]));
+    assert_eq!(minicbor::decode::<Command>(&before).expect("decodes"), ensure_volume_command(&[4, 5]));
 }
 
 #[test]
@@ -285,8 +291,11 @@ fn answers_and_events_have_these_bytes() {
         clock_vkey: "k".to_owned(),
     };
     let disks = vec![DiskRow { id: slot().disk, state: DiskState::Draining }];
-    let defined =
-        Event::ClassDefined { name: class_name(), promise: DurabilityPolicy::SurviveNode, widest: scheme("2+1") };
+    let defined = Event::ClassDefined {
+        name: evidence_class_name(),
+        promise: DurabilityPolicy::SurviveNode,
+        widest: scheme("2+1"),
+    };
     for (answer, event, golden) in [
         (
             Answer::Done,
@@ -311,14 +320,14 @@ fn answers_and_events_have_these_bytes() {
         ),
         (Answer::Done, defined, "82820080818204836865766964656e636500820201"),
     ] {
-        check(&Applied { answer, events: vec![event] }, golden);
+        assert_golden_encoding(&Applied { answer, events: vec![event] }, golden);
     }
-    check(
+    assert_golden_encoding(
         &Answer::Volume(volume_row()),
         "82018187076865766964656e636582010182820150d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1\
          d1820250d2d2d2d2d2d2d2d2d2d2d2d2d2d2d2d282008003191000",
     );
-    check(
+    assert_golden_encoding(
         &Answer::Volumes(vec![volume_row()]),
         "8202818187076865766964656e636582010182820150d1d1d1d1d1d1d1d1d1d1d1d1d1d1\
          d1d1820250d2d2d2d2d2d2d2d2d2d2d2d2d2d2d2d282008003191000",

@@ -19,7 +19,7 @@ enum Step {
     Move { volume: Index, slot: Index, node: Index, disk: Index },
 }
 
-fn step() -> impl Strategy<Value = Step> {
+fn step_strategy() -> impl Strategy<Value = Step> {
     let any = any::<Index>;
     let node_state = prop::sample::select(vec![
         NodeState::InService,
@@ -42,9 +42,9 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 /// The command that a step comes to; none where there is nothing to act on yet.
-fn command(rows: &MemoryRows, step: &Step) -> Option<Command> {
+fn command_for_step(rows: &MemoryRows, step: &Step) -> Option<Command> {
     let nodes = read::nodes(rows).expect("reads");
-    let volumes = read::volumes(rows, None, 1000).expect("reads");
+    let volumes = read::volumes_page(rows, None, 1000).expect("reads");
     let pick_node = |index: &Index| (!nodes.is_empty()).then(|| index.get(&nodes));
     let pick_volume = |index: &Index| (!volumes.is_empty()).then(|| index.get(&volumes));
     Some(match step {
@@ -54,7 +54,7 @@ fn command(rows: &MemoryRows, step: &Step) -> Option<Command> {
         }
         Step::Node(node, state) => Command::SetNodeState { node: pick_node(node)?.id, state: *state },
         Step::Disk(node, disk, state) => {
-            let mut update = update_of(rows, pick_node(node)?.id.0);
+            let mut update = unchanged_node_update(rows, pick_node(node)?.id.0);
             if update.disks.is_empty() {
                 return None;
             }
@@ -63,7 +63,7 @@ fn command(rows: &MemoryRows, step: &Step) -> Option<Command> {
             Command::UpdateNode(update)
         }
         Step::Ensure(avoid) => Command::EnsureVolume {
-            class: class_name(),
+            class: evidence_class_name(),
             avoid: avoid.iter().filter_map(|node| Some(pick_node(node)?.id)).collect(),
             avoid_disks: vec![],
             whole: false,
@@ -88,21 +88,21 @@ fn command(rows: &MemoryRows, step: &Step) -> Option<Command> {
 }
 
 /// Whether the slots on disks that have not failed still keep the promise.
-fn survivors_keep(rows: &MemoryRows, promise: DurabilityPolicy, volume: VolumeId) -> bool {
-    let volumes = read::volumes(rows, None, 1000).expect("reads");
+fn survivors_meet_durability(rows: &MemoryRows, promise: DurabilityPolicy, volume: VolumeId) -> bool {
+    let volumes = read::volumes_page(rows, None, 1000).expect("reads");
     let volume = volumes.iter().find(|row| row.id == volume).expect("a volume");
     let disks: Vec<_> = read::nodes(rows).expect("reads").into_iter().flat_map(|node| node.disks).collect();
     let is_alive = |slot: &Slot| disks.iter().any(|disk| disk.id == slot.disk && disk.state != DiskState::Failed);
     let alive: Vec<_> = volume.slots.iter().map(is_alive).collect();
-    meets(promise, volume.scheme, &read::slot_places(rows, volume).expect("reads"), &alive)
+    meets_policy(promise, volume.scheme, &read::slot_nodes_and_districts(rows, volume).expect("reads"), &alive)
 }
 
 /// `rescued` are the volumes whose last move found the promise broken already: such a move may go to any other node.
 fn check_invariants(rows: &MemoryRows, promise: DurabilityPolicy, rescued: &[VolumeId]) {
     let nodes = read::nodes(rows).expect("reads");
-    let volumes = read::volumes(rows, None, 1000).expect("reads");
+    let volumes = read::volumes_page(rows, None, 1000).expect("reads");
     let open: Vec<VolumeRow> = volumes.iter().filter(|volume| volume.is_open()).cloned().collect();
-    assert_eq!(read::open_volumes(rows, &class_name()).expect("reads"), open, "the index is the truth");
+    assert_eq!(read::open_volumes(rows, &evidence_class_name()).expect("reads"), open, "the index is the truth");
     for volume in &volumes {
         check_volume(rows, if rescued.contains(&volume.id) { DurabilityPolicy::SurviveNode } else { promise }, volume);
     }
@@ -122,15 +122,15 @@ fn check_invariants(rows: &MemoryRows, promise: DurabilityPolicy, rescued: &[Vol
             row.closed_bytes += if volume.is_open() { 0 } else { volume.slot_bytes() };
         }
     }
-    let used = read::all(&DISK_USE, rows, &()).expect("reads");
+    let used = read::all_rows(&DISK_USE, rows, &()).expect("reads");
     assert_eq!(used, recount.into_values().collect::<Vec<_>>(), "the sums are the sums");
     for node in nodes.iter().filter(|node| matches!(node.state, NodeState::Drained | NodeState::Removed)) {
-        assert!(volumes.iter().all(|volume| volume.slot_on(node.id).is_none()), "{} holds a slot", node.id);
+        assert!(volumes.iter().all(|volume| volume.slot_on_node(node.id).is_none()), "{} holds a slot", node.id);
     }
 }
 
 /// The widest scheme by trying every set of usable nodes.
-fn widest_by_trying(rows: &MemoryRows, class: &ClassRow, avoid: &[NodeId]) -> Option<ErasureScheme> {
+fn widest_scheme_by_brute_force(rows: &MemoryRows, class: &ClassRow, avoid: &[NodeId]) -> Option<ErasureScheme> {
     let usable: Vec<(NodeId, DistrictName)> = read::nodes(rows)
         .expect("reads")
         .into_iter()
@@ -141,16 +141,16 @@ fn widest_by_trying(rows: &MemoryRows, class: &ClassRow, avoid: &[NodeId]) -> Op
     assert!(usable.len() <= 14, "too many sets to try");
     let possible = |scheme: ErasureScheme| {
         (0..1_u32 << usable.len())
-            .filter(|set| usize::try_from(set.count_ones()).expect("small") == scheme.total())
+            .filter(|set| usize::try_from(set.count_ones()).expect("small") == scheme.total_shards())
             .any(|set| {
                 let places: Vec<_> =
                     (0..usable.len()).filter(|bit| set >> bit & 1 == 1).map(|bit| usable[bit].clone()).collect();
-                meets(class.promise, scheme, &places, &vec![true; places.len()])
+                meets_policy(class.promise, scheme, &places, &vec![true; places.len()])
             })
     };
-    (1..=class.widest.data())
+    (1..=class.widest.data_shards())
         .rev()
-        .map(|data| scheme(&format!("{data}+{}", class.widest.parity())))
+        .map(|data| scheme(&format!("{data}+{}", class.widest.parity_shards())))
         .find(|scheme| possible(*scheme))
 }
 
@@ -160,29 +160,29 @@ proptest! {
     #[test]
     fn any_history_keeps_the_promise_the_index_and_the_sums(
         first in prop::collection::vec((1..5_usize, 0..3_u64), 0..8),
-        steps in prop::collection::vec(step(), 1..40),
+        steps in prop::collection::vec(step_strategy(), 1..40),
         district_promise in any::<bool>(),
         widest in prop::sample::select(vec!["1+1", "2+1", "4+2", "3+3", "6+2"]),
     ) {
         let promise = if district_promise { DurabilityPolicy::SurviveDistrict } else { DurabilityPolicy::SurviveNode };
-        let mut rows = cluster(&[], promise, widest);
-        let class = read::class(&rows, &class_name()).expect("reads").expect("defined");
+        let mut rows = cluster_rows(&[], promise, widest);
+        let class = read::class(&rows, &evidence_class_name()).expect("reads").expect("defined");
         let register = first.iter().map(|(place, disks)| Step::Register { place: *place, disks: *disks });
         let mut rescued = Vec::new();
         for step in register.chain(steps) {
             if matches!(step, Step::Register { .. }) && read::nodes(&rows).expect("reads").len() >= 12 {
                 continue;
             }
-            let Some(command) = command(&rows, &step) else { continue };
+            let Some(command) = command_for_step(&rows, &step) else { continue };
             let moved = if let Command::MoveSlot(asked) = &command { Some(asked.volume) } else { None };
-            let broken = moved.filter(|volume| !survivors_keep(&rows, promise, *volume));
-            let outcome = run(&mut rows, &command);
+            let broken = moved.filter(|volume| !survivors_meet_durability(&rows, promise, *volume));
+            let outcome = apply_and_check_replica(&mut rows, &command);
             if outcome.is_ok() {
                 rescued.retain(|volume| Some(*volume) != moved);
                 rescued.extend(broken);
             }
             if let Command::EnsureVolume { avoid, .. } = &command {
-                let expected = widest_by_trying(&rows, &class, avoid);
+                let expected = widest_scheme_by_brute_force(&rows, &class, avoid);
                 match outcome {
                     Err(refusal) => {
                         prop_assert_eq!(refusal.reason, Reason::PromiseUnmet);
@@ -212,12 +212,12 @@ proptest! {
         let places: Vec<usize> = districts.iter().enumerate().flat_map(|(place, count)| vec![place; *count]).collect();
         let mut order: Vec<u64> = (1..=u64::try_from(nodes).expect("small")).collect();
         let build = |order: &[u64]| {
-            let mut rows = cluster(&[], DurabilityPolicy::SurviveDistrict, "4+2");
+            let mut rows = cluster_rows(&[], DurabilityPolicy::SurviveDistrict, "4+2");
             for node in order {
                 let place = places[usize::try_from(*node).expect("small") - 1];
-                accept(&mut rows, &Command::RegisterNode(registration(*node, place, 2)));
+                apply_expecting_success(&mut rows, &Command::RegisterNode(registration(*node, place, 2)));
             }
-            let outcome = run(&mut rows, &ensure_command(&[]));
+            let outcome = apply_and_check_replica(&mut rows, &ensure_volume_command(&[]));
             (rows, outcome)
         };
         let straight = build(&order);

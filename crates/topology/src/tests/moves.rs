@@ -7,53 +7,53 @@ use strongroom_types::{PlacementEpoch, ShardIndex, UnixMillis};
 use super::*;
 use crate::{
     DiskSpace, MoveCause, MoveRow, NodeOrDisk, NodeReturn, PlanMoves, Reachability, ReachabilityNote, Slot, SlotMove,
-    VacatedPlace, moves, unreachable::LOST_AFTER_MS,
+    VacatedPlace, moves, read, unreachable::LOST_AFTER_MS,
 };
 
-pub(super) fn waiting(rows: &MemoryRows) -> Vec<moves::VolumeToMove> {
-    moves::waiting(rows, &PlanMoves::default()).expect("reads")
+pub(super) fn volumes_waiting_to_move(rows: &MemoryRows) -> Vec<moves::VolumeToMove> {
+    moves::volumes_waiting_to_move(rows, &PlanMoves::default()).expect("reads")
 }
 
-fn whole(node: u64) -> NodeOrDisk {
+fn whole_node(node: u64) -> NodeOrDisk {
     NodeOrDisk { node: NodeId(node), disk: None }
 }
 
-fn note(node: u64, says: Reachability, at: i64) -> Command {
-    Command::NoteReachability(ReachabilityNote { part: whole(node), says, at: UnixMillis(at) })
+fn reachability_command(node: u64, says: Reachability, at: i64) -> Command {
+    Command::NoteReachability(ReachabilityNote { part: whole_node(node), says, at: UnixMillis(at) })
 }
 
-pub(super) fn lose(rows: &mut MemoryRows, node: u64) {
-    accept(rows, &note(node, Reachability::LostIn(0), 0));
+pub(super) fn mark_node_lost(rows: &mut MemoryRows, node: u64) {
+    apply_expecting_success(rows, &reachability_command(node, Reachability::LostIn(0), 0));
 }
 
 pub(super) fn under_way(rows: &MemoryRows) -> Vec<MoveRow> {
-    moves::under_way(rows).expect("reads")
+    moves::moves_under_way(rows).expect("reads")
 }
 
 /// Plans whatever has to move.
 fn plan(rows: &mut MemoryRows) -> Vec<MoveRow> {
-    plan_where(rows, PlanMoves::default())
+    plan_with_view(rows, PlanMoves::default())
 }
 
 /// The same where the leader sees this.
-pub(super) fn plan_where(rows: &mut MemoryRows, seen: PlanMoves) -> Vec<MoveRow> {
-    let waiting = moves::waiting(rows, &seen).expect("reads").into_iter().filter(|one| one.has_place);
+pub(super) fn plan_with_view(rows: &mut MemoryRows, seen: PlanMoves) -> Vec<MoveRow> {
+    let waiting = moves::volumes_waiting_to_move(rows, &seen).expect("reads").into_iter().filter(|one| one.has_place);
     let volumes = waiting.map(|one| one.volume).take(moves::MOVES_MAX).collect();
-    accept(rows, &Command::PlanMoves(PlanMoves { volumes, ..seen }));
+    apply_expecting_success(rows, &Command::PlanMoves(PlanMoves { volumes, ..seen }));
     under_way(rows)
 }
 
-pub(super) fn arrive(rows: &mut MemoryRows, row: &MoveRow) {
+pub(super) fn apply_slot_move(rows: &mut MemoryRows, row: &MoveRow) {
     let MoveRow { volume, slot, planned_epoch, to, .. } = *row;
-    accept(rows, &Command::MoveSlot(SlotMove { volume, slot, planned_epoch, to }));
+    apply_expecting_success(rows, &Command::MoveSlot(SlotMove { volume, slot, planned_epoch, to }));
 }
 
-pub(super) fn end(rows: &mut MemoryRows, volume: VolumeId) -> Applied {
-    accept(rows, &Command::EndMove { volume, whole: true })
+pub(super) fn end_move(rows: &mut MemoryRows, volume: VolumeId) -> Applied {
+    apply_expecting_success(rows, &Command::EndMove { volume, whole: true })
 }
 
 /// Works off everything that can move.
-pub(super) fn settle(rows: &mut MemoryRows) {
+pub(super) fn complete_all_moves(rows: &mut MemoryRows) {
     for _ in 0..200 {
         let planned = plan(rows);
         if planned.is_empty() {
@@ -61,184 +61,197 @@ pub(super) fn settle(rows: &mut MemoryRows) {
         }
         for row in planned {
             if !row.moved {
-                arrive(rows, &row);
+                apply_slot_move(rows, &row);
             }
-            end(rows, row.volume);
+            end_move(rows, row.volume);
         }
     }
     panic!("slots go in circles: {:?}", under_way(rows));
 }
 
-fn left(rows: &MemoryRows) -> Vec<VacatedPlace> {
-    moves::left(rows, 1000).expect("reads")
+fn erasable_vacated_places(rows: &MemoryRows) -> Vec<VacatedPlace> {
+    moves::erasable_vacated_places(rows, 1000).expect("reads")
 }
 
 /// A closed volume with footage.
-fn filled(rows: &mut MemoryRows) -> VolumeRow {
-    let volume = ensure_one(rows, &[]);
-    accept(rows, &Command::AddVolumeBytes { volume: volume.id, bytes: 4 << 30 });
-    accept(rows, &Command::CloseVolume { volume: volume.id, why: CloseReason::Full });
-    stored(rows, volume.id)
+fn add_full_closed_volume(rows: &mut MemoryRows) -> VolumeRow {
+    let volume = ensure_one_volume(rows, &[]);
+    apply_expecting_success(rows, &Command::AddVolumeBytes { volume: volume.id, bytes: 4 << 30 });
+    apply_expecting_success(rows, &Command::CloseVolume { volume: volume.id, why: CloseReason::Full });
+    stored_volume(rows, volume.id)
 }
 
 #[test]
 fn what_a_lost_node_held_is_made_anew_where_the_promise_is_kept() {
-    let mut rows = cluster(&[3, 3, 3], DurabilityPolicy::SurviveDistrict, "4+2");
-    let volume = filled(&mut rows);
+    let mut rows = cluster_rows(&[3, 3, 3], DurabilityPolicy::SurviveDistrict, "4+2");
+    let volume = add_full_closed_volume(&mut rows);
     let dead = volume.slots[2];
     assert_eq!(plan(&mut rows), [], "nothing has to move");
-    lose(&mut rows, dead.node.0);
+    mark_node_lost(&mut rows, dead.node.0);
     let [row] = plan(&mut rows)[..] else { panic!("{:?}", under_way(&rows)) };
     assert_eq!((row.volume, row.slot, row.from, row.cause), (volume.id, ShardIndex(2), dead, MoveCause::Lost));
-    assert!(volume.slot_on(row.to.node).is_none(), "a node holds one slot of a volume");
-    assert_eq!(stored(&rows, volume.id), volume, "a plan moves nothing");
+    assert!(volume.slot_on_node(row.to.node).is_none(), "a node holds one slot of a volume");
+    assert_eq!(stored_volume(&rows, volume.id), volume, "a plan moves nothing");
     assert_eq!(plan(&mut rows), [row], "said again it plans nothing more");
 
-    arrive(&mut rows, &row);
-    let moved = stored(&rows, volume.id);
+    apply_slot_move(&mut rows, &row);
+    let moved = stored_volume(&rows, volume.id);
     assert_eq!((moved.slots[2], moved.placement_epoch), (row.to, PlacementEpoch(1)));
     let epochs: Vec<_> = (0..6).map(|slot| moved.shard_epoch(ShardIndex(slot), PlacementEpoch(0)).0).collect();
     assert_eq!(epochs, [0, 0, 1, 0, 0, 0], "shards at a new place have its epoch");
     check_volume(&rows, DurabilityPolicy::SurviveDistrict, &moved);
-    assert_eq!(left(&rows), [], "the old place stays until what was added meanwhile is looked for");
-    end(&mut rows, volume.id);
+    assert_eq!(erasable_vacated_places(&rows), [], "the old place stays until what was added meanwhile is looked for");
+    end_move(&mut rows, volume.id);
     let place = VacatedPlace { disk: dead.disk, volume: volume.id, slot: ShardIndex(2), epoch: PlacementEpoch(0) };
-    assert_eq!(left(&rows), [place]);
+    assert_eq!(erasable_vacated_places(&rows), [place]);
     assert_eq!(plan(&mut rows), []);
-    accept(&mut rows, &Command::ForgetLeft { places: vec![place] });
-    assert_eq!(left(&rows), []);
+    apply_expecting_success(&mut rows, &Command::ForgetLeft { places: vec![place] });
+    assert_eq!(erasable_vacated_places(&rows), []);
 }
 
 /// Ozone and Ceph users: a reboot began a rebuild that starved everything.
 #[test]
 fn a_reboot_moves_nothing_and_who_comes_back_ends_the_moves_that_nobody_needs() {
-    let mut rows = cluster(&[3, 3, 3], DurabilityPolicy::SurviveDistrict, "4+2");
-    let volume = filled(&mut rows);
+    let mut rows = cluster_rows(&[3, 3, 3], DurabilityPolicy::SurviveDistrict, "4+2");
+    let volume = add_full_closed_volume(&mut rows);
     let node = volume.slots[0].node.0;
     for at in [0, 1, LOST_AFTER_MS - 1] {
-        assert_eq!(accept(&mut rows, &note(node, Reachability::Silent, at)).events, []);
+        assert_eq!(
+            apply_expecting_success(&mut rows, &reachability_command(node, Reachability::Silent, at)).events,
+            []
+        );
         assert_eq!(plan(&mut rows), [], "at {at}");
     }
-    accept(&mut rows, &note(node, Reachability::Back, LOST_AFTER_MS - 1));
-    accept(&mut rows, &note(node, Reachability::Silent, LOST_AFTER_MS));
+    apply_expecting_success(&mut rows, &reachability_command(node, Reachability::Back, LOST_AFTER_MS - 1));
+    apply_expecting_success(&mut rows, &reachability_command(node, Reachability::Silent, LOST_AFTER_MS));
     assert_eq!(plan(&mut rows), [], "its time began anew");
-    let lost = accept(&mut rows, &note(node, Reachability::Silent, 2 * LOST_AFTER_MS));
-    assert_eq!(lost.events, [Event::PartLost { part: whole(node), since: UnixMillis(LOST_AFTER_MS) }]);
+    let lost = apply_expecting_success(&mut rows, &reachability_command(node, Reachability::Silent, 2 * LOST_AFTER_MS));
+    assert_eq!(lost.events, [Event::PartLost { part: whole_node(node), since: UnixMillis(LOST_AFTER_MS) }]);
     let [row] = plan(&mut rows)[..] else { panic!("{:?}", under_way(&rows)) };
 
-    let back = accept(&mut rows, &note(node, Reachability::Back, 2 * LOST_AFTER_MS));
-    assert_eq!(back.events, [Event::PartBack { part: whole(node) }]);
+    let back = apply_expecting_success(&mut rows, &reachability_command(node, Reachability::Back, 2 * LOST_AFTER_MS));
+    assert_eq!(back.events, [Event::PartBack { part: whole_node(node) }]);
     assert_eq!(plan(&mut rows), []);
-    let now = stored(&rows, volume.id);
+    let now = stored_volume(&rows, volume.id);
     assert_eq!(now.slots, volume.slots);
     // The copied shards go, and a later move to that disk has another epoch.
     let copied = VacatedPlace { disk: row.to.disk, volume: volume.id, slot: row.slot, epoch: row.new_epoch() };
-    assert_eq!(left(&rows), [copied]);
-    lose(&mut rows, node);
+    assert_eq!(erasable_vacated_places(&rows), [copied]);
+    mark_node_lost(&mut rows, node);
     let [again] = plan(&mut rows)[..] else { panic!("{:?}", under_way(&rows)) };
     assert!(again.new_epoch() > copied.epoch, "{again:?}");
 }
 
 #[test]
 fn operators_say_how_long_a_node_has_to_come_back() {
-    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
-    let is_lost = |rows: &MemoryRows| crate::unreachable::away(rows).expect("reads")[0].lost;
-    accept(&mut rows, &note(3, Reachability::LostIn(4 * 3_600_000), 0));
-    accept(&mut rows, &note(3, Reachability::Silent, 2 * LOST_AFTER_MS));
+    let mut rows = cluster_rows(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
+    let is_lost = |rows: &MemoryRows| crate::read::unreachable_nodes_and_disks(rows).expect("reads")[0].lost;
+    apply_expecting_success(&mut rows, &reachability_command(3, Reachability::LostIn(4 * 3_600_000), 0));
+    apply_expecting_success(&mut rows, &reachability_command(3, Reachability::Silent, 2 * LOST_AFTER_MS));
     assert!(!is_lost(&rows));
-    accept(&mut rows, &note(3, Reachability::Silent, 4 * 3_600_000));
+    apply_expecting_success(&mut rows, &reachability_command(3, Reachability::Silent, 4 * 3_600_000));
     assert!(is_lost(&rows));
-    assert_eq!(refuse(&mut rows, &note(9, Reachability::LostIn(0), 0)).reason, Reason::NotFound);
-    assert_eq!(refuse(&mut rows, &note(3, Reachability::LostIn(u64::MAX), 0)).reason, Reason::InvalidArgument);
-    let volume = ensure_one(&mut rows, &[]);
-    assert!(volume.slot_on(NodeId(3)).is_none(), "nothing new goes to what is lost");
+    assert_eq!(
+        apply_expecting_refusal(&mut rows, &reachability_command(9, Reachability::LostIn(0), 0)).reason,
+        Reason::NotFound
+    );
+    assert_eq!(
+        apply_expecting_refusal(&mut rows, &reachability_command(3, Reachability::LostIn(u64::MAX), 0)).reason,
+        Reason::InvalidArgument
+    );
+    let volume = ensure_one_volume(&mut rows, &[]);
+    assert!(volume.slot_on_node(NodeId(3)).is_none(), "nothing new goes to what is lost");
 }
 
 #[test]
 fn a_node_is_drained_when_its_last_slot_has_gone_and_can_leave_then() {
     let mut rows = cluster_with_disks(&[3, 3, 3], 2, DurabilityPolicy::SurviveDistrict, "4+2");
-    let volumes: Vec<_> = (0..5).map(|_| filled(&mut rows)).collect();
+    let volumes: Vec<_> = (0..5).map(|_| add_full_closed_volume(&mut rows)).collect();
     let node = volumes[0].slots[0].node;
-    accept(&mut rows, &set_state(node.0, NodeState::Draining));
-    assert_eq!(refuse(&mut rows, &set_state(node.0, NodeState::Drained)).reason, Reason::WrongState);
-    settle(&mut rows);
+    apply_expecting_success(&mut rows, &set_state_command(node.0, NodeState::Draining));
+    assert_eq!(
+        apply_expecting_refusal(&mut rows, &set_state_command(node.0, NodeState::Drained)).reason,
+        Reason::WrongState
+    );
+    complete_all_moves(&mut rows);
     let row = read::node(&rows, node).expect("reads").expect("registered");
     assert_eq!(row.state, NodeState::Drained);
     for volume in &volumes {
-        check_volume(&rows, DurabilityPolicy::SurviveDistrict, &stored(&rows, volume.id));
+        check_volume(&rows, DurabilityPolicy::SurviveDistrict, &stored_volume(&rows, volume.id));
     }
-    accept(&mut rows, &set_state(node.0, NodeState::Removed));
+    apply_expecting_success(&mut rows, &set_state_command(node.0, NodeState::Removed));
 }
 
 #[test]
 fn a_slot_that_returns_to_a_disk_is_not_what_it_left_there() {
-    let mut rows = cluster(&[2, 2, 3], DurabilityPolicy::SurviveNode, "4+2");
-    let volume = filled(&mut rows);
+    let mut rows = cluster_rows(&[2, 2, 3], DurabilityPolicy::SurviveNode, "4+2");
+    let volume = add_full_closed_volume(&mut rows);
     let first = volume.slots[0];
-    accept(&mut rows, &set_state(first.node.0, NodeState::Draining));
-    settle(&mut rows);
-    let second = stored(&rows, volume.id).slots[0];
+    apply_expecting_success(&mut rows, &set_state_command(first.node.0, NodeState::Draining));
+    complete_all_moves(&mut rows);
+    let second = stored_volume(&rows, volume.id).slots[0];
     assert_ne!(first, second);
-    accept(&mut rows, &set_state(first.node.0, NodeState::InService));
-    accept(&mut rows, &set_state(second.node.0, NodeState::Draining));
-    settle(&mut rows);
-    let now = stored(&rows, volume.id);
+    apply_expecting_success(&mut rows, &set_state_command(first.node.0, NodeState::InService));
+    apply_expecting_success(&mut rows, &set_state_command(second.node.0, NodeState::Draining));
+    complete_all_moves(&mut rows);
+    let now = stored_volume(&rows, volume.id);
     assert_eq!(now.slots[0], first, "it is the only place");
-    let at_first: Vec<_> = left(&rows).into_iter().filter(|place| place.disk == first.disk).collect();
-    assert!(at_first.iter().all(|place| place.epoch < now.since(ShardIndex(0))), "{at_first:?}");
+    let at_first: Vec<_> =
+        erasable_vacated_places(&rows).into_iter().filter(|place| place.disk == first.disk).collect();
+    assert!(at_first.iter().all(|place| place.epoch < now.slot_placement_epoch(ShardIndex(0))), "{at_first:?}");
 }
 
 #[test]
 fn a_volume_that_cannot_be_read_waits_for_those_who_have_it() {
-    let mut rows = cluster(&[3, 4, 4], DurabilityPolicy::SurviveDistrict, "4+2");
-    let volume = filled(&mut rows);
+    let mut rows = cluster_rows(&[3, 4, 4], DurabilityPolicy::SurviveDistrict, "4+2");
+    let volume = add_full_closed_volume(&mut rows);
     for slot in &volume.slots[..3] {
-        lose(&mut rows, slot.node.0);
+        mark_node_lost(&mut rows, slot.node.0);
     }
     assert_eq!(plan(&mut rows), [], "nothing can be made out of three");
-    assert_eq!(waiting(&rows)[0].spares, None);
-    accept(&mut rows, &note(volume.slots[0].node.0, Reachability::Back, 1));
-    settle(&mut rows);
-    check_volume(&rows, DurabilityPolicy::SurviveDistrict, &stored(&rows, volume.id));
+    assert_eq!(volumes_waiting_to_move(&rows)[0].spares, None);
+    apply_expecting_success(&mut rows, &reachability_command(volume.slots[0].node.0, Reachability::Back, 1));
+    complete_all_moves(&mut rows);
+    check_volume(&rows, DurabilityPolicy::SurviveDistrict, &stored_volume(&rows, volume.id));
 }
 
 /// No single step leads from three, three and none to two in each district.
 #[test]
 fn a_district_that_was_lost_and_comes_back_gets_its_slots_again() {
-    let mut rows = cluster(&[3, 3, 3], DurabilityPolicy::SurviveDistrict, "4+2");
-    let volume = filled(&mut rows);
+    let mut rows = cluster_rows(&[3, 3, 3], DurabilityPolicy::SurviveDistrict, "4+2");
+    let volume = add_full_closed_volume(&mut rows);
     for node in 7..=9 {
-        lose(&mut rows, node);
+        mark_node_lost(&mut rows, node);
     }
-    settle(&mut rows);
-    assert!(stored(&rows, volume.id).slots.iter().all(|slot| slot.node.0 < 7), "it is whole in two districts");
+    complete_all_moves(&mut rows);
+    assert!(stored_volume(&rows, volume.id).slots.iter().all(|slot| slot.node.0 < 7), "it is whole in two districts");
     for node in 7..=9 {
-        accept(&mut rows, &note(node, Reachability::Back, 1));
+        apply_expecting_success(&mut rows, &reachability_command(node, Reachability::Back, 1));
     }
-    settle(&mut rows);
-    assert_eq!(waiting(&rows), []);
-    check_volume(&rows, DurabilityPolicy::SurviveDistrict, &stored(&rows, volume.id));
+    complete_all_moves(&mut rows);
+    assert_eq!(volumes_waiting_to_move(&rows), []);
+    check_volume(&rows, DurabilityPolicy::SurviveDistrict, &stored_volume(&rows, volume.id));
 }
 
 #[test]
 fn the_volumes_with_the_fewest_spares_come_first() {
-    let mut rows = cluster(&[3, 4, 4], DurabilityPolicy::SurviveDistrict, "4+2");
-    let volumes: Vec<_> = (0..6).map(|_| filled(&mut rows)).collect();
+    let mut rows = cluster_rows(&[3, 4, 4], DurabilityPolicy::SurviveDistrict, "4+2");
+    let volumes: Vec<_> = (0..6).map(|_| add_full_closed_volume(&mut rows)).collect();
     for slot in &volumes[3].slots[..2] {
-        lose(&mut rows, slot.node.0);
+        mark_node_lost(&mut rows, slot.node.0);
     }
-    let waiting = waiting(&rows);
+    let waiting = volumes_waiting_to_move(&rows);
     assert_eq!(waiting[0].spares, Some(0));
     assert!(waiting.is_sorted_by_key(|one| one.spares), "{waiting:?}");
 }
 
 #[test]
 fn risks_say_what_is_lost_with_a_district() {
-    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
-    let volume = filled(&mut rows);
+    let mut rows = cluster_rows(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
+    let volume = add_full_closed_volume(&mut rows);
     let risk = |rows: &MemoryRows, nodes: &[u64]| {
-        let parts: Vec<_> = nodes.iter().copied().map(whole).collect();
-        let mut risks = moves::risks(rows, &parts, &[]).expect("reads");
+        let parts: Vec<_> = nodes.iter().copied().map(whole_node).collect();
+        let mut risks = moves::class_risks_without(rows, &parts, &[]).expect("reads");
         let risk = risks.remove(0);
         (risk.volumes_by_spares, risk.unreadable, risk.writes.map(|scheme| scheme.to_string()))
     };
@@ -246,7 +259,7 @@ fn risks_say_what_is_lost_with_a_district() {
     assert_eq!(risk(&rows, &[1, 2]), (vec![1, 0, 0], 0, Some("2+2".to_owned())));
     assert_eq!(risk(&rows, &[1, 2, 3]), (vec![0, 0, 0], 1, Some("1+2".to_owned())));
     assert_eq!(risk(&rows, &[1, 2, 3, 4]), (vec![0, 0, 0], 1, None));
-    lose(&mut rows, volume.slots[0].node.0);
+    mark_node_lost(&mut rows, volume.slots[0].node.0);
     assert_eq!(risk(&rows, &[]).0, [0, 1, 0]);
 }
 
@@ -254,111 +267,116 @@ fn risks_say_what_is_lost_with_a_district() {
 /// slots moved meanwhile.
 #[test]
 fn an_old_place_that_may_have_the_last_shard_is_never_forgotten() {
-    let mut rows = cluster(&[3, 4, 4], DurabilityPolicy::SurviveDistrict, "4+2");
-    let volume = filled(&mut rows);
+    let mut rows = cluster_rows(&[3, 4, 4], DurabilityPolicy::SurviveDistrict, "4+2");
+    let volume = add_full_closed_volume(&mut rows);
     let of = |nodes: std::ops::Range<u64>| *volume.slots.iter().find(|slot| nodes.contains(&slot.node.0)).expect("two");
     let (first, second) = (of(4..8), of(8..12));
-    lose(&mut rows, first.node.0);
+    mark_node_lost(&mut rows, first.node.0);
     let [row] = plan(&mut rows)[..] else { panic!("{:?}", under_way(&rows)) };
     // It moves, and lacks a shard: the move does not end.
-    arrive(&mut rows, &row);
-    lose(&mut rows, second.node.0);
+    apply_slot_move(&mut rows, &row);
+    mark_node_lost(&mut rows, second.node.0);
     let [next] = plan(&mut rows)[..] else { panic!("{:?}", under_way(&rows)) };
     assert_eq!(next.from, second, "another slot goes");
-    let kept = |rows: &MemoryRows| moves::coming(rows).expect("reads").into_iter().find(|row| row.from == first);
+    let kept =
+        |rows: &MemoryRows| moves::unfinished_moves(rows).expect("reads").into_iter().find(|row| row.from == first);
     assert_eq!(kept(&rows).map(|row| row.to), Some(row.to), "its old place is still to be asked");
-    arrive(&mut rows, &next);
-    end(&mut rows, volume.id);
-    assert!(left(&rows).iter().all(|place| place.disk != first.disk), "and erases nothing");
+    apply_slot_move(&mut rows, &next);
+    end_move(&mut rows, volume.id);
+    assert!(erasable_vacated_places(&rows).iter().all(|place| place.disk != first.disk), "and erases nothing");
 
     // Where the slot goes on, its old place is asked for there.
-    accept(&mut rows, &set_state(row.to.node.0, NodeState::Draining));
+    apply_expecting_success(&mut rows, &set_state_command(row.to.node.0, NodeState::Draining));
     let [further] = plan(&mut rows)[..] else { panic!("{:?}", under_way(&rows)) };
-    arrive(&mut rows, &further);
-    end(&mut rows, volume.id);
+    apply_slot_move(&mut rows, &further);
+    end_move(&mut rows, volume.id);
     let asked = kept(&rows).expect("kept");
-    let since = stored(&rows, volume.id).since(row.slot);
+    let since = stored_volume(&rows, volume.id).slot_placement_epoch(row.slot);
     assert_eq!((asked.to, asked.new_epoch()), (further.to, since), "by whom has it now, as it is there");
 
     // Once it has answered, it is left like any other.
-    accept(&mut rows, &note(first.node.0, Reachability::Back, 1));
-    accept(&mut rows, &Command::LeaveOldPlace(asked.old_place()));
+    apply_expecting_success(&mut rows, &reachability_command(first.node.0, Reachability::Back, 1));
+    apply_expecting_success(&mut rows, &Command::LeaveOldPlace(asked.old_place()));
     assert_eq!(kept(&rows), None);
-    assert!(left(&rows).contains(&asked.old_place()));
+    assert!(erasable_vacated_places(&rows).contains(&asked.old_place()));
 }
 
 #[test]
 fn two_places_that_are_lost_one_after_the_other_are_both_asked_again() {
-    let mut rows = cluster(&[3, 4, 4], DurabilityPolicy::SurviveDistrict, "4+2");
-    let volume = filled(&mut rows);
-    lose(&mut rows, volume.slots[0].node.0);
+    let mut rows = cluster_rows(&[3, 4, 4], DurabilityPolicy::SurviveDistrict, "4+2");
+    let volume = add_full_closed_volume(&mut rows);
+    mark_node_lost(&mut rows, volume.slots[0].node.0);
     let [row] = plan(&mut rows)[..] else { panic!("{:?}", under_way(&rows)) };
-    arrive(&mut rows, &row);
-    lose(&mut rows, row.to.node.0);
-    let coming = moves::coming(&rows).expect("reads");
+    apply_slot_move(&mut rows, &row);
+    mark_node_lost(&mut rows, row.to.node.0);
+    let coming = moves::unfinished_moves(&rows).expect("reads");
     assert!(coming.iter().any(|row| row.from == volume.slots[0]), "{coming:?}");
 }
 
 /// Sixty-four volumes without a place kept all others waiting.
 #[test]
 fn volumes_that_have_no_place_now_do_not_stand_before_those_that_have_one() {
-    let mut rows = cluster(&[7], DurabilityPolicy::SurviveNode, "4+2");
-    let volumes: Vec<_> = (0..3 * moves::MOVES_MAX).map(|_| filled(&mut rows)).collect();
-    lose(&mut rows, 1);
+    let mut rows = cluster_rows(&[7], DurabilityPolicy::SurviveNode, "4+2");
+    let volumes: Vec<_> = (0..3 * moves::MOVES_MAX).map(|_| add_full_closed_volume(&mut rows)).collect();
+    mark_node_lost(&mut rows, 1);
     // Every possible target for the first slots does not answer, or is full.
-    let room = |node: u64| DiskSpace { disk: disk(node, 0), free_bytes: 1 << 40, total_bytes: 2 << 40 };
+    let room = |node: u64| DiskSpace { disk: disk_id(node, 0), free_bytes: 1 << 40, total_bytes: 2 << 40 };
     let seen = PlanMoves {
         avoid: vec![NodeId(2)],
-        avoid_disks: vec![disk(3, 0)],
+        avoid_disks: vec![disk_id(3, 0)],
         rooms: (4..=7)
             .map(|node| DiskSpace { free_bytes: if node == 7 { 1 << 40 } else { 1 << 20 }, ..room(node) })
             .collect(),
         ..PlanMoves::default()
     };
-    let planned = plan_where(&mut rows, seen);
+    let planned = plan_with_view(&mut rows, seen);
     assert!(!planned.is_empty() && planned.iter().all(|row| row.to.node == NodeId(7)), "{planned:?}");
-    let places = |volume: &VolumeRow| volume.slot_on(NodeId(1)).is_some() && volume.slot_on(NodeId(7)).is_none();
+    let places =
+        |volume: &VolumeRow| volume.slot_on_node(NodeId(1)).is_some() && volume.slot_on_node(NodeId(7)).is_none();
     assert_eq!(planned.len(), volumes.iter().filter(|volume| places(volume)).count(), "all that can go, go");
 }
 
 #[test]
 fn moves_of_volumes_that_cannot_be_read_any_more_keep_no_others_waiting() {
-    let mut rows = cluster(&[9], DurabilityPolicy::SurviveNode, "4+2");
+    let mut rows = cluster_rows(&[9], DurabilityPolicy::SurviveNode, "4+2");
     let mut fill = |avoid: &[u64]| {
-        let volume = ensure_one(&mut rows, avoid).id;
-        accept(&mut rows, &Command::CloseVolume { volume, why: CloseReason::Full });
+        let volume = ensure_one_volume(&mut rows, avoid).id;
+        apply_expecting_success(&mut rows, &Command::CloseVolume { volume, why: CloseReason::Full });
         volume
     };
     let doomed: Vec<_> = (0..moves::MOVES_MAX).map(|_| fill(&[7, 8, 9])).collect();
     let readable = fill(&[1, 3, 9]);
-    lose(&mut rows, 1);
+    mark_node_lost(&mut rows, 1);
     assert_eq!(plan(&mut rows).len(), doomed.len());
-    lose(&mut rows, 2);
+    mark_node_lost(&mut rows, 2);
     let is_planned = |mut rows: MemoryRows, stalled| {
-        accept(&mut rows, &Command::PlanMoves(PlanMoves { volumes: vec![readable], stalled, ..PlanMoves::default() }));
+        apply_expecting_success(
+            &mut rows,
+            &Command::PlanMoves(PlanMoves { volumes: vec![readable], stalled, ..PlanMoves::default() }),
+        );
         under_way(&rows).iter().any(|row| row.volume == readable)
     };
     assert!(!is_planned(rows.clone(), Vec::new()));
     assert!(is_planned(rows.clone(), doomed), "slots enough are left of them, but their disks came back empty");
-    lose(&mut rows, 3);
+    mark_node_lost(&mut rows, 3);
     assert!(is_planned(rows, Vec::new()));
 }
 
 /// A disk that is nearly full was tried, given up and tried again.
 #[test]
 fn a_disk_takes_no_more_slots_than_it_has_room_for() {
-    let mut rows = cluster(&[7], DurabilityPolicy::SurviveNode, "2+2");
+    let mut rows = cluster_rows(&[7], DurabilityPolicy::SurviveNode, "2+2");
     for _ in 0..20 {
-        filled(&mut rows);
+        add_full_closed_volume(&mut rows);
     }
-    lose(&mut rows, 1);
-    let slot_bytes = read::volumes(&rows, None, 1).expect("reads")[0].slot_bytes();
+    mark_node_lost(&mut rows, 1);
+    let slot_bytes = read::volumes_page(&rows, None, 1).expect("reads")[0].slot_bytes();
     let rooms = (2..=7).map(|node| DiskSpace {
-        disk: disk(node, 0),
+        disk: disk_id(node, 0),
         free_bytes: slot_bytes + slot_bytes / 4,
         total_bytes: 1 << 40,
     });
-    let planned = plan_where(&mut rows, PlanMoves { rooms: rooms.collect(), ..PlanMoves::default() });
+    let planned = plan_with_view(&mut rows, PlanMoves { rooms: rooms.collect(), ..PlanMoves::default() });
     let to: BTreeSet<_> = planned.iter().map(|row| row.to.disk).collect();
     assert!(planned.len() > 1 && to.len() == planned.len(), "one each, and not a second: {planned:?}");
 }
@@ -366,19 +384,19 @@ fn a_disk_takes_no_more_slots_than_it_has_room_for() {
 #[test]
 fn a_node_that_comes_back_without_a_disk_keeps_what_is_made_anew_of_it_going() {
     let mut rows = cluster_with_disks(&[3, 3, 3], 2, DurabilityPolicy::SurviveDistrict, "4+2");
-    let volumes: Vec<_> = (0..8).map(|_| filled(&mut rows)).collect();
+    let volumes: Vec<_> = (0..8).map(|_| add_full_closed_volume(&mut rows)).collect();
     let Slot { node, disk: gone } = volumes[0].slots[0];
-    lose(&mut rows, node.0);
+    mark_node_lost(&mut rows, node.0);
     let before = plan(&mut rows);
     let of_it = |moves: &[MoveRow]| moves.iter().filter(|row| row.from.disk == gone).copied().collect::<Vec<_>>();
     assert!(!of_it(&before).is_empty() && of_it(&before).len() < before.len(), "both disks had slots: {before:?}");
 
-    let back = accept(&mut rows, &Command::NoteReturn(NodeReturn { node, without: vec![gone] }));
+    let back = apply_expecting_success(&mut rows, &Command::NoteReturn(NodeReturn { node, without: vec![gone] }));
     let lost = NodeOrDisk { node, disk: Some(gone) };
-    let expected = [Event::PartLost { part: lost, since: UnixMillis(0) }, Event::PartBack { part: whole(node.0) }];
+    let expected = [Event::PartLost { part: lost, since: UnixMillis(0) }, Event::PartBack { part: whole_node(node.0) }];
     assert_eq!(back.events, expected);
     assert_eq!(under_way(&rows), of_it(&before), "what came back ends its moves, and what did not goes on");
-    accept(
+    apply_expecting_success(
         &mut rows,
         &Command::NoteReachability(ReachabilityNote { part: lost, says: Reachability::Back, at: UnixMillis(9) }),
     );
@@ -388,11 +406,11 @@ fn a_node_that_comes_back_without_a_disk_keeps_what_is_made_anew_of_it_going() {
 #[test]
 fn a_disk_that_was_removed_is_known_for_good() {
     let mut rows = cluster_with_disks(&[1], 2, DurabilityPolicy::SurviveNode, "1+1");
-    let mut update = update_of(&rows, 1);
+    let mut update = unchanged_node_update(&rows, 1);
     let removed = update.disks.remove(0).id;
     let is_removed = |rows: &MemoryRows, disk| read::is_removed_disk(rows, NodeId(1), disk).expect("reads");
     assert!(!is_removed(&rows, removed));
-    accept(&mut rows, &Command::UpdateNode(update.clone()));
+    apply_expecting_success(&mut rows, &Command::UpdateNode(update.clone()));
     assert!(is_removed(&rows, removed) && !is_removed(&rows, update.disks[0].id));
 }
 
@@ -409,7 +427,7 @@ enum Step {
     End(Index),
 }
 
-fn step() -> impl Strategy<Value = Step> {
+fn step_strategy() -> impl Strategy<Value = Step> {
     let any = any::<Index>;
     prop_oneof![
         1 => any().prop_map(Step::Lose),
@@ -423,63 +441,69 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-fn take(rows: &mut MemoryRows, step: &Step, nodes: u64) {
+fn take_step(rows: &mut MemoryRows, step: &Step, nodes: u64) {
     let node = |index: &Index| u64::try_from(index.index(usize::try_from(nodes).expect("few"))).expect("few") + 1;
     let planned = under_way(rows);
     let pick = |index: &Index| (!planned.is_empty()).then(|| *index.get(&planned));
     match step {
-        Step::Lose(index) => lose(rows, node(index)),
-        Step::Return(index) => drop(accept(rows, &note(node(index), Reachability::Back, 0))),
-        Step::Drain(index) => drop(run(rows, &set_state(node(index), NodeState::Draining))),
-        Step::Undrain(index) => drop(run(rows, &set_state(node(index), NodeState::InService))),
+        Step::Lose(index) => mark_node_lost(rows, node(index)),
+        Step::Return(index) => {
+            drop(apply_expecting_success(rows, &reachability_command(node(index), Reachability::Back, 0)))
+        }
+        Step::Drain(index) => drop(apply_and_check_replica(rows, &set_state_command(node(index), NodeState::Draining))),
+        Step::Undrain(index) => {
+            drop(apply_and_check_replica(rows, &set_state_command(node(index), NodeState::InService)))
+        }
         Step::Fill => {
-            if let Ok(Applied { answer: Answer::Volumes(volumes), .. }) = run(rows, &ensure_command(&[])) {
-                accept(rows, &Command::AddVolumeBytes { volume: volumes[0].id, bytes: 300 << 30 });
+            if let Ok(Applied { answer: Answer::Volumes(volumes), .. }) =
+                apply_and_check_replica(rows, &ensure_volume_command(&[]))
+            {
+                apply_expecting_success(rows, &Command::AddVolumeBytes { volume: volumes[0].id, bytes: 300 << 30 });
             }
         }
         Step::Plan => drop(plan(rows)),
         Step::Arrive(index) => {
             if let Some(row) = pick(index).filter(|row| !row.moved) {
-                arrive(rows, &row);
+                apply_slot_move(rows, &row);
             }
         }
         Step::End(index) => {
             if let Some(row) = pick(index) {
-                end(rows, row.volume);
+                end_move(rows, row.volume);
             }
         }
     }
 }
 
 /// Places that are released are nowhere named, and nobody holds two slots of a volume.
-fn check_whole(rows: &MemoryRows) {
-    for place in left(rows) {
-        let volume = stored(rows, place.volume);
+fn assert_placement_invariants(rows: &MemoryRows) {
+    for place in erasable_vacated_places(rows) {
+        let volume = stored_volume(rows, place.volume);
         let slot = volume.slots[usize::from(place.slot.0)];
         assert!(
-            slot.disk != place.disk || volume.since(place.slot) > place.epoch,
+            slot.disk != place.disk || volume.slot_placement_epoch(place.slot) > place.epoch,
             "{place:?} is where {volume:?} lives"
         );
     }
-    for volume in read::volumes(rows, None, 1000).expect("reads") {
+    for volume in read::volumes_page(rows, None, 1000).expect("reads") {
         assert_eq!(nodes_of(&volume).len(), volume.slots.len(), "one slot for each node: {volume:?}");
     }
 }
 
 /// Whether some node that takes slots could take one of this volume so that it keeps its promise.
-fn could_be_kept(rows: &MemoryRows, promise: DurabilityPolicy, volume: &VolumeRow) -> bool {
-    let places = read::slot_places(rows, volume).expect("reads");
-    let lost = crate::unreachable::away(rows).expect("reads");
+fn could_move_restore_durability(rows: &MemoryRows, promise: DurabilityPolicy, volume: &VolumeRow) -> bool {
+    let places = read::slot_nodes_and_districts(rows, volume).expect("reads");
+    let lost = crate::read::unreachable_nodes_and_disks(rows).expect("reads");
     let is_free = |node: &crate::NodeRow| {
         node.state == NodeState::InService
-            && volume.slot_on(node.id).is_none()
+            && volume.slot_on_node(node.id).is_none()
             && !lost.iter().any(|away| away.lost && away.part.node == node.id)
     };
     read::nodes(rows).expect("reads").iter().filter(|node| is_free(node)).any(|node| {
         (0..places.len()).any(|position| {
             let mut places = places.clone();
             places[position] = (node.id, node.district.clone());
-            meets(promise, volume.scheme, &places, &vec![true; places.len()])
+            meets_policy(promise, volume.scheme, &places, &vec![true; places.len()])
         })
     })
 }
@@ -490,50 +514,50 @@ proptest! {
     #[test]
     fn however_nodes_fail_and_moves_end_everything_is_whole_again_where_there_is_room(
         districts in prop::collection::vec(2..5_usize, 2..5),
-        steps in prop::collection::vec(step(), 1..40),
+        steps in prop::collection::vec(step_strategy(), 1..40),
         district_promise in any::<bool>(),
     ) {
         let promise = if district_promise { DurabilityPolicy::SurviveDistrict } else { DurabilityPolicy::SurviveNode };
-        let mut rows = cluster(&districts, promise, "4+2");
+        let mut rows = cluster_rows(&districts, promise, "4+2");
         let nodes = districts.iter().sum::<usize>() as u64;
         for step in &steps {
-            take(&mut rows, step, nodes);
-            check_whole(&rows);
+            take_step(&mut rows, step, nodes);
+            assert_placement_invariants(&rows);
         }
-        settle(&mut rows);
-        check_whole(&rows);
-        let waiting = waiting(&rows);
+        complete_all_moves(&mut rows);
+        assert_placement_invariants(&rows);
+        let waiting = volumes_waiting_to_move(&rows);
         prop_assert!(waiting.iter().all(|one| !one.has_place), "what waits has no place to go: {:?}", waiting);
-        for volume in read::volumes(&rows, None, 1000).expect("reads").iter().filter(|volume| !volume.is_open()) {
-            let places = read::slot_places(&rows, volume).expect("reads");
-            let is_kept = meets(promise, volume.scheme, &places, &vec![true; places.len()]);
+        for volume in read::volumes_page(&rows, None, 1000).expect("reads").iter().filter(|volume| !volume.is_open()) {
+            let places = read::slot_nodes_and_districts(&rows, volume).expect("reads");
+            let is_kept = meets_policy(promise, volume.scheme, &places, &vec![true; places.len()]);
             let waits = waiting.iter().any(|one| one.volume == volume.id && one.cause != MoveCause::DurabilityPolicy);
-            prop_assert!(is_kept || waits || !could_be_kept(&rows, promise, volume), "{:?}", volume);
+            prop_assert!(is_kept || waits || !could_move_restore_durability(&rows, promise, volume), "{:?}", volume);
         }
         // When everybody is back, nothing is lost and every promise is kept.
         for node in 1..=nodes {
-            accept(&mut rows, &note(node, Reachability::Back, 0));
-            let _ = run(&mut rows, &set_state(node, NodeState::InService));
+            apply_expecting_success(&mut rows, &reachability_command(node, Reachability::Back, 0));
+            let _ = apply_and_check_replica(&mut rows, &set_state_command(node, NodeState::InService));
         }
-        settle(&mut rows);
-        prop_assert_eq!(self::waiting(&rows), vec![], "each volume fitted these nodes when it was opened");
+        complete_all_moves(&mut rows);
+        prop_assert_eq!(self::volumes_waiting_to_move(&rows), vec![], "each volume fitted these nodes when it was opened");
     }
 }
 
 #[test]
 fn a_disk_is_drained_to_the_others_of_its_node() {
     let mut rows = cluster_with_disks(&[2, 2, 2], 2, DurabilityPolicy::SurviveDistrict, "4+2");
-    let volume = filled(&mut rows);
+    let volume = add_full_closed_volume(&mut rows);
     let Slot { node, disk } = volume.slots[1];
-    accept(&mut rows, &Command::SetDiskState { node, disk, state: DiskState::Draining });
+    apply_expecting_success(&mut rows, &Command::SetDiskState { node, disk, state: DiskState::Draining });
     let [row] = plan(&mut rows)[..] else { panic!("{:?}", under_way(&rows)) };
-    arrive(&mut rows, &row);
-    let now = stored(&rows, volume.id).slots[1];
+    apply_slot_move(&mut rows, &row);
+    let now = stored_volume(&rows, volume.id).slots[1];
     assert_eq!((now.node, now.disk == disk), (node, false));
-    let mut update = update_of(&rows, node.0);
+    let mut update = unchanged_node_update(&rows, node.0);
     update.disks.retain(|row| row.id != disk);
-    let early = refuse(&mut rows, &Command::UpdateNode(update.clone()));
+    let early = apply_expecting_refusal(&mut rows, &Command::UpdateNode(update.clone()));
     assert_eq!(early.reason, Reason::WrongState, "what was added meanwhile is only on the old disk");
-    end(&mut rows, volume.id);
-    accept(&mut rows, &Command::UpdateNode(update));
+    end_move(&mut rows, volume.id);
+    apply_expecting_success(&mut rows, &Command::UpdateNode(update));
 }

@@ -10,7 +10,7 @@ use crate::{DiskSpace, MoveCause, MoveRow, PlanMoves, RebalanceStep, rebalance};
 const TOTAL: u64 = 1 << 40;
 
 /// A leader's view of disks of one size.
-fn seen(rows: &MemoryRows) -> PlanMoves {
+fn view_of_equal_disks(rows: &MemoryRows) -> PlanMoves {
     let nodes = read::nodes(rows).expect("reads");
     let disks = nodes.iter().flat_map(|node| &node.disks).map(|disk| disk.id);
     let rooms = disks.map(|disk| DiskSpace { disk, free_bytes: TOTAL, total_bytes: TOTAL }).collect();
@@ -18,33 +18,38 @@ fn seen(rows: &MemoryRows) -> PlanMoves {
 }
 
 /// A cluster whose disks carry closed volumes of these sizes, in GiB.
-fn filled(districts: &[usize], promise: DurabilityPolicy, widest: &str, sizes: &[u64]) -> MemoryRows {
-    let mut rows = cluster(districts, promise, widest);
+fn cluster_with_closed_volumes(
+    districts: &[usize],
+    promise: DurabilityPolicy,
+    widest: &str,
+    sizes: &[u64],
+) -> MemoryRows {
+    let mut rows = cluster_rows(districts, promise, widest);
     for size in sizes {
-        let volume = ensure(&mut rows, &[]).remove(0);
-        accept(&mut rows, &Command::AddVolumeBytes { volume: volume.id, bytes: size << 30 });
-        accept(&mut rows, &Command::CloseVolume { volume: volume.id, why: CloseReason::Full });
+        let volume = ensure_volumes(&mut rows, &[]).remove(0);
+        apply_expecting_success(&mut rows, &Command::AddVolumeBytes { volume: volume.id, bytes: size << 30 });
+        apply_expecting_success(&mut rows, &Command::CloseVolume { volume: volume.id, why: CloseReason::Full });
     }
     rows
 }
 
-fn join(rows: &mut MemoryRows, node: u64, place: usize) {
-    accept(rows, &Command::RegisterNode(registration(node, place, 1)));
+fn register_node(rows: &mut MemoryRows, node: u64, place: usize) {
+    apply_expecting_success(rows, &Command::RegisterNode(registration(node, place, 1)));
 }
 
 fn begin(rows: &mut MemoryRows) {
-    accept(rows, &Command::SteerRebalance(RebalanceStep::Begin { at: UnixMillis(1) }));
+    apply_expecting_success(rows, &Command::SteerRebalance(RebalanceStep::Begin { at: UnixMillis(1) }));
 }
 
 /// Plans what spreads next; with it, whether that is over.
 fn plan(rows: &mut MemoryRows) -> (Vec<MoveRow>, bool) {
-    let seen = seen(rows);
-    let events = accept(rows, &Command::RebalanceSlots(seen)).events;
+    let seen = view_of_equal_disks(rows);
+    let events = apply_expecting_success(rows, &Command::RebalanceSlots(seen)).events;
     (moves::under_way(rows), events == [Event::SlotsRebalanced { since: UnixMillis(1) }])
 }
 
 /// Spreads to the end, and counts what moved.
-fn spread_all(rows: &mut MemoryRows) -> u64 {
+fn run_to_end_and_count_moves(rows: &mut MemoryRows) -> u64 {
     let mut moved = 0;
     for _ in 0..10_000 {
         let (planned, is_over) = plan(rows);
@@ -53,96 +58,105 @@ fn spread_all(rows: &mut MemoryRows) -> u64 {
             return moved;
         }
         for row in planned {
-            moves::arrive(rows, &row);
-            moves::end(rows, row.volume);
+            moves::apply_slot_move(rows, &row);
+            moves::end_move(rows, row.volume);
             moved += 1;
         }
     }
     panic!("slots go to and fro");
 }
 
-fn fills(rows: &MemoryRows) -> (u64, u64) {
-    rebalance::ahead(rows, &seen(rows)).expect("reads").before
+fn fullest_and_emptiest_fill(rows: &MemoryRows) -> (u64, u64) {
+    rebalance::forecast_remaining_moves(rows, &view_of_equal_disks(rows)).expect("reads").before
 }
 
 #[test]
 fn what_is_from_before_a_restore_does_not_spread_because_its_places_stay_taken() {
-    let mut rows = filled(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2", &[128; 24]);
-    accept(&mut rows, &Command::RestoreCluster);
-    join(&mut rows, 7, 1);
+    let mut rows = cluster_with_closed_volumes(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2", &[128; 24]);
+    apply_expecting_success(&mut rows, &Command::RestoreCluster);
+    register_node(&mut rows, 7, 1);
     begin(&mut rows);
-    assert_eq!((rebalance::ahead(&rows, &seen(&rows)).expect("reads").slots, spread_all(&mut rows)), (0, 0));
+    assert_eq!(
+        (
+            rebalance::forecast_remaining_moves(&rows, &view_of_equal_disks(&rows)).expect("reads").slots,
+            run_to_end_and_count_moves(&mut rows)
+        ),
+        (0, 0)
+    );
 }
 
 #[test]
 fn a_new_node_takes_its_share_and_then_nothing_moves_any_more() {
-    let mut rows = filled(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2", &[128; 24]);
-    join(&mut rows, 7, 1);
+    let mut rows = cluster_with_closed_volumes(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2", &[128; 24]);
+    register_node(&mut rows, 7, 1);
     let before = rows.clone();
     assert_eq!(plan(&mut rows), (vec![], false), "nobody asked for it");
     assert_eq!(rows, before);
 
-    let ahead = rebalance::ahead(&rows, &seen(&rows)).expect("reads");
+    let ahead = rebalance::forecast_remaining_moves(&rows, &view_of_equal_disks(&rows)).expect("reads");
     assert!(ahead.before.1 == 0 && ahead.bytes > 0, "{ahead:?}");
     begin(&mut rows);
-    assert_eq!(spread_all(&mut rows), ahead.slots, "what was said before is what comes");
-    assert_eq!(fills(&rows), ahead.after);
-    for volume in read::volumes(&rows, None, 100).expect("reads") {
+    assert_eq!(run_to_end_and_count_moves(&mut rows), ahead.slots, "what was said before is what comes");
+    assert_eq!(fullest_and_emptiest_fill(&rows), ahead.after);
+    for volume in read::volumes_page(&rows, None, 100).expect("reads") {
         check_volume(&rows, DurabilityPolicy::SurviveDistrict, &volume);
     }
     begin(&mut rows);
-    assert_eq!(spread_all(&mut rows), 0, "asked for again it ends at once");
+    assert_eq!(run_to_end_and_count_moves(&mut rows), 0, "asked for again it ends at once");
 }
 
 /// Ozone's balancer went on for ever where containers are larger than what disks are apart.
 #[test]
 fn a_slot_too_large_to_even_things_out_stays() {
-    let mut rows = filled(&[3], DurabilityPolicy::SurviveNode, "2+1", &[256]);
-    join(&mut rows, 4, 1);
+    let mut rows = cluster_with_closed_volumes(&[3], DurabilityPolicy::SurviveNode, "2+1", &[256]);
+    register_node(&mut rows, 4, 1);
     begin(&mut rows);
-    assert_eq!(spread_all(&mut rows), 0, "the new disk would be as full as the old one was");
+    assert_eq!(run_to_end_and_count_moves(&mut rows), 0, "the new disk would be as full as the old one was");
 }
 
 #[test]
 fn a_lost_node_comes_before_what_only_spreads_and_an_end_leaves_everything_where_it_was() {
-    let mut rows = filled(&[3, 3, 3], DurabilityPolicy::SurviveDistrict, "4+2", &[128; 30]);
-    join(&mut rows, 10, 1);
+    let mut rows = cluster_with_closed_volumes(&[3, 3, 3], DurabilityPolicy::SurviveDistrict, "4+2", &[128; 30]);
+    register_node(&mut rows, 10, 1);
     begin(&mut rows);
     let (planned, _) = plan(&mut rows);
     assert!(!planned.is_empty() && planned.iter().all(|row| row.cause == MoveCause::Rebalance));
     let nodes: Vec<_> = planned.iter().flat_map(|row| [row.from.node, row.to.node]).collect();
     assert_eq!(nodes.iter().collect::<BTreeSet<_>>().len(), nodes.len(), "a node gives or takes one at a time");
 
-    let volume = stored(&rows, planned[0].volume);
+    let volume = stored_volume(&rows, planned[0].volume);
     let dead = volume.slots.iter().find(|slot| **slot != planned[0].from).expect("six").node;
-    moves::lose(&mut rows, dead.0);
-    let volumes = moves::waiting(&rows).iter().map(|one| one.volume).collect();
-    let urgent = PlanMoves { volumes, ..seen(&rows) };
-    accept(&mut rows, &Command::PlanMoves(urgent));
+    moves::mark_node_lost(&mut rows, dead.0);
+    let volumes = moves::volumes_waiting_to_move(&rows).iter().map(|one| one.volume).collect();
+    let urgent = PlanMoves { volumes, ..view_of_equal_disks(&rows) };
+    apply_expecting_success(&mut rows, &Command::PlanMoves(urgent));
     let now = moves::under_way(&rows).into_iter().find(|row| row.volume == volume.id).expect("on its way");
     assert_eq!((now.cause, now.from.node), (MoveCause::Lost, dead));
 
-    let before = read::volumes(&rows, None, 100).expect("reads");
-    accept(&mut rows, &Command::SteerRebalance(RebalanceStep::End));
+    let before = read::volumes_page(&rows, None, 100).expect("reads");
+    apply_expecting_success(&mut rows, &Command::SteerRebalance(RebalanceStep::End));
     assert!(moves::under_way(&rows).iter().all(|row| row.cause == MoveCause::Lost));
     let slots = |volumes: &[VolumeRow]| volumes.iter().map(|volume| volume.slots.clone()).collect::<Vec<_>>();
-    assert_eq!(slots(&read::volumes(&rows, None, 100).expect("reads")), slots(&before));
-    assert_eq!(refuse(&mut rows, &Command::SteerRebalance(RebalanceStep::End)).reason, Reason::WrongState);
+    assert_eq!(slots(&read::volumes_page(&rows, None, 100).expect("reads")), slots(&before));
+    assert_eq!(
+        apply_expecting_refusal(&mut rows, &Command::SteerRebalance(RebalanceStep::End)).reason,
+        Reason::WrongState
+    );
 }
 
 #[test]
 fn a_rest_is_over_by_itself_and_what_is_on_its_way_waits_with_it() {
-    let mut rows = filled(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2", &[128; 12]);
-    join(&mut rows, 7, 1);
+    let mut rows = cluster_with_closed_volumes(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2", &[128; 12]);
+    register_node(&mut rows, 7, 1);
     let rest = Command::SteerRebalance(RebalanceStep::Rest { until: UnixMillis(9) });
-    assert_eq!(refuse(&mut rows, &rest).reason, Reason::WrongState);
+    assert_eq!(apply_expecting_refusal(&mut rows, &rest).reason, Reason::WrongState);
     begin(&mut rows);
-    accept(&mut rows, &rest);
-    let waits = |rows: &MemoryRows, now| rebalance::waits(rows, UnixMillis(now)).expect("reads");
+    apply_expecting_success(&mut rows, &rest);
+    let waits = |rows: &MemoryRows, now| rebalance::is_paused_or_yielding(rows, UnixMillis(now)).expect("reads");
     assert!(waits(&rows, 8) && !waits(&rows, 9));
-    accept(&mut rows, &Command::SteerRebalance(RebalanceStep::Begin { at: UnixMillis(5) }));
+    apply_expecting_success(&mut rows, &Command::SteerRebalance(RebalanceStep::Begin { at: UnixMillis(5) }));
     assert!(!waits(&rows, 8), "or when somebody ends it");
-    assert_eq!(rebalance::read(&rows).expect("reads").expect("under way").since, UnixMillis(1));
+    assert_eq!(rebalance::read_current(&rows).expect("reads").expect("under way").since, UnixMillis(1));
 }
 
 proptest! {
@@ -156,17 +170,17 @@ proptest! {
         district_promise in any::<bool>(),
     ) {
         let promise = if district_promise { DurabilityPolicy::SurviveDistrict } else { DurabilityPolicy::SurviveNode };
-        let mut rows = filled(&districts, promise, "2+2", &sizes);
+        let mut rows = cluster_with_closed_volumes(&districts, promise, "2+2", &sizes);
         let nodes = districts.iter().sum::<usize>() as u64;
         for (node, place) in (nodes + 1..).zip(&joining) {
-            join(&mut rows, node, *place);
+            register_node(&mut rows, node, *place);
         }
-        let before = fills(&rows);
+        let before = fullest_and_emptiest_fill(&rows);
         begin(&mut rows);
-        spread_all(&mut rows);
-        let after = fills(&rows);
+        run_to_end_and_count_moves(&mut rows);
+        let after = fullest_and_emptiest_fill(&rows);
         prop_assert!(after.0 <= before.0 && after.1 >= before.1, "{before:?}, then {after:?}");
-        for volume in read::volumes(&rows, None, 1000).expect("reads") {
+        for volume in read::volumes_page(&rows, None, 1000).expect("reads") {
             check_volume(&rows, promise, &volume);
         }
     }

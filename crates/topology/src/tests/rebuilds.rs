@@ -3,18 +3,18 @@
 use strongroom_types::limits;
 
 use super::{
-    moves::{arrive, end, lose, plan_where},
+    moves::{apply_slot_move, end_move, mark_node_lost, plan_with_view},
     *,
 };
 use crate::{DiskSpace, PlanMoves, crossing::Crossing, moves};
 
-fn spreading() -> PlanMoves {
+fn plan_that_spreads_rebuilds() -> PlanMoves {
     PlanMoves { spreads_rebuilds: true, ..PlanMoves::default() }
 }
 
-fn ensure_mixed() -> Command {
+fn ensure_mixed_volume_command() -> Command {
     Command::EnsureVolume {
-        class: class_name(),
+        class: evidence_class_name(),
         avoid: vec![],
         avoid_disks: vec![],
         whole: false,
@@ -23,42 +23,42 @@ fn ensure_mixed() -> Command {
 }
 
 /// Closed volumes of 4+2, of which the lost node n1 has at least 24.
-fn without_first_node(shape: &[usize], span: Option<u32>) -> MemoryRows {
-    let mut rows = cluster(shape, DurabilityPolicy::SurviveDistrict, "4+2");
+fn cluster_with_first_node_lost(shape: &[usize], span: Option<u32>) -> MemoryRows {
+    let mut rows = cluster_rows(shape, DurabilityPolicy::SurviveDistrict, "4+2");
     // The checks of `accept` would copy the rows for every volume.
     let mut done = |command| apply(&mut rows, &command).expect("reads").expect("is accepted");
     done(Command::SetSpan(span));
     let mut on_first = 0;
     while on_first < 24 {
-        let Answer::Volumes(volumes) = done(ensure_mixed()).answer else { panic!("no volumes") };
+        let Answer::Volumes(volumes) = done(ensure_mixed_volume_command()).answer else { panic!("no volumes") };
         for volume in volumes {
             on_first += usize::from(nodes_of(&volume).contains(&1));
             done(Command::AddVolumeBytes { volume: volume.id, bytes: 4 << 30 });
             done(Command::CloseVolume { volume: volume.id, why: CloseReason::Full });
         }
     }
-    lose(&mut rows, 1);
+    mark_node_lost(&mut rows, 1);
     rows
 }
 
-fn busiest_bytes(crossing: &Crossing) -> u64 {
-    crossing.lines().map(|(_, line)| line.inward.max(line.outward)).max().unwrap_or(0)
+fn busiest_line_bytes(crossing: &Crossing) -> u64 {
+    crossing.lines_with_traffic().map(|(_, line)| line.inward.max(line.outward)).max().unwrap_or(0)
 }
 
 /// Rebuilds everything, and returns the most slots that a volume then has in one district.
-fn rebuild(rows: &mut MemoryRows) -> usize {
-    for row in plan_where(rows, spreading()) {
-        arrive(rows, &row);
-        end(rows, row.volume);
+fn rebuild_and_count_max_per_district(rows: &mut MemoryRows) -> usize {
+    for row in plan_with_view(rows, plan_that_spreads_rebuilds()) {
+        apply_slot_move(rows, &row);
+        end_move(rows, row.volume);
     }
-    assert_eq!(plan_where(rows, spreading()), [], "nothing moves back");
+    assert_eq!(plan_with_view(rows, plan_that_spreads_rebuilds()), [], "nothing moves back");
     let fullest = |volume: &VolumeRow| {
         check_volume(rows, DurabilityPolicy::SurviveDistrict, volume);
         assert!(!nodes_of(volume).contains(&1));
-        let places = read::slot_places(rows, volume).expect("reads");
+        let places = read::slot_nodes_and_districts(rows, volume).expect("reads");
         places.iter().map(|(_, one)| places.iter().filter(|(_, other)| other == one).count()).max().expect("slots")
     };
-    read::volumes(rows, None, 1000).expect("reads").iter().map(fullest).max().expect("volumes")
+    read::volumes_page(rows, None, 1000).expect("reads").iter().map(fullest).max().expect("volumes")
 }
 
 #[test]
@@ -72,53 +72,61 @@ fn a_rebuild_shares_the_lines_and_keeps_each_volume_as_spread_as_it_can() {
         // Any other district would take three slots with it.
         (vec![3; 3], None, 72, 2),
     ] {
-        let mut rows = without_first_node(&shape, span);
-        let busiest = |seen| busiest_bytes(&moves::afterwards(&rows, &seen).expect("reads").crossing);
-        let (before, now) = (busiest(PlanMoves::default()), busiest(spreading()));
+        let mut rows = cluster_with_first_node_lost(&shape, span);
+        let busiest = |seen| busiest_line_bytes(&moves::simulate_moves(&rows, &seen).expect("reads").crossing);
+        let (before, now) = (busiest(PlanMoves::default()), busiest(plan_that_spreads_rebuilds()));
         assert!(now > 0 && now <= before.min(busiest_gib_max << 30), "{shape:?} {span:?}: {now} after {before}");
-        assert_eq!(rebuild(&mut rows), slots_in_a_district, "{shape:?} {span:?}");
+        assert_eq!(rebuild_and_count_max_per_district(&mut rows), slots_in_a_district, "{shape:?} {span:?}");
     }
 }
 
 #[test]
 fn the_busiest_line_of_a_city_carries_what_the_manual_plans_for() {
-    let mut rows = cluster(&[10; 10], DurabilityPolicy::SurviveDistrict, "4+2");
+    let mut rows = cluster_rows(&[10; 10], DurabilityPolicy::SurviveDistrict, "4+2");
     let mut done = |command| apply(&mut rows, &command).expect("reads").expect("is accepted");
     let mut lost_bytes = 0;
     // The volumes fill one after the other, and each is replaced at once.
     for _ in 0..3000 {
-        let Answer::Volumes(volumes) = done(ensure_mixed()).answer else { panic!("no volumes") };
+        let Answer::Volumes(volumes) = done(ensure_mixed_volume_command()).answer else { panic!("no volumes") };
         let oldest = volumes.iter().min_by_key(|volume| volume.id).expect("a volume");
         lost_bytes += u64::from(nodes_of(oldest).contains(&1)) * limits::VOLUME_BYTES_MAX / 4;
         done(Command::AddVolumeBytes { volume: oldest.id, bytes: limits::VOLUME_BYTES_MAX });
     }
-    lose(&mut rows, 1);
-    let busiest = busiest_bytes(&moves::afterwards(&rows, &spreading()).expect("reads").crossing);
+    mark_node_lost(&mut rows, 1);
+    let busiest =
+        busiest_line_bytes(&moves::simulate_moves(&rows, &plan_that_spreads_rebuilds()).expect("reads").crossing);
     // Nine lines send four bytes for each that is lost, and the plan may err by a quarter.
     assert!(busiest * 9 <= lost_bytes * 5, "{busiest} for {lost_bytes}");
 }
 
 #[test]
 fn a_line_that_is_slow_or_has_no_room_behind_it_gets_fewer_slots() {
-    let mut rows = without_first_node(&[2; 6], None);
-    let full = |node| DiskSpace { disk: disk(node, 0), free_bytes: 0, total_bytes: 1 };
-    let seen = PlanMoves { rooms: vec![full(3), full(4)], ..spreading() };
-    let volumes: Vec<_> = moves::waiting(&rows, &seen).expect("reads").iter().map(|one| one.volume).collect();
+    let mut rows = cluster_with_first_node_lost(&[2; 6], None);
+    let full = |node| DiskSpace { disk: disk_id(node, 0), free_bytes: 0, total_bytes: 1 };
+    let seen = PlanMoves { rooms: vec![full(3), full(4)], ..plan_that_spreads_rebuilds() };
+    let volumes: Vec<_> =
+        moves::volumes_waiting_to_move(&rows, &seen).expect("reads").iter().map(|one| one.volume).collect();
     let is_behind_slow_line = |row: &crate::MoveRow| [5, 6].contains(&row.to.node.0);
     for next in volumes.chunks(6) {
-        accept(&mut rows, &Command::PlanMoves(PlanMoves { volumes: next.to_vec(), ..seen.clone() }));
-        for row in moves::under_way(&rows).expect("reads").iter().filter(|row| !is_behind_slow_line(row)) {
+        apply_expecting_success(&mut rows, &Command::PlanMoves(PlanMoves { volumes: next.to_vec(), ..seen.clone() }));
+        for row in moves::moves_under_way(&rows).expect("reads").iter().filter(|row| !is_behind_slow_line(row)) {
             assert!(![3, 4].contains(&row.to.node.0), "{row:?}");
-            arrive(&mut rows, row);
-            end(&mut rows, row.volume);
+            apply_slot_move(&mut rows, row);
+            end_move(&mut rows, row.volume);
         }
     }
-    let slow = moves::under_way(&rows).expect("reads").len();
+    let slow = moves::moves_under_way(&rows).expect("reads").len();
     assert!((1..=2).contains(&slow), "{slow} of {} wait for one line", volumes.len());
 }
 
 #[test]
 fn only_rules_that_know_it_take_a_plan_that_spreads_rebuilds() {
-    assert_eq!([PlanMoves::default(), spreading()].map(|seen| Command::PlanMoves(seen).first_rules()), [1, 7]);
-    assert_eq!([ensure_command(&[]), ensure_mixed()].map(|command| command.first_rules()), [1, 7]);
+    assert_eq!(
+        [PlanMoves::default(), plan_that_spreads_rebuilds()].map(|seen| Command::PlanMoves(seen).min_rules_version()),
+        [1, 7]
+    );
+    assert_eq!(
+        [ensure_volume_command(&[]), ensure_mixed_volume_command()].map(|command| command.min_rules_version()),
+        [1, 7]
+    );
 }

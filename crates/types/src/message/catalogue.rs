@@ -14,18 +14,18 @@ use super::{Joint, Message, Phrase, version_1};
 use crate::{Role, UnixMillis};
 
 /// `locales/en.ftl`.
-pub static ENGLISH: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::new("en", &[&source("en.ftl")]));
+pub static ENGLISH: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::new("en", &[&read_locale_file("en.ftl")]));
 
 static EMBEDDED: OnceLock<&[(&str, &str)]> = OnceLock::new();
 
 /// Hands over the files of `locales/` by name, before the first message is rendered. Only the binary embeds them, so
 /// an edited sentence rebuilds no library.
-pub fn embed(files: &'static [(&str, &str)]) {
+pub fn register_embedded_catalogues(files: &'static [(&str, &str)]) {
     EMBEDDED.get_or_init(|| files);
 }
 
 /// A file of `locales/`. Tests and tools embed none, and read it from the checkout.
-pub fn source(name: &str) -> Cow<'static, str> {
+pub fn read_locale_file(name: &str) -> Cow<'static, str> {
     match EMBEDDED.get() {
         Some(files) => files.iter().find(|(known, _)| *known == name).expect("every catalogue is embedded").1.into(),
         None => std::fs::read_to_string(format!("{}/../../locales/{name}", env!("CARGO_MANIFEST_DIR")))
@@ -47,16 +47,22 @@ impl Catalogue {
     /// If a source has a syntax error, or defines an id again.
     #[must_use]
     pub fn new(language: &str, sources: &[&str]) -> Self {
-        Self::load(language, sources.iter().map(|source| resolved(source, "cli", "web")))
+        Self::from_fluent_sources(
+            language,
+            sources.iter().map(|source| resolve_cli_and_web_marks(source, "cli", "web")),
+        )
     }
 
     /// Like [`Self::new`], for the console: with the parts `<web>…</web>`, and without `<cli>…</cli>`.
     #[must_use]
-    pub fn for_pages(language: &str, sources: &[&str]) -> Self {
-        Self::load(language, sources.iter().map(|source| resolved(source, "web", "cli")))
+    pub fn for_web_console(language: &str, sources: &[&str]) -> Self {
+        Self::from_fluent_sources(
+            language,
+            sources.iter().map(|source| resolve_cli_and_web_marks(source, "web", "cli")),
+        )
     }
 
-    fn load(language: &str, sources: impl Iterator<Item = String>) -> Self {
+    fn from_fluent_sources(language: &str, sources: impl Iterator<Item = String>) -> Self {
         let mut bundle = FluentBundle::new_concurrent(vec![language.parse().expect("a language tag")]);
         // Terminals print the isolation marks as boxes, and both languages run left to right.
         bundle.set_use_isolating(false);
@@ -69,16 +75,16 @@ impl Catalogue {
 
     /// The text of an entry without arguments, or of one of its attributes.
     #[must_use]
-    pub fn text(&self, id: &str, attribute: Option<&str>) -> Option<Cow<'_, str>> {
+    pub fn entry_text(&self, id: &str, attribute: Option<&str>) -> Option<Cow<'_, str>> {
         let entry = self.0.get_message(id)?;
         let pattern = attribute.map_or_else(|| entry.value(), |name| Some(entry.get_attribute(name)?.value()))?;
         Some(self.0.format_pattern(pattern, None, &mut Vec::new()))
     }
 
-    /// Like [`Self::text`], of a text on one line.
+    /// Like [`Self::entry_text`], of a text on one line.
     #[must_use]
-    pub fn word(&self, id: &str, attribute: Option<&str>) -> Option<&str> {
-        match self.text(id, attribute)? {
+    pub fn text_if_single_line(&self, id: &str, attribute: Option<&str>) -> Option<&str> {
+        match self.entry_text(id, attribute)? {
             Cow::Borrowed(text) => Some(text),
             Cow::Owned(_) => None,
         }
@@ -86,7 +92,7 @@ impl Catalogue {
 
     /// The names of the arguments that the sentence of an entry inserts.
     #[must_use]
-    pub fn arguments(&self, id: &str) -> Option<BTreeSet<&str>> {
+    pub fn argument_names(&self, id: &str) -> Option<BTreeSet<&str>> {
         let elements = self.0.get_message(id)?.value()?.elements.iter();
         let names = elements.filter_map(|element| match element {
             PatternElement::Placeable {
@@ -98,7 +104,7 @@ impl Catalogue {
     }
 
     /// None if the id is unknown, or if the sentence needs an argument that the phrase lacks.
-    fn sentence(&self, phrase: &Phrase, text_of: impl Fn(&Message) -> String) -> Option<String> {
+    fn render_phrase(&self, phrase: &Phrase, text_of: impl Fn(&Message) -> String) -> Option<String> {
         let pattern = self.0.get_message(&phrase.id)?.value()?;
         let value = |argument: &Message| match argument {
             Message::Number(number) if number.unsigned_abs() < EXACT_MAX => FluentValue::from(*number),
@@ -113,7 +119,7 @@ impl Catalogue {
 
 /// A source without its marks and without the `hidden` parts. Marks are resolved here and never in a rendered sentence,
 /// where an argument could hold one.
-fn resolved(source: &str, shown: &str, hidden: &str) -> String {
+fn resolve_cli_and_web_marks(source: &str, shown: &str, hidden: &str) -> String {
     let source = source.replace(&format!("<{shown}>"), "").replace(&format!("</{shown}>"), "");
     let (opening, closing) = (format!("<{hidden}>"), format!("</{hidden}>"));
     let mut pieces = source.split(&opening);
@@ -144,7 +150,7 @@ pub trait Language {
     }
 
     fn joint(&self, joint: Joint) -> &str {
-        version_1::joint(joint)
+        version_1::list_separator(joint)
     }
 
     /// The text of an argument as it goes into a sentence.
@@ -156,8 +162,8 @@ pub trait Language {
     fn render(&self, message: &Message) -> String {
         match message {
             Message::Phrase(phrase) => {
-                let sentence = self.catalogue().sentence(phrase, |argument| self.argument(argument));
-                sentence.unwrap_or_else(|| version_1::spelled_out(phrase, |argument| self.render(argument)))
+                let sentence = self.catalogue().render_phrase(phrase, |argument| self.argument(argument));
+                sentence.unwrap_or_else(|| version_1::render_id_and_arguments(phrase, |argument| self.render(argument)))
             }
             Message::Text(text) => text.to_string(),
             Message::Quoted(text) => self.quoted(text),
@@ -185,23 +191,23 @@ impl Language for English {
 
 /// How often this thread has read the English catalogue. A test shows by it that the rules never do.
 #[must_use]
-pub fn english_renderings() -> u64 {
+pub fn english_rendering_count() -> u64 {
     RENDERINGS.get()
 }
 
 impl Message {
     /// The message in today's English: for logs, JSON and callers that do not read ids. Never store it in a row.
     #[must_use]
-    pub fn english(&self) -> String {
+    pub fn render_english(&self) -> String {
         English.render(self)
     }
 
     /// The roles that the message names: as arguments, or in the attribute `.roles` of its entries in `en.ftl`.
     #[must_use]
-    pub fn roles(&self) -> Vec<Role> {
-        let names = self.parts().into_iter().filter_map(|part| match part {
+    pub fn mentioned_roles(&self) -> Vec<Role> {
+        let names = self.self_and_nested_parts().into_iter().filter_map(|part| match part {
             Self::Term(code) => Some(&**code),
-            Self::Phrase(phrase) => ENGLISH.word(&phrase.id, Some("roles")),
+            Self::Phrase(phrase) => ENGLISH.text_if_single_line(&phrase.id, Some("roles")),
             _ => None,
         });
         let names: Vec<_> = names.flat_map(|names| names.split(' ')).collect();
@@ -210,8 +216,10 @@ impl Message {
 
     /// Whether this program has a sentence for every phrase in the message.
     #[must_use]
-    pub fn is_known(&self) -> bool {
-        let is_known = |phrase: &Phrase| ENGLISH.sentence(phrase, |_| String::new()).is_some();
-        self.parts().into_iter().all(|part| if let Self::Phrase(phrase) = part { is_known(phrase) } else { true })
+    pub fn has_only_known_phrases(&self) -> bool {
+        let is_known = |phrase: &Phrase| ENGLISH.render_phrase(phrase, |_| String::new()).is_some();
+        self.self_and_nested_parts()
+            .into_iter()
+            .all(|part| if let Self::Phrase(phrase) = part { is_known(phrase) } else { true })
     }
 }

@@ -10,8 +10,8 @@ use std::{
 
 use super::Message;
 use crate::{
-    Refusal, UnixMillis, id::IdError, media_type::MediaTypeError, msg, role::RoleError, scheme::SchemeError,
-    time::TimeError,
+    Refusal, UnixMillis, id_error::IdError, media_type::MediaTypeError, msg, quantity::QuantityError, role::RoleError,
+    scheme::SchemeError, time::TimeError,
 };
 
 /// A value that knows its message.
@@ -39,7 +39,7 @@ pub trait ToMessage {
 
 /// A message where an error is wanted.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{}", .0.english())]
+#[error("{}", .0.render_english())]
 pub struct MessageError(pub Message);
 
 impl From<Message> for MessageError {
@@ -49,21 +49,22 @@ impl From<Message> for MessageError {
 }
 
 /// One error of a chain whose types are not known.
-pub(super) fn link(error: &(dyn Error + 'static)) -> Message {
-    fn of<E: Error + ToMessage + 'static>(error: &(dyn Error + 'static)) -> Option<Message> {
+pub(super) fn single_error_to_message(error: &(dyn Error + 'static)) -> Message {
+    fn downcast_to_message<E: Error + ToMessage + 'static>(error: &(dyn Error + 'static)) -> Option<Message> {
         error.downcast_ref::<E>().map(E::to_message)
     }
     let known = [
-        of::<io::Error>,
-        of::<MessageError>,
-        of::<Refusal>,
-        of::<IdError>,
-        of::<RoleError>,
-        of::<TimeError>,
-        of::<MediaTypeError>,
-        of::<SchemeError>,
+        downcast_to_message::<io::Error>,
+        downcast_to_message::<MessageError>,
+        downcast_to_message::<Refusal>,
+        downcast_to_message::<IdError>,
+        downcast_to_message::<RoleError>,
+        downcast_to_message::<TimeError>,
+        downcast_to_message::<MediaTypeError>,
+        downcast_to_message::<SchemeError>,
+        downcast_to_message::<QuantityError>,
     ];
-    known.iter().find_map(|of| of(error)).unwrap_or_else(|| Message::prose(error))
+    known.iter().find_map(|of| of(error)).unwrap_or_else(|| Message::english_prose(error))
 }
 
 macro_rules! to_message {
@@ -83,16 +84,16 @@ to_message! {
     Refusal => |refusal| refusal.message.clone();
     str, String => |text| Message::text(text);
     Path, PathBuf => |path| Message::text(path.display());
-    TryFromSliceError => |error| Message::prose(error);
+    TryFromSliceError => |error| Message::english_prose(error);
     UnixMillis => |time| Message::Time(*time);
     Duration => |length| msg!("the-seconds", seconds = (length.as_millis() as f64) / 1000.0);
     i64 => |number| Message::Number(*number);
     u8, u16, u32, i32 => |number| Message::Number((*number).into());
     u64, usize => |number| i64::try_from(*number).map_or_else(|_| Message::text(number), Message::Number);
     io::Error => |error| match (error.raw_os_error(), error.get_ref()) {
-        (Some(code), _) => msg!("os-error", code, text = Message::prose(error)),
-        (None, Some(inner)) => link(inner),
-        (None, None) => Message::prose(error),
+        (Some(code), _) => msg!("os-error", code, text = Message::english_prose(error)),
+        (None, Some(inner)) => single_error_to_message(inner),
+        (None, None) => Message::english_prose(error),
     };
 }
 
@@ -166,8 +167,8 @@ pub mod specialise {
 
     impl<T: Error + ?Sized> Failed for &Value<'_, T> {
         fn convert(&self, with_causes: bool) -> Message {
-            let causes = self.0.source().filter(|_| with_causes).map(Message::of_error);
-            causes.into_iter().fold(Message::prose(self.0), Message::because)
+            let causes = self.0.source().filter(|_| with_causes).map(Message::from_error);
+            causes.into_iter().fold(Message::english_prose(self.0), Message::with_cause)
         }
     }
 

@@ -18,23 +18,26 @@ const SENTENCE_BYTES: usize = 1024;
 impl Message {
     /// Whether it is safe to render. Sentences that repeat an argument, nested in each other, make gigabytes of a kilobyte.
     #[must_use]
-    pub fn is_bounded(&self) -> bool {
-        self.text_bytes_max() <= TEXT_BYTES_MAX
+    pub fn is_within_render_limit(&self) -> bool {
+        self.rendered_bytes_upper_bound() <= TEXT_BYTES_MAX
     }
 
-    fn text_bytes_max(&self) -> usize {
+    fn rendered_bytes_upper_bound(&self) -> usize {
         match self {
             Self::Phrase(phrase) => {
-                let arguments =
-                    phrase.arguments.iter().map(|(name, value)| value.text_bytes_max().saturating_add(name.len()));
+                let arguments = phrase
+                    .arguments
+                    .iter()
+                    .map(|(name, value)| value.rendered_bytes_upper_bound().saturating_add(name.len()));
                 arguments
                     .fold(phrase.id.len(), usize::saturating_add)
                     .saturating_mul(REPEATS_MAX)
                     .saturating_add(SENTENCE_BYTES)
             }
-            Self::List(_, parts) => {
-                parts.iter().map(|part| part.text_bytes_max().saturating_add(8)).fold(0, usize::saturating_add)
-            }
+            Self::List(_, parts) => parts
+                .iter()
+                .map(|part| part.rendered_bytes_upper_bound().saturating_add(8))
+                .fold(0, usize::saturating_add),
             Self::Text(text) | Self::Quoted(text) | Self::Term(text) | Self::Prose(text) => text.len(),
             Self::Number(_) | Self::Time(_) => 32,
         }
@@ -66,13 +69,13 @@ impl<C> Encode<C> for Message {
 
 impl<'b, C> Decode<'b, C> for Message {
     fn decode(from: &mut Decoder<'b>, _: &mut C) -> Result<Self, decode::Error> {
-        Some(read(from, DEPTH_MAX)?)
-            .filter(Self::is_bounded)
+        Some(decode_message(from, DEPTH_MAX)?)
+            .filter(Self::is_within_render_limit)
             .ok_or_else(|| decode::Error::message("a message is too long"))
     }
 }
 
-fn read(from: &mut Decoder<'_>, depth_left: usize) -> Result<Message, decode::Error> {
+fn decode_message(from: &mut Decoder<'_>, depth_left: usize) -> Result<Message, decode::Error> {
     let wrong = |what| decode::Error::message(what);
     let inner = depth_left.checked_sub(1).ok_or_else(|| wrong("a message is nested too deep"))?;
     let length = |from: &mut Decoder<'_>| from.array()?.ok_or_else(|| wrong("an array of a message has no length"));
@@ -85,7 +88,7 @@ fn read(from: &mut Decoder<'_>, depth_left: usize) -> Result<Message, decode::Er
         (3, PHRASE) => {
             let id = from.str()?.to_owned();
             let argument = |from: &mut Decoder<'_>| match length(from)? {
-                2 => Ok((from.str()?.to_owned().into(), read(from, inner)?)),
+                2 => Ok((from.str()?.to_owned().into(), decode_message(from, inner)?)),
                 _ => Err(wrong("an argument is a name and a value")),
             };
             Message::phrase(id, (0..length(from)?).map(|_| argument(from)).collect::<Result<_, _>>()?)
@@ -95,7 +98,7 @@ fn read(from: &mut Decoder<'_>, depth_left: usize) -> Result<Message, decode::Er
         (2, TIME) => Message::Time(from.decode()?),
         (3, LIST) => {
             let joint = from.decode()?;
-            Message::List(joint, (0..length(from)?).map(|_| read(from, inner)).collect::<Result<_, _>>()?)
+            Message::List(joint, (0..length(from)?).map(|_| decode_message(from, inner)).collect::<Result<_, _>>()?)
         }
         (2, PROSE) => Message::Prose(from.str()?.into()),
         _ => return Err(wrong("an unknown kind of message")),

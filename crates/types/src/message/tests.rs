@@ -3,20 +3,21 @@ use std::io;
 use super::*;
 use crate::{Reason, Refusal, Role, msg, rows::encode, with_causes};
 
-fn every_kind() -> Message {
-    let values = [Message::quoted("q"), Message::term("legal"), Message::Time(UnixMillis(7)), Message::prose("p")];
-    Joint::Or.of(values.into_iter().chain([msg!("with-remark", subject = "甲", remark = -3)]))
+fn message_of_every_kind() -> Message {
+    let values =
+        [Message::quoted("q"), Message::term("legal"), Message::Time(UnixMillis(7)), Message::english_prose("p")];
+    Joint::Or.join(values.into_iter().chain([msg!("with-remark", subject = "甲", remark = -3)]))
 }
 
 #[test]
 fn a_message_is_stored_as_it_always_was() {
-    let stored = encode(&every_kind());
+    let stored = encode(&message_of_every_kind());
     assert_eq!(
         hex::encode(&stored),
         "830406858201617182026 56c6567616c820307820561708300 6b776974682d72656d61726b 82 826672656d61726b22 82677375626a65637463e794b2"
             .replace(' ', "")
     );
-    assert_eq!(minicbor::decode::<Message>(&stored).expect("reads"), every_kind());
+    assert_eq!(minicbor::decode::<Message>(&stored).expect("reads"), message_of_every_kind());
 }
 
 #[test]
@@ -41,7 +42,7 @@ fn a_small_message_cannot_ask_for_a_huge_text() {
         let mut stored = encode(&(Reason::HoldActive, "C5", "the sentence", "", "", 0, ()));
         stored.pop();
         let refusal: Refusal = minicbor::decode(&[stored, typed].concat()).expect("an old leader has taken it");
-        assert_eq!(refusal.message, Message::prose("the sentence"));
+        assert_eq!(refusal.message, Message::english_prose("the sentence"));
     }
 }
 
@@ -76,27 +77,30 @@ fn old_and_new_nodes_read_the_same_sentence_in_a_refusal() {
     let old: OldRefusal = minicbor::decode(&encode(&new)).expect("an old node reads it");
     assert_eq!((old.message.as_str(), old.remedy.as_str()), ("request REQ-1 is not approved", ""));
     let from_old: Refusal = minicbor::decode(&encode(&old)).expect("a new node reads it");
-    assert_eq!((from_old.message.frozen(), encode(&from_old)), (old.message.clone(), encode(&old)));
+    assert_eq!((from_old.message.render_frozen_wording(), encode(&from_old)), (old.message.clone(), encode(&old)));
     // A command whose sentence and arguments disagree must not part old replicas from new ones.
     let two_faced = encode(&(old.reason, "C5", "one thing", "", "", 0, (Message::text("another"), Message::none())));
-    assert_eq!(minicbor::decode::<Refusal>(&two_faced).expect("reads").message.frozen(), "one thing");
+    assert_eq!(minicbor::decode::<Refusal>(&two_faced).expect("reads").message.render_frozen_wording(), "one thing");
 }
 
 #[test]
 fn what_people_typed_is_never_read_as_a_pattern_or_a_number() {
     let typed = "{ $request } {request} \\n 007";
     let message = msg!("request-not-approved", request = typed);
-    assert_eq!([message.english(), message.frozen()], [(); 2].map(|()| format!("request {typed} is not approved")));
+    assert_eq!(
+        [message.render_english(), message.render_frozen_wording()],
+        [(); 2].map(|()| format!("request {typed} is not approved"))
+    );
     for count in [1234567, u64::from(u32::MAX) << 25, u64::MAX] {
-        assert_eq!(msg!("list-rest", count).english(), format!("and {count} more"));
+        assert_eq!(msg!("list-rest", count).render_english(), format!("and {count} more"));
     }
 }
 
 #[test]
 fn an_unknown_id_is_shown_with_its_arguments() {
     let later = Message::phrase("of-a-later-release", vec![("count".into(), Message::Number(3))]);
-    assert!(!later.is_known());
-    assert_eq!([later.english(), later.frozen()], ["of-a-later-release (count: 3)"; 2]);
+    assert!(!later.has_only_known_phrases());
+    assert_eq!([later.render_english(), later.render_frozen_wording()], ["of-a-later-release (count: 3)"; 2]);
 }
 
 #[test]
@@ -110,13 +114,13 @@ fn a_cause_is_named_once_and_keeps_its_id() {
     }
     let missing = || io::Error::from_raw_os_error(2);
     let behind = with_causes!(Broken::Behind(missing()));
-    assert_eq!(behind.english(), format!("node 1: {}", missing()));
-    assert!(behind.parts().iter().any(|part| part.id() == Some("os-error")));
-    assert_eq!(with_causes!(Broken::Within { source: missing() }).english(), format!("f: {}", missing()));
+    assert_eq!(behind.render_english(), format!("node 1: {}", missing()));
+    assert!(behind.self_and_nested_parts().iter().any(|part| part.id() == Some("os-error")));
+    assert_eq!(with_causes!(Broken::Within { source: missing() }).render_english(), format!("f: {}", missing()));
 }
 
 #[test]
 fn roles_come_from_terms_and_from_the_catalogue_but_not_from_names() {
-    assert_eq!(Joint::Or.of([Message::term("head"), Message::text("legal")]).roles(), [Role::Head]);
-    assert_eq!(msg!("hint-release-hold-jointly").roles(), [Role::Legal, Role::Head]);
+    assert_eq!(Joint::Or.join([Message::term("head"), Message::text("legal")]).mentioned_roles(), [Role::Head]);
+    assert_eq!(msg!("hint-release-hold-jointly").mentioned_roles(), [Role::Legal, Role::Head]);
 }

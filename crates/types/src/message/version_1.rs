@@ -18,11 +18,11 @@ pub struct SentenceTemplate {
 
 /// Every sentence by its id.
 pub static WORDINGS: LazyLock<BTreeMap<&str, SentenceTemplate>> =
-    LazyLock::new(|| TABLE.lines().map(wording).collect());
+    LazyLock::new(|| TABLE.lines().map(parse_template_line).collect());
 
 const TABLE: &str = include_str!("version_1.txt");
 
-fn wording(line: &'static str) -> (&'static str, SentenceTemplate) {
+fn parse_template_line(line: &'static str) -> (&'static str, SentenceTemplate) {
     let (id, sentence) = line.strip_suffix('"').and_then(|line| line.split_once(" \"")).expect("an id and a sentence");
     let pieces = || sentence.split(['{', '}']);
     let unescaped = |text: &str| text.replace("\\n", "\n").replace("\\(", "{").replace("\\)", "}");
@@ -37,35 +37,39 @@ fn wording(line: &'static str) -> (&'static str, SentenceTemplate) {
 
 /// The message as version 1 words it. A phrase that came later is written as its id and arguments.
 #[must_use]
-pub fn text(message: &Message) -> String {
+pub fn render_message(message: &Message) -> String {
     match message {
-        Message::Phrase(phrase) => sentence(phrase).unwrap_or_else(|| spelled_out(phrase, text)),
+        Message::Phrase(phrase) => {
+            render_known_phrase(phrase).unwrap_or_else(|| render_id_and_arguments(phrase, render_message))
+        }
         Message::Text(text) | Message::Term(text) | Message::Prose(text) => text.to_string(),
         Message::Quoted(text) => format!("{text:?}"),
         Message::Number(number) => number.to_string(),
         Message::Time(time) => time.to_string(),
-        Message::List(between, parts) => parts.iter().map(text).collect::<Vec<_>>().join(joint(*between)),
+        Message::List(between, parts) => {
+            parts.iter().map(render_message).collect::<Vec<_>>().join(list_separator(*between))
+        }
     }
 }
 
-fn sentence(phrase: &Phrase) -> Option<String> {
+fn render_known_phrase(phrase: &Phrase) -> Option<String> {
     let SentenceTemplate { around, arguments } = WORDINGS.get(phrase.id.as_ref())?;
     let mut sentence = around[0].clone();
     for (argument, after) in arguments.iter().zip(&around[1..]) {
         let (_, value) = phrase.arguments.iter().find(|(name, _)| name == argument.trim_end_matches(['*', '?']))?;
-        sentence = sentence + &text(value) + after;
+        sentence = sentence + &render_message(value) + after;
     }
     Some(sentence)
 }
 
-pub(super) fn spelled_out(phrase: &Phrase, text: impl Fn(&Message) -> String) -> String {
+pub(super) fn render_id_and_arguments(phrase: &Phrase, text: impl Fn(&Message) -> String) -> String {
     let arguments: Vec<_> = phrase.arguments.iter().map(|(name, value)| format!("{name}: {}", text(value))).collect();
     if arguments.is_empty() { phrase.id.to_string() } else { format!("{} ({})", phrase.id, arguments.join(", ")) }
 }
 
 /// What stands between the parts of a list.
 #[must_use]
-pub const fn joint(joint: Joint) -> &'static str {
+pub const fn list_separator(joint: Joint) -> &'static str {
     match joint {
         Joint::Nothing => "",
         Joint::Space => " ",
@@ -81,7 +85,7 @@ pub const fn joint(joint: Joint) -> &'static str {
 impl Message {
     /// The wording of version 1, for stored text whose form is part of a format.
     #[must_use]
-    pub fn frozen(&self) -> String {
-        text(self)
+    pub fn render_frozen_wording(&self) -> String {
+        render_message(self)
     }
 }

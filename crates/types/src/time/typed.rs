@@ -40,10 +40,13 @@ impl TypedTime {
     pub fn parse(typed: &str, now: Option<UnixMillis>) -> Result<Self, TimeError> {
         // Windows puts marks of direction into the dates that it shows.
         let seen = typed.chars().filter(|letter| !text::is_invisible(*letter)).take(CHARS_MAX + 1);
-        let plain: String = seen.map(|letter| text::narrow(letter).to_ascii_uppercase()).collect();
-        let today = now.and_then(UnixMillis::in_china).map(|now| now.date());
-        let read =
-            if plain.chars().count() > CHARS_MAX { Err(Flaw::Unknown) } else { Cursor(plain.trim()).whole(today) };
+        let plain: String = seen.map(|letter| text::to_half_width(letter).to_ascii_uppercase()).collect();
+        let today = now.and_then(UnixMillis::to_beijing_datetime).map(|now| now.date());
+        let read = if plain.chars().count() > CHARS_MAX {
+            Err(Flaw::Unknown)
+        } else {
+            Cursor(plain.trim()).parse_entire_input(today)
+        };
         read.map_err(|flaw| TimeError { text: typed.chars().take(CHARS_MAX).collect(), flaw })
     }
 
@@ -63,32 +66,32 @@ impl TypedTime {
 struct Cursor<'a>(&'a str);
 
 impl Cursor<'_> {
-    fn whole(mut self, today: Option<Date>) -> Result<TypedTime, Flaw> {
+    fn parse_entire_input(mut self, today: Option<Date>) -> Result<TypedTime, Flaw> {
         if ["许", "左右", "约", "前后"].iter().any(|word| self.0.contains(word)) {
             return Err(Flaw::Approximate);
         }
         if ["至", "到", "~", "—"].iter().any(|word| self.0.contains(word)) {
             return Err(Flaw::Range);
         }
-        self.take(&["北京时间"]);
-        let midnight = |date: Date| UnixMillis::from_china(date.into()).ok_or(Flaw::Impossible);
+        self.consume_any_word(&["北京时间"]);
+        let midnight = |date: Date| UnixMillis::from_beijing_datetime(date.into()).ok_or(Flaw::Impossible);
         let mut month = self;
-        if let Some((year, month)) = month.month().filter(|_| month.0.is_empty()) {
-            return midnight(date_of(year, month, 1)?).map(TypedTime::Month);
+        if let Some((year, month)) = month.parse_year_and_month().filter(|_| month.0.is_empty()) {
+            return midnight(checked_date(year, month, 1)?).map(TypedTime::Month);
         }
         let is_in_figures = self.0.is_ascii() && !self.0.contains('/');
-        let said = self.attempt(|rest| rest.date(today)).transpose()?;
+        let said = self.parse_or_backtrack(|rest| rest.parse_date(today)).transpose()?;
         let date = said.or(today).ok_or(Flaw::Unknown)?;
-        self.take(&[","]);
-        if self.attempt(Self::weekday).is_some_and(|weekday| weekday != date.weekday()) {
+        self.consume_any_word(&[","]);
+        if self.parse_or_backtrack(Self::parse_weekday).is_some_and(|weekday| weekday != date.weekday()) {
             return Err(Flaw::OtherWeekday);
         }
         if self.0.is_empty() && said.is_some() {
             return midnight(date).map(TypedTime::Day);
         }
-        let is_iso = self.take(&["T"]).is_some();
-        let (clock_ms, has_seconds) = self.clock(is_iso)?;
-        let zone_ms = self.zone(is_iso || has_seconds && is_in_figures)?;
+        let is_iso = self.consume_any_word(&["T"]).is_some();
+        let (clock_ms, has_seconds) = self.parse_time_of_day(is_iso)?;
+        let zone_ms = self.parse_zone_offset_ms(is_iso || has_seconds && is_in_figures)?;
         if !is_iso && -zone_ms > clock_ms {
             // `08:30:00-09:00` may end half an hour later.
             return Err(Flaw::Range);
@@ -99,15 +102,15 @@ impl Cursor<'_> {
         Ok(TypedTime::Instant(midnight(date)?.plus_ms(clock_ms + CHINA_MS - zone_ms)))
     }
 
-    fn month(&mut self) -> Option<(i64, i64)> {
-        let year = self.year()?;
-        let is_chinese = self.take(&["年", "-", "/", "."])? == "年";
-        let month = self.number()?;
-        (!is_chinese || self.take(&["月份", "月"]).is_some()).then_some((year, month))
+    fn parse_year_and_month(&mut self) -> Option<(i64, i64)> {
+        let year = self.parse_year()?;
+        let is_chinese = self.consume_any_word(&["年", "-", "/", "."])? == "年";
+        let month = self.parse_number_below_100()?;
+        (!is_chinese || self.consume_any_word(&["月份", "月"]).is_some()).then_some((year, month))
     }
 
-    fn date(&mut self, today: Option<Date>) -> Option<Result<Date, Flaw>> {
-        if let Some(word) = self.take(&["前天", "昨天", "昨日", "今天", "今日", "明天"]) {
+    fn parse_date(&mut self, today: Option<Date>) -> Option<Result<Date, Flaw>> {
+        if let Some(word) = self.consume_any_word(&["前天", "昨天", "昨日", "今天", "今日", "明天"]) {
             let days = match word {
                 "前天" => -2,
                 "昨天" | "昨日" => -1,
@@ -116,45 +119,54 @@ impl Cursor<'_> {
             };
             return Some(today?.checked_add(jiff::Span::new().days(days)).map_err(|_| Flaw::Impossible));
         }
-        if let Some(all) = self.attempt(|rest| rest.digits(8..=8)) {
-            return Some(date_of(all / 10_000, all / 100 % 100, all % 100));
+        if let Some(all) = self.parse_or_backtrack(|rest| rest.parse_digits(8..=8)) {
+            return Some(checked_date(all / 10_000, all / 100 % 100, all % 100));
         }
         let in_figures = |rest: &mut Self| {
-            let (year, separator) = (rest.digits(4..=4)?, rest.take(&["-", "/", "."])?);
-            let month = rest.digits(1..=2)?;
-            rest.take(&[separator])?;
-            Some(date_of(year, month, rest.digits(1..=2)?))
+            let (year, separator) = (rest.parse_digits(4..=4)?, rest.consume_any_word(&["-", "/", "."])?);
+            let month = rest.parse_digits(1..=2)?;
+            rest.consume_any_word(&[separator])?;
+            Some(checked_date(year, month, rest.parse_digits(1..=2)?))
         };
-        self.attempt(in_figures).or_else(|| {
-            let year = self.attempt(|rest| rest.year().filter(|_| rest.take(&["年"]).is_some()));
+        self.parse_or_backtrack(in_figures).or_else(|| {
+            let year =
+                self.parse_or_backtrack(|rest| rest.parse_year().filter(|_| rest.consume_any_word(&["年"]).is_some()));
             let (is_implied, year) = (year.is_none(), year.or_else(|| Some(today?.year().into()))?);
-            let (month, _, day, _) = (self.number()?, self.take(&["月"])?, self.number()?, self.take(&["日", "号"])?);
+            let (month, _, day, _) = (
+                self.parse_number_below_100()?,
+                self.consume_any_word(&["月"])?,
+                self.parse_number_below_100()?,
+                self.consume_any_word(&["日", "号"])?,
+            );
             // In January, 12月31日 is hardly the one to come.
-            (!is_implied || month - i64::from(today?.month()) <= 6).then(|| date_of(year, month, day))
+            (!is_implied || month - i64::from(today?.month()) <= 6).then(|| checked_date(year, month, day))
         })
     }
 
-    fn weekday(&mut self) -> Option<Weekday> {
+    fn parse_weekday(&mut self) -> Option<Weekday> {
         const DAYS: [&str; 8] = ["一", "二", "三", "四", "五", "六", "日", "天"];
-        let is_bracketed = self.take(&["("]).is_some();
-        let (_, day) = (self.take(&["星期", "周", "礼拜"])?, self.take(&DAYS)?);
+        let is_bracketed = self.consume_any_word(&["("]).is_some();
+        let (_, day) = (self.consume_any_word(&["星期", "周", "礼拜"])?, self.consume_any_word(&DAYS)?);
         if is_bracketed {
-            self.take(&[")"])?;
+            self.consume_any_word(&[")"])?;
         }
         let offset = (0..).zip(DAYS).find(|(_, known)| *known == day)?.0;
         Weekday::from_monday_zero_offset(i8::min(offset, 6)).ok()
     }
 
     /// Milliseconds since midnight, and whether seconds were given.
-    fn clock(&mut self, is_iso: bool) -> Result<(i64, bool), Flaw> {
-        let before =
-            self.take(&["凌晨", "清晨", "早晨", "早上", "上午", "中午", "下午", "傍晚", "晚上", "夜里", "夜间", "晚"]);
-        let mut read = self.attempt(Self::with_colons).or_else(|| self.attempt(Self::in_words));
+    fn parse_time_of_day(&mut self, is_iso: bool) -> Result<(i64, bool), Flaw> {
+        let before = self.consume_any_word(&[
+            "凌晨", "清晨", "早晨", "早上", "上午", "中午", "下午", "傍晚", "晚上", "夜里", "夜间", "晚",
+        ]);
+        let mut read = self
+            .parse_or_backtrack(Self::parse_time_with_colons)
+            .or_else(|| self.parse_or_backtrack(Self::parse_time_in_words));
         if is_iso && read.is_none() {
-            read = self.attempt(Self::without_colons);
+            read = self.parse_or_backtrack(Self::parse_time_without_colons);
         }
         let (hour, minute, second_ms) = read.ok_or(Flaw::Unknown)?;
-        let hour = match (before.or_else(|| self.take(&["AM", "PM", "上午", "下午"])), hour) {
+        let hour = match (before.or_else(|| self.consume_any_word(&["AM", "PM", "上午", "下午"])), hour) {
             (Some("AM" | "凌晨"), 12) => 0,
             (None, _)
             | (Some("AM" | "上午" | "早上" | "早晨" | "清晨"), 0..=11)
@@ -176,28 +188,33 @@ impl Cursor<'_> {
         Ok((ms, second_ms.is_some()))
     }
 
-    fn with_colons(&mut self) -> Option<(i64, i64, Option<i64>)> {
-        let (hour, _, minute) = (self.digits(1..=2)?, self.take(&[":"])?, self.digits(1..=2)?);
-        let second = self.attempt(|rest| rest.take(&[":"]).and_then(|_| rest.digits(1..=2)));
-        Some((hour, minute, second.map(|second| second * 1000 + self.fraction_ms())))
+    fn parse_time_with_colons(&mut self) -> Option<(i64, i64, Option<i64>)> {
+        let (hour, _, minute) = (self.parse_digits(1..=2)?, self.consume_any_word(&[":"])?, self.parse_digits(1..=2)?);
+        let second =
+            self.parse_or_backtrack(|rest| rest.consume_any_word(&[":"]).and_then(|_| rest.parse_digits(1..=2)));
+        Some((hour, minute, second.map(|second| second * 1000 + self.parse_fraction_ms())))
     }
 
     /// The basic format of ISO 8601.
-    fn without_colons(&mut self) -> Option<(i64, i64, Option<i64>)> {
-        if let Some(all) = self.attempt(|rest| rest.digits(6..=6)) {
-            return Some((all / 10_000, all / 100 % 100, Some(all % 100 * 1000 + self.fraction_ms())));
+    fn parse_time_without_colons(&mut self) -> Option<(i64, i64, Option<i64>)> {
+        if let Some(all) = self.parse_or_backtrack(|rest| rest.parse_digits(6..=6)) {
+            return Some((all / 10_000, all / 100 % 100, Some(all % 100 * 1000 + self.parse_fraction_ms())));
         }
-        let all = self.attempt(|rest| rest.digits(4..=4)).or_else(|| Some(self.digits(2..=2)? * 100))?;
+        let all = self
+            .parse_or_backtrack(|rest| rest.parse_digits(4..=4))
+            .or_else(|| Some(self.parse_digits(2..=2)? * 100))?;
         Some((all / 100, all % 100, None))
     }
 
-    fn in_words(&mut self) -> Option<(i64, i64, Option<i64>)> {
-        let (hour, _) = (self.number()?, self.take(&["点钟", "点", "时"])?);
-        let with = |unit| move |rest: &mut Self| rest.number().filter(|_| rest.take(&[unit]).is_some());
-        let minute = self.attempt(with("分"));
-        let second = minute.and_then(|_| self.attempt(with("秒")));
+    fn parse_time_in_words(&mut self) -> Option<(i64, i64, Option<i64>)> {
+        let (hour, _) = (self.parse_number_below_100()?, self.consume_any_word(&["点钟", "点", "时"])?);
+        let with = |unit| {
+            move |rest: &mut Self| rest.parse_number_below_100().filter(|_| rest.consume_any_word(&[unit]).is_some())
+        };
+        let minute = self.parse_or_backtrack(with("分"));
+        let second = minute.and_then(|_| self.parse_or_backtrack(with("秒")));
         let minute = minute.or_else(|| {
-            self.take(&["半", "一刻", "三刻"]).map(|part| match part {
+            self.consume_any_word(&["半", "一刻", "三刻"]).map(|part| match part {
                 "一刻" => 15,
                 "半" => 30,
                 _ => 45,
@@ -205,12 +222,14 @@ impl Cursor<'_> {
         });
         // 8点30 is clear. 8点5 may be half past.
         let is_long = self.0.trim().chars().nth(1).is_some() || self.0.contains('十');
-        let minute = minute.or_else(|| self.attempt(|rest| rest.number().filter(|_| is_long && rest.0.is_empty())));
-        self.take(&["整"]);
+        let minute = minute.or_else(|| {
+            self.parse_or_backtrack(|rest| rest.parse_number_below_100().filter(|_| is_long && rest.0.is_empty()))
+        });
+        self.consume_any_word(&["整"]);
         Some((hour, minute.unwrap_or(0), second.map(|second| second * 1000)))
     }
 
-    fn fraction_ms(&mut self) -> i64 {
+    fn parse_fraction_ms(&mut self) -> i64 {
         let Some(rest) = self.0.strip_prefix(['.', ',']) else { return 0 };
         let (digits, rest) = rest.split_at(rest.bytes().take_while(u8::is_ascii_digit).count());
         if !digits.is_empty() {
@@ -220,18 +239,20 @@ impl Cursor<'_> {
     }
 
     /// Milliseconds east of Greenwich. People write a period as `08:30-09:00`, so only a program's form has a zone in the west.
-    fn zone(&mut self, is_of_a_program: bool) -> Result<i64, Flaw> {
-        let is_universal = self.take(&["Z", "UTC", "GMT"]).is_some();
-        let Some(sign) = self.take(&["+", "-"]) else {
+    fn parse_zone_offset_ms(&mut self, is_of_a_program: bool) -> Result<i64, Flaw> {
+        let is_universal = self.consume_any_word(&["Z", "UTC", "GMT"]).is_some();
+        let Some(sign) = self.consume_any_word(&["+", "-"]) else {
             if is_universal {
                 return Ok(0);
             }
-            self.take(&["北京时间", "(北京时间)"]);
+            self.consume_any_word(&["北京时间", "(北京时间)"]);
             return Ok(CHINA_MS);
         };
-        let read = self.attempt(Self::with_colons).or_else(|| self.attempt(Self::without_colons));
+        let read = self
+            .parse_or_backtrack(Self::parse_time_with_colons)
+            .or_else(|| self.parse_or_backtrack(Self::parse_time_without_colons));
         // In a roster, `01:30+1` is on the next day.
-        let read = read.or_else(|| Some((self.digits(1..=1).filter(|_| is_universal)?, 0, None)));
+        let read = read.or_else(|| Some((self.parse_digits(1..=1).filter(|_| is_universal)?, 0, None)));
         let zone_ms = match (sign, read) {
             ("+", Some((hours @ ..=14, minutes @ (0 | 30 | 45), None))) => hours * HOUR_MS + minutes * 60_000,
             ("+", _) => return Err(Flaw::Unknown),
@@ -247,28 +268,31 @@ impl Cursor<'_> {
         Ok(zone_ms)
     }
 
-    fn year(&mut self) -> Option<i64> {
-        self.attempt(|rest| rest.digits(4..=4))
-            .or_else(|| (0..4).try_fold(0, |year, _| Some(year * 10 + self.numeral()?)))
+    fn parse_year(&mut self) -> Option<i64> {
+        self.parse_or_backtrack(|rest| rest.parse_digits(4..=4))
+            .or_else(|| (0..4).try_fold(0, |year, _| Some(year * 10 + self.parse_chinese_digit()?)))
     }
 
     /// A number below 100: `5`, `05`, `五`, `零五`, `十五`, `二十五`, `廿五`.
-    fn number(&mut self) -> Option<i64> {
-        self.attempt(|rest| rest.digits(1..=2)).or_else(|| {
-            let first = self.numeral();
-            let tens = match (first, self.take(&["十", "廿", "卅"])) {
-                (Some(0), None) => return self.numeral().or(first),
+    fn parse_number_below_100(&mut self) -> Option<i64> {
+        self.parse_or_backtrack(|rest| rest.parse_digits(1..=2)).or_else(|| {
+            let first = self.parse_chinese_digit();
+            let tens = match (first, self.consume_any_word(&["十", "廿", "卅"])) {
+                (Some(0), None) => return self.parse_chinese_digit().or(first),
                 (_, None) => return first,
                 (None, Some("廿")) => 2,
                 (None, Some("卅")) => 3,
                 (None | Some(1..), Some("十")) => first.unwrap_or(1),
                 (_, Some(_)) => return None,
             };
-            Some(tens * 10 + self.attempt(|rest| rest.numeral().filter(|ones| *ones > 0)).unwrap_or(0))
+            Some(
+                tens * 10
+                    + self.parse_or_backtrack(|rest| rest.parse_chinese_digit().filter(|ones| *ones > 0)).unwrap_or(0),
+            )
         })
     }
 
-    fn numeral(&mut self) -> Option<i64> {
+    fn parse_chinese_digit(&mut self) -> Option<i64> {
         let mut letters = self.0.trim_start().chars();
         let letter = match letters.next()? {
             '零' | '○' | 'O' | 'Ο' => '〇',
@@ -281,7 +305,7 @@ impl Cursor<'_> {
     }
 
     /// A whole run of digits, if it has such a length.
-    fn digits(&mut self, lengths: std::ops::RangeInclusive<usize>) -> Option<i64> {
+    fn parse_digits(&mut self, lengths: std::ops::RangeInclusive<usize>) -> Option<i64> {
         let rest = self.0.trim_start();
         let (digits, rest) = rest.split_at(rest.bytes().take_while(u8::is_ascii_digit).count());
         self.0 = rest;
@@ -289,20 +313,20 @@ impl Cursor<'_> {
     }
 
     /// The first of these words that comes next.
-    fn take<'w>(&mut self, words: &[&'w str]) -> Option<&'w str> {
+    fn consume_any_word<'w>(&mut self, words: &[&'w str]) -> Option<&'w str> {
         let (word, rest) = words.iter().find_map(|word| Some((*word, self.0.trim_start().strip_prefix(word)?)))?;
         self.0 = rest;
         Some(word)
     }
 
     /// Reads nothing where `read` fails.
-    fn attempt<T>(&mut self, read: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
+    fn parse_or_backtrack<T>(&mut self, read: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
         let mut rest = *self;
         read(&mut rest).inspect(|_| *self = rest)
     }
 }
 
-fn date_of(year: i64, month: i64, day: i64) -> Result<Date, Flaw> {
+fn checked_date(year: i64, month: i64, day: i64) -> Result<Date, Flaw> {
     let date = || Date::new(year.try_into().ok()?, month.try_into().ok()?, day.try_into().ok()?).ok();
     date().ok_or(Flaw::Impossible)
 }
@@ -311,7 +335,7 @@ fn date_of(year: i64, month: i64, day: i64) -> Result<Date, Flaw> {
 mod tests {
     use super::*;
 
-    fn read(typed: &str) -> Result<String, Flaw> {
+    fn parse_and_format(typed: &str) -> Result<String, Flaw> {
         match TypedTime::parse(typed, UnixMillis::from_rfc_3339("2026-01-06T00:10:00+08:00"))
             .map_err(|error| error.flaw)?
         {
@@ -349,7 +373,7 @@ mod tests {
             ("2026-01-06T09:15:00", "09:15|9点一刻"),
         ] {
             for typed in all.split('|') {
-                assert_eq!(read(typed).as_deref(), Ok(meant), "{typed}");
+                assert_eq!(parse_and_format(typed).as_deref(), Ok(meant), "{typed}");
             }
         }
     }
@@ -373,13 +397,13 @@ mod tests {
             ),
         ] {
             for typed in all.split('|') {
-                assert_eq!(read(typed), Err(flaw), "{typed}");
+                assert_eq!(parse_and_format(typed), Err(flaw), "{typed}");
             }
         }
-        assert!(TypedTime::parse("1月5日", None).is_err() && read(&"2026-01-05 ".repeat(99)).is_err());
+        assert!(TypedTime::parse("1月5日", None).is_err() && parse_and_format(&"2026-01-05 ".repeat(99)).is_err());
     }
 
-    fn in_chinese(number: i8) -> String {
+    fn chinese_numeral(number: i8) -> String {
         let numeral = |digit: i8| NUMERALS.chars().nth(digit.unsigned_abs().into()).unwrap().to_string();
         let whole = format!("{}十{}", numeral(number / 10), numeral(number % 10));
         if number < 10 { numeral(number) } else { whole.trim_start_matches('一').trim_end_matches('〇').to_owned() }
@@ -394,19 +418,19 @@ mod tests {
         };
         for _ in 0..20_000 {
             let at = UnixMillis(60_000 * i64::try_from(below(60_000_000)).unwrap());
-            let local = at.in_china().unwrap();
+            let local = at.to_beijing_datetime().unwrap();
             let (year, month, day, hour, minute) =
                 (local.year(), local.month(), local.day(), local.hour(), local.minute());
             let dates = [
                 format!("{year}-{month:02}-{day:02} "),
                 format!("{year}/{month}/{day} "),
                 format!("{year}年{month}月{day}日"),
-                format!("{year}年{}月{}号", in_chinese(month), in_chinese(day)),
+                format!("{year}年{}月{}号", chinese_numeral(month), chinese_numeral(day)),
             ];
             let (half, of_twelve) = (usize::from(hour > 11), (hour + 11) % 12 + 1);
             let clocks = [
                 format!("{hour}:{minute:02}"),
-                format!("{}时{}分", in_chinese(hour), in_chinese(minute)),
+                format!("{}时{}分", chinese_numeral(hour), chinese_numeral(minute)),
                 format!("{of_twelve}:{minute:02}:00 {}", ["am", "pm"][half]),
                 format!("{}{of_twelve}点{minute}分", if hour == 0 { "凌晨" } else { ["上午", "下午"][half] }),
             ];

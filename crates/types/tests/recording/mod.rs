@@ -46,7 +46,7 @@ impl Step {
 const ROWS_MAX: usize = 1500;
 
 /// Notes a command that is about to be applied to `rows`.
-pub(crate) fn note(rows: &MemoryRows, rules: Rules, command: impl FnOnce() -> Vec<u8>) {
+pub(crate) fn record_command(rows: &MemoryRows, rules: Rules, command: impl FnOnce() -> Vec<u8>) {
     thread_local!(static LOG: RefCell<Option<(File, MemoryRows)>> = const { RefCell::new(None) });
     let Some(folder) = std::env::var_os("RECORD_COMMANDS_TO") else { return };
     if rows.iter().nth(ROWS_MAX).is_some() {

@@ -55,7 +55,7 @@ enum Kind {
 }
 
 impl Token {
-    fn is(&self, sign: &str) -> bool {
+    fn is_given_word(&self, sign: &str) -> bool {
         matches!(&self.kind, Kind::Word(word) if word == sign)
     }
 }
@@ -97,7 +97,7 @@ fn declaration(rest: &mut &[Token], has_comment: bool) -> Result<Declaration, Pa
             }
             Kind::Word(word) if word == "{" && brackets == 0 => {
                 let body = declarations(rest)?;
-                if !rest.first().is_some_and(|token| token.is("}")) {
+                if !rest.first().is_some_and(|token| token.is_given_word("}")) {
                     return Err(not_closed());
                 }
                 *rest = &rest[1..];
@@ -131,19 +131,19 @@ fn tokens(text: &str) -> Result<Vec<Token>, ParseError> {
                 // The second and later lines of a comment speak for the first.
                 let goes_on =
                     matches!(found.last(), Some(Token { line: last, kind: Kind::Comment(true) }) if last + 1 == line);
-                let says_something = goes_on || says_something(&rest[..length]);
+                let says_something = goes_on || has_letters(&rest[..length]);
                 found.push(Token { line, kind: Kind::Comment(says_something) });
                 length
             }
             _ if rest.starts_with("/*") => {
                 let length = rest.find("*/").map(|end| end + 2);
-                let length = length.ok_or_else(|| open(line, "comment"))?;
+                let length = length.ok_or_else(|| unclosed_error(line, "comment"))?;
                 line += rest[..length].matches('\n').count();
-                found.push(Token { line, kind: Kind::Comment(says_something(&rest[..length])) });
+                found.push(Token { line, kind: Kind::Comment(has_letters(&rest[..length])) });
                 length
             }
             '"' | '\'' => {
-                let length = quoted(rest, letter).ok_or_else(|| open(line, "text"))?;
+                let length = quoted_text_length(rest, letter).ok_or_else(|| unclosed_error(line, "text"))?;
                 found.push(Token { line, kind: Kind::Word(rest[..length].to_owned()) });
                 length
             }
@@ -160,7 +160,7 @@ fn tokens(text: &str) -> Result<Vec<Token>, ParseError> {
 }
 
 /// Bytes of the quoted text that `rest` starts with, both quotes included.
-fn quoted(rest: &str, quote: char) -> Option<usize> {
+fn quoted_text_length(rest: &str, quote: char) -> Option<usize> {
     let mut escaped = false;
     rest.char_indices().skip(1).find_map(|(position, letter)| {
         let ends = letter == quote && !escaped;
@@ -169,11 +169,11 @@ fn quoted(rest: &str, quote: char) -> Option<usize> {
     })
 }
 
-fn says_something(comment: &str) -> bool {
+fn has_letters(comment: &str) -> bool {
     comment.chars().any(char::is_alphabetic)
 }
 
-fn open(line: usize, what: &str) -> ParseError {
+fn unclosed_error(line: usize, what: &str) -> ParseError {
     ParseError { line, what: format!("a {what} is not closed") }
 }
 

@@ -8,8 +8,8 @@ use clap::Args;
 use serde::{Deserialize, Serialize};
 use strongroom_archive::drill;
 use strongroom_bootstrap::clock;
-use strongroom_bootstrap::home::of_node;
-use strongroom_bootstrap::shares::key_of;
+use strongroom_bootstrap::home::offline_node_failure;
+use strongroom_bootstrap::shares::recover_key_from_files;
 use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::Record;
@@ -82,59 +82,67 @@ struct Check {
 
 impl Drill {
     pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let (output, kek, to) = (globals.output(), key_of(&self.shares)?, &self.to);
+        let (output, kek, to) = (globals.output(), recover_key_from_files(&self.shares)?, &self.to);
         if to.exists() {
             return Err(Failure::failed(msg!("path-already-exists", path = to)));
         }
         // A drill can take days, so the report's folder is tried first.
-        tempfile::tempfile_in(to.with_file_name(".")).map_err(Failure::file("write", to))?;
-        super::kit::warn_of_secrets(output, &self.shares, to);
-        let scratch = tempfile::tempdir().map_err(Failure::file("write", &std::env::temp_dir()))?;
-        let states = States::find(vec![self.place.settings()?], self.head, &kek, output).await?;
+        tempfile::tempfile_in(to.with_file_name(".")).map_err(Failure::file_error_mapper("write", to))?;
+        super::kit::warn_of_secrets_on_same_medium(output, &self.shares, to);
+        let scratch = tempfile::tempdir().map_err(Failure::file_error_mapper("write", &std::env::temp_dir()))?;
+        let states = States::find(vec![self.place.into_settings()?], self.head, &kek, output).await?;
         let check = Check { kek, sample: self.sample, output, runtime: Handle::current() };
-        let report = states.choose(scratch.path(), move |state, rows, _| check.run(state, rows)).await?.made;
-        let json = serde_json::to_value(&report).map_err(of_node)?;
+        let report = states
+            .run_on_chosen_state(scratch.path(), move |state, rows, _| {
+                check.test_recovery_and_build_report(state, rows)
+            })
+            .await?
+            .made;
+        let json = serde_json::to_value(&report).map_err(offline_node_failure)?;
         let written =
             File::create_new(to).and_then(|mut file| writeln!(file, "{json:#}").and_then(|()| file.sync_all()));
-        output.show(&json, |page| {
-            page.fields(fields![report;
+        output.print_json_or_text(&json, |page| {
+            page.write_fields(fields![report;
                 off_site_archive: report.name, metadata_of: report.taken_at.parse::<UnixMillis>().ok(), items,
                 not_archived_yet: report.not_archived, items_checked: report.checked,
                 size: cell::size(report.checked_bytes), missing_or_changed: report.failed,
                 damaged_metadata: report.damaged_parts, can_sign_a_restore: report.signers,
             ]);
-            report.failed_items.iter().for_each(|item| page.line(format!("✗ {item}")));
+            report.failed_items.iter().for_each(|item| page.write_line(format!("✗ {item}")));
             if report.passed {
-                page.print(msg!("drill-passed"));
+                page.write_message(msg!("drill-passed"));
             }
             if report.not_archived > 0 {
-                page.print(msg!("drill-leaves-items-out", count = report.not_archived));
+                page.write_message(msg!("drill-leaves-items-out", count = report.not_archived));
             }
-            page.print(msg!("hint-record-drill", path = to));
+            page.write_message(msg!("hint-record-drill", path = to));
         })?;
-        written.map_err(Failure::file("write", to))?;
+        written.map_err(Failure::file_error_mapper("write", to))?;
         match (report.passed, report.signers.is_empty()) {
             (true, _) => Ok(()),
             (false, true) => {
-                Err(Failure::failed(msg!("drill-without-signers")).hint(msg!("hint-restore-eligible-signers")))
+                Err(Failure::failed(msg!("drill-without-signers")).or_hint(msg!("hint-restore-eligible-signers")))
             }
             (false, false) => {
-                Err(Failure::failed(msg!("drill-failed")).hint(msg!("hint-drill-failed", archive = report.name)))
+                Err(Failure::failed(msg!("drill-failed")).or_hint(msg!("hint-drill-failed", archive = report.name)))
             }
         }
     }
 }
 
 impl Check {
-    fn run(self, state: &State, rows: &dyn Rows) -> Result<Report, Failure> {
+    fn test_recovery_and_build_report(self, state: &State, rows: &dyn Rows) -> Result<Report, Failure> {
         let ((id, source), head) = state.archive.as_ref().zip(state.head.as_deref()).expect("a drill takes no backups");
-        let (system, archive) = (clock::system()?, ArchiveRegister::read(rows).map_err(of_node)?.by_id(*id)?.clone());
+        let (system, archive) = (
+            clock::clock_and_random()?,
+            ArchiveRegister::read(rows).map_err(offline_node_failure)?.find_by_id(*id)?.clone(),
+        );
         let (began_at, mut left) = (system.clock.wall(), archive.counts.copied);
         let mut wanted = self.sample.map_or(left, |sample| sample.min(left));
-        let bar = self.output.counter("items", wanted);
+        let bar = self.output.new_count_progress_bar("items", wanted);
         // Each item is taken with the chance that leaves every sample equally likely.
         let takes = &mut || {
-            let is_taken = u64::from_be_bytes(system.draw()) % left.max(1) < wanted;
+            let is_taken = u64::from_be_bytes(system.random_bytes()) % left.max(1) < wanted;
             (left, wanted) = (left.saturating_sub(1), wanted - u64::from(is_taken));
             bar.inc(is_taken.into());
             is_taken
@@ -143,10 +151,12 @@ impl Check {
             .runtime
             .block_on(drill::Drill { target: &**source, archive: *id, head, kek: &self.kek, takes }.run(rows))?;
         bar.finish_and_clear();
-        let people: Vec<_> =
-            restore::people(rows)?.iter().filter_map(|shown| Record::from_bytes(&shown.record).ok()).collect();
-        let (signers, ledger) = (possible_signers(&people, began_at), tree::head(rows).map_err(of_node)?);
-        let items = COUNTERS.read(rows, &()).map_err(of_node)?.unwrap_or_default().items;
+        let people: Vec<_> = restore::prove_signer_registrations(rows)?
+            .iter()
+            .filter_map(|shown| Record::from_bytes(&shown.record).ok())
+            .collect();
+        let (signers, ledger) = (possible_signers(&people, began_at), tree::head(rows).map_err(offline_node_failure)?);
+        let items = COUNTERS.read(rows, &()).map_err(offline_node_failure)?.unwrap_or_default().items;
         Ok(Report {
             format: FORMAT.to_owned(),
             passed: found.failed == 0
@@ -174,14 +184,16 @@ impl Check {
 }
 
 /// `strongroom archive record-drill`.
-pub(super) async fn record(globals: &Globals, path: &Path) -> Result<(), Failure> {
-    let text = text_file::read(path).map_err(Failure::file("read", path))?;
-    let unusable = || Failure::caused_by(Message::text(path.display()), msg!("drill-report-unusable"));
+pub(super) async fn record_drill(globals: &Globals, path: &Path) -> Result<(), Failure> {
+    let text = text_file::read(path).map_err(Failure::file_error_mapper("read", path))?;
+    let unusable = || Failure::from_operation_and_cause(Message::text(path.display()), msg!("drill-report-unusable"));
     let report =
         serde_json::from_str::<Report>(&text).ok().filter(|report| report.format == FORMAT).ok_or_else(unusable)?;
     let request = RecordDrillRequest {
         archive_record_seq: report.archive_record,
-        began_at_unix_ms: strongroom_terminal::parse::moment(&report.began_at).map_err(|_| unusable())?.0,
+        began_at_unix_ms: strongroom_terminal::parse::parse_instant_with_time(&report.began_at)
+            .map_err(|_| unusable())?
+            .0,
         passed: report.passed,
         checked: report.checked,
         report_sha256: sha256(text.as_bytes()).to_vec().into(),
@@ -189,5 +201,5 @@ pub(super) async fn record(globals: &Globals, path: &Path) -> Result<(), Failure
         root: hex::decode(report.root).map_err(|_| unusable())?.into(),
         ..Default::default()
     };
-    show::recorded(globals, globals.client(UsualRole::Ops)?.ask(request).await?.record_seq)
+    show::print_record_seq(globals, globals.connect_client(UsualRole::Ops)?.ask(request).await?.record_seq)
 }

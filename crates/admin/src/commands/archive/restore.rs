@@ -10,9 +10,9 @@ use clap::Args;
 use serde_json::json;
 use strongroom_archive::{drill, layout::Head};
 use strongroom_bootstrap::admission::{Admission, EncryptedLetter as _, NodeAdmitter, VoterKeys};
-use strongroom_bootstrap::home::{of_node, write_over};
+use strongroom_bootstrap::home::{offline_node_failure, write_private_atomically};
 use strongroom_bootstrap::restore::RestoreFile;
-use strongroom_bootstrap::shares::key_of;
+use strongroom_bootstrap::shares::recover_key_from_files;
 use strongroom_bootstrap::{clock, plan, welcome};
 use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
@@ -79,26 +79,27 @@ struct Made<'a> {
 
 impl Restore {
     pub(in crate::commands) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let (output, system, kek) = (globals.output(), clock::system()?, key_of(&self.shares)?);
-        let to = std::path::absolute(&self.to).map_err(Failure::file("find", &self.to))?;
-        let kit = Kit::begin(&to, self.safe.as_deref())?;
-        kit::warn_of_secrets(output, self.shares.iter().chain(&self.safe), &to);
+        let (output, system, kek) =
+            (globals.output(), clock::clock_and_random()?, recover_key_from_files(&self.shares)?);
+        let to = std::path::absolute(&self.to).map_err(Failure::file_error_mapper("find", &self.to))?;
+        let kit = Kit::create_drafts(&to, self.safe.as_deref())?;
+        kit::warn_of_secrets_on_same_medium(output, self.shares.iter().chain(&self.safe), &to);
         if self.safe.is_none() {
             output.warn(msg!("kit-in-one-folder", path = to.join("authorities")));
-            globals.agree(&output.lang.render(&msg!("confirm-kit-in-one-folder")))?;
+            globals.ask_to_confirm(&output.lang.render(&msg!("confirm-kit-in-one-folder")))?;
         }
         if self.reason.trim().is_empty() {
             return Err(Failure::usage(msg!("archive-restore-needs-reason")));
         }
         let requests = read_requests(&self.requests)?;
-        let places = settings_of(self.places, &self.credentials, &self.regions)?;
+        let places = settings_for_places(self.places, &self.credentials, &self.regions)?;
         let mut states = States::find(places, self.head, &kek, output).await?;
         let genesis = states.genesis.clone();
-        let (voters, passphrase) = (voters(&genesis, &requests)?, self.passphrase.choose(output)?);
+        let (voters, passphrase) = (choose_voters(&genesis, &requests)?, self.passphrase.choose_new(output)?);
 
-        let drafts = kit.drafts();
+        let drafts = kit.draft_paths();
         for backup in &self.backups {
-            signals::unless_ended(states.add_backup(backup, &drafts.machines)).await?;
+            signals::run_until_interrupted(states.add_backup(backup, &drafts.machines)).await?;
         }
         let (asked, key, reason, mut all) = (requests.clone(), kek.clone(), self.reason, states.all.clone());
         // Anybody with the credentials can write a name.
@@ -113,22 +114,24 @@ impl Restore {
                 all.iter().filter_map(|one| Some((&one.place, one.archive.as_ref()?))).collect();
             let mut absent = BTreeMap::new();
             for (place, (id, source)) in places {
-                absent.insert(place.clone(), runtime.block_on(drill::absent(&**source, *id, rows))?);
+                absent.insert(place.clone(), runtime.block_on(drill::count_items_missing_packs(&**source, *id, rows))?);
             }
-            Ok((offline::plan(rows, held, &wanted).map_err(of_node)?, absent))
+            Ok((offline::plan_restore(rows, held, &wanted).map_err(offline_node_failure)?, absent))
         };
-        let Chosen { state, metadata, leaves_behind, made } = states.choose(&drafts.machines, planning).await?;
-        std::fs::rename(metadata.path(), drafts.machines.join(METADATA)).map_err(Failure::file("write", &to))?;
+        let Chosen { state, metadata, leaves_behind, made } =
+            states.run_on_chosen_state(&drafts.machines, planning).await?;
+        std::fs::rename(metadata.path(), drafts.machines.join(METADATA))
+            .map_err(Failure::file_error_mapper("write", &to))?;
         let ((PlannedRestore { order, items, archives }, absent), head) =
             (made, state.head.as_ref().unwrap_or(&states.newest));
         let is_given =
             |id| states.all.iter().any(|state| state.archive.as_ref().is_some_and(|(given, _)| *given == id));
         let plan = order.plan.clone();
         let made = Made { head, genesis: &genesis, plan: &plan, requests: &requests, kek: &kek };
-        let fingerprint = made.write(&drafts, passphrase, &system)?;
+        let fingerprint = made.write_kit(&drafts, passphrase, &system)?;
         RestoreFile::new(genesis.create.cluster.cluster, order, &kek, &[])?
             .write(&drafts.machines.join("restore.order"))?;
-        let Parts { public, machines, safe } = kit.finish()?;
+        let Parts { public, machines, safe } = kit.move_into_place()?;
         let parts = fields![for_everybody: public, for_machines: machines, for_the_safe: safe];
 
         let nodes: Vec<_> = plan.machines.iter().map(|(node, _)| *node).zip(&requests).collect();
@@ -140,44 +143,49 @@ impl Restore {
         let history = state.position.history.to_string();
         let taken_at = state.head.as_ref().map_or(state.position.at, |head| UnixMillis(head.at_unix_ms));
         let mut json = keys![
-            head: state.name, history, states: states.keys(), leaves_behind, taken_at, records: plan.size, items,
+            head: state.name, history, states: states.json_cell(), leaves_behind, taken_at, records: plan.size, items,
             archives: archives.iter().map(archive).collect::<Vec<_>>(),
-            nodes: cell::list(&nodes, |node| Cell::Named(node_columns.of(node))), fingerprint, folder: to,
+            nodes: cell::list(&nodes, |node| Cell::Named(node_columns.fields_of_row(node))), fingerprint, folder: to,
         ]
-        .and(parts.clone())
-        .json();
+        .followed_by(parts.clone())
+        .to_json();
         json["absent_items"] = json!(absent);
         let told = |page: &mut strongroom_i18n::table::Page| {
-            states.list(page);
-            page.sublist(&nodes, &node_columns);
+            states.print_table(page);
+            page.write_table_if_any(&nodes, &node_columns);
             let folders = if self.safe.is_some() { parts } else { fields![folder: to] };
-            page.fields(fields![history, metadata_of: taken_at, items, cluster_fingerprint: fingerprint].and(folders));
-            page.sublist(&archives, &columns![it: ArchiveRow; off_site_archive: it.name, items: it.counts.copied]);
+            page.write_fields(
+                fields![history, metadata_of: taken_at, items, cluster_fingerprint: fingerprint].followed_by(folders),
+            );
+            page.write_table_if_any(
+                &archives,
+                &columns![it: ArchiveRow; off_site_archive: it.name, items: it.counts.copied],
+            );
             for row in archives.iter().filter(|row| !is_given(row.id)) {
-                page.print(msg!("archive-not-compared", archive = row.name, place = row.settings.place));
+                page.write_message(msg!("archive-not-compared", archive = row.name, place = row.settings.place));
             }
             for (place, count) in absent.iter().filter(|(_, count)| **count > 0) {
-                page.print(msg!("archive-copy-incomplete", place, count = *count));
+                page.write_message(msg!("archive-copy-incomplete", place, count = *count));
             }
             if leaves_behind {
-                page.print(msg!("archive-restore-leaves-behind"));
+                page.write_message(msg!("archive-restore-leaves-behind"));
             }
-            page.print(msg!("archive-restore-loses-later"));
-            page.print(msg!("restore-voids-approvals"));
+            page.write_message(msg!("archive-restore-loses-later"));
+            page.write_message(msg!("restore-voids-approvals"));
         };
         if self.is_guided {
-            output.warn_page(told);
+            output.print_page_to_stderr(told);
             return Ok(());
         }
-        output.show(&json, |page| {
+        output.print_json_or_text(&json, |page| {
             told(page);
-            page.print(msg!("hint-archive-restore-next"));
+            page.write_message(msg!("hint-archive-restore-next"));
         })
     }
 }
 
 /// Gives each bucket its credentials and region: one for all, or one for each in their order.
-fn settings_of(
+fn settings_for_places(
     places: Vec<String>,
     credentials: &[PathBuf],
     regions: &[String],
@@ -190,19 +198,21 @@ fn settings_of(
     }
     let (mut credentials, mut regions) = (credentials.iter().cycle().cloned(), regions.iter().cycle().cloned());
     let settings = |place: String| match place.contains("://") {
-        true => Place { place, credentials: credentials.next(), region: regions.next().unwrap_or_default() }.settings(),
-        false => Place { place, credentials: None, region: String::new() }.settings(),
+        true => {
+            Place { place, credentials: credentials.next(), region: regions.next().unwrap_or_default() }.into_settings()
+        }
+        false => Place { place, credentials: None, region: String::new() }.into_settings(),
     };
     places.into_iter().map(settings).collect()
 }
 
 /// Who votes, where the machines can keep the cluster's durability policy.
-fn voters(genesis: &Genesis, requests: &[NodeRequest]) -> Result<Vec<usize>, Failure> {
+fn choose_voters(genesis: &Genesis, requests: &[NodeRequest]) -> Result<Vec<usize>, Failure> {
     let (districts, class): (Vec<_>, _) =
         (requests.iter().map(|request| request.district.clone()).collect(), &genesis.class);
-    match plan::promise(&districts, class.widest) {
+    match plan::strongest_policy(&districts, class.widest) {
         Some(kept) if kept == class.promise || kept == DurabilityPolicy::SurviveDistrict => {
-            plan::first_voters(&districts, &requests.iter().map(NodeRequest::kind).collect::<Vec<_>>(), None)
+            plan::choose_first_voters(&districts, &requests.iter().map(NodeRequest::kind).collect::<Vec<_>>(), None)
         }
         Some(_) | None => {
             let (policy, scheme) = (Message::term(class.promise), class.widest);
@@ -213,7 +223,7 @@ fn voters(genesis: &Genesis, requests: &[NodeRequest]) -> Result<Vec<usize>, Fai
 
 impl Made<'_> {
     /// Writes authorities, admissions and a context, and answers the cluster's new fingerprint.
-    fn write(&self, parts: &Parts, passphrase: &str, system: &ClockAndRandom) -> Result<String, Failure> {
+    fn write_kit(&self, parts: &Parts, passphrase: &str, system: &ClockAndRandom) -> Result<String, Failure> {
         let Self { head, genesis, plan, requests, kek } = *self;
         let (cluster, now) = (genesis.create.cluster.cluster, system.clock.wall());
         let clients = Authority::create(AuthorityKind::Client, cluster, now)?;
@@ -221,28 +231,29 @@ impl Made<'_> {
         write_authorities(&parts.safe, [&clients, &peers], passphrase, system)?;
         let client_ca = format!("{}{}", clients.certificate_pem(), head.client_ca);
         // The CA administrator admits later machines from this folder, and they must trust both too.
-        pki::write_public(&parts.safe.join("authorities/client-ca.pem"), &client_ca)?;
-        write_over(&parts.safe.join("genesis.cbor"), &genesis.to_bytes())?;
+        pki::write_certificate(&parts.safe.join("authorities/client-ca.pem"), &client_ca)?;
+        write_private_atomically(&parts.safe.join("genesis.cbor"), &genesis.to_bytes())?;
         let keys = VoterKeys {
             key_encryption_key: *kek.expose(),
-            log_seed: *restore::log_seed(kek, plan.key.as_str()),
-            renewal: Some(RenewalAuthority::create(&clients, now)?.expose().to_owned()),
+            log_seed: *restore::derive_log_seed(kek, plan.key.as_str()),
+            renewal: Some(RenewalAuthority::create(&clients, now)?.expose_certificate_and_key().to_owned()),
             later: Vec::new(),
         };
         let admitting = NodeAdmitter { clients: &clients, peers: &peers, genesis, now };
         for ((node, _), request) in plan.machines.iter().zip(requests) {
-            let admitted = admitting.admit(request, *node, plan.voters.contains(node).then(|| keys.clone()))?;
+            let admitted =
+                admitting.issue_admission(request, *node, plan.voters.contains(node).then(|| keys.clone()))?;
             let told = format!("{node} {}", request.client_address);
             let admission = Admission { client_ca: client_ca.clone(), ..admitted };
             admission.write(&parts.machines.join(format!("{node}.admission")), request, &[told])?;
         }
         let place = welcome::ClusterAccess {
             cluster,
-            endpoints: plan::endpoints(requests),
+            endpoints: plan::client_endpoints(requests),
             client_ca,
             policy: genesis.create.cluster.policy.clone(),
             genesis: genesis.digest(),
-            peers: Some(pki::keys_of_authorities(peers.certificate_pem().as_bytes())?),
+            peers: Some(pki::combined_authority_key_hash(peers.certificate_pem().as_bytes())?),
         };
         place.write_context(&parts.public, None)?;
         place.write_context(&parts.safe, None)?;

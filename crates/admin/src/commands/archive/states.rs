@@ -11,7 +11,7 @@ use strongroom_archive::history::{HeadName, Lineage, StatePosition};
 use strongroom_archive::layout::{self, CONTENTS, Head};
 use strongroom_archive::targets::{self, ArchiveReader, Object};
 use strongroom_bootstrap::clock;
-use strongroom_bootstrap::home::{of_node, write_over};
+use strongroom_bootstrap::home::{offline_node_failure, write_private_atomically};
 use strongroom_client::Failure;
 use strongroom_client::backup::BackupError;
 use strongroom_codec::backup::BackupKey;
@@ -30,7 +30,7 @@ use strongroom_types::{ArchiveSettings, Joint, Message, Reason, RecordSeq, UnixM
 use tempfile::TempDir;
 
 use crate::backups;
-use crate::commands::backup::in_private_folder;
+use crate::commands::backup::run_in_private_folder;
 
 /// Histories in one place that are compared.
 const STATES_MAX: usize = 100;
@@ -79,17 +79,22 @@ impl States {
         kek: &KeyEncryptionKey,
         output: Output,
     ) -> Result<Self, Failure> {
-        let (mut all, key) = (Vec::new(), BackupKey::of(kek));
+        let (mut all, key) = (Vec::new(), BackupKey::derive(kek));
         let mut unopened = None;
         for settings in places {
-            let source: Arc<dyn ArchiveReader> = targets::open(&settings, clock::system()?.clock).await?;
-            let heads = match (layout::heads(&*source, "").await, &named) {
-                (Err(refusal), Some(start)) if refusal == targets::too_many() => layout::heads(&*source, start).await?,
+            let source: Arc<dyn ArchiveReader> = targets::open(&settings, clock::clock_and_random()?.clock).await?;
+            let heads = match (layout::list_heads(&*source, "").await, &named) {
+                (Err(refusal), Some(start)) if refusal == targets::listing_too_long_refusal() => {
+                    layout::list_heads(&*source, start).await?
+                }
                 (heads, _) => heads?,
             };
             if heads.is_empty() {
-                return Err(Failure::caused_by(Message::text(&settings.place), msg!("archive-has-no-head"))
-                    .hint(msg!("hint-archive-check-address")));
+                return Err(Failure::from_operation_and_cause(
+                    Message::text(&settings.place),
+                    msg!("archive-has-no-head"),
+                )
+                .or_hint(msg!("hint-archive-check-address")));
             }
             let mut seen = BTreeSet::new();
             for (name, (object, _)) in &heads {
@@ -101,8 +106,13 @@ impl States {
                     (named.as_ref().is_some_and(is_meant), (&name.cluster, name.archive, &name.position.history));
                 let is_newest = seen.insert((of, false));
                 if (is_named && seen.insert((of, true))) || (is_newest && seen.len() <= STATES_MAX) {
-                    let head =
-                        first_open(&*source, &key, output, heads.iter().filter(|(other, _)| other == name)).await?;
+                    let head = open_first_readable_head(
+                        &*source,
+                        &key,
+                        output,
+                        heads.iter().filter(|(other, _)| other == name),
+                    )
+                    .await?;
                     all.push(State {
                         place: settings.place.clone(),
                         name: head.as_ref().map_or(&object.name, |head| &head.name).clone(),
@@ -115,20 +125,20 @@ impl States {
                 }
             }
             if seen.len() > STATES_MAX && named.is_none() {
-                return Err(forked());
+                return Err(forked_failure());
             }
             if all.iter().all(|state| state.head.is_none())
-                && let Some(older) = first_open(&*source, &key, output, heads.iter()).await?
+                && let Some(older) = open_first_readable_head(&*source, &key, output, heads.iter()).await?
             {
                 let passed = msg!("archive-newer-head-unopened", newer = heads[0].1.0.name, head = older.name);
-                unopened = Some(Failure::failed(passed).hint(msg!("hint-archive-newer-shares")));
+                unopened = Some(Failure::failed(passed).or_hint(msg!("hint-archive-newer-shares")));
             }
         }
         all.sort_by(|one, other| other.position.cmp(&one.position));
         let Some(newest) = all.iter().find_map(|state| state.head.clone()) else {
             let nothing = || {
-                Failure::failed(msg!("archive-shares-open-nothing", key = key.kek()))
-                    .hint(msg!("hint-use-shares-of-backup"))
+                Failure::failed(msg!("archive-shares-open-nothing", key = key.kek_id()))
+                    .or_hint(msg!("hint-use-shares-of-backup"))
             };
             return Err(unopened.unwrap_or_else(nothing));
         };
@@ -142,11 +152,11 @@ impl States {
 
     /// Adds the newest backup of a folder. Only its rows tell its history, so it is unpacked `below` a folder.
     pub(super) async fn add_backup(&mut self, path: &Path, below: &Path) -> Result<(), Failure> {
-        let found = backups::around(path)?;
-        if let Some(file) = found.damaged().first().filter(|_| path.is_dir()) {
-            return Err(Failure::from(BackupError::Damaged(file.clone())).hint(msg!("hint-name-complete-backup")));
+        let found = backups::read_backups_in_or_beside(path)?;
+        if let Some(file) = found.damaged_heads().first().filter(|_| path.is_dir()) {
+            return Err(Failure::from(BackupError::Damaged(file.clone())).or_hint(msg!("hint-name-complete-backup")));
         }
-        let (stored, place) = (backups::chosen(&found, path)?, path.display().to_string());
+        let (stored, place) = (backups::choose_backup(&found, path)?, path.display().to_string());
         let mut state = State {
             is_named: self.named.as_ref() == Some(&place),
             place,
@@ -161,17 +171,18 @@ impl States {
             head: None,
         };
         let look = |rows: &mut dyn Rows, held: MetadataExtent| {
-            let items = COUNTERS.read(rows, &()).map_err(of_node)?.map(|counters| counters.items);
-            Ok((Lineage::read(rows).map_err(of_node)?.own(), held.records, items))
+            let items = COUNTERS.read(rows, &()).map_err(offline_node_failure)?.map(|counters| counters.items);
+            Ok((Lineage::read(rows).map_err(offline_node_failure)?.own_history(), held.records, items))
         };
-        (state.position.history, state.position.records, state.items) = self.examine(&state, below, look).await?.1;
+        (state.position.history, state.position.records, state.items) =
+            self.fetch_and_verify(&state, below, look).await?.1;
         self.all.push(state);
         self.all.sort_by(|one, other| other.position.cmp(&one.position));
         Ok(())
     }
 
     /// Does `work` on the state that people have named, or on the one that descends from all others.
-    pub(super) async fn choose<T: Send + 'static>(
+    pub(super) async fn run_on_chosen_state<T: Send + 'static>(
         &self,
         below: &Path,
         work: impl FnOnce(&State, &mut dyn Rows, MetadataExtent) -> Result<T, Failure> + Clone + Send + 'static,
@@ -182,29 +193,29 @@ impl States {
             // After a failure, not even a name lets an older state stand in unseen.
             let is_forced = state.is_named && failure.is_none();
             let look = move |rows: &mut dyn Rows, held| {
-                let is_whole = descends_from_all(rows, &all).map_err(of_node)?;
+                let is_whole = descends_from_all(rows, &all).map_err(offline_node_failure)?;
                 Ok((is_whole || is_forced).then(|| (work(&own, rows, held), !is_whole)))
             };
-            match signals::unless_ended(async { Ok(self.examine(state, below, look).await) }).await? {
+            match signals::run_until_interrupted(async { Ok(self.fetch_and_verify(state, below, look).await) }).await? {
                 Ok((metadata, Some((made, leaves_behind)))) => {
                     return Ok(Chosen { state: state.clone(), metadata, leaves_behind, made: made? });
                 }
-                Ok((_, None)) => drop(failure.get_or_insert_with(forked)),
+                Ok((_, None)) => drop(failure.get_or_insert_with(forked_failure)),
                 Err(error) => drop(failure.get_or_insert(error)),
             }
         }
         let failure = failure.unwrap_or_else(|| Failure::failed(msg!("archive-has-no-head")));
-        self.output.warn_page(|page| {
-            page.print(msg!("archive-states-found"));
-            self.list(page);
+        self.output.print_page_to_stderr(|page| {
+            page.write_message(msg!("archive-states-found"));
+            self.print_table(page);
             self.all.iter().for_each(|state| {
-                page.line(format!("--head {}", if state.archive.is_some() { &state.name } else { &state.place }))
+                page.write_line(format!("--head {}", if state.archive.is_some() { &state.name } else { &state.place }))
             });
         });
         Err(failure)
     }
 
-    pub(super) fn keys(&self) -> Cell {
+    pub(super) fn json_cell(&self) -> Cell {
         cell::list(&self.all, |it| {
             let StatePosition { history, records, at } = &it.position;
             let (place, head, items) = (&it.place, &it.name, it.items);
@@ -212,8 +223,8 @@ impl States {
         })
     }
 
-    pub(super) fn list(&self, page: &mut Page) {
-        page.sublist(
+    pub(super) fn print_table(&self, page: &mut Page) {
+        page.write_table_if_any(
             &self.all,
             &columns![it: State;
                 stored_at: it.place, history: cell::text(&it.position.history), written_at: it.position.at,
@@ -223,43 +234,44 @@ impl States {
     }
 
     /// Fetches a state, verifies it and looks at its rows.
-    async fn examine<T: Send + 'static>(
+    async fn fetch_and_verify<T: Send + 'static>(
         &self,
         state: &State,
         below: &Path,
         look: impl FnOnce(&mut dyn Rows, MetadataExtent) -> Result<T, Failure> + Send + 'static,
     ) -> Result<(TempDir, T), Failure> {
-        let folder = tempfile::tempdir_in(below).map_err(Failure::file("write", below))?;
+        let folder = tempfile::tempdir_in(below).map_err(Failure::file_error_mapper("write", below))?;
         // The genesis file names people, so it stays out of `below`, which travels to every machine.
-        let apart = tempfile::tempdir().map_err(Failure::file("write", &std::env::temp_dir()))?;
+        let apart = tempfile::tempdir().map_err(Failure::file_error_mapper("write", &std::env::temp_dir()))?;
         let genesis = apart.path().join("genesis.cbor");
-        write_over(&genesis, &self.genesis.to_bytes())?;
+        write_private_atomically(&genesis, &self.genesis.to_bytes())?;
         match (&state.archive, &state.head) {
             (Some((_, source)), Some(head)) => {
-                let bar = self.output.bar("", head.tables.iter().map(|part| part.size_bytes).sum());
-                layout::download(&**source, head, folder.path(), |bytes| bar.inc(bytes)).await?;
+                let bar = self.output.new_bytes_progress_bar("", head.tables.iter().map(|part| part.size_bytes).sum());
+                layout::download_tables(&**source, head, folder.path(), |bytes| bar.inc(bytes)).await?;
                 bar.finish_and_clear();
             }
             (Some(_), None) => {
                 let passed = msg!("archive-newer-head-unopened", newer = state.name, head = self.newest.name);
-                return Err(Failure::failed(passed).hint(msg!("hint-archive-newer-shares")));
+                return Err(Failure::failed(passed).or_hint(msg!("hint-archive-newer-shares")));
             }
             (None, _) => copy_backup(Path::new(&state.place), folder.path())?,
         }
         let (metadata, kek): (PathBuf, _) = (folder.path().to_owned(), self.kek.clone());
-        let looking = in_private_folder(move |scratch| {
-            offline::examine((&metadata, &genesis), scratch, &kek, look).map_err(of_node)?
+        let looking = run_in_private_folder(move |scratch| {
+            offline::with_verified_unpacked_rows((&metadata, &genesis), scratch, &kek, look)
+                .map_err(offline_node_failure)?
         });
         Ok((folder, looking.await?))
     }
 }
 
-fn forked() -> Failure {
-    Failure::failed(msg!("archive-states-fork")).hint(msg!("hint-archive-choose-state"))
+fn forked_failure() -> Failure {
+    Failure::failed(msg!("archive-states-fork")).or_hint(msg!("hint-archive-choose-state"))
 }
 
 /// The first of these heads that opens. One in cold storage is an error only if none does.
-async fn first_open(
+async fn open_first_readable_head(
     source: &dyn ArchiveReader,
     key: &BackupKey,
     output: Output,
@@ -269,9 +281,9 @@ async fn first_open(
     for (_, listed) in heads {
         match layout::open_head(source, key, listed).await {
             Ok(Some(head)) => return Ok(Some(head)),
-            Err(refusal) if !targets::is_lasting(&refusal) => return Err(refusal.into()),
+            Err(refusal) if !targets::is_permanent_error(&refusal) => return Err(refusal.into()),
             Err(refusal) if refusal.reason == Reason::Corrupt => {
-                output.warn(Joint::Semicolon.of([refusal.message, refusal.remedy]));
+                output.warn(Joint::Semicolon.join([refusal.message, refusal.remedy]));
             }
             other => failed = failed.or_else(|| other.err()),
         }
@@ -283,21 +295,21 @@ async fn first_open(
 fn descends_from_all(rows: &dyn Rows, states: &[State]) -> Result<bool, RowError> {
     let (lineage, register) = (Lineage::read(rows)?, ArchiveRegister::read(rows)?);
     Ok(states.iter().all(|State { position, head, .. }| {
-        (lineage.descends_from(position) && head.as_ref().is_none_or(|head| head.is_continued_by(rows)))
-            || register.archives.iter().any(|row| position.is_given_up_in(row))
+        (lineage.descends_from(position) && head.as_ref().is_none_or(|head| head.is_ledger_prefix_of(rows)))
+            || register.archives.iter().any(|row| position.is_discarded_in(row))
     }))
 }
 
-/// Lays a backup out as `layout::download` does a head.
+/// Lays a backup out as `layout::download_tables` does a head.
 fn copy_backup(path: &Path, folder: &Path) -> Result<(), Failure> {
-    let found = backups::around(path)?;
-    let head = &backups::chosen(&found, path)?.head;
-    write_over(&folder.join(CONTENTS), &head.contents)?;
+    let found = backups::read_backups_in_or_beside(path)?;
+    let head = &backups::choose_backup(&found, path)?.head;
+    write_private_atomically(&folder.join(CONTENTS), &head.contents)?;
     for part in &head.parts {
         let (mut from, to) = (found.open_part(&part.name)?, folder.join(hex::encode(&part.name)));
         let copied = File::create_new(&to)
             .and_then(|mut file| std::io::copy(&mut from, &mut file).and_then(|_| file.sync_all()));
-        copied.map_err(Failure::file("write", &to))?;
+        copied.map_err(Failure::file_error_mapper("write", &to))?;
     }
     Ok(())
 }

@@ -7,7 +7,7 @@ use strongroom_archive::compare::{self, NewerState};
 use strongroom_archive::history::StatePosition;
 use strongroom_archive::targets;
 use strongroom_bootstrap::clock;
-use strongroom_bootstrap::home::{HOME, NodeHome, of_node, read_kek};
+use strongroom_bootstrap::home::{HOME, NodeHome, offline_node_failure, read_kek};
 use strongroom_client::Failure;
 use strongroom_codec::backup::BackupKey;
 use strongroom_codec::wrap::KeyEncryptionKey;
@@ -20,7 +20,7 @@ use strongroom_types::{Message, msg};
 
 use super::Place;
 use super::states::States;
-use crate::commands::cluster::create::draft_in;
+use crate::commands::cluster::create::create_draft_folder;
 use crate::show;
 
 #[derive(Debug, Args)]
@@ -43,43 +43,49 @@ pub(in crate::commands) struct Compared {
 }
 
 impl Load {
-    pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let (output, config) = (globals.output(), NodeHome::at(&self.home).load()?);
+    pub(super) async fn load_archive_state_onto_node(self, globals: &Globals) -> Result<(), Failure> {
+        let (output, config) = (globals.output(), NodeHome::at(&self.home).load_config()?);
         let kek = match (&self.key_encryption_key, &config.keys.voter) {
             (Some(path), _) => read_kek(path)?,
-            (None, Some(keys)) => key_files::in_force(&config, &keys.kek).map_err(of_node)?,
+            (None, Some(keys)) => key_files::read_key_in_force(&config, &keys.kek).map_err(offline_node_failure)?,
             (None, None) => {
                 let lacking = Failure::usage(msg!("restore-node-lacks-key", node = config.node));
-                return Err(lacking.hint(msg!("hint-use-voter-or-key")));
+                return Err(lacking.or_hint(msg!("hint-use-voter-or-key")));
             }
         };
-        let states = States::find(vec![self.place.settings()?], self.head, &kek, output).await?;
+        let states = States::find(vec![self.place.into_settings()?], self.head, &kek, output).await?;
         // The file system of the node's metadata has room for a copy of it.
-        let draft = draft_in(config.meta_dir.ancestors().skip(1).find(|path| path.is_dir()).unwrap_or(&self.home))?;
-        let chosen = states.choose(draft.path(), |_, _, _| Ok(())).await?;
-        let source = offline::archive::source(chosen.metadata.path(), &kek);
-        let records = source.and_then(|source| source.load(&config)).map_err(of_node)?;
+        let draft =
+            create_draft_folder(config.meta_dir.ancestors().skip(1).find(|path| path.is_dir()).unwrap_or(&self.home))?;
+        let chosen = states.run_on_chosen_state(draft.path(), |_, _, _| Ok(())).await?;
+        let source = offline::archive::open_backup_folder(chosen.metadata.path(), &kek);
+        let records = source.and_then(|source| source.load_onto_node(&config)).map_err(offline_node_failure)?;
         let fields = fields![node: config.node, taken_at: chosen.state.position.at, records];
         let behind = chosen.leaves_behind.then(|| msg!("archive-restore-leaves-behind"));
-        show::noted(output, &fields.json(), fields, behind.into_iter().chain([msg!("hint-survey-after-backup-staged")]))
+        show::print_with_notes(
+            output,
+            &fields.to_json(),
+            fields,
+            behind.into_iter().chain([msg!("hint-survey-after-backup-staged")]),
+        )
     }
 }
 
 /// Looks for newer states in the archives. Their records count as missing in the plan, where the signers read of them.
-pub(in crate::commands) async fn compare(
+pub(in crate::commands) async fn compare_plan_with_archives(
     planned: &mut PlannedRestore,
     kek: &KeyEncryptionKey,
 ) -> Result<Compared, Failure> {
-    let (key, own, mut compared) = (BackupKey::of(kek), planned.lineage.own(), Compared::default());
+    let (key, own, mut compared) = (BackupKey::derive(kek), planned.lineage.own_history(), Compared::default());
     for row in &planned.archives {
         let (archive, place) = (&row.name, &row.settings.place);
-        let found = match targets::open(&row.settings, clock::system()?.clock).await {
-            Ok(source) => compare::newer(&*source, (planned.cluster, row), &planned.lineage, &key).await,
+        let found = match targets::open(&row.settings, clock::clock_and_random()?.clock).await {
+            Ok(source) => compare::newer_states(&*source, (planned.cluster, row), &planned.lineage, &key).await,
             Err(refusal) => Err(refusal),
         };
         let newer = found.as_deref().unwrap_or_default();
         for NewerState { position: StatePosition { history, records, at }, is_proven } in newer {
-            if *is_proven && own.is(history) {
+            if *is_proven && own.matches(history) {
                 planned.order.plan.known = planned.order.plan.known.max(*records);
             }
             compared.told.push(msg!("archive-newer-than-plan", archive, place, records = *records, time = *at));

@@ -1,7 +1,8 @@
 //! Arguments that several commands of `strongroom cluster` share.
 
 use clap::Args;
-use strongroom_i18n::units::length;
+use strongroom_i18n::units::parse_duration_ms;
+use strongroom_terminal::parse;
 
 #[derive(Debug, Args)]
 pub(crate) struct Why {
@@ -12,6 +13,7 @@ pub(crate) struct Why {
 /// The end of a proposal that waits for its second person.
 #[derive(Debug, Args)]
 pub(crate) struct Withdrawal {
+    #[arg(value_parser = parse::parse_record_number)]
     pub(crate) record: u64,
     #[arg(long, value_name = "TEXT")]
     pub(crate) reason: String,
@@ -20,7 +22,7 @@ pub(crate) struct Withdrawal {
 /// A pause that ends by itself.
 #[derive(Debug, Args)]
 pub(crate) struct Pause {
-    #[arg(long = "for", value_name = "LENGTH", value_parser = length)]
+    #[arg(long = "for", value_name = "LENGTH", value_parser = parse_duration_ms)]
     pub(crate) rest_ms: i64,
     #[arg(long, value_name = "TEXT")]
     pub(crate) reason: String,

@@ -9,8 +9,8 @@ use clap::Args;
 use strongroom_bootstrap::admission::EncryptedLetter as _;
 use strongroom_bootstrap::authority::file_stem;
 use strongroom_bootstrap::cluster::{ClusterChoices, CreatedCluster, NewClusterSecrets};
-use strongroom_bootstrap::home::{make_folder, read_request, write_over};
-use strongroom_bootstrap::shares::share_page;
+use strongroom_bootstrap::home::{create_private_folder, read_node_request, write_private_atomically};
+use strongroom_bootstrap::shares::render_share_page;
 use strongroom_bootstrap::welcome::{self, Welcome};
 use strongroom_bootstrap::{clock, plan};
 use strongroom_client::Failure;
@@ -91,52 +91,59 @@ impl Create {
     pub(crate) fn run(self, globals: &Globals) -> Result<(), Failure> {
         if self.to.exists() {
             return Err(Failure::failed(msg!("path-already-exists", path = self.to.display()))
-                .hint(msg!("hint-cluster-created-once")));
+                .or_hint(msg!("hint-cluster-created-once")));
         }
-        let security = self.security.iter().map(|file| read_person(file, vec![Role::Security]));
-        let people =
-            security.chain(self.ops.iter().map(|file| read_person(file, vec![Role::Ops]))).collect::<Result<_, _>>()?;
+        let security = self.security.iter().map(|file| read_person_request(file, vec![Role::Security]));
+        let people = security
+            .chain(self.ops.iter().map(|file| read_person_request(file, vec![Role::Ops])))
+            .collect::<Result<_, _>>()?;
         let Self { requests, profiles, scheme, voters, name, to, passphrase, .. } = self;
         let founding =
             Founding { requests, profiles: &profiles, people, devices: Vec::new(), scheme, voters, name: &name };
         let question = msg!("confirm-cluster-creation");
-        let [cluster, fingerprint, policy_fingerprint] = founding.make(globals, &question, &to, &passphrase)?;
-        let json = keys![cluster, fingerprint, folder: to, policy_fingerprint].json();
+        let [cluster, fingerprint, policy_fingerprint] =
+            founding.confirm_and_create(globals, &question, &to, &passphrase)?;
+        let json = keys![cluster, fingerprint, folder: to, policy_fingerprint].to_json();
         let fields = fields![cluster, cluster_fingerprint: fingerprint, policy_fingerprint, data: to];
-        let steps = [msg!("hint-after-create-fingerprint")].into_iter().chain(show::numbered(next_steps()));
-        show::with_steps(globals.output(), &json, fields, steps)
+        let steps = [msg!("hint-after-create-fingerprint")].into_iter().chain(show::numbered_steps(next_steps()));
+        show::print_with_steps(globals.output(), &json, fields, steps)
     }
 }
 
 impl Founding<'_> {
     /// Shows the plan, asks, and writes the folder `to`. Returns the cluster's id, its fingerprint and its policy's.
-    pub(super) fn make(
+    pub(super) fn confirm_and_create(
         &self,
         globals: &Globals,
         question: &Message,
         to: &Path,
         passphrase: &Passphrase,
     ) -> Result<[String; 3], Failure> {
-        let (output, plan, system) = (globals.output(), self.plan()?, clock::system()?);
-        let founder = NewClusterSecrets::draw(self.name, &system)?;
-        let founded = founder.found(self.terms(&plan), &plan.requests)?;
-        founded.genesis.rehearse()?;
-        plan.tell(output);
-        globals.agree(&output.lang.render(question))?;
+        let (output, plan, system) = (globals.output(), self.plan()?, clock::clock_and_random()?);
+        let founder = NewClusterSecrets::generate(self.name, &system)?;
+        let founded = founder.found_cluster(self.cluster_choices(&plan), &plan.requests)?;
+        founded.genesis.check_by_dry_run()?;
+        plan.print_plan(output);
+        globals.ask_to_confirm(&output.lang.render(question))?;
         let made = Made { founder: &founder, founded: &founded, requests: &plan.requests, people: plan.people };
-        made.write_whole(to, passphrase.choose(output)?, &system, output)?;
+        made.write_atomically(to, passphrase.choose_new(output)?, &system, output)?;
         let policy = hex::encode(founded.policy.fingerprint().as_bytes());
-        Ok([founder.cluster.to_string(), founder.fingerprint(&founded.genesis)?, policy])
+        Ok([founder.cluster.to_string(), founder.cluster_fingerprint(&founded.genesis)?, policy])
     }
 
     /// Refuses what `make` would refuse of nodes in these districts, whatever their keys, and answers with its warnings.
-    pub(super) fn rehearse(&self, districts: &[DistrictName], kinds: &[NodeKind]) -> Result<Vec<Message>, Failure> {
-        let plan = self.plan_for(districts, kinds, Vec::new())?;
-        NewClusterSecrets::draw(self.name, &clock::system()?)?.rehearse(self.terms(&plan))?;
+    pub(super) fn validate_and_collect_warnings(
+        &self,
+        districts: &[DistrictName],
+        kinds: &[NodeKind],
+    ) -> Result<Vec<Message>, Failure> {
+        let plan = self.plan_for_districts_and_kinds(districts, kinds, Vec::new())?;
+        NewClusterSecrets::generate(self.name, &clock::clock_and_random()?)?
+            .dry_run_founding(self.cluster_choices(&plan))?;
         Ok(plan.warnings)
     }
 
-    fn terms(&self, plan: &Plan<'_>) -> ClusterChoices {
+    fn cluster_choices(&self, plan: &Plan<'_>) -> ClusterChoices {
         ClusterChoices {
             trial: false,
             scheme: self.scheme,
@@ -152,30 +159,30 @@ impl Founding<'_> {
         let requests = read_requests(&self.requests)?;
         let districts: Vec<_> = requests.iter().map(|request| request.district.clone()).collect();
         let kinds: Vec<_> = requests.iter().map(NodeRequest::kind).collect();
-        self.plan_for(&districts, &kinds, requests)
+        self.plan_for_districts_and_kinds(&districts, &kinds, requests)
     }
 
-    fn plan_for(
+    fn plan_for_districts_and_kinds(
         &self,
         districts: &[DistrictName],
         kinds: &[NodeKind],
         requests: Vec<NodeRequest>,
     ) -> Result<Plan<'_>, Failure> {
-        let promise = plan::promise_or_refuse(districts, self.scheme)?;
-        let voters = plan::first_voters(districts, kinds, self.voters)?;
+        let promise = plan::strongest_policy_or_refuse(districts, self.scheme)?;
+        let voters = plan::choose_first_voters(districts, kinds, self.voters)?;
         let mut profiles = Vec::<(Profile, String)>::new();
         for file in self.profiles {
-            let (text, profile) = profile_file::checked(file)?;
+            let (text, profile) = profile_file::read_checked(file)?;
             if profiles.iter().any(|(known, _)| known.name == profile.name) {
                 return Err(Failure::usage(msg!("profile-given-twice", profile = profile.name)));
             }
             profiles.push((profile, text));
         }
-        let mut warnings = unresolved(&requests);
+        let mut warnings = unresolved_name_warnings(&requests);
         if let Some(district) = plan::decisive_district(districts, &voters) {
             warnings.push(msg!("voters-concentrated-in-district", district));
         }
-        for district in plan::without_catalogue(districts, kinds) {
+        for district in plan::storage_only_districts(districts, kinds) {
             warnings.push(msg!("district-without-catalogue", district));
         }
         if voters.len() == 1 {
@@ -188,7 +195,7 @@ impl Founding<'_> {
             if let Some(known) = self.people[..at].iter().find(|known| known.key == person.key || known.id == person.id)
             {
                 let message = msg!("cluster-person-duplicate", first_person = known.id, second_person = person.id);
-                return Err(Failure::usage(message).hint(msg!("hint-separate-security-and-ops")));
+                return Err(Failure::usage(message).or_hint(msg!("hint-separate-security-and-ops")));
             }
         }
         let (scheme, first_scheme) = (self.scheme, plan::first_scheme(districts, self.scheme, promise));
@@ -198,15 +205,20 @@ impl Founding<'_> {
 
 impl Person {
     /// Writes `NAME.welcome` into `folder`, and answers with the certificate in it.
-    pub(super) fn welcome(
+    pub(super) fn write_welcome(
         &self,
         clients: &Authority,
         place: &welcome::ClusterAccess,
         folder: &Path,
     ) -> Result<String, Failure> {
         let name = self.id.to_string();
-        let certificate =
-            clients.certify(&self.key, CertificateUse::Client, &name, &[], clients.whole_life(clock::now()?))?;
+        let certificate = clients.certify_key(
+            &self.key,
+            CertificateUse::Client,
+            &name,
+            &[],
+            clients.validity_from_now_to_own_end(clock::now()?),
+        )?;
         let welcome = Welcome { name: name.clone(), certificate, place: place.clone() };
         welcome.write(&folder.join(format!("{name}.welcome")), &[name])?;
         Ok(welcome.certificate)
@@ -219,53 +231,53 @@ impl Person {
 }
 
 /// Somebody's request; one without a name is called after its file.
-pub(super) fn read_person(file: &Path, roles: Vec<Role>) -> Result<Person, Failure> {
-    let pem = text_file::read_pem(file).map_err(Failure::file("read", file))?;
-    let asked = pki::asked(&pem).map_err(|error| {
-        Failure::caused_by(msg!("file-unusable", path = file.display()), with_causes!(error))
-            .hint(msg!("hint-each-creates-own-identity"))
+pub(super) fn read_person_request(file: &Path, roles: Vec<Role>) -> Result<Person, Failure> {
+    let pem = text_file::read_pem_or_der(file).map_err(Failure::file_error_mapper("read", file))?;
+    let asked = pki::parse_signing_request(&pem).map_err(|error| {
+        Failure::from_operation_and_cause(msg!("file-unusable", path = file.display()), with_causes!(error))
+            .or_hint(msg!("hint-each-creates-own-identity"))
     })?;
-    if !signature::can_sign(&asked.key) {
+    if !signature::is_supported_signing_key(&asked.key) {
         return Err(Failure::failed(msg!("identity-key-cannot-sign", path = file.display()))
-            .hint(msg!("hint-use-elliptic-key")));
+            .or_hint(msg!("hint-use-elliptic-key")));
     }
     let stem = || file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let name = asked.name.unwrap_or_else(stem);
     let id = name.parse::<PrincipalId>();
-    let id = id.map_err(|error| Failure::usage(Joint::Colon.of([argument!(file.display()), argument!(error)])))?;
+    let id = id.map_err(|error| Failure::usage(Joint::Colon.join([argument!(file.display()), argument!(error)])))?;
     Ok(Person { id, roles, unit: None, key: asked.key })
 }
 
 /// Reads the requests of machines that are to be one cluster, and so must differ from each other and have our version.
 pub(crate) fn read_requests(files: &[PathBuf]) -> Result<Vec<NodeRequest>, Failure> {
-    let requests = files.iter().map(|path| read_request(path)).collect::<Result<Vec<_>, _>>()?;
-    refuse_alike(files, &requests)?;
+    let requests = files.iter().map(|path| read_node_request(path)).collect::<Result<Vec<_>, _>>()?;
+    require_distinct_machines(files, &requests)?;
     let own_version = env!("CARGO_PKG_VERSION");
     let Some(other) = requests.iter().find(|request| request.version != own_version) else { return Ok(requests) };
     let (address, version) = (&other.client_address, &other.version);
     Err(Failure::failed(msg!("node-request-version-mismatch", address, version, own_version))
-        .hint(msg!("hint-install-one-version")))
+        .or_hint(msg!("hint-install-one-version")))
 }
 
 /// A machine that was copied with its keys would be two nodes with one name, and so would a request that is named twice.
-fn refuse_alike(files: &[PathBuf], requests: &[NodeRequest]) -> Result<(), Failure> {
+fn require_distinct_machines(files: &[PathBuf], requests: &[NodeRequest]) -> Result<(), Failure> {
     let mut known = BTreeMap::<&[u8], &Path>::new();
     for (file, request) in files.iter().zip(requests) {
         for key in [&request.peer_key[..], &request.cosigner_key, &request.sealing_key] {
             if let Some(first) = known.insert(key, file) {
                 let message =
                     msg!("node-requests-same-machine", first_path = first.display(), second_path = file.display());
-                return Err(Failure::failed(message).hint(msg!("hint-reinit-copied-machine")));
+                return Err(Failure::failed(message).or_hint(msg!("hint-reinit-copied-machine")));
             }
         }
     }
     let named: Vec<_> = files.iter().zip(requests.iter().map(NodeRequest::hosts)).collect();
     for (at, (file, hosts)) in named.iter().enumerate() {
-        let taken = named[..at].iter().find_map(|(first, known)| Some((first, hosts.shared(known)?)));
+        let taken = named[..at].iter().find_map(|(first, known)| Some((first, hosts.first_name_shared_with(known)?)));
         if let Some((first, name)) = taken {
             let message =
                 msg!("node-requests-same-name", first_path = first.display(), second_path = file.display(), name);
-            return Err(Failure::failed(message).hint(msg!("hint-give-nodes-distinct-names")));
+            return Err(Failure::failed(message).or_hint(msg!("hint-give-nodes-distinct-names")));
         }
     }
     Ok(())
@@ -273,7 +285,7 @@ fn refuse_alike(files: &[PathBuf], requests: &[NodeRequest]) -> Result<(), Failu
 
 /// Names that this machine cannot resolve. It may be kept apart from the network, so this is only said. All are looked up at
 /// once: one that nobody answers takes many seconds.
-fn unresolved(requests: &[NodeRequest]) -> Vec<Message> {
+fn unresolved_name_warnings(requests: &[NodeRequest]) -> Vec<Message> {
     let looked_up: Vec<bool> = std::thread::scope(|scope| {
         let look_up = |request: &NodeRequest| {
             let address = request.client_address.clone();
@@ -288,25 +300,25 @@ fn unresolved(requests: &[NodeRequest]) -> Vec<Message> {
 
 impl Plan<'_> {
     /// The room that footage takes, now and when the cluster has grown.
-    fn schemes(&self) -> Message {
-        let size = |scheme: ErasureScheme| format!("{:.1}", scheme.total() as f64 / scheme.data() as f64);
+    fn describe_storage_overhead(&self) -> Message {
+        let size = |scheme: ErasureScheme| format!("{:.1}", scheme.total_shards() as f64 / scheme.data_shards() as f64);
         let Self { scheme, first_scheme, .. } = *self;
         if first_scheme == scheme {
             return msg!("cluster-create-scheme", scheme, times = size(scheme));
         }
-        let (times, first_times, nodes) = (size(scheme), size(first_scheme), scheme.total());
+        let (times, first_times, nodes) = (size(scheme), size(first_scheme), scheme.total_shards());
         msg!("cluster-create-scheme-grows", first_scheme, first_times, scheme, times, nodes)
     }
 
-    fn tell(&self, output: Output) {
+    fn print_plan(&self, output: Output) {
         let nodes: Vec<_> = self.requests.iter().enumerate().collect();
         let survives = match self.promise {
             DurabilityPolicy::SurviveNode => "the loss of a node",
             DurabilityPolicy::SurviveDistrict => "the loss of a district",
         };
         let profile: Vec<_> = self.profiles.iter().map(|(profile, _)| &profile.name).collect();
-        output.warn_page(|page| {
-            page.sublist(
+        output.print_page_to_stderr(|page| {
+            page.write_table_if_any(
                 &nodes,
                 &columns![it: (usize, &NodeRequest);
                     node: NodeId(it.0 as u64 + 1), district: it.1.district, address: it.1.client_address,
@@ -315,18 +327,18 @@ impl Plan<'_> {
                 ],
             );
             let people =
-                columns![it: Person; person: it.id, role: it.roles, fingerprint: welcome::fingerprint(&it.key)];
-            page.sublist(self.people, &people);
-            page.line("");
-            page.fields(fields![survives: cell::code("survives", survives), profile]);
+                columns![it: Person; person: it.id, role: it.roles, fingerprint: welcome::public_key_fingerprint(&it.key)];
+            page.write_table_if_any(self.people, &people);
+            page.write_line("");
+            page.write_fields(fields![survives: cell::code("survives", survives), profile]);
             let storage_nodes: Vec<_> =
                 nodes.iter().filter(|it| it.1.storage).map(|it| NodeId(it.0 as u64 + 1)).collect();
             if !storage_nodes.is_empty() {
-                page.fields(fields![storage_nodes]);
+                page.write_fields(fields![storage_nodes]);
             }
-            page.print(self.schemes());
+            page.write_message(self.describe_storage_overhead());
             for warning in &self.warnings {
-                page.print(msg!("cluster-create-warning", warning));
+                page.write_message(msg!("cluster-create-warning", warning));
             }
         });
     }
@@ -342,51 +354,69 @@ struct Made<'a> {
 
 impl Made<'_> {
     /// Writes it beside its place, and moves it there when it is complete.
-    fn write_whole(&self, to: &Path, passphrase: &str, system: &ClockAndRandom, output: Output) -> Result<(), Failure> {
-        let to = std::path::absolute(to).map_err(Failure::file("find", to))?;
+    fn write_atomically(
+        &self,
+        to: &Path,
+        passphrase: &str,
+        system: &ClockAndRandom,
+        output: Output,
+    ) -> Result<(), Failure> {
+        let to = std::path::absolute(to).map_err(Failure::file_error_mapper("find", to))?;
         let parent = to.parent().unwrap_or(&to);
-        std::fs::create_dir_all(parent).map_err(Failure::file("create", parent))?;
-        let draft = draft_in(parent)?;
-        self.write(draft.path(), passphrase, system, output)?;
-        std::fs::rename(draft.path(), &to).map_err(Failure::file("write", &to))
+        std::fs::create_dir_all(parent).map_err(Failure::file_error_mapper("create", parent))?;
+        let draft = create_draft_folder(parent)?;
+        self.write_cluster_files(draft.path(), passphrase, system, output)?;
+        std::fs::rename(draft.path(), &to).map_err(Failure::file_error_mapper("write", &to))
     }
 
-    fn write(&self, folder: &Path, passphrase: &str, system: &ClockAndRandom, output: Output) -> Result<(), Failure> {
+    fn write_cluster_files(
+        &self,
+        folder: &Path,
+        passphrase: &str,
+        system: &ClockAndRandom,
+        output: Output,
+    ) -> Result<(), Failure> {
         let Self { founder, founded, .. } = self;
-        write_over(&folder.join("genesis.cbor"), &founded.genesis.to_bytes())?;
+        write_private_atomically(&folder.join("genesis.cbor"), &founded.genesis.to_bytes())?;
         let place = welcome::ClusterAccess {
             cluster: founder.cluster,
-            endpoints: plan::endpoints(self.requests),
+            endpoints: plan::client_endpoints(self.requests),
             client_ca: founder.clients.certificate_pem().to_owned(),
             policy: founded.policy.to_string(),
             genesis: founded.genesis.digest(),
-            peers: Some(pki::keys_of_authorities(founder.peers.certificate_pem().as_bytes())?),
+            peers: Some(pki::combined_authority_key_hash(founder.peers.certificate_pem().as_bytes())?),
         };
         place.write_context(folder, None)?;
         write_authorities(folder, [&founder.clients, &founder.peers], passphrase, system)?;
         let shares = folder.join("recovery-shares");
-        make_folder(&shares)?;
+        create_private_folder(&shares)?;
         for (index, text) in founder.recovery_shares(system)? {
-            write_over(&shares.join(format!("share-{index}.txt")), share_page(output.lang, index, &text).as_bytes())?;
+            write_private_atomically(
+                &shares.join(format!("share-{index}.txt")),
+                render_share_page(output.lang, index, &text).as_bytes(),
+            )?;
         }
         let admissions = folder.join("admissions");
-        make_folder(&admissions)?;
+        create_private_folder(&admissions)?;
         for (admission, request) in founded.admissions.iter().zip(self.requests) {
             let told = format!("{} {}", admission.node, request.client_address);
             admission.write(&admissions.join(format!("{}.admission", admission.node)), request, &[told])?;
         }
         let people = folder.join("people");
-        make_folder(&people)?;
+        create_private_folder(&people)?;
         for person in self.people {
-            person.welcome(&founder.clients, &place, &people)?;
+            person.write_welcome(&founder.clients, &place, &people)?;
         }
         Ok(())
     }
 }
 
 /// A hidden folder that is renamed once it is complete.
-pub(crate) fn draft_in(parent: &Path) -> Result<TempDir, Failure> {
-    tempfile::Builder::new().prefix(".strongroom-").tempdir_in(parent).map_err(Failure::file("write", parent))
+pub(crate) fn create_draft_folder(parent: &Path) -> Result<TempDir, Failure> {
+    tempfile::Builder::new()
+        .prefix(".strongroom-")
+        .tempdir_in(parent)
+        .map_err(Failure::file_error_mapper("write", parent))
 }
 
 /// Writes `authorities/` into a cluster's folder, with the keys locked.
@@ -396,11 +426,14 @@ pub(crate) fn write_authorities(
     passphrase: &str,
     system: &ClockAndRandom,
 ) -> Result<(), Failure> {
-    make_folder(&folder.join("authorities"))?;
+    create_private_folder(&folder.join("authorities"))?;
     for authority in both {
         let file = |ending| folder.join(format!("authorities/{}.{ending}", file_stem(authority.kind())));
-        pki::write_private(&file("key"), &authority.key_pem().locked(passphrase, system.draw())?)?;
-        pki::write_public(&file("pem"), authority.certificate_pem())?;
+        pki::write_private_key(
+            &file("key"),
+            &authority.key_pem().encrypt_with_passphrase(passphrase, system.random_bytes())?,
+        )?;
+        pki::write_certificate(&file("pem"), authority.certificate_pem())?;
     }
     Ok(())
 }

@@ -8,9 +8,10 @@ use std::path::{Path, PathBuf};
 use clap::Subcommand;
 use strongroom_bootstrap::admission::NextKeys;
 use strongroom_bootstrap::clock;
+use strongroom_types::states::ChangeState;
 
-use strongroom_bootstrap::home::{make_folder, read_request};
-use strongroom_bootstrap::shares::{key_of, share_page, split};
+use strongroom_bootstrap::home::{create_private_folder, read_node_request};
+use strongroom_bootstrap::shares::{recover_key_from_files, render_share_page, split_key};
 use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_i18n::{cell, columns, fields, json, keys};
@@ -20,6 +21,7 @@ use strongroom_proto::cluster::{
     KeyRotation, PeerAuthorities, ProposeKeysRequest, ShowKeysRequest, WithdrawKeysRequest,
 };
 use strongroom_proto::request;
+use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, UsualRole};
 use strongroom_terminal::shown;
 use strongroom_types::{Message, RecordSeq, msg};
@@ -52,6 +54,7 @@ pub(crate) enum Keys {
         reason: String,
     },
     Approve {
+        #[arg(value_parser = parse::parse_record_number)]
         record: u64,
         #[command(flatten)]
         compared: Compared,
@@ -63,79 +66,93 @@ pub(crate) enum Keys {
 impl Keys {
     pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         match self {
-            Self::Draw { to } => draw(globals, &to),
+            Self::Draw { to } => generate_key_shares(globals, &to),
             Self::Seal { shares, request, to, compared } => {
-                let (kek, request) = (key_of(&shares)?, read_request(&request)?);
-                compared.check(globals, "fingerprint", &request.fingerprint(), &msg!("confirm-machine-fingerprint"))?;
+                let (kek, request) = (recover_key_from_files(&shares)?, read_node_request(&request)?);
+                compared.confirm_fingerprint(
+                    globals,
+                    "fingerprint",
+                    &request.fingerprint(),
+                    &msg!("confirm-machine-fingerprint"),
+                )?;
                 NextKeys::write(&to, &request, &kek)?;
-                show(globals, &kek, msg!("hint-take-and-propose-keys"))
+                print_key_fingerprint(globals, &kek, msg!("hint-take-and-propose-keys"))
             }
             Self::Propose { file, reason } => {
-                let keys = NextKeys::public(&file)?;
+                let keys = NextKeys::read_public_part(&file)?;
                 let (key_id, log_key) = (keys.kek.to_vec().into(), keys.log.to_vec().into());
                 let request = ProposeKeysRequest { key_id, log_key, reason, ..Default::default() };
-                let record = globals.client(UsualRole::Ops)?.ask(request).await?.record_seq;
-                shown::done(globals, "proposal", record, record)
+                let record = globals.connect_client(UsualRole::Ops)?.ask(request).await?.record_seq;
+                shown::print_change_and_record(globals, "proposal", record, record)
             }
             Self::Approve { record, compared } => approve(globals, RecordSeq(record), &compared).await,
             Self::Withdraw(Withdrawal { record, reason }) => {
                 let request = request!(WithdrawKeysRequest { proposal_record_seq: record, reason });
-                shown::done(globals, "proposal", record, globals.client(UsualRole::Ops)?.ask(request).await?.record_seq)
+                shown::print_change_and_record(
+                    globals,
+                    "proposal",
+                    record,
+                    globals.connect_client(UsualRole::Ops)?.ask(request).await?.record_seq,
+                )
             }
-            Self::List => list(globals).await,
+            Self::List => print_rotations(globals).await,
         }
     }
 }
 
-fn draw(globals: &Globals, to: &Path) -> Result<(), Failure> {
-    make_folder(to)?;
-    if to.read_dir().map_err(Failure::file("read", to))?.next().is_some() {
-        return Err(
-            Failure::failed(msg!("path-already-exists", path = to.display())).hint(msg!("hint-new-folder-for-shares"))
-        );
+fn generate_key_shares(globals: &Globals, to: &Path) -> Result<(), Failure> {
+    create_private_folder(to)?;
+    if to.read_dir().map_err(Failure::file_error_mapper("read", to))?.next().is_some() {
+        return Err(Failure::failed(msg!("path-already-exists", path = to.display()))
+            .or_hint(msg!("hint-new-folder-for-shares")));
     }
-    let system = clock::system()?;
-    let kek = KeyEncryptionKey::generate(system.draw());
-    for (index, text) in split(&kek, &system)? {
-        let page = Zeroizing::new(share_page(globals.output().lang, index, &text));
+    let system = clock::clock_and_random()?;
+    let kek = KeyEncryptionKey::generate(system.random_bytes());
+    for (index, text) in split_key(&kek, &system)? {
+        let page = Zeroizing::new(render_share_page(globals.output().lang, index, &text));
         pki::write_secret(&to.join(format!("share-{index}.txt")), page.as_bytes())?;
     }
-    File::open(to.join("..")).and_then(|above| above.sync_all()).map_err(Failure::file("write", to))?;
-    show(globals, &kek, msg!("hint-print-shares-seal-key"))
+    File::open(to.join("..")).and_then(|above| above.sync_all()).map_err(Failure::file_error_mapper("write", to))?;
+    print_key_fingerprint(globals, &kek, msg!("hint-print-shares-seal-key"))
 }
 
-fn show(globals: &Globals, kek: &KeyEncryptionKey, next: Message) -> Result<(), Failure> {
-    let (key, fingerprint) = (kek.id().to_string(), key_ring::public(kek).fingerprint());
+fn print_key_fingerprint(globals: &Globals, kek: &KeyEncryptionKey, next: Message) -> Result<(), Failure> {
+    let (key, fingerprint) = (kek.id().to_string(), key_ring::public_identifiers(kek).fingerprint());
     let fields = fields![key, fingerprint_of_the_keys: fingerprint];
-    show::noted(globals.output(), &keys![key, fingerprint].json(), fields, [next])
+    show::print_with_notes(globals.output(), &keys![key, fingerprint].to_json(), fields, [next])
 }
 
 async fn approve(globals: &Globals, proposal: RecordSeq, compared: &Compared) -> Result<(), Failure> {
-    let client = globals.client(UsualRole::Security)?;
+    let client = globals.connect_client(UsualRole::Security)?;
     let rotations = client.ask(ShowKeysRequest {}).await?.rotations;
     let rotation = rotations.iter().find(|rotation| rotation.record_seq == proposal.0).ok_or_else(|| {
-        Failure::failed(msg!("record-not-key-proposal", record = proposal)).hint(msg!("hint-see-keys-list"))
+        Failure::failed(msg!("record-not-key-proposal", record = proposal)).or_hint(msg!("hint-see-keys-list"))
     })?;
-    compared.check(globals, "fingerprint_of_the_keys", &rotation.fingerprint, &msg!("confirm-new-recovery-shares"))?;
+    compared.confirm_fingerprint(
+        globals,
+        "fingerprint_of_the_keys",
+        &rotation.fingerprint,
+        &msg!("confirm-new-recovery-shares"),
+    )?;
     let record = client.approve_keys(proposal, &rotation.fingerprint).await?.record_seq;
-    shown::done(globals, "proposal", proposal.0, record)
+    shown::print_change_and_record(globals, "proposal", proposal.0, record)
 }
 
-async fn list(globals: &Globals) -> Result<(), Failure> {
-    let keys = globals.client(UsualRole::Ops)?.ask(ShowKeysRequest {}).await?;
-    globals.output().show(&json::of(&keys), |page| {
-        page.fields(fields![key_in_force: keys.key]);
-        page.sublist(
+async fn print_rotations(globals: &Globals) -> Result<(), Failure> {
+    let keys = globals.connect_client(UsualRole::Ops)?.ask(ShowKeysRequest {}).await?;
+    globals.output().print_json_or_text(&json::message_to_json(&keys), |page| {
+        page.write_fields(fields![key_in_force: keys.key]);
+        page.write_table_if_any(
             &keys.rotations,
             &columns![it: KeyRotation;
-                proposal: cell::record(it.record_seq), key, state: cell::code("state", &it.state), wrapped_anew,
+                proposal: cell::record_from_wire(it.record_seq), key, state: cell::code("state", &it.state), wrapped_anew,
                 damaged_keys, reason, proposed_by, approved_by,
             ],
         );
         let authorities = columns![it: PeerAuthorities; node, trusted_authorities: it.trusts, issuer];
-        page.sublist(&keys.peer_authorities, &authorities);
-        if keys.rotations.first().is_some_and(|newest| newest.state == "approved") {
-            page.print(msg!("voters-lack-new-keys"));
+        page.write_table_if_any(&keys.peer_authorities, &authorities);
+        if keys.rotations.first().is_some_and(|newest| newest.state() == Some(ChangeState::Approved)) {
+            page.write_message(msg!("voters-lack-new-keys"));
         }
     })
 }

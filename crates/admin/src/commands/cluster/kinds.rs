@@ -31,36 +31,41 @@ impl SetKind {
         let (node_ids, kind): (Vec<_>, _) = (self.nodes.iter().map(|node| node.0).collect(), self.kind.clone());
         let asked = PlanKindRequest { node_ids: node_ids.clone(), kind: kind.clone(), last_in_district };
         let planned = client.ask(asked).await?;
-        let mut json = json::of(&planned);
+        let mut json = json::message_to_json(&planned);
         json["possible"] = planned.reason.is_empty().into();
         if self.dry_run || planned.reason.is_empty() && planned.changing_nodes.is_empty() {
-            return output.show(&json, |page| self.tell(page, &planned));
+            return output.print_json_or_text(&json, |page| self.print_plan(page, &planned));
         }
         // An order that the plan refuses is sent all the same, so that its refusal is recorded.
         if planned.reason.is_empty() {
-            output.warn_page(|page| self.tell(page, &planned));
-            globals.agree(&output.lang.render(&msg!("confirm-kind-change")))?;
+            output.print_page_to_stderr(|page| self.print_plan(page, &planned));
+            globals.ask_to_confirm(&output.lang.render(&msg!("confirm-kind-change")))?;
         }
         let reason = self.reason.unwrap_or_default();
         let order = SetKindRequest { node_ids, kind, last_in_district, reason, ..Default::default() };
         let record = client.ask(order).await?.record_seq;
         json["record"] = record.into();
-        output.show(&json, |page| {
-            page.fields(fields![record: cell::record(record)]);
-            page.print(msg!("hint-watch-kind-change"));
+        output.print_json_or_text(&json, |page| {
+            page.write_fields(fields![record: cell::record_from_wire(record)]);
+            page.write_message(msg!("hint-watch-kind-change"));
         })
     }
 
-    fn tell(&self, page: &mut Page, planned: &PlanKindResponse) {
+    fn print_plan(&self, page: &mut Page, planned: &PlanKindResponse) {
         if !planned.reason.is_empty() {
-            let message = typed::read(&planned.message, planned.message_typed.as_ref());
-            let remedy = typed::read(&planned.remedy, planned.remedy_typed.as_ref());
-            return page.line(shown::refused(page.lang(), [&planned.reason, &planned.rule], message, remedy));
+            let message = typed::message_from_wire(&planned.message, planned.message_typed.as_ref());
+            let remedy = typed::message_from_wire(&planned.remedy, planned.remedy_typed.as_ref());
+            return page.write_line(shown::render_refusal_line(
+                page.lang(),
+                [&planned.reason, &planned.rule],
+                message,
+                remedy,
+            ));
         }
-        page.list(&planned.districts, &columns![it: DistrictKinds; district, catalogue_nodes, storage_nodes]);
-        page.line("");
-        let nodes = Joint::Comma.of(&planned.changing_nodes);
-        page.print(if planned.changing_nodes.is_empty() {
+        page.write_table(&planned.districts, &columns![it: DistrictKinds; district, catalogue_nodes, storage_nodes]);
+        page.write_line("");
+        let nodes = Joint::Comma.join(&planned.changing_nodes);
+        page.write_message(if planned.changing_nodes.is_empty() {
             msg!("kind-plan-no-change")
         } else if self.kind == NodeKind::Storage.name() {
             msg!("kind-plan-storage", nodes)
@@ -68,7 +73,7 @@ impl SetKind {
             msg!("kind-plan-catalogue", nodes)
         });
         for bare in planned.districts.iter().filter(|district| district.catalogue_nodes.is_empty()) {
-            page.print(msg!(
+            page.write_message(msg!(
                 "cluster-create-warning",
                 warning = msg!("district-without-catalogue", district = bare.district)
             ));

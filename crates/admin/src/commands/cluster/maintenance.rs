@@ -3,14 +3,14 @@
 use clap::{Args, Subcommand};
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::cell::{self, Cell, Columns};
-use strongroom_i18n::units::length;
+use strongroom_i18n::units::parse_duration_ms;
 use strongroom_i18n::{columns, fields};
 use strongroom_proto::cluster::{self, AnnounceMaintenanceRequest};
 use strongroom_proto::{request, typed};
-use strongroom_terminal::{parse::moment, session::Globals};
+use strongroom_terminal::{parse::parse_instant_with_time, session::Globals};
 use strongroom_types::{Joint, Message, UnixMillis, msg};
 
-use super::machines::to_stop;
+use super::machines::parse_stop_request;
 use super::rules::notices;
 
 #[derive(Debug, Subcommand)]
@@ -18,9 +18,9 @@ pub(crate) enum Maintenance {
     Announce {
         #[command(flatten)]
         which: Which,
-        #[arg(long = "for", value_name = "LENGTH", value_parser = length)]
+        #[arg(long = "for", value_name = "LENGTH", value_parser = parse_duration_ms)]
         length_ms: i64,
-        #[arg(long, value_name = "TIME", value_parser = moment)]
+        #[arg(long, value_name = "TIME", value_parser = parse_instant_with_time)]
         from: Option<UnixMillis>,
     },
     End(Which),
@@ -36,25 +36,31 @@ pub(crate) struct Which {
 
 pub(super) fn columns() -> Columns<'static, cluster::Maintenance> {
     columns![it: cluster::Maintenance;
-        maintenance: it.node, from: cell::time(it.from_unix_ms), until: cell::end(it.until_unix_ms), announced_by,
+        maintenance: it.node, from: cell::time(it.from_unix_ms), until: cell::period_end(it.until_unix_ms), announced_by,
         reason,
     ]
 }
 
-pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Maintenance>) -> Result<(), Failure> {
+pub(super) async fn list_announce_or_end_maintenance(
+    globals: &Globals,
+    client: &Client,
+    step: Option<Maintenance>,
+) -> Result<(), Failure> {
     let output = globals.output();
     let (Which { what, reason }, from_unix_ms, length_ms) = match step {
         Some(Maintenance::Announce { which, length_ms, from }) => (which, from.map(|from| from.0), Some(length_ms)),
         Some(Maintenance::End(which)) => (which, None, None),
-        None => return output.rows(&client.show_status().await?.maintenances, &columns()),
+        None => return output.print_rows(&client.show_status().await?.maintenances, &columns()),
     };
-    let planned = client.ask(to_stop(&what)?).await?;
-    let node_ids = to_stop(&planned.nodes)?.node_ids;
+    let planned = client.ask(parse_stop_request(&what)?).await?;
+    let node_ids = parse_stop_request(&planned.nodes)?.node_ids;
     let status = client.show_status().await?;
-    let holding = notices::holding_ahead(&status);
+    let holding = notices::find_notices_holding_rules(&status);
     if !holding.is_empty() && holding.iter().all(|one| planned.nodes.contains(&one.node)) {
-        let nodes = Joint::Comma.of(holding.iter().map(|one| &one.node));
-        return Err(Failure::failed(msg!("maintenance-would-end-hold", nodes)).hint(msg!("hint-maintenance-keep-hold")));
+        let nodes = Joint::Comma.join(holding.iter().map(|one| &one.node));
+        return Err(
+            Failure::failed(msg!("maintenance-would-end-hold", nodes)).or_hint(msg!("hint-maintenance-keep-hold"))
+        );
     }
     let mut replaced = status.maintenances;
     replaced.retain(|old| length_ms.is_some() && planned.nodes.contains(&old.node));
@@ -67,8 +73,8 @@ pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Mainten
     }
     // A power cut comes whether the cluster can bear it or not.
     if length_ms.is_some() && !planned.possible {
-        let concerns = Joint::Semicolon.of(typed::read_all(&planned.concerns, &planned.concerns_typed));
+        let concerns = Joint::Semicolon.join(typed::messages_from_wire(&planned.concerns, &planned.concerns_typed));
         output.warn(msg!("maintenance-would-interrupt", concerns));
     }
-    output.fields(fields![nodes: planned.nodes, record: Cell::Record(record)])
+    output.print_fields(fields![nodes: planned.nodes, record: Cell::Record(record)])
 }

@@ -58,7 +58,8 @@ pub(crate) enum TimeAuthority {
 
 impl Witness {
     pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let client = globals.client(if matches!(self, Self::List) { UsualRole::Ops } else { UsualRole::Security })?;
+        let client =
+            globals.connect_client(if matches!(self, Self::List) { UsualRole::Ops } else { UsualRole::Security })?;
         let listed = client.ask(ListWitnessesRequest {}).await?.witnesses;
         let request = match self {
             Self::Add { key, address, reason } => request!(SetWitnessRequest { key, address, reason }),
@@ -69,19 +70,24 @@ impl Witness {
                 request!(SetWitnessRequest { key, reason })
             }
             Self::List => {
-                return globals.output().rows(
+                return globals.output().print_rows(
                     &listed,
                     &columns![it: strongroom_proto::ledger::Witness;
                         name, address, state: cell::code("state", &it.state), cosigned_size,
                         cosigned_at: cell::time(it.cosigned_at_unix_ms),
-                        trouble: cell::sentence(&it.trouble, &it.trouble_typed),
+                        trouble: cell::message_from_wire(&it.trouble, &it.trouble_typed),
                     ],
                 );
             }
         };
         let is_step = request.address.is_empty() || listed.iter().all(|witness| witness.key != request.key);
-        let fields = fields![record: Cell::Record(client.decide(request).await?.record_seq)];
-        show::noted(globals.output(), &fields.json(), fields, is_step.then(|| msg!("hint-distribute-new-policy")))
+        let fields = fields![record: Cell::Record(client.sign_and_ask(request).await?.record_seq)];
+        show::print_with_notes(
+            globals.output(),
+            &fields.to_json(),
+            fields,
+            is_step.then(|| msg!("hint-distribute-new-policy")),
+        )
     }
 }
 
@@ -91,16 +97,20 @@ impl TimeAuthority {
             Self::Show { limit, to } => return show_stamps(globals, limit, to.as_deref()).await,
             Self::Remove(Why { reason }) => request!(SetTimeAuthorityRequest { reason }),
             Self::Set { address, certificate, reason } => {
-                let certificate = text_file::read(&certificate).map_err(Failure::file("read", &certificate))?;
+                let certificate =
+                    text_file::read(&certificate).map_err(Failure::file_error_mapper("read", &certificate))?;
                 request!(SetTimeAuthorityRequest { address, certificate, reason })
             }
         };
-        show::recorded(globals, globals.client(UsualRole::Security)?.decide(request).await?.record_seq)
+        show::print_record_seq(
+            globals,
+            globals.connect_client(UsualRole::Security)?.sign_and_ask(request).await?.record_seq,
+        )
     }
 }
 
 async fn show_stamps(globals: &Globals, limit: usize, to: Option<&Path>) -> Result<(), Failure> {
-    let client = globals.client(UsualRole::Ops)?;
+    let client = globals.connect_client(UsualRole::Ops)?;
     let mut listed = client.ask(ListTimeStampsRequest::default()).await?;
     while let Some(last) = listed.stamps.last().filter(|_| listed.stamps.len() <= limit) {
         let older = client.ask(ListTimeStampsRequest { before_seq: last.record_seq }).await?.stamps;
@@ -109,26 +119,26 @@ async fn show_stamps(globals: &Globals, limit: usize, to: Option<&Path>) -> Resu
         }
         listed.stamps.extend(older);
     }
-    shown::tell_of_more(globals, listed.stamps.len() > limit);
+    shown::warn_if_list_cut(globals, listed.stamps.len() > limit);
     listed.stamps.truncate(limit);
     if let Some(to) = to {
         for stamp in &listed.stamps {
-            fs::create_dir_all(to).map_err(Failure::file("write", to))?;
+            fs::create_dir_all(to).map_err(Failure::file_error_mapper("write", to))?;
             for (ending, bytes) in [("checkpoint", &stamp.checkpoint), ("tsr", &stamp.reply)] {
                 let file = to.join(format!("{}.{ending}", stamp.size));
-                fs::write(&file, bytes).map_err(Failure::file("write", &file))?;
+                fs::write(&file, bytes).map_err(Failure::file_error_mapper("write", &file))?;
             }
         }
     }
     let columns = columns![it: TimeStamp;
         at: UnixMillis(it.at_unix_ms), stamped_size: it.size, record: Cell::Record(it.record_seq),
     ];
-    let stamps: Vec<_> = listed.stamps.iter().map(|stamp| columns.of(stamp)).collect();
-    globals.output().show(&keys![address: listed.address, stamps].json(), |page| {
+    let stamps: Vec<_> = listed.stamps.iter().map(|stamp| columns.fields_of_row(stamp)).collect();
+    globals.output().print_json_or_text(&keys![address: listed.address, stamps].to_json(), |page| {
         if listed.address.is_empty() {
-            page.print(msg!("time-authority-not-set"));
+            page.write_message(msg!("time-authority-not-set"));
         }
-        page.fields(fields![listed; address]);
-        page.sublist(&listed.stamps, &columns);
+        page.write_fields(fields![listed; address]);
+        page.write_table_if_any(&listed.stamps, &columns);
     })
 }

@@ -33,7 +33,7 @@ pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Quota>)
         if listed.counting {
             output.warn(msg!("quota-still-counting"));
         }
-        return output.rows(
+        return output.print_rows(
             &listed.quotas,
             &columns![it: QuotaUse;
                 kind: cell::code("quota_kind", &it.kind), name, stored: cell::size(it.stored_bytes),
@@ -45,5 +45,5 @@ pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Quota>)
     let holder = principal.map(Holder::PrincipalId).or_else(|| unit.map(Holder::UnitId));
     let [stored_max_bytes, daily_max_bytes] = [stored, daily].map(|size| size.map(|size| size.0));
     let request = request!(SetQuotaRequest { holder, stored_max_bytes, daily_max_bytes, reason });
-    show::recorded(globals, client.ask(request).await?.record_seq)
+    show::print_record_seq(globals, client.ask(request).await?.record_seq)
 }

@@ -23,9 +23,9 @@ const MONTH_HOURS: f64 = 30.0 * 24.0;
 pub(crate) struct Size {
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u32).range(1..=1_000_000))]
     cameras: u32,
-    #[arg(long, value_name = "HOURS", value_parser = hours, default_value = "2")]
+    #[arg(long, value_name = "HOURS", value_parser = parse_hours, default_value = "2")]
     hours: f64,
-    #[arg(long, value_name = "RATE", value_parser = units::bit_rate, default_value = "8mbit")]
+    #[arg(long, value_name = "RATE", value_parser = units::parse_bit_rate, default_value = "8mbit")]
     bit_rate: u64,
     #[arg(long, value_name = "DAYS", value_parser = value_parser!(u32).range(1..=36_600), default_value = "183")]
     retention_days: u32,
@@ -33,13 +33,13 @@ pub(crate) struct Size {
     districts: u16,
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u16).range(2..=10_000))]
     nodes: Option<u16>,
-    #[arg(long, value_name = "SIZE", value_parser = disk_size, default_value = "16TB")]
+    #[arg(long, value_name = "SIZE", value_parser = parse_disk_size, default_value = "16TB")]
     disk_size: u64,
     #[arg(long, value_name = "K+M", default_value = "4+2")]
     scheme: ErasureScheme,
     #[arg(long, value_name = "COUNT")]
     span: Option<Districts>,
-    #[arg(long, value_name = "RATE", value_parser = units::bit_rate, default_value = "1gbit")]
+    #[arg(long, value_name = "RATE", value_parser = units::parse_bit_rate, default_value = "1gbit")]
     line: u64,
     #[arg(long, value_name = "KIND", value_enum, default_value = "none")]
     archive: Archive,
@@ -47,27 +47,27 @@ pub(crate) struct Size {
 
 impl Size {
     pub(super) fn run(&self, globals: &Globals) -> Result<(), Failure> {
-        let city = self.city()?;
+        let city = self.validated_city()?;
         let City { nodes, span, .. } = city;
-        let (load, rebuild, nines) = (city.load(), city.rebuild(), city.nines());
-        let (daily_bytes, stored_bytes) = (whole(city.daily_bytes), whole(city.stored_bytes()));
-        let disks_per_node = whole(city.disks_per_node());
+        let (load, rebuild, nines) = (city.district_link_load(), city.rebuild_times(), city.durability_nines());
+        let (daily_bytes, stored_bytes) = (round_to_u64(city.daily_bytes), round_to_u64(city.stored_bytes()));
+        let disks_per_node = round_to_u64(city.disks_per_node());
         let disks = disks_per_node * nodes as u64;
         let (metadata_bytes, metadata_yearly_bytes) =
-            (whole(city.metadata_bytes()), whole(city.metadata_yearly_bytes()));
-        let time = |hours: f64| cell::span(whole_hours_ms(hours));
+            (round_to_u64(city.metadata_bytes()), round_to_u64(city.metadata_yearly_bytes()));
+        let time = |hours: f64| cell::duration(whole_hours_ms(hours));
         let disk_rebuild = rebuild.map(|it| time(it.disk_hours));
         let node_rebuild = rebuild.map(|it| time(it.node_hours));
         let mut json = keys![
             daily_bytes, stored_bytes, nodes, disks_per_node, disks, span, line_bits_per_s: self.line,
-            in_bits_per_s: whole(load.inward), out_bits_per_s: whole(load.outward), peak_bits_per_s: whole(load.peak),
+            in_bits_per_s: round_to_u64(load.inward), out_bits_per_s: round_to_u64(load.outward), peak_bits_per_s: round_to_u64(load.peak),
             line_suffices: rebuild.is_some(), line_suffices_at_peak: city.line > load.peak,
             disk_rebuild_ms: disk_rebuild, node_rebuild_ms: node_rebuild, has_spare_node: city.has_spare_node(),
-            survives_a_district: city.survives_a_district(), metadata_bytes, metadata_yearly_bytes,
+            survives_a_district: city.survives_district_loss(), metadata_bytes, metadata_yearly_bytes,
         ]
-        .json();
-        json["nines"] = nines.map(tenths).into();
-        let better = better(&city);
+        .to_json();
+        json["nines"] = nines.map(round_to_tenths).into();
+        let better = better_scheme(&city);
         json["recommended"] = better.map(|it| it.json()).into();
         let fields = fields![
             footage_a_day: cell::size(daily_bytes), stored_with_parity: cell::size(stored_bytes), nodes, disks_per_node,
@@ -76,11 +76,11 @@ impl Size {
             each_line_out: rate_text(load.outward), evening_peak: rate_text(load.peak), disk_rebuild, node_rebuild,
             nines: nines.map(|nines| format!("{nines:.1}")),
         ];
-        show::with_steps(globals.output(), &json, fields, notes(&city, load, better))
+        show::print_with_steps(globals.output(), &json, fields, sizing_notes(&city, load, better))
     }
 
-    fn city(&self) -> Result<City, Failure> {
-        let (districts, shards) = (usize::from(self.districts), self.scheme.total());
+    fn validated_city(&self) -> Result<City, Failure> {
+        let (districts, shards) = (usize::from(self.districts), self.scheme.total_shards());
         let span_max = districts.min(shards);
         let span = self.span.and_then(|span| span.0).map_or(span_max, |count| count as usize);
         if !(1..=span_max).contains(&span) {
@@ -99,9 +99,9 @@ impl Size {
             line: self.line as f64,
             archive: self.archive,
         };
-        if !city.fits_a_volume() {
+        if !city.has_nodes_for_all_shards() {
             return Err(Failure::usage(msg!("sizing-nodes-too-few", nodes, shards, span))
-                .hint(msg!("hint-sizing-nodes", advised)));
+                .or_hint(msg!("hint-sizing-nodes", advised)));
         }
         if city.stored_bytes() > STORED_BYTES_MAX {
             return Err(Failure::usage(msg!("sizing-too-large")));
@@ -117,29 +117,37 @@ struct Recommended {
     span: usize,
     nines: f64,
     node_rebuild_ms: i64,
+    /// What each line carries in the evening.
+    peak: f64,
 }
 
 impl Recommended {
     fn json(self) -> Value {
-        let Self { scheme, span, nines, node_rebuild_ms } = self;
-        json!({ "scheme": scheme.to_string(), "span": span, "nines": tenths(nines), "node_rebuild_ms": node_rebuild_ms })
+        let Self { scheme, span, nines, node_rebuild_ms, .. } = self;
+        json!({ "scheme": scheme.to_string(), "span": span, "nines": round_to_tenths(nines), "node_rebuild_ms": node_rebuild_ms })
     }
 
-    fn note(self) -> Message {
-        let Self { scheme, span, nines, node_rebuild_ms } = self;
-        let (nines, lasts) = (format!("{nines:.1}"), units::length_text(node_rebuild_ms));
+    fn describe(self) -> Message {
+        let Self { scheme, span, nines, node_rebuild_ms, .. } = self;
+        let (nines, lasts) = (format!("{nines:.1}"), units::format_duration(node_rebuild_ms));
         msg!("sizing-recommended", scheme, span, nines, lasts)
     }
 }
 
-fn better(city: &City) -> Option<Recommended> {
-    let best = city.most_durable()?;
-    let (nines, node_rebuild_ms) = (best.nines()?, whole_hours_ms(best.rebuild()?.node_hours));
-    let is_better = city.nines().is_none_or(|own| nines - own >= NINES_NOTICED);
-    is_better.then_some(Recommended { scheme: best.scheme, span: best.span, nines, node_rebuild_ms })
+fn better_scheme(city: &City) -> Option<Recommended> {
+    let best = city.with_most_durable_scheme()?;
+    let (nines, node_rebuild_ms) = (best.durability_nines()?, whole_hours_ms(best.rebuild_times()?.node_hours));
+    let is_better = city.durability_nines().is_none_or(|own| nines - own >= NINES_NOTICED);
+    is_better.then_some(Recommended {
+        scheme: best.scheme,
+        span: best.span,
+        nines,
+        node_rebuild_ms,
+        peak: best.district_link_load().peak,
+    })
 }
 
-fn notes(city: &City, load: Load, better: Option<Recommended>) -> Vec<Message> {
+fn sizing_notes(city: &City, load: Load, better: Option<Recommended>) -> Vec<Message> {
     let line = rate_text(city.line);
     let mut notes = vec![if city.line > load.peak {
         msg!("sizing-line-suffices", line)
@@ -148,10 +156,15 @@ fn notes(city: &City, load: Load, better: Option<Recommended>) -> Vec<Message> {
     } else {
         msg!("sizing-line-too-slow", line)
     }];
-    notes.extend(city.rebuild().filter(|it| it.node_hours > MONTH_HOURS).map(|_| msg!("sizing-rebuild-over-a-month")));
-    notes.extend(better.map(Recommended::note));
+    notes.extend(
+        city.rebuild_times().filter(|it| it.node_hours > MONTH_HOURS).map(|_| msg!("sizing-rebuild-over-a-month")),
+    );
+    notes.extend(better.map(Recommended::describe));
+    if city.line > load.peak && better.is_some_and(|it| it.peak >= city.line) {
+        notes.push(msg!("sizing-recommended-full-at-peak"));
+    }
     notes.extend((!city.has_spare_node()).then(|| msg!("sizing-no-spare-node")));
-    notes.extend((!city.survives_a_district()).then(|| msg!("sizing-district-not-survived")));
+    notes.extend((!city.survives_district_loss()).then(|| msg!("sizing-district-not-survived")));
     // Two in each district, so that one can be down, and enough for five voters.
     let catalogue = (2 * city.districts).max(5);
     if city.nodes >= 2 * catalogue {
@@ -165,12 +178,12 @@ fn notes(city: &City, load: Load, better: Option<Recommended>) -> Vec<Message> {
     notes
 }
 
-fn hours(text: &str) -> Result<f64, MessageError> {
+fn parse_hours(text: &str) -> Result<f64, MessageError> {
     let hours = text.parse::<f64>().ok();
     hours.filter(|hours| (0.01..=24.0).contains(hours)).ok_or_else(|| msg!("hint-sizing-hours").into_error())
 }
 
-fn disk_size(text: &str) -> Result<u64, MessageError> {
+fn parse_disk_size(text: &str) -> Result<u64, MessageError> {
     let bytes = text.parse::<ByteSize>().ok().map(|size| size.0);
     bytes
         .filter(|bytes| (10_u64.pow(9)..=10_u64.pow(15)).contains(bytes))
@@ -178,19 +191,19 @@ fn disk_size(text: &str) -> Result<u64, MessageError> {
 }
 
 fn whole_hours_ms(hours: f64) -> i64 {
-    i64::try_from(whole(hours.ceil() * 3_600_000.0)).unwrap_or(i64::MAX)
+    i64::try_from(round_to_u64(hours.ceil() * 3_600_000.0)).unwrap_or(i64::MAX)
 }
 
-fn tenths(nines: f64) -> f64 {
+fn round_to_tenths(nines: f64) -> f64 {
     (nines * 10.0).round() / 10.0
 }
 
 fn rate_text(bits_per_s: f64) -> String {
-    units::bit_rate_text(whole(bits_per_s))
+    units::format_bit_rate(round_to_u64(bits_per_s))
 }
 
 #[allow(clippy::cast_possible_truncation, reason = "a float has no `try_from`, and the cast saturates")]
-fn whole(amount: f64) -> u64 {
+fn round_to_u64(amount: f64) -> u64 {
     amount.round() as u64
 }
 
@@ -200,24 +213,25 @@ mod tests {
 
     use super::*;
 
-    fn city(options: &str) -> Option<City> {
+    fn parse_city_options(options: &str) -> Option<City> {
         let words = ["size", "--cameras", "25"].into_iter().chain(options.split_whitespace());
         let matches = Size::augment_args(Command::new("size")).try_get_matches_from(words).ok()?;
-        Size::from_arg_matches(&matches).unwrap().city().ok()
+        Size::from_arg_matches(&matches).unwrap().validated_city().ok()
     }
 
     #[test]
     fn by_default_each_district_has_a_spare_node() {
-        let city = city("--line 1.5Gbit/s").unwrap();
+        let city = parse_city_options("--line 1.5Gbit/s").unwrap();
         assert_eq!((city.daily_bytes, city.nodes, city.span, city.line), (180e9, 9, 3, 1.5e9));
     }
 
     #[test]
     fn a_rebuild_of_over_a_month_is_warned_of_and_a_better_layout_is_named() {
         let told = |options: &str| {
-            let city = city(options).unwrap();
-            let is_warned = notes(&city, city.load(), None).contains(&msg!("sizing-rebuild-over-a-month"));
-            (is_warned, better(&city).map(|it| (it.scheme.to_string(), it.span)))
+            let city = parse_city_options(options).unwrap();
+            let is_warned =
+                sizing_notes(&city, city.district_link_load(), None).contains(&msg!("sizing-rebuild-over-a-month"));
+            (is_warned, better_scheme(&city).map(|it| (it.scheme.to_string(), it.span)))
         };
         assert_eq!(told("--span all"), (false, None));
         assert_eq!(told("--line 20mbit"), (true, None));
@@ -238,7 +252,7 @@ mod tests {
             "--nodes 5",
             "--bit-rate 1tbit --hours 24",
         ] {
-            assert!(city(options).is_none(), "{options} was taken");
+            assert!(parse_city_options(options).is_none(), "{options} was taken");
         }
     }
 }

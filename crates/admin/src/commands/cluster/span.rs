@@ -1,5 +1,6 @@
 //! `strongroom cluster span`: over how many districts a new volume spreads, and what that costs in nines.
 
+use std::collections::BTreeSet;
 use std::str::FromStr;
 
 use clap::Subcommand;
@@ -48,13 +49,23 @@ struct Row<'a> {
     before: Option<u32>,
 }
 
-pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Span>) -> Result<(), Failure> {
+pub(super) async fn show_or_set_district_span(
+    globals: &Globals,
+    client: &Client,
+    step: Option<Span>,
+) -> Result<(), Failure> {
     let Some(Span::Set { districts: Districts(district_count), reason, dry_run }) = step else {
         let now = client.ask(PlanSpanRequest::default()).await?;
         let rows = now.classes.iter().map(|class| Row { class, districts: class.districts_before, before: None });
-        return show(globals, now.district_count, &rows.collect::<Vec<_>>(), None);
+        return print_district_span_per_class(globals, now.district_count, &rows.collect::<Vec<_>>(), None);
     };
     let planned = client.ask(PlanSpanRequest { district_count }).await?;
+    let nodes = client.show_status().await?.nodes;
+    let districts = nodes.iter().map(|node| &node.district).collect::<BTreeSet<_>>().len();
+    // It is not refused, since a span may be set before the districts are added.
+    if let Some(span) = district_count.filter(|span| *span as usize > districts) {
+        globals.output().warn(msg!("span-exceeds-districts", span, districts));
+    }
     let record = match dry_run {
         true => None,
         false => Some(client.ask(request!(SetSpanRequest { district_count, reason })).await?.record_seq),
@@ -62,43 +73,48 @@ pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Span>) 
     let classes = planned.classes.iter();
     let rows =
         classes.map(|class| Row { class, districts: class.districts_after, before: Some(class.districts_before) });
-    show(globals, district_count, &rows.collect::<Vec<_>>(), record)?;
+    print_district_span_per_class(globals, district_count, &rows.collect::<Vec<_>>(), record)?;
     if dry_run {
         globals.output().warn(msg!("span-not-changed"));
     }
     Ok(())
 }
 
-fn show(globals: &Globals, span: Option<u32>, rows: &[Row<'_>], record: Option<u64>) -> Result<(), Failure> {
+fn print_district_span_per_class(
+    globals: &Globals,
+    span: Option<u32>,
+    rows: &[Row<'_>],
+    record: Option<u64>,
+) -> Result<(), Failure> {
     let json = json!({ "span": span, "record": record, "classes": rows.iter().map(Row::json).collect::<Value>() });
     let text = |nines: f64| format!("{nines:.1}");
-    globals.output().show(&json, |page| {
+    globals.output().print_json_or_text(&json, |page| {
         let volume_span = span.to_cell().or(Cell::Message(msg!("label-span-all")));
-        page.fields(fields![volume_span, record: cell::record(record)]);
-        page.sublist(
+        page.write_fields(fields![volume_span, record: cell::record_from_wire(record)]);
+        page.write_table_if_any(
             rows,
             &columns![it: Row<'_>;
                 storage_class: it.class.class_name, scheme: it.class.scheme, districts_per_volume: it.districts,
-                nines: it.nines(Some(it.districts)).map(text), districts_before: it.before,
-                nines_before: it.nines(it.before).map(text),
+                nines: it.durability_nines(Some(it.districts)).map(text), districts_before: it.before,
+                nines_before: it.durability_nines(it.before).map(text),
             ],
         );
-        page.line("");
-        page.print(msg!("span-nines-assume", hours = REPAIR_HOURS));
+        page.write_line("");
+        page.write_message(msg!("span-nines-assume", hours = REPAIR_HOURS));
     })
 }
 
 impl Row<'_> {
-    fn nines(&self, districts: Option<u32>) -> Option<f64> {
-        let nines = nines::of_volume(self.class.scheme.parse().ok()?, districts? as usize, REPAIR_HOURS.into())?;
+    fn durability_nines(&self, districts: Option<u32>) -> Option<f64> {
+        let nines = nines::volume_nines(self.class.scheme.parse().ok()?, districts? as usize, REPAIR_HOURS.into())?;
         Some((nines * 10.0).round() / 10.0)
     }
 
     fn json(&self) -> Value {
         json!({
             "class_name": self.class.class_name, "scheme": self.class.scheme, "districts": self.districts,
-            "nines": self.nines(Some(self.districts)), "districts_before": self.before,
-            "nines_before": self.nines(self.before),
+            "nines": self.durability_nines(Some(self.districts)), "districts_before": self.before,
+            "nines_before": self.durability_nines(self.before),
         })
     }
 }

@@ -24,9 +24,9 @@ impl TransferDisk {
     pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let Self { disk, to, reason } = self;
         let request = request!(TransferDiskRequest { disk_id: disk, node_id: to, reason });
-        let signed = globals.client(UsualRole::Ops)?.decide(request).await?;
+        let signed = globals.connect_client(UsualRole::Ops)?.sign_and_ask(request).await?;
         let (record, decided) = (Cell::Record(signed.record_seq), signed.transferred);
         let note = if decided { msg!("disk-transferred", node = to) } else { msg!("orphans-second-person-pending") };
-        show::noted(globals.output(), &keys![record, decided].json(), fields![record], [note])
+        show::print_with_notes(globals.output(), &keys![record, decided].to_json(), fields![record], [note])
     }
 }

@@ -18,19 +18,19 @@ const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 struct Views(Vec<(String, Result<ShowViewResponse, ClientError>)>);
 
 /// The status. Where no majority gives one, this prints the nodes' own views and fails.
-pub(super) async fn status_or_views(output: Output, client: &Client) -> Result<ShowStatusResponse, Failure> {
+pub(super) async fn status_or_fail_with_views(output: Output, client: &Client) -> Result<ShowStatusResponse, Failure> {
     let hopeless = async {
         loop {
             tokio::time::sleep(ELECTION).await;
-            let views = Views::ask(client).await;
-            if views.given().next().is_some() && !views.given().any(reaches_majority) {
+            let views = Views::fetch(client).await;
+            if views.answers().next().is_some() && !views.answers().any(reaches_majority) {
                 return views;
             }
         }
     };
     let (views, error) = tokio::select! {
         status = client.show_status() => match status {
-            Err(error) if error.is_outage() => (Views::ask(client).await, error),
+            Err(error) if error.is_outage() => (Views::fetch(client).await, error),
             other => return Ok(other?),
         },
         views = hopeless => (views, Refusal::new(Reason::NoLeader, Cite::NONE, msg!("cluster-has-no-leader"), Message::none()).into()),
@@ -40,30 +40,31 @@ pub(super) async fn status_or_views(output: Output, client: &Client) -> Result<S
 }
 
 /// Whether any node of the context answers, with or without a leader.
-pub(super) async fn any_answers(client: &Client) -> bool {
-    Views::ask(client).await.given().next().is_some()
+pub(super) async fn is_any_node_answering(client: &Client) -> bool {
+    Views::fetch(client).await.answers().next().is_some()
 }
 
 impl Views {
-    async fn ask(client: &Client) -> Self {
-        let ask = |one: Client| async move { (one.address(), one.ask(ShowViewRequest {}).await) };
-        let mut views = client.each_node(NODE_TIMEOUT).into_iter().map(ask).collect::<JoinSet<_>>().join_all().await;
+    async fn fetch(client: &Client) -> Self {
+        let ask = |one: Client| async move { (one.next_node_address(), one.ask(ShowViewRequest {}).await) };
+        let mut views =
+            client.per_node_clients(NODE_TIMEOUT).into_iter().map(ask).collect::<JoinSet<_>>().join_all().await;
         views.sort_by(|one, other| one.0.cmp(&other.0));
         Self(views)
     }
 
-    fn given(&self) -> impl Iterator<Item = &ShowViewResponse> {
+    fn answers(&self) -> impl Iterator<Item = &ShowViewResponse> {
         self.0.iter().filter_map(|(_, view)| view.as_ref().ok())
     }
 
-    fn next_step(&self) -> Message {
-        let Some(newest) = self.given().max_by_key(|view| view.applied_index) else { return msg!("hint-no-view") };
-        let runs = |voter: &&String| self.given().any(|view| !view.unreached_nodes.contains(voter));
+    fn next_step_hint(&self) -> Message {
+        let Some(newest) = self.answers().max_by_key(|view| view.applied_index) else { return msg!("hint-no-view") };
+        let runs = |voter: &&String| self.answers().any(|view| !view.unreached_nodes.contains(voter));
         let (running, missing): (BTreeSet<_>, BTreeSet<_>) = newest.voters.iter().partition(runs);
         if running.len() <= missing.len() {
-            msg!("hint-start-missing-voters", voters = Joint::Comma.of(missing))
+            msg!("hint-start-missing-voters", voters = Joint::Comma.join(missing))
         } else {
-            msg!("hint-mend-lines-of-voters", voters = Joint::Comma.of(running))
+            msg!("hint-mend-lines-of-voters", voters = Joint::Comma.join(running))
         }
     }
 
@@ -71,20 +72,20 @@ impl Views {
         let silent = self.0.iter().filter_map(|(address, view)| Some((address, view.as_ref().err()?)));
         let silent: Vec<_> = silent.map(|(address, error)| (address.clone(), with_causes!(*error))).collect();
         let without_view: Vec<_> = silent.iter().map(|(address, why)| fields![address, why]).collect();
-        let mut json = keys![healthy: false, without_view, next_step: self.next_step()].json();
-        json["own_views"] = self.given().map(json::of).collect();
-        output.show(&json, |page| {
-            page.print(msg!("status-own-views"));
-            page.sublist(
-                self.given(),
+        let mut json = keys![healthy: false, without_view, next_step: self.next_step_hint()].to_json();
+        json["own_views"] = self.answers().map(json::message_to_json).collect();
+        output.print_json_or_text(&json, |page| {
+            page.write_message(msg!("status-own-views"));
+            page.write_table_if_any(
+                self.answers(),
                 &columns![it: ShowViewResponse;
                     node, leader, term, applied: it.applied_index, voters, does_not_reach: it.unreached_nodes,
                     wall_clock: cell::time(it.wall_unix_ms),
                 ],
             );
-            page.sublist(&silent, &columns![it: (String, Message); address: it.0, no_view: it.1]);
-            page.line("");
-            page.print(self.next_step());
+            page.write_table_if_any(&silent, &columns![it: (String, Message); address: it.0, no_view: it.1]);
+            page.write_line("");
+            page.write_message(self.next_step_hint());
         })
     }
 }

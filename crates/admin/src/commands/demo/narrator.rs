@@ -24,35 +24,35 @@ impl Narrator {
         self.output
     }
 
-    pub(super) fn introduce(&self, item: ItemId, name: &str) {
+    pub(super) fn register_item_name(&self, item: ItemId, name: &str) {
         self.names.lock().expect("no holder panics").push((item.to_string(), name.to_owned()));
     }
 
-    pub(super) fn chapter(&self, title: &Message) -> Result<(), Failure> {
+    pub(super) fn print_chapter_heading(&self, title: &Message) -> Result<(), Failure> {
         let (number, title) = (self.chapters.fetch_add(1, Ordering::Relaxed) + 1, self.output.lang.render(title));
         let (bold, plain) = if may_colour() { ("\u{1b}[1m", "\u{1b}[0m") } else { ("", "") };
-        self.output.print(&format!("\n{bold}{number}. {title}{plain}\n"))
+        self.output.print_raw_text(&format!("\n{bold}{number}. {title}{plain}\n"))
     }
 
-    pub(super) fn say(&self, text: &Message) -> Result<(), Failure> {
-        self.lines("", self.output.lang.render(text))
+    pub(super) fn print_line(&self, text: &Message) -> Result<(), Failure> {
+        self.print_marked_lines("", self.output.lang.render(text))
     }
 
-    pub(super) fn done(&self, text: &Message) -> Result<(), Failure> {
-        self.lines("✓ ", self.output.lang.render(text))
+    pub(super) fn print_success(&self, text: &Message) -> Result<(), Failure> {
+        self.print_marked_lines("✓ ", self.output.lang.render(text))
     }
 
-    pub(super) fn failed(&self, attempt: &Message) -> Result<(), Failure> {
-        self.lines("✗ ", self.output.lang.render(attempt))
+    pub(super) fn print_failed_attempt(&self, attempt: &Message) -> Result<(), Failure> {
+        self.print_marked_lines("✗ ", self.output.lang.render(attempt))
     }
 
     /// Sets off a command, an address or the cluster's own words.
-    pub(super) fn quote(&self, text: impl Display) -> Result<(), Failure> {
-        self.lines("    ", text)
+    pub(super) fn print_indented(&self, text: impl Display) -> Result<(), Failure> {
+        self.print_marked_lines("    ", text)
     }
 
     /// Tells of an attempt, which must have failed, and for the reason that was expected.
-    pub(super) fn refused<T>(
+    pub(super) fn expect_and_print_refusal<T>(
         &self,
         attempt: &Message,
         outcome: Result<T, impl Into<Failure>>,
@@ -65,18 +65,18 @@ impl Narrator {
             return Err(refused);
         }
         let lang = self.output.lang;
-        self.failed(attempt)?;
+        self.print_failed_attempt(attempt)?;
         // Codes, remedies and our general rules are for somebody who has work to do. The cause and the article tell the story.
         let left_out = [msg!("label-failure-why"), msg!("label-failure-hint")].map(|label| lang.render(&label));
         let told = refused.render(lang);
         let mut lines = told.lines().filter(|line| !left_out.iter().any(|label| line.starts_with(label)));
-        let (cause, article) = (lines.next(), lines.next().filter(|_| Rule::from_id(refused.rule()).is_none()));
-        cause.into_iter().chain(article).try_for_each(|line| self.quote(line))
+        let (cause, article) = (lines.next(), lines.next().filter(|_| Rule::from_id(refused.rule_id()).is_none()));
+        cause.into_iter().chain(article).try_for_each(|line| self.print_indented(line))
     }
 
-    fn lines(&self, mark: &str, text: impl Display) -> Result<(), Failure> {
+    fn print_marked_lines(&self, mark: &str, text: impl Display) -> Result<(), Failure> {
         let names = self.names.lock().expect("no holder panics");
         let text = names.iter().fold(text.to_string(), |text, (id, name)| text.replace(id, name));
-        text.lines().try_for_each(|line| self.output.print(&format!("   {mark}{line}\n")))
+        text.lines().try_for_each(|line| self.output.print_raw_text(&format!("   {mark}{line}\n")))
     }
 }

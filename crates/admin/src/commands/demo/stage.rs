@@ -16,21 +16,23 @@ pub(super) struct Stage {
 }
 
 impl Stage {
-    pub(super) fn set(dir: Option<PathBuf>, is_kept: bool) -> Result<Self, Failure> {
+    pub(super) fn set_up(dir: Option<PathBuf>, is_kept: bool) -> Result<Self, Failure> {
         let root = match dir {
             Some(dir) => dir,
             None => tempfile::Builder::new()
                 .prefix("strongroom-demo-")
                 .tempdir()
-                .map_err(|error| Failure::caused_by(msg!("demo-temp-folder-failed"), with_causes!(error)))?
+                .map_err(|error| {
+                    Failure::from_operation_and_cause(msg!("demo-temp-folder-failed"), with_causes!(error))
+                })?
                 .keep(),
         };
         if fs::read_dir(&root).is_ok_and(|mut entries| entries.next().is_some()) {
             return Err(Failure::usage(msg!("demo-folder-not-empty", path = root.display()))
-                .hint(msg!("hint-choose-empty-folder")));
+                .or_hint(msg!("hint-choose-empty-folder")));
         }
-        fs::create_dir_all(&root).map_err(Failure::file("create", &root))?;
-        let root = root.canonicalize().map_err(Failure::file("open", &root))?;
+        fs::create_dir_all(&root).map_err(Failure::file_error_mapper("create", &root))?;
+        let root = root.canonicalize().map_err(Failure::file_error_mapper("open", &root))?;
         Ok(Self { root, is_kept })
     }
 
@@ -43,31 +45,31 @@ impl Stage {
     }
 
     /// The folder of the story's cluster.
-    pub(super) fn cluster(&self) -> PathBuf {
+    pub(super) fn cluster_path(&self) -> PathBuf {
         self.path("cluster")
     }
 
-    pub(super) fn showroom(&self) -> PathBuf {
+    pub(super) fn showroom_path(&self) -> PathBuf {
         self.path("showroom")
     }
 
     /// Those that were made.
-    pub(super) fn clusters(&self) -> impl Iterator<Item = DevFolder> {
-        [self.cluster(), self.showroom()].into_iter().filter_map(|root| DevFolder::open(&root).ok())
+    pub(super) fn existing_clusters(&self) -> impl Iterator<Item = DevFolder> {
+        [self.cluster_path(), self.showroom_path()].into_iter().filter_map(|root| DevFolder::open(&root).ok())
     }
 
-    pub(super) fn write(&self, name: impl AsRef<Path>, bytes: &[u8]) -> Result<PathBuf, Failure> {
+    pub(super) fn write_file(&self, name: impl AsRef<Path>, bytes: &[u8]) -> Result<PathBuf, Failure> {
         let path = self.path(name);
-        fs::write(&path, bytes).map_err(Failure::file("write", &path))?;
+        fs::write(&path, bytes).map_err(Failure::file_error_mapper("write", &path))?;
         Ok(path)
     }
 
     /// It ends none on a stage that is kept.
     pub(super) fn end_processes(&self) {
-        for cluster in self.clusters().filter(|_| !self.is_kept) {
-            process::kill_now([StationFolder::of(&cluster)].into_iter());
-            process::kill_now(console::all(&cluster));
-            process::kill_now(cluster.nodes());
+        for cluster in self.existing_clusters().filter(|_| !self.is_kept) {
+            process::kill_all([StationFolder::for_cluster(&cluster)].into_iter());
+            process::kill_all(console::all_consoles(&cluster));
+            process::kill_all(cluster.nodes());
         }
     }
 }

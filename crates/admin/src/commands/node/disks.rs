@@ -25,16 +25,21 @@ const CLOSED: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) fn add(globals: &Globals, folder: &Path, file: &Path, from: Option<NodeId>) -> Result<(), Failure> {
-    let (mut raw, config) = load(file)?;
-    let genesis = text_file::read_bytes(&config.genesis).map_err(Failure::file("read", &config.genesis))?;
-    let genesis = Genesis::from_own_bytes(&genesis)
+    let (mut raw, config) = load_config(file)?;
+    let genesis =
+        text_file::read_bytes(&config.genesis).map_err(Failure::file_error_mapper("read", &config.genesis))?;
+    let genesis = Genesis::from_bytes_maybe_nameless(&genesis)
         .map_err(|error| Failure::failed(msg!("file-unusable-with-error", path = config.genesis.display(), error)))?;
-    let marker = |disk| home::disk_marker(&genesis, config.node, disk);
+    let marker = |disk| home::build_disk_marker(&genesis, config.node, disk);
     let unusable = |error: MarkerError| {
-        Failure::caused_by(msg!("disk-setup-failed", path = folder.display()), with_causes!(error))
+        if let MarkerError::NotEmpty { entry, .. } = &error {
+            let message = msg!("disk-folder-not-empty", path = folder.display(), entry);
+            return Failure::failed(message).or_hint(msg!("hint-empty-disk-and-rerun"));
+        }
+        Failure::from_operation_and_cause(msg!("disk-setup-failed", path = folder.display()), with_causes!(error))
     };
-    refuse_nested(&config, folder)?;
-    let is_named = position(&config, folder).is_some();
+    refuse_nested_disk(&config, folder)?;
+    let is_named = find_disk_index(&config, folder).is_some();
     let disk = match Disk::read_marker(folder) {
         // Formatted before an interruption, or taken out earlier.
         Ok(found) if found == marker(found.disk) => found.disk,
@@ -42,19 +47,19 @@ pub(super) fn add(globals: &Globals, folder: &Path, file: &Path, from: Option<No
             let (disk, owner, node) = (found.disk, found.node, config.node);
             if from != Some(owner) {
                 let message = msg!("disk-of-other-node", path = folder.display(), node = owner);
-                return Err(Failure::failed(message).hint(msg!("hint-transfer-disk", disk, node, owner)));
+                return Err(Failure::failed(message).or_hint(msg!("hint-transfer-disk", disk, node, owner)));
             }
             let expected = ExpectedMarker { cluster: found.cluster, node: owner, genesis: found.genesis };
-            Disk::reassign(folder, &expected, node).map_err(unusable)?;
+            Disk::reassign_to_node(folder, &expected, node).map_err(unusable)?;
             disk
         }
         _ if from.is_some() => {
             return Err(Failure::failed(msg!("folder-not-disk-of-cluster", path = folder.display())));
         }
         // Perhaps it is only not mounted: then this would format the file system below it.
-        _ if is_named => return Err(named_already(folder)),
+        _ if is_named => return Err(already_configured_failure(folder)),
         _ => {
-            let disk = DiskId::new(clock::system()?.draw());
+            let disk = DiskId::new(clock::clock_and_random()?.random_bytes());
             Disk::format(folder, &marker(disk)).map_err(unusable)?;
             disk
         }
@@ -66,66 +71,71 @@ pub(super) fn add(globals: &Globals, folder: &Path, file: &Path, from: Option<No
                 || Disk::read_marker(path).is_ok_and(|found| found.disk == disk)
         };
         if let Some(other) = config.disks.iter().map(|other| &other.path).find(is_same) {
-            return Err(named_already(other));
+            return Err(already_configured_failure(other));
         }
-        let path = whole(folder);
+        let path = canonical_folder(folder);
         let entry = format!("\n[[disk]]\npath = {:?}\nid = \"{disk}\"\n", path.display().to_string());
         raw.disks.push(RawDisk { path, capacity: None, id: Some(disk.to_string()) });
-        rewrite(file, &raw, |text| format!("{text}{entry}")).map_err(Failure::file("write", file))?;
+        rewrite_config(file, &raw, |text| format!("{text}{entry}"))
+            .map_err(Failure::file_error_mapper("write", file))?;
     }
-    globals.output().fields(fields![disk, file])
+    globals.output().print_fields(fields![disk, file])
 }
 
 pub(super) fn remove(globals: &Globals, folder: &Path, file: &Path, has_failed: bool) -> Result<(), Failure> {
     let in_use = || Failure::failed(msg!("disk-still-in-use", path = folder.display()));
     // A node closes a disk that the cluster has removed. So one that it keeps open may still hold footage.
-    if !has_failed && !is_closed_within(folder, NOTICED) {
-        return Err(in_use().hint(msg!("hint-drain-and-remove-disk")));
+    if !has_failed && !await_disk_closed(folder, NOTICED) {
+        return Err(in_use().or_hint(msg!("hint-drain-and-remove-disk")));
     }
-    let (mut raw, config) = load(file)?;
-    if let Some(index) = position(&config, folder) {
+    let (mut raw, config) = load_config(file)?;
+    if let Some(index) = find_disk_index(&config, folder) {
         raw.disks.remove(index);
-        rewrite(file, &raw, |text| without_disk(text, index)).map_err(Failure::file("write", file))?;
+        rewrite_config(file, &raw, |text| config_text_without_disk(text, index))
+            .map_err(Failure::file_error_mapper("write", file))?;
     } else if !Disk::read_marker(folder).is_ok_and(|marker| marker.node == config.node) {
         return Err(Failure::failed(msg!("disk-not-configured", config_path = file, disk_path = folder)));
     }
-    if !is_closed_within(folder, CLOSED) {
-        return Err(in_use().hint(msg!("hint-check-hung-disk")));
+    if !await_disk_closed(folder, CLOSED) {
+        return Err(in_use().or_hint(msg!("hint-check-hung-disk")));
     }
-    let json = keys![folder, file].json();
-    globals.output().show(&json, |page| page.print(msg!("disk-safe-to-unmount", path = folder.display())))
+    let json = keys![folder, file].to_json();
+    globals
+        .output()
+        .print_json_or_text(&json, |page| page.write_message(msg!("disk-safe-to-unmount", path = folder.display())))
 }
 
-fn load(file: &Path) -> Result<(RawConfig, Config), Failure> {
-    let loaded = RawConfig::read(file).and_then(|raw| Ok((raw.clone(), raw.check(file)?)));
-    loaded.map_err(|error| Failure::caused_by(msg!("node-config-unreadable"), with_causes!(error)))
+fn load_config(file: &Path) -> Result<(RawConfig, Config), Failure> {
+    let loaded = RawConfig::read_unvalidated(file).and_then(|raw| Ok((raw.clone(), raw.into_validated_config(file)?)));
+    loaded.map_err(|error| Failure::from_operation_and_cause(msg!("node-config-unreadable"), with_causes!(error)))
 }
 
 /// Two such disks would count the same room twice, and go together when one is unmounted or emptied.
-fn refuse_nested(config: &Config, folder: &Path) -> Result<(), Failure> {
-    let is_disk = |above: &&Path| position(config, above).is_some() || Disk::read_marker(above).is_ok();
-    let path = whole(folder);
+fn refuse_nested_disk(config: &Config, folder: &Path) -> Result<(), Failure> {
+    let is_disk = |above: &&Path| find_disk_index(config, above).is_some() || Disk::read_marker(above).is_ok();
+    let path = canonical_folder(folder);
     let Some(disk) = path.ancestors().skip(1).find(is_disk) else { return Ok(()) };
     Err(Failure::failed(msg!("disk-inside-another-disk", path = folder.display(), disk = disk.display()))
-        .hint(msg!("hint-mount-disk-separately")))
+        .or_hint(msg!("hint-mount-disk-separately")))
 }
 
-fn named_already(folder: &Path) -> Failure {
-    Failure::failed(msg!("disk-already-configured", path = folder.display())).hint(msg!("hint-remove-old-disk-first"))
+fn already_configured_failure(folder: &Path) -> Failure {
+    Failure::failed(msg!("disk-already-configured", path = folder.display()))
+        .or_hint(msg!("hint-remove-old-disk-first"))
 }
 
-fn position(config: &Config, folder: &Path) -> Option<usize> {
-    config.disks.iter().position(|disk| whole(&disk.path) == whole(folder))
+fn find_disk_index(config: &Config, folder: &Path) -> Option<usize> {
+    config.disks.iter().position(|disk| canonical_folder(&disk.path) == canonical_folder(folder))
 }
 
 /// One spelling of a folder, also of one that is gone.
-fn whole(folder: &Path) -> PathBuf {
+fn canonical_folder(folder: &Path) -> PathBuf {
     let path = std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
-    let below = || Some(whole(path.parent()?).join(path.file_name()?));
+    let below = || Some(canonical_folder(path.parent()?).join(path.file_name()?));
     path.canonicalize().ok().or_else(below).unwrap_or(path)
 }
 
-fn is_closed_within(folder: &Path, patience: Duration) -> bool {
+fn await_disk_closed(folder: &Path, patience: Duration) -> bool {
     let start = Instant::now();
     while Disk::is_in_use(folder) {
         if start.elapsed() > patience {
@@ -137,7 +147,7 @@ fn is_closed_within(folder: &Path, patience: Duration) -> bool {
 }
 
 /// The text without one of its `[[disk]]` tables. Comments stay.
-fn without_disk(text: &str, index: usize) -> String {
+fn config_text_without_disk(text: &str, index: usize) -> String {
     let (mut count, mut is_inside) = (0, false);
     let stays = |line: &&str| {
         let line = line.trim_start();
@@ -152,9 +162,9 @@ fn without_disk(text: &str, index: usize) -> String {
 }
 
 /// Makes the file say `wanted`, whole or not at all, with its owner and mode. It keeps its comments where `edit` comes to the same.
-fn rewrite(file: &Path, wanted: &RawConfig, edit: impl FnOnce(&str) -> String) -> io::Result<()> {
+fn rewrite_config(file: &Path, wanted: &RawConfig, edit: impl FnOnce(&str) -> String) -> io::Result<()> {
     let file = file.canonicalize()?;
-    let (edited, before) = (edit(&text_file::read_toml(&file)?), fs::metadata(&file)?);
+    let (edited, before) = (edit(&text_file::read_normalised_toml_text(&file)?), fs::metadata(&file)?);
     let is_right = toml::from_str::<RawConfig>(&edited).is_ok_and(|found| found == *wanted);
     let folder = file.parent().unwrap_or_else(|| Path::new("/"));
     let mut draft = tempfile::NamedTempFile::new_in(folder)?;
@@ -163,5 +173,5 @@ fn rewrite(file: &Path, wanted: &RawConfig, edit: impl FnOnce(&str) -> String) -
     draft.as_file().set_permissions(before.permissions())?;
     draft.as_file().sync_all()?;
     draft.persist(&file)?;
-    strongroom_files::file::sync_folder(&file)
+    strongroom_files::file::sync_parent_folder(&file)
 }

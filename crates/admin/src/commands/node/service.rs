@@ -29,44 +29,48 @@ const UNITS: [&str; 3] = [
 ];
 
 /// Whether systemd has a unit for the node.
-pub(crate) fn is_of_systemd() -> bool {
+pub(crate) fn has_systemd_unit() -> bool {
     Path::new("/run/systemd/system").exists() && UNITS.iter().any(|unit| Path::new(unit).exists())
 }
 
 /// The configuration of a node that is to start.
-pub(super) fn load(file: &Path) -> Result<Config, Failure> {
-    Config::load(file).map_err(|error| Failure::caused_by(msg!("start-failed"), with_causes!(error)))
+pub(super) fn load_config(file: &Path) -> Result<Config, Failure> {
+    Config::load(file).map_err(|error| Failure::from_operation_and_cause(msg!("start-failed"), with_causes!(error)))
 }
 
 /// Starts the node's process, unless it runs.
 pub(crate) fn start(home: &NodeHome) -> Result<(), Failure> {
-    let path = home.path().canonicalize().map_err(Failure::file("open", home.path()))?;
-    process::start(&NodeFolder { path, node: &described(home)? }).map(|_| ())
+    let path = home.path().canonicalize().map_err(Failure::file_error_mapper("open", home.path()))?;
+    process::start(&NodeFolder { path, node: &load_as_dev_node(home)? }).map(|_| ())
 }
 
 /// Waits until the node is in service, and says what it waits for whenever that changes.
-pub(crate) async fn wait(home: &NodeHome, output: Output) -> Result<(), Failure> {
-    let config = load(&home.config())?;
+pub(crate) async fn await_in_service(home: &NodeHome, output: Output) -> Result<(), Failure> {
+    let config = load_config(&home.config_path())?;
     let Some(address) = config.listen.metrics else {
         output.warn(msg!("node-readiness-needs-metrics"));
         return Ok(());
     };
-    let node = described(home)?;
-    let path = home.path().canonicalize().map_err(Failure::file("open", home.path()))?;
+    let node = load_as_dev_node(home)?;
+    let path = home.path().canonicalize().map_err(Failure::file_error_mapper("open", home.path()))?;
     let folder = NodeFolder { path, node: &node };
     let (mut told, started) = (String::new(), Instant::now());
     loop {
-        match look(address, "/health/ready") {
+        match fetch_metrics_page(address, "/health/ready") {
             Some((true, _)) => return Ok(()),
             Some((false, waits_for)) if waits_for != told => {
-                show::warn_about(output, output.lang.render(&msg!("label-node-waiting")), &Message::prose(&waits_for));
+                show::warn_with_subject(
+                    output,
+                    output.lang.render(&msg!("label-node-waiting")),
+                    &Message::english_prose(&waits_for),
+                );
                 told = waits_for;
             }
             Some(_) => {}
-            None if !is_of_systemd() && process::running(&folder).is_none() => return Err(folder.exited()),
+            None if !has_systemd_unit() && process::running_pid(&folder).is_none() => return Err(folder.exit_failure()),
             None if started.elapsed() > START_TIMEOUT => {
                 return Err(Failure::failed(msg!("node-service-not-answering", node = node.name, address))
-                    .hint(msg!("hint-check-systemd-status")));
+                    .or_hint(msg!("hint-check-systemd-status")));
             }
             None => {}
         }
@@ -75,7 +79,7 @@ pub(crate) async fn wait(home: &NodeHome, output: Output) -> Result<(), Failure>
 }
 
 /// Whether a page of the metrics port says 200, and its text; nothing where the node does not answer.
-pub(crate) fn look(address: SocketAddr, path: &str) -> Option<(bool, String)> {
+pub(crate) fn fetch_metrics_page(address: SocketAddr, path: &str) -> Option<(bool, String)> {
     let mut stream = TcpStream::connect_timeout(&address, LOOK_DEADLINE).ok()?;
     stream.set_read_timeout(Some(LOOK_DEADLINE)).ok()?;
     stream.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes()).ok()?;
@@ -86,9 +90,9 @@ pub(crate) fn look(address: SocketAddr, path: &str) -> Option<(bool, String)> {
 }
 
 /// The node as the commands that run processes know it.
-fn described(home: &NodeHome) -> Result<DevNode, Failure> {
-    let config = load(&home.config())?;
-    let request = home.request()?;
+fn load_as_dev_node(home: &NodeHome) -> Result<DevNode, Failure> {
+    let config = load_config(&home.config_path())?;
+    let request = home.read_own_request()?;
     Ok(DevNode {
         name: config.node.to_string(),
         district: request.district.to_string(),

@@ -36,15 +36,15 @@ pub(crate) struct Setup {
 impl Setup {
     pub(super) fn run(self, output: Output) -> Result<(), Failure> {
         let path = &self.at.config;
-        let mut text = match (text_file::read_toml(path), &self.unit) {
+        let mut text = match (text_file::read_normalised_toml_text(path), &self.unit) {
             (Ok(text), _) => text,
             (Err(error), _) if error.kind() != io::ErrorKind::NotFound => {
-                return Err(Failure::file("read", path)(error));
+                return Err(Failure::file_error_mapper("read", path)(error));
             }
             (Err(_), None) => return Err(Failure::usage(msg!("station-setup-needs-unit"))),
             (Err(_), Some(unit)) => {
                 let comment = output.lang.render(&msg!("station-setup-clear-comment"));
-                format!("unit = {}\n# {comment}\nclear = []\n", quoted(unit.as_str()))
+                format!("unit = {}\n# {comment}\nclear = []\n", quote_toml_string(unit.as_str()))
             }
         };
         let mut config = Config::parse(&text, path)?;
@@ -54,25 +54,34 @@ impl Setup {
         for folder in &self.folders {
             let folder = fs::read_dir(folder)
                 .and_then(|_| std::path::absolute(folder))
-                .map_err(Failure::file("read", folder))?;
+                .map_err(Failure::file_error_mapper("read", folder))?;
             if config.folders.iter().all(|known| known.path != folder) {
-                let (name, folder) = (unused_name(&config, "folder-"), quoted(&folder.to_string_lossy()));
+                let (name, folder) =
+                    (unused_bay_name(&config, "folder-"), quote_toml_string(&folder.to_string_lossy()));
                 text += &format!("\n[[folder]]\nname = \"{name}\"\npath = {folder}\n");
                 config = Config::parse(&text, path)?;
             }
         }
-        save(path, &text)?;
+        write_config(path, &text)?;
         // Each bay is saved at once, so that the same command goes on after a break.
         while config.bays.len() < self.bays.into() {
-            let name = unused_name(&config, "");
-            text += &format!("\n[[bay]]\nname = \"{name}\"\nports = [{}]\n", quoted(&learn(&config, &name, output)?));
+            let name = unused_bay_name(&config, "");
+            text += &format!(
+                "\n[[bay]]\nname = \"{name}\"\nports = [{}]\n",
+                quote_toml_string(&await_plugged_port(&config, &name, output)?)
+            );
             config = Config::parse(&text, path)?;
-            save(path, &text)?;
+            write_config(path, &text)?;
         }
-        let names: Vec<_> = config.names().collect();
-        let wall = format!("http://{}", wall::address(&config));
+        let names: Vec<_> = config.bay_and_folder_names().collect();
+        let wall = format!("http://{}", wall::find_listen_address(&config));
         let fields = fields![file: path, unit: config.unit.as_str(), bays: names];
-        show::noted(output, &fields.clone().and(keys![wall]).json(), fields.and(fields![wall_screen: wall]), [])?;
+        show::print_with_notes(
+            output,
+            &fields.clone().followed_by(keys![wall]).to_json(),
+            fields.followed_by(fields![wall_screen: wall]),
+            [],
+        )?;
         let services = if config.bays.is_empty() { "strongroom-station" } else { "strongroom-bays strongroom-station" };
         output.warn(msg!("hint-start-station-services", services));
         Ok(())
@@ -80,8 +89,8 @@ impl Setup {
 }
 
 /// The port at which a device appears next, unless it is that of another bay.
-fn learn(config: &Config, bay: &str, output: Output) -> Result<String, Failure> {
-    let ports = || usb::devices().into_iter().map(|device| (device.port, device.id)).collect::<BTreeSet<_>>();
+fn await_plugged_port(config: &Config, bay: &str, output: Output) -> Result<String, Failure> {
+    let ports = || usb::plugged_devices().into_iter().map(|device| (device.port, device.id)).collect::<BTreeSet<_>>();
     let (mut before, began) = (ports(), Instant::now());
     output.warn(msg!("station-setup-plug", bay));
     while began.elapsed() < PLUG_TIMEOUT {
@@ -99,19 +108,20 @@ fn learn(config: &Config, bay: &str, output: Output) -> Result<String, Failure> 
     Err(Failure::failed(msg!("station-setup-nothing-plugged", bay)))
 }
 
-fn unused_name(config: &Config, prefix: &str) -> String {
+fn unused_bay_name(config: &Config, prefix: &str) -> String {
     let mut names = (1..=u16::MAX).map(|number| format!("{prefix}{number}"));
-    names.find(|name| config.names().all(|known| known != name)).expect("bays are limited")
+    names.find(|name| config.bay_and_folder_names().all(|known| known != name)).expect("bays are limited")
 }
 
-fn quoted(text: &str) -> String {
+fn quote_toml_string(text: &str) -> String {
     toml::Value::from(text).to_string()
 }
 
 /// Root writes it and the service reads it. It holds no secret.
-fn save(path: &Path, text: &str) -> Result<(), Failure> {
-    let saved = path.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| file::replace(path, text.as_bytes()));
+fn write_config(path: &Path, text: &str) -> Result<(), Failure> {
+    let saved =
+        path.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| file::replace_atomically(path, text.as_bytes()));
     saved
         .and_then(|()| fs::set_permissions(path, fs::Permissions::from_mode(0o644)))
-        .map_err(Failure::file("write", path))
+        .map_err(Failure::file_error_mapper("write", path))
 }

@@ -18,9 +18,9 @@ use zeroize::Zeroizing;
 
 use super::Elements;
 use crate::targets::{
-    Object, SILENCE_MAX, cold,
-    silence::{Progress, unless_silent},
-    trouble,
+    Object, SILENCE_MAX, cold_storage_refusal,
+    silence::{Progress, with_stall_timeout},
+    wrong_state_refusal,
 };
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -71,30 +71,30 @@ impl Request {
         }
     }
 
-    pub(super) fn of(method: Method, object: &Object) -> Self {
+    pub(super) fn for_object(method: Method, object: &Object) -> Self {
         let request = Self::new(method, &object.name);
-        if object.version.is_empty() { request } else { request.query("versionId", &object.version) }
+        if object.version.is_empty() { request } else { request.with_query("versionId", &object.version) }
     }
 
-    pub(super) fn query(mut self, name: &'static str, value: impl Into<String>) -> Self {
+    pub(super) fn with_query(mut self, name: &'static str, value: impl Into<String>) -> Self {
         self.query.push((name, value.into()));
         self.query.sort();
         self
     }
 
-    pub(super) fn header(mut self, name: &'static str, value: impl Into<String>) -> Self {
+    pub(super) fn with_header(mut self, name: &'static str, value: impl Into<String>) -> Self {
         self.headers.push((name, value.into()));
         self.headers.sort();
         self
     }
 
-    pub(super) async fn body(self, body: Bytes) -> Self {
+    pub(super) async fn with_body(self, body: Bytes) -> Self {
         let hashed = body.clone();
         let digest = tokio::task::spawn_blocking(move || Md5::digest(&hashed)).await.unwrap_or_default();
-        Self { body, ..self }.header("content-md5", BASE64_STANDARD.encode(digest))
+        Self { body, ..self }.with_header("content-md5", BASE64_STANDARD.encode(digest))
     }
 
-    pub(super) fn expecting(self, expected_bytes: usize) -> Self {
+    pub(super) fn with_expected_bytes(self, expected_bytes: usize) -> Self {
         Self { expected_bytes, ..self }
     }
 }
@@ -105,7 +105,8 @@ impl Endpoint {
         let mut bucket = Url::parse(&settings.place).map_err(|_| Refusal::invalid(msg!("archive-place-invalid")))?;
         let folders =
             |path: &str| Vec::from_iter(path.split('/').filter(|part| !part.is_empty()).map(|part| format!("{part}/")));
-        let (mut parts, marked) = (folders(bucket.path()).into_iter(), folders(bucket.fragment().unwrap_or_default()));
+        let mut parts = folders(bucket.path()).into_iter();
+        let marked = folders(bucket.fragment().unwrap_or_default());
         bucket.set_path(&parts.next().unwrap_or_default());
         bucket.set_fragment(None);
         let prefix: String = parts.chain(marked).collect();
@@ -114,8 +115,8 @@ impl Endpoint {
         {
             return Err(Refusal::invalid(msg!("archive-place-invalid")));
         }
-        let client = web::client_for(&bucket).await.map_err(|error| silent(&*error))?;
-        let client = client.connect_timeout(CONNECT_TIMEOUT).build().map_err(|error| silent(&error))?;
+        let client = web::client_builder_for_url(&bucket).await.map_err(|error| unreachable_refusal(&*error))?;
+        let client = client.connect_timeout(CONNECT_TIMEOUT).build().map_err(|error| unreachable_refusal(&error))?;
         Ok(Self { client, bucket, prefix, settings: settings.clone(), clock })
     }
 
@@ -123,62 +124,67 @@ impl Endpoint {
         self.settings.bucket_retention_ms
     }
 
-    pub(super) fn key_of(&self, name: &str) -> String {
+    pub(super) fn key_for_name(&self, name: &str) -> String {
         format!("{}{name}", self.prefix)
     }
 
-    pub(super) fn name_of<'a>(&self, key: &'a str) -> Option<&'a str> {
+    pub(super) fn name_from_key<'a>(&self, key: &'a str) -> Option<&'a str> {
         key.strip_prefix(&self.prefix)
     }
 
     /// Sends a request with retries. Returns the first response that is not a transient error, or else the last.
-    pub(super) async fn ask(&self, request: Request) -> Result<Answer, Refusal> {
+    pub(super) async fn send_with_retries(&self, request: Request) -> Result<Answer, Refusal> {
         for pause in PAUSES {
-            match self.ask_once(&request, self.signed(&request)?).await {
-                Ok(answer) if !answer.is_passing() => return self.in_time(answer),
+            match self.send_once_with_timeout(&request, self.signed_url(&request)?).await {
+                Ok(answer) if !answer.is_transient_error() => return self.check_clock_skew(answer),
                 Ok(_) | Err(_) => tokio::time::sleep(pause).await,
             }
         }
-        self.in_time(self.ask_once(&request, self.signed(&request)?).await?)
+        self.check_clock_skew(self.send_once_with_timeout(&request, self.signed_url(&request)?).await?)
     }
 
-    async fn ask_once(&self, request: &Request, url: Url) -> Result<Answer, Refusal> {
-        let answer = unless_silent(SILENCE_MAX, self.exchange(request, url)).await;
-        answer.ok_or_else(|| silent(&io::Error::from(io::ErrorKind::TimedOut)))?
+    async fn send_once_with_timeout(&self, request: &Request, url: Url) -> Result<Answer, Refusal> {
+        let answer = with_stall_timeout(SILENCE_MAX, self.send_once(request, url)).await;
+        answer.ok_or_else(|| unreachable_refusal(&io::Error::from(io::ErrorKind::TimedOut)))?
     }
 
-    async fn exchange(&self, request: &Request, url: Url) -> Result<Answer, Refusal> {
+    async fn send_once(&self, request: &Request, url: Url) -> Result<Answer, Refusal> {
         let method = request.method.to_str().parse().expect("a method has a name");
         let mut sending = self.client.request(method, url);
         if matches!(request.method, Method::Put | Method::Post) {
-            sending = sending.header("content-length", request.body.len()).body(in_pieces(request.body.clone()));
+            sending =
+                sending.header("content-length", request.body.len()).body(body_with_progress(request.body.clone()));
         }
         for (name, value) in &request.headers {
             sending = sending.header(*name, value);
         }
-        let broken = |error: reqwest::Error| silent(&error.without_url());
+        let broken = |error: reqwest::Error| unreachable_refusal(&error.without_url());
         let mut response = sending.send().await.map_err(broken)?;
         // The spare capacity saves a copy when a chunk is cut into shards.
         let mut body = BytesMut::with_capacity(request.expected_bytes + 4096);
         while let Some(piece) = response.chunk().await.map_err(broken)? {
             if body.len() + piece.len() > request.expected_bytes.max(ANSWER_BYTES_MAX) {
-                return Err(unexpected());
+                return Err(unexpected_answer_refusal());
             }
             body.extend_from_slice(&piece);
             Progress::current().note();
         }
         let answer = Answer { status: response.status().as_u16(), headers: response.headers().clone(), body };
         // The completion of an upload can fail after its status was sent.
-        let has_failed = matches!(request.method, Method::Post) && answer.status == 200 && !answer.code().is_empty();
+        let has_failed =
+            matches!(request.method, Method::Post) && answer.status == 200 && !answer.error_code().is_empty();
         Ok(if has_failed { Answer { status: 500, ..answer } } else { answer })
     }
 
-    fn signed(&self, request: &Request) -> Result<Url, Refusal> {
+    fn signed_url(&self, request: &Request) -> Result<Url, Refusal> {
         let path = &self.settings.credentials;
         let unusable = |why| {
-            trouble(msg!("archive-credentials-unreadable", path, error = why), msg!("hint-archive-credentials-file"))
+            wrong_state_refusal(
+                msg!("archive-credentials-unreadable", path, error = why),
+                msg!("hint-archive-credentials-file"),
+            )
         };
-        let file = Zeroizing::new(text_file::read(path).map_err(|error| unusable(Message::of_error(&error)))?);
+        let file = Zeroizing::new(text_file::read(path).map_err(|error| unusable(Message::from_error(&error)))?);
         let value = |name: &str| {
             let mut lines = file.lines().filter_map(|line| line.split_once('='));
             let mut values =
@@ -192,12 +198,13 @@ impl Endpoint {
         let mut url = self.bucket.clone();
         match request.name.as_str() {
             "" => url.set_path(self.bucket.path().trim_end_matches('/')),
-            name => url.set_path(&format!("{}{}", self.bucket.path(), self.key_of(name))),
+            name => url.set_path(&format!("{}{}", self.bucket.path(), self.key_for_name(name))),
         }
         let now = jiff::Timestamp::from_millisecond(self.clock.wall().0).unwrap_or_default();
         let [query, headers] =
             [&request.query, &request.headers].map(|pairs| pairs.iter().map(|(name, value)| (*name, value.as_str())));
-        let (token, region) = (value("aws_session_token"), &self.settings.region);
+        let token = value("aws_session_token");
+        let region = &self.settings.region;
         Ok(rusty_s3::signing::sign(
             &now,
             request.method,
@@ -212,10 +219,10 @@ impl Endpoint {
         ))
     }
 
-    fn in_time(&self, answer: Answer) -> Result<Answer, Refusal> {
-        match answer.time("date").map(|theirs| theirs.as_second().abs_diff(self.clock.wall().0 / 1000)) {
+    fn check_clock_skew(&self, answer: Answer) -> Result<Answer, Refusal> {
+        match answer.parse_time_header("date").map(|theirs| theirs.as_second().abs_diff(self.clock.wall().0 / 1000)) {
             Some(seconds) if seconds > SKEW_SECONDS_MAX => {
-                Err(trouble(msg!("archive-clock-skewed", seconds), msg!("hint-archive-set-clocks")))
+                Err(wrong_state_refusal(msg!("archive-clock-skewed", seconds), msg!("hint-archive-set-clocks")))
             }
             Some(_) | None => Ok(answer),
         }
@@ -227,39 +234,43 @@ impl Answer {
         Some(self.headers.get(name)?.to_str().ok()?.to_owned())
     }
 
-    pub(super) fn time(&self, header: &str) -> Option<jiff::Timestamp> {
+    pub(super) fn parse_time_header(&self, header: &str) -> Option<jiff::Timestamp> {
         jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(self.header(header)?).ok()
     }
 
-    pub(super) fn elements(&self) -> Result<Elements, Refusal> {
-        let text = str::from_utf8(&self.body).map_err(|_| unexpected())?;
-        quick_xml::de::from_str(text.trim_start()).ok().filter(|_| has_root_of_s3(text)).ok_or_else(unexpected)
+    pub(super) fn parse_xml(&self) -> Result<Elements, Refusal> {
+        let text = str::from_utf8(&self.body).map_err(|_| unexpected_answer_refusal())?;
+        quick_xml::de::from_str(text.trim_start())
+            .ok()
+            .filter(|_| has_s3_root_element(text))
+            .ok_or_else(unexpected_answer_refusal)
     }
 
     /// The S3 error code; empty if there is none.
-    pub(super) fn code(&self) -> String {
-        self.elements().unwrap_or_default().code
+    pub(super) fn error_code(&self) -> String {
+        self.parse_xml().unwrap_or_default().code
     }
 
     pub(super) fn is_missing(&self) -> bool {
-        self.status == 404 && ["", "NoSuchKey", "NoSuchVersion"].contains(&self.code().as_str())
+        self.status == 404 && ["", "NoSuchKey", "NoSuchVersion"].contains(&self.error_code().as_str())
     }
 
-    fn is_passing(&self) -> bool {
-        [408, 429, 500, 502, 503, 504].contains(&self.status) || (self.status == 400 && self.code() == "RequestTimeout")
+    fn is_transient_error(&self) -> bool {
+        [408, 429, 500, 502, 503, 504].contains(&self.status)
+            || (self.status == 400 && self.error_code() == "RequestTimeout")
     }
 
     /// The answer, unless it is an error.
-    pub(super) fn done(self) -> Result<Self, Refusal> {
+    pub(super) fn require_success(self) -> Result<Self, Refusal> {
         if (200..300).contains(&self.status) {
             return Ok(self);
         }
-        let Elements { code, message, .. } = self.elements().unwrap_or_default();
+        let Elements { code, message, .. } = self.parse_xml().unwrap_or_default();
         let said = Message::quoted(format!("{} {code} {message}", self.status).trim_end()).shortened(200);
         let (cause, remedy) = match (self.status, code.as_str()) {
             _ if self.status == 507 || code.contains("Quota") => (msg!("archive-full"), msg!("hint-archive-make-room")),
             (_, "NoSuchBucket") => (msg!("archive-bucket-missing"), msg!("hint-archive-create-locked-bucket")),
-            (_, "InvalidObjectState") => return Err(cold()),
+            (_, "InvalidObjectState") => return Err(cold_storage_refusal()),
             (_, "SecondLevelDomainForbidden" | "PathStyleDomainForbidden" | "VirtualHostDomainRequired") => {
                 (msg!("archive-request-refused"), msg!("hint-archive-bucket-in-host"))
             }
@@ -267,12 +278,12 @@ impl Answer {
             (429 | 503, _) => (msg!("archive-throttled"), msg!("hint-archive-lower-rate")),
             _ => (msg!("archive-request-refused"), msg!("hint-archive-check-address")),
         };
-        Err(trouble(cause.because(said), remedy))
+        Err(wrong_state_refusal(cause.with_cause(said), remedy))
     }
 }
 
 /// A proxy's page would otherwise pass for an empty listing. Servers may leave out the declaration and the namespace.
-fn has_root_of_s3(text: &str) -> bool {
+fn has_s3_root_element(text: &str) -> bool {
     let mut reader = quick_xml::Reader::from_str(text);
     loop {
         match reader.read_event() {
@@ -286,12 +297,12 @@ fn has_root_of_s3(text: &str) -> bool {
     }
 }
 
-pub(super) fn unexpected() -> Refusal {
-    trouble(msg!("archive-answer-unexpected"), msg!("hint-archive-check-address"))
+pub(super) fn unexpected_answer_refusal() -> Refusal {
+    wrong_state_refusal(msg!("archive-answer-unexpected"), msg!("hint-archive-check-address"))
 }
 
 /// A body that notes progress whenever the connection takes a piece.
-fn in_pieces(body: Bytes) -> reqwest::Body {
+fn body_with_progress(body: Bytes) -> reqwest::Body {
     if body.len() <= PIECE_BYTES {
         return body.into();
     }
@@ -303,6 +314,9 @@ fn in_pieces(body: Bytes) -> reqwest::Body {
     reqwest::Body::wrap(http_body_util::StreamBody::new(futures::stream::iter(pieces)))
 }
 
-fn silent(error: &(dyn std::error::Error + 'static)) -> Refusal {
-    trouble(msg!("archive-unreachable", error = Message::of_error(error)), msg!("hint-archive-check-address"))
+fn unreachable_refusal(error: &(dyn std::error::Error + 'static)) -> Refusal {
+    wrong_state_refusal(
+        msg!("archive-unreachable", error = Message::from_error(error)),
+        msg!("hint-archive-check-address"),
+    )
 }

@@ -12,6 +12,7 @@ use strongroom_proto::activity::{
 };
 use strongroom_terminal::session::Globals;
 use strongroom_terminal::shown;
+use strongroom_types::states::Timeliness;
 
 use crate::cells;
 
@@ -28,56 +29,60 @@ struct Overdue {
     due: Option<Deadline>,
 }
 
-pub(super) fn list(globals: &Globals, reports: &[ActivityReport]) -> Result<(), Failure> {
-    let rows: Vec<_> = reports.iter().map(|report| (report, activity(report))).collect();
+pub(super) fn print_list(globals: &Globals, reports: &[ActivityReport]) -> Result<(), Failure> {
+    let rows: Vec<_> = reports.iter().map(|report| (report, activity_or_default(report))).collect();
     let columns = columns![it: (&ActivityReport, Activity);
-        activity: it.1.activity_id, unit: it.1.unit_id, kind: kind(&it.1), started: cell::time(it.1.started_unix_ms),
-        officers: cell::list(&it.1.officers, officer), place: it.1.place, items: it.0.item_count,
-        preserved: preserved(it.0), ingest: cell::code("ingest", &it.0.ingest),
+        activity: it.1.activity_id, unit: it.1.unit_id, kind: activity_kind_cell(&it.1), started: cell::time(it.1.started_unix_ms),
+        officers: cell::list(&it.1.officers, officer_cell), place: it.1.place, items: it.0.item_count,
+        preserved: preservation_cell(it.0), ingest: cell::code("ingest", &it.0.ingest),
         findings: cell::codes("findings", &it.0.findings),
         remark: cell::code("preserved", &it.0.preservation_detail),
     ];
-    shown::rows(globals, &rows, &columns, |(report, _)| json::of(*report))
+    shown::print_rows_with_custom_json(globals, &rows, &columns, |(report, _)| json::message_to_json(*report))
 }
 
 /// One activity, whole.
-pub(super) fn show(globals: &Globals, report: &ActivityReport) -> Result<(), Failure> {
-    let activity = activity(report);
-    globals.output().show(&report_json(report), |page| {
-        page.fields(fields![activity;
-            activity: activity.activity_id, unit: activity.unit_id, kind: kind(&activity),
-            officers: cell::list(&activity.officers, officer), place, matter, party,
+pub(super) fn show_activity(globals: &Globals, report: &ActivityReport) -> Result<(), Failure> {
+    let activity = activity_or_default(report);
+    globals.output().print_json_or_text(&report_json(report), |page| {
+        page.write_fields(fields![activity;
+            activity: activity.activity_id, unit: activity.unit_id, kind: activity_kind_cell(&activity),
+            officers: cell::list(&activity.officers, officer_cell), place, matter, party,
             activity_document: activity.document.as_ref().map(|document| &document.name),
-            started: cell::time(activity.started_unix_ms), preserved: preserved(report),
+            started: cell::time(activity.started_unix_ms), preserved: preservation_cell(report),
             remark: cell::code("preserved", &report.preservation_detail),
-            ingest: cell::code("ingest", &report.ingest), due: due(report.ingest_due),
-            labels_due: due(report.label_due), missing_angles: report.missing_angles,
+            ingest: cell::code("ingest", &report.ingest), due: deadline_cell(report.ingest_due),
+            labels_due: deadline_cell(report.label_due), missing_angles: report.missing_angles,
             findings: cell::codes("findings", &report.findings),
         ]);
-        history(page, &activity);
+        print_history(page, &activity);
         let items = columns![it: ActivityItem;
-            item: it.item_id, device: it.device_id, corrected_start: cell::time(it.corrected_start_unix_ms),
-            corrected_end: cell::end(it.corrected_end_unix_ms), ingest: cell::code("ingest", &it.ingest),
+            item: it.item_id, device: cell::device(&it.device_id), corrected_start: cell::time(it.corrected_start_unix_ms),
+            corrected_end: cell::period_end(it.corrected_end_unix_ms), ingest: cell::code("ingest", &it.ingest),
             labels: cell::code("labels", &it.label), findings: cell::codes("findings", &it.findings),
             detached: it.detached_because,
         ];
-        page.sublist(&report.items, &items);
-        page.sublist(&named_gaps(report).collect::<Vec<_>>(), &gap_columns());
-        cells::prompts(page, &report.prompts);
+        page.write_table_if_any(&report.items, &items);
+        page.write_table_if_any(&gaps_with_phase_names(report).collect::<Vec<_>>(), &gap_columns());
+        cells::print_trigger_prompts(page, &report.prompts);
     })
 }
 
 /// Gaps of activities, closed ones where asked for.
-pub(super) fn gaps(globals: &Globals, reports: &[ActivityReport], closed: bool) -> Result<(), Failure> {
+pub(super) fn print_gaps(globals: &Globals, reports: &[ActivityReport], closed: bool) -> Result<(), Failure> {
     let gaps: Vec<_> =
-        reports.iter().flat_map(named_gaps).filter(|(gap, _)| closed || gap.closed_by.is_none()).collect();
-    shown::rows(globals, &gaps, &gap_columns(), gap_json)
+        reports.iter().flat_map(gaps_with_phase_names).filter(|(gap, _)| closed || gap.closed_by.is_none()).collect();
+    shown::print_rows_with_custom_json(globals, &gaps, &gap_columns(), gap_json)
 }
 
-pub(super) fn overdue(globals: &Globals, reports: &[ActivityReport], alone: &[LateActivity]) -> Result<(), Failure> {
+pub(super) fn print_overdue_duties(
+    globals: &Globals,
+    reports: &[ActivityReport],
+    alone: &[LateActivity],
+) -> Result<(), Failure> {
     let mut overdue = Vec::new();
     for report in reports {
-        let Activity { activity_id, unit_id, officers, opened_by, .. } = activity(report);
+        let Activity { activity_id, unit_id, officers, opened_by, .. } = activity_or_default(report);
         let person = officers.first().map_or(&opened_by, |officer| &officer.name);
         let row = |what, item, due| Overdue {
             unit: unit_id.clone(),
@@ -87,8 +92,8 @@ pub(super) fn overdue(globals: &Globals, reports: &[ActivityReport], alone: &[La
             item,
             due,
         };
-        overdue.extend((report.ingest == "overdue").then(|| row("ingest", None, report.ingest_due)));
-        let unlabelled = report.items.iter().filter(|item| item.counts && item.label == "overdue");
+        overdue.extend((report.ingest() == Some(Timeliness::Overdue)).then(|| row("ingest", None, report.ingest_due)));
+        let unlabelled = report.items.iter().filter(|item| item.counts && item.label() == Some(Timeliness::Overdue));
         overdue.extend(unlabelled.map(|item| Overdue {
             person: item.counts_for.clone(),
             ..row("label", Some(hex::encode(&item.item_id)), report.label_due)
@@ -108,27 +113,33 @@ pub(super) fn overdue(globals: &Globals, reports: &[ActivityReport], alone: &[La
         }),
     }));
     let columns = columns![it: Overdue;
-        unit, person, activity, what: cell::code("what", it.what), item, due: due(it.due),
+        unit, person, activity, what: cell::code("what", it.what), item, due: deadline_cell(it.due),
     ];
-    shown::rows(globals, &overdue, &columns, |Overdue { unit, person, activity, what, item, due }| {
-        let (person, activity, due) = (shown::some(person), shown::some(activity), due.as_ref().map(json::of));
-        json!({ "unit": unit, "person": person, "activity": activity, "what": what, "item": item, "due": due })
-    })
+    shown::print_rows_with_custom_json(
+        globals,
+        &overdue,
+        &columns,
+        |Overdue { unit, person, activity, what, item, due }| {
+            let (person, activity, due) =
+                (shown::none_if_empty(person), shown::none_if_empty(activity), due.as_ref().map(json::message_to_json));
+            json!({ "unit": unit, "person": person, "activity": activity, "what": what, "item": item, "due": due })
+        },
+    )
 }
 
-pub(super) fn late(globals: &Globals, late: &[LateActivity]) -> Result<(), Failure> {
+pub(super) fn print_late_activities(globals: &Globals, late: &[LateActivity]) -> Result<(), Failure> {
     let output = globals.output();
     let columns = columns![it: LateActivity;
         unit: it.unit_id, month, activity: it.activity_id, officers, late_state: cell::code("late_state", &it.state),
-        due: cell::end(it.due_unix_ms), came: cell::time(it.came_unix_ms),
-        delay: cell::code("delay", output.lang.pick(&it.delay, &it.delay_words)),
+        due: cell::period_end(it.due_unix_ms), came: cell::time(it.came_unix_ms),
+        delay: cell::code("delay", output.lang.pick_english_or_chinese(&it.delay, &it.delay_words)),
         delay_by, delay_state: cell::code("delay_state", &it.delay_state), confirmed_by: it.delay_answered_by,
         rejection: it.delay_refusal, counts_for, report_month, items: it.item_ids,
     ];
-    output.rows(late, &columns)
+    output.print_rows(late, &columns)
 }
 
-pub(super) fn visits() -> Columns<'static, ProposedVisit> {
+pub(super) fn visit_columns() -> Columns<'static, ProposedVisit> {
     columns![it: ProposedVisit;
         recorded_start: cell::time(it.start_unix_ms), recorded_end: cell::time(it.end_unix_ms), devices: it.device_ids,
         important: it.marked, activity: it.activity_id, items: it.item_ids,
@@ -136,51 +147,54 @@ pub(super) fn visits() -> Columns<'static, ProposedVisit> {
 }
 
 /// The moments, phases and corrections of an activity.
-fn history(page: &mut Page, activity: &Activity) {
+fn print_history(page: &mut Page, activity: &Activity) {
     let lang = page.lang();
     let moments = columns![it: Moment;
         moment: cell::code("moment", &it.name), when: cell::time(it.at_unix_ms), actor: it.by, reason,
-        record: cell::record(it.record_seq),
-        delay: cell::code("delay", lang.pick(&it.delay, &it.delay_words)),
+        record: cell::record_from_wire(it.record_seq),
+        delay: cell::code("delay", lang.pick_english_or_chinese(&it.delay, &it.delay_words)),
         delay_state: cell::code("delay_state", &it.delay_state), confirmed_by: it.delay_answered_by,
         rejection: it.delay_refusal,
     ];
-    page.sublist(&activity.moments, &moments);
+    page.write_table_if_any(&activity.moments, &moments);
     let phases = columns![it: Phase;
         phase: it.name, place, from: cell::time(it.started_unix_ms), to: cell::time(it.ended_unix_ms),
     ];
-    page.sublist(&activity.phases, &phases);
-    let value = |text: &str| cells::instant(text).unwrap_or_else(|| cell::word(&[Of::Activity], text));
+    page.write_table_if_any(&activity.phases, &phases);
+    let value = |text: &str| cells::parse_time_cell(text).unwrap_or_else(|| cell::agency_word(&[Of::Activity], text));
     let corrections = columns![it: Correction;
         field: cell::code("field", &it.field), before: value(&it.before), after: value(&it.after), reason, actor: it.by,
     ];
-    page.sublist(&activity.corrections, &corrections);
+    page.write_table_if_any(&activity.corrections, &corrections);
 }
 
-fn activity(report: &ActivityReport) -> Activity {
+fn activity_or_default(report: &ActivityReport) -> Activity {
     report.activity.clone().unwrap_or_default()
 }
 
-fn kind(activity: &Activity) -> Cell {
-    cell::word(&[Of::Activity], &activity.kind).of_agency("", &activity.unit_id)
+fn activity_kind_cell(activity: &Activity) -> Cell {
+    cell::agency_word(&[Of::Activity], &activity.kind).in_agency_words("", &activity.unit_id)
 }
 
-fn officer(officer: &Officer) -> Cell {
+fn officer_cell(officer: &Officer) -> Cell {
     Cell::Parts(vec![officer.name.to_cell(), Cell::Aside(Box::new(officer.certificate.to_cell()))])
 }
 
 /// The stored bytes are checked only when one activity is shown, so a list can only speak of gaps.
-fn preserved(report: &ActivityReport) -> Cell {
+fn preservation_cell(report: &ActivityReport) -> Cell {
     cell::code("preserved", if report.preservation == "fixity_unknown" { "no open gap" } else { &report.preservation })
 }
 
-fn due(deadline: Option<Deadline>) -> Cell {
-    cell::end(deadline.map(|deadline| deadline.current_unix_ms))
+fn deadline_cell(deadline: Option<Deadline>) -> Cell {
+    cell::period_end(deadline.map(|deadline| deadline.current_unix_ms))
 }
 
-fn named_gaps(report: &ActivityReport) -> impl Iterator<Item = NamedGap<'_>> {
+fn gaps_with_phase_names(report: &ActivityReport) -> impl Iterator<Item = NamedGap<'_>> {
     let phase = |number: u32| report.activity.as_ref()?.phases.get(usize::try_from(number).ok()?.checked_sub(1)?);
-    report.gaps.iter().map(move |gap| (gap, gap.phase.and_then(phase).and_then(|phase| shown::some(&phase.name))))
+    report
+        .gaps
+        .iter()
+        .map(move |gap| (gap, gap.phase.and_then(phase).and_then(|phase| shown::none_if_empty(&phase.name))))
 }
 
 fn gap_columns<'a>() -> Columns<'static, NamedGap<'a>> {
@@ -192,9 +206,13 @@ fn gap_columns<'a>() -> Columns<'static, NamedGap<'a>> {
 }
 
 fn gap_json((gap, phase): &NamedGap<'_>) -> Value {
-    cells::json_with(*gap, "phase_name", *phase)
+    cells::json_with_extra_key(*gap, "phase_name", *phase)
 }
 
 fn report_json(report: &ActivityReport) -> Value {
-    cells::json_with(report, "gaps", named_gaps(report).map(|gap| gap_json(&gap)).collect::<Value>())
+    cells::json_with_extra_key(
+        report,
+        "gaps",
+        gaps_with_phase_names(report).map(|gap| gap_json(&gap)).collect::<Value>(),
+    )
 }

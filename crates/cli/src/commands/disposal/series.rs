@@ -12,35 +12,40 @@ use strongroom_terminal::session::Globals;
 use strongroom_types::{BatchId, DecisionText, msg};
 
 /// Writes a line for each item: its batch, its id and its basis.
-pub(super) async fn write_items(globals: &Globals, client: &Client, id: BatchId, to: &Path) -> Result<(), Failure> {
+pub(super) async fn write_item_list(globals: &Globals, client: &Client, id: BatchId, to: &Path) -> Result<(), Failure> {
     if to.exists() {
         return Err(Failure::failed(msg!("path-already-exists", path = to.display()))
-            .hint(msg!("hint-choose-another-output-file")));
+            .or_hint(msg!("hint-choose-another-output-file")));
     }
     let shown = client.ask(ShowDisposalRequest { disposal_id: id.to_string() }).await?;
     let whole = shown.disposal.unwrap_or_default();
     let batches = if shown.batches.is_empty() { std::slice::from_ref(&whole) } else { &shown.batches };
-    let (bar, mut text, mut digest) = (globals.output().counter("batches", batches.len() as u64), String::new(), None);
+    let (bar, mut text, mut digest) =
+        (globals.output().new_count_progress_bar("batches", batches.len() as u64), String::new(), None);
     for batch in bar.wrap_iter(batches.iter()) {
         let listed = client.ask(ShowDisposalRequest { disposal_id: batch.disposal_id.clone() }).await?.items;
-        let items =
-            listed.iter().map(|one| convert::fixed("item_id", &one.item_id).map(|item| (item, one.basis.as_str())));
+        let items = listed
+            .iter()
+            .map(|one| convert::parse_fixed_bytes("item_id", &one.item_id).map(|item| (item, one.basis.as_str())));
         let items = items.collect::<Result<Vec<_>, _>>()?;
-        let lines = DecisionText::series_lines(convert::parsed("disposal_id", &batch.disposal_id)?, items);
-        digest = Some(DecisionText::series_digest(digest, &lines));
+        let lines =
+            DecisionText::render_series_batch_lines(convert::parse_text("disposal_id", &batch.disposal_id)?, items);
+        digest = Some(DecisionText::extend_series_digest(digest, &lines));
         text += &lines;
     }
     bar.finish_and_clear();
     let digest = digest.filter(|_| whole.batch_count > 0);
     if digest.is_some_and(|digest| digest.as_bytes()[..] != whole.list_sha256) {
         return Err(
-            Failure::failed(msg!("series-list-differs", series = id)).hint(msg!("hint-operator-must-investigate"))
+            Failure::failed(msg!("series-list-differs", series = id)).or_hint(msg!("hint-operator-must-investigate"))
         );
     }
-    file::replace(to, text.as_bytes()).map_err(Failure::file("write", to))?;
+    file::replace_atomically(to, text.as_bytes()).map_err(Failure::file_error_mapper("write", to))?;
     let items = text.lines().count();
-    let json = keys![batch: id, items, sha256: digest, file: to].json();
-    globals.output().show(&json, |page| page.fields(fields![batch: id, items, list_digest: digest, file: to]))
+    let json = keys![batch: id, items, sha256: digest, file: to].to_json();
+    globals
+        .output()
+        .print_json_or_text(&json, |page| page.write_fields(fields![batch: id, items, list_digest: digest, file: to]))
 }
 
 /// Writes the certificate of each batch that was not withdrawn. Running it again goes on.
@@ -51,20 +56,20 @@ pub(super) async fn write_certificates(
     folder: &Path,
 ) -> Result<(), Failure> {
     let batches: Vec<_> = batches.iter().filter(|batch| batch.state() != DisposalState::Withdrawn).collect();
-    let (bar, mut paths) = (globals.output().counter("batches", batches.len() as u64), Vec::new());
+    let (bar, mut paths) = (globals.output().new_count_progress_bar("batches", batches.len() as u64), Vec::new());
     for batch in bar.wrap_iter(batches.into_iter()) {
-        let name: BatchId = convert::parsed("disposal_id", &batch.disposal_id)?;
+        let name: BatchId = convert::parse_text("disposal_id", &batch.disposal_id)?;
         let path = folder.join(format!("{name}.certificate"));
         if !path.exists() {
-            let certificate = client.disposal_certificate(&name.to_string()).await?;
-            file::create_folder(folder)
-                .and_then(|()| file::replace(&path, &certificate))
-                .map_err(Failure::file("write", &path))?;
+            let certificate = client.fetch_disposal_certificate(&name.to_string()).await?;
+            file::create_folder_durably(folder)
+                .and_then(|()| file::replace_atomically(&path, &certificate))
+                .map_err(Failure::file_error_mapper("write", &path))?;
         }
         paths.push(path.display().to_string());
     }
     bar.finish_and_clear();
-    globals.output().show(&json!({ "batch": id.to_string(), "certificates": paths }), |page| {
-        page.print(msg!("series-certificates-written", count = paths.len(), path = folder.display()));
+    globals.output().print_json_or_text(&json!({ "batch": id.to_string(), "certificates": paths }), |page| {
+        page.write_message(msg!("series-certificates-written", count = paths.len(), path = folder.display()));
     })
 }

@@ -28,7 +28,7 @@ enum Verdict {
 }
 
 /// With `success_code`, an answer with another code or without one is an error.
-pub(super) async fn check(
+pub(super) async fn require_accepted(
     output: Output,
     mut answer: reqwest::Response,
     success_code: Option<i64>,
@@ -48,8 +48,8 @@ pub(super) async fn check(
     // Its words may be in GBK.
     let body = strongroom_i18n::text_file::decode(&body).unwrap_or_else(|_| String::from_utf8_lossy(&body).into());
     let begin: String = body.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(SHOWN_CHARS_MAX).collect();
-    let shown = strongroom_i18n::visible(&begin);
-    match verdict(&body, success_code) {
+    let shown = strongroom_i18n::escape_for_terminal(&begin);
+    match classify_response_body(&body, success_code) {
         Verdict::Accepted => {}
         Verdict::Unclear => WARNING.call_once(|| output.warn(msg!("webhook-code-unclear", body = shown))),
         Verdict::Failed => return Err(msg!("webhook-failure-in-body", body = shown)),
@@ -61,7 +61,7 @@ pub(super) async fn check(
     Ok(())
 }
 
-fn verdict(body: &str, success_code: Option<i64>) -> Verdict {
+fn classify_response_body(body: &str, success_code: Option<i64>) -> Verdict {
     let Ok(Value::Object(fields)) = serde_json::from_str(body) else {
         return match success_code {
             Some(own) if body.trim() != own.to_string() => Verdict::Codeless,
@@ -113,24 +113,24 @@ mod tests {
             ("{}", [Verdict::Codeless, Verdict::Accepted]),
             (r#"{"code":"00000","errorCode":null,"status":200}"#, [Verdict::Accepted, Verdict::Accepted]),
         ] {
-            assert_eq!([Some(0), None].map(|own| verdict(body, own)), expected, "{body}");
+            assert_eq!([Some(0), None].map(|own| classify_response_body(body, own)), expected, "{body}");
         }
     }
 
     #[test]
     fn only_a_body_that_says_so_is_an_error() {
         for error in [r#"{"errcode":310000}"#, r#"{"code":"500"}"#, r#"{"StatusCode":-1}"#, r#"{"status":500}"#] {
-            assert_eq!(verdict(error, None), Verdict::Refused, "{error}");
+            assert_eq!(classify_response_body(error, None), Verdict::Refused, "{error}");
         }
         for fine in
             ["", "ok", "[1]", r#"{"errcode":0}"#, r#"{"code":200,"data":{"code":7}}"#, r#"{"success":true,"code":1}"#]
         {
-            assert_eq!(verdict(fine, None), Verdict::Accepted, "{fine}");
+            assert_eq!(classify_response_body(fine, None), Verdict::Accepted, "{fine}");
         }
-        assert_eq!(verdict(r#"{"ok":false,"code":0}"#, None), Verdict::Failed);
-        let told = [None, Some(1), Some(0)].map(|own| verdict(r#"{"code":1}"#, own));
+        assert_eq!(classify_response_body(r#"{"ok":false,"code":0}"#, None), Verdict::Failed);
+        let told = [None, Some(1), Some(0)].map(|own| classify_response_body(r#"{"code":1}"#, own));
         assert_eq!(told, [Verdict::Unclear, Verdict::Accepted, Verdict::Refused]);
         // Where 1 is success, 0 is failure.
-        assert_eq!(verdict(r#"{"code":0}"#, Some(1)), Verdict::Refused);
+        assert_eq!(classify_response_body(r#"{"code":0}"#, Some(1)), Verdict::Refused);
     }
 }

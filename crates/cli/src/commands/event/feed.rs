@@ -37,11 +37,11 @@ pub(super) struct Feed<'a> {
 
 impl Place {
     /// With `audit`, every record is an event.
-    pub(super) fn open(&self, audit: bool) -> Result<Feed<'_>, Failure> {
-        let path = file::beside(&self.cursor, ".lock");
-        let lock = File::create(&path).map_err(Failure::file("write", &path))?;
+    pub(super) fn lock_cursor_and_open_feed(&self, audit: bool) -> Result<Feed<'_>, Failure> {
+        let path = file::with_suffix(&self.cursor, ".lock");
+        let lock = File::create(&path).map_err(Failure::file_error_mapper("write", &path))?;
         lock.try_lock().map_err(|_| Failure::failed(msg!("feed-forwarded-already", path = self.cursor.display())))?;
-        let stored = file::read_durable(&self.cursor).map_err(Failure::file("read", &self.cursor))?;
+        let stored = file::read_and_sync(&self.cursor).map_err(Failure::file_error_mapper("read", &self.cursor))?;
         let after = stored.map(|bytes| String::from_utf8_lossy(&bytes).trim().to_owned()).unwrap_or_default();
         Ok(Feed { place: self, audit, after, is_caught_up: false, _lock: lock })
     }
@@ -49,7 +49,7 @@ impl Place {
 
 impl Feed<'_> {
     /// The events after the stored cursor. It waits out an outage of the cluster, unless it runs once.
-    pub(super) async fn next(
+    pub(super) async fn await_next_events(
         &mut self,
         output: Output,
         client: &Client,
@@ -71,7 +71,7 @@ impl Feed<'_> {
     }
 
     /// Tries until the receiver accepts what begins with `first`, with pauses that double. No later event passes it.
-    pub(super) async fn insist(
+    pub(super) async fn send_until_accepted(
         &self,
         output: Output,
         first: &Event,
@@ -91,10 +91,11 @@ impl Feed<'_> {
     }
 
     /// Durably notes that the receiver has everything up to `cursor`.
-    pub(super) fn store(&mut self, cursor: &str) -> Result<(), Failure> {
+    pub(super) fn store_cursor(&mut self, cursor: &str) -> Result<(), Failure> {
         if self.after != cursor {
             let path = &self.place.cursor;
-            file::replace(path, format!("{cursor}\n").as_bytes()).map_err(Failure::file("write", path))?;
+            file::replace_atomically(path, format!("{cursor}\n").as_bytes())
+                .map_err(Failure::file_error_mapper("write", path))?;
             cursor.clone_into(&mut self.after);
         }
         Ok(())

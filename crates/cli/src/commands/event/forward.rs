@@ -41,50 +41,52 @@ impl Forward {
         if !["http", "https"].contains(&self.to.scheme()) {
             return Err(Failure::usage(msg!("http-url-invalid", url = self.to.scheme())));
         }
-        if self.trusted.is_given() && self.to.scheme() == "http" {
+        if self.trusted.has_ca_or_fingerprint() && self.to.scheme() == "http" {
             return Err(Failure::usage(msg!("webhook-trust-without-tls")));
         }
-        let (key, trust) = (self.key()?, self.trusted.read()?);
-        let mut feed = self.place.open(false)?;
-        let unbuilt = |error: &dyn std::fmt::Display| Failure::failed(Message::prose(error));
-        let http = web::client_for(&self.to).await.map_err(|error| unbuilt(&error))?;
-        let http = http.use_preconfigured_tls(trust.client(None).map_err(ClientError::from)?);
+        let (key, trust) = (self.read_hmac_key()?, self.trusted.load_trust()?);
+        let mut feed = self.place.lock_cursor_and_open_feed(false)?;
+        let unbuilt = |error: &dyn std::fmt::Display| Failure::failed(Message::english_prose(error));
+        let http = web::client_builder_for_url(&self.to).await.map_err(|error| unbuilt(&error))?;
+        let http = http.use_preconfigured_tls(trust.client_config(None).map_err(ClientError::from)?);
         let http = http.timeout(TIMEOUT).build().map_err(|error| unbuilt(&error))?;
-        while let Some(page) = feed.next(output, client).await? {
+        while let Some(page) = feed.await_next_events(output, client).await? {
             for event in &page.events {
                 let post = async || {
-                    self.post(output, &http, &key, event).await.map_err(|why| trust.take_refusal().unwrap_or(why))
+                    self.post_signed_event(output, &http, &key, event)
+                        .await
+                        .map_err(|why| trust.take_certificate_refusal().unwrap_or(why))
                 };
-                feed.insist(output, event, post).await?;
-                feed.store(&event.cursor)?;
+                feed.send_until_accepted(output, event, post).await?;
+                feed.store_cursor(&event.cursor)?;
             }
-            feed.store(&page.cursor)?;
+            feed.store_cursor(&page.cursor)?;
         }
         Ok(())
     }
 
-    async fn post(
+    async fn post_signed_event(
         &self,
         output: Output,
         http: &reqwest::Client,
         key: &hmac::Key,
         event: &Event,
     ) -> Result<(), Message> {
-        let (body, seconds) = (json::of(event).to_string(), strongroom_terminal::clock::now().0 / 1000);
+        let (body, seconds) = (json::message_to_json(event).to_string(), strongroom_terminal::clock::now().0 / 1000);
         let request = http
             .post(self.to.clone())
             .header("content-type", "application/json")
             .header("webhook-id", &event.cursor)
             .header("webhook-timestamp", seconds)
-            .header("webhook-signature", signature(key, &event.cursor, seconds, &body));
+            .header("webhook-signature", webhook_signature(key, &event.cursor, seconds, &body));
         match request.body(body).send().await {
-            Ok(answer) => answer::check(output, answer, self.success_code).await,
-            Err(error) => Err(Message::of_error(&error.without_url())),
+            Ok(answer) => answer::require_accepted(output, answer, self.success_code).await,
+            Err(error) => Err(Message::from_error(&error.without_url())),
         }
     }
 
-    fn key(&self) -> Result<hmac::Key, Failure> {
-        let text = text_file::read(&self.secret).map_err(Failure::file("read", &self.secret))?;
+    fn read_hmac_key(&self) -> Result<hmac::Key, Failure> {
+        let text = text_file::read(&self.secret).map_err(Failure::file_error_mapper("read", &self.secret))?;
         let secret = STANDARD
             .decode(text.trim().trim_start_matches("whsec_"))
             .ok()
@@ -95,6 +97,6 @@ impl Forward {
     }
 }
 
-fn signature(key: &hmac::Key, id: &str, seconds: i64, body: &str) -> String {
+fn webhook_signature(key: &hmac::Key, id: &str, seconds: i64, body: &str) -> String {
     format!("v1,{}", STANDARD.encode(hmac::sign(key, format!("{id}.{seconds}.{body}").as_bytes())))
 }

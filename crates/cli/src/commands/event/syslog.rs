@@ -12,7 +12,7 @@ use std::time::Duration;
 use clap::Args;
 use serde_json::{Map, Value, json};
 use strongroom_client::{Client, ClientError, Failure};
-use strongroom_net::channel::split;
+use strongroom_net::channel::split_host_and_port;
 use strongroom_net::{outside::Fingerprint, tls::CertificateFiles};
 use strongroom_proto::{catalog::Record, event::Event, typed};
 use strongroom_terminal::output::Output;
@@ -60,45 +60,47 @@ struct Receiver<'a> {
 
 impl Syslog {
     pub(super) async fn run(self, output: Output, client: &Client) -> Result<(), Failure> {
-        let name = split(&self.to).ok().and_then(|(host, _)| ServerName::try_from(host.to_string()).ok());
+        let name = split_host_and_port(&self.to).ok().and_then(|(host, _)| ServerName::try_from(host.to_string()).ok());
         let name =
             name.ok_or_else(|| Failure::usage(msg!("syslog-address-invalid", text = Message::quoted(&self.to))))?;
         // The whole ledger goes this way, so the system's authorities are not enough.
-        if !self.trusted.is_given() {
+        if !self.trusted.has_ca_or_fingerprint() {
             return Err(Failure::usage(msg!("syslog-trust-missing")));
         }
-        let (trust, own) = (self.trusted.read()?, self.certificate.as_ref().zip(self.key.as_ref()));
+        let (trust, own) = (self.trusted.load_trust()?, self.certificate.as_ref().zip(self.key.as_ref()));
         let own = own.map(|(certificate, key)| CertificateFiles::open(certificate, key));
         let own = own.transpose().map_err(ClientError::from)?;
         if let Some(own) = &own {
-            let fingerprints = Joint::Comma.of(Fingerprint::all_of(own).iter().map(ToString::to_string));
+            let fingerprints =
+                Joint::Comma.join(Fingerprint::all_from_own_certificate(own).iter().map(ToString::to_string));
             output.warn(msg!("syslog-own-fingerprints", fingerprints));
         }
-        let tls = Arc::new(trust.client(own).map_err(ClientError::from)?).into();
+        let tls = Arc::new(trust.client_config(own).map_err(ClientError::from)?).into();
         let receiver = Receiver { address: &self.to, name, tls };
-        let mut feed = self.place.open(true)?;
-        while let Some(page) = feed.next(output, client).await? {
+        let mut feed = self.place.lock_cursor_and_open_feed(true)?;
+        while let Some(page) = feed.await_next_events(output, client).await? {
             if let Some(first) = page.events.first() {
-                let messages = page.events.iter().map(|event| message(client.cluster(), event));
+                let messages = page.events.iter().map(|event| render_syslog_message(client.cluster(), event));
                 let frames: String = messages.map(|message| [message.len().to_string(), message].join(" ")).collect();
                 let send = async || {
-                    let sent = timeout(TIMEOUT, receiver.deliver(frames.as_bytes())).await;
+                    let sent = timeout(TIMEOUT, receiver.send_frames(frames.as_bytes())).await;
                     let sent = sent.unwrap_or_else(|late| Err(late.into()));
                     sent.map_err(|error| {
-                        let other = || msg!("syslog-not-delivered", address = &self.to, error = Message::prose(error));
-                        trust.take_refusal().unwrap_or_else(other)
+                        let other =
+                            || msg!("syslog-not-delivered", address = &self.to, error = Message::english_prose(error));
+                        trust.take_certificate_refusal().unwrap_or_else(other)
                     })
                 };
-                feed.insist(output, first, send).await?;
+                feed.send_until_accepted(output, first, send).await?;
             }
-            feed.store(&page.cursor)?;
+            feed.store_cursor(&page.cursor)?;
         }
         Ok(())
     }
 }
 
 impl Receiver<'_> {
-    async fn deliver(&self, frames: &[u8]) -> io::Result<()> {
+    async fn send_frames(&self, frames: &[u8]) -> io::Result<()> {
         let mut stream = self.connect().await?;
         stream.write_all(frames).await?;
         stream.shutdown().await?;
@@ -124,54 +126,56 @@ impl Receiver<'_> {
 }
 
 /// The head holds nothing that a user typed. The text is one line of JSON, which names the facts that it leaves out.
-fn message(cluster: ClusterId, event: &Event) -> String {
+fn render_syslog_message(cluster: ClusterId, event: &Event) -> String {
     let mut record = event.audited.clone().unwrap_or_default();
-    if let Some(refusal) = refusal(&record) {
-        record.facts.insert("message".to_owned(), refusal.english());
+    if let Some(refusal) = redacted_refusal_message(&record) {
+        record.facts.insert("message".to_owned(), refusal.render_english());
     }
+    let priority = if record.was_carried_out() { PRIORITY_DONE } else { PRIORITY_REFUSED };
     let mut all: Vec<_> = record.facts.into_iter().collect();
     all.sort_by_key(|(_, text)| text.len());
     let (mut facts, mut left_out, mut bytes) = (Map::new(), Vec::new(), 0);
     for (name, text) in all {
-        let size = name.len() + one_line(&json!(text)).len() + 4;
-        if !is_sent(&name) || bytes + size > FACTS_BYTES_MAX {
+        let size = name.len() + escaped_json_line(&json!(text)).len() + 4;
+        if !is_forwarded_fact(&name) || bytes + size > FACTS_BYTES_MAX {
             left_out.push(name);
         } else {
             bytes += size;
             facts.insert(name, text.into());
         }
     }
-    let priority = if record.result == "done" { PRIORITY_DONE } else { PRIORITY_REFUSED };
     let kind: String = record.act.chars().filter(char::is_ascii_graphic).take(32).collect();
-    let text = one_line(&json!({
+    let text = escaped_json_line(&json!({
         "id": event.cursor, "record": record.seq, "actor": record.actor, "act": record.act, "result": record.result,
         "rule": record.rule, "facts": facts, "left_out": left_out,
     }));
     format!("<{priority}>1 {} {cluster} strongroom - {kind} - \u{feff}{text}", UnixMillis(event.at_unix_ms))
 }
 
-fn is_sent(fact: &str) -> bool {
+fn is_forwarded_fact(fact: &str) -> bool {
     SENT.split(' ').any(|sent| sent == fact)
 }
 
 /// The sentence of a refusal, with a mark for each name or text that the line does not carry anyway. A sentence whose
 /// parts are unknown, as from a later release, is withheld whole.
-fn refusal(record: &Record) -> Option<Message> {
-    let sent = record.facts.iter().filter(|(name, _)| *name != "message" && is_sent(name));
+fn redacted_refusal_message(record: &Record) -> Option<Message> {
+    let sent = record.facts.iter().filter(|(name, _)| *name != "message" && is_forwarded_fact(name));
     let sent: Vec<_> = sent.map(|(_, text)| text.as_str()).chain([record.actor.as_str(), ""]).collect();
-    Some(typed::read(record.facts.get("message")?, record.facts_typed.get("message")).map(&|part| match &part {
-        Message::Text(text) | Message::Quoted(text) | Message::Prose(text) if !sent.contains(&&**text) => {
-            Message::text("…")
-        }
-        _ => part,
-    }))
+    Some(typed::message_from_wire(record.facts.get("message")?, record.facts_typed.get("message")).map_nested_parts(
+        &|part| match &part {
+            Message::Text(text) | Message::Quoted(text) | Message::Prose(text) if !sent.contains(&&**text) => {
+                Message::text("…")
+            }
+            _ => part,
+        },
+    ))
 }
 
 /// JSON in which no character can end a line, steer a terminal or turn text round.
-fn one_line(value: &Value) -> String {
+fn escaped_json_line(value: &Value) -> String {
     let mut line = String::new();
     for letter in value.to_string().chars() {
-        if strongroom_i18n::is_unseen(letter) || matches!(letter, '\u{2028}' | '\u{2029}') {
+        if strongroom_i18n::is_hidden_character(letter) || matches!(letter, '\u{2028}' | '\u{2029}') {
             letter.encode_utf16(&mut [0; 2]).iter().for_each(|unit| write!(line, "\\u{unit:04x}").expect("in memory"));
         } else {
             line.push(letter);
@@ -186,12 +190,12 @@ mod tests {
 
     #[test]
     fn a_refusal_names_only_what_is_sent_anyway() {
-        let said = strongroom_types::Joint::Space.of([msg!("case-has-no-items", case = "K-7"), Message::text("U1")]);
-        let facts = [("message", said.english()), ("case", "K-7".into()), ("unit", "U1".into())];
+        let said = strongroom_types::Joint::Space.join([msg!("case-has-no-items", case = "K-7"), Message::text("U1")]);
+        let facts = [("message", said.render_english()), ("case", "K-7".into()), ("unit", "U1".into())];
         let mut record = Record { facts: facts.map(|(name, text)| (name.into(), text)).into(), ..Record::default() };
-        assert_eq!(refusal(&record), Some(Message::text("…")));
+        assert_eq!(redacted_refusal_message(&record), Some(Message::text("…")));
         record.facts_typed.insert("message".into(), (&said).into());
-        let sent = message(ClusterId::new([1; 16]), &Event { audited: Some(record), ..Event::default() });
+        let sent = render_syslog_message(ClusterId::new([1; 16]), &Event { audited: Some(record), ..Event::default() });
         assert!(sent.contains("case … has no items to ask for U1") && !sent.contains("K-7"), "{sent}");
     }
 
@@ -201,7 +205,7 @@ mod tests {
         let facts = [("reason", typed), ("items", &"0".repeat(9000)), ("file_name", "张三.mp4"), ("source", "::1")];
         let facts = facts.map(|(name, text)| (name.to_owned(), text.to_owned())).into();
         let record = Record { act: "hold.place".into(), result: "done".into(), facts, ..Record::default() };
-        let sent = message(ClusterId::new([1; 16]), &Event { audited: Some(record), ..Event::default() });
+        let sent = render_syslog_message(ClusterId::new([1; 16]), &Event { audited: Some(record), ..Event::default() });
         let (head, text) = sent.split_once('\u{feff}').expect("UTF-8 is marked");
         assert_eq!(
             head,

@@ -16,11 +16,11 @@ pub(super) struct Trusted {
 }
 
 impl Trusted {
-    pub(super) const fn is_given(&self) -> bool {
+    pub(super) const fn has_ca_or_fingerprint(&self) -> bool {
         self.ca.is_some() || !self.fingerprint.is_empty()
     }
 
-    pub(super) fn read(&self) -> Result<Arc<Trust>, Failure> {
+    pub(super) fn load_trust(&self) -> Result<Arc<Trust>, Failure> {
         let fingerprints: Result<_, _> = self.fingerprint.iter().map(|text| Fingerprint::parse(text)).collect();
         Ok(Trust::new(self.ca.as_deref(), fingerprints.map_err(Failure::usage)?).map_err(ClientError::from)?)
     }

@@ -18,17 +18,17 @@ pub(crate) struct Ingest {
     pub(super) device: DeviceId,
     #[arg(long)]
     pub(super) unit: UnitId,
-    #[arg(long, value_name = "TIME", value_parser = parse::moment)]
+    #[arg(long, value_name = "TIME", value_parser = parse::parse_instant_with_time)]
     pub(super) recorded_start: Option<UnixMillis>,
-    #[arg(long, value_name = "TIME", value_parser = parse::moment)]
+    #[arg(long, value_name = "TIME", value_parser = parse::parse_instant_with_time)]
     pub(super) recorded_end: Option<UnixMillis>,
     #[arg(long)]
     pub(super) activity: Option<ActivityId>,
-    #[arg(long = "label", value_parser = parse::pair, value_name = "NAME=VALUE")]
+    #[arg(long = "label", value_parser = parse::parse_name_and_value, value_name = "NAME=VALUE")]
     pub(super) labels: Vec<(String, String)>,
     #[arg(long)]
     pub(super) media_type: Option<MediaType>,
-    #[arg(long, value_parser = parse::pair, value_name = "SCHEME=ENDING")]
+    #[arg(long, value_parser = parse::parse_name_and_value, value_name = "SCHEME=ENDING")]
     pub(super) device_proof: Option<(String, String)>,
     #[arg(long)]
     pub(super) detect_blanks: bool,
@@ -39,7 +39,7 @@ pub(crate) struct Ingest {
     #[arg(long)]
     pub(super) reread: bool,
     #[arg(long = "timeout", alias = "patience", env = "STRONGROOM_PATIENCE")]
-    #[arg(value_name = "LENGTH", value_parser = parse::patience)]
+    #[arg(value_name = "LENGTH", value_parser = parse::parse_timeout)]
     pub(super) patience: Option<Duration>,
     #[command(flatten)]
     pub(super) state: StationFolder,

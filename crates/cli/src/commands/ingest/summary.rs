@@ -24,7 +24,7 @@ pub(super) struct Outcome {
 const NAMES_SHOWN: usize = 5;
 
 /// The title of the progress bar.
-pub(super) fn title(output: Output, files: &[FoundFile]) -> String {
+pub(super) fn progress_bar_title(output: Output, files: &[FoundFile]) -> String {
     match files {
         [one] => one.path.file_name().unwrap_or_default().to_string_lossy().into_owned(),
         files => format!("{} {}", files.len(), output.lang.render(&msg!("label-files-after-count"))),
@@ -32,24 +32,28 @@ pub(super) fn title(output: Output, files: &[FoundFile]) -> String {
 }
 
 /// Reports the files that are not ingested, and why.
-pub(super) fn skipped(output: Output, skipped: &BTreeMap<SkipReason, Vec<PathBuf>>) {
+pub(super) fn report_skipped(output: Output, skipped: &BTreeMap<SkipReason, Vec<PathBuf>>) {
     for (why, paths) in skipped {
-        let (what, names) = (why.told(), !matches!(why, SkipReason::Ours | SkipReason::Proof));
-        let names = if names { paths.iter().map(|path| file_name::shown(path)).collect() } else { Vec::new() };
-        let names = if names.is_empty() { String::new() } else { output.lang.pair("", some(output, &names)) };
+        let (what, names) = (why.describe(), !matches!(why, SkipReason::Ours | SkipReason::Proof));
+        let names = if names { paths.iter().map(|path| file_name::display_path(path)).collect() } else { Vec::new() };
+        let names = if names.is_empty() {
+            String::new()
+        } else {
+            output.lang.join_with_colon("", join_names_truncated(output, &names))
+        };
         let count = paths.len();
         output.warn(msg!("ingest-files-skipped", count, kind = what, names));
     }
 }
 
 /// Shows what became of each file, then what somebody should look at.
-pub(super) fn outcomes(output: Output, asked: &Ingest, outcomes: &[Outcome]) -> Result<(), Failure> {
+pub(super) fn print_outcomes(output: Output, asked: &Ingest, outcomes: &[Outcome]) -> Result<(), Failure> {
     let rows: Vec<_> = outcomes.iter().filter_map(|outcome| outcome.ended.as_ref().ok()).collect();
     let columns = columns![it: IngestedItem;
         item, size: cell::size(it.size_bytes), sealed_at, record, receipt: receipt_path(it),
     ];
-    output.show(&outcomes.iter().map(|outcome| outcome_json(asked, outcome)).collect(), |page| {
-        page.sublist(rows.iter().copied(), &columns);
+    output.print_json_or_text(&outcomes.iter().map(|outcome| outcome_json(asked, outcome)).collect(), |page| {
+        page.write_table_if_any(rows.iter().copied(), &columns);
     })?;
     let items = || outcomes.iter().filter_map(|outcome| Some((outcome, outcome.ended.as_ref().ok()?)));
     if outcomes.len() > 1 {
@@ -59,29 +63,29 @@ pub(super) fn outcomes(output: Output, asked: &Ingest, outcomes: &[Outcome]) -> 
     }
     let mut notes: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (outcome, item) in items() {
-        for note in notes_of(output, asked, item) {
-            notes.entry(note).or_default().push(format!("{} ({})", file_name::shown(&outcome.file), item.item));
+        for note in item_remarks(output, asked, item) {
+            notes.entry(note).or_default().push(format!("{} ({})", file_name::display_path(&outcome.file), item.item));
         }
     }
     for (note, files) in notes {
-        output.warn(format!("{note}\n  {}", some(output, &files)));
+        output.warn(format!("{note}\n  {}", join_names_truncated(output, &files)));
     }
     Ok(())
 }
 
 /// The first failure, which of several files was told already.
-pub(super) fn failure(outcomes: Vec<Outcome>) -> Result<(), Failure> {
+pub(super) fn require_all_ingested(outcomes: Vec<Outcome>) -> Result<(), Failure> {
     let count = outcomes.len();
     let mut failures: Vec<_> = outcomes.into_iter().filter_map(|outcome| outcome.ended.err()).collect();
     match (failures.len(), count) {
-        (_, 0) => Err(Failure::failed(msg!("ingest-no-files")).hint(msg!("hint-check-card-or-name-files"))),
+        (_, 0) => Err(Failure::failed(msg!("ingest-no-files")).or_hint(msg!("hint-check-card-or-name-files"))),
         (0, _) => Ok(()),
         (_, 1) => Err(failures.remove(0)),
-        (failed, _) => Err(failures.remove(0).of_several(failed, count)),
+        (failed, _) => Err(failures.remove(0).with_failure_count(failed, count)),
     }
 }
 
-fn some(output: Output, names: &[String]) -> String {
+fn join_names_truncated(output: Output, names: &[String]) -> String {
     let shown = names.iter().take(NAMES_SHOWN).cloned().collect::<Vec<_>>().join(", ");
     match names.len().checked_sub(NAMES_SHOWN) {
         None | Some(0) => shown,
@@ -90,7 +94,7 @@ fn some(output: Output, names: &[String]) -> String {
 }
 
 /// Remarks on an item, each with its remedy.
-fn notes_of(output: Output, asked: &Ingest, item: &IngestedItem) -> Vec<String> {
+fn item_remarks(output: Output, asked: &Ingest, item: &IngestedItem) -> Vec<String> {
     let remarks = [
         (item.lost_as.is_some(), msg!("ingest-lost-item-resent")),
         (item.recovered, msg!("ingest-lost-item-recovered")),
@@ -107,10 +111,10 @@ fn notes_of(output: Output, asked: &Ingest, item: &IngestedItem) -> Vec<String> 
     let odd: Vec<_> = item.sealed_as.findings.iter().filter(|name| *name != "UNREGISTERED_DEVICE").collect();
     if !odd.is_empty() && !item.already_ingested {
         let odd = cell::codes("findings", odd).render(output.lang);
-        notes.push(output.lang.pair(output.lang.render(&msg!("ingest-accepted-with-finding")), odd));
+        notes.push(output.lang.join_with_colon(output.lang.render(&msg!("ingest-accepted-with-finding")), odd));
     }
     if item.already_ingested {
-        for Difference { what, sealed, given } in differences(asked, &item.sealed_as) {
+        for Difference { what, sealed, given } in differences_from_sealed(asked, &item.sealed_as) {
             let told = match what {
                 "device" => msg!("ingest-sealed-device-differs", sealed, given),
                 _ => msg!("ingest-sealed-field-differs", field = what, sealed, given),
@@ -145,7 +149,7 @@ struct Difference {
     given: String,
 }
 
-fn differences(asked: &Ingest, sealed: &SealedDescription) -> Vec<Difference> {
+fn differences_from_sealed(asked: &Ingest, sealed: &SealedDescription) -> Vec<Difference> {
     let times = [
         ("recorded_start", sealed.recorded_start, asked.recorded_start),
         ("recorded_end", sealed.recorded_end, asked.recorded_end),
@@ -168,25 +172,25 @@ fn differences(asked: &Ingest, sealed: &SealedDescription) -> Vec<Difference> {
 }
 
 fn outcome_json(asked: &Ingest, outcome: &Outcome) -> Value {
-    let file = file_name::shown(&outcome.file);
+    let file = file_name::display_path(&outcome.file);
     let item = match &outcome.ended {
         Ok(item) => item,
         Err(failure) => {
-            return keys![file, error: failure.message(), reason: failure.reason().map(cell::text)].json();
+            return keys![file, error: failure.message(), reason: failure.reason().map(cell::text)].to_json();
         }
     };
-    let differences = differences(asked, &item.sealed_as).into_iter().filter(|_| item.already_ingested);
+    let differences = differences_from_sealed(asked, &item.sealed_as).into_iter().filter(|_| item.already_ingested);
     let otherwise = differences.map(|it| (it.what, Cell::Named(keys![it; sealed, given])));
     let fields = keys![item;
         file: file, item, size_bytes, blake3, sha256, sealed_at, record, receipt: receipt_path(item), already_ingested,
         quarantined: item.sealed_as.quarantined, findings: item.sealed_as.findings, copy_of, lost_as,
         gone: item.is_gone, recovered, read_whole: item.is_read_whole, sealed_otherwise: Fields(otherwise.collect()),
     ];
-    fields.json()
+    fields.to_json()
 }
 
 fn receipt_path(item: &IngestedItem) -> Option<String> {
-    item.receipt_path.as_deref().map(file_name::shown)
+    item.receipt_path.as_deref().map(file_name::display_path)
 }
 
 #[cfg(test)]
@@ -195,7 +199,7 @@ mod tests {
 
     use super::*;
 
-    fn sealed(quarantined: bool, finding: &str) -> IngestedItem {
+    fn sample_ingested_item(quarantined: bool, finding: &str) -> IngestedItem {
         IngestedItem {
             item: "1".repeat(32).parse().expect("an id"),
             size_bytes: 1,
@@ -230,15 +234,18 @@ mod tests {
             ("UNREGISTERED_DEVICE", msg!("ingest-quarantined-unregistered-device")),
             ("DISPOSED_BEFORE", msg!("ingest-quarantined-disposed-before")),
         ] {
-            let new = sealed(true, finding);
+            let new = sample_ingested_item(true, finding);
             assert_eq!(quarantine_note(&new), Some(note));
             let again = IngestedItem { already_ingested: true, ..new };
             assert_eq!(quarantine_note(&again), Some(msg!("ingest-was-sealed-in-quarantine", item = again.item)));
             assert_eq!(quarantine_note(&IngestedItem { is_gone: true, ..again }), None);
         }
-        assert_eq!(quarantine_note(&IngestedItem { already_ingested: true, ..sealed(false, "CLOCK_FAULT") }), None);
         assert_eq!(
-            quarantine_note(&sealed(false, "DISPOSED_BEFORE")),
+            quarantine_note(&IngestedItem { already_ingested: true, ..sample_ingested_item(false, "CLOCK_FAULT") }),
+            None
+        );
+        assert_eq!(
+            quarantine_note(&sample_ingested_item(false, "DISPOSED_BEFORE")),
             None,
             "a companion has no quarantine of its own"
         );

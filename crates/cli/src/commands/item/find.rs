@@ -12,6 +12,8 @@ use strongroom_terminal::session::Globals;
 use strongroom_terminal::shown;
 use strongroom_types::{CaseId, DeviceId, UnitId, UnixMillis};
 
+use crate::names::ItemNames;
+
 #[derive(Debug, Args)]
 pub(crate) struct Find {
     #[arg(value_name = "TEXT")]
@@ -20,7 +22,7 @@ pub(crate) struct Find {
     unit: Option<UnitId>,
     #[arg(long, value_name = "TIME")]
     from: Option<UnixMillis>,
-    #[arg(long, value_parser = parse::end, value_name = "TIME")]
+    #[arg(long, value_parser = parse::parse_period_end, value_name = "TIME")]
     to: Option<UnixMillis>,
     #[arg(long)]
     device: Option<DeviceId>,
@@ -65,7 +67,7 @@ pub(crate) struct Due {
 }
 
 impl Find {
-    pub(super) async fn show(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
+    pub(super) async fn search_and_print(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
         let request = request!(SearchItemsRequest {
             text: self.words.join(" "),
             unit_id: self.unit,
@@ -82,39 +84,43 @@ impl Find {
         });
         let columns = columns![it: Hit;
             item: it.item.as_ref().map(|item| &item.item_id), started: cell::time(it.started_unix_ms),
-            unit: it.item.as_ref().map(|item| &item.unit_id), device: it.item.as_ref().map(|item| &item.device_id),
+            unit: it.item.as_ref().map(|item| &item.unit_id),
+            device: it.item.as_ref().map(|item| cell::device(&item.device_id)),
             officers, party, place, matter, case: it.case_ids,
         ];
-        shown::pages(globals, client, request, self.limit, &columns).await
+        shown::fetch_and_print_rows(globals, client, request, self.limit, &columns).await
     }
 }
 
 impl Count {
-    pub(super) async fn show(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
+    pub(super) async fn print_daily_counts(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
         let request =
             request!(CountItemsRequest { unit_id: self.unit, last_day_unix_ms: self.last_day, days: self.days });
         let columns = columns![it: DayCount; date: cell::time(it.day_unix_ms), count: it.items];
-        globals.output().rows(&client.ask(request).await?.days, &columns)
+        globals.output().print_rows(&client.ask(request).await?.days, &columns)
     }
 }
 
 impl Due {
-    pub(super) async fn show(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
+    pub(super) async fn print_due_items(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
         let request = request!(ListDueRequest { unit_id: self.unit, within_days: self.within, rule: self.rule });
         let columns = columns![it: DueItem;
             item: it.item.as_ref().map(|item| &item.item_id), unit: it.item.as_ref().map(|item| &item.unit_id),
             file: it.item.as_ref().map(|item| &item.file_name),
             kept_until: cell::kept_until(it.item.as_ref().and_then(|item| item.kept_until_unix_ms)),
-            rule, deadline: cell::end(it.decide_by_unix_ms),
+            rule, deadline: cell::period_end(it.decide_by_unix_ms), rectify_by: cell::period_end(it.rectify_by_unix_ms),
         ];
-        shown::pages(globals, client, request, self.limit, &columns).await
+        let due = shown::fetch_rows_warning_if_cut(globals, client, request, self.limit).await?;
+        let names = ItemNames::fetch(globals, client, due.iter().flat_map(|it| &it.item).map(|it| &it.item_id)).await;
+        let columns = names.append_name_column(columns, |it| it.item.as_ref().map_or(&[], |item| &item.item_id));
+        globals.output().print_rows(&due, &columns)
     }
 }
 
-pub(super) async fn uploads(globals: &Globals, client: &Client) -> Result<(), Failure> {
+pub(super) async fn print_unfinished_uploads(globals: &Globals, client: &Client) -> Result<(), Failure> {
     let columns = columns![it: UnfinishedUpload;
-        item: it.item_id, file: it.file_name, device: it.device_id, person: it.sent_by,
-        size: cell::size(it.committed_bytes), until: cell::end(it.expires_unix_ms),
+        item: it.item_id, file: it.file_name, device: cell::device(&it.device_id), person: it.sent_by,
+        size: cell::size(it.committed_bytes), until: cell::period_end(it.expires_unix_ms),
     ];
-    shown::pages(globals, client, ListUploadsRequest::default(), usize::MAX, &columns).await
+    shown::fetch_and_print_rows(globals, client, ListUploadsRequest::default(), usize::MAX, &columns).await
 }

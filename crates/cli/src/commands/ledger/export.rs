@@ -18,7 +18,7 @@ use strongroom_i18n::{fields, keys};
 use strongroom_proto::ledger::{ListRecordsRequest, ListRetainedRequest};
 use strongroom_terminal::session::Globals;
 use strongroom_types::msg;
-use strongroom_verify::auditor::{Auditor, check_record};
+use strongroom_verify::auditor::{Auditor, check_record_matches_leaf};
 
 /// Records and rows that are asked for at once.
 const PAGE: u32 = 500;
@@ -64,29 +64,29 @@ struct Lines<'a> {
 
 impl<'a> Lines<'a> {
     fn create(path: &'a Path) -> Result<Self, Failure> {
-        let file = File::create(path).map_err(Failure::file("create", path))?;
+        let file = File::create(path).map_err(Failure::file_error_mapper("create", path))?;
         Ok(Self { path, file: BufWriter::new(file) })
     }
 
-    fn write(&mut self, line: &impl Serialize) -> Result<(), Failure> {
+    fn write_json_line(&mut self, line: &impl Serialize) -> Result<(), Failure> {
         let text = serde_json::to_string(line).expect("a line has a text form");
-        writeln!(self.file, "{text}").map_err(Failure::file("write", self.path))
+        writeln!(self.file, "{text}").map_err(Failure::file_error_mapper("write", self.path))
     }
 
-    fn finish(self) -> Result<(), Failure> {
-        let failed = Failure::file("write", self.path);
+    fn flush_and_sync(self) -> Result<(), Failure> {
+        let failed = Failure::file_error_mapper("write", self.path);
         let file = self.file.into_inner().map_err(std::io::IntoInnerError::into_error);
         file.and_then(|file| file.sync_all()).map_err(failed)
     }
 }
 
 /// Exports every record.
-pub(super) async fn records(globals: &Globals, auditor: &Auditor, to: &Path) -> Result<(), Failure> {
-    let (note, verified) = auditor.newest().await?;
+pub(super) async fn export_records(globals: &Globals, auditor: &Auditor, to: &Path) -> Result<(), Failure> {
+    let (note, verified) = auditor.fetch_verified_checkpoint().await?;
     let mut lines = Lines::create(to)?;
     let checkpoint = String::from_utf8(note).map_err(|_| Failure::failed(msg!("checkpoint-not-text")))?;
-    lines.write(&HeadLine { checkpoint })?;
-    let bar = globals.output().counter("records", verified.head().size);
+    lines.write_json_line(&HeadLine { checkpoint })?;
+    let bar = globals.output().new_count_progress_bar("records", verified.head().size);
     let mut next = 0;
     loop {
         let page = auditor.client.ask(ListRecordsRequest { from_seq: next, page_size: PAGE }).await?.records;
@@ -94,7 +94,7 @@ pub(super) async fn records(globals: &Globals, auditor: &Auditor, to: &Path) -> 
             break;
         }
         for record in &page {
-            check_record(record)?;
+            check_record_matches_leaf(record)?;
             if record.seq != next {
                 return Err(Failure::failed(msg!(
                     "ledger-export-unexpected-record",
@@ -103,7 +103,7 @@ pub(super) async fn records(globals: &Globals, auditor: &Auditor, to: &Path) -> 
                 )));
             }
             next += 1;
-            lines.write(&RecordLine {
+            lines.write_json_line(&RecordLine {
                 seq: record.seq,
                 leaf: hex::encode(&record.leaf),
                 record: hex::encode(&record.record),
@@ -113,27 +113,29 @@ pub(super) async fn records(globals: &Globals, auditor: &Auditor, to: &Path) -> 
         bar.set_position(next);
     }
     bar.finish_and_clear();
-    lines.finish()?;
+    lines.flush_and_sync()?;
     let size = verified.head().size;
     if next < size {
         return Err(Failure::failed(msg!("ledger-export-count-mismatch", expected = size, count = next)));
     }
-    let json = keys![to, records: next, checkpoint_size: size].json();
-    globals.output().show(&json, |page| page.fields(fields![file: to, records: next, checkpoint: size]))
+    let json = keys![to, records: next, checkpoint_size: size].to_json();
+    globals
+        .output()
+        .print_json_or_text(&json, |page| page.write_fields(fields![file: to, records: next, checkpoint: size]))
 }
 
 /// Exports the rows that decide retention.
-pub(super) async fn rows(globals: &Globals, auditor: &Auditor, to: &Path) -> Result<(), Failure> {
+pub(super) async fn export_retention_rows(globals: &Globals, auditor: &Auditor, to: &Path) -> Result<(), Failure> {
     let mut lines = Lines::create(to)?;
     let (mut after, mut count, mut size) = (Bytes::new(), 0_u64, 0);
     loop {
         let page = auditor.client.ask(ListRetainedRequest { after: after.clone(), page_size: PAGE }).await?;
         if page.ledger_size < size {
-            return Err(Failure::failed(msg!("ledger-export-node-behind")).hint(msg!("hint-retry-ledger-export")));
+            return Err(Failure::failed(msg!("ledger-export-node-behind")).or_hint(msg!("hint-retry-ledger-export")));
         }
         size = page.ledger_size;
         let last = page.rows.last().map(|row| row.key.clone()).filter(|_| !page.is_last);
-        lines.write(&RowsLine {
+        lines.write_json_line(&RowsLine {
             ledger_size: size,
             after: hex::encode(&after),
             last: last.as_ref().map(hex::encode),
@@ -145,7 +147,7 @@ pub(super) async fn rows(globals: &Globals, auditor: &Auditor, to: &Path) -> Res
             None => break,
         }
     }
-    lines.finish()?;
-    let json = keys![to, rows: count, ledger_size: size].json();
-    globals.output().show(&json, |page| page.fields(fields![file: to, rows: count, records: size]))
+    lines.flush_and_sync()?;
+    let json = keys![to, rows: count, ledger_size: size].to_json();
+    globals.output().print_json_or_text(&json, |page| page.write_fields(fields![file: to, rows: count, records: size]))
 }

@@ -24,7 +24,7 @@ use strongroom_proto::ledger::LedgerRecord;
 use strongroom_terminal::session::Globals;
 use strongroom_types::rows::TableId;
 use strongroom_types::{Joint, Message, RecordSeq, Unexplained, Unknown, msg, with_causes};
-use strongroom_verify::auditor::check_record;
+use strongroom_verify::auditor::check_record_matches_leaf;
 
 use super::export::{HeadLine, RecordLine, RowsLine};
 use crate::proofs;
@@ -55,30 +55,31 @@ struct Found {
 
 impl Recompute {
     pub(super) fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let policy = proofs::policy(globals, self.policy.as_deref())?;
-        let found = recompute(&self.records, self.rows.as_deref(), policy.as_deref())?;
-        let output = globals.output();
-        output.show(&proofs::answered(found_json(&found), &found.unexplained), |page| {
+        let policy = proofs::load_policy(globals, self.policy.as_deref())?;
+        let (output, found) =
+            (globals.output(), replay_and_compare(&self.records, self.rows.as_deref(), policy.as_deref()));
+        let found = proofs::print_json_if_invalid(output, &self.records.display().to_string(), found)?;
+        output.print_json_or_text(&proofs::add_verdict_to_json(findings_json(&found), &found.unexplained), |page| {
             let trust = output.lang.in_brackets(output.lang.render(&Message::term(found.trust)));
-            page.fields(fields![found;
+            page.write_fields(fields![found;
                 records, checkpoint: format!("{}{trust}", found.checkpoint), digests: found.digests.len(), rows,
                 passkey_signatures: Some(found.passkey_signatures).filter(|count| *count > 0),
                 rows_compared: found.compared,
             ]);
-            page.print(match &found.difference {
+            page.write_message(match &found.difference {
                 None if found.digests.is_empty() => msg!("recompute-no-digest"),
                 None => msg!("recompute-digests-match"),
                 Some(difference) => msg!("recompute-ended-early", difference),
             });
             if found.compared.is_some() {
-                page.print(msg!("recompute-rows-match"));
+                page.write_message(msg!("recompute-rows-match"));
             }
         })?;
         if found.difference.is_some() {
-            let parts = Joint::Semicolon.of(found.unexplained.lines());
+            let parts = Joint::Semicolon.join(found.unexplained.describe_parts());
             return Err(Failure::too_old(msg!("recompute-difference-undecided", parts)));
         }
-        proofs::refuse_unexplained(&found.unexplained)
+        proofs::require_fully_explained(&found.unexplained)
     }
 }
 
@@ -98,31 +99,30 @@ struct Audit<'a> {
     difference: Option<Message>,
 }
 
-fn recompute(records: &Path, rows: Option<&Path>, policy: Option<&str>) -> Result<Found, Failure> {
-    let mut audit = Audit::begin(records, policy)?;
+fn replay_and_compare(records: &Path, rows: Option<&Path>, policy: Option<&str>) -> Result<Found, Failure> {
+    let mut audit = Audit::open_export(records, policy)?;
     let mut compared = None;
     if let Some(path) = rows {
         let mut pages = JsonLines::open(path)?;
         let mut count = 0;
         while let Some(page) = pages.next::<RowsLine>()? {
-            count += audit.compare(&page)?;
+            count += audit.replay_and_compare_rows(&page)?;
         }
         compared = Some(count);
     }
-    while audit.follow_next()? {}
+    while audit.replay_next_record()? {}
     if audit.next < audit.head.size {
         return Err(Failure::failed(msg!("ledger-export-truncated", expected = audit.head.size, count = audit.next)));
     }
     let is_whole = audit.difference.is_none();
-    if let Some(seq) = audit.replay.unmigrated().filter(|_| is_whole) {
-        return Err(
-            Failure::failed(msg!("recompute-migration-missing", record = seq.0)).hint(msg!("hint-migrate-and-export"))
-        );
+    if let Some(seq) = audit.replay.first_unmigrated_digest().filter(|_| is_whole) {
+        return Err(Failure::failed(msg!("recompute-migration-missing", record = seq.0))
+            .or_hint(msg!("hint-migrate-and-export")));
     }
     Ok(Found {
         records: audit.next,
-        rows: Some(audit.replay.sum().rows).filter(|_| is_whole),
-        passkey_signatures: audit.replay.passkeys().verified(),
+        rows: Some(audit.replay.row_hash_sum().rows).filter(|_| is_whole),
+        passkey_signatures: audit.replay.passkeys().verified_count(),
         compared: compared.filter(|_| is_whole),
         checkpoint: audit.head.size,
         trust: if policy.is_some() { "trusted" } else { "self-consistent" },
@@ -133,11 +133,11 @@ fn recompute(records: &Path, rows: Option<&Path>, policy: Option<&str>) -> Resul
 }
 
 impl<'a> Audit<'a> {
-    fn begin(path: &'a Path, policy: Option<&str>) -> Result<Self, Failure> {
+    fn open_export(path: &'a Path, policy: Option<&str>) -> Result<Self, Failure> {
         let mut records = JsonLines::open(path)?;
         let head: HeadLine = records.next()?.ok_or_else(|| Failure::failed(msg!("file-empty", path)))?;
         let unreadable = |error: &dyn std::error::Error| {
-            Failure::caused_by(msg!("checkpoint-verification-failed"), with_causes!(error))
+            Failure::from_operation_and_cause(msg!("checkpoint-verification-failed"), with_causes!(error))
         };
         let head = match policy {
             Some(policy) => {
@@ -157,8 +157,8 @@ impl<'a> Audit<'a> {
     }
 
     /// Follows one record; false where there is none left.
-    fn follow_next(&mut self) -> Result<bool, Failure> {
-        self.check_head()?;
+    fn replay_next_record(&mut self) -> Result<bool, Failure> {
+        self.check_checkpoint_root()?;
         let Some(line) = self.records.next::<RecordLine>()? else { return Ok(false) };
         if line.seq != self.next {
             return Err(Failure::failed(msg!(
@@ -170,7 +170,10 @@ impl<'a> Audit<'a> {
         let bytes = |text: &str| {
             let decoded = hex::decode(text);
             decoded.map_err(|error| {
-                Failure::caused_by(msg!("ledger-export-record-unreadable", record = line.seq), with_causes!(error))
+                Failure::from_operation_and_cause(
+                    msg!("ledger-export-record-unreadable", record = line.seq),
+                    with_causes!(error),
+                )
             })
         };
         let record = LedgerRecord {
@@ -180,31 +183,36 @@ impl<'a> Audit<'a> {
             salt: bytes(&line.salt)?.into(),
             ..LedgerRecord::default()
         };
-        let leaf = check_record(&record)?;
+        let leaf = check_record_matches_leaf(&record)?;
         if record.record.is_empty() {
             return Err(Failure::failed(msg!("recompute-record-erased", record = line.seq)));
         }
         self.frontier.push(leaf.hash());
-        let reading = PartlyKnownRecord::of(&record.record).map_err(|error| {
-            Failure::caused_by(msg!("ledger-export-record-unreadable", record = line.seq), with_causes!(error))
+        let reading = PartlyKnownRecord::from_bytes(&record.record).map_err(|error| {
+            Failure::from_operation_and_cause(
+                msg!("ledger-export-record-unreadable", record = line.seq),
+                with_causes!(error),
+            )
         })?;
-        self.unexplained.note(leaf.seq, reading.unknown.iter().copied());
-        if let (None, Ok(record)) = (&self.difference, reading.known()) {
-            self.later_rules = self.later_rules.or_else(|| replay::later_rules(&record).map(|rules| (leaf.seq, rules)));
-            self.follow(&leaf, &record).or_else(|failure| self.end_comparison(failure))?;
+        self.unexplained.add_record(leaf.seq, reading.unknown.iter().copied());
+        if let (None, Ok(record)) = (&self.difference, reading.into_known()) {
+            self.later_rules = self
+                .later_rules
+                .or_else(|| replay::find_unsupported_rules_version(&record).map(|rules| (leaf.seq, rules)));
+            self.apply_record(&leaf, &record).or_else(|failure| self.fail_or_excuse_difference(failure))?;
         }
         self.next += 1;
         Ok(true)
     }
 
-    fn follow(&mut self, leaf: &Leaf, record: &Record) -> Result<(), Failure> {
+    fn apply_record(&mut self, leaf: &Leaf, record: &Record) -> Result<(), Failure> {
         let compared = self
             .replay
-            .follow(leaf.seq, leaf.clock, record)
-            .map_err(|error| Failure::caused_by(msg!("ledger-recompute-failed"), with_causes!(error)))?;
+            .apply_record(leaf.seq, leaf.clock, record)
+            .map_err(|error| Failure::from_operation_and_cause(msg!("ledger-recompute-failed"), with_causes!(error)))?;
         if let Some(compared) = compared {
-            if !compared.agrees() {
-                return Err(self.differs(&compared));
+            if !compared.digests_match() {
+                return Err(self.difference_failure(&compared));
             }
             self.digests.push(compared);
         }
@@ -213,22 +221,22 @@ impl<'a> Audit<'a> {
 
     /// A difference is a fault, unless something unknown came before it. Anybody can append a record after the checkpoint, so
     /// one from there excuses nothing.
-    fn end_comparison(&mut self, difference: Failure) -> Result<(), Failure> {
+    fn fail_or_excuse_difference(&mut self, difference: Failure) -> Result<(), Failure> {
         if let Some((seq, rules)) = self.later_rules {
-            self.unexplained.note(seq, [rules]);
+            self.unexplained.add_record(seq, [rules]);
         }
         if self.unexplained.is_empty() {
             return Err(difference);
         }
-        if self.unexplained.parts().all(|(_, first, _)| first.0 >= self.head.size) {
-            return Err(difference.hint(msg!("hint-export-records-after-rows")));
+        if self.unexplained.part_summaries().all(|(_, first, _)| first.0 >= self.head.size) {
+            return Err(difference.or_hint(msg!("hint-export-records-after-rows")));
         }
         self.difference = Some(difference.message().clone());
         Ok(())
     }
 
     /// The leaves so far have to be those of the checkpoint, where it is of so many.
-    fn check_head(&self) -> Result<(), Failure> {
+    fn check_checkpoint_root(&self) -> Result<(), Failure> {
         let ours = self.frontier.head();
         if self.next == self.head.size && ours.root != self.head.root {
             return Err(Failure::failed(msg!(
@@ -242,19 +250,20 @@ impl<'a> Audit<'a> {
     }
 
     /// Compares one page of rows with what as many records as it is of come to; how many rows it has.
-    fn compare(&mut self, page: &RowsLine) -> Result<u64, Failure> {
-        while self.next < page.ledger_size && self.follow_next()? {}
+    fn replay_and_compare_rows(&mut self, page: &RowsLine) -> Result<u64, Failure> {
+        while self.next < page.ledger_size && self.replay_next_record()? {}
         if self.next != page.ledger_size {
             return Err(Failure::failed(msg!(
                 "recompute-rows-ahead-of-records",
                 ledger_size = page.ledger_size,
                 count = self.next
             ))
-            .hint(msg!("hint-export-records-after-rows")));
+            .or_hint(msg!("hint-export-records-after-rows")));
         }
         let bytes = |text: &str| {
-            hex::decode(text)
-                .map_err(|error| Failure::caused_by(msg!("recompute-rows-unreadable"), with_causes!(error)))
+            hex::decode(text).map_err(|error| {
+                Failure::from_operation_and_cause(msg!("recompute-rows-unreadable"), with_causes!(error))
+            })
         };
         let (after, last) = (bytes(&page.after)?, page.last.as_deref().map(bytes).transpose()?);
         let rows = page.rows.iter().map(|(key, value)| Ok((bytes(key)?, bytes(value)?)));
@@ -262,12 +271,12 @@ impl<'a> Audit<'a> {
         if self.difference.is_none()
             && let Some(difference) = self.replay.first_difference(&after, last.as_deref(), &rows)
         {
-            self.end_comparison(row_differs(&difference, self.next))?;
+            self.fail_or_excuse_difference(row_mismatch_failure(&difference, self.next))?;
         }
         Ok(rows.len() as u64)
     }
 
-    fn differs(&self, compared: &DigestComparison) -> Failure {
+    fn difference_failure(&self, compared: &DigestComparison) -> Failure {
         let since = self.digests.last().map_or_else(
             || msg!("recompute-first-digest"),
             |agreed| msg!("recompute-earlier-digest-agrees", record = agreed.seq.0),
@@ -281,25 +290,37 @@ impl<'a> Audit<'a> {
             replayed_rows = compared.replayed_rows,
             replayed_digest = hex::encode(compared.replayed)
         ))
-        .hint(msg!("hint-compare-node-rows"))
+        .or_hint(msg!("hint-compare-node-rows"))
     }
 }
 
-fn row_differs(difference: &RowDifference, size: u64) -> Failure {
+fn row_mismatch_failure(difference: &RowDifference, size: u64) -> Failure {
     let table = TableId(difference.key.first().copied().unwrap_or_default());
     let told = |value: &Option<Vec<u8>>| {
-        value.as_ref().map_or_else(|| msg!("recompute-row-absent"), |value| retained::words(table, value))
+        value.as_ref().map_or_else(|| msg!("recompute-row-absent"), |value| retained::describe_row(table, value))
     };
-    Failure::failed(msg!(
-        "recompute-row-mismatch",
-        key = retained::key_words(&difference.key),
-        count = size,
-        recorded = told(&difference.recorded),
-        found = told(&difference.found)
-    ))
+    let [recorded, found] = match [&difference.recorded, &difference.found].map(told) {
+        [Message::Text(recorded), Message::Text(found)] => elide_common_fields([&recorded, &found]).map(Message::text),
+        whole => whole,
+    };
+    let key = retained::describe_key(&difference.key);
+    Failure::failed(msg!("recompute-row-mismatch", key, count = size, recorded, found))
 }
 
-fn found_json(found: &Found) -> Value {
+/// Two rows without the fields that they have in common at their beginning and at their end.
+fn elide_common_fields(rows: [&str; 2]) -> [String; 2] {
+    let [one, other] = rows.map(|row| row.split(", ").collect::<Vec<_>>());
+    let before = one.iter().zip(&other).take_while(|(one, other)| one == other).count();
+    let from_end = one[before..].iter().rev().zip(other[before..].iter().rev());
+    let after = from_end.take_while(|(one, other)| one == other).count();
+    [one, other].map(|fields| {
+        let gap = |count: usize| (count > 0).then_some("…");
+        let own = fields[before..fields.len() - after].iter().copied();
+        gap(before).into_iter().chain(own).chain(gap(after)).collect::<Vec<_>>().join(", ")
+    })
+}
+
+fn findings_json(found: &Found) -> Value {
     let digests = cell::list(&found.digests, |it| {
         Cell::Named(fields![seq: it.seq, rows: it.recorded_rows, digest: hex::encode(it.recorded)])
     });
@@ -307,7 +328,7 @@ fn found_json(found: &Found) -> Value {
         records, checkpoint_size: found.checkpoint, trust: found.trust, digests: digests, rows, passkey_signatures,
         rows_compared: found.compared, difference,
     ];
-    fields.json()
+    fields.to_json()
 }
 
 /// Lines of JSON out of a file.
@@ -319,20 +340,30 @@ struct JsonLines<'a> {
 
 impl<'a> JsonLines<'a> {
     fn open(path: &'a Path) -> Result<Self, Failure> {
-        let file = File::open(path).map_err(Failure::file("read", path))?;
+        let file = File::open(path).map_err(Failure::file_error_mapper("read", path))?;
         Ok(Self { path, lines: BufReader::new(file).lines(), line: 0 })
     }
 
     fn next<T: DeserializeOwned>(&mut self) -> Result<Option<T>, Failure> {
         let Some(line) = self.lines.next() else { return Ok(None) };
         self.line += 1;
-        let line = line.map_err(Failure::file("read", self.path))?;
+        let line = line.map_err(Failure::file_error_mapper("read", self.path))?;
         let read = serde_json::from_str(&line);
         read.map(Some).map_err(|error| {
-            Failure::caused_by(
+            Failure::from_operation_and_cause(
                 msg!("recompute-line-unreadable", path = self.path.display(), line = self.line),
                 with_causes!(error),
             )
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_the_fields_that_differ_are_shown() {
+        let rows = ["Row { a: 1, until: 5, c: 3 }", "Row { a: 1, until: 4, c: 3 }"];
+        assert_eq!(super::elide_common_fields(rows), ["…, until: 5, …", "…, until: 4, …"]);
+        assert_eq!(super::elide_common_fields(["H-1", "H-2"]), ["H-1", "H-2"]);
     }
 }

@@ -35,7 +35,7 @@ struct Erasure {
     came_back: u64,
 }
 
-pub(super) async fn run(
+pub(super) async fn compare_proofs_with_cluster(
     globals: &Globals,
     client: &Client,
     paths: Vec<PathBuf>,
@@ -43,14 +43,14 @@ pub(super) async fn run(
     without_receipts: bool,
 ) -> Result<(), Failure> {
     let policy = match policy {
-        Some(path) => receipts::read_policy(path)?,
-        None => policies(client).await?,
+        Some(path) => receipts::read_policy_text(path)?,
+        None => fetch_verified_policy_history(client).await?,
     };
-    let (output, files) = (globals.output(), files_below(paths)?);
+    let (output, files) = (globals.output(), list_files_recursively(paths)?);
     let (mut certificates, mut unknown, mut known, mut failed) = (Vec::new(), Vec::new(), 0_usize, 0_usize);
-    let bar = output.counter("files", files.len() as u64);
+    let bar = output.new_count_progress_bar("files", files.len() as u64);
     for file in &files {
-        match proved(globals, file, &policy, client.cluster()) {
+        match verify_certificate(globals, file, &policy, client.cluster()) {
             Ok(Proved::Erased(matter, items)) => {
                 let mut quarantined = 0;
                 for items in items.chunks(limits::PAGE_ROWS_MAX) {
@@ -62,11 +62,11 @@ pub(super) async fn run(
             Ok(Proved::Sealed(_)) if without_receipts => {}
             Ok(Proved::Sealed(seal)) => {
                 match client.ask(FetchReceiptRequest { item_id: seal.item.into(), check_stored: false }).await {
-                    Err(error) if error.is(Reason::NotFound) => unknown.push(*seal),
+                    Err(error) if error.is_refused_for(Reason::NotFound) => unknown.push(*seal),
                     Err(error)
                         if ![Reason::Disposed, Reason::Removed, Reason::Restricted]
                             .into_iter()
-                            .any(|reason| error.is(reason)) =>
+                            .any(|reason| error.is_refused_for(reason)) =>
                     {
                         return Err(error.into());
                     }
@@ -86,15 +86,15 @@ pub(super) async fn run(
     let json = keys![
         certificates: cell::list(&certificates, erasure), known, unknown: cell::list(&unknown, seal), failed,
     ];
-    output.show(&json.json(), |page| {
+    output.print_json_or_text(&json.to_json(), |page| {
         let columns = columns![it: Erasure; certificate_of: it.matter, items, back_and_quarantined: it.came_back];
-        page.sublist(&certificates, &columns);
+        page.write_table_if_any(&certificates, &columns);
         if certificates.iter().any(|one| one.came_back != 0) {
-            page.print(msg!("hint-erase-again"));
+            page.write_message(msg!("hint-erase-again"));
         }
-        page.sublist(&unknown, &columns![it: SealFacts; item, file: it.file_name, device, sealed_at]);
+        page.write_table_if_any(&unknown, &columns![it: SealFacts; item, file: it.file_name, device, sealed_at]);
         if !without_receipts {
-            page.print(msg!("receipts-compared", known, unknown = unknown.len()));
+            page.write_message(msg!("receipts-compared", known, unknown = unknown.len()));
         }
     })?;
     if failed > 0 {
@@ -105,24 +105,25 @@ pub(super) async fn run(
 }
 
 /// Every policy that the cluster has had.
-async fn policies(client: &Client) -> Result<String, Failure> {
+async fn fetch_verified_policy_history(client: &Client) -> Result<String, Failure> {
     let told = client.ask(FetchPolicyRequest { history: true }).await?;
-    let unproved = |cause| Failure::caused_by(msg!("policy-history-unproved"), cause);
+    let unproved = |cause| Failure::from_operation_and_cause(msg!("policy-history-unproved"), cause);
     let first = Policy::parse_canonical(&String::from_utf8_lossy(&told.first_policy))
         .map_err(|error| unproved(with_causes!(error)))?;
-    let policies = succession::history(first, &told.successions).map_err(|error| unproved(with_causes!(error)))?;
+    let policies =
+        succession::verify_history(first, &told.successions).map_err(|error| unproved(with_causes!(error)))?;
     Ok(policies.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))
 }
 
 /// A link to a folder is followed only where it was named.
-fn files_below(paths: Vec<PathBuf>) -> Result<Vec<PathBuf>, Failure> {
+fn list_files_recursively(paths: Vec<PathBuf>) -> Result<Vec<PathBuf>, Failure> {
     let (mut folders, mut files): (Vec<_>, Vec<_>) = paths.into_iter().partition(|path| path.is_dir());
     while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(&folder).map_err(Failure::file("read", &folder))? {
-            let path = entry.map_err(Failure::file("read", &folder))?.path();
+        for entry in fs::read_dir(&folder).map_err(Failure::file_error_mapper("read", &folder))? {
+            let path = entry.map_err(Failure::file_error_mapper("read", &folder))?.path();
             if path.is_dir() && !path.is_symlink() {
                 folders.push(path);
-            } else if !receipts::path_of(&path).exists() {
+            } else if !receipts::receipt_path_for(&path).exists() {
                 files.push(path);
             }
             if files.len() + folders.len() > FILES_MAX {
@@ -134,10 +135,10 @@ fn files_below(paths: Vec<PathBuf>) -> Result<Vec<PathBuf>, Failure> {
     Ok(files)
 }
 
-fn proved(globals: &Globals, path: &Path, policy: &str, cluster: ClusterId) -> Result<Proved, Failure> {
+fn verify_certificate(globals: &Globals, path: &Path, policy: &str, cluster: ClusterId) -> Result<Proved, Failure> {
     let asked = VerifyRequest { paths: vec![path.to_owned()], policy: Some(policy.to_owned()), ..Default::default() };
-    let checked = asked.run(&globals.output(), &CustodyRecordParser)?.pop();
-    checked.as_ref().and_then(CheckedPath::unexplained).map_or(Ok(()), crate::proofs::refuse_unexplained)?;
+    let checked = asked.verify_all(&globals.output(), &CustodyRecordParser)?.pop();
+    checked.as_ref().and_then(CheckedPath::unknown_parts).map_or(Ok(()), crate::proofs::require_fully_explained)?;
     match checked.map(|checked| checked.outcome).transpose()? {
         Some(VerifiedThing::Receipt(verdict)) if verdict.facts.cluster == cluster => {
             Ok(Proved::Sealed(Box::new(verdict.facts)))

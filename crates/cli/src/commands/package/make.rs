@@ -6,7 +6,7 @@ use clap::{Args, ValueEnum};
 use serde_json::json;
 use strongroom_client::Failure;
 use strongroom_engine::receipt::CustodyRecordParser;
-use strongroom_export::{AgencySigner, BagFile, FinishedBag, PackageOrder, SignatureSource, disc_bytes};
+use strongroom_export::{AgencySigner, BagFile, FinishedBag, PackageOrder, SignatureSource, parse_disc_size};
 use strongroom_i18n::{cell, fields, keys};
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, UsualRole};
@@ -19,9 +19,9 @@ pub(crate) struct Make {
     request: RequestId,
     #[arg(long, value_name = "DIR")]
     to: PathBuf,
-    #[arg(long = "field", value_parser = parse::pair, value_name = "NAME=VALUE")]
+    #[arg(long = "field", value_parser = parse::parse_name_and_value, value_name = "NAME=VALUE")]
     fields: Vec<(String, String)>,
-    #[arg(long, value_parser = disc_bytes, value_name = "SIZE")]
+    #[arg(long, value_parser = parse_disc_size, value_name = "SIZE")]
     disc: Option<u64>,
     #[arg(long = "archive", value_delimiter = ',', value_name = "FORMAT")]
     archives: Vec<ArchiveName>,
@@ -53,22 +53,27 @@ impl Make {
         let signing = self.agency_certificate.as_ref().zip(self.sign_with.clone());
         let signing =
             signing.map(|(certificate, program)| AgencySigner::new(certificate, SignatureSource::Program(program)));
-        let package = self.package(signing.transpose()?);
+        let package = self.to_package_order(signing.transpose()?);
         // Before anything is asked of the context.
-        package.refuse_complete()?;
-        let client = globals.client(UsualRole::Archivist)?;
-        crate::protected::warn_before(globals, &client, self.request).await?;
-        let policy = receipts::policy_of(&globals.context()?)?;
-        let said = parse::once(self.fields.clone())?;
-        let made = package.make(&client, &globals.output(), &CustodyRecordParser, policy.as_deref(), said).await?;
-        let sealed = |it: &FinishedBag| fields![it; folder, digest, policy: cell::text(it.policy), record];
-        let packages: Vec<_> = made.iter().map(|it| sealed(it).and(keys![it; beside]).json()).collect();
-        globals.output().show(&json!({ "request": self.request.to_string(), "packages": packages }), |page| {
-            made.iter().for_each(|it| page.fields(sealed(it).and(fields![files_beside_it: it.beside])));
+        package.refuse_finished_package()?;
+        let client = globals.connect_client(UsualRole::Archivist)?;
+        crate::protected::warn_if_request_has_protected_items(globals, &client, self.request).await?;
+        let policy = receipts::read_context_policy(&globals.load_context()?)?;
+        let said = parse::collect_unique_pairs(self.fields.clone())?;
+        let made = package.make_bags(&client, &globals.output(), &CustodyRecordParser, policy.as_deref(), said).await?;
+        let keys =
+            |it: &FinishedBag| keys![it; folder, digest, policy: cell::text(it.policy), record, beside].to_json();
+        let packages: Vec<_> = made.iter().map(keys).collect();
+        globals.output().print_json_or_text(&json!({ "request": self.request.to_string(), "packages": packages }), |page| {
+            for it in &made {
+                page.write_fields(fields![it;
+                    folder, package_digest: it.digest, policy: cell::text(it.policy), record, files_beside_it: it.beside,
+                ]);
+            }
         })
     }
 
-    fn package(&self, signing: Option<AgencySigner>) -> PackageOrder {
+    fn to_package_order(&self, signing: Option<AgencySigner>) -> PackageOrder {
         let archive = |name: &ArchiveName| match name {
             ArchiveName::Zip => BagFile::Zip,
             ArchiveName::ZipGbk => BagFile::ZipGbk,

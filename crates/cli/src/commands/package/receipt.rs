@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use strongroom_client::copy_out::outgoing::OutgoingFolder;
 use strongroom_client::{Client, Failure};
-use strongroom_custody::request::package::statement;
+use strongroom_custody::request::package::receiver_statement;
 use strongroom_engine::receipt::CustodyRecordParser;
 use strongroom_i18n::{fields, text_file};
 use strongroom_net::pki::{self, StatementKey};
@@ -19,7 +19,7 @@ use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, UsualRole};
 use strongroom_terminal::shown;
 use strongroom_types::{ItemId, Refusal, Sha256Digest, UnixMillis, msg};
-use strongroom_verify::package::check_folder;
+use strongroom_verify::package::verify_self_consistent;
 
 use crate::scans;
 use crate::station::StationFolder;
@@ -60,64 +60,67 @@ struct Received {
 }
 
 impl Sign {
-    pub(super) fn run(self, globals: &Globals) -> Result<(), Failure> {
+    pub(super) fn verify_package_and_sign_receipt(self, globals: &Globals) -> Result<(), Failure> {
         if self.to.exists() {
             return Err(Failure::usage(msg!("path-already-exists", path = self.to.display())));
         }
-        let key = StatementKey::load(&text_file::read(&self.key).map_err(Failure::file("read", &self.key))?)?;
-        check_folder(&globals.output(), &CustodyRecordParser, &self.package)?;
+        let key =
+            StatementKey::load(&text_file::read(&self.key).map_err(Failure::file_error_mapper("read", &self.key))?)?;
+        verify_self_consistent(&globals.output(), &CustodyRecordParser, &self.package)?;
         let manifest = self.package.join(bag::TAG_MANIFEST);
         let digest = Sha256Digest::new(
-            Sha256::digest(text_file::read_bytes(&manifest).map_err(Failure::file("read", &manifest))?).into(),
+            Sha256::digest(text_file::read_bytes(&manifest).map_err(Failure::file_error_mapper("read", &manifest))?)
+                .into(),
         );
-        let signature = hex::encode(key.sign(statement(&digest, &self.signer).as_bytes())?);
-        OutgoingFolder::put(
+        let signature = hex::encode(key.sign(receiver_statement(&digest, &self.signer).as_bytes())?);
+        OutgoingFolder::put_file(
             &self.to,
-            &bag::json(&Received { digest: digest.to_string(), signer: self.signer, signature }),
+            &bag::to_pretty_json(&Received { digest: digest.to_string(), signer: self.signer, signature }),
         )?;
-        globals.output().fields(fields![digest, file: self.to])
+        globals.output().print_fields(fields![digest, file: self.to])
     }
 }
 
 impl Receive {
     pub(super) async fn run(&self, globals: &Globals) -> Result<(), Failure> {
-        let client = globals.client(UsualRole::Archivist)?;
+        let client = globals.connect_client(UsualRole::Archivist)?;
         let asked = match (&self.receiver_key, self.digest) {
-            (Some(key), _) => self.signed_by(key)?,
+            (Some(key), _) => self.read_signed_receipt(key)?,
             (None, digest) => {
                 let digest = digest.expect("the parser asks for a key or a digest");
                 request!(ReceivePackageRequest {
                     digest,
                     signer: self.signer.clone(),
-                    scan_item_id: self.store_scan(globals, &client, digest).await?
+                    scan_item_id: self.ingest_scan(globals, &client, digest).await?
                 })
             }
         };
         let asked = ReceivePackageRequest { handed_over_unix_ms: self.handed_over.map(|time| time.0), ..asked };
         let digest = hex::encode(&asked.digest);
-        shown::done(globals, "digest", digest, client.ask(asked).await?.record_seq)
+        shown::print_change_and_record(globals, "digest", digest, client.ask(asked).await?.record_seq)
     }
 
-    fn signed_by(&self, key: &Path) -> Result<ReceivePackageRequest, Failure> {
+    fn read_signed_receipt(&self, key: &Path) -> Result<ReceivePackageRequest, Failure> {
         let unreadable = || Failure::usage(msg!("package-signature-file-invalid", path = self.file.display()));
         let received: Received =
-            serde_json::from_str(&text_file::read(&self.file).map_err(Failure::file("read", &self.file))?)
+            serde_json::from_str(&text_file::read(&self.file).map_err(Failure::file_error_mapper("read", &self.file))?)
                 .map_err(|_| unreadable())?;
         Ok(request!(ReceivePackageRequest {
             digest: Bytes::from(hex::decode(received.digest).map_err(|_| unreadable())?),
             signer: received.signer,
-            receiver_key: Bytes::copy_from_slice(&pki::statement_key_of(
-                &text_file::read_pem(key).map_err(Failure::file("read", key))?,
+            receiver_key: Bytes::copy_from_slice(&pki::parse_public_key(
+                &text_file::read_pem_or_der(key).map_err(Failure::file_error_mapper("read", key))?,
             )?),
             signature: Bytes::from(hex::decode(received.signature).map_err(|_| unreadable())?)
         }))
     }
 
     /// The package is looked up first: a mistyped digest must leave no item behind.
-    async fn store_scan(&self, globals: &Globals, client: &Client, digest: Sha256Digest) -> Result<ItemId, Failure> {
+    async fn ingest_scan(&self, globals: &Globals, client: &Client, digest: Sha256Digest) -> Result<ItemId, Failure> {
         let listed = client.list(request!(ListPackagesRequest { digest }), 1).await?;
         let package = listed.rows.first().ok_or_else(|| Refusal::not_found(msg!("the-package", package = digest)))?;
-        let unit = scans::unit_of(client, convert::parsed("request_id", &package.request_id)?).await?;
-        scans::paper(globals, client, self.state.station()?, &self.file, unit, [].into()).await
+        let unit =
+            scans::fetch_unit_of_request(client, convert::parse_text("request_id", &package.request_id)?).await?;
+        scans::ingest_paper(globals, client, self.state.upload_state_folder()?, &self.file, unit, [].into()).await
     }
 }

@@ -2,7 +2,7 @@
 
 use strongroom_client::Failure;
 use strongroom_i18n::{cell, columns, fields};
-use strongroom_import::takeover::{Counts, Line, Plan, UnseenPath};
+use strongroom_import::takeover::{Counts, Line, Outcome, Plan, UnseenPath};
 use strongroom_terminal::output::Output;
 use strongroom_types::msg;
 
@@ -10,8 +10,8 @@ use strongroom_types::msg;
 const SHOWN_MAX: usize = 10;
 
 /// What the run would enter. Rows that open a case get their own share, since only two people can undo a binding.
-pub(super) fn entries(output: Output, plan: &Plan) {
-    let new = || plan.lines(|it| it == "new");
+pub(super) fn print_planned_entries(output: Output, plan: &Plan) {
+    let new = || plan.report_lines_with_outcome(|it| it == Outcome::New);
     let opening = new().skip(SHOWN_MAX).filter(|line| line.entry.opens_case == Some(true));
     let noted = new().skip(SHOWN_MAX).filter(|line| line.entry.opens_case.is_none() && line.problem.is_some());
     let lines: Vec<_> = new().take(SHOWN_MAX).chain(opening.take(SHOWN_MAX)).chain(noted.take(SHOWN_MAX)).collect();
@@ -21,30 +21,32 @@ pub(super) fn entries(output: Output, plan: &Plan) {
         note: it.problem.as_ref().map(|note| output.lang.render(note)),
     ];
     if !lines.is_empty() {
-        output.warn_page(|page| page.list(&lines, &columns));
+        output.print_page_to_stderr(|page| page.write_table(&lines, &columns));
     }
     if (lines.len() as u64) < plan.counts().new {
         output.warn(msg!("hint-takeover-list"));
     }
 }
 
-pub(super) fn unseen(output: Output, plan: &Plan) {
-    let lines: Vec<_> = plan.unseen().take(SHOWN_MAX).collect();
+pub(super) fn print_unseen_paths(output: Output, plan: &Plan) {
+    let lines: Vec<_> = plan.gone_changed_or_empty_paths().take(SHOWN_MAX).collect();
     if !lines.is_empty() {
-        output.warn_page(|page| page.list(&lines, &columns![it: UnseenPath; unseen: it.path, problem]));
+        output
+            .print_page_to_stderr(|page| page.write_table(&lines, &columns![it: UnseenPath; unseen: it.path, problem]));
     }
 }
 
-pub(super) fn result(output: Output, name: &str, plan: &Plan, more: cell::Fields) -> Result<(), Failure> {
-    let first = |outcome: &'static str| plan.lines(move |it| it == outcome).take(SHOWN_MAX);
-    let lines: Vec<_> = ["bad", "different", "missing", "not-in-index"].into_iter().flat_map(first).collect();
+pub(super) fn print_result(output: Output, name: &str, plan: &Plan, more: cell::Fields) -> Result<(), Failure> {
+    let first = |outcome: Outcome| plan.report_lines_with_outcome(move |it| it == outcome).take(SHOWN_MAX);
+    let lines: Vec<_> =
+        [Outcome::Bad, Outcome::Different, Outcome::Missing, Outcome::NotInIndex].into_iter().flat_map(first).collect();
     let columns = columns![it: Line;
-        row, path, result: cell::code("taking", it.outcome), problem: it.problem.as_ref().map(|problem| output.lang.render(problem)),
+        row, path, result: cell::code("taking", it.outcome.name()), problem: it.problem.as_ref().map(|problem| output.lang.render(problem)),
     ];
     if !lines.is_empty() {
-        output.warn_page(|page| page.list(&lines, &columns));
+        output.print_page_to_stderr(|page| page.write_table(&lines, &columns));
     }
-    unseen(output, plan);
+    print_unseen_paths(output, plan);
     let counts @ Counts { different, missing, bad, not_in_index, .. } = plan.counts();
     if plan.has_forgotten {
         output.warn(msg!("takeover-files-forgotten"));
@@ -55,7 +57,7 @@ pub(super) fn result(output: Output, name: &str, plan: &Plan, more: cell::Fields
     if counts.timed_by_disk > 0 {
         output.warn(msg!("takeover-times-of-disk", count = counts.timed_by_disk));
     }
-    let unseen = plan.unseen().count();
+    let unseen = plan.gone_changed_or_empty_paths().count();
     if (lines.len() as u64) < different + missing + bad + not_in_index || unseen > SHOWN_MAX {
         output.warn(msg!("hint-takeover-list"));
     }
@@ -63,5 +65,5 @@ pub(super) fn result(output: Output, name: &str, plan: &Plan, more: cell::Fields
         takeover: name, to_take: counts.new, bytes_to_take: cell::size(counts.new_bytes), taken, taken_but_different: different,
         files_missing: missing, bad_rows: bad, not_in_index, unseen: unseen as u64,
     ];
-    output.fields(figures.and(more))
+    output.print_fields(figures.followed_by(more))
 }

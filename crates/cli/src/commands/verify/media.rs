@@ -9,18 +9,18 @@ use strongroom_package::certificate::ClosedMedium;
 use strongroom_types::{MediumFate, Message, msg};
 
 /// Whether two people vouch for each that nothing is left on it.
-pub(super) fn are_accounted_for(closed: &[ClosedMedium]) -> bool {
-    unknown_count(closed) == 0
+pub(super) fn are_all_fates_known(closed: &[ClosedMedium]) -> bool {
+    count_unknown_fates(closed) == 0
 }
 
-pub(super) fn unknown_count(closed: &[ClosedMedium]) -> usize {
+pub(super) fn count_unknown_fates(closed: &[ClosedMedium]) -> usize {
     closed.iter().filter(|medium| !medium.fate.is_known()).count()
 }
 
-pub(super) fn print(page: &mut Page, closed: &[ClosedMedium]) {
+pub(super) fn print_fates(page: &mut Page, closed: &[ClosedMedium]) {
     for one in closed {
-        let (medium, people) = (name(one), one.decided_by.as_deref().unwrap_or_default());
-        page.print(match one.fate {
+        let (medium, people) = (describe_medium(one), one.decided_by.as_deref().unwrap_or_default());
+        page.write_message(match one.fate {
             MediumFate::Unknown => msg!("verify-medium-unknown", medium),
             MediumFate::Wiped => msg!("verify-medium-wiped", medium, people),
             MediumFate::Destroyed => msg!("verify-medium-destroyed", medium, people),
@@ -28,11 +28,11 @@ pub(super) fn print(page: &mut Page, closed: &[ClosedMedium]) {
     }
 }
 
-pub(super) fn json(closed: &[ClosedMedium]) -> Cell {
+pub(super) fn fates_json_cell(closed: &[ClosedMedium]) -> Cell {
     cell::list(closed, |one| Cell::Named(keys![one; disk, node, fate: one.fate.name(), decided_by]))
 }
 
-fn name(medium: &ClosedMedium) -> Message {
+fn describe_medium(medium: &ClosedMedium) -> Message {
     match (medium.disk, medium.node) {
         (Some(disk), Some(node)) => msg!("the-node-disk", disk, node),
         (Some(disk), None) => msg!("the-disk-to-erase", disk),

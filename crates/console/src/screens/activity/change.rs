@@ -7,250 +7,282 @@ use strongroom_proto::activity::{
 };
 use strongroom_proto::request;
 
-use super::{back, form_about, read};
+use super::{activity_form, activity_page_address, fetch_activity};
 use crate::form::{Choices, Field, Form};
 use crate::page_request::PageRequest;
-use crate::parts::matter::{self, address_of};
+use crate::parts::matter::{self, address_by_kind_and_id};
 use crate::parts::{self, Tone};
 use crate::reply::{Answer, Page, Stop};
 use crate::{pick, time};
 
-pub(super) async fn open(v: &PageRequest) -> Answer {
-    let officers = last(v).await?.officers.into_iter().filter(|officer| officer.name == v.me.name).collect();
-    let number = number(v, v.now().0);
-    Form::new(v.t("activity-open-activity"), "/activities")
-        .field(pick::unit(v))
-        .fields(fields(v, &Activity { officers, started_unix_ms: v.now().0, ..Default::default() }))
-        .field(Field::area("angles", v.t("activity-angles-field")).optional().hint(v.t("activity-angles-help")))
-        .field(
-            Field::text("activity", v.t("activity-number-of-activity"))
-                .preset(number)
-                .hint(v.t("activity-number-help")),
+pub(super) async fn open_activity(v: &PageRequest) -> Answer {
+    let officers =
+        fetch_own_newest_activity(v).await?.officers.into_iter().filter(|officer| officer.name == v.me.name).collect();
+    let number = default_activity_id(v, v.now().0);
+    Form::new(v.translate("activity-open-activity"), "/activities")
+        .with_field(pick::unit_field(v))
+        .with_fields(activity_fields(v, &Activity { officers, started_unix_ms: v.now().0, ..Default::default() }))
+        .with_field(
+            Field::text_area("angles", v.translate("activity-angles-field"))
+                .optional()
+                .with_hint(v.translate("activity-angles-help")),
         )
-        .filled(v)?;
-    let request = OpenActivityRequest { activity: Some(given(v)?), ..Default::default() };
-    v.submit(request, &address_of("activity", &v.text("activity"))).await
+        .with_field(
+            Field::text("activity", v.translate("activity-number-of-activity"))
+                .with_initial_value(number)
+                .with_hint(v.translate("activity-number-help")),
+        )
+        .show_until_filled(v)?;
+    let request = OpenActivityRequest { activity: Some(activity_from_form(v)?), ..Default::default() };
+    v.call_and_redirect(request, &address_by_kind_and_id("activity", &v.param_line("activity"))).await
 }
 
 /// The person's newest activity, so that they need not type the number of their certificate again.
-pub(super) async fn last(v: &PageRequest) -> Result<Activity, Stop> {
+pub(super) async fn fetch_own_newest_activity(v: &PageRequest) -> Result<Activity, Stop> {
     let request = ListActivitiesRequest { person: v.me.name.clone(), page_size: 1, ..Default::default() };
-    Ok(v.ask(request).await?.reports.pop().and_then(|report| report.activity).unwrap_or_default())
+    Ok(v.call_cluster(request).await?.reports.pop().and_then(|report| report.activity).unwrap_or_default())
 }
 
-pub(super) fn number(v: &PageRequest, at_ms: i64) -> String {
-    format!("{}-{}", time::written(at_ms, "%Y%m%d-%H%M%S"), v.me.name)
+pub(super) fn default_activity_id(v: &PageRequest, at_ms: i64) -> String {
+    format!("{}-{}", time::format_time(at_ms, "%Y%m%d-%H%M%S"), v.me.name)
 }
 
-/// The activity of a form that has its [`fields`], its number and its unit.
-pub(super) fn given(v: &PageRequest) -> Result<Activity, Stop> {
+/// The activity of a form that has its [`activity_fields`], its number and its unit.
+pub(super) fn activity_from_form(v: &PageRequest) -> Result<Activity, Stop> {
     Ok(Activity {
-        activity_id: v.text("activity"),
-        unit_id: v.text("unit"),
-        kind: v.text("kind"),
-        officers: officers_given(v),
-        place: v.text("place"),
-        started_unix_ms: v.instant("started_at")?,
-        matter: v.text("matter"),
-        party: v.text("party"),
-        angles: v.get("angles").lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect(),
+        activity_id: v.param_line("activity"),
+        unit_id: v.param_line("unit"),
+        kind: v.param_line("kind"),
+        officers: parse_officers_field(v),
+        place: v.param_line("place"),
+        started_unix_ms: v.parse_instant("started_at")?,
+        matter: v.param_line("matter"),
+        party: v.param_line("party"),
+        angles: v.param("angles").lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect(),
         ..Default::default()
     })
 }
 
 /// The times that the written record states, which the recordings must fit (R-000-10).
-pub(super) async fn document(v: &PageRequest) -> Answer {
-    let (one, _) = read(v).await?;
+pub(super) async fn enter_document_times(v: &PageRequest) -> Answer {
+    let (one, _) = fetch_activity(v).await?;
     let before = one.document.clone().unwrap_or_default();
-    let stated = |name, words, at: Option<i64>| Field::time(name, words).preset(at.map(time::full).unwrap_or_default());
-    form_about(v, &one, v.t("activity-enter-document-times"))
-        .field(Field::text("name", v.t("activity-document-field")).preset(&before.name))
-        .field(stated("start", v.t("activity-start-that-it-states"), before.start_unix_ms))
-        .field(stated("end", v.t("activity-end-that-it-states"), before.end_unix_ms))
-        .field(Field::reason(v).preset(if one.document.is_none() { v.t("activity-document-is-written") } else { "" }))
-        .filled(v)?;
-    let (start_unix_ms, end_unix_ms) = (Some(v.instant("start")?), Some(v.instant("end")?));
-    let document = Some(Document { name: v.text("name"), start_unix_ms, end_unix_ms });
-    let (activity_id, field, reason) = (v.text("id"), "document".to_owned(), v.text("reason"));
-    v.submit(CorrectActivityRequest { activity_id, field, document, reason, ..Default::default() }, &back(v)).await
+    let stated = |name, words, at: Option<i64>| {
+        Field::date_time(name, words).with_initial_value(at.map(time::format_date_time).unwrap_or_default())
+    };
+    activity_form(v, &one, v.translate("activity-enter-document-times"))
+        .with_field(Field::text("name", v.translate("activity-document-field")).with_initial_value(&before.name))
+        .with_field(stated("start", v.translate("activity-start-that-it-states"), before.start_unix_ms))
+        .with_field(stated("end", v.translate("activity-end-that-it-states"), before.end_unix_ms))
+        .with_field(Field::reason_text_area(v).with_initial_value(if one.document.is_none() {
+            v.translate("activity-document-is-written")
+        } else {
+            ""
+        }))
+        .show_until_filled(v)?;
+    let (start_unix_ms, end_unix_ms) = (Some(v.parse_instant("start")?), Some(v.parse_instant("end")?));
+    let document = Some(Document { name: v.param_line("name"), start_unix_ms, end_unix_ms });
+    let (activity_id, field, reason) = (v.param_line("id"), "document".to_owned(), v.param_line("reason"));
+    v.call_and_redirect(
+        CorrectActivityRequest { activity_id, field, document, reason, ..Default::default() },
+        &activity_page_address(v),
+    )
+    .await
 }
 
 /// Corrects what differs from the form as it was shown, so that a colleague's newer correction stays.
-pub(super) async fn correct(v: &PageRequest) -> Answer {
-    let (one, _) = read(v).await?;
+pub(super) async fn correct_activity(v: &PageRequest) -> Answer {
+    let (one, _) = fetch_activity(v).await?;
     let shown = [
         ("kind", one.kind.clone()),
         ("party", one.party.clone()),
         ("matter", one.matter.clone()),
         ("place", one.place.clone()),
-        ("started_at", time::full(one.started_unix_ms)),
+        ("started_at", time::format_date_time(one.started_unix_ms)),
         ("officers", officers_text(&one.officers)),
     ];
-    form_about(v, &one, v.t("activity-correct-activity"))
-        .about(v.t("activity-correct-help"))
-        .fields(fields(v, &one))
-        .fields(shown.iter().map(|(name, value)| Field::hidden(&format!("before.{name}"), value)))
-        .field(Field::reason(v))
-        .filled(v)?;
+    activity_form(v, &one, v.translate("activity-correct-activity"))
+        .with_introduction(v.translate("activity-correct-help"))
+        .with_fields(activity_fields(v, &one))
+        .with_fields(shown.iter().map(|(name, value)| Field::hidden(&format!("before.{name}"), value)))
+        .with_field(Field::reason_text_area(v))
+        .show_until_filled(v)?;
     let mut changes = Vec::new();
     for (name, _) in shown {
         let mut request = request!(CorrectActivityRequest {
-            activity_id: v.text("id"),
+            activity_id: v.param_line("id"),
             field: name.to_owned(),
-            reason: v.text("reason")
+            reason: v.param_line("reason")
         });
         let given = match name {
-            "started_at" => time::full(*request.started_unix_ms.insert(v.instant(name)?)),
+            "started_at" => time::format_date_time(*request.started_unix_ms.insert(v.parse_instant(name)?)),
             "officers" => {
-                request.officers = officers_given(v);
+                request.officers = parse_officers_field(v);
                 officers_text(&request.officers)
             }
             _ => {
-                request.value = v.text(name);
-                v.text(name)
+                request.value = v.param_line(name);
+                v.param_line(name)
             }
         };
-        changes.extend((given != v.text(&format!("before.{name}"))).then_some(request));
+        changes.extend((given != v.param_line(&format!("before.{name}"))).then_some(request));
     }
     if changes.is_empty() {
-        return Err(v.mistake(v.t("activity-nothing-was-changed")));
+        return Err(v.invalid_input_error(v.translate("activity-nothing-was-changed")));
     }
     for request in changes {
-        v.ask(request).await?;
+        v.call_cluster(request).await?;
     }
-    v.done(&back(v))
+    v.redirect_with_done_notice(&activity_page_address(v))
 }
 
-pub(super) fn fields(v: &PageRequest, one: &Activity) -> Vec<Field> {
-    let (label, kinds) = (v.t("ui-kind"), v.words(Of::Activity));
+pub(super) fn activity_fields(v: &PageRequest, one: &Activity) -> Vec<Field> {
+    let (label, kinds) = (v.translate("ui-kind"), v.agency_code_choices(Of::Activity));
     let is_listed = kinds.iter().any(|(code, _)| one.kind.is_empty() || *code == one.kind);
     let nobody = ["无特定相对人", "身份不明", "拒不提供"].map(|words| (words.to_owned(), String::new())).into();
     let officers: Vec<_> =
         one.officers.iter().map(|officer| format!("{} {}", officer.name, officer.certificate)).collect();
     vec![
-        if is_listed { Field::choice("kind", label, kinds) } else { Field::text("kind", label) }.preset(&one.kind),
-        Field::suggest("party", v.t("ui-party"), nobody).preset(&one.party),
-        Field::text("matter", v.t("ui-matter")).optional().preset(&one.matter),
-        Field::text("place", v.t("ui-place")).preset(&one.place),
-        Field::time("started_at", v.t("activity-began-at")).preset(time::full(one.started_unix_ms)),
-        Field::area("officers", v.t("activity-officers-and-their-certificates"))
-            .preset(officers.join("\n"))
-            .hint(v.t("activity-officers-help")),
+        if is_listed { Field::dropdown("kind", label, kinds) } else { Field::text("kind", label) }
+            .with_initial_value(&one.kind),
+        Field::text_with_suggestions("party", v.translate("ui-party"), nobody).with_initial_value(&one.party),
+        Field::text("matter", v.translate("ui-matter")).optional().with_initial_value(&one.matter),
+        Field::text("place", v.translate("ui-place")).with_initial_value(&one.place),
+        Field::date_time("started_at", v.translate("activity-began-at"))
+            .with_initial_value(time::format_date_time(one.started_unix_ms)),
+        Field::text_area("officers", v.translate("activity-officers-and-their-certificates"))
+            .with_initial_value(officers.join("\n"))
+            .with_hint(v.translate("activity-officers-help")),
     ]
 }
 
-fn officers_given(v: &PageRequest) -> Vec<Officer> {
+fn parse_officers_field(v: &PageRequest) -> Vec<Officer> {
     let officer = |line: &str| {
         let (name, certificate) = line.rsplit_once(char::is_whitespace).unwrap_or((line, ""));
         Officer { name: name.trim().to_owned(), certificate: certificate.to_owned() }
     };
-    v.get("officers").lines().map(str::trim).filter(|line| !line.is_empty()).map(officer).collect()
+    v.param("officers").lines().map(str::trim).filter(|line| !line.is_empty()).map(officer).collect()
 }
 
 fn officers_text(officers: &[Officer]) -> String {
     officers.iter().map(|officer| format!("{} {}", officer.name, officer.certificate)).collect::<Vec<_>>().join(",")
 }
 
-pub(super) async fn moment(v: &PageRequest) -> Answer {
-    let (one, _) = read(v).await?;
-    let exceptions = v.profile(&one.unit_id).await?.ingest.map(|ingest| ingest.exceptions).unwrap_or_default();
+pub(super) async fn record_time_of_event(v: &PageRequest) -> Answer {
+    let (one, _) = fetch_activity(v).await?;
+    let exceptions =
+        v.fetch_unit_profile(&one.unit_id).await?.ingest.map(|ingest| ingest.exceptions).unwrap_or_default();
     let delays: Choices = exceptions.into_iter().map(|one| (one.code, one.words)).collect();
-    let moments =
-        matter::choices(v, "moment", &["activity_ended", "matter_ended", "work_day_ended", "returned_to_unit"]);
-    form_about(v, &one, v.t("activity-enter-time"))
-        .about(v.t("activity-moments-help"))
-        .field(Field::choice("moment", v.t("activity-moment-field"), moments))
-        .field(pick::now(v, "at", v.t("ui-when")))
-        .fields((!delays.is_empty()).then(|| {
-            Field::choice("delay", v.t("activity-why-footage-comes-late"), delays)
+    let moments = matter::choices_from_codes(
+        v,
+        "moment",
+        &["activity_ended", "matter_ended", "work_day_ended", "returned_to_unit"],
+    );
+    activity_form(v, &one, v.translate("activity-enter-time"))
+        .with_introduction(v.translate("activity-moments-help"))
+        .with_field(Field::dropdown("moment", v.translate("activity-moment-field"), moments))
+        .with_field(pick::time_field_preset_to_now(v, "at", v.translate("ui-when")))
+        .with_fields((!delays.is_empty()).then(|| {
+            Field::dropdown("delay", v.translate("activity-why-footage-comes-late"), delays)
                 .optional()
-                .hint(v.t("activity-delay-help"))
+                .with_hint(v.translate("activity-delay-help"))
         }))
-        .field(Field::reason(v).optional().hint(v.t("activity-moment-again-help")))
-        .filled(v)?;
-    let (moment, at_unix_ms, delay, reason) = (v.text("moment"), v.instant("at")?, v.text("delay"), v.text("reason"));
-    let request = request!(SetMomentRequest { activity_id: v.text("id"), moment, at_unix_ms, delay, reason });
-    v.submit(request, &back(v)).await
+        .with_field(Field::reason_text_area(v).optional().with_hint(v.translate("activity-moment-again-help")))
+        .show_until_filled(v)?;
+    let (moment, at_unix_ms, delay, reason) =
+        (v.param_line("moment"), v.parse_instant("at")?, v.param_line("delay"), v.param_line("reason"));
+    let request = request!(SetMomentRequest { activity_id: v.param_line("id"), moment, at_unix_ms, delay, reason });
+    v.call_and_redirect(request, &activity_page_address(v)).await
 }
 
-pub(super) async fn phase(v: &PageRequest) -> Answer {
-    let (one, _) = read(v).await?;
-    form_about(v, &one, v.t("activity-add-phase-title"))
-        .field(Field::text("name", v.t("activity-phase")).hint(v.t("activity-phase-help")))
-        .field(Field::text("place", v.t("ui-place")).preset(&one.place))
-        .field(Field::time("from", v.t("activity-began-at")).preset(time::full(one.started_unix_ms)))
-        .field(Field::time("to", v.t("activity-ended-at")).optional())
-        .filled(v)?;
+pub(super) async fn add_phase(v: &PageRequest) -> Answer {
+    let (one, _) = fetch_activity(v).await?;
+    activity_form(v, &one, v.translate("activity-add-phase-title"))
+        .with_field(Field::text("name", v.translate("activity-phase")).with_hint(v.translate("activity-phase-help")))
+        .with_field(Field::text("place", v.translate("ui-place")).with_initial_value(&one.place))
+        .with_field(
+            Field::date_time("from", v.translate("activity-began-at"))
+                .with_initial_value(time::format_date_time(one.started_unix_ms)),
+        )
+        .with_field(Field::date_time("to", v.translate("activity-ended-at")).optional())
+        .show_until_filled(v)?;
     let phase = Phase {
-        name: v.text("name"),
-        place: v.text("place"),
-        started_unix_ms: v.instant("from")?,
-        ended_unix_ms: pick::instant(v, "to")?,
+        name: v.param_line("name"),
+        place: v.param_line("place"),
+        started_unix_ms: v.parse_instant("from")?,
+        ended_unix_ms: pick::parse_optional_instant(v, "to")?,
         record_seq: 0,
     };
-    v.submit(AddPhaseRequest { activity_id: v.text("id"), phase: Some(phase), ..Default::default() }, &back(v)).await
+    v.call_and_redirect(
+        AddPhaseRequest { activity_id: v.param_line("id"), phase: Some(phase), ..Default::default() },
+        &activity_page_address(v),
+    )
+    .await
 }
 
-pub(super) async fn attach(v: &PageRequest) -> Answer {
-    let title = v.t("ui-attach-to-activity");
-    let items = pick::items(v, title).await?;
+pub(super) async fn attach_items(v: &PageRequest) -> Answer {
+    let title = v.translate("ui-attach-to-activity");
+    let items = pick::require_picked_items(v, title).await?;
     // An item goes only into an activity of its own unit.
     let unit_id = items.first().filter(|_| v.me.unit.is_empty()).map(|item| item.unit_id.clone()).unwrap_or_default();
-    let recent = v.ask(ListActivitiesRequest { unit_id, ..Default::default() }).await?.reports;
+    let recent = v.call_cluster(ListActivitiesRequest { unit_id, ..Default::default() }).await?.reports;
     let recent = recent
         .into_iter()
         .filter_map(|report| report.activity)
         .map(|one| (one.activity_id.clone(), super::title(v, &one)))
         .collect();
     Form::new(title, "/activities")
-        .about(parts::items(v, &items))
-        .field(Field::suggest("activity", v.t("ui-activity"), recent))
-        .field(Field::text("angle", v.t("activity-angle")).optional())
-        .filled(v)?;
+        .with_introduction(parts::item_cards(v, &items))
+        .with_field(Field::text_with_suggestions("activity", v.translate("ui-activity"), recent))
+        .with_field(Field::text("angle", v.translate("activity-angle")).optional())
+        .show_until_filled(v)?;
     for item in items {
-        v.ask(request!(AttachItemRequest {
-            activity_id: v.text("activity"),
+        v.call_cluster(request!(AttachItemRequest {
+            activity_id: v.param_line("activity"),
             item_id: item.item_id,
-            angle: v.text("angle")
+            angle: v.param_line("angle")
         }))
         .await?;
     }
-    v.done(&address_of("activity", &v.text("activity")))
+    v.redirect_with_done_notice(&address_by_kind_and_id("activity", &v.param_line("activity")))
 }
 
-pub(super) async fn detach(v: &PageRequest) -> Answer {
-    let (one, report) = read(v).await?;
-    let items = super::recordings(v, &report).await;
-    form_about(v, &one, v.t("activity-take-item-out"))
-        .about(v.t("activity-detach-help"))
-        .field(Field::choice("item", v.t("ui-item"), pick::of_items(v, &items)))
-        .field(Field::reason(v))
-        .filled(v)?;
+pub(super) async fn detach_items(v: &PageRequest) -> Answer {
+    let (one, report) = fetch_activity(v).await?;
+    let items = super::fetch_recordings(v, &report).await;
+    activity_form(v, &one, v.translate("activity-take-item-out"))
+        .with_introduction(v.translate("activity-detach-help"))
+        .with_field(Field::dropdown("item", v.translate("ui-item"), pick::item_choices(v, &items)))
+        .with_field(Field::reason_text_area(v))
+        .show_until_filled(v)?;
     let request = request!(AttachItemRequest {
-        activity_id: v.text("id"),
-        item_id: v.item_id("item")?,
+        activity_id: v.param_line("id"),
+        item_id: v.parse_item_id("item")?,
         detach: true,
-        reason: v.text("reason")
+        reason: v.param_line("reason")
     });
-    v.submit(request, &back(v)).await
+    v.call_and_redirect(request, &activity_page_address(v)).await
 }
 
-pub(super) async fn keep(v: &PageRequest) -> Answer {
-    let (one, _) = read(v).await?;
-    let title = v.t("ui-keep-without-end");
-    let Some(stated) = v.profile(&one.unit_id).await?.long_term else {
+pub(super) async fn keep_long_term(v: &PageRequest) -> Answer {
+    let (one, _) = fetch_activity(v).await?;
+    let title = v.translate("ui-keep-without-end");
+    let Some(stated) = v.fetch_unit_profile(&one.unit_id).await?.long_term else {
         return Page::new(title)
-            .crumb(back(v), super::title(v, &one))
-            .show(parts::note(Tone::Blue, v.t("activity-no-triggers")));
+            .with_breadcrumb(activity_page_address(v), super::title(v, &one))
+            .into_answer(parts::callout(Tone::Blue, v.translate("activity-no-triggers")));
     };
     let triggers = stated.triggers.into_iter().map(|trigger| (trigger.code, trigger.words)).collect();
-    form_about(v, &one, title)
-        .about(parts::law(v, &stated.source.rule, &stated.source.article))
-        .about(v.t("activity-keep-help"))
-        .field(Field::choice("code", v.t("ui-circumstance"), triggers))
-        .field(Field::area("basis", v.t("ui-basis")))
-        .filled(v)?;
-    let request =
-        request!(TriggerActivityRequest { activity_id: v.text("id"), code: v.text("code"), basis: v.text("basis") });
-    v.submit(request, &back(v)).await
+    activity_form(v, &one, title)
+        .with_introduction(parts::rule_quote_html(v, &stated.source.rule, &stated.source.article))
+        .with_introduction(v.translate("activity-keep-help"))
+        .with_field(Field::dropdown("code", v.translate("ui-circumstance"), triggers))
+        .with_field(Field::text_area("basis", v.translate("ui-basis")))
+        .show_until_filled(v)?;
+    let request = request!(TriggerActivityRequest {
+        activity_id: v.param_line("id"),
+        code: v.param_line("code"),
+        basis: v.param_line("basis")
+    });
+    v.call_and_redirect(request, &activity_page_address(v)).await
 }

@@ -4,239 +4,304 @@ use maud::html;
 use strongroom_profile::{act::Act, equipment::DeviceType};
 use strongroom_proto::admin::{AddDeviceRequest, Device};
 use strongroom_proto::device::{
-    AnswerOfferRequest, ConfirmFaultRequest, CorrectEntryRequest, DockDeviceRequest, HandOverDeviceRequest,
-    IssueDeviceRequest, MoveDeviceRequest, NumberDeviceRequest, ReportFaultRequest, ReportLossRequest,
-    RestoreDeviceRequest, ReturnDeviceRequest, SendToRepairRequest,
+    AnswerOfferRequest, ConfirmFaultRequest, CorrectEntryRequest, DeviceState, DockDeviceRequest,
+    HandOverDeviceRequest, IssueDeviceRequest, MoveDeviceRequest, NumberDeviceRequest, ReportFaultRequest,
+    ReportLossRequest, RestoreDeviceRequest, ReturnDeviceRequest, SendToRepairRequest,
 };
 use strongroom_proto::request;
 use strongroom_proto::secret::SealDeviceRequest;
 use strongroom_types::Role;
+use strongroom_types::states::DevicePlace;
 
-use super::{back, read};
+use super::{device_page_address, fetch_device};
 use crate::form::{Field, Form};
 use crate::page_request::PageRequest;
-use crate::parts::matter::{address_of, named};
+use crate::parts::matter::{address_by_kind_and_id, link_by_id};
 use crate::parts::{self, Tone};
 use crate::pick;
 use crate::reply::{Answer, Stop};
 use crate::words::t;
 
-pub(super) async fn add(v: &PageRequest) -> Answer {
-    let kinds = DeviceType::ALL.map(|one| (one.name().to_owned(), super::kind(v, one.name()))).into();
-    Form::new(v.t("device-register-device"), "/devices")
-        .field(Field::text("device", v.t("device-register-number")).hint(v.t("ui-cannot-changed-later")))
-        .field(pick::unit(v))
-        .field(Field::choice("kind", v.t("device-kind"), kinds).preset(DeviceType::Bwc.name()))
-        .field(Field::text("model", v.t("ui-brand-and-model")))
-        .field(Field::text("asset", v.t("ui-asset-number")).optional())
-        .field(accessories(v, ""))
-        .filled(v)?;
+pub(super) async fn register_device(v: &PageRequest) -> Answer {
+    let kinds = DeviceType::ALL.map(|one| (one.name().to_owned(), super::device_type_text(v, one.name()))).into();
+    Form::new(v.translate("device-register-device"), "/devices")
+        .with_field(
+            Field::text("device", v.translate("device-register-number"))
+                .with_hint(v.translate("ui-cannot-changed-later")),
+        )
+        .with_field(pick::unit_field(v))
+        .with_field(
+            Field::dropdown("kind", v.translate("device-kind"), kinds).with_initial_value(DeviceType::Bwc.name()),
+        )
+        .with_field(Field::text("model", v.translate("ui-brand-and-model")))
+        .with_field(Field::text("asset", v.translate("ui-asset-number")).optional())
+        .with_field(accessories_field(v, ""))
+        .show_until_filled(v)?;
     let device = Device {
-        device_id: v.text("device"),
-        unit_id: v.text("unit"),
-        device_type: v.text("kind"),
-        brand_model: v.text("model"),
-        asset_no: v.text("asset"),
-        accessories: v.text("accessories"),
+        device_id: v.param_line("device"),
+        unit_id: v.param_line("unit"),
+        device_type: v.param_line("kind"),
+        brand_model: v.param_line("model"),
+        asset_no: v.param_line("asset"),
+        accessories: v.param_line("accessories"),
         custodian: String::new(),
     };
     let request = AddDeviceRequest { device: Some(device), ..Default::default() };
-    v.submit(request, &address_of("device", &v.text("device"))).await
+    v.call_and_redirect(request, &address_by_kind_and_id("device", &v.param_line("device"))).await
 }
 
-pub(super) async fn issue(v: &PageRequest) -> Answer {
-    giving(v, v.t("device-issue-device")).await?.filled(v)?;
-    let request =
-        request!(IssueDeviceRequest { device_id: v.text("id"), to: v.text("to"), accessories: v.text("accessories") });
-    v.submit(request, &back(v)).await
+pub(super) async fn issue_device(v: &PageRequest) -> Answer {
+    recipient_choice_form(v, v.translate("device-issue-device")).await?.show_until_filled(v)?;
+    let request = request!(IssueDeviceRequest {
+        device_id: v.param_line("id"),
+        to: v.param_line("to"),
+        accessories: v.param_line("accessories")
+    });
+    v.call_and_redirect(request, &device_page_address(v)).await
 }
 
 pub(super) async fn hand_over(v: &PageRequest) -> Answer {
-    giving(v, v.t("device-hand-device-over")).await?.fields([left_on_it(v), content(v)]).filled(v)?;
+    recipient_choice_form(v, v.translate("device-hand-device-over"))
+        .await?
+        .with_fields([files_left_field(v), recorded_content_field(v)])
+        .show_until_filled(v)?;
     let (to, accessories, content, un_ingested) =
-        (v.text("to"), v.text("accessories"), v.text("content"), v.optional("left")?);
-    let request =
-        HandOverDeviceRequest { device_id: v.text("id"), to, accessories, content, un_ingested, ..Default::default() };
-    v.submit(request, &back(v)).await
-}
-
-pub(super) async fn give_back(v: &PageRequest) -> Answer {
-    let one = read(v).await?;
-    form(v, v.t("device-return-device"))
-        .about(t!(v, "device-return-help", custodian = v.role("custodian")))
-        .fields([accessories(v, &one.accessories), left_on_it(v), content(v)])
-        .filled(v)?;
-    let (accessories, content, un_ingested) = (v.text("accessories"), v.text("content"), v.optional("left")?);
-    let request =
-        ReturnDeviceRequest { device_id: v.text("id"), accessories, content, un_ingested, ..Default::default() };
-    v.submit(request, &back(v)).await
-}
-
-pub(super) async fn accept(v: &PageRequest) -> Answer {
-    v.submit(AnswerOfferRequest { device_id: v.text("id"), ..Default::default() }, &back(v)).await
-}
-
-pub(super) async fn decline(v: &PageRequest) -> Answer {
-    form(v, v.t("device-end-hand-over")).field(Field::reason(v)).filled(v)?;
-    let request = request!(AnswerOfferRequest { device_id: v.text("id"), declined: true, reason: v.text("reason") });
-    v.submit(request, &back(v)).await
-}
-
-pub(super) async fn fault(v: &PageRequest) -> Answer {
-    let one = read(v).await?;
-    let people = pick::people(v, &[Role::UnitHead, Role::Custodian], &one.unit_id, &[]).await?;
-    form(v, v.t("device-report-fault"))
-        .about(v.t("device-fault-help"))
-        .field(Field::area("fault", v.t("device-fault")))
-        .field(pick::now(v, "at", v.t("device-found-at")))
-        .field(Field::suggest("reported_to", v.t("ui-reported-to"), people))
-        .filled(v)?;
-    let (found_unix_ms, fault, reported_to) = (v.instant("at")?, v.text("fault"), v.text("reported_to"));
-    let request = request!(ReportFaultRequest { device_id: v.text("id"), found_unix_ms, fault, reported_to });
-    v.submit(request, &back(v)).await
-}
-
-pub(super) async fn confirm(v: &PageRequest) -> Answer {
-    v.submit(ConfirmFaultRequest { device_id: v.text("id"), ..Default::default() }, &back(v)).await
-}
-
-pub(super) async fn repair(v: &PageRequest) -> Answer {
-    form(v, v.t("device-send-to-repair"))
-        .field(Field::text("repairer", v.t("device-who-repairs-it")))
-        .field(left_on_it(v))
-        .field(Field::area("explanation", v.t("device-not-ingested-reason")).optional())
-        .filled(v)?;
-    let (repairer, un_ingested, explanation) = (v.text("repairer"), v.optional("left")?, v.text("explanation"));
-    let request =
-        SendToRepairRequest { device_id: v.text("id"), repairer, un_ingested, explanation, ..Default::default() };
-    v.submit(request, &back(v)).await
-}
-
-pub(super) async fn loss(v: &PageRequest) -> Answer {
-    form(v, v.t("device-report-it-lost"))
-        .about(v.t("device-head-unit-told"))
-        .field(pick::now(v, "at", v.t("device-noticed-at")))
-        .field(Field::area("text", v.t("device-how-it-happened")))
-        .filled(v)?;
-    let request = request!(ReportLossRequest {
-        device_id: v.text("id"),
-        noticed_unix_ms: v.instant("at")?,
-        circumstances: v.text("text")
-    });
-    v.submit(request, &back(v)).await
-}
-
-pub(super) async fn seal(v: &PageRequest) -> Answer {
-    let one = read(v).await?;
-    let people = pick::people(v, Act::SecretSealDevice.roles(), &one.unit_id, &[]).await?;
-    form(v, v.t("device-seal-as-secret"))
-        .about(parts::note(Tone::Amber, v.t("device-secret-help")))
-        .field(Field::text("envelope", v.t("device-number-of-seal")))
-        .field(Field::choice("found_by", v.t("device-found-by"), people).preset(&v.me.name))
-        .field(Field::text("activity", v.t("device-number-of-activity")).optional())
-        .field(Field::reason(v))
-        .filled(v)?;
-    let (envelope, found_by, reason, activity_id) =
-        (v.text("envelope"), v.text("found_by"), v.text("reason"), v.text("activity"));
-    let request = request!(SealDeviceRequest { device_id: v.text("id"), envelope, found_by, reason, activity_id });
-    v.submit(request, &back(v)).await
-}
-
-pub(super) async fn restore(v: &PageRequest) -> Answer {
-    form(v, v.t("device-take-back-into-store")).field(Field::area("note", v.t("device-restore-reason"))).filled(v)?;
-    let request = RestoreDeviceRequest { device_id: v.text("id"), note: v.text("note"), ..Default::default() };
-    v.submit(request, &back(v)).await
-}
-
-pub(super) async fn check(v: &PageRequest) -> Answer {
-    let answers =
-        vec![("true".to_owned(), v.t("device-yes").to_owned()), ("false".to_owned(), v.t("device-no").to_owned())];
-    form(v, v.t("device-record-check-title"))
-        .field(
-            Field::number("offset", v.t("device-seconds-clock-ahead")).hint(v.t("device-clock-offset-help")).optional(),
-        )
-        .field(Field::text("against", v.t("device-compared-with")).preset(v.t("device-beijing-time")))
-        .field(left_on_it(v))
-        .field(Field::number("battery", v.t("device-battery-in-percent")).optional())
-        .field(Field::choice("shows_time", v.t("device-its-picture-shows-time"), answers).optional())
-        .filled(v)?;
-    let offset = v.optional::<i32>("offset")?;
-    let request = DockDeviceRequest {
-        device_id: v.text("id"),
-        offset_ms: i64::from(offset.unwrap_or(0)) * 1000,
-        clock_unmeasured: offset.is_none(),
-        against: v.text("against"),
-        battery_percent: v.optional("battery")?,
-        un_ingested: v.parse("left")?,
-        shows_time: v.optional("shows_time")?,
+        (v.param_line("to"), v.param_line("accessories"), v.param_line("content"), v.parse_optional_param("left")?);
+    let request = HandOverDeviceRequest {
+        device_id: v.param_line("id"),
+        to,
+        accessories,
+        content,
+        un_ingested,
         ..Default::default()
     };
-    v.submit(request, &back(v)).await
+    v.call_and_redirect(request, &device_page_address(v)).await
 }
 
-pub(super) async fn numbers(v: &PageRequest) -> Answer {
-    let field = Field::area("numbers", v.t("device-its-numbers")).optional().preset(read(v).await?.numbers.join("\n"));
-    form(v, v.t("device-enter-its-numbers")).field(field.hint(v.t("device-numbers-help"))).filled(v)?;
-    let numbers = v.get("numbers").lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect();
-    v.submit(NumberDeviceRequest { device_id: v.text("id"), numbers, ..Default::default() }, &back(v)).await
-}
-
-pub(super) async fn give_away(v: &PageRequest) -> Answer {
-    let one = read(v).await?;
-    let others = v.units().into_iter().filter(|(id, _)| *id != one.unit_id).collect();
-    form(v, v.t("device-move"))
-        .field(Field::choice("unit", v.t("case-receiving-unit"), others))
-        .field(Field::time("since", v.t("device-moved-at")).hint(v.t("device-moved-at-help")).optional())
-        .field(Field::reason(v))
-        .filled(v)?;
-    let (to_unit_id, reason, since_unix_ms) = (v.text("unit"), v.text("reason"), pick::instant(v, "since")?);
+pub(super) async fn return_device(v: &PageRequest) -> Answer {
+    let one = fetch_device(v).await?;
+    device_form(v, v.translate("device-return-device"))
+        .with_introduction(t!(v, "device-return-help", custodian = v.role_display_name("custodian")))
+        .with_fields([accessories_field(v, &accessories_at_hand(&one)), files_left_field(v), recorded_content_field(v)])
+        .show_until_filled(v)?;
+    let (accessories, content, un_ingested) =
+        (v.param_line("accessories"), v.param_line("content"), v.parse_optional_param("left")?);
     let request =
-        MoveDeviceRequest { device_id: v.text("id"), to_unit_id, reason, since_unix_ms, ..Default::default() };
-    // The custodian of the old unit can no longer open the device's page.
-    v.submit(request, "/devices").await
+        ReturnDeviceRequest { device_id: v.param_line("id"), accessories, content, un_ingested, ..Default::default() };
+    v.call_and_redirect(request, &device_page_address(v)).await
 }
 
-pub(super) async fn correct(v: &PageRequest) -> Answer {
-    let entry: u64 = v.parse("entry")?;
-    let mut wrong = super::entries(v, entry).await?.into_iter().find(|one| one.number == entry).unwrap_or_default();
+pub(super) async fn accept_hand_over(v: &PageRequest) -> Answer {
+    v.call_and_redirect(
+        AnswerOfferRequest { device_id: v.param_line("id"), ..Default::default() },
+        &device_page_address(v),
+    )
+    .await
+}
+
+pub(super) async fn decline_or_withdraw_hand_over(v: &PageRequest) -> Answer {
+    device_form(v, v.translate("device-end-hand-over")).with_field(Field::reason_text_area(v)).show_until_filled(v)?;
+    let request =
+        request!(AnswerOfferRequest { device_id: v.param_line("id"), declined: true, reason: v.param_line("reason") });
+    v.call_and_redirect(request, &device_page_address(v)).await
+}
+
+pub(super) async fn report_fault(v: &PageRequest) -> Answer {
+    let one = fetch_device(v).await?;
+    let people = pick::people_choices(v, &[Role::UnitHead, Role::Custodian], &one.unit_id, &[]).await?;
+    device_form(v, v.translate("device-report-fault"))
+        .with_introduction(v.translate("device-fault-help"))
+        .with_field(Field::text_area("fault", v.translate("device-fault")))
+        .with_field(pick::time_field_preset_to_now(v, "at", v.translate("device-found-at")))
+        .with_field(Field::text_with_suggestions("reported_to", v.translate("ui-reported-to"), people))
+        .show_until_filled(v)?;
+    let (found_unix_ms, fault, reported_to) =
+        (v.parse_instant("at")?, v.param_line("fault"), v.param_line("reported_to"));
+    let request = request!(ReportFaultRequest { device_id: v.param_line("id"), found_unix_ms, fault, reported_to });
+    v.call_and_redirect(request, &device_page_address(v)).await
+}
+
+pub(super) async fn confirm_fault(v: &PageRequest) -> Answer {
+    v.call_and_redirect(
+        ConfirmFaultRequest { device_id: v.param_line("id"), ..Default::default() },
+        &device_page_address(v),
+    )
+    .await
+}
+
+pub(super) async fn send_to_repair(v: &PageRequest) -> Answer {
+    device_form(v, v.translate("device-send-to-repair"))
+        .with_field(Field::text("repairer", v.translate("device-who-repairs-it")))
+        .with_field(files_left_field(v))
+        .with_field(Field::text_area("explanation", v.translate("device-not-ingested-reason")).optional())
+        .show_until_filled(v)?;
+    let (repairer, un_ingested, explanation) =
+        (v.param_line("repairer"), v.parse_optional_param("left")?, v.param_line("explanation"));
+    let request =
+        SendToRepairRequest { device_id: v.param_line("id"), repairer, un_ingested, explanation, ..Default::default() };
+    v.call_and_redirect(request, &device_page_address(v)).await
+}
+
+pub(super) async fn report_loss(v: &PageRequest) -> Answer {
+    device_form(v, v.translate("device-report-it-lost"))
+        .with_introduction(v.translate("device-head-unit-told"))
+        .with_field(pick::time_field_preset_to_now(v, "at", v.translate("device-noticed-at")))
+        .with_field(Field::text_area("text", v.translate("device-how-it-happened")))
+        .show_until_filled(v)?;
+    let request = request!(ReportLossRequest {
+        device_id: v.param_line("id"),
+        noticed_unix_ms: v.parse_instant("at")?,
+        circumstances: v.param_line("text")
+    });
+    v.call_and_redirect(request, &device_page_address(v)).await
+}
+
+pub(super) async fn seal_as_secret(v: &PageRequest) -> Answer {
+    let one = fetch_device(v).await?;
+    let people = pick::people_choices(v, Act::SecretSealDevice.roles(), &one.unit_id, &[]).await?;
+    device_form(v, v.translate("device-seal-as-secret"))
+        .with_introduction(parts::callout(Tone::Amber, v.translate("device-secret-help")))
+        .with_field(Field::text("envelope", v.translate("device-number-of-seal")))
+        .with_field(Field::dropdown("found_by", v.translate("device-found-by"), people).with_initial_value(&v.me.name))
+        .with_field(Field::text("activity", v.translate("device-number-of-activity")).optional())
+        .with_field(Field::reason_text_area(v))
+        .show_until_filled(v)?;
+    let (envelope, found_by, reason, activity_id) =
+        (v.param_line("envelope"), v.param_line("found_by"), v.param_line("reason"), v.param_line("activity"));
+    let request =
+        request!(SealDeviceRequest { device_id: v.param_line("id"), envelope, found_by, reason, activity_id });
+    v.call_and_redirect(request, &device_page_address(v)).await
+}
+
+pub(super) async fn take_back_into_store(v: &PageRequest) -> Answer {
+    device_form(v, v.translate("device-take-back-into-store"))
+        .with_field(Field::text_area("note", v.translate("device-restore-reason")))
+        .show_until_filled(v)?;
+    let request =
+        RestoreDeviceRequest { device_id: v.param_line("id"), note: v.param_line("note"), ..Default::default() };
+    v.call_and_redirect(request, &device_page_address(v)).await
+}
+
+pub(super) async fn record_docking_check(v: &PageRequest) -> Answer {
+    let answers = vec![
+        ("true".to_owned(), v.translate("device-yes").to_owned()),
+        ("false".to_owned(), v.translate("device-no").to_owned()),
+    ];
+    device_form(v, v.translate("device-record-check-title"))
+        .with_field(
+            Field::number("offset", v.translate("device-seconds-clock-ahead"))
+                .with_hint(v.translate("device-clock-offset-help"))
+                .optional(),
+        )
+        .with_field(
+            Field::text("against", v.translate("device-compared-with"))
+                .with_initial_value(v.translate("device-beijing-time")),
+        )
+        .with_field(files_left_field(v))
+        .with_field(Field::text("battery", v.translate("device-battery-in-percent")).optional())
+        .with_field(Field::dropdown("shows_time", v.translate("device-its-picture-shows-time"), answers).optional())
+        .show_until_filled(v)?;
+    let offset = v.parse_optional_param::<i32>("offset")?;
+    let request = DockDeviceRequest {
+        device_id: v.param_line("id"),
+        offset_ms: i64::from(offset.unwrap_or(0)) * 1000,
+        clock_unmeasured: offset.is_none(),
+        against: v.param_line("against"),
+        battery_percent: v.has_param("battery").then(|| v.parse_percent("battery")).transpose()?,
+        un_ingested: v.parse_param("left")?,
+        shows_time: v.parse_optional_param("shows_time")?,
+        ..Default::default()
+    };
+    v.call_and_redirect(request, &device_page_address(v)).await
+}
+
+pub(super) async fn set_numbers(v: &PageRequest) -> Answer {
+    let field = Field::text_area("numbers", v.translate("device-its-numbers"))
+        .optional()
+        .with_initial_value(fetch_device(v).await?.numbers.join("\n"));
+    device_form(v, v.translate("device-enter-its-numbers"))
+        .with_field(field.with_hint(v.translate("device-numbers-help")))
+        .show_until_filled(v)?;
+    let numbers =
+        v.param("numbers").lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect();
+    v.call_and_redirect(
+        NumberDeviceRequest { device_id: v.param_line("id"), numbers, ..Default::default() },
+        &device_page_address(v),
+    )
+    .await
+}
+
+pub(super) async fn move_to_other_unit(v: &PageRequest) -> Answer {
+    let one = fetch_device(v).await?;
+    let others = v.unit_choices().into_iter().filter(|(id, _)| *id != one.unit_id).collect();
+    device_form(v, v.translate("device-move"))
+        .with_field(Field::dropdown("unit", v.translate("case-receiving-unit"), others))
+        .with_field(
+            Field::date_time("since", v.translate("device-moved-at"))
+                .with_hint(v.translate("device-moved-at-help"))
+                .optional(),
+        )
+        .with_field(Field::reason_text_area(v))
+        .show_until_filled(v)?;
+    let (to_unit_id, reason, since_unix_ms) =
+        (v.param_line("unit"), v.param_line("reason"), pick::parse_optional_instant(v, "since")?);
+    let request =
+        MoveDeviceRequest { device_id: v.param_line("id"), to_unit_id, reason, since_unix_ms, ..Default::default() };
+    // The custodian of the old unit can no longer open the device's page.
+    v.call_and_redirect(request, "/devices").await
+}
+
+pub(super) async fn correct_register_entry(v: &PageRequest) -> Answer {
+    let entry: u64 = v.parse_param("entry")?;
+    let mut wrong =
+        super::fetch_register_entries(v, entry).await?.into_iter().find(|one| one.number == entry).unwrap_or_default();
     if ["issue", "hand-over", "return"].contains(&wrong.kind.as_str()) {
         // That none were entered may be the mistake.
         wrong.details.entry("accessories".to_owned()).or_default();
     }
-    let fields = wrong.details.iter().map(|(name, value)| (name.clone(), super::detail(v, name, value))).collect();
-    form(v, &t!(v, "device-correct-entry", entry))
-        .about(v.t("device-correct-help"))
-        .field(Field::choice("field", v.t("device-what-is-wrong"), fields))
-        .field(Field::text("value", v.t("device-what-is-right")))
-        .field(Field::reason(v))
-        .filled(v)?;
-    let (field, value, reason) = (v.text("field"), v.text("value"), v.text("reason"));
-    let request = CorrectEntryRequest { device_id: v.text("id"), entry, field, value, reason, ..Default::default() };
-    v.submit(request, &back(v)).await
+    let fields =
+        wrong.details.iter().map(|(name, value)| (name.clone(), super::entry_detail_text(v, name, value))).collect();
+    device_form(v, &t!(v, "device-correct-entry", entry))
+        .with_introduction(v.translate("device-correct-help"))
+        .with_field(Field::dropdown("field", v.translate("device-what-is-wrong"), fields))
+        .with_field(Field::text("value", v.translate("device-what-is-right")))
+        .with_field(Field::reason_text_area(v))
+        .show_until_filled(v)?;
+    let (field, value, reason) = (v.param_line("field"), v.param_line("value"), v.param_line("reason"));
+    let request =
+        CorrectEntryRequest { device_id: v.param_line("id"), entry, field, value, reason, ..Default::default() };
+    v.call_and_redirect(request, &device_page_address(v)).await
 }
 
 /// The form of the giver's step to a person.
-async fn giving(v: &PageRequest, title: &str) -> Result<Form, Stop> {
-    let one = read(v).await?;
-    let people = pick::allowed(v, Act::DeviceAccept.roles(), &one.unit_id).await?;
-    Ok(form(v, title)
-        .about(v.t("device-hand-over-help"))
-        .field(Field::choice("to", v.t("device-to"), people))
-        .field(accessories(v, &one.accessories)))
+async fn recipient_choice_form(v: &PageRequest, title: &str) -> Result<Form, Stop> {
+    let one = fetch_device(v).await?;
+    let people = pick::allowed_people_choices(v, Act::DeviceAccept.roles(), &one.unit_id).await?;
+    Ok(device_form(v, title)
+        .with_introduction(v.translate("device-hand-over-help"))
+        .with_field(Field::dropdown("to", v.translate("device-to"), people))
+        .with_field(accessories_field(v, &accessories_at_hand(&one))))
 }
 
-fn form(v: &PageRequest, title: &str) -> Form {
-    Form::new(title, back(v)).about(html! { b { (v.t("device-name-prefix")) (named(v, "device", v.get("id"))) } })
+fn device_form(v: &PageRequest, title: &str) -> Form {
+    Form::new(title, device_page_address(v))
+        .with_introduction(html! { b { (v.translate("device-name-prefix")) (link_by_id(v, "device", v.param("id"))) } })
 }
 
-fn accessories(v: &PageRequest, usual: &str) -> Field {
-    Field::text("accessories", v.t("ui-accessories")).optional().preset(usual)
+/// A holder can pass on only what they have received. The store has what the device was registered with.
+fn accessories_at_hand(one: &DeviceState) -> String {
+    if one.place() == Some(DevicePlace::Person) { one.held_accessories.join("、") } else { one.accessories.clone() }
 }
 
-fn content(v: &PageRequest) -> Field {
-    Field::text("content", v.t("device-what-was-recorded")).optional()
+fn accessories_field(v: &PageRequest, usual: &str) -> Field {
+    Field::text("accessories", v.translate("ui-accessories")).optional().with_initial_value(usual)
 }
 
-fn left_on_it(v: &PageRequest) -> Field {
-    Field::number("left", v.t("device-recordings-on-not-ingested")).hint(v.t("device-files-left-help"))
+fn recorded_content_field(v: &PageRequest) -> Field {
+    Field::text("content", v.translate("device-what-was-recorded")).optional()
+}
+
+fn files_left_field(v: &PageRequest) -> Field {
+    Field::number("left", v.translate("device-recordings-on-not-ingested"))
+        .with_hint(v.translate("device-files-left-help"))
 }

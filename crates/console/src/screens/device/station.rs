@@ -4,56 +4,61 @@ use maud::{Markup, html};
 use strongroom_proto::station::{ListStationsRequest, ListUndockedRequest, Station};
 
 use crate::page_request::PageRequest;
-use crate::parts::matter::{self, named, table, two_lines};
+use crate::parts::matter::{self, link_by_id, table_with_translated_heads, two_line_cell_html};
 use crate::parts::{self, Tone, cells};
 use crate::reply::{Answer, Page};
 use crate::time;
 use crate::words::t;
 
 pub(super) async fn list(v: &PageRequest) -> Answer {
-    let stations = v.ask(ListStationsRequest::default()).await?.stations;
-    let heads = table(v, "device-station-heads");
-    let listed = heads.rows(stations.iter().map(|one| row(v, one))).show(v.t("device-no-stations"));
+    let stations = v.call_cluster(ListStationsRequest::default()).await?.stations;
+    let heads = table_with_translated_heads(v, "device-station-heads");
+    let listed =
+        heads.with_rows(stations.iter().map(|one| station_row(v, one))).into_html(v.translate("device-no-stations"));
     let undocked = if v.may_open("/devices") && !stations.is_empty() {
-        let (cameras, next) = v.page(ListUndockedRequest::default()).await?;
+        let (cameras, next) = v.fetch_list_page(ListUndockedRequest::default()).await?;
         let rows = cameras.iter().map(|one| {
             cells![
-                named(v, "device", &one.device_id),
-                v.unit(&one.unit_id),
-                parts::typed(&one.holder),
-                time::at(v, one.since_unix_ms)
+                link_by_id(v, "device", &one.device_id),
+                v.unit_name(&one.unit_id),
+                parts::user_text_html(&one.holder),
+                time::short_time_html(v, one.since_unix_ms)
             ]
         });
-        let cameras = table(v, "device-undocked-heads").rows(rows).next(v, &next);
-        parts::section(v.t("device-undocked"), cameras.show(v.t("device-none-undocked")))
+        let cameras = table_with_translated_heads(v, "device-undocked-heads").with_rows(rows).with_page_links(v, &next);
+        parts::section_html(v.translate("device-undocked"), cameras.into_html(v.translate("device-none-undocked")))
     } else {
         html! {}
     };
-    Page::new(v.t("device-stations")).show(html! { (matter::tabs(v, super::TABS)) .box { (listed) } (undocked) })
+    Page::new(v.translate("device-stations"))
+        .into_answer(html! { (matter::tab_links_html(v, super::TABS)) .box { (listed) } (undocked) })
 }
 
-fn row(v: &PageRequest, one: &Station) -> Vec<Markup> {
+fn station_row(v: &PageRequest, one: &Station) -> Vec<Markup> {
     let report = one.report.clone().unwrap_or_default();
     let backlog = match report.backlog_files {
-        0 => html! { (v.t("device-nothing")) },
-        files => two_lines(t!(v, "device-files", files = parts::count(files)), parts::size(report.backlog_bytes)),
+        0 => html! { (v.translate("device-nothing")) },
+        files => two_line_cell_html(
+            t!(v, "device-files", files = parts::format_count(files)),
+            parts::format_size(report.backlog_bytes),
+        ),
     };
     let days = report.room_hours.map(|hours| hours / 24).filter(|days| *days <= 365);
     let concerns = html! {
         @for (index, (kind, text)) in one.concern_kinds.iter().zip(&one.concerns).enumerate() {
-            div { (parts::tag(Tone::Amber, matter::said(v, "concern", kind))) (v.tell(text, one.concerns_typed.get(index))) }
+            div { (parts::tag_html(Tone::Amber, matter::code_in_words(v, "concern", kind))) (v.render_wire_message(text, one.concerns_typed.get(index))) }
         }
-        @if one.concerns.is_empty() { (parts::tag(Tone::Green, v.t("device-reports-no-trouble"))) }
+        @if one.concerns.is_empty() { (parts::tag_html(Tone::Green, v.translate("device-reports-no-trouble"))) }
     };
     cells![
-        html! { .nowrap { (two_lines(
-            parts::typed(&one.station),
-            html! { (v.unit(&report.unit_id)) " " (named(v, "device", &report.equipment)) }
+        html! { .nowrap { (two_line_cell_html(
+            parts::user_text_html(&one.station),
+            html! { (v.unit_name(&report.unit_id)) " " (link_by_id(v, "device", &report.equipment)) }
         )) } },
-        two_lines(time::at(v, one.heard_unix_ms), &report.version),
+        two_line_cell_html(time::short_time_html(v, one.heard_unix_ms), &report.version),
         backlog,
-        two_lines(
-            html! { span.nowrap { (parts::size(report.room_bytes)) } },
+        two_line_cell_html(
+            html! { span.nowrap { (parts::format_size(report.room_bytes)) } },
             days.map(|days| t!(v, "device-about-days", days)).unwrap_or_default()
         ),
         concerns,

@@ -10,10 +10,10 @@ use strongroom_client::{Client, ClientError};
 use strongroom_proto::disposal::{DueItems, ProposeDisposalRequest};
 use strongroom_types::UnixMillis;
 
-use super::with_basis;
+use super::require_basis_form;
 use crate::form::{Field, Form};
 use crate::page_request::PageRequest;
-use crate::parts::matter::address_of;
+use crate::parts::matter::address_by_kind_and_id;
 use crate::pick;
 use crate::reply::Answer;
 
@@ -30,30 +30,34 @@ struct Proposals(Mutex<VecDeque<(String, Arc<Outcome>)>>);
 type Outcome = tokio::sync::Mutex<Option<Result<String, ClientError>>>;
 
 pub(super) async fn propose(v: &PageRequest) -> Answer {
-    let month = Field::text("month", v.t("disposal-month-of-sealing")).hint(v.t("disposal-such-as-2026-03"));
-    let form = Form::new(v.t("disposal-propose-dispose-month-unit"), "/due");
-    with_basis(v, form.field(pick::unit(v)).field(month))?;
-    let from = format!("{}-01", v.get("month").trim()).parse::<UnixMillis>();
-    let from = from.map_err(|_| v.mistake(v.t("ui-month-unreadable")))?;
+    let month = Field::text("month", v.translate("disposal-month-of-sealing"))
+        .with_hint(v.translate("disposal-such-as-2026-03"));
+    let form = Form::new(v.translate("disposal-propose-dispose-month-unit"), "/due");
+    require_basis_form(v, form.with_field(pick::unit_field(v)).with_field(month))?;
+    let from = format!("{}-01", v.param("month").trim()).parse::<UnixMillis>();
+    let from = from.map_err(|_| v.invalid_input_error(v.translate("ui-month-unreadable")))?;
     let (from_unix_ms, to_unix_ms) = (Some(from.0), Some(from.plus_months_rounded_up(1).0));
-    let due = DueItems { unit_id: v.text("unit"), from_unix_ms, to_unix_ms };
-    let proposal = Box::pin(plan_and_propose(v.client.clone(), due, v.text("basis")));
-    v.done(&address_of("disposals", &PROPOSALS.once(v.call_key(), proposal).await?))
+    let due = DueItems { unit_id: v.param_line("unit"), from_unix_ms, to_unix_ms };
+    let proposal = Box::pin(plan_and_propose(v.client.clone(), due, v.param_line("basis")));
+    v.redirect_with_done_notice(&address_by_kind_and_id(
+        "disposals",
+        &PROPOSALS.run_once(v.next_idempotency_key(), proposal).await?,
+    ))
 }
 
 async fn plan_and_propose(client: Client, due: DueItems, basis: String) -> Result<String, ClientError> {
-    let items = strongroom_client::disposable(&client.plan_due(due, drop).await?)?;
+    let items = strongroom_client::disposable_items(&client.fetch_due_items(due, drop).await?)?;
     Ok(client.propose_disposal(ProposeDisposalRequest { items, basis, ..Default::default() }, drop).await?.disposal_id)
 }
 
 impl Proposals {
     /// Runs a proposal to its end, unless this key has one. A failure is told once, and then the form can be sent again.
-    async fn once(
+    async fn run_once(
         &self,
         key: String,
         proposal: impl Future<Output = Result<String, ClientError>> + Send + 'static,
     ) -> Result<String, ClientError> {
-        let mut outcome = self.outcome_of(key).lock_owned().await;
+        let mut outcome = self.ensure_outcome_slot(key).lock_owned().await;
         if outcome.is_none() {
             let task = tokio::spawn(async move {
                 *outcome = Some(proposal.await);
@@ -66,7 +70,7 @@ impl Proposals {
         Ok(proposed)
     }
 
-    fn outcome_of(&self, key: String) -> Arc<Outcome> {
+    fn ensure_outcome_slot(&self, key: String) -> Arc<Outcome> {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, outcome)) = all.iter().find(|(known, _)| *known == key) {
             return Arc::clone(outcome);
@@ -89,10 +93,10 @@ mod tests {
     async fn a_second_click_waits_for_the_proposal_whose_request_was_dropped() {
         let proposals = Proposals(Mutex::default());
         let click =
-            |form: &str, batch: &'static str| proposals.once(form.to_owned(), async move { Ok(batch.to_owned()) });
+            |form: &str, batch: &'static str| proposals.run_once(form.to_owned(), async move { Ok(batch.to_owned()) });
         let (finish, finished) = tokio::sync::oneshot::channel();
         let slow = async { Ok(finished.await.expect("is told")) };
-        assert!(proposals.once("form".to_owned(), slow).now_or_never().is_none());
+        assert!(proposals.run_once("form".to_owned(), slow).now_or_never().is_none());
         let mut second = Box::pin(click("form", "DSP-9"));
         assert!((&mut second).now_or_never().is_none());
         finish.send("DSP-1".to_owned()).expect("the first goes on");
@@ -100,7 +104,7 @@ mod tests {
         assert_eq!(click("form", "DSP-9").await.expect("is remembered"), "DSP-1");
 
         let refused = async { Err(Refusal::invalid(Message::none()).into()) };
-        proposals.once("other".to_owned(), refused).await.expect_err("is refused");
+        proposals.run_once("other".to_owned(), refused).await.expect_err("is refused");
         assert_eq!(click("other", "DSP-2").await.expect("is tried again"), "DSP-2");
     }
 }

@@ -29,7 +29,7 @@ pub(super) struct Plot<'a> {
 }
 
 impl Plot<'_> {
-    pub(super) fn show(self) -> Markup {
+    pub(super) fn into_html(self) -> Markup {
         let now = self.points.last().copied().unwrap_or_default();
         let from = self.points.first().map_or(0, |first| first.0).min(now.0.saturating_sub(SPAN_MS_MIN));
         let to = self.ahead.unwrap_or(now).0;
@@ -55,22 +55,22 @@ impl Plot<'_> {
                     path.grid d={ "M0," (y(value)) "h" (WIDTH) } {}
                     text x=(WIDTH + 6.0) y=(y(value) + 3.0) { ((self.unit)(value)) }
                 }
-                @for run in runs(&self.points) {
+                @for run in unbroken_runs(&self.points) {
                     path.area d={ "M" (x(run[0].0)) "," (BOTTOM) " " (path(run)) "V" (BOTTOM) } {}
                     path.line d={ "M" (path(run)) } {}
                 }
                 @if let Some(limit) = self.limit { path.limit d={ "M0," (y(limit)) "h" (WIDTH) } {} }
                 @if let Some(ahead) = self.ahead { path.line.ahead d={ "M" (path(&[now, ahead])) } {} }
                 circle cx=(x(now.0)) cy=(y(now.1)) r="2.5" {}
-                text x="0" y="94" { (time::written(from, pattern)) }
-                text x=(WIDTH) y="94" text-anchor="end" { (time::written(to, pattern)) }
+                text x="0" y="94" { (time::format_time(from, pattern)) }
+                text x=(WIDTH) y="94" text-anchor="end" { (time::format_time(to, pattern)) }
             }
         } }
     }
 }
 
 /// Points that follow one another at about their usual distance.
-fn runs(points: &[Point]) -> Vec<&[Point]> {
+fn unbroken_runs(points: &[Point]) -> Vec<&[Point]> {
     let mut steps: Vec<_> = points.windows(2).map(|pair| pair[1].0.saturating_sub(pair[0].0)).collect();
     steps.sort_unstable();
     let longest = steps.get(steps.len() / 2).map_or(0, |usual| usual.saturating_mul(3));
@@ -84,6 +84,6 @@ mod tests {
     #[test]
     fn no_line_is_drawn_where_the_node_did_not_run() {
         let points = [0, 60, 120, 180, 900, 960, 965].map(|at| (at, 1.0));
-        assert_eq!(runs(&points), [&points[..4], &points[4..]]);
+        assert_eq!(unbroken_runs(&points), [&points[..4], &points[4..]]);
     }
 }

@@ -8,16 +8,16 @@ use crate::page_request::PageRequest;
 use crate::parts::{self, Table};
 use crate::words::t;
 
-pub(super) fn show(v: &PageRequest, status: &ShowStatusResponse) -> Markup {
-    let (remarks, fillings) = (upgrade::remarks(status), upgrade::fillings(status));
-    parts::section(
+pub(super) fn upgrade_section(v: &PageRequest, status: &ShowStatusResponse) -> Markup {
+    let (remarks, fillings) = (upgrade::describe_what_upgrade_awaits(status), upgrade::incomplete_indexes(status));
+    parts::section_html(
         &t!(v, "health-rules-in-force", version = status.rules_version.unwrap_or(1).to_string()),
         html! {
-            @for remark in &remarks { p { (v.render(remark)) } }
+            @for remark in &remarks { p { (v.render_message(remark)) } }
             @if !fillings.is_empty() {
-                (Table::of(v, "health", &upgrade::filling_columns(), fillings).numbers(&[1, 2, 3]).show(""))
+                (Table::from_columns_and_rows(v, "health", &upgrade::index_progress_columns(), fillings).right_align_columns(&[1, 2, 3]).into_html(""))
             } @else if remarks.is_empty() && status.upgrade.is_some() {
-                p.dim { (v.t("health-no-upgrade")) }
+                p.dim { (v.translate("health-no-upgrade")) }
             }
         },
     )

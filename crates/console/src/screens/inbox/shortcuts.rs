@@ -23,9 +23,9 @@ const SHORTCUTS: [(&str, &str, Icon, &[Role]); 12] = [
     ("/health", "inbox-see-how-machines-are", Icon::Activity, &Role::ALL),
 ];
 
-pub(super) fn show(v: &PageRequest) -> Markup {
+pub(super) fn links_html(v: &PageRequest) -> Markup {
     let own = SHORTCUTS.iter().filter(|(.., roles)| v.me.roles.iter().any(|role| roles.contains(role)));
     html! { .shortcuts.no-print { @for (address, words, icon, _) in own {
-        (parts::if_allowed(v, address, html! { a href=(address) { (icon) (v.t(words)) } }))
+        (parts::html_if_allowed(v, address, html! { a href=(address) { (icon) (v.translate(words)) } }))
     } } }
 }

@@ -2,7 +2,6 @@
 
 use maud::{Markup, html};
 use strongroom_i18n::pages;
-use strongroom_profile::words::Of;
 use strongroom_proto::catalog::{ExplainItemResponse, Item, RetentionReason};
 use strongroom_types::UnixMillis;
 
@@ -13,13 +12,13 @@ use crate::{parts, time};
 /// The latest date stands at this percentage of the width. Only a bar without an end goes further.
 const DATED_PERCENT: f64 = 72.0;
 
-pub(super) fn show(v: &PageRequest, item: &Item, why: &ExplainItemResponse) -> Markup {
+pub(super) fn retention_reasons_html(v: &PageRequest, item: &Item, why: &ExplainItemResponse) -> Markup {
     let (start, now) = (item.retention_start_unix_ms, v.now().0);
     let (questions, terms): (Vec<_>, Vec<_>) = why.reasons.iter().partition(|reason| reason.waits);
     let last = terms.iter().filter_map(|reason| reason.until_unix_ms).fold(now, i64::max);
     let span = last.saturating_sub(start).max(time::DAY_MS) as f64;
     let place = |ms: i64| format!("{:.1}%", (ms.saturating_sub(start) as f64 / span * DATED_PERCENT).max(0.3));
-    let day = time::until(v, why.kept_until_unix_ms);
+    let day = time::format_last_day(v, why.kept_until_unix_ms);
     let verdict = match why.kept_until_unix_ms {
         None => t!(v, "item-must-kept-without-end"),
         Some(until) if until > now => t!(v, "item-must-kept-until", day),
@@ -28,18 +27,18 @@ pub(super) fn show(v: &PageRequest, item: &Item, why: &ExplainItemResponse) -> M
     };
     html! {
         section.box.kept {
-            h2 { (verdict) @if terms.len() > 1 { " " small { (v.t("item-longest-reason-counts")) } } }
-            @for reason in questions { .reason { (question(v, reason, item)) } }
+            h2 { (verdict) @if terms.len() > 1 { " " small { (v.translate("item-longest-reason-counts")) } } }
+            @for reason in questions { .reason { (open_question_html(v, reason, item)) } }
             @for (index, reason) in terms.iter().enumerate() {
                 .reason {
-                    (told(v, reason, item))
+                    (reason_html(v, reason, item))
                     svg.counts[reason.until_unix_ms == why.kept_until_unix_ms] aria-hidden="true" {
                         rect y="20" height="14" width=(reason.until_unix_ms.map_or_else(|| "96%".to_owned(), place)) {}
                         @if let Some(until) = reason.until_unix_ms {
-                            text x=(place(until)) dx="6" y="31" { (time::until(v, Some(until))) }
+                            text x=(place(until)) dx="6" y="31" { (time::format_last_day(v, Some(until))) }
                         } @else { svg x="96%" y="17" { path d="M0 0l11 10-11 10z" {} } }
                         line x1=(place(now)) x2=(place(now)) y2="100%" {}
-                        @if index == 0 { text x=(place(now)) dx="5" y="12" { (v.t("ui-today")) } }
+                        @if index == 0 { text x=(place(now)) dx="5" y="12" { (v.translate("ui-today")) } }
                     }
                 }
             }
@@ -48,39 +47,43 @@ pub(super) fn show(v: &PageRequest, item: &Item, why: &ExplainItemResponse) -> M
 }
 
 /// An open question has no bar, since nobody knows when it will be decided.
-fn question(v: &PageRequest, reason: &RetentionReason, item: &Item) -> Markup {
+fn open_question_html(v: &PageRequest, reason: &RetentionReason, item: &Item) -> Markup {
     let own = t!(v, "item-named-by-id", id = hex::encode(&item.item_id));
-    let text = v.tell(&reason.text_en, reason.text_en_typed.as_ref()).replace(&own, v.t("item-this-item"));
+    let text = v
+        .render_wire_message(&reason.text_en, reason.text_en_typed.as_ref())
+        .replace(&own, v.translate("item-this-item"));
     html! { div {
-        (parts::tag(parts::Tone::Amber, v.t("ui-open-question"))) (parts::typed(&parts::with_names(v, &text)))
-        p.small.dim { (parts::article(v, &reason.rule)) " " (parts::record(v, reason.record_seq)) }
+        (parts::tag_html(parts::Tone::Amber, v.translate("ui-open-question"))) bdi { (parts::replace_ids_with_names(v, &text)) }
+        p.small.dim { (parts::regulation_and_article_html(v, &reason.rule)) " " (parts::ledger_record_link(v, reason.record_seq)) }
     } }
 }
 
-fn told(v: &PageRequest, reason: &RetentionReason, item: &Item) -> Markup {
+fn reason_html(v: &PageRequest, reason: &RetentionReason, item: &Item) -> Markup {
     let start = item.retention_start_unix_ms;
-    let text =
-        v.lang.pick(&reason.text_en, &reason.text_zh).replace(&UnixMillis(start).to_string(), &time::date(start));
+    let text = v
+        .lang
+        .pick_english_or_chinese(&reason.text_en, &reason.text_zh)
+        .replace(&UnixMillis(start).to_string(), &time::format_date(start));
     let text = text.replace(&format!("配置 {} ", item.profile), "").replace(&format!(" {}", item.profile), "");
-    let in_words = |text: String, (code, words)| text.replace(&format!("情形 {code}，"), &format!("情形“{words}”，"));
-    let text = v.words(Of::Trigger).into_iter().fold(text, in_words);
-    let mut text = pages::short_times(&text);
+    let text = text.replace("管理制度 规定", "管理制度规定");
+    let text = v.replace_trigger_codes(text);
+    let mut text = pages::shorten_instants(&text);
     if !item.derived_from_item_id.is_empty() {
         let original = hex::encode(&item.derived_from_item_id);
-        text = text.replace(&format!("所涉资料 {original} "), "原件").replace(&original, v.t("item-original"));
+        text = text.replace(&format!("所涉资料 {original} "), "原件").replace(&original, v.translate("item-original"));
     }
     // Where a reason rests on an article, the cluster puts its words last.
     let floor = text.split_once("起算。").map(|(said, article)| (&text[..said.len() + "起算".len()], article));
     let parted = text.rsplit_once("; ").or(floor).filter(|_| reason.rule.starts_with("R-"));
     let (said, article) = parted.unwrap_or((&text, ""));
-    let until = time::until(v, reason.until_unix_ms);
+    let until = time::format_last_day(v, reason.until_unix_ms);
     html! {
         div {
-            b { (parts::typed(&parts::with_names(v, said))) }
+            b { bdi { (parts::replace_ids_with_names(v, said)) } }
             @if !article.is_empty() { p.quote lang="zh-CN" { "“" (article) "”" } }
             p.small.dim {
-                @if reason.until_unix_ms.is_some() { (v.t("item-until")) }
-                (until) " · " (parts::article(v, &reason.rule)) " " (parts::record(v, reason.record_seq))
+                @if reason.until_unix_ms.is_some() { (v.translate("item-until")) }
+                (until) " · " (parts::regulation_and_article_html(v, &reason.rule)) " " (parts::ledger_record_link(v, reason.record_seq))
             }
         }
     }

@@ -10,9 +10,10 @@ use maud::{Markup, html};
 use strongroom_proto::activity::ActivityReport;
 use strongroom_proto::catalog::Item;
 use strongroom_types::DeviceId;
+use strongroom_types::MediaType;
 
-use super::playlist::Ways;
-use super::{desk, media, watch};
+use super::ways::Ways;
+use super::{desk, media, seat};
 use crate::page_request::PageRequest;
 use crate::parts::Blank;
 use crate::reply::Stop;
@@ -35,38 +36,45 @@ pub(super) struct Tile<'a> {
 }
 
 /// The leading film and the chosen cameras, at the position that the page names.
-pub(super) fn tiles<'a>(
+pub(super) fn build_camera_tiles<'a>(
     v: &PageRequest,
     playlist: &'a Playlist,
     lead: &'a Film,
     chosen: Vec<String>,
 ) -> Result<Vec<Tile<'a>>, Stop> {
-    let position_ms = i64::try_from(Duration::from_secs_f64(media::position(v)?).as_millis()).unwrap_or(0);
+    let position_ms =
+        i64::try_from(Duration::from_secs_f64(media::requested_position_seconds(v)?).as_millis()).unwrap_or(0);
     let chosen: BTreeSet<_> = chosen.into_iter().chain([lead.item.device_id.clone()]).collect();
     if chosen.len() > CAMERAS_MAX {
-        return Err(v.mistake(t!(v, "player-too-many-cameras", max = CAMERAS_MAX)));
+        return Err(v.invalid_input_error(t!(v, "player-too-many-cameras", max = CAMERAS_MAX)));
     }
-    let lanes = lanes(playlist, lead);
+    let lanes = visit_films_by_camera(playlist, lead);
     let of = |camera: &String| match *camera == lead.item.device_id {
         true => Some(Tile { named: lead, film: Some(lead), lasts: i64::MIN..i64::MAX }),
-        false => lanes.get(camera.as_str()).map(|films| tile(films, lead.from_ms.saturating_add(position_ms))),
+        false => lanes.get(camera.as_str()).map(|films| tile_at_time(films, lead.from_ms.saturating_add(position_ms))),
     };
     Ok(chosen.iter().filter_map(of).collect())
 }
 
+/// The cameras that a form has ticked, or those that it keeps from the film before, as far as they fit beside this one.
+pub(super) fn chosen_camera_ids(v: &PageRequest, lead: &Film) -> Vec<String> {
+    let kept = v.param_values("kept").into_iter().filter(|camera| *camera != lead.item.device_id);
+    v.param_values("camera").into_iter().chain(kept.take(CAMERAS_MAX - 1)).collect()
+}
+
 /// Who held the camera, its angle and its number. What no camera recorded goes by its own name.
-pub(super) fn name(v: &PageRequest, playlist: &Playlist, film: &Film) -> String {
+pub(super) fn describe_camera(v: &PageRequest, playlist: &Playlist, film: &Film) -> String {
     if film.item.device_id == DeviceId::DESK || film.item.size_bytes == 0 {
         return parts::item_name(v, &film.item);
     }
     let mut attached = playlist.visits.get(&film.visit).into_iter().flat_map(|report| &report.items);
     let angle = attached.find(|one| one.item_id == film.item.item_id).map(|one| one.angle.clone()).unwrap_or_default();
-    let words = [film.item.recorded_by.clone(), angle, v.device(&film.item.device_id)];
+    let words = [film.item.recorded_by.clone(), angle, v.device_name(&film.item.device_id)];
     words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
 /// A lane for each camera, with a tick that puts it on the screen. `item` is the leading film's entry as it is now.
-pub(super) fn timeline(
+pub(super) fn timeline_html(
     v: &PageRequest,
     sitting: &Sitting,
     ways: &Ways,
@@ -74,7 +82,7 @@ pub(super) fn timeline(
     tiles: &[Tile<'_>],
 ) -> Markup {
     let playlist = &sitting.playlist;
-    let (lanes, report) = (lanes(playlist, lead), playlist.visits.get(&lead.visit));
+    let (lanes, report) = (visit_films_by_camera(playlist, lead), playlist.visits.get(&lead.visit));
     let gaps = report.map(|report| report.gaps.as_slice()).unwrap_or_default();
     let spans = lanes.values().flatten().map(|film| (film.from_ms, film.to_ms));
     let spans: Vec<_> = spans.chain(gaps.iter().map(|gap| (gap.from_unix_ms, gap.to_unix_ms))).collect();
@@ -90,38 +98,39 @@ pub(super) fn timeline(
         .values()
         .flatten()
         .filter(goes_on)
-        .find(|film| tiles.len() > 1 && is_on(&film.item.device_id) && ways.opens(playlist, film));
+        .find(|film| tiles.len() > 1 && is_on(&film.item.device_id) && ways.can_open(playlist, film));
     let blanks_of = |film: &Film| -> Vec<_> {
         let at = |ms: u32| film.from_ms.saturating_add(ms.into()).min(film.to_ms);
-        Blank::all_of(&film.item).map(|(kind, one)| (kind, at(one.from_ms), at(one.to_ms))).collect()
+        Blank::all_stretches_in_item(&film.item).map(|(kind, one)| (kind, at(one.from_ms), at(one.to_ms))).collect()
     };
-    let said = |kind: Blank, from, to| format!("{} {}–{}", kind.words(v), clock(from), clock(to));
+    let said =
+        |kind: Blank, from, to| format!("{} {}–{}", kind.label(v), format_time_of_day(from), format_time_of_day(to));
     let is_drawn = |kind| lanes.values().flatten().flat_map(|film| blanks_of(film)).any(|(drawn, ..)| drawn == kind);
     let own_blanks = blanks_of(lead);
     html! {
-        form #cameras .box method="post" action=(watch::address(&sitting.scope, &[])) hidden[(spans.len() < 2 && own_blanks.is_empty()) || lanes.is_empty()]
-            data-in-place data-from=(first) data-to=(last) aria-label=(v.t("player-when-each-camera-recorded")) {
-            (watch::carried(v, sitting))
+        form #cameras .box method="post" action=(sitting.scope.review_address(&[])) hidden[(spans.len() < 2 && own_blanks.is_empty()) || lanes.is_empty()]
+            data-in-place data-from=(first) data-to=(last) aria-label=(v.translate("player-when-each-camera-recorded")) {
+            (seat::hidden_sitting_fields(v, sitting))
             input type="hidden" name="item" value=(hex::encode(&item.item_id));
-            input type="hidden" name="words" value=(v.get("words"));
+            input type="hidden" name="words" value=(v.param("words"));
             @if tiles.len() > 1 { input type="hidden" name="camera" value=(item.device_id); }
             .lanes {
-                span.small.dim { @if lanes.len() > 1 { (v.t("player-play-it-in-step")) } }
-                .ends.small.dim { span { (clock(first)) } span { (clock(last)) } }
+                span.small.dim { @if lanes.len() > 1 { (v.translate("player-play-it-in-step")) } }
+                .ends.small.dim { span { (format_time_of_day(first)) } span { (format_time_of_day(last)) } }
                 @for (index, (camera, films)) in lanes.iter().enumerate() {
-                    @let is_closed = tiles.len() == CAMERAS_MAX || films.iter().all(|film| !ways.opens(playlist, film));
+                    @let is_closed = tiles.len() == CAMERAS_MAX || films.iter().all(|film| !ways.can_open(playlist, film));
                     label.tick {
                         input id={ "camera-" (index) } type="checkbox" name="camera" value=(camera) checked[is_on(camera)]
                             disabled[*camera == item.device_id || (is_closed && !is_on(camera))];
-                        (parts::typed(&name(v, playlist, films[0])))
+                        (parts::user_text_html(&describe_camera(v, playlist, films[0])))
                     }
                     svg.timeline aria-hidden="true" {
                         @for gap in gaps { rect.gap.unknown[gap.unknown] x=(part(first, gap.from_unix_ms)) width=(part(gap.from_unix_ms, gap.to_unix_ms)) height="100%" {} }
                         @for film in films {
                             rect.own[film.item.item_id == item.item_id] x=(part(first, film.from_ms)) width=(part(film.from_ms, film.to_ms)) y="20%" height="60%"
-                                data-item=[ways.opens(playlist, film).then(|| hex::encode(&film.item.item_id))] data-from=(film.from_ms)
+                                data-item=[ways.can_open(playlist, film).then(|| hex::encode(&film.item.item_id))] data-from=(film.from_ms)
                                 data-then[then.is_some_and(|then| then.item.item_id == film.item.item_id)] {
-                                title { (clock(film.from_ms)) "–" (clock(film.to_ms)) }
+                                title { (format_time_of_day(film.from_ms)) "–" (format_time_of_day(film.to_ms)) }
                             }
                         }
                         @for (kind, from, to) in films.iter().flat_map(|film| blanks_of(film)) {
@@ -129,8 +138,8 @@ pub(super) fn timeline(
                                 y=(if kind == Blank::Dark { "10%" } else { "62%" }) height="28%" {}
                         }
                         // The playlist's entries can be older than a restriction.
-                        g id=[(*camera == item.device_id).then_some("flags")] { @for film in films.iter().filter(|film| ways.opens(playlist, film)) {
-                            @for (seconds, words) in desk::marks_of(if film.item.item_id == item.item_id { item } else { &film.item }) {
+                        g id=[(*camera == item.device_id).then_some("flags")] { @for film in films.iter().filter(|film| ways.can_open(playlist, film)) {
+                            @for (seconds, words) in desk::parse_time_marks(if film.item.item_id == item.item_id { item } else { &film.item }) {
                                 circle cx=(part(first, film.from_ms.saturating_add(i64::from(seconds) * 1000))) cy="50%" r="4" { title { (words) } }
                             }
                         } }
@@ -138,40 +147,40 @@ pub(super) fn timeline(
                     }
                 }
             }
-            @if let Some(report) = report { (gap_lines(v, report)) }
+            @if let Some(report) = report { (gaps_html(v, report)) }
             @if Blank::ALL.into_iter().any(is_drawn) { p #blanks .small {
                 @for (kind, from, to) in &own_blanks { span.key.dark[*kind == Blank::Dark] { (said(*kind, *from, *to)) } " " }
                 // The bars of other films need their key too.
                 @for kind in Blank::ALL.into_iter().filter(|kind| is_drawn(*kind) && own_blanks.iter().all(|(own, ..)| own != kind)) {
-                    span.key.dark[kind == Blank::Dark] { (kind.words(v)) } " "
+                    span.key.dark[kind == Blank::Dark] { (kind.label(v)) } " "
                 }
-                span.dim { (v.t("player-blanks-help")) }
+                span.dim { (v.translate("player-blanks-help")) }
             } }
         }
     }
 }
 
 /// Each gap of a visit, with its explanation.
-pub(crate) fn gap_lines(v: &PageRequest, report: &ActivityReport) -> Markup {
+pub(crate) fn gaps_html(v: &PageRequest, report: &ActivityReport) -> Markup {
     html! { @for gap in &report.gaps { p.late {
-        @let (from, to) = (clock(gap.from_unix_ms), clock(gap.to_unix_ms));
+        @let (from, to) = (format_time_of_day(gap.from_unix_ms), format_time_of_day(gap.to_unix_ms));
         @if gap.unknown { (t!(v, "ui-not-known-from", from, to)) } @else { (t!(v, "ui-nothing-recorded-from", from, to)) }
         @match report.interruptions.iter().find(|told| gap.closed_by == Some(told.record_seq)) {
-            Some(told) => { (v.t("case-explained")) (parts::typed(&told.text)) }
+            Some(told) => { (v.translate("case-explained")) (parts::user_text_html(&told.text)) }
             None if gap.unknown => {},
-            None => (v.t("case-not-explained")),
+            None => (v.translate("case-not-explained")),
         }
     } } }
 }
 
-pub(super) fn clock(unix_ms: i64) -> String {
-    time::written(unix_ms, "%H:%M:%S")
+pub(super) fn format_time_of_day(unix_ms: i64) -> String {
+    time::format_time(unix_ms, "%H:%M:%S")
 }
 
 /// The films of the leading one's visit, by camera. Without a visit, those of its unit that overlap it.
-fn lanes<'a>(playlist: &'a Playlist, lead: &Film) -> BTreeMap<&'a str, Vec<&'a Film>> {
+fn visit_films_by_camera<'a>(playlist: &'a Playlist, lead: &Film) -> BTreeMap<&'a str, Vec<&'a Film>> {
     let runs = |film: &Film| {
-        let is_still = ["photo", "document"].contains(&film.item.media_type.as_str());
+        let is_still = matches!(film.item.media_type(), Some(MediaType::Photo | MediaType::Document));
         film.to_ms > film.from_ms && film.item.device_id != DeviceId::DESK && !is_still
     };
     let overlaps =
@@ -186,7 +195,7 @@ fn lanes<'a>(playlist: &'a Playlist, lead: &Film) -> BTreeMap<&'a str, Vec<&'a F
 }
 
 /// Of one camera's films, which are in time order.
-fn tile<'a>(films: &[&'a Film], at_ms: i64) -> Tile<'a> {
+fn tile_at_time<'a>(films: &[&'a Film], at_ms: i64) -> Tile<'a> {
     if let Some(film) = films.iter().copied().find(|film| (film.from_ms..film.to_ms).contains(&at_ms)) {
         return Tile { named: film, film: Some(film), lasts: film.from_ms..film.to_ms };
     }

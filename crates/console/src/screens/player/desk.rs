@@ -17,86 +17,87 @@ const THUMBNAILS: u32 = 8;
 const MARK: char = '@';
 
 /// Thumbnails of a film, or the pages of a PDF. Thumbnails are footage, and come under the same session.
-pub(super) fn strip(v: &PageRequest, here: &str, shown: &Shown) -> Markup {
+pub(super) fn thumbnail_strip(v: &PageRequest, here: &str, shown: &Shown) -> Markup {
     html! { @match shown {
-        Shown::Media(ProbedFile { is_still: false, tracks, length_s: Some(length_s), .. }) if tracks.picture().is_some() => .strip {
+        Shown::Media(ProbedFile { is_still: false, tracks, length_s: Some(length_s), .. }) if tracks.chosen_picture().is_some() => .strip {
             @for at in (0..THUMBNAILS).map(|index| format!("{:.1}", length_s * f64::from(index) / f64::from(THUMBNAILS))) {
-                button type="button" data-seek=(at) { img data-source={ (here) "/picture?at=" (at) (super::tracks::query(tracks)) } alt=(t!(v, "player-at-s", at)); }
+                button type="button" data-seek=(at) { img data-source={ (here) "/picture?at=" (at) (super::tracks::chosen_tracks_query_string(tracks)) } alt=(t!(v, "player-at-s", at)); }
             }
         },
         Shown::Pages(count @ 2..) => .buttons {
-            @let page = v.parse::<u32>("page").unwrap_or(1).clamp(1, *count);
-            @if page > 1 { a.btn href={ (here) "?page=" (page - 1) } { (v.t("player-previous")) } }
+            @let page = v.parse_param::<u32>("page").unwrap_or(1).clamp(1, *count);
+            @if page > 1 { a.btn href={ (here) "?page=" (page - 1) } { (v.translate("player-previous")) } }
             span { (t!(v, "player-page-of-count", page, count)) }
-            @if page < *count { a.btn href={ (here) "?page=" (page + 1) } { (v.t("player-next")) } }
+            @if page < *count { a.btn href={ (here) "?page=" (page + 1) } { (v.translate("player-next")) } }
         },
         Shown::Media(_) | Shown::Pages(_) | Shown::Transcript(_) => {},
     } }
 }
 
 /// The labels that the item lacks.
-pub(super) fn labels(v: &PageRequest, here: &str, item: &Item) -> Markup {
+pub(super) fn missing_labels_form(v: &PageRequest, here: &str, item: &Item) -> Markup {
     html! { @if !item.labels_missing.is_empty() {
-        (if_labelling(v, item, parts::section(v.t("ui-labels"), html! { form #labels .stack method="post" action={ (here) "/label" } data-in-place {
-            (v.key_field())
+        (form_if_may_label(v, item, parts::section_html(v.translate("ui-labels"), html! { form #labels .stack method="post" action={ (here) "/label" } data-in-place {
+            (v.form_key_input_html())
             input type="hidden" name="at" value="0";
-            @for name in &item.labels_missing { (Field::text(&format!("label.{name}"), &v.word(Of::Label, name)).required_as("").show(v)) }
-            div { button.btn.go { (v.t("ui-save-labels")) } }
+            @for name in &item.labels_missing { (Field::text(&format!("label.{name}"), &v.agency_word_for_code(Of::Label, name)).conditionally_required("").to_html(v)) }
+            div { button.btn.go { (v.translate("ui-save-labels")) } }
         } })))
     } }
 }
 
-pub(super) async fn label(v: &PageRequest) -> Answer {
-    let viewing = streaming::viewing(v, Purpose::View)?;
-    for (field, _) in v.input.iter().filter(|(field, _)| v.has(field)) {
+pub(super) async fn save_labels(v: &PageRequest) -> Answer {
+    let viewing = streaming::require_open_viewing(v, Purpose::View)?;
+    for (field, _) in v.input.iter().filter(|(field, _)| v.has_param(field)) {
         let Some(name) = field.strip_prefix("label.") else { continue };
         let (item_id, name) = (viewing.items[0].item_id.clone(), name.to_owned());
-        v.ask(LabelItemRequest { item_id, name, value: v.text(field), ..Default::default() }).await?;
+        v.call_cluster(LabelItemRequest { item_id, name, value: v.param_line(field), ..Default::default() }).await?;
     }
-    v.done(&format!("/viewing/{}?at={}", viewing.session, v.parse::<u32>("at")?))
+    v.redirect_with_done_notice(&format!("/viewing/{}?at={}", viewing.session, v.parse_param::<u32>("at")?))
 }
 
-pub(super) fn marks(v: &PageRequest, here: &str, item: &Item) -> Markup {
-    let marks = marks_of(item);
+pub(super) fn time_marks_html(v: &PageRequest, here: &str, item: &Item) -> Markup {
+    let marks = parse_time_marks(item);
     let form = html! { form #mark method="post" action={ (here) "/mark" } data-in-place {
-        (v.key_field())
+        (v.form_key_input_html())
         input type="hidden" name="at" value="0";
-        input type="text" name="words" required autocomplete="off" aria-label=(v.t("player-what-happens-at-moment"))
-            placeholder=(v.t("player-what-happens-at-moment"));
-        button.btn { (v.t("player-add-mark")) }
+        input type="text" name="words" required autocomplete="off" aria-label=(v.translate("player-what-happens-at-moment"))
+            placeholder=(v.translate("player-what-happens-at-moment"));
+        button.btn { (v.translate("player-add-mark")) }
     } };
     html! { section.box {
-        h2 { (v.t("player-marks")) @if marks.is_empty() { small { (v.t("player-no-marks-yet")) } } }
+        h2 { (v.translate("player-marks")) @if marks.is_empty() { small { (v.translate("player-no-marks-yet")) } } }
         @for (seconds, words) in marks {
-            button.mark type="button" data-seek=(seconds) { span { (time::length(i64::from(seconds) * 1000)) } (parts::typed(words)) }
+            button.mark type="button" data-seek=(seconds) { span { (time::format_length_hms(i64::from(seconds) * 1000)) } (parts::user_text_html(words)) }
         }
-        (if_labelling(v, item, form))
+        (form_if_may_label(v, item, form))
     } }
 }
 
 /// Each with its second, in order.
-pub(super) fn marks_of(item: &Item) -> Vec<(u32, &String)> {
-    let mut marks: Vec<_> = item.labels.iter().filter_map(|(name, words)| Some((seconds_of(name)?, words))).collect();
+pub(super) fn parse_time_marks(item: &Item) -> Vec<(u32, &String)> {
+    let mut marks: Vec<_> =
+        item.labels.iter().filter_map(|(name, words)| Some((parse_mark_seconds(name)?, words))).collect();
     marks.sort_unstable();
     marks
 }
 
-pub(super) async fn mark(v: &PageRequest) -> Answer {
-    let viewing = streaming::viewing(v, Purpose::View)?;
-    let seconds: u32 = v.parse("at")?;
+pub(super) async fn add_time_mark(v: &PageRequest) -> Answer {
+    let viewing = streaming::require_open_viewing(v, Purpose::View)?;
+    let seconds: u32 = v.parse_param("at")?;
     let (item_id, name) =
-        (viewing.items[0].item_id.clone(), format!("{MARK}{}", time::length(i64::from(seconds) * 1000)));
-    v.ask(LabelItemRequest { item_id, name, value: v.text("words"), ..Default::default() }).await?;
+        (viewing.items[0].item_id.clone(), format!("{MARK}{}", time::format_length_hms(i64::from(seconds) * 1000)));
+    v.call_cluster(LabelItemRequest { item_id, name, value: v.param_line("words"), ..Default::default() }).await?;
     Ok(Reply::redirect(&format!("/viewing/{}?at={seconds}", viewing.session)))
 }
 
 /// An inspector never labels, and is not told so at every film.
-fn if_labelling(v: &PageRequest, item: &Item, form: Markup) -> Markup {
+fn form_if_may_label(v: &PageRequest, item: &Item, form: Markup) -> Markup {
     let address = format!("{}/label", parts::item_address(&item.item_id));
-    html! { @if v.may_open(&address) { (parts::if_allowed(v, &address, form)) } }
+    html! { @if v.may_open(&address) { (parts::html_if_allowed(v, &address, form)) } }
 }
 
-fn seconds_of(label: &str) -> Option<u32> {
+fn parse_mark_seconds(label: &str) -> Option<u32> {
     label
         .strip_prefix(MARK)?
         .split(':')

@@ -30,29 +30,29 @@ const PICTURE_WIDTH: u32 = 2560;
 const THUMBNAIL_WIDTH: u32 = 192;
 
 /// The item's format. Without ffprobe, or where that does not know it, its name says what a browser may try.
-pub(super) async fn shown<'a>(v: &PageRequest, viewing: &'a Viewing) -> Result<&'a Shown, Failure> {
+pub(super) async fn detect_item_format<'a>(v: &PageRequest, viewing: &'a Viewing) -> Result<&'a Shown, Failure> {
     let granted = &viewing.items[0];
     // A page also shows other cameras and a transcript, which nobody has asked to search.
-    let is_asked = v.has(tracks::SEARCH) && v.get("session") == viewing.session.to_string();
+    let is_asked = v.has_param(tracks::SEARCH) && v.param("session") == viewing.session.to_string();
     if is_asked || viewing.searched.initialized() {
-        let search = async || source(v, viewing).probe(SearchDepth::WholeFile).await.map(Shown::Media);
+        let search = async || session_item(v, viewing).probe(SearchDepth::WholeFile).await.map(Shown::Media);
         return viewing.searched.get_or_try_init(|| Box::pin(search())).await;
     }
     let find_out = async || {
-        let item = convert::fixed("item_id", &granted.item_id)?;
-        let beginning = v.client.read(viewing.session, item, 0..granted.size_bytes.min(5)).next().await?;
+        let item = convert::parse_fixed_bytes("item_id", &granted.item_id)?;
+        let beginning = v.client.range_reader(viewing.session, item, 0..granted.size_bytes.min(5)).next().await?;
         let begins = |with: &[u8]| beginning.as_ref().is_some_and(|bytes| bytes.starts_with(with));
         if (begins(b"WEBVT") || begins("\u{feff}WE".as_bytes()))
-            && let Some(transcript) = source(v, viewing).transcript().await?
+            && let Some(transcript) = session_item(v, viewing).fetch_transcript().await?
         {
             return Ok(Shown::Transcript(transcript));
         }
         if begins(b"%PDF-") {
-            return Ok(Shown::Pages(source(v, viewing).page_count().await?));
+            return Ok(Shown::Pages(session_item(v, viewing).count_pdf_pages().await?));
         }
         let named = media::content_type(&granted.file_name);
         let is_still = named.starts_with("image/");
-        source(v, viewing).probe(SearchDepth::Quick).await.map(Shown::Media).or_else(|failure| match named {
+        session_item(v, viewing).probe(SearchDepth::Quick).await.map(Shown::Media).or_else(|failure| match named {
             "application/octet-stream" | "video/x-msvideo" | "video/mp2t" => Err(failure),
             _ => Ok(Shown::Media(ProbedFile { playable_as: Some(named), is_still, ..ProbedFile::default() })),
         })
@@ -61,70 +61,76 @@ pub(super) async fn shown<'a>(v: &PageRequest, viewing: &'a Viewing) -> Result<&
 }
 
 /// The video or image element. `stage.js` gives it its address. A further camera began `later_ms` after the leading one.
-pub(super) fn element(v: &PageRequest, viewing: &Viewing, shown: &Shown, later_ms: Option<i64>) -> Markup {
+pub(super) fn media_element(v: &PageRequest, viewing: &Viewing, shown: &Shown, later_ms: Option<i64>) -> Markup {
     let id = later_ms.is_none().then_some("footage");
     let here = format!("/viewing/{}", viewing.session);
-    let alt = v.t("player-picture-that-is-viewed");
+    let alt = v.translate("player-picture-that-is-viewed");
     html! { @match shown {
-        Shown::Transcript(transcript) => .box.transcript { (super::words::lines(v, transcript, "")) },
-        Shown::Pages(_) => { img id=[id] .page alt=(alt) data-source={ (here) "/picture?page=" (v.parse::<u32>("page").unwrap_or(1)) }; },
+        Shown::Transcript(transcript) => .box.transcript { (super::lines::matching_lines_html(v, transcript, "")) },
+        Shown::Pages(_) => { img id=[id] .page alt=(alt) data-source={ (here) "/picture?page=" (v.parse_param::<u32>("page").unwrap_or(1)) }; },
         Shown::Media(ProbedFile { is_still: true, playable_as, .. }) => {
             img id=[id] alt=(alt) data-source={ (here) (if playable_as.is_some() { "/footage" } else { "/picture" }) };
         },
         Shown::Media(probed) => {
-            video id=[id] data-address=(here) data-converted[probed.playable_as.is_none()] data-picture[probed.tracks.picture().is_some()]
-                data-choice=(tracks::query(&probed.tracks))
-                data-length=[probed.length_s] data-joint=[probed.joint_s()] data-later-ms=[later_ms] data-view=(here) playsinline disablepictureinpicture disableremoteplayback {}
+            video id=[id] data-address=(here) data-converted[probed.playable_as.is_none()] data-picture[probed.tracks.chosen_picture().is_some()]
+                data-choice=(tracks::chosen_tracks_query_string(&probed.tracks))
+                data-length=[probed.length_s] data-joint=[probed.conversion_split_second()] data-later-ms=[later_ms] data-view=(here) playsinline disablepictureinpicture disableremoteplayback {}
         },
     } }
 }
 
-pub(super) async fn original(v: &PageRequest) -> Answer {
-    let viewing = streaming::viewing(v, Purpose::View)?;
-    let probed = probed(v, &viewing).await?;
-    range(v, viewing, 0, &probed).await
+pub(super) async fn serve_original(v: &PageRequest) -> Answer {
+    let viewing = streaming::require_open_viewing(v, Purpose::View)?;
+    let probed = probe_item(v, &viewing).await?;
+    serve_range(v, viewing, 0, &probed).await
 }
 
 /// One range, to the end of its chunk at most: no stream stays open while a player is paused, and every range is checked anew.
-pub(crate) async fn range(v: &PageRequest, viewing: Arc<Viewing>, index: usize, probed: &ProbedFile) -> Answer {
+pub(crate) async fn serve_range(v: &PageRequest, viewing: Arc<Viewing>, index: usize, probed: &ProbedFile) -> Answer {
     let granted = &viewing.items[index];
-    let mut range = streaming::asked_range(v, granted.size_bytes)?;
+    let mut range = streaming::parse_range_header(v, granted.size_bytes)?;
     let ProbedFile { playable_as: Some(content_type), is_still, .. } = probed else {
-        return Err(forbidden());
+        return Err(forbidden_error());
     };
     match (is_still, v.header("sec-fetch-dest")) {
         (false, "video") if !v.header("range").is_empty() => {
             range.end = range.end.min((range.start + 1).next_multiple_of(limits::CHUNK_BYTES as u64));
         }
         (true, "image") => {}
-        _ => return Err(forbidden()),
+        _ => return Err(forbidden_error()),
     }
-    let body = streaming::read(v, viewing.clone(), index, range.clone()).await?;
+    let body = streaming::read_range_as_body(v, viewing.clone(), index, range.clone()).await?;
     let reply = Reply::raw(StatusCode::OK, &[(header::CONTENT_TYPE, content_type)], body);
-    Ok(streaming::ranged(v, reply, (granted.size_bytes, &hex::encode(&granted.sha256)), &range))
+    Ok(streaming::with_content_range(v, reply, (granted.size_bytes, &hex::encode(&granted.sha256)), &range))
 }
 
-pub(super) async fn converted(v: &PageRequest) -> Answer {
-    let viewing = streaming::viewing(v, Purpose::View)?;
-    stream(v, &source(v, &viewing), &probed(v, &viewing).await?).await
+pub(super) async fn serve_transcoded(v: &PageRequest) -> Answer {
+    let viewing = streaming::require_open_viewing(v, Purpose::View)?;
+    serve_transcoded_stream(v, &session_item(v, &viewing), &probe_item(v, &viewing).await?).await
 }
 
 /// The film from `at` on. It has no ranges: the player seeks by asking again.
-pub(crate) async fn stream(v: &PageRequest, source: &SessionItem<'_>, probed: &ProbedFile) -> Answer {
+pub(crate) async fn serve_transcoded_stream(v: &PageRequest, source: &SessionItem<'_>, probed: &ProbedFile) -> Answer {
     if v.header("sec-fetch-dest") != "video" || !["", "bytes=0-"].contains(&v.header("range")) {
-        return Err(forbidden());
+        return Err(forbidden_error());
     }
-    let turn = turn(&FILMS).map_err(|failure| v.failed(&failure))?;
-    let film = Box::pin(source.film(probed, position(v)?)).await.map_err(|failure| v.failed(&failure))?;
-    Ok(Reply::raw(StatusCode::OK, &[(header::CONTENT_TYPE, "video/mp4")], while_open(v, source.session, turn, film)))
+    let turn = acquire_conversion_permit(&FILMS).map_err(|failure| v.stop_from_failure(&failure))?;
+    let film = Box::pin(source.stream_as_mp4(probed, requested_position_seconds(v)?))
+        .await
+        .map_err(|failure| v.stop_from_failure(&failure))?;
+    Ok(Reply::raw(
+        StatusCode::OK,
+        &[(header::CONTENT_TYPE, "video/mp4")],
+        stream_while_view_is_open(v, source.session, turn, film),
+    ))
 }
 
-pub(crate) fn turn(of: &'static Semaphore) -> Result<SemaphorePermit<'static>, Failure> {
+pub(crate) fn acquire_conversion_permit(of: &'static Semaphore) -> Result<SemaphorePermit<'static>, Failure> {
     of.try_acquire().map_err(|_| Failure::failed(msg!("console-busy-converting")))
 }
 
 /// A program's output, which keeps its turn. ffmpeg may have read the whole item by the time the session ends.
-pub(crate) fn while_open(
+pub(crate) fn stream_while_view_is_open(
     v: &PageRequest,
     session: SessionId,
     turn: SemaphorePermit<'static>,
@@ -133,47 +139,48 @@ pub(crate) fn while_open(
     let (console, person) = (v.console.clone(), v.me.name.clone());
     Body::from_stream(pieces.map(move |piece| {
         let _turn = &turn;
-        let is_open = console.viewings.of(&person).iter().any(|one| one.session == session);
+        let is_open = console.viewings.for_person(&person).iter().any(|one| one.session == session);
         if is_open { piece } else { Err(io::Error::other("the view has ended")) }
     }))
 }
 
 /// A page of a PDF, a photo that browsers do not show, or with `at` a thumbnail.
-pub(super) async fn picture(v: &PageRequest) -> Answer {
-    let viewing = streaming::viewing(v, Purpose::View)?;
+pub(super) async fn serve_picture(v: &PageRequest) -> Answer {
+    let viewing = streaming::require_open_viewing(v, Purpose::View)?;
     if v.header("sec-fetch-dest") != "image" {
-        return Err(forbidden());
+        return Err(forbidden_error());
     }
-    let (source, _turn) = (source(v, &viewing), PICTURES.acquire().await);
-    let made = match v.optional("page")? {
-        Some(number) => source.page(number).await,
+    let (source, _turn) = (session_item(v, &viewing), PICTURES.acquire().await);
+    let made = match v.parse_optional_param("page")? {
+        Some(number) => source.render_pdf_page(number).await,
         None => {
-            let width = if v.has("at") { THUMBNAIL_WIDTH } else { PICTURE_WIDTH };
-            Box::pin(source.picture(&probed(v, &viewing).await?, position(v)?, width)).await
+            let width = if v.has_param("at") { THUMBNAIL_WIDTH } else { PICTURE_WIDTH };
+            Box::pin(source.render_frame_jpeg(&probe_item(v, &viewing).await?, requested_position_seconds(v)?, width))
+                .await
         }
     };
     Ok(Reply::raw(
         StatusCode::OK,
         &[(header::CONTENT_TYPE, "image/jpeg")],
-        made.map_err(|failure| v.failed(&failure))?.into(),
+        made.map_err(|failure| v.stop_from_failure(&failure))?.into(),
     ))
 }
 
-async fn probed(v: &PageRequest, viewing: &Viewing) -> Result<ProbedFile, Stop> {
-    match shown(v, viewing).await.map_err(|failure| v.failed(&failure))? {
-        Shown::Media(probed) => tracks::chosen(v, probed),
-        Shown::Pages(_) | Shown::Transcript(_) => Err(forbidden()),
+async fn probe_item(v: &PageRequest, viewing: &Viewing) -> Result<ProbedFile, Stop> {
+    match detect_item_format(v, viewing).await.map_err(|failure| v.stop_from_failure(&failure))? {
+        Shown::Media(probed) => tracks::with_chosen_tracks(v, probed),
+        Shown::Pages(_) | Shown::Transcript(_) => Err(forbidden_error()),
     }
 }
 
-pub(crate) fn position(v: &PageRequest) -> Result<f64, Stop> {
-    Ok(v.optional::<f64>("at")?.filter(|at| (0.0..1e7).contains(at)).unwrap_or(0.0))
+pub(crate) fn requested_position_seconds(v: &PageRequest) -> Result<f64, Stop> {
+    Ok(v.parse_optional_param::<f64>("at")?.filter(|at| (0.0..1e7).contains(at)).unwrap_or(0.0))
 }
 
-fn source<'a>(v: &'a PageRequest, viewing: &'a Viewing) -> SessionItem<'a> {
+fn session_item<'a>(v: &'a PageRequest, viewing: &'a Viewing) -> SessionItem<'a> {
     SessionItem { client: &v.client, session: viewing.session, granted: &viewing.items[0] }
 }
 
-fn forbidden() -> Stop {
+fn forbidden_error() -> Stop {
     Stop::Shown(Reply::raw(StatusCode::FORBIDDEN, &[], Body::empty()))
 }

@@ -4,33 +4,31 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use maud::{Markup, html};
-use strongroom_forms::verdict_label;
+use strongroom_forms::verdict_label_name_for_case;
 use strongroom_profile::{Profile, act::Act, words::Of};
 use strongroom_proto::case::Case;
 use strongroom_proto::catalog::{Item, LabelItemRequest, ShowItemRequest};
-use strongroom_proto::inspection::{HeadResult, InspectionRef, RecordResultRequest, Rectification, ResultEntry};
+use strongroom_proto::inspection::{HeadResult, RecordResultRequest, Rectification, ResultEntry};
 use strongroom_proto::request;
 use strongroom_proto::request::{Request, RequestState};
 use strongroom_types::{DeviceId, Role};
 
-use super::{Seat, cameras, playlist::Ways, watch};
+use super::judged::{
+    NO, QUESTIONS, REMARK, YES, check_verdict_saved, check_verdict_unchanged, parse_inspection_ref, verdict_tag,
+};
+use super::seat::{self, Seat};
+use super::ways::Ways;
+use super::{cameras, watch};
 use crate::form::{Choices, Field};
 use crate::may::{self, View};
 use crate::page_request::PageRequest;
 use crate::parts::{self, Tone, matter};
 use crate::reply::{Answer, Reply, Stop};
-use crate::viewings::sitting::{Playlist, Scope};
-use crate::words::{capital, t};
+use crate::viewings::sitting::Scope;
+use crate::words::capitalise;
 use crate::{pick, time};
 
-/// The labels of a case review that are answered with yes or no, and the one for remarks.
-const QUESTIONS: [&str; 2] = ["review.complete", "review.standard"];
-const REMARK: &str = "review.remark";
-/// The review sheet prints the labels as they are.
-const YES: &str = "是";
-const NO: &str = "否";
-
-/// The form beside the picture proposes so many days to put something right.
+/// The form for a first result proposes so many days to put something right.
 const RECTIFICATION_DAYS: i64 = 7;
 /// The field with what that form has proposed.
 const PROPOSED: &str = "proposed";
@@ -53,24 +51,24 @@ struct Choice<'a> {
     further: Vec<Field>,
 }
 
-pub(super) async fn panel(v: &PageRequest, seat: &Seat, ways: &Ways, item: &Item) -> Result<Markup, Stop> {
+pub(super) async fn panel_html(v: &PageRequest, seat: &Seat, ways: &Ways, item: &Item) -> Result<Markup, Stop> {
     let (playlist, id) = (&seat.sitting.playlist, hex::encode(&item.item_id));
-    let given = playlist.progress().verdicts.get(&item.item_id).copied();
-    let back = watch::back(&seat.sitting.scope);
+    let given = playlist.lock_progress().verdicts.get(&item.item_id).copied();
+    let back = seat::scope_page_address(&seat.sitting.scope);
     let (title, body) = match &seat.sitting.scope {
         Scope::Inspection(_) if given.is_some() => {
-            (v.t("player-result"), parts::link(v, &back, v.t("player-to-sheet")))
+            (v.translate("player-result"), parts::link_if_allowed(v, &back, v.translate("player-to-sheet")))
         }
-        Scope::Inspection(_) if v.may(Act::InspectionResult) => {
-            let forms = forms(v, seat, ways, &of_inspection(v, playlist, item).await?);
-            (v.t("player-result"), parts::if_allowed(v, &format!("{back}/result?item={id}"), forms))
+        Scope::Inspection(_) if v.has_role_for_act(Act::InspectionResult) => {
+            let forms = verdict_forms_html(v, seat, ways, &inspection_verdict_inputs(v, item).await?);
+            (v.translate("player-result"), parts::html_if_allowed(v, &format!("{back}/result?item={id}"), forms))
         }
         Scope::Case(_) if v.me.roles.contains(&Role::Legal) && item.device_id != DeviceId::DESK => {
-            let forms = forms(v, seat, ways, &of_case(v, item, &playlist.case));
-            (v.t("player-case-verdict"), parts::if_allowed(v, &format!("/items/{id}/label"), forms))
+            let forms = verdict_forms_html(v, seat, ways, &case_verdict_inputs(v, item, &playlist.case));
+            (v.translate("player-case-verdict"), parts::html_if_allowed(v, &format!("/items/{id}/label"), forms))
         }
         Scope::Request(_) if playlist.request.state() == RequestState::Pending => {
-            (v.t("player-decision"), decision(v, &playlist.request).await?)
+            (v.translate("player-decision"), request_decision_html(v, &playlist.request).await?)
         }
         Scope::Item(_)
         | Scope::Visit(_)
@@ -83,262 +81,263 @@ pub(super) async fn panel(v: &PageRequest, seat: &Seat, ways: &Ways, item: &Item
     };
     let is_done = playlist.films.iter().all(|film| !playlist.awaits_verdict(&film.item));
     // Four films can be on the screen, and a verdict is on one of them.
-    let judged = playlist.find(&item.item_id).filter(|_| playlist.request.request_id.is_empty());
-    let judged = judged.map(|film| format!("{} {}", cameras::name(v, playlist, film), cameras::clock(film.from_ms)));
+    let judged = playlist.find_film(&item.item_id).filter(|_| playlist.request.request_id.is_empty());
+    let judged = judged.map(|film| {
+        format!("{} {}", cameras::describe_camera(v, playlist, film), cameras::format_time_of_day(film.from_ms))
+    });
     Ok(html! { section #verdict .box {
         h2 {
-            (title) " " @if let Some(passed) = given { (tag(v, passed)) }
-            @if let Some(judged) = &judged { small { (parts::typed(judged)) } }
+            (title) " " @if let Some(passed) = given { (verdict_tag(v, passed)) }
+            @if let Some(judged) = &judged { small { (parts::user_text_html(judged)) } }
         }
-        @if is_done && playlist.parts.len() == 1 { (parts::note(Tone::Green, v.t("player-all-judged"))) }
+        @if is_done && playlist.parts.len() == 1 { (parts::callout(Tone::Green, v.translate("player-all-judged"))) }
         div { (body) }
     } })
 }
 
 /// Records the verdict on the film that is open, and opens the next that has none.
-pub(super) async fn give(v: &PageRequest) -> Answer {
-    let seat = Seat::of(v)?;
+pub(super) async fn record_verdict(v: &PageRequest) -> Answer {
+    let seat = Seat::from_request(v)?;
     let (playlist, item_id) = (&seat.sitting.playlist, seat.viewing.items[0].item_id.clone());
     let passed = match &seat.sitting.scope {
         Scope::Inspection(id) => {
-            let result = result(v, id, item_id.clone())?;
+            let result = result_request_from_form(v, id, item_id.clone())?;
             let passed = result.heads.values().all(|head| head.met);
-            v.ask(result).await?;
+            v.call_cluster(result).await?;
             passed
         }
-        Scope::Case(_) if QUESTIONS.iter().all(|name| [YES, NO].contains(&v.get(name))) => {
-            let item = v.ask(ShowItemRequest { item_id: item_id.clone() }).await?.item.unwrap_or_default();
-            check_unchanged(v, &item, &playlist.case, "")?;
+        Scope::Case(_) if QUESTIONS.iter().all(|name| [YES, NO].contains(&v.param(name))) => {
+            let item = v.call_cluster(ShowItemRequest { item_id: item_id.clone() }).await?.item.unwrap_or_default();
+            check_verdict_unchanged(v, &item, &playlist.case, "")?;
             // The remark goes first: if it is refused, no verdict stands without it.
             for name in [REMARK, QUESTIONS[0], QUESTIONS[1]] {
-                if v.get(name) != v.get(&format!("{name}.before")) {
-                    let (name, value) = (verdict_label(name, &playlist.case), v.text(name));
-                    v.ask(LabelItemRequest { item_id: item_id.clone(), name, value, ..Default::default() }).await?;
+                if v.param(name) != v.param(&format!("{name}.before")) {
+                    let (name, value) = (verdict_label_name_for_case(name, &playlist.case), v.param_line(name));
+                    v.call_cluster(LabelItemRequest { item_id: item_id.clone(), name, value, ..Default::default() })
+                        .await?;
                 }
             }
-            QUESTIONS.iter().all(|name| v.get(name) == YES)
+            check_verdict_saved(v, &item_id, &playlist.case, "").await?;
+            QUESTIONS.iter().all(|name| v.param(name) == YES)
         }
         Scope::Item(_) | Scope::Visit(_) | Scope::Case(_) | Scope::Request(_) | Scope::List(_) => {
-            return Err(v.mistake(v.t("player-verdict-incomplete")));
+            return Err(v.invalid_input_error(v.translate("player-verdict-incomplete")));
         }
     };
-    playlist.progress().verdicts.insert(item_id, passed);
-    if v.has("next")
-        && let Some(next) = playlist.find(&v.item_id("next")?)
-        && Ways::still_opens(v, &seat.sitting, next).await?
+    playlist.lock_progress().verdicts.insert(item_id, passed);
+    if v.has_param("next")
+        && let Some(next) = playlist.find_film(&v.parse_item_id("next")?)
+        && Ways::can_still_open(v, &seat.sitting, next).await?
     {
-        return watch::go_to(v, &seat.sitting, &next.item.item_id).await;
+        return watch::switch_to_film(v, &seat.sitting, &next.item.item_id).await;
     }
-    v.console.sessions.changed(&v.me.name);
+    v.console.sessions.invalidate_caches(&v.me.name);
     Ok(Reply::redirect(&seat.address()))
 }
 
-/// Refuses a case's verdict if another was saved since its form was drawn. The item's fields begin with `prefix`.
-pub(crate) fn check_unchanged(v: &PageRequest, item: &Item, case: &Case, prefix: &str) -> Result<(), Stop> {
-    for name in QUESTIONS.into_iter().chain([REMARK]) {
-        let stored = item.labels.get(&verdict_label(name, case)).map_or("", |value| value.trim());
-        // A form that is sent again finds its own answers.
-        if stored != v.get(&format!("{prefix}{name}.before")) && stored != v.text(&format!("{prefix}{name}")) {
-            return Err(v.mistake(t!(v, "player-verdict-changed", item = parts::item_name(v, item))));
-        }
-    }
-    Ok(())
-}
-
-pub(super) fn tag(v: &PageRequest, passed: bool) -> Markup {
-    if passed {
-        parts::tag(Tone::Green, v.t("player-passed"))
-    } else {
-        parts::tag(Tone::Amber, v.t("inspection-not-met"))
-    }
-}
-
-/// Whether an item has passed the review of a case; none until both questions are answered.
-pub(super) fn in_case(item: &Item, case: &Case) -> Option<bool> {
-    let answer = |name| item.labels.get(&verdict_label(name, case)).filter(|answer| !answer.is_empty());
-    QUESTIONS.into_iter().try_fold(true, |passed, name| Some(answer(name)? == YES && passed))
-}
-
 /// The field `id` for a label of a case review, after a hidden one with what it held.
-pub(crate) fn label_fields(v: &PageRequest, id: &str, name: &str, before: &str) -> [Field; 2] {
-    let words = v.word(Of::Label, name);
+pub(crate) fn case_label_fields(v: &PageRequest, id: &str, name: &str, before: &str) -> [Field; 2] {
+    let words = v.agency_word_for_code(Of::Label, name);
     let field = if QUESTIONS.contains(&name) {
-        Field::choice(id, &words, vec![(YES.into(), v.t("case-yes").into()), (NO.into(), v.t("case-no").into())])
+        Field::dropdown(
+            id,
+            &words,
+            vec![(YES.into(), v.translate("case-yes").into()), (NO.into(), v.translate("case-no").into())],
+        )
     } else {
         Field::text(id, &words).optional()
     };
-    [Field::hidden(&format!("{id}.before"), before), field.preset(before)]
+    [Field::hidden(&format!("{id}.before"), before), field.with_initial_value(before)]
 }
 
-/// An address names a draw by its id, and a targeted inspection by its record.
-pub(crate) fn inspection(id: &str) -> InspectionRef {
-    match id.parse() {
-        Ok(target_record_seq) => InspectionRef { draw_id: String::new(), target_record_seq },
-        Err(_) => InspectionRef { draw_id: id.to_owned(), target_record_seq: 0 },
+/// The fields for the result of an item that the page has described.
+pub(crate) async fn inspection_result_fields(
+    v: &PageRequest,
+    profile: &Profile,
+    item: &Item,
+    before: &ResultEntry,
+) -> Result<Vec<Field>, Stop> {
+    let people = pick::people_choices(v, Act::InspectionRectify.roles(), &item.unit_id, &[]).await?;
+    // A correction proposes nothing, because the rectification of the earlier entry stays due.
+    let proposal =
+        if before.record_seq == 0 { default_rectification_proposal(v, item, &people) } else { Proposal::default() };
+    let main = main_result_fields(v, profile, before, (people, &proposal));
+    Ok(main.into_iter().chain(optional_result_fields(v, profile, before)).collect())
+}
+
+/// Whoever had the camera, or else an officer who was there, if that person can answer.
+fn default_rectification_proposal(v: &PageRequest, item: &Item, people: &Choices) -> Proposal {
+    let officers = parts::card::cached_hit_or_fallback(v, item).officers;
+    let responsible =
+        [&item.recorded_by].into_iter().chain(&officers).find(|name| people.iter().any(|(id, _)| id == *name));
+    Proposal {
+        responsible: responsible.cloned().unwrap_or_default(),
+        due: time::format_date(v.now().0 + RECTIFICATION_DAYS * time::DAY_MS),
     }
 }
 
-/// The fields for the result of an item of this unit.
-pub(crate) async fn result_fields(
-    v: &PageRequest,
-    profile: &Profile,
-    unit: &str,
-    before: &ResultEntry,
-) -> Result<Vec<Field>, Stop> {
-    let people = pick::people(v, Act::InspectionRectify.roles(), unit, &[]).await?;
-    let main = main_fields(v, profile, before, (people, &Proposal::default()));
-    Ok(main.into_iter().chain(further_fields(v, profile, before)).collect())
-}
-
 /// Each heading starts as met, so that a failed check takes one click for each fault.
-fn main_fields(
+fn main_result_fields(
     v: &PageRequest,
     profile: &Profile,
     before: &ResultEntry,
     (people, proposal): (Choices, &Proposal),
 ) -> Vec<Field> {
     let heads = profile.inspection.iter().flat_map(|stated| &stated.heads).map(|head| {
-        let field = Field::radio(&format!("head.{}", head.code), &head.words, v.values("found", &["met", "not met"]));
-        field.preset(found(before, &head.code).unwrap_or("met"))
+        let field =
+            Field::radio(&format!("head.{}", head.code), &head.words, v.code_choices("found", &["met", "not met"]));
+        field.with_initial_value(earlier_met_or_not_met(before, &head.code).unwrap_or("met"))
     });
     let others = [
-        Field::area("problem", v.t("inspection-problem"))
-            .preset(&before.problem)
-            .required_as(v.t("inspection-note-help")),
-        Field::text("measure", v.t("inspection-what-put-right")).optional().hint(v.t("inspection-measure-help")),
-        Field::choice("responsible", v.t("inspection-by-whom"), people).optional().preset(&proposal.responsible),
-        Field::date("due", v.t("inspection-by-when")).optional().preset(&proposal.due),
+        Field::text_area("problem", v.translate("inspection-problem"))
+            .with_initial_value(&before.problem)
+            .conditionally_required(v.translate("inspection-note-help")),
+        Field::text("measure", v.translate("inspection-what-put-right"))
+            .optional()
+            .with_hint(v.translate("inspection-measure-help")),
+        Field::dropdown("responsible", v.translate("inspection-by-whom"), people)
+            .optional()
+            .with_initial_value(&proposal.responsible),
+        Field::date("due", v.translate("inspection-by-when")).optional().with_initial_value(&proposal.due),
+        Field::hidden(PROPOSED, format!("{} {}", proposal.due, proposal.responsible)),
     ];
     heads.chain(others).collect()
 }
 
-fn further_fields(v: &PageRequest, profile: &Profile, before: &ResultEntry) -> Vec<Field> {
+fn optional_result_fields(v: &PageRequest, profile: &Profile, before: &ResultEntry) -> Vec<Field> {
     let points = profile.inspection.iter().flat_map(|stated| &stated.points).map(|point| {
-        let field =
-            Field::choice(&format!("head.{}", point.code), &point.words, v.values("found", &["met", "not met"]));
-        field.preset(found(before, &point.code).unwrap_or_default())
+        let field = Field::dropdown(
+            &format!("head.{}", point.code),
+            &point.words,
+            v.code_choices("found", &["met", "not met"]),
+        );
+        field.with_initial_value(earlier_met_or_not_met(before, &point.code).unwrap_or_default())
     });
-    let period = Field::text("period", v.t("inspection-period-of-report"))
-        .preset(&before.report_period)
-        .hint(v.t("inspection-period-help"));
+    let period = Field::text("period", v.translate("inspection-period-of-report"))
+        .with_initial_value(&before.report_period)
+        .with_hint(v.translate("inspection-period-help"));
     points.chain([period]).map(Field::optional).collect()
 }
 
-fn found(before: &ResultEntry, code: &str) -> Option<&'static str> {
+fn earlier_met_or_not_met(before: &ResultEntry, code: &str) -> Option<&'static str> {
     before.heads.get(code).map(|head| if head.met { "met" } else { "not met" })
 }
 
 /// What those fields say.
-pub(crate) fn result(v: &PageRequest, inspection_id: &str, item_id: Bytes) -> Result<RecordResultRequest, Stop> {
-    let rectification = match ["measure", "responsible", "due"].map(|name| v.has(name)) {
+pub(crate) fn result_request_from_form(
+    v: &PageRequest,
+    inspection_id: &str,
+    item_id: Bytes,
+) -> Result<RecordResultRequest, Stop> {
+    let rectification = match ["measure", "responsible", "due"].map(|name| v.has_param(name)) {
         [false, false, false] => None,
         // Nobody has touched what the form proposed, so no rectification is asked for.
-        [false, ..] if v.get(PROPOSED) == format!("{} {}", v.get("due"), v.get("responsible")).trim() => None,
+        [false, ..] if v.param(PROPOSED) == format!("{} {}", v.param("due"), v.param("responsible")).trim() => None,
         [true, true, true] => Some(Rectification {
-            measure: v.text("measure"),
-            responsible: v.text("responsible"),
-            due_unix_ms: v.day_end("due")?,
+            measure: v.param_line("measure"),
+            responsible: v.param_line("responsible"),
+            due_unix_ms: v.parse_day_end("due")?,
         }),
-        _ => return Err(v.mistake(v.t("inspection-rectification-incomplete"))),
+        _ => return Err(v.invalid_input_error(v.translate("inspection-rectification-incomplete"))),
     };
     let mut heads = BTreeMap::new();
     for (name, value) in v.input.iter().filter(|(_, value)| !value.is_empty()) {
         let found = HeadResult { met: value == "met", note: String::new() };
         heads.extend(name.strip_prefix("head.").map(|code| (code.to_owned(), found)));
     }
-    let corrects_record_seq = v.optional("corrects")?.unwrap_or(0);
+    let corrects_record_seq = v.parse_optional_param("corrects")?.unwrap_or(0);
     Ok(request!(RecordResultRequest {
-        inspection: Some(inspection(inspection_id)),
+        inspection: Some(parse_inspection_ref(inspection_id)),
         item_id,
         heads,
-        problem: v.text("problem"),
+        problem: v.param_line("problem"),
         rectification,
-        report_period: v.text("period"),
+        report_period: v.param_line("period"),
         corrects_record_seq,
-        reason: v.text("reason")
+        reason: v.param_line("reason")
     }))
 }
 
-async fn of_inspection(v: &PageRequest, playlist: &Playlist, item: &Item) -> Result<Choice<'static>, Stop> {
-    let profile = v.profile_of(std::slice::from_ref(item)).await?;
+async fn inspection_verdict_inputs(v: &PageRequest, item: &Item) -> Result<Choice<'static>, Stop> {
+    let profile = v.fetch_profile_of_items(std::slice::from_ref(item)).await?;
     let heads = profile.inspection.as_ref().map(|stated| stated.heads.as_slice()).unwrap_or_default();
     let affirmed = html! { ul.small { @for head in heads {
         li { (head.words) input type="hidden" name={ "head." (head.code) } value="met"; }
     } } };
-    let people = pick::people(v, Act::InspectionRectify.roles(), &item.unit_id, &[]).await?;
-    let visit = item.activity_ids.first().and_then(|id| playlist.visits.get(id)?.activity.as_ref());
-    let officers = visit.into_iter().flat_map(|visit| &visit.officers).map(|officer| &officer.name);
-    let responsible =
-        [&item.recorded_by].into_iter().chain(officers).find(|name| people.iter().any(|(id, _)| id == *name));
-    let proposal = Proposal {
-        responsible: responsible.cloned().unwrap_or_default(),
-        due: time::date(v.now().0 + RECTIFICATION_DAYS * time::DAY_MS),
-    };
+    let people = pick::people_choices(v, Act::InspectionRectify.roles(), &item.unit_id, &[]).await?;
+    let proposal = default_rectification_proposal(v, item, &people);
     let before = ResultEntry::default();
-    let mut fields = main_fields(v, &profile, &before, (people, &proposal));
-    fields.push(Field::hidden(PROPOSED, format!("{} {}", proposal.due, proposal.responsible)));
+    let fields = main_result_fields(v, &profile, &before, (people, &proposal));
     Ok(Choice {
         affirmed,
-        affirm: v.t("inspection-everything-met"),
+        affirm: v.translate("inspection-everything-met"),
         fields,
-        further: further_fields(v, &profile, &before),
+        further: optional_result_fields(v, &profile, &before),
     })
 }
 
-fn of_case(v: &PageRequest, item: &Item, case: &Case) -> Choice<'static> {
-    let before = |name| item.labels.get(&verdict_label(name, case)).map_or("", String::as_str);
-    let fields = QUESTIONS.into_iter().chain([REMARK]).flat_map(|name| label_fields(v, name, name, before(name)));
+fn case_verdict_inputs(v: &PageRequest, item: &Item, case: &Case) -> Choice<'static> {
+    let before = |name| item.labels.get(&verdict_label_name_for_case(name, case)).map_or("", String::as_str);
+    let fields = QUESTIONS.into_iter().chain([REMARK]).flat_map(|name| case_label_fields(v, name, name, before(name)));
     let affirmed = html! {
         @for name in QUESTIONS { input type="hidden" name=(name) value=(YES); }
         input type="hidden" name=(REMARK) value=(before(REMARK));
         @for name in QUESTIONS.into_iter().chain([REMARK]) { input type="hidden" name={ (name) ".before" } value=(before(name)); }
-        @if !before(REMARK).is_empty() { p { (parts::typed(before(REMARK))) } }
+        @if !before(REMARK).is_empty() { p { (parts::user_text_html(before(REMARK))) } }
     };
-    Choice { affirmed, affirm: v.t("player-complete-and-proper"), fields: fields.collect(), further: Vec::new() }
+    Choice {
+        affirmed,
+        affirm: v.translate("player-complete-and-proper"),
+        fields: fields.collect(),
+        further: Vec::new(),
+    }
 }
 
-fn forms(v: &PageRequest, seat: &Seat, ways: &Ways, choice: &Choice<'_>) -> Markup {
+fn verdict_forms_html(v: &PageRequest, seat: &Seat, ways: &Ways, choice: &Choice<'_>) -> Markup {
     let playlist = &seat.sitting.playlist;
-    let [before, after] =
-        playlist.find(&seat.viewing.items[0].item_id).map(|lead| ways.around(playlist, lead)).unwrap_or_default();
+    let [before, after] = playlist
+        .find_film(&seat.viewing.items[0].item_id)
+        .map(|lead| ways.openable_films_before_and_after(playlist, lead))
+        .unwrap_or_default();
     let mut waiting = after.into_iter().chain(before).map(|film| &film.item);
     let next = waiting.find(|item| playlist.awaits_verdict(item));
     let form = |id: &str, fields: &Markup, words: &str| {
         html! { form.stack id=(id) method="post" action={ (seat.address()) "/verdict" } data-in-place {
-            (v.key_field())
+            (v.form_key_input_html())
             @if let Some(next) = next { input type="hidden" name="next" value=(hex::encode(&next.item_id)); }
             (fields)
-            button.btn.go { (capital(words)) @if next.is_some() { (v.t("player-and-next")) } }
+            button.btn.go { (capitalise(words)) @if next.is_some() { (v.translate("player-and-next")) } }
         } }
     };
     let whole = html! {
-        @for field in &choice.fields { (field.show(v)) }
+        @for field in &choice.fields { (field.to_html(v)) }
         @if !choice.further.is_empty() { details {
-            summary { (v.t("player-further-fields")) }
-            .stack { @for field in &choice.further { (field.show(v)) } }
+            summary { (v.translate("player-further-fields")) }
+            .stack { @for field in &choice.further { (field.to_html(v)) } }
         } }
     };
     html! {
         (form("affirm", &choice.affirmed, choice.affirm))
         details {
-            summary { (v.t("player-enter-in-full")) }
-            (form("judge", &whole, v.t("case-save")))
+            summary { (v.translate("player-enter-in-full")) }
+            (form("judge", &whole, v.translate("case-save")))
         }
     }
 }
 
-async fn decision(v: &PageRequest, request: &Request) -> Result<Markup, Stop> {
-    let to = |verb: &str| format!("{}/{verb}", matter::address_of("requests", &request.request_id));
-    let facts = parts::request_facts(v, request).fact(v.t("report-act"), v.value("request act", request.act_word()));
-    let approval = may::verdict(v, &to("approve")).await?;
+async fn request_decision_html(v: &PageRequest, request: &Request) -> Result<Markup, Stop> {
+    let to = |verb: &str| format!("{}/{verb}", matter::address_by_kind_and_id("requests", &request.request_id));
+    let facts = parts::request_facts(v, request)
+        .with_fact(v.translate("report-act"), v.translate_code("request act", request.act_word()));
+    let approval = may::fetch_verdict_for_address(v, &to("approve")).await?;
     Ok(html! { .stack {
         (facts)
         (parts::request_warnings(v, request))
         .choices {
-            (parts::sign_button(v, &to("approve"), v.t("ui-approve")))
-            @if request.paper.is_some() { (parts::sign_button(v, &to("attest"), v.t("request-attest-paper"))) }
-            (parts::button(v, &to("reject"), v.t("request-reject")))
+            (parts::sign_button(v, &to("approve"), v.translate("ui-approve")))
+            @if request.paper.is_some() { (parts::sign_button(v, &to("attest"), v.translate("request-attest-paper"))) }
+            (parts::secondary_button(v, &to("reject"), v.translate("request-reject")))
         }
-        @if let (View::Refused(refusal), true) = (approval, v.may(Act::RequestApprove)) { (parts::why_not(v, &refusal)) }
+        @if let (View::Refused(refusal), true) = (approval, v.has_role_for_act(Act::RequestApprove)) { (parts::refusal_small_print(v, &refusal)) }
     } })
 }

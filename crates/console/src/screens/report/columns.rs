@@ -10,7 +10,7 @@ use self::Column::{Count, Coverage, Punctuality};
 use super::Month;
 use crate::page_request::PageRequest;
 use crate::parts::sheet::Cell;
-use crate::url::address;
+use crate::url::with_query;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Column {
@@ -119,13 +119,13 @@ impl Column {
     }
 
     /// The columns of 0.3.0, which a file has for its month and then for the month before.
-    pub(super) fn in_files() -> impl Iterator<Item = Self> + Clone {
+    pub(super) fn in_file_order() -> impl Iterator<Item = Self> + Clone {
         let is_between = |column: &Self| !FIRST_IN_FILES.contains(column) && !LAST_IN_FILES.contains(column);
         FIRST_IN_FILES.into_iter().chain(Self::all().filter(is_between))
     }
 
-    pub(super) fn head(self, v: &PageRequest) -> &'static str {
-        v.t(match self {
+    pub(super) fn heading(self, v: &PageRequest) -> &'static str {
+        v.translate(match self {
             Coverage => "report-coverage",
             Punctuality => "report-share-on-time",
             Count(F::Activities) => "ui-activities",
@@ -160,11 +160,11 @@ impl Column {
         })
     }
 
-    pub(super) fn meaning(self, v: &PageRequest) -> String {
+    pub(super) fn explanation_text(self, v: &PageRequest) -> String {
         match self {
-            Count(figure) => pages::render(v.lang, &figures::meaning(figure)),
-            Coverage => v.t("report-coverage-means").to_owned(),
-            Punctuality => v.t("report-share-on-time-means").to_owned(),
+            Count(figure) => pages::render_for_browser(v.lang, &figures::describe_figure(figure)),
+            Coverage => v.translate("report-coverage-means").to_owned(),
+            Punctuality => v.translate("report-share-on-time-means").to_owned(),
         }
     }
 
@@ -191,53 +191,53 @@ impl Column {
 impl Whose {
     pub(super) const ALL: Self = Self { unit: None, person: None };
 
-    pub(super) fn of_unit(unit: &str) -> Self {
+    pub(super) fn for_unit(unit: &str) -> Self {
         Self { unit: Some(unit.to_owned()), person: None }
     }
 
     /// Its person's name, or else its unit's.
-    pub(super) fn name(&self, v: &PageRequest) -> String {
+    pub(super) fn display_name(&self, v: &PageRequest) -> String {
         match (self.unit.as_deref(), self.person.as_deref()) {
-            (_, Some("")) => v.t("report-holder-unknown").to_owned(),
+            (_, Some("")) => v.translate("report-holder-unknown").to_owned(),
             (_, Some(person)) => person.to_owned(),
-            (Some(""), None) => v.t("report-of-no-unit").to_owned(),
-            (Some(unit), None) => v.unit(unit),
-            (None, None) => v.t("report-total").to_owned(),
+            (Some(""), None) => v.translate("report-of-no-unit").to_owned(),
+            (Some(unit), None) => v.unit_name(unit),
+            (None, None) => v.translate("report-total").to_owned(),
         }
     }
 
     /// The address of the list behind one of its figures.
-    pub(super) fn list(&self, v: &PageRequest, month: &Month, figure: &str) -> String {
+    pub(super) fn figure_drill_down_address(&self, v: &PageRequest, month: &Month, figure: &str) -> String {
         let lacks = |name: &Option<String>| if name.as_deref() == Some("") { "yes" } else { "" };
         let query = [
             ("figure", figure),
             ("month", &month.name),
-            ("unit", self.unit.as_deref().unwrap_or_else(|| v.get("unit"))),
+            ("unit", self.unit.as_deref().unwrap_or_else(|| v.param("unit"))),
             ("person", self.person.as_deref().unwrap_or_default()),
             ("no_unit", lacks(&self.unit)),
             ("no_person", lacks(&self.person)),
         ];
-        address("/reports/counted", &query)
+        with_query("/reports/counted", &query)
     }
 }
 
 impl Tally {
-    pub(super) fn of(month: Month, counted: &[Counted]) -> Self {
+    pub(super) fn for_month(month: Month, counted: &[Counted]) -> Self {
         let mut tally = Self { month, counts: BTreeMap::new(), later: BTreeMap::new() };
         for one in counted {
-            let unit = Whose::of_unit(&one.unit_id);
+            let unit = Whose::for_unit(&one.unit_id);
             for whose in [Whose::ALL, Whose { person: Some(one.person.clone()), ..unit.clone() }, unit] {
                 let count = match F::from_name(&one.figure) {
                     Some(figure) => tally.counts.entry(whose).or_default().entry(figure).or_default(),
                     None => tally.later.entry(one.figure.clone()).or_default().entry(whose).or_default(),
                 };
-                *count += figures::count(one);
+                *count += figures::count_of_entry(one);
             }
         }
         tally
     }
 
-    pub(super) fn sum_of_later(&self, whose: &Whose, figure: &str) -> u64 {
+    pub(super) fn sum_of_unknown_figure(&self, whose: &Whose, figure: &str) -> u64 {
         self.later.get(figure).and_then(|counts| counts.get(whose)).copied().unwrap_or(0)
     }
 
@@ -245,7 +245,7 @@ impl Tally {
         figures.iter().filter_map(|figure| self.counts.get(whose)?.get(figure)).sum()
     }
 
-    pub(super) fn has_any(&self, whose: &Whose, columns: &[Column]) -> bool {
+    pub(super) fn has_nonzero_count(&self, whose: &Whose, columns: &[Column]) -> bool {
         columns.iter().any(|column| matches!(column, Count(figure) if self.sum(whose, &[*figure]) > 0))
     }
 
@@ -259,14 +259,14 @@ impl Tally {
     }
 
     /// The list that explains a cell, unless it is empty. A share leads to what lowers it.
-    pub(super) fn list(&self, v: &PageRequest, whose: &Whose, column: Column) -> Option<String> {
+    pub(super) fn cell_drill_down_address(&self, v: &PageRequest, whose: &Whose, column: Column) -> Option<String> {
         let figures = match column {
             Count(figure) => vec![figure],
             Coverage => vec![F::NotRecorded, F::NotEnded, F::Recorded],
             Punctuality => vec![F::Late, F::OnTime],
         };
         let figure = figures.into_iter().find(|figure| self.sum(whose, &[*figure]) > 0)?;
-        Some(whose.list(v, &self.month, figure.name()))
+        Some(whose.figure_drill_down_address(v, &self.month, figure.name()))
     }
 }
 
@@ -279,23 +279,28 @@ mod tests {
         let calendar = strongroom_profile::figures::Month::parse("2026-12").expect("a month");
         let muted =
             Counted { figure: "muted".to_owned(), unit_id: "U1".to_owned(), count: Some(3), ..Counted::default() };
-        let tally = Tally::of(Month::of(calendar), &[muted]);
+        let tally = Tally::for_month(Month::from_calendar_month(calendar), &[muted]);
         assert_eq!(
-            [Whose::ALL, Whose::of_unit("U1"), Whose::of_unit("U2")].map(|it| tally.sum_of_later(&it, "muted")),
+            [Whose::ALL, Whose::for_unit("U1"), Whose::for_unit("U2")]
+                .map(|it| tally.sum_of_unknown_figure(&it, "muted")),
             [3, 3, 0]
         );
     }
 
     #[test]
     fn no_column_is_added_before_those_of_the_month_before() {
-        assert_eq!(Column::in_files().count(), 30, "put a new figure at the end of the file, with its month before");
+        assert_eq!(
+            Column::in_file_order().count(),
+            30,
+            "put a new figure at the end of the file, with its month before"
+        );
     }
 
     #[test]
     fn every_figure_is_on_the_page_and_in_the_file_once() {
         for column in F::ALL.map(Count) {
             let times = |all: Vec<Column>| all.into_iter().filter(|one| *one == column).count();
-            let in_file = Column::in_files().chain(LAST_IN_FILES).collect();
+            let in_file = Column::in_file_order().chain(LAST_IN_FILES).collect();
             assert_eq!([times(Column::all().collect()), times(in_file)], [1, 1], "{column:?}");
         }
     }

@@ -5,37 +5,44 @@ use maud::html;
 
 use super::columns::Tally;
 use super::tables::{self, Compared};
-use super::{Month, conditions, issued, page};
+use super::{Month, issued, new_report_page, tabs_and_filters_html};
 use crate::page_request::PageRequest;
 use crate::parts::sheet::Sheet;
 use crate::parts::{self, Tone};
 use crate::reply::Answer;
 use crate::words::t;
 
-pub(super) async fn month(v: &PageRequest) -> Answer {
-    let (month, unit) = (Month::asked(v)?, v.get("unit"));
-    let before = month.before()?;
+pub(super) async fn show_monthly_report(v: &PageRequest) -> Answer {
+    let (month, unit) = (Month::from_request(v)?, v.param("unit"));
+    let before = month.previous()?;
     let (counted, earlier, report) =
-        try_join3(month.count(v, unit), before.count(v, unit), issued::read(v, &month, None)).await?;
-    let (now, before) = (Tally::of(month, &counted), Tally::of(before, &earlier));
+        try_join3(month.fetch_figures(v, unit), before.fetch_figures(v, unit), issued::fetch_report(v, &month, None))
+            .await?;
+    let (now, before) = (Tally::for_month(month, &counted), Tally::for_month(before, &earlier));
     let (month, compared) = (&now.month, Compared { now: &now, before: &before });
-    let title = month.title(v, v.t("report-monthly-report"));
-    if v.has("format") {
-        return compared.sheet(v, &title).download(v);
+    let title = month.report_title(v, v.translate("report-monthly-report"));
+    if v.has_param("format") {
+        return compared.to_sheet(v, &title).download_reply(v);
     }
-    let changes = issued::changes_since(&report, &counted);
-    let see = parts::link(v, &month.address(v, "/reports/issued"), v.t("report-see-issued"));
+    let changes = issued::figure_changes_since_issue(&report, &counted);
+    let see = parts::link_if_allowed(v, &month.address(v, "/reports/issued"), v.translate("report-see-issued"));
     let state = match &report.edition {
-        None if report.month_over => parts::note(Tone::Plain, v.t("report-not-yet-issued")),
-        None => parts::note(Tone::Plain, v.t("report-month-runs")),
-        Some(_) if changes.is_empty() => parts::note(Tone::Green, html! { (v.t("report-same-as-issued")) " " (see) }),
-        Some(_) => {
-            parts::note(Tone::Amber, html! { (t!(v, "report-differs-from-issued", count = changes.len())) " " (see) })
+        None if report.month_over => parts::callout(Tone::Plain, v.translate("report-not-yet-issued")),
+        None => parts::callout(Tone::Plain, v.translate("report-month-runs")),
+        Some(_) if changes.is_empty() => {
+            parts::callout(Tone::Green, html! { (v.translate("report-same-as-issued")) " " (see) })
         }
+        Some(_) => parts::callout(
+            Tone::Amber,
+            html! { (t!(v, "report-differs-from-issued", count = changes.len())) " " (see) },
+        ),
     };
-    page(v, &title).action(Sheet::buttons(v)).action(issued::button(v, month, &report, &changes)).show(html! {
-        (conditions(v, &html! { (month.field(v)) (tables::choice_of_lines(v)) }))
-        (state)
-        (compared.show(v))
-    })
+    new_report_page(v, &title)
+        .with_actions(Sheet::download_buttons(v))
+        .with_actions(issued::issue_or_correct_button(v, month, &report, &changes))
+        .into_answer(html! {
+            (tabs_and_filters_html(v, &html! { (month.month_input_html(v)) (tables::group_by_select_html(v)) }))
+            (state)
+            (compared.all_tables_html(v))
+        })
 }

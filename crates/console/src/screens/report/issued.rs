@@ -8,7 +8,7 @@ use strongroom_types::Reason;
 
 use super::columns::{Column, Tally, Whose};
 use super::tables::{self, Compared};
-use super::{Month, conditions, page};
+use super::{Month, new_report_page, tabs_and_filters_html};
 use crate::form::{Field, Form};
 use crate::page_request::PageRequest;
 use crate::parts::sheet::Sheet;
@@ -17,32 +17,42 @@ use crate::reply::{Answer, Reply, Stop};
 use crate::time;
 use crate::words::t;
 
-pub(super) async fn read(v: &PageRequest, month: &Month, record_seq: Option<u64>) -> Result<ShowReportResponse, Stop> {
-    match v.ask(ShowReportRequest { month: month.name.clone(), unit_id: v.text("unit"), record_seq }).await {
+pub(super) async fn fetch_report(
+    v: &PageRequest,
+    month: &Month,
+    record_seq: Option<u64>,
+) -> Result<ShowReportResponse, Stop> {
+    match v
+        .call_cluster(ShowReportRequest { month: month.name.clone(), unit_id: v.param_line("unit"), record_seq })
+        .await
+    {
         // A node of an earlier release has issued none.
-        Err(Stop::Failed(error)) if error.is(Reason::NoSuchAct) => Ok(ShowReportResponse::default()),
+        Err(Stop::Failed(error)) if error.is_refused_for(Reason::NoSuchAct) => Ok(ShowReportResponse::default()),
         shown => shown,
     }
 }
 
 /// How the present figures differ from an issued report. They may also have units that were merged into the reader's.
-pub(super) fn changes_since<'a>(report: &'a ShowReportResponse, present: &'a [Counted]) -> Vec<FigureChange<'a>> {
-    let mut changes = figures::changes(&report.figures, present);
+pub(super) fn figure_changes_since_issue<'a>(
+    report: &'a ShowReportResponse,
+    present: &'a [Counted],
+) -> Vec<FigureChange<'a>> {
+    let mut changes = figures::changes_between(&report.figures, present);
     changes.retain(|change| report.unit_id.is_empty() || change.unit == report.unit_id);
     changes
 }
 
 /// The way to issue the report or to correct it. A unit's part of the agency's report is corrected with the whole.
-pub(super) fn button(
+pub(super) fn issue_or_correct_button(
     v: &PageRequest,
     month: &Month,
     report: &ShowReportResponse,
     changes: &[FigureChange<'_>],
 ) -> Markup {
     let words = match &report.edition {
-        None if report.month_over => v.t("report-issue"),
-        Some(edition) if Some(edition) == newest(report, &report.unit_id) && !changes.is_empty() => {
-            v.t("report-correct")
+        None if report.month_over => v.translate("report-issue"),
+        Some(edition) if Some(edition) == newest_edition(report, &report.unit_id) && !changes.is_empty() => {
+            v.translate("report-correct")
         }
         Some(_) | None => return html! {},
     };
@@ -51,121 +61,132 @@ pub(super) fn button(
 
 pub(super) async fn show(v: &PageRequest) -> Answer {
     // The month that runs cannot have been issued.
-    let month = if v.has("month") { Month::asked(v)? } else { Month::asked(v)?.before()? };
-    let report = read(v, &month, v.optional("record")?).await?;
-    let conditions = conditions(v, &html! { (month.field(v)) (tables::choice_of_lines(v)) });
+    let month = if v.has_param("month") { Month::from_request(v)? } else { Month::from_request(v)?.previous()? };
+    let report = fetch_report(v, &month, v.parse_optional_param("record")?).await?;
+    let conditions = tabs_and_filters_html(v, &html! { (month.month_input_html(v)) (tables::group_by_select_html(v)) });
     let Some(edition) = &report.edition else {
-        let present = parts::link(v, &month.address(v, "/reports/month"), v.t("report-see-present"));
-        let body = html! { (conditions) .box { p.empty { (v.t("report-none-issued")) " " (present) } } };
-        return page(v, &month.title(v, v.t("report-issued-reports"))).show(body);
+        let present = parts::link_if_allowed(v, &month.address(v, "/reports/month"), v.translate("report-see-present"));
+        let body = html! { (conditions) .box { p.empty { (v.translate("report-none-issued")) " " (present) } } };
+        return new_report_page(v, &month.report_title(v, v.translate("report-issued-reports"))).into_answer(body);
     };
-    let title =
-        t!(v, "report-title-edition", title = month.title(v, v.t("report-monthly-report")), edition = name(v, edition));
-    let (before, now) = (Tally::of(month.before()?, &report.month_before), Tally::of(month, &report.figures));
+    let title = t!(
+        v,
+        "report-title-edition",
+        title = month.report_title(v, v.translate("report-monthly-report")),
+        edition = edition_name(v, edition)
+    );
+    let (before, now) =
+        (Tally::for_month(month.previous()?, &report.month_before), Tally::for_month(month, &report.figures));
     let (month, compared) = (&now.month, Compared { now: &now, before: &before });
-    if v.get("format") == "tsv" && !report.sealed_text.is_empty() {
+    if v.param("format") == "tsv" && !report.sealed_text.is_empty() {
         let kind = "text/tab-separated-values; charset=utf-8";
         return Ok(Reply::download(&format!("{title}.tsv"), kind, report.sealed_text));
-    } else if v.has("format") {
-        return compared.sheet(v, &title).download(v);
+    } else if v.has_param("format") {
+        return compared.to_sheet(v, &title).download_reply(v);
     }
-    let later = newest(&report, &edition.unit_id).filter(|newest| *newest != edition);
-    let present = month.count(v, &report.unit_id).await?;
-    let since = changes_since(&report, &present);
-    page(v, &title).action(Sheet::buttons(v)).action(button(v, month, &report, &since)).show(html! {
+    let later = newest_edition(&report, &edition.unit_id).filter(|newest| *newest != edition);
+    let present = month.fetch_figures(v, &report.unit_id).await?;
+    let since = figure_changes_since_issue(&report, &present);
+    new_report_page(v, &title).with_actions(Sheet::download_buttons(v)).with_actions(issue_or_correct_button(v, month, &report, &since)).into_answer(html! {
         (conditions)
         @if let Some(later) = later {
-            (parts::note(Tone::Amber, html! { (t!(v, "report-superseded", date = time::date(later.at_unix_ms))) " " (link(v, later)) }))
+            (parts::callout(Tone::Amber, html! { (t!(v, "report-superseded", date = time::format_date(later.at_unix_ms))) " " (edition_link(v, later)) }))
         }
-        (seal(v, &report, edition))
+        (issued_by_note_html(v, &report, edition))
         @if edition.corrects_record_seq.is_some() { section.box {
-            h2 { (v.t("report-what-was-corrected")) }
-            p { (parts::typed(&t!(v, "report-corrected-because", reason = edition.reason))) }
-            (changed(v, month, &figures::changes(&report.corrected, &report.figures)))
+            h2 { (v.translate("report-what-was-corrected")) }
+            p { (parts::user_text_html(&t!(v, "report-corrected-because", reason = edition.reason))) }
+            (changes_section(v, month, &figures::changes_between(&report.corrected, &report.figures)))
         } }
         @if later.is_none() && !since.is_empty() { section.box.no-print {
-            h2.late { (v.t("report-changed-since")) small { (v.t("report-lists-are-present")) } }
-            (changed(v, month, &since))
+            h2.late { (v.translate("report-changed-since")) small { (v.translate("report-lists-are-present")) } }
+            (changes_section(v, month, &since))
         } }
-        (compared.show(v))
+        (compared.all_tables_html(v))
     })
 }
 
-pub(super) async fn issue(v: &PageRequest) -> Answer {
-    let month = Month::asked(v)?;
-    let report = read(v, &month, None).await?;
-    let (title, back) = (month.title(v, v.t("report-monthly-report")), month.address(v, "/reports/month"));
+pub(super) async fn issue_report(v: &PageRequest) -> Answer {
+    let month = Month::from_request(v)?;
+    let report = fetch_report(v, &month, None).await?;
+    let (title, back) =
+        (month.report_title(v, v.translate("report-monthly-report")), month.address(v, "/reports/month"));
     // A form that is sent twice is still the one that was filled, although its report is issued by then.
-    let corrects =
-        if v.is_sent() { v.optional("corrects")? } else { newest(&report, &report.unit_id).map(|it| it.record_seq) };
+    let corrects = if v.is_submitted() {
+        v.parse_optional_param("corrects")?
+    } else {
+        newest_edition(&report, &report.unit_id).map(|it| it.record_seq)
+    };
     let form = match corrects {
-        None => Form::new(v.t("report-issue"), back).about(html! { h2 { (title) } p { (v.t("report-issue-help")) } }),
+        None => Form::new(v.translate("report-issue"), back)
+            .with_introduction(html! { h2 { (title) } p { (v.translate("report-issue-help")) } }),
         Some(seq) => {
-            let (report, present) = (read(v, &month, corrects).await?, month.count(v, &report.unit_id).await?);
-            Form::new(v.t("report-correct"), back)
-                .about(html! { h2 { (title) } p { (v.t("report-correct-help")) } })
-                .about(changed(v, &month, &changes_since(&report, &present)))
-                .field(Field::hidden("corrects", seq.to_string()))
-                .field(Field::text("reason", v.t("report-reason-of-correction")))
+            let (report, present) =
+                (fetch_report(v, &month, corrects).await?, month.fetch_figures(v, &report.unit_id).await?);
+            Form::new(v.translate("report-correct"), back)
+                .with_introduction(html! { h2 { (title) } p { (v.translate("report-correct-help")) } })
+                .with_introduction(changes_section(v, &month, &figure_changes_since_issue(&report, &present)))
+                .with_field(Field::hidden("corrects", seq.to_string()))
+                .with_field(Field::text("reason", v.translate("report-reason-of-correction")))
         }
     };
-    form.filled(v)?;
+    form.show_until_filled(v)?;
     let request = IssueReportRequest {
         month: month.name.clone(),
         unit_id: report.unit_id,
         corrects_record_seq: corrects,
-        reason: v.text("reason"),
+        reason: v.param_line("reason"),
         ..Default::default()
     };
-    v.submit(request, &month.address(v, "/reports/issued")).await
+    v.call_and_redirect(request, &month.address(v, "/reports/issued")).await
 }
 
-fn newest<'a>(report: &'a ShowReportResponse, unit: &str) -> Option<&'a Edition> {
+fn newest_edition<'a>(report: &'a ShowReportResponse, unit: &str) -> Option<&'a Edition> {
     report.editions.iter().rfind(|edition| edition.unit_id == unit)
 }
 
-fn name(v: &PageRequest, edition: &Edition) -> String {
+fn edition_name(v: &PageRequest, edition: &Edition) -> String {
     match edition.number {
-        0 | 1 => v.t("report-first-edition").to_owned(),
+        0 | 1 => v.translate("report-first-edition").to_owned(),
         number => t!(v, "report-correction-number", number = number - 1),
     }
 }
 
-fn link(v: &PageRequest, edition: &Edition) -> Markup {
-    let words = format!("{} {}", name(v, edition), time::date(edition.at_unix_ms));
-    parts::link(v, &v.here_with("record", &edition.record_seq.to_string()), &words)
+fn edition_link(v: &PageRequest, edition: &Edition) -> Markup {
+    let words = format!("{} {}", edition_name(v, edition), time::format_date(edition.at_unix_ms));
+    parts::link_if_allowed(v, &v.address_with_param("record", &edition.record_seq.to_string()), &words)
 }
 
 /// Who issued it and when. The digest is always printed, because it is what ties the paper to the ledger.
-fn seal(v: &PageRequest, report: &ShowReportResponse, edition: &Edition) -> Markup {
+fn issued_by_note_html(v: &PageRequest, report: &ShowReportResponse, edition: &Edition) -> Markup {
     let proof = t!(v, "report-sealed-as", record = edition.record_seq, digest = hex::encode(&edition.sha256));
-    parts::note(
+    parts::callout(
         Tone::Green,
         html! {
-            (parts::typed(&t!(v, "report-issued-by", person = edition.by, time = time::full(edition.at_unix_ms))))
-            @if report.sealed_text.is_empty() { " " (v.t("report-part-of-agency")) }
+            (parts::user_text_html(&t!(v, "report-issued-by", person = edition.by, time = time::format_date_time(edition.at_unix_ms))))
+            @if report.sealed_text.is_empty() { " " (v.translate("report-part-of-agency")) }
             @if report.editions.len() > 1 { span.editions.no-print {
-                " " (v.t("report-other-editions"))
-                @for other in report.editions.iter().filter(|other| *other != edition) { (link(v, other)) }
+                " " (v.translate("report-other-editions"))
+                @for other in report.editions.iter().filter(|other| *other != edition) { (edition_link(v, other)) }
             } }
             span.printed.proof { (proof) }
-            span.no-print { (parts::detail(html! { br; span.proof { (proof) " " }
-                @if !report.sealed_text.is_empty() { a href=(v.here_with("format", "tsv")) { (v.t("report-download-sealed")) } }
+            span.no-print { (parts::detail_only_html(html! { br; span.proof { (proof) " " }
+                @if !report.sealed_text.is_empty() { a href=(v.address_with_param("format", "tsv")) { (v.translate("report-download-sealed")) } }
             })) }
         },
     )
 }
 
-fn changed(v: &PageRequest, month: &Month, changes: &[FigureChange<'_>]) -> Markup {
+fn changes_section(v: &PageRequest, month: &Month, changes: &[FigureChange<'_>]) -> Markup {
     let row = |change: &FigureChange<'_>| {
-        let unit = Whose::of_unit(change.unit);
+        let unit = Whose::for_unit(change.unit);
         let whose = Whose { person: Some(change.person.to_owned()), ..unit.clone() };
-        let head = Figure::from_name(change.figure).map_or(change.figure, |figure| Column::Count(figure).head(v));
-        let figure = parts::link(v, &whose.list(v, month, change.figure), head);
-        cells![unit.name(v), parts::typed(&whose.name(v)), figure, change.before, change.after]
+        let head = Figure::from_name(change.figure).map_or(change.figure, |figure| Column::Count(figure).heading(v));
+        let figure = parts::link_if_allowed(v, &whose.figure_drill_down_address(v, month, change.figure), head);
+        cells![unit.display_name(v), parts::user_text_html(&whose.display_name(v)), figure, change.before, change.after]
     };
-    matter::table(v, "report-change-heads")
-        .numbers(&[3, 4])
-        .rows(changes.iter().map(row))
-        .show(v.t("report-no-changes"))
+    matter::table_with_translated_heads(v, "report-change-heads")
+        .right_align_columns(&[3, 4])
+        .with_rows(changes.iter().map(row))
+        .into_html(v.translate("report-no-changes"))
 }

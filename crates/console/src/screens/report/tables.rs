@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use strongroom_i18n::{figures, pages};
 
 use super::columns::{Column, GROUPS, LAST_IN_FILES, Tally, Whose};
-use super::units;
+use super::requested_units;
 use crate::page_request::PageRequest;
 use crate::parts::sheet::{Cell, Sheet};
 use crate::parts::{self, filter};
@@ -18,105 +18,113 @@ pub(super) struct Compared<'a> {
     pub(super) before: &'a Tally,
 }
 
-pub(super) fn choice_of_lines(v: &PageRequest) -> Markup {
-    filter::choice(v, "by", v.t("report-line-for-each"), &[("", v.t("ui-unit")), ("person", v.t("ui-person"))])
+pub(super) fn group_by_select_html(v: &PageRequest) -> Markup {
+    filter::labelled_select(
+        v,
+        "by",
+        v.translate("report-line-for-each"),
+        &[("", v.translate("ui-unit")), ("person", v.translate("ui-person"))],
+    )
 }
 
 /// A figure that leads to its list.
-pub(super) fn figure(v: &PageRequest, tally: &Tally, whose: &Whose, column: Column) -> Markup {
-    let text = Some(tally.cell(whose, column).text()).filter(|text| !text.is_empty()).unwrap_or_else(|| "—".to_owned());
-    html! { @match tally.list(v, whose, column) {
+pub(super) fn figure_link_html(v: &PageRequest, tally: &Tally, whose: &Whose, column: Column) -> Markup {
+    let text =
+        Some(tally.cell(whose, column).to_text()).filter(|text| !text.is_empty()).unwrap_or_else(|| "—".to_owned());
+    html! { @match tally.cell_drill_down_address(v, whose, column) {
         Some(list) => { a.late[column.is_shortcoming()] href=(list) { (text) } }
         None => { span.dim { (text) } }
     } }
 }
 
-pub(super) fn meanings(v: &PageRequest, columns: &[Column]) -> Markup {
-    html! { dl.meanings { @for column in columns { div { dt { (column.head(v)) } dd { (column.meaning(v)) } } } } }
+pub(super) fn column_meanings_html(v: &PageRequest, columns: &[Column]) -> Markup {
+    html! { dl.meanings { @for column in columns { div { dt { (column.heading(v)) } dd { (column.explanation_text(v)) } } } } }
 }
 
 impl Compared<'_> {
     /// Every table, with what its figures count.
-    pub(super) fn show(self, v: &PageRequest) -> Markup {
+    pub(super) fn all_tables_html(self, v: &PageRequest) -> Markup {
         html! {
-            @for (title, columns) in GROUPS { (self.table(v, v.t(title), columns)) }
-            (self.table_of_later(v))
+            @for (title, columns) in GROUPS { (self.table_html(v, v.translate(title), columns)) }
+            (self.unknown_figures_html(v))
             section.box.rules {
-                h2 { (v.t("report-how-it-counts")) }
-                @for rule in figures::rules() { p.small { (pages::render(v.lang, &rule)) } }
+                h2 { (v.translate("report-how-it-counts")) }
+                @for rule in figures::counting_rules() { p.small { (pages::render_for_browser(v.lang, &rule)) } }
             }
         }
     }
 
-    pub(super) fn table(self, v: &PageRequest, title: &str, columns: &[Column]) -> Markup {
-        let is_by_person = v.has("by");
+    pub(super) fn table_html(self, v: &PageRequest, title: &str, columns: &[Column]) -> Markup {
+        let is_by_person = v.has_param("by");
         html! { section.box.report {
             h2 { (title) small { (t!(v, "report-month-before-in-brackets", month = self.before.month.name)) } }
             .scroll tabindex="0" { table {
                 thead { tr {
-                    th scope="col" { (if is_by_person { v.t("ui-person") } else { v.t("ui-unit") }) }
-                    @for column in columns { th.number scope="col" { (column.head(v)) } }
+                    th scope="col" { (if is_by_person { v.translate("ui-person") } else { v.translate("ui-unit") }) }
+                    @for column in columns { th.number scope="col" { (column.heading(v)) } }
                 } }
-                tbody { @for whose in self.lines(v, columns) {
+                tbody { @for whose in self.row_subjects(v, columns) {
                     tr.sum[whose.unit.is_none() || (is_by_person && whose.person.is_none())] {
-                        th.person[whose.person.is_some()] scope="row" { (parts::typed(&whose.name(v))) }
+                        th.person[whose.person.is_some()] scope="row" { (parts::user_text_html(&whose.display_name(v))) }
                         @for column in columns { td.number {
-                            (figure(v, self.now, &whose, *column)) " "
-                            small.before { "(" (figure(v, self.before, &whose, *column)) ")" }
+                            (figure_link_html(v, self.now, &whose, *column)) " "
+                            small.before { "(" (figure_link_html(v, self.before, &whose, *column)) ")" }
                         } }
                     }
                 } }
             } }
-            (meanings(v, columns))
+            (column_meanings_html(v, columns))
         } }
     }
 
     /// The figures that only a later release has.
-    fn later(&self) -> BTreeSet<&str> {
+    fn unknown_figure_names(&self) -> BTreeSet<&str> {
         self.now.later.keys().chain(self.before.later.keys()).map(String::as_str).collect()
     }
 
-    fn table_of_later(self, v: &PageRequest) -> Markup {
-        let figures = self.later();
+    fn unknown_figures_html(self, v: &PageRequest) -> Markup {
+        let figures = self.unknown_figure_names();
         html! { @if !figures.is_empty() { section.box.report {
-            h2 { (v.t("report-group-later")) small { (t!(v, "report-month-before-in-brackets", month = self.before.month.name)) } }
+            h2 { (v.translate("report-group-later")) small { (t!(v, "report-month-before-in-brackets", month = self.before.month.name)) } }
             .scroll tabindex="0" { table {
                 thead { tr {
-                    th scope="col" { (if v.has("by") { v.t("ui-person") } else { v.t("ui-unit") }) }
+                    th scope="col" { (if v.has_param("by") { v.translate("ui-person") } else { v.translate("ui-unit") }) }
                     @for figure in &figures { th.number scope="col" { (figure) } }
                 } }
-                tbody { @for whose in self.lines(v, &[]) { tr {
-                    th.person[whose.person.is_some()] scope="row" { (parts::typed(&whose.name(v))) }
+                tbody { @for whose in self.row_subjects(v, &[]) { tr {
+                    th.person[whose.person.is_some()] scope="row" { (parts::user_text_html(&whose.display_name(v))) }
                     @for figure in &figures { td.number {
-                        (self.now.sum_of_later(&whose, figure)) " "
-                        small.before { "(" (self.before.sum_of_later(&whose, figure)) ")" }
+                        (self.now.sum_of_unknown_figure(&whose, figure)) " "
+                        small.before { "(" (self.before.sum_of_unknown_figure(&whose, figure)) ")" }
                     } }
                 } } }
             } }
         } } }
     }
 
-    pub(super) fn sheet(self, v: &PageRequest, title: &str) -> Sheet {
-        let columns: Vec<_> = Column::in_files().collect();
-        let earlier: Vec<_> = columns.iter().map(|it| t!(v, "report-of-month-before", figure = it.head(v))).collect();
-        let mut heads = vec![if v.has("by") { v.t("ui-person") } else { v.t("ui-unit") }];
-        heads.extend(columns.iter().map(|column| column.head(v)));
+    pub(super) fn to_sheet(self, v: &PageRequest, title: &str) -> Sheet {
+        let columns: Vec<_> = Column::in_file_order().collect();
+        let earlier: Vec<_> =
+            columns.iter().map(|it| t!(v, "report-of-month-before", figure = it.heading(v))).collect();
+        let mut heads = vec![if v.has_param("by") { v.translate("ui-person") } else { v.translate("ui-unit") }];
+        heads.extend(columns.iter().map(|column| column.heading(v)));
         heads.extend(earlier.iter().map(String::as_str));
-        let last_before = LAST_IN_FILES.map(|it| t!(v, "report-of-month-before", figure = it.head(v)));
-        heads.extend(LAST_IN_FILES.iter().zip(&last_before).flat_map(|(now, before)| [now.head(v), before.as_str()]));
-        let later = self.later();
+        let last_before = LAST_IN_FILES.map(|it| t!(v, "report-of-month-before", figure = it.heading(v)));
+        heads
+            .extend(LAST_IN_FILES.iter().zip(&last_before).flat_map(|(now, before)| [now.heading(v), before.as_str()]));
+        let later = self.unknown_figure_names();
         let later_before: Vec<_> =
             later.iter().map(|figure| t!(v, "report-of-month-before", figure = figure)).collect();
         heads.extend(later.iter().zip(&later_before).flat_map(|(now, before)| [*now, before.as_str()]));
-        let mut lines = self.lines(v, &Vec::from_iter(Column::all()));
+        let mut lines = self.row_subjects(v, &Vec::from_iter(Column::all()));
         // A file has no subtotals, which a formula would add again.
-        lines.retain(|whose| whose.unit.is_some() && whose.person.is_some() == v.has("by"));
+        lines.retain(|whose| whose.unit.is_some() && whose.person.is_some() == v.has_param("by"));
         lines.extend((lines.len() > 1).then_some(Whose::ALL));
         let mut sheet = Sheet::new(title, &heads);
         for whose in lines {
-            let unit = Whose { person: None, ..whose.clone() }.name(v);
-            let row =
-                sheet.texts([format!("{unit} {}", whose.person.as_deref().unwrap_or_default()).trim().to_owned()]);
+            let unit = Whose { person: None, ..whose.clone() }.display_name(v);
+            let row = sheet
+                .add_text_row([format!("{unit} {}", whose.person.as_deref().unwrap_or_default()).trim().to_owned()]);
             for tally in [self.now, self.before] {
                 row.extend(columns.iter().map(|column| tally.cell(&whose, *column)));
             }
@@ -124,24 +132,28 @@ impl Compared<'_> {
                 row.extend([self.now, self.before].map(|tally| tally.cell(&whose, column)));
             }
             for figure in &later {
-                row.extend([self.now, self.before].map(|tally| Cell::Number(tally.sum_of_later(&whose, figure), None)));
+                row.extend(
+                    [self.now, self.before]
+                        .map(|tally| Cell::Number(tally.sum_of_unknown_figure(&whose, figure), None)),
+                );
             }
         }
         sheet
     }
 
     /// Each unit with its people if they are asked for, and the total of several units.
-    fn lines(self, v: &PageRequest, columns: &[Column]) -> Vec<Whose> {
+    fn row_subjects(self, v: &PageRequest, columns: &[Column]) -> Vec<Whose> {
         // That a unit did nothing is worth a line, unless it had ended before.
         let had_ended = |id: &str| {
             let unit = v.known.units.iter().find(|unit| unit.unit_id == id);
             unit.and_then(|unit| unit.ended_unix_ms).is_some_and(|end| end < self.now.month.from)
         };
-        let mut lines: BTreeSet<_> = units(v).iter().filter(|id| !had_ended(id)).map(|id| Whose::of_unit(id)).collect();
+        let mut lines: BTreeSet<_> =
+            requested_units(v).iter().filter(|id| !had_ended(id)).map(|id| Whose::for_unit(id)).collect();
         for tally in [self.now, self.before] {
-            let known = tally.counts.keys().filter(|whose| tally.has_any(whose, columns));
+            let known = tally.counts.keys().filter(|whose| tally.has_nonzero_count(whose, columns));
             let counted = known.chain(tally.later.values().flat_map(BTreeMap::keys));
-            lines.extend(counted.filter(|it| it.unit.is_some() && (it.person.is_none() || v.has("by"))).cloned());
+            lines.extend(counted.filter(|it| it.unit.is_some() && (it.person.is_none() || v.has_param("by"))).cloned());
         }
         let has_total = lines.iter().filter(|whose| whose.person.is_none()).count() > 1;
         let mut lines = Vec::from_iter(lines);

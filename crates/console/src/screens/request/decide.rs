@@ -9,136 +9,168 @@ use strongroom_proto::request::{
 };
 use strongroom_types::Joint;
 
-use super::{address_of, entry, title};
+use super::{fetch_request, page_address, title};
 use crate::form::{Field, Form};
 use crate::page_request::PageRequest;
 use crate::parts::{self, Facts};
 use crate::reply::{Answer, Reply};
-use crate::screens::player::{self, Scope};
+use crate::screens::player::Scope;
 use crate::sign::Signing;
 use crate::words::t;
 use crate::{pick, time};
 
 pub(super) async fn approve(v: &PageRequest) -> Answer {
-    let request = entry(v).await?;
-    let back = address_of(&request);
-    if !v.is_sent() && request.state() != RequestState::Pending {
+    let request = fetch_request(v).await?;
+    let back = page_address(&request);
+    if !v.is_submitted() && request.state() != RequestState::Pending {
         return Ok(Reply::redirect(&back));
     }
     // A masked copy must be opened first.
-    v.if_refused(&player::watch_address(&Scope::Request(v.text("request")), &[]), v.t("player-watch-all"));
-    let executor = v.role(&request.executor_role);
+    v.set_button_for_later_refusal(
+        &Scope::Request(v.param_line("request")).review_address(&[]),
+        v.translate("player-watch-all"),
+    );
+    let executor = v.role_display_name(&request.executor_role);
     let about = Facts::new()
-        .fact(v.t("request-step-submitted"), time::at(v, request.submitted_at_unix_ms))
-        .fact(v.t("request-approved-by"), v.join(request.approvals.iter().map(|approval| approval.approver.clone())))
-        .fact(v.t("request-missing"), v.render(&Joint::Semicolon.of(super::missing(&request))))
-        .fact(v.t("request-then"), t!(v, "request-hands-it-out-uses", executor, uses_max = request.uses_max))
-        .fact(
-            v.t("request-if-nobody-decides"),
-            t!(v, "request-it-lapses-on", decide_by = time::date(request.decide_by_unix_ms)),
+        .with_fact(v.translate("request-step-submitted"), time::short_time_html(v, request.submitted_at_unix_ms))
+        .with_fact(
+            v.translate("request-approved-by"),
+            v.join_words(request.approvals.iter().map(|approval| approval.approver.clone())),
+        )
+        .with_fact(
+            v.translate("request-missing"),
+            v.render_message(&Joint::Semicolon.join(super::missing_steps(&request))),
+        )
+        .with_fact(
+            v.translate("request-then"),
+            t!(v, "request-hands-it-out-uses", executor, uses_max = request.uses_max),
+        )
+        .with_fact(
+            v.translate("request-if-nobody-decides"),
+            t!(v, "request-it-lapses-on", decide_by = time::format_date(request.decide_by_unix_ms)),
         );
     Signing::new(t!(v, "request-approve-title", title = title(v, &request).to_lowercase()), &back)
-        .about(html! { (parts::request_warnings(v, &request)) (about) })
-        .about(super::watch_button(v, &request))
-        .otherwise(parts::button(v, &format!("{back}/reject"), v.t("request-reject")))
-        .submit(v, request!(ApproveRequestRequest { request_id: v.text("request") }))
+        .with_context(html! { (parts::request_warnings(v, &request)) (about) })
+        .with_context(super::watch_button(v, &request))
+        .with_decline_button(parts::secondary_button(v, &format!("{back}/reject"), v.translate("request-reject")))
+        .submit_and_redirect(v, request!(ApproveRequestRequest { request_id: v.param_line("request") }))
         .await
 }
 
 pub(super) async fn reject(v: &PageRequest) -> Answer {
-    let request = entry(v).await?;
-    form(v, &request, v.t("request-reject-request"))
-        .field(Field::area("reason", v.t("request-why-rejected")))
-        .filled(v)?;
-    let change = request!(RejectRequestRequest { request_id: v.text("request"), reason: v.text("reason") });
-    v.submit(change, &address_of(&request)).await
+    let request = fetch_request(v).await?;
+    form_with_request_facts(v, &request, v.translate("request-reject-request"))
+        .with_field(Field::text_area("reason", v.translate("request-why-rejected")))
+        .show_until_filled(v)?;
+    let change = request!(RejectRequestRequest { request_id: v.param_line("request"), reason: v.param_line("reason") });
+    v.call_and_redirect(change, &page_address(&request)).await
 }
 
 pub(super) async fn withdraw(v: &PageRequest) -> Answer {
-    let request = entry(v).await?;
-    form(v, &request, v.t("request-withdraw-request")).field(Field::reason(v)).filled(v)?;
-    let change = request!(WithdrawRequestRequest { request_id: v.text("request"), reason: v.text("reason") });
-    v.submit(change, &address_of(&request)).await
+    let request = fetch_request(v).await?;
+    form_with_request_facts(v, &request, v.translate("request-withdraw-request"))
+        .with_field(Field::reason_text_area(v))
+        .show_until_filled(v)?;
+    let change =
+        request!(WithdrawRequestRequest { request_id: v.param_line("request"), reason: v.param_line("reason") });
+    v.call_and_redirect(change, &page_address(&request)).await
 }
 
-pub(super) async fn revoke(v: &PageRequest) -> Answer {
-    let request = entry(v).await?;
-    form(v, &request, v.t("request-revoke-approval"))
-        .about(v.t("request-revoke-help"))
-        .field(Field::reason(v))
-        .filled(v)?;
-    let change = request!(RevokeRequestRequest { request_id: v.text("request"), reason: v.text("reason") });
-    v.submit(change, &address_of(&request)).await
+pub(super) async fn revoke_approval(v: &PageRequest) -> Answer {
+    let request = fetch_request(v).await?;
+    form_with_request_facts(v, &request, v.translate("request-revoke-approval"))
+        .with_introduction(v.translate("request-revoke-help"))
+        .with_field(Field::reason_text_area(v))
+        .show_until_filled(v)?;
+    let change = request!(RevokeRequestRequest { request_id: v.param_line("request"), reason: v.param_line("reason") });
+    v.call_and_redirect(change, &page_address(&request)).await
 }
 
-pub(super) async fn file_paper(v: &PageRequest) -> Answer {
-    let request = entry(v).await?;
-    let approvers = pick::allowed(v, Act::RequestApprove.roles(), "").await?;
-    let papers = pick::papers(v, "").await?;
-    let hint = v.t("ui-scan-help");
-    form(v, &request, v.t("request-file-signed-paper"))
-        .field(Field::choice("scan", v.t("request-scan"), papers).hint(hint))
-        .field(Field::choice("approver", v.t("request-signed-by"), approvers))
-        .filled(v)?;
-    let (request_id, form_item_id, approver) = (v.text("request"), v.item_id("scan")?, v.text("approver"));
-    v.submit(FilePaperRequest { request_id, form_item_id, approver, ..Default::default() }, &address_of(&request)).await
+pub(super) async fn file_paper_approval(v: &PageRequest) -> Answer {
+    let request = fetch_request(v).await?;
+    let approvers = pick::allowed_people_choices(v, Act::RequestApprove.roles(), "").await?;
+    let papers = pick::paper_choices(v, "").await?;
+    let hint = v.translate("ui-scan-help");
+    form_with_request_facts(v, &request, v.translate("request-file-signed-paper"))
+        .with_field(Field::dropdown("scan", v.translate("request-scan"), papers).with_hint(hint))
+        .with_field(Field::dropdown("approver", v.translate("request-signed-by"), approvers))
+        .show_until_filled(v)?;
+    let (request_id, form_item_id, approver) =
+        (v.param_line("request"), v.parse_item_id("scan")?, v.param_line("approver"));
+    v.call_and_redirect(
+        FilePaperRequest { request_id, form_item_id, approver, ..Default::default() },
+        &page_address(&request),
+    )
+    .await
 }
 
-pub(super) async fn attest(v: &PageRequest) -> Answer {
-    let request = entry(v).await?;
-    let back = address_of(&request);
+pub(super) async fn attest_paper_approval(v: &PageRequest) -> Answer {
+    let request = fetch_request(v).await?;
+    let back = page_address(&request);
     let Some(paper) = &request.paper else { return Ok(Reply::redirect(&back)) };
-    let view =
-        format!("/view/{}?request={}", hex::encode(&paper.form_item_id), crate::url::segment(&request.request_id));
-    let scan = parts::link(v, &view, v.t("request-open-scan"));
+    let view = format!(
+        "/view/{}?request={}",
+        hex::encode(&paper.form_item_id),
+        crate::url::encode_segment(&request.request_id)
+    );
+    let scan = parts::link_if_allowed(v, &view, v.translate("request-open-scan"));
     let facts = parts::request_facts(v, &request)
-        .fact(v.t("request-signed-by"), &paper.approver)
-        .fact(v.t("request-paper"), scan);
-    let attest = request!(AttestPaperRequest { request_id: v.text("request"), paper_record_seq: paper.record_seq });
-    Signing::new(v.t("request-attest-signed-paper"), &back)
-        .about(named(v, &request))
-        .about(facts)
-        .submit(v, attest)
+        .with_fact(v.translate("request-signed-by"), &paper.approver)
+        .with_fact(v.translate("request-paper"), scan);
+    let attest =
+        request!(AttestPaperRequest { request_id: v.param_line("request"), paper_record_seq: paper.record_seq });
+    Signing::new(v.translate("request-attest-signed-paper"), &back)
+        .with_context(title_and_warnings_html(v, &request))
+        .with_context(facts)
+        .submit_and_redirect(v, attest)
         .await
 }
 
-pub(super) async fn enter_oral(v: &PageRequest) -> Answer {
-    let request = entry(v).await?;
-    let approvers = pick::allowed(v, Act::RequestApprove.roles(), "").await?;
-    let people = pick::people(v, &strongroom_types::Role::ALL, "", &[&v.me.name, &request.requester]).await?;
-    let title = v.t("request-enter-oral-approval");
-    form(v, &request, title)
-        .field(Field::choice("approver", v.t("ui-approved-by"), approvers))
-        .field(Field::choice("witness", v.t("request-heard-by"), people))
-        .field(Field::time("said_at", v.t("request-said-at")).preset(time::full(v.now().0)))
-        .field(Field::area("reason", v.t("request-why-could-not-wait")))
-        .filled(v)?;
+pub(super) async fn enter_oral_approval(v: &PageRequest) -> Answer {
+    let request = fetch_request(v).await?;
+    let approvers = pick::allowed_people_choices(v, Act::RequestApprove.roles(), "").await?;
+    let people = pick::people_choices(v, &strongroom_types::Role::ALL, "", &[&v.me.name, &request.requester]).await?;
+    let title = v.translate("request-enter-oral-approval");
+    form_with_request_facts(v, &request, title)
+        .with_field(Field::dropdown("approver", v.translate("ui-approved-by"), approvers))
+        .with_field(Field::dropdown("witness", v.translate("request-heard-by"), people))
+        .with_field(
+            Field::date_time("said_at", v.translate("request-said-at"))
+                .with_initial_value(time::format_date_time(v.now().0)),
+        )
+        .with_field(Field::text_area("reason", v.translate("request-why-could-not-wait")))
+        .show_until_filled(v)?;
     let enter = request!(EnterOralApprovalRequest {
-        request_id: v.text("request"),
-        approver: v.text("approver"),
-        witness: v.text("witness"),
-        said_at_unix_ms: v.instant("said_at")?,
-        reason: v.text("reason")
+        request_id: v.param_line("request"),
+        approver: v.param_line("approver"),
+        witness: v.param_line("witness"),
+        said_at_unix_ms: v.parse_instant("said_at")?,
+        reason: v.param_line("reason")
     });
-    Signing::new(title, address_of(&request)).about(named(v, &request)).submit(v, enter).await
-}
-
-pub(super) async fn confirm(v: &PageRequest) -> Answer {
-    let request = entry(v).await?;
-    Signing::new(v.t("request-confirm-oral-approval"), address_of(&request))
-        .about(named(v, &request))
-        .about(parts::request_facts(v, &request))
-        .submit(v, request!(ConfirmOralApprovalRequest { request_id: v.text("request") }))
+    Signing::new(title, page_address(&request))
+        .with_context(title_and_warnings_html(v, &request))
+        .submit_and_redirect(v, enter)
         .await
 }
 
-fn form(v: &PageRequest, request: &Request, title: &str) -> Form {
-    Form::new(title, address_of(request)).about(named(v, request)).about(parts::request_facts(v, request))
+pub(super) async fn confirm_oral_approval(v: &PageRequest) -> Answer {
+    let request = fetch_request(v).await?;
+    Signing::new(v.translate("request-confirm-oral-approval"), page_address(&request))
+        .with_context(title_and_warnings_html(v, &request))
+        .with_context(parts::request_facts(v, &request))
+        .submit_and_redirect(v, request!(ConfirmOralApprovalRequest { request_id: v.param_line("request") }))
+        .await
 }
 
-fn named(v: &PageRequest, request: &Request) -> Markup {
+fn form_with_request_facts(v: &PageRequest, request: &Request, title: &str) -> Form {
+    Form::new(title, page_address(request))
+        .with_introduction(title_and_warnings_html(v, request))
+        .with_introduction(parts::request_facts(v, request))
+}
+
+fn title_and_warnings_html(v: &PageRequest, request: &Request) -> Markup {
     html! {
-        b { (parts::link(v, &address_of(request), &format!("{} {}", request.request_id, title(v, request)))) }
+        b { (parts::link_if_allowed(v, &page_address(request), &format!("{} {}", request.request_id, title(v, request)))) }
         (parts::request_warnings(v, request))
     }
 }

@@ -12,7 +12,7 @@ use strongroom_proto::ingest::OriginalDescription;
 use strongroom_types::media_facts::Source;
 use strongroom_types::{MediaType, UnixMillis};
 
-use super::told;
+use super::urlencoded_answer;
 use crate::page_request::PageRequest;
 use crate::reply::{Answer, Stop};
 
@@ -21,21 +21,26 @@ const BLOCK_BYTES: u64 = 256 << 10;
 /// Facts that need more stay unknown, such as the length of an MP3 above 32 MiB.
 const BLOCKS_MAX: usize = 128;
 
-pub(super) async fn read(v: &PageRequest) -> Answer {
-    let (size_bytes, path) = (v.parse::<u64>("size")?, v.text("path"));
-    let numbers: Result<Vec<u64>, _> = v.get("blocks").split_terminator('.').map(str::parse).collect();
-    let numbers = numbers.ok().filter(|numbers| numbers.len() <= BLOCKS_MAX).ok_or_else(|| not_ours(v))?;
-    let mut body = axum::body::to_bytes(v.body(), numbers.len() << 18).await.map_err(|_| not_ours(v))?;
+pub(super) async fn probe_file_blocks(v: &PageRequest) -> Answer {
+    let (size_bytes, path) = (v.parse_param::<u64>("size")?, v.param_line("path"));
+    let numbers: Result<Vec<u64>, _> = v.param("blocks").split_terminator('.').map(str::parse).collect();
+    let numbers =
+        numbers.ok().filter(|numbers| numbers.len() <= BLOCKS_MAX).ok_or_else(|| incomplete_facts_error(v))?;
+    let mut body =
+        axum::body::to_bytes(v.take_body(), numbers.len() << 18).await.map_err(|_| incomplete_facts_error(v))?;
     let mut blocks = BTreeMap::new();
     for number in numbers {
         let bytes = size_bytes.saturating_sub(number.saturating_mul(BLOCK_BYTES)).min(BLOCK_BYTES);
-        let bytes = usize::try_from(bytes).ok().filter(|bytes| *bytes <= body.len()).ok_or_else(|| not_ours(v))?;
+        let bytes = usize::try_from(bytes)
+            .ok()
+            .filter(|bytes| *bytes <= body.len())
+            .ok_or_else(|| incomplete_facts_error(v))?;
         blocks.insert(number, body.split_to(bytes));
     }
 
     let mut lacking = None;
     let fits = size_bytes <= BLOCK_BYTES * BLOCKS_MAX as u64;
-    let probe = if fits { strongroom_media::probe } else { strongroom_media::probe_ends };
+    let probe = if fits { strongroom_media::probe_content } else { strongroom_media::probe_skipping_middle };
     let content = probe(size_bytes, &mut |mut offset, mut buffer| {
         while !buffer.is_empty() {
             let Some(block) = blocks.get(&(offset / BLOCK_BYTES)) else {
@@ -53,22 +58,23 @@ pub(super) async fn read(v: &PageRequest) -> Answer {
     if let Some(lacking) = lacking.filter(|_| blocks.len() < BLOCKS_MAX) {
         let end = lacking.end.max(lacking.start + blocks.len() as u64).min(size_bytes.div_ceil(BLOCK_BYTES));
         let more = (lacking.start..end).filter(|number| !blocks.contains_key(number)).take(BLOCKS_MAX - blocks.len());
-        return told(&[("more", &more.map(|number| format!("{number}.")).collect::<String>())]);
+        return urlencoded_answer(&[("more", &more.map(|number| format!("{number}.")).collect::<String>())]);
     }
 
-    let entry = Entry { path: &path, size_bytes, modified: UnixMillis(v.parse("modified_ms")?), ..Entry::default() };
-    let read = strongroom_media::describe(
+    let entry =
+        Entry { path: &path, size_bytes, modified: UnixMillis(v.parse_param("modified_ms")?), ..Entry::default() };
+    let read = strongroom_media::decide_file_facts(
         &entry,
         &content,
-        &TypedValues { start: v.optional("start")?, ..TypedValues::default() },
+        &TypedValues { start: v.parse_optional_param("start")?, ..TypedValues::default() },
     );
-    let findings = read.facts.findings.iter().map(|finding| v.value("finding", finding.name()));
+    let findings = read.facts.findings.iter().map(|finding| v.translate_code("finding", finding.name()));
     let source = match read.facts.start_source {
-        Source::FileSystem => v.t("upload-time-from-file").to_owned(),
-        source => v.value("start source", source.name()),
+        Source::FileSystem => v.translate("upload-time-from-file").to_owned(),
+        source => v.translate_code("start source", source.name()),
     };
     // A file that was chosen by itself is always taken.
-    let is_other = path.contains('/') && strongroom_media::kind(&path, size_bytes, &content) == Kind::Other;
+    let is_other = path.contains('/') && strongroom_media::classify_file(&path, size_bytes, &content) == Kind::Other;
     let original = OriginalDescription {
         recorded_start_unix_ms: read.start.0,
         recorded_end_unix_ms: read.end.0,
@@ -76,37 +82,37 @@ pub(super) async fn read(v: &PageRequest) -> Answer {
         facts: Some((&read.facts).into()),
         ..Default::default()
     };
-    told(&[
+    urlencoded_answer(&[
         ("start_ms", &read.start.0.to_string()),
-        ("length", &crate::time::recorded(v, read.start.0, read.end.0, &original.media_type)),
+        ("length", &crate::time::format_recording_length(v, read.start.0, read.end.0, &original.media_type)),
         ("source", &[source].into_iter().chain(findings).collect::<Vec<_>>().join(" · ")),
-        ("left_out", if is_other { v.t("upload-no-recording") } else { "" }),
+        ("left_out", if is_other { v.translate("upload-no-recording") } else { "" }),
         ("companion", if read.facts.is_companion { "yes" } else { "" }),
-        ("rank", &strongroom_media::film_rank(&path).to_string()),
+        ("rank", &strongroom_media::companion_owner_rank(&path).to_string()),
         ("read", &hex::encode(original.encode_to_vec())),
     ])
 }
 
-/// The times, the type and the facts that [`read`] has answered, or the start and the length that a program gives.
-pub(super) fn answered(v: &PageRequest) -> Result<OriginalDescription, Stop> {
-    if !v.has("read") {
-        let start = v.instant("start")?;
+/// The times, the type and the facts that [`probe_file_blocks`] has answered, or the start and the length that a program gives.
+pub(super) fn description_from_form(v: &PageRequest) -> Result<OriginalDescription, Stop> {
+    if !v.has_param("read") {
+        let start = v.parse_instant("start")?;
         return Ok(OriginalDescription {
             recorded_start_unix_ms: start,
-            recorded_end_unix_ms: start.saturating_add(v.parse::<u32>("length_ms")?.into()),
-            media_type: MediaType::of_name(v.get("name")).map_or("", MediaType::name).to_owned(),
+            recorded_end_unix_ms: start.saturating_add(v.parse_param::<u32>("length_ms")?.into()),
+            media_type: MediaType::from_file_name(v.param("name")).map_or("", MediaType::name).to_owned(),
             ..Default::default()
         });
     }
-    let read = hex::decode(v.get("read")).ok().and_then(|bytes| OriginalDescription::decode(bytes.as_slice()).ok());
+    let read = hex::decode(v.param("read")).ok().and_then(|bytes| OriginalDescription::decode(bytes.as_slice()).ok());
     let OriginalDescription { recorded_start_unix_ms, recorded_end_unix_ms, media_type, mut facts, .. } =
-        read.ok_or_else(|| not_ours(v))?;
-    if let Some(facts) = facts.as_mut().filter(|_| v.has("recording")) {
-        facts.companion_of_item_id = v.item_id("recording")?;
+        read.ok_or_else(|| incomplete_facts_error(v))?;
+    if let Some(facts) = facts.as_mut().filter(|_| v.has_param("recording")) {
+        facts.companion_of_item_id = v.parse_item_id("recording")?;
     }
     Ok(OriginalDescription { recorded_start_unix_ms, recorded_end_unix_ms, media_type, facts, ..Default::default() })
 }
 
-fn not_ours(v: &PageRequest) -> Stop {
-    v.mistake(v.t("upload-facts-incomplete"))
+fn incomplete_facts_error(v: &PageRequest) -> Stop {
+    v.invalid_input_error(v.translate("upload-facts-incomplete"))
 }

@@ -8,7 +8,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minicbor::bytes::ByteVec;
 use strongroom_types::{BatchId, ClusterId, NodeId, RecordSeq};
 
-use super::{AttestKeys, ErasureSite, NoteErasure, keys_message, receipt_message};
+use super::{AttestKeys, ErasureSite, NoteErasure, disk_receipt_bytes_to_sign, key_attestation_bytes_to_sign};
 use crate::base::record::{Fact, Facts, Record};
 
 const PREFIX: &str = "erasure.";
@@ -68,22 +68,25 @@ pub struct BadLine(String);
 
 impl AwaitedSites {
     /// Reads the record of an execution.
-    pub fn of(record: &Record) -> Result<Self, BadLine> {
-        let lines = Lines::of(record);
+    pub fn from_record(record: &Record) -> Result<Self, BadLine> {
+        let lines = Lines::from_record(record);
         match lines.0.get("scope").copied() {
             None => Ok(Self::Everybody),
             Some("placed") => Ok(Self::Placed),
-            Some("joint") => lines.counts().map(Self::Joint),
+            Some("joint") => lines.parse_site_counts().map(Self::Joint),
             Some(_) => Err(BadLine("scope".to_owned())),
         }
     }
 
-    pub(super) fn add_to(self, facts: &mut Facts) {
+    pub(super) fn add_to_facts(self, facts: &mut Facts) {
         match self {
             Self::Everybody => {}
-            Self::Placed => add(facts, &["scope=placed".to_owned()]),
+            Self::Placed => append_lines_to_form_fact(facts, &["scope=placed".to_owned()]),
             Self::Joint(SiteCounts { disks, replicas }) => {
-                add(facts, &["scope=joint".to_owned(), format!("disks={disks}"), format!("replicas={replicas}")]);
+                append_lines_to_form_fact(
+                    facts,
+                    &["scope=joint".to_owned(), format!("disks={disks}"), format!("replicas={replicas}")],
+                );
             }
         }
     }
@@ -91,18 +94,18 @@ impl AwaitedSites {
 
 /// Whether an execution's record says that it waits for the disks and replicas that had left the cluster too.
 #[must_use]
-pub fn covers_removed_media(record: &Record) -> bool {
-    Lines::of(record).0.get("removed").copied() == Some("awaited")
+pub fn awaits_removed_media(record: &Record) -> bool {
+    Lines::from_record(record).0.get("removed").copied() == Some("awaited")
 }
 
-pub(super) fn add_removed_media(facts: &mut Facts) {
-    add(facts, &["removed=awaited".to_owned()]);
+pub(super) fn add_removed_media_fact(facts: &mut Facts) {
+    append_lines_to_form_fact(facts, &["removed=awaited".to_owned()]);
 }
 
 impl JointAttestationSummary {
     /// Reads the record of a supervisor's signature; none if it says nothing of a joint attestation.
-    pub fn of(record: &Record) -> Result<Option<Self>, BadLine> {
-        let lines = Lines::of(record);
+    pub fn from_record(record: &Record) -> Result<Option<Self>, BadLine> {
+        let lines = Lines::from_record(record);
         if lines.0.is_empty() {
             return Ok(None);
         }
@@ -113,23 +116,24 @@ impl JointAttestationSummary {
                 Some(("replica", node)) => node.parse().ok().map(ErasureSite::Replica),
                 Some(_) | None => continue,
             };
-            let (keeper, said) = keeper.zip(lines.attestation(value)).ok_or_else(|| BadLine((*name).to_owned()))?;
+            let (keeper, said) =
+                keeper.zip(lines.parse_attestation(value)).ok_or_else(|| BadLine((*name).to_owned()))?;
             attestations.insert(keeper, said);
         }
         let summary = Self {
-            through: RecordSeq(lines.value("through")?),
-            attested: lines.counts()?,
-            lost: lines.value("lost")?,
-            elsewhere: lines.0.contains_key("attested_in").then(|| lines.value("attested_in")).transpose()?,
+            through: RecordSeq(lines.parse_value("through")?),
+            attested: lines.parse_site_counts()?,
+            lost: lines.parse_value("lost")?,
+            elsewhere: lines.0.contains_key("attested_in").then(|| lines.parse_value("attested_in")).transpose()?,
             attestations,
         };
-        if summary.elsewhere.is_none() && SiteCounts::of(&summary.attestations) != summary.attested {
+        if summary.elsewhere.is_none() && SiteCounts::from_attestations(&summary.attestations) != summary.attested {
             return Err(BadLine("disks".to_owned()));
         }
         Ok(Some(summary))
     }
 
-    pub(super) fn add_to(&self, facts: &mut Facts) {
+    pub(super) fn add_to_facts(&self, facts: &mut Facts) {
         let mut lines = vec![
             format!("through={}", self.through.0),
             format!("disks={}", self.attested.disks),
@@ -151,37 +155,42 @@ impl JointAttestationSummary {
             lines
                 .push(format!("{name}={node} {count} {payload_bytes} {key} {}", STANDARD.encode(signature.as_slice())));
         }
-        add(facts, &lines);
+        append_lines_to_form_fact(facts, &lines);
     }
 }
 
 impl Attestation {
     /// The bytes that its node signed. `batch` is the number of the series, or else of the batch or removal.
     #[must_use]
-    pub fn message(&self, keeper: ErasureSite, cluster: ClusterId, (batch, order): (BatchId, RecordSeq)) -> Vec<u8> {
+    pub fn signed_bytes(
+        &self,
+        keeper: ErasureSite,
+        cluster: ClusterId,
+        (batch, order): (BatchId, RecordSeq),
+    ) -> Vec<u8> {
         let Self { node, count, payload_bytes, signature, vkey } = self.clone();
         match keeper {
-            ErasureSite::Disk(disk) => receipt_message(
+            ErasureSite::Disk(disk) => disk_receipt_bytes_to_sign(
                 cluster,
                 node,
                 &NoteErasure { disk, order, shards: count, payload_bytes, signature, vkey },
             ),
             ErasureSite::Replica(node) => {
-                keys_message(cluster, node, &AttestKeys { batch, purged_to: count, signature, vkey })
+                key_attestation_bytes_to_sign(cluster, node, &AttestKeys { batch, purged_to: count, signature, vkey })
             }
         }
     }
 }
 
 impl SiteCounts {
-    pub(super) fn of(attestations: &BTreeMap<ErasureSite, Attestation>) -> Self {
+    pub(super) fn from_attestations(attestations: &BTreeMap<ErasureSite, Attestation>) -> Self {
         let disks = attestations.keys().filter(|keeper| matches!(keeper, ErasureSite::Disk(_))).count() as u64;
         Self { disks, replicas: attestations.len() as u64 - disks }
     }
 }
 
 /// Appends lines to those that the fact has.
-fn add(facts: &mut Facts, lines: &[String]) {
+fn append_lines_to_form_fact(facts: &mut Facts, lines: &[String]) {
     let earlier = facts.get(&Fact::Form).map(ToString::to_string);
     let all: Vec<_> = earlier.into_iter().chain(lines.iter().map(|line| format!("{PREFIX}{line}"))).collect();
     facts.insert(Fact::Form, all.join("\n").into());
@@ -191,20 +200,20 @@ fn add(facts: &mut Facts, lines: &[String]) {
 struct Lines<'a>(BTreeMap<&'a str, &'a str>);
 
 impl<'a> Lines<'a> {
-    fn of(record: &'a Record) -> Self {
-        let lines = record.text(Fact::Form).unwrap_or_default().lines();
+    fn from_record(record: &'a Record) -> Self {
+        let lines = record.fact_as_text(Fact::Form).unwrap_or_default().lines();
         Self(lines.filter_map(|line| line.strip_prefix(PREFIX)?.split_once('=')).collect())
     }
 
-    fn value<T: FromStr>(&self, name: &str) -> Result<T, BadLine> {
+    fn parse_value<T: FromStr>(&self, name: &str) -> Result<T, BadLine> {
         self.0.get(name).and_then(|value| value.parse().ok()).ok_or_else(|| BadLine(name.to_owned()))
     }
 
-    fn counts(&self) -> Result<SiteCounts, BadLine> {
-        Ok(SiteCounts { disks: self.value("disks")?, replicas: self.value("replicas")? })
+    fn parse_site_counts(&self) -> Result<SiteCounts, BadLine> {
+        Ok(SiteCounts { disks: self.parse_value("disks")?, replicas: self.parse_value("replicas")? })
     }
 
-    fn attestation(&self, value: &str) -> Option<Attestation> {
+    fn parse_attestation(&self, value: &str) -> Option<Attestation> {
         let [node, count, payload_bytes, key, signature] = value.split(' ').collect::<Vec<_>>()[..] else {
             return None;
         };
@@ -213,7 +222,7 @@ impl<'a> Lines<'a> {
             count: count.parse().ok()?,
             payload_bytes: payload_bytes.parse().ok()?,
             signature: STANDARD.decode(signature).ok()?.into(),
-            vkey: self.value(&format!("key.{key}")).ok()?,
+            vkey: self.parse_value(&format!("key.{key}")).ok()?,
         })
     }
 }

@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     base::{
-        cluster::newest_first,
+        cluster::newest_first_key,
         record::{Fact, Facts},
         rules::Rules,
         step::Stop,
@@ -52,33 +52,45 @@ pub struct JointErasure {
     pub waiting: usize,
 }
 
+impl JointErasure {
+    /// Whether this is its last order for good, so that a disk which has followed it can attest.
+    #[must_use]
+    pub fn is_final_order(&self, order: RecordSeq) -> bool {
+        self.waiting == 0 && self.through == order
+    }
+}
+
 /// The joint attestation that covers a series, a batch or a removal, if there is one.
-pub fn of(rows: &dyn Rows, number: BatchId) -> Result<Option<JointErasure>, RowError> {
-    let Some(row) = DISPOSALS.read(rows, &newest_first(number.0))? else {
-        let through = removal::numbered(rows, number)?.and_then(|row| row.execution?.joint);
+pub fn find_covering_erasure(rows: &dyn Rows, number: BatchId) -> Result<Option<JointErasure>, RowError> {
+    let Some(row) = DISPOSALS.read(rows, &newest_first_key(number.0))? else {
+        let through = removal::find_by_number(rows, number)?.and_then(|row| row.execution?.joint);
         return Ok(through.map(|through| JointErasure { number, through, waiting: 0 }));
     };
     let Some(through) = row.execution.as_ref().and_then(|execution| execution.joint) else { return Ok(None) };
     match row.series {
-        Some(series) => of(rows, series),
-        None => Ok(Some(JointErasure { number, through, waiting: series::waiting(&row) })),
+        Some(series) => find_covering_erasure(rows, series),
+        None => Ok(Some(JointErasure { number, through, waiting: series::waiting_batch_count(&row) })),
     }
 }
 
 /// The number under which the parts of a batch or a removal are kept.
-pub fn parts_number(rows: &dyn Rows, number: BatchId) -> Result<BatchId, RowError> {
-    Ok(of(rows, number)?.map_or(number, |joint| joint.number))
+pub fn batch_id_holding_site_rows(rows: &dyn Rows, number: BatchId) -> Result<BatchId, RowError> {
+    Ok(find_covering_erasure(rows, number)?.map_or(number, |joint| joint.number))
 }
 
 /// The joint attestations that have stopped waiting for a disk, and that it can still join.
-pub fn open_to_lost(rows: &dyn Rows, disk: DiskId) -> Result<Vec<BatchId>, RowError> {
-    LOST_DISK_PARTS.values(rows, &disk)
+pub fn batches_lost_disk_may_attest(rows: &dyn Rows, disk: DiskId) -> Result<Vec<BatchId>, RowError> {
+    LOST_DISK_PARTS.values_under_prefix(rows, &disk)
 }
 
 /// Takes note that a part of a joint attestation is closed as lost.
-pub(super) fn note_lost(rows: &mut dyn Rows, number: BatchId, keeper: ErasureSite) -> Result<(), RowError> {
+pub(super) fn allow_late_attestation(
+    rows: &mut dyn Rows,
+    number: BatchId,
+    keeper: ErasureSite,
+) -> Result<(), RowError> {
     if let ErasureSite::Disk(disk) = keeper
-        && Rules::read(rows)?.attests_returned_disks()
+        && Rules::read(rows)?.lets_returned_disk_join_attestation()
     {
         LOST_DISK_PARTS.write(rows, (disk, number), &number);
     }
@@ -86,7 +98,7 @@ pub(super) fn note_lost(rows: &mut dyn Rows, number: BatchId, keeper: ErasureSit
 }
 
 /// Ends a lost disk's chance to attest, and says whether it had one.
-fn end_lost(rows: &mut dyn Rows, number: BatchId, keeper: ErasureSite) -> Result<bool, RowError> {
+fn end_late_attestation(rows: &mut dyn Rows, number: BatchId, keeper: ErasureSite) -> Result<bool, RowError> {
     let ErasureSite::Disk(disk) = keeper else { return Ok(false) };
     let was_open = LOST_DISK_PARTS.read(rows, (disk, number))?.is_some();
     if was_open {
@@ -96,7 +108,7 @@ fn end_lost(rows: &mut dyn Rows, number: BatchId, keeper: ErasureSite) -> Result
 }
 
 /// Keeps an attestation that is awaited, or that a lost disk gives in time. Any other changes nothing.
-pub(super) fn attest(
+pub(super) fn store_awaited_attestation(
     rows: &mut dyn Rows,
     joint: JointErasure,
     keeper: ErasureSite,
@@ -109,11 +121,11 @@ pub(super) fn attest(
     }
     let key = (joint.number, keeper);
     let is_awaited = PARTS.read(rows, &key)?.is_some_and(|part| part.state == SiteErasureState::Pending);
-    if !is_awaited && !end_lost(rows, joint.number, keeper)? {
+    if !is_awaited && !end_late_attestation(rows, joint.number, keeper)? {
         return Ok(());
     }
     ATTESTATIONS.write(rows, &key, said);
-    super::finish(rows, joint.number, keeper, &done(keeper, said, RecordSeq(0)))
+    super::mark_site_finished(rows, joint.number, keeper, &site_row_from_attestation(keeper, said, RecordSeq(0)))
 }
 
 /// Puts the attestations into the records of one supervisor's signature. The first batch's record gets them all, and
@@ -127,28 +139,30 @@ pub(crate) struct Signing {
 
 impl Signing {
     /// The facts for the next record, which signs this execution. `execution` already has that signature.
-    pub(crate) fn facts(
+    pub(crate) fn finalize_and_build_signature_facts(
         &mut self,
         decision: &mut Decision<'_>,
         number: BatchId,
         execution: &ExecutionRow,
     ) -> Result<Facts, Stop> {
         if decision.rules.accounts_for_removed_media() {
-            let parts = parts_number(&*decision.rows, number)?;
+            let parts = batch_id_holding_site_rows(&*decision.rows, number)?;
             if self.corrected.replace(parts) != Some(parts) {
-                closing::follow_corrections(decision.rows, parts)?;
+                closing::update_to_newest_closures(decision.rows, parts)?;
             }
         }
-        if execution.joint.is_none() || execution.signatures.len() > 1 {
+        let is_first_signature = execution.signatures.len() <= 1;
+        if execution.joint.is_none() || !is_first_signature {
             return Ok(Facts::new());
         }
-        let mut facts = Facts::from([(Fact::Cluster, decision.cluster()?.cluster.as_bytes().as_slice().into())]);
+        let mut facts =
+            Facts::from([(Fact::Cluster, decision.read_cluster_row()?.cluster.as_bytes().as_slice().into())]);
         if let Some(summary) = &self.summary {
-            summary.add_to(&mut facts);
-        } else if let Some(joint) = of(&*decision.rows, number)? {
+            summary.add_to_facts(&mut facts);
+        } else if let Some(joint) = find_covering_erasure(&*decision.rows, number)? {
             let seq = decision.next_seq();
-            let summary = take(decision.rows, joint, seq)?;
-            summary.add_to(&mut facts);
+            let summary = take_attestations(decision.rows, joint, seq)?;
+            summary.add_to_facts(&mut facts);
             self.summary =
                 Some(JointAttestationSummary { elsewhere: Some(number), attestations: BTreeMap::new(), ..summary });
         }
@@ -157,23 +171,28 @@ impl Signing {
 }
 
 /// Takes the attestations out of their rows, for record `seq`.
-fn take(rows: &mut dyn Rows, joint: JointErasure, seq: RecordSeq) -> Result<JointAttestationSummary, RowError> {
-    let (mut attestations, mut lost) = (BTreeMap::new(), 0);
-    for (keeper, part) in super::all_parts(rows, joint.number)? {
+fn take_attestations(
+    rows: &mut dyn Rows,
+    joint: JointErasure,
+    seq: RecordSeq,
+) -> Result<JointAttestationSummary, RowError> {
+    let mut attestations = BTreeMap::new();
+    let mut lost = 0;
+    for (keeper, part) in super::read_all_site_rows(rows, joint.number)? {
         let key = (joint.number, keeper);
         if let SiteErasureState::Lost { .. } = part.state {
             lost += 1;
-            end_lost(rows, joint.number, keeper)?;
+            end_late_attestation(rows, joint.number, keeper)?;
         }
         if let Some(said) = ATTESTATIONS.read(rows, &key)? {
             ATTESTATIONS.remove(rows, &key);
-            PARTS.write(rows, &key, &done(keeper, &said, seq));
+            PARTS.write(rows, &key, &site_row_from_attestation(keeper, &said, seq));
             attestations.insert(keeper, said);
         }
     }
     Ok(JointAttestationSummary {
         through: joint.through,
-        attested: SiteCounts::of(&attestations),
+        attested: SiteCounts::from_attestations(&attestations),
         lost,
         elsewhere: None,
         attestations,
@@ -181,7 +200,7 @@ fn take(rows: &mut dyn Rows, joint: JointErasure, seq: RecordSeq) -> Result<Join
 }
 
 /// The part of a keeper that has attested. `seq` is 0 while no record holds the attestation.
-const fn done(keeper: ErasureSite, said: &Attestation, seq: RecordSeq) -> SiteErasureRow {
+const fn site_row_from_attestation(keeper: ErasureSite, said: &Attestation, seq: RecordSeq) -> SiteErasureRow {
     let state = match keeper {
         ErasureSite::Disk(_) => SiteErasureState::Erased { seq, shards: said.count, payload_bytes: said.payload_bytes },
         ErasureSite::Replica(_) => SiteErasureState::KeysGone { seq, purged_to: said.count },

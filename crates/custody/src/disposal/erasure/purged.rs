@@ -18,14 +18,16 @@ use crate::{
 const KEYS_PURGED: Subtable<NodeId, RecordSeq> = Subtable::new(Number::KeysPurged, "keys_purged");
 
 /// The first record whose erased keys a replica may still hold. None if it owes no attestation.
-pub fn first_unpurged(rows: &dyn Rows, node: NodeId) -> Result<Option<RecordSeq>, RowError> {
-    let Some((owed, _)) = super::pending(rows, ErasureSite::Replica(node), 1)?.pop() else { return Ok(None) };
+pub fn first_record_with_unpurged_keys(rows: &dyn Rows, node: NodeId) -> Result<Option<RecordSeq>, RowError> {
+    let Some((owed, _)) = super::pending_orders_of_site(rows, ErasureSite::Replica(node), 1)?.pop() else {
+        return Ok(None);
+    };
     Ok(Some(KEYS_PURGED.read(rows, node)?.map_or(owed, |purged| owed.max(RecordSeq(purged.0 + 1)))))
 }
 
 /// Takes note that a replica has attested for this order.
-pub(super) fn note(decision: &mut Decision<'_>, node: NodeId, order: RecordSeq) -> Result<(), RowError> {
-    if decision.rules.erases_archives_past_series() && KEYS_PURGED.read(&*decision.rows, node)? < Some(order) {
+pub(super) fn advance_purged_mark(decision: &mut Decision<'_>, node: NodeId, order: RecordSeq) -> Result<(), RowError> {
+    if decision.rules.counts_archive_erasure_mid_series() && KEYS_PURGED.read(&*decision.rows, node)? < Some(order) {
         KEYS_PURGED.write(decision.rows, node, &order);
     }
     Ok(())

@@ -15,19 +15,28 @@ const RELEASED: Table<(DiskId, VolumeId), (VolumeId, RecordSeq)> = Table::new(17
 const SINCE: (DiskId, VolumeId) = (DiskId::new([0; 16]), VolumeId(0));
 
 /// Whether a disk may still hold a released slot of one of these volumes.
-pub fn may_hold(rows: &dyn Rows, disk: DiskId, is_wanted: impl Fn(VolumeId) -> bool) -> Result<bool, RowError> {
-    if scan::values(&RELEASED, rows, &disk)?.into_iter().any(|(volume, _)| is_wanted(volume)) {
+pub fn disk_may_hold_released_slot(
+    rows: &dyn Rows,
+    disk: DiskId,
+    is_wanted: impl Fn(VolumeId) -> bool,
+) -> Result<bool, RowError> {
+    if scan::values_under_prefix(&RELEASED, rows, &disk)?.into_iter().any(|(volume, _)| is_wanted(volume)) {
         return Ok(true);
     }
-    // Any order of earlier rules may be a release.
-    let (followed, since) = (super::followed(rows, disk)?, RELEASED.read(rows, &SINCE)?.map(|(_, seq)| seq));
-    let is_earlier = |seq: RecordSeq| since.is_none_or(|since| seq < since);
-    Ok(followed.is_none_or(is_earlier) && super::orders(rows, followed, 1)?.iter().any(|(seq, _)| is_earlier(*seq)))
+    // The table does not cover the orders of earlier rules, and any of those may be a release.
+    let followed = super::last_order_completed_by_disk(rows, disk)?;
+    let covered_since = RELEASED.read(rows, &SINCE)?.map(|(_, seq)| seq);
+    let is_uncovered = |seq: RecordSeq| covered_since.is_none_or(|since| seq < since);
+    if !followed.is_none_or(is_uncovered) {
+        return Ok(false);
+    }
+    let next = super::orders_after(rows, followed, 1)?;
+    Ok(next.iter().any(|(seq, _)| is_uncovered(*seq)))
 }
 
 /// Takes note of a new order of any kind.
-pub(super) fn ordered(rows: &mut dyn Rows, order: RecordSeq, list: &EraseList) -> Result<(), RowError> {
-    if !Rules::read(rows)?.erases_by_placement() {
+pub(super) fn remember_released_slots(rows: &mut dyn Rows, order: RecordSeq, list: &EraseList) -> Result<(), RowError> {
+    if !Rules::read(rows)?.awaits_only_placed_disks() {
         return Ok(());
     }
     if RELEASED.read(rows, &SINCE)?.is_none() {
@@ -42,8 +51,8 @@ pub(super) fn ordered(rows: &mut dyn Rows, order: RecordSeq, list: &EraseList) -
 }
 
 /// Forgets the places that a disk has erased by following all orders up to this one.
-pub(super) fn followed(rows: &mut dyn Rows, disk: DiskId, through: RecordSeq) -> Result<(), RowError> {
-    for (volume, order) in scan::values(&RELEASED, rows, &disk)? {
+pub(super) fn forget_erased_places(rows: &mut dyn Rows, disk: DiskId, through: RecordSeq) -> Result<(), RowError> {
+    for (volume, order) in scan::values_under_prefix(&RELEASED, rows, &disk)? {
         if order <= through && (disk, volume) != SINCE {
             RELEASED.remove(rows, &(disk, volume));
         }

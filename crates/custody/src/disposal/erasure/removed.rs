@@ -33,23 +33,23 @@ pub struct RemovedMedium {
 }
 
 /// Disks by id, then replicas.
-pub fn all(rows: &dyn Rows) -> Result<Vec<RemovedMedium>, RowError> {
-    REMOVED.values(rows, &())
+pub fn read_all_media(rows: &dyn Rows) -> Result<Vec<RemovedMedium>, RowError> {
+    REMOVED.values_under_prefix(rows, &())
 }
 
-pub fn read(rows: &dyn Rows, site: ErasureSite) -> Result<Option<RemovedMedium>, RowError> {
+pub fn read_medium(rows: &dyn Rows, site: ErasureSite) -> Result<Option<RemovedMedium>, RowError> {
     REMOVED.read(rows, site)
 }
 
 /// The record that closed a medium last, also if it has come back since.
-pub(super) fn last_closure(rows: &dyn Rows, site: ErasureSite) -> Result<Option<RecordSeq>, RowError> {
+pub(super) fn last_closure_record(rows: &dyn Rows, site: ErasureSite) -> Result<Option<RecordSeq>, RowError> {
     let standing = LOST.read(rows, &site)?.and_then(|row| row.second).map(|step| step.seq);
     Ok(standing.max(FORMER_CLOSURES.read(rows, site)?))
 }
 
 /// Makes the register hold exactly these media. Those that it knows keep their rows.
-pub fn set(rows: &mut dyn Rows, media: &[RemovedMedium]) -> Result<(), RowError> {
-    let known = all(rows)?;
+pub fn replace_all_media(rows: &mut dyn Rows, media: &[RemovedMedium]) -> Result<(), RowError> {
+    let known = read_all_media(rows)?;
     for back in known.iter().filter(|known| media.iter().all(|medium| medium.site != known.site)) {
         REMOVED.remove(rows, back.site);
         if let Some(second) = LOST.read(rows, &back.site)?.and_then(|row| row.second) {

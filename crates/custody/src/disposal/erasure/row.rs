@@ -1,6 +1,7 @@
 //! Stored orders and receipts of erasures, and the commands that change them. Field numbers are stored and never reused.
 
 use minicbor::bytes::ByteVec;
+use strongroom_types::states::ErasureState;
 use strongroom_types::{
     BatchId, DiskId, EraseList, EraseTarget, MediumFate, Message, NodeId, RecordSeq, RemovalId, ToMessage, msg,
     rows::Key,
@@ -23,7 +24,7 @@ pub struct NoteErasure {
     pub shards: u64,
     #[n(3)]
     pub payload_bytes: u64,
-    /// Ed25519 of the node over [`super::receipt_message`].
+    /// Ed25519 of the node over [`super::disk_receipt_bytes_to_sign`].
     #[n(4)]
     pub signature: ByteVec,
     /// The node's registered key. `strongroom_machine` fills it in and verifies the signature.
@@ -50,7 +51,7 @@ pub struct AttestKeys {
     /// Log index up to which its log is purged; the batch was executed before it.
     #[n(1)]
     pub purged_to: u64,
-    /// Ed25519 of the node over [`super::keys_message`].
+    /// Ed25519 of the node over [`super::key_attestation_bytes_to_sign`].
     #[n(2)]
     pub signature: ByteVec,
     /// The node's registered key. `strongroom_machine` fills it in and verifies the signature.
@@ -80,11 +81,11 @@ pub struct CloseLost {
 impl CloseLost {
     /// Calls one disk or replica lost, and says nothing of its fate.
     #[must_use]
-    pub const fn of(keeper: ErasureSite, reason: String) -> Self {
+    pub const fn with_unknown_fate(keeper: ErasureSite, reason: String) -> Self {
         Self { keeper, reason, fate: MediumFate::Unknown, is_whole_node: false }
     }
 
-    pub(crate) const fn first_rules(&self) -> Rules {
+    pub(crate) const fn min_rules_version(&self) -> Rules {
         Rules(if self.fate.is_known() || self.is_whole_node { 7 } else { 1 })
     }
 }
@@ -123,6 +124,17 @@ impl Key for ErasureSite {
     }
 }
 
+impl ErasureSite {
+    /// Reads what [`Key::write_to`] wrote.
+    pub(crate) fn from_key_bytes(key: &[u8]) -> Option<Self> {
+        match key.split_first()? {
+            (0, disk) => DiskId::try_from(disk).ok().map(Self::Disk),
+            (1, node) => Some(Self::Replica(NodeId(u64::from_be_bytes(node.try_into().ok()?)))),
+            _ => None,
+        }
+    }
+}
+
 impl ToMessage for ErasureSite {
     fn to_message(&self) -> Message {
         match self {
@@ -156,11 +168,11 @@ pub struct EraseOrderRow {
 impl EraseOrderRow {
     /// Which kind of permit this order takes.
     #[must_use]
-    pub fn kind(&self) -> PermitKind {
+    pub fn permit_kind(&self) -> PermitKind {
         match (self.removal, self.batch) {
             (Some(_), _) => PermitKind::Removal,
             (None, Some(_)) => PermitKind::Disposal,
-            (None, None) if self.list.targets().iter().all(EraseTarget::is_left_place) => PermitKind::Release,
+            (None, None) if self.list.targets().iter().all(EraseTarget::is_vacated_slot) => PermitKind::Release,
             (None, None) => PermitKind::Debris,
         }
     }
@@ -219,10 +231,10 @@ impl SiteErasureState {
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {
-            Self::Pending => "pending",
-            Self::Erased { .. } => "erased",
-            Self::KeysGone { .. } => "keys-gone",
-            Self::Lost { .. } => "lost",
+            Self::Pending => ErasureState::Pending.name(),
+            Self::Erased { .. } => ErasureState::Erased.name(),
+            Self::KeysGone { .. } => ErasureState::KeysGone.name(),
+            Self::Lost { .. } => ErasureState::Lost.name(),
         }
     }
 }

@@ -25,23 +25,25 @@ pub struct StuckErasure {
 }
 
 /// One for each medium that has left the cluster or has kept an erasure waiting for an hour.
-pub fn all(rows: &dyn Rows, now: UnixMillis) -> Result<Vec<StuckErasure>, Stop> {
-    let (mut stuck, mut seen) = (Vec::new(), BTreeSet::new());
-    for row in scan::keyed(&PARTS_PENDING, rows, &()).take(PARTS_MAX) {
+pub fn find_all(rows: &dyn Rows, now: UnixMillis) -> Result<Vec<StuckErasure>, Stop> {
+    let mut stuck = Vec::new();
+    let mut seen = BTreeSet::new();
+    for row in scan::rows_with_keys(&PARTS_PENDING, rows, &()).take(PARTS_MAX) {
         let (key, number) = row?;
         // The key ends with the order's record, so a medium's oldest part comes first.
-        let site = super::keeper_of(&key[..key.len().saturating_sub(size_of::<u64>())])?;
+        let site = super::parse_site_key(&key[..key.len().saturating_sub(size_of::<u64>())])?;
         if !seen.insert(site) {
             continue;
         }
-        let (Some(part), Some(execution)) = (PARTS.read(rows, &(number, site))?, super::execution(rows, number)?)
+        let (Some(part), Some(execution)) = (PARTS.read(rows, &(number, site))?, super::read_execution(rows, number)?)
         else {
             continue;
         };
-        let (since, is_removed) = (execution.step.at, removed::read(rows, site)?.is_some());
-        let is_running = joint::of(rows, number)?.is_some_and(|joint| joint.waiting > 0);
-        if is_removed || !is_running && now.since_ms(since) > PATIENCE_MS {
-            let matter = super::named(rows, number)?.1.to_string();
+        let since = execution.step.at;
+        let is_removed = removed::read_medium(rows, site)?.is_some();
+        let is_running = joint::find_covering_erasure(rows, number)?.is_some_and(|joint| joint.waiting > 0);
+        if is_removed || !is_running && now.ms_since(since) > PATIENCE_MS {
+            let matter = super::batch_or_removal_fact(rows, number)?.1.to_string();
             stuck.push(StuckErasure { site, node: part.node, matter, since, is_removed });
         }
     }

@@ -8,20 +8,21 @@ use strongroom_types::{Joint, Message, PrincipalId, Reason, Refusal, Rule, limit
 use crate::{
     base::{check::check_reason, step::Stop},
     disposal::removal::row::{ProposeRemoval, RemovalRow, RemovalState},
-    registers::access::{self, PrincipalRow, different_person, role_refused, within_unit},
+    registers::access::{self, PrincipalRow, require_different_person, require_within_unit, role_refusal},
 };
 
-pub(super) fn check_form(command: &ProposeRemoval) -> Result<(), Refusal> {
+pub(super) fn check_proposal_fields(command: &ProposeRemoval) -> Result<(), Refusal> {
     let form = &command.form;
     for (what, text) in [
         (msg!("the-receiving-organ"), &form.organ),
         (msg!("the-removal-receiver"), &form.receiver),
         (msg!("the-removal-carrier"), &form.carrier),
     ] {
-        check_line(what, text)?;
+        check_single_line_text(what, text)?;
     }
     check_reason(&form.basis)?;
-    let (count, max) = (command.items.len(), limits::REMOVAL_ITEMS_MAX);
+    let count = command.items.len();
+    let max = limits::REMOVAL_ITEMS_MAX;
     if count == 0 || count > max {
         return Err(Refusal::invalid(msg!("removal-item-count", max, count)));
     }
@@ -33,14 +34,14 @@ pub(super) fn check_form(command: &ProposeRemoval) -> Result<(), Refusal> {
         return Err(Refusal::invalid(msg!("removal-too-many-copies", max)));
     }
     for copy in &command.copies {
-        check_line(msg!("the-copy-location"), &copy.place)?;
-        check_line(msg!("the-copy-destroyer"), &copy.keeper)?;
+        check_single_line_text(msg!("the-copy-location"), &copy.place)?;
+        check_single_line_text(msg!("the-copy-destroyer"), &copy.keeper)?;
     }
     Ok(())
 }
 
 /// One line of text: it stands in a statement that a person reads and signs.
-fn check_line(what: Message, text: &str) -> Result<(), Refusal> {
+fn check_single_line_text(what: Message, text: &str) -> Result<(), Refusal> {
     if text.trim().is_empty() {
         refuse!(FieldMissing, Rule::B10, msg!("input-empty", input = what), msg!("hint-fill-empty-value"));
     }
@@ -57,27 +58,29 @@ pub(super) fn check_executor(
     proposer: &PrincipalId,
     name: &PrincipalId,
 ) -> Result<(), Stop> {
-    let known = access::principal(rows, name)?.filter(|known| known.revoked_at.is_none());
+    let known = access::read_principal(rows, name)?.filter(|known| known.revoked_at.is_none());
     let executor = known.ok_or_else(|| Refusal::not_found(msg!("the-unrevoked-principal", principal = name)))?;
-    different_person(name, proposer, msg!("removal-proposer-is-executor"))?;
-    access::refuse_leaving(rows, name)?;
+    require_different_person(name, proposer, msg!("removal-proposer-is-executor"))?;
+    access::refuse_leaving_person(rows, name)?;
     if executor.roles.iter().any(|role| Act::SecretExecute.roles().contains(role)) {
         return Ok(());
     }
-    Err(role_refused(&executor, msg!("to-execute-the-removal"), Act::SecretExecute.roles(), Rule::B10).into())
+    Err(role_refusal(&executor, msg!("to-execute-the-removal"), Act::SecretExecute.roles(), Rule::B10).into())
 }
 
 /// Whether somebody could have been named as the executor of this removal, and is not.
-pub(crate) fn check_successor(rows: &dyn Rows, row: &RemovalRow, name: &PrincipalId) -> Result<(), Stop> {
+pub(crate) fn check_replacement_executor(rows: &dyn Rows, row: &RemovalRow, name: &PrincipalId) -> Result<(), Stop> {
     check_executor(rows, &row.proposer, name)?;
-    different_person(name, &row.executor, msg!("replacement-same-person"))?;
-    check_person(name, row)?;
-    access::principal(rows, name)?.map_or(Ok(()), |successor| within_units(&successor, row)).map_err(Stop::from)
+    require_different_person(name, &row.executor, msg!("replacement-same-person"))?;
+    refuse_involved_person(name, row)?;
+    access::read_principal(rows, name)?
+        .map_or(Ok(()), |successor| require_within_units(&successor, row))
+        .map_err(Stop::from)
 }
 
-pub(super) fn check_person(who: &PrincipalId, row: &RemovalRow) -> Result<(), Refusal> {
-    row.people().try_for_each(|(other, step)| {
-        different_person(
+pub(super) fn refuse_involved_person(who: &PrincipalId, row: &RemovalRow) -> Result<(), Refusal> {
+    row.participants_and_their_steps().try_for_each(|(other, step)| {
+        require_different_person(
             who,
             other,
             msg!("removal-person-already-involved", person = other, step = Message::term(step), removal = row.id),
@@ -85,7 +88,7 @@ pub(super) fn check_person(who: &PrincipalId, row: &RemovalRow) -> Result<(), Re
     })
 }
 
-pub(super) fn only_executor(row: &RemovalRow, by: &PrincipalRow, what: Message) -> Result<(), Refusal> {
+pub(super) fn require_caller_is_executor(row: &RemovalRow, by: &PrincipalRow, what: Message) -> Result<(), Refusal> {
     if by.id == row.executor {
         return Ok(());
     }
@@ -97,11 +100,11 @@ pub(super) fn only_executor(row: &RemovalRow, by: &PrincipalRow, what: Message) 
     )
 }
 
-pub(super) fn within_units(principal: &PrincipalRow, row: &RemovalRow) -> Result<(), Refusal> {
-    row.units.iter().try_for_each(|unit| within_unit(principal, unit))
+pub(super) fn require_within_units(principal: &PrincipalRow, row: &RemovalRow) -> Result<(), Refusal> {
+    row.units.iter().try_for_each(|unit| require_within_unit(principal, unit))
 }
 
-pub(super) fn wrong_state(row: &RemovalRow, remedy: Message) -> Refusal {
+pub(super) fn wrong_state_refusal(row: &RemovalRow, remedy: Message) -> Refusal {
     let state = match &row.state {
         RemovalState::Withdrawn(by, why) => msg!("withdrawn-by-person", person = by, reason = why),
         RemovalState::Proposed
@@ -114,16 +117,16 @@ pub(super) fn wrong_state(row: &RemovalRow, remedy: Message) -> Refusal {
     Refusal::new(Reason::WrongState, Rule::B10, msg!("removal-wrong-state", removal = row.id, state), remedy)
 }
 
-/// As [`wrong_state`], for what comes later than where it stands: says what is missing, and by whom.
-pub(super) fn too_early(row: &RemovalRow, remedy: Message) -> Refusal {
+/// As [`wrong_state_refusal`], for what comes later than where it stands: says what is missing, and by whom.
+pub(super) fn missing_steps_refusal(row: &RemovalRow, remedy: Message) -> Refusal {
     let reason = match row.state {
         RemovalState::Proposed | RemovalState::SecrecyApproved => Reason::ApprovalMissing,
         RemovalState::Approved => Reason::SignatureInvalid,
         RemovalState::Signed | RemovalState::Executed | RemovalState::Closed | RemovalState::Withdrawn(..) => {
-            return wrong_state(row, remedy);
+            return wrong_state_refusal(row, remedy);
         }
     };
-    let missing = Joint::Comma.of(row.still_missing());
+    let missing = Joint::Comma.join(row.describe_missing_steps());
     Refusal::new(
         reason,
         Rule::B10,

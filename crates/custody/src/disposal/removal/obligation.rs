@@ -13,16 +13,16 @@ use crate::{
 };
 
 /// Everything that keeps an item, as it would follow the bytes.
-pub fn obligations(
+pub fn obligations_of_item(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
     item: &ItemRow,
 ) -> Result<Vec<InheritedObligation>, RowError> {
-    let mut kept = retention::kept(rows, id, item)?;
+    let mut kept = retention::reasons_to_keep(rows, id, item)?;
     // Open questions are ours, and do not pass to the receiver.
-    kept.retain(|one| !one.is_waiting());
-    let named: Vec<_> = kept.iter().map(|one| name_of(&one.by).frozen()).collect();
-    let told = retention::explain(rows, item, kept)?;
+    kept.retain(|one| !one.is_open_question());
+    let named: Vec<_> = kept.iter().map(|one| describe_reason_to_keep(&one.by).render_frozen_wording()).collect();
+    let told = retention::explain_reasons(rows, item, kept)?;
     let obligation = |(by, told): (String, ExplainedReasonToKeep)| InheritedObligation {
         by,
         rule: told.rule,
@@ -34,7 +34,7 @@ pub fn obligations(
     Ok(named.into_iter().zip(told).map(obligation).collect())
 }
 
-fn name_of(by: &ReasonToKeep) -> Message {
+fn describe_reason_to_keep(by: &ReasonToKeep) -> Message {
     match by {
         ReasonToKeep::Floor => Message::term("floor"),
         ReasonToKeep::Extension(who, _) => msg!("the-retention-extension-by-person", person = who),
@@ -42,7 +42,7 @@ fn name_of(by: &ReasonToKeep) -> Message {
         ReasonToKeep::OpenCase(case) | ReasonToKeep::ArchivedCase(case) => msg!("the-case", case),
         ReasonToKeep::Hold(hold, _) => msg!("the-hold", hold),
         ReasonToKeep::Taken(_, profile) => msg!("the-profile", profile),
-        ReasonToKeep::Footage(_, by) | ReasonToKeep::Recording(_, by) => name_of(by),
+        ReasonToKeep::Footage(_, by) | ReasonToKeep::Recording(_, by) => describe_reason_to_keep(by),
         ReasonToKeep::Waiting(..) => Message::none(),
     }
 }

@@ -1,6 +1,7 @@
 //! Stored rows of removals, and the commands that change them. Field numbers are stored and never reused.
 
 use minicbor::bytes::ByteVec;
+use strongroom_types::states::RemovalStage;
 use strongroom_types::{
     ItemId, Joint, Message, NodeId, PrincipalId, RecordSeq, RemovalId, Role, UnitId, UnixMillis, argument, msg,
 };
@@ -189,13 +190,13 @@ impl RemovalState {
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {
-            Self::Proposed => "proposed",
-            Self::SecrecyApproved => "secrecy-approved",
-            Self::Approved => "approved",
-            Self::Signed => "signed",
-            Self::Executed => "executed",
-            Self::Closed => "closed",
-            Self::Withdrawn(..) => "withdrawn",
+            Self::Proposed => RemovalStage::Proposed.name(),
+            Self::SecrecyApproved => RemovalStage::SecrecyApproved.name(),
+            Self::Approved => RemovalStage::Approved.name(),
+            Self::Signed => RemovalStage::Signed.name(),
+            Self::Executed => RemovalStage::Executed.name(),
+            Self::Closed => RemovalStage::Closed.name(),
+            Self::Withdrawn(..) => RemovalStage::Withdrawn.name(),
         }
     }
 }
@@ -238,7 +239,7 @@ impl RemovalRow {
 
     /// The steps that are missing before it is complete, each with the office or person who can take it.
     #[must_use]
-    pub fn still_missing(&self) -> Vec<Message> {
+    pub fn describe_missing_steps(&self) -> Vec<Message> {
         let offices =
             [Role::Secrecy, Role::Head].map(|role| msg!("the-approval-by-roles", roles = Message::term(role)));
         let before = match self.state {
@@ -259,7 +260,7 @@ impl RemovalRow {
                 let mut missing: Vec<_> = waits
                     .iter()
                     .filter(|(n, _)| *n > 0)
-                    .map(|(n, what)| Joint::Space.of([argument!(n), argument!(what)]))
+                    .map(|(n, what)| Joint::Space.join([argument!(n), argument!(what)]))
                     .collect();
                 let unsigned = |name: &&PrincipalId| {
                     execution.is_some_and(|execution| execution.signatures.iter().all(|step| step.by != **name))
@@ -286,7 +287,7 @@ impl RemovalRow {
         missing
     }
 
-    pub(super) fn people(&self) -> impl Iterator<Item = (&PrincipalId, &'static str)> {
+    pub(super) fn participants_and_their_steps(&self) -> impl Iterator<Item = (&PrincipalId, &'static str)> {
         std::iter::once((&self.proposer, "proposed")).chain(self.approvals.iter().map(|step| (&step.by, "approved")))
     }
 }

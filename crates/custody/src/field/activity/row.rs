@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, RecordSeq, UnitId, UnixMillis, named};
+use strongroom_types::states::DelayState;
+pub use strongroom_types::states::Moment;
+use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, RecordSeq, UnitId, UnixMillis};
 
 use crate::{base::rules::Rules, field::device::row::ClockOffset, item::Description};
 
@@ -106,20 +108,6 @@ pub struct Phase {
     pub seq: RecordSeq,
 }
 
-named! {
-    /// Events that the regulations count deadlines from.
-    pub enum Moment {
-        /// 执法活动结束.
-        0 ActivityEnded = "activity_ended",
-        /// 行政执法事项结束.
-        1 MatterEnded = "matter_ended",
-        /// 每天工作结束.
-        2 WorkDayEnded = "work_day_ended",
-        /// 返回单位.
-        3 ReturnedToUnit = "returned_to_unit",
-    }
-}
-
 /// One value that was given for a [`Moment`].
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct GivenTime {
@@ -170,7 +158,7 @@ pub struct DelayAnswer {
 impl Delay {
     /// Its code, or the words of whoever explained it.
     #[must_use]
-    pub fn said(&self) -> &str {
+    pub fn code_or_words(&self) -> &str {
         if self.code.is_empty() { &self.words } else { &self.code }
     }
 
@@ -182,12 +170,12 @@ impl Delay {
 
     /// Stable word for people and scripts.
     #[must_use]
-    pub const fn state(&self) -> &'static str {
+    pub const fn state_word(&self) -> &'static str {
         match &self.answer {
-            None => "waits",
-            Some(DelayAnswer { refused: None, .. }) if self.code.is_empty() => "noted",
-            Some(DelayAnswer { refused: None, .. }) => "confirmed",
-            Some(DelayAnswer { refused: Some(_), .. }) => "refused",
+            None => DelayState::Waits.name(),
+            Some(DelayAnswer { refused: None, .. }) if self.code.is_empty() => DelayState::Noted.name(),
+            Some(DelayAnswer { refused: None, .. }) => DelayState::Confirmed.name(),
+            Some(DelayAnswer { refused: Some(_), .. }) => DelayState::Refused.name(),
         }
     }
 }
@@ -236,15 +224,15 @@ pub struct ItemTimesRow {
 
 impl ItemTimesRow {
     /// Notes what the catalogue shows of an item, before that changes.
-    pub(crate) fn remembering(mut self, rules: Rules, about: &Description) -> Self {
-        let span = [about.recorded_start, about.recorded_end].map(|at| self.corrected(at));
-        self.earlier.extend(rules.holds_all_that_was_shown().then(|| (self.user.clone(), span)));
+    pub(crate) fn with_shown_values_added_to_history(mut self, rules: Rules, about: &Description) -> Self {
+        let span = [about.recorded_start, about.recorded_end].map(|at| self.corrected_time(at));
+        self.earlier.extend(rules.matches_holds_on_past_values().then(|| (self.user.clone(), span)));
         self
     }
 
     /// The device's time, corrected by the measured offset of its clock 推算时间.
     #[must_use]
-    pub fn corrected(&self, device_time: UnixMillis) -> UnixMillis {
+    pub fn corrected_time(&self, device_time: UnixMillis) -> UnixMillis {
         self.clock.as_ref().map_or(device_time, |clock| device_time.plus_ms(clock.offset_ms.saturating_neg()))
     }
 }
@@ -338,7 +326,7 @@ pub enum CorrectedField {
 
 impl CorrectedField {
     #[must_use]
-    pub const fn field(&self) -> &'static str {
+    pub const fn name(&self) -> &'static str {
         match self {
             Self::Kind(_) => "kind",
             Self::Place(_) => "place",
@@ -371,19 +359,19 @@ pub struct AttachItem {
 impl ActivityRow {
     /// Every value that was given, oldest first.
     #[must_use]
-    pub fn moments_of(&self, moment: Moment) -> &[GivenTime] {
+    pub fn times_given_for(&self, moment: Moment) -> &[GivenTime] {
         self.moments.get(&moment).map_or(&[], Vec::as_slice)
     }
 
     /// The newest value: the one that counts.
     #[must_use]
-    pub fn moment(&self, moment: Moment) -> Option<UnixMillis> {
-        self.moments_of(moment).last().map(|value| value.at)
+    pub fn newest_time_for(&self, moment: Moment) -> Option<UnixMillis> {
+        self.times_given_for(moment).last().map(|value| value.at)
     }
 
     /// The phase at this time, counted from 1.
     #[must_use]
-    pub fn phase_at(&self, at: UnixMillis) -> Option<u32> {
+    pub fn phase_number_at(&self, at: UnixMillis) -> Option<u32> {
         let holds = |phase: &Phase| phase.started_at <= at && phase.ended_at.is_none_or(|end| at <= end);
         let index = self.phases.iter().rposition(holds)?;
         u32::try_from(index + 1).ok()
@@ -391,17 +379,17 @@ impl ActivityRow {
 
     /// Findings from what the activity itself says.
     #[must_use]
-    pub fn findings(&self) -> Vec<String> {
+    pub fn derive_findings(&self) -> Vec<String> {
         let mut findings = Vec::new();
         if self.officers.len() < 2 {
             findings.push("SECOND_OFFICER_MISSING".to_owned());
         }
-        let ended = self.moments_of(Moment::ActivityEnded);
+        let ended = self.times_given_for(Moment::ActivityEnded);
         let latest_end = ended.iter().map(|value| value.at).max();
         if self.started_at > self.earliest_start || latest_end > ended.last().map(|value| value.at) {
             findings.push("SPAN_NARROWED".to_owned());
         }
-        let delay = self.moments_of(Moment::ReturnedToUnit).last().and_then(|value| value.delay.as_ref());
+        let delay = self.times_given_for(Moment::ReturnedToUnit).last().and_then(|value| value.delay.as_ref());
         if delay.is_some_and(|delay| delay.answer.is_none()) {
             findings.push(DELAY_TO_CONFIRM.to_owned());
         }

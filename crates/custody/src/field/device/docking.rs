@@ -8,16 +8,16 @@ use strongroom_types::{DeviceId, ItemId, Message, RecordSeq, Refusal, Rule, Unix
 
 use crate::{
     base::{
-        check::{self, check_text, required},
+        check::{self, check_text_length, require_text},
         record::{Fact, Value},
         step::Stop,
     },
     field::device::{
-        append, docked, enter, facts, finding_fact, history, looked,
-        row::{ClockOffset, DeviceEvent, DeviceLocation},
-        units, write, wrong_place,
+        add_findings_fact, append_plain_entry, append_register_entry, device_facts, history, read_for_docking,
+        row::{ClockOffset, DeviceEvent},
+        set_uningested_count_and_who_owes, units, write_custody_row, wrong_state_refusal,
     },
-    item::{refuse_quarantined, sealed},
+    item::{read_sealed, refuse_quarantined},
     keeping::standing::{self, ItemStatus},
     registers::decision::Decision,
     rulebook::in_force,
@@ -59,25 +59,25 @@ pub struct FinishDocking {
 }
 
 /// Records the check at docking. Times that the device gave stay as they are; the offset only explains them.
-pub(crate) fn dock(decision: &mut Decision<'_>, command: &DockDevice) -> Result<RecordSeq, Stop> {
+pub(crate) fn record_docking(decision: &mut Decision<'_>, command: &DockDevice) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::DeviceDock)?;
     let docking = &command.docking;
     if docking.battery_percent.is_some_and(|percent| percent > 100) {
         return Err(Refusal::invalid(msg!("device-battery-out-of-range")).into());
     }
-    let (device, mut row) = docked(decision, &who, &command.device)?;
-    let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceCheck)?;
+    let (device, mut row) = read_for_docking(decision, &who, &command.device)?;
+    let rule = in_force::unit_citation_for_topic(decision.rows, &device.unit, Topic::DeviceCheck)?;
     if docking.offset_ms.is_some() {
-        required(msg!("the-device-clock-reference"), &docking.against, &rule)?;
+        require_text(msg!("the-device-clock-reference"), &docking.against, &rule)?;
     }
     for text in docking.at_station.iter().flat_map(|said| [&said.id, &said.bay, &docking.against]) {
-        check_text(Message::term("docking"), text)?;
+        check_text_length(Message::term("docking"), text)?;
     }
     let docked_at = docking.at_station.as_ref().and_then(|said| said.at);
     let was_seen = docking.at_station.as_ref().is_none_or(|said| said.via_folder.is_none());
-    let is_current = was_seen && is_current(decision, &command.device, docked_at)?;
+    let is_current = was_seen && is_latest_docking(decision, &command.device, docked_at)?;
     if is_current {
-        looked(decision, &command.device, &mut row, (docking.un_ingested, None), &rule)?;
+        set_uningested_count_and_who_owes(decision, &command.device, &mut row, (docking.un_ingested, None), &rule)?;
     }
     let mut findings = Vec::new();
     if docking.offset_ms.is_some_and(|offset_ms| offset_ms.unsigned_abs() > CLOCK_OFFSET_MS_MAX) {
@@ -86,10 +86,10 @@ pub(crate) fn dock(decision: &mut Decision<'_>, command: &DockDevice) -> Result<
     if docking.shows_time == Some(false) {
         findings.push("TIME_NOT_SHOWN".to_owned());
     }
-    let mut facts = facts(&command.device, &device);
+    let mut facts = device_facts(&command.device, &device);
     facts.extend(docking.offset_ms.map(|offset_ms| (Fact::ClockOffset, offset_ms.to_string().into())));
     facts.insert(Fact::UnIngested, docking.un_ingested.into());
-    finding_fact(&mut facts, &findings);
+    add_findings_fact(&mut facts, &findings);
     if is_current {
         row.clock = docking.offset_ms.map(|offset_ms| ClockOffset {
             offset_ms,
@@ -98,71 +98,79 @@ pub(crate) fn dock(decision: &mut Decision<'_>, command: &DockDevice) -> Result<
             entry: row.entries,
         });
     }
-    append(decision, &command.device, &mut row, (Some(who.id), DeviceEvent::Docked(docking.clone())), None, findings);
-    write(decision.rows, &command.device, &row);
-    Ok(decision.record(Act::DeviceDock, &rule, Vec::new(), facts))
+    append_register_entry(
+        decision,
+        &command.device,
+        &mut row,
+        (Some(who.id), DeviceEvent::Docked(docking.clone())),
+        None,
+        findings,
+    );
+    write_custody_row(decision.rows, &command.device, &row);
+    Ok(decision.append_record(Act::DeviceDock, &rule, Vec::new(), facts))
 }
 
 /// The record comes before the deletion, so that no file goes without one. It stands in the history of each item.
-pub(crate) fn clear(decision: &mut Decision<'_>, command: &ClearDevice) -> Result<RecordSeq, Stop> {
+pub(crate) fn record_file_deletion(decision: &mut Decision<'_>, command: &ClearDevice) -> Result<RecordSeq, Stop> {
     let station = decision.authorize(Act::DeviceClear)?;
-    check_text(Message::term("docking"), &command.docking)?;
-    let (device, row) = docked(decision, &station, &command.device)?;
-    let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceCheck)?;
+    check_text_length(Message::term("docking"), &command.docking)?;
+    let (device, row) = read_for_docking(decision, &station, &command.device)?;
+    let rule = in_force::unit_citation_for_topic(decision.rows, &device.unit, Topic::DeviceCheck)?;
     if !(1..=limits::BATCH_ITEMS_MAX).contains(&command.items.len()) {
         return Err(Refusal::invalid(msg!("clearing-item-count", max = limits::BATCH_ITEMS_MAX)).into());
     }
-    if matches!(row.place, DeviceLocation::Sealed(..)) {
-        return Err(wrong_place(&command.device, &row, msg!("clearing-device-sealed"), Rule::B10).into());
+    if history::is_sealed_under_current_rules(&*decision.rows, &command.device, &row.place)? {
+        return Err(wrong_state_refusal(&command.device, &row, msg!("clearing-device-sealed"), Rule::B10).into());
     }
     for id in &command.items {
-        let is_lost = match standing::of(&*decision.rows, *id)? {
+        let is_lost = match standing::item_status(&*decision.rows, *id)? {
             // The card is one more copy of what must be gone.
-            Some(ItemStatus::Removed(_)) if decision.rules.knows_standings() => continue,
+            Some(ItemStatus::Removed(_)) if decision.rules.tracks_item_status_and_holder_copies() => continue,
             Some(ItemStatus::Lost(_)) => true,
             Some(ItemStatus::Removed(_) | ItemStatus::Disposed(_) | ItemStatus::Stored(_)) | None => false,
         };
-        let item = sealed(&*decision.rows, *id)?;
-        units::check_serves(&*decision.rows, &station, &item.description)?;
-        if !item.has_returned() {
+        let item = read_sealed(&*decision.rows, *id)?;
+        units::check_sender_may_ingest(&*decision.rows, &station, &item.description)?;
+        if !item.has_returned_after_disposal() {
             refuse_quarantined(*id, &item)?;
         }
         if is_lost {
-            let (message, remedy) = (msg!("item-bytes-lost", item = id), msg!("hint-recover-from-this-file"));
+            let message = msg!("item-bytes-lost", item = id);
+            let remedy = msg!("hint-recover-from-this-file");
             refuse!(WrongState, Rule::G1, message, remedy);
         }
     }
-    let mut facts = facts!(..facts(&command.device, &device), Count = command.items.len() as u64);
-    facts.extend(form(&command.docking, None));
-    Ok(decision.record(Act::DeviceClear, &rule, command.items.clone(), facts))
+    let mut facts = facts!(..device_facts(&command.device, &device), Count = command.items.len() as u64);
+    facts.extend(docking_form_fact(&command.docking, None));
+    Ok(decision.append_record(Act::DeviceClear, &rule, command.items.clone(), facts))
 }
 
-pub(crate) fn finish(decision: &mut Decision<'_>, command: &FinishDocking) -> Result<RecordSeq, Stop> {
+pub(crate) fn finish_docking(decision: &mut Decision<'_>, command: &FinishDocking) -> Result<RecordSeq, Stop> {
     let station = decision.authorize(Act::DeviceFinishDocking)?;
-    check_text(Message::term("docking"), &command.docking)?;
-    let (device, mut row) = docked(decision, &station, &command.device)?;
-    let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceCheck)?;
-    if is_current(decision, &command.device, Some(command.docked_at))? {
-        looked(decision, &command.device, &mut row, (command.un_ingested, None), &rule)?;
+    check_text_length(Message::term("docking"), &command.docking)?;
+    let (device, mut row) = read_for_docking(decision, &station, &command.device)?;
+    let rule = in_force::unit_citation_for_topic(decision.rows, &device.unit, Topic::DeviceCheck)?;
+    if is_latest_docking(decision, &command.device, Some(command.docked_at))? {
+        set_uningested_count_and_who_owes(decision, &command.device, &mut row, (command.un_ingested, None), &rule)?;
     }
-    let mut facts = facts!(..facts(&command.device, &device), UnIngested = command.un_ingested);
-    facts.extend(form(&command.docking, command.deleted));
+    let mut facts = facts!(..device_facts(&command.device, &device), UnIngested = command.un_ingested);
+    facts.extend(docking_form_fact(&command.docking, command.deleted));
     let what = DeviceEvent::DockingFinished(command.docking.clone(), command.un_ingested, command.deleted);
-    enter(decision, &command.device, &mut row, Some(station.id), what);
-    write(decision.rows, &command.device, &row);
-    Ok(decision.record(Act::DeviceFinishDocking, &rule, Vec::new(), facts))
+    append_plain_entry(decision, &command.device, &mut row, Some(station.id), what);
+    write_custody_row(decision.rows, &command.device, &row);
+    Ok(decision.append_record(Act::DeviceFinishDocking, &rule, Vec::new(), facts))
 }
 
 /// Whether a docking is the newest word on what the device holds.
-fn is_current(decision: &Decision<'_>, id: &DeviceId, docked_at: Option<UnixMillis>) -> Result<bool, Stop> {
-    match docked_at.filter(|_| decision.rules.knows_stations()) {
-        Some(at) => Ok(!history::has_news_since(&*decision.rows, id, at)?),
+fn is_latest_docking(decision: &Decision<'_>, id: &DeviceId, docked_at: Option<UnixMillis>) -> Result<bool, Stop> {
+    match docked_at.filter(|_| decision.rules.knows_station_service()) {
+        Some(at) => Ok(!history::has_docked_or_moved_since(&*decision.rows, id, at)?),
         None => Ok(true),
     }
 }
 
-fn form(docking: &str, deleted: Option<u64>) -> Option<(Fact, Value)> {
+fn docking_form_fact(docking: &str, deleted: Option<u64>) -> Option<(Fact, Value)> {
     let lines = [("docking", Some(docking.to_owned())), ("deleted", deleted.map(|count| count.to_string()))];
     let lines = lines.into_iter().filter_map(|(name, text)| Some((name.to_owned(), text?))).collect();
-    check::form(&lines).map(|form| (Fact::Form, form.into()))
+    check::render_form_fields(&lines).map(|form| (Fact::Form, form.into()))
 }

@@ -19,11 +19,11 @@ pub struct NumberDevice {
 }
 
 /// The numbers of a device.
-pub fn of(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<Vec<DeviceId>, RowError> {
+pub fn device_numbers(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<Vec<DeviceId>, RowError> {
     Ok(NUMBERS_OF_DEVICE.read(rows, id)?.unwrap_or_default())
 }
 
 /// The device that has this number, which is in capitals.
-pub(crate) fn device_of(rows: &dyn Rows, number: &DeviceId) -> Result<Option<DeviceId>, RowError> {
+pub(crate) fn find_device_by_number(rows: &dyn Rows, number: &DeviceId) -> Result<Option<DeviceId>, RowError> {
     DEVICE_BY_NUMBER.read(rows, number)
 }

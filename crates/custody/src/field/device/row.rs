@@ -2,6 +2,8 @@
 
 use strongroom_profile::act::Act;
 use strongroom_types::named;
+use strongroom_types::states::DevicePlace;
+pub use strongroom_types::states::Tie;
 use strongroom_types::{ActivityId, DeviceId, PrincipalId, RecordSeq, UnitId, UnixMillis};
 
 /// Where a device is and what is known about it.
@@ -50,7 +52,7 @@ pub struct Accessory {
 }
 
 /// The accessories that a line names: 充电座、背夹.
-pub fn accessories(line: &str) -> impl Iterator<Item = &str> {
+pub fn parse_accessories(line: &str) -> impl Iterator<Item = &str> {
     line.split(['、', '，', ',', '；', ';', '\n']).map(str::trim).filter(|name| !name.is_empty())
 }
 
@@ -76,11 +78,11 @@ impl DeviceLocation {
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {
-            Self::Store => "store",
-            Self::Person(_) => "person",
-            Self::Repair(_) => "repair",
-            Self::Lost(_) => "lost",
-            Self::Sealed(..) => "sealed",
+            Self::Store => DevicePlace::Store.name(),
+            Self::Person(_) => DevicePlace::Person.name(),
+            Self::Repair(_) => DevicePlace::Repair.name(),
+            Self::Lost(_) => DevicePlace::Lost.name(),
+            Self::Sealed(..) => DevicePlace::Sealed.name(),
         }
     }
 
@@ -110,7 +112,7 @@ named! {
 impl Way {
     /// Act of the giver's step.
     #[must_use]
-    pub const fn act(self) -> Act {
+    pub const fn givers_act(self) -> Act {
         match self {
             Self::Issue => Act::DeviceIssue,
             Self::HandOver => Act::DeviceHandOver,
@@ -298,32 +300,6 @@ pub struct StationDockingReport {
     /// Present where its files came through a watched folder. The station has then not seen the device.
     #[n(3)]
     pub via_folder: Option<bool>,
-}
-
-named! {
-    /// A person's tie to a device.
-    pub enum Tie {
-        0 Holds = "holds",
-        /// They gave it away with recordings on it that are not ingested.
-        1 OwesRecordings = "owes_recordings",
-        /// Lost while they held it, or with their recordings on it.
-        2 Lost = "lost",
-        /// Sealed while they held it, or with their recordings on it, which nobody can ingest any more.
-        3 Sealed = "sealed",
-        /// They gave it away without accessories that they were issued.
-        4 OwesAccessories = "owes_accessories",
-    }
-}
-
-impl Tie {
-    /// Whether the person still owes something. Lost and sealed devices are findings and keep nobody from leaving.
-    #[must_use]
-    pub const fn is_owed(self) -> bool {
-        match self {
-            Self::Holds | Self::OwesRecordings | Self::OwesAccessories => true,
-            Self::Lost | Self::Sealed => false,
-        }
-    }
 }
 
 /// A period that a device spent in one place.

@@ -13,7 +13,7 @@ use crate::{
     field::{activity, device::numbers},
     item::{
         DEVICE_TIME_MIN, ItemRow,
-        companion::{APART_MS_MAX, Kind, Shelf, common_stem, stem},
+        companion::{APART_MS_MAX, Kind, Shelf, common_stem, file_stem},
         derived,
         ending::Ending,
         history,
@@ -40,14 +40,14 @@ pub(super) struct Aliases {
 }
 
 impl Aliases {
-    pub(super) fn of_stored(rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<Self, RowError> {
+    pub(super) fn from_stored_item(rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<Self, RowError> {
         let about = &item.description;
         let mut aliases = Self {
             item: id,
             cameras: BTreeSet::new(),
             names: item.statements.iter().map(|it| it.file_name.clone()).chain([about.file_name.clone()]).collect(),
             is_called_companion: about.is_companion(),
-            has_named_film: derived::recording_of(about).is_some(),
+            has_named_film: derived::film_named_by_companion(about).is_some(),
             unit: about.unit.clone(),
             spans: BTreeMap::new(),
             arrived_at: item.sealed_at,
@@ -56,31 +56,35 @@ impl Aliases {
         for camera in item.filed_before.iter().chain([&about.device]) {
             aliases.add_camera(rows, camera)?;
         }
-        let times = activity::times(rows, id)?;
+        let times = activity::item_times(rows, id)?;
         let stated = item.statements.iter().map(|statement| [statement.start, statement.end]);
         for span in stated.chain([[about.recorded_start, about.recorded_end]]) {
             aliases.add_span(span);
-            aliases.add_span(span.map(|at| times.corrected(at)));
+            aliases.add_span(span.map(|at| times.corrected_time(at)));
         }
         times.earlier.iter().for_each(|(_, span)| aliases.add_span(*span));
         Ok(aliases)
     }
 
     /// Only its records still have the names of an item that is gone. None for a derived item, and for a stored one.
-    pub(super) fn of_gone(decision: &Decision<'_>, id: ItemId) -> Result<Option<Self>, RowError> {
+    pub(super) fn from_gone_item(decision: &Decision<'_>, id: ItemId) -> Result<Option<Self>, RowError> {
         let rows = &*decision.rows;
-        let Some(gone) = trace::read(rows, id)?.filter(|it| it.gone.is_some()) else { return Ok(None) };
-        let mut aliases = Self::of_stored(rows, id, &gone.item)?;
+        let Some(gone) = trace::read_item_or_trace(rows, id)?.filter(|it| it.gone.is_some()) else { return Ok(None) };
+        let mut aliases = Self::from_stored_item(rows, id, &gone.item)?;
         aliases.names.clear();
-        for (_, record) in history::of(decision, id, &[Act::ItemSeal, Act::ItemRepeat, Act::ItemCorrect])? {
+        for (_, record) in
+            history::accepted_records_of_acts(decision, id, &[Act::ItemSeal, Act::ItemRepeat, Act::ItemCorrect])?
+        {
             if record.facts.contains_key(&Fact::DerivedFrom) {
                 return Ok(None);
             }
-            aliases.names.extend(record.text(Fact::FileName).map(str::to_owned));
-            if let Some(camera) = record.text(Fact::Device).and_then(|camera| camera.parse().ok()) {
+            aliases.names.extend(record.fact_as_text(Fact::FileName).map(str::to_owned));
+            if let Some(camera) = record.fact_as_text(Fact::Device).and_then(|camera| camera.parse().ok()) {
                 aliases.add_camera(rows, &camera)?;
             }
-            if let Some((start, end)) = record.time(Fact::RecordedStart).zip(record.time(Fact::RecordedEnd)) {
+            if let Some((start, end)) =
+                record.fact_as_time(Fact::RecordedStart).zip(record.fact_as_time(Fact::RecordedEnd))
+            {
                 aliases.add_span([start, end]);
             }
         }
@@ -89,15 +93,15 @@ impl Aliases {
 
     pub(super) fn add_camera(&mut self, rows: &dyn Rows, camera: &DeviceId) -> Result<(), RowError> {
         self.cameras.insert(camera.clone());
-        self.cameras.extend(numbers::of(rows, camera)?);
+        self.cameras.extend(numbers::device_numbers(rows, camera)?);
         Ok(())
     }
 
     /// Whether the item may be of this kind under one of its names. In doubt it is both.
-    pub(super) fn may_be(&self, kind: Kind, name: &str) -> bool {
+    pub(super) fn may_be_of_kind(&self, kind: Kind, name: &str) -> bool {
         // People name their files freely, so at a desk an unknown ending says nothing.
         let is_of_camera = !self.cameras.iter().any(DeviceId::is_desk);
-        match (kind, Ending::of(name)) {
+        match (kind, Ending::from_file_name(name)) {
             (Kind::Film, Ending::Footage) | (Kind::Companion, Ending::Companion) => true,
             (Kind::Film, Ending::Companion) => false,
             (Kind::Film, Ending::Other) => !self.is_called_companion,
@@ -107,27 +111,32 @@ impl Aliases {
     }
 
     /// Where the namesakes of this kind lie. Every unit has a desk of its own.
-    pub(super) fn shelves(&self, name: &str, kind: Kind) -> Vec<Shelf> {
+    pub(super) fn index_buckets_for_name(&self, name: &str, kind: Kind) -> Vec<Shelf> {
         let place = |camera: &DeviceId| match camera.is_desk() {
             true => format!("{camera} {}", self.unit),
             false => camera.to_string(),
         };
         // What went under rules version 6 is shelved only by its whole name.
-        let stems = BTreeSet::from([common_stem(name), stem(name)]);
+        let stems = BTreeSet::from([common_stem(name), file_stem(name)]);
         let places: Vec<_> = self.cameras.iter().map(place).collect();
-        stems.iter().flat_map(|stem| places.iter().map(move |place| Shelf::of(place, stem, kind))).collect()
+        stems
+            .iter()
+            .flat_map(|stem| places.iter().map(move |place| Shelf::for_camera_and_stem(place, stem, kind)))
+            .collect()
     }
 
     /// A companion often has only the time at which it was copied or sent, so a film is known by its arrival too. A
     /// companion is if its own time cannot be true.
-    pub(super) fn times(&self, kind: Kind) -> Vec<RecordedItem> {
+    pub(super) fn spans_to_match(&self, kind: Kind) -> Vec<RecordedItem> {
         let mut spans = self.spans.clone();
         let is_plausible =
             |start: &UnixMillis| (DEVICE_TIME_MIN..=self.arrived_at.plus_ms(APART_MS_MAX)).contains(start);
         if kind == Kind::Film || !spans.keys().all(is_plausible) {
             spans.entry(self.arrived_at).or_insert(self.arrived_at);
         }
-        if let Some(again) = self.came_again_at.filter(|_| kind == Kind::Film) {
+        if let Some(again) = self.came_again_at
+            && kind == Kind::Film
+        {
             spans.entry(again).or_insert(again);
         }
         // A clock that was never set shows the same day for years, and would join all that the camera has ever named so.

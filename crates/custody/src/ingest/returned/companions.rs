@@ -1,6 +1,7 @@
 //! Logs and previews that arrive again after their disposal. Like their film, they are not late, and get no new term.
+//! One that was removed as a secret is known again, however short it is.
 
-use strongroom_types::{UnixMillis, rows::RowError, time::DAY_MS};
+use strongroom_types::{ItemId, UnixMillis, rows::RowError, time::DAY_MS};
 
 use crate::{
     base::{record::Fact, step::Stop},
@@ -17,26 +18,52 @@ use crate::{
 const AGE_MS_MIN: i64 = 7 * DAY_MS;
 
 /// When the retention of a companion began, if it was disposed of and its film is gone or has come back too.
-pub(in crate::ingest) fn first_kept(
+pub(in crate::ingest) fn earlier_retention_start(
     decision: &Decision<'_>,
     (about, original): (&Description, &ReceivedOriginal),
     now: UnixMillis,
 ) -> Result<Option<UnixMillis>, Stop> {
-    if !decision.rules.knows_returned_companions() || !about.is_companion() {
+    if !decision.rules.marks_companions_back_after_disposal() || !about.is_companion() {
         return Ok(None);
     }
-    let with_film = super::with_film(decision, about, original)?;
-    if with_film.is_some() || now.since_ms(about.recorded_start) < AGE_MS_MIN || has_first_film(decision, about)? {
+    let with_film = super::companion_retention_start(decision, about, original)?;
+    if with_film.is_some()
+        || now.ms_since(about.recorded_start) < AGE_MS_MIN
+        || has_never_disposed_film(decision, about)?
+    {
         return Ok(with_film);
     }
-    Ok(by_its_seal(decision, about, original)?)
+    Ok(retention_start_from_seal_record(decision, about, original)?)
+}
+
+/// The removed item that a short companion was. Its bytes alone do not tell, so camera, name and start must agree too.
+pub(super) fn find_matching_removed_item(
+    decision: &Decision<'_>,
+    about: &Description,
+    original: &ReceivedOriginal,
+) -> Result<Option<(ItemId, Tombstone)>, RowError> {
+    if !decision.rules.marks_companions_back_after_disposal() || !about.is_companion() || original.size_bytes == 0 {
+        return Ok(None);
+    }
+    let rows = &*decision.rows;
+    for id in companion::companions_with_same_name_and_start(rows, about)? {
+        if let Some(Tombstone::Removed(was)) = tombstone::read_tombstone(rows, id)?
+            && was.original == *original
+        {
+            return Ok(Some((id, Tombstone::Removed(was))));
+        }
+    }
+    Ok(None)
 }
 
 /// Whether it goes with a stored film that has never been away.
-fn has_first_film(decision: &Decision<'_>, about: &Description) -> Result<bool, RowError> {
+fn has_never_disposed_film(decision: &Decision<'_>, about: &Description) -> Result<bool, RowError> {
     let rows = &*decision.rows;
-    for film in derived::recording_of(about).into_iter().chain(companion::namesakes(rows, about)?) {
-        if ITEMS.read(rows, &film)?.is_some_and(|row| !row.is_sealed_again()) {
+    for film in derived::film_named_by_companion(about)
+        .into_iter()
+        .chain(companion::find_namesake_films_or_companions(rows, about)?)
+    {
+        if ITEMS.read(rows, &film)?.is_some_and(|row| !row.is_resealed_after_disposal()) {
             return Ok(true);
         }
     }
@@ -44,21 +71,22 @@ fn has_first_film(decision: &Decision<'_>, about: &Description) -> Result<bool, 
 }
 
 /// No index has the name of a film that went before rules version 6. The companion's own seal has its name and time.
-fn by_its_seal(
+fn retention_start_from_seal_record(
     decision: &Decision<'_>,
     about: &Description,
     original: &ReceivedOriginal,
 ) -> Result<Option<UnixMillis>, RowError> {
-    let (rows, mut start) = (&*decision.rows, None);
-    for id in bytes::items_with(rows, original.blake3)? {
-        let Some(Tombstone::Disposed(was)) = tombstone::tombstone(rows, id)? else { continue };
+    let rows = &*decision.rows;
+    let mut start = None;
+    for id in bytes::items_with_blake3(rows, original.blake3)? {
+        let Some(Tombstone::Disposed(was)) = tombstone::read_tombstone(rows, id)? else { continue };
         if was.device == about.device
             && was.original == *original
             && let Some(seal) = (decision.ledger)(rows, was.sealed_by)?
-            && seal.text(Fact::FileName).is_some_and(|name| name.eq_ignore_ascii_case(&about.file_name))
+            && seal.fact_as_text(Fact::FileName).is_some_and(|name| name.eq_ignore_ascii_case(&about.file_name))
             && seal
-                .time(Fact::RecordedStart)
-                .is_some_and(|at| at.since_ms(about.recorded_start).saturating_abs() <= APART_MS_MAX)
+                .fact_as_time(Fact::RecordedStart)
+                .is_some_and(|at| at.ms_since(about.recorded_start).saturating_abs() <= APART_MS_MAX)
         {
             start = start.max(Some(was.retention.start));
         }

@@ -10,7 +10,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{check::check_text, names, step::Stop},
+    base::{check::check_text_length, names, step::Stop},
     field::{activity::ACTIVITIES, device::units, owner, strays},
     ingest::{
         derivation, statement, takeover,
@@ -23,12 +23,12 @@ use crate::{
         Description, ITEM_KEYS, ITEMS, ItemRow, ReceivedOriginal,
         loss::LOSSES,
         manifest::CommittedChunks,
-        quota,
-        recording::{RECORDINGS, recording},
-        sealed, tombstone,
+        quota, read_sealed,
+        recording::{RECORDINGS, content_and_description_digest},
+        tombstone,
     },
     registers::{
-        access::{PrincipalRow, role_refused, within_unit},
+        access::{PrincipalRow, require_within_unit, role_refusal},
         decision::Decision,
         equipment::DEVICES,
         unit::UNITS,
@@ -36,38 +36,57 @@ use crate::{
 };
 
 /// Whether `stream` still owns the upload. Refuses with `UPLOAD_SUPERSEDED` where another does.
-pub fn check_owner(
+pub fn read_upload_if_stream_owns(
     rows: &(impl Rows + ?Sized),
     item: ItemId,
     epoch: UploadEpoch,
     gateway: NodeId,
 ) -> Result<UploadRow, Stop> {
     let row = read_upload(rows, item)?;
-    if row.epoch == epoch && row.gateway == gateway { Ok(row) } else { Err(superseded(item).into()) }
+    if row.epoch == epoch && row.gateway == gateway { Ok(row) } else { Err(superseded_refusal(item).into()) }
 }
 
 /// A description with the names and the unit that the registers have. A camera whose number was pasted with a byte order
 /// mark is still the registered camera.
-pub fn filed(rows: &dyn Rows, sender: &PrincipalRow, said: &Description, now: UnixMillis) -> Result<Description, Stop> {
+pub fn resolve_description_names(
+    rows: &dyn Rows,
+    sender: &PrincipalRow,
+    said: &Description,
+    now: UnixMillis,
+) -> Result<Description, Stop> {
     let mut about = said.clone();
-    about.device = strays::meant(rows, &names::registered(rows, &DEVICES, &about.device)?)?;
-    about.unit = names::registered(rows, &UNITS, &about.unit)?;
-    about.activity = about.activity.as_ref().map(|id| names::registered(rows, &ACTIVITIES, id)).transpose()?;
+    about.device = strays::resolve_device(rows, &names::registered_spelling(rows, &DEVICES, &about.device)?)?;
+    about.unit = names::registered_spelling(rows, &UNITS, &about.unit)?;
+    about.activity = about.activity.as_ref().map(|id| names::registered_spelling(rows, &ACTIVITIES, id)).transpose()?;
     // A mistyped unit stays, so that it is refused.
     if UNITS.read(rows, &about.unit)?.is_some() {
-        about.unit = owner::of_new(rows, &about, &sender.id, now)?.unwrap_or(about.unit);
+        about.unit = owner::unit_of_new_original(rows, &about, &sender.id, now)?.unwrap_or(about.unit);
     }
     Ok(about)
 }
 
-pub(super) fn as_registered(decision: &Decision<'_>, by: &PrincipalRow, open: &OpenUpload) -> Result<OpenUpload, Stop> {
-    Ok(OpenUpload { description: filed(&*decision.rows, by, &open.description, decision.wall)?, ..open.clone() })
+pub(super) fn with_registered_names(
+    decision: &Decision<'_>,
+    by: &PrincipalRow,
+    open: &OpenUpload,
+) -> Result<OpenUpload, Stop> {
+    Ok(OpenUpload {
+        description: resolve_description_names(&*decision.rows, by, &open.description, decision.wall)?,
+        ..open.clone()
+    })
 }
 
-pub(super) fn check_open(decision: &Decision<'_>, station: &PrincipalRow, command: &OpenUpload) -> Result<(), Stop> {
+pub(super) fn check_may_open(
+    decision: &Decision<'_>,
+    station: &PrincipalRow,
+    command: &OpenUpload,
+) -> Result<(), Stop> {
     let description = &command.description;
     check_sender(&*decision.rows, station, description)?;
-    description.labels.keys().try_for_each(|name| crate::ingest::label::refuse_verdict(decision, station, name))?;
+    description
+        .labels
+        .keys()
+        .try_for_each(|name| crate::ingest::label::check_role_for_reserved_label(decision, station, name))?;
     if UNITS.read(decision.rows, &description.unit)?.is_none() {
         refuse!(
             NotFound,
@@ -79,7 +98,7 @@ pub(super) fn check_open(decision: &Decision<'_>, station: &PrincipalRow, comman
     // A key's row says whether an id is in use, a tombstone whether it was.
     if ITEM_KEYS.read(decision.rows, &command.item)?.is_some()
         || ITEMS.read(decision.rows, &command.item)?.is_some()
-        || tombstone::tombstone(&*decision.rows, command.item)?.is_some()
+        || tombstone::read_tombstone(&*decision.rows, command.item)?.is_some()
     {
         refuse!(
             OriginalImmutable,
@@ -92,18 +111,19 @@ pub(super) fn check_open(decision: &Decision<'_>, station: &PrincipalRow, comman
         // Nothing is derived by it.
         Some(item) if LOSSES.read(&*decision.rows, &item)?.is_some() => {}
         Some(item) => {
-            let (message, remedy) = (msg!("item-not-lost", item), msg!("hint-list-losses"));
+            let message = msg!("item-not-lost", item);
+            let remedy = msg!("hint-list-losses");
             refuse!(WrongState, Rule::G1, message, remedy);
         }
-        None => derivation::check(&*decision.rows, station, description)?,
+        None => derivation::check_maker_and_original(&*decision.rows, station, description)?,
     }
     check_description(description)?;
     if command.recovers.is_some() {
         return Ok(());
     }
-    takeover::of(&*decision.rows, station, description)?;
-    let announced_bytes = command.size_bytes.filter(|_| decision.rules.fits_quotas()).unwrap_or(0);
-    quota::check(
+    takeover::authorize_claimed_takeover(&*decision.rows, station, description)?;
+    let announced_bytes = command.size_bytes.filter(|_| decision.rules.checks_upload_size_against_quota()).unwrap_or(0);
+    quota::refuse_if_exceeded(
         &*decision.rows,
         (&station.id, description),
         quota::IncomingBytes::Announced(announced_bytes),
@@ -117,21 +137,26 @@ pub fn check_quota(rows: &dyn Rows, row: &UploadRow, now: UnixMillis) -> Result<
     if row.recovers.is_some() || row.end.is_some() {
         return Ok(());
     }
-    quota::check(rows, (&row.opened_by, &row.description), quota::IncomingBytes::After(row.committed_bytes), now)
+    quota::refuse_if_exceeded(
+        rows,
+        (&row.opened_by, &row.description),
+        quota::IncomingBytes::After(row.committed_bytes),
+        now,
+    )
 }
 
 /// Refuses the upload of another unit, unless this sender has opened it (`OUTSIDE_UNIT`).
-pub fn check_reach(rows: &dyn Rows, sender: &PrincipalRow, row: &UploadRow) -> Result<(), Stop> {
+pub fn check_rights_over_upload(rows: &dyn Rows, sender: &PrincipalRow, row: &UploadRow) -> Result<(), Stop> {
     if sender.id == row.opened_by {
-        return units::check_serves(rows, sender, &row.description);
+        return units::check_sender_may_ingest(rows, sender, &row.description);
     }
-    Ok(within_unit(sender, &row.description.unit)?)
+    Ok(require_within_unit(sender, &row.description.unit)?)
 }
 
 /// A station may go on with any upload of its unit. People go on only with their own, so that nobody adds bytes to an
 /// original that another has begun.
-pub(super) fn check_goes_on(rows: &dyn Rows, sender: &PrincipalRow, row: &UploadRow) -> Result<(), Stop> {
-    check_reach(rows, sender, row)?;
+pub(super) fn check_may_continue(rows: &dyn Rows, sender: &PrincipalRow, row: &UploadRow) -> Result<(), Stop> {
+    check_rights_over_upload(rows, sender, row)?;
     check_sender(rows, sender, &row.description)?;
     if (sender.roles.contains(&Role::Station) && row.description.derived.is_none()) || sender.id == row.opened_by {
         return Ok(());
@@ -143,7 +168,7 @@ pub(super) fn check_goes_on(rows: &dyn Rows, sender: &PrincipalRow, row: &Upload
 /// Footage comes from stations, and from recorders and custodians where a unit has no station. Other people bring in
 /// papers at a desk, such as a form that was signed.
 pub(super) fn check_sender(rows: &dyn Rows, sender: &PrincipalRow, description: &Description) -> Result<(), Stop> {
-    units::check_serves(rows, sender, description)?;
+    units::check_sender_may_ingest(rows, sender, description)?;
     if description.device.is_desk() {
         return match description.media_type {
             Some(MediaType::Document) => Ok(()),
@@ -156,11 +181,11 @@ pub(super) fn check_sender(rows: &dyn Rows, sender: &PrincipalRow, description: 
         return Ok(());
     }
     let what = msg!("to-ingest-from-device", device = description.device);
-    Err(role_refused(sender, what, &senders, Rule::C1).into())
+    Err(role_refusal(sender, what, &senders, Rule::C1).into())
 }
 
 pub(in crate::ingest) fn check_description(description: &Description) -> Result<(), Refusal> {
-    check_text(msg!("the-upload-file-name"), &description.file_name)?;
+    check_text_length(msg!("the-upload-file-name"), &description.file_name)?;
     if description.file_name_bytes.as_ref().is_some_and(|bytes| bytes.len() > limits::TEXT_BYTES_MAX) {
         return Err(Refusal::invalid(msg!("upload-file-name-too-long", max = limits::TEXT_BYTES_MAX)));
     }
@@ -169,7 +194,7 @@ pub(in crate::ingest) fn check_description(description: &Description) -> Result<
     }
     for (name, value) in &description.labels {
         check_label_name(name)?;
-        check_text(Message::text(name), value)?;
+        check_text_length(Message::text(name), value)?;
     }
     if let Some(facts) = &description.facts
         && (facts.codecs.len() > CODECS_MAX
@@ -185,7 +210,7 @@ pub(in crate::ingest) fn check_description(description: &Description) -> Result<
     if !fits(description.pauses(), PAUSES_MAX) {
         return Err(Refusal::invalid(msg!("media-pauses-invalid", max = PAUSES_MAX)));
     }
-    if !description.blanks().all(|(_, stretches)| fits(stretches, BLANKS_MAX)) {
+    if !description.dark_and_silent_spans().all(|(_, stretches)| fits(stretches, BLANKS_MAX)) {
         return Err(Refusal::invalid(msg!("media-blanks-invalid", max = BLANKS_MAX)));
     }
     if let Some(proof) = &description.device_proof {
@@ -202,9 +227,9 @@ pub(in crate::ingest) fn check_description(description: &Description) -> Result<
 }
 
 /// A committed step has no gaps, belongs to its stream, and only the last chunk of an original is short.
-pub(super) fn check_step(command: &CommitProgress, row: &UploadRow) -> Result<(), Refusal> {
+pub(super) fn check_progress_step(command: &CommitProgress, row: &UploadRow) -> Result<(), Refusal> {
     let chunks = command.step.chunk_count();
-    check_runs(&command.step, command.first, command.epoch)?;
+    check_chunk_runs(&command.step, command.first, command.epoch)?;
     let full = chunks * limits::CHUNK_BYTES as u64;
     let short_by = full.checked_sub(command.bytes);
     let fits = match command.end {
@@ -223,7 +248,7 @@ pub(super) fn check_step(command: &CommitProgress, row: &UploadRow) -> Result<()
     Ok(())
 }
 
-pub(super) fn check_runs(step: &CommittedChunks, first: ChunkIndex, epoch: UploadEpoch) -> Result<(), Refusal> {
+pub(super) fn check_chunk_runs(step: &CommittedChunks, first: ChunkIndex, epoch: UploadEpoch) -> Result<(), Refusal> {
     let mut next = first.0;
     for run in &step.runs {
         let end = next + run.chunks.len() as u64;
@@ -236,7 +261,7 @@ pub(super) fn check_runs(step: &CommittedChunks, first: ChunkIndex, epoch: Uploa
     Ok(())
 }
 
-pub(super) fn superseded(item: ItemId) -> Refusal {
+pub(super) fn superseded_refusal(item: ItemId) -> Refusal {
     Refusal::new(
         Reason::UploadSuperseded,
         Cite::NONE,
@@ -245,7 +270,7 @@ pub(super) fn superseded(item: ItemId) -> Refusal {
     )
 }
 
-pub(super) fn out_of_order(command: &CommitProgress, row: &UploadRow) -> Refusal {
+pub(super) fn out_of_order_refusal(command: &CommitProgress, row: &UploadRow) -> Refusal {
     Refusal::new(
         Reason::OutOfOrder,
         Cite::NONE,
@@ -259,7 +284,7 @@ pub(super) fn out_of_order(command: &CommitProgress, row: &UploadRow) -> Refusal
     )
 }
 
-pub(super) fn compare(command: &Seal, end: &ReceivedOriginal) -> Result<(), Refusal> {
+pub(super) fn check_size_and_digests(command: &Seal, end: &ReceivedOriginal) -> Result<(), Refusal> {
     let differs = if command.size_bytes != end.size_bytes {
         Some(msg!("upload-size-mismatch", announced_bytes = command.size_bytes, received_bytes = end.size_bytes))
     } else if command.blake3.is_some_and(|blake3| blake3 != end.blake3) {
@@ -274,8 +299,8 @@ pub(super) fn compare(command: &Seal, end: &ReceivedOriginal) -> Result<(), Refu
     })
 }
 
-pub(super) fn same_original(command: &Seal, item: &ItemRow) -> Result<(ItemId, RecordSeq, UnixMillis), Refusal> {
-    match compare(command, &item.original) {
+pub(super) fn check_repeated_seal(command: &Seal, item: &ItemRow) -> Result<(ItemId, RecordSeq, UnixMillis), Refusal> {
+    match check_size_and_digests(command, &item.original) {
         Ok(()) => Ok((command.item, item.seq, item.sealed_at)),
         Err(difference) => refuse!(
             OriginalImmutable,
@@ -289,22 +314,23 @@ pub(super) fn same_original(command: &Seal, item: &ItemRow) -> Result<(ItemId, R
 /// The item that this very recording is already, where it is one: a station that comes back after its idempotency key was
 /// forgotten, or another one that the same camera is docked at, gets that item and no second one.
 /// A copy of a lost item is that item, or is refused.
-pub(super) fn sealed_before(
+pub(super) fn find_item_with_same_recording(
     rows: &(impl Rows + ?Sized),
     (description, recovers): (&Description, Option<ItemId>),
     original: &ReceivedOriginal,
 ) -> Result<Option<ItemId>, Stop> {
     if let Some(item) = recovers {
-        if sealed(rows, item)?.original == *original {
+        if read_sealed(rows, item)?.original == *original {
             return Ok(Some(item));
         }
-        let (message, remedy) = (msg!("copy-differs-from-item", item), msg!("hint-copy-must-be-original"));
+        let message = msg!("copy-differs-from-item", item);
+        let remedy = msg!("hint-copy-must-be-original");
         refuse!(DigestMismatch, Rule::G1, message, remedy);
     }
-    if let Some(id) = RECORDINGS.read(rows, &recording(description, original))?
+    if let Some(id) = RECORDINGS.read(rows, &content_and_description_digest(description, original))?
         && ITEMS.read(rows, &id)?.is_some()
     {
         return Ok(Some(id));
     }
-    Ok(statement::same_recording(rows, description, original)?)
+    Ok(statement::find_same_recording(rows, description, original)?)
 }

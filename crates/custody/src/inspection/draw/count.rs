@@ -91,7 +91,7 @@ impl PopulationWalk {
 
     /// Whether everything was looked at.
     #[must_use]
-    pub const fn is_over(&self) -> bool {
+    pub const fn is_finished(&self) -> bool {
         self.unit.is_none()
     }
 
@@ -99,9 +99,10 @@ impl PopulationWalk {
     ///
     /// An item that was sealed before the period begins was not recorded in it, whatever its device says: so a unit's
     /// items, newest first, are looked at only back to there. Refuses where a draw would be too large.
-    pub fn go_on(&mut self, rows: &(impl Rows + ?Sized), query: &HoldQuery) -> Result<Vec<ItemId>, Stop> {
+    pub fn next_page(&mut self, rows: &(impl Rows + ?Sized), query: &HoldQuery) -> Result<Vec<ItemId>, Stop> {
         let from = query.from.unwrap_or_default();
-        let (mut items, mut left) = (Vec::new(), limits::DRAW_STEP_ITEMS);
+        let mut items = Vec::new();
+        let mut left = limits::DRAW_STEP_ITEMS;
         while left > 0 {
             let Some(unit) = self.unit.clone() else { break };
             let page = ITEMS_BY_UNIT.scan(rows, &unit, self.after.as_ref().map(|key| key.as_slice()), left)?;
@@ -117,22 +118,24 @@ impl PopulationWalk {
                     break;
                 }
                 // It was recorded long before its seal, and would fall into the draws of every month since.
-                if item.is_uncounted() {
+                if item.is_left_out_of_reports() {
                     continue;
                 }
                 self.looked += 1;
-                if item.description.is_paper() || item.description.is_companion() || item.description.derived.is_some()
+                if item.description.is_paper_document()
+                    || item.description.is_companion()
+                    || item.description.derived.is_some()
                 {
                     continue;
                 }
-                if item.sealed_at >= from && query.covers(rows, &item)? {
+                if item.sealed_at >= from && query.covers_item(rows, &item)? {
                     self.found += 1;
                     self.profiles.entry(item.retention.profile).or_insert_with(|| unit.clone());
                     items.push(id);
                 }
             }
             if self.looked > limits::DRAW_LOOKED_MAX as u64 || self.found > limits::DRAW_ITEMS_MAX as u64 {
-                return Err(too_many(self.found).into());
+                return Err(too_many_items_refusal(self.found).into());
             }
             if ended {
                 self.after = None;
@@ -144,51 +147,52 @@ impl PopulationWalk {
 }
 
 /// Takes the count that a command goes on with by one step; where it names none that is there, a new one begins.
-pub(crate) fn go_on(
+pub(crate) fn continue_count(
     decision: &mut Decision<'_>,
     inspector: &PrincipalId,
     command: &RecordDraw,
 ) -> Result<Counted, Stop> {
-    let (number, mut row) = match going_on(&*decision.rows, inspector, command)? {
+    let (number, mut row) = match find_count_to_continue(&*decision.rows, inspector, command)? {
         Some(known) => known,
-        None => begin(decision, inspector, &command.query)?,
+        None => new_count(decision, inspector, &command.query)?,
     };
-    let found = row.walk.go_on(&*decision.rows, &command.query)?;
-    if !row.walk.is_over() {
-        DRAW_COUNTED.write(decision.rows, &(number, row.pages), &page(&found));
+    let found = row.walk.next_page(&*decision.rows, &command.query)?;
+    if !row.walk.is_finished() {
+        DRAW_COUNTED.write(decision.rows, &(number, row.pages), &encode_item_ids(&found));
         row.pages += 1;
         DRAW_COUNTS.write(decision.rows, &number, &row);
         return Ok(Counted::Partly(number));
     }
-    let mut items = listed(&*decision.rows, &DRAW_COUNTED, &number)?;
+    let mut items = read_item_id_pages(&*decision.rows, &DRAW_COUNTED, &number)?;
     items.extend(found);
-    forget(decision, number, &row);
+    remove_count(decision, number, &row);
     Ok(Counted::Wholly(items, row.walk.profiles))
 }
 
 /// Drops counts that were not finished in time.
-pub(crate) fn pass(decision: &mut Decision<'_>) -> Result<(), Stop> {
+pub(crate) fn drop_expired_counts(decision: &mut Decision<'_>) -> Result<(), Stop> {
     let t = clock::read(&*decision.rows)?.t;
-    for (number, row) in standing(&*decision.rows)? {
-        if t.since_ms(row.since) >= limits::DRAW_COUNT_MS {
-            forget(decision, number, &row);
+    for (number, row) in open_counts(&*decision.rows)? {
+        if t.ms_since(row.since) >= limits::DRAW_COUNT_MS {
+            remove_count(decision, number, &row);
         }
     }
     Ok(())
 }
 
 /// Items in one page of a list of ids, 16 bytes each.
-pub(crate) fn page(items: &[ItemId]) -> ByteVec {
+pub(crate) fn encode_item_ids(items: &[ItemId]) -> ByteVec {
     items.iter().flat_map(|item| *item.as_bytes()).collect::<Vec<_>>().into()
 }
 
 /// The items of every page under this key.
-pub(crate) fn listed<K: Key>(
+pub(crate) fn read_item_id_pages<K: Key>(
     rows: &(impl Rows + ?Sized),
     table: &Table<(K, u64), ByteVec>,
     key: &K,
 ) -> Result<Vec<ItemId>, RowError> {
-    let (mut items, mut after) = (Vec::new(), None::<Vec<u8>>);
+    let mut items = Vec::new();
+    let mut after = None::<Vec<u8>>;
     loop {
         let pages = table.scan(rows, key, after.as_deref(), 8)?;
         let Some((last, _)) = pages.last() else { return Ok(items) };
@@ -204,7 +208,7 @@ pub(crate) fn listed<K: Key>(
     }
 }
 
-fn going_on(
+fn find_count_to_continue(
     rows: &(impl Rows + ?Sized),
     inspector: &PrincipalId,
     command: &RecordDraw,
@@ -214,12 +218,12 @@ fn going_on(
     Ok(row.filter(|row| row.inspector == *inspector && row.query == command.query).map(|row| (number, row)))
 }
 
-fn begin(
+fn new_count(
     decision: &Decision<'_>,
     inspector: &PrincipalId,
     query: &HoldQuery,
 ) -> Result<(u64, PopulationCountRow), Stop> {
-    let standing = standing(&*decision.rows)?;
+    let standing = open_counts(&*decision.rows)?;
     if standing.iter().filter(|(_, row)| row.inspector == *inspector).count() >= COUNTS_OF_ONE_MAX {
         let message = msg!("draw-counting-inspector-limit", max = COUNTS_OF_ONE_MAX, inspector);
         refuse!(Overloaded, Rule::C7, message, msg!("hint-retry-draw-count-later"));
@@ -229,11 +233,12 @@ fn begin(
         refuse!(Overloaded, Rule::C7, message, msg!("hint-retry-draw-count-later"));
     }
     let number = standing.last().map_or(1, |(newest, _)| newest + 1);
-    let (since, walk) = (clock::read(&*decision.rows)?.t, PopulationWalk::begin(&*decision.rows, query)?);
+    let since = clock::read(&*decision.rows)?.t;
+    let walk = PopulationWalk::begin(&*decision.rows, query)?;
     Ok((number, PopulationCountRow { inspector: inspector.clone(), query: query.clone(), since, walk, pages: 0 }))
 }
 
-fn standing(rows: &(impl Rows + ?Sized)) -> Result<Vec<(u64, PopulationCountRow)>, RowError> {
+fn open_counts(rows: &(impl Rows + ?Sized)) -> Result<Vec<(u64, PopulationCountRow)>, RowError> {
     let listed = DRAW_COUNTS.scan(rows, &(), None, limits::DRAWS_OPEN_MAX)?;
     let numbered = |(key, row): (Vec<u8>, PopulationCountRow)| match key.as_slice().try_into() {
         Ok(number) => Ok((u64::from_be_bytes(number), row)),
@@ -242,7 +247,7 @@ fn standing(rows: &(impl Rows + ?Sized)) -> Result<Vec<(u64, PopulationCountRow)
     listed.into_iter().map(numbered).collect()
 }
 
-fn forget(decision: &mut Decision<'_>, number: u64, row: &PopulationCountRow) {
+fn remove_count(decision: &mut Decision<'_>, number: u64, row: &PopulationCountRow) {
     for page in 0..row.pages {
         DRAW_COUNTED.remove(decision.rows, &(number, page));
     }
@@ -254,8 +259,9 @@ fn unit_after(rows: &(impl Rows + ?Sized), unit: Option<&UnitId>) -> Result<Opti
     Ok(next.into_iter().next().map(|(_, row)| row.id))
 }
 
-fn too_many(found: u64) -> Refusal {
-    let (items, looked) = (limits::DRAW_ITEMS_MAX, limits::DRAW_LOOKED_MAX);
+fn too_many_items_refusal(found: u64) -> Refusal {
+    let items = limits::DRAW_ITEMS_MAX;
+    let looked = limits::DRAW_LOOKED_MAX;
     Refusal::new(
         Reason::InvalidArgument,
         Rule::C7,

@@ -11,7 +11,8 @@ use strongroom_types::{
 use crate::{
     base::step::Stop,
     inspection::draw::{
-        DRAWS, RecordDraw, count::PopulationWalk, inspection_of, role_of, row::DrawRow, sample, wrong_state,
+        DRAWS, RecordDraw, count::PopulationWalk, require_inspecting_role, require_inspection_rule, row::DrawRow,
+        sample, wrong_state_refusal,
     },
     item::query::{self, HoldQuery},
     registers::access::PrincipalRow,
@@ -41,21 +42,22 @@ pub struct Plan {
 
 /// The items that a draw by `who` would select from. A draw is planned the same way when it is recorded, in more than
 /// one step.
-pub fn plan(
+pub fn plan_draw(
     rows: &(impl Rows + ?Sized),
     who: &PrincipalRow,
     query: &HoldQuery,
     ratio_percent: Option<u32>,
 ) -> Result<Plan, Stop> {
-    check_asked(who, query)?;
-    let (mut walk, mut items) = (PopulationWalk::begin(rows, query)?, Vec::new());
-    while !walk.is_over() {
-        items.extend(walk.go_on(rows, query)?);
+    check_query_and_period(who, query)?;
+    let mut walk = PopulationWalk::begin(rows, query)?;
+    let mut items = Vec::new();
+    while !walk.is_finished() {
+        items.extend(walk.next_page(rows, query)?);
     }
-    planned(rows, who, query, ratio_percent, (items, walk.profiles))
+    plan_from_items(rows, who, query, ratio_percent, (items, walk.profiles))
 }
 
-pub(super) fn check_asked(who: &PrincipalRow, query: &HoldQuery) -> Result<(), Stop> {
+pub(super) fn check_query_and_period(who: &PrincipalRow, query: &HoldQuery) -> Result<(), Stop> {
     query::check_query(who, query)?;
     if query.from.is_none() || query.to.is_none() {
         refuse!(FieldMissing, Rule::C7, msg!("draw-period-missing"), msg!("hint-give-draw-period"));
@@ -64,7 +66,7 @@ pub(super) fn check_asked(who: &PrincipalRow, query: &HoldQuery) -> Result<(), S
 }
 
 /// Plans a draw from these items, which were sealed under these profiles.
-pub(super) fn planned(
+pub(super) fn plan_from_items(
     rows: &(impl Rows + ?Sized),
     who: &PrincipalRow,
     query: &HoldQuery,
@@ -72,11 +74,11 @@ pub(super) fn planned(
     (mut items, profiles): (Vec<ItemId>, BTreeMap<ProfileName, UnitId>),
 ) -> Result<Plan, Stop> {
     items.sort_unstable();
-    let profile = only(profiles)?;
-    let inspection = inspection_of(rows, &profile)?;
-    let role = role_of(who, &inspection, msg!("to-draw-samples"))?;
-    let ratio_percent = ratio(&profile, &inspection, ratio_percent)?;
-    let sample = sample::size(items.len(), ratio_percent);
+    let profile = require_single_profile(profiles)?;
+    let inspection = require_inspection_rule(rows, &profile)?;
+    let role = require_inspecting_role(who, &inspection, msg!("to-draw-samples"))?;
+    let ratio_percent = resolve_ratio_percent(&profile, &inspection, ratio_percent)?;
+    let sample = sample::size_for_percent(items.len(), ratio_percent);
     if sample > limits::DRAW_SAMPLE_MAX {
         let max = limits::DRAW_SAMPLE_MAX;
         refuse!(
@@ -86,12 +88,12 @@ pub(super) fn planned(
             msg!("hint-split-draw")
         );
     }
-    let repeats = earlier(rows, query, &items)?;
+    let repeats = find_earlier_same_draw(rows, query, &items)?;
     Ok(Plan { profile, inspection, role, ratio_percent, items, sample, repeats })
 }
 
 /// The one profile that governs what is drawn from.
-fn only(profiles: BTreeMap<ProfileName, UnitId>) -> Result<ProfileName, Refusal> {
+fn require_single_profile(profiles: BTreeMap<ProfileName, UnitId>) -> Result<ProfileName, Refusal> {
     let mut each = profiles.iter();
     match (each.next(), each.next()) {
         (None, _) => {
@@ -108,7 +110,11 @@ fn only(profiles: BTreeMap<ProfileName, UnitId>) -> Result<ProfileName, Refusal>
 }
 
 /// How much is drawn: what the text says, or what the inspector says where it leaves that open.
-fn ratio(profile: &ProfileName, inspection: &InspectionRule, stated: Option<u32>) -> Result<u32, Refusal> {
+fn resolve_ratio_percent(
+    profile: &ProfileName,
+    inspection: &InspectionRule,
+    stated: Option<u32>,
+) -> Result<u32, Refusal> {
     let rule = &inspection.source;
     match (inspection.ratio_percent, stated) {
         (Some(text), None) => Ok(text),
@@ -126,18 +132,22 @@ fn ratio(profile: &ProfileName, inspection: &InspectionRule, stated: Option<u32>
 }
 
 /// The newest earlier draw of the same items, or by the same query.
-fn earlier(rows: &(impl Rows + ?Sized), query: &HoldQuery, items: &[ItemId]) -> Result<Option<DrawRow>, RowError> {
-    let population = sample::population(items);
+fn find_earlier_same_draw(
+    rows: &(impl Rows + ?Sized),
+    query: &HoldQuery,
+    items: &[ItemId],
+) -> Result<Option<DrawRow>, RowError> {
+    let population = sample::population_digest(items);
     let rows = DRAWS.scan(rows, &(), None, COMPARED_MAX)?;
     let same = |row: &DrawRow| row.population == population || row.query == *query;
     Ok(rows.into_iter().map(|(_, row)| row).find(same))
 }
 
-pub(super) fn check_repetition(plan: &Plan, command: &RecordDraw) -> Result<(), Refusal> {
+pub(super) fn check_repeated_draw(plan: &Plan, command: &RecordDraw) -> Result<(), Refusal> {
     let Some(earlier) = &plan.repeats else { return Ok(()) };
     if earlier.state.is_open() {
         let remedy = msg!("hint-wait-for-earlier-draw", draw = earlier.id);
-        return Err(wrong_state(earlier, msg!("draw-same-population"), remedy.clone()));
+        return Err(wrong_state_refusal(earlier, msg!("draw-same-population"), remedy.clone()));
     }
     if command.reason.trim().is_empty() {
         refuse!(

@@ -132,7 +132,7 @@ impl DrawState {
 
     /// The record since which commitments stand, as long as a voter that committed can still reveal.
     #[must_use]
-    pub const fn reveals_after(&self) -> Option<RecordSeq> {
+    pub const fn commitments_closed_seq(&self) -> Option<RecordSeq> {
         match self {
             Self::Revealing(closed, _) | Self::Overdue(closed, _) => Some(*closed),
             Self::Committing(_) | Self::Completed(..) | Self::Void(..) => None,
@@ -157,7 +157,7 @@ impl DrawRow {
 
     /// Voters that it still waits for.
     #[must_use]
-    pub fn missing(&self) -> Vec<NodeId> {
+    pub fn awaited_voters(&self) -> Vec<NodeId> {
         let waits_for = |voter: &&VoterRow| match self.state {
             DrawState::Committing(_) => voter.committed.is_none(),
             DrawState::Revealing(..) | DrawState::Overdue(..) => voter.committed.is_some() && voter.revealed.is_none(),
@@ -168,7 +168,7 @@ impl DrawRow {
 
     /// Every record of it, in the ledger's order.
     #[must_use]
-    pub fn records(&self) -> Vec<RecordSeq> {
+    pub fn record_seqs(&self) -> Vec<RecordSeq> {
         let given = |voter: &VoterRow| {
             [voter.committed.map(|(_, seq)| seq), voter.revealed.map(|(_, seq)| seq)].into_iter().flatten()
         };
@@ -180,7 +180,7 @@ impl DrawRow {
 
     /// Shares that were revealed, by voter.
     #[must_use]
-    pub fn shares(&self) -> Vec<(NodeId, DrawShare)> {
+    pub fn revealed_shares(&self) -> Vec<(NodeId, DrawShare)> {
         let share = |voter: &VoterRow| voter.revealed.map(|(share, _)| (voter.node, share));
         self.voters().iter().filter_map(share).collect()
     }

@@ -23,28 +23,28 @@ const RANK_DOMAIN: &[u8] = b"strongroom draw rank 1\n";
 
 /// Identifies a draw: the digest of the record that it begins with.
 #[must_use]
-pub fn digest(record: &[u8]) -> DrawRecordDigest {
-    DrawRecordDigest::new(hashed(RECORD_DOMAIN, [record]))
+pub fn draw_record_digest(record: &[u8]) -> DrawRecordDigest {
+    DrawRecordDigest::new(hash_parts(RECORD_DOMAIN, [record]))
 }
 
 /// The digest of what is selected from. The ids come sorted.
 #[must_use]
-pub fn population(items: &[ItemId]) -> PopulationDigest {
+pub fn population_digest(items: &[ItemId]) -> PopulationDigest {
     let count = (items.len() as u64).to_be_bytes();
     let ids = items.iter().map(|item| item.as_bytes().as_slice());
-    PopulationDigest::new(hashed(POPULATION_DOMAIN, [count.as_slice()].into_iter().chain(ids)))
+    PopulationDigest::new(hash_parts(POPULATION_DOMAIN, [count.as_slice()].into_iter().chain(ids)))
 }
 
 /// A voter's commitment, given before it shows its share.
 #[must_use]
 pub fn commitment(draw: DrawRecordDigest, voter: NodeId, share: DrawShare) -> DrawCommitment {
     let voter = voter.0.to_be_bytes();
-    DrawCommitment::new(hashed(COMMITMENT_DOMAIN, [draw.as_bytes().as_slice(), &voter, share.as_bytes()]))
+    DrawCommitment::new(hash_parts(COMMITMENT_DOMAIN, [draw.as_bytes().as_slice(), &voter, share.as_bytes()]))
 }
 
 /// The seed made of all shares. They come sorted by voter.
 #[must_use]
-pub fn seed(draw: DrawRecordDigest, shares: &[(NodeId, DrawShare)]) -> DrawSeed {
+pub fn combine_seed(draw: DrawRecordDigest, shares: &[(NodeId, DrawShare)]) -> DrawSeed {
     let mut hasher = blake3::Hasher::new();
     hasher.update(SEED_DOMAIN).update(draw.as_bytes());
     for (voter, share) in shares {
@@ -55,20 +55,20 @@ pub fn seed(draw: DrawRecordDigest, shares: &[(NodeId, DrawShare)]) -> DrawSeed 
 
 /// How many of `count` items `percent` of a hundred are: rounded up, and at least one.
 #[must_use]
-pub fn size(count: usize, percent: u32) -> usize {
+pub fn size_for_percent(count: usize, percent: u32) -> usize {
     (count * percent as usize).div_ceil(100).max(1).min(count)
 }
 
 /// The `size` items that rank first, in the order of their ranks.
 #[must_use]
 pub fn select(seed: DrawSeed, items: &[ItemId], size: usize) -> Vec<ItemId> {
-    let rank = |item: &ItemId| hashed(RANK_DOMAIN, [seed.as_bytes().as_slice(), item.as_bytes()]);
+    let rank = |item: &ItemId| hash_parts(RANK_DOMAIN, [seed.as_bytes().as_slice(), item.as_bytes()]);
     let mut ranked: Vec<_> = items.iter().map(|item| (rank(item), *item)).collect();
     ranked.sort_unstable();
     ranked.into_iter().take(size).map(|(_, item)| item).collect()
 }
 
-fn hashed<'a>(domain: &[u8], parts: impl IntoIterator<Item = &'a [u8]>) -> [u8; 32] {
+fn hash_parts<'a>(domain: &[u8], parts: impl IntoIterator<Item = &'a [u8]>) -> [u8; 32] {
     let mut hasher = blake3::Hasher::new();
     hasher.update(domain);
     for part in parts {
@@ -83,7 +83,7 @@ mod tests {
 
     use super::*;
 
-    fn items(count: u32) -> Vec<ItemId> {
+    fn numbered_item_ids(count: u32) -> Vec<ItemId> {
         (0..count).map(|number| ItemId::new(u128::from(number).to_be_bytes())).collect()
     }
 
@@ -92,20 +92,20 @@ mod tests {
         for (count, percent, expected) in
             [(1, 1, 1), (100, 1, 1), (101, 1, 2), (10, 25, 3), (7, 100, 7), (3, 34, 2), (1000, 10, 100)]
         {
-            assert_eq!(size(count, percent), expected, "{percent} % of {count}");
+            assert_eq!(size_for_percent(count, percent), expected, "{percent} % of {count}");
         }
     }
 
     #[test]
     fn digests_are_fixed() {
-        let draw = digest(b"record");
+        let draw = draw_record_digest(b"record");
         let share = DrawShare::new([7; 32]);
         let two = [(NodeId(1), share), (NodeId(3), DrawShare::new([8; 32]))];
         let told = [
             draw.to_string(),
-            population(&items(2)).to_string(),
+            population_digest(&numbered_item_ids(2)).to_string(),
             commitment(draw, NodeId(1), share).to_string(),
-            seed(draw, &two).to_string(),
+            combine_seed(draw, &two).to_string(),
         ];
         let plain = |parts: &[&[u8]]| blake3::hash(&parts.concat()).to_string();
         let expected = [
@@ -132,13 +132,16 @@ mod tests {
     #[test]
     fn every_share_and_every_voter_changes_the_seed() {
         let share = |byte| DrawShare::new([byte; 32]);
-        let draw = digest(b"record");
-        let whole = seed(draw, &[(NodeId(1), share(1)), (NodeId(2), share(2)), (NodeId(3), share(3))]);
+        let draw = draw_record_digest(b"record");
+        let whole = combine_seed(draw, &[(NodeId(1), share(1)), (NodeId(2), share(2)), (NodeId(3), share(3))]);
         for other in [
-            seed(draw, &[(NodeId(1), share(1)), (NodeId(2), share(2))]),
-            seed(draw, &[(NodeId(1), share(1)), (NodeId(2), share(2)), (NodeId(3), share(4))]),
-            seed(draw, &[(NodeId(1), share(1)), (NodeId(2), share(2)), (NodeId(4), share(3))]),
-            seed(digest(b"another"), &[(NodeId(1), share(1)), (NodeId(2), share(2)), (NodeId(3), share(3))]),
+            combine_seed(draw, &[(NodeId(1), share(1)), (NodeId(2), share(2))]),
+            combine_seed(draw, &[(NodeId(1), share(1)), (NodeId(2), share(2)), (NodeId(3), share(4))]),
+            combine_seed(draw, &[(NodeId(1), share(1)), (NodeId(2), share(2)), (NodeId(4), share(3))]),
+            combine_seed(
+                draw_record_digest(b"another"),
+                &[(NodeId(1), share(1)), (NodeId(2), share(2)), (NodeId(3), share(3))],
+            ),
         ] {
             assert_ne!(whole, other);
         }
@@ -149,12 +152,12 @@ mod tests {
     fn no_place_in_the_order_of_ids_is_favoured() {
         const ITEMS: u32 = 40;
         const DRAWS: u32 = 4000;
-        let population = items(ITEMS);
+        let population = numbered_item_ids(ITEMS);
         let mut taken = vec![0_u32; population.len()];
         for number in 0..DRAWS {
             let mut share = [0; 32];
             share[..4].copy_from_slice(&number.to_be_bytes());
-            let seed = seed(digest(b"record"), &[(NodeId(1), DrawShare::new(share))]);
+            let seed = combine_seed(draw_record_digest(b"record"), &[(NodeId(1), DrawShare::new(share))]);
             for item in select(seed, &population, 10) {
                 taken[usize::try_from(u128::from_be_bytes(*item.as_bytes())).expect("small")] += 1;
             }
@@ -178,8 +181,8 @@ mod tests {
             percent in 1..=100_u32,
             bytes: [u8; 32],
         ) {
-            let population = items(count);
-            let size = size(population.len(), percent);
+            let population = numbered_item_ids(count);
+            let size = size_for_percent(population.len(), percent);
             let sample = select(DrawSeed::new(bytes), &population, size);
             prop_assert_eq!(sample.len(), size);
             let mut sorted = sample.clone();

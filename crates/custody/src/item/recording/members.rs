@@ -50,21 +50,25 @@ pub enum MemberRelation {
 
 impl Recording {
     /// Empty for an id that was never sealed.
-    pub fn of(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Self, RowError> {
+    pub fn load(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Self, RowError> {
         let mut walk = Walk::default();
-        walk.add(rows, id, MemberRelation::Same)?;
+        walk.add_item_and_copies(rows, id, MemberRelation::Same)?;
         for steps in 1.. {
             let wholes = std::mem::take(&mut walk.wholes);
             if wholes.is_empty() {
                 break;
             }
-            wholes.into_iter().try_for_each(|whole| walk.add(rows, whole, MemberRelation::Whole(steps)))?;
+            wholes
+                .into_iter()
+                .try_for_each(|whole| walk.add_item_and_copies(rows, whole, MemberRelation::Whole(steps)))?;
         }
         std::mem::take(&mut walk.siblings)
             .into_iter()
-            .try_for_each(|other| walk.add(rows, other, MemberRelation::Part))?;
+            .try_for_each(|other| walk.add_item_and_copies(rows, other, MemberRelation::Part))?;
         while let Some(whole) = walk.unopened.pop() {
-            derived::parts(rows, whole)?.into_iter().try_for_each(|part| walk.add(rows, part, MemberRelation::Part))?;
+            derived::parts_of_film(rows, whole)?
+                .into_iter()
+                .try_for_each(|part| walk.add_item_and_copies(rows, part, MemberRelation::Part))?;
         }
         Ok(walk.found)
     }
@@ -75,12 +79,12 @@ impl Recording {
     }
 
     /// The members that are not gone.
-    pub fn stored(&self) -> impl Iterator<Item = ItemId> {
+    pub fn stored_members(&self) -> impl Iterator<Item = ItemId> {
         self.iter().filter(|(_, member)| member.is_stored).map(|(id, _)| id)
     }
 
     /// The item's films and originals that are not gone.
-    pub(crate) fn stored_wholes(&self) -> impl Iterator<Item = ItemId> {
+    pub(crate) fn stored_films_and_originals(&self) -> impl Iterator<Item = ItemId> {
         let wholes = self.iter().filter(|(_, member)| matches!(member.kin, MemberRelation::Whole(_)));
         wholes.filter(|(_, member)| member.is_stored).map(|(id, _)| id)
     }
@@ -89,8 +93,8 @@ impl Recording {
         self.0.iter().map(|(id, member)| (*id, *member))
     }
 
-    /// Whether [`Self::of`] gives the same for this item. A faulty camera can write the same bytes a thousand times.
-    pub(crate) fn is_of(&self, id: ItemId) -> bool {
+    /// Whether [`Self::load`] gives the same for this item. A faulty camera can write the same bytes a thousand times.
+    pub(crate) fn is_item_or_its_copy(&self, id: ItemId) -> bool {
         self.member(id).is_some_and(|member| member.kin == MemberRelation::Same)
     }
 
@@ -115,31 +119,39 @@ struct Walk {
 
 impl Walk {
     /// Adds an item and those with its bytes.
-    fn add(&mut self, rows: &(impl Rows + ?Sized), first: ItemId, kin: MemberRelation) -> Result<(), RowError> {
-        let (mut open, mut is_common) = (vec![first], false);
+    fn add_item_and_copies(
+        &mut self,
+        rows: &(impl Rows + ?Sized),
+        first: ItemId,
+        kin: MemberRelation,
+    ) -> Result<(), RowError> {
+        let mut open = vec![first];
+        let mut is_common = false;
         while let Some(id) = open.pop() {
             if self.found.0.contains_key(&id) {
                 continue;
             }
-            let Some(counted) = trace::read(rows, id)? else { continue };
-            let (original, is_companion) = (counted.item.original, counted.item.description.is_companion());
-            let wholes = derived::wholes(rows, id, &counted)?;
+            let Some(counted) = trace::read_item_or_trace(rows, id)? else { continue };
+            let original = counted.item.original;
+            let is_companion = counted.item.description.is_companion();
+            let wholes = derived::films_or_original_of(rows, id, &counted)?;
             let may_be_common = (is_companion || !wholes.is_empty())
-                && (original.size_bytes < TELLING_PART_BYTES_MIN || !Rules::read(rows)?.ties_by_every_name());
-            let is_telling = bytes::are_telling(original.size_bytes, is_companion);
+                && (original.size_bytes < TELLING_PART_BYTES_MIN
+                    || !Rules::read(rows)?.ties_companions_by_every_name());
+            let is_telling = bytes::are_enough_to_identify(original.size_bytes, is_companion);
             if id != first && (!is_telling || (may_be_common && is_common)) {
                 continue;
             }
             if is_telling && self.digests.insert(original.blake3) {
                 let limit = if may_be_common { SAME_PARTS_MAX + 1 } else { limits::PAGE_ROWS_MAX };
-                let same = bytes::first_with(rows, original.blake3, limit)?;
+                let same = bytes::items_with_blake3_up_to_limit(rows, original.blake3, limit)?;
                 is_common = same.len() > SAME_PARTS_MAX;
                 open.extend(same.into_iter().filter(|_| !(may_be_common && is_common)));
             }
             self.found.0.insert(id, Member { kin, is_stored: counted.gone.is_none(), copy_of: first });
             self.wholes.extend(wholes);
             if kin != MemberRelation::Part {
-                self.siblings.extend(derived::siblings(rows, id, &counted)?);
+                self.siblings.extend(derived::sibling_companions(rows, id, &counted)?);
             }
             self.unopened.push(id);
         }

@@ -9,7 +9,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{check::check_given, names, record::Fact, step::Stop},
+    base::{check::check_required_field, names, record::Fact, step::Stop},
     keeping::{
         case::{self, BindingRow, CASE_ITEMS, CASES, CASES_BY_ITEM, CaseRow},
         hold::{HOLDS, HOLDS_BY_CASE},
@@ -52,7 +52,7 @@ pub struct RenumberCase {
 }
 
 /// The number that a case has now, where this one was wrong and no other case has it.
-pub fn current(rows: &(impl Rows + ?Sized), id: &CaseId) -> Result<CaseId, RowError> {
+pub fn current_number(rows: &(impl Rows + ?Sized), id: &CaseId) -> Result<CaseId, RowError> {
     let mut id = id.clone();
     while CASES.read(rows, &id)?.is_none() {
         let Some(right) = CASE_NUMBERS.read(rows, &id)? else { break };
@@ -61,18 +61,19 @@ pub fn current(rows: &(impl Rows + ?Sized), id: &CaseId) -> Result<CaseId, RowEr
     Ok(id)
 }
 
-pub(crate) fn correct(decision: &mut Decision<'_>, command: &RenumberCase) -> Result<RecordSeq, Stop> {
-    let (by, mut row) = case::subject(decision, Act::CaseRenumber, &command.case)?;
-    check_given(msg!("the-reason"), &command.reason, Rule::G6)?;
-    let (wrong, right) = (&command.case, &command.number);
+pub(crate) fn renumber_case(decision: &mut Decision<'_>, command: &RenumberCase) -> Result<RecordSeq, Stop> {
+    let (by, mut row) = case::authorize_and_read_case(decision, Act::CaseRenumber, &command.case)?;
+    check_required_field(msg!("the-reason"), &command.reason, Rule::G6)?;
+    let wrong = &command.case;
+    let right = &command.number;
     if CASES.read(decision.rows, right)?.is_some() {
         let remedy = msg!("hint-rebind-to-correct-case", right_case = right, wrong_case = wrong);
         refuse!(AlreadyExists, Rule::G6, msg!("case-already-exists", case = right), remedy);
     }
-    names::release(decision.rows, decision.rules, wrong)?;
-    names::claim(decision.rows, decision.rules, right)?;
-    let bindings = bindings(decision.rows, &row)?;
-    refuse_named(decision.rows, &row, &bindings)?;
+    names::release_name(decision.rows, decision.rules, wrong)?;
+    names::claim_name(decision.rows, decision.rules, right)?;
+    let bindings = read_bindings(decision.rows, &row)?;
+    refuse_if_number_referenced(decision.rows, &row, &bindings)?;
     for (item, binding) in &bindings {
         CASE_ITEMS.remove(decision.rows, &(wrong.clone(), *item));
         CASE_ITEMS.write(decision.rows, &(right.clone(), *item), binding);
@@ -98,11 +99,11 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &RenumberCase) -> Re
         let holds: Vec<_> = holds.iter().map(HoldId::as_str).collect();
         facts.insert(Fact::Hold, holds.join("\n").into());
     }
-    Ok(decision.record(Act::CaseRenumber, Rule::G6, bindings.into_iter().map(|(item, _)| item).collect(), facts))
+    Ok(decision.append_record(Act::CaseRenumber, Rule::G6, bindings.into_iter().map(|(item, _)| item).collect(), facts))
 }
 
 /// Every item that is or was bound to the case.
-fn bindings(rows: &dyn Rows, row: &CaseRow) -> Result<Vec<(ItemId, BindingRow)>, Stop> {
+fn read_bindings(rows: &dyn Rows, row: &CaseRow) -> Result<Vec<(ItemId, BindingRow)>, Stop> {
     let found = CASE_ITEMS.scan(rows, &row.id, None, limits::BATCH_ITEMS_MAX + 1)?;
     if found.len() > limits::BATCH_ITEMS_MAX {
         let max = limits::BATCH_ITEMS_MAX;
@@ -116,12 +117,12 @@ fn bindings(rows: &dyn Rows, row: &CaseRow) -> Result<Vec<(ItemId, BindingRow)>,
 }
 
 /// Refuses where a correction or another unit knows the case by its wrong number: they would speak of nothing afterwards.
-fn refuse_named(rows: &dyn Rows, row: &CaseRow, bindings: &[(ItemId, BindingRow)]) -> Result<(), Stop> {
+fn refuse_if_number_referenced(rows: &dyn Rows, row: &CaseRow, bindings: &[(ItemId, BindingRow)]) -> Result<(), Stop> {
     let of_bindings = bindings.iter().find_map(|(_, binding)| binding.corrected);
     let correction = of_bindings.or_else(|| row.archives.iter().find_map(|archived| archived.corrected));
     let named_by = match correction {
         Some(correction) => msg!("the-correction", correction),
-        None if !transfer::of_case(rows, &row.id)?.is_empty() => msg!("the-case-transfer"),
+        None if !transfer::offers_of_case(rows, &row.id)?.is_empty() => msg!("the-case-transfer"),
         None => return Ok(()),
     };
     refuse!(

@@ -18,12 +18,12 @@ use crate::{
 };
 
 /// Doing it again changes nothing.
-pub(crate) fn restore(decision: &mut Decision<'_>, id: ItemId) -> Result<(), Stop> {
-    let kind = |record: &Record, fact| record.text(fact).and_then(RestrictionKind::from_name);
+pub(crate) fn restore_restrictions(decision: &mut Decision<'_>, id: ItemId) -> Result<(), Stop> {
+    let kind = |record: &Record, fact| record.fact_as_text(fact).and_then(RestrictionKind::from_name);
     let mut unlifted = BTreeMap::<RecordSeq, (RestrictionKind, Record)>::new();
-    for (seq, record) in history::of(decision, id, &[Act::ItemRestrict, Act::ItemUnrestrict])? {
+    for (seq, record) in history::accepted_records_of_acts(decision, id, &[Act::ItemRestrict, Act::ItemUnrestrict])? {
         // This names the restriction that is lifted, or restored.
-        match record.number(Fact::Entry) {
+        match record.fact_as_number(Fact::Entry) {
             Some(entry) => drop(unlifted.remove(&RecordSeq(entry))),
             None if record.act == Act::ItemUnrestrict => {
                 unlifted.retain(|_, (earlier, _)| Some(*earlier) != kind(&record, Fact::Before));
@@ -31,22 +31,25 @@ pub(crate) fn restore(decision: &mut Decision<'_>, id: ItemId) -> Result<(), Sto
             None => {}
         }
         if let (Act::ItemRestrict, Some(kind)) = (record.act, kind(&record, Fact::After)) {
-            unlifted.retain(|_, (earlier, said)| *earlier != kind || !is_repeated(said, &record));
+            unlifted.retain(|_, (earlier, said)| *earlier != kind || !has_same_author_and_reason(said, &record));
             unlifted.insert(seq, (kind, record));
         }
     }
-    for own in keeping::read(&*decision.rows, id)?.restricted().own {
+    for own in keeping::read(&*decision.rows, id)?.own_restrictions().own {
         // The upgrade to version 6 may have restored it in this very entry, whose records cannot be read yet.
         let is_own = |record: &Record| {
-            history::author(record).as_ref() == Some(&own.by) && record.text(Fact::ReasonGiven) == Some(&own.reason)
+            history::author(record).as_ref() == Some(&own.by)
+                && record.fact_as_text(Fact::ReasonGiven) == Some(&own.reason)
         };
         unlifted.retain(|seq, (kind, record)| *seq != own.seq && !(*kind == own.kind && is_own(record)));
     }
-    unlifted.into_iter().try_for_each(|(seq, (kind, record))| overwritten::put_back(decision, id, kind, (seq, &record)))
+    unlifted
+        .into_iter()
+        .try_for_each(|(seq, (kind, record))| overwritten::reinstate_restriction(decision, id, kind, (seq, &record)))
 }
 
 /// One person who said the same twice meant one restriction, and the earlier rules showed one.
-fn is_repeated(earlier: &Record, later: &Record) -> bool {
+fn has_same_author_and_reason(earlier: &Record, later: &Record) -> bool {
     history::author(earlier) == history::author(later)
-        && earlier.text(Fact::ReasonGiven) == later.text(Fact::ReasonGiven)
+        && earlier.fact_as_text(Fact::ReasonGiven) == later.fact_as_text(Fact::ReasonGiven)
 }

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use strongroom_types::{UnitId, rows::Rows};
 
 use crate::{
-    base::{scan::each, step::Stop},
+    base::{scan::for_each_row, step::Stop},
     field::notice::NOTICES,
     item::unit_of,
     keeping::case::{CASES, CaseState},
-    organisation::unit_change::{MovedThing, UnitChange, check},
+    organisation::unit_change::{MovedThing, UnitChange, check_change},
     registers::{access::PRINCIPALS, equipment::DEVICES, unit},
     request::{REQUESTS, RequestState},
 };
@@ -36,41 +36,42 @@ pub struct Counts {
 }
 
 /// Counts what a change would move. Nothing is written. Refuses if a proposal of this change would be refused.
-pub fn plan(rows: &(impl Rows + ?Sized), change: &UnitChange) -> Result<Vec<SuccessorShare>, Stop> {
-    check(rows, change)?;
-    let Some(ending) = change.ending() else { return Ok(Vec::new()) };
-    let (main, named) = (ending.main()?, ending.named());
+pub fn count_what_moves(rows: &(impl Rows + ?Sized), change: &UnitChange) -> Result<Vec<SuccessorShare>, Stop> {
+    check_change(rows, change)?;
+    let Some(ending) = change.as_ending() else { return Ok(Vec::new()) };
+    let main = ending.main()?;
+    let named = ending.successor_assignments();
     let pairs = ending.units.iter().flat_map(|from| ending.successors.iter().map(move |to| (from.clone(), to.clone())));
     let mut shares: BTreeMap<_, Counts> = pairs.map(|pair| (pair, Counts::default())).collect();
     let mut count = |unit: &UnitId, what: Option<MovedThing>, field: fn(&mut Counts) -> &mut u64| -> Result<(), Stop> {
-        let from = unit::current(rows, unit)?.id;
+        let from = unit::current_successor(rows, unit)?.id;
         if ending.units.contains(&from) {
             let to = what.and_then(|what| named.get(&what).copied()).unwrap_or(main);
             *field(shares.entry((from, to.clone())).or_default()) += 1;
         }
         Ok(())
     };
-    each(&PRINCIPALS, rows, |person| match (person.revoked_at, &person.unit) {
+    for_each_row(&PRINCIPALS, rows, |person| match (person.revoked_at, &person.unit) {
         (None, Some(unit)) => count(unit, Some(MovedThing::Person(person.id)), |counts| &mut counts.people),
         (Some(_), _) | (_, None) => Ok(()),
     })?;
-    each(&DEVICES, rows, |device| {
+    for_each_row(&DEVICES, rows, |device| {
         count(&device.unit, Some(MovedThing::Device(device.id)), |counts| &mut counts.devices)
     })?;
-    each(&CASES, rows, |case| match case.state {
+    for_each_row(&CASES, rows, |case| match case.state {
         CaseState::Open(_) | CaseState::Closed(..) => {
             count(&case.unit, Some(MovedThing::Case(case.id)), |counts| &mut counts.cases)
         }
         CaseState::Archived => Ok(()),
     })?;
-    each(&REQUESTS, rows, |request| {
+    for_each_row(&REQUESTS, rows, |request| {
         let first = request.items.first().filter(|_| request.state == RequestState::Pending);
         match first.map(|item| unit_of(rows, *item)).transpose()?.flatten() {
             Some(unit) => count(&unit, None, |counts| &mut counts.requests),
             None => Ok(()),
         }
     })?;
-    each(&NOTICES, rows, |notice| match notice.seen {
+    for_each_row(&NOTICES, rows, |notice| match notice.seen {
         None => count(&notice.unit, None, |counts| &mut counts.notices),
         Some(_) => Ok(()),
     })?;

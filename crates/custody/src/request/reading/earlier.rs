@@ -5,10 +5,10 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
-use super::{ReadingRight, check_class, older_than_secret, refuse_while_unknown};
+use super::{ReadingRight, check_class_allows_grant, grant_predates_secret_refusal, refuse_until_restrictions_indexed};
 use crate::{
     base::{rules::Rules, step::Stop},
-    item::{ItemRow, quarantine_beside, refuse_quarantined, sealed},
+    item::{ItemRow, read_sealed, recording_quarantine_refusal, refuse_quarantined},
     keeping::{
         self, Class,
         standing::{self, AllowedReaders},
@@ -18,32 +18,39 @@ use crate::{
     request::{self, RequestRow, RequestState, session},
 };
 
-pub(super) fn check(rows: &(impl Rows + ?Sized), way: ReadingRight<'_>, id: ItemId) -> Result<(), Stop> {
-    let item = sealed(rows, id)?;
-    check_known(rows, way, id, &item)?;
-    if Rules::read(rows)?.protects_recordings() { refuse_while_unknown(rows, way, id, &item) } else { Ok(()) }
+pub(super) fn check_readable(rows: &(impl Rows + ?Sized), way: ReadingRight<'_>, id: ItemId) -> Result<(), Stop> {
+    let item = read_sealed(rows, id)?;
+    check_stored_restrictions(rows, way, id, &item)?;
+    if Rules::read(rows)?.protects_whole_recordings() {
+        refuse_until_restrictions_indexed(rows, way, id, &item)
+    } else {
+        Ok(())
+    }
 }
 
 /// Why a request that its row calls pending or approved can no longer be used. A quarantine only holds it up.
-pub(super) fn ended(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<Option<Refusal>, RowError> {
+pub(super) fn why_unusable(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<Option<Refusal>, RowError> {
     let usable = |id: &ItemId| match (&row.state, row.approvals.is_empty()) {
-        (RequestState::Approved(_), _) => match check_known(rows, ReadingRight::Grant(row), *id, &sealed(rows, *id)?) {
-            Err(Stop::Refused(refusal)) if refusal.reason == Reason::Quarantined => Ok(()),
-            checked => checked,
-        },
+        (RequestState::Approved(_), _) => {
+            match check_stored_restrictions(rows, ReadingRight::Grant(row), *id, &read_sealed(rows, *id)?) {
+                Err(Stop::Refused(refusal)) if refusal.reason == Reason::Quarantined => Ok(()),
+                checked => checked,
+            }
+        }
         (_, true) => Ok(()),
-        (_, false) => match standing::limit(rows, *id)? {
+        (_, false) => match standing::reader_limit_of_item(rows, *id)? {
             AllowedReaders::Secret(since)
-                if !was_approved_since(row, since) && Rules::read(rows)?.knows_standings() =>
+                if !was_first_approved_after_record(row, since)
+                    && Rules::read(rows)?.tracks_item_status_and_holder_copies() =>
             {
-                Err(older_than_secret(row, *id, since).into())
+                Err(grant_predates_secret_refusal(row, *id, since).into())
             }
             AllowedReaders::None | AllowedReaders::Restricted | AllowedReaders::Secret(_) => Ok(()),
         },
     };
     let people = match row.state {
-        RequestState::Approved(_) => session::check_people(rows, row),
-        RequestState::Pending => request::refuse_ended(rows, row),
+        RequestState::Approved(_) => session::check_grant_people_valid(rows, row),
+        RequestState::Pending => request::refuse_ended_approvals(rows, row),
         RequestState::Rejected(..)
         | RequestState::Withdrawn(..)
         | RequestState::Revoked(..)
@@ -57,7 +64,12 @@ pub(super) fn ended(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<Opt
 }
 
 /// By the restrictions, classes and quarantines that the rows hold.
-fn check_known(rows: &(impl Rows + ?Sized), way: ReadingRight<'_>, id: ItemId, item: &ItemRow) -> Result<(), Stop> {
+fn check_stored_restrictions(
+    rows: &(impl Rows + ?Sized),
+    way: ReadingRight<'_>,
+    id: ItemId,
+    item: &ItemRow,
+) -> Result<(), Stop> {
     match way {
         ReadingRight::Removal => return Ok(()),
         ReadingRight::Standing | ReadingRight::Duty => {
@@ -66,31 +78,31 @@ fn check_known(rows: &(impl Rows + ?Sized), way: ReadingRight<'_>, id: ItemId, i
         }
         ReadingRight::Grant(row) => {
             refuse_quarantined(id, item)?;
-            keeping::withdrawal::refuse(rows, id)?;
-            check_refiled(rows, row, id, item)?;
+            keeping::withdrawal::refuse_withdrawn(rows, id)?;
+            check_reach_after_refiling(rows, row, id, item)?;
         }
     }
-    quarantine_beside(rows, id)?.map_or(Ok(()), Err)?;
-    let has_class = keeping::in_effect(rows, id)?.class.is_some_and(|set| set.class != Class::Open);
+    recording_quarantine_refusal(rows, id)?.map_or(Ok(()), Err)?;
+    let has_class = keeping::protection_in_effect(rows, id)?.class.is_some_and(|set| set.class != Class::Open);
     if has_class && matches!(way, ReadingRight::Duty) {
         let (message, remedy) = (msg!("duty-view-classified"), msg!("hint-submit-view-request"));
         refuse!(ApprovalMissing, Rule::C5, message, remedy);
     }
-    if !Rules::read(rows)?.knows_standings() {
+    if !Rules::read(rows)?.tracks_item_status_and_holder_copies() {
         return Ok(());
     }
-    match (standing::limit(rows, id)?, way) {
+    match (standing::reader_limit_of_item(rows, id)?, way) {
         (AllowedReaders::Secret(record), ReadingRight::Standing | ReadingRight::Duty) => {
             let (message, remedy) = (msg!("item-is-secret", item = id, record), msg!("hint-request-restricted-item"));
             Err(Refusal::new(Reason::Restricted, Rule::B10, message, remedy).into())
         }
-        (AllowedReaders::Secret(since), ReadingRight::Grant(row)) if !was_approved_since(row, since) => {
-            Err(older_than_secret(row, id, since).into())
+        (AllowedReaders::Secret(since), ReadingRight::Grant(row)) if !was_first_approved_after_record(row, since) => {
+            Err(grant_predates_secret_refusal(row, id, since).into())
         }
         (AllowedReaders::None | AllowedReaders::Restricted | AllowedReaders::Secret(_), ReadingRight::Grant(row))
             if has_class =>
         {
-            check_class(rows, row, id)
+            check_class_allows_grant(rows, row, id)
         }
         (
             AllowedReaders::None | AllowedReaders::Restricted | AllowedReaders::Secret(_),
@@ -100,12 +112,17 @@ fn check_known(rows: &(impl Rows + ?Sized), way: ReadingRight<'_>, id: ItemId, i
 }
 
 /// A grant ends when its item moves out of the requester's reach.
-fn check_refiled(rows: &(impl Rows + ?Sized), row: &RequestRow, id: ItemId, item: &ItemRow) -> Result<(), Stop> {
+fn check_reach_after_refiling(
+    rows: &(impl Rows + ?Sized),
+    row: &RequestRow,
+    id: ItemId,
+    item: &ItemRow,
+) -> Result<(), Stop> {
     if item.refilings.is_empty() {
         return Ok(());
     }
-    let Some(requester) = access::principal(rows, &row.requester)? else { return Ok(()) };
-    match transfer::within_item(rows, &requester, id, item) {
+    let Some(requester) = access::read_principal(rows, &row.requester)? else { return Ok(()) };
+    match transfer::check_rights_over_item(rows, &requester, id, item) {
         Err(Stop::Refused(_)) => {
             let unit = &item.description.unit;
             let message = msg!("grant-item-refiled", request = row.id, item = id, unit);
@@ -116,6 +133,6 @@ fn check_refiled(rows: &(impl Rows + ?Sized), row: &RequestRow, id: ItemId, item
 }
 
 /// Whether somebody approved it, and all who did could know of the secret.
-fn was_approved_since(row: &RequestRow, since: RecordSeq) -> bool {
+fn was_first_approved_after_record(row: &RequestRow, since: RecordSeq) -> bool {
     row.approvals.first().is_some_and(|first| first.seq > since)
 }

@@ -14,33 +14,38 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::form,
+        check::render_form_fields,
         clock,
         record::{Fact, Facts},
+        rules::Rules,
         step::Stop,
     },
     disposal::removal,
     field::activity,
     inspection::draw,
-    item::{ItemRow, sealed},
-    keeping::{case, transfer::within_item},
+    item::{ItemRow, read_sealed},
+    keeping::{case, transfer::check_rights_over_item},
     registers::{
-        access::{self, PrincipalRow, role_refused},
+        access::{self, PrincipalRow, role_refusal},
         decision::Decision,
     },
     request::{
-        self, RequestRow,
+        self, RequestHistoryEntry, RequestRow,
         approval::{self, ApprovalRow},
-        different_person, duty,
+        duty,
         reading::{self, ReadingRight},
-        register,
-        session::{BeginSession, SESSION_MS, SESSIONS, SessionRow, check_people, granted_until, outside},
+        register, require_different_person,
+        session::{
+            BeginSession, SESSION_MS, SESSIONS, SessionRow, check_grant_people_valid, outside_grant_refusal,
+            require_valid_grant_and_its_end,
+        },
         uses, viewed, viewlist,
     },
     rulebook::in_force::newest_profile,
 };
 
-pub(super) fn begin_granted(
+/// Begins a session under a request: a view of `only` one of its items, or else the hand-out of them all.
+pub(super) fn begin_under_grant(
     decision: &mut Decision<'_>,
     command: &BeginSession,
     reader: &PrincipalRow,
@@ -48,58 +53,53 @@ pub(super) fn begin_granted(
     only: Option<ItemId>,
 ) -> Result<(SessionId, RecordSeq), Stop> {
     let mut row = request::read(decision.rows, request)?;
-    row.items.iter().for_each(|item| decision.about(*item));
-    let rule = request::rule_of_row(decision.rows, &row)?;
-    let checked = match only.filter(|item| row.items.contains(item)) {
-        Some(item) if viewed::is_left_to_executor(decision, &row, item)? => Some(item),
-        Some(_) | None => check_act(&row, only).map(|()| None)?,
+    row.items.iter().for_each(|item| decision.note_item(*item));
+    let rule = request::act_rule_of_request(decision.rows, &row)?;
+    // The executor may view a masked copy before handing it out, although the grant is for no view.
+    let copy_to_check = match only {
+        Some(item) if row.items.contains(&item) && viewed::must_executor_view_masked_copy(decision, &row, item)? => {
+            Some(item)
+        }
+        Some(_) | None => None,
     };
-    request::refuse_forbidden(&*decision.rows, &row)?;
-    row.state = request::state(&row, &rule);
-    let until = granted_until(&row, &rule, decision.wall)?;
-    if let Some(item) = only.filter(|item| row.is_spent_on(*item, &rule)) {
+    if copy_to_check.is_none() {
+        check_use_matches_act(&row, only)?;
+    }
+    request::refuse_forbidden_by_class(&*decision.rows, &row)?;
+    row.state = request::effective_state(&row, &rule);
+    let until = require_valid_grant_and_its_end(&row, &rule, decision.wall)?;
+    if let Some(item) = only.filter(|item| row.are_item_uses_spent(*item, &rule)) {
         let message = msg!("grant-item-used-up", request, item, max = rule.uses);
         refuse!(GrantEnded, &rule.source, message, msg!("hint-submit-another-request"));
     }
-    check_people(decision.rows, &row)?;
-    if !reader.roles.iter().any(|role| rule.executors.contains(role)) {
-        let what = msg!("to-execute-request", request);
-        return Err(role_refused(reader, what.clone(), &rule.executors, &rule.source).into());
-    }
-    different_person(&reader.id, &row.requester, msg!("requester-executor-same-person"))?;
-    for who in row.approvals.iter().flat_map(ApprovalRow::deciders) {
-        different_person(&reader.id, who, msg!("approver-executor-same-person"))?;
-    }
-    for item in &row.items {
-        let sealed = sealed(decision.rows, *item)?;
-        within_item(decision.rows, reader, *item, &sealed)?;
-        if rule.owning_unit {
-            of_owning_unit(decision, reader, &sealed, &rule)?;
-        }
-        reading::check(&*decision.rows, ReadingRight::Grant(&row), *item)?;
-    }
-    if let Some(item) = checked {
-        approval::refuse_unconfirmed(&row, &rule, decision.wall)?;
-        return Ok(begin_check(decision, command.session, reader, (request, item), until));
+    check_grant_people_valid(decision.rows, &row)?;
+    check_executor(reader, &row, &rule)?;
+    check_granted_items(decision, reader, &row, &rule)?;
+    if let Some(item) = copy_to_check {
+        approval::refuse_overdue_oral_approval(&row, &rule, decision.wall)?;
+        note_masked_copy_check(decision, row, item);
+        return Ok(begin_masked_copy_check(decision, command.session, reader, (request, item), until));
     }
     // Before the register, so that nobody fills that in for nothing.
-    viewed::refuse_unchecked(decision, &reader.id, &row)?;
-    register::complete(&*decision.rows, &row, &rule, &command.registered)?;
-    approval::refuse_unconfirmed(&row, &rule, decision.wall)?;
+    viewed::require_executor_saw_masked_copies(decision, &reader.id, &row)?;
+    register::check_added_fields(&*decision.rows, &row, &rule, &command.registered)?;
+    approval::refuse_overdue_oral_approval(&row, &rule, decision.wall)?;
     let items = match only {
         Some(item) if row.items.contains(&item) => vec![item],
-        Some(item) => return Err(outside(item, msg!("the-grant")).into()),
+        Some(item) => return Err(outside_grant_refusal(item, msg!("the-grant")).into()),
         None => row.items.clone(),
     };
+
+    // The use is spent at the beginning, so that breaking a session off gains no further one.
     row.uses += 1;
     let act = if only.is_some() { Act::ViewBegin } else { Act::CopyOutBegin };
-    request::step(decision, &mut row, act);
+    request::add_history_step(decision, &mut row, act);
     row.steps.iter_mut().next_back().expect("a step was noted just now").item = only;
     request::write(decision.rows, &row);
-    let mut facts = facts!(..request::facts(&row), RequestAct = row.act.name(), Count = u64::from(row.uses));
-    facts.extend(Fact::Form.optional(form(&command.registered)));
+    let mut facts = facts!(..request::request_facts(&row), RequestAct = row.act.name(), Count = u64::from(row.uses));
+    facts.extend(Fact::Form.pair_with_value_if_some(render_form_fields(&command.registered)));
     let session = SessionRow {
-        entered: register::enter_session(&*decision.rows, &row, &rule, &items)?,
+        entered: register::register_entries_for_session(&*decision.rows, &row, &rule, &items)?,
         deciding: None,
         preview: None,
         checking: None,
@@ -113,18 +113,29 @@ pub(super) fn begin_granted(
         removal: None,
         registered: command.registered.clone(),
     };
-    let seq = write(decision, command.session, &session, act, &rule.source.rule, facts);
+    let seq = write_and_record_session(decision, command.session, &session, act, &rule.source.rule, facts);
     if row.act != RequestAct::View {
-        session.items.iter().try_for_each(|item| crate::field::naming::fix_number(decision.rows, *item))?;
+        session.items.iter().try_for_each(|item| crate::field::naming::freeze_name_number(decision.rows, *item))?;
     }
     if rule.keep_copy {
-        register::keep_copy(decision, &row, &rule, &session)?;
+        register::place_hold_on_handed_out_items(decision, &row, &rule, &session)?;
     }
     Ok((command.session, seq))
 }
 
+/// Only an executor's first view of each copy is listed. Such views spend no use, so nothing else would bound the list.
+fn note_masked_copy_check(decision: &mut Decision<'_>, mut row: RequestRow, item: ItemId) {
+    let (by, item) = (decision.calling_principal(), Some(item));
+    let is_listed = row.checks.iter().any(|check| check.by == by && check.item == item);
+    if decision.rules.lists_masked_copy_views() && !is_listed {
+        let (at, seq) = (decision.wall, decision.next_seq());
+        row.checks.push(RequestHistoryEntry { act: Act::ViewBegin, by, at, seq, item });
+        request::write(decision.rows, &row);
+    }
+}
+
 /// An executor's view of a masked copy before it goes out. It spends no use, and is no line of the act's register.
-fn begin_check(
+fn begin_masked_copy_check(
     decision: &mut Decision<'_>,
     id: SessionId,
     reader: &PrincipalRow,
@@ -134,84 +145,92 @@ fn begin_check(
     let session = SessionRow {
         ends_at: granted_until.min(decision.wall.plus_ms(duty::VIEW_MS)),
         checking: Some(request),
-        ..without_request(decision, reader, vec![item], None)
+        ..new_row_without_request(decision, reader, vec![item], None)
     };
     let facts = facts!(ReasonGiven = request.to_string(), Basis = "checking");
-    (id, write(decision, id, &session, Act::ViewBegin, Rule::C5, facts))
+    (id, write_and_record_session(decision, id, &session, Act::ViewBegin, Rule::C5, facts))
 }
 
-pub(super) fn begin_standing(
+pub(super) fn begin_standing_view(
     decision: &mut Decision<'_>,
     id: SessionId,
     reader: &PrincipalRow,
     item: ItemId,
     reason: &str,
 ) -> Result<(SessionId, RecordSeq), Stop> {
-    decision.about(item);
-    let (rule, tie) = match right(decision, reader, item, reason)? {
+    decision.note_item(item);
+    let (rule, tie) = match authorize_view_without_request(decision, reader, item, reason)? {
         Right::Standing(rule, tie) => (rule, tie),
-        Right::Labelling => return begin_for_duty(decision, id, reader, (item, Duty::Labelling, None), reason),
+        Right::Labelling => return begin_duty_view(decision, id, reader, item, Duty::Labelling, None, reason),
     };
     if reason.trim().is_empty() || reason.len() > limits::TEXT_BYTES_MAX {
         refuse!(FieldMissing, Rule::C5, msg!("standing-view-reason-missing"), msg!("hint-pass-view-reason"));
     }
     let facts = facts!(ReasonGiven = reason, Basis = tie);
-    let session = without_request(decision, reader, vec![item], None);
-    Ok((id, write(decision, id, &session, Act::ViewBegin, &rule, facts)))
+    let session = new_row_without_request(decision, reader, vec![item], None);
+    Ok((id, write_and_record_session(decision, id, &session, Act::ViewBegin, &rule, facts)))
 }
 
 /// The reason of a view for a request is its number.
-pub(super) fn begin_for_duty(
+pub(super) fn begin_duty_view(
     decision: &mut Decision<'_>,
     id: SessionId,
     reader: &PrincipalRow,
-    (item, duty, deciding): (ItemId, Duty, Option<RequestId>),
+    item: ItemId,
+    duty: Duty,
+    deciding: Option<RequestId>,
     reason: &str,
 ) -> Result<(SessionId, RecordSeq), Stop> {
-    check_duty(decision, reader, item, duty)?;
+    check_duty_view(decision, reader, item, duty)?;
     let facts = facts!(ReasonGiven = reason, Basis = duty.name());
     let session = SessionRow {
         ends_at: decision.wall.plus_ms(duty::VIEW_MS),
         deciding,
-        is_labelling: duty == Duty::Labelling && decision.rules.ends_decisions_alike(),
-        ..without_request(decision, reader, vec![item], None)
+        is_labelling: duty == Duty::Labelling && decision.rules.ends_all_decisions_by_validity(),
+        ..new_row_without_request(decision, reader, vec![item], None)
     };
-    Ok((id, write(decision, id, &session, Act::ViewBegin, Rule::C5, facts)))
+    Ok((id, write_and_record_session(decision, id, &session, Act::ViewBegin, Rule::C5, facts)))
 }
 
 /// Hands the originals of an approved removal over, by its executor alone. No grant is spent: until the receiver has
 /// signed, a hand-over that broke off is begun again.
-pub(super) fn begin_removal(
+pub(super) fn begin_removal_hand_over(
     decision: &mut Decision<'_>,
     id: SessionId,
     reader: &PrincipalRow,
     removal: RemovalId,
 ) -> Result<(SessionId, RecordSeq), Stop> {
-    decision
-        .about_all(&removal::items(&*decision.rows, removal)?.into_iter().map(|(item, _)| item).collect::<Vec<_>>());
-    let (row, items) = removal::handing_over(&*decision.rows, removal, reader)?;
+    decision.note_items(
+        &removal::removal_items(&*decision.rows, removal)?.into_iter().map(|(item, _)| item).collect::<Vec<_>>(),
+    );
+    let (row, items) = removal::read_if_caller_may_hand_over(&*decision.rows, removal, reader)?;
     let facts = facts!(Removal = removal, Carrier = &row.form.carrier, Authority = &row.form.organ);
-    let session = without_request(decision, reader, items, Some(removal));
-    Ok((id, write(decision, id, &session, Act::CopyOutBegin, Rule::B10, facts)))
+    let session = new_row_without_request(decision, reader, items, Some(removal));
+    Ok((id, write_and_record_session(decision, id, &session, Act::CopyOutBegin, Rule::B10, facts)))
 }
 
 /// Why somebody needs no request to view an item.
 pub(super) enum Right {
     /// The rule of a standing view, and what ties the item to the reader.
     Standing(String, String),
-    /// The duty to label it, if [`check_duty`] agrees.
+    /// The duty to label it, if [`check_duty_view`] agrees.
     Labelling,
 }
 
-pub(super) fn right(decision: &Decision<'_>, reader: &PrincipalRow, item: ItemId, reason: &str) -> Result<Right, Stop> {
+pub(super) fn authorize_view_without_request(
+    decision: &Decision<'_>,
+    reader: &PrincipalRow,
+    item: ItemId,
+    reason: &str,
+) -> Result<Right, Stop> {
     let rows = &*decision.rows;
-    let sealed = sealed(rows, item)?;
-    within_item(rows, reader, item, &sealed)?;
-    reading::check(rows, ReadingRight::Standing, item)?;
+    let sealed = read_sealed(rows, item)?;
+    check_rights_over_item(rows, reader, item, &sealed)?;
+    reading::check_readable(rows, ReadingRight::Standing, item)?;
     let (_, profile) = newest_profile(rows, &sealed.retention.profile)?;
-    match standing_view(rows, &profile.profile, reader, item, &sealed, decision.wall) {
+    match require_standing_view(rows, &profile.profile, reader, item, &sealed, decision.wall) {
         Err(Stop::Refused(_))
-            if reason.len() <= limits::TEXT_BYTES_MAX && duty::must_label(rows, reader, item, &sealed)? =>
+            if reason.len() <= limits::TEXT_BYTES_MAX && duty::must_reader_label_item(rows, reader, item, &sealed)? =>
         {
             Ok(Right::Labelling)
         }
@@ -221,29 +240,37 @@ pub(super) fn right(decision: &Decision<'_>, reader: &PrincipalRow, item: ItemId
 
 /// Refuses an open session whose reader no longer has the right that it began under: the list is closed, the draw is over, or
 /// the item has left their case, activity or unit.
-pub(super) fn check_right_again(rows: &(impl Rows + ?Sized), session: &SessionRow, id: ItemId) -> Result<(), Stop> {
-    let (Some(reader), item) = (access::principal(rows, &session.principal)?, sealed(rows, id)?) else { return Ok(()) };
-    within_item(rows, &reader, id, &item)?;
-    if session.request.or(session.checking).or(session.deciding).is_some() {
+pub(super) fn recheck_session_right(rows: &(impl Rows + ?Sized), session: &SessionRow, id: ItemId) -> Result<(), Stop> {
+    let reader = access::read_principal(rows, &session.principal)?;
+    let item = read_sealed(rows, id)?;
+    let Some(reader) = reader else { return Ok(()) };
+    check_rights_over_item(rows, &reader, id, &item)?;
+    let rests_on_request = session.request.or(session.checking).or(session.deciding).is_some();
+    if rests_on_request {
         return Ok(());
     }
     let (_, profile) = newest_profile(rows, &item.retention.profile)?;
-    match standing_view(rows, &profile.profile, &reader, id, &item, clock::read(rows)?.now()) {
-        Err(Stop::Refused(_)) if session.is_labelling && duty::is_own(rows, &reader, id, &item)? => Ok(()),
-        Err(Stop::Refused(_)) if duty::must_label(rows, &reader, id, &item)? => Ok(()),
+    match require_standing_view(rows, &profile.profile, &reader, id, &item, clock::read(rows)?.wall_at_last_tick()) {
+        Err(Stop::Refused(_)) if session.is_labelling && duty::is_own_item(rows, &reader, id, &item)? => Ok(()),
+        Err(Stop::Refused(_)) if duty::must_reader_label_item(rows, &reader, id, &item)? => Ok(()),
         found => found.map(drop),
     }
 }
 
-pub(super) fn check_duty(decision: &Decision<'_>, reader: &PrincipalRow, item: ItemId, duty: Duty) -> Result<(), Stop> {
-    let sealed = sealed(&*decision.rows, item)?;
-    within_item(&*decision.rows, reader, item, &sealed)?;
-    reading::check(&*decision.rows, ReadingRight::Duty, item)?;
-    duty::refuse_forbidden(decision, &sealed, duty)
+pub(super) fn check_duty_view(
+    decision: &Decision<'_>,
+    reader: &PrincipalRow,
+    item: ItemId,
+    duty: Duty,
+) -> Result<(), Stop> {
+    let sealed = read_sealed(&*decision.rows, item)?;
+    check_rights_over_item(&*decision.rows, reader, item, &sealed)?;
+    reading::check_readable(&*decision.rows, ReadingRight::Duty, item)?;
+    duty::refuse_forbidden_view(decision, &sealed, duty)
 }
 
 /// The standing view that this person has of an item, and what ties the item to them.
-fn standing_view(
+fn require_standing_view(
     rows: &(impl Rows + ?Sized),
     profile: &Profile,
     reader: &PrincipalRow,
@@ -253,7 +280,7 @@ fn standing_view(
 ) -> Result<(StandingView, String), Stop> {
     let of_role = |view: &&StandingView| reader.roles.iter().any(|role| view.roles.contains(role));
     for view in profile.standing_views.iter().filter(of_role) {
-        if let Some(tie) = tie(rows, view, reader, item, row, now)? {
+        if let Some(tie) = describe_reader_tie_to_item(rows, view, reader, item, row, now)? {
             return Ok((view.clone(), tie));
         }
     }
@@ -263,16 +290,24 @@ fn standing_view(
         (None, Some(source)) if !source.rule.is_empty() => source.into(),
         (None, _) => Rule::C5.into(),
     };
-    let message = match narrower {
-        Some(view) => msg!("item-outside-standing-view", person = reader.id, scope = Message::term(view.over.name())),
-        None => msg!("standing-view-not-granted", profile = profile.name, person = reader.id),
+    let sees_own_work = profile.standing_views.iter().filter(of_role).any(|view| view.over == Over::OwnActivity);
+    let listed_in = if sees_own_work && Rules::read(rows)?.has_specific_refusal_causes() {
+        activity::item_activity_naming_officer(rows, &reader.id, item, row)?
+    } else {
+        None
+    };
+    let person = &reader.id;
+    let message = match (listed_in, narrower) {
+        (Some(activity), _) => msg!("item-in-activity-but-not-own", person, activity),
+        (None, Some(view)) => msg!("item-outside-standing-view", person, scope = Message::term(view.over.name())),
+        (None, None) => msg!("standing-view-not-granted", profile = profile.name, person),
     };
     let remedy = msg!("hint-submit-view-request");
     refuse!(ApprovalMissing, cite, message, remedy)
 }
 
 /// A person's tie to an item, if a standing view over such items reaches it.
-fn tie(
+fn describe_reader_tie_to_item(
     rows: &(impl Rows + ?Sized),
     view: &StandingView,
     reader: &PrincipalRow,
@@ -283,29 +318,32 @@ fn tie(
     let (over, who) = (view.over, &reader.id);
     match over {
         Over::Unit | Over::Agency => Ok(Some(over.name().to_owned())),
-        Over::OwnActivity => {
-            Ok(activity::own_of(rows, who, item, row)?.map(|activity| msg!("the-activity", activity).frozen()))
-        }
-        Over::OwnCase => Ok(case::own_of(rows, who, item)?.map(|case| msg!("the-case", case).frozen())),
-        Over::Draw => Ok(draw::covers(rows, reader, &view.roles, item)?.then(|| over.name().to_owned())),
+        Over::OwnActivity => Ok(activity::find_own_activity_of_item(rows, who, item, row)?
+            .map(|activity| msg!("the-activity", activity).render_frozen_wording())),
+        Over::OwnCase => Ok(case::find_own_unarchived_case_of_item(rows, who, item)?
+            .map(|case| msg!("the-case", case).render_frozen_wording())),
+        Over::Draw => Ok(draw::is_inspector_of_item(rows, reader, &view.roles, item)?.then(|| over.name().to_owned())),
         Over::HandedOver => {
-            let list = viewlist::open_with(rows, who, item, now)?;
-            Ok(list.map(|list| msg!("the-review-in-list", document = list.document, list = list.seq).frozen()))
+            let list = viewlist::find_open_list_with_item(rows, who, item, now)?;
+            Ok(list.map(|list| {
+                msg!("the-review-in-list", document = list.document, list = list.seq).render_frozen_wording()
+            }))
         }
     }
 }
 
 /// Where the text says 由使用部门, only a person of the owning unit carries it out, and nobody for the whole agency.
 /// A unit that still reaches an item after its refiling has it as evidence of its own case.
-fn of_owning_unit(
+fn require_owning_unit(
     decision: &Decision<'_>,
     reader: &PrincipalRow,
     item: &ItemRow,
     rule: &ActRule,
 ) -> Result<(), Refusal> {
     let unit = &item.description.unit;
-    let was_own = decision.rules.reaches_refiled_evidence() && item.units().any(|unit| reader.covers(unit));
-    if reader.unit.is_some() && (reader.covers(unit) || was_own) {
+    let was_own = decision.rules.lets_unit_see_refiled_evidence()
+        && item.past_and_present_units().any(|unit| reader.covers_unit(unit));
+    if reader.unit.is_some() && (reader.covers_unit(unit) || was_own) {
         return Ok(());
     }
     refuse!(
@@ -316,7 +354,7 @@ fn of_owning_unit(
     )
 }
 
-pub(super) fn without_request(
+pub(super) fn new_row_without_request(
     decision: &Decision<'_>,
     reader: &PrincipalRow,
     items: Vec<ItemId>,
@@ -340,7 +378,7 @@ pub(super) fn without_request(
 }
 
 /// Writes a session that begins, and its record.
-fn write<'a>(
+fn write_and_record_session<'a>(
     decision: &mut Decision<'_>,
     id: SessionId,
     session: &SessionRow,
@@ -350,16 +388,48 @@ fn write<'a>(
 ) -> RecordSeq {
     facts.insert(Fact::Session, id.as_bytes().as_slice().into());
     if session.removal.is_none() {
-        uses::note(decision.rows, session.seq);
+        uses::index_use_record(decision.rows, session.seq);
     }
     if act == Act::ViewBegin {
-        viewed::note(decision, session);
+        viewed::note_view(decision, session);
     }
     SESSIONS.write(decision.rows, &id, session);
-    decision.record(act, rule, session.items.clone(), facts)
+    decision.append_record(act, rule, session.items.clone(), facts)
 }
 
-fn check_act(row: &RequestRow, only: Option<ItemId>) -> Result<(), Refusal> {
+/// The executor needs the act's role, and is a third person beside the requester and the approvers.
+fn check_executor(reader: &PrincipalRow, row: &RequestRow, rule: &ActRule) -> Result<(), Stop> {
+    if !reader.roles.iter().any(|role| rule.executors.contains(role)) {
+        let what = msg!("to-execute-request", request = row.id);
+        return Err(role_refusal(reader, what, &rule.executors, &rule.source).into());
+    }
+    require_different_person(&reader.id, &row.requester, msg!("requester-executor-same-person"))?;
+    for who in row.approvals.iter().flat_map(ApprovalRow::deciders) {
+        require_different_person(&reader.id, who, msg!("approver-executor-same-person"))?;
+    }
+    Ok(())
+}
+
+/// Checks all items of the request, also for a view of one: they were approved together.
+fn check_granted_items(
+    decision: &Decision<'_>,
+    reader: &PrincipalRow,
+    row: &RequestRow,
+    rule: &ActRule,
+) -> Result<(), Stop> {
+    let rows = &*decision.rows;
+    for id in &row.items {
+        let item = read_sealed(rows, *id)?;
+        check_rights_over_item(rows, reader, *id, &item)?;
+        if rule.owning_unit {
+            require_owning_unit(decision, reader, &item, rule)?;
+        }
+        reading::check_readable(rows, ReadingRight::Grant(row), *id)?;
+    }
+    Ok(())
+}
+
+fn check_use_matches_act(row: &RequestRow, only: Option<ItemId>) -> Result<(), Refusal> {
     let fits = match row.act {
         RequestAct::View => only.is_some(),
         RequestAct::Copy | RequestAct::Transfer | RequestAct::Provide | RequestAct::Publish => only.is_none(),

@@ -1,16 +1,17 @@
 //! Previews: one session and one record for the small pictures of a list.
 //!
-//! A preview opens what its reader could view without a request, but it is no viewing: no register, figure or mark counts it.
+//! A preview opens what its reader could view without a request, or must view to approve one. It is no viewing: no register,
+//! figure or mark counts it, so a masked copy must still be opened before it is approved.
 //! So that nobody watches uncounted, only the console that began it reads under it, and a console passes on one picture.
 //!
 //! The record is a `session.read`, which is otherwise written only for refusals. Nobody chooses to write it, so a new act
 //! would stop the verifiers of 0.2.0 on the first day.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::{act::Act, acts::Duty};
 use strongroom_types::{
-    ItemId, RecordSeq, Refusal, Rule, SessionId, limits, msg,
+    ItemId, RecordSeq, Refusal, RequestId, Rule, SessionId, limits, msg,
     rows::{RowError, Rows},
 };
 
@@ -18,7 +19,7 @@ use crate::{
     base::step::Stop,
     registers::{access::PrincipalRow, decision::Decision},
     request::{
-        duty,
+        duty, open,
         reading::{self, ReadingRight},
         session::{
             SESSIONS, SessionRow,
@@ -32,7 +33,8 @@ pub struct BeginPreview {
     /// The new session.
     #[n(0)]
     pub session: SessionId,
-    /// The session gets those of them that the reader may view without a request.
+    /// The session gets those of them that the reader may view without a request. If there is none, it gets those of the
+    /// first request that the reader is to approve.
     #[n(1)]
     pub items: Vec<ItemId>,
 }
@@ -42,37 +44,38 @@ pub(crate) fn begin(decision: &mut Decision<'_>, command: &BeginPreview) -> Resu
     // The console of a trial calls with people's own certificates.
     let key = match &decision.login {
         Some((key, _)) => *key,
-        None if decision.cluster()?.trial => reader.key,
+        None if decision.read_cluster_row()?.trial => reader.key,
         None => refuse!(OutsideGrant, Rule::C5, msg!("preview-needs-console"), msg!("hint-begin-own-session")),
     };
-    check_count(&command.items)?;
+    check_item_count(&command.items)?;
     if SESSIONS.read(decision.rows, &command.session)?.is_some() {
         return Err(Refusal::invalid(msg!("session-id-reused")).into());
     }
-    let (mut items, mut first_refusal) = (Vec::new(), None);
-    for item in command.items.iter().copied().collect::<BTreeSet<_>>() {
-        match check(decision, &reader, item) {
-            Ok(()) => items.push(item),
-            Err(Stop::Refused(refusal)) => first_refusal = first_refusal.or(Some(refusal)),
-            Err(error @ Stop::Rows(_)) => return Err(error),
+    let asked: BTreeSet<_> = command.items.iter().copied().collect();
+    let (items, deciding) = match viewable_without_request(decision, &reader, &asked) {
+        Err(Stop::Refused(refusal)) if decision.rules.allows_previews_for_approvers() => {
+            let (request, items) = find_request_to_approve(decision, &reader, &asked)?.ok_or(refusal)?;
+            (items, Some(request))
         }
-    }
-    if let Some(refusal) = first_refusal.filter(|_| items.is_empty()) {
-        return Err(refusal.into());
-    }
+        free => (free?, None),
+    };
     let session = SessionRow {
         ends_at: decision.wall.plus_ms(duty::VIEW_MS),
         preview: Some(key),
-        ..begin::without_request(decision, &reader, items, None)
+        deciding,
+        ..begin::new_row_without_request(decision, &reader, items, None)
     };
     SESSIONS.write(decision.rows, &command.session, &session);
-    let facts = facts!(Session = command.session.as_bytes().as_slice(), State = "preview");
-    Ok((command.session, decision.record(Act::SessionRead, Rule::C5, session.items, facts)))
+    let mut facts = facts!(Session = command.session.as_bytes().as_slice(), State = "preview");
+    if let Some(request) = deciding {
+        facts.extend(facts!(ReasonGiven = request.to_string(), Basis = Duty::Approving.name()));
+    }
+    Ok((command.session, decision.append_record(Act::SessionRead, Rule::C5, session.items, facts)))
 }
 
 /// Whether nobody may preview this item now, so that a console must forget its picture.
-pub fn has_ended(rows: &dyn Rows, item: ItemId) -> Result<bool, RowError> {
-    match reading::check(rows, ReadingRight::Standing, item) {
+pub fn is_item_unavailable(rows: &dyn Rows, item: ItemId) -> Result<bool, RowError> {
+    match reading::check_readable(rows, ReadingRight::Standing, item) {
         Ok(()) => Ok(false),
         Err(Stop::Refused(_)) => Ok(true),
         Err(Stop::Rows(error)) => Err(error),
@@ -80,16 +83,59 @@ pub fn has_ended(rows: &dyn Rows, item: ItemId) -> Result<bool, RowError> {
 }
 
 /// Refuses a list that is empty, or longer than one call takes.
-pub fn check_count(items: &[ItemId]) -> Result<(), Refusal> {
+pub fn check_item_count(items: &[ItemId]) -> Result<(), Refusal> {
     if (1..=limits::PREVIEW_ITEMS_MAX).contains(&items.len()) {
         return Ok(());
     }
     Err(Refusal::invalid(msg!("preview-item-count", max = limits::PREVIEW_ITEMS_MAX)))
 }
 
-fn check(decision: &Decision<'_>, reader: &PrincipalRow, item: ItemId) -> Result<(), Stop> {
-    match begin::right(decision, reader, item, "")? {
+/// Those of these items that the reader may view without a request. If there is none, the refusal of the first.
+fn viewable_without_request(
+    decision: &Decision<'_>,
+    reader: &PrincipalRow,
+    asked: &BTreeSet<ItemId>,
+) -> Result<Vec<ItemId>, Stop> {
+    let (mut items, mut first_refusal) = (Vec::new(), None);
+    for item in asked {
+        match check_previewable(decision, reader, *item) {
+            Ok(()) => items.push(*item),
+            Err(Stop::Refused(refusal)) => first_refusal = first_refusal.or(Some(refusal)),
+            Err(error @ Stop::Rows(_)) => return Err(error),
+        }
+    }
+    match first_refusal {
+        Some(refusal) if items.is_empty() => Err(refusal.into()),
+        Some(_) | None => Ok(items),
+    }
+}
+
+/// The first request whose approval lets the reader view some of these items now, with those items.
+fn find_request_to_approve(
+    decision: &Decision<'_>,
+    reader: &PrincipalRow,
+    asked: &BTreeSet<ItemId>,
+) -> Result<Option<(RequestId, Vec<ItemId>)>, Stop> {
+    let mut by_request = BTreeMap::<RequestId, Vec<ItemId>>::new();
+    for item in asked {
+        if duty::passed_without_refusal(begin::check_duty_view(decision, reader, *item, Duty::Approving))? {
+            for request in open::open_requests_of_item(&*decision.rows, *item)?.unwrap_or_default() {
+                by_request.entry(request).or_default().push(*item);
+            }
+        }
+    }
+    for (request, items) in by_request {
+        // The duty to approve is the same for all items of a request.
+        if duty::duty_for_request(decision, reader, request, items[0])? == Some(Duty::Approving) {
+            return Ok(Some((request, items)));
+        }
+    }
+    Ok(None)
+}
+
+fn check_previewable(decision: &Decision<'_>, reader: &PrincipalRow, item: ItemId) -> Result<(), Stop> {
+    match begin::authorize_view_without_request(decision, reader, item, "")? {
         Right::Standing(..) => Ok(()),
-        Right::Labelling => begin::check_duty(decision, reader, item, Duty::Labelling),
+        Right::Labelling => begin::check_duty_view(decision, reader, item, Duty::Labelling),
     }
 }

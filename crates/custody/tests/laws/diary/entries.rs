@@ -40,11 +40,11 @@ struct Correction {
 
 impl Entries {
     /// The mistakes that corrections name which are not in force yet.
-    pub(crate) fn disputed(&self) -> impl DoubleEndedIterator<Item = &Mistake> {
+    pub(crate) fn mistakes_awaiting_correction(&self) -> impl DoubleEndedIterator<Item = &Mistake> {
         self.waiting.iter().map(|correction| &correction.mistake)
     }
 
-    pub(super) fn note(&mut self, event: &Event<'_>, decisions: &mut Decisions) {
+    pub(super) fn note_event(&mut self, event: &Event<'_>, decisions: &mut Decisions) {
         let mut enter = |named, until| self.standing.extend([(event.seq, Entry { named, until })]);
         match (event.command, event.answer) {
             (Command::ExtendItem(extend), _) => enter(Mistake::Extension(extend.item, event.seq), Some(extend.until)),
@@ -53,7 +53,7 @@ impl Entries {
                 let binding = Mistake::Binding(bind.case.clone(), bind.items[0]);
                 enter(binding.clone(), None);
                 for contradicted in self.waiting.iter().filter(|correction| correction.mistake == binding) {
-                    decisions.end(&Matter::Correction(contradicted.id), End::Withdrawn);
+                    decisions.end_signatures_of_matter(&Matter::Correction(contradicted.id), End::Withdrawn);
                 }
             }
             (Command::ProposeCorrection(propose), Answer::Correction(id, _)) => {
@@ -73,14 +73,14 @@ impl Entries {
                     }
                 }
             }
-            (Command::Tick(_), _) => self.put_in_force(event.now, decisions),
+            (Command::Tick(_), _) => self.apply_due_corrections(event.now, decisions),
             _ => {}
         }
     }
 
-    fn put_in_force(&mut self, now: UnixMillis, decisions: &Decisions) {
+    fn apply_due_corrections(&mut self, now: UnixMillis, decisions: &Decisions) {
         for correction in self.waiting.extract_if(.., |correction| correction.due.is_some_and(|due| due <= now)) {
-            if decisions.counts(&Matter::Correction(correction.id), now) {
+            if decisions.is_validly_signed(&Matter::Correction(correction.id), now) {
                 self.standing.retain(|_, entry| entry.named != correction.mistake);
                 self.corrected_at = Some(now);
             }

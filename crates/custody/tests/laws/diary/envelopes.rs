@@ -30,16 +30,16 @@ pub(super) struct Arrival {
 }
 
 impl Envelopes {
-    pub(super) fn note(&mut self, event: &Event<'_>, ties: &Ties) {
+    pub(super) fn note_event(&mut self, event: &Event<'_>, ties: &Ties) {
         match event.command {
-            Command::SealDevice(seal) => self.sealed.extend([ties.camera(&seal.device).clone()]),
+            Command::SealDevice(seal) => self.sealed.extend([ties.camera_for_number(&seal.device).clone()]),
             Command::RestoreDevice(restore) if event.by.as_ref().is_some_and(|by| by.as_str() == "secrecy") => {
-                self.sealed.remove(ties.camera(&restore.device));
+                self.sealed.remove(ties.camera_for_number(&restore.device));
             }
             Command::NumberDevice(numbered) => {
                 for (arrival, sealed) in std::mem::take(&mut self.unfiled) {
                     if numbered.numbers.contains(&arrival.number) && sealed.contains(&numbered.device) {
-                        self.suspect(&arrival, event.seq);
+                        self.mark_arrival_suspect(&arrival, event.seq);
                     } else {
                         self.unfiled.push((arrival, sealed));
                     }
@@ -49,16 +49,16 @@ impl Envelopes {
         }
     }
 
-    pub(super) fn arrive(&mut self, arrival: Arrival, event: &Event<'_>, ties: &Ties) {
-        let camera = ties.camera(&arrival.number);
+    pub(super) fn note_item_arrival(&mut self, arrival: Arrival, event: &Event<'_>, ties: &Ties) {
+        let camera = ties.camera_for_number(&arrival.number);
         if self.sealed.contains(camera) {
-            self.suspect(&arrival, event.seq);
+            self.mark_arrival_suspect(&arrival, event.seq);
         } else if *camera == arrival.number && !self.sealed.is_empty() {
             self.unfiled.push((arrival, self.sealed.clone()));
         }
     }
 
-    fn suspect(&mut self, arrival: &Arrival, seq: RecordSeq) {
+    fn mark_arrival_suspect(&mut self, arrival: &Arrival, seq: RecordSeq) {
         self.arrived.insert(arrival.item);
         self.suspected.extend(arrival.is_first.then_some((arrival.item, seq)));
     }

@@ -48,14 +48,14 @@ pub(crate) struct View {
 }
 
 impl Readers {
-    pub(super) fn note(&mut self, event: &Event<'_>) {
+    pub(super) fn note_event(&mut self, event: &Event<'_>) {
         match (event.command, event.answer) {
             (Command::ApproveRequest(_) | Command::AttestPaper(_) | Command::EnterOral(_), Answer::Request(row)) => {
                 let is_in_person = matches!(event.command, Command::ApproveRequest(_));
                 let grant = Grant {
                     request: row.id,
                     requester: row.requester.clone(),
-                    items: row.items.iter().copied().map(Item::of).collect(),
+                    items: row.items.iter().copied().map(Item::from_id).collect(),
                     given: if is_in_person { event.seq } else { row.steps[0].seq },
                     at: event.now,
                 };
@@ -63,7 +63,7 @@ impl Readers {
                 self.grants.push(grant.into());
             }
             (Command::GiveList(give), _) => {
-                let items = give.items.iter().copied().map(Item::of).collect();
+                let items = give.items.iter().copied().map(Item::from_id).collect();
                 self.lists.push(List { seq: event.seq, viewer: give.viewer.clone(), items }.into());
             }
             (Command::BeginSession(begin), _) => self.views.push(View {
@@ -79,8 +79,8 @@ impl Readers {
             }
             // The laws have looked at these since they lapsed.
             (Command::AdvanceClock(_), _) => {
-                self.grants.retain(|grant| event.now.since_ms(grant.at) <= VALID_MS);
-                self.views.retain(|view| event.now.since_ms(view.at) <= VIEW_MS);
+                self.grants.retain(|grant| event.now.ms_since(grant.at) <= VALID_MS);
+                self.views.retain(|view| event.now.ms_since(view.at) <= VIEW_MS);
             }
             _ => {}
         }

@@ -13,8 +13,8 @@ use strongroom_profile::figures::Figure;
 use strongroom_types::DrawShare;
 
 use crate::{
-    agency::{DAY, NODE, START, id, why},
-    draw::{Hand, by},
+    agency::{DAY, NODE, START, parse_id, placeholder_reason},
+    draw::{Hand, step_by_person},
     footage::Item,
     world::{Step, World},
 };
@@ -23,36 +23,52 @@ use crate::{
 const SPOT_CHECK_MS: i64 = 90 * DAY;
 const SHARE: DrawShare = DrawShare::new([6; 32]);
 
-pub(crate) fn target_inspection(hand: &mut Hand<'_>) -> Option<Step> {
-    by("inspector", TargetInspection { items: vec![hand.item()?], complaint: why(), reason: why() })
-}
-
-pub(crate) fn record_draw(hand: &mut Hand<'_>) -> Option<Step> {
-    let (from, to) = (Some(hand.start().plus_ms(-DAY)), Some(hand.start().plus_ms(DAY).min(hand.world.now)));
-    let query = HoldQuery { unit: Some(id(hand.focus.unit())), from, to, ..HoldQuery::default() };
-    by(
+pub(crate) fn target_inspection_step(hand: &mut Hand<'_>) -> Option<Step> {
+    step_by_person(
         "inspector",
-        Box::new(RecordDraw { query, ratio_percent: Some(50), reason: why(), voters: vec![NODE], count: None }),
+        TargetInspection {
+            items: vec![hand.pick_item_id()?],
+            complaint: placeholder_reason(),
+            reason: placeholder_reason(),
+        },
     )
 }
 
-pub(crate) fn commit_draw(hand: &mut Hand<'_>) -> Option<Step> {
-    let row =
-        hand.row(hand.world.list(&DRAWS), |row| matches!(row.state, DrawState::Committing(_)).then_some(row.seq))?;
+pub(crate) fn record_draw_step(hand: &mut Hand<'_>) -> Option<Step> {
+    let (from, to) =
+        (Some(hand.recording_start().plus_ms(-DAY)), Some(hand.recording_start().plus_ms(DAY).min(hand.world.now)));
+    let query = HoldQuery { unit: Some(parse_id(hand.focus.unit())), from, to, ..HoldQuery::default() };
+    step_by_person(
+        "inspector",
+        Box::new(RecordDraw {
+            query,
+            ratio_percent: Some(50),
+            reason: placeholder_reason(),
+            voters: vec![NODE],
+            count: None,
+        }),
+    )
+}
+
+pub(crate) fn commit_draw_step(hand: &mut Hand<'_>) -> Option<Step> {
+    let row = hand.pick_row(hand.world.all_rows(&DRAWS), |row| {
+        matches!(row.state, DrawState::Committing(_)).then_some(row.seq)
+    })?;
     // The machine checks the signature.
     let (commitment, signature) = (sample::commitment(row.digest, NODE, SHARE), vec![7; 64].into());
-    Some(Step::of_node(Box::new(CommitDraw { draw: row.id, commitment, signature, vkey: why() })))
+    Some(Step::sent_by_node(Box::new(CommitDraw { draw: row.id, commitment, signature, vkey: placeholder_reason() })))
 }
 
-pub(crate) fn reveal_draw(hand: &mut Hand<'_>) -> Option<Step> {
-    let row =
-        hand.row(hand.world.list(&DRAWS), |row| matches!(row.state, DrawState::Revealing(..)).then_some(row.seq))?;
-    Some(Step::of_node(RevealDraw { draw: row.id, share: SHARE }))
+pub(crate) fn reveal_draw_step(hand: &mut Hand<'_>) -> Option<Step> {
+    let row = hand.pick_row(hand.world.all_rows(&DRAWS), |row| {
+        matches!(row.state, DrawState::Revealing(..)).then_some(row.seq)
+    })?;
+    Some(Step::sent_by_node(RevealDraw { draw: row.id, share: SHARE }))
 }
 
-pub(crate) fn record_result(hand: &mut Hand<'_>) -> Option<Step> {
-    let item = hand.dice.among(awaited(hand.world).into_iter().map(|(_, item)| item))?;
-    let (of, _) = awaited(hand.world).into_iter().find(|(_, other)| *other == item)?;
+pub(crate) fn record_result_step(hand: &mut Hand<'_>) -> Option<Step> {
+    let item = hand.dice.pick_stably(items_awaiting_result(hand.world).into_iter().map(|(_, item)| item))?;
+    let (of, _) = items_awaiting_result(hand.world).into_iter().find(|(_, other)| *other == item)?;
     let result = RecordResult {
         of,
         item: item.id(),
@@ -63,22 +79,25 @@ pub(crate) fn record_result(hand: &mut Hand<'_>) -> Option<Step> {
         corrects: None,
         reason: String::new(),
     };
-    by("inspector", Box::new(result))
+    step_by_person("inspector", Box::new(result))
 }
 
-pub(crate) fn issue_report(hand: &mut Hand<'_>) -> Option<Step> {
+pub(crate) fn issue_report_step(hand: &mut Hand<'_>) -> Option<Step> {
     let (unit, person) = (hand.focus.unit(), hand.focus.officer().to_owned());
     let lines = vec![FigureLine { unit: unit.to_owned(), person, figure: Figure::Late, count: 1, month_before: 0 }];
-    by("inspector", IssueReport { month: START, unit: Some(id(unit)), lines, corrects: None, reason: String::new() })
+    step_by_person(
+        "inspector",
+        IssueReport { month: START, unit: Some(parse_id(unit)), lines, corrects: None, reason: String::new() },
+    )
 }
 
 /// The items that the inspector was shown as named or drawn, and that still wait for their result.
-pub(crate) fn awaited(world: &World) -> Vec<(InspectionId, Item)> {
+pub(crate) fn items_awaiting_result(world: &World) -> Vec<(InspectionId, Item)> {
     let mut items: Vec<_> = world.diary.targets.iter().map(|(seq, item)| (InspectionId::Target(*seq), *item)).collect();
-    for row in world.list(&DRAWS) {
-        if matches!(row.state, DrawState::Completed(..)) && world.now.since_ms(row.recorded_at) < SPOT_CHECK_MS {
-            let drawn = draw::drawn(&world.rows, &row).expect("reads");
-            items.extend(drawn.into_iter().map(|item| (InspectionId::Draw(row.id), Item::of(item))));
+    for row in world.all_rows(&DRAWS) {
+        if matches!(row.state, DrawState::Completed(..)) && world.now.ms_since(row.recorded_at) < SPOT_CHECK_MS {
+            let drawn = draw::drawn_items(&world.rows, &row).expect("reads");
+            items.extend(drawn.into_iter().map(|item| (InspectionId::Draw(row.id), Item::from_id(item))));
         }
     }
     items.retain(|named| !world.diary.results.contains(named));

@@ -14,7 +14,7 @@ use strongroom_profile::acts::RequestAct;
 use strongroom_types::Reason;
 
 use crate::{
-    agency::{UNIT_HEADS, UNITS, id, why},
+    agency::{UNIT_HEADS, UNITS, parse_id, placeholder_reason},
     diary::entries::Entry,
     draw::{Lot, keeping, reading, restricting},
     footage::Item,
@@ -33,61 +33,72 @@ const ROLE: Clause = Clause { law: LAW, says: "a custodian lifts no secret, and 
 const OWN_CASE: Clause = Clause { law: LAW, says: "a refiling leaves a unit the evidence of its own case" };
 const NOTHING_LEFT: Clause = Clause { law: LAW, says: "nothing is held or restricted without a standing reason" };
 
-pub(super) fn check(change: &Change<'_>, faults: &mut Faults) {
+pub(super) fn check_lifting_laws(change: &Change<'_>, faults: &mut Faults) {
     let (diary, by) = (&change.world.diary, change.event.by.as_ref().map_or("node", |by| by.as_str()));
     let stands = |hold| diary.holds.iter().any(|(name, _)| name == hold);
-    for (item, before, after) in sight::pairs(change.before, change.after) {
+    for (item, before, after) in sight::pair_common_items(change.before, change.after) {
         for hold in before.keeping.holds.difference(&after.keeping.holds) {
-            faults.require(HOLD, !stands(hold) || change.may_free_form(item), || format!("{hold} has left {item:?}"));
+            faults.add_unless(HOLD, !stands(hold) || change.may_shorten_signed_form_retention(item), || {
+                format!("{hold} has left {item:?}")
+            });
         }
         let is_lifted = before.access.guard == Guard::Secret && after.access.guard < Guard::Secret;
-        faults.require(ROLE, !is_lifted || !by.starts_with("custodian"), || format!("{item:?} is no secret now"));
+        faults.add_unless(ROLE, !is_lifted || !by.starts_with("custodian"), || format!("{item:?} is no secret now"));
         if matches!(change.event.command, Command::ClassifyItem(_)) && change.effect == Effect::Opens {
             let is_allowed = by.starts_with("legal") || !after.access.is_looser_than(before.access);
-            faults.require(ROLE, is_allowed, || format!("{by} has ended a class of {item:?}"));
+            faults.add_unless(ROLE, is_allowed, || format!("{by} has ended a class of {item:?}"));
         }
     }
     for mark in &diary.marks.0 {
         let Some(access) = change.after.get(&mark.on).map(|sight| sight.access) else { continue };
-        faults.require(MARK, access.obeys(mark.guard()), || format!("{mark:?} has left {access:?}"));
+        faults.add_unless(MARK, access.satisfies_guard(mark.guard_level()), || format!("{mark:?} has left {access:?}"));
     }
-    diary.entries.standing.values().for_each(|entry| check_entry(change, entry, faults));
-    check_own_case(change, faults);
+    diary.entries.standing.values().for_each(|entry| check_entry_keeps_recording(change, entry, faults));
+    check_case_unit_reaches_refiled_item(change, faults);
     for (item, sight) in change.after {
-        let marked = diary.marks.0.iter().filter(|mark| mark.guard() > Guard::None).map(|mark| &mark.on);
+        let marked = diary.marks.0.iter().filter(|mark| mark.guard_level() > Guard::None).map(|mark| &mark.on);
         let has_reason = marked
             .chain(&diary.envelopes.arrived)
-            .any(|member| diary.ties.candidates(*member).contains(&item.content()));
+            .any(|member| diary.ties.possible_members(*member).contains(&item.content_identity()));
         let (guard, holds) = (sight.access.guard, &sight.keeping.holds);
-        faults.require(NOTHING_LEFT, holds.iter().all(stands) && (has_reason || guard == Guard::None), || {
+        faults.add_unless(NOTHING_LEFT, holds.iter().all(stands) && (has_reason || guard == Guard::None), || {
             format!("{item:?} has {guard:?} and {holds:?}")
         });
     }
 }
 
-pub(super) fn add_and_lift(world: &mut World, mut lot: Lot, faults: &mut Faults) -> Option<()> {
-    let (mut hand, mut fork) = (lot.hand(world), world.fork());
+pub(super) fn check_add_then_lift_changes_nothing(world: &mut World, mut lot: Lot, faults: &mut Faults) -> Option<()> {
+    let (mut hand, mut fork) = (lot.next_hand(world), world.fork());
     if hand.dice.one_in(3) {
-        fork.send(&keeping::hold(id("tried"), keeping::scope(&mut hand)?))?;
+        fork.apply_or_none_if_refused(&keeping::place_hold_step(
+            parse_id("tried"),
+            keeping::pick_hold_scope(&mut hand)?,
+        ))?;
         for office in ["legal", "head"] {
-            fork.send(&Step::new(office, ReleaseHold { hold: id("tried"), reason: why() }))?;
+            fork.apply_or_none_if_refused(&Step::new(
+                office,
+                ReleaseHold { hold: parse_id("tried"), reason: placeholder_reason() },
+            ))?;
         }
     } else {
-        let any = (hand.item()?, Some(restricting::kind(&mut hand)));
-        let like_earlier = restricting::standing(&mut hand).filter(|_| hand.dice.one_in(2));
-        let (item, kind) = like_earlier.map_or(any, |mark| (mark.on.id(), mark.restriction()));
+        let any = (hand.pick_item_id()?, Some(restricting::pick_restriction_kind(&mut hand)));
+        let like_earlier = restricting::pick_active_restriction(&mut hand).filter(|_| hand.dice.one_in(2));
+        let (item, kind) = like_earlier.map_or(any, |mark| (mark.on.id(), mark.restriction_kind()));
         let record = Some(fork.next_seq);
-        fork.send(&Step::new("legal", RestrictItem { item, kind, reason: hand.reason() }))?;
-        let exactly = Step::new("legal", LiftRestriction { item, kind, record, reason: why() });
-        fork.send(&Step::new("legal", RestrictItem { item, kind: None, reason: why() }))
-            .or_else(|| fork.send(&exactly))?;
+        fork.apply_or_none_if_refused(&Step::new("legal", RestrictItem { item, kind, reason: hand.pick_reason() }))?;
+        let exactly = Step::new("legal", LiftRestriction { item, kind, record, reason: placeholder_reason() });
+        fork.apply_or_none_if_refused(&Step::new(
+            "legal",
+            RestrictItem { item, kind: None, reason: placeholder_reason() },
+        ))
+        .or_else(|| fork.apply_or_none_if_refused(&exactly))?;
     }
-    faults.require_same(UNDONE, world.seen(), &fork.look());
+    faults.add_if_sights_differ(UNDONE, world.last_sights(), &fork.refresh_sights());
     Some(())
 }
 
 /// It keeps the whole recording, also when its own item was removed.
-fn check_entry(Change { world, after, .. }: &Change<'_>, entry: &Entry, faults: &mut Faults) {
+fn check_entry_keeps_recording(Change { world, after, .. }: &Change<'_>, entry: &Entry, faults: &mut Faults) {
     let is_open =
         |case| CASES.read(&world.rows, case).expect("reads").is_some_and(|row| matches!(row.state, CaseState::Open(_)));
     let on = match &entry.named {
@@ -96,19 +107,21 @@ fn check_entry(Change { world, after, .. }: &Change<'_>, entry: &Entry, faults: 
         Mistake::Binding(..) | Mistake::Archive(..) | Mistake::Outages(_) => return,
     };
     // Its term was over, though its case may have been reopened since.
-    if matches!(standing::of(&world.rows, on).expect("reads"), Some(ItemStatus::Disposed(_))) {
+    if matches!(standing::item_status(&world.rows, on).expect("reads"), Some(ItemStatus::Disposed(_))) {
         return;
     }
-    for (item, sight) in after.iter().filter(|(item, _)| world.diary.ties.joins(Item::of(on), **item)) {
+    for (item, sight) in
+        after.iter().filter(|(item, _)| world.diary.ties.are_in_same_recording(Item::from_id(on), **item))
+    {
         let until = sight.keeping.until;
         let is_kept = until.is_none_or(|until| entry.until.is_some_and(|least| least <= until.max(world.now)));
-        faults.require(ENTRY, is_kept, || {
-            format!("{item:?} is kept until {until:?} under {:?} of {:?}", entry.named, Item::of(on))
+        faults.add_unless(ENTRY, is_kept, || {
+            format!("{item:?} is kept until {until:?} under {:?} of {:?}", entry.named, Item::from_id(on))
         });
     }
 }
 
-fn check_own_case(Change { world, event, .. }: &Change<'_>, faults: &mut Faults) {
+fn check_case_unit_reaches_refiled_item(Change { world, event, .. }: &Change<'_>, faults: &mut Faults) {
     if !matches!(event.command, Command::RefileItems(_)) {
         return;
     }
@@ -119,10 +132,13 @@ fn check_own_case(Change { world, event, .. }: &Change<'_>, faults: &mut Faults)
         let Some((case, row)) = case.zip(row) else { continue };
         if row.refilings.last().is_some_and(|last| last.seq >= event.seq && last.from == case.unit) {
             let head = UNIT_HEADS[usize::from(case.unit.as_str() == UNITS[1])];
-            let refusal =
-                world.silent_fork().apply(&reading::request(head, RequestAct::Copy, [Item::of(*item)])).outcome.err();
+            let refusal = world
+                .silent_fork()
+                .apply(&reading::submit_request_step(head, RequestAct::Copy, [Item::from_id(*item)]))
+                .outcome
+                .err();
             let is_outside = refusal.is_some_and(|refusal| refusal.reason == Reason::OutsideUnit);
-            faults.require(OWN_CASE, !is_outside, || format!("{head} cannot ask for {:?}", Item::of(*item)));
+            faults.add_unless(OWN_CASE, !is_outside, || format!("{head} cannot ask for {:?}", Item::from_id(*item)));
         }
     }
 }

@@ -46,56 +46,56 @@ const FACTS: &[Name] = &[
     Name::MoveDevice,
 ];
 
-pub(super) fn swap(world: &mut World, mut lot: Lot, faults: &mut Faults) -> Option<()> {
-    let kinds = lot.dice.of(&[[PROTECTIONS, FACTS], [PROTECTIONS, FACTS], [PROTECTIONS; 2], [FACTS; 2]]);
-    let [one, other] = kinds.map(|names| lot.dice.of(names).draw(lot.hand(world)));
+pub(super) fn check_commands_commute(world: &mut World, mut lot: Lot, faults: &mut Faults) -> Option<()> {
+    let kinds = lot.dice.pick(&[[PROTECTIONS, FACTS], [PROTECTIONS, FACTS], [PROTECTIONS; 2], [FACTS; 2]]);
+    let [one, other] = kinds.map(|names| lot.dice.pick(names).generate_step(lot.next_hand(world)));
     let (one, other) = (one?, other?);
-    if [&one, &other].iter().any(|step| Effect::of(&step.command) == Effect::Opens) {
+    if [&one, &other].iter().any(|step| Effect::of_command(&step.command) == Effect::Opens) {
         return None;
     }
     let bears =
         |on: fn(&Command, &Command) -> bool| on(&one.command, &other.command) || on(&other.command, &one.command);
     let uncertain = |fork: &World| {
-        fork.list(&ITEMS).iter().flat_map(|row| &row.findings).filter(|it| *it == "UNIT_UNCERTAIN").count()
+        fork.all_rows(&ITEMS).iter().flat_map(|row| &row.findings).filter(|it| *it == "UNIT_UNCERTAIN").count()
     };
     let after = |steps: [&Step; 2]| {
         let mut fork = world.fork();
         steps
             .into_iter()
-            .all(|step| fork.send(step).is_some())
-            .then(|| (fork.look(), fork.list(&DOUBTS), uncertain(&fork)))
+            .all(|step| fork.apply_or_none_if_refused(step).is_some())
+            .then(|| (fork.refresh_sights(), fork.all_rows(&DOUBTS), uncertain(&fork)))
     };
     let ((forward, doubts, first), (backward, more_doubts, second)) = (after([&one, &other])?, after([&other, &one])?);
     // A recording whose time cannot be true goes to the unit that has its camera when it arrives.
     let is_moved = first != second && [&one, &other].iter().any(|step| matches!(step.command, Command::MoveDevice(_)));
-    let (is_stray, is_retagged) = (bears(comes_before_number), bears(changes_tagging));
+    let (is_stray, is_retagged) = (bears(is_seal_before_camera_numbering), bears(may_order_affect_tagging));
     // A post tags a recording, or leaves that to a person if it is restricted or placed by then. Terms and holds follow the answer.
     let posts = [&one, &other].iter().any(|step| matches!(step.command, Command::PostMatters(_)));
-    for (item, one, other) in sight::pairs(&forward, &backward) {
+    for (item, one, other) in sight::pair_common_items(&forward, &backward) {
         let waits = posts
             && doubts
                 .iter()
                 .chain(&more_doubts)
                 .filter(|it| [Doubt::Restricted, Doubt::Overlap].contains(&it.why))
-                .any(|it| Item::of(it.item).recording == item.recording);
+                .any(|it| Item::from_id(it.item).recording == item.recording);
         let is_kept_alike = is_moved
             || is_stray
             || is_retagged
             || if waits { one.keeping.may_go == other.keeping.may_go } else { one.keeping == other.keeping };
         let is_read_alike = if is_stray { one.access.guard == other.access.guard } else { one.access == other.access };
-        faults.require(SAME, is_kept_alike && is_read_alike, || format!("{item:?} differs: {one:?}, {other:?}"));
+        faults.add_unless(SAME, is_kept_alike && is_read_alike, || format!("{item:?} differs: {one:?}, {other:?}"));
     }
     Some(())
 }
 
 /// What an unknown camera has sent is its sender's unit's, and stays in quarantine until two people release it.
-fn comes_before_number(command: &Command, on: &Command) -> bool {
+fn is_seal_before_camera_numbering(command: &Command, on: &Command) -> bool {
     let (Command::SealOriginal(seal), Command::NumberDevice(numbered)) = (command, on) else { return false };
     numbered.numbers.contains(&seal.open.description.device)
 }
 
 /// Whether the manual lets the visit and case that a post gives depend on whether the other command came first.
-fn changes_tagging(command: &Command, on: &Command) -> bool {
+fn may_order_affect_tagging(command: &Command, on: &Command) -> bool {
     let Command::PostMatters(post) = command else { return false };
     // What is put in a matter is bound at once to the case that the matter has then, and no later post undoes that.
     let matter = Some(&post.matters[0].activity);

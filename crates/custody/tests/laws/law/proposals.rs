@@ -15,7 +15,7 @@ use strongroom_custody::{
 use strongroom_profile::act::Act;
 
 use crate::{
-    agency::{CASES, DAY, id, why},
+    agency::{CASES, DAY, parse_id, placeholder_reason},
     draw::{Lot, inspecting},
     footage::Item,
     law::{Change, Clause, Faults},
@@ -33,65 +33,65 @@ const SUSPICION: Clause = Clause { law: LAW, says: "a suspected secret is kept" 
 const INSPECTION: Clause = Clause { law: LAW, says: "the inspection of a complaint keeps its items" };
 const SPOT_CHECK: Clause = Clause { law: LAW, says: "a spot check keeps what it has drawn" };
 
-pub(super) fn check(change: &Change<'_>, faults: &mut Faults) {
+pub(super) fn check_proposal_laws(change: &Change<'_>, faults: &mut Faults) {
     if change.effect == Effect::Proposes {
-        for (item, before, after) in sight::pairs(change.before, change.after) {
+        for (item, before, after) in sight::pair_common_items(change.before, change.after) {
             let [was, is] = [before, after].map(|sight| (sight.access, sight.keeping.until, &sight.keeping.holds));
-            faults.require(READINGS, was == is, || format!("{item:?} had {was:?}, and has {is:?}"));
+            faults.add_unless(READINGS, was == is, || format!("{item:?} had {was:?}, and has {is:?}"));
         }
     }
     check_open_questions(change, faults);
 }
 
-pub(super) fn propose_and_withdraw(world: &mut World, mut lot: Lot, faults: &mut Faults) -> Option<()> {
+pub(super) fn check_withdrawal_undoes_proposal(world: &mut World, mut lot: Lot, faults: &mut Faults) -> Option<()> {
     let others =
         [Name::ProposeDisposal, Name::ProposeRemoval, Name::ProposeUnitChange, Name::OfferCase, Name::SubmitRequest];
-    let name = if lot.dice.one_in(2) { Name::ProposeCorrection } else { lot.dice.of(&others) };
-    let (proposal, mut fork) = (name.draw(lot.hand(world))?, world.fork());
-    let answer = fork.send(&proposal)?;
+    let name = if lot.dice.one_in(2) { Name::ProposeCorrection } else { lot.dice.pick(&others) };
+    let (proposal, mut fork) = (name.generate_step(lot.next_hand(world))?, world.fork());
+    let answer = fork.apply_or_none_if_refused(&proposal)?;
     if let Answer::Correction(correction, _) = answer
         && lot.dice.one_in(2)
     {
-        fork.send(&Step::new("head", ApproveCorrection { correction }))?;
+        fork.apply_or_none_if_refused(&Step::new("head", ApproveCorrection { correction }))?;
     }
-    let (was, is) = (catalogue(world), catalogue(&fork));
-    faults.require(READINGS, was == is, || format!("searches showed {was:?}, and show {is:?}"));
-    fork.send(&withdrawal(proposal, answer))?;
-    let wait_ms = lot.dice.of(&[1, 8 * DAY]);
-    fork.pass(wait_ms);
+    let (was, is) = (search_all_and_by_case(world), search_all_and_by_case(&fork));
+    faults.add_unless(READINGS, was == is, || format!("searches showed {was:?}, and show {is:?}"));
+    fork.apply_or_none_if_refused(&withdrawal_step(proposal, answer))?;
+    let wait_ms = lot.dice.pick(&[1, 8 * DAY]);
+    fork.advance_clock(wait_ms);
     let mut without = world.fork();
-    without.pass(wait_ms);
-    faults.require_same(WITHDRAWN, &fork.look(), &without.look());
+    without.advance_clock(wait_ms);
+    faults.add_if_sights_differ(WITHDRAWN, &fork.refresh_sights(), &without.refresh_sights());
     Some(())
 }
 
 fn check_open_questions(Change { world, effect, records, before, after, .. }: &Change<'_>, faults: &mut Faults) {
-    let doubts = world.list(&DOUBTS).into_iter().map(|doubt| (DOUBT, Item::of(doubt.item)));
+    let doubts = world.all_rows(&DOUBTS).into_iter().map(|doubt| (DOUBT, Item::from_id(doubt.item)));
     let suspected =
-        world.diary.marks.0.iter().filter(|one| one.restriction() == Some(RestrictionKind::SuspectedSecret));
-    let inspected = inspecting::awaited(world).into_iter().map(|(inspection, item)| match inspection {
+        world.diary.marks.0.iter().filter(|one| one.restriction_kind() == Some(RestrictionKind::SuspectedSecret));
+    let inspected = inspecting::items_awaiting_result(world).into_iter().map(|(inspection, item)| match inspection {
         InspectionId::Target(_) => (INSPECTION, item),
         InspectionId::Draw(_) => (SPOT_CHECK, item),
     });
     for (clause, item) in doubts.chain(suspected.map(|one| (SUSPICION, one.on))).chain(inspected) {
         let may_go = after.get(&item).is_some_and(|sight| sight.keeping.may_go);
-        faults.require(clause, !may_go, || format!("{item:?} may go"));
+        faults.add_unless(clause, !may_go, || format!("{item:?} may go"));
     }
     let bound_by_time = records.iter().filter(|record| *effect == Effect::Passes && record.act == Act::CaseBind);
-    for item in bound_by_time.flat_map(|record| &record.items).map(|item| Item::of(*item)) {
+    for item in bound_by_time.flat_map(|record| &record.items).map(|item| Item::from_id(*item)) {
         let could_go = before.get(&item).is_some_and(|sight| sight.keeping.may_go);
-        faults.require(BINDING, !could_go, || format!("{item:?} could go until time alone bound it"));
+        faults.add_unless(BINDING, !could_go, || format!("{item:?} could go until time alone bound it"));
     }
 }
 
 /// All items, and those of each case.
-fn catalogue(world: &World) -> Vec<Vec<SearchEntry>> {
-    let cases = CASES.into_iter().map(|case| Some(id(case))).chain([None]);
-    cases.map(|case| world.find("legal", &Query { case, ..Query::default() })).collect()
+fn search_all_and_by_case(world: &World) -> Vec<Vec<SearchEntry>> {
+    let cases = CASES.into_iter().map(|case| Some(parse_id(case))).chain([None]);
+    cases.map(|case| world.search_as("legal", &Query { case, ..Query::default() })).collect()
 }
 
-fn withdrawal(proposal: Step, answer: Answer) -> Step {
-    let reason = why();
+fn withdrawal_step(proposal: Step, answer: Answer) -> Step {
+    let reason = placeholder_reason();
     match (proposal.command, answer) {
         (_, Answer::Correction(correction, _)) => Step::new("legal", WithdrawCorrection { correction, reason }),
         (_, Answer::Disposal(row)) => Step::new("legal", WithdrawDisposal { batch: row.id, reason }),

@@ -18,27 +18,30 @@ const PUT_BACK: Clause =
 const TICKS: usize = 8;
 
 /// Does nothing in a life under the newest rules.
-pub(crate) fn try_newest(world: &mut World, _: Lot, faults: &mut Faults) -> Option<()> {
+pub(crate) fn check_upgrade_to_newest(world: &mut World, _: Lot, faults: &mut Faults) -> Option<()> {
     let rules = Rules::read(&world.rows).expect("reads");
     if rules == Rules::NEWEST {
         return None;
     }
     let mut fork = world.fork();
-    fork.tell(|| "the cluster is upgraded".to_owned());
+    fork.add_story_line(|| "the cluster is upgraded".to_owned());
     VERSION.write(&mut fork.rows, &(), &Rules::NEWEST.0);
     fork.story = None;
     for ticks in [0, TICKS] {
-        (0..ticks).for_each(|_| fork.must(&fork.tick()));
-        for (item, before, after) in sight::pairs(world.seen(), &fork.look()) {
-            let holds = after.keeping.includes(&before.keeping) && !after.access.is_looser_than(before.access);
-            faults.require(NOTHING_LOOSER, holds, || format!("{item:?} had {before:?}, and has {after:?}"));
+        (0..ticks).for_each(|_| fork.apply_or_panic(&fork.tick_step()));
+        for (item, before, after) in sight::pair_common_items(world.last_sights(), &fork.refresh_sights()) {
+            let holds =
+                after.keeping.keeps_at_least_as_much(&before.keeping) && !after.access.is_looser_than(before.access);
+            faults.add_unless(NOTHING_LOOSER, holds, || format!("{item:?} had {before:?}, and has {after:?}"));
         }
     }
     // Before version 6 an item had one restriction, so the diary cannot tell which ones a lifting meant.
     // One person who said the same twice overwrote nobody.
     for mark in world.diary.marks.0.iter().filter(|mark| rules.0 >= 6 && !mark.is_repeated) {
-        let Some(access) = fork.seen().get(&mark.on).map(|sight| sight.access) else { continue };
-        faults.require(PUT_BACK, access.obeys(mark.guard()), || format!("{mark:?} has left {access:?}"));
+        let Some(access) = fork.last_sights().get(&mark.on).map(|sight| sight.access) else { continue };
+        faults.add_unless(PUT_BACK, access.satisfies_guard(mark.guard_level()), || {
+            format!("{mark:?} has left {access:?}")
+        });
     }
     Some(())
 }

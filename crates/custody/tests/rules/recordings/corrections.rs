@@ -8,27 +8,30 @@ use strongroom_custody::{
 };
 use strongroom_types::{CorrectionId, Reason};
 
-use super::{before_and_now, file, may_go, of_version_6, remove, restrictions::restrict, send, sent, upgrade_from_6};
+use super::{
+    apply_all_as_station, cluster_at_rules_version_6, cluster_with_files, may_be_disposed_of, remove,
+    restrictions::restrict_as_legal, run_under_old_and_new_rules, seal_file_command, upgrade_from_6,
+};
 use crate::{
     activities,
-    corrections::{approve, propose, recorded},
+    corrections::{approve_correction_command, propose_correction_command, seq_from_recorded_answer},
     derived,
-    fixture::{Cluster, DAY, START, id, item},
+    fixture::{Cluster, DAY, START, item_id, parse_id},
 };
 
-fn of_visit(number: u8, activity: &str) -> Command {
-    file(number, number, 1000, |about| about.activity = Some(id(activity)))
+fn seal_in_visit_command(number: u8, activity: &str) -> Command {
+    seal_file_command(number, number, 1000, |about| about.activity = Some(parse_id(activity)))
 }
 
 /// Keeps the item's whole activity without end.
-fn wrong_trigger(cluster: &mut Cluster, number: u8) -> Mistake {
+fn set_mistaken_trigger(cluster: &mut Cluster, number: u8) -> Mistake {
     let (code, basis) = ("t1".to_owned(), "投诉".to_owned());
-    let trigger = TriggerItem { item: item(number), code, basis, whole_activity: true };
-    Mistake::Trigger(item(number), recorded(cluster.done("legal", trigger.into())))
+    let trigger = TriggerItem { item: item_id(number), code, basis, whole_activity: true };
+    Mistake::Trigger(item_id(number), seq_from_recorded_answer(cluster.apply_ok("legal", trigger.into())))
 }
 
 fn remove_secret(cluster: &mut Cluster, number: u8) {
-    restrict(cluster, number, SuspectedSecret, "疑似涉密");
+    restrict_as_legal(cluster, number, SuspectedSecret, "疑似涉密");
     remove(cluster, &[number]);
 }
 
@@ -38,23 +41,23 @@ fn withdraw() -> Command {
 
 #[test]
 fn the_trigger_of_an_activity_is_corrected_through_its_removed_film() {
-    let mut cluster = sent([of_visit(1, "A-1"), of_visit(2, "A-1")]);
-    let mistake = wrong_trigger(&mut cluster, 1);
+    let mut cluster = cluster_with_files([seal_in_visit_command(1, "A-1"), seal_in_visit_command(2, "A-1")]);
+    let mistake = set_mistaken_trigger(&mut cluster, 1);
     remove_secret(&mut cluster, 1);
-    cluster.done("legal", propose(mistake));
-    cluster.done("head", approve(1));
-    cluster.pass(200 * DAY);
-    assert!(may_go(&cluster, 2));
+    cluster.apply_ok("legal", propose_correction_command(mistake));
+    cluster.apply_ok("head", approve_correction_command(1));
+    cluster.pass_time_and_tick(200 * DAY);
+    assert!(may_be_disposed_of(&cluster, 2));
 }
 
 #[test]
 fn a_correction_is_withdrawn_after_its_film_was_removed() {
     for is_removed_before_upgrade in [false, true] {
-        let mut cluster = if is_removed_before_upgrade { of_version_6() } else { Cluster::new() };
-        send(&mut cluster, [of_visit(1, "A-1"), of_visit(2, "A-1")]);
-        let mistake = wrong_trigger(&mut cluster, 1);
-        cluster.done("legal", propose(mistake));
-        cluster.done("head", approve(1));
+        let mut cluster = if is_removed_before_upgrade { cluster_at_rules_version_6() } else { Cluster::new() };
+        apply_all_as_station(&mut cluster, [seal_in_visit_command(1, "A-1"), seal_in_visit_command(2, "A-1")]);
+        let mistake = set_mistaken_trigger(&mut cluster, 1);
+        cluster.apply_ok("legal", propose_correction_command(mistake));
+        cluster.apply_ok("head", approve_correction_command(1));
         remove_secret(&mut cluster, 1);
         // The revocation comes before the upgrade's first tick.
         let mut revoked = cluster.clone();
@@ -62,38 +65,41 @@ fn a_correction_is_withdrawn_after_its_film_was_removed() {
         if is_removed_before_upgrade {
             upgrade_from_6(&mut cluster);
         }
-        revoked.done("security", RevokePrincipal { principal: id("head"), reason: "密钥被盗".to_owned() }.into());
-        cluster.done("legal", withdraw());
+        revoked.apply_ok(
+            "security",
+            RevokePrincipal { principal: parse_id("head"), reason: "密钥被盗".to_owned() }.into(),
+        );
+        cluster.apply_ok("legal", withdraw());
         for mut cluster in [cluster, revoked] {
-            cluster.pass(200 * DAY);
-            assert!(!may_go(&cluster, 2));
+            cluster.pass_time_and_tick(200 * DAY);
+            assert!(!may_be_disposed_of(&cluster, 2));
         }
     }
 }
 
 #[test]
 fn a_trigger_on_two_spellings_of_an_activity_ends_by_one_correction() {
-    let mut cluster = sent([of_visit(1, "巡[2026]8号")]);
-    cluster.done("recorder", activities::open("巡〔2026〕8号", "U1"));
-    send(&mut cluster, [of_visit(2, "巡〔2026〕8号")]);
-    let mistake = wrong_trigger(&mut cluster, 1);
-    cluster.pass(200 * DAY);
-    assert_eq!([1, 2].map(|it| may_go(&cluster, it)), [false, false]);
-    cluster.done("legal", propose(mistake));
-    cluster.done("head", approve(1));
-    cluster.pass(8 * DAY);
-    assert_eq!([1, 2].map(|it| may_go(&cluster, it)), [true, true]);
+    let mut cluster = cluster_with_files([seal_in_visit_command(1, "巡[2026]8号")]);
+    cluster.apply_ok("recorder", activities::open_activity_command("巡〔2026〕8号", "U1"));
+    apply_all_as_station(&mut cluster, [seal_in_visit_command(2, "巡〔2026〕8号")]);
+    let mistake = set_mistaken_trigger(&mut cluster, 1);
+    cluster.pass_time_and_tick(200 * DAY);
+    assert_eq!([1, 2].map(|it| may_be_disposed_of(&cluster, it)), [false, false]);
+    cluster.apply_ok("legal", propose_correction_command(mistake));
+    cluster.apply_ok("head", approve_correction_command(1));
+    cluster.pass_time_and_tick(8 * DAY);
+    assert_eq!([1, 2].map(|it| may_be_disposed_of(&cluster, it)), [true, true]);
 }
 
 #[test]
 fn a_clip_is_extended_while_the_longer_extension_of_its_film_is_corrected() {
     let extend =
-        |number, days| ExtendItem { item: item(number), until: START.plus_ms(days * DAY), reason: "复议".into() };
-    let refusals = before_and_now(&derived::with_derived(), |cluster| {
-        let wrong = recorded(cluster.done("legal", extend(3, 9000).into()));
-        cluster.refused("legal", extend(7, 900).into(), Reason::RetentionShortenRefused);
-        cluster.done("legal", propose(Mistake::Extension(item(3), wrong)));
-        cluster.by("legal", extend(7, 900).into()).err().map(|refusal| refusal.reason)
+        |number, days| ExtendItem { item: item_id(number), until: START.plus_ms(days * DAY), reason: "复议".into() };
+    let refusals = run_under_old_and_new_rules(&derived::cluster_with_derived_items(), |cluster| {
+        let wrong = seq_from_recorded_answer(cluster.apply_ok("legal", extend(3, 9000).into()));
+        cluster.assert_refused("legal", extend(7, 900).into(), Reason::RetentionShortenRefused);
+        cluster.apply_ok("legal", propose_correction_command(Mistake::Extension(item_id(3), wrong)));
+        cluster.apply_as("legal", extend(7, 900).into()).err().map(|refusal| refusal.reason)
     });
     assert_eq!(refusals, [Some(Reason::RetentionShortenRefused), None]);
 }

@@ -25,7 +25,7 @@ const H264: &str = "-c:v libx264 -preset ultrafast -g 5 -pix_fmt yuv420p";
 /// The dark and the silent stretches in whole seconds, each None if it was not checked.
 type Found = [Option<Vec<(u32, u32)>>; 2];
 
-fn make(film: &Path, sources: &[&str], options: &str) {
+fn render_test_film(film: &Path, sources: &[&str], options: &str) {
     let mut ffmpeg = Command::new("ffmpeg");
     ffmpeg.args(sources.iter().flat_map(|source| ["-f", "lavfi", "-i", source]));
     let made = ffmpeg.args(options.split(' ')).arg(film).output().expect("runs");
@@ -33,35 +33,35 @@ fn make(film: &Path, sources: &[&str], options: &str) {
 }
 
 /// What the check finds in a film from these sources.
-async fn found(folder: &Path, name: &str, sources: &[&str], options: &str) -> Found {
+async fn render_film_and_find_blanks(folder: &Path, name: &str, sources: &[&str], options: &str) -> Found {
     let plain = folder.join(name);
-    make(&plain, sources, options);
+    render_test_film(&plain, sources, options);
     if name.starts_with("cut") {
         let file = File::options().write(true).open(&plain).expect("opens");
         file.set_len(file.metadata().expect("is there").len() / 3).expect("cuts");
     } else if name.starts_with("twice") {
         std::fs::write(&plain, std::fs::read(&plain).expect("reads").repeat(2)).expect("writes");
     }
-    checked(&plain).await
+    find_blanks_in_encrypted_copy(&plain).await
 }
 
 /// As read from an encrypted copy.
-async fn checked(plain: &Path) -> Found {
+async fn find_blanks_in_encrypted_copy(plain: &Path) -> Found {
     let folder = tempfile::tempdir().expect("a folder");
     let [spooled, copy, key] = ["spooled", "copy", "key"].map(|name| folder.path().join(name));
     let (key, mut facts) = (Key::create(&key).expect("a key"), MediaFacts::UNKNOWN);
     // Encrypting removes its source.
     std::fs::copy(plain, &spooled).expect("copies");
-    key.encrypt(&spooled, &copy).expect("encrypts");
+    key.encrypt_and_remove_plain(&spooled, &copy).expect("encrypts");
     let (file, size_bytes) = (File::open(&copy).expect("opens"), copy.metadata().expect("is there").len());
     // A check that fails leaves its list out.
-    drop(Box::pin(blanks::detect(LocalFile { file, key: Some(key), size_bytes }, &mut facts)).await);
+    drop(Box::pin(blanks::detect_blanks(LocalFile { file, key: Some(key), size_bytes }, &mut facts)).await);
     let in_seconds = |one: &Pause| ((one.from_ms + 500) / 1000, (one.to_ms + 500) / 1000);
     [facts.dark, facts.silent].map(|found| Some(found?.iter().map(in_seconds).collect()))
 }
 
 /// The dark and the silent stretches by ffmpeg's own detectors, which see every picture and every sample.
-fn decoded(film: &Path) -> [Vec<(f64, f64)>; 2] {
+fn blanks_by_full_decode(film: &Path) -> [Vec<(f64, f64)>; 2] {
     let options = "-vf blackdetect=d=10:pic_th=0.95:pix_th=0.125 -af silencedetect=n=-60dB:d=10 -f null -";
     let ran = Command::new("ffmpeg").arg("-i").arg(film).args(options.split(' ')).output().expect("runs");
     let log = String::from_utf8_lossy(&ran.stderr);
@@ -74,14 +74,14 @@ fn decoded(film: &Path) -> [Vec<(f64, f64)>; 2] {
 }
 
 /// What the check says of a film and a full decode does not. An end may be off by the time between two key frames.
-fn disagreement(film: &Path, found: &Found) -> Option<String> {
+fn mismatch_with_full_decode(film: &Path, found: &Found) -> Option<String> {
     let is_near = |(ours, theirs): (&(u32, u32), &(f64, f64))| {
         (f64::from(ours.0) - theirs.0).abs() <= 4.0 && (f64::from(ours.1) - theirs.1).abs() <= 4.0
     };
     let agrees = |(ours, theirs): (&Option<Vec<_>>, &Vec<_>)| {
         ours.as_ref().is_none_or(|ours| ours.len() == theirs.len() && ours.iter().zip(theirs).all(is_near))
     };
-    let decoded = decoded(film);
+    let decoded = blanks_by_full_decode(film);
     (!found.iter().zip(&decoded).all(agrees)).then(|| format!("{}: {found:?}, decoded {decoded:?}", film.display()))
 }
 
@@ -113,19 +113,19 @@ async fn films_with_few_key_frames_edit_lists_and_wrapping_clocks_are_checked_as
     let mut paths = Vec::new();
     for (name, sources, options) in films {
         paths.push(folder.path().join(name));
-        make(&folder.path().join(name), &sources, &options);
+        render_test_film(&folder.path().join(name), &sources, &options);
     }
     for (name, apart) in [("trimmed.mp4", 10), ("trimmed-rare.mp4", 50)] {
         let whole = folder.path().join(format!("whole-{name}"));
-        make(&whole, &[&middle, TONE], &format!("{PLAIN} -g {apart}"));
+        render_test_film(&whole, &[&middle, TONE], &format!("{PLAIN} -g {apart}"));
         paths.push(folder.path().join(name));
-        make(&folder.path().join(name), &[], &format!("-ss 9 -i {} -c copy", whole.display()));
+        render_test_film(&folder.path().join(name), &[], &format!("-ss 9 -i {} -c copy", whole.display()));
     }
     let mut wrong = Vec::new();
     for film in paths {
-        let found = checked(&film).await;
+        let found = find_blanks_in_encrypted_copy(&film).await;
         wrong.extend(found.contains(&None).then(|| format!("{} is not checked: {found:?}", film.display())));
-        wrong.extend(disagreement(&film, &found));
+        wrong.extend(mismatch_with_full_decode(&film, &found));
     }
     assert!(wrong.is_empty(), "{wrong:#?}");
 }
@@ -139,10 +139,10 @@ async fn the_check_of_every_layout_agrees_with_a_full_decode_or_says_nothing() {
     let (mut count, mut seen, mut wrong) = (0, 0, Vec::new());
     for entry in std::fs::read_dir(folder.path()).expect("lists") {
         let film = entry.expect("lists").path();
-        let found = checked(&film).await;
+        let found = find_blanks_in_encrypted_copy(&film).await;
         count += 1;
         seen += usize::from(found[0].is_some());
-        wrong.extend(disagreement(&film, &found));
+        wrong.extend(mismatch_with_full_decode(&film, &found));
     }
     assert!(wrong.is_empty() && seen * 2 > count, "{seen} of {count} were checked: {wrong:#?}");
 }
@@ -152,27 +152,59 @@ async fn a_covered_lens_and_a_dead_microphone_are_found_and_a_lit_night_and_a_qu
     let folder = tempfile::tempdir().expect("a folder");
     let folder = folder.path();
     for (name, options) in [("a.mp4", H264), ("a.ts", H264), ("a.avi", "-c:v mjpeg -c:a pcm_alaw")] {
-        let [dark, silent] = found(folder, name, &[COVERED, DYING], options).await;
+        let [dark, silent] = render_film_and_find_blanks(folder, name, &[COVERED, DYING], options).await;
         assert!(matches!(dark.as_deref(), Some([(8..=11, 23..=26)])), "{name}: {dark:?}");
         assert!(matches!(silent.as_deref(), Some([(25..=27, 39..=41)])), "{name}: {silent:?}");
     }
-    assert_eq!(found(folder, "night.mp4", &[NIGHT, QUIET_ROOM], H264).await, [Some(vec![]), Some(vec![])]);
-    assert_eq!(found(folder, "mute.mp4", &[NIGHT], H264).await, [Some(vec![]), Some(vec![(0, 40)])]);
-    assert_eq!(found(folder, "mute.ts", &[NIGHT], H264).await, [Some(vec![]), None], "a stream's sound may begin late");
-    assert_eq!(found(folder, "sound.wav", &[DYING], "-c:a pcm_s16le").await, [None, Some(vec![(26, 40)])]);
-    assert_eq!(found(folder, "twice.ts", &[COVERED, DYING], H264).await[0], None, "its positions are ambiguous");
-    let cut = found(folder, "cut.mp4", &[NIGHT, QUIET_ROOM], &format!("{H264} -movflags +faststart")).await;
+    assert_eq!(
+        render_film_and_find_blanks(folder, "night.mp4", &[NIGHT, QUIET_ROOM], H264).await,
+        [Some(vec![]), Some(vec![])]
+    );
+    assert_eq!(
+        render_film_and_find_blanks(folder, "mute.mp4", &[NIGHT], H264).await,
+        [Some(vec![]), Some(vec![(0, 40)])]
+    );
+    assert_eq!(
+        render_film_and_find_blanks(folder, "mute.ts", &[NIGHT], H264).await,
+        [Some(vec![]), None],
+        "a stream's sound may begin late"
+    );
+    assert_eq!(
+        render_film_and_find_blanks(folder, "sound.wav", &[DYING], "-c:a pcm_s16le").await,
+        [None, Some(vec![(26, 40)])]
+    );
+    assert_eq!(
+        render_film_and_find_blanks(folder, "twice.ts", &[COVERED, DYING], H264).await[0],
+        None,
+        "its positions are ambiguous"
+    );
+    let cut =
+        render_film_and_find_blanks(folder, "cut.mp4", &[NIGHT, QUIET_ROOM], &format!("{H264} -movflags +faststart"))
+            .await;
     assert!(cut.iter().flatten().all(Vec::is_empty), "what a file has lost is not silent: {cut:?}");
-    let blind = found(folder, "blind.mp4", &[&format!("{NIGHT},trim=end=15"), QUIET_ROOM], H264).await;
+    let blind =
+        render_film_and_find_blanks(folder, "blind.mp4", &[&format!("{NIGHT},trim=end=15"), QUIET_ROOM], H264).await;
     assert_eq!(blind, [None, Some(vec![])], "nobody has seen the 25 seconds without a picture");
     let opposite = "sine=d=20,pan=stereo|c0=c0|c1=-1*c0";
-    assert_eq!(found(folder, "opposite.wav", &[opposite], "-c:a pcm_s16le").await[1], Some(vec![]));
-    let rare = found(folder, "rare.mp4", &[COVERED], "-c:v libx264 -preset ultrafast -g 100 -sc_threshold 0").await;
+    assert_eq!(
+        render_film_and_find_blanks(folder, "opposite.wav", &[opposite], "-c:a pcm_s16le").await[1],
+        Some(vec![])
+    );
+    let rare = render_film_and_find_blanks(
+        folder,
+        "rare.mp4",
+        &[COVERED],
+        "-c:v libx264 -preset ultrafast -g 100 -sc_threshold 0",
+    )
+    .await;
     assert_eq!(
         rare[0],
         Some(vec![(8, 26)]),
         "one dark key frame in twenty seconds is a doubt, which a full decode ends"
     );
     let two_cameras = format!("-map 0 -map 1 -map 2 {H264}");
-    assert_eq!(found(folder, "two.mp4", &[COVERED, NIGHT, QUIET_ROOM], &two_cameras).await, [None, Some(vec![])]);
+    assert_eq!(
+        render_film_and_find_blanks(folder, "two.mp4", &[COVERED, NIGHT, QUIET_ROOM], &two_cameras).await,
+        [None, Some(vec![])]
+    );
 }

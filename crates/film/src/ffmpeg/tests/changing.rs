@@ -1,6 +1,6 @@
 //! Streams that change as they go: a sound gets another format, or a track begins late.
 
-use super::layouts::{heard, seen};
+use super::layouts::{edge_greys_per_second, seconds_encoded_in_sound};
 use super::*;
 
 #[tokio::test]
@@ -8,7 +8,7 @@ async fn a_mute_reaches_into_a_long_frame_of_sound_whose_format_changes() {
     let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
     // Each frame lasts a second.
     let part = |rate: u32, from: u32| {
-        ffmpeg(&format!(
+        run_ffmpeg(&format!(
             "-f lavfi -i sine=r={rate}:d=4:samples_per_frame={rate} -c:a pcm_s16le -output_ts_offset {from} -f flv -"
         ))
     };
@@ -19,9 +19,9 @@ async fn a_mute_reaches_into_a_long_frame_of_sound_whose_format_changes() {
         let mask = Mask { muted: vec![stretch.parse().expect("a stretch")], ..Mask::default() };
 
         let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
-        let copy = film.make(&Quiet, DerivationKind::Masked(&mask), own.path()).await.expect("a copy").file;
+        let copy = film.make_derived(&Quiet, DerivationKind::Masked(&mask), own.path()).await.expect("a copy").file;
 
-        let sound = ffmpeg(&format!("-i {} -ar 2000 -ac 1 -f s8 -", copy.display()));
+        let sound = run_ffmpeg(&format!("-i {} -ar 2000 -ac 1 -f s8 -", copy.display()));
         let is_silent =
             |ms: std::ops::Range<usize>| sound[2 * ms.start..2 * ms.end].iter().all(|sample| [0, 255].contains(sample));
         assert!(is_silent(muted_ms), "a moment of {stretch} is heard");
@@ -31,8 +31,8 @@ async fn a_mute_reaches_into_a_long_frame_of_sound_whose_format_changes() {
 }
 
 /// For each half second, whether a player that counts samples plays anything in its middle.
-fn heard_halves(file: &Path) -> String {
-    let sound = ffmpeg(&format!("-i {} -ar 2000 -ac 1 -f s8 -", file.display()));
+fn sound_presence_by_half_second(file: &Path) -> String {
+    let sound = run_ffmpeg(&format!("-i {} -ar 2000 -ac 1 -f s8 -", file.display()));
     let is_heard = |half: &[u8]| half[400..600].iter().any(|sample| ![0, 255].contains(sample));
     sound.chunks_exact(1000).map(|half| if is_heard(half) { '#' } else { '.' }).collect()
 }
@@ -45,7 +45,7 @@ async fn sound_that_resumes_in_another_format_is_heard_at_its_own_time() {
         [("flv", "pcm_s16le", 13, [11_025, 22_050]), ("mpegts", "aac", 0, [48_000, 8000])]
     {
         let part = |rate: u32, from: u32| {
-            ffmpeg(&format!(
+            run_ffmpeg(&format!(
                 "-f lavfi -i sine=r={rate}:d=2:samples_per_frame={rate} -c:a {codec} -output_ts_offset {from} -f {format} -"
             ))
         };
@@ -54,16 +54,16 @@ async fn sound_that_resumes_in_another_format_is_heard_at_its_own_time() {
         std::fs::write(&path, [&part(rates[0], 1)[..], &part(rates[1], 6)[header_bytes..]].concat()).expect("writes");
 
         let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
-        let copy = film.make(&Quiet, DerivationKind::Playable, folder.path()).await.expect("a copy").file;
-        convert(&probe(&path).await, &path, 1.0, &converted).await;
+        let copy = film.make_derived(&Quiet, DerivationKind::Playable, folder.path()).await.expect("a copy").file;
+        convert_from_position(&probe(&path).await, &path, 1.0, &converted).await;
 
-        let heard = [heard_halves(&copy), heard_halves(&converted)];
+        let heard = [sound_presence_by_half_second(&copy), sound_presence_by_half_second(&converted)];
         assert!(heard[0].starts_with("####......###") && heard[1].starts_with("##......###"), "{format}: {heard:?}");
     }
 }
 
 /// The films of `tests/layouts/late.py`. Their sound says the seconds 0 to 5, from position 12 on.
-fn late_films(folder: &Path) -> Vec<PathBuf> {
+fn make_films_with_late_sound(folder: &Path) -> Vec<PathBuf> {
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/layouts/late.py");
     let made = Command::new("python3").arg("-B").arg(script).arg(folder).output().expect("runs");
     assert!(made.status.success(), "{made:?}");
@@ -71,33 +71,40 @@ fn late_films(folder: &Path) -> Vec<PathBuf> {
 }
 
 /// So many silent seconds, and then those that the sound says.
-fn silent_then(silent: usize, said: std::ops::Range<usize>) -> Vec<Option<usize>> {
+fn expected_silence_then_seconds(silent: usize, said: std::ops::Range<usize>) -> Vec<Option<usize>> {
     std::iter::repeat_n(None, silent).chain(said.map(Some)).collect()
 }
 
 #[tokio::test]
 async fn copies_have_the_sound_that_begins_late_in_an_mpeg_stream() {
     let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
-    let films = late_films(folder.path());
+    let films = make_films_with_late_sound(folder.path());
     assert_eq!(films.len(), 3);
     for path in films {
         let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
         let made = tempfile::tempdir_in(folder.path()).expect("a folder");
-        let make = async |work| film.make(&Quiet, work, made.path()).await.expect("is made");
+        let make = async |work| film.make_derived(&Quiet, work, made.path()).await.expect("is made");
 
         let copy = make(DerivationKind::Playable).await;
-        assert_eq!((heard(&copy.file), &copy.notes[..]), (silent_then(12, 0..6), &[][..]), "{path:?}");
-        assert_eq!(seen(&copy.file, 0)[..3].iter().map(|greys| greys[0] / 25).collect::<Vec<_>>(), [1, 2, 3]);
+        assert_eq!(
+            (seconds_encoded_in_sound(&copy.file), &copy.notes[..]),
+            (expected_silence_then_seconds(12, 0..6), &[][..]),
+            "{path:?}"
+        );
+        assert_eq!(
+            edge_greys_per_second(&copy.file, 0)[..3].iter().map(|greys| greys[0] / 25).collect::<Vec<_>>(),
+            [1, 2, 3]
+        );
 
         let (muted, start) = (vec!["13.3-13.7".parse().expect("a stretch")], Some(Offset(10_000)));
         let mask = Mask { muted, start, end: Some(Offset(15_000)), ..Mask::default() };
         let masked = make(DerivationKind::Masked(&mask)).await;
-        assert_eq!(heard(&masked.file), [None, None, Some(0), None, Some(2)], "{path:?}");
+        assert_eq!(seconds_encoded_in_sound(&masked.file), [None, None, Some(0), None, Some(2)], "{path:?}");
 
         let clip = make(DerivationKind::Clip(Offset(13_100), Offset(16_000))).await;
-        assert_eq!(heard(&clip.file), silent_then(0, 1..4), "{path:?}");
+        assert_eq!(seconds_encoded_in_sound(&clip.file), expected_silence_then_seconds(0, 1..4), "{path:?}");
         let before_it = make(DerivationKind::Clip(Offset(1100), Offset(3000))).await;
-        assert_eq!(seen(&before_it.file, 0).len(), 2, "{path:?}");
+        assert_eq!(edge_greys_per_second(&before_it.file, 0).len(), 2, "{path:?}");
     }
 }
 
@@ -105,24 +112,32 @@ async fn copies_have_the_sound_that_begins_late_in_an_mpeg_stream() {
 async fn the_player_names_a_late_sound_and_plays_it_from_shortly_before_it() {
     let folder = tempfile::tempdir().expect("a folder");
     let converted = folder.path().join("converted.mp4");
-    for path in late_films(folder.path()) {
+    for path in make_films_with_late_sound(folder.path()) {
         let probed = probe(&path).await;
-        let notes: Vec<_> =
-            probed.tracks.late().iter().chain(&probed.tracks.unplayable()).map(Message::english).collect();
+        let notes: Vec<_> = probed
+            .tracks
+            .describe_late()
+            .iter()
+            .chain(&probed.tracks.describe_unplayable())
+            .map(Message::render_english)
+            .collect();
         assert_eq!(
-            (&notes[..], probed.joint_s()),
+            (&notes[..], probed.conversion_split_second()),
             (&["sound track 1 begins only at 00:00:12.000".to_owned()][..], Some(7.0))
         );
 
-        convert(&probed, &path, 2.0, &converted).await;
-        assert_eq!(seen(&converted, 0).len(), 5, "{path:?} does not end at the joint");
-        convert(&probed, &path, 7.0, &converted).await;
-        assert_eq!(heard(&converted), silent_then(5, 0..6), "{path:?}");
-        convert(&probed, &path, 15.0, &converted).await;
-        assert_eq!(heard(&converted), silent_then(0, 3..6), "{path:?}");
+        convert_from_position(&probed, &path, 2.0, &converted).await;
+        assert_eq!(edge_greys_per_second(&converted, 0).len(), 5, "{path:?} does not end at the joint");
+        convert_from_position(&probed, &path, 7.0, &converted).await;
+        assert_eq!(seconds_encoded_in_sound(&converted), expected_silence_then_seconds(5, 0..6), "{path:?}");
+        convert_from_position(&probed, &path, 15.0, &converted).await;
+        assert_eq!(seconds_encoded_in_sound(&converted), expected_silence_then_seconds(0, 3..6), "{path:?}");
         if probed.length_s > Some(20.0) {
-            convert(&probed, &path, 20.0, &converted).await;
-            assert_eq!((probe(&converted).await.tracks.sounds.len(), seen(&converted, 0).len()), (0, 4));
+            convert_from_position(&probed, &path, 20.0, &converted).await;
+            assert_eq!(
+                (probe(&converted).await.tracks.sounds.len(), edge_greys_per_second(&converted, 0).len()),
+                (0, 4)
+            );
         }
     }
 }
@@ -130,35 +145,36 @@ async fn the_player_names_a_late_sound_and_plays_it_from_shortly_before_it() {
 #[tokio::test]
 async fn a_picture_whose_first_key_frame_comes_late_is_played_and_copied() {
     let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
-    late_films(folder.path());
+    make_films_with_late_sound(folder.path());
     let (path, converted) = (folder.path().join("late-key-frame.ts"), folder.path().join("converted.mp4"));
     // The second that each picture says.
-    let said = |file: &Path| seen(file, 0).iter().map(|greys| (greys[0] - 30) / 25).collect::<Vec<_>>();
+    let said =
+        |file: &Path| edge_greys_per_second(file, 0).iter().map(|greys| (greys[0] - 30) / 25).collect::<Vec<_>>();
 
     let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
-    let copy = film.make(&Quiet, DerivationKind::Playable, folder.path()).await.expect("a copy");
+    let copy = film.make_derived(&Quiet, DerivationKind::Playable, folder.path()).await.expect("a copy");
     assert_eq!(said(&copy.file)[12..], [0, 1, 2, 3, 4, 5]);
-    film.make(&Quiet, DerivationKind::Still(Offset(14_500)), folder.path()).await.expect("a still");
+    film.make_derived(&Quiet, DerivationKind::Still(Offset(14_500)), folder.path()).await.expect("a still");
 
     let probed = probe(&path).await;
-    convert(&probed, &path, 2.0, &converted).await;
-    assert_eq!(heard(&converted)[..3], [Some(2), Some(3), Some(4)]);
-    convert(&probed, &path, 14.0, &converted).await;
+    convert_from_position(&probed, &path, 2.0, &converted).await;
+    assert_eq!(seconds_encoded_in_sound(&converted)[..3], [Some(2), Some(3), Some(4)]);
+    convert_from_position(&probed, &path, 14.0, &converted).await;
     assert_eq!(said(&converted), [2, 3, 4, 5]);
 }
 
 #[tokio::test]
 async fn a_search_of_the_whole_file_fails_if_a_read_fails() {
     let folder = tempfile::tempdir().expect("a folder");
-    let path = &late_films(folder.path())[0];
+    let path = &make_films_with_late_sound(folder.path())[0];
     let bytes = &std::fs::read(path).expect("reads");
     let read = |range: std::ops::Range<u64>| async move {
         let head = (range.start == 0).then(|| bytes[..usize::try_from(range.end).expect("fits")].to_vec());
         head.ok_or_else(|| Failure::failed(Message::text("the line is down")))
     };
-    let ffprobe = |_| async move { Ok(on_file("ffprobe", path, &viewing::ProbedFile::options())) };
+    let ffprobe = |_| async move { Ok(run_program_on_file("ffprobe", path, &viewing::ProbedFile::ffprobe_options())) };
     let size_bytes = bytes.len() as u64;
-    let quick = late::probe((size_bytes, SearchDepth::Quick), read, ffprobe).await;
+    let quick = late::probe_all_tracks((size_bytes, SearchDepth::Quick), read, ffprobe).await;
     assert!(quick.expect("plays up to there").may_have_more);
-    assert!(late::probe((size_bytes, SearchDepth::WholeFile), read, ffprobe).await.is_err());
+    assert!(late::probe_all_tracks((size_bytes, SearchDepth::WholeFile), read, ffprobe).await.is_err());
 }

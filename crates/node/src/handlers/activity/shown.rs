@@ -18,12 +18,12 @@ use strongroom_profile::figures::Month;
 use strongroom_proto::activity::{ActivityReport as WireReport, *};
 
 use super::{
-    super::{catalog::prompt, wire::text},
+    super::{catalog::prompt_to_wire, wire::text_or_empty},
     Fixity,
 };
 use crate::handlers::prelude::*;
 
-pub(super) fn report(
+pub(super) fn report_to_wire(
     row: &ActivityRow,
     report: &ActivityReport,
     fixity: Fixity,
@@ -31,18 +31,18 @@ pub(super) fn report(
 ) -> WireReport {
     let kept = || report.items.iter().filter(|item| item.gone.is_none());
     WireReport {
-        preservation_detail: detail(report, fixity).to_owned(),
-        activity: Some(activity(row)),
-        items: kept().filter(|one| is_listed(one)).map(|one| item(row, one)).collect(),
+        preservation_detail: preservation_detail_name(report, fixity).to_owned(),
+        activity: Some(activity_to_wire(row)),
+        items: kept().filter(|one| is_listed(one)).map(|one| item_to_wire(row, one)).collect(),
         item_count: u32::try_from(kept().count()).unwrap_or(u32::MAX),
-        gaps: report.gaps.iter().map(|found| gap(row, found)).collect(),
-        interruptions: report.interruptions.iter().map(|told| interruption(row.unit.as_str(), told)).collect(),
-        exemptions: report.exemptions.iter().map(|told| exemption(row.unit.as_str(), told)).collect(),
+        gaps: report.gaps.iter().map(|found| gap_to_wire(row, found)).collect(),
+        interruptions: report.interruptions.iter().map(|told| interruption_to_wire(row.unit.as_str(), told)).collect(),
+        exemptions: report.exemptions.iter().map(|told| exemption_to_wire(row.unit.as_str(), told)).collect(),
         missing_angles: report.missing_angles.clone(),
-        ingest_due: report.ingest_due.as_ref().map(deadline),
-        label_due: report.label_due.as_ref().map(deadline),
+        ingest_due: report.ingest_due.as_ref().map(deadline_to_wire),
+        label_due: report.label_due.as_ref().map(deadline_to_wire),
         ingest: report.ingest.name().to_owned(),
-        preservation: preservation(report.preservation, fixity).to_owned(),
+        preservation: preservation_status_name(report.preservation, fixity).to_owned(),
         bad_shards: if let Fixity::Bad(count) = fixity { count } else { 0 },
         findings: report.findings.clone(),
         prompts: Vec::new(),
@@ -50,7 +50,7 @@ pub(super) fn report(
 }
 
 /// An activity is complete only if it has no open gap and its shards are intact (R-003-5c).
-const fn preservation(times: PreservationStatus, fixity: Fixity) -> &'static str {
+const fn preservation_status_name(times: PreservationStatus, fixity: Fixity) -> &'static str {
     match (times, fixity) {
         (PreservationStatus::Complete, Fixity::Bad(_)) => "fixity_bad",
         (PreservationStatus::Complete, Fixity::Unknown) => "fixity_unknown",
@@ -60,22 +60,22 @@ const fn preservation(times: PreservationStatus, fixity: Fixity) -> &'static str
 
 /// Qualifies the status, because a reader takes "complete" to mean that everything was recorded and still exists. An
 /// explained gap is still a gap.
-fn detail(report: &ActivityReport, fixity: Fixity) -> &'static str {
+fn preservation_detail_name(report: &ActivityReport, fixity: Fixity) -> &'static str {
     let gone = || report.items.iter().filter(|item| item.counts).map(|item| item.gone.is_some());
     match report.preservation {
         _ if gone().any(|is| is) && gone().all(|is| is) => "gone",
         PreservationStatus::Complete if matches!(fixity, Fixity::Bad(_)) => "",
         PreservationStatus::Complete if gone().any(|is| is) => "partly_gone",
         PreservationStatus::Complete if !report.gaps.is_empty() => "gaps_explained",
-        PreservationStatus::Gaps(_) if report.gaps.iter().all(|gap| gap.is_unknown || !gap.is_open()) => {
+        PreservationStatus::Gaps(_) if report.gaps.iter().all(|gap| gap.is_unknown || !gap.is_unexplained()) => {
             "coverage_unknown"
         }
         _ => "",
     }
 }
 
-fn activity(row: &ActivityRow) -> Activity {
-    let moments = row.moments.iter().flat_map(|(name, values)| values.iter().map(|value| moment(*name, value)));
+fn activity_to_wire(row: &ActivityRow) -> Activity {
+    let moments = row.moments.iter().flat_map(|(name, values)| values.iter().map(|value| moment_to_wire(*name, value)));
     Activity {
         activity_id: row.id.to_string(),
         unit_id: row.unit.to_string(),
@@ -91,30 +91,30 @@ fn activity(row: &ActivityRow) -> Activity {
         party: row.party.clone(),
         document: row.document.as_ref().map(|document| Document {
             name: document.name.clone(),
-            start_unix_ms: ms(document.start),
-            end_unix_ms: ms(document.end),
+            start_unix_ms: time_to_wire(document.start),
+            end_unix_ms: time_to_wire(document.end),
         }),
         angles: row.angles.clone(),
         opened_by: row.opened_by.to_string(),
         opened_unix_ms: row.opened_at.0,
         record_seq: row.seq.0,
-        phases: row.phases.iter().map(phase).collect(),
+        phases: row.phases.iter().map(phase_to_wire).collect(),
         moments: moments.collect(),
-        corrections: row.corrections.iter().map(correction).collect(),
+        corrections: row.corrections.iter().map(correction_to_wire).collect(),
     }
 }
 
-fn phase(phase: &row::Phase) -> Phase {
+fn phase_to_wire(phase: &row::Phase) -> Phase {
     Phase {
         name: phase.name.clone(),
         place: phase.place.clone(),
         started_unix_ms: phase.started_at.0,
-        ended_unix_ms: ms(phase.ended_at),
+        ended_unix_ms: time_to_wire(phase.ended_at),
         record_seq: phase.seq.0,
     }
 }
 
-fn moment(name: row::Moment, value: &row::GivenTime) -> Moment {
+fn moment_to_wire(name: row::Moment, value: &row::GivenTime) -> Moment {
     let delay = value.delay.as_ref();
     let answer = delay.and_then(|delay| delay.answer.as_ref());
     Moment {
@@ -123,28 +123,32 @@ fn moment(name: row::Moment, value: &row::GivenTime) -> Moment {
         by: value.by.to_string(),
         entered_unix_ms: value.entered_at.0,
         reason: value.reason.clone(),
-        delay: text(delay.map(row::Delay::said)),
+        delay: text_or_empty(delay.map(row::Delay::code_or_words)),
         record_seq: value.seq.0,
-        delay_words: text(delay.map(|delay| &delay.words)),
-        delay_state: text(delay.map(row::Delay::state)),
-        delay_answered_by: text(answer.map(|answer| &answer.by)),
-        delay_refusal: text(answer.and_then(|answer| answer.refused.as_ref())),
+        delay_words: text_or_empty(delay.map(|delay| &delay.words)),
+        delay_state: text_or_empty(delay.map(row::Delay::state_word)),
+        delay_answered_by: text_or_empty(answer.map(|answer| &answer.by)),
+        delay_refusal: text_or_empty(answer.and_then(|answer| answer.refused.as_ref())),
     }
 }
 
-pub(super) fn late(row: &ActivityRow, report: &ActivityReport, late: &ActivityPastDeadline) -> LateActivity {
-    let late_films = RecordingDeadlines::of_activity(row, report).filter(RecordingDeadlines::came_late);
-    let films = strongroom_custody::field::repeats::first_of_each(late_films.collect());
-    let missing = late::is_missing(report).then(|| late::recording_officer(row));
+pub(super) fn late_activity_to_wire(
+    row: &ActivityRow,
+    report: &ActivityReport,
+    late: &ActivityPastDeadline,
+) -> LateActivity {
+    let late_films = RecordingDeadlines::all_for_activity(row, report).filter(RecordingDeadlines::was_ingested_late);
+    let films = strongroom_custody::field::repeats::drop_repeated_recordings(late_films.collect());
+    let missing = late::is_footage_overdue(report).then(|| late::first_officer_or_opener(row));
     let people: BTreeSet<_> = films.iter().map(|film| film.person).chain(missing).collect();
-    let told = late.delay.as_ref().map(|value| moment(row::Moment::ReturnedToUnit, value)).unwrap_or_default();
+    let told = late.delay.as_ref().map(|value| moment_to_wire(row::Moment::ReturnedToUnit, value)).unwrap_or_default();
     LateActivity {
         unit_id: row.unit.to_string(),
-        month: late.month(),
+        month: late.due_month(),
         activity_id: row.id.to_string(),
         officers: row.officers.iter().map(|officer| officer.name.as_str()).collect::<Vec<_>>().join("、"),
         due_unix_ms: late.due.0,
-        came_unix_ms: ms(late.came),
+        came_unix_ms: time_to_wire(late.came),
         state: late.state.name().to_owned(),
         delay: told.delay,
         delay_words: told.delay_words,
@@ -158,7 +162,7 @@ pub(super) fn late(row: &ActivityRow, report: &ActivityReport, late: &ActivityPa
     }
 }
 
-fn correction(correction: &row::Correction) -> Correction {
+fn correction_to_wire(correction: &row::Correction) -> Correction {
     Correction {
         field: correction.field.clone(),
         before: correction.before.clone(),
@@ -170,43 +174,43 @@ fn correction(correction: &row::Correction) -> Correction {
     }
 }
 
-fn item(row: &ActivityRow, report: &ItemReport) -> ActivityItem {
+fn item_to_wire(row: &ActivityRow, report: &ItemReport) -> ActivityItem {
     let about = &report.item.description;
     ActivityItem {
-        item_id: id(Some(report.id)),
+        item_id: item_id_to_wire(Some(report.id)),
         device_id: about.device.to_string(),
         recorded_start_unix_ms: about.recorded_start.0,
         recorded_end_unix_ms: about.recorded_end.0,
-        corrected_start_unix_ms: report.times.corrected(about.recorded_start).0,
-        corrected_end_unix_ms: report.times.corrected(about.recorded_end).0,
+        corrected_start_unix_ms: report.times.corrected_time(about.recorded_start).0,
+        corrected_end_unix_ms: report.times.corrected_time(about.recorded_end).0,
         clock_offset_ms: report.times.clock.as_ref().map(|clock| clock.offset_ms),
         sealed_unix_ms: report.item.sealed_at.0,
-        labelled_unix_ms: ms(report.times.labelled_at),
+        labelled_unix_ms: time_to_wire(report.times.labelled_at),
         phase: report.attached.phase,
         angle: report.attached.angle.clone().unwrap_or_default(),
         counts: report.counts,
-        counts_for: late::answerable(&report.times, Some(row)).to_owned(),
-        detached_because: text(report.attached.detached.as_ref().map(|gone| &gone.reason)),
+        counts_for: late::answerable_person(&report.times, Some(row)).to_owned(),
+        detached_because: text_or_empty(report.attached.detached.as_ref().map(|gone| &gone.reason)),
         ingest: report.ingest.name().to_owned(),
         label: report.label.name().to_owned(),
         findings: report.findings.clone(),
     }
 }
 
-fn gap(row: &ActivityRow, gap: &gaps::Gap) -> Gap {
+fn gap_to_wire(row: &ActivityRow, gap: &gaps::Gap) -> Gap {
     Gap {
         activity_id: row.id.to_string(),
         from_unix_ms: gap.from.0,
         to_unix_ms: gap.to.0,
-        after_item_id: id(gap.after),
-        before_item_id: id(gap.before),
-        phase: row.phase_at(gap.from),
+        after_item_id: item_id_to_wire(gap.after),
+        before_item_id: item_id_to_wire(gap.before),
+        phase: row.phase_number_at(gap.from),
         closed_by: gap.closed_by.map(|seq| seq.0),
         unknown: gap.is_unknown,
     }
 }
 
-fn deadline(deadline: &deadline::Deadline) -> Deadline {
+fn deadline_to_wire(deadline: &deadline::Deadline) -> Deadline {
     Deadline {
         first_unix_ms: deadline.first.0,
         current_unix_ms: deadline.current.0,
@@ -215,7 +219,7 @@ fn deadline(deadline: &deadline::Deadline) -> Deadline {
     }
 }
 
-pub(super) fn interruption(unit: &str, row: &InterruptionRow) -> Interruption {
+pub(super) fn interruption_to_wire(unit: &str, row: &InterruptionRow) -> Interruption {
     Interruption {
         record_seq: row.seq.0,
         activity_id: row.activity.to_string(),
@@ -225,18 +229,22 @@ pub(super) fn interruption(unit: &str, row: &InterruptionRow) -> Interruption {
         cause: row.cause.clone(),
         cause_zh: row.cause_words.clone(),
         text: row.text.clone(),
-        voice_note_item_id: id(row.voice_note.map(|note| note.item)),
+        voice_note_item_id: item_id_to_wire(row.voice_note.map(|note| note.item)),
         voice_note_offset_ms: row.voice_note.map_or(0, |note| note.offset_ms),
-        statement_item_id: id(row.statement),
+        statement_item_id: item_id_to_wire(row.statement),
         reported_to: row.reported_to.clone(),
-        kept_by: text(row.kept_by.as_ref()),
+        kept_by: text_or_empty(row.kept_by.as_ref()),
         by: row.by.to_string(),
         at_unix_ms: row.at.0,
-        filed: row.filed.iter().map(statement).collect(),
+        filed: row.filed.iter().map(statement_to_wire).collect(),
     }
 }
 
-pub(super) fn exemption(unit: &str, row: &ExemptionRow) -> Exemption {
+pub(super) fn exemption_to_wire(unit: &str, row: &ExemptionRow) -> Exemption {
+    let mut findings = row.findings.clone();
+    if !row.has_work_record() {
+        findings.push(strongroom_custody::field::exemption::WORK_RECORD_MISSING.to_owned());
+    }
     Exemption {
         record_seq: row.seq.0,
         activity_id: row.activity.to_string(),
@@ -248,18 +256,18 @@ pub(super) fn exemption(unit: &str, row: &ExemptionRow) -> Exemption {
         consented_by: row.consented_by.clone(),
         consent_office: row.consent_office.name().to_owned(),
         consented_unix_ms: row.consented_at.0,
-        work_record_item_id: id(row.work_record),
+        work_record_item_id: item_id_to_wire(row.work_record),
         reported_to: row.reported_to.clone(),
         by: row.by.to_string(),
         at_unix_ms: row.at.0,
-        findings: row.findings.clone(),
-        filed: row.filed.iter().map(statement).collect(),
+        findings,
+        filed: row.filed.iter().map(statement_to_wire).collect(),
     }
 }
 
-fn statement(filed: &FiledStatement) -> Statement {
+fn statement_to_wire(filed: &FiledStatement) -> Statement {
     Statement {
-        item_id: id(Some(filed.item)),
+        item_id: item_id_to_wire(Some(filed.item)),
         reported_to: filed.reported_to.clone(),
         by: filed.by.to_string(),
         at_unix_ms: filed.at.0,
@@ -267,29 +275,29 @@ fn statement(filed: &FiledStatement) -> Statement {
     }
 }
 
-pub(super) fn notice(row: &NoticeRow, prompts: Vec<long_term::TriggerPrompt>) -> Notice {
+pub(super) fn notice_to_wire(row: &NoticeRow, prompts: Vec<long_term::TriggerPrompt>) -> Notice {
     Notice {
         record_seq: row.seq.0,
         unit_id: row.unit.to_string(),
         finding: row.finding.clone(),
-        activity_id: text(row.activity.as_ref()),
-        device_id: text(row.device.as_ref()),
+        activity_id: text_or_empty(row.activity.as_ref()),
+        device_id: text_or_empty(row.device.as_ref()),
         at_unix_ms: row.at.0,
-        seen_by: text(row.seen.as_ref().map(|seen| &seen.by)),
+        seen_by: text_or_empty(row.seen.as_ref().map(|seen| &seen.by)),
         seen_unix_ms: row.seen.as_ref().map_or(0, |seen| seen.at.0),
-        opinion: text(row.seen.as_ref().map(|seen| &seen.opinion)),
-        request_id: text(row.request.as_ref()),
-        case_id: text(row.case.as_ref()),
-        item_id: id(row.item),
-        prompts: prompts.into_iter().map(prompt).collect(),
+        opinion: text_or_empty(row.seen.as_ref().map(|seen| &seen.opinion)),
+        request_id: text_or_empty(row.request.as_ref()),
+        case_id: text_or_empty(row.case.as_ref()),
+        item_id: item_id_to_wire(row.item),
+        prompts: prompts.into_iter().map(prompt_to_wire).collect(),
         next: Vec::new(),
     }
 }
 
-fn id(item: Option<ItemId>) -> Bytes {
+fn item_id_to_wire(item: Option<ItemId>) -> Bytes {
     item.map(Bytes::from).unwrap_or_default()
 }
 
-fn ms(at: Option<UnixMillis>) -> Option<i64> {
+fn time_to_wire(at: Option<UnixMillis>) -> Option<i64> {
     at.map(|at| at.0)
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_custody::{organisation::plans::PlannedChange, registers::access};
-use strongroom_i18n::units::short_size;
+use strongroom_i18n::units::format_short_size;
 use strongroom_machine::{NodeRequest, machine, rules};
 use strongroom_proto::cluster::*;
 use strongroom_topology::{NODES_MAX, NodeKind, NodeRow, NodeState, kinds, read};
@@ -15,18 +15,18 @@ use crate::{handlers::prelude::*, node::Node};
 /// seem to be missing.
 const ENTRIES_BEHIND_MAX: u64 = 10_000;
 
-pub(super) async fn asked(caller: &Caller, asked: SetKindRequest) -> Result<Box<SetKind>, Stop> {
+pub(super) async fn build_set_kind_command(caller: &Caller, asked: SetKindRequest) -> Result<Box<SetKind>, Stop> {
     let SetKindRequest { node_ids, kind, last_in_district, reason, .. } = asked;
-    let order = order(PlanKindRequest { node_ids, kind, last_in_district })?;
-    let impossible = hindrance(&caller.edge.node, &*caller.rows().await?, &order)?;
+    let order = parse_kind_command(PlanKindRequest { node_ids, kind, last_in_district })?;
+    let impossible = refusal_from_live_state(&caller.edge.node, &*caller.rows_without_access_check().await?, &order)?;
     Ok(Box::new(SetKind { reason, impossible, ..order }))
 }
 
-pub(super) fn plan(look: &ReadContext<'_>, asked: PlanKindRequest) -> Result<PlanKindResponse, Stop> {
-    rules::refuse_newer(rules::version(look.rows)?, kinds::FIRST_RULES)?;
-    let (order, mut changed) = (order(asked)?, Overlay::new(look.rows));
-    let hindrance = hindrance(look.node, look.rows, &order)?;
-    if let Some(refusal) = machine::set_kind(&mut changed, &order)?.err().or(hindrance) {
+pub(super) fn plan_kind_change(look: &ReadContext<'_>, asked: PlanKindRequest) -> Result<PlanKindResponse, Stop> {
+    rules::require_version_in_force(rules::version_in_force(look.rows)?, kinds::FIRST_RULES)?;
+    let (order, mut changed) = (parse_kind_command(asked)?, Overlay::new(look.rows));
+    let hindrance = refusal_from_live_state(look.node, look.rows, &order)?;
+    if let Some(refusal) = machine::change_node_kinds(&mut changed, &order)?.err().or(hindrance) {
         return Ok(refusing!(refusal, PlanKindResponse { ..PlanKindResponse::default() }));
     }
     let (before, after) = (read::nodes(look.rows)?, read::nodes(&changed)?);
@@ -34,44 +34,45 @@ pub(super) fn plan(look: &ReadContext<'_>, asked: PlanKindRequest) -> Result<Pla
     for row in after.iter().filter(|row| row.state != NodeState::Removed) {
         let empty = || DistrictKinds { district: row.district.to_string(), ..DistrictKinds::default() };
         let of = districts.entry(&row.district).or_insert_with(empty);
-        let alike = if row.kind.serves() { &mut of.catalogue_nodes } else { &mut of.storage_nodes };
+        let alike = if row.kind.serves_catalogue() { &mut of.catalogue_nodes } else { &mut of.storage_nodes };
         alike.push(row.id.to_string());
     }
     Ok(PlanKindResponse {
-        changing_nodes: texts(before.iter().zip(&after).filter(|(old, new)| old != new).map(|(row, _)| row.id)),
+        changing_nodes: to_strings(before.iter().zip(&after).filter(|(old, new)| old != new).map(|(row, _)| row.id)),
         districts: districts.into_values().collect(),
         ..PlanKindResponse::default()
     })
 }
 
 /// The districts that have no dependable catalogue node once these changes are made, although one of theirs is changed.
-pub(in crate::handlers) fn bared_districts(
+pub(in crate::handlers) fn districts_losing_catalogue(
     changed: &dyn Rows,
     changes: &[PlannedChange],
 ) -> Result<Vec<String>, RowError> {
-    let staying = kinds::dependable(changed)?;
+    let staying = kinds::dependable_catalogue_nodes(changed)?;
     let mut leaving = read::nodes(changed)?;
-    leaving.retain(|row| row.kind.serves() && changes.iter().any(|it| it.node == row.id && it.disk.is_none()));
+    leaving
+        .retain(|row| row.kind.serves_catalogue() && changes.iter().any(|it| it.node == row.id && it.disk.is_none()));
     leaving.retain(|row| staying.iter().all(|other| other.district != row.district));
-    Ok(texts(leaving.iter().map(|row| &row.district).collect::<BTreeSet<_>>()))
+    Ok(to_strings(leaving.iter().map(|row| &row.district).collect::<BTreeSet<_>>()))
 }
 
 /// Refuses a storage node's request under rules that would give it the catalogue. A caller who may not propose nodes is
 /// left to the rules, which record the refusal.
-pub(super) async fn refuse_early(caller: &Caller, request: &[u8]) -> Result<(), Stop> {
+pub(super) async fn check_storage_node_supported(caller: &Caller, request: &[u8]) -> Result<(), Stop> {
     if NodeRequest::from_bytes(request).is_ok_and(|request| request.storage) {
-        let rows = caller.rows().await?;
+        let rows = caller.rows_without_access_check().await?;
         if access::authorize(&*rows, &caller.key, Act::NodePropose).is_ok() {
-            rules::refuse_newer(rules::version(&*rows)?, kinds::FIRST_RULES)?;
+            rules::require_version_in_force(rules::version_in_force(&*rows)?, kinds::FIRST_RULES)?;
         }
     }
     Ok(())
 }
 
 /// Concerns about unfinished changes of kind, and about storage nodes that nobody looks after.
-pub(in crate::handlers) fn concerns(node: &Node, nodes: &[NodeRow]) -> Vec<Message> {
+pub(in crate::handlers) fn status_concerns(node: &Node, nodes: &[NodeRow]) -> Vec<Message> {
     let concern = |row: &NodeRow| {
-        let answer = node.beats.fresh(row.id, node.boottime_ms());
+        let answer = node.beats.fresh_answer(row.id, node.boottime_ms());
         match row.kind {
             NodeKind::Shedding => Some(match answer.map(|it| it.old_metadata).filter(|paths| !paths.is_empty()) {
                 Some(paths) => msg!("node-shedding-leftovers", node = row.id, paths = paths.join(", ")),
@@ -86,7 +87,7 @@ pub(in crate::handlers) fn concerns(node: &Node, nodes: &[NodeRow]) -> Vec<Messa
     let living = || nodes.iter().filter(|row| row.state != NodeState::Removed);
     let mut concerns: Vec<_> = living().filter_map(concern).collect();
     for row in living() {
-        let Some(answer) = node.beats.fresh(row.id, node.boottime_ms()) else { continue };
+        let Some(answer) = node.beats.fresh_answer(row.id, node.boottime_ms()) else { continue };
         let wards = answer.rollback_seen_by_node_ids.iter().map(|id| NodeId(*id));
         concerns.extend(wards.map(|ward| msg!("health-rollback-suspected", node = ward, steward = row.id)));
         if !answer.genesis_with_names.is_empty() {
@@ -96,7 +97,7 @@ pub(in crate::handlers) fn concerns(node: &Node, nodes: &[NodeRow]) -> Vec<Messa
     concerns
 }
 
-fn order(asked: PlanKindRequest) -> Result<SetKind, Refusal> {
+fn parse_kind_command(asked: PlanKindRequest) -> Result<SetKind, Refusal> {
     let storage = match NodeKind::from_name(&asked.kind) {
         Some(NodeKind::Storage) => true,
         Some(NodeKind::Catalogue) => false,
@@ -112,10 +113,10 @@ fn order(asked: PlanKindRequest) -> Result<SetKind, Refusal> {
 }
 
 /// What stands against an order now, and is not in the rows.
-fn hindrance(node: &Node, rows: &dyn Rows, order: &SetKind) -> Result<Option<Refusal>, RowError> {
+fn refusal_from_live_state(node: &Node, rows: &dyn Rows, order: &SetKind) -> Result<Option<Refusal>, RowError> {
     let raft = node.metastore.metrics();
     let mut changing = read::nodes(rows)?;
-    changing.retain(|row| order.nodes.contains(&row.id) && row.kind.serves() == order.storage);
+    changing.retain(|row| order.nodes.contains(&row.id) && row.kind.serves_catalogue() == order.storage);
     // Raft follows the rows a moment later. Until then it counts on a former voter's log, and on a former learner's.
     let is_counted_on = |row: &&NodeRow| match order.storage {
         true => raft.members.changing || raft.members.voters.contains(&row.id),
@@ -127,20 +128,21 @@ fn hindrance(node: &Node, rows: &dyn Rows, order: &SetKind) -> Result<Option<Ref
     }
     if !order.storage {
         let (used_bytes, now) = (node.room.used_bytes(), node.boottime_ms());
-        let room = |id| node.beats.fresh(id, now)?.catalogue_room_bytes;
-        return Ok(changing.iter().find_map(|row| lack_of_room(row.id, room(row.id)?, used_bytes)));
+        let room = |id| node.beats.fresh_answer(id, now)?.catalogue_room_bytes;
+        return Ok(changing.iter().find_map(|row| refusal_if_no_catalogue_room(row.id, room(row.id)?, used_bytes)));
     }
     let least_index = raft.last_applied.saturating_sub(ENTRIES_BEHIND_MAX).max(1);
-    let has_caught_up = |id| node.beats.fresh(id, node.boottime_ms()).is_some_and(|it| it.applied_index >= least_index);
-    let mut staying = kinds::dependable(rows)?;
+    let has_caught_up =
+        |id| node.beats.fresh_answer(id, node.boottime_ms()).is_some_and(|it| it.applied_index >= least_index);
+    let mut staying = kinds::dependable_catalogue_nodes(rows)?;
     staying.retain(|row| !order.nodes.contains(&row.id) && has_caught_up(row.id));
-    Ok(kinds::refuse_too_few(&changing, &staying, order.last_in_district).err())
+    Ok(kinds::refuse_too_few_catalogue_nodes(&changing, &staying, order.last_in_district).err())
 }
 
 /// A node with less would be short of metadata space as soon as it has caught up.
-fn lack_of_room(node: NodeId, free_bytes: u64, catalogue_bytes: u64) -> Option<Refusal> {
+fn refusal_if_no_catalogue_room(node: NodeId, free_bytes: u64, catalogue_bytes: u64) -> Option<Refusal> {
     let needed_bytes = catalogue_bytes.saturating_add(limits::METADATA_ROOM_FOR_UPLOADS);
-    let [free, needed] = [free_bytes, needed_bytes].map(short_size);
+    let [free, needed] = [free_bytes, needed_bytes].map(format_short_size);
     let (message, remedy) =
         (msg!("node-lacks-catalogue-room", node, free, needed), msg!("hint-for-metadata-space-low"));
     (free_bytes < needed_bytes).then(|| Refusal::new(Reason::WrongState, Rule::C3, message, remedy))
@@ -152,7 +154,7 @@ mod tests {
 
     #[test]
     fn a_new_catalogue_node_needs_room_for_the_catalogue_and_a_gibibyte_more() {
-        let lacks = |free_gib: u64| lack_of_room(NodeId(4), free_gib << 30, 10 << 30).is_some();
+        let lacks = |free_gib: u64| refusal_if_no_catalogue_room(NodeId(4), free_gib << 30, 10 << 30).is_some();
         assert_eq!([0, 10, 11].map(lacks), [true, true, false]);
     }
 }

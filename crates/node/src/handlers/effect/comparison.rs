@@ -3,9 +3,8 @@
 use std::cmp::Reverse;
 
 use strongroom_custody::{
-    base::clock,
     item::{self, ITEMS, ItemRow},
-    keeping::{self, Class, RestrictionRow, transfer::within_item},
+    keeping::{self, Class, RestrictionRow, transfer::check_rights_over_item},
     registers::{
         access::{self, PrincipalRow},
         freeze,
@@ -20,7 +19,7 @@ use strongroom_proto::plan::ItemEffect;
 use strongroom_types::rows::Overlay;
 
 use super::completion;
-use crate::handlers::{prelude::*, recording};
+use crate::handlers::{effect::scope::now_for_expiry_checks, prelude::*, recording};
 
 /// So many reasons to keep an item are told, of those that end and of those that stay. `item explain` has all.
 const REASONS_MAX: usize = 3;
@@ -68,28 +67,29 @@ pub(super) struct Loosening {
     after: Protection,
 }
 
-/// The time by which a disposal judges expiry: the earlier of the two clocks.
-pub(super) fn expiry_time(rows: &dyn Rows) -> Result<UnixMillis, RowError> {
-    clock::read(rows).map(|clock| clock.t.min(clock.wall))
-}
-
 impl<'a> Comparison<'a> {
     pub(super) fn new(look: &ReadContext<'a>, after: &'a dyn Rows, receiver: Option<UnitId>) -> Result<Self, Stop> {
         let mut staffed = Overlay::new(look.rows);
-        let id = receiver.map(|unit| completion::stand_in(look, &mut staffed, &[], Some(unit)).id);
+        let id = receiver.map(|unit| completion::register_placeholder_person(look, &mut staffed, &[], Some(unit)).id);
         // Read back, so that it comes with the units that its own has succeeded.
-        let receiver = id.map(|id| access::principal(&staffed, &id)).transpose()?.flatten();
-        Ok(Self { before: State::of(look.rows)?, after: State::of(after)?, receiver, now: expiry_time(look.rows)? })
+        let receiver = id.map(|id| access::read_principal(&staffed, &id)).transpose()?.flatten();
+        Ok(Self {
+            before: State::load(look.rows)?,
+            after: State::load(after)?,
+            receiver,
+            now: now_for_expiry_checks(look.rows)?,
+        })
     }
 
     /// None if the item loses nothing.
-    pub(super) fn of(&self, id: ItemId) -> Result<Option<Loosening>, Stop> {
+    pub(super) fn find_item_loosening(&self, id: ItemId) -> Result<Option<Loosening>, Stop> {
         let Some((old, row)) = ITEMS.read(self.before.rows, &id)?.zip(ITEMS.read(self.after.rows, &id)?) else {
             return Ok(None);
         };
-        let (before, after) = (self.protection(&self.before, id, &old)?, self.protection(&self.after, id, &row)?);
-        let openings = self.openings(&before, &after);
-        let has_ended = |was: &KeptUntil| after.reasons.iter().all(|is| is.by.root() != was.by.root());
+        let (before, after) =
+            (self.item_protection(&self.before, id, &old)?, self.item_protection(&self.after, id, &row)?);
+        let openings = self.describe_opened_access(&before, &after);
+        let has_ended = |was: &KeptUntil| after.reasons.iter().all(|is| is.by.root_reason() != was.by.root_reason());
         let ended_reasons: Vec<_> = before.reasons.into_iter().filter(has_ended).collect();
         let earlier_end = after.until.filter(|until| before.until.is_none_or(|was| *until < was));
         let becomes_due = after.is_due && !before.is_due;
@@ -105,19 +105,23 @@ impl<'a> Comparison<'a> {
         }))
     }
 
-    fn protection(&self, state: &State<'_>, id: ItemId, row: &ItemRow) -> Result<Protection, Stop> {
-        let (rows, mut reasons) = (state.rows, state.keepers.of(id, row)?);
-        let (until, is_due) = (retention::effective_until(&reasons), retention::is_due(&reasons, self.now));
+    fn item_protection(&self, state: &State<'_>, id: ItemId, row: &ItemRow) -> Result<Protection, Stop> {
+        let (rows, mut reasons) = (state.rows, state.keepers.for_item(id, row)?);
+        let (until, is_due) =
+            (retention::effective_until(&reasons), retention::is_due_for_disposal(&reasons, self.now));
         reasons.retain(|one| one.until.is_none_or(|until| self.now < until));
-        reasons.sort_by_key(|one| Reverse((one.by.hold().is_some(), one.until.is_none(), one.until)));
-        let said = keeping::in_effect(rows, id)?;
-        let reach = self.receiver.as_ref().map(|receiver| passes(within_item(rows, receiver, id, row)));
+        reasons.sort_by_key(|one| Reverse((one.by.hold_id().is_some(), one.until.is_none(), one.until)));
+        let said = keeping::protection_in_effect(rows, id)?;
+        let reach = self
+            .receiver
+            .as_ref()
+            .map(|receiver| check_result_to_bool(check_rights_over_item(rows, receiver, id, row)));
         Ok(Protection {
-            classes: recording::classes(&said),
+            classes: recording::confidentiality_classes(&said),
             restrictions: said.restrictions.into_iter().map(|(_, restriction)| restriction).collect(),
-            is_quarantined: item::is_quarantined(rows, id, row)?,
-            needs_request: !passes(reading::check(rows, ReadingRight::Standing, id))?,
-            grants: grants(rows, id, &reasons)?,
+            is_quarantined: item::is_item_or_recording_quarantined(rows, id, row)?,
+            needs_request: !check_result_to_bool(reading::check_readable(rows, ReadingRight::Standing, id))?,
+            grants: usable_grants_for_item(rows, id, &reasons)?,
             is_reached_by_receiver: reach.transpose()?.unwrap_or(false),
             reasons,
             until,
@@ -125,10 +129,10 @@ impl<'a> Comparison<'a> {
         })
     }
 
-    fn openings(&self, before: &Protection, after: &Protection) -> Vec<Message> {
+    fn describe_opened_access(&self, before: &Protection, after: &Protection) -> Vec<Message> {
         let is_lifted = |was: &&RestrictionRow| after.restrictions.iter().all(|is| is.seq != was.seq);
-        let lifted = before.restrictions.iter().filter(is_lifted).map(restriction);
-        let lowered = before.classes.iter().filter(|was| !after.classes.contains(was)).copied().map(class);
+        let lifted = before.restrictions.iter().filter(is_lifted).map(describe_restriction);
+        let lowered = before.classes.iter().filter(|was| !after.classes.contains(was)).copied().map(describe_class);
         let released = (before.is_quarantined && !after.is_quarantined).then(|| msg!("the-quarantine-of-item"));
         let ended = lifted.chain(lowered).chain(released);
         let mut openings: Vec<_> = ended.map(|protection| msg!("effect-ends", protection)).collect();
@@ -143,76 +147,88 @@ impl<'a> Comparison<'a> {
 }
 
 impl<'a> State<'a> {
-    fn of(rows: &'a dyn Rows) -> Result<Self, RowError> {
-        Ok(Self { rows, keepers: ReasonsToKeep::load(rows)?, is_frozen: freeze::in_force(rows)?.is_some() })
+    fn load(rows: &'a dyn Rows) -> Result<Self, RowError> {
+        Ok(Self { rows, keepers: ReasonsToKeep::load(rows)?, is_frozen: freeze::current_freeze(rows)?.is_some() })
     }
 }
 
 impl Loosening {
-    pub(super) const fn opens(&self) -> bool {
+    pub(super) const fn opens_access(&self) -> bool {
         !self.openings.is_empty()
     }
 
-    pub(super) const fn shortens(&self) -> bool {
+    pub(super) const fn shortens_retention(&self) -> bool {
         self.earlier_end.is_some()
     }
 
-    pub(super) const fn only_loses_reason(&self) -> bool {
-        !self.opens() && !self.shortens() && !self.becomes_due
+    pub(super) const fn only_loses_reason_to_keep(&self) -> bool {
+        !self.opens_access() && !self.shortens_retention() && !self.becomes_due
     }
 
     /// Sorts what cannot be made good first.
-    pub(super) const fn rank(&self) -> (bool, bool, bool, UnixMillis) {
-        (!self.becomes_due, !self.opens(), !self.shortens(), self.row.description.recorded_start)
+    pub(super) const fn severity_sort_key(&self) -> (bool, bool, bool, UnixMillis) {
+        (!self.becomes_due, !self.opens_access(), !self.shortens_retention(), self.row.description.recorded_start)
     }
 
-    /// In the words that this reader may see.
-    pub(super) fn told(&self, look: &ReadContext<'_>) -> Result<ItemEffect, Stop> {
+    /// In the words that this reader may see. What remains is told as it will be in the rows `after`.
+    pub(super) fn describe_for_reader(&self, look: &ReadContext<'_>, after: &dyn Rows) -> Result<ItemEffect, Stop> {
         let (mut changes, mut remains) = (self.openings.clone(), Vec::new());
-        let ended = self.explained(look, &self.ended_reasons)?;
+        // The release is not refused, because it is the only remedy against a disk that lies about an erasure.
+        if self.row.was_erased_before_restore() && !self.after.is_quarantined {
+            changes.push(msg!("effect-erased-stays-unreadable"));
+        }
+        let ended = self.explain_reasons(look, look.rows, &self.ended_reasons)?;
         changes.extend(ended.into_iter().map(|reason| msg!("effect-reason-ends", reason)));
         changes.extend(self.earlier_end.map(|time| msg!("effect-kept-until", time)));
         changes.extend(self.becomes_due.then(|| msg!("effect-due")));
-        if self.opens() {
-            remains.extend(self.after.restrictions.iter().map(restriction));
-            remains.extend(self.after.classes.iter().copied().map(class));
+        if self.opens_access() {
+            remains.extend(self.after.restrictions.iter().map(describe_restriction));
+            remains.extend(self.after.classes.iter().copied().map(describe_class));
             remains.extend(self.after.is_quarantined.then(|| msg!("the-quarantine-of-item")));
         }
-        if !self.ended_reasons.is_empty() || self.shortens() {
-            remains.extend(self.explained(look, &self.after.reasons)?);
+        if !self.ended_reasons.is_empty() || self.shortens_retention() {
+            // Beside an opening, a bare reason to keep would read as if it kept the item closed.
+            let qualified =
+                |reason: Message| if self.opens_access() { msg!("effect-only-kept", reason) } else { reason };
+            remains.extend(self.explain_reasons(look, after, &self.after.reasons)?.into_iter().map(qualified));
         }
         Ok(ItemEffect {
             item_id: self.id.into(),
             device_id: self.row.description.device.to_string(),
             recorded_start_unix_ms: self.row.description.recorded_start.0,
-            opens: self.opens(),
-            shortens: self.shortens(),
+            opens: self.opens_access(),
+            shortens: self.shortens_retention(),
             becomes_due: self.becomes_due,
-            changes: typed::english(&changes),
-            changes_typed: typed::all(&changes),
-            remains: typed::english(&remains),
-            remains_typed: typed::all(&remains),
+            changes: typed::messages_to_english(&changes),
+            changes_typed: typed::messages_to_wire(&changes),
+            remains: typed::messages_to_english(&remains),
+            remains_typed: typed::messages_to_wire(&remains),
         })
     }
 
-    fn explained(&self, look: &ReadContext<'_>, reasons: &[KeptUntil]) -> Result<Vec<Message>, Stop> {
+    fn explain_reasons(
+        &self,
+        look: &ReadContext<'_>,
+        state: &dyn Rows,
+        reasons: &[KeptUntil],
+    ) -> Result<Vec<Message>, Stop> {
         let (first, others) = reasons.split_at(reasons.len().min(REASONS_MAX));
-        let told = recording::reasons(look, (self.id, &self.row), first.to_vec())?;
+        let told = recording::explain_reasons_in_state_masked(look, state, (self.id, &self.row), first.to_vec())?;
         let more = (!others.is_empty()).then(|| msg!("effect-more-reasons", count = others.len()));
         Ok(told.into_iter().map(|one| one.message.shortened(TYPED_MAX)).chain(more).collect())
     }
 }
 
 /// Every open request keeps its items, so the reasons name them all.
-fn grants(rows: &dyn Rows, id: ItemId, reasons: &[KeptUntil]) -> Result<Vec<RequestId>, Stop> {
+fn usable_grants_for_item(rows: &dyn Rows, id: ItemId, reasons: &[KeptUntil]) -> Result<Vec<RequestId>, Stop> {
     let mut grants = Vec::new();
     for one in reasons {
-        let ReasonToKeep::Waiting(_, OpenQuestion::Request(request)) = one.by.root() else { continue };
+        let ReasonToKeep::Waiting(_, OpenQuestion::Request(request)) = one.by.root_reason() else { continue };
         let row = request::read(rows, *request)?;
         if matches!(row.state, RequestState::Approved(_))
             && row.items.contains(&id)
-            && passes(reading::check(rows, ReadingRight::Grant(&row), id))?
-            && reading::ended(rows, &row)?.is_none()
+            && check_result_to_bool(reading::check_readable(rows, ReadingRight::Grant(&row), id))?
+            && reading::why_unusable(rows, &row)?.is_none()
         {
             grants.push(*request);
         }
@@ -220,15 +236,15 @@ fn grants(rows: &dyn Rows, id: ItemId, reasons: &[KeptUntil]) -> Result<Vec<Requ
     Ok(grants)
 }
 
-fn restriction(row: &RestrictionRow) -> Message {
+fn describe_restriction(row: &RestrictionRow) -> Message {
     msg!("the-restriction-of-record", kind = Message::term(row.kind.name()), record = row.seq)
 }
 
-fn class(class: Class) -> Message {
+fn describe_class(class: Class) -> Message {
     msg!("the-class-of-item", class = Message::term(class.name()))
 }
 
-fn passes(checked: Result<(), Stop>) -> Result<bool, Stop> {
+fn check_result_to_bool(checked: Result<(), Stop>) -> Result<bool, Stop> {
     match checked {
         Ok(()) => Ok(true),
         Err(Stop::Refused(_)) => Ok(false),

@@ -15,15 +15,15 @@ const WIDENINGS_MAX: usize = 100;
 /// For checking the items that were found, and again for reading the ledger.
 const STEP_MAX: Duration = Duration::from_secs(2);
 
-pub(super) fn of(look: &ReadContext<'_>, hold: &HoldRow) -> Result<Coverage, Stop> {
-    let (widenings, widenings_cut) = widenings(look.rows, hold)?;
+pub(super) fn hold_coverage(look: &ReadContext<'_>, hold: &HoldRow) -> Result<Coverage, Stop> {
+    let (widenings, widenings_cut) = find_widenings_in_ledger(look.rows, hold)?;
     let mut coverage = Coverage { widenings, widenings_cut, ..Coverage::default() };
-    if !hold.stands() {
+    if !hold.is_in_force() {
         return Ok(coverage);
     }
     let mut concerned = Concerned::new(look.rows);
-    concerned.hold(hold)?;
-    concerned.papers()?;
+    concerned.add_hold_items(hold)?;
+    concerned.add_related_papers()?;
     coverage.items_cut = concerned.is_cut;
     let (keepers, deadline) = (ReasonsToKeep::load(look.rows)?, Instant::now() + STEP_MAX);
     for id in concerned.items {
@@ -32,8 +32,10 @@ pub(super) fn of(look: &ReadContext<'_>, hold: &HoldRow) -> Result<Coverage, Sto
             break;
         }
         let Some(row) = ITEMS.read(look.rows, &id)? else { continue };
-        if recording::reaches(look, id)?
-            && masking::hold_ids(look, id, &keepers.of(id, &row)?)?.iter().any(|name| name == hold.id.as_str())
+        if recording::may_access_stored_or_gone_item(look, id)?
+            && masking::masked_hold_ids(look, id, &keepers.for_item(id, &row)?)?
+                .iter()
+                .any(|name| name == hold.id.as_str())
         {
             coverage.item_count += 1;
             coverage.item_ids.extend((coverage.item_ids.len() < LISTED_MAX).then(|| id.into()));
@@ -43,7 +45,7 @@ pub(super) fn of(look: &ReadContext<'_>, hold: &HoldRow) -> Result<Coverage, Sto
 }
 
 /// Also says whether there may be more. A long list of items is placed in parts, which all have the same letter.
-fn widenings(rows: &dyn Rows, hold: &HoldRow) -> Result<(Vec<Widening>, bool), Stop> {
+fn find_widenings_in_ledger(rows: &dyn Rows, hold: &HoldRow) -> Result<(Vec<Widening>, bool), Stop> {
     let (mut found, mut said) = (Vec::new(), BTreeSet::from([(hold.document.clone(), hold.reason.clone())]));
     let deadline = Instant::now() + STEP_MAX;
     for seq in hold.seq.0 + 1..tree::size(rows)? {
@@ -51,13 +53,16 @@ fn widenings(rows: &dyn Rows, hold: &HoldRow) -> Result<(Vec<Widening>, bool), S
             return Ok((found, true));
         }
         let Some((_, record)) = record::read(rows, RecordSeq(seq))? else { continue };
-        if record.act != Act::HoldPlace || record.refused.is_some() || record.text(Fact::Hold) != Some(hold.id.as_str())
+        if record.act != Act::HoldPlace
+            || record.refused.is_some()
+            || record.fact_as_text(Fact::Hold) != Some(hold.id.as_str())
         {
             continue;
         }
-        let [document, reason] = [Fact::Document, Fact::ReasonGiven].map(|fact| text(record.text(fact)));
+        let [document, reason] =
+            [Fact::Document, Fact::ReasonGiven].map(|fact| text_or_empty(record.fact_as_text(fact)));
         if said.insert((document.clone(), reason.clone())) {
-            let placed_by = text(record.stamp.principal.as_ref());
+            let placed_by = text_or_empty(record.stamp.principal.as_ref());
             found.push(Widening { document, reason, placed_by, placed_at_unix_ms: record.wall.0, record_seq: seq });
         }
     }

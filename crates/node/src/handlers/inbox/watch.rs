@@ -19,25 +19,25 @@ const REFUSALS_MIN: usize = 5;
 /// The number of newest records that are scanned.
 const RECORDS_MAX: usize = 5000;
 
-pub(super) fn add(look: &ReadContext<'_>, inbox: &mut Inbox) -> Result<(), Stop> {
+pub(super) fn add_monitoring_entries(look: &ReadContext<'_>, inbox: &mut Inbox) -> Result<(), Stop> {
     if look.principal.roles.contains(&Role::Ops) {
-        let entries = machines(look)?;
+        let entries = cluster_health_entries(look)?;
         inbox.cut.extend((entries.len() > limits::INBOX_ENTRIES_MAX).then_some("machines"));
         let entries = entries.into_iter().take(limits::INBOX_ENTRIES_MAX);
         inbox.entries.extend(entries.map(|entry| Entry { roles: vec![Role::Ops], ..entry }));
     }
     if look.principal.roles.contains(&Role::Auditor) {
-        refusals(look, inbox)?;
+        add_repeated_refusal_entries(look, inbox)?;
     }
     inbox.sort();
     Ok(())
 }
 
-fn machines(look: &ReadContext<'_>) -> Result<Vec<Entry>, Stop> {
-    let status = cluster::status(look, ShowStatusRequest {})?;
+fn cluster_health_entries(look: &ReadContext<'_>) -> Result<Vec<Entry>, Stop> {
+    let status = cluster::show_status(look, ShowStatusRequest {})?;
     let concern = |concern| Entry { concern, ..Entry::new(Kind::TendMachines, &"") };
     let mut entries: Vec<_> =
-        typed::read_all(&status.concerns, &status.concerns_typed).into_iter().map(concern).collect();
+        typed::messages_from_wire(&status.concerns, &status.concerns_typed).into_iter().map(concern).collect();
     for node in status.nodes {
         let idle = node.disks.into_iter().filter(|disk| !disk.why.is_empty() && disk.state != "removed");
         entries.extend(idle.map(|disk| Entry { text: disk.why, ..Entry::new(Kind::ChangeDisk, &node.name) }));
@@ -45,7 +45,7 @@ fn machines(look: &ReadContext<'_>) -> Result<Vec<Entry>, Stop> {
     Ok(entries)
 }
 
-fn refusals(look: &ReadContext<'_>, inbox: &mut Inbox) -> Result<(), Stop> {
+fn add_repeated_refusal_entries(look: &ReadContext<'_>, inbox: &mut Inbox) -> Result<(), Stop> {
     let from = look.now()?.plus_ms(-DAY_MS);
     let mut refused = BTreeMap::<PrincipalId, Vec<(RecordSeq, UnixMillis)>>::new();
     for (looked, seq) in (0..tree::size(look.rows)?).rev().map(RecordSeq).enumerate() {
@@ -63,8 +63,8 @@ fn refusals(look: &ReadContext<'_>, inbox: &mut Inbox) -> Result<(), Stop> {
         }
     }
     for (person, found) in refused.into_iter().filter(|(_, found)| found.len() >= REFUSALS_MIN) {
-        let unit = access::principal(look.rows, &person)?.and_then(|row| row.unit);
-        if access::reaches(&look.principal, unit.as_ref()).is_ok() {
+        let unit = access::read_principal(look.rows, &person)?.and_then(|row| row.unit);
+        if access::check_rights_over_unit_or_agency(&look.principal, unit.as_ref()).is_ok() {
             let (text, (seq, at)) = (found.len().to_string(), found[0]);
             let entry = Entry { text, unit, roles: vec![Role::Auditor], ..Entry::new(Kind::CheckRefusals, &person) };
             inbox.entries.push(Entry { since: Some(at), seq: Some(seq), ..entry });

@@ -2,55 +2,58 @@
 
 use strongroom_custody::base::rules::Rules;
 use strongroom_engine::ingest::{HashedBytes, SmallOriginal};
-use strongroom_machine::{Idempotency, error::broken, machine::remembered};
+use strongroom_machine::{Idempotency, error::internal_refusal, machine::stored_outcome_for_retry};
 use strongroom_proto::ingest::{original_outcome::Outcome, *};
 
-use super::{announced, offered};
+use super::{parse_digests, parse_offered_original};
 use crate::{handlers::prelude::*, metrics};
 
 /// The rest of a response is left to the refusals.
 const RECEIPTS_BYTES_MAX: usize = limits::MESSAGE_BYTES_MAX - limits::ORIGINALS_PER_CALL_MAX * limits::STATUS_BYTES_MAX;
 
 /// Whether no node of 0.2.0 is left. Batches came in the same release as rules version 6.
-pub(crate) fn all_know_batches(rows: &dyn Rows) -> bool {
+pub(crate) fn all_nodes_support_batches(rows: &dyn Rows) -> bool {
     Rules::read(rows).is_ok_and(|rules| rules.0 >= 6)
 }
 
-pub(super) async fn only(caller: Caller, asked: IngestOriginalsRequest) -> Result<IngestOriginalResponse, Stop> {
-    Ok(ingest(&caller, asked.originals).await?.remove(0)?)
+pub(super) async fn ingest_one(caller: Caller, asked: IngestOriginalsRequest) -> Result<IngestOriginalResponse, Stop> {
+    Ok(ingest_originals(&caller, asked.originals).await?.remove(0)?)
 }
 
-pub(super) async fn batch(caller: Caller, asked: IngestOriginalsRequest) -> Result<IngestOriginalsResponse, Stop> {
+pub(super) async fn ingest_batch(
+    caller: Caller,
+    asked: IngestOriginalsRequest,
+) -> Result<IngestOriginalsResponse, Stop> {
     let (count, bytes) = (asked.originals.len(), asked.originals.iter().map(|one| one.data.len()).sum::<usize>());
     let (count_max, bytes_max) = (limits::ORIGINALS_PER_CALL_MAX, limits::ORIGINALS_BYTES_MAX);
     if !(1..=count_max).contains(&count) || bytes > bytes_max {
         return Err(Refusal::invalid(msg!("originals-do-not-fit-call", count, bytes, count_max, bytes_max)).into());
     }
-    let outcomes = ingest(&caller, asked.originals).await?.into_iter().map(|ingested| match ingested {
+    let outcomes = ingest_originals(&caller, asked.originals).await?.into_iter().map(|ingested| match ingested {
         Ok(sealed) => Outcome::Sealed(sealed),
-        Err(refusal) => Outcome::Refused((&caller.edge.refused_with_spelling(refusal.into(), true)).into()),
+        Err(refusal) => Outcome::Refused((&caller.edge.status_with_spelling_hint(refusal.into(), true)).into()),
     });
     Ok(IngestOriginalsResponse { outcomes: outcomes.map(|one| OriginalOutcome { outcome: Some(one) }).collect() })
 }
 
-async fn ingest(
+async fn ingest_originals(
     caller: &Caller,
     asked: Vec<IngestOriginalRequest>,
 ) -> Result<Vec<Result<IngestOriginalResponse, Refusal>>, Stop> {
-    let hashed = HashedBytes::all(asked.iter().map(|one| one.data.clone()).collect()).await;
+    let hashed = HashedBytes::hash_all(asked.iter().map(|one| one.data.clone()).collect()).await;
     let (mut originals, mut parsed) = (Vec::new(), Vec::new());
     for (asked, bytes) in asked.into_iter().zip(hashed) {
-        parsed.push(parse(caller, asked, bytes).await.map(|original| originals.push(original)));
+        parsed.push(parse_small_original(caller, asked, bytes).await.map(|original| originals.push(original)));
     }
     let outcomes = match caller.engine().ingest_originals(&caller.actor(), &originals).await {
         Ok(outcomes) => outcomes,
-        Err(refusal) => return Err(caller.refuse(Act::ItemSeal, refusal).await),
+        Err(refusal) => return Err(caller.record_refusal(Act::ItemSeal, refusal).await),
     };
     let seals: Vec<_> = outcomes.iter().flatten().map(|sealed| sealed.seq).collect();
-    let mut receipts = caller.engine().receipts(&seals, RECEIPTS_BYTES_MAX).await?.into_iter();
+    let mut receipts = caller.engine().wait_for_receipts(&seals, RECEIPTS_BYTES_MAX).await?.into_iter();
     let mut answers = outcomes.into_iter().zip(originals).map(|(sealed, original)| {
-        let (sealed, end) = (sealed?, original.bytes.end());
-        metrics::sealed();
+        let (sealed, end) = (sealed?, original.bytes.size_and_digests());
+        metrics::count_seal();
         Ok(IngestOriginalResponse {
             item_id: sealed.item.into(),
             blake3: end.blake3.into(),
@@ -64,33 +67,33 @@ async fn ingest(
     Ok(parsed.into_iter().map(|parsed| parsed.and_then(|()| answers.next().expect("each has an outcome"))).collect())
 }
 
-async fn parse(
+async fn parse_small_original(
     caller: &Caller,
     mut asked: IngestOriginalRequest,
     bytes: Result<HashedBytes, Refusal>,
 ) -> Result<SmallOriginal, Refusal> {
-    metrics::bytes_in(asked.data.len());
+    metrics::count_bytes_in(asked.data.len());
     let bytes = bytes?;
     Ok(SmallOriginal {
-        idempotency: idempotency(caller, &mut asked, &bytes)?,
-        offered: offered(caller, asked.original).await?,
-        announced: announced(&asked.blake3, &asked.sha256)?,
+        idempotency: idempotency_for_original(caller, &mut asked, &bytes)?,
+        offered: parse_offered_original(caller, asked.original).await?,
+        announced: parse_digests(&asked.blake3, &asked.sha256)?,
         bytes,
     })
 }
 
 /// In the digest of a request, the original's SHA-256 stands for its bytes, which saves a pass over them. Nodes of 0.2.0
 /// digest the whole request. So does this one while they may get the retry, and for a key that they may have stored.
-fn idempotency(
+fn idempotency_for_original(
     caller: &Caller,
     asked: &mut IngestOriginalRequest,
     bytes: &HashedBytes,
 ) -> Result<Idempotency, Refusal> {
-    let (key, rows) = (std::mem::take(&mut asked.idempotency_key), caller.rows_here()?);
-    let originals = vec![IngestOriginalRequest { data: bytes.end().sha256.into(), ..asked.clone() }];
+    let (key, rows) = (std::mem::take(&mut asked.idempotency_key), caller.local_rows()?);
+    let originals = vec![IngestOriginalRequest { data: bytes.size_and_digests().sha256.into(), ..asked.clone() }];
     let short = caller.idempotency_of_part(&key, &IngestOriginalsRequest { originals })?;
-    let before = remembered(&*rows, &caller.actor(), &short).map_err(broken)?;
-    if before.map_or_else(|| all_know_batches(&*rows), |outcome| outcome.into_result().is_ok()) {
+    let before = stored_outcome_for_retry(&*rows, &caller.actor(), &short).map_err(internal_refusal)?;
+    if before.map_or_else(|| all_nodes_support_batches(&*rows), |outcome| outcome.into_result().is_ok()) {
         return Ok(short);
     }
     caller.idempotency_of_part(&key, asked)

@@ -5,11 +5,11 @@
 use std::{cell::Cell, ops::Bound, str::FromStr};
 
 use strongroom_custody::{
-    base::check::every,
+    base::check::all_rows,
     item,
-    keeping::transfer::reaches_item,
+    keeping::transfer::check_rights_over_item_of_unit,
     registers::{
-        access::{PRINCIPALS, PrincipalRow, within_unit},
+        access::{PRINCIPALS, PrincipalRow, require_within_unit},
         unit::{UNITS, UnitRow},
     },
 };
@@ -43,22 +43,25 @@ impl<'a> Trial<'a> {
         rows: &'a dyn Rows,
         action: &'a Action,
     ) -> Result<Self, Stop> {
-        let (who, now, items) = (&look.principal, look.now()?, items(&action.item_ids)?);
+        let (who, now, items) = (&look.principal, look.now()?, parse_item_ids(&action.item_ids)?);
         Ok(Self { look, rows, who, now, action, grant: Cell::default(), key, items, is_object_hidden: Cell::default() })
     }
 
-    pub(super) fn decide(&self, command: impl Into<Command>) -> Result<(), Stop> {
-        DecisionDryRun::decide(self.rows, self.key, self.look.node.system.clock.wall(), &command.into())
+    pub(super) fn dry_run_command(&self, command: impl Into<Command>) -> Result<(), Stop> {
+        DecisionDryRun::check_allowed(self.rows, self.key, self.look.node.system.clock.wall(), &command.into())
     }
 
     /// The id of an object that everybody with a role for the act may see.
-    pub(super) fn id<T: FromStr>(&self) -> Result<T, Stop> {
-        parsed("object_id", &self.action.object_id)
+    pub(super) fn parse_public_object_id<T: FromStr>(&self) -> Result<T, Stop> {
+        parse_field("object_id", &self.action.object_id)
     }
 
     /// The id of any other object. If `visible` refuses it, no refusal of the action is told.
-    pub(super) fn object<T: FromStr>(&self, visible: impl FnOnce(&T) -> Result<(), Stop>) -> Result<T, Stop> {
-        let id = self.id()?;
+    pub(super) fn parse_id_noting_visibility<T: FromStr>(
+        &self,
+        visible: impl FnOnce(&T) -> Result<(), Stop>,
+    ) -> Result<T, Stop> {
+        let id = self.parse_public_object_id()?;
         let seen = visible(&id);
         self.is_object_hidden.set(seen.is_err());
         match seen {
@@ -67,25 +70,25 @@ impl<'a> Trial<'a> {
         }
     }
 
-    pub(super) fn within(&self, unit: &UnitId) -> Result<(), Stop> {
-        Ok(within_unit(self.who, unit)?)
+    pub(super) fn require_rights_over_unit(&self, unit: &UnitId) -> Result<(), Stop> {
+        Ok(require_within_unit(self.who, unit)?)
     }
 
     pub(super) const fn has_object(&self) -> bool {
         !self.action.object_id.is_empty()
     }
 
-    pub(super) fn items(&self) -> Result<Vec<ItemId>, Stop> {
-        if self.items.is_empty() { Err(open()) } else { Ok(self.items.clone()) }
+    pub(super) fn require_items(&self) -> Result<Vec<ItemId>, Stop> {
+        if self.items.is_empty() { Err(undecided_refusal()) } else { Ok(self.items.clone()) }
     }
 
     /// Decides a command about one item, for each of the items.
-    pub(super) fn each<C: Into<Command>>(&self, draft: impl Fn(ItemId) -> C) -> Result<(), Stop> {
-        self.items()?.into_iter().try_for_each(|item| self.decide(draft(item)))
+    pub(super) fn try_each_item<C: Into<Command>>(&self, draft: impl Fn(ItemId) -> C) -> Result<(), Stop> {
+        self.require_items()?.into_iter().try_for_each(|item| self.dry_run_command(draft(item)))
     }
 
     /// Before a case or an activity is chosen, only the items can be asked whether they may join one.
-    pub(super) fn check_unquarantined(&self) -> Result<(), Stop> {
+    pub(super) fn check_items_not_quarantined(&self) -> Result<(), Stop> {
         for id in self.items.iter().filter(|_| !self.has_object()) {
             if let Some(row) = item::ITEMS.read(self.rows, id)? {
                 item::refuse_quarantined(*id, &row)?;
@@ -95,66 +98,77 @@ impl<'a> Trial<'a> {
     }
 
     /// The item of an act that takes only one.
-    pub(super) fn item(&self) -> Result<ItemId, Stop> {
-        if let [item] = self.items()?[..] { Ok(item) } else { Err(invalid("item_ids")) }
+    pub(super) fn require_single_item(&self) -> Result<ItemId, Stop> {
+        if let [item] = self.require_items()?[..] { Ok(item) } else { Err(invalid_field_refusal("item_ids")) }
     }
 
-    pub(super) fn record(&self) -> Result<RecordSeq, Stop> {
-        self.action.number.map(RecordSeq).ok_or_else(open)
+    pub(super) fn require_record_seq(&self) -> Result<RecordSeq, Stop> {
+        self.action.number.map(RecordSeq).ok_or_else(undecided_refusal)
     }
 
-    pub(super) fn detail<T: FromStr>(&self) -> Result<T, Stop> {
-        parsed("detail", &self.action.detail)
+    pub(super) fn parse_detail<T: FromStr>(&self) -> Result<T, Stop> {
+        parse_field("detail", &self.action.detail)
     }
 
     /// Whether the action is the second form of an act that has two.
-    pub(super) fn is(&self, detail: &str) -> Result<bool, Stop> {
+    pub(super) fn is_detail_equal_to(&self, detail: &str) -> Result<bool, Stop> {
         match self.action.detail.as_str() {
             "" => Ok(false),
             given if given == detail => Ok(true),
-            _ => Err(invalid("detail")),
+            _ => Err(invalid_field_refusal("detail")),
         }
     }
 
     /// A name that nothing has.
-    pub(super) fn unused<T: FromStr>(&self) -> Result<T, Stop> {
-        parsed("object_id", &format!("dry-run-{}", self.now.0))
+    pub(super) fn unused_name<T: FromStr>(&self) -> Result<T, Stop> {
+        parse_field("object_id", &format!("dry-run-{}", self.now.0))
     }
 
     /// The person whom the action names.
-    pub(super) fn named(&self) -> Result<Option<PrincipalId>, Stop> {
-        let Some(id) = convert::optional_parsed("principal_id", &self.action.principal_id)? else { return Ok(None) };
-        if PRINCIPALS.read(self.rows, &id)?.is_some_and(|row| is_listed(&row)) { Ok(Some(id)) } else { Err(hidden()) }
+    pub(super) fn named_person(&self) -> Result<Option<PrincipalId>, Stop> {
+        let Some(id) = convert::parse_optional_text("principal_id", &self.action.principal_id)? else {
+            return Ok(None);
+        };
+        if PRINCIPALS.read(self.rows, &id)?.is_some_and(|row| is_active_person(&row)) {
+            Ok(Some(id))
+        } else {
+            Err(hidden_refusal())
+        }
     }
 
     /// Tries the named person, or else the others with one of these roles until one fits.
-    pub(super) fn anybody(&self, roles: &[Role], tried: impl Fn(PrincipalId) -> Result<(), Stop>) -> Result<(), Stop> {
-        if let Some(person) = self.named()? {
+    pub(super) fn try_people_until_one_allowed(
+        &self,
+        roles: &[Role],
+        tried: impl Fn(PrincipalId) -> Result<(), Stop>,
+    ) -> Result<(), Stop> {
+        if let Some(person) = self.named_person()? {
             return tried(person);
         }
-        let people = self.people(roles)?;
-        if people.is_empty() { tried(self.who.id.clone()) } else { any_of_many(people, tried) }
+        let people = self.other_people_with_any_role(roles)?;
+        if people.is_empty() { tried(self.who.id.clone()) } else { try_until_refusal_repeats(people, tried) }
     }
 
     /// The other people who have one of these roles.
-    pub(super) fn people(&self, roles: &[Role]) -> Result<Vec<PrincipalId>, Stop> {
-        let others = every(&PRINCIPALS, self.rows)?.into_iter().filter(|row| is_listed(row) && row.id != self.who.id);
+    pub(super) fn other_people_with_any_role(&self, roles: &[Role]) -> Result<Vec<PrincipalId>, Stop> {
+        let others =
+            all_rows(&PRINCIPALS, self.rows)?.into_iter().filter(|row| is_active_person(row) && row.id != self.who.id);
         Ok(others.filter(|row| row.roles.iter().any(|role| roles.contains(role))).map(|row| row.id).collect())
     }
 
-    pub(super) fn units(&self) -> Result<Vec<UnitRow>, Stop> {
-        every(&UNITS, self.rows)
+    pub(super) fn all_units(&self) -> Result<Vec<UnitRow>, Stop> {
+        all_rows(&UNITS, self.rows)
     }
 
     pub(super) fn own_units(&self) -> Result<Vec<UnitRow>, Stop> {
-        Ok(self.units()?.into_iter().filter(|unit| self.who.covers(&unit.id)).collect())
+        Ok(self.all_units()?.into_iter().filter(|unit| self.who.covers_unit(&unit.id)).collect())
     }
 
     /// Whether the caller may not see the object or one of the items.
-    pub(super) fn is_hidden(&self) -> Result<bool, Stop> {
+    pub(super) fn is_object_or_item_hidden(&self) -> Result<bool, Stop> {
         for item in &self.items {
             let Some(unit) = item::unit_of(self.look.rows, *item)? else { return Ok(true) };
-            match reaches_item(self.look.rows, self.who, *item, &unit) {
+            match check_rights_over_item_of_unit(self.look.rows, self.who, *item, &unit) {
                 Err(Stop::Refused(_)) => return Ok(true),
                 reached => reached?,
             }
@@ -164,7 +178,10 @@ impl<'a> Trial<'a> {
 }
 
 /// Tries the choices of a form until one is allowed. If none is, the first one says why.
-pub(super) fn any<T>(choices: impl IntoIterator<Item = T>, tried: impl Fn(T) -> Result<(), Stop>) -> Result<(), Stop> {
+pub(super) fn try_until_one_allowed<T>(
+    choices: impl IntoIterator<Item = T>,
+    tried: impl Fn(T) -> Result<(), Stop>,
+) -> Result<(), Stop> {
     let mut first = None;
     for choice in choices {
         match tried(choice) {
@@ -172,11 +189,11 @@ pub(super) fn any<T>(choices: impl IntoIterator<Item = T>, tried: impl Fn(T) -> 
             ended => return ended,
         }
     }
-    Err(first.map_or_else(open, Stop::Refused))
+    Err(first.map_or_else(undecided_refusal, Stop::Refused))
 }
 
-/// Like [`any`], for people or items. The same refusal of two of them is about neither, and ends the search.
-pub(super) fn any_of_many<T>(choices: Vec<T>, tried: impl Fn(T) -> Result<(), Stop>) -> Result<(), Stop> {
+/// Like [`try_until_one_allowed`], for people or items. The same refusal of two of them is about neither, and ends the search.
+pub(super) fn try_until_refusal_repeats<T>(choices: Vec<T>, tried: impl Fn(T) -> Result<(), Stop>) -> Result<(), Stop> {
     let mut last = None;
     for choice in choices {
         match tried(choice) {
@@ -186,91 +203,91 @@ pub(super) fn any_of_many<T>(choices: Vec<T>, tried: impl Fn(T) -> Result<(), St
             ended => return ended,
         }
     }
-    Err(last.map_or_else(open, Stop::Refused))
+    Err(last.map_or_else(undecided_refusal, Stop::Refused))
 }
 
 /// For a draft with a stand-in that does not exist: the rules had no objection if they came to look it up.
-pub(super) fn up_to_stand_in(tried: Result<(), Stop>) -> Result<(), Stop> {
+pub(super) fn treat_not_found_as_undecided(tried: Result<(), Stop>) -> Result<(), Stop> {
     match tried {
-        Err(Stop::Refused(refusal)) if refusal.reason == Reason::NotFound => Err(open()),
+        Err(Stop::Refused(refusal)) if refusal.reason == Reason::NotFound => Err(undecided_refusal()),
         other => other,
     }
 }
 
 /// For a person's own thing, such as a passkey: another's is not told apart from none.
-pub(super) fn if_own(tried: Result<(), Stop>) -> Result<(), Stop> {
+pub(super) fn hide_refusal_unless_wrong_state(tried: Result<(), Stop>) -> Result<(), Stop> {
     match tried {
-        Err(Stop::Refused(refusal)) if refusal.reason != Reason::WrongState => Err(hidden()),
+        Err(Stop::Refused(refusal)) if refusal.reason != Reason::WrongState => Err(hidden_refusal()),
         other => other,
     }
 }
 
 /// Stands for a text that a person would type.
-pub(super) fn typed_text() -> String {
+pub(super) fn placeholder_text() -> String {
     "text".to_owned()
 }
 
 /// Stands for a scan that is not uploaded yet.
-pub(super) const fn no_item() -> ItemId {
+pub(super) const fn placeholder_item_id() -> ItemId {
     ItemId::new([0; 16])
 }
 
 /// The action does not say enough for the rules to go on.
-pub(super) fn open() -> Stop {
+pub(super) fn undecided_refusal() -> Stop {
     Refusal::new(Reason::FieldMissing, Cite::NONE, Message::none(), Message::none()).into()
 }
 
-pub(super) fn hidden() -> Stop {
+pub(super) fn hidden_refusal() -> Stop {
     Refusal::new(Reason::NotFound, Rule::C5, msg!("action-object-out-of-reach"), Message::none()).into()
 }
 
-pub(super) fn invalid(field: &str) -> Stop {
+pub(super) fn invalid_field_refusal(field: &str) -> Stop {
     Refusal::new(Reason::InvalidArgument, Cite::NONE, msg!("action-field-invalid", field), msg!("hint-see-actions"))
         .into()
 }
 
-fn parsed<T: FromStr>(field: &str, text: &str) -> Result<T, Stop> {
-    if text.is_empty() { Err(open()) } else { text.parse().map_err(|_| invalid(field)) }
+fn parse_field<T: FromStr>(field: &str, text: &str) -> Result<T, Stop> {
+    if text.is_empty() { Err(undecided_refusal()) } else { text.parse().map_err(|_| invalid_field_refusal(field)) }
 }
 
-fn is_listed(row: &PrincipalRow) -> bool {
+fn is_active_person(row: &PrincipalRow) -> bool {
     row.is_person() && row.revoked_at.is_none()
 }
 
 /// Rows that fail once [`ROWS_MAX`] of them were read.
-pub(super) struct Counted<'a> {
+pub(super) struct CountingRows<'a> {
     rows: &'a dyn Rows,
     count: Cell<usize>,
 }
 
-impl<'a> Counted<'a> {
+impl<'a> CountingRows<'a> {
     pub(super) const fn new(rows: &'a dyn Rows) -> Self {
         Self { rows, count: Cell::new(0) }
     }
 
-    pub(super) const fn count(&self) -> usize {
+    pub(super) const fn rows_read(&self) -> usize {
         self.count.get()
     }
 
-    pub(super) const fn is_spent(&self) -> bool {
-        self.count() > ROWS_MAX
+    pub(super) const fn is_over_row_limit(&self) -> bool {
+        self.rows_read() > ROWS_MAX
     }
 
-    fn add(&self, count: usize) -> Result<(), RowError> {
-        self.count.set(self.count() + count);
-        if self.is_spent() { Err(RowError::Store("a dry run read too many rows".to_owned())) } else { Ok(()) }
+    fn charge_rows(&self, count: usize) -> Result<(), RowError> {
+        self.count.set(self.rows_read() + count);
+        if self.is_over_row_limit() { Err(RowError::Store("a dry run read too many rows".to_owned())) } else { Ok(()) }
     }
 }
 
-impl Rows for Counted<'_> {
+impl Rows for CountingRows<'_> {
     fn read(&self, table: TableId, key: &[u8]) -> Result<Option<Vec<u8>>, RowError> {
-        self.add(1)?;
+        self.charge_rows(1)?;
         self.rows.read(table, key)
     }
 
     fn scan(&self, table: TableId, from: &[u8], to: Bound<&[u8]>, limit: usize) -> Result<Vec<StoredRow>, RowError> {
         let found = self.rows.scan(table, from, to, limit)?;
-        self.add(1 + found.len()).map(|()| found)
+        self.charge_rows(1 + found.len()).map(|()| found)
     }
 
     fn write(&mut self, _: TableId, _: &[u8], _: Vec<u8>) {

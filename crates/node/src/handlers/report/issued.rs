@@ -10,18 +10,18 @@ use strongroom_profile::figures::Month;
 use strongroom_proto::report::{self as wire, IssueReportRequest, ShowReportRequest, ShowReportResponse};
 
 use super::{
+    parse_authorized_unit,
     sums::{Scope, Sums},
-    unit_asked,
     walk::{Among, Period},
 };
 use crate::handlers::prelude::*;
 
 /// The command, with the figures of the month and of the one before as they stand in one snapshot.
-pub(super) fn counted(look: &ReadContext<'_>, asked: IssueReportRequest) -> Result<IssueReport, Stop> {
-    let (month, unit) = (Month::parse(&asked.month)?, unit_of(look, &asked.unit_id)?);
+pub(super) fn build_issue_command(look: &ReadContext<'_>, asked: IssueReportRequest) -> Result<IssueReport, Stop> {
+    let (month, unit) = (Month::parse(&asked.month)?, requested_or_own_unit(look, &asked.unit_id)?);
     let mut counts = BTreeMap::<_, [u64; 2]>::new();
-    for (index, month) in [month, month.before()?].into_iter().enumerate() {
-        for ((unit, person, figure, _), count) in whole(look, month, unit.as_ref())?.0 {
+    for (index, month) in [month, month.previous()?].into_iter().enumerate() {
+        for ((unit, person, figure, _), count) in sum_figures_of_month(look, month, unit.as_ref())?.0 {
             counts.entry((unit, person, figure)).or_default()[index] += count;
         }
     }
@@ -34,19 +34,23 @@ pub(super) fn counted(look: &ReadContext<'_>, asked: IssueReportRequest) -> Resu
     };
     let lines: Vec<_> = counts.into_iter().map(line).collect();
     // A report that is too long must not get as far as the log.
-    issued::text(month, &lines)?;
+    issued::render_report_tsv(month, &lines)?;
     let corrects = asked.corrects_record_seq.map(RecordSeq);
     Ok(IssueReport { month: month.start(), unit, lines, corrects, reason: asked.reason })
 }
 
 pub(super) fn show(look: &ReadContext<'_>, asked: ShowReportRequest) -> Result<ShowReportResponse, Stop> {
-    let (month, unit) = (Month::parse(&asked.month)?, unit_of(look, &asked.unit_id)?);
-    let mut editions = issued::editions(look.rows, month)?;
+    let (month, unit) = (Month::parse(&asked.month)?, requested_or_own_unit(look, &asked.unit_id)?);
+    let mut editions = issued::read_editions(look.rows, month)?;
     editions.retain(|edition| edition.unit.is_none() || edition.unit == unit);
+    if look.principal.unit.is_some() {
+        // The agency's reason can name people and figures of any unit.
+        editions.iter_mut().filter(|edition| edition.unit.is_none()).for_each(|edition| edition.reason.clear());
+    }
     let listed = ShowReportResponse {
-        editions: editions.iter().map(message).collect(),
-        unit_id: text(unit.as_ref()),
-        month_over: issued::is_over(month, look.now()?),
+        editions: editions.iter().map(edition_to_wire).collect(),
+        unit_id: text_or_empty(unit.as_ref()),
+        month_over: issued::is_month_over(month, look.now()?),
         ..ShowReportResponse::default()
     };
     let Some(edition) = editions.iter().rfind(|it| asked.record_seq.is_none_or(|seq| it.seq.0 == seq)) else {
@@ -57,40 +61,41 @@ pub(super) fn show(look: &ReadContext<'_>, asked: ShowReportRequest) -> Result<S
         let is_shown =
             |line: &&FigureLine| count(line) > 0 && unit.as_ref().is_none_or(|unit| line.unit == unit.as_str());
         let sum = |it: &FigureLine| ((it.unit.clone(), it.person.clone(), it.figure, String::new()), count(it));
-        Sums(lines.iter().filter(is_shown).map(sum).collect()).messages()
+        Sums(lines.iter().filter(is_shown).map(sum).collect()).into_wire_counts()
     };
-    let lines = issued::lines(look.rows, edition.seq)?;
-    let corrected = edition.corrects.map(|seq| issued::lines(look.rows, seq)).transpose()?.unwrap_or_default();
+    let lines = issued::read_figure_lines(look.rows, edition.seq)?;
+    let corrected =
+        edition.corrects.map(|seq| issued::read_figure_lines(look.rows, seq)).transpose()?.unwrap_or_default();
     Ok(ShowReportResponse {
-        edition: Some(message(edition)),
+        edition: Some(edition_to_wire(edition)),
         figures: figures(&lines, |line| line.count),
         month_before: figures(&lines, |line| line.month_before),
         corrected: figures(&corrected, |line| line.count),
-        sealed_text: if edition.unit == unit { issued::text(month, &lines)? } else { String::new() },
+        sealed_text: if edition.unit == unit { issued::render_report_tsv(month, &lines)? } else { String::new() },
         ..listed
     })
 }
 
-fn unit_of(look: &ReadContext<'_>, unit_id: &str) -> Result<Option<UnitId>, Refusal> {
-    Ok(unit_asked(look, unit_id)?.or_else(|| look.principal.unit.clone()))
+fn requested_or_own_unit(look: &ReadContext<'_>, unit_id: &str) -> Result<Option<UnitId>, Refusal> {
+    Ok(parse_authorized_unit(look, unit_id)?.or_else(|| look.principal.unit.clone()))
 }
 
-fn whole(look: &ReadContext<'_>, month: Month, unit: Option<&UnitId>) -> Result<Sums, Stop> {
-    let period = Period::of(Some(month.start().0), Some(month.end().0))?;
+fn sum_figures_of_month(look: &ReadContext<'_>, month: Month, unit: Option<&UnitId>) -> Result<Sums, Stop> {
+    let period = Period::new(Some(month.start().0), Some(month.end().0))?;
     let fits = |one: &FigureEntry| unit.is_none() || one.unit.as_ref() == unit;
     let (scope, mut sums) = (Scope { period: &period, unit, among: Among::All, fits: &fits }, Sums::default());
-    let mut next = sums.add_page(look, &scope, &[])?;
+    let mut next = sums.add_next_page_of_figures(look, &scope, &[])?;
     while !next.is_empty() {
-        next = sums.add_page(look, &scope, &next)?;
+        next = sums.add_next_page_of_figures(look, &scope, &next)?;
     }
     Ok(sums)
 }
 
-fn message(edition: &ReportEdition) -> wire::Edition {
+fn edition_to_wire(edition: &ReportEdition) -> wire::Edition {
     wire::Edition {
         record_seq: edition.seq.0,
         number: edition.number,
-        unit_id: text(edition.unit.as_ref()),
+        unit_id: text_or_empty(edition.unit.as_ref()),
         by: edition.by.to_string(),
         at_unix_ms: edition.at.0,
         corrects_record_seq: edition.corrects.map(|seq| seq.0),

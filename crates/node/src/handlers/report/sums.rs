@@ -31,38 +31,53 @@ pub(super) struct Scope<'a> {
 
 impl Sums {
     /// Adds some whole units, or after the last of them some records. Returns the token of the next page.
-    pub(super) fn add_page(&mut self, look: &ReadContext<'_>, scope: &Scope<'_>, token: &[u8]) -> Result<Bytes, Stop> {
+    pub(super) fn add_next_page_of_figures(
+        &mut self,
+        look: &ReadContext<'_>,
+        scope: &Scope<'_>,
+        token: &[u8],
+    ) -> Result<Bytes, Stop> {
         let (rows, now) = (look.rows, look.now()?);
         let first = match token {
             [] => token,
             [UNIT, unit @ ..] => unit,
             _ => {
-                let of_record = |seq, record: &Record| Ok(figures::of_record(rows, seq, record)?);
+                let of_record = |seq, record: &Record| Ok(figures::figures_of_record(rows, seq, record)?);
                 let among = (scope.period, scope.unit, scope.among);
-                let (found, next) = walk::both(look, among, Place::of(u32::MAX, token)?, Ok, of_record)?;
-                self.add(scope, found);
+                let (found, next) = walk::page_of_fieldwork_and_records(
+                    look,
+                    among,
+                    Place::from_token(u32::MAX, token)?,
+                    Ok,
+                    of_record,
+                )?;
+                self.count_entries(scope, found);
                 return Ok(next);
             }
         };
         let mut looked = 0;
-        for unit in walk::units(look, scope.unit)?.iter().filter(|unit| unit.to_bytes().as_slice() >= first) {
+        for unit in walk::requested_or_all_visible_units(look, scope.unit)?
+            .iter()
+            .filter(|unit| unit.to_bytes().as_slice() >= first)
+        {
             if looked >= page::ROWS_MAX {
                 return Ok([vec![UNIT], unit.to_bytes()].concat().into());
             }
             let mut next = Some(Bytes::new());
             while let Some(token) = next {
-                let (within, place) = ((scope.period, Some(unit), StartKind::Activities), Place::of(u32::MAX, &token)?);
-                (_, next) = walk::field(look, within, place, |begun| {
+                let (within, place) =
+                    ((scope.period, Some(unit), StartKind::Activities), Place::from_token(u32::MAX, &token)?);
+                (_, next) = walk::page_of_activities_and_items(look, within, place, |begun| {
                     looked += 1;
-                    self.add(scope, begun.figures(rows, now)?);
+                    self.count_entries(scope, begun.read_figure_entries(rows, now)?);
                     Ok(Vec::<()>::new())
                 })?;
             }
         }
-        Ok(Place::at(scope.period.newest(rows)?))
+        Ok(Place::token_at_record(scope.period.find_last_record_seq(rows)?))
     }
 
-    pub(super) fn messages(self) -> Vec<WireCounted> {
+    pub(super) fn into_wire_counts(self) -> Vec<WireCounted> {
         let message = |((unit_id, person, figure, detail), count)| {
             let figure = Figure::name(figure).to_owned();
             WireCounted { figure, detail, unit_id, person, count: Some(count), ..WireCounted::default() }
@@ -70,10 +85,10 @@ impl Sums {
         self.0.into_iter().map(message).collect()
     }
 
-    fn add(&mut self, scope: &Scope<'_>, found: Vec<FigureEntry>) {
+    fn count_entries(&mut self, scope: &Scope<'_>, found: Vec<FigureEntry>) {
         for one in found.into_iter().filter(scope.fits) {
-            let detail = if one.figure.counts_periods() { String::new() } else { one.detail };
-            *self.0.entry((text(one.unit), one.person, one.figure, detail)).or_default() += 1;
+            let detail = if one.figure.has_period_per_entry() { String::new() } else { one.detail };
+            *self.0.entry((text_or_empty(one.unit), one.person, one.figure, detail)).or_default() += 1;
         }
     }
 }

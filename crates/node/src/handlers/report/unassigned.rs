@@ -11,7 +11,7 @@ use strongroom_profile::figures::Month;
 use strongroom_proto::activity::{LateActivity, ListLateRequest, ListLateResponse};
 
 use super::{
-    unit_asked,
+    parse_authorized_unit,
     walk::{self, Begun, Period, Place},
 };
 use crate::handlers::prelude::*;
@@ -19,38 +19,49 @@ use crate::handlers::prelude::*;
 /// The tokens of this part begin so. Those of the first part begin with a unit's name, and no UTF-8 has this byte.
 pub(in crate::handlers) const TOKEN: &[u8] = &[0xff];
 
-pub(in crate::handlers) fn late(look: &ReadContext<'_>, asked: &ListLateRequest) -> Result<ListLateResponse, Stop> {
-    let (unit, now) = (unit_asked(look, &asked.unit_id)?.or_else(|| look.principal.unit.clone()), look.now()?);
+pub(in crate::handlers) fn list_late_unassigned_recordings(
+    look: &ReadContext<'_>,
+    asked: &ListLateRequest,
+) -> Result<ListLateResponse, Stop> {
+    let (unit, now) =
+        (parse_authorized_unit(look, &asked.unit_id)?.or_else(|| look.principal.unit.clone()), look.now()?);
     let month = Some(asked.month.as_str()).filter(|month| !month.is_empty()).map(Month::parse).transpose()?;
     // What is due in a month may have begun in the one before.
-    let from = month.map(Month::before).transpose()?.map(|before| before.start().0);
-    let period = Period::of(from, month.map(|month| month.end().0))?;
-    let place = Place::of(asked.page_size, asked.page_token.strip_prefix(TOKEN).unwrap_or(&asked.page_token))?;
-    let (late, next) = walk::field(look, (&period, unit.as_ref(), StartKind::Items), place, |begun| {
-        let Begun::Item(id, item) = begun else { return Ok(Vec::new()) };
-        let Some(alone) = repeats::unassigned_once(look.rows, id, item, now)? else { return Ok(Vec::new()) };
-        let film = RecordingDeadlines::alone(id, item, &alone);
-        let (state, due) = match asked.unlabelled {
-            true => (LateState::Overdue, film.label_due.filter(|_| film.has_labels_overdue())),
-            false => (LateState::Late, film.ingest_due.filter(|_| film.came_late())),
-        };
-        let row = due
-            .map(|due| message(&film, &ActivityPastDeadline { state, due, came: Some(item.sealed_at), delay: None }));
-        Ok(row.into_iter().filter(|row| month.is_none_or(|month| row.month == month.name())).collect())
-    })?;
+    let from = month.map(Month::previous).transpose()?.map(|before| before.start().0);
+    let period = Period::new(from, month.map(|month| month.end().0))?;
+    let place = Place::from_token(asked.page_size, asked.page_token.strip_prefix(TOKEN).unwrap_or(&asked.page_token))?;
+    let (late, next) =
+        walk::page_of_activities_and_items(look, (&period, unit.as_ref(), StartKind::Items), place, |begun| {
+            let Begun::Item(id, item) = begun else { return Ok(Vec::new()) };
+            let Some(alone) = repeats::unassigned_status_unless_repeat(look.rows, id, item, now)? else {
+                return Ok(Vec::new());
+            };
+            let film = RecordingDeadlines::for_unassigned_item(id, item, &alone);
+            let (state, due) = match asked.unlabelled {
+                true => (LateState::Overdue, film.label_due.filter(|_| film.has_labels_overdue())),
+                false => (LateState::Late, film.ingest_due.filter(|_| film.was_ingested_late())),
+            };
+            let row = due.map(|due| {
+                late_recording_to_wire(
+                    &film,
+                    &ActivityPastDeadline { state, due, came: Some(item.sealed_at), delay: None },
+                )
+            });
+            Ok(row.into_iter().filter(|row| month.is_none_or(|month| row.month == month.name())).collect())
+        })?;
     let next_page_token = next.map(|next| [TOKEN, &next[..]].concat().into()).unwrap_or_default();
     Ok(ListLateResponse { late, next_page_token })
 }
 
-fn message(film: &RecordingDeadlines<'_>, late: &ActivityPastDeadline) -> LateActivity {
+fn late_recording_to_wire(film: &RecordingDeadlines<'_>, late: &ActivityPastDeadline) -> LateActivity {
     LateActivity {
         unit_id: film.item.description.unit.to_string(),
-        month: late.month(),
+        month: late.due_month(),
         officers: film.person.to_owned(),
         due_unix_ms: late.due.0,
         came_unix_ms: late.came.map(|at| at.0),
         state: late.state.name().to_owned(),
-        item_ids: item_ids(&[film.id]),
+        item_ids: item_ids_to_wire(&[film.id]),
         counts_for: Some(film.person.to_owned()).filter(|person| !person.is_empty()).into_iter().collect(),
         report_month: Month::name_at(film.began),
         ..LateActivity::default()

@@ -7,7 +7,7 @@
 use strongroom_custody::{
     Record,
     audit::figures::{self, FigureEntry},
-    base::{check::every, cluster::newest_first},
+    base::{check::all_rows, cluster::newest_first_key},
     field::{
         activity::{self, ACTIVITIES_BY_UNIT, row::ActivityRow},
         unassigned,
@@ -37,34 +37,34 @@ pub(super) struct Period {
 }
 
 impl Period {
-    pub(super) fn of(from: Option<i64>, to: Option<i64>) -> Result<Self, Refusal> {
-        let from = convert::optional_instant("from_unix_ms", from)?;
-        let to = convert::optional_instant("to_unix_ms", to)?;
+    pub(super) fn new(from: Option<i64>, to: Option<i64>) -> Result<Self, Refusal> {
+        let from = convert::parse_optional_instant("from_unix_ms", from)?;
+        let to = convert::parse_optional_instant("to_unix_ms", to)?;
         if from.zip(to).is_some_and(|(from, to)| from >= to) {
             return Err(Refusal::invalid(msg!("report-period-end-before-start")));
         }
         Ok(Self { from, to })
     }
 
-    pub(super) fn holds(&self, at: UnixMillis) -> bool {
+    pub(super) fn contains(&self, at: UnixMillis) -> bool {
         self.from.is_none_or(|from| from <= at) && self.to.is_none_or(|to| at < to)
     }
 
     /// Whether `at` is so far before the period that all earlier entries are before it too.
-    pub(super) fn is_before(&self, at: UnixMillis) -> bool {
+    pub(super) fn begins_well_after(&self, at: UnixMillis) -> bool {
         self.from.is_some_and(|from| at.plus_ms(DISORDER_MS) < from)
     }
 
     /// A record after which none is in the period. A binary search finds it, because the compliance clock in a leaf
     /// never goes back and is never ahead of the record's time.
-    pub(super) fn newest(&self, rows: &dyn Rows) -> Result<RecordSeq, RowError> {
+    pub(super) fn find_last_record_seq(&self, rows: &dyn Rows) -> Result<RecordSeq, RowError> {
         let last = tree::size(rows)?.saturating_sub(1);
         let Some(to) = self.to else { return Ok(RecordSeq(last)) };
         let (mut low, mut high) = (0, last);
         while low < high {
             let middle = low + (high - low) / 2;
             let missing = || RowError::Corrupt { table: "leaves", detail: format!("leaf {middle} is missing") };
-            let leaf = tree::leaf(rows, RecordSeq(middle))?.ok_or_else(missing)?;
+            let leaf = tree::find_leaf(rows, RecordSeq(middle))?.ok_or_else(missing)?;
             if leaf.clock < to { low = middle + 1 } else { high = middle }
         }
         Ok(RecordSeq(low))
@@ -101,7 +101,7 @@ const RECORDS: u8 = 1;
 const UNTIL: u8 = 0x10;
 const LATER: u8 = 0x20;
 
-fn token(of: StartKind, pass: Pass, key: &[u8]) -> Bytes {
+fn encode_page_token(of: StartKind, pass: Pass, key: &[u8]) -> Bytes {
     let stage = STAGES.iter().find(|(stage, _)| *stage == of).expect("each has a byte").1;
     match pass {
         Pass::Only => [&[stage][..], key].concat().into(),
@@ -111,7 +111,7 @@ fn token(of: StartKind, pass: Pass, key: &[u8]) -> Bytes {
 }
 
 impl Place {
-    pub(super) fn of(size: u32, token: &[u8]) -> Result<Self, Refusal> {
+    pub(super) fn from_token(size: u32, token: &[u8]) -> Result<Self, Refusal> {
         let other = || Refusal::invalid(msg!("page-token-wrong-list"));
         let at = match token.split_first() {
             None => At::Start,
@@ -126,20 +126,20 @@ impl Place {
                 }
             }
         };
-        Ok(Self { size: page::size(size), at })
+        Ok(Self { size: page::effective_page_size(size), at })
     }
 
     /// The token of a page that resumes at this record.
-    pub(super) fn at(seq: RecordSeq) -> Bytes {
+    pub(super) fn token_at_record(seq: RecordSeq) -> Bytes {
         [&[RECORDS][..], &seq.0.to_be_bytes()].concat().into()
     }
 
-    pub(super) const fn size(&self) -> usize {
+    pub(super) const fn page_size(&self) -> usize {
         self.size
     }
 
     /// The record to resume at.
-    pub(super) const fn seq(&self) -> Option<RecordSeq> {
+    pub(super) const fn resume_seq(&self) -> Option<RecordSeq> {
         match self.at {
             At::Records(seq) => Some(seq),
             At::Start | At::Rows(..) => None,
@@ -157,7 +157,7 @@ pub(super) enum Among {
 
 /// One page of a period's activities, recordings and records, and the token of the next page. Activities and recordings
 /// are those of one unit, or of every unit that the caller's rights reach.
-pub(super) fn both<M>(
+pub(super) fn page_of_fieldwork_and_records<M>(
     look: &ReadContext<'_>,
     (period, unit, among): (&Period, Option<&UnitId>, Among),
     place: Place,
@@ -165,16 +165,18 @@ pub(super) fn both<M>(
     of_record: impl FnMut(RecordSeq, &Record) -> Result<Vec<M>, Stop>,
 ) -> Result<(Vec<M>, Bytes), Stop> {
     let (rows, now) = (look.rows, look.now()?);
-    match (place.seq(), among) {
-        (Some(seq), Among::All) => records(rows, period, seq, place.size, of_record),
+    match (place.resume_seq(), among) {
+        (Some(seq), Among::All) => page_of_records(rows, period, seq, place.size, of_record),
         (Some(seq), Among::Incidents) => {
-            let mut seqs = figures::incidents(rows, seq, page::ROWS_MAX + 1)?.into_iter();
-            these_records(rows, period, &mut seqs, place.size, of_record)
+            let mut seqs = figures::list_device_incident_seqs(rows, seq, page::ROWS_MAX + 1)?.into_iter();
+            page_of_given_records(rows, period, &mut seqs, place.size, of_record)
         }
         (None, _) => {
             let (found, next) =
-                field(look, (period, unit, StartKind::Activities), place, |it| show(it.figures(rows, now)?))?;
-            Ok((found, next.map_or_else(|| period.newest(rows).map(Place::at), Ok)?))
+                page_of_activities_and_items(look, (period, unit, StartKind::Activities), place, |it| {
+                    show(it.read_figure_entries(rows, now)?)
+                })?;
+            Ok((found, next.map_or_else(|| period.find_last_record_seq(rows).map(Place::token_at_record), Ok)?))
         }
     }
 }
@@ -188,27 +190,30 @@ pub(super) enum Begun<'a> {
 }
 
 impl Begun<'_> {
-    pub(super) fn figures(self, rows: &dyn Rows, now: UnixMillis) -> Result<Vec<FigureEntry>, Stop> {
+    pub(super) fn read_figure_entries(self, rows: &dyn Rows, now: UnixMillis) -> Result<Vec<FigureEntry>, Stop> {
         match self {
-            Self::Activity(row) => figures::of_activity(rows, row, now),
-            Self::Item(id, row) => figures::of_item(rows, id, row, now),
+            Self::Activity(row) => figures::activity_figures(rows, row, now),
+            Self::Item(id, row) => figures::unassigned_item_figures(rows, id, row, now),
         }
     }
 }
 
 /// The unit that is asked for, or else all that the caller's rights reach, in the order of their keys.
-pub(super) fn units(look: &ReadContext<'_>, asked: Option<&UnitId>) -> Result<Vec<UnitId>, Stop> {
+pub(super) fn requested_or_all_visible_units(
+    look: &ReadContext<'_>,
+    asked: Option<&UnitId>,
+) -> Result<Vec<UnitId>, Stop> {
     let mut units = match asked {
         Some(unit) => vec![unit.clone()],
-        None => every(&UNITS, look.rows)?.into_iter().map(|row| row.id).collect(),
+        None => all_rows(&UNITS, look.rows)?.into_iter().map(|row| row.id).collect(),
     };
-    units.retain(|unit| look.principal.covers(unit));
+    units.retain(|unit| look.principal.covers_unit(unit));
     units.sort_by_key(Key::to_bytes);
     Ok(units)
 }
 
 /// One page of a period's activities and recordings, from the stage `first` on, and the token of the next page if there is one.
-pub(super) fn field<M>(
+pub(super) fn page_of_activities_and_items<M>(
     look: &ReadContext<'_>,
     (period, unit, first): (&Period, Option<&UnitId>, StartKind),
     place: Place,
@@ -218,31 +223,33 @@ pub(super) fn field<M>(
         At::Records(_) => return Err(Refusal::invalid(msg!("page-token-wrong-list")).into()),
         At::Rows(of, pass, key) => (of, pass, key),
         At::Start => {
-            let end = period.newest(look.rows)?.0;
-            let is_over = end + 1 < tree::size(look.rows)? && starts::is_whole(look.rows)?;
+            let end = period.find_last_record_seq(look.rows)?.0;
+            let is_over = end + 1 < tree::size(look.rows)? && starts::is_index_complete(look.rows)?;
             (first, if is_over { Pass::Until(end) } else { Pass::Only }, Vec::new())
         }
     };
     let scan = Scan { of, pass, period, unit, after, size: place.size };
     let rows = look.rows;
     let (found, next) = if of == StartKind::Activities {
-        scan.by_unit(look, &ACTIVITIES_BY_UNIT, |id, looked| {
+        scan.scan_units_newest_first(look, &ACTIVITIES_BY_UNIT, |id, looked| {
             let row = activity::read(rows, &id)?;
             // Use the earliest start, so that a later correction moves nothing into another month.
-            if !period.holds(row.earliest_start) {
-                return Ok((!period.is_before(row.opened_at)).then(Vec::new));
+            if !period.contains(row.earliest_start) {
+                return Ok((!period.begins_well_after(row.opened_at)).then(Vec::new));
             }
             *looked += ACTIVITY_ITEMS.scan(rows, &id, None, limits::ACTIVITY_ITEMS_MAX)?.len();
             show(Begun::Activity(&row)).map(Some)
         })?
     } else {
         let table = if of == StartKind::Items { &ITEMS_BY_UNIT } else { &UNASSIGNED_TRACES };
-        scan.by_unit(look, table, |id, looked| {
-            let Some(trace::ItemForReports { item: row, .. }) = trace::read(rows, id)? else {
+        scan.scan_units_newest_first(look, table, |id, looked| {
+            let Some(trace::ItemForReports { item: row, .. }) = trace::read_item_or_trace(rows, id)? else {
                 return Ok(Some(Vec::new()));
             };
-            if !period.holds(unassigned::started(&row, &activity::times(rows, id)?).unwrap_or(row.sealed_at)) {
-                return Ok((!period.is_before(row.sealed_at)).then(Vec::new));
+            if !period
+                .contains(unassigned::corrected_start(&row, &activity::item_times(rows, id)?).unwrap_or(row.sealed_at))
+            {
+                return Ok((!period.begins_well_after(row.sealed_at)).then(Vec::new));
             }
             *looked += 2;
             show(Begun::Item(id, &row)).map(Some)
@@ -250,12 +257,12 @@ pub(super) fn field<M>(
     };
     let first = if let Pass::Later(seq) = pass { Pass::Until(seq) } else { pass };
     let next = match (next, pass, of) {
-        (Some(key), _, _) => token(of, pass, &key),
-        (None, Pass::Until(seq), _) => token(of, Pass::Later(seq), &[]),
-        (None, _, StartKind::Activities) => token(StartKind::Items, first, &[]),
+        (Some(key), _, _) => encode_page_token(of, pass, &key),
+        (None, Pass::Until(seq), _) => encode_page_token(of, Pass::Later(seq), &[]),
+        (None, _, StartKind::Activities) => encode_page_token(StartKind::Items, first, &[]),
         // A node of an earlier release would not know this token, and has no traces.
         (None, _, StartKind::Items) if !UNASSIGNED_TRACES.scan(rows, &(), None, 1)?.is_empty() => {
-            token(StartKind::Traces, first, &[])
+            encode_page_token(StartKind::Traces, first, &[])
         }
         (None, _, StartKind::Items | StartKind::Traces) => return Ok((found, None)),
     };
@@ -278,14 +285,14 @@ type Entered<V> = (Vec<u8>, Option<V>);
 impl Scan<'_> {
     /// Scans the activities or items of each unit, newest first. They are entered after they began, so `show` returns
     /// `None` to end a unit at the first one entered before the period. `show` adds the rows that it reads to its counter.
-    fn by_unit<V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>, M>(
+    fn scan_units_newest_first<V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>, M>(
         &self,
         look: &ReadContext<'_>,
         table: &Table<(UnitId, u64), V>,
         mut show: impl FnMut(V, &mut usize) -> Result<Option<Vec<M>>, Stop>,
     ) -> Result<(Vec<M>, Option<Vec<u8>>), Stop> {
         let (mut shown, mut looked) = (Vec::new(), 0);
-        for unit in units(look, self.unit)? {
+        for unit in requested_or_all_visible_units(look, self.unit)? {
             let within = unit.to_bytes();
             // Skip the units that earlier pages have finished.
             let is_begun = self.after.starts_with(&within);
@@ -295,15 +302,15 @@ impl Scan<'_> {
             // If no row of this unit was read yet, the token is the unit's key prefix.
             let mut key = if is_begun { self.after.clone() } else { within };
             'unit: loop {
-                let found = self.next_of(look.rows, table, &unit, &key)?;
+                let found = self.read_next_index_rows(look.rows, table, &unit, &key)?;
                 let are_last = found.len() < limits::PAGE_ROWS_MAX;
                 for (next, mut id) in found {
                     if shown.len() >= self.size || looked >= page::ROWS_MAX {
                         return Ok((shown, Some(key)));
                     }
                     looked += 1;
-                    let entered = u64::from_be_bytes(key_end(table, &next)?);
-                    if matches!(self.pass, Pass::Later(end) if newest_first(entered) > end) {
+                    let entered = u64::from_be_bytes(key_suffix(table, &next)?);
+                    if matches!(self.pass, Pass::Later(end) if newest_first_key(entered) > end) {
                         id = table.read(look.rows, &(unit.clone(), entered))?;
                     }
                     match id.map(|id| show(id, &mut looked)).transpose()? {
@@ -320,7 +327,7 @@ impl Scan<'_> {
         Ok((shown, None))
     }
 
-    fn next_of<V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>>(
+    fn read_next_index_rows<V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>>(
         &self,
         rows: &dyn Rows,
         table: &Table<(UnitId, u64), V>,
@@ -329,11 +336,11 @@ impl Scan<'_> {
     ) -> Result<Vec<Entered<V>>, RowError> {
         let after = match self.pass {
             Pass::Only => after.to_vec(),
-            Pass::Until(end) => after.to_vec().max((unit, newest_first(end.saturating_add(1))).to_bytes()),
+            Pass::Until(end) => after.to_vec().max((unit, newest_first_key(end.saturating_add(1))).to_bytes()),
             Pass::Later(_) => {
                 let period = (self.period.from.unwrap_or(UnixMillis(i64::MIN)), self.period.to.unwrap_or_default());
-                let after = IndexPosition::ending(&after[unit.to_bytes().len()..]);
-                let found = starts::within(rows, (self.of, unit), period, after)?;
+                let after = IndexPosition::from_key_end(&after[unit.to_bytes().len()..]);
+                let found = starts::page_of_starts_in_period(rows, (self.of, unit), period, after)?;
                 return Ok(found.into_iter().map(|position| ((unit, position).to_bytes(), None)).collect());
             }
         };
@@ -343,17 +350,17 @@ impl Scan<'_> {
 }
 
 /// The period's records, from `seq` backwards.
-pub(super) fn records<M>(
+pub(super) fn page_of_records<M>(
     rows: &dyn Rows,
     period: &Period,
     seq: RecordSeq,
     size: usize,
     show: impl FnMut(RecordSeq, &Record) -> Result<Vec<M>, Stop>,
 ) -> Result<(Vec<M>, Bytes), Stop> {
-    these_records(rows, period, &mut (0..=seq.0).rev().map(RecordSeq), size, show)
+    page_of_given_records(rows, period, &mut (0..=seq.0).rev().map(RecordSeq), size, show)
 }
 
-fn these_records<M>(
+fn page_of_given_records<M>(
     rows: &dyn Rows,
     period: &Period,
     seqs: &mut dyn Iterator<Item = RecordSeq>,
@@ -363,14 +370,14 @@ fn these_records<M>(
     let mut shown = Vec::new();
     for (looked, seq) in seqs.enumerate() {
         if shown.len() >= size || looked >= page::ROWS_MAX {
-            return Ok((shown, Place::at(seq)));
+            return Ok((shown, Place::token_at_record(seq)));
         }
         // Erased records are skipped.
         if let Some((_, record)) = record::read(rows, seq)? {
-            if period.is_before(record.wall) {
+            if period.begins_well_after(record.wall) {
                 return Ok((shown, Bytes::new()));
             }
-            if period.holds(record.wall) {
+            if period.contains(record.wall) {
                 shown.extend(show(seq, &record)?);
             }
         }
@@ -389,7 +396,7 @@ mod tests {
     const DAY_MS: i64 = 24 * 3600 * 1000;
 
     /// A record a day. The compliance clock is three days behind since an outage.
-    fn ledger() -> MemoryRows {
+    fn sample_ledger() -> MemoryRows {
         let mut rows = MemoryRows::default();
         for day in 0..30 {
             let record = Record {
@@ -409,7 +416,7 @@ mod tests {
 
     #[test]
     fn every_record_of_a_period_is_found_once_whatever_a_page_holds() {
-        let rows = ledger();
+        let rows = sample_ledger();
         for (from, to, expected) in [
             (None, None, (0..30).rev().collect::<Vec<_>>()),
             (Some(10), Some(15), vec![14, 13, 12, 11, 10]),
@@ -420,13 +427,13 @@ mod tests {
             let day = |day: Option<i64>| day.map(|day| UnixMillis(day * DAY_MS));
             let period = Period { from: day(from), to: day(to) };
             for size in [1, 4, 100] {
-                let (mut found, mut next) = (Vec::new(), period.newest(&rows).expect("reads"));
+                let (mut found, mut next) = (Vec::new(), period.find_last_record_seq(&rows).expect("reads"));
                 loop {
                     let show = |seq: RecordSeq, _: &Record| Ok(vec![seq.0]);
-                    let (page, token) = records(&rows, &period, next, size, show).expect("reads");
+                    let (page, token) = page_of_records(&rows, &period, next, size, show).expect("reads");
                     assert!(page.len() <= size);
                     found.extend(page);
-                    let Some(seq) = Place::of(0, &token).expect("a token").seq() else { break };
+                    let Some(seq) = Place::from_token(0, &token).expect("a token").resume_seq() else { break };
                     next = seq;
                 }
                 assert_eq!(found, expected, "{from:?} to {to:?}, pages of {size}");

@@ -30,71 +30,93 @@ pub(super) enum Duty {
     Returned(BatchId),
 }
 
-pub(super) fn duty(rows: &dyn Rows, disk: DiskId, seq: RecordSeq, order: &EraseOrderRow) -> Result<Duty, RowError> {
-    if erasure::followed(rows, disk)? >= Some(seq) {
+pub(super) fn duty_for_order(
+    rows: &dyn Rows,
+    disk: DiskId,
+    seq: RecordSeq,
+    order: &EraseOrderRow,
+) -> Result<Duty, RowError> {
+    if erasure::last_order_completed_by_disk(rows, disk)? >= Some(seq) {
         return Ok(Duty::Repeated);
     }
     let Some(batch) = order.batch else { return Ok(Duty::Unawaited) };
-    let joint = joint::of(rows, batch)?.map(|joint| joint.number);
+    let joint = joint::find_covering_erasure(rows, batch)?.map(|joint| joint.number);
     Ok(match (PARTS.read(rows, &(joint.unwrap_or(batch), ErasureSite::Disk(disk)))?, joint) {
         (Some(_), None) => Duty::Receipt(batch),
         (Some(part), Some(number)) if part.state == SiteErasureState::Pending => Duty::Joint(number),
-        (Some(_), Some(number)) if joint::open_to_lost(rows, disk)?.contains(&number) => Duty::Returned(number),
+        (Some(_), Some(number)) if joint::batches_lost_disk_may_attest(rows, disk)?.contains(&number) => {
+            Duty::Returned(number)
+        }
         (Some(_) | None, _) => Duty::Unawaited,
     })
 }
 
 /// The order after which a disk goes on: the disk and the cluster must both know that it has come so far.
-pub(super) fn resume_after(
+pub(super) fn order_to_resume_after(
     rows: &dyn Rows,
     stat: &DiskStat,
     mark: Option<LastEraseOrder>,
 ) -> Result<Option<RecordSeq>, RowError> {
-    let followed = erasure::followed(rows, stat.disk)?;
-    if followed.is_none() && stat.shards == 0 && erasure::pending(rows, ErasureSite::Disk(stat.disk), 1)?.is_empty() {
+    let followed = erasure::last_order_completed_by_disk(rows, stat.disk)?;
+    let is_unused = followed.is_none() && stat.shards == 0;
+    if is_unused && erasure::pending_orders_of_site(rows, ErasureSite::Disk(stat.disk), 1)?.is_empty() {
         // A new disk never held the shards of earlier orders, so it starts at the last order.
-        return last_but_one(rows);
+        return second_last_order_seq(rows);
     }
     let Some(mark) = mark else { return Ok(None) };
-    let is_of_this_history = ERASE_ORDERS.read(rows, &mark.order)?.is_some_and(|order| order.list.root() == mark.root);
-    Ok(followed.min(is_of_this_history.then_some(mark.order)))
+    let is_of_this_history =
+        ERASE_ORDERS.read(rows, &mark.order)?.is_some_and(|order| order.list.merkle_root() == mark.root);
+    Ok(if is_of_this_history { followed.min(Some(mark.order)) } else { None })
 }
 
-fn last_but_one(rows: &dyn Rows) -> Result<Option<RecordSeq>, RowError> {
-    let (mut before, mut last) = (None, None);
+fn second_last_order_seq(rows: &dyn Rows) -> Result<Option<RecordSeq>, RowError> {
+    let mut before = None;
+    let mut last = None;
     loop {
-        let page = erasure::orders(rows, last, ORDERS_PER_LOOK)?;
+        let page = erasure::orders_after(rows, last, ORDERS_PER_LOOK)?;
         if page.is_empty() {
             return Ok(before);
         }
-        page.iter().for_each(|(seq, _)| before = last.replace(*seq));
+        for (seq, _) in page {
+            before = last;
+            last = Some(seq);
+        }
     }
 }
 
 /// The last orders of the joint attestations that a disk can give, now that it has passed this order.
-pub(super) fn joint_due(rows: &dyn Rows, disk: DiskId, passed: RecordSeq) -> Result<Vec<RecordSeq>, RowError> {
+pub(super) fn due_joint_attestation_orders(
+    rows: &dyn Rows,
+    disk: DiskId,
+    passed: RecordSeq,
+) -> Result<Vec<RecordSeq>, RowError> {
     let mut due = Vec::new();
-    let awaited = erasure::pending(rows, ErasureSite::Disk(disk), limits::PAGE_ROWS_MAX)?;
-    for number in joint::open_to_lost(rows, disk)?.into_iter().chain(awaited.into_iter().map(|(_, number)| number)) {
-        let complete = joint::of(rows, number)?.filter(|joint| joint.waiting == 0);
+    let awaited = erasure::pending_orders_of_site(rows, ErasureSite::Disk(disk), limits::PAGE_ROWS_MAX)?;
+    for number in joint::batches_lost_disk_may_attest(rows, disk)?
+        .into_iter()
+        .chain(awaited.into_iter().map(|(_, number)| number))
+    {
+        let complete = joint::find_covering_erasure(rows, number)?.filter(|joint| joint.waiting == 0);
         due.extend(complete.map(|joint| joint.through).filter(|through| *through <= passed));
     }
     Ok(due)
 }
 
 /// Whether the next disposal would misjudge a disk, as lost or as holding a released slot, unless it reports now.
-pub(super) fn is_misjudged(rows: &dyn Rows, disk: DiskId) -> Result<bool, RowError> {
-    Ok(LOST.read(rows, &ErasureSite::Disk(disk))?.is_some() || released::may_hold(rows, disk, |_| true)?)
+pub(super) fn must_report_before_disposal(rows: &dyn Rows, disk: DiskId) -> Result<bool, RowError> {
+    Ok(LOST.read(rows, &ErasureSite::Disk(disk))?.is_some()
+        || released::disk_may_hold_released_slot(rows, disk, |_| true)?)
 }
 
 /// Whether a disk is closed as lost, and a report would end that even if it repeats an earlier one.
-pub(super) fn can_end_closure(rows: &dyn Rows, disk: DiskId) -> Result<bool, RowError> {
-    Ok(closing::is_closed_member(rows, ErasureSite::Disk(disk))? && Rules::read(rows)?.attests_returned_disks())
+pub(super) fn would_report_reopen_lost_disk(rows: &dyn Rows, disk: DiskId) -> Result<bool, RowError> {
+    Ok(closing::is_lost_but_in_cluster(rows, ErasureSite::Disk(disk))?
+        && Rules::read(rows)?.lets_returned_disk_join_attestation())
 }
 
 /// Whether a supervisor has signed for an order's erasure.
-pub(super) fn is_signed(rows: &dyn Rows, order: &EraseOrderRow) -> Result<bool, Stop> {
-    let execution = order.batch.map(|batch| erasure::execution(rows, batch)).transpose()?.flatten();
+pub(super) fn has_supervisor_signed(rows: &dyn Rows, order: &EraseOrderRow) -> Result<bool, Stop> {
+    let execution = order.batch.map(|batch| erasure::read_execution(rows, batch)).transpose()?.flatten();
     Ok(execution.is_some_and(|execution| !execution.signatures.is_empty()))
 }
 
@@ -108,7 +130,7 @@ mod tests {
     #[test]
     fn a_disk_goes_on_after_the_last_order_that_it_and_the_cluster_agree_on() {
         let list = |item: u8| EraseList::new([EraseTarget::Item(ItemId::new([item; 16]))]).expect("a list");
-        let mark = |order: u64, item| Some(LastEraseOrder { order: RecordSeq(order), root: list(item).root() });
+        let mark = |order: u64, item| Some(LastEraseOrder { order: RecordSeq(order), root: list(item).merkle_root() });
         for (case, shards, followed, mark, expected) in [
             ("in step", 9, Some(2), mark(2, 2), Some(2)),
             ("an older image", 9, Some(3), mark(1, 1), Some(1)),
@@ -137,7 +159,7 @@ mod tests {
                 missing_segments,
                 waiting,
             };
-            assert_eq!(resume_after(&rows, &stat, mark).expect("reads"), expected.map(RecordSeq), "{case}");
+            assert_eq!(order_to_resume_after(&rows, &stat, mark).expect("reads"), expected.map(RecordSeq), "{case}");
         }
     }
 }

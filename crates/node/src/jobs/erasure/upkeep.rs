@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use strongroom_custody::base::rules::Rules;
-use strongroom_machine::machine::machine_time;
+use strongroom_machine::machine::time_without_trial_offset;
 use strongroom_shardstore::Chore;
 use strongroom_types::{DiskId, RecordSeq};
 use tokio::time::Instant;
@@ -32,7 +32,7 @@ impl Upkeep {
     }
 
     /// Does what is due. A failure holds up no erasure.
-    pub(super) async fn round(&mut self, site: &Site, disk: DiskId, has_erased: bool) {
+    pub(super) async fn lift_fences_free_segments_if_due(&mut self, site: &Site, disk: DiskId, has_erased: bool) {
         let now = Instant::now();
         if now - self.period.0 > FENCE_PERIOD {
             let lifted = site.disks.tend(disk, self.period.1.map_or(Chore::Look, Chore::Lift)).await;
@@ -41,7 +41,7 @@ impl Upkeep {
         }
         let mut has_work = has_erased;
         if self.free_at.take_if(|at| *at <= now).is_some() {
-            has_work = free(site, disk).await.unwrap_or_else(|error| {
+            has_work = free_segments(site, disk).await.unwrap_or_else(|error| {
                 tracing::warn!(%disk, %error, "emptied segments are not freed yet");
                 true
             });
@@ -54,11 +54,14 @@ impl Upkeep {
 }
 
 /// Returns whether to try again.
-async fn free(site: &Site, disk: DiskId) -> Result<bool, Failure> {
+async fn free_segments(site: &Site, disk: DiskId) -> Result<bool, Failure> {
     let (rules, now) = {
         let rows = site.catalog.read_here()?;
-        (Rules::read(&*rows)?, machine_time(&*rows)?)
+        (Rules::read(&*rows)?, time_without_trial_offset(&*rows)?)
     };
-    // Until then the node may go back to a release that would report the freed segments as missing.
-    Ok(!rules.erases_by_placement() || site.disks.tend(disk, Chore::Free(now)).await?.has_work)
+    // Under earlier rules the node may go back to a release that would report the freed segments as missing.
+    if !rules.awaits_only_placed_disks() {
+        return Ok(true);
+    }
+    Ok(site.disks.tend(disk, Chore::Free(now)).await?.has_work)
 }

@@ -26,7 +26,7 @@ use super::{Carrier, DATA_FIELD, OFFSET_FIELD, PREFIX_BYTES, SHARED_BYTES_MIN, W
 const HEAD_BYTES_MAX: usize = PREFIX_BYTES + 3 + 10 + 2 * 4;
 
 /// A decoder, and the wrapping for the body that tonic reads for it.
-pub(super) fn pair<M: Carrier>() -> (Queued<M>, Wrap) {
+pub(super) fn decoder_and_body_wrapper<M: Carrier>() -> (Queued<M>, Wrap) {
     let (queue, queued) = mpsc::sync_channel(1);
     let wrap = |body| Body::new(Receiving { body, unread: Bytes::new(), at: At::Head(Vec::new()), queue });
     (Queued(queued), Box::new(wrap))
@@ -73,7 +73,7 @@ impl<M: Carrier> http_body::Body for Receiving<M> {
     fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
         loop {
             while !self.unread.is_empty() {
-                if let Some(for_tonic) = self.step()? {
+                if let Some(for_tonic) = self.consume_next_bytes()? {
                     return Poll::Ready(Some(Ok(Frame::data(for_tonic))));
                 }
             }
@@ -89,7 +89,7 @@ impl<M: Carrier> http_body::Body for Receiving<M> {
 
 impl<M: Carrier> Receiving<M> {
     /// Takes at least one unread byte. Returns what tonic must see.
-    fn step(&mut self) -> Result<Option<Bytes>, Status> {
+    fn consume_next_bytes(&mut self) -> Result<Option<Bytes>, Status> {
         let undecoded = |_| Status::internal("an earlier message was refused");
         let mut take = |left_bytes: &mut usize| {
             let taken = self.unread.split_to(self.unread.len().min(*left_bytes));
@@ -99,7 +99,7 @@ impl<M: Carrier> Receiving<M> {
         let for_tonic = match &mut self.at {
             At::Head(head) => {
                 head.push(self.unread.get_u8());
-                let Some(next) = after::<M>(head) else { return Ok(None) };
+                let Some(next) = state_after_head::<M>(head) else { return Ok(None) };
                 let head = mem::take(head);
                 self.at = next;
                 let At::Other { .. } = self.at else { return Ok(None) };
@@ -122,7 +122,7 @@ impl<M: Carrier> Receiving<M> {
 }
 
 /// What follows this beginning of a message. None if it is too short to tell.
-fn after<M: Carrier>(head: &[u8]) -> Option<At> {
+fn state_after_head<M: Carrier>(head: &[u8]) -> Option<At> {
     let (&[compression, length @ ..], fields) = head.split_first_chunk::<PREFIX_BYTES>()?;
     let message_bytes = usize::try_from(u32::from_be_bytes(length)).expect("a word holds 32 bits");
     let left_bytes = message_bytes - fields.len();
@@ -131,11 +131,11 @@ fn after<M: Carrier>(head: &[u8]) -> Option<At> {
     if !may_be_piece || head.len() > HEAD_BYTES_MAX {
         return Some(At::Other { left_bytes });
     }
-    Some(At::Footage { offset_bytes: offset_in::<M>(fields, left_bytes)?, left_bytes })
+    Some(At::Footage { offset_bytes: parse_piece_offset_field::<M>(fields, left_bytes)?, left_bytes })
 }
 
 /// The offset, if `fields` are all that comes before the footage of a piece, and the footage has `data_bytes`.
-fn offset_in<M: Carrier>(mut fields: &[u8], data_bytes: usize) -> Option<u64> {
+fn parse_piece_offset_field<M: Carrier>(mut fields: &[u8], data_bytes: usize) -> Option<u64> {
     // A key, its number, and how many bytes of the message follow them.
     let mut next = || {
         let (key, number) = (encoding::decode_key(&mut fields).ok()?, encoding::decode_varint(&mut fields).ok()?);

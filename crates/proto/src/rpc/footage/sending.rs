@@ -18,7 +18,7 @@ use tonic::{
 use super::{Carrier, DATA_FIELD, OFFSET_FIELD, PREFIX_BYTES, SHARED_BYTES_MIN, Wrap};
 
 /// An encoder, and the wrapping for the body that tonic makes with it.
-pub(super) fn pair<I, M>(message_of: fn(I) -> Result<M, Status>) -> (Queuing<I, M>, Wrap) {
+pub(super) fn encoder_and_body_wrapper<I, M>(message_of: fn(I) -> Result<M, Status>) -> (Queuing<I, M>, Wrap) {
     let (queue, queued) = mpsc::sync_channel(2);
     (Queuing { message_of, queue }, Box::new(|body| Body::new(Sending { body, queued })))
 }
@@ -38,7 +38,7 @@ impl<I, M: Carrier> Encoder for Queuing<I, M> {
         head.put_u32(u32::try_from(message.encoded_len()).expect("a message is at most a chunk"));
         let piece = message.piece().filter(|(_, data)| data.len() >= SHARED_BYTES_MIN);
         match piece {
-            Some((offset_bytes, data)) => head.extend(fields_before::<M>(offset_bytes, data.len())),
+            Some((offset_bytes, data)) => head.extend(encode_fields_before_footage::<M>(offset_bytes, data.len())),
             None => message.encode(&mut head).expect("the buffer grows"),
         }
         for buffer in [Some(head.into()), piece.map(|(_, data)| data.clone())].into_iter().flatten() {
@@ -54,7 +54,7 @@ impl<I, M: Carrier> Encoder for Queuing<I, M> {
 }
 
 /// What protobuf writes of a piece before its footage.
-fn fields_before<M: Carrier>(offset_bytes: u64, data_bytes: usize) -> Vec<u8> {
+fn encode_fields_before_footage<M: Carrier>(offset_bytes: u64, data_bytes: usize) -> Vec<u8> {
     let begin_field = |field, bytes: usize, buffer: &mut Vec<u8>| {
         encoding::encode_key(field, WireType::LengthDelimited, buffer);
         encoding::encode_varint(bytes as u64, buffer);

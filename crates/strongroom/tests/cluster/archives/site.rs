@@ -6,12 +6,12 @@ use std::ops::RangeInclusive;
 use std::process::{Child, Stdio};
 
 use serde_json::Value;
-use strongroom_testkit::{Cluster, free_ports, wait_for};
+use strongroom_testkit::{Cluster, reserve_three_consecutive_ports, wait_for};
 
 use crate::coming_back::voters;
-use crate::losses::text;
+use crate::losses::path_string;
 
-pub(crate) fn words(line: &str) -> Vec<&str> {
+pub(crate) fn split_words(line: &str) -> Vec<&str> {
     line.split_whitespace().collect()
 }
 
@@ -26,12 +26,14 @@ pub(crate) struct Site<'a> {
 
 impl<'a> Site<'a> {
     pub(crate) fn new(cluster: &'a Cluster, numbers: RangeInclusive<u8>) -> Self {
-        let at = text(&cluster.path("site"));
+        let at = path_string(&cluster.scratch_path("site"));
         let init = |number: u8| {
             let address = Ipv4Addr::new(127, 0, 42, number);
-            let port = free_ports(address.into());
+            let port = reserve_three_consecutive_ports(address.into());
             let place = format!("--district new{number} --address {address} --listen {address} --port {port}");
-            cluster.done(&words(&format!("node init {place} --to {at}/n{number} --disk {at}/n{number}/disk0")));
+            cluster.run_expecting_success(&split_words(&format!(
+                "node init {place} --to {at}/n{number} --disk {at}/n{number}/disk0"
+            )));
             format!("{address}:{port}")
         };
         let nodes = numbers.clone().map(|number| format!("n{number}")).collect();
@@ -40,10 +42,10 @@ impl<'a> Site<'a> {
         Self { cluster, at, addresses, nodes, running: Vec::new() }
     }
 
-    pub(crate) fn planning(&self, from: &str, to: &str) -> String {
+    pub(crate) fn restore_plan_command(&self, from: &str, to: &str) -> String {
         let at = &self.at;
         let [one, other] =
-            [1, 3].map(|number| text(&self.cluster.file(&format!("recovery-shares/share-{number}.txt"))));
+            [1, 3].map(|number| path_string(&self.cluster.file_path(&format!("recovery-shares/share-{number}.txt"))));
         let nodes =
             self.nodes.iter().map(|node| format!("--node {at}/{node}/node.request")).collect::<Vec<_>>().join(" ");
         format!(
@@ -52,22 +54,28 @@ impl<'a> Site<'a> {
     }
 
     /// From here on, commands go to the new machines.
-    pub(crate) fn start(&mut self, plan: &Value) {
+    pub(crate) fn restore_and_start_new_nodes(&mut self, plan: &Value) {
         let (cluster, at, folder) = (self.cluster, &self.at, plan["folder"].as_str().expect("a path"));
         for person in ["ops", "security"] {
-            cluster.done(&words(&format!("--as {person} cluster restore sign {folder}/restore.order")));
+            cluster.run_expecting_success(&split_words(&format!(
+                "--as {person} cluster restore sign {folder}/restore.order"
+            )));
         }
         for node in &self.nodes {
             let join = format!("node join {folder}/{node}.admission --no-start --to {at}/{node} --fingerprint");
-            cluster.done(&[words(&join), vec![plan["fingerprint"].as_str().expect("digits")]].concat());
-            cluster.done(&words(&format!("node restore {folder}/restore.order --home {at}/{node}")));
-            let mut run = cluster.command(&words(&format!("node run --config {at}/{node}/node.toml")));
+            cluster.run_expecting_success(
+                &[split_words(&join), vec![plan["fingerprint"].as_str().expect("digits")]].concat(),
+            );
+            cluster.run_expecting_success(&split_words(&format!(
+                "node restore {folder}/restore.order --home {at}/{node}"
+            )));
+            let mut run = cluster.build_command(&split_words(&format!("node run --config {at}/{node}/node.toml")));
             self.running.push(run.stdout(Stdio::null()).spawn().expect("runs"));
         }
-        fs::copy(cluster.file("context.toml"), cluster.file("old.toml")).expect("copies");
-        let context = fs::read_to_string(cluster.context_at("new", &self.addresses)).expect("reads");
+        fs::copy(cluster.file_path("context.toml"), cluster.file_path("old.toml")).expect("copies");
+        let context = fs::read_to_string(cluster.write_context_for_addresses("new", &self.addresses)).expect("reads");
         fs::write(
-            cluster.file("context.toml"),
+            cluster.file_path("context.toml"),
             context.replace("pki/client-ca.pem", &format!("{folder}/client-ca.pem")),
         )
         .expect("writes");

@@ -13,28 +13,29 @@ pub(crate) struct Counted {
 }
 
 impl Counted {
-    pub(crate) const fn at(node: NodeId) -> Self {
+    pub(crate) const fn empty_for_node(node: NodeId) -> Self {
         Self { node, faults: BTreeMap::new() }
     }
 
-    pub(crate) fn expect(&mut self, fault: &'static str) {
+    pub(crate) fn add_expected_fault(&mut self, fault: &'static str) {
         *self.faults.entry(fault).or_default() += 1;
     }
 }
 
 /// Stops the nodes, which makes them record what they counted, and looks whether it is there.
-pub(crate) async fn strangers_were_counted_and_recorded(world: &World, from: u64, counted: &[Counted]) {
+pub(crate) async fn stop_nodes_and_check_stranger_counts(world: &World, from: u64, counted: &[Counted]) {
     let names: Vec<_> = counted.iter().map(|counted| counted.node.to_string()).collect();
-    world.cluster.on("stop", &names.iter().map(String::as_str).collect::<Vec<_>>());
+    world.cluster.run_dev_verb_on_nodes("stop", &names.iter().map(String::as_str).collect::<Vec<_>>());
     world
-        .recorded(from, |records| {
-            let wrong: Vec<_> = counted.iter().filter_map(|counted| differs(records, counted)).collect();
+        .wait_for_ledger_records(from, |records| {
+            let wrong: Vec<_> =
+                counted.iter().filter_map(|counted| describe_count_mismatch(records, counted)).collect();
             if wrong.is_empty() { Ok(()) } else { Err(wrong.join("; ")) }
         })
         .await;
 }
 
-fn differs(records: &[Record], counted: &Counted) -> Option<String> {
+fn describe_count_mismatch(records: &[Record], counted: &Counted) -> Option<String> {
     let node = counted.node.to_string();
     let mut found = BTreeMap::new();
     let (mut total, mut said, mut notes) = (0, 0, 0);

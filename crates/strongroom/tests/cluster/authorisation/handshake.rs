@@ -18,17 +18,17 @@ use tonic::Request;
 use super::World;
 
 /// Sends a request with one more field. On the wire, a stream of one message is a unary request.
-async fn refusal_of_later<Q: Call>(world: &World, role: Role, request: Q) -> (Reason, Option<String>) {
+async fn refusal_for_unknown_field<Q: Call>(world: &World, role: Role, request: Q) -> (Reason, Option<String>) {
     let mut encoded = request.encode_to_vec();
     encoding::bool::encode(900, &true, &mut encoded);
-    let sent = rpc::ask_encoded(world.role(role, 0), Q::PATH, Request::new(encoded.into()));
+    let sent = rpc::call_unary_encoded(world.channel_as_role(role, 0), Q::PATH, Request::new(encoded.into()));
     let refusal = status::to_refusal(&sent.await.expect_err("it is refused"));
     (refusal.reason, refusal.message.id().map(str::to_owned))
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_refuses_a_field_that_it_does_not_know_and_gives_no_state_that_its_caller_does_not() {
-    let world = World::up(Shape::three());
+    let world = World::start(Shape::three_nodes());
     let (_, sealed) = world.cluster.ingest_bytes("film", b"footage");
     let item = sealed["item"].as_str().expect("an item");
     let item_id = bytes::Bytes::from(hex::decode(item).expect("hex"));
@@ -40,23 +40,26 @@ async fn a_node_refuses_a_field_that_it_does_not_know_and_gives_no_state_that_it
         kind: "non-duty".to_owned(),
         reason: "误录".to_owned(),
     };
-    assert_eq!(refusal_of_later(&world, Role::Legal, restrict).await, unknown);
-    assert_eq!(refusal_of_later(&world, Role::Legal, ReadRequest::default()).await, unknown);
+    assert_eq!(refusal_for_unknown_field(&world, Role::Legal, restrict).await, unknown);
+    assert_eq!(refusal_for_unknown_field(&world, Role::Legal, ReadRequest::default()).await, unknown);
     let header = UploadHeader { item_id: item_id.clone() };
     assert_eq!(
-        refusal_of_later(&world, Role::Station, UploadRequest { part: Some(Part::Header(header)) }).await,
+        refusal_for_unknown_field(&world, Role::Station, UploadRequest { part: Some(Part::Header(header)) }).await,
         unknown
     );
 
-    let shown =
-        rpc::ask(world.role(Role::Legal, 0), Request::new(ShowItemRequest { item_id })).await.expect("is shown");
-    assert_eq!(Release::said_in(shown.metadata()), Ok(Some(Release::OWN)));
+    let shown = rpc::call_unary(world.channel_as_role(Role::Legal, 0), Request::new(ShowItemRequest { item_id }))
+        .await
+        .expect("is shown");
+    assert_eq!(Release::from_headers(shown.metadata()), Ok(Some(Release::OWN)));
     assert_eq!(shown.metadata().get(RULES_HEADER).expect("is named"), &rules::NEWEST.to_string());
     assert_eq!(shown.into_inner().item.expect("an item").restriction, "", "nothing was done");
 
-    let request_id = world.cluster.submit(item);
-    world.cluster.done(&["--as", "approver", "request", "approve", &request_id]);
-    world.cluster.done(&["--as", "legal", "item", "restrict", item, "--kind", "non-duty", "--reason", "误录"]);
+    let request_id = world.cluster.submit_copy_request(item);
+    world.cluster.run_expecting_success(&["--as", "approver", "request", "approve", &request_id]);
+    world
+        .cluster
+        .run_expecting_success(&["--as", "legal", "item", "restrict", item, "--kind", "non-duty", "--reason", "误录"]);
     for (release, expected) in [
         (None, Ok(RequestState::Ended)),
         (Some("0.2.0"), Ok(RequestState::Approved)),
@@ -67,7 +70,7 @@ async fn a_node_refuses_a_field_that_it_does_not_know_and_gives_no_state_that_it
         if let Some(release) = release {
             asked.metadata_mut().insert(RELEASE_HEADER, release.parse().expect("ASCII"));
         }
-        let answer = rpc::ask(world.role(Role::Legal, 0), asked).await;
+        let answer = rpc::call_unary(world.channel_as_role(Role::Legal, 0), asked).await;
         let shown =
             answer.map(|it| it.into_inner().request.expect("a request")).map_err(|it| status::to_refusal(&it).reason);
         assert!(shown.iter().all(|request| !request.ended.is_empty()), "the detail stands beside the state");

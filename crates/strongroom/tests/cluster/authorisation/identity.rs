@@ -10,73 +10,73 @@ use strongroom_proto::identity::{
 };
 use strongroom_proto::rpc::Call as _;
 
-use crate::authorisation::calls::{Call, row};
+use crate::authorisation::calls::{Call, build_call};
 
 const DIGEST: Bytes = Bytes::from_static(&[0xee; 32]);
 
-pub(crate) fn rows() -> Vec<Call> {
+pub(crate) fn identity_calls() -> Vec<Call> {
     vec![
-        row(WhoAmIRequest::PATH, Act::WhoAmI, |_| WhoAmIRequest {}),
-        row(ListPeopleRequest::PATH, Act::PeopleList, |_| ListPeopleRequest {}),
-        row(ShowConsolesRequest::PATH, Act::ConsoleShow, |_| ShowConsolesRequest {}),
-        row(PlanSigningRequest::PATH, Act::WhoAmI, |_| PlanSigningRequest::default()),
-        row(ShowDecisionTextRequest::PATH, Act::WhoAmI, |_| ShowDecisionTextRequest::default()),
-        row(ListPasskeysRequest::PATH, Act::PasskeyList, |_| ListPasskeysRequest::default()),
-        row(ListAssentsRequest::PATH, Act::AssentList, |_| ListAssentsRequest::default()),
-        row(SetConsolesRequest::PATH, Act::ConsoleSet, |key| SetConsolesRequest {
+        build_call(WhoAmIRequest::PATH, Act::WhoAmI, |_| WhoAmIRequest {}),
+        build_call(ListPeopleRequest::PATH, Act::PeopleList, |_| ListPeopleRequest {}),
+        build_call(ShowConsolesRequest::PATH, Act::ConsoleShow, |_| ShowConsolesRequest {}),
+        build_call(PlanSigningRequest::PATH, Act::WhoAmI, |_| PlanSigningRequest::default()),
+        build_call(ShowDecisionTextRequest::PATH, Act::WhoAmI, |_| ShowDecisionTextRequest::default()),
+        build_call(ListPasskeysRequest::PATH, Act::PasskeyList, |_| ListPasskeysRequest::default()),
+        build_call(ListAssentsRequest::PATH, Act::AssentList, |_| ListAssentsRequest::default()),
+        build_call(SetConsolesRequest::PATH, Act::ConsoleSet, |key| SetConsolesRequest {
             idempotency_key: key,
             ..Default::default()
         }),
-        row(OpenLoginRequest::PATH, Act::LoginOpen, |key| OpenLoginRequest {
+        build_call(OpenLoginRequest::PATH, Act::LoginOpen, |key| OpenLoginRequest {
             idempotency_key: key,
             token_sha256: DIGEST,
         }),
-        row(OpenSsoLoginRequest::PATH, Act::LoginSso, |key| OpenSsoLoginRequest {
+        build_call(OpenSsoLoginRequest::PATH, Act::LoginSso, |key| OpenSsoLoginRequest {
             idempotency_key: key,
             token_sha256: DIGEST,
             ..Default::default()
         }),
-        row(ListAccountsRequest::PATH, Act::SsoList, |_| ListAccountsRequest::default()),
-        row(CloseLoginRequest::PATH, Act::LoginClose, |key| CloseLoginRequest { idempotency_key: key }),
-        row(InvitePasskeyRequest::PATH, Act::PasskeyInvite, |key| InvitePasskeyRequest {
+        build_call(ListAccountsRequest::PATH, Act::SsoList, |_| ListAccountsRequest::default()),
+        build_call(CloseLoginRequest::PATH, Act::LoginClose, |key| CloseLoginRequest { idempotency_key: key }),
+        build_call(InvitePasskeyRequest::PATH, Act::PasskeyInvite, |key| InvitePasskeyRequest {
             idempotency_key: key,
-            principal_id: nobody(),
-            code: code(),
+            principal_id: unknown_person_name(),
+            code: dummy_code(),
         }),
-        row(OfferPasskeyRequest::PATH, Act::PasskeyOffer, |key| OfferPasskeyRequest {
+        build_call(OfferPasskeyRequest::PATH, Act::PasskeyOffer, |key| OfferPasskeyRequest {
             idempotency_key: key,
-            principal_id: nobody(),
-            code: code(),
+            principal_id: unknown_person_name(),
+            code: dummy_code(),
             ..Default::default()
         }),
-        row(RegisterPasskeyRequest::PATH, Act::PasskeyRegister, |key| RegisterPasskeyRequest {
+        build_call(RegisterPasskeyRequest::PATH, Act::PasskeyRegister, |key| RegisterPasskeyRequest {
             idempotency_key: key,
-            principal_id: nobody(),
+            principal_id: unknown_person_name(),
             key_hash: DIGEST,
         }),
-        row(ConfirmPasskeyRequest::PATH, Act::PasskeyConfirm, |key| ConfirmPasskeyRequest {
+        build_call(ConfirmPasskeyRequest::PATH, Act::PasskeyConfirm, |key| ConfirmPasskeyRequest {
             idempotency_key: key,
-            principal_id: nobody(),
+            principal_id: unknown_person_name(),
             key_hash: DIGEST,
         }),
-        row(RevokePasskeyRequest::PATH, Act::PasskeyRevoke, |key| RevokePasskeyRequest {
+        build_call(RevokePasskeyRequest::PATH, Act::PasskeyRevoke, |key| RevokePasskeyRequest {
             idempotency_key: key,
             key_hash: DIGEST,
             reason: "lost".to_owned(),
         }),
-        row(DisownAssentRequest::PATH, Act::AssentDisown, |key| DisownAssentRequest {
+        build_call(DisownAssentRequest::PATH, Act::AssentDisown, |key| DisownAssentRequest {
             idempotency_key: key,
             assent_record_seq: 0,
             reason: "not mine".to_owned(),
         }),
-        row(ShowInvitationRequest::PATH, Act::PasskeyOffer, |_| ShowInvitationRequest { code: code() }),
+        build_call(ShowInvitationRequest::PATH, Act::PasskeyOffer, |_| ShowInvitationRequest { code: dummy_code() }),
     ]
 }
 
-fn nobody() -> String {
+fn unknown_person_name() -> String {
     "nobody".to_owned()
 }
 
-fn code() -> String {
+fn dummy_code() -> String {
     "0".repeat(12)
 }

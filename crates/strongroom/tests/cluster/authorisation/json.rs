@@ -34,7 +34,7 @@ impl Json {
         let (status, body) = (response.status(), response.bytes().await.expect("a whole answer"));
         let has_envelopes = is_stream && status.is_success();
         let mut answer: Value =
-            serde_json::from_slice(if has_envelopes { last_envelope(&body) } else { &body }).expect("JSON");
+            serde_json::from_slice(if has_envelopes { end_of_stream_message(&body) } else { &body }).expect("JSON");
         let error = match (has_envelopes, status.is_success()) {
             (true, _) if answer.get("error").is_some() => answer["error"].take(),
             (_, true) => return Ok(()),
@@ -51,7 +51,7 @@ impl Json {
     }
 }
 
-fn last_envelope(mut body: &[u8]) -> &[u8] {
+fn end_of_stream_message(mut body: &[u8]) -> &[u8] {
     loop {
         let (&[flags, length @ ..], rest) = body.split_first_chunk::<5>().expect("an envelope");
         let (message, rest) = rest.split_at(u32::from_be_bytes(length) as usize);

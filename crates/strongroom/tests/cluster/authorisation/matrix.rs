@@ -8,20 +8,21 @@ use strongroom_proto::status::to_refusal;
 use strongroom_types::{ErrorKind, Reason, Refusal, Role};
 use tonic::{Code, Status};
 
-use crate::authorisation::calls::{Call, described, table};
+use crate::authorisation::calls::{Call, all_calls, call_paths_from_descriptors};
 use crate::authorisation::world::{Record, World};
 
 #[expect(clippy::print_stdout, reason = "how much was tried is what a reader of the log asks first")]
 pub(crate) async fn every_role_may_what_the_table_says_and_nothing_else(world: &World) {
-    let certificate = fs::read(world.of_role(Role::Legal).certificate).expect("reads");
-    let calls = table(certificate.into());
+    let certificate = fs::read(world.certificate_of_role(Role::Legal).certificate).expect("reads");
+    let calls = all_calls(certificate.into());
     let mut paths: Vec<_> = calls.iter().map(|call| call.path.to_owned()).collect();
     paths.sort();
-    assert_eq!(paths, described(false), "every call of the client port has one row");
-    stations_only_ingest(&calls);
+    assert_eq!(paths, call_paths_from_descriptors(false), "every call of the client port has one row");
+    assert_station_call_allowlist(&calls);
 
-    let from = world.status().await.ledger_size;
-    let by_role = Role::ALL.into_iter().enumerate().map(|(number, role)| try_all(world, role, number, &calls));
+    let from = world.cluster_status().await.ledger_size;
+    let by_role =
+        Role::ALL.into_iter().enumerate().map(|(number, role)| try_all_calls_as_role(world, role, number, &calls));
     let cells: Vec<_> = join_all(by_role).await.into_iter().flatten().collect();
     let wrong: Vec<_> = cells.iter().filter_map(|cell| cell.fault.as_deref()).collect();
     assert!(wrong.is_empty(), "{} cells are wrong:\n{}", wrong.len(), wrong.join("\n"));
@@ -30,7 +31,9 @@ pub(crate) async fn every_role_may_what_the_table_says_and_nothing_else(world: &
     for cell in cells.iter().filter(|cell| !cell.allowed) {
         *refused.entry((cell.role.name().to_owned(), cell.act.to_owned())).or_insert(0) += 1;
     }
-    world.recorded(from, |records| same(&refusals(records), &refused)).await;
+    world
+        .wait_for_ledger_records(from, |records| compare_refusal_counts(&count_role_refusals(records), &refused))
+        .await;
     let refused: usize = refused.values().sum();
     println!("{} cells: {} allowed, {refused} refused and recorded", cells.len(), cells.len() - refused);
 }
@@ -49,7 +52,7 @@ impl From<Status> for Refused {
     fn from(status: Status) -> Self {
         let Refusal { reason, rule, message, remedy, .. } = to_refusal(&status);
         let is_denied = status.code() == Code::PermissionDenied;
-        Self { is_denied, reason, rule, message: message.english(), has_remedy: !remedy.is_empty() }
+        Self { is_denied, reason, rule, message: message.render_english(), has_remedy: !remedy.is_empty() }
     }
 }
 
@@ -61,16 +64,19 @@ struct Cell {
 }
 
 /// Everything in turn by one role, each role at another node.
-async fn try_all(world: &World, role: Role, number: usize, calls: &[Call]) -> Vec<Cell> {
-    let (channel, json) = (world.role(role, number % world.nodes()), world.json(role, number % world.nodes()));
+async fn try_all_calls_as_role(world: &World, role: Role, number: usize, calls: &[Call]) -> Vec<Cell> {
+    let (channel, json) = (
+        world.channel_as_role(role, number % world.node_count()),
+        world.json_client_as_role(role, number % world.node_count()),
+    );
     let mut cells = Vec::new();
     for call in calls {
         let allowed = call.act.roles().contains(&role);
-        let by_grpc = call.by(&channel, &world.fresh("matrix")).await.map_err(Refused::from);
-        let by_json = json.call(call.path, &(call.encoded)(world.fresh("matrix"))).await;
+        let by_grpc = call.send_with_key(&channel, &world.unique_name("matrix")).await.map_err(Refused::from);
+        let by_json = json.call(call.path, &(call.encoded)(world.unique_name("matrix"))).await;
         for (protocol, answer) in [("gRPC", &by_grpc), ("JSON", &by_json)] {
             let right = if allowed {
-                is_no_question_of_roles(answer)
+                is_past_authorisation(answer)
             } else {
                 is_refused_to_the_role(answer) && *answer == by_grpc
             };
@@ -89,7 +95,7 @@ fn is_refused_to_the_role(answer: &Result<(), Refused>) -> bool {
 }
 
 /// Done, or refused for a reason that has nothing to do with who asks.
-fn is_no_question_of_roles(answer: &Result<(), Refused>) -> bool {
+fn is_past_authorisation(answer: &Result<(), Refused>) -> bool {
     let Err(refusal) = answer else { return true };
     match refusal.reason.kind() {
         ErrorKind::FixYourRequest => true,
@@ -110,7 +116,7 @@ const OWN_COPIES: [&str; 3] = ["ReportCopies", "ListOwnCopies", "LookUpBytes"];
 /// A station says that a device was sealed instead of being docked.
 const SEAL_DEVICE: &str = "/strongroom.secret.v1.SecretService/SealDevice";
 
-fn stations_only_ingest(calls: &[Call]) {
+fn assert_station_call_allowlist(calls: &[Call]) {
     let may = calls.iter().filter(|call| call.act.roles().contains(&Role::Station)).map(|call| call.path);
     let is_own = |path: &str| {
         path.strip_prefix("/strongroom.station.v1.StationService/").is_some_and(|call| OWN.contains(&call))
@@ -128,7 +134,7 @@ fn stations_only_ingest(calls: &[Call]) {
 }
 
 /// How often each act was refused to each principal for its roles.
-fn refusals(records: &[Record]) -> BTreeMap<(String, String), usize> {
+fn count_role_refusals(records: &[Record]) -> BTreeMap<(String, String), usize> {
     let mut counts = BTreeMap::new();
     for record in records.iter().filter(|record| record.result == "ROLE_NOT_ALLOWED") {
         *counts.entry((record.actor.clone(), record.act.clone())).or_insert(0) += 1;
@@ -136,7 +142,10 @@ fn refusals(records: &[Record]) -> BTreeMap<(String, String), usize> {
     counts
 }
 
-fn same(found: &BTreeMap<(String, String), usize>, expected: &BTreeMap<(String, String), usize>) -> Result<(), String> {
+fn compare_refusal_counts(
+    found: &BTreeMap<(String, String), usize>,
+    expected: &BTreeMap<(String, String), usize>,
+) -> Result<(), String> {
     let differ = |(key, count): &(&(String, String), &usize)| found.get(*key) != Some(*count);
     let missing: Vec<_> = expected.iter().filter(differ).collect();
     let strange: Vec<_> = found.iter().filter(|(key, _)| !expected.contains_key(*key)).collect();

@@ -22,27 +22,27 @@ pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
 pub(crate) const READ: &str = "/strongroom.access.v1.AccessService/Read";
 
 /// Everything that one message is answered.
-pub(crate) async fn call<M, R>(channel: &Channel, path: &str, message: M) -> Result<Vec<R>, Status>
+pub(crate) async fn call_collecting_answers<M, R>(channel: &Channel, path: &str, message: M) -> Result<Vec<R>, Status>
 where
     M: Message + 'static,
     R: Message + Default + 'static,
 {
-    call_all(channel, path, vec![message]).await
+    call_streaming(channel, path, vec![message]).await
 }
 
 /// The one answer to one message.
-pub(crate) async fn ask<M, R>(channel: &Channel, path: &str, message: M) -> Result<R, Status>
+pub(crate) async fn call_unary<M, R>(channel: &Channel, path: &str, message: M) -> Result<R, Status>
 where
     M: Message + 'static,
     R: Message + Default + 'static,
 {
-    let mut answers = call(channel, path, message).await?;
+    let mut answers = call_collecting_answers(channel, path, message).await?;
     assert_eq!(answers.len(), 1, "{path} answers once");
     Ok(answers.remove(0))
 }
 
 /// The one answer to one message with what its sender signed.
-pub(crate) async fn ask_signed<M, R>(
+pub(crate) async fn call_unary_signed<M, R>(
     channel: &Channel,
     path: &str,
     message: M,
@@ -52,21 +52,21 @@ where
     M: Message + 'static,
     R: Message + Default + 'static,
 {
-    let mut answers = call_all_signed(channel, path, vec![message], signature).await?;
+    let mut answers = call_streaming_signed(channel, path, vec![message], signature).await?;
     assert_eq!(answers.len(), 1, "{path} answers once");
     Ok(answers.remove(0))
 }
 
 /// Everything that a stream of messages is answered.
-pub(crate) async fn call_all<M, R>(channel: &Channel, path: &str, messages: Vec<M>) -> Result<Vec<R>, Status>
+pub(crate) async fn call_streaming<M, R>(channel: &Channel, path: &str, messages: Vec<M>) -> Result<Vec<R>, Status>
 where
     M: Message + 'static,
     R: Message + Default + 'static,
 {
-    call_all_signed(channel, path, messages, None).await
+    call_streaming_signed(channel, path, messages, None).await
 }
 
-async fn call_all_signed<M, R>(
+async fn call_streaming_signed<M, R>(
     channel: &Channel,
     path: &str,
     messages: Vec<M>,
@@ -77,7 +77,7 @@ where
     R: Message + Default + 'static,
 {
     let answered = async {
-        let mut stream = open(channel, path, messages, signature).await?;
+        let mut stream = open_answer_stream(channel, path, messages, signature).await?;
         let mut answers = Vec::new();
         while let Some(answer) = stream.message().await? {
             answers.push(answer);
@@ -95,10 +95,10 @@ pub(crate) struct Footage {
 }
 
 /// Reads footage.
-pub(crate) async fn read(channel: &Channel, wanted: ReadRequest) -> Footage {
+pub(crate) async fn read_footage(channel: &Channel, wanted: ReadRequest) -> Footage {
     let mut bytes = Vec::new();
     let reading = async {
-        let mut stream: Streaming<ReadResponse> = open(channel, READ, vec![wanted], None).await?;
+        let mut stream: Streaming<ReadResponse> = open_answer_stream(channel, READ, vec![wanted], None).await?;
         while let Some(piece) = stream.message().await? {
             bytes.extend_from_slice(&piece.data);
         }
@@ -108,7 +108,7 @@ pub(crate) async fn read(channel: &Channel, wanted: ReadRequest) -> Footage {
     Footage { bytes, refused: ended.err() }
 }
 
-async fn open<M, R>(
+async fn open_answer_stream<M, R>(
     channel: &Channel,
     path: &str,
     messages: Vec<M>,
@@ -130,15 +130,15 @@ where
 }
 
 /// The stable reason that a status carries; a status that only looks like one of ours is none.
-pub(crate) fn reason(status: &Status) -> Option<Reason> {
+pub(crate) fn refusal_reason(status: &Status) -> Option<Reason> {
     let refusal = to_refusal(status);
     (!status.details().is_empty()).then_some(refusal.reason)
 }
 
 /// The reason of what must be refused.
-pub(crate) fn refused<T>(what: &str, answer: Result<T, Status>) -> Reason {
+pub(crate) fn expect_refusal_reason<T>(what: &str, answer: Result<T, Status>) -> Reason {
     match answer {
         Ok(_) => panic!("{what} was not refused"),
-        Err(status) => reason(&status).unwrap_or_else(|| panic!("{what}: {status:?}")),
+        Err(status) => refusal_reason(&status).unwrap_or_else(|| panic!("{what}: {status:?}")),
     }
 }

@@ -6,7 +6,7 @@ use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
 
 use serde_json::{Value, json};
-use strongroom_testkit::{comes_about, wait_for};
+use strongroom_testkit::{poll_until_true_or_timeout, wait_for};
 
 use crate::console::stories::{GO, SIGN};
 use crate::console::world::World;
@@ -45,49 +45,53 @@ impl Firefox {
         let connection =
             BufReader::new(TcpStream::connect(("127.0.0.1", port().expect("it was there"))).expect("connects"));
         let mut firefox = Self { process, connection, _profile: profile };
-        let _greeting = firefox.receive();
-        firefox.ask("WebDriver:NewSession", &json!({})).expect("a session");
+        let _greeting = firefox.read_response();
+        firefox.send_command("WebDriver:NewSession", &json!({})).expect("a session");
         firefox
     }
 
-    fn ask(&mut self, command: &str, parameters: &Value) -> Result<Value, Value> {
+    fn send_command(&mut self, command: &str, parameters: &Value) -> Result<Value, Value> {
         let message = json!([0, 1, command, parameters]).to_string();
         self.connection.get_mut().write_all(format!("{}:{message}", message.len()).as_bytes()).expect("sends");
-        let mut answer = self.receive();
+        let mut answer = self.read_response();
         if answer[2].is_null() { Ok(answer[3]["value"].take()) } else { Err(answer[2].take()) }
     }
 
-    fn receive(&mut self) -> Value {
+    fn read_response(&mut self) -> Value {
         let mut length = Vec::new();
         self.connection.read_until(b':', &mut length).expect("a length");
         let length = String::from_utf8_lossy(&length).trim_end_matches(':').parse().expect("a number");
         serde_json::from_reader((&mut self.connection).take(length)).expect("JSON")
     }
 
-    fn run(&mut self, script: &str) -> Value {
-        self.ask("WebDriver:ExecuteScript", &json!({ "script": script, "args": [] })).unwrap_or_default()
+    fn run_script(&mut self, script: &str) -> Value {
+        self.send_command("WebDriver:ExecuteScript", &json!({ "script": script, "args": [] })).unwrap_or_default()
     }
 
     fn open(&mut self, url: &str) {
-        self.ask("WebDriver:Navigate", &json!({ "url": url })).expect("the page loads");
+        self.send_command("WebDriver:Navigate", &json!({ "url": url })).expect("the page loads");
     }
 
     fn fill(&mut self, name: &str, text: &str) {
-        assert_eq!(self.run(&format!("return document.querySelector('[name={name}]').value = {}", json!(text))), text);
+        assert_eq!(
+            self.run_script(&format!("return document.querySelector('[name={name}]').value = {}", json!(text))),
+            text
+        );
     }
 
     /// Clicks, and waits for the next page.
     #[track_caller]
-    fn follow(&mut self, css: &str) {
-        let found =
-            self.ask("WebDriver:FindElement", &json!({ "using": "css selector", "value": css })).expect("it is there");
-        self.run("document.body.dataset.left = 1");
-        self.ask("WebDriver:ElementClick", &json!({ "id": found["element-6066-11e4-a52e-4f735466cecf"] }))
+    fn click_and_wait_for_page(&mut self, css: &str) {
+        let found = self
+            .send_command("WebDriver:FindElement", &json!({ "using": "css selector", "value": css }))
+            .expect("it is there");
+        self.run_script("document.body.dataset.left = 1");
+        self.send_command("WebDriver:ElementClick", &json!({ "id": found["element-6066-11e4-a52e-4f735466cecf"] }))
             .expect("clicks");
-        let has_left = comes_about(|| {
-            self.run("return document.readyState === 'complete' && !document.body.dataset.left") == true
+        let has_left = poll_until_true_or_timeout(|| {
+            self.run_script("return document.readyState === 'complete' && !document.body.dataset.left") == true
         });
-        assert!(has_left, "{}", self.run("return document.body.innerText"));
+        assert!(has_left, "{}", self.run_script("return document.body.innerText"));
     }
 }
 
@@ -105,19 +109,19 @@ fn firefox_enrols_a_passkey_logs_in_and_approves() {
         "protocol": "ctap2_1", "transport": "usb", "hasResidentKey": true, "hasUserVerification": true,
         "isUserConsenting": true, "isUserVerified": true,
     });
-    firefox.ask("WebAuthn:AddVirtualAuthenticator", &key).expect("a key");
-    let invited = world.cluster.json(&["--as", "security", "passkey", "invite", "approver"]);
+    firefox.send_command("WebAuthn:AddVirtualAuthenticator", &key).expect("a key");
+    let invited = world.cluster.run_for_json(&["--as", "security", "passkey", "invite", "approver"]);
     firefox.open(&format!("{}/enrol", world.origins[0]));
     firefox.fill("code", invited["invitation"].as_str().expect("a code"));
     firefox.fill("name", "USB");
-    [GO, "form[data-make] button", SIGN].into_iter().for_each(|button| firefox.follow(button));
-    let code = firefox.run("return document.querySelector('#check-code').innerText");
-    let code = code.as_str().unwrap_or_else(|| panic!("{}", firefox.run("return document.body.innerText")));
-    world.cluster.done(&["--as", "security", "passkey", "register", "approver", code]);
-    world.cluster.done(&["--as", "head", "passkey", "confirm", "approver", code]);
+    [GO, "form[data-make] button", SIGN].into_iter().for_each(|button| firefox.click_and_wait_for_page(button));
+    let code = firefox.run_script("return document.querySelector('#check-code').innerText");
+    let code = code.as_str().unwrap_or_else(|| panic!("{}", firefox.run_script("return document.body.innerText")));
+    world.cluster.run_expecting_success(&["--as", "security", "passkey", "register", "approver", code]);
+    world.cluster.run_expecting_success(&["--as", "head", "passkey", "confirm", "approver", code]);
 
-    let request = world.cluster.submit(&world.item("a.mp4"));
+    let request = world.cluster.submit_copy_request(&world.ingest_small_file("a.mp4"));
     firefox.open(&format!("{}/requests/{request}/approve", world.origins[0]));
-    [SIGN, SIGN].into_iter().for_each(|button| firefox.follow(button));
-    assert_eq!(world.cluster.json(&["--as", "legal", "request", "show", &request])["state"], "approved");
+    [SIGN, SIGN].into_iter().for_each(|button| firefox.click_and_wait_for_page(button));
+    assert_eq!(world.cluster.run_for_json(&["--as", "legal", "request", "show", &request])["state"], "approved");
 }

@@ -41,12 +41,12 @@ impl Visitor {
     }
 
     /// With the same cookies and passkey at another console.
-    pub(crate) fn at(&self, origin: &str) -> Self {
+    pub(crate) fn with_origin(&self, origin: &str) -> Self {
         Self { origin: origin.to_owned(), ..self.clone() }
     }
 
     pub(crate) fn get(&self, path: &str) -> Page {
-        self.follow(self.send("GET", path, &[], ""))
+        self.follow_redirect(self.send("GET", path, &[], ""))
     }
 
     /// Sends the form that [`Page::form`] finds, with these values in place of those that it has.
@@ -59,25 +59,25 @@ impl Visitor {
         }
         fields.extend(values.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
         if attribute(&html, "method").as_deref() == Some("post") {
-            return self.follow(self.post(&action, &fields));
+            return self.follow_redirect(self.post(&action, &fields));
         }
-        self.get(&format!("{action}?{}", encoded(&fields)))
+        self.get(&format!("{action}?{}", encode_form_fields(&fields)))
     }
 
     /// Presses the button of a page that shows an assent.
     #[track_caller]
-    pub(crate) fn sign(&self, page: &Page) -> Page {
-        let form = self.signed(page);
-        self.follow(self.post(&form.action, &form.fields))
+    pub(crate) fn sign_and_submit(&self, page: &Page) -> Page {
+        let form = self.signed_form(page);
+        self.follow_redirect(self.post(&form.action, &form.fields))
     }
 
     /// The form of such a page as it would be sent.
     #[track_caller]
-    pub(crate) fn signed(&self, page: &Page) -> Form {
+    pub(crate) fn signed_form(&self, page: &Page) -> Form {
         let (mut form, html) = (page.form("_assent_key"), page.html());
         let Some(passkey) = &self.passkey else { return form };
         let assent = elements(&html, "pre").find(|pre| attribute(pre, "id").as_deref() == Some("assent"));
-        let touched = passkey.sign(&self.origin, &text(assent.expect("an assent"), ""));
+        let touched = passkey.sign(&self.origin, &html_to_text(assent.expect("an assent"), ""));
         for (name, value) in &mut form.fields {
             *value = hex::encode(match name.as_str() {
                 "_credential_id" => &passkey.credential,
@@ -93,7 +93,7 @@ impl Visitor {
     /// Just these fields, from this console's origin. No redirect is followed.
     pub(crate) fn post(&self, path: &str, fields: &[(impl AsRef<str>, impl AsRef<str>)]) -> Page {
         let headers = [("origin", self.origin.as_str()), ("content-type", "application/x-www-form-urlencoded")];
-        self.send("POST", path, &headers, encoded(fields))
+        self.send("POST", path, &headers, encode_form_fields(fields))
     }
 
     /// Just these headers, and the cookies unless they are among them. No redirect is followed.
@@ -105,7 +105,7 @@ impl Visitor {
         for (name, value) in headers {
             request = request.header(name, value);
         }
-        let page = exchange(request.body(body.as_ref().to_vec().into()).expect("a request"));
+        let page = send_http_request(request.body(body.as_ref().to_vec().into()).expect("a request"));
         for cookie in page.headers.get_all("set-cookie") {
             let pair = cookie.to_str().ok().and_then(|cookie| cookie.split(';').next()?.split_once('='));
             let (name, value) = pair.expect("a cookie");
@@ -114,7 +114,7 @@ impl Visitor {
         page
     }
 
-    fn follow(&self, page: Page) -> Page {
+    fn follow_redirect(&self, page: Page) -> Page {
         if page.status == 303 { self.get(page.header("location")) } else { page }
     }
 }
@@ -126,7 +126,7 @@ impl Page {
 
     /// What people read.
     pub(crate) fn text(&self) -> String {
-        text(&self.html(), "")
+        html_to_text(&self.html(), "")
     }
 
     /// Empty where there is none.
@@ -135,14 +135,19 @@ impl Page {
     }
 
     #[track_caller]
-    pub(crate) fn ok(&self) -> &Self {
+    pub(crate) fn assert_ok(&self) -> &Self {
         assert_eq!(self.status, 200, "{}: {}", self.path, self.text());
         self
     }
 
     #[track_caller]
-    pub(crate) fn says(&self, words: &str) -> &Self {
-        assert!(self.text().contains(words), "{} does not say {words:?}: {}", self.path, text(&self.html(), " "));
+    pub(crate) fn assert_says(&self, words: &str) -> &Self {
+        assert!(
+            self.text().contains(words),
+            "{} does not say {words:?}: {}",
+            self.path,
+            html_to_text(&self.html(), " ")
+        );
         self
     }
 
@@ -155,19 +160,21 @@ impl Page {
     pub(crate) fn form(&self, which: &str) -> Form {
         let page = self.html();
         let (header, main) = page.split_at(page.find("<main").unwrap_or(0));
-        let (help, own): (Vec<_>, Vec<_>) = elements(main, "form").partition(|form| tag(form).contains("\"/help\""));
+        let (help, own): (Vec<_>, Vec<_>) =
+            elements(main, "form").partition(|form| opening_tag(form).contains("\"/help\""));
         let Some(html) = own.into_iter().chain(help).chain(elements(header, "form")).find(|form| form.contains(which))
         else {
-            panic!("{} has no form with {which:?}: {}", self.path, text(main, " "));
+            panic!("{} has no form with {which:?}: {}", self.path, html_to_text(main, " "));
         };
         let value = |element| attribute(element, "value").unwrap_or_default();
         let is_sent = |input: &&str| {
             !matches!(attribute(input, "type").as_deref(), Some("checkbox" | "radio"))
-                || tag(input).contains(" checked")
+                || opening_tag(input).contains(" checked")
         };
-        let chosen = |select| elements(select, "option").min_by_key(|option| !tag(option).contains(" selected"));
+        let chosen =
+            |select| elements(select, "option").min_by_key(|option| !opening_tag(option).contains(" selected"));
         let inputs = elements(html, "input").filter(is_sent).map(|input| (input, value(input)));
-        let areas = elements(html, "textarea").map(|area| (area, text(area, "")));
+        let areas = elements(html, "textarea").map(|area| (area, html_to_text(area, "")));
         let choices = elements(html, "select").filter_map(|select| Some((select, value(chosen(select)?))));
         let fields =
             inputs.chain(areas).chain(choices).filter_map(|(one, value)| Some((attribute(one, "name")?, value)));
@@ -176,11 +183,11 @@ impl Page {
     }
 }
 
-pub(crate) fn encoded(fields: &[(impl AsRef<str>, impl AsRef<str>)]) -> String {
+pub(crate) fn encode_form_fields(fields: &[(impl AsRef<str>, impl AsRef<str>)]) -> String {
     form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish()
 }
 
-fn exchange(request: http::Request<Body>) -> Page {
+fn send_http_request(request: http::Request<Body>) -> Page {
     let path = request.uri().path_and_query().expect("a path").to_string();
     block_on(async {
         let answer = tokio::time::timeout(TIMEOUT, Client::builder(TokioExecutor::new()).build_http().request(request));
@@ -197,15 +204,15 @@ fn elements<'a>(html: &'a str, name: &str) -> std::vec::IntoIter<&'a str> {
     found.collect::<Vec<_>>().into_iter()
 }
 
-fn tag(element: &str) -> &str {
+fn opening_tag(element: &str) -> &str {
     element.split('>').next().unwrap_or_default()
 }
 
 fn attribute(element: &str, name: &str) -> Option<String> {
-    Some(text(tag(element).split_once(&format!(" {name}=\""))?.1.split('"').next()?, ""))
+    Some(html_to_text(opening_tag(element).split_once(&format!(" {name}=\""))?.1.split('"').next()?, ""))
 }
 
-pub(crate) fn text(html: &str, for_tags: &str) -> String {
+pub(crate) fn html_to_text(html: &str, for_tags: &str) -> String {
     let between: Vec<_> =
         html.split('<').filter_map(|part| part.rsplit('>').next()).filter(|part| !part.is_empty()).collect();
     let escaped = between.join(for_tags);

@@ -10,26 +10,26 @@ use std::sync::Arc;
 
 use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 use strongroom_client::{Client, Context};
-use strongroom_testkit::free_ports;
 use strongroom_testkit::passkey;
+use strongroom_testkit::reserve_three_consecutive_ports;
 use strongroom_testkit::wait_for;
 use tokio::net::TcpSocket;
 use tokio::runtime::Runtime;
 
-use crate::founding::{TIMEOUT, Town, register};
+use crate::founding::{TIMEOUT, Town, register_person};
 
 const HOST: &str = "a.jlzx.example";
 const UNIT: &str = include_str!("../../../../../deploy/strongroom-console.service");
 
-pub(crate) fn is_set_up(town: &Town, found: &Path) {
-    register(town, found, "console-a", &["--role", "console"]);
-    register(town, found, "zhao", &["--role", "head"]);
+pub(crate) fn set_up_and_check_console(town: &Town, found: &Path) {
+    register_person(town, found, "console-a", &["--role", "console"]);
+    register_person(town, found, "zhao", &["--role", "head"]);
     let console = Console::start(town, "console-a", &[]);
     let listed = format!("console-a={}", console.origin);
     let list = ["passkey", "set-consoles", "--rp-id", "jlzx.example", "--console", &listed];
-    town.json("zhao", &list);
-    assert!(town.failed("li", &list).contains("SAME_PERSON"), "li has just registered zhao");
-    town.json("wang", &list);
+    town.run_for_json("zhao", &list);
+    assert!(town.run_expecting_failure("li", &list).contains("SAME_PERSON"), "li has just registered zhao");
+    town.run_for_json("wang", &list);
 
     let runtime = Runtime::new().expect("a runtime");
     let token = runtime.block_on(Box::pin(async {
@@ -37,7 +37,7 @@ pub(crate) fn is_set_up(town: &Town, found: &Path) {
             let context = Context::load(&town.path(name).join(".config/strongroom/context.toml")).expect("a context");
             Client::connect(&context, None).expect("a client")
         });
-        let key = Box::pin(passkey::enrol(&clients, &console.origin, "zhao")).await;
+        let key = Box::pin(passkey::enrol_new_passkey(&clients, &console.origin, "zhao")).await;
         passkey::log_in(&clients[1], &console.origin, &key).await
     }));
     let page = console.get("/keys", &hex::encode(token.as_bytes())).expect("a page");
@@ -60,7 +60,7 @@ fn one_pc_does_not_get_every_connection(console: &Console, runtime: &Runtime) {
         stream.set_nonblocking(false).map(|()| stream)
     };
     let mut held: Vec<_> = (0..200).map(|_| connect().expect("connects")).collect();
-    console.get_over(held.pop().expect("the last"), "/check", "").expect_err("this PC has its share");
+    console.get_over_tcp_stream(held.pop().expect("the last"), "/check", "").expect_err("this PC has its share");
     console.get("/check", "").expect("another PC is served");
 }
 
@@ -90,7 +90,7 @@ impl Console {
         let trust = trust.with_safe_default_protocol_versions().expect("TLS").with_root_certificates(roots);
 
         let machine = Ipv4Addr::new(127, 0, 1, 8).into();
-        let address = SocketAddr::new(machine, free_ports(machine));
+        let address = SocketAddr::new(machine, reserve_three_consecutive_ports(machine));
         let origin = format!("https://{HOST}:{}", address.port());
         let line = UNIT.lines().find(|line| line.starts_with("ExecStart=")).expect("a command");
         let line = line.replace("${ORIGIN}", &origin).replace("${LISTEN}", &address.to_string());
@@ -101,11 +101,11 @@ impl Console {
     }
 
     fn get(&self, path: &str, login: &str) -> io::Result<String> {
-        self.get_over(TcpStream::connect(self.address)?, path, login)
+        self.get_over_tcp_stream(TcpStream::connect(self.address)?, path, login)
     }
 
     /// Head and body of the answer.
-    fn get_over(&self, stream: TcpStream, path: &str, login: &str) -> io::Result<String> {
+    fn get_over_tcp_stream(&self, stream: TcpStream, path: &str, login: &str) -> io::Result<String> {
         stream.set_read_timeout(Some(TIMEOUT))?;
         let tls = ClientConnection::new(Arc::clone(&self.trust), HOST.try_into().expect("a name")).expect("TLS");
         let (mut stream, port, mut answer) = (StreamOwned::new(tls, stream), self.address.port(), String::new());

@@ -6,11 +6,11 @@ use std::process::{Command, Output};
 
 use serde_json::{Value, json};
 use strongroom_net::tls::TlsTime;
-use strongroom_testkit::{Cluster, Network, Shape, bytes, clocks, wait_for};
+use strongroom_testkit::{Cluster, Network, Shape, clocks, seeded_random_bytes, wait_for};
 use strongroom_types::UnixMillis;
 
 use crate::BINARY;
-use crate::archives::site::words;
+use crate::archives::site::split_words;
 use crate::console::visitor::Visitor;
 
 pub(super) const NODES: [&str; 3] = ["n1", "n2", "n3"];
@@ -27,11 +27,14 @@ pub(super) struct Town {
 impl Town {
     pub(super) fn up() -> Self {
         let folder = tempfile::tempdir().expect("a folder");
-        let environment = clocks::environment(&folder.path().join("boot"));
-        let cluster = Cluster::up_in(folder, BINARY, Shape { scheme: "2+1", ..Shape::three() }, environment);
-        let network = Network::between(&cluster);
-        let nodes =
-            cluster.json(&["dev", "status", "--dir", &cluster.dir()])["nodes"].as_array().expect("nodes").clone();
+        let environment = clocks::prepare_faketime_environment(&folder.path().join("boot"));
+        let cluster =
+            Cluster::start_in_folder(folder, BINARY, Shape { scheme: "2+1", ..Shape::three_nodes() }, environment);
+        let network = Network::restart_cluster_behind_relays(&cluster);
+        let nodes = cluster.run_for_json(&["dev", "status", "--dir", &cluster.dir()])["nodes"]
+            .as_array()
+            .expect("nodes")
+            .clone();
         Self { cluster, network, nodes, ingested: Cell::new(0) }
     }
 
@@ -45,17 +48,17 @@ impl Town {
     }
 
     /// Runs a command that asks this node first.
-    pub(super) fn through(&self, node: &str, line: &str) -> Output {
-        let context = self.cluster.context_at(node, &[self.address(node, "client")]);
-        let mut command = self.cluster.command(&words(line));
+    pub(super) fn run_through_node(&self, node: &str, line: &str) -> Output {
+        let context = self.cluster.write_context_for_addresses(node, &[self.address(node, "client")]);
+        let mut command = self.cluster.build_command(&split_words(line));
         command.env("STRONGROOM_CONTEXT", context).env("STRONGROOM_PATIENCE", "8s").output().expect("runs")
     }
 
     pub(super) fn status(&self, node: &str) -> Value {
-        serde_json::from_slice(&self.through(node, "cluster status --output json").stdout).unwrap_or_default()
+        serde_json::from_slice(&self.run_through_node(node, "cluster status --output json").stdout).unwrap_or_default()
     }
 
-    pub(super) fn page(&self, node: &str, path: &str) -> String {
+    pub(super) fn fetch_metrics_port_page(&self, node: &str, path: &str) -> String {
         String::from_utf8_lossy(
             &Visitor::new(&format!("http://{}", self.address(node, "metrics")), None).get(path).body,
         )
@@ -63,11 +66,11 @@ impl Town {
     }
 
     pub(super) fn is_ready(&self, node: &str) -> bool {
-        self.page(node, "/health/ready") == "ready\n"
+        self.fetch_metrics_port_page(node, "/health/ready") == "ready\n"
     }
 
     #[track_caller]
-    pub(super) fn await_health(&self) {
+    pub(super) fn wait_until_all_healthy(&self) {
         for node in NODES {
             wait_for("health, with nobody's help", || self.is_ready(node) && self.status(node)["healthy"] == true);
         }
@@ -75,11 +78,11 @@ impl Town {
 
     /// An upload succeeds, and every time on its receipt is true.
     #[track_caller]
-    pub(super) fn takes_footage(&self) {
+    pub(super) fn assert_ingest_works(&self) {
         let (number, from) = (self.ingested.replace(self.ingested.get() + 1), TlsTime::system().now());
-        let (file, _) = self.cluster.ingest_bytes(&format!("film-{number}"), &bytes(90_000, number));
+        let (file, _) = self.cluster.ingest_bytes(&format!("film-{number}"), &seeded_random_bytes(90_000, number));
         let meanwhile = from.plus_ms(-SLACK_MS)..TlsTime::system().now().plus_ms(SLACK_MS);
-        let verdict = &self.cluster.json(&["verify", file.to_str().expect("UTF-8")])[0];
+        let verdict = &self.cluster.run_for_json(&["verify", file.to_str().expect("UTF-8")])[0];
         let cosigned = verdict["cosigned_by"].as_array().expect("cosigners").iter().map(|by| &by["time"]);
         for time in cosigned.chain([&verdict["sealed_at"]]) {
             assert!(
@@ -90,11 +93,11 @@ impl Town {
     }
 
     /// Whether Prometheus raises an alert when the running nodes' metrics stay as they are.
-    pub(super) fn fires(&self, alert: &str, running: &[&str]) -> bool {
+    pub(super) fn would_alert_fire(&self, alert: &str, running: &[&str]) -> bool {
         let mut series = Vec::new();
         for node in NODES {
             let page = if running.contains(&node) {
-                self.page(node, "/metrics") + "up 1"
+                self.fetch_metrics_port_page(node, "/metrics") + "up 1"
             } else {
                 format!("strongroom_raft_term{{node=\"{node}\"}} 1\nup 0")
             };
@@ -110,10 +113,13 @@ impl Town {
         let test = json!({ "expr": expr, "eval_time": "7m", "exp_samples": [{ "labels": "{}", "value": 1 }] });
         let rules = concat!(env!("CARGO_MANIFEST_DIR"), "/../../deploy/alerts.yml");
         let file = json!({ "rule_files": [rules], "tests": [{ "interval": "1m", "input_series": series, "promql_expr_test": [test] }] });
-        fs::write(self.cluster.path("alerts.yml"), file.to_string()).expect("writes");
+        fs::write(self.cluster.scratch_path("alerts.yml"), file.to_string()).expect("writes");
         let promtool = std::env::home_dir().expect("a home").join(crate::input::PROMTOOL);
-        let ran =
-            Command::new(promtool).args(["test", "rules"]).arg(self.cluster.path("alerts.yml")).output().expect("runs");
+        let ran = Command::new(promtool)
+            .args(["test", "rules"])
+            .arg(self.cluster.scratch_path("alerts.yml"))
+            .output()
+            .expect("runs");
         assert!(ran.status.success() || format!("{ran:?}").contains("got: nil"), "{ran:?}");
         ran.status.success()
     }

@@ -8,7 +8,10 @@ use strongroom_testkit::tsa::Tsa;
 
 use crate::console::chromium::Chromium;
 use crate::leaving::fixture;
-use crate::leaving::verifying::{copy, ends, fingerprint, flip, flips, items, stamping};
+use crate::leaving::verifying::{
+    choose_bits_to_flip, copy_package_to_temp, flip_file_bit, items, policy_fingerprint, run_expecting_exit_code,
+    stamp_command,
+};
 
 /// Compares the page's own SHA-256 and Ed25519 with the browser's, and answers where they differ.
 const AGAINST_WEBCRYPTO: &str = "(async () => {
@@ -38,65 +41,74 @@ const WITH_FLIP: &str = "(async (path, bit) => {
 
 #[test]
 fn the_page_trusts_a_whole_package_with_its_fingerprint_and_no_other() {
-    let (both, chromium) = ([fixture::xiamen(), fixture::qidong()], Chromium::start());
+    let (both, chromium) = ([fixture::court_transfer_package(), fixture::case_file_disc_package()], Chromium::start());
     for (made, other) in [(both[0], both[1]), (both[1], both[0])] {
-        drop_on_its_page(&chromium, &made.bag, "self-consistent");
-        assert_eq!(chromium.text("#digest").replace(' ', ""), made.digest);
-        assert_eq!(chromium.value("document.querySelectorAll('#items tr:not(.visit)').length"), items(made).len());
-        assert!(chromium.text("#facts").contains(fixture::CASE) && chromium.text(".visit").contains("湖滨南路88号"));
+        drop_bag_and_assert_state(&chromium, &made.bag, "self-consistent");
+        assert_eq!(chromium.element_text("#digest").replace(' ', ""), made.digest);
+        assert_eq!(
+            chromium.evaluate_js("document.querySelectorAll('#items tr:not(.visit)').length"),
+            items(made).len()
+        );
+        assert!(
+            chromium.element_text("#facts").contains(fixture::CASE)
+                && chromium.element_text(".visit").contains("湖滨南路88号")
+        );
         for (given, verdict) in [(other, "指纹不符"), (made, "✓ 核验通过")] {
-            chromium.value("$('given').value = ''");
-            chromium.fill("#given", &fingerprint(given));
-            chromium.says(verdict);
+            chromium.evaluate_js("$('given').value = ''");
+            chromium.fill("#given", &policy_fingerprint(given));
+            chromium.wait_for_text_on_page(verdict);
         }
     }
-    chromium.says("本页不作比对");
-    chromium.look("verify");
-    chromium.illustrate("verify");
-    assert_eq!(chromium.value(AGAINST_WEBCRYPTO), json!([]));
+    chromium.wait_for_text_on_page("本页不作比对");
+    chromium.note_accessibility_and_js_faults("verify");
+    chromium.compare_with_manual_picture("verify");
+    assert_eq!(chromium.evaluate_js(AGAINST_WEBCRYPTO), json!([]));
 
-    let (_around, bag) = copy(both[0]);
+    let (_around, bag) = copy_package_to_temp(both[0]);
     let footage = items(both[0])[0]["path"].as_str().expect("a path").to_owned();
-    flip(&bag.join(&footage), 9);
+    flip_file_bit(&bag.join(&footage), 9);
     fs::rename(bag.join("bagit.txt"), bag.join("<img src=x>")).expect("moves");
-    drop_on_its_page(&chromium, &bag, "bad");
+    drop_bag_and_assert_state(&chromium, &bag, "bad");
     chromium.click("#language");
     for fault in ["bagit.txt　is missing", "<img src=x>　does not belong", &format!("{footage}　is not as it was")] {
-        chromium.says(fault);
+        chromium.wait_for_text_on_page(fault);
     }
-    chromium.look("verify-failed");
-    chromium.close();
+    chromium.note_accessibility_and_js_faults("verify-failed");
+    chromium.close_asserting_no_faults();
 }
 
 #[test]
 fn any_flipped_bit_is_found_and_named() {
-    let ((_around, bag), chromium) = (copy(fixture::qidong()), Chromium::start());
-    ends(0, &mut stamping(&bag, &Tsa::start()));
-    open(&chromium, &bag);
+    let ((_around, bag), chromium) = (copy_package_to_temp(fixture::case_file_disc_package()), Chromium::start());
+    run_expecting_exit_code(0, &mut stamp_command(&bag, &Tsa::start()));
+    open_verification_page(&chromium, &bag);
     chromium.fill("#folder", &bag.to_string_lossy());
-    comes_to(&chromium, "self-consistent");
-    for (path, bit) in flips(&bag, 15) {
-        assert_eq!(chromium.value(&format!("{WITH_FLIP}({}, {bit})", json!(path))), json!([path]), "bit {bit}");
+    wait_and_assert_state(&chromium, "self-consistent");
+    for (path, bit) in choose_bits_to_flip(&bag, 15) {
+        assert_eq!(chromium.evaluate_js(&format!("{WITH_FLIP}({}, {bit})", json!(path))), json!([path]), "bit {bit}");
     }
 }
 
 #[track_caller]
-pub(crate) fn drop_on_its_page(chromium: &Chromium, bag: &Path, state: &str) {
-    open(chromium, bag);
+pub(crate) fn drop_bag_and_assert_state(chromium: &Chromium, bag: &Path, state: &str) {
+    open_verification_page(chromium, bag);
     let data = json!({ "items": [], "files": [bag], "dragOperationsMask": 1 });
     for step in ["dragEnter", "dragOver", "drop"] {
-        chromium.devtools("Input.dispatchDragEvent", &json!({ "type": step, "x": 300, "y": 120, "data": data }));
+        chromium.send_devtools_command(
+            "Input.dispatchDragEvent",
+            &json!({ "type": step, "x": 300, "y": 120, "data": data }),
+        );
     }
-    comes_to(chromium, state);
+    wait_and_assert_state(chromium, state);
 }
 
-fn open(chromium: &Chromium, bag: &Path) {
+fn open_verification_page(chromium: &Chromium, bag: &Path) {
     chromium.open("file://", &bag.join("核验.html").to_string_lossy());
-    chromium.says("拖到这里");
+    chromium.wait_for_text_on_page("拖到这里");
 }
 
 #[track_caller]
-fn comes_to(chromium: &Chromium, state: &str) {
-    chromium.until("!['ready', 'busy'].includes(document.body.dataset.state)");
-    assert_eq!(chromium.value("document.body.dataset.state"), state, "{}", chromium.text("main"));
+fn wait_and_assert_state(chromium: &Chromium, state: &str) {
+    chromium.wait_until_js_true("!['ready', 'busy'].includes(document.body.dataset.state)");
+    assert_eq!(chromium.evaluate_js("document.body.dataset.state"), state, "{}", chromium.element_text("main"));
 }

@@ -5,54 +5,57 @@ use std::fs;
 use serde_json::{Value, json};
 use strongroom_testkit::{Cluster, Shape, damage, wait_for};
 
-use super::disasters::{adopt_what_moved, restore_backup, restore_backup_on};
-use super::{EXECUTE, Film, approve_disposal, declare_lost, listed, logs, pass_days, text};
+use super::disasters::{adopt_what_moved, wipe_and_restore_backup_on, wipe_metadata_and_restore_backup};
+use super::{
+    EXECUTE, Film, age_and_approve_disposal, declare_lost, listed_lost_items, pass_days, path_string, read_node_log,
+};
 use crate::BINARY;
 use crate::coming_back::Machines;
 
 fn up(nodes: usize) -> Cluster {
-    Cluster::up(BINARY, Shape { nodes, scheme: "2+1", ..Shape::default() })
+    Cluster::start_new(BINARY, Shape { nodes, scheme: "2+1", ..Shape::default() })
 }
 
-pub(super) fn say(cluster: &Cluster, line: &str) {
-    cluster.done(&line.split(' ').collect::<Vec<_>>());
+pub(super) fn run_expecting_success(cluster: &Cluster, line: &str) {
+    cluster.run_expecting_success(&line.split(' ').collect::<Vec<_>>());
 }
 
-pub(crate) fn codes(cluster: &Cluster) -> Vec<String> {
+pub(crate) fn concern_codes(cluster: &Cluster) -> Vec<String> {
     let details = cluster.status()["concern_details"].as_array().cloned().unwrap_or_default();
     details.iter().map(|it| it["code"].as_str().expect("a code").to_owned()).collect()
 }
 
 pub(crate) fn wait_for_concern(cluster: &Cluster, code: &str) {
-    wait_for(code, || codes(cluster).iter().any(|it| it == code));
+    wait_for(code, || concern_codes(cluster).iter().any(|it| it == code));
 }
 
 /// Waits until every disk has said after a restore what it erased, or is declared lost.
-pub(crate) fn wait_for_answers(cluster: &Cluster) {
-    wait_for("the answers of the disks", || codes(cluster).iter().all(|it| it != "RESTORE_AWAITS_DISKS"));
+pub(crate) fn wait_for_disks_after_restore(cluster: &Cluster) {
+    wait_for("the answers of the disks", || concern_codes(cluster).iter().all(|it| it != "RESTORE_AWAITS_DISKS"));
 }
 
 /// The nodes whose segment files have bytes of an item.
-pub(super) fn holders(cluster: &Cluster, film: &Film) -> Vec<String> {
-    let shards = damage::shards_of(cluster, &film.item).into_iter();
-    let mut nodes: Vec<_> = shards.filter(|it| it.payload().iter().any(|byte| *byte != 0)).map(|it| it.node).collect();
+pub(super) fn nodes_holding_film(cluster: &Cluster, film: &Film) -> Vec<String> {
+    let shards = damage::find_item_shards(cluster, &film.item).into_iter();
+    let mut nodes: Vec<_> =
+        shards.filter(|it| it.read_payload().iter().any(|byte| *byte != 0)).map(|it| it.node).collect();
     nodes.sort();
     nodes.dedup();
     nodes
 }
 
 /// Stores films on n4, which shares its district with n1.
-fn on_n4<const N: usize>(cluster: &Cluster, names: [&str; N]) -> [Film; N] {
-    say(cluster, "cluster drain n1 --reason r");
+fn store_films_on_n4<const N: usize>(cluster: &Cluster, names: [&str; N]) -> [Film; N] {
+    run_expecting_success(cluster, "cluster drain n1 --reason r");
     let films = names.map(|name| Film::ingest(cluster, name, 60_000));
-    say(cluster, "cluster undrain n1 --reason r");
-    wait_for("shards on n4", || films.iter().all(|film| holders(cluster, film).contains(&"n4".to_owned())));
+    run_expecting_success(cluster, "cluster undrain n1 --reason r");
+    wait_for("shards on n4", || films.iter().all(|film| nodes_holding_film(cluster, film).contains(&"n4".to_owned())));
     films
 }
 
 /// The usual repair of a dead node, whose disk stays in the rack. Returns what `cluster remove` says.
 pub(super) fn kill_and_remove(cluster: &Cluster, node: &str) -> String {
-    cluster.on("kill", &[node]);
+    cluster.run_dev_verb_on_nodes("kill", &[node]);
     declare_lost(cluster, node);
     let mut said = String::new();
     wait_for("its removal", || {
@@ -64,13 +67,13 @@ pub(super) fn kill_and_remove(cluster: &Cluster, node: &str) -> String {
 }
 
 /// Takes the removal of a secret up to its execution, and returns its number.
-pub(crate) fn remove_secret(cluster: &Cluster, film: &Film) -> String {
-    let (item, at) = (&film.item, text(&cluster.path("")));
-    say(cluster, &format!("item restrict {item} --kind suspected-secret --reason 涉密"));
-    say(cluster, &format!("secret key li --to {at}/keys"));
+pub(crate) fn execute_state_secret_removal(cluster: &Cluster, film: &Film) -> String {
+    let (item, at) = (&film.item, path_string(&cluster.scratch_path("")));
+    run_expecting_success(cluster, &format!("item restrict {item} --kind suspected-secret --reason 涉密"));
+    run_expecting_success(cluster, &format!("secret key li --to {at}/keys"));
     let form = "--organ 保密局 --receiver 李四 --carrier JM-1 --executor archivist --basis 审查意见";
     let propose = format!("--as legal secret propose --item {item} --receiver-key {at}/keys/li.pub {form}");
-    let proposed = cluster.json(&propose.split(' ').collect::<Vec<_>>());
+    let proposed = cluster.run_for_json(&propose.split(' ').collect::<Vec<_>>());
     let number = proposed["removal"].as_str().expect("a number");
     for line in [
         format!("--as secrecy secret approve {number}"),
@@ -80,17 +83,17 @@ pub(crate) fn remove_secret(cluster: &Cluster, film: &Film) -> String {
         format!("secret file-signature {number} --signature {at}/signature"),
         format!("--as archivist secret execute {number} --supervisor inspector --supervisor unit-head"),
     ] {
-        say(cluster, &line);
+        run_expecting_success(cluster, &line);
     }
     number.to_owned()
 }
 
 /// Has both supervisors sign a batch or close a removal, and returns the path of its certificate.
-pub(super) fn certify(cluster: &Cluster, number: &str) -> String {
+pub(super) fn sign_and_write_certificate(cluster: &Cluster, number: &str) -> String {
     let [noun, verb] = if number.starts_with("RMV") { ["secret", "close"] } else { ["disposal", "sign"] };
     wait_for("the erasure", || cluster.run(&["--as", "inspector", noun, verb, number]).status.success());
-    cluster.done(&["--as", "unit-head", noun, verb, number]);
-    let to = text(&cluster.path(&format!("{number}.certificate")));
+    cluster.run_expecting_success(&["--as", "unit-head", noun, verb, number]);
+    let to = path_string(&cluster.scratch_path(&format!("{number}.certificate")));
     let fetch = ["--as", "archivist", noun, "certificate", number, "--to", &to];
     wait_for("the certificate", || cluster.run(&fetch).status.success());
     to
@@ -98,7 +101,7 @@ pub(super) fn certify(cluster: &Cluster, number: &str) -> String {
 
 /// The node and the fate of each medium that a certificate names, disks first.
 pub(super) fn named_media(cluster: &Cluster, certificate: &str) -> Vec<[String; 2]> {
-    let verdict = cluster.json(&["verify", certificate]);
+    let verdict = cluster.run_for_json(&["verify", certificate]);
     let verdict = if verdict.is_array() { &verdict[0] } else { &verdict };
     let word = |medium: &Value, key: &str| medium[key].as_str().expect("a word").to_owned();
     let mut media: Vec<_> = verdict["closed_media"].as_array().into_iter().flatten().collect();
@@ -106,77 +109,100 @@ pub(super) fn named_media(cluster: &Cluster, certificate: &str) -> Vec<[String; 
     media.into_iter().map(|it| [word(it, "node"), word(it, "fate")]).collect()
 }
 
-fn verified(cluster: &Cluster, certificate: &str) -> String {
+fn verify_output(cluster: &Cluster, certificate: &str) -> String {
     String::from_utf8_lossy(&cluster.run(&["verify", certificate]).stdout).into_owned()
 }
 
 #[test]
 fn c4_a_removed_node_is_awaited_and_certificates_say_what_two_people_know_of_it() {
     let cluster = up(4);
-    let [secret, due] = on_n4(&cluster, ["secret", "due"]);
-    approve_disposal(&cluster, &[&due]);
+    let [secret, due] = store_films_on_n4(&cluster, ["secret", "due"]);
+    age_and_approve_disposal(&cluster, &[&due]);
     let said = kill_and_remove(&cluster, "n4");
     assert!(said.contains("still holds encrypted shards") && said.contains("still holds the catalogue"), "{said}");
     assert_eq!(cluster.status()["unaccounted_media"].as_array().map(Vec::len), Some(2));
 
-    remove_secret(&cluster, &secret);
-    say(&cluster, "--as custodian secret copies RMV-2 --destroyed 0 --note n");
-    wait_for("the erasure elsewhere", || holders(&cluster, &secret) == ["n4"]);
+    execute_state_secret_removal(&cluster, &secret);
+    run_expecting_success(&cluster, "--as custodian secret copies RMV-2 --destroyed 0 --note n");
+    wait_for("the erasure elsewhere", || nodes_holding_film(&cluster, &secret) == ["n4"]);
     wait_for_concern(&cluster, "ERASURE_AWAITS_REMOVED");
-    cluster.refused(3, &["--as", "inspector", "secret", "close", "RMV-2"]);
-    cluster.refused(3, &["--as", "ops", "disposal", "close-lost", "--node", "n4", "--reason", "r"]);
-    cluster.refused(3, &["--as", "legal", "disposal", "close-lost", "--replica", "n3", "--wiped", "--reason", "r"]);
+    let waiting = cluster.run(&["--lang", "zh", "--as", "secrecy", "secret", "show", "RMV-2"]);
+    assert!(waiting.status.success() && !String::from_utf8_lossy(&waiting.stdout).contains("待审批"), "{waiting:?}");
+    cluster.run_expecting_failure(3, &["--as", "inspector", "secret", "close", "RMV-2"]);
+    cluster.run_expecting_failure(3, &["--as", "ops", "disposal", "close-lost", "--node", "n4", "--reason", "r"]);
+    cluster.run_expecting_failure(
+        3,
+        &["--as", "legal", "disposal", "close-lost", "--replica", "n3", "--wiped", "--reason", "r"],
+    );
     for person in ["legal", "head"] {
-        say(&cluster, &format!("--as {person} disposal close-lost --node n4 --reason 下落不明"));
+        run_expecting_success(&cluster, &format!("--as {person} disposal close-lost --node n4 --reason 下落不明"));
     }
-    let certificate = certify(&cluster, "RMV-2");
+    let status = String::from_utf8_lossy(&cluster.run(&["cluster", "status"]).stdout).into_owned();
+    assert!(status.contains("No erasure waits") && !status.contains("does not finish"), "{status}");
+    let certificate = sign_and_write_certificate(&cluster, "RMV-2");
     assert_eq!(named_media(&cluster, &certificate), [["n4", "unknown"], ["n4", "unknown"]]);
-    let shown = verified(&cluster, &certificate);
+    let shown = verify_output(&cluster, &certificate);
     assert!(shown.contains("Not known:") && !shown.contains("every disk where"), "{shown}");
 
     // One signature changes nothing, and two serve every later disposal.
-    say(&cluster, "--as legal disposal close-lost --node n4 --destroyed --reason 已粉碎");
+    run_expecting_success(&cluster, "--as head disposal close-lost --node n4 --wiped --reason 已擦除");
+    let other =
+        cluster.run(&["--as", "legal", "disposal", "close-lost", "--node", "n4", "--destroyed", "--reason", "已粉碎"]);
+    let said = String::from_utf8_lossy(&other.stderr);
+    assert!(other.status.success() && said.contains("head had signed something else"), "{said}");
+    assert!(
+        cluster
+            .run_for_json(&["--as", "archivist", "inbox"])
+            .to_string()
+            .contains("close-lost --replica n4 --destroyed")
+    );
     assert_eq!(cluster.status()["unaccounted_media"].as_array().map(Vec::len), Some(2));
-    say(&cluster, "--as archivist disposal close-lost --node n4 --destroyed --reason 已粉碎");
+    run_expecting_success(&cluster, "--as archivist disposal close-lost --node n4 --destroyed --reason 已粉碎");
     assert_eq!(cluster.status()["unaccounted_media"], json!([]));
-    cluster.done(&EXECUTE);
+    cluster.run_expecting_success(&EXECUTE);
     // A correction counts until the supervisors sign.
     for person in ["legal", "archivist"] {
-        say(&cluster, &format!("--as {person} disposal close-lost --replica n4 --wiped --reason 实为擦除"));
+        run_expecting_success(
+            &cluster,
+            &format!("--as {person} disposal close-lost --replica n4 --wiped --reason 实为擦除"),
+        );
     }
-    let certificate = certify(&cluster, "DSP-1");
+    let certificate = sign_and_write_certificate(&cluster, "DSP-1");
     assert_eq!(named_media(&cluster, &certificate), [["n4", "destroyed"], ["n4", "wiped"]]);
-    let shown = verified(&cluster, &certificate);
+    let shown = verify_output(&cluster, &certificate);
     assert!(shown.contains("Destroyed, as") && shown.contains("archivist") && !shown.contains("Not known"), "{shown}");
 
-    Machines::of(&cluster).done("n4", "systemctl start strongroom");
-    wait_for("its word", || logs(&cluster, "n4").contains("n4 is removed for good"));
+    Machines::set_up(&cluster).run_expecting_success("n4", "systemctl start strongroom");
+    wait_for("its word", || read_node_log(&cluster, "n4").contains("n4 is removed for good"));
 }
 
 #[test]
 fn c4_a_disk_that_was_signed_as_destroyed_comes_back_only_after_a_correction_which_open_certificates_follow() {
     let cluster = up(4);
-    let [due] = on_n4(&cluster, ["due"]);
-    approve_disposal(&cluster, &[&due]);
+    let [due] = store_films_on_n4(&cluster, ["due"]);
+    age_and_approve_disposal(&cluster, &[&due]);
     kill_and_remove(&cluster, "n4");
     let media = cluster.status()["unaccounted_media"].clone();
     let disk = media[0]["disk"].as_str().expect("the disk comes first");
     let sign = |what: &str| {
         for person in ["legal", "head"] {
-            say(&cluster, &format!("--as {person} disposal close-lost {what} --reason r"));
+            run_expecting_success(&cluster, &format!("--as {person} disposal close-lost {what} --reason r"));
         }
     };
     sign("--node n4 --destroyed");
-    cluster.done(&EXECUTE);
+    cluster.run_expecting_success(&EXECUTE);
 
     let transfer = |person| ["--as", person, "cluster", "transfer-disk", disk, "--to", "n1", "--reason", "found"];
-    assert!(cluster.refused(3, &transfer("ops")).contains("was wiped or destroyed"));
+    assert!(cluster.run_expecting_failure(3, &transfer("ops")).contains("was wiped or destroyed"));
     sign(&format!("--disk {disk}"));
-    let shown = cluster.json(&["--as", "legal", "disposal", "show", "DSP-1"]);
+    let shown = cluster.run_for_json(&["--as", "legal", "disposal", "show", "DSP-1"]);
     let part = shown["parts"].as_array().and_then(|parts| parts.iter().find(|part| part["disk"] == disk));
     assert_eq!(part.expect("it is listed")["fate"], "unknown", "the supervisors see what they will sign");
-    ["ops", "security"].into_iter().for_each(|person| cluster.done(&transfer(person)));
-    assert_eq!(named_media(&cluster, &certify(&cluster, "DSP-1")), [["n4", "unknown"], ["n4", "destroyed"]]);
+    ["ops", "security"].into_iter().for_each(|person| cluster.run_expecting_success(&transfer(person)));
+    assert_eq!(
+        named_media(&cluster, &sign_and_write_certificate(&cluster, "DSP-1")),
+        [["n4", "unknown"], ["n4", "destroyed"]]
+    );
 }
 
 #[test]
@@ -184,18 +210,21 @@ fn c4_a_replica_that_was_closed_as_lost_is_named_in_certificates_also_after_its_
     let cluster = up(4);
     let [due, secret] = ["due", "secret"].map(|name| Film::ingest(&cluster, name, 3000));
     cluster.wait_until_repaired();
-    approve_disposal(&cluster, &[&due]);
-    cluster.on("stop", &["n4"]);
-    cluster.done(&EXECUTE);
+    age_and_approve_disposal(&cluster, &[&due]);
+    cluster.run_dev_verb_on_nodes("stop", &["n4"]);
+    cluster.run_expecting_success(&EXECUTE);
     for person in ["legal", "head"] {
-        say(&cluster, &format!("--as {person} disposal close-lost --replica n4 --reason 下落不明"));
+        run_expecting_success(&cluster, &format!("--as {person} disposal close-lost --replica n4 --reason 下落不明"));
     }
-    cluster.on("start", &["n4"]);
-    assert_eq!(named_media(&cluster, &certify(&cluster, "DSP-1")), [["n4", "unknown"]]);
+    wait_for_concern(&cluster, "NODE_DOWN");
+    assert!(concern_codes(&cluster).iter().all(|code| code != "LOST_REPLICA_RETURNED"), "it is still away");
+    cluster.run_dev_verb_on_nodes("start", &["n4"]);
+    wait_for_concern(&cluster, "LOST_REPLICA_RETURNED");
+    assert_eq!(named_media(&cluster, &sign_and_write_certificate(&cluster, "DSP-1")), [["n4", "unknown"]]);
 
-    let number = remove_secret(&cluster, &secret);
-    say(&cluster, &format!("--as custodian secret copies {number} --destroyed 0 --note n"));
-    assert_eq!(named_media(&cluster, &certify(&cluster, &number)), [["n4", "unknown"]]);
+    let number = execute_state_secret_removal(&cluster, &secret);
+    run_expecting_success(&cluster, &format!("--as custodian secret copies {number} --destroyed 0 --note n"));
+    assert_eq!(named_media(&cluster, &sign_and_write_certificate(&cluster, &number)), [["n4", "unknown"]]);
 }
 
 #[test]
@@ -203,75 +232,80 @@ fn c4_a_disk_that_misses_a_segment_attests_nothing_until_that_is_back() {
     let cluster = up(3);
     let film = Film::ingest(&cluster, "due", 60_000);
     cluster.wait_until_repaired();
-    approve_disposal(&cluster, &[&film]);
-    let (segments, away) = (cluster.file("nodes/n2/disk0/segments"), cluster.path("away"));
-    cluster.on("stop", &["n2"]);
+    age_and_approve_disposal(&cluster, &[&film]);
+    let (segments, away) = (cluster.file_path("nodes/n2/disk0/segments"), cluster.scratch_path("away"));
+    cluster.run_dev_verb_on_nodes("stop", &["n2"]);
     fs::rename(&segments, &away).expect("moves");
     fs::create_dir(&segments).expect("a folder");
-    cluster.done(&EXECUTE);
-    cluster.on("start", &["n2"]);
+    cluster.run_expecting_success(&EXECUTE);
+    cluster.run_dev_verb_on_nodes("start", &["n2"]);
 
     wait_for_concern(&cluster, "DISK_MISSES_SEGMENTS");
-    let pending = || cluster.json(&["disposal", "show", "DSP-1"])["execution"]["disks_pending"].clone();
+    let pending = || cluster.run_for_json(&["disposal", "show", "DSP-1"])["execution"]["disks_pending"].clone();
     wait_for("the other disks", || pending() == 1);
-    cluster.refused(3, &["--as", "inspector", "disposal", "sign", "DSP-1"]);
-    cluster.on("stop", &["n2"]);
+    cluster.run_expecting_failure(3, &["--as", "inspector", "disposal", "sign", "DSP-1"]);
+    cluster.run_dev_verb_on_nodes("stop", &["n2"]);
     for file in fs::read_dir(&away).expect("reads").flatten() {
         fs::rename(file.path(), segments.join(file.file_name())).expect("moves");
     }
-    assert_eq!(holders(&cluster, &film), ["n2"]);
-    cluster.on("start", &["n2"]);
-    assert_eq!(named_media(&cluster, &certify(&cluster, "DSP-1")), [[""; 2]; 0]);
-    assert!(!damage::has_bytes_of(&cluster, &film.item));
+    assert_eq!(nodes_holding_film(&cluster, &film), ["n2"]);
+    cluster.run_dev_verb_on_nodes("start", &["n2"]);
+    assert_eq!(named_media(&cluster, &sign_and_write_certificate(&cluster, "DSP-1")), [[""; 2]; 0]);
+    assert!(!damage::has_unerased_payload(&cluster, &film.item));
 }
 
 #[test]
 fn c4_what_was_erased_before_its_disks_were_drained_is_no_loss_after_a_restore() {
     let cluster = up(6);
-    let machines = Machines::of(&cluster);
+    let machines = Machines::set_up(&cluster);
     let [secret, kept] = ["secret", "kept"].map(|name| Film::ingest(&cluster, name, 3000));
     cluster.wait_until_repaired();
-    let old = holders(&cluster, &secret);
-    machines.done("desk", "strongroom backup write \"$STICK/backup\"");
-    remove_secret(&cluster, &secret);
-    wait_for("the erasure", || holders(&cluster, &secret).is_empty());
-    old.iter().for_each(|node| say(&cluster, &format!("cluster drain {node} --reason r")));
-    wait_for("the drain", || holders(&cluster, &kept).iter().all(|node| !old.contains(node)));
+    let old = nodes_holding_film(&cluster, &secret);
+    machines.run_expecting_success("desk", "strongroom backup write \"$STICK/backup\"");
+    execute_state_secret_removal(&cluster, &secret);
+    wait_for("the erasure", || nodes_holding_film(&cluster, &secret).is_empty());
+    old.iter().for_each(|node| run_expecting_success(&cluster, &format!("cluster drain {node} --reason r")));
+    wait_for("the drain", || nodes_holding_film(&cluster, &kept).iter().all(|node| !old.contains(node)));
 
-    restore_backup(&cluster, &machines);
+    wipe_metadata_and_restore_backup(&cluster, &machines);
     adopt_what_moved(&cluster);
-    say(&cluster, "cluster scrub start --reason r");
-    wait_for("the quarantine", || cluster.json(&["item", "show", &secret.item])["quarantined"] == true);
+    run_expecting_success(&cluster, "cluster scrub start --reason r");
+    wait_for("the quarantine", || cluster.run_for_json(&["item", "show", &secret.item])["quarantined"] == true);
     wait_for("the other film", || kept.is_readable(&cluster));
-    assert_eq!(listed(&cluster, &[]), [""; 0]);
-    assert!(!cluster.run(&["--as", "custodian", "loss", "recover", &text(&secret.file)]).status.success());
-    assert_eq!(holders(&cluster, &secret), [""; 0]);
+    assert_eq!(listed_lost_items(&cluster, &[]), [""; 0]);
+    assert!(!cluster.run(&["--as", "custodian", "loss", "recover", &path_string(&secret.file)]).status.success());
+    assert_eq!(nodes_holding_film(&cluster, &secret), [""; 0]);
+
+    let release = cluster.run(&["--as", "custodian", "item", "release-quarantine", &secret.item, "--reason", "r"]);
+    assert!(String::from_utf8_lossy(&release.stderr).contains("it stays unreadable"), "{release:?}");
 }
 
 #[test]
 fn b10_a_secret_that_a_restore_has_brought_back_without_shards_is_removed_again_from_its_carrier() {
     let cluster = up(3);
-    let (machines, at) = (Machines::of(&cluster), text(&cluster.path("")));
+    let (machines, at) = (Machines::set_up(&cluster), path_string(&cluster.scratch_path("")));
     let secret = Film::ingest(&cluster, "secret", 3000);
     cluster.wait_until_repaired();
-    machines.done("desk", "strongroom backup write \"$STICK/backup\"");
-    remove_secret(&cluster, &secret);
-    wait_for("the erasure", || holders(&cluster, &secret).is_empty());
-    restore_backup(&cluster, &machines);
-    wait_for("the quarantine", || cluster.json(&["item", "show", &secret.item])["quarantined"] == true);
+    machines.run_expecting_success("desk", "strongroom backup write \"$STICK/backup\"");
+    execute_state_secret_removal(&cluster, &secret);
+    wait_for("the erasure", || nodes_holding_film(&cluster, &secret).is_empty());
+    wipe_metadata_and_restore_backup(&cluster, &machines);
+    wait_for("the quarantine", || cluster.run_for_json(&["item", "show", &secret.item])["quarantined"] == true);
     for person in ["legal", "head"] {
-        say(&cluster, &format!("--as {person} disposal resume --reason compared"));
+        run_expecting_success(&cluster, &format!("--as {person} disposal resume --reason compared"));
     }
 
     let item = &secret.item;
-    say(&cluster, &format!("item restrict {item} --kind suspected-secret --reason 涉密"));
+    run_expecting_success(&cluster, &format!("item restrict {item} --kind suspected-secret --reason 涉密"));
     let form = "--organ 保密局 --receiver 李四 --carrier JM-1 --executor archivist --basis 审查意见";
     let propose = format!("--as legal secret propose --item {item} --receiver-key {at}/keys/li.pub {form}");
-    let proposed = cluster.json(&propose.split(' ').collect::<Vec<_>>());
+    let proposed = cluster.run_for_json(&propose.split(' ').collect::<Vec<_>>());
     let number = proposed["removal"].as_str().expect("a number");
-    ["secrecy", "head"].iter().for_each(|person| say(&cluster, &format!("--as {person} secret approve {number}")));
+    ["secrecy", "head"]
+        .iter()
+        .for_each(|person| run_expecting_success(&cluster, &format!("--as {person} secret approve {number}")));
     // A file of the same length is not the secret.
-    strongroom_testkit::dock::put(&cluster.path("other/secret"), &[0; 3000]);
+    strongroom_testkit::dock::write_file_with_parents(&cluster.scratch_path("other/secret"), &[0; 3000]);
     let hand_over = |from: &str| format!("secret hand-over {number} --to {at}/again --from {at}/{from}");
     let refused = cluster.run(&hand_over("other").split(' ').collect::<Vec<_>>());
     assert!(!refused.status.success() && String::from_utf8_lossy(&refused.stderr).contains("--from"), "{refused:?}");
@@ -281,22 +315,24 @@ fn b10_a_secret_that_a_restore_has_brought_back_without_shards_is_removed_again_
         format!("secret file-signature {number} --signature {at}/signature-2"),
         format!("--as archivist secret execute {number} --supervisor inspector --supervisor unit-head"),
     ] {
-        say(&cluster, &line);
+        run_expecting_success(&cluster, &line);
     }
-    assert_eq!(cluster.json(&["secret", "show", number])["state"], "executed");
+    assert_eq!(cluster.run_for_json(&["secret", "show", number])["state"], "executed");
 }
 
 #[test]
 fn c4_after_a_restore_older_footage_waits_for_a_silent_disk_until_somebody_decides() {
     let cluster = up(4);
-    let machines = Machines::of(&cluster);
+    let machines = Machines::set_up(&cluster);
     let film = Film::ingest(&cluster, "film", 60_000);
     cluster.wait_until_repaired();
-    machines.done("desk", "strongroom backup write \"$STICK/backup\"");
-    cluster.on("kill", &["n4"]);
-    restore_backup_on(&cluster, &machines, &["n1", "n2", "n3"]);
+    machines.run_expecting_success("desk", "strongroom backup write \"$STICK/backup\"");
+    cluster.run_dev_verb_on_nodes("kill", &["n4"]);
+    wipe_and_restore_backup_on(&cluster, &machines, &["n1", "n2", "n3"]);
 
-    wait_for("the other disks", || codes(&cluster).iter().filter(|it| *it == "RESTORE_AWAITS_DISKS").count() == 1);
+    wait_for("the other disks", || {
+        concern_codes(&cluster).iter().filter(|it| *it == "RESTORE_AWAITS_DISKS").count() == 1
+    });
     let status = cluster.status();
     let silent = status["nodes"].as_array().expect("nodes").iter().find(|node| node["name"] == "n4").expect("n4");
     assert_eq!(silent["silent_disks"].as_array().map(Vec::len), Some(1), "{silent}");
@@ -307,7 +343,7 @@ fn c4_after_a_restore_older_footage_waits_for_a_silent_disk_until_somebody_decid
     assert!(String::from_utf8_lossy(&first.stderr).contains("Disks of n4 have not said"), "{first:?}");
 
     declare_lost(&cluster, "n4");
-    wait_for_answers(&cluster);
+    wait_for_disks_after_restore(&cluster);
     assert!(film.is_readable(&cluster));
     let shown = String::from_utf8_lossy(&cluster.run(&["cluster", "status"]).stdout).into_owned();
     assert!(shown.contains("\n  DISPOSAL_FROZEN: ") && shown.contains("\n    → enter the later decisions"), "{shown}");
@@ -317,33 +353,36 @@ fn c4_after_a_restore_older_footage_waits_for_a_silent_disk_until_somebody_decid
 #[test]
 fn c4_after_a_restore_older_footage_waits_for_a_node_that_joined_after_the_backup() {
     let cluster = up(3);
-    let machines = Machines::of(&cluster);
+    let machines = Machines::set_up(&cluster);
     let film = Film::ingest(&cluster, "film", 60_000);
-    machines.done("desk", "strongroom backup write \"$STICK/backup\"");
+    machines.run_expecting_success("desk", "strongroom backup write \"$STICK/backup\"");
     super::add_node(&cluster, "d1");
-    restore_backup_on(&cluster, &machines, &["n1", "n2", "n3", "n4"]);
+    wipe_and_restore_backup_on(&cluster, &machines, &["n1", "n2", "n3", "n4"]);
 
-    wait_for("the other disks", || codes(&cluster).iter().filter(|it| *it == "RESTORE_AWAITS_DISKS").count() == 1);
+    wait_for("the other disks", || {
+        concern_codes(&cluster).iter().filter(|it| *it == "RESTORE_AWAITS_DISKS").count() == 1
+    });
     assert!(super::concerns(&cluster).contains("n4, which joined after"), "{}", super::concerns(&cluster));
     assert!(!film.is_readable(&cluster));
-    let proposed = cluster.json(&["cluster", "admit", &text(&cluster.file("nodes/n4/node.request"))]);
-    say(&cluster, &format!("--as security cluster admission approve {}", proposed["proposal"]));
-    wait_for_answers(&cluster);
+    let proposed =
+        cluster.run_for_json(&["cluster", "admit", &path_string(&cluster.file_path("nodes/n4/node.request"))]);
+    run_expecting_success(&cluster, &format!("--as security cluster admission approve {}", proposed["proposal"]));
+    wait_for_disks_after_restore(&cluster);
     assert!(film.is_readable(&cluster));
 }
 
 #[test]
 fn c4_a_node_that_joined_after_the_backup_and_is_never_readmitted_is_named_in_certificates() {
     let cluster = up(3);
-    let machines = Machines::of(&cluster);
+    let machines = Machines::set_up(&cluster);
     let film = Film::ingest(&cluster, "film", 60_000);
-    machines.done("desk", "strongroom backup write \"$STICK/backup\"");
+    machines.run_expecting_success("desk", "strongroom backup write \"$STICK/backup\"");
     super::add_node(&cluster, "d1");
-    say(&cluster, "cluster drain n1 --reason r");
-    wait_for("the move", || logs(&cluster, "n4").contains("a slot of a volume has come to this node"));
-    restore_backup_on(&cluster, &machines, &["n1", "n2", "n3", "n4"]);
+    run_expecting_success(&cluster, "cluster drain n1 --reason r");
+    wait_for("the move", || read_node_log(&cluster, "n4").contains("a slot of a volume has come to this node"));
+    wipe_and_restore_backup_on(&cluster, &machines, &["n1", "n2", "n3", "n4"]);
     for person in ["legal", "head"] {
-        say(&cluster, &format!("--as {person} disposal resume --reason r"));
+        run_expecting_success(&cluster, &format!("--as {person} disposal resume --reason r"));
     }
     assert_eq!(cluster.status()["unaccounted_media"].as_array().map(Vec::len), Some(2));
 
@@ -352,33 +391,40 @@ fn c4_a_node_that_joined_after_the_backup_and_is_never_readmitted_is_named_in_ce
     wait_for("a trusted clock", || cluster.run(&propose).status.success());
     pass_days(&cluster, "8");
     for person in ["legal", "head"] {
-        say(&cluster, &format!("--as {person} disposal approve DSP-1000001"));
+        run_expecting_success(&cluster, &format!("--as {person} disposal approve DSP-1000001"));
     }
-    cluster.done(&EXECUTE.map(|word| if word == "DSP-1" { "DSP-1000001" } else { word }));
+    cluster.run_expecting_success(&EXECUTE.map(|word| if word == "DSP-1" { "DSP-1000001" } else { word }));
     wait_for_concern(&cluster, "ERASURE_AWAITS_REMOVED");
     for person in ["legal", "head"] {
-        say(&cluster, &format!("--as {person} disposal close-lost --node n4 --reason r"));
+        run_expecting_success(&cluster, &format!("--as {person} disposal close-lost --node n4 --reason r"));
     }
     // The runbook's last step publishes the new policy.
     let history = cluster.run(&["ledger", "policy", "--history"]).stdout;
-    std::fs::write(cluster.file("policy.tlog-policy"), history).expect("writes");
-    assert_eq!(named_media(&cluster, &certify(&cluster, "DSP-1000001")), [["n4", "unknown"], ["n4", "unknown"]]);
+    std::fs::write(cluster.file_path("policy.tlog-policy"), history).expect("writes");
+    assert_eq!(
+        named_media(&cluster, &sign_and_write_certificate(&cluster, "DSP-1000001")),
+        [["n4", "unknown"], ["n4", "unknown"]]
+    );
 }
 
 #[test]
 fn c4_no_node_takes_in_a_disk_that_was_signed_as_destroyed() {
     let cluster = up(3);
-    let [n2, n3, folder] = ["nodes/n2/node.toml", "nodes/n3/node.toml", "disk1"].map(|name| text(&cluster.file(name)));
-    let added = cluster.json(&["node", "add-disk", &folder, "--config", &n2]);
+    let [n2, n3, folder] =
+        ["nodes/n2/node.toml", "nodes/n3/node.toml", "disk1"].map(|name| path_string(&cluster.file_path(name)));
+    let added = cluster.run_for_json(&["node", "add-disk", &folder, "--config", &n2]);
     let disk = added["disk"].as_str().expect("an id");
     for verb in ["drain", "remove"] {
         wait_for(verb, || cluster.run(&["cluster", verb, "n2", "--disk", disk, "--reason", "r"]).status.success());
     }
-    cluster.done(&["node", "remove-disk", &folder, "--config", &n2]);
+    cluster.run_expecting_success(&["node", "remove-disk", &folder, "--config", &n2]);
     for person in ["legal", "head"] {
-        say(&cluster, &format!("--as {person} disposal close-lost --disk {disk} --destroyed --reason r"));
+        run_expecting_success(
+            &cluster,
+            &format!("--as {person} disposal close-lost --disk {disk} --destroyed --reason r"),
+        );
     }
     let add = ["node", "add-disk", &folder, "--config", &n3, "--from", "n2"];
     wait_for("its release", || cluster.run(&add).status.success());
-    wait_for("the refusal", || logs(&cluster, "n3").contains("was wiped or destroyed"));
+    wait_for("the refusal", || read_node_log(&cluster, "n3").contains("was wiped or destroyed"));
 }

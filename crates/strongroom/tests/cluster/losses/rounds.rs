@@ -14,8 +14,11 @@ use memchr::memmem;
 use strongroom_custody::ingest::upload::OpenUpload;
 use strongroom_testkit::{Cluster, Random, Shape, damage, wait_for};
 
-use super::disasters::{ALL, restore_backup};
-use super::{EXECUTE, Film, add_node, approve_disposal, burn, concerns, declare_lost, execute, hold, images, listed};
+use super::disasters::{ALL, wipe_metadata_and_restore_backup};
+use super::{
+    EXECUTE, Film, add_node, age_and_approve_disposal, concerns, declare_lost, execute_disposal_and_wait,
+    kill_and_wipe_nodes, listed_lost_items, place_hold, save_or_restore_disk_images,
+};
 use crate::BINARY;
 use crate::coming_back::Machines;
 
@@ -24,12 +27,12 @@ const ROUNDS_AT_ONCE: usize = 3;
 
 #[test]
 fn g1_after_a_disaster_every_claim_is_true() {
-    play_seeds(round);
+    play_seeds(play_round);
 }
 
 #[test]
 fn c4_certificates_and_restores_are_true_of_every_disk_that_ever_existed() {
-    play_seeds(erasures::round);
+    play_seeds(erasures::play_round);
 }
 
 #[expect(clippy::print_stderr, reason = "a run of many seeds shows its progress")]
@@ -53,39 +56,39 @@ fn play_seeds(round: fn(u64)) {
     assert_eq!(failed.into_inner().expect("no panic holds it"), [0; 0], "these seeds failed");
 }
 
-fn round(seed: u64) {
+fn play_round(seed: u64) {
     // The lowest bits choose the disasters, so that eight seeds in a row have every combination.
     let [is_burnt, is_restored, is_set_back] = [1, 2, 4].map(|bit| seed & bit != 0);
     let storage = if seed & 16 == 0 { &ALL[4..] } else { &[] };
     let shape = Shape { storage_nodes: storage.len(), ..Shape::default() };
-    let (mut random, cluster) = (Random::new(seed), Cluster::up(BINARY, shape));
-    let machines = Machines::of(&cluster);
-    let imaged: Vec<_> = ALL.into_iter().filter(|_| random.below(2) == 0 && is_set_back).collect();
-    let mut film = |name: &str| Film::ingest(&cluster, name, *random.one_of(&[900, 40_000, 5_000_000]));
+    let (mut random, cluster) = (Random::new(seed), Cluster::start_new(BINARY, shape));
+    let machines = Machines::set_up(&cluster);
+    let imaged: Vec<_> = ALL.into_iter().filter(|_| random.next_below(2) == 0 && is_set_back).collect();
+    let mut film = |name: &str| Film::ingest(&cluster, name, *random.choose(&[900, 40_000, 5_000_000]));
     let [held, due] = ["held", "due"].map(&mut film);
     let [held_key, due_key] = [&held, &due].map(|film| wrapped_key(&cluster, film));
     if !imaged.is_empty() {
-        images(&cluster, &imaged, false);
+        save_or_restore_disk_images(&cluster, &imaged, false);
     }
     let mut films = vec![film("middle-1"), film("middle-2")];
-    approve_disposal(&cluster, &[&held, &due]);
+    age_and_approve_disposal(&cluster, &[&held, &due]);
     let is_executed_early = seed & 8 != 0;
     if is_executed_early {
-        hold(&cluster, &held);
-        execute(&cluster);
+        place_hold(&cluster, &held);
+        execute_disposal_and_wait(&cluster);
     }
-    machines.done("desk", "strongroom backup write \"$STICK/backup\"");
+    machines.run_expecting_success("desk", "strongroom backup write \"$STICK/backup\"");
     if !is_executed_early {
-        hold(&cluster, &held);
+        place_hold(&cluster, &held);
     }
     let late = film("late");
     cluster.wait_until_repaired();
 
     if !imaged.is_empty() {
-        images(&cluster, &imaged, true);
+        save_or_restore_disk_images(&cluster, &imaged, true);
     }
     if is_restored {
-        restore_backup(&cluster, &machines);
+        wipe_metadata_and_restore_backup(&cluster, &machines);
         assert!(concerns(&cluster).contains("frozen") && !cluster.run(&EXECUTE).status.success());
         assert!(!cluster.run(&["item", "show", &late.item]).status.success(), "its key went with the metadata");
     } else {
@@ -94,46 +97,58 @@ fn round(seed: u64) {
     if is_burnt {
         let voters = crate::coming_back::voters(&cluster);
         let others: Vec<_> = ALL.into_iter().filter(|node| voters.iter().all(|voter| voter != node)).collect();
-        let burnt = &others[..=random.position(others.len())];
-        burn(&cluster, burnt);
+        let burnt = &others[..=random.next_index(others.len())];
+        kill_and_wipe_nodes(&cluster, burnt);
         for node in burnt {
             declare_lost(&cluster, node);
             let district = format!("d{}", (node[1..].parse::<u8>().expect("a number") - 1) % 3 + 1);
             if storage.contains(node) {
-                cluster.done(&["dev", "add-node", "--storage", "--district", &district, "--dir", &cluster.dir()]);
+                cluster.run_expecting_success(&[
+                    "dev",
+                    "add-node",
+                    "--storage",
+                    "--district",
+                    &district,
+                    "--dir",
+                    &cluster.dir(),
+                ]);
             } else {
                 add_node(&cluster, &district);
             }
         }
     }
     if !is_executed_early && !is_restored && !is_burnt {
-        execute(&cluster);
+        execute_disposal_and_wait(&cluster);
     }
     let is_disposed = !cluster.run(&["item", "show", &due.item]).status.success();
     assert_eq!(is_disposed, is_executed_early || !(is_restored || is_burnt));
     if is_disposed {
-        wait_for("no shard of it", || !damage::has_bytes_of(&cluster, &due.item));
-        assert!(!holds(&cluster, &due_key), "a replica has the key of a disposed item");
+        wait_for("no shard of it", || !damage::has_unerased_payload(&cluster, &due.item));
+        assert!(!metadata_contains_key(&cluster, &due_key), "a replica has the key of a disposed item");
     } else {
         films.push(due);
     }
-    assert!(holds(&cluster, &held_key), "the search finds a key that is kept");
+    assert!(metadata_contains_key(&cluster, &held_key), "the search finds a key that is kept");
     for node in storage {
         let find = |bytes: &[u8]| memmem::find(bytes, &held_key).map(|_| held_key.clone());
-        assert_eq!(within(&cluster.file(&format!("nodes/{node}")), &find), None, "{node} has an item's key");
+        assert_eq!(
+            find_in_files_below(&cluster.file_path(&format!("nodes/{node}")), &find),
+            None,
+            "{node} has an item's key"
+        );
     }
     films.push(held);
 
-    cluster.done(&["cluster", "scrub", "start", "--reason", "after a disaster"]);
+    cluster.run_expecting_success(&["cluster", "scrub", "start", "--reason", "after a disaster"]);
     for film in &films {
         wait_for("a true claim", || {
-            let is_listed = listed(&cluster, &[]).contains(&film.item);
+            let is_listed = listed_lost_items(&cluster, &[]).contains(&film.item);
             film.is_readable(&cluster) != is_listed
         });
         assert_eq!(cluster.ingest(&film.file)["item"], film.item);
         assert!(film.is_readable(&cluster), "the station has said that it is there");
     }
-    wait_for("an empty list", || listed(&cluster, &[]).is_empty());
+    wait_for("an empty list", || listed_lost_items(&cluster, &[]).is_empty());
 }
 
 /// The random end of an item's wrapped key, from the command in the Raft log that opened its upload.
@@ -149,20 +164,20 @@ fn wrapped_key(cluster: &Cluster, film: &Film) -> Vec<u8> {
     key.expect("the log has the command").last_chunk::<24>().expect("a key is longer").to_vec()
 }
 
-fn holds(cluster: &Cluster, key: &[u8]) -> bool {
+fn metadata_contains_key(cluster: &Cluster, key: &[u8]) -> bool {
     find_in_metadata(cluster, &|bytes| memmem::find(bytes, key).map(|_| key.to_vec())).is_some()
 }
 
 fn find_in_metadata(cluster: &Cluster, find: &dyn Fn(&[u8]) -> Option<Vec<u8>>) -> Option<Vec<u8>> {
-    fs::read_dir(cluster.file("nodes"))
+    fs::read_dir(cluster.file_path("nodes"))
         .expect("reads")
         .flatten()
-        .find_map(|node| within(&node.path().join("data"), find))
+        .find_map(|node| find_in_files_below(&node.path().join("data"), find))
 }
 
-fn within(path: &Path, find: &dyn Fn(&[u8]) -> Option<Vec<u8>>) -> Option<Vec<u8>> {
+fn find_in_files_below(path: &Path, find: &dyn Fn(&[u8]) -> Option<Vec<u8>>) -> Option<Vec<u8>> {
     match fs::read_dir(path) {
-        Ok(entries) => entries.flatten().find_map(|entry| within(&entry.path(), find)),
+        Ok(entries) => entries.flatten().find_map(|entry| find_in_files_below(&entry.path(), find)),
         // A running node deletes files.
         Err(_) => find(&fs::read(path).ok()?),
     }

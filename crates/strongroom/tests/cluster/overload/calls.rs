@@ -21,12 +21,12 @@ use tonic::{Status, Streaming};
 
 /// A new connection to a node's client port as one of the cluster's people; nodes are counted from 0.
 pub(crate) fn connect(cluster: &Cluster, who: &str, node: usize) -> Channel {
-    let file = |kind: &str| cluster.file(&format!("identities/{who}.{kind}"));
+    let file = |kind: &str| cluster.file_path(&format!("identities/{who}.{kind}"));
     let own = CertificateFiles::open(&file("pem"), &file("key")).expect("a certificate and its key");
-    let authority = TrustedAuthority::from_file(&cluster.file("pki/client-ca.pem")).expect("an authority");
+    let authority = TrustedAuthority::from_file(&cluster.file_path("pki/client-ca.pem")).expect("an authority");
     let channels =
-        Channels::new(tls::client(own, &authority, TlsTime::system()).expect("a client"), NetTuning::CLIENTS);
-    channels.channel(&super::addresses(cluster)[node]).expect("an address")
+        Channels::new(tls::client_config(own, &authority, TlsTime::system()).expect("a client"), NetTuning::CLIENTS);
+    channels.channel_to_address(&super::addresses(cluster)[node]).expect("an address")
 }
 
 /// Begins the copy-out of an approved request; answers the session.
@@ -52,7 +52,7 @@ pub(crate) async fn begin_view(channel: &Channel, item: &Bytes) -> Bytes {
 }
 
 /// Reads an item from an offset to its end, at the pace of whoever takes the messages.
-pub(crate) async fn read(
+pub(crate) async fn begin_read(
     channel: &Channel,
     session: &Bytes,
     item: &Bytes,
@@ -65,7 +65,7 @@ pub(crate) async fn read(
 }
 
 /// Takes everything that a read still gives, and how it ended.
-pub(crate) async fn drain(mut messages: Streaming<ReadResponse>, into: &mut Vec<u8>) -> Result<(), Status> {
+pub(crate) async fn read_to_end(mut messages: Streaming<ReadResponse>, into: &mut Vec<u8>) -> Result<(), Status> {
     while let Some(message) = messages.message().await? {
         assert_eq!(message.offset_bytes, into.len() as u64, "pieces follow each other");
         into.extend_from_slice(&message.data);
@@ -74,7 +74,7 @@ pub(crate) async fn drain(mut messages: Streaming<ReadResponse>, into: &mut Vec<
 }
 
 /// A client for writing that sends messages of any size.
-pub(crate) fn ingest(channel: &Channel) -> IngestServiceClient {
+pub(crate) fn ingest_client(channel: &Channel) -> IngestServiceClient {
     IngestServiceClient::new(channel.clone())
 }
 
@@ -92,14 +92,14 @@ pub(crate) fn description() -> OriginalDescription {
 /// Opens an upload; answers the item.
 pub(crate) async fn open_upload(channel: &Channel, key: &str) -> Bytes {
     let open = OpenUploadRequest { idempotency_key: key.to_owned(), original: Some(description()), size_bytes: None };
-    ingest(channel).open_upload(open).await.expect("opens").into_inner().item_id
+    ingest_client(channel).open_upload(open).await.expect("opens").into_inner().item_id
 }
 
-pub(crate) fn header(item: &Bytes) -> UploadRequest {
+pub(crate) fn upload_header_message(item: &Bytes) -> UploadRequest {
     UploadRequest { part: Some(Part::Header(UploadHeader { item_id: item.clone() })) }
 }
 
-pub(crate) fn data(offset_bytes: usize, data: Bytes) -> UploadRequest {
+pub(crate) fn upload_data_message(offset_bytes: usize, data: Bytes) -> UploadRequest {
     UploadRequest { part: Some(Part::Data(UploadData { offset_bytes: offset_bytes as u64, data })) }
 }
 
@@ -108,10 +108,10 @@ pub(crate) async fn upload(
     channel: &Channel,
     messages: impl futures::Stream<Item = UploadRequest> + Send + 'static,
 ) -> Result<Streaming<UploadResponse>, Status> {
-    Ok(ingest(channel).upload(messages).await?.into_inner())
+    Ok(ingest_client(channel).upload(messages).await?.into_inner())
 }
 
 /// The stable reason of what must be refused.
-pub(crate) fn refused<T: Debug>(answer: Result<T, Status>) -> Reason {
+pub(crate) fn expect_refusal_reason<T: Debug>(answer: Result<T, Status>) -> Reason {
     to_refusal(&answer.expect_err("refused")).reason
 }

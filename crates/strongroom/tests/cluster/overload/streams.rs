@@ -8,15 +8,16 @@ use futures::{StreamExt, stream};
 use strongroom_client::{Client, Context};
 use strongroom_proto::convert;
 use strongroom_proto::ingest::{IngestOriginalRequest, UploadReceived, UploadRequest, upload_response};
-use strongroom_testkit::{Cluster, bytes};
+use strongroom_testkit::{Cluster, seeded_random_bytes};
 use strongroom_types::{Reason, limits};
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
 use crate::overload::calls::{
-    begin_copy_out, begin_view, connect, data, description, drain, header, ingest, open_upload, read, refused, upload,
+    begin_copy_out, begin_read, begin_view, connect, description, expect_refusal_reason, ingest_client, open_upload,
+    read_to_end, upload, upload_data_message, upload_header_message,
 };
-use crate::overload::{MIB, comes_back, memory_is_bounded, pids_of, up};
+use crate::overload::{MIB, assert_copy_matches, assert_memory_bounded, pids_of, start_cluster_with_shim};
 
 /// Twice as long as a node waits for a reader.
 const STALL_TIMEOUT: Duration = Duration::from_millis(2 * limits::READ_STALL_MS);
@@ -26,42 +27,43 @@ const READS_MAX: usize = 16;
 const UPLOADS_MAX: usize = 32;
 
 /// An original with its item, as the command line names it and as the wire does.
-fn original(cluster: &Cluster, length: usize) -> (Vec<u8>, String, Bytes) {
-    let content = bytes(length, 40);
+fn ingest_original(cluster: &Cluster, length: usize) -> (Vec<u8>, String, Bytes) {
+    let content = seeded_random_bytes(length, 40);
     let (_, item) = cluster.ingest_bytes("read-slowly", &content);
     let item = item["item"].as_str().expect("an item").to_owned();
     let id = hex::decode(&item).expect("hexadecimal").into();
     (content, item, id)
 }
 
-async fn within<T>(patience: Duration, what: &str, work: impl Future<Output = T>) -> T {
+async fn await_or_time_out<T>(patience: Duration, what: &str, work: impl Future<Output = T>) -> T {
     tokio::time::timeout(patience, work).await.unwrap_or_else(|_| panic!("{what}: not within {patience:?}"))
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn paused_reads_hold_up_no_other_read_of_the_same_client() {
-    let (cluster, _shim) = up();
-    let (content, item, id) = original(&cluster, 12 * MIB);
+    let (cluster, _shim) = start_cluster_with_shim();
+    let (content, item, id) = ingest_original(&cluster, 12 * MIB);
     let session = begin_view(&connect(&cluster, "legal", 0), &id).await;
-    let (session, item) = (convert::fixed("session", &session).expect("an id"), item.parse().expect("an id"));
-    let client = Client::connect(&Context::load(&cluster.file("context.toml")).expect("reads"), Some("legal"));
+    let (session, item) =
+        (convert::parse_fixed_bytes("session", &session).expect("an id"), item.parse().expect("an id"));
+    let client = Client::connect(&Context::load(&cluster.file_path("context.toml")).expect("reads"), Some("legal"));
     let (client, mut paused) = (client.expect("a client"), Vec::new());
     for _ in 0..6 {
-        let mut reading = client.read(session, item, 0..content.len() as u64);
+        let mut reading = client.range_reader(session, item, 0..content.len() as u64);
         assert!(content.starts_with(&reading.next().await.expect("reads").expect("a piece")));
         paused.push(reading);
     }
-    let log = std::fs::read_to_string(cluster.file("nodes/n1/node.log")).expect("a log");
+    let log = std::fs::read_to_string(cluster.file_path("nodes/n1/node.log")).expect("a log");
     assert!(!log.contains("its client took nothing"), "a read began only when the node had ended others");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn readers_who_stand_still_hold_little_take_nothing_from_others_and_are_ended() {
-    let (cluster, _shim) = up();
+    let (cluster, _shim) = start_cluster_with_shim();
     let pids = pids_of(&cluster);
-    let (content, item, id) = original(&cluster, 24 * MIB + 7);
-    let request = cluster.submit(&item);
-    cluster.done(&["--as", "approver", "request", "approve", &request]);
+    let (content, item, id) = ingest_original(&cluster, 24 * MIB + 7);
+    let request = cluster.submit_copy_request(&item);
+    cluster.run_expecting_success(&["--as", "approver", "request", "approve", &request]);
     let archivist = connect(&cluster, "archivist", 0);
     let session = begin_copy_out(&archivist, &request).await;
 
@@ -69,11 +71,15 @@ async fn readers_who_stand_still_hold_little_take_nothing_from_others_and_are_en
     let mut still = Vec::new();
     for _ in 0..READS_MAX {
         let channel = connect(&cluster, "archivist", 0);
-        let mut messages = read(&channel, &session, &id, 0).await.expect("a stream");
+        let mut messages = begin_read(&channel, &session, &id, 0).await.expect("a stream");
         let first = messages.message().await.expect("goes on").expect("a piece");
         still.push((channel, messages, first.data.to_vec()));
     }
-    assert_eq!(refused(read(&archivist, &session, &id, 0).await), Reason::Overloaded, "one caller's share is used up");
+    assert_eq!(
+        expect_refusal_reason(begin_read(&archivist, &session, &id, 0).await),
+        Reason::Overloaded,
+        "one caller's share is used up"
+    );
 
     // Others go on at the same node, however slowly, and so does the same caller at another one.
     let legal = connect(&cluster, "legal", 0);
@@ -81,7 +87,7 @@ async fn readers_who_stand_still_hold_little_take_nothing_from_others_and_are_en
     let slow = async {
         let mut pace = tokio::time::interval(Duration::from_millis(100));
         let mut taken = Vec::new();
-        let mut messages = read(&legal, &view, &id, 0).await.expect("a stream");
+        let mut messages = begin_read(&legal, &view, &id, 0).await.expect("a stream");
         while let Some(message) = messages.message().await.expect("goes on") {
             taken.extend_from_slice(&message.data);
             pace.tick().await;
@@ -90,41 +96,46 @@ async fn readers_who_stand_still_hold_little_take_nothing_from_others_and_are_en
     };
     let elsewhere = async {
         let mut taken = Vec::new();
-        let messages = read(&connect(&cluster, "archivist", 1), &session, &id, 0).await.expect("a stream");
-        drain(messages, &mut taken).await.expect("everything");
+        let messages = begin_read(&connect(&cluster, "archivist", 1), &session, &id, 0).await.expect("a stream");
+        read_to_end(messages, &mut taken).await.expect("everything");
         assert!(taken == content, "at another node");
     };
-    within(STALL_TIMEOUT, "others read", futures::future::join(slow, elsewhere)).await;
-    assert_eq!(refused(read(&archivist, &session, &id, 0).await), Reason::Overloaded, "they read beside the stalled");
-    let (file, client) = crate::overload::start_ingest(&cluster, "meanwhile", &bytes(9 * MIB, 41));
-    comes_back(&cluster, &crate::overload::finish(client), &file, "meanwhile-copy");
+    await_or_time_out(STALL_TIMEOUT, "others read", futures::future::join(slow, elsewhere)).await;
+    assert_eq!(
+        expect_refusal_reason(begin_read(&archivist, &session, &id, 0).await),
+        Reason::Overloaded,
+        "they read beside the stalled"
+    );
+    let (file, client) = crate::overload::start_ingest(&cluster, "meanwhile", &seeded_random_bytes(9 * MIB, 41));
+    assert_copy_matches(&cluster, &crate::overload::wait_for_ingested_item(client), &file, "meanwhile-copy");
 
     // What they held is given back although they still stand there.
     let again = async {
         let mut look = tokio::time::interval(Duration::from_millis(200));
         loop {
             look.tick().await;
-            match read(&archivist, &session, &id, 0).await {
+            match begin_read(&archivist, &session, &id, 0).await {
                 Ok(messages) => return messages,
-                Err(status) => assert_eq!(refused::<()>(Err(status)), Reason::Overloaded),
+                Err(status) => assert_eq!(expect_refusal_reason::<()>(Err(status)), Reason::Overloaded),
             }
         }
     };
-    drop(within(STALL_TIMEOUT, "a stream is ended", again).await);
+    drop(await_or_time_out(STALL_TIMEOUT, "a stream is ended", again).await);
     let (channel, messages, mut taken) = still.swap_remove(0);
-    let ended: Status =
-        within(STALL_TIMEOUT, "a reader wakes up", drain(messages, &mut taken)).await.expect_err("ended");
+    let ended: Status = await_or_time_out(STALL_TIMEOUT, "a reader wakes up", read_to_end(messages, &mut taken))
+        .await
+        .expect_err("ended");
     assert_eq!(ended.code(), Code::DeadlineExceeded, "{ended:?}");
     assert!(taken.len() < content.len());
     // It reads on from where it stopped.
-    let rest = read(&channel, &session, &id, taken.len() as u64).await.expect("a stream");
-    within(STALL_TIMEOUT, "the rest", drain(rest, &mut taken)).await.expect("everything");
+    let rest = begin_read(&channel, &session, &id, taken.len() as u64).await.expect("a stream");
+    await_or_time_out(STALL_TIMEOUT, "the rest", read_to_end(rest, &mut taken)).await.expect("everything");
     assert!(taken == content, "the pieces make the whole");
-    memory_is_bounded(&cluster, &pids);
+    assert_memory_bounded(&cluster, &pids);
 }
 
 /// How an upload of one stream of messages ended.
-async fn uploaded(
+async fn upload_and_await_outcome(
     channel: &Channel,
     messages: impl futures::Stream<Item = UploadRequest> + Send + 'static,
 ) -> Result<UploadReceived, Status> {
@@ -139,7 +150,7 @@ async fn uploaded(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn giant_messages_are_refused_and_tiny_ones_cost_what_they_weigh() {
-    let (cluster, _shim) = up();
+    let (cluster, _shim) = start_cluster_with_shim();
     let pids = pids_of(&cluster);
     let station = connect(&cluster, "station", 0);
 
@@ -154,39 +165,43 @@ async fn giant_messages_are_refused_and_tiny_ones_cost_what_they_weigh() {
                 data: giant,
                 ..IngestOriginalRequest::default()
             };
-            ingest(&channel).ingest_original(message).await.map(drop).expect_err("refused")
+            ingest_client(&channel).ingest_original(message).await.map(drop).expect_err("refused")
         }
     });
-    for status in within(STALL_TIMEOUT, "giants", futures::future::join_all(sent)).await {
+    for status in await_or_time_out(STALL_TIMEOUT, "giants", futures::future::join_all(sent)).await {
         assert_eq!(status.code(), Code::OutOfRange, "{status:?}");
         let limit = limits::MESSAGE_BYTES_MAX.to_string();
         assert!(status.message().contains("too large") && status.message().contains(&limit), "{status:?}");
     }
     let item = open_upload(&station, "giants").await;
     for (length, code) in [(7 * MIB, Code::OutOfRange), (5 * MIB, Code::InvalidArgument)] {
-        let messages = stream::iter([header(&item), data(0, giant.slice(..length))]);
-        let status = within(STALL_TIMEOUT, "a giant", uploaded(&station, messages)).await.expect_err("refused");
+        let messages = stream::iter([upload_header_message(&item), upload_data_message(0, giant.slice(..length))]);
+        let status = await_or_time_out(STALL_TIMEOUT, "a giant", upload_and_await_outcome(&station, messages))
+            .await
+            .expect_err("refused");
         assert_eq!(status.code(), code, "{length}: {status:?}");
     }
 
     // A byte in a message, and nothing at all in a message.
-    let content = bytes(200_000, 42);
+    let content = seeded_random_bytes(200_000, 42);
     let item = open_upload(&station, "tiny").await;
     let pieces = content.clone();
     let tiny = stream::iter(0..content.len()).flat_map(move |at| {
         let byte = Bytes::copy_from_slice(&pieces[at..=at]);
-        stream::iter([data(at, Bytes::new()), data(at, byte)])
+        stream::iter([upload_data_message(at, Bytes::new()), upload_data_message(at, byte)])
     });
-    let messages = stream::once(std::future::ready(header(&item))).chain(tiny);
-    let received = within(STALL_TIMEOUT, "tiny messages", uploaded(&station, messages)).await.expect("received");
+    let messages = stream::once(std::future::ready(upload_header_message(&item))).chain(tiny);
+    let received = await_or_time_out(STALL_TIMEOUT, "tiny messages", upload_and_await_outcome(&station, messages))
+        .await
+        .expect("received");
     assert_eq!(received.size_bytes, content.len() as u64);
     assert_eq!(received.blake3, blake3::hash(&content).as_bytes().as_slice());
-    memory_is_bounded(&cluster, &pids);
+    assert_memory_bounded(&cluster, &pids);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn more_uploads_than_a_node_takes_are_sent_elsewhere_and_what_ends_makes_room() {
-    let (cluster, _shim) = up();
+    let (cluster, _shim) = start_cluster_with_shim();
     let pids = pids_of(&cluster);
     let station = connect(&cluster, "station", 0);
     // Each sends almost a chunk and then nothing: this is what a node must hold in memory for it.
@@ -197,18 +212,19 @@ async fn more_uploads_than_a_node_takes_are_sent_elsewhere_and_what_ends_makes_r
         let item = open_upload(&channel, &format!("open-{number}")).await;
         let (end, ended) = oneshot::channel::<UploadRequest>();
         let nothing = stream::once(ended).filter_map(|message| std::future::ready(message.ok()));
-        let messages = stream::iter([header(&item), data(0, almost.clone())]).chain(nothing);
+        let messages =
+            stream::iter([upload_header_message(&item), upload_data_message(0, almost.clone())]).chain(nothing);
         let mut answers = upload(&channel, messages).await.expect("a stream");
         assert!(answers.message().await.expect("goes on").is_some(), "accepted");
         open.push((end, answers));
     }
     let item = open_upload(&station, "one-too-many").await;
-    let once = || stream::iter([header(&item), data(0, Bytes::from_static(b"footage"))]);
-    assert_eq!(refused(uploaded(&station, once()).await), Reason::Overloaded);
+    let once = || stream::iter([upload_header_message(&item), upload_data_message(0, Bytes::from_static(b"footage"))]);
+    assert_eq!(expect_refusal_reason(upload_and_await_outcome(&station, once()).await), Reason::Overloaded);
     // The command line turns to another node by itself.
-    let (file, client) = crate::overload::start_ingest(&cluster, "elsewhere", &bytes(9 * MIB, 43));
-    comes_back(&cluster, &crate::overload::finish(client), &file, "elsewhere-copy");
-    memory_is_bounded(&cluster, &pids);
+    let (file, client) = crate::overload::start_ingest(&cluster, "elsewhere", &seeded_random_bytes(9 * MIB, 43));
+    assert_copy_matches(&cluster, &crate::overload::wait_for_ingested_item(client), &file, "elsewhere-copy");
+    assert_memory_bounded(&cluster, &pids);
 
     // Each client says that this was all.
     drop(open);
@@ -216,28 +232,31 @@ async fn more_uploads_than_a_node_takes_are_sent_elsewhere_and_what_ends_makes_r
         let mut look = tokio::time::interval(Duration::from_millis(200));
         loop {
             look.tick().await;
-            match uploaded(&station, once()).await {
+            match upload_and_await_outcome(&station, once()).await {
                 Ok(received) => return received,
-                Err(status) => assert_eq!(refused::<()>(Err(status)), Reason::Overloaded),
+                Err(status) => assert_eq!(expect_refusal_reason::<()>(Err(status)), Reason::Overloaded),
             }
         }
     };
-    assert_eq!(within(STALL_TIMEOUT, "room", makes_room).await.size_bytes, 7);
+    assert_eq!(await_or_time_out(STALL_TIMEOUT, "room", makes_room).await.size_bytes, 7);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_smaller_memory_budget_takes_fewer_reads() {
-    let (cluster, _shim) = up();
-    let config = cluster.file("nodes/n1/node.toml");
-    cluster.on("stop", &["n1"]);
+    let (cluster, _shim) = start_cluster_with_shim();
+    let config = cluster.file_path("nodes/n1/node.toml");
+    cluster.run_dev_verb_on_nodes("stop", &["n1"]);
     let rest = std::fs::read_to_string(&config).expect("reads");
     std::fs::write(&config, format!("memory-budget = \"1152MiB\"\n{rest}")).expect("writes");
-    cluster.on("start", &["n1"]);
-    let (_, _, id) = original(&cluster, 24 * MIB);
+    cluster.run_dev_verb_on_nodes("start", &["n1"]);
+    let (_, _, id) = ingest_original(&cluster, 24 * MIB);
     let session = begin_view(&connect(&cluster, "legal", 0), &id).await;
     let mut open = Vec::new();
     for _ in 0..READS_MAX / 4 {
-        open.push(read(&connect(&cluster, "legal", 0), &session, &id, 0).await.expect("a stream"));
+        open.push(begin_read(&connect(&cluster, "legal", 0), &session, &id, 0).await.expect("a stream"));
     }
-    assert_eq!(refused(read(&connect(&cluster, "legal", 0), &session, &id, 0).await), Reason::Overloaded);
+    assert_eq!(
+        expect_refusal_reason(begin_read(&connect(&cluster, "legal", 0), &session, &id, 0).await),
+        Reason::Overloaded
+    );
 }

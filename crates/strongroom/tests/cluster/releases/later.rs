@@ -61,7 +61,7 @@ impl Later {
     }
 
     /// The records of an act that was done.
-    pub(super) fn of(&mut self, act: Act) -> impl Iterator<Item = &mut Entry> {
+    pub(super) fn entries_of_act(&mut self, act: Act) -> impl Iterator<Item = &mut Entry> {
         self.entries.iter_mut().filter(move |entry| entry.record.act == act && entry.record.refused.is_none())
     }
 
@@ -75,11 +75,11 @@ impl Later {
 
     /// Lets the package's voters follow a single one, by an unknown act. Answers the policy of that voter.
     pub(super) fn change_voters_by_unknown_act(&mut self) -> Policy {
-        let (log, voters) = self.keys();
+        let (log, voters) = self.log_and_voter_keys();
         let alone = vec![voters[0].verifier().clone()];
         let first = Policy::new(log.verifier().clone(), alone, Vec::new(), WitnessQuorum::Optional).expect("a policy");
         let next = self.policy.fingerprint();
-        let entry = self.of(Act::HoldPlace).next().expect("a record that no proof has");
+        let entry = self.entries_of_act(Act::HoldPlace).next().expect("a record that no proof has");
         entry.has_unknown_act = true;
         entry.record.facts.insert(Fact::Policy, next.as_bytes().as_slice().into());
         self.voter_change = Some((entry.index(), first.clone()));
@@ -87,94 +87,96 @@ impl Later {
     }
 
     /// Writes the package, the certificate, the proof of the draw, a receipt and the export of records again.
-    pub(super) fn write(&mut self) {
+    pub(super) fn rewrite_all_files(&mut self) {
         self.write_package();
         for name in [CERTIFICATE, DRAW, RECEIPT] {
-            self.prove_again(name, self.entries.len());
+            self.rewrite_proofs_in_file(name, self.entries.len());
         }
-        let note = self.evidence(0, self.entries.len(), &self.policy).proof.checkpoint.to_bytes();
+        let note = self.prove_record(0, self.entries.len(), &self.policy).proof.checkpoint.to_bytes();
         let line = |entry: &Entry| {
             let [leaf, record] = [entry.leaf().to_bytes(), entry.bytes()].map(hex::encode);
             json!({ "seq": entry.index(), "leaf": leaf, "record": record, "salt": hex::encode(entry.salt.as_bytes()) })
         };
         let head = json!({ "checkpoint": String::from_utf8(note).expect("text") });
         let lines: Vec<_> = [head].into_iter().chain(self.entries.iter().map(line)).map(|it| it.to_string()).collect();
-        self.put(RECORDS, lines.join("\n") + "\n");
+        self.write_file(RECORDS, lines.join("\n") + "\n");
     }
 
     pub(super) fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
 
-    pub(super) fn text(&self, name: &str) -> String {
+    pub(super) fn read_text(&self, name: &str) -> String {
         fs::read_to_string(self.path(name)).expect("reads")
     }
 
-    pub(super) fn put(&self, name: &str, bytes: impl AsRef<[u8]>) {
+    pub(super) fn write_file(&self, name: &str, bytes: impl AsRef<[u8]>) {
         fs::write(self.path(name), bytes).expect("writes");
     }
 
     fn write_package(&mut self) {
         let within = |name: &str| format!("{BAG}/{name}");
-        let own = self.of(Act::PackageRecord).next().expect("a package");
+        let own = self.entries_of_act(Act::PackageRecord).next().expect("a package");
         let (seq, item) = (own.index(), own.record.items[0]);
         // The record of the package depends on these files, so their checkpoint ends before it.
-        self.prove_again(&within(&bag::receipt_path(item)), seq);
+        self.rewrite_proofs_in_file(&within(&bag::receipt_path(item)), seq);
         let receipt = fs::read(self.path(&within(&bag::receipt_path(item)))).expect("reads");
         let receipt =
             Receipt::parse_canonical(&receipt, &strongroom_engine::receipt::CustodyRecordParser).expect("reads");
-        self.put(&within(&bag::tlog_proof_path(item)), receipt.seal().proof.to_string());
-        self.put(&within(bag::CHECKPOINT), receipt.seal().proof.checkpoint.to_bytes());
-        let mut history: History = serde_json::from_str(&self.text(&within(&bag::history_path(item)))).expect("JSON");
+        self.write_file(&within(&bag::tlog_proof_path(item)), receipt.seal_record().proof.to_string());
+        self.write_file(&within(bag::CHECKPOINT), receipt.seal_record().proof.checkpoint.to_bytes());
+        let mut history: History =
+            serde_json::from_str(&self.read_text(&within(&bag::history_path(item)))).expect("JSON");
         for told in &mut history.records {
-            *told = self.in_history(told, seq);
+            *told = self.reproved_history_record(told, seq);
         }
-        self.put(&within(&bag::history_path(item)), bag::json(&history));
+        self.write_file(&within(&bag::history_path(item)), bag::to_pretty_json(&history));
 
         let digest = |name: &str| Sha256::digest(fs::read(self.path(&within(name))).expect("reads"));
         for manifest in [bag::MANIFEST, bag::TAG_MANIFEST] {
             let line = |line: &str| [&hex::encode(digest(&line[66..])), &line[64..], "\n"].concat();
-            self.put(&within(manifest), self.text(&within(manifest)).lines().map(line).collect::<String>());
+            self.write_file(&within(manifest), self.read_text(&within(manifest)).lines().map(line).collect::<String>());
         }
         let digest = digest(bag::TAG_MANIFEST).to_vec();
         self.entries[seq].record.facts.insert(Fact::Digest, digest.as_slice().into());
-        let evidence = self.evidence(seq, seq + 1, &self.policy);
+        let evidence = self.prove_record(seq, seq + 1, &self.policy);
         let voter_changes =
-            self.voter_change.iter().map(|(seq, before)| self.evidence(*seq, seq + 1, before)).collect();
-        self.put(&within(bag::TLOG_PROOF), evidence.proof.to_string());
-        self.put(&within(bag::PROOF), BagProof { evidence, voter_changes }.to_bytes());
+            self.voter_change.iter().map(|(seq, before)| self.prove_record(*seq, seq + 1, before)).collect();
+        self.write_file(&within(bag::TLOG_PROOF), evidence.proof.to_string());
+        self.write_file(&within(bag::PROOF), BagProof { evidence, voter_changes }.to_bytes());
     }
 
-    fn in_history(&self, told: &HistoryRecord, size: usize) -> HistoryRecord {
+    fn reproved_history_record(&self, told: &HistoryRecord, size: usize) -> HistoryRecord {
         let seq = usize::try_from(told.seq).expect("few");
-        let ProvedRecord { record, salt, leaf, proof, .. } = self.evidence(seq, size, &self.policy);
-        let (masked, mut says) = (HistoryRecord::masked(&leaf, &proof.inclusion), told.says.clone());
+        let ProvedRecord { record, salt, leaf, proof, .. } = self.prove_record(seq, size, &self.policy);
+        let (masked, mut says) =
+            (HistoryRecord::masked_from_leaf_and_proof(&leaf, &proof.inclusion), told.says.clone());
         says.extend(self.entries[seq].has_unknown_act.then(|| ("act".to_owned(), "item.later".to_owned())));
         says.extend(self.entries[seq].has_unknown_fact.then(|| ("later".to_owned(), "true".to_owned())));
-        if told.record.is_some() { masked.showing(&record, &salt, says) } else { masked }
+        if told.record.is_some() { masked.with_record(&record, &salt, says) } else { masked }
     }
 
     /// Replaces texts, because these files have one spelling that must stay.
-    fn prove_again(&self, name: &str, size: usize) {
-        let mut text = self.text(name);
+    fn rewrite_proofs_in_file(&self, name: &str, size: usize) {
+        let mut text = self.read_text(name);
         let json: Value = serde_json::from_str(&text).expect("JSON");
         for old in json["records"].as_array().map_or_else(|| std::slice::from_ref(&json), Vec::as_slice) {
             let leaf = BASE64_STANDARD.decode(old["leaf"].as_str().expect("a text")).expect("base64");
             let seq = usize::try_from(Leaf::parse_canonical(&leaf).expect("a leaf").seq.0).expect("few");
-            let new = self.evidence(seq, size, &self.policy);
+            let new = self.prove_record(seq, size, &self.policy);
             let [leaf, record] = [new.leaf.to_bytes(), new.record].map(|bytes| BASE64_STANDARD.encode(bytes));
             for (field, new) in [("tlog_proof", new.proof.to_string()), ("leaf", leaf), ("record", record)] {
                 text = text.replace(&old[field].to_string(), &json!(new).to_string());
             }
         }
-        self.put(name, text);
+        self.write_file(name, text);
     }
 
     /// The proof of a record in the ledger's first `size` records, cosigned by all voters of a policy.
-    fn evidence(&self, seq: usize, size: usize, policy: &Policy) -> ProvedRecord {
-        let (mut rows, entry, (log, voters)) = (MemoryRows::default(), &self.entries[seq], self.keys());
+    fn prove_record(&self, seq: usize, size: usize, policy: &Policy) -> ProvedRecord {
+        let (mut rows, entry, (log, voters)) = (MemoryRows::default(), &self.entries[seq], self.log_and_voter_keys());
         for entry in &self.entries[..size] {
-            tree::append(&mut rows, &entry.leaf()).expect("appends");
+            tree::append_leaf(&mut rows, &entry.leaf()).expect("appends");
         }
         let mut signed = log.sign(tree::head(&rows).expect("reads")).expect("signs");
         for voter in voters.iter().filter(|voter| policy.to_string().contains(&voter.verifier().to_string())) {
@@ -182,18 +184,18 @@ impl Later {
             signed = signed.with_cosignature(line).expect("joins");
         }
         let inclusion = tree::inclusion_proof(&rows, RecordSeq(seq as u64), size as u64).expect("proves");
-        let proof = TlogProof::with_leaf(&entry.leaf(), inclusion, signed);
+        let proof = TlogProof::from_leaf_and_inclusion(&entry.leaf(), inclusion, signed);
         ProvedRecord { record: entry.bytes(), salt: entry.salt, leaf: entry.leaf(), proof, policy: policy.clone() }
     }
 
-    fn keys(&self) -> (LogKey, [CosignerKey; 3]) {
+    fn log_and_voter_keys(&self) -> (LogKey, [CosignerKey; 3]) {
         let seed = |node: u64, name: &str| {
-            let digits = self.text(&format!("cluster/nodes/n{node}/keys/{name}.seed"));
+            let digits = self.read_text(&format!("cluster/nodes/n{node}/keys/{name}.seed"));
             Zeroizing::new(<[u8; 32]>::try_from(hex::decode(digits.trim()).expect("hex")).expect("a seed"))
         };
         let origin = self.policy.origin();
         let voter = |node| {
-            CosignerKey::from_seed(origin.of_voter(NodeId(node)).expect("a name"), seed(node, "cosigner"))
+            CosignerKey::from_seed(origin.for_voter(NodeId(node)).expect("a name"), seed(node, "cosigner"))
                 .expect("a key")
         };
         (LogKey::from_seed(origin.clone(), seed(1, "log")).expect("a key"), [1, 2, 3].map(voter))
@@ -206,7 +208,7 @@ impl Entry {
     }
 
     fn leaf(&self) -> Leaf {
-        Leaf { commitment: commitment::commit(&self.salt, &self.bytes()), ..self.leaf }
+        Leaf { commitment: commitment::compute(&self.salt, &self.bytes()), ..self.leaf }
     }
 
     /// As `docs/formats.md` has it.

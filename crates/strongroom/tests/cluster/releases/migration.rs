@@ -13,13 +13,16 @@ use strongroom_custody::item::{manifest::VOLUME_ITEMS, recording::RECORDINGS};
 use strongroom_machine::rules;
 use strongroom_metastore::offline::LogEnd;
 use strongroom_node::Config;
-use strongroom_node::offline::migration::is_due;
+use strongroom_node::offline::migration::is_needed;
 use strongroom_testkit::powercut::Undone;
 use strongroom_testkit::shim::{Moment, Rule};
 use strongroom_testkit::{Loss, Random, Shim};
 use strongroom_types::rows::TableId;
 
-use super::{KEPT, NODES, Stored, all, column, command, extract, open, rows_at_end, say, unpack};
+use super::{
+    KEPT, NODES, Stored, column, command, digest_after_applying_log, expect_json_array, extract, extract_ready_to_run,
+    open_replica, run_for_json,
+};
 use crate::BINARY;
 
 /// Points that `make test` plays. `MIGRATION_CUTS` names another number, and `make soak` plays all.
@@ -30,33 +33,41 @@ const CUT_NODES: [&str; 2] = ["n2", "n3"];
 
 #[test]
 fn a_plan_or_a_refusal_changes_nothing() {
-    let folder = unpack("ce1cbef");
+    let folder = extract_ready_to_run("ce1cbef");
     let root = folder.path();
-    let before = files(root);
-    refused(root, "node run --config cluster/nodes/n1/node.toml", "strongroom node migrate");
-    refused(root, &migrate(&["n1", "n4"]), "only 1 of 3 voters");
-    refused(root, &migrate(&["n1", "n2", "n1"]), "n1 is named twice");
+    let before = read_files_below(root);
+    assert_refused_with(root, "node run --config cluster/nodes/n1/node.toml", "strongroom node migrate");
+    assert_refused_with(root, &migrate_command_line(&["n1", "n4"]), "only 1 of 3 voters");
+    assert_refused_with(root, &migrate_command_line(&["n1", "n2", "n1"]), "n1 is named twice");
     let other = extract("9df72f9");
     let stranger = other.path().join("cluster/nodes/n3");
-    refused(root, &format!("{} {}", migrate(&["n1", "n2"]), stranger.display()), "is of another cluster");
-    let plan = say(BINARY.as_ref(), root, &format!("{} --dry-run", migrate(&NODES)));
+    assert_refused_with(
+        root,
+        &format!("{} {}", migrate_command_line(&["n1", "n2"]), stranger.display()),
+        "is of another cluster",
+    );
+    let plan = run_for_json(BINARY.as_ref(), root, &format!("{} --dry-run", migrate_command_line(&NODES)));
     assert_eq!((column(&plan["nodes"], "node"), &plan["recomputes"]), (NODES.to_vec(), &json!(true)));
-    let stood: Vec<_> = all(&plan["nodes"]).iter().map(|node| node["log_index"].as_u64()).collect();
+    let stood: Vec<_> = expect_json_array(&plan["nodes"]).iter().map(|node| node["log_index"].as_u64()).collect();
     assert!(stood[2] < stood[3] && stood[3] < plan["log_index"].as_u64(), "they had stopped apart: {plan:#}");
     assert!(plan["dropped"].as_u64() > Some(0), "the leader stopped last, with an entry that only it has: {plan:#}");
-    assert!(files(root) == before, "something was written");
+    assert!(read_files_below(root) == before, "something was written");
 
     // As if n1 had been killed with n3: its log has what no state has.
     let state = |node: &str| root.join(format!("cluster/nodes/{node}/data/meta/state"));
     fs::remove_dir_all(state("n1")).expect("removes");
     std::os::unix::fs::symlink(state("n3"), state("n1")).expect("links");
-    refused(root, &migrate(&["n1", "n3"]), "the log of n1 has entries that no node has applied");
+    assert_refused_with(
+        root,
+        &migrate_command_line(&["n1", "n3"]),
+        "the log of n1 has entries that no node has applied",
+    );
 }
 
 #[test]
 fn a_migration_adds_the_rows_that_version_1_lacks() {
     let folder = extract("ce1cbef");
-    say(BINARY.as_ref(), folder.path(), &migrate(&NODES));
+    run_for_json(BINARY.as_ref(), folder.path(), &migrate_command_line(&NODES));
     let expected = [
         (ACTIVITIES_BY_ITEM.id, 1),
         (ITEMS_BY_PAPER.id, 1),
@@ -67,9 +78,9 @@ fn a_migration_adds_the_rows_that_version_1_lacks() {
         // Repairs by disk: the shard that a reader found damaged, and the one that n3 missed.
         (TableId(181), 2),
     ];
-    let found = open(&folder.path().join("cluster/nodes/n3")).at_end(|rows| {
+    let found = open_replica(&folder.path().join("cluster/nodes/n3")).read_at_log_end(|rows| {
         let count = |table| rows.scan(table, &[], Bound::Unbounded, usize::MAX).expect("reads").len();
-        (expected.map(|(table, _)| (table, count(table))), rules::version(&*rows).expect("reads"))
+        (expected.map(|(table, _)| (table, count(table))), rules::version_in_force(&*rows).expect("reads"))
     });
     assert_eq!(found.expect("reads"), (expected, 1));
 }
@@ -80,34 +91,34 @@ fn a_ledger_that_lacks_what_a_node_has_verified_is_not_migrated() {
     let (root, other) = (folder.path(), extract("9df72f9"));
     let guard = "cluster/nodes/n2/keys/guard.cbor";
     fs::copy(other.path().join(guard), root.join(guard)).expect("copies");
-    refused(root, &migrate(&NODES), "n2 has verified records that are in no state");
+    assert_refused_with(root, &migrate_command_line(&NODES), "n2 has verified records that are in no state");
 }
 
 #[test]
 fn a_node_that_was_left_out_is_migrated_while_the_others_run() {
-    let folder = unpack("ce1cbef");
+    let folder = extract_ready_to_run("ce1cbef");
     let root = folder.path().to_owned();
-    let say = |line: &str| say(BINARY.as_ref(), &root, line);
-    assert_eq!(say(&migrate(&NODES[..3]))["unnamed"], json!(["n4"]));
+    let say = |line: &str| run_for_json(BINARY.as_ref(), &root, line);
+    assert_eq!(say(&migrate_command_line(&NODES[..3]))["unnamed"], json!(["n4"]));
     // The cluster is known to the value that ends it only once all of its nodes run.
     let started = command(BINARY.as_ref(), &root, "dev start n1 n2 n3 --dir cluster").output().expect("runs");
     let stored = Stored::up(folder);
     assert!(started.status.success(), "{}", String::from_utf8_lossy(&started.stderr));
-    let at_n4 = stored.cluster.context_of(&["n4"]);
-    stored.say(&format!(
+    let at_n4 = stored.cluster.write_context_for_nodes(&["n4"]);
+    stored.run_for_json(&format!(
         "--context {} --as legal hold place H3 --authority 法院 --reason 诉讼 --case C1",
         at_n4.display()
     ));
-    assert_eq!(say(&migrate(&NODES))["nodes"], json!([]));
-    stored.is_whole();
+    assert_eq!(say(&migrate_command_line(&NODES))["nodes"], json!([]));
+    stored.stop_and_assert_intact();
 }
 
 /// The stored cluster, with only n2 at the newest entry.
-fn with_one_node_ahead() -> tempfile::TempDir {
+fn extract_with_one_node_ahead() -> tempfile::TempDir {
     let folder = extract("ce1cbef");
     let state = |node: &str| folder.path().join(format!("cluster/nodes/{node}/data/meta/state"));
     fs::remove_dir_all(state("n1")).expect("removes");
-    for (name, bytes) in files(&state("n4")) {
+    for (name, bytes) in read_files_below(&state("n4")) {
         fs::create_dir_all(state("n1").join(&name).parent().expect("a folder")).expect("creates");
         fs::write(state("n1").join(name), bytes).expect("writes");
     }
@@ -116,23 +127,23 @@ fn with_one_node_ahead() -> tempfile::TempDir {
 
 #[test]
 fn after_a_power_cut_no_other_state_is_taken_while_a_switched_node_is_left_out() {
-    let folder = with_one_node_ahead();
+    let folder = extract_with_one_node_ahead();
     let root = folder.path();
-    say(BINARY.as_ref(), root, &migrate(&NODES));
+    run_for_json(BINARY.as_ref(), root, &migrate_command_line(&NODES));
     // As if the power had failed when only n2 was switched over.
     for data in ["n1", "n3", "n4"].map(|node| root.join(format!("cluster/nodes/{node}/data"))) {
         fs::rename(data.join("meta"), data.join("meta-migrating")).expect("moves");
         fs::rename(data.join("meta-version-1"), data.join("meta")).expect("moves");
     }
-    refused(root, &migrate(&["n1", "n3", "n4"]), "name the folders of all nodes");
-    assert_eq!(say(BINARY.as_ref(), root, &migrate(&NODES))["source"], "n2");
+    assert_refused_with(root, &migrate_command_line(&["n1", "n3", "n4"]), "name the folders of all nodes");
+    assert_eq!(run_for_json(BINARY.as_ref(), root, &migrate_command_line(&NODES))["source"], "n2");
 }
 
 #[test]
 fn a_migration_survives_a_power_cut_at_any_write_or_sync() {
     let (trial, mut random) = (Trial::new(), Random::new(1));
     trial.shim.set_rules(&[Rule::Trace]);
-    assert!(!trial.is_killed());
+    assert!(!trial.migrate_and_report_if_killed());
     let changes = u32::try_from(trial.shim.take_trace("cluster").len()).expect("few");
     assert!(changes > 100, "a migration changes hardly anything: {changes}");
 
@@ -141,12 +152,12 @@ fn a_migration_survives_a_power_cut_at_any_write_or_sync() {
     // Two moves and their syncs come last for each node, and are always played.
     let mut chosen = points.split_off(points.len() - 4 * CUT_NODES.len() * fates.len());
     let count = std::env::var("MIGRATION_CUTS").map_or(CUTS, |count| count.parse().expect("a number"));
-    chosen.extend((0..count.min(points.len())).map(|_| points.swap_remove(random.position(points.len()))));
+    chosen.extend((0..count.min(points.len())).map(|_| points.swap_remove(random.next_index(points.len()))));
     // A point mostly waits for syncs, so many points are shared among trials.
     let (reached, undone) = std::thread::scope(|scope| {
         let start = |(number, points)| {
             let thread = std::thread::Builder::new().name(format!("trial {number}"));
-            thread.spawn_scoped(scope, move || Trial::play(points)).expect("starts")
+            thread.spawn_scoped(scope, move || Trial::play_power_cuts(points)).expect("starts")
         };
         let trials: Vec<_> = chosen.chunks(CUTS_PER_TRIAL).enumerate().map(start).collect();
         let played = trials.into_iter().map(|trial| trial.join().expect("no point fails"));
@@ -171,31 +182,33 @@ type Files = BTreeMap<PathBuf, Vec<u8>>;
 impl Trial {
     fn new() -> Self {
         let (folder, own) = (extract("ce1cbef"), tempfile::tempdir().expect("a folder"));
-        let old = CUT_NODES.map(|node| files(&folder.path().join(format!("cluster/nodes/{node}/data/meta")))).into();
+        let old = CUT_NODES
+            .map(|node| read_files_below(&folder.path().join(format!("cluster/nodes/{node}/data/meta"))))
+            .into();
         Self { shim: Shim::new(own.path(), folder.path()), folder, _own: own, old }
     }
 
     /// Cuts the power of a new trial at each point. Returns how many were reached, and how many lost something.
     #[allow(clippy::print_stderr, reason = "a failure must show its point")]
-    fn play(points: &[(u32, (Moment, Loss))]) -> (usize, usize) {
+    fn play_power_cuts(points: &[(u32, (Moment, Loss))]) -> (usize, usize) {
         let (trial, mut random) = (Self::new(), Random::new(1));
-        assert!(!trial.is_killed());
+        assert!(!trial.migrate_and_report_if_killed());
         // What it has answered for needs no second run.
-        trial.shim.cut("cluster", Loss::All, &mut random);
-        let expected = trial.state();
+        trial.shim.cut_power("cluster", Loss::All, &mut random);
+        let expected = trial.assert_shared_state();
         let (mut reached, mut undone) = (0, 0);
         for (number, (moment, loss)) in points {
             eprintln!("{}: {moment:?} change {number}, {loss:?}", std::thread::current().name().expect("a name"));
             trial.reset();
             trial.shim.set_rules(&[Rule::Kill { number: *number, moment: *moment, path: "/cluster/" }]);
-            reached += usize::from(trial.is_killed());
-            undone += usize::from(trial.shim.cut("cluster", *loss, &mut random) != Undone::default());
+            reached += usize::from(trial.migrate_and_report_if_killed());
+            undone += usize::from(trial.shim.cut_power("cluster", *loss, &mut random) != Undone::default());
             for home in trial.homes() {
                 let config = Config::load(&home.join("node.toml")).expect("a configuration");
-                assert!(is_due(&config) || config.meta_dir.join("MIGRATED").exists(), "{} would start", config.node);
+                assert!(is_needed(&config) || config.meta_dir.join("MIGRATED").exists(), "{} would start", config.node);
             }
-            say(BINARY.as_ref(), trial.folder.path(), &migrate(&CUT_NODES));
-            assert_eq!(trial.state(), expected);
+            run_for_json(BINARY.as_ref(), trial.folder.path(), &migrate_command_line(&CUT_NODES));
+            assert_eq!(trial.assert_shared_state(), expected);
         }
         (reached, undone)
     }
@@ -209,20 +222,24 @@ impl Trial {
     }
 
     /// Migrates, unless the shim ends that.
-    fn is_killed(&self) -> bool {
-        let mut command = command(BINARY.as_ref(), self.folder.path(), &migrate(&CUT_NODES));
-        let done = command.envs(self.shim.environment(None)).output().expect("runs");
+    fn migrate_and_report_if_killed(&self) -> bool {
+        let mut command = command(BINARY.as_ref(), self.folder.path(), &migrate_command_line(&CUT_NODES));
+        let done = command.envs(self.shim.environment_variables(None)).output().expect("runs");
         assert!(done.status.success() || done.status.signal() == Some(9), "{done:?}");
         !done.status.success()
     }
 
     /// The last entry and the rows, which all nodes must share. Their old metadata must be kept, byte for byte.
-    fn state(&self) -> (Option<LogEnd>, blake3::Hash) {
+    fn assert_shared_state(&self) -> (Option<LogEnd>, blake3::Hash) {
         let of_node = |(home, old): (PathBuf, &Files)| {
-            assert!(files(&home.join("data/meta-version-1")) == *old, "the old metadata in {} changed", home.display());
-            let replica = open(&home);
-            assert!(replica.has_its_digest().expect("reads"));
-            (replica.end(), rows_at_end(&replica))
+            assert!(
+                read_files_below(&home.join("data/meta-version-1")) == *old,
+                "the old metadata in {} changed",
+                home.display()
+            );
+            let replica = open_replica(&home);
+            assert!(replica.matches_stored_digest().expect("reads"));
+            (replica.log_end(), digest_after_applying_log(&replica))
         };
         let states: Vec<_> = self.homes().zip(&self.old).map(of_node).collect();
         assert!(states.iter().all(|state| *state == states[0]), "{states:?}");
@@ -234,24 +251,24 @@ impl Trial {
     }
 }
 
-fn migrate(nodes: &[&str]) -> String {
+fn migrate_command_line(nodes: &[&str]) -> String {
     nodes.iter().fold("node migrate".to_owned(), |line, node| line + " cluster/nodes/" + node)
 }
 
 #[track_caller]
-fn refused(root: &Path, line: &str, words: &str) {
+fn assert_refused_with(root: &Path, line: &str, words: &str) {
     let done = command(BINARY.as_ref(), root, line).output().expect("runs");
     let said = String::from_utf8_lossy(&done.stderr);
     assert!(done.status.code() == Some(1) && said.contains(words), "{line}: {}: {said}", done.status);
 }
 
 /// Every file below a folder, by its path from there.
-fn files(folder: &Path) -> Files {
+fn read_files_below(folder: &Path) -> Files {
     let mut found = Files::new();
     for entry in fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry")) {
         let name = PathBuf::from(entry.file_name());
         if entry.path().is_dir() {
-            found.extend(files(&entry.path()).into_iter().map(|(path, bytes)| (name.join(path), bytes)));
+            found.extend(read_files_below(&entry.path()).into_iter().map(|(path, bytes)| (name.join(path), bytes)));
         } else {
             found.insert(name, fs::read(entry.path()).expect("reads"));
         }

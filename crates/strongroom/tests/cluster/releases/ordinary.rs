@@ -4,17 +4,17 @@ use std::fs;
 use std::path::Path;
 
 use serde_json::json;
-use strongroom_testkit::bytes;
+use strongroom_testkit::seeded_random_bytes;
 
 use super::rolling::{TIMES, World};
-use super::{all, column};
+use super::{column, expect_json_array};
 
 impl World {
     /// Stores one item and does with it what every release can. Each day needs a number of its own.
-    pub(super) fn ordinary_day(&self, client: &Path, day: usize) {
-        let say = |line: &str| self.say(client, line);
+    pub(super) fn play_ordinary_day(&self, client: &Path, day: usize) {
+        let say = |line: &str| self.run_for_json(client, line);
         let (file, case, hold) = (format!("day-{day}"), format!("DAY-C{day}"), format!("DAY-H{day}"));
-        fs::write(self.cluster.path(&file), bytes(3000, 5_000_000 + day as u64)).expect("writes");
+        fs::write(self.cluster.scratch_path(&file), seeded_random_bytes(3000, 5_000_000 + day as u64)).expect("writes");
         let sealed = say(&format!("ingest {file} --device D1 --unit U1 {TIMES}"));
         let item = sealed[0]["item"].as_str().expect("an item");
         let shown = |key: &str| say(&format!("--as legal item show {item}"))[key].clone();
@@ -46,7 +46,7 @@ impl World {
         assert_eq!(shown("class"), "trade-secret");
         say(&format!("--as legal case close {case} --outcome 结案 --reason 办结"));
 
-        assert!(!all(&say(&format!("--as legal item history {item}"))).is_empty());
+        assert!(!expect_json_array(&say(&format!("--as legal item history {item}"))).is_empty());
         for line in ["--as legal inbox", "--as inspector report month 2026-03", "cluster status"] {
             say(line);
         }

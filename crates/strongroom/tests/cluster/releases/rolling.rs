@@ -11,11 +11,11 @@ use std::thread::{self, ScopedJoinHandle};
 
 use serde_json::{Value, json};
 use strongroom_machine::rules;
-use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
+use strongroom_testkit::{Cluster, Shape, seeded_random_bytes, wait_for};
 use strongroom_types::Reason;
 
 use super::unfinished::Unfinished;
-use super::{RELEASES, all, command, open, replicas_agree, say};
+use super::{RELEASES, assert_replicas_agree, command, expect_json_array, open_replica, run_for_json};
 use crate::BINARY;
 use crate::upgrades::Ends;
 
@@ -45,13 +45,13 @@ const REFUSED: [&str; 14] = [
 #[test]
 #[ignore = "builds that release: make upgrade"]
 fn a_cluster_of_0_2_0_is_upgraded_node_by_node() {
-    is_upgraded_node_by_node(RELEASE_0_2_0);
+    assert_rolling_upgrade_works(RELEASE_0_2_0);
 }
 
 #[test]
 #[ignore = "builds that release: make upgrade"]
 fn a_cluster_of_0_3_0_is_upgraded_node_by_node() {
-    is_upgraded_node_by_node(RELEASE_0_3_0);
+    assert_rolling_upgrade_works(RELEASE_0_3_0);
 }
 
 #[test]
@@ -68,23 +68,23 @@ fn todays_client_leaves_no_refusal_at_nodes_of_0_3_0() {
 
 /// A node records a call that it lacks as refused, under the caller's name.
 fn todays_client_leaves_no_refusal(release: Release) {
-    let world = World::up(release, Shape::three());
+    let world = World::up(release, Shape::three_nodes());
     for line in ["--as legal item misfiled", "--as inspector report issue 2026-03"] {
-        let done = command(BINARY.as_ref(), &world.cluster.path(""), line).output().expect("runs");
+        let done = command(BINARY.as_ref(), &world.cluster.scratch_path(""), line).output().expect("runs");
         assert_eq!(done.status.success(), release.rules >= RELEASE_0_3_0.rules, "{line} came with 0.3.0: {done:?}");
     }
-    world.ordinary_day(BINARY.as_ref(), 0);
-    let records = world.say(&world.old, "ledger records --limit 1000");
-    let refused: Vec<_> = all(&records).iter().filter(|record| record["result"] != "done").collect();
+    world.play_ordinary_day(BINARY.as_ref(), 0);
+    let records = world.run_for_json(&world.old, "ledger records --limit 1000");
+    let refused: Vec<_> = expect_json_array(&records).iter().filter(|record| record["result"] != "done").collect();
     assert!(refused.is_empty(), "{refused:#?}");
 }
 
 #[expect(clippy::print_stderr, reason = "the test runner shows how much work the upgrade has met")]
-fn is_upgraded_node_by_node(release: Release) {
+fn assert_rolling_upgrade_works(release: Release) {
     let world = World::up(release, Shape::default());
     let (old, new) = (world.old.as_path(), Path::new(BINARY));
     let mut unfinished = Unfinished::begin(&world);
-    let refusals = world.refusals();
+    let refusals = world.provoke_refusals_on_old_release();
     let reasons: BTreeSet<_> = refusals.iter().map(|(_, (_, reason))| reason.name()).collect();
     assert!(reasons.len() >= 8, "only {reasons:?}");
 
@@ -109,7 +109,11 @@ fn is_upgraded_node_by_node(release: Release) {
         let office = scope.spawn(move || {
             for number in turns {
                 for (position, (line, expected)) in refused.iter().enumerate() {
-                    assert_eq!(world.last_refusal([old, new][(number + position) % 2], line), *expected, "{line}");
+                    assert_eq!(
+                        world.refusal_after_retries([old, new][(number + position) % 2], line),
+                        *expected,
+                        "{line}"
+                    );
                 }
             }
         });
@@ -118,7 +122,7 @@ fn is_upgraded_node_by_node(release: Release) {
             unfinished.dock_a_card();
             let before = rounds.each_ref().map(|count| count.load(Ordering::Relaxed));
             for client in [old, new] {
-                world.ordinary_day(client, days);
+                world.play_ordinary_day(client, days);
                 days += 1;
             }
             wait_for("a whole round of work", || {
@@ -126,7 +130,7 @@ fn is_upgraded_node_by_node(release: Release) {
                 rounds.iter().zip(before).all(|(count, before)| count.load(Ordering::Relaxed) > before + 1)
             });
         };
-        world.try_and_go_back(&mut work);
+        world.try_new_binary_and_roll_back(&mut work);
         world.upgrade(&mut work);
         drop(shift);
         office.join().expect("every refusal stayed the same");
@@ -136,11 +140,11 @@ fn is_upgraded_node_by_node(release: Release) {
 
     world.cluster.wait_until_repaired();
     let others = unfinished.finish();
-    world.old_client_works(&written, others + days);
-    world.say(new, "dev down --dir cluster");
-    replicas_agree(&world.cluster);
-    for node in world.cluster.names() {
-        assert_eq!(world.rules_of(&node), rules::NEWEST, "{node}");
+    world.assert_old_client_works(&written, others + days);
+    world.run_for_json(new, "dev down --dir cluster");
+    assert_replicas_agree(&world.cluster);
+    for node in world.cluster.node_names() {
+        assert_eq!(world.rules_version_of_node(&node), rules::NEWEST, "{node}");
     }
 }
 
@@ -152,11 +156,11 @@ pub(super) struct Release {
 }
 
 impl Release {
-    fn holds_rules(self) -> bool {
+    fn can_hold_rules_version(self) -> bool {
         self.rules >= RELEASE_0_3_0.rules
     }
 
-    pub(super) fn refiles(self) -> bool {
+    pub(super) fn supports_refiling(self) -> bool {
         self.rules >= RELEASE_0_3_0.rules
     }
 }
@@ -173,11 +177,11 @@ impl World {
         let built = Command::new(format!("{RELEASES}/build.sh")).arg(release.commit).output().expect("runs");
         assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
         let old = PathBuf::from(String::from_utf8(built.stdout).expect("UTF-8").trim_end());
-        Self { release, cluster: Cluster::up(&old, shape), old }
+        Self { release, cluster: Cluster::start_new(&old, shape), old }
     }
 
     /// The commands that are refused, each with what the old cluster answers.
-    fn refusals(&self) -> Vec<(String, (Option<i32>, Reason))> {
+    fn provoke_refusals_on_old_release(&self) -> Vec<(String, (Option<i32>, Reason))> {
         let [held, free] = [1_000_000, 1_000_001].map(|seed| self.ingest(&self.old, &[(seed, CLIP_BYTES)]).remove(0).1);
         let with_items = |line: &str| line.replace("HELD", &held).replace("FREE", &free);
         for line in [
@@ -189,51 +193,51 @@ impl World {
             "--as approver request reject REQ-3 --reason 无关",
             "ledger checkpoint --to before.checkpoint",
         ] {
-            self.say(&self.old, &with_items(line));
+            self.run_for_json(&self.old, &with_items(line));
         }
-        REFUSED.map(with_items).map(|line| (line.clone(), self.refusal(&self.old, &line))).into()
+        REFUSED.map(with_items).map(|line| (line.clone(), self.run_expecting_refusal(&self.old, &line))).into()
     }
 
     /// Today's binary erases, archives and backs up on its own. The old one then goes on with what it has left.
-    fn try_and_go_back(&self, work: &mut dyn FnMut()) {
-        let (old, new, nodes) = (self.old.as_path(), Path::new(BINARY), self.cluster.names());
+    fn try_new_binary_and_roll_back(&self, work: &mut dyn FnMut()) {
+        let (old, new, nodes) = (self.old.as_path(), Path::new(BINARY), self.cluster.node_names());
         work();
         // Where the old release can take the hold, today's has to find it.
-        if self.release.holds_rules() {
-            self.say(old, "cluster rules hold");
+        if self.release.can_hold_rules_version() {
+            self.run_for_json(old, "cluster rules hold");
         }
         for node in nodes.iter().rev() {
             self.restart(node, "stop", new, &mut || ());
-            if !self.release.holds_rules() {
-                assert_eq!(self.say(new, "cluster rules hold")["rules_version"], self.release.rules);
+            if !self.release.can_hold_rules_version() {
+                assert_eq!(self.run_for_json(new, "cluster rules hold")["rules_version"], self.release.rules);
             }
         }
         work();
-        let shown = self.say(new, "cluster rules");
+        let shown = self.run_for_json(new, "cluster rules");
         assert_eq!(json!([shown["rules_version"], shown["held"]]), json!([self.release.rules, true]));
-        self.dispose_and_archive(new, "DSP-2");
-        self.say(new, "backup write backups");
-        assert_eq!(self.say(new, "cluster rules")["rules_held_back_by"], json!([]));
+        self.dispose_and_check_archive(new, "DSP-2");
+        self.run_for_json(new, "backup write backups");
+        assert_eq!(self.run_for_json(new, "cluster rules")["rules_held_back_by"], json!([]));
         for (node, end) in nodes.iter().zip(["stop", "kill"].into_iter().cycle()) {
             self.restart(node, end, old, &mut || ());
         }
         work();
-        assert_eq!(self.say(old, "cluster status")["rules_version"], self.release.rules);
-        self.dispose_and_archive(old, "DSP-3");
-        self.say(old, "backup write backups");
-        if self.release.holds_rules() {
-            assert_eq!(self.say(old, "cluster rules")["held"], true, "the hold stays");
+        assert_eq!(self.run_for_json(old, "cluster status")["rules_version"], self.release.rules);
+        self.dispose_and_check_archive(old, "DSP-3");
+        self.run_for_json(old, "backup write backups");
+        if self.release.can_hold_rules_version() {
+            assert_eq!(self.run_for_json(old, "cluster rules")["held"], true, "the hold stays");
             // No node supports newer rules, so this only ends the hold.
-            assert_eq!(self.say(old, "cluster rules commit")["rules_version"], self.release.rules);
+            assert_eq!(self.run_for_json(old, "cluster rules commit")["rules_version"], self.release.rules);
         }
     }
 
     /// Answers the rules version of a node that was stopped in order.
     fn restart(&self, node: &str, end: &str, binary: &Path, work: &mut dyn FnMut()) -> Option<u32> {
-        self.say(&self.old, &format!("cluster ok-to-stop {node} --wait 5m"));
-        self.say(&self.old, &format!("dev {end} {node} --dir cluster"));
-        let version = (end == "stop").then(|| self.rules_of(node));
-        self.say(binary, &format!("dev start {node} --dir cluster"));
+        self.run_for_json(&self.old, &format!("cluster ok-to-stop {node} --wait 5m"));
+        self.run_for_json(&self.old, &format!("dev {end} {node} --dir cluster"));
+        let version = (end == "stop").then(|| self.rules_version_of_node(node));
+        self.run_for_json(binary, &format!("dev start {node} --dir cluster"));
         work();
         version
     }
@@ -247,7 +251,7 @@ impl World {
         for node in [first, &leader].into_iter().chain(learners) {
             restart(node, "stop", new);
         }
-        self.say(new, "cluster rules hold");
+        self.run_for_json(new, "cluster rules hold");
         // Whichever upgraded voter leads, if one does.
         let leads = self.cluster.leader_and_others().0;
         restart(if leads == *last { first } else { &leads }, "kill", new);
@@ -255,36 +259,42 @@ impl World {
         restart(first, "stop", new);
         assert_eq!(restart(last, "stop", new), Some(self.release.rules), "until the last one is upgraded");
         assert_eq!(restart(&learners[0], "stop", new), Some(self.release.rules), "and after that until the commit");
-        assert_eq!(self.say(new, "cluster rules commit")["rules_version"], rules::NEWEST);
-        wait_for("whole indexes", || self.say(new, "cluster rules")["fillings"] == json!([]));
+        assert_eq!(self.run_for_json(new, "cluster rules commit")["rules_version"], rules::NEWEST);
+        wait_for("whole indexes", || self.run_for_json(new, "cluster rules")["fillings"] == json!([]));
         wait_for("the newest rules", || restart(&learners[0], "stop", new) == Some(rules::NEWEST));
     }
 
-    fn old_client_works(&self, written: &[(String, String)], others: usize) {
-        let say = |line: &str| self.say(&self.old, line);
+    fn assert_old_client_works(&self, written: &[(String, String)], others: usize) {
+        let say = |line: &str| self.run_for_json(&self.old, line);
         assert_eq!(say("cluster status")["items"], written.len() + 2 + others);
         for (file, item) in [written.first(), written.last()].into_iter().flatten() {
             say(&format!("verify {file}"));
-            let copy = self.cluster.copy_out(item, &format!("copy-{file}"));
-            assert!(fs::read(copy).expect("reads") == fs::read(self.cluster.path(file)).expect("reads"), "{file}");
+            let copy = self.cluster.request_approve_and_copy_out(item, &format!("copy-{file}"));
+            assert!(
+                fs::read(copy).expect("reads") == fs::read(self.cluster.scratch_path(file)).expect("reads"),
+                "{file}"
+            );
             say(&format!("verify copy-{file}"));
         }
         let free = say("--as legal request show REQ-2")["items"][0].as_str().expect("an item").to_owned();
         for line in ["item list", "--as legal hold list", "--as legal case list", "--as legal request list"] {
-            assert!(!all(&say(line)).is_empty(), "{line}");
+            assert!(!expect_json_array(&say(line)).is_empty(), "{line}");
         }
-        assert!(all(&say(&format!("item history {free}"))).len() > REFUSED.len(), "refusals are in its history");
-        let request = self.cluster.submit(&written[written.len() - 1].1);
+        assert!(
+            expect_json_array(&say(&format!("item history {free}"))).len() > REFUSED.len(),
+            "refusals are in its history"
+        );
+        let request = self.cluster.submit_copy_request(&written[written.len() - 1].1);
         say(&format!("--as approver request approve {request}"));
-        self.say(BINARY.as_ref(), &format!("--as archivist package make {request} --no-forms --to package"));
+        self.run_for_json(BINARY.as_ref(), &format!("--as archivist package make {request} --no-forms --to package"));
         say("verify package");
         say("ledger checkpoint --since before.checkpoint");
         say("ledger rows --to rows.jsonl");
         say("ledger export --to records.jsonl");
         let recompute = "ledger recompute records.jsonl --rows rows.jsonl";
         let records = say(recompute)["records"].as_u64().expect("a number");
-        assert_eq!(self.say(BINARY.as_ref(), recompute)["records"], records);
-        assert_eq!(all(&say(&format!("ledger records --limit {records}"))).len() as u64, records);
+        assert_eq!(self.run_for_json(BINARY.as_ref(), recompute)["records"], records);
+        assert_eq!(expect_json_array(&say(&format!("ledger records --limit {records}"))).len() as u64, records);
         say(&format!("ledger prove {}", records - 1));
         say("backup write backups");
     }
@@ -299,22 +309,22 @@ impl World {
     fn ingest(&self, binary: &Path, originals: &[(usize, usize)]) -> Vec<(String, String)> {
         let write = |&(seed, size_bytes): &(usize, usize)| {
             let file = format!("clip-{seed}");
-            fs::write(self.cluster.path(&file), bytes(size_bytes, seed as u64)).expect("writes");
+            fs::write(self.cluster.scratch_path(&file), seeded_random_bytes(size_bytes, seed as u64)).expect("writes");
             file
         };
         let files: Vec<_> = originals.iter().map(write).collect();
-        let sealed = self.say(binary, &format!("ingest {} --device D1 --unit U1 {TIMES}", files.join(" ")));
+        let sealed = self.run_for_json(binary, &format!("ingest {} --device D1 --unit U1 {TIMES}", files.join(" ")));
         let text = |value: &Value| value.as_str().expect("a text").to_owned();
-        assert_eq!(all(&sealed).len(), files.len(), "{sealed:#}");
-        all(&sealed).iter().map(|row| (text(&row["file"]), text(&row["item"]))).collect()
+        assert_eq!(expect_json_array(&sealed).len(), files.len(), "{sealed:#}");
+        expect_json_array(&sealed).iter().map(|row| (text(&row["file"]), text(&row["item"]))).collect()
     }
 
     /// After the commit, a disposal is told to try again until the indexes are filled, which can outlast a client's patience.
-    fn last_refusal(&self, binary: &Path, line: &str) -> (Option<i32>, Reason) {
-        let mut refusal = self.refusal(binary, line);
+    fn refusal_after_retries(&self, binary: &Path, line: &str) -> (Option<i32>, Reason) {
+        let mut refusal = self.run_expecting_refusal(binary, line);
         if refusal.1 == Reason::Overloaded && line.contains("disposal propose") {
             wait_for("an end to the wait of disposals", || {
-                refusal = self.refusal(binary, line);
+                refusal = self.run_expecting_refusal(binary, line);
                 refusal.1 != Reason::Overloaded
             });
         }
@@ -322,8 +332,8 @@ impl World {
     }
 
     /// The exit code and the reason.
-    fn refusal(&self, binary: &Path, line: &str) -> (Option<i32>, Reason) {
-        let done = command(binary, &self.cluster.path(""), line).output().expect("runs");
+    fn run_expecting_refusal(&self, binary: &Path, line: &str) -> (Option<i32>, Reason) {
+        let done = command(binary, &self.cluster.scratch_path(""), line).output().expect("runs");
         let said = String::from_utf8_lossy(&done.stderr);
         let mut words = said.split(|letter: char| !letter.is_ascii_uppercase() && letter != '_');
         let reason = words.find_map(|word| Reason::ALL.iter().find(|reason| reason.name() == word));
@@ -331,13 +341,13 @@ impl World {
     }
 
     /// The version that a stopped node decides by.
-    fn rules_of(&self, node: &str) -> u32 {
-        let replica = open(&self.cluster.file(&format!("nodes/{node}")));
-        replica.at_end(|rows| rules::version(&*rows)).expect("its log applies").expect("reads")
+    fn rules_version_of_node(&self, node: &str) -> u32 {
+        let replica = open_replica(&self.cluster.file_path(&format!("nodes/{node}")));
+        replica.read_at_log_end(|rows| rules::version_in_force(&*rows)).expect("its log applies").expect("reads")
     }
 
     #[track_caller]
-    pub(super) fn say(&self, binary: &Path, line: &str) -> Value {
-        say(binary, &self.cluster.path(""), line)
+    pub(super) fn run_for_json(&self, binary: &Path, line: &str) -> Value {
+        run_for_json(binary, &self.cluster.scratch_path(""), line)
     }
 }

@@ -6,12 +6,12 @@ use std::path::Path;
 use std::process::Stdio;
 
 use serde_json::Value;
-use strongroom_testkit::dock::{Dock, put, sound, sound_name};
-use strongroom_testkit::{bytes, wait_for};
+use strongroom_testkit::dock::{Dock, make_wav_bytes, wav_path_on_card, write_file_with_parents};
+use strongroom_testkit::{seeded_random_bytes, wait_for};
 use strongroom_types::UnixMillis;
 
 use super::rolling::{TIMES, World};
-use super::{all, column, command};
+use super::{column, command, expect_json_array};
 use crate::BINARY;
 
 const FIELDS: &str = "--field applicant=赵某 --field applicant_unit=某法院 --field category=行政处罚 \
@@ -32,9 +32,9 @@ impl<'a> Unfinished<'a> {
     /// Adds an archive and a station, and leaves a disposal without its signatures, a refiling with one of two, a disc set
     /// half made and an upload open.
     pub(super) fn begin(world: &'a World) -> Self {
-        let say = |line: &str| world.say(&world.old, line);
-        fs::create_dir(world.cluster.path("nas")).expect("a folder");
-        let nas = world.cluster.path("nas").display().to_string();
+        let say = |line: &str| world.run_for_json(&world.old, line);
+        fs::create_dir(world.cluster.scratch_path("nas")).expect("a folder");
+        let nas = world.cluster.scratch_path("nas").display().to_string();
         let proposal = say(&format!("archive add nas {nas} --every 3s --key-lock 1d --reason 容灾"));
         say(&format!("archive approve {}", proposal["record"]));
         say("device add D2 --unit U1 --type bwc");
@@ -44,8 +44,8 @@ impl<'a> Unfinished<'a> {
         // Two of the disposals are executed while the rules are held, and after the way back.
         (0..3).for_each(|_| begun.dock_a_card());
         world.approve_disposals(&world.old, 3);
-        world.execute(&world.old, "DSP-1");
-        begun.refiling = world.release.refiles().then(|| begun.sign_a_refiling());
+        world.execute_disposal(&world.old, "DSP-1");
+        begun.refiling = world.release.supports_refiling().then(|| begun.misfile_item_and_sign_refiling());
         begun.package = begun.break_off_a_package();
         begun.break_off_an_upload();
         begun
@@ -54,13 +54,16 @@ impl<'a> Unfinished<'a> {
     /// The station seals one more recording, and clears its card.
     pub(super) fn dock_a_card(&mut self) {
         self.cards += 1;
-        let card = self.world.cluster.path(&format!("card-{}", self.cards));
+        let card = self.world.cluster.scratch_path(&format!("card-{}", self.cards));
         let start = UnixMillis(1_772_328_600_000 + i64::from(self.cards) * 60_000);
-        put(&card.join(sound_name("D2", start, self.cards)), &sound(2, self.cards.into()));
-        self.dock.plug(1, &card);
-        self.dock.wait(1, "sealed 1/1 -1");
-        self.dock.pull(1);
-        self.dock.wait(1, "idle 0/0 -0");
+        write_file_with_parents(
+            &card.join(wav_path_on_card("D2", start, self.cards)),
+            &make_wav_bytes(2, self.cards.into()),
+        );
+        self.dock.plug_card(1, &card);
+        self.dock.wait_for_bay_summary(1, "sealed 1/1 -1");
+        self.dock.pull_card(1);
+        self.dock.wait_for_bay_summary(1, "idle 0/0 -0");
     }
 
     /// Today's program finishes it all, and the old release's verifies what comes of it. Answers how many items it leaves.
@@ -68,40 +71,45 @@ impl<'a> Unfinished<'a> {
         let (world, new) = (self.world, Path::new(BINARY));
         // The first signature lapses when months pass further on.
         if let Some(refiling) = &self.refiling {
-            assert_eq!(world.say(new, &format!("--as head {refiling}"))["refiled"], true);
-            assert_eq!(all(&world.say(&world.old, "--as legal item list --unit U2")).len(), 1);
+            assert_eq!(world.run_for_json(new, &format!("--as head {refiling}"))["refiled"], true);
+            assert_eq!(expect_json_array(&world.run_for_json(&world.old, "--as legal item list --unit U2")).len(), 1);
         }
 
-        let resumed = world.say(new, &upload());
-        let copy = world.cluster.copy_out(resumed[0]["item"].as_str().expect("an item"), "copy-long");
-        assert!(fs::read(copy).expect("reads") == fs::read(world.cluster.path("long")).expect("reads"));
-        assert_eq!(world.say(new, "cluster status")["uploads"], 0, "the open upload was resumed");
+        let resumed = world.run_for_json(new, &long_ingest_command_line());
+        let copy =
+            world.cluster.request_approve_and_copy_out(resumed[0]["item"].as_str().expect("an item"), "copy-long");
+        assert!(fs::read(copy).expect("reads") == fs::read(world.cluster.scratch_path("long")).expect("reads"));
+        assert_eq!(world.run_for_json(new, "cluster status")["uploads"], 0, "the open upload was resumed");
 
         let (make, first_digest) = &self.package;
-        let discs = world.say(new, make)["packages"].clone();
-        assert_eq!((all(&discs).len(), &discs[0]["digest"]), (2, &Value::from(first_digest.as_str())), "{discs:#}");
-        world.both_verify("discs");
+        let discs = world.run_for_json(new, make)["packages"].clone();
+        assert_eq!(
+            (expect_json_array(&discs).len(), &discs[0]["digest"]),
+            (2, &Value::from(first_digest.as_str())),
+            "{discs:#}"
+        );
+        world.verify_with_both_releases("discs");
 
-        world.certify("DSP-1");
+        world.sign_and_certify_disposal("DSP-1");
         // All of this one's records are decided by today's rules.
         world.approve_disposals(new, 1);
-        world.execute(new, "DSP-4");
-        world.certify("DSP-4");
-        let docked = all(&world.say(new, "item list --device D2")).len();
+        world.execute_disposal(new, "DSP-4");
+        world.sign_and_certify_disposal("DSP-4");
+        let docked = expect_json_array(&world.run_for_json(new, "item list --device D2")).len();
         assert_eq!(docked + 4, self.cards as usize, "each card gave one item");
-        let kept = world.say(new, "cluster status")["items"].clone();
+        let kept = world.run_for_json(new, "cluster status")["items"].clone();
         wait_for("everything in the archive", || {
-            world.say(&world.old, "archive status")["archives"][0]["archived"] == kept
+            world.run_for_json(&world.old, "archive status")["archives"][0]["archived"] == kept
         });
-        assert_eq!(world.say(&world.old, "archive verify nas")["damaged"], 0);
+        assert_eq!(world.run_for_json(&world.old, "archive verify nas")["damaged"], 0);
         docked + 3 + usize::from(self.refiling.is_some())
     }
 
     /// The item is misfiled because its camera is registered late, and with another unit.
-    fn sign_a_refiling(&self) -> String {
+    fn misfile_item_and_sign_refiling(&self) -> String {
         let world = self.world;
-        let say = |line: &str| world.say(&world.old, line);
-        fs::write(world.cluster.path("misfiled"), bytes(3000, 4_000_000)).expect("writes");
+        let say = |line: &str| world.run_for_json(&world.old, line);
+        fs::write(world.cluster.scratch_path("misfiled"), seeded_random_bytes(3000, 4_000_000)).expect("writes");
         let sealed = say(&format!("ingest misfiled --device D3 --unit U1 {TIMES}"));
         let item = sealed[0]["item"].as_str().expect("an item");
         for office in ["custodian", "unit-head"] {
@@ -116,10 +124,11 @@ impl<'a> Unfinished<'a> {
 
     /// The run fails at the first image, when the first of two discs is recorded.
     fn break_off_a_package(&self) -> (String, String) {
-        let (world, root) = (self.world, self.world.cluster.path(""));
-        let say = |line: &str| world.say(&world.old, line);
+        let (world, root) = (self.world, self.world.cluster.scratch_path(""));
+        let say = |line: &str| world.run_for_json(&world.old, line);
         let [one, other] = [1, 2].map(|seed| {
-            fs::write(root.join(format!("film-{seed}")), bytes(1_000_000, 2_000_000 + seed)).expect("writes");
+            fs::write(root.join(format!("film-{seed}")), seeded_random_bytes(1_000_000, 2_000_000 + seed))
+                .expect("writes");
             say(&format!("ingest film-{seed} --device D1 --unit U1 {TIMES}"));
             format!("--item film-{seed}")
         });
@@ -136,10 +145,11 @@ impl<'a> Unfinished<'a> {
     }
 
     fn break_off_an_upload(&self) {
-        let (world, root) = (self.world, self.world.cluster.path(""));
-        fs::write(root.join("long"), bytes(200_000_000, 3_000_000)).expect("writes");
-        let mut sender = command(&world.old, &root, &upload()).stdout(Stdio::null()).spawn().expect("runs");
-        let is_open = || world.say(&world.old, "cluster status")["uploads"] == 1;
+        let (world, root) = (self.world, self.world.cluster.scratch_path(""));
+        fs::write(root.join("long"), seeded_random_bytes(200_000_000, 3_000_000)).expect("writes");
+        let mut sender =
+            command(&world.old, &root, &long_ingest_command_line()).stdout(Stdio::null()).spawn().expect("runs");
+        let is_open = || world.run_for_json(&world.old, "cluster status")["uploads"] == 1;
         wait_for("an open upload", is_open);
         sender.kill().and_then(|()| sender.wait()).expect("ends");
         assert!(is_open(), "the upload was too quick");
@@ -148,18 +158,18 @@ impl<'a> Unfinished<'a> {
 
 impl World {
     /// Executes an approved disposal, and has the old release check the certificate and the archive.
-    pub(super) fn dispose_and_archive(&self, binary: &Path, batch: &str) {
-        self.execute(binary, batch);
-        self.certify(batch);
-        let sealed = self.say(binary, "cluster status")["items"].as_u64().expect("a number");
-        let archived = || self.say(&self.old, "archive status")["archives"][0]["archived"].as_u64();
+    pub(super) fn dispose_and_check_archive(&self, binary: &Path, batch: &str) {
+        self.execute_disposal(binary, batch);
+        self.sign_and_certify_disposal(batch);
+        let sealed = self.run_for_json(binary, "cluster status")["items"].as_u64().expect("a number");
+        let archived = || self.run_for_json(&self.old, "archive status")["archives"][0]["archived"].as_u64();
         wait_for("those items in the archive", || archived() >= Some(sealed));
-        assert_eq!(self.say(&self.old, "archive verify nas")["damaged"], 0);
+        assert_eq!(self.run_for_json(&self.old, "archive verify nas")["damaged"], 0);
     }
 
     /// Approves a disposal for each of so many recordings from the station. Months pass, so open work would lapse.
     fn approve_disposals(&self, binary: &Path, count: usize) {
-        let say = |line: &str| self.say(binary, line);
+        let say = |line: &str| self.run_for_json(binary, line);
         let docked = say("item list --device D2");
         say("cluster advance-clock --days 200 --reason 演练");
         let mut batches = Vec::new();
@@ -174,32 +184,32 @@ impl World {
         }
     }
 
-    fn execute(&self, binary: &Path, batch: &str) {
+    fn execute_disposal(&self, binary: &Path, batch: &str) {
         let line = format!("--as custodian disposal execute {batch} --supervisor inspector --supervisor unit-head");
-        self.say(binary, &line);
+        self.run_for_json(binary, &line);
     }
 
-    fn certify(&self, batch: &str) {
+    fn sign_and_certify_disposal(&self, batch: &str) {
         for line in [
             format!("--as inspector disposal sign {batch}"),
             format!("--as unit-head disposal sign {batch}"),
             format!("disposal certificate {batch} --to {batch}.certificate"),
         ] {
-            let root = self.cluster.path("");
+            let root = self.cluster.scratch_path("");
             wait_for(&line, || command(BINARY.as_ref(), &root, &line).output().expect("runs").status.success());
         }
-        let verdict = self.both_verify(&format!("{batch}.certificate"));
+        let verdict = self.verify_with_both_releases(&format!("{batch}.certificate"));
         let names = |keys: [&str; 2]| keys.iter().any(|key| verdict[0][key].is_string());
         assert!(names(["holders_erased", "holders_pending"]), "it names the station: {verdict:#}");
     }
 
     /// Answers what the old release says.
-    fn both_verify(&self, path: &str) -> Value {
-        self.say(BINARY.as_ref(), &format!("verify {path}"));
-        self.say(&self.old, &format!("verify {path}"))
+    fn verify_with_both_releases(&self, path: &str) -> Value {
+        self.run_for_json(BINARY.as_ref(), &format!("verify {path}"));
+        self.run_for_json(&self.old, &format!("verify {path}"))
     }
 }
 
-fn upload() -> String {
+fn long_ingest_command_line() -> String {
     format!("ingest long --device D1 --unit U1 {TIMES}")
 }

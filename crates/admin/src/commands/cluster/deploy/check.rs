@@ -9,6 +9,7 @@ use strongroom_proto::backup::ListFoldersRequest;
 use strongroom_proto::cluster::ShowStatusResponse;
 use strongroom_proto::identity::ShowConsolesRequest;
 use strongroom_proto::station::{ListStationsRequest, Station};
+use strongroom_types::states::Concern;
 
 use super::inventory::Inventory;
 use super::release::Release;
@@ -40,13 +41,13 @@ pub(super) struct Findings {
 
 impl Findings {
     /// Never fails: another package may be what brings a cluster back.
-    pub(super) async fn ask(
+    pub(super) async fn fetch(
         client: &Client,
         status: &ShowStatusResponse,
         inventory: &Inventory,
         release: &Release,
     ) -> Self {
-        let mut found = Self::of_status(status);
+        let mut found = Self::from_status(status);
         // The nodes of such a package pass over a hold that was announced ahead.
         if release.rules < notice::HEEDED_SINCE {
             found.is_held = Some(status.upgrade.as_ref().is_some_and(|upgrade| upgrade.held));
@@ -57,9 +58,10 @@ impl Findings {
         found.has_archives = client.ask(ListArchivesRequest::default()).await.ok().map(|it| !it.archives.is_empty());
         found.has_backups = client.ask(ListFoldersRequest {}).await.ok().map(|it| !it.folders.is_empty());
         if let Ok(mut listed) = client.ask(ListStationsRequest::default()).await {
-            listed.stations.retain(|one| one.concern_kinds.iter().all(|kind| kind != "revoked"));
+            listed.stations.retain(|one| one.concern_kinds.iter().all(|kind| kind != Concern::Revoked.name()));
             found.has_stations = Some(!listed.stations.is_empty());
-            let is_earlier = |one: &Station| one.report.as_ref().is_none_or(|it| release.is_after_number(&it.version));
+            let is_earlier =
+                |one: &Station| one.report.as_ref().is_none_or(|it| release.is_newer_than_number(&it.version));
             found.earlier_stations = listed.stations.into_iter().filter(is_earlier).map(|one| one.station).collect();
         }
         if let Ok(shown) = client.ask(ShowConsolesRequest {}).await {
@@ -72,8 +74,8 @@ impl Findings {
         found
     }
 
-    fn of_status(status: &ShowStatusResponse) -> Self {
-        let unreachable = status.nodes.iter().filter(|node| node.state == "unreachable");
+    fn from_status(status: &ShowStatusResponse) -> Self {
+        let unreachable = status.nodes.iter().filter(|node| node.is_unreachable());
         let unreachable_nodes: Vec<_> = unreachable.map(|node| node.name.clone()).collect();
         let has_key_devices = status.nodes.iter().any(|node| node.key_place.starts_with("device"));
         Self {

@@ -9,6 +9,7 @@ use std::path::Path;
 use strongroom_client::{Client, Failure};
 use strongroom_node::RawConfig;
 use strongroom_proto::cluster::{AwayMachine, ListVoterChangesRequest, NodeStatus, ShowRepairRequest, VoterChange};
+use strongroom_types::states::{Absence, ChangeState, VotingRole};
 use strongroom_types::{Message, NodeId, msg};
 
 use super::inventory::{Inventory, Node};
@@ -44,7 +45,7 @@ pub(super) struct Comparison<'a> {
 }
 
 impl ClusterView {
-    pub(super) async fn ask(client: &Client) -> Result<Self, Failure> {
+    pub(super) async fn fetch(client: &Client) -> Result<Self, Failure> {
         Ok(Self {
             nodes: client.show_status().await?.nodes,
             away: client.ask(ShowRepairRequest {}).await?.away,
@@ -57,9 +58,10 @@ impl ClusterView {
     }
 
     /// A node that has this machine's name, and is not lost.
-    pub(super) fn holder_of_name(&self, node: &Node) -> Option<&str> {
-        let is_lost =
-            |name: &str| self.away.iter().any(|one| one.node == name && one.disk_id.is_empty() && one.state == "lost");
+    pub(super) fn find_node_at_address(&self, node: &Node) -> Option<&str> {
+        let is_lost = |name: &str| {
+            self.away.iter().any(|one| one.node == name && one.disk_id.is_empty() && one.state() == Some(Absence::Lost))
+        };
         self.nodes
             .iter()
             .find(|known| node.is_at(&known.address) && !is_lost(&known.name))
@@ -69,7 +71,7 @@ impl ClusterView {
 
 impl<'a> Comparison<'a> {
     /// Without `known`, only the machines are compared.
-    pub(super) fn of(
+    pub(super) fn new(
         inventory: &Inventory,
         found: &'a [Found<'a>],
         known: Option<&ClusterView>,
@@ -77,13 +79,15 @@ impl<'a> Comparison<'a> {
         let mut compared = Self::default();
         for one in found.iter().filter(|one| one.is_done) {
             let mut said = one.differences.clone();
-            match (one.node(), one.raw_config()) {
+            match (one.node(), one.parse_config()) {
                 (Some(node), Some(config)) => {
-                    let changes = inventory.settings.applied_to(&one.config)?.1;
+                    let changes = inventory.settings.merge_into_config(&one.config)?.1;
                     compared.steps.extend((!changes.is_empty()).then_some((node, Step::Configure)));
                     said.extend(changes);
-                    said.extend(compared.disks((one, node), &config, known));
-                    said.extend(known.into_iter().flat_map(|known| compared.place(node, &config, known, found)));
+                    said.extend(compared.compare_disks((one, node), &config, known));
+                    said.extend(
+                        known.into_iter().flat_map(|known| compared.compare_with_cluster(node, &config, known, found)),
+                    );
                 }
                 (Some(_), None) => said.push(msg!("node-config-unreadable")),
                 (None, _) => {}
@@ -97,7 +101,7 @@ impl<'a> Comparison<'a> {
         Ok(compared)
     }
 
-    fn disks(
+    fn compare_disks(
         &mut self,
         (one, node): (&Found<'_>, &'a Node),
         config: &RawConfig,
@@ -125,34 +129,42 @@ impl<'a> Comparison<'a> {
     }
 
     /// The node's district, and the nodes that this machine was before.
-    fn place(&mut self, node: &'a Node, config: &RawConfig, known: &ClusterView, found: &[Found<'a>]) -> Vec<Message> {
+    fn compare_with_cluster(
+        &mut self,
+        node: &'a Node,
+        config: &RawConfig,
+        known: &ClusterView,
+        found: &[Found<'a>],
+    ) -> Vec<Message> {
         let (new, mut said) = (NodeId(config.node_id), Vec::new());
         for here in known.nodes.iter().filter(|known| node.is_at(&known.address)) {
             let Some(old) = here.name.parse::<NodeId>().ok().filter(|old| *old != new) else {
                 if here.district != node.district.0.as_str() {
                     said.push(msg!("deploy-district-differs", district = here.district));
                 }
-                if here.keeps_catalogue() != node.kind().serves() {
+                if here.keeps_catalogue() != node.kind().serves_catalogue() {
                     said.push(msg!("deploy-kind-differs", kind = node.kind().name(), node = new));
                 }
-                said.extend((here.state == "unreachable").then(|| msg!("health-node-unreachable", node = new)));
+                said.extend(here.is_unreachable().then(|| msg!("health-node-unreachable", node = new)));
                 continue;
             };
             // A change that security has withdrawn is not proposed again.
             let change = known.changes.iter().find(|change| {
                 change.old_node_id == old.0
-                    && (change.new_node_id == new.0 || ["waits", "approved"].contains(&change.state.as_str()))
+                    && (change.new_node_id == new.0
+                        || matches!(change.state(), Some(ChangeState::Waits | ChangeState::Approved)))
             });
             match change {
-                _ if here.state != "unreachable" || old > new => {}
-                Some(change) if change.state == "waits" => {
+                _ if !here.is_unreachable() || old > new => {}
+                Some(change) if change.state() == Some(ChangeState::Waits) => {
                     said.push(msg!("deploy-vote-proposed", old, record = change.record_seq))
                 }
-                None if here.raft_role != "learner" && known.is_storage_node(new) => {
+                None if here.raft_role() != Some(VotingRole::Learner) && known.is_storage_node(new) => {
                     said.push(msg!("deploy-vote-needs-catalogue", old, new));
                 }
-                None if here.raft_role != "learner" => {
-                    let is_voting = |one: &&NodeStatus| one.raft_role != "learner" && one.state != "unreachable";
+                None if here.raft_role() != Some(VotingRole::Learner) => {
+                    let is_voting =
+                        |one: &&NodeStatus| one.raft_role() != Some(VotingRole::Learner) && !one.is_unreachable();
                     let votes =
                         |giver: &&Node| known.nodes.iter().filter(is_voting).any(|one| giver.is_at(&one.address));
                     let giver = found.iter().filter_map(Found::node).find(votes);

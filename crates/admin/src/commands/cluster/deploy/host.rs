@@ -32,30 +32,36 @@ impl Host {
         }
     }
 
-    /// As [`Self::run`], with a text as the input.
-    pub(super) fn feed(&self, script: &str, words: &[&str], input: &str) -> Result<String, Failure> {
-        self.run(script, words, Some(file_with(input)?.path()))
+    /// As [`Self::run_script`], with a text as the input.
+    pub(super) fn run_script_with_text_input(
+        &self,
+        script: &str,
+        words: &[&str],
+        input: &str,
+    ) -> Result<String, Failure> {
+        self.run_script(script, words, Some(write_temp_file(input)?.path()))
     }
 
     /// Runs a script with `words` as its arguments and a file as its input, and answers what it prints. Values are never part of the script.
-    pub(super) fn run(&self, script: &str, words: &[&str], input: Option<&Path>) -> Result<String, Failure> {
-        let input = input.map(|path| File::open(path).map_err(Failure::file("read", path))).transpose()?;
-        self.run_from(script, words, input.map_or_else(Stdio::null, Stdio::from))
+    pub(super) fn run_script(&self, script: &str, words: &[&str], input: Option<&Path>) -> Result<String, Failure> {
+        let input = input.map(|path| File::open(path).map_err(Failure::file_error_mapper("read", path))).transpose()?;
+        self.run_with_stdin(script, words, input.map_or_else(Stdio::null, Stdio::from))
     }
 
-    /// As [`Self::run`], with an input that another thread writes. None of it touches a disk of this machine.
-    pub(super) fn stream(
+    /// As [`Self::run_script`], with an input that another thread writes. None of it touches a disk of this machine.
+    pub(super) fn run_script_with_piped_input(
         &self,
         script: &str,
         words: &[&str],
         write: impl FnOnce(PipeWriter) -> io::Result<()> + Send,
     ) -> Result<String, Failure> {
-        let failed =
-            |error| Failure::failed(msg!("deploy-machine-failed", machine = self.name(), said = Message::prose(error)));
+        let failed = |error| {
+            Failure::failed(msg!("deploy-machine-failed", machine = self.name(), said = Message::english_prose(error)))
+        };
         let (reader, writer) = io::pipe().map_err(failed)?;
         std::thread::scope(|scope| {
             let writing = scope.spawn(|| write(writer));
-            let (printed, written) = (self.run_from(script, words, reader.into()), writing.join());
+            let (printed, written) = (self.run_with_stdin(script, words, reader.into()), writing.join());
             match written.expect("a panic ends the process") {
                 // The script has ended early, and says why.
                 Err(error) if error.kind() == io::ErrorKind::BrokenPipe && printed.is_err() => printed,
@@ -64,10 +70,10 @@ impl Host {
         })
     }
 
-    fn run_from(&self, script: &str, words: &[&str], input: Stdio) -> Result<String, Failure> {
+    fn run_with_stdin(&self, script: &str, words: &[&str], input: Stdio) -> Result<String, Failure> {
         let failed = |said| Failure::failed(msg!("deploy-machine-failed", machine = self.name(), said));
         // Scripts call this very program here, and the installed one elsewhere.
-        let own = std::env::current_exe().map_err(|error| failed(Message::prose(error)))?.display().to_string();
+        let own = std::env::current_exe().map_err(|error| failed(Message::english_prose(error)))?.display().to_string();
         let script = format!("printf '{0}'\n({script}\n)\nprintf '{0}'", MARK.escape_default());
         let shell = |program| [&["sh", "-ec", script.as_str(), program], words].concat();
         let mut command = match self {
@@ -89,16 +95,17 @@ impl Host {
                     "--",
                     destination,
                 ]);
-                command.arg(shlex::try_join(shell("strongroom")).map_err(|error| failed(Message::prose(error)))?);
+                command
+                    .arg(shlex::try_join(shell("strongroom")).map_err(|error| failed(Message::english_prose(error)))?);
                 command
             }
         };
         let ran = command.stdin(input).output();
-        let ran = ran.map_err(|error| failed(Message::prose(error)).hint(msg!("hint-deploy-ssh")))?;
+        let ran = ran.map_err(|error| failed(Message::english_prose(error)).or_hint(msg!("hint-deploy-ssh")))?;
         if ran.status.success() {
             return match String::from_utf8_lossy(&ran.stdout).split(MARK).collect::<Vec<_>>()[..] {
                 [_, printed, _] => Ok(printed.to_owned()),
-                _ => Err(failed(msg!("deploy-script-not-run")).hint(msg!("hint-deploy-ssh"))),
+                _ => Err(failed(msg!("deploy-script-not-run")).or_hint(msg!("hint-deploy-ssh"))),
             };
         }
         let said: Vec<char> = String::from_utf8_lossy(&ran.stderr).trim().chars().collect();
@@ -106,33 +113,33 @@ impl Host {
         // With this code `ssh` says that the failure is its own.
         Err(match ran.status.code() {
             Some(255) => Failure::failed(msg!("deploy-machine-unreached", machine = self.name(), said))
-                .hint(msg!("hint-deploy-ssh")),
-            _ => failed(said).hint(msg!("hint-deploy-again")),
+                .or_hint(msg!("hint-deploy-ssh")),
+            _ => failed(said).or_hint(msg!("hint-deploy-again")),
         })
     }
 }
 
-pub(super) fn file_with(text: &str) -> Result<tempfile::NamedTempFile, Failure> {
+pub(super) fn write_temp_file(text: &str) -> Result<tempfile::NamedTempFile, Failure> {
     let written = tempfile::NamedTempFile::new().and_then(|mut file| file.write_all(text.as_bytes()).map(|()| file));
-    written.map_err(Failure::file("write", &std::env::temp_dir()))
+    written.map_err(Failure::file_error_mapper("write", &std::env::temp_dir()))
 }
 
 /// Whether `ssh` did not get into the machine at all.
-pub(super) fn is_unreached(failure: &Failure) -> bool {
+pub(super) fn is_ssh_unreachable(failure: &Failure) -> bool {
     failure.message().id() == Some("deploy-machine-unreached")
 }
 
 /// The end of a run that went on without some machines.
-pub(super) fn left_out(machines: &[String]) -> Result<(), Failure> {
+pub(super) fn require_no_skipped_machines(machines: &[String]) -> Result<(), Failure> {
     if machines.is_empty() {
         return Ok(());
     }
-    Err(Failure::failed(msg!("deploy-machines-left-out", machines = Joint::Comma.of(machines)))
-        .hint(msg!("hint-deploy-again")))
+    Err(Failure::failed(msg!("deploy-machines-left-out", machines = Joint::Comma.join(machines)))
+        .or_hint(msg!("hint-deploy-again")))
 }
 
 /// Works on several machines at once, and answers in their order.
-pub(super) fn on_each<T: Sync, A: Send>(things: &[T], work: impl Fn(&T) -> A + Sync) -> Vec<A> {
+pub(super) fn map_in_parallel<T: Sync, A: Send>(things: &[T], work: impl Fn(&T) -> A + Sync) -> Vec<A> {
     /// An sshd refuses some connections beyond ten that have not logged in.
     const AT_ONCE: usize = 8;
     let some = |some: &[T]| {

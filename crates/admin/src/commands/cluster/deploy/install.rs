@@ -9,7 +9,7 @@ use strongroom_i18n::{columns, keys};
 use strongroom_terminal::session::Globals;
 use strongroom_types::msg;
 
-use super::host::{Host, is_unreached, on_each};
+use super::host::{Host, is_ssh_unreachable, map_in_parallel};
 use super::inventory::Inventory;
 use super::packages::{Packages, SYSTEM, Source};
 use crate::show;
@@ -19,7 +19,7 @@ const IS_BARE: &str = r#"command -v "$0" > /dev/null || echo bare
 if [ -e /usr/bin/strongroom ] && ! getent passwd strongroom-station > /dev/null; then echo bare; fi"#;
 
 /// Returns the machines that still lack packages, as they do after a dry run.
-pub(super) fn install(
+pub(super) fn install_missing_packages(
     globals: &Globals,
     inventory: &Inventory,
     bundle: &Path,
@@ -27,19 +27,19 @@ pub(super) fn install(
 ) -> Result<Vec<(Host, Packages)>, Failure> {
     let nodes = inventory.nodes.iter().map(|node| (node.host(), false));
     let all: Vec<_> = nodes.chain(inventory.consoles.iter().map(|console| (console.host(), true))).collect();
-    let looked = on_each(&all, |(host, _)| host.run(&[SYSTEM, IS_BARE].concat(), &[], None));
+    let looked = map_in_parallel(&all, |(host, _)| host.run_script(&[SYSTEM, IS_BARE].concat(), &[], None));
     let (output, mut source, mut plan) = (globals.output(), Source::at(bundle), Vec::<(Host, Packages)>::new());
     for ((host, is_console), said) in all.into_iter().zip(looked) {
         let said = match said {
             // The survey names it.
-            Err(failure) if is_unreached(&failure) => continue,
+            Err(failure) if is_ssh_unreachable(&failure) => continue,
             said => said?,
         };
         let says = |word| said.lines().any(|line| line == word);
         if says("bare") || (is_console && !says("has-tools")) {
-            let mut packages = source.choose(&host, &said, is_console)?;
+            let mut packages = source.choose_for_system(&host, &said, is_console)?;
             if !says("bare") {
-                packages.leave_out_program();
+                packages.drop_program_package();
             }
             // A console may share a node's machine, and gets more.
             plan.retain(|(other, _)| other.name() != host.name());
@@ -47,23 +47,26 @@ pub(super) fn install(
         }
     }
     let Some((_, first)) = plan.first() else { return Ok(plan) };
-    let (version, own_version) = (first.release.to_string(), strongroom_node::version::line());
+    let (version, own_version) = (first.release.to_string(), strongroom_node::version::version_text());
     if version != own_version {
         return Err(Failure::failed(msg!("bundle-other-version", version, own_version)));
     }
-    output.warn_page(|page| {
-        page.sublist(&plan, &columns![it: (Host, Packages); machine: it.0.name(), software_packages: it.1.names()]);
+    output.print_page_to_stderr(|page| {
+        page.write_table_if_any(
+            &plan,
+            &columns![it: (Host, Packages); machine: it.0.name(), software_packages: it.1.names()],
+        );
     });
     if is_dry {
         return Ok(plan);
     }
-    globals.agree(&output.lang.render(&msg!("confirm-install")))?;
-    let installed = on_each(&plan, |(host, packages)| {
-        packages.install(host).inspect(|()| show::warn_about(output, host.name(), &msg!("deploy-installed")))
+    globals.ask_to_confirm(&output.lang.render(&msg!("confirm-install")))?;
+    let installed = map_in_parallel(&plan, |(host, packages)| {
+        packages.install(host).inspect(|()| show::warn_with_subject(output, host.name(), &msg!("deploy-installed")))
     });
     installed.into_iter().collect::<Result<(), _>>().map(|()| Vec::new())
 }
 
-pub(super) fn planned((host, packages): &(Host, Packages)) -> Fields {
+pub(super) fn plan_fields((host, packages): &(Host, Packages)) -> Fields {
     keys![machine: host.name(), packages: packages.names()]
 }

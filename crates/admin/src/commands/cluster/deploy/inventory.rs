@@ -84,11 +84,11 @@ pub(super) struct Console {
 pub(super) struct Device {
     pub(super) name: Parsed<DeviceId>,
     pub(super) unit: Parsed<UnitId>,
-    #[serde(rename = "type", deserialize_with = "device_type")]
+    #[serde(rename = "type", deserialize_with = "deserialize_device_type")]
     pub(super) kind: DeviceType,
 }
 
-fn device_type<'de, D: Deserializer<'de>>(deserializer: D) -> Result<DeviceType, D::Error> {
+fn deserialize_device_type<'de, D: Deserializer<'de>>(deserializer: D) -> Result<DeviceType, D::Error> {
     let name = String::deserialize(deserializer)?;
     let known = DeviceType::ALL.into_iter().find(|known| known.name() == name);
     known.ok_or_else(|| D::Error::custom(format!("expected {}", DeviceType::ALL.map(DeviceType::name).join(", "))))
@@ -105,10 +105,10 @@ impl<'de, T: FromStr<Err: Display>> Deserialize<'de> for Parsed<T> {
 
 impl Inventory {
     pub(super) fn read(path: &Path) -> Result<Self, Failure> {
-        let text = text_file::read_toml(path).map_err(Failure::file("read", path))?;
+        let text = text_file::read_normalised_toml_text(path).map_err(Failure::file_error_mapper("read", path))?;
         let wrong = |detail| {
             Failure::usage(msg!("inventory-invalid", path = path.display(), detail))
-                .hint(msg!("hint-inventory-example"))
+                .or_hint(msg!("hint-inventory-example"))
         };
         let mut inventory: Self = toml::from_str(&text).map_err(|error| wrong(Message::text(error.to_string())))?;
         let folder = path.parent().unwrap_or_else(|| Path::new(""));
@@ -117,14 +117,14 @@ impl Inventory {
         for node in inventory.nodes.iter_mut().filter(|node| node.disks.is_empty()) {
             node.disks.clone_from(&inventory.disks);
         }
-        inventory.mistake().map_or(Ok(()), |detail| Err(wrong(detail)))?;
-        inventory.names().try_for_each(check_name).map_err(Failure::usage)?;
+        inventory.find_mistake().map_or(Ok(()), |detail| Err(wrong(detail)))?;
+        inventory.principal_names().try_for_each(check_name).map_err(Failure::usage)?;
         Ok(inventory)
     }
 
     /// Refuses an inventory that no cluster can begin with, and answers with warnings. Names stand in for the keys.
-    pub(super) fn rehearse(&self) -> Result<Vec<Message>, Failure> {
-        let people = self.people.iter().map(|person| (&person.name.0, person.rights()));
+    pub(super) fn validate_founding_for_warnings(&self) -> Result<Vec<Message>, Failure> {
+        let people = self.people.iter().map(|person| (&person.name.0, person.roles_and_unit()));
         let consoles = self.consoles.iter().map(|console| (&console.name.0, (vec![Role::Console], None)));
         let people = people.chain(consoles).map(|(id, (roles, unit))| create::Person {
             id: id.clone(),
@@ -134,10 +134,10 @@ impl Inventory {
         });
         let districts: Vec<_> = self.nodes.iter().map(|node| node.district.0.clone()).collect();
         let kinds: Vec<_> = self.nodes.iter().map(Node::kind).collect();
-        self.founding(Vec::new(), people.collect()).rehearse(&districts, &kinds)
+        self.to_founding(Vec::new(), people.collect()).validate_and_collect_warnings(&districts, &kinds)
     }
 
-    pub(super) fn founding(&self, requests: Vec<PathBuf>, people: Vec<create::Person>) -> Founding<'_> {
+    pub(super) fn to_founding(&self, requests: Vec<PathBuf>, people: Vec<create::Person>) -> Founding<'_> {
         let device = |device: &Device| AddDevice {
             device: device.name.0.clone(),
             unit: device.unit.0.clone(),
@@ -156,24 +156,28 @@ impl Inventory {
         }
     }
 
-    fn names(&self) -> impl Iterator<Item = &str> {
+    fn principal_names(&self) -> impl Iterator<Item = &str> {
         self.people
             .iter()
             .map(|person| person.name.0.as_str())
             .chain(self.consoles.iter().map(|console| console.name.0.as_str()))
     }
 
-    fn mistake(&self) -> Option<Message> {
-        if self.nodes.len() + self.names().count() + self.devices.len() > ENTRIES_MAX {
+    fn find_mistake(&self) -> Option<Message> {
+        if self.nodes.len() + self.principal_names().count() + self.devices.len() > ENTRIES_MAX {
             return Some(msg!("inventory-too-long", max = ENTRIES_MAX));
         }
         let mut seen = BTreeSet::new();
-        if let Some(name) =
-            self.nodes.iter().map(|node| node.address.as_str()).chain(self.names()).find(|name| !seen.insert(*name))
+        if let Some(name) = self
+            .nodes
+            .iter()
+            .map(|node| node.address.as_str())
+            .chain(self.principal_names())
+            .find(|name| !seen.insert(*name))
         {
             return Some(msg!("inventory-name-twice", name));
         }
-        if let Some(node) = self.nodes.iter().find(|node| !pki::is_host(&node.address)) {
+        if let Some(node) = self.nodes.iter().find(|node| !pki::is_valid_host(&node.address)) {
             return Some(msg!("host-name-invalid", host = Message::quoted(&node.address)));
         }
         if let Some(node) =
@@ -195,7 +199,7 @@ impl Inventory {
         let stray = self
             .consoles
             .iter()
-            .find(|console| self.console_domain.as_ref().is_none_or(|domain| console.port(domain).is_none()));
+            .find(|console| self.console_domain.as_ref().is_none_or(|domain| console.origin_port(domain).is_none()));
         stray.map(|console| msg!("inventory-console-origin", console = console.name.0))
     }
 }
@@ -211,7 +215,7 @@ impl Node {
     }
 
     /// Goes by the cluster's `HOST:PORT` for this machine from now on. `ssh` reaches it as before.
-    pub(super) fn take_address(&mut self, known: &str) {
+    pub(super) fn adopt_cluster_address(&mut self, known: &str) {
         let host = known.rsplit_once(':').map_or(known, |(host, _)| host).trim_matches(['[', ']']);
         let listed = std::mem::replace(&mut self.address, host.to_owned());
         self.ssh.get_or_insert(listed);
@@ -223,7 +227,7 @@ impl Node {
 }
 
 impl Person {
-    pub(super) fn rights(&self) -> (Vec<Role>, Option<UnitId>) {
+    pub(super) fn roles_and_unit(&self) -> (Vec<Role>, Option<UnitId>) {
         (self.roles.iter().map(|role| role.0).collect(), self.unit.as_ref().map(|unit| unit.0.clone()))
     }
 
@@ -239,9 +243,9 @@ impl Console {
     }
 
     /// The port of an origin such as `https://a.DOMAIN:8443`. The service has no right to a low one.
-    pub(super) fn port(&self, domain: &str) -> Option<u16> {
+    pub(super) fn origin_port(&self, domain: &str) -> Option<u16> {
         let (host, port) = self.origin.strip_prefix("https://")?.rsplit_once(':')?;
         let is_below = host.strip_suffix(domain).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'));
-        port.parse().ok().filter(|port| *port >= 1024 && is_below && pki::is_host(host))
+        port.parse().ok().filter(|port| *port >= 1024 && is_below && pki::is_valid_host(host))
     }
 }

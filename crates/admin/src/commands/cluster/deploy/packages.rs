@@ -66,26 +66,30 @@ impl<'a> Source<'a> {
 
     /// For a machine that has `said` what [`SYSTEM`] prints. Of a bundle, a console gets the tools too, and so does a machine
     /// that has them. Fails for a file that is damaged, is for another system, or is of another release than those before.
-    pub(super) fn choose(&mut self, host: &Host, said: &str, is_console: bool) -> Result<Packages, Failure> {
+    pub(super) fn choose_for_system(&mut self, host: &Host, said: &str, is_console: bool) -> Result<Packages, Failure> {
         let system = said.lines().find_map(|line| line.strip_prefix("system ")).unwrap_or_default();
         let mut files = Vec::new();
         if self.path.is_dir() {
             let wants_tools = is_console || said.lines().any(|line| line == "has-tools");
             for name in wants_tools.then_some(TOOLS).into_iter().chain([PROGRAM]) {
-                files.push(self.listed(host, name, system)?);
+                files.push(self.find_verified_package(host, name, system)?);
             }
         } else {
-            self.read(self.path, None)?;
+            self.hash_and_verify_file(self.path, None)?;
             files.push(self.path.to_owned());
         }
         let program = files.last().expect("the program is among them");
         if !self.releases.contains_key(system) {
             // A machine reads it, because this one may lack the tool.
-            let release = Release::in_output(&host.run(&[SYSTEM, RECEIVE, READ].concat(), &[], Some(program))?);
+            let release = Release::parse_version_output(&host.run_script(
+                &[SYSTEM, RECEIVE, READ].concat(),
+                &[],
+                Some(program),
+            )?);
             let release = release.filter(|release| self.releases.values().all(|other| other == release));
             let unusable = || {
                 Failure::failed(msg!("upgrade-package-unusable", path = program.display(), machine = host.name()))
-                    .hint(msg!("hint-upgrade-copy-package"))
+                    .or_hint(msg!("hint-upgrade-copy-package"))
             };
             self.releases.insert(system.to_owned(), release.ok_or_else(unusable)?);
         }
@@ -94,9 +98,9 @@ impl<'a> Source<'a> {
     }
 
     /// The one file of a bundle that holds this package for this system.
-    fn listed(&mut self, host: &Host, package: &str, system: &str) -> Result<PathBuf, Failure> {
+    fn find_verified_package(&mut self, host: &Host, package: &str, system: &str) -> Result<PathBuf, Failure> {
         let list = self.path.join(CHECKSUMS);
-        let text = text_file::read(&list).map_err(Failure::file("read", &list))?;
+        let text = text_file::read(&list).map_err(Failure::file_error_mapper("read", &list))?;
         let is_wanted = |name: &str| {
             let version = name.strip_prefix(package).and_then(|rest| rest.strip_prefix(['-', '_']));
             version.is_some_and(|it| it.starts_with(|letter: char| letter.is_ascii_digit()) && it.ends_with(system))
@@ -106,13 +110,13 @@ impl<'a> Source<'a> {
         let [(sha256, name)] = found[..] else {
             let name = format!("{package}*{system}");
             let message = msg!("bundle-package-missing", path = self.path.display(), name, machine = host.name());
-            return Err(Failure::failed(message).hint(msg!("hint-copy-bundle")));
+            return Err(Failure::failed(message).or_hint(msg!("hint-copy-bundle")));
         };
         let file = self.path.join(name);
-        self.read(&file, Some(sha256)).map(|()| file)
+        self.hash_and_verify_file(&file, Some(sha256)).map(|()| file)
     }
 
-    fn read(&mut self, file: &Path, listed: Option<&str>) -> Result<(), Failure> {
+    fn hash_and_verify_file(&mut self, file: &Path, listed: Option<&str>) -> Result<(), Failure> {
         if self.digests.contains_key(file) {
             return Ok(());
         }
@@ -126,10 +130,10 @@ impl<'a> Source<'a> {
             }
             Ok(())
         });
-        hashed.map_err(Failure::file("read", file))?;
+        hashed.map_err(Failure::file_error_mapper("read", file))?;
         if listed.is_some_and(|listed| listed != hex::encode(sha256.finalize())) {
             let message = msg!("bundle-package-damaged", path = file.display());
-            return Err(Failure::failed(message).hint(msg!("hint-copy-bundle")));
+            return Err(Failure::failed(message).or_hint(msg!("hint-copy-bundle")));
         }
         self.digests.insert(file.to_owned(), blake3.finalize());
         Ok(())
@@ -140,10 +144,10 @@ impl Packages {
     /// Restarts nothing.
     pub(super) fn install(&self, host: &Host) -> Result<(), Failure> {
         let script = [SYSTEM, RECEIVE, INSTALL].concat();
-        self.files.iter().try_for_each(|file| host.run(&script, &[], Some(file)).map(drop))
+        self.files.iter().try_for_each(|file| host.run_script(&script, &[], Some(file)).map(drop))
     }
 
-    pub(super) fn leave_out_program(&mut self) {
+    pub(super) fn drop_program_package(&mut self) {
         self.files.pop();
     }
 

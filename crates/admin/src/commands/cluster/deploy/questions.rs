@@ -40,28 +40,37 @@ impl Questions {
         let mut written = [&self.to].into_iter().chain(self.profile.is_none().then_some(&own_profile));
         if let Some(path) = written.find(|path| path.exists()) {
             let message = msg!("path-already-exists", path = path.display());
-            return Err(Failure::failed(message).hint(msg!("hint-name-another-inventory")));
+            return Err(Failure::failed(message).or_hint(msg!("hint-name-another-inventory")));
         }
-        let agency = self.profile.is_none().then(|| ask(output, msg!("inventory-ask-agency"), None)).transpose()?;
+        let agency = self
+            .profile
+            .is_none()
+            .then(|| prompt_for_answer(output, msg!("inventory-ask-agency"), None))
+            .transpose()?;
         let profile = match &self.profile {
-            Some(given) => std::path::absolute(given).map_err(Failure::file("find", given))?,
+            Some(given) => std::path::absolute(given).map_err(Failure::file_error_mapper("find", given))?,
             None => own_profile.file_name().unwrap_or_default().into(),
         };
-        let text = inventory(output, &profile)?;
+        let text = ask_inventory(output, &profile)?;
         if let Some(agency) = agency {
-            write_new(&own_profile, &profile_of(&agency))?;
+            write_new(&own_profile, &render_simplest_profile(&agency))?;
         }
         write_new(&self.to, &text)?;
-        let warnings = Inventory::read(&self.to)?.rehearse()?;
+        let warnings = Inventory::read(&self.to)?.validate_founding_for_warnings()?;
         warnings.into_iter().for_each(|warning| output.warn(msg!("cluster-create-warning", warning)));
         let fields = fields![file: self.to];
-        show::with_steps(output, &fields.json(), fields, [msg!("hint-deploy-inventory", path = self.to.display())])
+        show::print_with_steps(
+            output,
+            &fields.to_json(),
+            fields,
+            [msg!("hint-deploy-inventory", path = self.to.display())],
+        )
     }
 }
 
-fn inventory(output: Output, profile: &Path) -> Result<String, Failure> {
+fn ask_inventory(output: Output, profile: &Path) -> Result<String, Failure> {
     let ask_list = |question, usual| -> Result<Vec<String>, Failure> {
-        let answer = ask(output, question, usual)?;
+        let answer = prompt_for_answer(output, question, usual)?;
         Ok(answer.split(SEPARATORS).filter(|word| !word.is_empty()).map(str::to_owned).collect())
     };
     let ask_until = |question: Message, fits: fn(&[String]) -> bool, why: Message| loop {
@@ -75,11 +84,16 @@ fn inventory(output: Output, profile: &Path) -> Result<String, Failure> {
     let addresses = ask_until(msg!("inventory-ask-nodes"), are_enough, msg!("inventory-too-few-nodes"))?;
     let mut nodes = String::new();
     for (address, number) in addresses.iter().zip((1..=3).cycle()) {
-        let district = ask(output, msg!("inventory-ask-district", node = address), Some(&format!("d{number}")))?;
-        nodes += &format!("    {{ address = {}, district = {} }},\n", quoted(address), quoted(&district));
+        let district =
+            prompt_for_answer(output, msg!("inventory-ask-district", node = address), Some(&format!("d{number}")))?;
+        nodes += &format!(
+            "    {{ address = {}, district = {} }},\n",
+            toml_string_value(address),
+            toml_string_value(&district)
+        );
     }
     let disks = Value::from(ask_list(msg!("inventory-ask-disks"), Some("/srv/a/strongroom"))?);
-    let operator = quoted(&ask(output, msg!("inventory-ask-operator"), None)?);
+    let operator = toml_string_value(&prompt_for_answer(output, msg!("inventory-ask-operator"), None)?);
     let mut people = format!("    {{ name = {operator}, roles = [\"ops\"], local = true }},\n");
     for role in OFFICES {
         let unit = if role == Role::Station { format!(" unit = \"{UNIT}\",") } else { String::new() };
@@ -90,12 +104,13 @@ fn inventory(output: Output, profile: &Path) -> Result<String, Failure> {
         };
         let are_accounts = |all: &[String]| !all.is_empty() && all.iter().all(|account| account.contains('@'));
         for account in ask_until(question, are_accounts, msg!("inventory-account-lacks-host"))? {
-            let (name, ssh) = (quoted(account.split('@').next().unwrap_or_default()), quoted(&account));
+            let (name, ssh) =
+                (toml_string_value(account.split('@').next().unwrap_or_default()), toml_string_value(&account));
             people += &format!("    {{ name = {name}, roles = [\"{}\"],{unit} ssh = {ssh} }},\n", role.name());
         }
     }
-    let camera = quoted(&ask(output, msg!("inventory-ask-camera"), Some("D1"))?);
-    let profile = quoted(&profile.to_string_lossy());
+    let camera = toml_string_value(&prompt_for_answer(output, msg!("inventory-ask-camera"), Some("D1"))?);
+    let profile = toml_string_value(&profile.to_string_lossy());
     Ok(format!(
         "name = \"strongroom.local\"\nprofiles = [{profile}]\ndisks = {disks}\n\
          nodes = [\n{nodes}]\npeople = [\n{people}]\n\
@@ -104,7 +119,7 @@ fn inventory(output: Output, profile: &Path) -> Result<String, Failure> {
 }
 
 /// An empty answer takes the usual one. Where there is none, the question comes again.
-fn ask(output: Output, question: Message, usual: Option<&str>) -> Result<String, Failure> {
+fn prompt_for_answer(output: Output, question: Message, usual: Option<&str>) -> Result<String, Failure> {
     loop {
         match usual {
             Some(usual) => output.warn(msg!("inventory-usual-answer", question = question.clone(), usual)),
@@ -113,7 +128,7 @@ fn ask(output: Output, question: Message, usual: Option<&str>) -> Result<String,
         let mut line = String::new();
         let read = io::stdin().lock().take(ANSWER_BYTES_MAX).read_line(&mut line);
         if read.is_err() || !line.ends_with('\n') {
-            return Err(Failure::usage(msg!("inventory-answer-missing")).hint(msg!("hint-inventory-example")));
+            return Err(Failure::usage(msg!("inventory-answer-missing")).or_hint(msg!("hint-inventory-example")));
         }
         if let Some(answer) = Some(line.trim()).filter(|answer| !answer.is_empty()).or(usual) {
             return Ok(answer.to_owned());
@@ -122,17 +137,17 @@ fn ask(output: Output, question: Message, usual: Option<&str>) -> Result<String,
     }
 }
 
-fn profile_of(agency: &str) -> String {
+fn render_simplest_profile(agency: &str) -> String {
     let mut profile: toml_edit::DocumentMut = SIMPLEST_PROFILE.parse().expect("our own profile is TOML");
     profile["agency"] = toml_edit::value(agency);
     profile.to_string()
 }
 
-fn quoted(text: &str) -> Value {
+fn toml_string_value(text: &str) -> Value {
     Value::from(text)
 }
 
 fn write_new(path: &Path, text: &str) -> Result<(), Failure> {
     let written = std::fs::File::create_new(path).and_then(|mut file| file.write_all(text.as_bytes()));
-    written.map_err(Failure::file("write", path))
+    written.map_err(Failure::file_error_mapper("write", path))
 }

@@ -20,7 +20,7 @@ pub(super) struct Release {
 
 impl Release {
     /// From the output of a script that has a line like that of [`INSTALLED`].
-    pub(super) fn in_output(output: &str) -> Option<Self> {
+    pub(super) fn parse_version_output(output: &str) -> Option<Self> {
         let line = output.lines().rev().find_map(|line| line.strip_prefix("version "))?.strip_prefix("strongroom ")?;
         let rules = match line.split_once("rules version ") {
             Some((_, rest)) => rest.split([',', ')']).next()?.parse().ok()?,
@@ -31,12 +31,12 @@ impl Release {
     }
 
     /// The rules order the three releases that share the number 0.1.0. Commits have no order.
-    pub(super) fn is_before(&self, other: &Self) -> bool {
+    pub(super) fn is_older_than(&self, other: &Self) -> bool {
         (&self.number, self.rules) < (&other.number, other.rules)
     }
 
     /// For a program that reports only its number. One that is unreadable counts as earlier.
-    pub(super) fn is_after_number(&self, number: &str) -> bool {
+    pub(super) fn is_newer_than_number(&self, number: &str) -> bool {
         !number.parse::<Version>().is_ok_and(|number| number >= self.number)
     }
 }
@@ -53,7 +53,7 @@ mod tests {
 
     #[test]
     fn releases_are_ordered_by_number_and_then_by_rules() {
-        let release = |line| Release::in_output(&format!("Welcome\nversion strongroom {line}\ndone\n"));
+        let release = |line| Release::parse_version_output(&format!("Welcome\nversion strongroom {line}\ndone\n"));
         let in_order = [
             "0.1.0",
             "0.1.0 (commit f714812, data version 3, rules version 4)",
@@ -61,12 +61,12 @@ mod tests {
             "0.10.0 (commit unknown, data version 3, rules version 12)",
         ]
         .map(|line| release(line).expect(line));
-        assert!(in_order.windows(2).all(|pair| pair[0].is_before(&pair[1]) && !pair[1].is_before(&pair[0])));
+        assert!(in_order.windows(2).all(|pair| pair[0].is_older_than(&pair[1]) && !pair[1].is_older_than(&pair[0])));
         assert_eq!(in_order.map(|release| release.rules), [1, 4, 5, 12]);
         assert_eq!(
-            [release("next"), release("0.2.0 (rules version x)"), Release::in_output("version ")],
+            [release("next"), release("0.2.0 (rules version x)"), Release::parse_version_output("version ")],
             [None, None, None]
         );
-        assert!(release(strongroom_node::version::line()).is_some());
+        assert!(release(strongroom_node::version::version_text()).is_some());
     }
 }

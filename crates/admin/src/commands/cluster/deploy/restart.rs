@@ -7,11 +7,12 @@ use strongroom_client::{Client, Failure};
 use strongroom_proto::cluster::{NodeStatus, ShowRepairRequest};
 use strongroom_proto::typed;
 use strongroom_terminal::output::Output;
+use strongroom_types::states::Absence;
 use strongroom_types::{Joint, Message, msg};
 use tokio::time::{Instant, sleep};
 
 use super::inventory::Node;
-use crate::commands::cluster::machines::{await_stop, to_stop};
+use crate::commands::cluster::machines::{await_safe_to_stop, parse_stop_request};
 
 /// By then the other nodes have forgotten the answers of the process that ended.
 pub(super) const NOTICED_AFTER: Duration = Duration::from_secs(8);
@@ -35,7 +36,12 @@ pub(super) struct Restarts {
 
 impl Restarts {
     /// Waits until a node may be restarted. One that the asked node does not reach may still serve others.
-    pub(super) async fn await_spare(&self, output: Output, client: &Client, node: &Node) -> Result<(), Failure> {
+    pub(super) async fn await_safe_to_restart(
+        &self,
+        output: Output,
+        client: &Client,
+        node: &Node,
+    ) -> Result<(), Failure> {
         if is_down(node)? {
             return Ok(());
         }
@@ -43,73 +49,75 @@ impl Restarts {
         let known = nodes.iter().rfind(|known| node.is_at(&known.address));
         let known = known.ok_or_else(|| Failure::failed(msg!("upgrade-node-unknown", address = node.address)))?;
         let mut others = nodes.iter().filter(|other| other.name != known.name);
-        let misses_it =
-            |other: &NodeStatus| other.state == "unreachable" || other.unreached_nodes.contains(&known.name);
-        if known.state == "unreachable" && others.clone().all(misses_it) {
+        let misses_it = |other: &NodeStatus| other.is_unreachable() || other.unreached_nodes.contains(&known.name);
+        if known.is_unreachable() && others.clone().all(misses_it) {
             return Ok(());
         }
         // Otherwise a node that is gone for good would keep a cluster of three from ever being upgraded.
         let away = client.ask(ShowRepairRequest {}).await?.away.into_iter();
-        let lost: Vec<_> =
-            away.filter(|one| one.disk_id.is_empty() && one.state == "lost").map(|one| one.node).collect();
-        let is_awaited = |other: &&NodeStatus| other.state == "unreachable" && !lost.contains(&other.name);
+        let lost: Vec<_> = away
+            .filter(|one| one.disk_id.is_empty() && one.state() == Some(Absence::Lost))
+            .map(|one| one.node)
+            .collect();
+        let is_awaited = |other: &&NodeStatus| other.is_unreachable() && !lost.contains(&other.name);
         if let Some(away) = others.find(is_awaited).filter(|_| self.pause_uploads) {
             return Err(Failure::failed(msg!("upgrade-other-node-down", node = away.name)));
         }
-        let request = to_stop(std::slice::from_ref(&known.name))?;
-        let mut planned = await_stop(output, client, request.clone(), Duration::ZERO).await?;
-        let first = typed::read_all(&planned.concerns, &planned.concerns_typed);
+        let request = parse_stop_request(std::slice::from_ref(&known.name))?;
+        let mut planned = await_safe_to_stop(output, client, request.clone(), Duration::ZERO).await?;
+        let first = typed::messages_from_wire(&planned.concerns, &planned.concerns_typed);
         let only_repairs = first.iter().all(|one| REPAIRS.contains(&one.id().unwrap_or_default()));
         // Waiting brings no voter back.
         let lacks_voters = first.iter().any(|one| one.id() == Some("voter-quorum-lost"));
         if !planned.possible && !self.pause_uploads && !lacks_voters && (nodes.len() > 3 || only_repairs) {
-            planned = await_stop(output, client, request.clone(), REPAIR_TIMEOUT).await?;
+            planned = await_safe_to_stop(output, client, request.clone(), REPAIR_TIMEOUT).await?;
         }
         if !planned.unknown_nodes.is_empty() {
-            output.warn(msg!("stop-views-unknown", nodes = Joint::Comma.of(&planned.unknown_nodes)));
+            output.warn(msg!("stop-views-unknown", nodes = Joint::Comma.join(&planned.unknown_nodes)));
         }
-        let mut concerns = typed::read_all(&planned.concerns, &planned.concerns_typed);
-        if nodes.iter().any(|one| one.state != "unreachable" && !one.view_known) {
+        let mut concerns = typed::messages_from_wire(&planned.concerns, &planned.concerns_typed);
+        if nodes.iter().any(|one| !one.is_unreachable() && !one.view_known) {
             // A node of an earlier release tells its view only to those who ask it.
-            for one in client.each_node(NOTICED_AFTER) {
+            for one in client.per_node_clients(NOTICED_AFTER) {
                 let own = one.ask(request.clone()).await.unwrap_or_default();
-                let mut more = typed::read_all(&own.concerns, &own.concerns_typed);
+                let mut more = typed::messages_from_wire(&own.concerns, &own.concerns_typed);
                 more.retain(|one| !concerns.contains(one));
                 concerns.extend(more);
             }
         }
-        let is_of_lost =
-            |one: &Message| lost.iter().any(|node| one.english() == msg!("health-node-unreachable", node).english());
+        let is_of_lost = |one: &Message| {
+            lost.iter().any(|node| one.render_english() == msg!("health-node-unreachable", node).render_english())
+        };
         if self.pause_uploads {
             concerns.retain(|one| !is_of_lost(one) && OUTAGES.contains(&one.id().unwrap_or_default()));
         }
         if concerns.is_empty() {
             return Ok(());
         }
-        let message = msg!("restart-node-needed", node = known.name, concerns = Joint::Semicolon.of(concerns));
-        Err(Failure::failed(message).hint(msg!("hint-upgrade-pause")))
+        let message = msg!("restart-node-needed", node = known.name, concerns = Joint::Semicolon.join(concerns));
+        Err(Failure::failed(message).or_hint(msg!("hint-upgrade-pause")))
     }
 }
 
 /// Waits until the cluster counts a node as reachable, and the node knows the time.
-pub(super) async fn await_node(client: &Client, node: &Node) -> Result<(), Failure> {
+pub(super) async fn await_node_in_service(client: &Client, node: &Node) -> Result<(), Failure> {
     let deadline = Instant::now() + START_TIMEOUT;
     loop {
         let nodes = client.show_status().await.map(|status| status.nodes);
         let serves =
-            |known: &NodeStatus| known.state != "unreachable" && (!known.view_known || known.clock_offset_ms.is_some());
+            |known: &NodeStatus| !known.is_unreachable() && (!known.view_known || known.clock_offset_ms.is_some());
         if nodes.iter().flatten().any(|known| node.is_at(&known.address) && serves(known)) {
             return Ok(());
         }
         if Instant::now() >= deadline || is_down(node)? {
             nodes?;
             return Err(Failure::failed(msg!("deploy-node-not-in-service", address = node.address))
-                .hint(msg!("hint-deploy-node-log")));
+                .or_hint(msg!("hint-deploy-node-log")));
         }
         sleep(Duration::from_secs(2)).await;
     }
 }
 
 pub(super) fn is_down(node: &Node) -> Result<bool, Failure> {
-    Ok(!node.host().run(IS_DOWN, &[], None)?.is_empty())
+    Ok(!node.host().run_script(IS_DOWN, &[], None)?.is_empty())
 }

@@ -22,7 +22,7 @@ use clap::Args;
 use strongroom_bootstrap::restore::RestoreFile;
 use strongroom_client::Failure;
 use strongroom_i18n::columns;
-use strongroom_terminal::parse::patience;
+use strongroom_terminal::parse::parse_timeout;
 use strongroom_terminal::session::Globals;
 use strongroom_types::{Joint, Message, NodeId, msg};
 
@@ -62,7 +62,7 @@ pub(crate) struct Run {
     safe: Option<PathBuf>,
     #[arg(long)]
     set_aside: bool,
-    #[arg(long, value_name = "TIME", value_parser = patience, default_value = "1h")]
+    #[arg(long, value_name = "TIME", value_parser = parse_timeout, default_value = "1h")]
     wait: Duration,
     #[arg(long)]
     dry_run: bool,
@@ -73,75 +73,78 @@ pub(crate) struct Run {
 impl Run {
     pub(crate) async fn run(mut self, globals: &Globals) -> Result<(), Failure> {
         let (output, inventory) = (globals.output(), Inventory::read(&self.inventory)?);
-        self.check_paths()?;
+        self.check_paths_and_reason()?;
         if let Some(bundle) = &self.bundle {
-            let to_install = install::install(globals, &inventory, bundle, self.dry_run)?;
+            let to_install = install::install_missing_packages(globals, &inventory, bundle, self.dry_run)?;
             // Only the program can say what a machine holds.
             if !to_install.is_empty() {
-                return output.show(&to_install.iter().map(|it| install::planned(it).json()).collect(), |_| {});
+                return output.print_json_or_text(
+                    &to_install.iter().map(|it| install::plan_fields(it).to_json()).collect(),
+                    |_| {},
+                );
             }
         }
-        let (machines, unreached) = machine::look(&inventory, output)?;
-        let known = self.order_path().map(|path| RestoreFile::read(&path)).transpose()?;
+        let (machines, unreached) = machine::probe_machines(&inventory, output)?;
+        let known = self.find_existing_order().map(|path| RestoreFile::read(&path)).transpose()?;
         let is_fire = match &known {
             Some(file) => !file.order.plan.machines.is_empty(),
             None => machines.iter().all(|machine| machine.node.is_none()),
         };
         let key = known.as_ref().map(|file| file.order.plan.key.to_string());
-        let is_begun = machines.iter().any(|machine| machine.has_taken(key.as_deref()));
-        let serving = guards::serving_nodes(globals, &machines, is_begun).await?;
+        let is_begun = machines.iter().any(|machine| machine.has_applied_order(key.as_deref()));
+        let serving = guards::restored_nodes_or_require_outage(globals, &machines, is_begun).await?;
         if let Some(file) = known.as_ref().filter(|_| !is_begun) {
-            guards::check_sources(&self, output, file)?;
+            guards::require_same_sources(&self, output, file)?;
         }
         let is_open = |machine: &&Machine<'_>| match machine.node {
-            Some(node) => !machine.has_taken(key.as_deref()) && !serving.contains(&node),
+            Some(node) => !machine.has_applied_order(key.as_deref()) && !serving.contains(&node),
             None => is_fire,
         };
         let open: Vec<_> = machines.iter().filter(is_open).collect();
-        tell_plan(globals, (&machines, &unreached), &open, is_fire);
+        print_plan(globals, (&machines, &unreached), &open, is_fire);
         if is_fire && known.is_none() {
-            fire::check(&self, &unreached)?;
+            fire::check_preconditions(&self, &unreached)?;
         }
         if self.dry_run {
             return Ok(());
         }
         if !is_begun && !unreached.is_empty() {
-            let question = msg!("confirm-restore-unreached", machines = Joint::Comma.of(&unreached));
-            globals.agree(&output.lang.render(&question))?;
+            let question = msg!("confirm-restore-unreached", machines = Joint::Comma.join(&unreached));
+            globals.ask_to_confirm(&output.lang.render(&question))?;
         }
         if !open.is_empty() {
-            globals.agree(&output.lang.render(&msg!("confirm-restore-steps")))?;
+            globals.ask_to_confirm(&output.lang.render(&msg!("confirm-restore-steps")))?;
         }
-        let order = match (self.order_path(), is_fire) {
+        let order = match (self.find_existing_order(), is_fire) {
             (Some(path), _) => path,
-            (None, true) => fire::plan(&mut self, globals, &machines).await?,
-            (None, false) => survivors::plan(&self, globals, &open)?,
+            (None, true) => fire::plan_from_archive(&mut self, globals, &machines).await?,
+            (None, false) => survivors::stop_survivors_and_plan_restore(&self, globals, &open)?,
         };
         if known.is_none() {
-            guards::note_sources(&self)?;
+            guards::write_sources_file(&self)?;
         }
-        let file = signatures::collect(globals, &inventory, &order, self.wait).await?;
+        let file = signatures::collect_signatures(globals, &inventory, &order, self.wait).await?;
         let open = match is_fire {
-            true => fire::join(&self, &inventory, &file, open)?,
+            true => fire::join_ordered_machines(&self, &inventory, &file, open)?,
             false => open,
         };
-        machine::apply(&self, output, (&order, &file), &open)?;
-        let machines = machine::start(&inventory, output, &file)?;
-        let next_steps = contexts::point(&self, globals, &inventory, (&machines, &file))?;
-        afterwards::finish(&self, globals, (&machines, &file), next_steps).await
+        machine::apply_order_on_machines(&self, output, (&order, &file), &open)?;
+        let machines = machine::start_restored_nodes(&inventory, output, &file)?;
+        let next_steps = contexts::update_contexts(&self, globals, &inventory, (&machines, &file))?;
+        afterwards::finish_restore(&self, globals, (&machines, &file), next_steps).await
     }
 
     /// The order of an earlier run, if that has come so far.
-    fn order_path(&self) -> Option<PathBuf> {
+    fn find_existing_order(&self) -> Option<PathBuf> {
         [self.to.join(ORDER), self.to.join("machines").join(ORDER)].into_iter().find(|path| path.exists())
     }
 
     /// A mistyped path must show before any node is stopped.
-    fn check_paths(&self) -> Result<(), Failure> {
+    fn check_paths_and_reason(&self) -> Result<(), Failure> {
         let named = self.shares.iter().chain(&self.backup).chain(&self.credentials).chain(&self.proofs);
-        let is_needed = |path: &&PathBuf| self.order_path().is_none() || self.proofs.as_ref() == Some(*path);
+        let is_needed = |path: &&PathBuf| self.find_existing_order().is_none() || self.proofs.as_ref() == Some(*path);
         for path in named.filter(is_needed) {
-            path.metadata().map_err(Failure::file("read", path))?;
+            path.metadata().map_err(Failure::file_error_mapper("read", path))?;
         }
         if self.reason.trim().is_empty() {
             return Err(Failure::usage(msg!("archive-restore-needs-reason")));
@@ -152,11 +155,11 @@ impl Run {
 
 const ORDER: &str = "restore.order";
 
-fn text(path: &Path) -> String {
+fn path_text(path: &Path) -> String {
     path.display().to_string()
 }
 
-fn tell_plan(
+fn print_plan(
     globals: &Globals,
     (machines, unreached): (&[Machine<'_>], &[String]),
     open: &[&Machine<'_>],
@@ -170,8 +173,8 @@ fn tell_plan(
     };
     let reached = machines.iter().map(|machine| (machine.name(), machine.node, step(machine)));
     let unreached = unreached.iter().map(|name| (name.as_str(), None, msg!("restore-step-unreached")));
-    globals.output().warn_page(|page| {
-        page.sublist(
+    globals.output().print_page_to_stderr(|page| {
+        page.write_table_if_any(
             &reached.chain(unreached).collect::<Vec<_>>(),
             &columns![it: (&str, Option<NodeId>, Message); machine: it.0, node: it.1, next_step: it.2],
         );

@@ -27,27 +27,27 @@ pub(super) struct Settings {
 
 impl Settings {
     /// A node's configuration with these settings, and what differs. It refuses one that the node would not start with.
-    pub(super) fn applied_to(&self, config: &str) -> Result<(String, Vec<Message>), Failure> {
+    pub(super) fn merge_into_config(&self, config: &str) -> Result<(String, Vec<Message>), Failure> {
         let wrong = |error| Failure::failed(msg!("deploy-settings-unusable", error));
         let wanted: DocumentMut = toml::to_string(self).expect("texts and numbers").parse().expect("it is TOML");
         let (mut config, mut changes) =
-            (config.parse::<DocumentMut>().map_err(|error| wrong(Message::prose(error)))?, Vec::new());
-        merge(config.as_table_mut(), wanted.as_table(), &mut changes);
+            (config.parse::<DocumentMut>().map_err(|error| wrong(Message::english_prose(error)))?, Vec::new());
+        merge_tables(config.as_table_mut(), wanted.as_table(), &mut changes);
         let text = config.to_string();
         if !changes.is_empty() {
-            let raw: RawConfig = toml::from_str(&text).map_err(|error| wrong(Message::prose(error)))?;
-            raw.check(Path::new("node.toml")).map_err(|error| wrong(argument!(error)))?;
+            let raw: RawConfig = toml::from_str(&text).map_err(|error| wrong(Message::english_prose(error)))?;
+            raw.into_validated_config(Path::new("node.toml")).map_err(|error| wrong(argument!(error)))?;
         }
         Ok((text, changes))
     }
 }
 
-fn merge(config: &mut dyn TableLike, wanted: &dyn TableLike, changes: &mut Vec<Message>) {
+fn merge_tables(config: &mut dyn TableLike, wanted: &dyn TableLike, changes: &mut Vec<Message>) {
     let plain = |item: &Item| item.as_str().map(str::to_owned).or_else(|| Some(item.as_integer()?.to_string()));
     for (key, value) in wanted.iter() {
         let found = config.entry(key).or_insert_with(|| if value.is_table() { toml_edit::table() } else { Item::None });
         if let (Some(wanted), Some(found)) = (value.as_table_like(), found.as_table_like_mut()) {
-            merge(found, wanted, changes);
+            merge_tables(found, wanted, changes);
         } else if plain(found) != plain(value) {
             let before = plain(found).map_or_else(|| msg!("deploy-setting-default"), Message::text);
             changes.push(msg!("deploy-setting-differs", key, before, after = plain(value).unwrap_or_default()));

@@ -4,11 +4,12 @@ use strongroom_client::{Client, Failure};
 use strongroom_proto::cluster::ProposeVoterRequest;
 use strongroom_proto::request;
 use strongroom_terminal::output::Output;
+use strongroom_types::states::ChangeState;
 use strongroom_types::{NodeId, msg};
 
 use super::compare::{Comparison, Step};
 use super::inventory::Node;
-use super::restart::{NOTICED_AFTER, Restarts, await_node};
+use super::restart::{NOTICED_AFTER, Restarts, await_node_in_service};
 use super::settings::{self, Settings};
 use crate::show;
 
@@ -33,28 +34,32 @@ pub(super) struct Steps<'a> {
 }
 
 impl Steps<'_> {
-    pub(super) async fn take_all(&self, compared: &Comparison<'_>) -> Result<(), Failure> {
+    pub(super) async fn execute_all(&self, compared: &Comparison<'_>) -> Result<(), Failure> {
         // Disks first: the cluster may spare no node before it has them back.
         let (late, early): (Vec<_>, Vec<_>) =
             compared.steps.iter().partition(|(_, step)| matches!(step, Step::Configure));
         for (node, step) in early.into_iter().chain(late) {
-            self.take(node, step).await?;
+            self.execute_step(node, step).await?;
         }
         Ok(())
     }
 
-    async fn take(&self, node: &Node, step: &Step<'_>) -> Result<(), Failure> {
+    async fn execute_step(&self, node: &Node, step: &Step<'_>) -> Result<(), Failure> {
         let said = match step {
             Step::Configure => {
-                self.restarts.await_spare(self.output, self.client, node).await?;
-                configure(node, self.settings)?
+                self.restarts.await_safe_to_restart(self.output, self.client, node).await?;
+                write_settings_and_restart(node, self.settings)?
             }
-            Step::TakeDisk(path, from) => node.host().run(TAKE_DISK, &[path, &from.to_string()], None)?,
+            Step::TakeDisk(path, from) => node.host().run_script(TAKE_DISK, &[path, &from.to_string()], None)?,
             Step::TakeKeys(giver, id) => {
-                let request = node.host().run(REQUEST, &[], None)?;
-                self.refuse_unapproved(*id, &request).await?;
+                let request = node.host().run_script(REQUEST, &[], None)?;
+                self.require_approved_request(*id, &request).await?;
                 // It stands in for a node that is gone, so the cluster is no worse off without it than it was.
-                node.host().feed(&[TAKE_KEYS, RESTART].concat(), &[], &giver.host().feed(SHARE_KEYS, &[], &request)?)?
+                node.host().run_script_with_text_input(
+                    &[TAKE_KEYS, RESTART].concat(),
+                    &[],
+                    &giver.host().run_script_with_text_input(SHARE_KEYS, &[], &request)?,
+                )?
             }
             Step::ProposeVoter { old, new } => {
                 let reason = self.output.lang.render(&msg!("deploy-reason-reinstalled", address = node.address));
@@ -63,34 +68,36 @@ impl Steps<'_> {
             }
         };
         if said.ends_with("restarted\n") {
-            show::warn_about(self.output, &node.address, &msg!("node-started-awaiting-service"));
+            show::warn_with_subject(self.output, &node.address, &msg!("node-started-awaiting-service"));
             tokio::time::sleep(NOTICED_AFTER).await;
-            await_node(self.client, node).await?;
+            await_node_in_service(self.client, node).await?;
         }
         Ok(())
     }
 
     /// The voters' keys go only to keys whose fingerprint security has compared.
-    async fn refuse_unapproved(&self, node: NodeId, request: &str) -> Result<(), Failure> {
-        let request = strongroom_bootstrap::home::read_request(super::host::file_with(request)?.path())?;
+    async fn require_approved_request(&self, node: NodeId, request: &str) -> Result<(), Failure> {
+        let request = strongroom_bootstrap::home::read_node_request(super::host::write_temp_file(request)?.path())?;
         let listed = self.client.ask(strongroom_proto::cluster::ListAdmissionsRequest {}).await?.admissions;
-        let mut approved = listed.iter().filter(|one| one.state == "approved");
+        let mut approved = listed.iter().filter(|one| one.state() == Some(ChangeState::Approved));
         if approved.any(|one| one.request == request.to_bytes() && one.node == node.to_string()) {
             return Ok(());
         }
         Err(Failure::failed(msg!("node-admission-pending", node = request.client_address))
-            .hint(msg!("hint-admit-node")))
+            .or_hint(msg!("hint-admit-node")))
     }
 }
 
 /// Writes the settings where they differ, and restarts a node that runs. Answers what the machine printed.
-pub(super) fn configure(node: &Node, settings: &Settings) -> Result<String, Failure> {
-    let read = node.host().run(settings::READ, &[], None)?;
+pub(super) fn write_settings_and_restart(node: &Node, settings: &Settings) -> Result<String, Failure> {
+    let read = node.host().run_script(settings::READ, &[], None)?;
     let (checksum, config) = read.split_once('\n').unwrap_or_default();
-    match settings.applied_to(config)? {
+    match settings.merge_into_config(config)? {
         (_, changes) if changes.is_empty() => Ok(String::new()),
-        (config, _) => {
-            node.host().feed(&[settings::WRITE, RESTART].concat(), &[checksum, &config.len().to_string()], &config)
-        }
+        (config, _) => node.host().run_script_with_text_input(
+            &[settings::WRITE, RESTART].concat(),
+            &[checksum, &config.len().to_string()],
+            &config,
+        ),
     }
 }

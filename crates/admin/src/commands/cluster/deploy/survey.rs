@@ -6,7 +6,7 @@ use strongroom_shardstore::DiskMarker;
 use strongroom_terminal::output::Output;
 use strongroom_types::{Message, msg};
 
-use super::host::{Host, is_unreached, on_each};
+use super::host::{Host, is_ssh_unreachable, map_in_parallel};
 use super::inventory::{Console, Inventory, Node, Person};
 use super::release::INSTALLED;
 
@@ -69,7 +69,7 @@ pub(super) struct Found<'a> {
 }
 
 impl<'a> Found<'a> {
-    const fn nothing_of(part: Part<'a>) -> Self {
+    const fn empty(part: Part<'a>) -> Self {
         Self {
             part,
             host: None,
@@ -87,7 +87,7 @@ impl<'a> Found<'a> {
         if let Part::Node(node) = self.part { Some(node) } else { None }
     }
 
-    pub(super) fn raw_config(&self) -> Option<strongroom_node::RawConfig> {
+    pub(super) fn parse_config(&self) -> Option<strongroom_node::RawConfig> {
         toml::from_str(&self.config).ok()
     }
 }
@@ -104,18 +104,18 @@ impl Part<'_> {
 
 /// Nodes first, in the order of the file; and the names of those that `ssh` does not get into. The machines that are
 /// `lacking` packages will get them first.
-pub(super) fn survey<'a>(
+pub(super) fn survey_machines<'a>(
     inventory: &'a Inventory,
     output: Output,
     lacking: &[&str],
 ) -> Result<(Vec<Found<'a>>, Vec<String>), Failure> {
-    let parts = parts(inventory);
+    let parts = inventory_parts(inventory);
     let (mut found, mut unreached, mut count) = (Vec::new(), Vec::new(), 0);
-    for (part, looked) in parts.iter().zip(on_each(&parts, |part| look(inventory, *part, lacking))) {
+    for (part, looked) in parts.iter().zip(map_in_parallel(&parts, |part| survey_part(inventory, *part, lacking))) {
         match looked {
             Ok(one) => found.push(one),
             Err(problems) => {
-                if problems.iter().all(is_unreached) {
+                if problems.iter().all(is_ssh_unreachable) {
                     unreached.push(part.name().to_owned());
                 } else {
                     count += problems.len();
@@ -127,17 +127,20 @@ pub(super) fn survey<'a>(
     if count == 0 { Ok((found, unreached)) } else { Err(Failure::failed(msg!("deploy-problem-count", count))) }
 }
 
-/// The machines after a run, without what [`survey`] has told already.
-pub(super) fn again(inventory: &Inventory) -> Vec<Found<'_>> {
-    on_each(&parts(inventory), |part| look(inventory, *part, &[]).ok()).into_iter().flatten().collect()
+/// The machines after a run, without what [`survey_machines`] has told already.
+pub(super) fn survey_quietly(inventory: &Inventory) -> Vec<Found<'_>> {
+    map_in_parallel(&inventory_parts(inventory), |part| survey_part(inventory, *part, &[]).ok())
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
-fn parts(inventory: &Inventory) -> Vec<Part<'_>> {
+fn inventory_parts(inventory: &Inventory) -> Vec<Part<'_>> {
     let (nodes, consoles) = (inventory.nodes.iter().map(Part::Node), inventory.consoles.iter().map(Part::Console));
     nodes.chain(consoles).chain(inventory.people.iter().map(Part::Person)).collect()
 }
 
-fn look<'a>(inventory: &Inventory, part: Part<'a>, lacking: &[&str]) -> Result<Found<'a>, Vec<Failure>> {
+fn survey_part<'a>(inventory: &Inventory, part: Part<'a>, lacking: &[&str]) -> Result<Found<'a>, Vec<Failure>> {
     let (host, script, words) = match part {
         Part::Node(node) => {
             let (disks, names) =
@@ -153,10 +156,10 @@ fn look<'a>(inventory: &Inventory, part: Part<'a>, lacking: &[&str]) -> Result<F
         }
         Part::Person(person) => match person.host() {
             Some(host) => (host, [INSTALLED, ANY, PERSON].concat(), vec![person.name.0.as_str()]),
-            None => return Ok(Found::nothing_of(part)),
+            None => return Ok(Found::empty(part)),
         },
     };
-    let said = host.run(&script, &words, None).map_err(|failure| vec![failure])?;
+    let said = host.run_script(&script, &words, None).map_err(|failure| vec![failure])?;
     let now = clock::now().map_err(|failure| vec![failure])?.0 / 1000;
     let [is_done, has_joined, is_joining] =
         ["done", "joined", "joining"].map(|word| said.lines().any(|line| line == word));
@@ -168,7 +171,8 @@ fn look<'a>(inventory: &Inventory, part: Part<'a>, lacking: &[&str]) -> Result<F
         ("version" | "no-file", _) if is_bare => None,
         ("version", "") => Some(msg!("deploy-not-installed")),
         ("version", said) => {
-            let (version, own_version) = (said.trim_start_matches("strongroom "), strongroom_node::version::line());
+            let (version, own_version) =
+                (said.trim_start_matches("strongroom "), strongroom_node::version::version_text());
             (version != own_version).then(|| msg!("deploy-other-version", version, own_version))
         }
         ("time", time) if time.parse::<i64>().is_ok_and(|time| time.abs_diff(now) > CLOCK_APART_SECONDS_MAX) => {

@@ -18,11 +18,11 @@ use strongroom_types::{DistrictName, Joint, msg, with_causes};
 
 use super::check::Findings;
 use super::duties::{Duties, Step};
-use super::host::{Host, is_unreached, left_out, on_each};
+use super::host::{Host, is_ssh_unreachable, map_in_parallel, require_no_skipped_machines};
 use super::inventory::{Inventory, Node};
 use super::packages::{Packages, SYSTEM, Source};
 use super::release::{INSTALLED, Release};
-use super::restart::{NOTICED_AFTER, Restarts, await_node};
+use super::restart::{NOTICED_AFTER, Restarts, await_node_in_service};
 use crate::commands::cluster::rules;
 use crate::show;
 
@@ -59,45 +59,48 @@ type Machine<'a> = (Host, &'static str, Option<&'a Node>);
 impl Upgrade {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let (output, mut inventory, client) =
-            (globals.output(), Inventory::read(&self.inventory)?, globals.client(UsualRole::Ops)?);
-        self.package.metadata().map_err(Failure::file("read", &self.package))?;
-        take_known_addresses(&client, output, &mut inventory).await;
-        let all = self.machines(&inventory)?;
+            (globals.output(), Inventory::read(&self.inventory)?, globals.connect_client(UsualRole::Ops)?);
+        self.package.metadata().map_err(Failure::file_error_mapper("read", &self.package))?;
+        adopt_cluster_addresses(&client, output, &mut inventory).await;
+        let all = self.select_machines(&inventory)?;
         let look = [INSTALLED, SYSTEM, STATE].concat();
-        let done = on_each(&all, |(host, service, _)| host.run(&look, &[service], None));
+        let done = map_in_parallel(&all, |(host, service, _)| host.run_script(&look, &[service], None));
         let (mut source, mut open, mut unreached) = (Source::at(&self.package), Vec::new(), Vec::new());
         let has_console = |host: &Host| inventory.consoles.iter().any(|console| console.host().name() == host.name());
         for (machine, said) in all.iter().zip(done) {
             match said {
-                Err(failure) if is_unreached(&failure) => {
+                Err(failure) if is_ssh_unreachable(&failure) => {
                     output.warn(failure.message());
                     unreached.push(machine.0.name().to_owned());
                 }
                 Err(failure) => return Err(failure),
-                Ok(said) => open.push((machine, source.choose(&machine.0, &said, has_console(&machine.0))?, said)),
+                Ok(said) => {
+                    open.push((machine, source.choose_for_system(&machine.0, &said, has_console(&machine.0))?, said))
+                }
             }
         }
         let Some(release) = open.first().map(|(_, packages, _)| packages.release.clone()) else {
-            return left_out(&unreached);
+            return require_no_skipped_machines(&unreached);
         };
         open.retain(|(_, packages, said)| {
-            !has_line(said, &format!("done {}", packages.digest)) || Release::in_output(said).as_ref() != Some(&release)
+            !has_line(said, &format!("done {}", packages.digest))
+                || Release::parse_version_output(said).as_ref() != Some(&release)
         });
         // A machine that the last run left down comes first: no other node can be spared before it is back.
         open.sort_by_key(|(.., said)| !has_line(said, "down"));
         let installed: Vec<_> =
-            open.iter().map(|((host, ..), _, said)| (host.name(), Release::in_output(said))).collect();
-        let duties = self.check(&client, output, &inventory, &release, &installed).await?;
+            open.iter().map(|((host, ..), _, said)| (host.name(), Release::parse_version_output(said))).collect();
+        let duties = self.check_package_and_find_duties(&client, output, &inventory, &release, &installed).await?;
         let (from, to) = (|found: &Option<Release>| found.as_ref().map(Release::to_string), release.to_string());
         let steps: Vec<_> = installed.iter().map(|(machine, found)| fields![machine, from: from(found), to]).collect();
         let machines: Vec<_> = installed.iter().map(|(machine, _)| machine).collect();
-        let json = keys![machines, steps, left_out: unreached, duties: duties.cell()].json();
-        output.warn_page(|page| {
+        let json = keys![machines, steps, left_out: unreached, duties: duties.json_cell()].to_json();
+        output.print_page_to_stderr(|page| {
             duties.show(page);
             if open.is_empty() && unreached.is_empty() {
-                page.print(msg!("deploy-nothing-to-do"))
+                page.write_message(msg!("deploy-nothing-to-do"))
             } else {
-                page.sublist(
+                page.write_table_if_any(
                     &installed,
                     &columns![it: (&str, Option<Release>);
                         machine: it.0, installed_version: from(&it.1), new_version: to,
@@ -107,18 +110,18 @@ impl Upgrade {
         });
         if self.dry_run || open.is_empty() {
             if !self.dry_run {
-                self.conclude(&client, output, &release).await?;
+                self.hold_rules_and_show_upgrade_status(&client, output, &release).await?;
             }
-            return output.show(&json, |_| {}).and_then(|()| left_out(&unreached));
+            return output.print_json_or_text(&json, |_| {}).and_then(|()| require_no_skipped_machines(&unreached));
         }
-        globals.agree(&output.lang.render(&msg!("confirm-upgrade")))?;
+        globals.ask_to_confirm(&output.lang.render(&msg!("confirm-upgrade")))?;
         let (mut needed, mut is_whole) = (None, unreached.is_empty() && self.district.is_empty());
         for (machine @ (host, _, node), packages, _) in open {
             // A console needs the nodes of its release.
             if needed.is_some() && node.is_none() {
                 continue;
             }
-            show::warn_about(output, host.name(), &msg!("upgrade-begins"));
+            show::warn_with_subject(output, host.name(), &msg!("upgrade-begins"));
             if let Some(node) = node {
                 // It is not restarted: it may be a node that another cluster needs.
                 if client.show_status().await.is_ok_and(|it| it.nodes.iter().all(|known| !node.is_at(&known.address))) {
@@ -127,8 +130,8 @@ impl Upgrade {
                     is_whole = false;
                     continue;
                 }
-                self.hold(&client, &release, Some(node)).await?;
-                match self.restarts.await_spare(output, &client, node).await {
+                self.hold_rules_if_needed(&client, &release, Some(node)).await?;
+                match self.restarts.await_safe_to_restart(output, &client, node).await {
                     // While a machine is off, the cluster may need this node and still spare the next.
                     Err(failure) if !unreached.is_empty() && failure.message().id() == Some("restart-node-needed") => {
                         output.warn(failure.message());
@@ -138,22 +141,22 @@ impl Upgrade {
                     spared => spared?,
                 }
             }
-            replace(&client, machine, &packages, &release).await?;
+            install_and_restart(&client, machine, &packages, &release).await?;
         }
-        self.conclude(&client, output, &release).await?;
-        output.show(&json, |page| {
+        self.hold_rules_and_show_upgrade_status(&client, output, &release).await?;
+        output.print_json_or_text(&json, |page| {
             if is_whole {
-                page.print(msg!("upgrade-done"));
+                page.write_message(msg!("upgrade-done"));
             }
         })?;
-        needed.map_or_else(|| left_out(&unreached), Err)
+        needed.map_or_else(|| require_no_skipped_machines(&unreached), Err)
     }
 
     /// Consoles need all nodes to have their release, so they belong to no district's turn.
-    fn machines<'a>(&self, inventory: &'a Inventory) -> Result<Vec<Machine<'a>>, Failure> {
+    fn select_machines<'a>(&self, inventory: &'a Inventory) -> Result<Vec<Machine<'a>>, Failure> {
         let known: BTreeSet<_> = inventory.nodes.iter().map(|node| &node.district.0).collect();
         if let Some(district) = self.district.iter().find(|named| !known.contains(named)) {
-            let (district, known) = (district.to_string(), Joint::Comma.of(known.iter().map(ToString::to_string)));
+            let (district, known) = (district.to_string(), Joint::Comma.join(known.iter().map(ToString::to_string)));
             return Err(Failure::usage(msg!("upgrade-district-unknown", district, known)));
         }
         let is_all = self.district.is_empty();
@@ -162,48 +165,57 @@ impl Upgrade {
         Ok(nodes.map(|node| (node.host(), "strongroom", Some(node))).chain(consoles).collect())
     }
 
-    fn holds(&self) -> bool {
+    fn should_hold_rules(&self) -> bool {
         self.no_commit || !self.district.is_empty()
     }
 
     /// Holds the rules if this run must not commit. If no node can do that yet, `next` must not be the last old one.
-    async fn hold(&self, client: &Client, release: &Release, next: Option<&Node>) -> Result<(), Failure> {
-        if !self.holds() {
+    async fn hold_rules_if_needed(
+        &self,
+        client: &Client,
+        release: &Release,
+        next: Option<&Node>,
+    ) -> Result<(), Failure> {
+        if !self.should_hold_rules() {
             return Ok(());
         }
         let status = client.show_status().await?;
         if Some(release.rules) <= status.rules_version {
             return Ok(());
         }
-        if let Some(node) = rules::upgraded_node(client).await? {
-            return rules::hold(&node).await;
+        if let Some(node) = rules::connect_to_hold_aware_node(client).await? {
+            return rules::hold_rules(&node).await;
         }
-        if release.rules >= notice::HEEDED_SINCE && rules::hold_ahead(client).await? {
+        if release.rules >= notice::HEEDED_SINCE && rules::hold_rules_by_maintenance_notice(client).await? {
             return Ok(());
         }
-        let mut old =
-            status.nodes.iter().filter(|it| it.state != "unreachable" && it.rules_version <= status.rules_version);
+        let mut old = status.nodes.iter().filter(|it| !it.is_unreachable() && it.rules_version <= status.rules_version);
         if next.is_some_and(|next| old.any(|other| !next.is_at(&other.address))) {
             Ok(())
         } else {
-            Err(rules::cannot_hold())
+            Err(rules::hold_unsupported_failure())
         }
     }
 
     /// Makes sure of the hold, and says what the cluster waits for.
-    async fn conclude(&self, client: &Client, output: Output, release: &Release) -> Result<(), Failure> {
-        self.hold(client, release, None).await?;
+    async fn hold_rules_and_show_upgrade_status(
+        &self,
+        client: &Client,
+        output: Output,
+        release: &Release,
+    ) -> Result<(), Failure> {
+        self.hold_rules_if_needed(client, release, None).await?;
         // The machines are done, whether or not the cluster answers.
-        if let Ok(Some(node)) = rules::upgraded_node(client).await
+        if let Ok(Some(node)) = rules::connect_to_hold_aware_node(client).await
             && let Ok(status) = node.show_status().await
         {
-            output.warn_page(|page| rules::show(page, &status));
+            output.print_page_to_stderr(|page| rules::print_upgrade_progress(page, &status));
         }
         Ok(())
     }
 
     /// Refuses a package that does not fit, and finds the duties that it brings. `installed` has the machines that lack it.
-    async fn check(
+    async fn check_package_and_find_duties(
         &self,
         client: &Client,
         output: Output,
@@ -212,7 +224,7 @@ impl Upgrade {
         installed: &[(&str, Option<Release>)],
     ) -> Result<Duties, Failure> {
         let found = match client.show_status().await {
-            Ok(status) => Findings::ask(client, &status, inventory, release).await,
+            Ok(status) => Findings::fetch(client, &status, inventory, release).await,
             // Another package may be what brings the cluster back.
             Err(error) => {
                 output.warn(msg!("upgrade-rules-unknown", error = with_causes!(error)));
@@ -220,14 +232,14 @@ impl Upgrade {
             }
         };
         if !installed.is_empty() {
-            self.refuse_earlier(found.rules, release, installed)?;
+            self.refuse_downgrade(found.rules, release, installed)?;
         }
         let earliest = installed.iter().filter_map(|(_, installed)| Some(installed.as_ref()?.rules)).min();
         let from = found.rules.or(earliest).unwrap_or(release.rules);
-        Ok(Duties::of(Step { from, to: release.rules, holds: self.holds() }, &found))
+        Ok(Duties::for_rules_upgrade(Step { from, to: release.rules, holds: self.should_hold_rules() }, &found))
     }
 
-    fn refuse_earlier(
+    fn refuse_downgrade(
         &self,
         in_force: Option<u32>,
         release: &Release,
@@ -236,24 +248,24 @@ impl Upgrade {
         let version = release.to_string();
         if let Some(rules) = in_force.filter(|rules| release.rules < *rules) {
             let message = msg!("upgrade-rules-too-old", version, rules);
-            return Err(Failure::failed(message).hint(msg!("hint-upgrade-package")));
+            return Err(Failure::failed(message).or_hint(msg!("hint-upgrade-package")));
         }
         let mut known = installed.iter().filter_map(|(machine, installed)| Some((*machine, installed.as_ref()?)));
-        let later = known.find(|(_, installed)| release.is_before(installed) && !self.allow_downgrade);
+        let later = known.find(|(_, installed)| release.is_older_than(installed) && !self.allow_downgrade);
         let Some((machine, later)) = later else { return Ok(()) };
         let message = msg!("upgrade-package-earlier", version, machine, installed = later.to_string());
-        Err(Failure::failed(message).hint(msg!("hint-upgrade-downgrade")))
+        Err(Failure::failed(message).or_hint(msg!("hint-upgrade-downgrade")))
     }
 }
 
 /// Finds the nodes that the cluster knows by another address than the inventory's. Other clusters have the same node
 /// numbers, so a disk's marker must name this cluster and that number.
-async fn take_known_addresses(client: &Client, output: Output, inventory: &mut Inventory) {
+async fn adopt_cluster_addresses(client: &Client, output: Output, inventory: &mut Inventory) {
     let Ok(status) = client.show_status().await else { return };
     let mut strangers: Vec<_> = inventory.nodes.iter_mut().collect();
     strangers.retain(|node| status.nodes.iter().all(|known| !node.is_at(&known.address)));
-    let asked = on_each(&strangers, |node| {
-        node.host().run(WHO, &node.disks.iter().map(String::as_str).collect::<Vec<_>>(), None)
+    let asked = map_in_parallel(&strangers, |node| {
+        node.host().run_script(WHO, &node.disks.iter().map(String::as_str).collect::<Vec<_>>(), None)
     });
     for (node, said) in strangers.into_iter().zip(asked) {
         // The run itself names a machine that fails.
@@ -264,30 +276,30 @@ async fn take_known_addresses(client: &Client, output: Output, inventory: &mut I
         if let Some(known) = status.nodes.iter().find(|known| Some(&known.name) == name.as_ref()) {
             let (listed, address) = (&node.address, &known.address);
             output.warn(msg!("upgrade-node-known-otherwise", listed, node = known.name, address));
-            node.take_address(address);
+            node.adopt_cluster_address(address);
         }
     }
 }
 
 /// Installs the packages, restarts the service, and waits until it is back.
-async fn replace(
+async fn install_and_restart(
     client: &Client,
     (host, service, node): &Machine<'_>,
     packages: &Packages,
     release: &Release,
 ) -> Result<(), Failure> {
-    host.run(FORGET_DONE, &[service], None)?;
+    host.run_script(FORGET_DONE, &[service], None)?;
     packages.install(host)?;
-    host.run(RESTART, &[service], None)?;
-    if Release::in_output(&host.run(INSTALLED, &[], None)?).as_ref() != Some(release) {
+    host.run_script(RESTART, &[service], None)?;
+    if Release::parse_version_output(&host.run_script(INSTALLED, &[], None)?).as_ref() != Some(release) {
         let message = msg!("upgrade-other-program", machine = host.name(), version = release.to_string());
-        return Err(Failure::failed(message).hint(msg!("hint-upgrade-other-program")));
+        return Err(Failure::failed(message).or_hint(msg!("hint-upgrade-other-program")));
     }
     tokio::time::sleep(NOTICED_AFTER).await;
     if let Some(node) = node {
-        await_node(client, node).await?;
+        await_node_in_service(client, node).await?;
     }
-    host.run(NOTE_DONE, &[&packages.digest, service], None)?;
+    host.run_script(NOTE_DONE, &[&packages.digest, service], None)?;
     Ok(())
 }
 

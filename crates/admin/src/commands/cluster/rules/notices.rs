@@ -8,16 +8,21 @@ use strongroom_proto::convert;
 use strongroom_types::UnixMillis;
 
 /// Returns whether the cluster can take this notice.
-pub(super) async fn announce(client: &Client, status: &ShowStatusResponse, notice: Notice) -> Result<bool, Failure> {
+pub(super) async fn post_as_maintenance_if_possible(
+    client: &Client,
+    status: &ShowStatusResponse,
+    notice: Notice,
+) -> Result<bool, Failure> {
     let mut nodes = Vec::new();
     for node in &status.nodes {
         let announced = status.maintenances.iter().find(|one| one.node == node.name);
         nodes.push(NodeMaintenance {
-            node: convert::parsed("name", &node.name)?,
+            node: convert::parse_text("name", &node.name)?,
             announced: announced.map(|one| UnixMillis(one.from_unix_ms)..UnixMillis(one.until_unix_ms)),
         });
     }
-    let Some(command) = notice.command(in_force(status), UnixMillis(status.wall_unix_ms), &nodes) else {
+    let Some(command) = notice.to_maintenance_command(rules_in_force(status), UnixMillis(status.wall_unix_ms), &nodes)
+    else {
         return Ok(false);
     };
     let request = AnnounceMaintenanceRequest {
@@ -32,8 +37,8 @@ pub(super) async fn announce(client: &Client, status: &ShowStatusResponse, notic
 }
 
 /// The announcements that hold the rules, as long as the answering node does not know of holds itself.
-pub(in crate::commands::cluster) fn holding_ahead(status: &ShowStatusResponse) -> Vec<&Maintenance> {
-    let words = Notice::HeldAhead.words(in_force(status));
+pub(in crate::commands::cluster) fn find_notices_holding_rules(status: &ShowStatusResponse) -> Vec<&Maintenance> {
+    let words = Notice::HeldAhead.reason_text(rules_in_force(status));
     status.maintenances.iter().filter(|one| status.upgrade.is_none() && one.reason == words).collect()
 }
 
@@ -42,6 +47,6 @@ pub(super) fn has_newer_node(status: &ShowStatusResponse) -> bool {
     status.nodes.iter().any(|node| node.rules_version > status.rules_version)
 }
 
-fn in_force(status: &ShowStatusResponse) -> u32 {
+fn rules_in_force(status: &ShowStatusResponse) -> u32 {
     status.rules_version.unwrap_or(1)
 }

@@ -21,7 +21,7 @@ const DISPOSED_FILM_BYTES: f64 = 1300.0;
 /// A smaller difference in nines says nothing, given the model's guesses.
 pub(super) const NINES_NOTICED: f64 = 0.2;
 
-/// A cluster that is yet to be bought. No number is 0, and a volume [fits](Self::fits_a_volume).
+/// A cluster that is yet to be bought. No number is 0, and a volume [fits](Self::has_nodes_for_all_shards).
 #[derive(Clone, Copy, Debug)]
 pub(super) struct City {
     pub(super) daily_bytes: f64,
@@ -59,14 +59,14 @@ pub(super) struct Rebuild {
 
 impl City {
     /// Whether `span` districts have a node for each shard.
-    pub(super) fn fits_a_volume(&self) -> bool {
+    pub(super) fn has_nodes_for_all_shards(&self) -> bool {
         self.nodes >= self.districts
             && self.nodes / self.districts * self.span + (self.nodes % self.districts).min(self.span)
-                >= self.scheme.total()
+                >= self.scheme.total_shards()
     }
 
     pub(super) fn stored_bytes(&self) -> f64 {
-        self.daily_bytes * self.retention_days * self.scheme.total() as f64 / self.scheme.data() as f64
+        self.daily_bytes * self.retention_days * self.scheme.total_shards() as f64 / self.scheme.data_shards() as f64
     }
 
     /// On each catalogue node, when the first footage is due for disposal.
@@ -82,31 +82,36 @@ impl City {
     /// The disks leave room for the shards of one lost node, in the districts that take them.
     pub(super) fn disks_per_node(&self) -> f64 {
         let neighbours = self.nodes / self.districts;
-        let growth = if self.rebuilding_lines() == 1 && neighbours > self.home_shards() {
+        let growth = if self.rebuilding_line_count() == 1 && neighbours > self.shards_per_district_max() {
             1.0 / (neighbours - 1) as f64
         } else if self.has_spare_node() {
             1.0 / (self.nodes - 1) as f64
         } else {
             0.0
         };
-        (self.node_bytes() * (1.0 + growth) / (self.disk_bytes * DISK_USABLE)).ceil()
+        // Where every district takes the same share of each volume, the nodes of the smallest one fill first.
+        let has_equal_shares = self.shards_per_district_max() * self.districts == self.scheme.total_shards();
+        let in_smallest_district =
+            if has_equal_shares { self.stored_bytes() / (self.districts * neighbours) as f64 } else { 0.0 };
+        let fullest_bytes = (self.node_bytes() * (1.0 + growth)).max(in_smallest_district);
+        (fullest_bytes / (self.disk_bytes * DISK_USABLE)).ceil()
     }
 
     pub(super) fn has_spare_node(&self) -> bool {
-        self.nodes > self.scheme.total()
+        self.nodes > self.scheme.total_shards()
     }
 
-    pub(super) fn survives_a_district(&self) -> bool {
-        self.home_shards() <= self.scheme.parity()
+    pub(super) fn survives_district_loss(&self) -> bool {
+        self.shards_per_district_max() <= self.scheme.parity_shards()
     }
 
-    pub(super) fn load(&self) -> Load {
+    pub(super) fn district_link_load(&self) -> Load {
         let footage = self.daily_bytes / self.districts as f64 / 86_400.0 * LINE_BITS_PER_BYTE;
-        let shard = footage / self.scheme.data() as f64;
-        let upload = shard * self.scheme.total() as f64 * (1.0 - 1.0 / self.span as f64);
+        let shard = footage / self.scheme.data_shards() as f64;
+        let upload = shard * self.scheme.total_shards() as f64 * (1.0 - 1.0 / self.span as f64);
         // The node that archives an item may be in any district, also in one that holds none of its shards.
-        let near = self.scheme.total().min(self.scheme.data() * self.span) as f64 / self.districts as f64;
-        let gathering = shard * (self.scheme.data() as f64 - near);
+        let near = self.scheme.total_shards().min(self.scheme.data_shards() * self.span) as f64 / self.districts as f64;
+        let gathering = shard * (self.scheme.data_shards() as f64 - near);
         let (inward, outward) = match self.archive {
             Archive::None => (upload, upload),
             Archive::OwnLine => (upload + gathering, upload + gathering),
@@ -116,14 +121,14 @@ impl City {
     }
 
     /// A rebuild gets what the lines have left. There is none if that is nothing.
-    pub(super) fn rebuild(&self) -> Option<Rebuild> {
-        let Load { inward, outward, .. } = self.load();
+    pub(super) fn rebuild_times(&self) -> Option<Rebuild> {
+        let Load { inward, outward, .. } = self.district_link_load();
         if self.line <= outward {
             return None;
         }
-        let fetched = self.fetched_per_line();
+        let fetched = self.rebuild_traffic_per_byte();
         // The lost node's district may have no other shard of the volume to send.
-        let sent = fetched * self.rebuilding_lines() as f64 / (self.districts - 1).max(1) as f64;
+        let sent = fetched * self.rebuilding_line_count() as f64 / (self.districts - 1).max(1) as f64;
         let line_s_per_byte = LINE_BITS_PER_BYTE * (fetched / (self.line - inward)).max(sent / (self.line - outward));
         let disk_bytes = self.node_bytes() / self.disks_per_node();
         // The disks of a node are rebuilt side by side.
@@ -133,66 +138,68 @@ impl City {
     }
 
     /// The nines of a volume, if each lost shard takes as long as a whole node, and a day at least.
-    pub(super) fn nines(&self) -> Option<f64> {
+    pub(super) fn durability_nines(&self) -> Option<f64> {
         let waiting_hours = if self.has_spare_node() { 0.0 } else { nines::USUAL.replace_hours };
-        let repair_hours = (waiting_hours + self.rebuild()?.node_hours).max(nines::USUAL.repair_hours);
-        let spare_nodes = self.nodes - self.nodes.div_ceil(self.districts) >= self.scheme.total();
+        let repair_hours = (waiting_hours + self.rebuild_times()?.node_hours).max(nines::USUAL.repair_hours);
+        let spare_nodes = self.nodes - self.nodes.div_ceil(self.districts) >= self.scheme.total_shards();
         let assumed = Assumptions { repair_hours, spare_nodes, ..nines::USUAL };
         let lost = |span: usize| assumed.nines(self.scheme, span).map(|nines| 10_f64.powf(-nines));
-        let (narrowed, lost_as_written) = (self.narrowed_share(), lost(self.span)?);
+        let (narrowed, lost_as_written) = (self.fraction_spanning_fewer_districts(), lost(self.span)?);
         let lost_if_narrowed = if narrowed > 0.0 { lost(self.span - 1)? } else { 0.0 };
         Some(-((1.0 - narrowed) * lost_as_written + narrowed * lost_if_narrowed).log10())
     }
 
     /// The same city with the scheme and span that give the most nines. They take no more room, leave a spare node,
     /// and survive the loss of a district if this one does. Of two that are nearly as good, the narrower is taken, because it reads from fewer nodes.
-    pub(super) fn most_durable(&self) -> Option<Self> {
+    pub(super) fn with_most_durable_scheme(&self) -> Option<Self> {
         let parities = 1..=limits::PARITY_SHARDS_MAX;
         let schemes = parities.filter_map(|parity| {
-            let data = (self.scheme.data() * usize::from(parity)).div_ceil(self.scheme.parity());
+            let data = (self.scheme.data_shards() * usize::from(parity)).div_ceil(self.scheme.parity_shards());
             ErasureScheme::new(u8::try_from(data).ok()?, parity).ok()
         });
         let spans = |scheme: ErasureScheme| {
-            (1..=self.districts.min(scheme.total())).map(move |span| Self { scheme, span, ..*self })
+            (1..=self.districts.min(scheme.total_shards())).map(move |span| Self { scheme, span, ..*self })
         };
-        let is_as_safe = |city: &Self| city.survives_a_district() || !self.survives_a_district();
-        let possible =
-            schemes.flat_map(spans).filter(|city| city.fits_a_volume() && city.has_spare_node() && is_as_safe(city));
-        let rated: Vec<_> = possible.filter_map(|city| Some((city, city.nines()?))).collect();
+        let is_as_safe = |city: &Self| city.survives_district_loss() || !self.survives_district_loss();
+        let possible = schemes
+            .flat_map(spans)
+            .filter(|city| city.has_nodes_for_all_shards() && city.has_spare_node() && is_as_safe(city));
+        let rated: Vec<_> = possible.filter_map(|city| Some((city, city.durability_nines()?))).collect();
         let most = rated.iter().map(|(_, nines)| *nines).reduce(f64::max)?;
         rated.into_iter().find(|(_, nines)| most - nines < NINES_NOTICED).map(|(city, _)| city)
     }
 
     /// The lines behind which lost slots are rebuilt. Where every district holds as many shards of a volume as it may, only
     /// the lost node's own can take them.
-    fn rebuilding_lines(&self) -> usize {
-        let is_each_full = self.is_even_over_all() && self.home_shards() >= self.scheme.parity();
+    fn rebuilding_line_count(&self) -> usize {
+        let is_each_full =
+            self.is_even_across_districts() && self.shards_per_district_max() >= self.scheme.parity_shards();
         if is_each_full { 1 } else { self.districts }
     }
 
     /// What each rebuilding line brings in for a byte that is lost. Slots go where they keep the lines equally busy.
-    fn fetched_per_line(&self) -> f64 {
-        let neighbours = self.scheme.total() / self.span;
-        let fetched = |near_shards: usize| self.scheme.data().saturating_sub(near_shards) as f64;
+    fn rebuild_traffic_per_byte(&self) -> f64 {
+        let neighbours = self.scheme.total_shards() / self.span;
+        let fetched = |near_shards: usize| self.scheme.data_shards().saturating_sub(near_shards) as f64;
         let at_home = fetched(neighbours - 1);
         let elsewhere = fetched(if self.span < self.districts { 0 } else { neighbours }).max(1.0);
-        at_home / (1.0 + (self.rebuilding_lines() - 1) as f64 * at_home / elsewhere)
+        at_home / (1.0 + (self.rebuilding_line_count() - 1) as f64 * at_home / elsewhere)
     }
 
     /// The share of volumes that a rebuild has left in one district fewer. That happens only where they spanned all.
-    fn narrowed_share(&self) -> f64 {
-        if !self.is_even_over_all() || self.rebuilding_lines() == 1 {
+    fn fraction_spanning_fewer_districts(&self) -> f64 {
+        if !self.is_even_across_districts() || self.rebuilding_line_count() == 1 {
             return 0.0;
         }
         let mean_age_years = self.retention_days / 365.0 / 2.0;
         let rebuilds =
-            self.scheme.total() as f64 * (nines::USUAL.disks_lost + nines::USUAL.nodes_lost) * mean_age_years;
+            self.scheme.total_shards() as f64 * (nines::USUAL.disks_lost + nines::USUAL.nodes_lost) * mean_age_years;
         1.0 - (-rebuilds).exp()
     }
 
     /// Whether every district holds the same number of a volume's shards.
-    fn is_even_over_all(&self) -> bool {
-        self.span == self.districts && self.scheme.total().is_multiple_of(self.span)
+    fn is_even_across_districts(&self) -> bool {
+        self.span == self.districts && self.scheme.total_shards().is_multiple_of(self.span)
     }
 
     fn node_bytes(&self) -> f64 {
@@ -200,8 +207,8 @@ impl City {
     }
 
     /// The most shards of a volume in one district.
-    fn home_shards(&self) -> usize {
-        self.scheme.total().div_ceil(self.span)
+    fn shards_per_district_max(&self) -> usize {
+        self.scheme.total_shards().div_ceil(self.span)
     }
 }
 
@@ -210,7 +217,7 @@ mod tests {
     use super::*;
 
     /// 10 PB in two years. A district takes in 126.8 Mbit/s, which are 139.5 on a line.
-    fn city() -> City {
+    fn sample_city() -> City {
         City {
             daily_bytes: 1e16 / 730.0,
             retention_days: 730.0,
@@ -231,13 +238,15 @@ mod tests {
 
     #[test]
     fn the_disks_hold_parity_and_a_lost_neighbour() {
-        assert_near(city().stored_bytes(), 15e15);
+        assert_near(sample_city().stored_bytes(), 15e15);
         // 150 TB and a 99th lie on disks of 15.2 TB.
-        assert_near(city().disks_per_node(), 10.0);
+        assert_near(sample_city().disks_per_node(), 10.0);
         // With three districts, a node's two neighbours take half of its 1,667 TB each.
-        assert_near(City { districts: 3, nodes: 9, ..city() }.disks_per_node(), 165.0);
-        assert_near(City { districts: 3, nodes: 6, ..city() }.disks_per_node(), 165.0);
-        assert_near(City { districts: 3, nodes: 7, ..city() }.disks_per_node(), 165.0);
+        assert_near(City { districts: 3, nodes: 9, ..sample_city() }.disks_per_node(), 165.0);
+        assert_near(City { districts: 3, nodes: 6, ..sample_city() }.disks_per_node(), 165.0);
+        assert_near(City { districts: 3, nodes: 7, ..sample_city() }.disks_per_node(), 165.0);
+        // Of eight nodes, two still hold a third of all shards.
+        assert_near(City { districts: 3, nodes: 8, ..sample_city() }.disks_per_node(), 165.0);
     }
 
     #[test]
@@ -250,58 +259,75 @@ mod tests {
             (3, 3, Archive::SameLine, 1.5, 2.5),
             (1, 1, Archive::SameLine, 0.0, 1.0),
         ] {
-            let load = City { districts, span, archive, ..city() }.load();
+            let load = City { districts, span, archive, ..sample_city() }.district_link_load();
             assert_near(load.inward, inward * 1395e6 / districts as f64);
             assert_near(load.outward, outward * 1395e6 / districts as f64);
         }
-        assert_near(city().load().peak, 781e6);
+        assert_near(sample_city().district_link_load().peak, 781e6);
     }
 
     #[test]
     fn a_rebuild_takes_what_the_line_has_left_and_is_no_faster_than_a_disk() {
         // Nine lines send 3.87 times 150 TB and a tenth, each at 860.5 Mbit/s.
-        assert_near(city().rebuild().unwrap().node_hours, 183.3);
-        assert_near(city().rebuild().unwrap().disk_hours, 60.2);
+        assert_near(sample_city().rebuild_times().unwrap().node_hours, 183.3);
+        assert_near(sample_city().rebuild_times().unwrap().disk_hours, 60.2);
         // Of three districts, one brings in three times 150 TB and a tenth at 535 Mbit/s.
-        assert_near(City { districts: 3, ..city() }.rebuild().unwrap().node_hours, 2056.0);
+        assert_near(City { districts: 3, ..sample_city() }.rebuild_times().unwrap().node_hours, 2056.0);
         // One district needs ten disks a node, and 15 TB are written at 69.2 MB/s.
-        assert_near(City { districts: 1, span: 1, ..city() }.rebuild().unwrap().node_hours, 60.2);
-        assert!(City { line: 139e6, ..city() }.rebuild().is_none());
+        assert_near(City { districts: 1, span: 1, ..sample_city() }.rebuild_times().unwrap().node_hours, 60.2);
+        assert!(City { line: 139e6, ..sample_city() }.rebuild_times().is_none());
     }
 
     #[test]
     fn slow_lines_and_missing_spare_nodes_cost_nines() {
-        assert!(city().nines().unwrap() < City { line: 1e10, ..city() }.nines().unwrap());
-        let nines = |nodes| City { daily_bytes: 1e9, districts: 3, nodes, ..city() }.nines().unwrap();
+        assert!(
+            sample_city().durability_nines().unwrap()
+                < City { line: 1e10, ..sample_city() }.durability_nines().unwrap()
+        );
+        let nines = |nodes| City { daily_bytes: 1e9, districts: 3, nodes, ..sample_city() }.durability_nines().unwrap();
         assert!(nines(6) < nines(7) && nines(7) < nines(9));
     }
 
     #[test]
     fn the_city_of_the_manual_rebuilds_a_node_in_ten_days_with_six_nines() {
-        let city = City { daily_bytes: 1.35e13, span: 6, archive: Archive::OwnLine, ..city() };
-        assert!(city.rebuild().unwrap().node_hours <= 240.0 && city.nines().unwrap() >= 6.0, "{:?}", city.rebuild());
+        let city = City { daily_bytes: 1.35e13, span: 6, archive: Archive::OwnLine, ..sample_city() };
+        assert!(
+            city.rebuild_times().unwrap().node_hours <= 240.0 && city.durability_nines().unwrap() >= 6.0,
+            "{:?}",
+            city.rebuild_times()
+        );
     }
 
     #[test]
     fn a_district_beyond_the_span_keeps_rebuilt_volumes_as_safe_as_new_ones() {
-        let nines = |districts| City { daily_bytes: 1e9, districts, span: 6, ..city() }.nines().unwrap();
+        let nines =
+            |districts| City { daily_bytes: 1e9, districts, span: 6, ..sample_city() }.durability_nines().unwrap();
         assert!(nines(6) + 0.5 < nines(7), "{} and {}", nines(6), nines(7));
     }
 
     #[test]
     fn the_most_durable_layout_takes_no_more_room_and_fits_the_nodes() {
-        let best = city().most_durable().unwrap();
-        assert!(best.nines().unwrap() > City { span: 6, ..city() }.nines().unwrap() && best.span > 3, "{best:?}");
-        assert_near(best.stored_bytes(), city().stored_bytes());
-        let few = City { daily_bytes: 1e9, districts: 3, nodes: 9, ..city() }.most_durable().unwrap();
-        assert_eq!((few.scheme, few.span), (city().scheme, 3));
-        assert!(City { line: 1e6, districts: 3, ..city() }.most_durable().is_none());
+        let best = sample_city().with_most_durable_scheme().unwrap();
+        assert!(
+            best.durability_nines().unwrap() > City { span: 6, ..sample_city() }.durability_nines().unwrap()
+                && best.span > 3,
+            "{best:?}"
+        );
+        assert_near(best.stored_bytes(), sample_city().stored_bytes());
+        let few =
+            City { daily_bytes: 1e9, districts: 3, nodes: 9, ..sample_city() }.with_most_durable_scheme().unwrap();
+        assert_eq!((few.scheme, few.span), (sample_city().scheme, 3));
+        assert!(City { line: 1e6, districts: 3, ..sample_city() }.with_most_durable_scheme().is_none());
     }
 
     #[test]
     fn a_volume_needs_a_node_for_each_shard_within_its_span() {
         for (nodes, span, fits) in [(12, 3, false), (13, 3, true), (10, 6, true), (9, 6, false)] {
-            assert_eq!(City { nodes, span, ..city() }.fits_a_volume(), fits, "{nodes} nodes, span {span}");
+            assert_eq!(
+                City { nodes, span, ..sample_city() }.has_nodes_for_all_shards(),
+                fits,
+                "{nodes} nodes, span {span}"
+            );
         }
     }
 }

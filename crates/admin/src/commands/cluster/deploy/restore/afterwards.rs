@@ -11,12 +11,13 @@ use strongroom_proto::cluster::{ChangeMachineRequest, ShowRepairRequest, ShowSta
 use strongroom_proto::loss::ShowFreezeRequest;
 use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, UsualRole};
+use strongroom_types::states::{Absence, NodeHealth};
 use strongroom_types::{Joint, Message, NodeId, Reason, msg};
 
 use super::super::host::Host;
-use super::super::restart::{await_node, is_down};
+use super::super::restart::{await_node_in_service, is_down};
 use super::machine::Machine;
-use super::{Run, text};
+use super::{Run, path_text};
 use crate::commands::cluster::status::show_concerns;
 use crate::pasted;
 
@@ -24,27 +25,27 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The voters have a leader within this.
 const START_TIMEOUT: Duration = Duration::from_secs(180);
 
-pub(super) async fn finish(
+pub(super) async fn finish_restore(
     run: &Run,
     globals: &Globals,
     (machines, file): (&[Machine<'_>], &RestoreFile),
     mut next_steps: Vec<Message>,
 ) -> Result<(), Failure> {
-    let (client, plan) = (globals.client(UsualRole::Ops)?, &file.order.plan);
+    let (client, plan) = (globals.connect_client(UsualRole::Ops)?, &file.order.plan);
     let status = await_leader(&client, machines, &plan.voters).await?;
     let is_known = |machine: &&Machine<'_>| status.nodes.iter().any(|node| node.name.parse().ok() == machine.node);
     let (known, later): (Vec<_>, Vec<_>) = machines.iter().partition(is_known);
     for machine in &known {
-        await_node(&client, machine.entry).await?;
+        await_node_in_service(&client, machine.entry).await?;
     }
     let later: Vec<_> = later.iter().map(|machine| machine.name()).collect();
-    next_steps.extend((!later.is_empty()).then(|| msg!("restore-next-readmit", machines = Joint::Comma.of(later))));
+    next_steps.extend((!later.is_empty()).then(|| msg!("restore-next-readmit", machines = Joint::Comma.join(later))));
 
     let running: Vec<_> = known.iter().filter_map(|machine| machine.node).collect();
-    declare_lost(run, &client, &status, &running).await?;
-    next_steps.push(compare(run, globals)?);
-    let strays = await_search(globals, &client, &running, run.wait).await?;
-    next_steps.extend(adopt(run, &client, strays, &running).await?);
+    declare_named_nodes_lost(run, &client, &status, &running).await?;
+    next_steps.push(quarantine_certified_erasures(run, globals)?);
+    let strays = await_orphan_search(globals, &client, &running, run.wait).await?;
+    next_steps.extend(sign_moved_slot_adoption(run, &client, strays, &running).await?);
 
     let freeze = client.ask(ShowFreezeRequest {}).await?;
     let silent: Vec<_> = freeze
@@ -56,22 +57,23 @@ pub(super) async fn finish(
         .collect();
     if !silent.is_empty() {
         next_steps
-            .insert(0, msg!("restore-next-silent-nodes", nodes = Joint::Comma.of(&silent), list = silent.join(",")));
+            .insert(0, msg!("restore-next-silent-nodes", nodes = Joint::Comma.join(&silent), list = silent.join(",")));
     }
     next_steps.extend(freeze.frozen.then(|| msg!("restore-next-end-freeze")));
     next_steps.extend((!run.lost.is_empty() || !plan.machines.is_empty()).then(|| msg!("restore-next-remove-lost")));
     next_steps.push(msg!("restore-next-last-steps"));
 
     let (status, voters) = (client.show_status().await?, cell::list(&plan.voters, cell::text));
-    let restored = fields![restored_from: plan.node, records: plan.size, records_missing: plan.missing(), voters];
-    let json = restored.clone().and(keys![concerns: status.concerns, next_steps]).json();
-    globals.output().show(&json, |page| {
-        page.fields(restored);
-        page.line("");
+    let restored =
+        fields![restored_from: plan.node, records: plan.size, records_missing: plan.missing_record_count(), voters];
+    let json = restored.clone().followed_by(keys![concerns: status.concerns, next_steps]).to_json();
+    globals.output().print_json_or_text(&json, |page| {
+        page.write_fields(restored);
+        page.write_line("");
         show_concerns(page, &status);
-        page.print(msg!("restore-steps-left"));
+        page.write_message(msg!("restore-steps-left"));
         for (number, step) in (1..).zip(&next_steps) {
-            page.line(format!("{number}. {}", page.lang().render(step)));
+            page.write_line(format!("{number}. {}", page.lang().render(step)));
         }
     })
 }
@@ -90,7 +92,7 @@ async fn await_leader(
         for voter in machines.iter().filter(|machine| machine.node.is_some_and(|node| voters.contains(&node))) {
             if is_down(voter.entry)? {
                 let message = msg!("deploy-node-not-in-service", address = voter.name());
-                return Err(Failure::failed(message).hint(msg!("hint-deploy-node-log")));
+                return Err(Failure::failed(message).or_hint(msg!("hint-deploy-node-log")));
             }
         }
         if began.elapsed() > START_TIMEOUT {
@@ -101,7 +103,7 @@ async fn await_leader(
 }
 
 /// Declares the nodes lost that the operator has named, unless an earlier run has, or they are back or removed.
-async fn declare_lost(
+async fn declare_named_nodes_lost(
     run: &Run,
     client: &Client,
     status: &ShowStatusResponse,
@@ -109,9 +111,13 @@ async fn declare_lost(
 ) -> Result<(), Failure> {
     let away = client.ask(ShowRepairRequest {}).await?.away;
     let awaited = client.ask(ShowFreezeRequest {}).await?.awaited_node_ids;
-    let is_member = |node: &NodeId| status.nodes.iter().any(|it| it.name == node.to_string() && it.state != "removed");
+    let is_member = |node: &NodeId| {
+        status.nodes.iter().any(|it| it.name == node.to_string() && it.state() != Some(NodeHealth::Removed))
+    };
     for node in run.lost.iter().filter(|node| is_member(node) && !running.contains(node)) {
-        let is_lost = away.iter().any(|it| it.node == node.to_string() && it.disk_id.is_empty() && it.state == "lost");
+        let is_lost = away
+            .iter()
+            .any(|it| it.node == node.to_string() && it.disk_id.is_empty() && it.state() == Some(Absence::Lost));
         if !is_lost || awaited.contains(&node.0) {
             client.ask(request!(ChangeMachineRequest { node_id: *node, change: "lost", reason: &run.reason })).await?;
         }
@@ -120,20 +126,20 @@ async fn declare_lost(
 }
 
 /// Quarantines what the certificates call erased. Returns what is left to the legal office.
-fn compare(run: &Run, globals: &Globals) -> Result<Message, Failure> {
-    let Some(folder) = run.proofs.as_deref().map(text) else { return Ok(msg!("restore-next-collect-proofs")) };
+fn quarantine_certified_erasures(run: &Run, globals: &Globals) -> Result<Message, Failure> {
+    let Some(folder) = run.proofs.as_deref().map(path_text) else { return Ok(msg!("restore-next-collect-proofs")) };
     let mut words = vec![format!("--lang={}", if globals.output().lang == Lang::Zh { "zh" } else { "en" })];
-    words.extend(globals.context.iter().map(|path| format!("--context={}", text(path))));
-    let identity = globals.identity_in(&globals.context()?, UsualRole::Ops).map(str::to_owned);
+    words.extend(globals.context.iter().map(|path| format!("--context={}", path_text(path))));
+    let identity = globals.choose_identity(&globals.load_context()?, UsualRole::Ops).map(str::to_owned);
     words.extend(identity.map(|name| format!("--as={name}")));
     words.extend(["loss", "compare", "--without-receipts", "--", &folder].map(str::to_owned));
     // A file that proves nothing must not keep the moved shards from being adopted.
     let script = r#""$0" "$@" 2>&1 || echo "$0 failed""#;
-    let said = Host::Here.run(script, &words.iter().map(String::as_str).collect::<Vec<_>>(), None)?;
+    let said = Host::Here.run_script(script, &words.iter().map(String::as_str).collect::<Vec<_>>(), None)?;
     let (told, last) = said.trim_end().rsplit_once('\n').unwrap_or_else(|| ("", said.trim_end()));
     let has_failed = last.ends_with(" failed") && last.starts_with('/');
     globals.output().warn(if has_failed { told } else { said.trim_end() });
-    let command = pasted::command(["loss", "compare", &folder]);
+    let command = pasted::command_line(["loss", "compare", &folder]);
     Ok(if has_failed {
         msg!("restore-next-compare-failed", command)
     } else {
@@ -142,7 +148,7 @@ fn compare(run: &Run, globals: &Globals) -> Result<Message, Failure> {
 }
 
 /// Waits until the nodes that run have said what they erased, and have searched their disks.
-async fn await_search(
+async fn await_orphan_search(
     globals: &Globals,
     client: &Client,
     running: &[NodeId],
@@ -151,42 +157,42 @@ async fn await_search(
     let (began, mut told) = (Instant::now(), Vec::new());
     loop {
         let strays = client.ask(ListStraysRequest {}).await?;
-        let searching = searching(&strays, running);
+        let searching = nodes_still_searching(&strays, running);
         if searching.is_empty() || began.elapsed() >= wait.max(START_TIMEOUT) {
             return Ok(strays);
         }
         if told != searching {
-            globals.output().warn(msg!("restore-disks-searched", nodes = Joint::Comma.of(&searching)));
+            globals.output().warn(msg!("restore-disks-searched", nodes = Joint::Comma.join(&searching)));
             told = searching;
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
-fn searching(strays: &ListStraysResponse, running: &[NodeId]) -> Vec<String> {
+fn nodes_still_searching(strays: &ListStraysResponse, running: &[NodeId]) -> Vec<String> {
     running.iter().filter(|node| strays.waiting_node_ids.contains(&node.0)).map(ToString::to_string).collect()
 }
 
 /// Gives the operator's own signature under the adoption of the slots that moved. Returns what is left to do.
-async fn adopt(
+async fn sign_moved_slot_adoption(
     run: &Run,
     client: &Client,
     strays: ListStraysResponse,
     running: &[NodeId],
 ) -> Result<Option<Message>, Failure> {
-    let searching = searching(&strays, running);
+    let searching = nodes_still_searching(&strays, running);
     if !searching.is_empty() {
-        return Ok(Some(msg!("restore-next-search-runs", nodes = Joint::Comma.of(searching))));
+        return Ok(Some(msg!("restore-next-search-runs", nodes = Joint::Comma.join(searching))));
     }
     if strays.slots.is_empty() {
         return Ok(None);
     }
-    match client.decide(request!(AdoptStraysRequest { slots: strays.slots, reason: &run.reason })).await {
+    match client.sign_and_ask(request!(AdoptStraysRequest { slots: strays.slots, reason: &run.reason })).await {
         // An earlier run has signed.
-        Err(error) if !error.is(Reason::SamePerson) => return Err(error.into()),
+        Err(error) if !error.is_refused_for(Reason::SamePerson) => return Err(error.into()),
         Ok(_) | Err(_) => {}
     }
     let count = client.ask(ListStraysRequest {}).await?.slots.len();
-    let command = pasted::command(["cluster", "orphans", "adopt", "--reason", &run.reason]);
+    let command = pasted::command_line(["cluster", "orphans", "adopt", "--reason", &run.reason]);
     Ok((count > 0).then(|| msg!("restore-next-second-adoption", count, command)))
 }

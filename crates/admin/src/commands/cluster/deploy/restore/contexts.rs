@@ -9,10 +9,10 @@ use strongroom_terminal::session::Globals;
 use strongroom_types::{Joint, Message, msg};
 use toml_edit::DocumentMut;
 
-use super::super::host::{Host, on_each};
+use super::super::host::{Host, map_in_parallel};
 use super::super::inventory::Inventory;
 use super::machine::Machine;
-use super::{Run, text};
+use super::{Run, path_text};
 
 /// Both begin with the path of a context file, or nothing for the account's own.
 const CONTEXT: &str = r#"file=${1:-${XDG_CONFIG_HOME:-$HOME/.config}/strongroom/context.toml}; cd "$(dirname "$file")"; file=${file##*/}
@@ -30,7 +30,7 @@ struct Access {
 }
 
 /// Changes the operator's context and those that `ssh` reaches, and returns what others have to do themselves.
-pub(super) fn point(
+pub(super) fn update_contexts(
     run: &Run,
     globals: &Globals,
     inventory: &Inventory,
@@ -39,20 +39,22 @@ pub(super) fn point(
     let (plan, public, cluster) = (&file.order.plan, run.to.join("public"), file.cluster.to_string());
     let access = if plan.machines.is_empty() {
         let voters = machines.iter().filter(|machine| machine.node.is_some_and(|node| plan.voters.contains(&node)));
-        Access { cluster, endpoints: voters.filter_map(endpoint).collect(), client_ca: None }
+        Access { cluster, endpoints: voters.filter_map(host_and_port).collect(), client_ca: None }
     } else {
         let context = Context::load(&public.join("context.toml"))?;
         Access { cluster, endpoints: context.endpoints, client_ca: Some(read_text(&context.authority)?) }
     };
     let own = globals.context.as_deref().map(std::path::absolute).transpose();
-    let own = own.map_err(Failure::file("find", Path::new(".")))?;
-    access.give(&Host::Here, &own.as_deref().map(text).unwrap_or_default())?;
+    let own = own.map_err(Failure::file_error_mapper("find", Path::new(".")))?;
+    access.update_context_file(&Host::Here, &own.as_deref().map(path_text).unwrap_or_default())?;
 
     let others: Vec<_> = inventory.people.iter().filter(|person| !person.local).collect();
-    let given = on_each(&others, |person| person.host().is_some_and(|host| access.give(&host, "").is_ok()));
+    let given = map_in_parallel(&others, |person| {
+        person.host().is_some_and(|host| access.update_context_file(&host, "").is_ok())
+    });
     let left = others.iter().zip(given).filter(|(_, is_given)| !is_given).map(|(person, _)| &person.name.0);
     let left: Vec<_> = left.chain(inventory.consoles.iter().map(|console| &console.name.0)).collect();
-    let (names, endpoints) = (Joint::Comma.of(left.iter().map(ToString::to_string)), access.endpoints.join(" "));
+    let (names, endpoints) = (Joint::Comma.join(left.iter().map(ToString::to_string)), access.endpoints.join(" "));
     Ok(match access.client_ca {
         _ if left.is_empty() => Vec::new(),
         Some(_) => vec![msg!("restore-next-hand-out-public", names, path = public)],
@@ -60,22 +62,24 @@ pub(super) fn point(
     })
 }
 
-fn endpoint(machine: &Machine<'_>) -> Option<String> {
+fn host_and_port(machine: &Machine<'_>) -> Option<String> {
     let (host, port) = (machine.name(), machine.port?);
     Some(if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") })
 }
 
 impl Access {
     /// Changes one context. One of another cluster is an error, and one that is right already stays untouched.
-    fn give(&self, host: &Host, path: &str) -> Result<(), Failure> {
+    fn update_context_file(&self, host: &Host, path: &str) -> Result<(), Failure> {
         let wrong = |said| Failure::failed(msg!("deploy-machine-failed", machine = host.name(), said));
-        let before = host.run(&[CONTEXT, READ].concat(), &[path], None)?;
-        let mut context: DocumentMut = before.parse().map_err(|error| wrong(Message::prose(error)))?;
+        let before = host.run_script(&[CONTEXT, READ].concat(), &[path], None)?;
+        let mut context: DocumentMut = before.parse().map_err(|error| wrong(Message::english_prose(error)))?;
         let value = |name: &str| context.get(name).and_then(toml_edit::Item::as_str).unwrap_or_default().to_owned();
         if value("cluster") != self.cluster {
             return Err(wrong(msg!("node-cluster-differs-from-context")));
         }
-        let replace = |file: &str, with: &str| host.feed(&[CONTEXT, REPLACE].concat(), &[path, file], with).map(drop);
+        let replace = |file: &str, with: &str| {
+            host.run_script_with_text_input(&[CONTEXT, REPLACE].concat(), &[path, file], with).map(drop)
+        };
         let known = context.get("endpoints").and_then(toml_edit::Item::as_array).into_iter().flatten();
         let known: Vec<_> = known.filter_map(|endpoint| Some(endpoint.as_str()?.to_owned())).collect();
         if let Some(client_ca) = &self.client_ca {

@@ -11,7 +11,7 @@ use strongroom_types::{NodeId, msg};
 use zeroize::Zeroizing;
 
 use super::super::ENABLE;
-use super::super::host::{is_unreached, on_each};
+use super::super::host::{is_ssh_unreachable, map_in_parallel};
 use super::super::inventory::{Inventory, Node};
 use super::super::release::INSTALLED;
 use super::{ORDER, Run};
@@ -56,22 +56,22 @@ impl Machine<'_> {
         &self.entry.address
     }
 
-    pub(super) fn has_taken(&self, key: Option<&str>) -> bool {
+    pub(super) fn has_applied_order(&self, key: Option<&str>) -> bool {
         key.is_some() && self.node.is_some() && self.taken.as_deref() == key
     }
 
     pub(super) fn stop(&self) -> Result<(), Failure> {
-        self.entry.host().run(STOP, &[], None).map(drop)
+        self.entry.host().run_script(STOP, &[], None).map(drop)
     }
 
     /// Deletes [`FOLDER`], which may hold a backup, a bucket's credentials or a sealed key. No disposal would reach it.
-    pub(super) fn clear(&self) -> Result<(), Failure> {
-        self.entry.host().run(r#"cd / && sudo -n -u strongroom rm -rf "$1""#, &[FOLDER], None).map(drop)
+    pub(super) fn delete_work_folder(&self) -> Result<(), Failure> {
+        self.entry.host().run_script(r#"cd / && sudo -n -u strongroom rm -rf "$1""#, &[FOLDER], None).map(drop)
     }
 
     /// Copies a file or a folder into [`FOLDER`], and returns its path there.
-    pub(super) fn put(&self, from: &Path, name: &str) -> Result<String, Failure> {
-        self.entry.host().stream(PUT, &[FOLDER, name], |pipe| {
+    pub(super) fn copy_to_work_folder(&self, from: &Path, name: &str) -> Result<String, Failure> {
+        self.entry.host().run_script_with_piped_input(PUT, &[FOLDER, name], |pipe| {
             let mut archive = tar::Builder::new(pipe);
             archive.mode(tar::HeaderMode::Deterministic);
             if from.is_dir() { archive.append_dir_all(name, from) } else { archive.append_path_with_name(from, name) }?;
@@ -81,26 +81,32 @@ impl Machine<'_> {
     }
 
     /// Reads a file of text from [`FOLDER`].
-    pub(super) fn fetch(&self, name: &str) -> Result<String, Failure> {
-        self.entry.host().run(r#"sudo -n cat "$1""#, &[&format!("{FOLDER}/{name}")], None)
+    pub(super) fn read_work_file(&self, name: &str) -> Result<String, Failure> {
+        self.entry.host().run_script(r#"sudo -n cat "$1""#, &[&format!("{FOLDER}/{name}")], None)
     }
 
     /// Runs the program as the node's user, and returns what it prints.
-    pub(super) fn ask(&self, words: &[&str], key: Option<&KeyEncryptionKey>) -> Result<String, Failure> {
-        let Some(key) = key else { return self.entry.host().run(AS_NODE, words, None) };
+    pub(super) fn run_program(&self, words: &[&str], key: Option<&KeyEncryptionKey>) -> Result<String, Failure> {
+        let Some(key) = key else { return self.entry.host().run_script(AS_NODE, words, None) };
         let digits = Zeroizing::new(hex::encode(key.expose()));
-        self.entry.host().stream(WITH_KEY, words, |mut pipe| std::io::Write::write_all(&mut pipe, digits.as_bytes()))
+        self.entry.host().run_script_with_piped_input(WITH_KEY, words, |mut pipe| {
+            std::io::Write::write_all(&mut pipe, digits.as_bytes())
+        })
     }
 }
 
 /// The machines that answer, and the names of the others. It changes nothing.
-pub(super) fn look(inventory: &Inventory, output: Output) -> Result<(Vec<Machine<'_>>, Vec<String>), Failure> {
+pub(super) fn probe_machines(
+    inventory: &Inventory,
+    output: Output,
+) -> Result<(Vec<Machine<'_>>, Vec<String>), Failure> {
     let (mut machines, mut unreached) = (Vec::new(), Vec::new());
-    let said = on_each(&inventory.nodes, |entry| entry.host().run(&[INSTALLED, LOOK].concat(), &[], None));
+    let said =
+        map_in_parallel(&inventory.nodes, |entry| entry.host().run_script(&[INSTALLED, LOOK].concat(), &[], None));
     for (entry, said) in inventory.nodes.iter().zip(said) {
         match said {
-            Ok(said) => machines.push(read(entry, &said)?),
-            Err(failure) if is_unreached(&failure) => {
+            Ok(said) => machines.push(parse_probe_output(entry, &said)?),
+            Err(failure) if is_ssh_unreachable(&failure) => {
                 output.warn(failure.message());
                 unreached.push(entry.address.clone());
             }
@@ -108,12 +114,12 @@ pub(super) fn look(inventory: &Inventory, output: Output) -> Result<(Vec<Machine
         }
     }
     if machines.is_empty() {
-        return Err(Failure::failed(msg!("restore-no-machine-reached")).hint(msg!("hint-restore-new-machines")));
+        return Err(Failure::failed(msg!("restore-no-machine-reached")).or_hint(msg!("hint-restore-new-machines")));
     }
     Ok((machines, unreached))
 }
 
-fn read<'a>(entry: &'a Node, said: &str) -> Result<Machine<'a>, Failure> {
+fn parse_probe_output<'a>(entry: &'a Node, said: &str) -> Result<Machine<'a>, Failure> {
     let lines = |name: &'static str| said.lines().filter_map(move |line| line.strip_prefix(name));
     if lines("version ").all(str::is_empty) {
         let said = msg!("deploy-not-installed");
@@ -132,7 +138,7 @@ fn read<'a>(entry: &'a Node, said: &str) -> Result<Machine<'a>, Failure> {
 }
 
 /// Has each machine take the order. None is started before all have, because two former voters would form a majority.
-pub(super) fn apply(
+pub(super) fn apply_order_on_machines(
     run: &Run,
     output: Output,
     (order, file): (&Path, &RestoreFile),
@@ -141,36 +147,38 @@ pub(super) fn apply(
     let plan = &file.order.plan;
     let apply = |machine: &&Machine<'_>| {
         machine.stop()?;
-        let mut words = vec!["node".to_owned(), "restore".to_owned(), machine.put(order, ORDER)?];
-        if !plan.machines.is_empty() && machine.entry.kind().serves() {
-            machine.put(&order.with_file_name(METADATA), METADATA)?;
+        let mut words = vec!["node".to_owned(), "restore".to_owned(), machine.copy_to_work_folder(order, ORDER)?];
+        if !plan.machines.is_empty() && machine.entry.kind().serves_catalogue() {
+            machine.copy_to_work_folder(&order.with_file_name(METADATA), METADATA)?;
         } else if machine.node.is_some_and(|node| plan.voters.contains(&node)) && run.genesis.exists() {
-            words.extend(["--genesis".to_owned(), machine.put(&run.genesis, "genesis.cbor")?]);
+            words.extend(["--genesis".to_owned(), machine.copy_to_work_folder(&run.genesis, "genesis.cbor")?]);
         }
         words.extend(run.set_aside.then(|| "--set-aside".to_owned()));
-        let taken = machine.ask(&words.iter().map(String::as_str).collect::<Vec<_>>(), None);
-        let cleared = machine.clear();
+        let taken = machine.run_program(&words.iter().map(String::as_str).collect::<Vec<_>>(), None);
+        let cleared = machine.delete_work_folder();
         taken.and(cleared)?;
-        machine.entry.host().run(TAKEN, &[plan.key.as_str()], None)?;
-        show::warn_about(output, machine.name(), &msg!("restore-order-taken"));
+        machine.entry.host().run_script(TAKEN, &[plan.key.as_str()], None)?;
+        show::warn_with_subject(output, machine.name(), &msg!("restore-order-taken"));
         Ok(())
     };
-    on_each(machines, apply).into_iter().collect()
+    map_in_parallel(machines, apply).into_iter().collect()
 }
 
 /// Starts every machine that has taken the order, and returns those as they are now.
-pub(super) fn start<'a>(
+pub(super) fn start_restored_nodes<'a>(
     inventory: &'a Inventory,
     output: Output,
     file: &RestoreFile,
 ) -> Result<Vec<Machine<'a>>, Failure> {
-    let said = on_each(&inventory.nodes, |entry| entry.host().run(&[INSTALLED, LOOK].concat(), &[], None).ok());
+    let said =
+        map_in_parallel(&inventory.nodes, |entry| entry.host().run_script(&[INSTALLED, LOOK].concat(), &[], None).ok());
     let mut machines = Vec::new();
     for (entry, said) in inventory.nodes.iter().zip(said) {
-        machines.extend(said.map(|said| read(entry, &said)).transpose()?);
+        machines.extend(said.map(|said| parse_probe_output(entry, &said)).transpose()?);
     }
-    machines.retain(|machine| machine.has_taken(Some(file.order.plan.key.as_str())));
-    let started = on_each(&machines, |machine| machine.entry.host().run(ENABLE, &["strongroom"], None).map(drop));
+    machines.retain(|machine| machine.has_applied_order(Some(file.order.plan.key.as_str())));
+    let started =
+        map_in_parallel(&machines, |machine| machine.entry.host().run_script(ENABLE, &["strongroom"], None).map(drop));
     started.into_iter().collect::<Result<(), _>>()?;
     output.warn(msg!("restore-nodes-started", count = machines.len()));
     Ok(machines)

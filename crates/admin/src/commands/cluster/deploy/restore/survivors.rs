@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use serde_json::Value;
-use strongroom_bootstrap::home::{make_folder, write_over};
-use strongroom_bootstrap::shares::key_of;
+use strongroom_bootstrap::home::{create_private_folder, write_private_atomically};
+use strongroom_bootstrap::shares::recover_key_from_files;
 use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_i18n::Lang;
@@ -13,9 +13,9 @@ use strongroom_terminal::output::Output;
 use strongroom_terminal::session::Globals;
 use strongroom_types::{Message, msg};
 
-use super::super::host::{file_with, on_each};
+use super::super::host::{map_in_parallel, write_temp_file};
 use super::machine::{FOLDER, Machine};
-use super::{ORDER, Run, text};
+use super::{ORDER, Run, path_text};
 use crate::show;
 
 /// So many machines load a state from outside, and can then vote.
@@ -38,43 +38,49 @@ enum Source<'a> {
 }
 
 /// Stops the machines, makes the plan where the newest state is, shows it, and returns the path of the unsigned order.
-pub(super) fn plan(run: &Run, globals: &Globals, machines: &[&Machine<'_>]) -> Result<PathBuf, Failure> {
+pub(super) fn stop_survivors_and_plan_restore(
+    run: &Run,
+    globals: &Globals,
+    machines: &[&Machine<'_>],
+) -> Result<PathBuf, Failure> {
     let planned = survey_and_plan(run, globals, machines);
-    let cleared: Result<(), _> = on_each(machines, |machine| machine.clear()).into_iter().collect();
+    let cleared: Result<(), _> =
+        map_in_parallel(machines, |machine| machine.delete_work_folder()).into_iter().collect();
     planned.and_then(|path| cleared.map(|()| path))
 }
 
 fn survey_and_plan(run: &Run, globals: &Globals, machines: &[&Machine<'_>]) -> Result<PathBuf, Failure> {
     let output = globals.output();
-    let key = (!run.shares.is_empty()).then(|| key_of(&run.shares)).transpose()?;
+    let key = (!run.shares.is_empty()).then(|| recover_key_from_files(&run.shares)).transpose()?;
     let sources: Vec<_> =
         run.backup.iter().map(Source::Backup).chain(run.archives.iter().map(|place| Source::Archive(place))).collect();
     if key.is_none() && (!sources.is_empty() || machines.iter().all(|machine| !machine.has_key)) {
-        return Err(Failure::usage(msg!("restore-needs-shares")).hint(msg!("hint-restore-give-shares")));
+        return Err(Failure::usage(msg!("restore-needs-shares")).or_hint(msg!("hint-restore-give-shares")));
     }
-    on_each(machines, |machine| machine.stop()).into_iter().collect::<Result<(), _>>()?;
-    load_newest(run, output, (&sources, key.as_ref()), &future_voters(machines))?;
+    map_in_parallel(machines, |machine| machine.stop()).into_iter().collect::<Result<(), _>>()?;
+    load_newest_source(run, output, (&sources, key.as_ref()), &choose_voters(machines))?;
 
-    let surveys = on_each(machines, |machine| survey(machine)).into_iter().collect::<Result<Vec<_>, _>>()?;
+    let surveys =
+        map_in_parallel(machines, |machine| survey_machine(machine)).into_iter().collect::<Result<Vec<_>, _>>()?;
     let newest = surveys.iter().filter(|it| it.end.is_some()).max_by_key(|it| (it.end, it.machine.has_key));
-    let no_state = || Failure::failed(msg!("restore-no-metadata-left")).hint(msg!("hint-restore-name-backup"));
+    let no_state = || Failure::failed(msg!("restore-no-metadata-left")).or_hint(msg!("hint-restore-name-backup"));
     let planner = newest.ok_or_else(no_state)?.machine;
     if key.is_none() && !planner.has_key {
-        send_key(run, &surveys, planner)?;
+        send_key_to_planner(run, &surveys, planner)?;
     }
-    output.warn(plan_on(run, output.lang, planner, (&surveys, key.as_ref()))?.trim_end());
+    output.warn(plan_on_machine(run, output.lang, planner, (&surveys, key.as_ref()))?.trim_end());
     let path = run.to.join(ORDER);
-    make_folder(&run.to)?;
-    write_over(&path, planner.fetch(ORDER)?.as_bytes())?;
+    create_private_folder(&run.to)?;
+    write_private_atomically(&path, planner.read_work_file(ORDER)?.as_bytes())?;
     Ok(path)
 }
 
 /// Machines that had the key come first, then those that had a catalogue, and each from a new district if there is one.
-fn future_voters<'a>(machines: &[&'a Machine<'a>]) -> Vec<&'a Machine<'a>> {
+fn choose_voters<'a>(machines: &[&'a Machine<'a>]) -> Vec<&'a Machine<'a>> {
     let (mut left, mut chosen, mut districts) = (machines.to_vec(), Vec::new(), BTreeSet::new());
     while chosen.len() < VOTERS {
         let rank = |it: &Machine<'_>| {
-            (!it.entry.kind().serves(), districts.contains(&it.entry.district.0), !it.has_key, it.node)
+            (!it.entry.kind().serves_catalogue(), districts.contains(&it.entry.district.0), !it.has_key, it.node)
         };
         let Some((position, _)) = left.iter().enumerate().min_by_key(|(_, it)| rank(it)) else { break };
         let machine = left.remove(position);
@@ -85,7 +91,7 @@ fn future_voters<'a>(machines: &[&'a Machine<'a>]) -> Vec<&'a Machine<'a>> {
 }
 
 /// Has the machines load the newest source. Their own metadata still counts if it is newer.
-fn load_newest(
+fn load_newest_source(
     run: &Run,
     output: Output,
     (sources, key): (&[Source<'_>], Option<&KeyEncryptionKey>),
@@ -94,33 +100,42 @@ fn load_newest(
     let Some((first, others)) = machines.split_first() else { return Ok(()) };
     let mut loaded = Vec::new();
     for source in sources {
-        let records = source.load(run, first, key)?;
-        show::warn_about(output, first.name(), &msg!("restore-source-loaded", source = source.name(), records));
+        let records = source.load_onto_machine(run, first, key)?;
+        show::warn_with_subject(output, first.name(), &msg!("restore-source-loaded", source = source.name(), records));
         // A history that an earlier restore has left may have more records, and has an earlier term.
-        loaded.push((survey(first)?.end, records));
+        loaded.push((survey_machine(first)?.end, records));
     }
     let Some((newest, _)) = loaded.iter().enumerate().max_by_key(|(_, position)| **position) else { return Ok(()) };
     // Each load replaces the one before, so the first machine has the last source.
     let lacking = if newest + 1 == sources.len() { others } else { machines };
-    on_each(lacking, |machine| sources[newest].load(run, machine, key).map(drop)).into_iter().collect()
+    map_in_parallel(lacking, |machine| sources[newest].load_onto_machine(run, machine, key).map(drop))
+        .into_iter()
+        .collect()
 }
 
 impl Source<'_> {
     fn name(&self) -> String {
         match self {
-            Self::Backup(folder) => text(folder),
+            Self::Backup(folder) => path_text(folder),
             Self::Archive(place) => (*place).to_owned(),
         }
     }
 
     /// Returns the number of its records.
-    fn load(&self, run: &Run, machine: &Machine<'_>, key: Option<&KeyEncryptionKey>) -> Result<u64, Failure> {
+    fn load_onto_machine(
+        &self,
+        run: &Run,
+        machine: &Machine<'_>,
+        key: Option<&KeyEncryptionKey>,
+    ) -> Result<u64, Failure> {
         let words = match self {
-            Self::Backup(folder) => vec!["node".to_owned(), "load-backup".to_owned(), machine.put(folder, "backup")?],
+            Self::Backup(folder) => {
+                vec!["node".to_owned(), "load-backup".to_owned(), machine.copy_to_work_folder(folder, "backup")?]
+            }
             Self::Archive(place) => {
                 let mut words = vec!["archive".to_owned(), "load".to_owned(), (*place).to_owned()];
                 if let Some(file) = run.credentials.as_ref().filter(|_| place.contains("://")) {
-                    words.push(format!("--credentials={}", machine.put(file, "credentials")?));
+                    words.push(format!("--credentials={}", machine.copy_to_work_folder(file, "credentials")?));
                     words.push(format!("--region={}", run.region));
                 }
                 words.extend(run.head.iter().map(|head| format!("--head={head}")));
@@ -128,56 +143,59 @@ impl Source<'_> {
             }
         };
         let words: Vec<_> = ["--output=json"].into_iter().chain(words.iter().map(String::as_str)).collect();
-        Ok(parsed(machine, &machine.ask(&words, key)?)?["records"].as_u64().unwrap_or_default())
+        Ok(parse_json_output(machine, &machine.run_program(&words, key)?)?["records"].as_u64().unwrap_or_default())
     }
 }
 
-fn survey<'a>(machine: &'a Machine<'a>) -> Result<Surveyed<'a>, Failure> {
+fn survey_machine<'a>(machine: &'a Machine<'a>) -> Result<Surveyed<'a>, Failure> {
     // This makes the folder.
-    machine.put(file_with("")?.path(), SURVEY)?;
-    let said = parsed(machine, &machine.ask(&["--output=json", "node", "survey", "--to", &in_folder(SURVEY)], None)?)?;
+    machine.copy_to_work_folder(write_temp_file("")?.path(), SURVEY)?;
+    let said = parse_json_output(
+        machine,
+        &machine.run_program(&["--output=json", "node", "survey", "--to", &work_file_path(SURVEY)], None)?,
+    )?;
     let end = |entry: &str| entry.split_once('-').and_then(|(term, index)| term.parse().ok().zip(index.parse().ok()));
-    Ok(Surveyed { machine, end: said["entry"].as_str().and_then(end), letter: machine.fetch(SURVEY)? })
+    Ok(Surveyed { machine, end: said["entry"].as_str().and_then(end), letter: machine.read_work_file(SURVEY)? })
 }
 
 /// A voter with older metadata refuses to plan, and seals the key for the machine that must.
-fn send_key(run: &Run, surveys: &[Surveyed<'_>], planner: &Machine<'_>) -> Result<(), Failure> {
+fn send_key_to_planner(run: &Run, surveys: &[Surveyed<'_>], planner: &Machine<'_>) -> Result<(), Failure> {
     let voter = surveys.iter().find(|it| it.machine.has_key && it.end.is_some());
-    let no_voter = || Failure::usage(msg!("restore-needs-shares")).hint(msg!("hint-restore-give-shares"));
+    let no_voter = || Failure::usage(msg!("restore-needs-shares")).or_hint(msg!("hint-restore-give-shares"));
     let voter = voter.ok_or_else(no_voter)?.machine;
-    let refused = plan_on(run, Lang::En, voter, (surveys, None));
-    let sealed = voter.fetch(ORDER).or_else(|missing| refused.and(Err(missing)))?;
-    planner.put(file_with(&sealed)?.path(), ORDER).map(drop)
+    let refused = plan_on_machine(run, Lang::En, voter, (surveys, None));
+    let sealed = voter.read_work_file(ORDER).or_else(|missing| refused.and(Err(missing)))?;
+    planner.copy_to_work_folder(write_temp_file(&sealed)?.path(), ORDER).map(drop)
 }
 
 /// Returns the plan as that machine shows it.
-fn plan_on(
+fn plan_on_machine(
     run: &Run,
     lang: Lang,
     planner: &Machine<'_>,
     (surveys, key): (&[Surveyed<'_>], Option<&KeyEncryptionKey>),
 ) -> Result<String, Failure> {
-    let folder = tempfile::tempdir().map_err(Failure::file("create", &std::env::temp_dir()))?;
+    let folder = tempfile::tempdir().map_err(Failure::file_error_mapper("create", &std::env::temp_dir()))?;
     let mut words = vec![format!("--lang={}", if lang == Lang::Zh { "zh" } else { "en" })];
     words.extend(["cluster", "restore", "plan"].map(str::to_owned));
     for (number, one) in surveys.iter().enumerate() {
-        write_over(&folder.path().join(number.to_string()), one.letter.as_bytes())?;
-        words.push(in_folder(&format!("surveys/{number}")));
+        write_private_atomically(&folder.path().join(number.to_string()), one.letter.as_bytes())?;
+        words.push(work_file_path(&format!("surveys/{number}")));
     }
-    planner.put(folder.path(), "surveys")?;
-    words.extend([format!("--reason={}", run.reason), format!("--to={}", in_folder(ORDER))]);
-    let shown = planner.ask(&words.iter().map(String::as_str).collect::<Vec<_>>(), key)?;
+    planner.copy_to_work_folder(folder.path(), "surveys")?;
+    words.extend([format!("--reason={}", run.reason), format!("--to={}", work_file_path(ORDER))]);
+    let shown = planner.run_program(&words.iter().map(String::as_str).collect::<Vec<_>>(), key)?;
     // The file and the next step are those of the manual procedure.
     let next = lang.render(&msg!("hint-sign-restore-next"));
     Ok(shown.lines().filter(|line| !line.contains(FOLDER) && *line != next).collect::<Vec<_>>().join("\n"))
 }
 
-fn in_folder(name: &str) -> String {
+fn work_file_path(name: &str) -> String {
     format!("{FOLDER}/{name}")
 }
 
-fn parsed(machine: &Machine<'_>, said: &str) -> Result<Value, Failure> {
+fn parse_json_output(machine: &Machine<'_>, said: &str) -> Result<Value, Failure> {
     serde_json::from_str(said).map_err(|error| {
-        Failure::failed(msg!("deploy-machine-failed", machine = machine.name(), said = Message::prose(error)))
+        Failure::failed(msg!("deploy-machine-failed", machine = machine.name(), said = Message::english_prose(error)))
     })
 }

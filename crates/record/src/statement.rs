@@ -84,19 +84,19 @@ impl Statement {
             carrier: named("carrier")?.to_owned(),
             organ: named("organ")?.to_owned(),
             receiver: named("receiver")?.to_owned(),
-            items: lines.map(stated).collect::<Result<_, _>>()?,
+            items: lines.map(parse_item_line).collect::<Result<_, _>>()?,
         };
         if statement.to_bytes() == bytes { Ok(statement) } else { Err(NotAStatement) }
     }
 
-    /// The items that its signature lets be erased: signed: exactly its originals; none where it names none.
+    /// What its signature allows to be erased: exactly its originals. None if it names no original.
     #[must_use]
     pub fn erase_list(&self) -> Option<EraseList> {
         EraseList::new(self.items.iter().map(|one| EraseTarget::Item(one.item))).ok()
     }
 }
 
-fn stated(line: &str) -> Result<StatedItem, NotAStatement> {
+fn parse_item_line(line: &str) -> Result<StatedItem, NotAStatement> {
     let mut words = line.strip_prefix("item ").ok_or(NotAStatement)?.split(' ');
     let mut word = || words.next().ok_or(NotAStatement);
     Ok(StatedItem {
@@ -109,7 +109,7 @@ fn stated(line: &str) -> Result<StatedItem, NotAStatement> {
 
 /// Whether `signature` is the one of this Ed25519 key over a statement.
 #[must_use]
-pub fn is_signed(key: &[u8; 32], statement: &[u8], signature: &[u8]) -> bool {
+pub fn is_valid_signature(key: &[u8; 32], statement: &[u8], signature: &[u8]) -> bool {
     UnparsedPublicKey::new(&ED25519, key).verify(statement, signature).is_ok()
 }
 
@@ -117,7 +117,7 @@ pub fn is_signed(key: &[u8; 32], statement: &[u8], signature: &[u8]) -> bool {
 mod tests {
     use super::*;
 
-    fn sample() -> Statement {
+    fn sample_statement() -> Statement {
         Statement {
             cluster: ClusterId::new([0xc1; 16]),
             removal: RemovalId(3),
@@ -143,13 +143,13 @@ mod tests {
             "02".repeat(32),
             "03".repeat(32)
         );
-        assert_eq!(String::from_utf8(sample().to_bytes()).expect("text"), text);
-        assert_eq!(Statement::parse_canonical(text.as_bytes()), Ok(sample()));
+        assert_eq!(String::from_utf8(sample_statement().to_bytes()).expect("text"), text);
+        assert_eq!(Statement::parse_canonical(text.as_bytes()), Ok(sample_statement()));
     }
 
     #[test]
     fn another_spelling_is_no_statement() {
-        let text = String::from_utf8(sample().to_bytes()).expect("text");
+        let text = String::from_utf8(sample_statement().to_bytes()).expect("text");
         for (name, other) in [
             ("another domain", text.replace("v1", "v2")),
             ("a line more", format!("{text}\n")),

@@ -9,7 +9,7 @@ use minicbor::{Decoder, decode::Error};
 use strongroom_profile::act::Act;
 use strongroom_types::{ItemId, Reason, UnixMillis, Unknown, rows::encode};
 
-use crate::base::record::{Facts, Record, RecordError, RecordedActor, Value};
+use crate::record::{Facts, Record, RecordError, RecordedActor, Value};
 
 /// The number of fields of [`Record`].
 const RECORD_FIELDS: u64 = 7;
@@ -35,42 +35,52 @@ pub struct PartlyKnownRecord {
 
 impl PartlyKnownRecord {
     /// Bytes without an unknown part are taken only in their canonical form.
-    pub fn of(bytes: &[u8]) -> Result<Self, RecordError> {
-        Record::from_bytes(bytes)
-            .map(Self::from)
-            .or_else(|error| Self::decode(bytes).ok().filter(|reading| !reading.unknown.is_empty()).ok_or(error))
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, RecordError> {
+        Record::from_bytes(bytes).map(Self::from).or_else(|error| {
+            Self::decode_with_unknown_parts(bytes).ok().filter(|reading| !reading.unknown.is_empty()).ok_or(error)
+        })
     }
 
     /// The record without its unknown facts and fields. Fails if its act or its reason is unknown.
-    pub fn known(self) -> Result<Record, RecordError> {
+    pub fn into_known(self) -> Result<Record, RecordError> {
         let Self { wall, stamp, act, is_refused, reason: refused, rule, items, facts, unknown: _ } = self;
-        let act = act.filter(|_| is_refused == refused.is_some()).ok_or(RecordError::OfLaterRelease)?;
+        // Without its reason, a refusal would read as if the act had been done.
+        if is_refused != refused.is_some() {
+            return Err(RecordError::OfLaterRelease);
+        }
+        let act = act.ok_or(RecordError::OfLaterRelease)?;
         Ok(Record { wall, stamp, act, refused, rule, items, facts })
     }
 
-    fn decode(bytes: &[u8]) -> Result<Self, Error> {
+    fn decode_with_unknown_parts(bytes: &[u8]) -> Result<Self, Error> {
         let malformed = || Error::message("not the form of a record");
-        let (mut decoder, mut unknown) = (Decoder::new(bytes), Vec::new());
+        let mut decoder = Decoder::new(bytes);
+        let mut unknown = Vec::new();
         let field_count = decoder.array()?.filter(|count| *count >= RECORD_FIELDS).ok_or_else(malformed)?;
         let wall = decoder.decode()?;
         if decoder.probe().array()? > Some(STAMP_FIELDS) {
             unknown.push(Unknown::Field(1));
         }
         let stamp = decoder.decode()?;
-        let act = numbered(decoder.u64()?, Unknown::Act, &mut unknown);
+        let act = decode_number_or_note_unknown(decoder.u64()?, Unknown::Act, &mut unknown);
         let refused: Option<u64> = decoder.decode()?;
-        let reason = refused.and_then(|number| numbered(number, Unknown::Reason, &mut unknown));
-        let (rule, items) = (decoder.decode()?, decoder.decode()?);
-        let (mut facts, mut numbers) = (Facts::new(), BTreeSet::new());
+        let reason = refused.and_then(|number| decode_number_or_note_unknown(number, Unknown::Reason, &mut unknown));
+        let rule = decoder.decode()?;
+        let items = decoder.decode()?;
+        let mut facts = Facts::new();
+        let mut numbers = BTreeSet::new();
         for _ in 0..decoder.map()?.ok_or_else(malformed)? {
-            let (number, start) = (decoder.u64()?, decoder.position());
+            let number = decoder.u64()?;
+            let start = decoder.position();
             decoder.skip()?;
             if !numbers.insert(number) {
                 return Err(malformed());
             }
             let stored = &bytes[start..decoder.position()];
             match minicbor::decode::<Value>(stored).ok().filter(|value| encode(value) == stored) {
-                Some(value) => facts.extend(numbered(number, Unknown::Fact, &mut unknown).map(|fact| (fact, value))),
+                Some(value) => facts.extend(
+                    decode_number_or_note_unknown(number, Unknown::Fact, &mut unknown).map(|fact| (fact, value)),
+                ),
                 None => unknown.push(Unknown::Fact(number)),
             }
         }
@@ -87,13 +97,14 @@ impl PartlyKnownRecord {
 
 impl From<Record> for PartlyKnownRecord {
     fn from(Record { wall, stamp, act, refused: reason, rule, items, facts }: Record) -> Self {
-        let (act, is_refused) = (Some(act), reason.is_some());
+        let act = Some(act);
+        let is_refused = reason.is_some();
         Self { wall, stamp, act, is_refused, reason, rule, items, facts, unknown: Vec::new() }
     }
 }
 
 /// The act, reason or fact that has this number. Where none has, the number is noted as that kind of part.
-fn numbered<T>(number: u64, kind: fn(u64) -> Unknown, unknown: &mut Vec<Unknown>) -> Option<T>
+fn decode_number_or_note_unknown<T>(number: u64, kind: fn(u64) -> Unknown, unknown: &mut Vec<Unknown>) -> Option<T>
 where
     T: for<'b> minicbor::Decode<'b, ()>,
 {
@@ -105,23 +116,23 @@ where
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::record::Fact;
+    use crate::record::Fact;
 
     /// A request by `legal` with the fact `size_bytes`, written by hand from `docs/formats.md`.
     const FIELDS: [&str; 8] = ["87", "01", "81656c6567616c", "0b", "f6", "60", "80", "a10182028109"];
 
-    fn read(changes: &[(usize, &str)]) -> Result<PartlyKnownRecord, RecordError> {
+    fn parse_with_changed_fields(changes: &[(usize, &str)]) -> Result<PartlyKnownRecord, RecordError> {
         let mut fields = FIELDS;
         changes.iter().for_each(|(index, field)| fields[*index] = field);
         let digits = fields.concat();
         let byte = |at| u8::from_str_radix(&digits[at..at + 2], 16).expect("hex");
-        PartlyKnownRecord::of(&(0..digits.len()).step_by(2).map(byte).collect::<Vec<_>>())
+        PartlyKnownRecord::from_bytes(&(0..digits.len()).step_by(2).map(byte).collect::<Vec<_>>())
     }
 
     #[test]
     fn an_unknown_fact_or_field_is_named_and_leaves_the_rest_its_meaning() {
-        let plain = read(&[]).and_then(PartlyKnownRecord::known).expect("a record");
-        assert_eq!((plain.act, plain.number(Fact::SizeBytes)), (Act::RequestSubmit, Some(9)));
+        let plain = parse_with_changed_fields(&[]).and_then(PartlyKnownRecord::into_known).expect("a record");
+        assert_eq!((plain.act, plain.fact_as_number(Fact::SizeBytes)), (Act::RequestSubmit, Some(9)));
         for (changes, part) in [
             (&[(7, "a2018202810919232882028101")][..], Unknown::Fact(9000)),
             (&[(7, "a2192328820281010182028109")], Unknown::Fact(9000)),
@@ -130,18 +141,18 @@ mod tests {
             (&[(0, "88"), (7, "a101820281098101")], Unknown::Field(7)),
             (&[(2, "84656c6567616cf6f601")], Unknown::Field(1)),
         ] {
-            let reading = read(changes).expect("reads");
+            let reading = parse_with_changed_fields(changes).expect("reads");
             assert_eq!(reading.unknown, [part]);
-            assert_eq!(reading.known().as_ref(), Ok(&plain));
+            assert_eq!(reading.into_known().as_ref(), Ok(&plain));
         }
     }
 
     #[test]
     fn an_unknown_act_or_reason_is_taken_for_no_known_one_and_a_refusal_for_no_deed() {
         for (change, part) in [((3, "192328"), Unknown::Act(9000)), ((4, "192328"), Unknown::Reason(9000))] {
-            let reading = read(&[change]).expect("reads");
+            let reading = parse_with_changed_fields(&[change]).expect("reads");
             assert_eq!((&reading.unknown[..], reading.is_refused), (&[part][..], !part.is_act()));
-            assert_eq!(reading.known(), Err(RecordError::OfLaterRelease));
+            assert_eq!(reading.into_known(), Err(RecordError::OfLaterRelease));
         }
     }
 
@@ -156,7 +167,7 @@ mod tests {
             &[later, (0, "86"), (7, "")],
             &[later, (0, "9b7fffffffffffffff")],
         ] {
-            assert!(read(changes).is_err(), "{changes:?}");
+            assert!(parse_with_changed_fields(changes).is_err(), "{changes:?}");
         }
     }
 }

@@ -1,13 +1,26 @@
 //! Reads from a record alone what it permits to erase. Disks decide by this, without any row.
 
 use strongroom_profile::act::Act;
-use strongroom_types::{ClusterId, EraseList, Reason, TreeHash};
+use strongroom_types::{ClusterId, EraseList, Reason, TreeHash, named};
 
 use crate::{
-    base::record::{Fact, Record, RecordError},
-    disposal::removal::statement::{self, Statement},
-    item::tombstone::PermitKind,
+    record::{Fact, Record, RecordError},
+    statement::{self, Statement},
 };
+
+named! {
+    /// The kind of a permit to erase. A disk checks that a permit is of the kind that it was ordered under.
+    pub enum PermitKind {
+        /// An executed disposal.
+        0 Disposal = "disposal",
+        /// An executed removal, with what the receiver signed.
+        1 Removal = "removal",
+        /// An upload that expired, or a stream that was superseded.
+        2 Debris = "debris",
+        /// A place that a slot left when it went elsewhere.
+        3 Release = "release",
+    }
+}
 
 /// The erasure that a record permits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,11 +55,14 @@ pub enum NoPermit {
 }
 
 /// Reads from a record's bytes what it permits to erase.
-pub fn permitted(record: &[u8]) -> Result<PermittedErasure, NoPermit> {
+pub fn parse_permitted_erasure(record: &[u8]) -> Result<PermittedErasure, NoPermit> {
+    // A record with an unknown part is no permit: that part might restrict it.
     let record = Record::from_bytes(record)?;
     if let Some(reason) = record.refused {
         return Err(NoPermit::Refused(reason));
     }
+    // These are all the acts that can erase a shard. A removal keeps its root under a fact of its own, so that no
+    // reader can take its record for a disposal's, and skip the receiver's signature.
     let (kind, root) = match record.act {
         Act::DisposalExecute => (PermitKind::Disposal, Fact::EraseRoot),
         Act::UploadExpire | Act::UploadResume | Act::OrphanDispose => (PermitKind::Debris, Fact::EraseRoot),
@@ -54,28 +70,29 @@ pub fn permitted(record: &[u8]) -> Result<PermittedErasure, NoPermit> {
         Act::SlotRelease => (PermitKind::Release, Fact::EraseRoot),
         other => return Err(NoPermit::OtherAct(other.name())),
     };
-    let cluster = record.bytes(Fact::Cluster).and_then(|id| ClusterId::try_from(id).ok());
-    let root = record.bytes(root).and_then(|root| TreeHash::try_from(root).ok());
-    let (Some(cluster), Some(root), Some(count)) = (cluster, root, record.number(Fact::EraseCount)) else {
+    let cluster = record.fact_as_bytes(Fact::Cluster).and_then(|id| ClusterId::try_from(id).ok());
+    let root = record.fact_as_bytes(root).and_then(|root| TreeHash::try_from(root).ok());
+    let (Some(cluster), Some(root), Some(count)) = (cluster, root, record.fact_as_number(Fact::EraseCount)) else {
         return Err(NoPermit::NoList);
     };
     let permitted = PermittedErasure { cluster, root, count, kind };
-    if kind == PermitKind::Removal && !is_signed_for(&record, &permitted) {
+    if kind == PermitKind::Removal && !is_signed_by_removal_recipient(&record, &permitted) {
         return Err(NoPermit::NotSigned);
     }
     Ok(permitted)
 }
 
 /// Whether the receiver signed for exactly what a removal's record lets be erased. Asked again by every disk.
-fn is_signed_for(record: &Record, permitted: &PermittedErasure) -> bool {
-    let key = record.bytes(Fact::ReceiverKey).and_then(|key| <&[u8; 32]>::try_from(key).ok());
-    let (Some(text), Some(key), Some(signature)) = (record.bytes(Fact::Statement), key, record.bytes(Fact::Signature))
+fn is_signed_by_removal_recipient(record: &Record, permitted: &PermittedErasure) -> bool {
+    let key = record.fact_as_bytes(Fact::ReceiverKey).and_then(|key| <&[u8; 32]>::try_from(key).ok());
+    let (Some(text), Some(key), Some(signature)) =
+        (record.fact_as_bytes(Fact::Statement), key, record.fact_as_bytes(Fact::Signature))
     else {
         return false;
     };
     let Ok(statement) = Statement::parse_canonical(text) else { return false };
-    let is_of = |list: EraseList| (list.root(), list.count()) == (permitted.root, permitted.count);
+    let is_of = |list: EraseList| (list.merkle_root(), list.count()) == (permitted.root, permitted.count);
     statement.cluster == permitted.cluster
         && statement.erase_list().is_some_and(is_of)
-        && statement::is_signed(key, text, signature)
+        && statement::is_valid_signature(key, text, signature)
 }

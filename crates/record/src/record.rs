@@ -80,7 +80,7 @@ named! {
         20 Key = "key",
         21 LabelName = "label",
         22 LabelValue = "value",
-        /// Message of a refusal: [`Record::message`].
+        /// Message of a refusal: [`Record::fact_as_message`].
         23 Message = "message",
         /// Where a connection came from.
         24 Source = "source",
@@ -364,7 +364,7 @@ named! {
 
 impl Fact {
     /// This fact if there is a value for it, to extend [`Facts`] with.
-    pub(crate) fn optional(self, value: Option<impl Into<Value>>) -> Option<(Self, Value)> {
+    pub fn pair_with_value_if_some(self, value: Option<impl Into<Value>>) -> Option<(Self, Value)> {
         value.map(|value| (self, value.into()))
     }
 }
@@ -513,7 +513,7 @@ impl Record {
 
     /// Looks a fact up as bytes.
     #[must_use]
-    pub fn bytes(&self, fact: Fact) -> Option<&[u8]> {
+    pub fn fact_as_bytes(&self, fact: Fact) -> Option<&[u8]> {
         match self.facts.get(&fact) {
             Some(Value::Bytes(bytes)) => Some(bytes.as_slice()),
             Some(Value::Text(_) | Value::Number(_) | Value::Time(_) | Value::Flag(_)) | None => None,
@@ -522,7 +522,7 @@ impl Record {
 
     /// Looks a fact up as a number.
     #[must_use]
-    pub fn number(&self, fact: Fact) -> Option<u64> {
+    pub fn fact_as_number(&self, fact: Fact) -> Option<u64> {
         match self.facts.get(&fact) {
             Some(Value::Number(number)) => Some(*number),
             Some(Value::Text(_) | Value::Bytes(_) | Value::Time(_) | Value::Flag(_)) | None => None,
@@ -531,7 +531,7 @@ impl Record {
 
     /// Looks a fact up as an instant.
     #[must_use]
-    pub fn time(&self, fact: Fact) -> Option<UnixMillis> {
+    pub fn fact_as_time(&self, fact: Fact) -> Option<UnixMillis> {
         match self.facts.get(&fact) {
             Some(Value::Time(time)) => Some(*time),
             Some(Value::Text(_) | Value::Bytes(_) | Value::Number(_) | Value::Flag(_)) | None => None,
@@ -540,9 +540,9 @@ impl Record {
 
     /// Looks a fact up as a message. Rules version 1 wrote sentences, which only [`Fact::Message`] tells from other text.
     #[must_use]
-    pub fn message(&self, fact: Fact) -> Option<Message> {
+    pub fn fact_as_message(&self, fact: Fact) -> Option<Message> {
         match (fact, self.facts.get(&fact)?) {
-            (Fact::Message, Value::Text(sentence)) => Some(Message::prose(sentence)),
+            (Fact::Message, Value::Text(sentence)) => Some(Message::english_prose(sentence)),
             (Fact::Message | Fact::State | Fact::Before | Fact::After, Value::Bytes(typed)) => {
                 minicbor::decode(typed).ok()
             }
@@ -552,7 +552,7 @@ impl Record {
 
     /// Looks a fact up as text.
     #[must_use]
-    pub fn text(&self, fact: Fact) -> Option<&str> {
+    pub fn fact_as_text(&self, fact: Fact) -> Option<&str> {
         match self.facts.get(&fact) {
             Some(Value::Text(text)) => Some(text),
             Some(Value::Bytes(_) | Value::Number(_) | Value::Time(_) | Value::Flag(_)) | None => None,
@@ -578,7 +578,7 @@ pub enum RecordError {
 mod tests {
     use super::*;
 
-    fn sample() -> Record {
+    fn sample_record() -> Record {
         Record {
             wall: UnixMillis(1_700_000_000_000),
             stamp: RecordedActor { principal: Some("legal".parse().expect("a name")), key: None, node: None },
@@ -592,22 +592,22 @@ mod tests {
 
     #[test]
     fn bytes_are_fixed() {
-        let hex: String = sample().to_bytes().iter().map(|byte| format!("{byte:02x}")).collect();
+        let hex: String = sample_record().to_bytes().iter().map(|byte| format!("{byte:02x}")).collect();
         assert_eq!(
             hex,
             "871b0000018bcfe5680081656c6567616c0bf669522d3030302d323561815007070707070707070707070707070707\
              a201820281090d820081655245512d33"
                 .replace(' ', "")
         );
-        assert_eq!(Record::from_bytes(&sample().to_bytes()), Ok(sample()));
+        assert_eq!(Record::from_bytes(&sample_record().to_bytes()), Ok(sample_record()));
     }
 
     #[test]
     fn another_spelling_of_the_same_record_is_refused() {
-        let mut bytes = sample().to_bytes();
+        let mut bytes = sample_record().to_bytes();
         bytes.push(0);
         assert_eq!(Record::from_bytes(&bytes), Err(RecordError::NotCanonical));
-        let mut long_form = sample().to_bytes();
+        let mut long_form = sample_record().to_bytes();
         // The act's small integer, spelt in two bytes.
         let position = long_form.iter().position(|byte| *byte == 0x0b).expect("the act");
         long_form.splice(position..=position, [0x18, 0x0b]);
