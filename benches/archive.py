@@ -4,10 +4,8 @@
 Usage: archive.py STRONGROOM MINIO [MIB]. It needs curl, and fifteen times MIB in the temporary folder.
 """
 
-import json
 import os
 import shutil
-import socket
 import statistics
 import subprocess
 import sys
@@ -18,14 +16,13 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests/common"))
+
+from trial import reserve_ports, temporary_trial, wait_for
+
 FILM_MIB, ROUNDS = 128, 3
+TIMEOUT_SECONDS = 3600
 KEY, SECRET = "bench", "bench-secret"
-
-
-def run(words: str) -> Any:
-    command = [binary, "--context", "cluster/context.toml", "--output", "json", "--yes", *words.split()]
-    done = subprocess.run(command, check=False, capture_output=True)
-    return json.loads(done.stdout or "null") if done.returncode == 0 else sys.exit(done.stderr.decode())
 
 
 def curl(*words: str) -> None:
@@ -54,23 +51,26 @@ def ingest(film: Path) -> None:
     with film.open("r+b") as file:
         file.write(os.urandom(16))
     facts = "--device D1 --unit U1 --recorded-start 2026-03-01T09:00:00"
-    run(f"ingest {film} {facts} --receipts {tempfile.mkdtemp(dir='.')}")
+    trial.run(f"ingest {film} {facts} --receipts {tempfile.mkdtemp(dir='.')}")
 
 
 def decide(proposal: str) -> None:
-    run(f"archive approve {run(f'archive {proposal} --reason bench')['record']}")
+    record = trial.run(f"archive {proposal} --reason bench")["record"]
+    trial.run(f"archive approve {record}")
+
+
+def archive_status() -> Any:
+    return trial.run("archive status")["archives"][0]
 
 
 def wait_until_copied() -> None:
-    while run("archive status")["archives"][0]["waiting_bytes"]:
-        time.sleep(0.25)
+    wait_for("the last pack", lambda: not archive_status()["waiting_bytes"], TIMEOUT_SECONDS)
 
 
 def archiving(place: str) -> float:
     """From the first head, which shows where the archive is, to the last pack."""
     decide(f"add bench {place} --every 1m")
-    while not run("archive status")["archives"][0]["metadata_at"]:
-        time.sleep(0.1)
+    wait_for("the first head", lambda: archive_status()["metadata_at"], TIMEOUT_SECONDS, pause=0.1)
     taken = seconds(wait_until_copied)
     decide("remove bench")
     return taken
@@ -89,9 +89,8 @@ def measure(bucket: str, mib: int) -> None:
     films = [Path(f"{number}.bin") for number in range(mib // FILM_MIB)]
     for film in films:
         film.write_bytes(os.urandom(FILM_MIB << 20))
-    run("dev up --dir cluster")
-    while run("cluster status")["rules_version"] < 4:
-        time.sleep(1)
+    trial.up()
+    wait_for("rules with archives", lambda: trial.run("cluster status")["rules_version"] >= 4)
     fastest, _ = paced(films, 0)
     curl("-X", "PUT", "-H", "x-amz-bucket-object-lock-enabled: true", bucket)
     Path("keys").write_text(f"aws_access_key_id={KEY}\naws_secret_access_key={SECRET}\n")
@@ -124,12 +123,10 @@ def measure(bucket: str, mib: int) -> None:
 
 if __name__ == "__main__":
     binary, minio = (str(Path(path).resolve()) for path in sys.argv[1:3])
-    with tempfile.TemporaryDirectory() as folder, socket.create_server(("127.0.0.1", 0)) as probe:
-        os.chdir(folder)
-        address = f"127.0.0.1:{probe.getsockname()[1]}"
-        probe.close()
+    with temporary_trial(binary) as trial:
+        address = f"127.0.0.1:{reserve_ports()[0]}"
         settings = {
-            "HOME": folder,
+            "HOME": str(trial.work),
             "MINIO_ROOT_USER": KEY,
             "MINIO_ROOT_PASSWORD": SECRET,
             "MINIO_UPDATE": "off",
@@ -142,4 +139,3 @@ if __name__ == "__main__":
             measure(f"http://{address}/bench", int(sys.argv[3]) if len(sys.argv) > 3 else 1024)
         finally:
             server.kill()
-            run("dev down --dir cluster")

@@ -5,79 +5,61 @@ Usage: console.py STRONGROOM [PACKAGE_MB [EARLIER]]. It writes 1 GB and four tim
 EARLIER is another binary, of which only the list is timed. Times end when the bytes have arrived: no browser draws.
 """
 
-import contextlib
 import html
-import http.client
 import json
 import os
 import re
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
-import urllib.parse
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests/common"))
+
+from trial import Answer, Browser, form_key, temporary_trial, wait_for
 
 FILM = "-v error -f lavfi -i testsrc2=s=1920x1080:r=25:d=20,noise=alls=8:allf=t -f lavfi -i sine=d=20 -c:v libx265"
 FILM += " -preset ultrafast -b:v 4M -x265-params keyint=50:log-level=error -pix_fmt yuv420p"
 # Two chunks long, with its index at the end. A picture reads as much of a longer film, but for its longer index.
 LISTED = "-v error -f lavfi -i testsrc2=s=1920x1080:r=25:d=6,noise=alls=8:allf=t -preset ultrafast -b:v 10M"
 VISITS, FILMS_PER_VISIT = 10, 5
+PACKAGE_TIMEOUT_SECONDS = 3600
 
 
-class Visitor:
-    """A browser's requests, as somebody of the trial."""
+class Visitor(Browser):
+    """Somebody of the trial, who is refused nothing."""
 
     def __init__(self, origin: str, who: str) -> None:
-        self.origin = origin
-        self.cookies: dict[str, str] = {}
+        super().__init__(origin)
         self.submit("/login", {"who": who}, "/login/trial")
 
-    def ask(self, path: str, form: dict[str, str] | None = None, key: str = "") -> http.client.HTTPResponse:
-        link = http.client.HTTPConnection(self.origin.removeprefix("http://"))
-        headers = {"cookie": "; ".join(self.cookies.values()), "origin": self.origin}
-        headers["content-type"] = "application/x-www-form-urlencoded"
-        headers["sec-fetch-dest"] = "video" if re.search("/converted|/footage", path) else "document"
-        headers |= {"x-form-key": key} | ({"range": "bytes=0-"} if path.endswith("/footage") else {})
-        link.request("PUT" if key else "POST" if form else "GET", path, urllib.parse.urlencode(form or {}), headers)
-        answer = link.getresponse()
-        if answer.status >= 400:
-            sys.exit(f"{path}: {answer.status}")
-        for cookie in answer.headers.get_all("set-cookie", []):
-            self.cookies[cookie.split("=")[0]] = cookie.split(";")[0]
-        return answer
+    def get(self, path: str) -> Answer:
+        return accepted(path, self.visit(path))
+
+    def post(self, path: str, form: dict[str, str]) -> str:
+        """Where the form leads."""
+        return accepted(path, self.visit(path, form)).location or sys.exit(f"{path} leads nowhere")
 
     def submit(self, path: str, form: dict[str, str], to: str = "") -> str:
-        page = self.ask(path).read().decode()
+        page = self.get(path).text
         needed = dict.fromkeys(re.findall(r'name="([^"]+)" (?:value=""|rows="\d+") required', page), "bench")
-        key = re.findall(r'name="_key" value="([^"]+)"', page)[0]
-        return self.ask(to or path, needed | form | {"_key": key}).headers["location"]
+        return self.post(to or path, needed | form | {"_key": form_key(page)})
 
 
-def run(words: str) -> Any:
-    command = ["./binary", "--context", "cluster/context.toml", "--output", "json", "--yes", *words.split()]
-    return json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout or "null")
+def accepted(path: str, answer: Answer) -> Answer:
+    return answer if answer.status < 400 else sys.exit(f"{path}: {answer.status}")
 
 
 def ingest(name: str) -> str:
-    sealed = run(f"ingest {name} --device D1 --unit U1 --recorded-start 2026-03-01T09:00:00")
+    sealed = trial.run(f"ingest {name} --device D1 --unit U1 --recorded-start 2026-03-01T09:00:00")
     return str(re.findall(r'"item": "(\w+)"', json.dumps(sealed))[0])
 
 
-@contextlib.contextmanager
-def cluster(binary: Path) -> Iterator[str]:
-    """Works in a new folder with a running cluster, and gives its console's address."""
-    with tempfile.TemporaryDirectory() as folder:
-        os.chdir(folder)
-        os.environ["XDG_STATE_HOME"] = folder
-        Path("binary").symlink_to(binary)
-        try:
-            yield run("dev up --dir cluster --nodes 3 --scheme 2+1")["consoles"][0]
-        finally:
-            subprocess.run([binary, "dev", "down", "--dir", "cluster"], check=True)
+def start_cluster() -> str:
+    """Gives the address of a console."""
+    return str(trial.up("--nodes 3 --scheme 2+1")["consoles"][0])
 
 
 def timed(work: Callable[[], object], count: int) -> str:
@@ -92,12 +74,12 @@ def timed(work: Callable[[], object], count: int) -> str:
 
 def add_visit(day: int, film: str, count: int) -> None:
     about = f"--unit U1 --kind patrol --officer recorder:1 --place gate --party shop --started 2026-02-{day:02}T09:00"
-    run(f"activity open A-{day} {about}")
+    trial.run(f"activity open A-{day} {about}")
     paths = [Path(f"202602{day:02}-09{minute:02}00.mp4") for minute in range(count)]
     for path in paths:
         # The same bytes would be one item.
         path.write_bytes(Path(film).read_bytes() + b"\0\0\0\x10free" + os.urandom(8))
-    run(f"ingest {' '.join(map(str, paths))} --device D1 --unit U1 --activity A-{day}")
+    trial.run(f"ingest {' '.join(map(str, paths))} --device D1 --unit U1 --activity A-{day}")
     for path in paths:
         path.unlink()
 
@@ -108,13 +90,13 @@ def list_page(origin: str) -> str:
     for day in range(1, VISITS + 1):
         add_visit(day, "listed.mp4", FILMS_PER_VISIT)
     legal = Visitor(origin, "legal")
-    return timed(lambda: legal.ask("/items").read(), 41)
+    return timed(lambda: legal.get("/items"), 41)
 
 
 def list_with_pictures(visitor: Visitor) -> None:
-    page = visitor.ask("/items").read().decode()
+    page = visitor.get("/items").text
     query = "&".join(f"item={item}" for item in re.findall(r'data-preview="(\w+)"', page))
-    lines = visitor.ask(f"/previews?{query}", key=re.findall(r'name="_key" value="([^"]+)"', page)[0]).read()
+    lines = visitor.ask("PUT", f"/previews?{query}", headers={"x-form-key": form_key(page)}).body
     if lines.count(b" /9j/") != VISITS * FILMS_PER_VISIT:
         sys.exit("pictures are missing")
 
@@ -122,7 +104,7 @@ def list_with_pictures(visitor: Visitor) -> None:
 def measure_list(origin: str) -> None:
     print(f"the page of a list of 50 takes {list_page(origin)}")
     legal, auditor = Visitor(origin, "legal"), Visitor(origin, "auditor")
-    print(f"  for a role that gets no pictures: {timed(lambda: auditor.ask('/items').read(), 41)}")
+    print(f"  for a role that gets no pictures: {timed(lambda: auditor.get('/items'), 41)}")
     print(f"  with all pictures, the first time: {timed(lambda: list_with_pictures(legal), 1)}")
     logins = [Visitor(origin, "legal") for _ in range(9)]
     print(f"  with all pictures, in a later login: {timed(lambda: list_with_pictures(logins.pop()), 9)}")
@@ -131,11 +113,11 @@ def measure_list(origin: str) -> None:
 
 def first_second(legal: Visitor, viewing: str, at_s: int = 0) -> str:
     """Fetches a view's page and a second of its film, and returns the page."""
-    page, film, path = legal.ask(viewing).read().decode(), b"", viewing.partition("?")[0]
+    page, film, path = legal.get(viewing).text, b"", viewing.partition("?")[0]
     if "data-converted" not in page:
-        legal.ask(f"{path}/footage").read()
+        legal.get(f"{path}/footage")
         return page
-    with legal.ask(f"{path}/converted?at={at_s}") as answer:
+    with legal.stream("GET", f"{path}/converted?at={at_s}", headers={"sec-fetch-dest": "video"}) as answer:
         # A second is two fragments.
         while film.count(b"moof") < 3:
             film += answer.read1() or sys.exit("the film ended")
@@ -149,8 +131,8 @@ def next_films(legal: Visitor, visit: str) -> str:
         nonlocal page
         playlist = page.partition('id="playlist"')[2].partition("</form>")[0]
         fields = re.findall(r'(?:type="hidden"|id="later") name="([^"]+)" value="([^"]*)"', playlist)
-        sent = legal.ask(f"/review/visit/{visit}", {name: html.unescape(value) for name, value in fields})
-        page = first_second(legal, sent.headers["location"])
+        viewing = legal.post(f"/review/visit/{visit}", {name: html.unescape(value) for name, value in fields})
+        page = first_second(legal, viewing)
 
     return timed(press_next, FILMS_PER_VISIT - 1)
 
@@ -168,16 +150,18 @@ def measure_playing(origin: str) -> None:
 def measure_package(origin: str, package_mb: int) -> None:
     with Path("large.mp4").open("wb") as file:
         file.writelines(os.urandom(10**6) for _ in range(package_mb))
-    run(f"--as legal request submit --act copy --item {ingest('large.mp4')} --reason bench")
+    trial.run(f"--as legal request submit --act copy --item {ingest('large.mp4')} --reason bench")
     Path("large.mp4").unlink()
-    run("--as head request approve REQ-1")
+    trial.run("--as head request approve REQ-1")
     archivist, began = Visitor(origin, "archivist"), time.monotonic()
     files = archivist.submit("/package/REQ-1", {"carrier": "zip"})
-    while 'id="progress"' in (page := archivist.ask(files).read().decode()):
-        time.sleep(0.5)
-    answer = archivist.ask(re.findall(r'href="([^"]+\.zip)"', page)[0])
-    size = sum(len(piece) for piece in iter(lambda: answer.read(1 << 20), b""))
-    statuses = [Path(f"/proc/{pid.read_text().strip()}/status") for pid in Path("cluster/consoles").glob("*/pid")]
+    wait_for("the package", lambda: 'id="progress"' not in archivist.get(files).text, PACKAGE_TIMEOUT_SECONDS, 0.5)
+    link = re.findall(r'href="([^"]+\.zip)"', archivist.get(files).text)[0]
+    with archivist.stream("GET", link) as answer:
+        if answer.status != 200:
+            sys.exit(f"{link}: {answer.status}")
+        size = sum(len(piece) for piece in iter(lambda: answer.read(1 << 20), b""))
+    statuses = [Path(f"/proc/{pid.read_text().strip()}/status") for pid in trial.folder.glob("consoles/*/pid")]
     peak = max(int(re.findall(r"VmHWM:\s+(\d+)", status.read_text())[0]) for status in statuses) >> 10
     print(f"a package of {size / 1e9:.1f} GB takes {time.monotonic() - began:.0f} s, and the console {peak} MiB")
 
@@ -185,9 +169,10 @@ def measure_package(origin: str, package_mb: int) -> None:
 if __name__ == "__main__":
     current, *earlier = [Path(name).resolve() for name in [sys.argv[1], *sys.argv[3:]]]
     for other in earlier:
-        with cluster(other) as console:
-            print(f"{other.name}: the page of a list of 50 takes {list_page(console)}")
-    with cluster(current) as console:
+        with temporary_trial(other) as trial:
+            print(f"{other.name}: the page of a list of 50 takes {list_page(start_cluster())}")
+    with temporary_trial(current) as trial:
+        console = start_cluster()
         measure_list(console)
         measure_playing(console)
         measure_package(console, int(sys.argv[2]) if len(sys.argv) > 2 else 5000)

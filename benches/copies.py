@@ -7,18 +7,20 @@ the calls of the C library, and not the kernel's copies. What the idle nodes do 
 
 import argparse
 import bisect
-import json
 import math
 import os
 import re
 import struct
 import subprocess
 import sys
-import tempfile
 from collections import Counter
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests/common"))
+
+from trial import temporary_trial
 
 # The file that copies.c writes.
 HEAD, SAMPLE = struct.Struct("3Q"), struct.Struct("24Q")
@@ -49,14 +51,6 @@ LOADS = {
 Counts = dict[Path, tuple[int, ...]]
 
 
-def run(*words: object) -> Any:
-    line = [arguments.strongroom, "--context", "cluster/context.toml", "--output", "json", *map(str, words)]
-    paths = {"LD_PRELOAD": "copies.so", "COUNTS": "counts", "STRONGROOM_STATE": "state"}
-    environment = os.environ | {name: os.path.abspath(path) for name, path in paths.items()}
-    done = subprocess.run(line, env=environment, check=False, capture_output=True)
-    return json.loads(done.stdout or "null") if done.returncode == 0 else sys.exit(done.stderr.decode())
-
-
 def read_counts() -> Counts:
     """Bytes copied, bytes zeroed and syncs of each process."""
     counts = {}
@@ -84,10 +78,10 @@ def print_callers(before: Counts, after: Counts, total_bytes: int) -> None:
         print(f"{samples * SAMPLE_BYTES / total_bytes:8.2f}  {caller[:140]}")
 
 
-def measure(job: Job, load: Load, *words: object) -> Any:
+def measure(job: Job, load: Load, line: str, *more: object) -> Any:
     # While the machine has much to write, a client syncs each file by itself.
     os.sync()
-    before, answer, after = read_counts(), run(*words), read_counts()
+    before, answer, after = read_counts(), trial.run(line, *more), read_counts()
     total_bytes, shown = load.count * load.size_bytes, f"{job.name:18}"
     columns = [
         ("copies", total_bytes, job.copies_max),
@@ -111,15 +105,15 @@ def upload_and_read(kind: str) -> None:
     files = [Path(f"{kind}-{n}.bin") for n in range(load.count)]
     for file in files:
         file.write_bytes(os.urandom(load.size_bytes))
-    sealed = measure(load.upload, load, "--as=station", "ingest", "--device=D1", "--unit=U1", *files)
+    sealed = measure(load.upload, load, "--as station ingest --device D1 --unit U1", *files)
     items = [f"--item={row['item']}" for row in sealed]
-    request = run("--as=legal", "request", "submit", "--act=copy", "--reason=bench", *items)["request"]
-    run("--as=approver", "request", "approve", request)
-    measure(load.read, load, "--as=archivist", "copy-out", request, "--to", kind)
+    request = trial.run("--as legal request submit --act copy --reason bench", *items)["request"]
+    trial.run("--as approver request approve", request)
+    measure(load.read, load, f"--as archivist copy-out {request} --to {kind}")
 
 
 def main() -> None:
-    run("dev", "up", "--dir=cluster", "--no-console")
+    trial.up("--no-console")
     print(f"{'job':18}" + "".join(f"{name:>14}  client" for name in ("copies/byte", "zeroed/byte", "syncs/item")))
     for kind in arguments.only or LOADS:
         upload_and_read(kind)
@@ -133,12 +127,9 @@ if __name__ == "__main__":
     arguments = parser.parse_args()
     source, symbols = Path(__file__).resolve().with_suffix(".c"), read_symbols() if arguments.callers else []
     exceeded: list[str] = []
-    with tempfile.TemporaryDirectory() as folder:
-        os.chdir(folder)
+    with temporary_trial(arguments.strongroom) as trial:
         os.mkdir("counts")
         subprocess.run(["cc", "-O2", "-fno-builtin", "-shared", "-fPIC", "-o", "copies.so", source, "-ldl"], check=True)
-        try:
-            main()
-        finally:
-            run("dev", "down", "--dir=cluster")
+        trial.environment |= {"LD_PRELOAD": str(trial.work / "copies.so"), "COUNTS": str(trial.work / "counts")}
+        main()
     sys.exit("\n".join(exceeded) or None)

@@ -19,13 +19,14 @@ from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 
-from minio import call, eventually
+from trial import CHECKOUT, Trial, call, retry
 
-SWITCH = Path(__file__).resolve().parent.parent / "tests/machines/switch.c"
+SWITCH = CHECKOUT / "tests/machines/switch.c"
 # Ethernet, IP, and TCP with timestamps.
 FRAME_BYTES, HEADER_BYTES = 1514, 66
 # The lines' rate while a measure is prepared.
 FAST_MBIT = 1000
+SETTLING_SECONDS = 180
 CLONE_NEWNET = 0x40000000
 OWN_NAMESPACE = "/proc/thread-self/ns/net"
 LIBC = ctypes.CDLL(None, use_errno=True)
@@ -79,7 +80,7 @@ class District:
         self.name, self.address = f"d{number}", f"198.18.{number}.2"
         self.nodes = [f"n{number}", f"n{number + len(all_numbers)}"]
         self.machines, self.router = new_namespace(), new_namespace()
-        eventually(lambda: ip(f"link set {self.name} netns {self.router} name outward"))
+        retry(lambda: ip(f"link set {self.name} netns {self.router} name outward"))
         with within(self.router):
             Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
             ip(
@@ -135,11 +136,9 @@ class Cluster:
     def __init__(self, stack: ExitStack, binary: str, districts: list[District]) -> None:
         self.binary, self.districts = binary, districts
         self.homes = {node: district for district in districts for node in district.nodes}
-        try:
-            shape = f"--nodes {len(self.homes)} --districts {len(districts)}"
-            call(binary, "dev", "up", "--dir", "cluster", "--no-console", *shape.split())
-        finally:
-            call(binary, "dev", "down", "--dir", "cluster")
+        # It only creates the cluster: the nodes then start again, each within its district.
+        with Trial(binary, Path.cwd(), "cluster") as trial:
+            trial.up(f"--no-console --nodes {len(self.homes)} --districts {len(districts)}")
         configs = {node: Path(f"cluster/nodes/{node}/node.toml").resolve() for node in self.homes}
         self.listen = {node: tomllib.loads(config.read_text())["listen"] for node, config in configs.items()}
         peers = {node: it["peer"].replace("127.0.0.1", self.homes[node].address) for node, it in self.listen.items()}
@@ -154,7 +153,7 @@ class Cluster:
             own = f"district = '{district.name}'\nendpoints = {[self.listen[it]['client'] for it in district.nodes]}"
             context = re.sub(r"endpoints = \[[^]]*]", own, Path("cluster/context.toml").read_text())
             Path(f"cluster/{district.name}.toml").write_text(context)
-        eventually(self.check_health)
+        retry(self.check_health, SETTLING_SECONDS)
 
     def check_health(self) -> None:
         status = self.run("cluster status")
@@ -166,10 +165,10 @@ class Cluster:
             if waiting := self.run("cluster status")["repair_queue"]:
                 raise OSError(f"{waiting} shards wait for repair")
 
-        eventually(check)
+        retry(check, SETTLING_SECONDS)
 
     def plan_loss(self, node: str) -> Any:
-        planned = self.run(f"cluster lost {node} --dry-run")
+        planned = self.run(f"cluster lost {node} --reason bench --dry-run")
         if not planned["possible"]:
             raise OSError(planned["message"])
         return planned

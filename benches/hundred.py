@@ -7,7 +7,6 @@ It needs `ss`. `docs/reference/performance.md` says how the figures are defined.
 
 import argparse
 import hashlib
-import json
 import os
 import re
 import shutil
@@ -16,9 +15,13 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests/common"))
+
+from trial import Failed, Trial, retry
 
 CATALOGUES_PER_DISTRICT = 2
 # A clip is just too long for a single call, so it takes the commands of a film. A series needs over 1,000 items.
@@ -30,22 +33,13 @@ STORAGE_MIB = "MiB of the largest idle storage node"
 BEGAN = time.monotonic()
 
 
-class Failed(Exception):
-    """A command was refused, or something is not yet as it should be."""
-
-
 def expect(is_so: object, otherwise: object) -> None:
     if not is_so:
         raise Failed(otherwise)
 
 
 def eventually(attempt: Callable[..., Any], *given: Any) -> Any:
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    while time.monotonic() < deadline:
-        with suppress(Failed):
-            return attempt(*given)
-        time.sleep(1)
-    return attempt(*given)
+    return retry(lambda: attempt(*given), TIMEOUT_SECONDS)
 
 
 def processor_ms(pid: int) -> float:
@@ -80,29 +74,23 @@ def naming(items: list[str]) -> str:
     return " ".join(f"--item {item}" for item in items)
 
 
-class City:
+class City(Trial):
     """A trial cluster in a folder that is named by its number of nodes."""
 
+    timeout_seconds = TIMEOUT_SECONDS
+
     def __init__(self, size: int) -> None:
-        self.size, self.context = size, Path(f"{size}/context.toml")
+        super().__init__(arguments.strongroom, Path.cwd(), str(size))
+        self.size = size
         self.figures: dict[str, float] = {}
         self.originals: dict[str, str] = {}
         self.films: list[str] = []
-
-    def run(self, words: str) -> Any:
-        command = [str(arguments.strongroom), f"--context={self.context}", "--output=json", "--yes", *words.split()]
-        done = subprocess.run(command, check=False, capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
-        expect(done.returncode == 0, f"{words[:80]}: {done.stderr}{done.stdout[:2000]}")
-        return json.loads(done.stdout or "null")
 
     def dev(self, words: str) -> Any:
         return self.run(f"dev {words} --dir {self.size}")
 
     def nodes(self, **wanted: str) -> list[str]:
         return [node["name"] for node in self.run("cluster status")["nodes"] if wanted.items() <= node.items()]
-
-    def pid(self, node: str) -> int:
-        return int(Path(f"{self.size}/nodes/{node}/pid").read_text())
 
     def note(self, name: str, value: float) -> None:
         self.figures[name] = value
@@ -120,7 +108,7 @@ class City:
         later = min(storage, 1)
         shape = f"--nodes {self.size - later} --storage-nodes {storage - later} --districts {arguments.districts}"
         with self.timed("create and start"):
-            self.dev(f"up --no-console {shape}")
+            self.up(f"--no-console {shape}")
         if later:
             with self.timed("admit a storage node, until all see it healthy"):
                 self.dev(f"add-node --storage --district d{arguments.districts}")
@@ -177,6 +165,9 @@ class City:
             eventually(self.check_rebuilt)
         for node in nodes:
             eventually(self.run, f"cluster remove {node} --reason bench")
+            # Otherwise the disposal would wait for its disk and its catalogue.
+            for person in ("legal", "head"):
+                self.run(f"--as {person} disposal close-lost --node {node} --destroyed --reason bench")
 
     def used_bytes(self) -> dict[str, int]:
         nodes = self.run("cluster status")["nodes"]
@@ -223,7 +214,7 @@ class City:
     def check_disks(self) -> None:
         """Stops the cluster."""
         folders = " ".join(f"{self.size}/nodes/{node}" for node in self.nodes())
-        self.dev("down")
+        self.down()
         report = self.run(f"fsck {folders}")
         good, *bad = (sum(disk[f"shards_{it}"] for disk in report["disks"]) for it in ("good", "missing", "corrupt"))
         expect(not any([*bad, report["lost_items"], report["unchecked_disks"]]), report)
@@ -255,11 +246,8 @@ class City:
 def main() -> None:
     small, large = City(arguments.districts), City(arguments.nodes)
     for city in (small, large):
-        try:
+        with city:
             city.live(with_losses=city is large)
-        finally:
-            with suppress(Failed):
-                city.dev("down")
     ratios = {name: large.figures[name] / small.figures[name] for name in (BYTES, TIME, RECORDS)}
     for name, ratio in ratios.items():
         large.note(f"times the {name} of {small.size} nodes", ratio)
@@ -278,7 +266,7 @@ if __name__ == "__main__":
         parser.error("it takes 4 districts, 2 nodes for each, and 2 storage nodes")
     if arguments.clips < 10:
         parser.error("it takes 10 clips")
-    os.environ["XDG_STATE_HOME"] = home = tempfile.mkdtemp(prefix="hundred-")
+    home = tempfile.mkdtemp(prefix="hundred-")
     os.chdir(home)
     try:
         main()

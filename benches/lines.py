@@ -1,7 +1,7 @@
 #!/usr/bin/env -S python3 -B
 """Districts of two nodes at 4+2, each behind a slow line, with MinIO over the same lines.
 
-Every measure gets a new cluster. docs/reference/performance.md defines the figures. MB are 10^6 bytes.
+Every measure gets a new cluster. docs/dev/benchmarks.md defines the figures. MB are 10^6 bytes.
 """
 
 import argparse
@@ -26,8 +26,12 @@ from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 from urllib.parse import urlsplit
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests/common"))
+
+import trial
 from districts import FAST_MBIT, FRAME_BYTES, HEADER_BYTES, Cluster, District, Traffic, lay_lines, spawn, within
-from minio import Minio, call, eventually, start_minio
+from minio import Minio, start_minio
+from trial import Failed, call, retry
 
 MB = 10**6
 WAYS = ("outward", "inward")
@@ -139,7 +143,7 @@ def view(stack: ExitStack, mbit: float) -> None:
     disk = next(node for node in cluster.run("cluster status")["nodes"] if node["name"] == "n6")["disks"][0]["disk"]
     for change in ("add-disk cluster/nodes/n6/disk1", "remove-disk --failed cluster/nodes/n6/disk0"):
         call(*cluster.command(districts[2], f"node {change} --config cluster/nodes/n6/node.toml"))
-    eventually(lambda: cluster.run(f"cluster lost n6 --disk {disk} --reason bench"))
+    retry(lambda: cluster.run(f"cluster lost n6 --disk {disk} --reason bench"))
     if not comes_about(lambda: bool(cluster.run("cluster repair")["moves"])):
         raise TimeoutError("no rebuild began")
     flood(stack, cluster, stations, allowed(mbit) * (arguments.warm_up + count * VIEW_TIMEOUT_SECONDS))
@@ -192,21 +196,32 @@ def rebuild(stack: ExitStack, mbit: float) -> None:
         say(f"  {seconds[1] / seconds[0]:.1f} times as fast as the earlier release")
 
 
-def seconds_per_rebuilt_byte(cluster: Cluster, mbit: float) -> float:
+def fill_small_volumes(cluster: Cluster, mbit: float) -> None:
+    """Uploads over the slow lines, from which the nodes learn their rate. No upload shares them afterwards."""
     stations = add_stations(cluster)
     shape(mbit)
-    with ExitStack() as uploads:
-        flood(uploads, cluster, stations, allowed(mbit) * arguments.seconds)
+
+    def is_filled() -> bool:
         # A city's node has thousands of volumes. Changing the span closes the open ones, so these are many and small.
-        end = time.monotonic() + arguments.seconds
-        while time.monotonic() < end:
-            for span in (len(districts), "all"):
-                cluster.run(f"cluster span set {span} --reason bench")
-                time.sleep(0.5)
+        for span in (len(districts), "all"):
+            cluster.run(f"cluster span set {span} --reason bench")
+            time.sleep(0.3)
+        return len(list(Path("receipts").rglob("*.receipt"))) == len(stations) * batch_films(mbit)[0]
+
+    with ExitStack() as uploads:
+        for district, station in stations:
+            words = f"--as {station} ingest {batch(mbit)} {FACTS} --receipts receipts"
+            start(uploads, cluster.command(district, words))
+        if not comes_about(is_filled, pause_seconds=0):
+            raise TimeoutError("the uploads are not done: raise --timeout")
     cluster.wait_for_repairs()
+
+
+def seconds_per_rebuilt_byte(cluster: Cluster, mbit: float) -> float:
+    fill_small_volumes(cluster, mbit)
     lost = districts[-1].nodes[-1]
     cluster.processes[lost].kill()
-    eventually(partial(cluster.plan_loss, lost))
+    retry(partial(cluster.plan_loss, lost))
     planned = cluster.plan_loss(lost)
     cluster.run(f"cluster lost {lost} --reason bench")
     meter, size_bytes = Meter(), planned["moving_bytes"]
@@ -242,7 +257,7 @@ def up(stack: ExitStack, mbit: float) -> None:
                 name, *rates = order.split()
                 for way, wanted in dict(zip(WAYS, map(float, rates), strict=True)).items():
                     {it.name: it for it in districts}[name].shape(way, wanted, arguments.buffer_ms)
-            except (KeyError, OSError, ValueError):
+            except (Failed, KeyError, OSError, ValueError):
                 say(f"  {order!r} is not a district and two rates")
 
 
@@ -353,12 +368,7 @@ def first_byte_seconds(cluster: Cluster, item: str) -> float:
 
 
 def comes_about(is_so: Callable[[], bool], pause_seconds: float = 1) -> bool:
-    end = time.monotonic() + (arguments.timeout or 3 * arguments.seconds + 30)
-    while not is_so():
-        if time.monotonic() > end:
-            return False
-        time.sleep(pause_seconds)
-    return True
+    return trial.within(arguments.timeout or 3 * arguments.seconds + 30, is_so, pause_seconds)
 
 
 class Meter:
@@ -429,7 +439,7 @@ MEASURES = {
     "view": (view, [20], 120),
     "calm": (calm, [20], 600),
     "greedy": (greedy, [100], 180),
-    "rebuild": (rebuild, [10], 90),
+    "rebuild": (rebuild, [20], 90),
     "up": (up, [20], 0),
 }
 # These run only when they are asked for.
@@ -448,7 +458,7 @@ def measure(name: str) -> bool:
             os.environ["STRONGROOM_STATE"] = f"{folder}/state"
             try:
                 work(stack, mbit)
-            except OSError as error:
+            except (Failed, OSError) as error:
                 say(f"  failed: {error}")
                 is_whole = False
         if not arguments.keep:

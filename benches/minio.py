@@ -26,8 +26,13 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests/common"))
+
+from trial import Trial, call, retry
 
 MIB = 1 << 20
 # MinIO refuses a loopback address for a server of several.
@@ -50,13 +55,14 @@ LOADS = {
     "photos": Load(600, MIB // 4, 4, 200),
     "notes": Load(3200, 4096, 16, 0),
 }
-
-
-def call(*words: object, given: str = "") -> str:
-    done = subprocess.run([str(word) for word in words], input=given, check=False, capture_output=True, text=True)
-    if done.returncode != 0:
-        raise OSError(f"{words[:8]}: {done.stderr}{done.stdout[:300]}")
-    return done.stdout
+JOB_NAMES = {
+    "put-film": "upload a film of 1 GiB",
+    "get-film": "read that film",
+    "put-clips": "upload 32 clips of 32 MiB",
+    "put-photos": "upload 600 photos of 256 KiB",
+    "get-photos": "read 200 photos",
+    "put-notes": "upload 3,200 notes of 4 KiB",
+}
 
 
 def side_by_side(work: Callable[..., Any], shares: list[tuple[Any, ...]]) -> list[Any]:
@@ -66,30 +72,27 @@ def side_by_side(work: Callable[..., Any], shares: list[tuple[Any, ...]]) -> lis
 
 class Ours:
     def __init__(self, stack: ExitStack, binary: str, folder: Path) -> None:
-        self.binary, self.folder = binary, folder
-        stack.callback(self.run, "dev", "down", "--dir", folder)
-        self.run("dev", "up", "--dir", folder, "--no-console")
-        self.pids = [int(pid) for pid in call("pgrep", "--full", f"node run.*{folder}/").split()]
+        folder.mkdir()
+        self.trial = stack.enter_context(Trial(binary, folder))
+        self.pids = [self.trial.pid(node["name"]) for node in self.trial.up("--no-console")["nodes"]]
         self.items: dict[str, str] = {}
 
-    def run(self, *words: object) -> Any:
-        program = ("env", f"STRONGROOM_STATE={self.folder}-state", self.binary)
-        return json.loads(call(*program, "--context", self.folder / "context.toml", "--output", "json", *words) or "0")
-
     def upload(self, files: list[Path], clients: int) -> Work:
-        words = ("--as", "station", "ingest", "--device", "D1", "--unit", "U1")
+        line = "--output json --as station ingest --device D1 --unit U1"
+        # Our clients start through a pool, as MinIO's do. A trial cannot be sent there.
+        ingest = partial(call, self.trial.binary, *line.split(), cwd=self.trial.work, env=self.trial.environment)
 
         def work() -> None:
-            for sealed in side_by_side(self.run, [(*words, *files[n::clients]) for n in range(clients)]):
-                self.items |= {Path(row["file"]).name: row["item"] for row in sealed}
+            for sealed in side_by_side(ingest, [tuple(files[n::clients]) for n in range(clients)]):
+                self.items |= {Path(row["file"]).name: row["item"] for row in json.loads(sealed)}
 
         return work
 
     def download(self, files: list[Path], to: Path) -> Work:
         items = [f"--item={self.items[file.name]}" for file in files]
-        asked = self.run("--as", "legal", "request", "submit", "--act", "copy", "--reason", "bench", *items)
-        self.run("--as", "approver", "request", "approve", asked["request"])
-        return lambda: self.run("--as", "archivist", "copy-out", asked["request"], "--to", to)
+        request = self.trial.run("--as legal request submit --act copy --reason bench", *items)["request"]
+        self.trial.run("--as approver request approve", request)
+        return lambda: self.trial.run("--as archivist copy-out", request, "--to", to)
 
 
 def s3(endpoint: str) -> http.client.HTTPSConnection:
@@ -160,21 +163,10 @@ def start_minio(
     return pids
 
 
-def eventually(work: Work) -> None:
-    for _ in range(90):
-        try:
-            work()
-        except OSError:
-            time.sleep(1)
-        else:
-            return
-    work()
-
-
 class Minio:
     def __init__(self, pids: list[int], password: str, bucket: str, endpoints: list[str] = ENDPOINTS) -> None:
         self.pids, self.bucket, self.password, self.endpoints = pids, bucket, password, endpoints
-        eventually(lambda: self.configure("", "", "x-amz-bucket-object-lock-enabled: true"))
+        retry(lambda: self.configure("", "", "x-amz-bucket-object-lock-enabled: true"))
         rule = "<Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Years>1</Years></DefaultRetention></Rule>"
         lock = (
             f"<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>{rule}</ObjectLockConfiguration>"
@@ -183,7 +175,7 @@ class Minio:
         allowed = {"Effect": "Allow", "Principal": "*", "Action": "s3:*", "Resource": f"arn:aws:s3:::{bucket}/*"}
         policy = json.dumps({"Version": "2012-10-17", "Statement": [allowed]})
         self.configure("?policy=", policy, "content-type: application/json")
-        eventually(self.check_width)
+        retry(self.check_width)
 
     def configure(self, query: str, body: str, header: str) -> None:
         options = f"--fail-with-body -sS --noproxy * --cacert certs/public.crt -X PUT -u bench:{self.password}"
@@ -280,6 +272,23 @@ def peak_mib(pid: int) -> int:
     return int(Path(f"/proc/{pid}/status").read_text().split("VmHWM:")[1].split()[0]) // 1024
 
 
+def draw(speeds: dict[str, float]) -> str:
+    """A bar for each job, as SVG. The dashed line is MinIO's speed."""
+    left, unit, row = 250, 110, 30
+    bottom = row * len(speeds) + 10
+    parts = ['<rect width="100%" height="100%" fill="white"/>']
+    for number, (job, speed) in enumerate(speeds.items()):
+        top, width = 10 + row * number, round(unit * speed)
+        parts.append(f'<text x="{left - 10}" y="{top + 16}" text-anchor="end">{JOB_NAMES[job]}</text>')
+        parts.append(f'<rect x="{left}" y="{top}" width="{width}" height="22" fill="#5b8fc7"/>')
+        parts.append(f'<text x="{left + max(width, unit) + 8}" y="{top + 16}">{speed:.2f} times</text>')
+    parts.append(f'<path d="M{left + unit} 4V{bottom}" stroke="black" stroke-dasharray="4 3"/>')
+    parts.append(f'<text x="{left + unit}" y="{bottom + 16}" text-anchor="middle">as fast as MinIO</text>')
+    size = f'width="{left + round(unit * max(1, *speeds.values())) + 100}" height="{bottom + 26}"'
+    head = f'<svg xmlns="http://www.w3.org/2000/svg" {size} font-family="sans-serif" font-size="14">'
+    return "\n".join([head, *parts, "</svg>\n"])
+
+
 def measure(stack: ExitStack) -> None:
     systems: dict[str, Ours | Minio] = {"strongroom": Ours(stack, arguments.strongroom, Path.cwd() / "ours")}
     if arguments.earlier:
@@ -298,12 +307,17 @@ def measure(stack: ExitStack) -> None:
                     results.setdefault(job, {}).setdefault(name, []).append(figures)
         systems = dict(reversed(systems.items()))
     print(f"{'job':12}{'system':12}{'seconds':>8}{'servers CPU-s':>15}{'clients CPU-s':>15}{'our speed':>11}  rounds")
+    speeds = {}
     for job, of_systems in results.items():
         ours = statistics.median(wall for wall, *_ in of_systems["strongroom"])
         for name, rounds in of_systems.items():
             wall, servers, clients = map(statistics.median, zip(*rounds, strict=True))
             each = " ".join(f"{wall:.2f}" for wall, *_ in rounds)
             print(f"{job:12}{name:12}{wall:8.2f}{servers:15.2f}{clients:15.2f}{wall / ours:11.2f}  {each}")
+            if name == "minio":
+                speeds[job] = wall / ours
+    if arguments.picture:
+        Path(arguments.picture).write_text(draw(speeds))
     print("largest process, MiB:", {name: max(map(peak_mib, system.pids)) for name, system in systems.items()})
 
 
@@ -316,8 +330,11 @@ if __name__ == "__main__":
     parser.add_argument("--rounds", type=int, default=3, help="each needs up to 4 GiB in TMPDIR for each system")
     parser.add_argument("--only", choices=LOADS, action="append", help="may be repeated; without it, all but `notes`")
     parser.add_argument("--profiles", type=os.path.abspath, help="a folder for `perf record` of each job; needs root")
+    parser.add_argument("--picture", type=os.path.abspath, help="an SVG file for our speed over MinIO's")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
+    if arguments.picture and not arguments.minio:
+        parser.error("name MinIO's binary to draw the comparison")
     if not arguments.inside:
         user = ["--map-root-user"] if os.geteuid() else []
         os.execvp("unshare", ["unshare", "--net", *user, sys.executable, *sys.argv, "--inside"])

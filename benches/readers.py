@@ -6,17 +6,15 @@ a run with the smallest file is taken off. It fails if a row is not read, or if 
 """
 
 import argparse
-import json
-import os
 import resource
-import signal
-import subprocess
 import sys
-import tempfile
 import zipfile
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests/common"))
+
+from trial import temporary_trial
 
 ROUNDS, GROWTH_MAX = 5, 15
 INDEX = Path("index")
@@ -24,12 +22,6 @@ HEADINGS = ["文件路径", "资料编号", "执法人员", "开始时间", "备
 OFFICE = "http://schemas.openxmlformats.org"
 
 Rows = list[list[str]]
-
-
-def run(words: str) -> Any:
-    line = [binary, "--context", "cluster/context.toml", "--lang", "en", "--output", "json", "--yes", *words.split()]
-    done = subprocess.run(line, check=False, capture_output=True)
-    return json.loads(done.stdout or "null") if done.returncode == 0 else sys.exit(done.stderr.decode())
 
 
 def rows_of(count: int) -> Rows:
@@ -94,7 +86,7 @@ def cost(write: Callable[[Rows], None], rows: Rows) -> tuple[float, int]:
     times = []
     for _ in range(ROUNDS):
         before = resource.getrusage(resource.RUSAGE_CHILDREN)
-        figures = run(f"takeover run bench --folder old --index {INDEX} --unit U1")
+        figures = trial.run(f"takeover run bench --folder old --index {INDEX} --unit U1")
         after = resource.getrusage(resource.RUSAGE_CHILDREN)
         times.append(after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime)
         if figures["files_missing"] != len(rows) - 1:
@@ -103,8 +95,8 @@ def cost(write: Callable[[Rows], None], rows: Rows) -> tuple[float, int]:
 
 
 def measure(count: int) -> None:
-    run("dev up --dir cluster --nodes 3 --scheme 2+1 --no-console")
-    run("takeover open bench --system bench --custodian custodian")
+    trial.up("--nodes 3 --scheme 2+1 --no-console")
+    trial.run("takeover open bench --system bench --custodian custodian")
     Path("old").mkdir()
     Path("old/stray.mp4").write_text("footage")
     readers = {"CSV": csv, "XLSX": xlsx, "ODS": ods, "Excel 2003 XML": xml, "HTML": html}
@@ -125,12 +117,5 @@ if __name__ == "__main__":
     parser.add_argument("strongroom", type=Path)
     parser.add_argument("--rows", type=int, default=10_000, help="the usual size, at most 100,000")
     arguments = parser.parse_args()
-    binary = str(arguments.strongroom.resolve())
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    with tempfile.TemporaryDirectory() as folder:
-        os.chdir(folder)
-        os.environ["STRONGROOM_STATE"] = f"{folder}/state"
-        try:
-            measure(arguments.rows)
-        finally:
-            run("dev down --dir cluster")
+    with temporary_trial(arguments.strongroom) as trial:
+        measure(arguments.rows)

@@ -16,7 +16,7 @@
 #   scripts/bootstrap.sh --dist    as --forms, and rpm, QEMU and Perl for the offline bundle
 #   scripts/bootstrap.sh --machines  for building, and debootstrap, iproute2 and poppler for the tests of the package
 #   scripts/bootstrap.sh --browser | --station | --ceph | --whisper | --deny   what these parts of the soak and the gate need, such as QEMU
-#   scripts/bootstrap.sh --bench   as --test, and Valgrind and iproute2 for the benchmarks
+#   scripts/bootstrap.sh --bench   as --test, and iproute2 for the benchmarks
 #   scripts/bootstrap.sh --soak    all of it
 set -euo pipefail
 # Without this, Ctrl-C fails one step, and the next way is tried.
@@ -202,7 +202,7 @@ if needs machines; then
 fi
 if needs station && ! has qemu-system-x86_64; then missing+=(qemu-system-x86); fi
 if needs ceph && ! has radosgw; then missing+=(ceph-mon ceph-osd ceph-common radosgw); fi
-if needs bench && ! { has valgrind && has ip && has pgrep; }; then missing+=(valgrind iproute2 procps); fi
+if needs bench && ! { has ip && has pgrep; }; then missing+=(iproute2 procps); fi
 if needs whisper && ! { has espeak-ng && python3 -c 'import pip' 2>/dev/null; }; then missing+=(espeak-ng python3-pip); fi
 
 if [ "${#missing[@]}" -gt 0 ]; then require "${missing[@]}"; fi

@@ -74,7 +74,8 @@ sort_in() {
         '#!'*[/\ ]sh\ * | '#!'*[/\ ][bd]ash\ *) shell+=("$1") ;;
         '#!'*[/\ ]python*)
             python+=("$1")
-            if is_test "$1"; then return; fi
+            # The benchmarks import tests/common, and rely on its types.
+            if is_test "$1" && [[ $1 != ./tests/common/* ]]; then return; fi
             if [[ $1 == ./clients/python/* ]]; then python_package+=("$1"); else python_source+=("$1"); fi
             ;;
         '#!'*[/\ ]node\ * | '#!'*[/\ ]nodejs\ *)
@@ -99,7 +100,7 @@ run_ruff() { ruff check --quiet --no-cache --config scripts/lint/ruff.toml "$@";
 run_mypy() {
     local file status=0
     for file; do
-        mypy --config-file= --strict --python-version 3.11 --follow-imports=silent --no-error-summary \
+        MYPYPATH=tests/common mypy --config-file= --strict --python-version 3.11 --follow-imports=silent --no-error-summary \
             --cache-dir "$linters/mypy-cache" "$file" || status=1
     done
     return "$status"

@@ -6,23 +6,17 @@
 STRONGROOM_CONTEXT names the cluster.
 """
 
-import json
 import os
-import subprocess
 import sys
-import time
 from pathlib import Path
-from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "common"))
+
+from trial import Trial, wait_for
 
 CONTEXT = Path(os.environ["STRONGROOM_CONTEXT"])
-
-
-def run(line: str) -> Any:
-    command = [sys.argv[2], "--output", "json", *line.split()]
-    done = subprocess.run(command, cwd=CONTEXT.parent, capture_output=True, text=True, check=False)
-    if done.returncode:
-        sys.exit(f"{line}: {done.stderr}")
-    return json.loads(done.stdout or "null")
+# Commands run in the cluster's own folder. Whoever has started the cluster stops it.
+run = Trial(sys.argv[2], CONTEXT.parent, ".", os.environ).run
 
 
 def staff() -> None:
@@ -66,10 +60,8 @@ def begin() -> None:
 def let_pass(days: int) -> None:
     """Returns after the next tick of the clock, which puts in force what has come due."""
     run(f"cluster advance-clock --days {days} --reason test")
-    before, deadline = run("cluster clock")["wall"], time.monotonic() + 120
-    while run("cluster clock")["wall"] == before:
-        assert time.monotonic() < deadline, "the clock does not tick"
-        time.sleep(0.3)
+    before = run("cluster clock")["wall"]
+    wait_for("a tick of the clock", lambda: run("cluster clock")["wall"] != before, seconds=120)
 
 
 if __name__ == "__main__":

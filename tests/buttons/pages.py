@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 import html
-import http.client
 import itertools
 import re
+import sys
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from urllib.parse import urlencode, urlsplit
+from pathlib import Path
+from urllib.parse import urlencode
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "common"))
+
+from trial import Browser
 
 Fields = list[tuple[str, str]]
 NAMES = (f"示例{number}" for number in itertools.count(1))
@@ -110,8 +115,7 @@ def filled(offer: Offer, now: datetime, typed: dict[str, str]) -> Fields:
 
 class Visitor:
     def __init__(self, origin: str) -> None:
-        self.origin = origin
-        self.cookies: dict[str, str] = {}
+        self.browser = Browser(origin)
 
     def get(self, address: str) -> Page:
         page = self.send("GET", address, None)
@@ -127,16 +131,8 @@ class Visitor:
         return self.get(f"{offer.address.split('?')[0]}?{sent}")
 
     def send(self, method: str, address: str, body: str | None) -> Page:
-        cookies = "; ".join(f"{name}={value}" for name, value in self.cookies.items())
-        headers = {"cookie": cookies, "origin": self.origin, "content-type": "application/x-www-form-urlencoded"}
-        connection = http.client.HTTPConnection(urlsplit(self.origin).netloc, timeout=120)
-        connection.request(method, address, body, headers)
-        answer = connection.getresponse()
-        content = answer.read()
-        connection.close()
-        for cookie in answer.headers.get_all("set-cookie", []):
-            name, _, value = cookie.split(";")[0].partition("=")
-            self.cookies[name] = value
+        with self.browser.stream(method, address, body) as answer:
+            content = answer.read()
         if answer.status == 303:
             return Page(303, answer.headers["location"].split("#")[0], "")
         is_text = answer.headers.get("content-type", "").startswith(("text/html", "text/plain"))

@@ -1,44 +1,35 @@
 """A trial cluster of three nodes, whose disks fill up on demand."""
 
-import http.client
+import functools
 import json
 import os
-import ssl
-import subprocess
-import time
 from base64 import b64decode
-from pathlib import Path
 
-REPOSITORY = Path(__file__).resolve().parents[2]
+import trial
+from trial import CHECKOUT, Trial, call
+
 PATIENCE_S = 120
+wait_for = functools.partial(trial.wait_for, seconds=PATIENCE_S)
 
 
-class Cluster:
+class Cluster(Trial):
     def __init__(self, work):
-        self.work, self.folder = work, work / "D"
-        self.context = self.folder / "context.toml"
+        super().__init__(os.environ["STRONGROOM_TEST_BINARY"], work, "D")
         (work / "journal").mkdir()
-        succeed("cc", "-fPIC", "-shared", "-pthread", "-o", work / "shim.so", REPOSITORY / "crates/testkit/shim/shim.c")
-        self.environment = os.environ | {
-            "STRONGROOM_CONTEXT": self.context,
-            "STRONGROOM_STATE": work / "state",
-            "LD_PRELOAD": work / "shim.so",
-            "SHIM_FOLDER": self.folder / "nodes",
-            "SHIM_JOURNAL": work / "journal",
-            "SHIM_RULES": work / "rules",
+        call("cc", "-fPIC", "-shared", "-pthread", "-o", work / "shim.so", CHECKOUT / "crates/testkit/shim/shim.c")
+        self.environment |= {
+            "LD_PRELOAD": str(work / "shim.so"),
+            "SHIM_FOLDER": str(self.folder / "nodes"),
+            "SHIM_JOURNAL": str(work / "journal"),
+            "SHIM_RULES": str(work / "rules"),
             "SHIM_ONLY": "node run",
         }
 
-    def up(self):
-        self.run("dev up --dir D --nodes 3 --scheme 2+1 --no-console")
-        self.endpoints = [node["client"] for node in self.run("dev status --dir D")["nodes"]]
-
-    def run(self, words, *more):
-        line = [os.environ["STRONGROOM_TEST_BINARY"], "--lang", "en", "--output", "json", "--yes", *words.split()]
-        return json.loads(succeed(*line, *more, cwd=self.work, env=self.environment) or "null")
+    def start(self):
+        self.up("--nodes 3 --scheme 2+1 --no-console")
 
     def signal(self, node, number):
-        os.kill(int((self.folder / f"nodes/n{node + 1}/pid").read_text().split()[0]), number)
+        os.kill(self.pid(f"n{node + 1}"), number)
 
     def set_disks(self, rules):
         (self.work / "rules.new").write_text(rules)
@@ -52,15 +43,8 @@ class Cluster:
         return path
 
     def send(self, who, verb, path, body, headers):
-        tls = ssl.create_default_context(cafile=self.folder / "pki/client-ca.pem")
-        tls.load_cert_chain(self.folder / f"identities/{who}.pem", self.folder / f"identities/{who}.key")
-        connection = http.client.HTTPSConnection(self.endpoints[0], context=tls, timeout=PATIENCE_S)
-        try:
-            connection.request(verb, path, body, {"Content-Type": "application/json", **headers})
-            answer = connection.getresponse()
-            return answer.status, json.load(answer)
-        finally:
-            connection.close()
+        answer = self.request(who, verb, path, body, headers)
+        return answer.status, json.loads(answer.body)
 
     def call(self, method, who="custodian", **fields):
         def answered():
@@ -75,17 +59,3 @@ class Cluster:
 
     def digests(self, device):
         return sorted(b64decode(item["sha256"]) for item in self.items(device))
-
-
-def succeed(*command, **options):
-    done = subprocess.run(command, input="", capture_output=True, text=True, **options)
-    assert done.returncode == 0, f"{command}: {done.stdout}{done.stderr}"
-    return done.stdout
-
-
-def wait_for(what, look):
-    deadline = time.monotonic() + PATIENCE_S
-    while not (found := look()):
-        assert time.monotonic() < deadline, f"waited in vain for {what}"
-        time.sleep(0.3)
-    return found

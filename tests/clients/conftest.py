@@ -3,7 +3,6 @@
 import contextlib
 import itertools
 import os
-import signal
 
 import pytest
 
@@ -22,13 +21,9 @@ numbers = itertools.count(1)
 
 @pytest.fixture(scope="session")
 def cluster(tmp_path_factory):
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    cluster = Cluster(tmp_path_factory.mktemp("cluster"))
-    try:
-        cluster.up()
+    with Cluster(tmp_path_factory.mktemp("cluster")) as cluster:
+        cluster.start()
         yield cluster
-    finally:
-        cluster.run("dev down --dir D")
 
 
 @pytest.fixture(scope="session")

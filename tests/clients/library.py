@@ -9,7 +9,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from cluster import PATIENCE_S, REPOSITORY, succeed
+from cluster import PATIENCE_S
+from trial import CHECKOUT, call
 
 LANGUAGE, BUILD = os.environ["CLIENT_LANGUAGE"], Path(os.environ["CLIENT_BUILD"])
 MIB = 1 << 20
@@ -22,7 +23,7 @@ class Failure(Exception):
 class Library:
     def __init__(self, cluster):
         self.cluster, self.process = cluster, None
-        page = (REPOSITORY / "docs/clients" / ("dock.md" if LANGUAGE == "python" else "java.md")).read_text()
+        page = (CHECKOUT / "docs/clients" / ("dock.md" if LANGUAGE == "python" else "java.md")).read_text()
         self.dock_source = re.search(f"```{LANGUAGE}\n(.*?)```", page, re.S)[1]
         dock = BUILD / ("dock.py" if LANGUAGE == "python" else "SafeDock.java")
         dock.write_text(self.dock_source)
@@ -31,11 +32,11 @@ class Library:
             return
         jdk, path = Path(shutil.which("javac")).parents[1], f"{BUILD}:{BUILD}/*"
         if os.environ.get("JAVA_8"):
-            jdk = Path(succeed(REPOSITORY / "scripts/tools.sh", "java-8").strip())
+            jdk = Path(call(CHECKOUT / "scripts/tools.sh", "java-8").strip())
             path = f"{jdk}/databind:{path}"
         classes, quick = ["-cp", path], ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
         sources = [dock, Path(__file__).with_name("Driver.java")]
-        succeed(jdk / "bin/javac", f"-J{quick[0]}", *classes, "-Xlint:all,-path", "-Werror", "-d", BUILD, *sources)
+        call(jdk / "bin/javac", f"-J{quick[0]}", *classes, "-Xlint:all,-path", "-Werror", "-d", BUILD, *sources)
         self.driver, self.dock = ([jdk / "bin/java", *quick, *classes, main] for main in ("Driver", "SafeDock"))
 
     def do(self, job, who="station", **fields):

@@ -12,5 +12,5 @@ trap 'rm -rf "$CLIENT_BUILD"' EXIT
 tools=$(scripts/tools.sh python-client)
 scripts/clients.sh "$CLIENT_LANGUAGE" "$CLIENT_BUILD"
 export STRONGROOM_TEST_BINARY CLIENT_LANGUAGE CLIENT_BUILD LC_ALL=C.UTF-8 PYTHONDONTWRITEBYTECODE=1
-export PYTHONPATH=$CLIENT_BUILD/site${PYTHONPATH:+:$PYTHONPATH}
+export PYTHONPATH=$CLIENT_BUILD/site:$PWD/tests/common${PYTHONPATH:+:$PYTHONPATH}
 "$tools/bin/python" -m pytest -q --tb=short -p no:cacheprovider --basetemp "$CLIENT_BUILD/tests" tests/clients "${@:3}"

@@ -5,9 +5,9 @@ import re
 import shutil
 
 import pytest
-from cluster import succeed
 from cryptography.hazmat.primitives import serialization
 from library import Failure
+from trial import call
 
 BAD_ARGUMENT = "(ValueError|IllegalArgument): .*"
 # Word and web pages put these between words. In a quoted value they are part of a name.
@@ -88,5 +88,5 @@ def test_a_passphrase_comes_from_the_file_that_the_command_line_reads(library, c
     (tmp_path / "passphrase").write_text(f"{PASSPHRASE}\n", "utf-16", newline="\r\n")
     camera.record(10)
     environment = os.environ | {"STRONGROOM_KEY_PASSPHRASE_FILE": tmp_path / "passphrase"}
-    succeed(*library.dock, locked, camera.device, camera.card, cwd=tmp_path, env=environment)
+    call(*library.dock, locked, camera.device, camera.card, cwd=tmp_path, env=environment)
     camera.assert_cleared()

@@ -4,7 +4,7 @@ import hashlib
 import importlib.util
 
 import pytest
-from cluster import REPOSITORY
+from trial import CHECKOUT
 
 NAME = "openai/whisper-tiny"
 FILES = ["config.json", "generation_config.json", "model.safetensors", "preprocessor_config.json", "tokenizer.json"]
@@ -20,7 +20,7 @@ def hub(tmp_path):
 
 @pytest.fixture
 def pack(hub):
-    spec = importlib.util.spec_from_file_location("pack", REPOSITORY / "deploy/models/pack.py")
+    spec = importlib.util.spec_from_file_location("pack", CHECKOUT / "deploy/models/pack.py")
     pack = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(pack)
     pack.download = lambda *_: hub

@@ -8,23 +8,23 @@ from datetime import datetime
 
 import pytest
 import strongroom
-from cluster import REPOSITORY, succeed
+from trial import CHECKOUT, call
 
 
 def test_pip_installs_it_from_a_git_url_with_its_types(tmp_path):
     clone, site = tmp_path / "clone", tmp_path / "site"
     for folder in ("clients/python", "proto"):
-        shutil.copytree(REPOSITORY / folder, clone / folder)
+        shutil.copytree(CHECKOUT / folder, clone / folder)
     for file in ("Cargo.toml", "LICENSE"):
-        shutil.copy(REPOSITORY / file, clone)
+        shutil.copy(CHECKOUT / file, clone)
     # In a hook, git's variables name the real repository.
     bare = {"PATH": os.environ["PATH"]}
     for words in ("init", "add .", "-c user.name=test -c user.email=test@example.org commit -m test"):
-        succeed("git", *words.split(), cwd=clone, env=bare)
+        call("git", *words.split(), cwd=clone, env=bare)
     pip = [sys.executable, "-m", "pip", "install", "--no-index", "--no-deps", "--no-build-isolation", "--no-compile"]
     url = f"git+{clone.as_uri()}#subdirectory=clients/python"
-    succeed(*pip, "--check-build-dependencies", "--no-cache-dir", "--target", site, url, env=bare)
-    succeed(sys.executable, "-c", "from strongroom import Dock", cwd=site, env=bare)
+    call(*pip, "--check-build-dependencies", "--no-cache-dir", "--target", site, url, env=bare)
+    call(sys.executable, "-c", "from strongroom import Dock", cwd=site, env=bare)
     assert (site / "strongroom/py.typed").exists() and (site / "strongroom/hold/v1/hold_service_pb2.pyi").exists()
 
 
@@ -47,4 +47,4 @@ def test_a_name_in_gbk_is_kept_byte_for_byte(cluster, camera):
 
 
 def test_both_pages_show_the_same_dock(library):
-    assert library.dock_source in (REPOSITORY / "docs/clients/dock.zh-CN.md").read_text()
+    assert library.dock_source in (CHECKOUT / "docs/clients/dock.zh-CN.md").read_text()

@@ -21,11 +21,10 @@ DAY_MS = 24 * 3600 * 1000
 @pytest.fixture(scope="module")
 def restored(library, tmp_path_factory):
     """A cluster of its own that began anew with one voter, and a film that was sealed afterwards."""
-    cluster = Cluster(tmp_path_factory.mktemp("restored"))
-    try:
-        cluster.up()
+    with Cluster(tmp_path_factory.mktemp("restored")) as cluster:
+        cluster.start()
         policy = (cluster.folder / "policy.tlog-policy").read_text()
-        cluster.run("dev down --dir D")
+        cluster.down()
         homes = [f"--home D/nodes/n{number}" for number in (1, 2, 3)]
         for index, home in enumerate(homes):
             cluster.run(f"node survey --to {index}.survey {home}")
@@ -34,14 +33,12 @@ def restored(library, tmp_path_factory):
             cluster.run(f"--as {person} cluster restore sign order")
         for home in homes:
             cluster.run(f"node restore order {home}")
-        cluster.up()
+        cluster.start()
         (cluster.folder / "policy.tlog-policy").write_text(policy)
         (cluster.work / "film.mp4").write_bytes(b"footage")
         cluster.run("ingest film.mp4 --device D1 --unit U1")
         receipt = json.loads((cluster.work / "film.mp4.receipt").read_text())
         yield SimpleNamespace(cluster=cluster, policy=policy, receipt=receipt, film=cluster.work / "film.mp4")
-    finally:
-        cluster.run("dev down --dir D")
 
 
 def test_a_dock_needs_no_new_policy_after_a_restore(restored, library, tmp_path):

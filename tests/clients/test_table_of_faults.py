@@ -137,7 +137,7 @@ def killed_node(it):
     try:
         dock(it)
     finally:
-        it.cluster.up()
+        it.cluster.start()
 
 
 def full_disks(it):

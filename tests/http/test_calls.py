@@ -19,7 +19,8 @@ import uuid
 import h2.connection
 import httpx
 import pytest
-from trial import PATIENCE_S, b64, envelope, hexed, keyed, opened, running, wait_for
+from api import b64, envelope, hexed, keyed, opened, running
+from trial import PATIENCE_SECONDS, wait_for
 
 MIB, DAY_MS = 1 << 20, 86_400_000
 CHUNK = 4 * MIB
@@ -107,7 +108,7 @@ def break_off(item, sent_bytes, how):
     host, port = item.trial.endpoints[0].split(":")
     tls, path, data = item.trial.tls("station"), f"/uploads/{item.hex}", item.data[:sent_bytes]
     tls.set_alpn_protocols(["http/1.1" if how == "close" else "h2"])
-    with tls.wrap_socket(socket.create_connection((host, port), PATIENCE_S), server_hostname=host) as link:
+    with tls.wrap_socket(socket.create_connection((host, port), PATIENCE_SECONDS), server_hostname=host) as link:
         if how == "close":
             link.sendall(f"PUT {path} HTTP/1.1\r\nHost: {host}\r\nTransfer-Encoding: chunked\r\n\r\n".encode())
             link.sendall(b"%x\r\n%b\r\n" % (len(data), data))
@@ -166,6 +167,18 @@ def test_an_early_answer_waits_for_the_body(trial, who, status):
     with contextlib.closing(http.client.HTTPSConnection(trial.endpoints[0], context=trial.tls(who))) as link:
         link.request("PUT", f"/uploads/{item.hex}", item.data)
         assert link.getresponse().status == status
+
+
+@pytest.mark.parametrize("start", [0, CHUNK])
+def test_curl_returns_from_repeating_an_upload_that_was_received(trial, tmp_path, start):
+    item = Original(trial, 4 * CHUNK)
+    received = item.put().json()
+    (tmp_path / "film").write_bytes(item.data)
+    identity = trial.folder / "identities/station"
+    command = ["curl", "-sS", "--http2", "--noproxy", "*", "--max-time", str(PATIENCE_SECONDS)]
+    command += ["--cacert", trial.folder / "pki/client-ca.pem", "--cert", f"{identity}.pem", "--key", f"{identity}.key"]
+    command += ["-C", str(start), "-T", tmp_path / "film", f"https://{trial.endpoints[0]}/uploads/{item.hex}"]
+    assert json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout) == received
 
 
 def test_a_refused_stream_waits_for_the_body(trial):
@@ -462,7 +475,8 @@ def test_a_name_finds_its_item_unless_it_is_hidden_from_the_caller(trial, guard)
     assert found("auditor", name=name) == found("auditor", text=name[3:]) == [item.id]
     assert found("auditor", name=name[3:]) == found("auditor", name=name.upper()) == []
     trial.run("--as legal item " + guard.format(item.hex))
-    assert name not in trial.run("--as auditor item show", item.hex)
+    shown = trial.execute("--lang", "en", "--as", "auditor", "item", "show", item.hex)
+    assert shown and name not in shown.out, shown
     assert found("auditor", name=name) == found("auditor", text=name[3:]) == []
     assert found("legal", name=name) == found("auditor", name=item.hex[:11].upper()) == [item.id]
 
@@ -554,8 +568,8 @@ def test_an_item_that_was_disposed_of_is_neither_read_nor_written(trial):
     assert refusal(item.put()) == (404, "NOT_FOUND")
     assert counted(trial, "unassigned", ended - DAY_MS, ended) == [item.id], "a disposal changes no past month"
     for supervisor in ("inspector", "unit-head"):
-        signing = ("--as", supervisor, "disposal", "sign", batch)
-        wait_for("the erasure", lambda words=signing: trial.attempt(*words).returncode == 0)
+        signing = f"--as {supervisor} disposal sign {batch}"
+        wait_for("the erasure", lambda line=signing: trial.attempt(line))
     check_certificate_in_parts(trial, batch)
 
 

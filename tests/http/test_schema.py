@@ -14,9 +14,10 @@ import hypothesis
 import jsonschema_rs
 import requests
 import schemathesis
+from api import envelope, hexed, keyed, opened, running
 from hypothesis import strategies
 from schemathesis import GenerationMode, checks
-from trial import PATIENCE_S, envelope, hexed, keyed, opened, running
+from trial import PATIENCE_SECONDS
 
 EXAMPLES = int(os.environ.get("STRONGROOM_EXAMPLES", "1"))
 ROLES = "legal custodian ops security archivist head auditor inspector secrecy station unit-head recorder console"
@@ -117,7 +118,7 @@ class Caller:
     def reason(self, name, case, who):
         self.count += 1
         tls = {"cert": self.trial.identity(who), "verify": str(self.trial.folder / "pki/client-ca.pem")}
-        answer = case.call(self.trial.url(""), self.sessions[who], timeout=PATIENCE_S, **tls)
+        answer = case.call(self.trial.url(""), self.sessions[who], timeout=PATIENCE_SECONDS, **tls)
         error = json.loads(answer.content) if answer.status_code >= 400 else {}
         try:
             if answer.headers["content-type"] == [STREAM]:

@@ -6,14 +6,16 @@ import json
 import os
 import subprocess
 import sys
-import tempfile
 import time
 from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "common"))
 
 from PyQt5.QtCore import QPoint, Qt, QUrl
 from PyQt5.QtTest import QTest
 from PyQt5.QtWebEngineWidgets import QWebEnginePage, QWebEngineView
 from PyQt5.QtWidgets import QApplication
+from trial import Trial, call, temporary_trial
 
 TIMEOUT_S = 60
 PRELUDE = """const one = (css) => document.querySelector(css), box = (css) => one(css).getBoundingClientRect();
@@ -69,22 +71,13 @@ class Browser(QWebEnginePage):
             self.window.grab().save(f"{self.pictures}/{name}.png")
 
 
-def strongroom(words):
-    command = [sys.argv[1], "--yes", "--output", "json", *words.split()]
-    return json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout)
-
-
-def down(folder):
-    subprocess.run([sys.argv[1], "dev", "down", "--dir", folder], check=False)
-
-
-def ingest(name, source):
+def ingest(trial, name, source):
     subprocess.run(f"ffmpeg -nostdin -v error -f lavfi -i {source} -t 5 {name}".split(), check=True)
     times = "--recorded-start 2026-03-01T09:30:00 --recorded-end 2026-03-01T09:30:05"
-    return strongroom(f"ingest {name} --device D1 --unit U1 {times}")[0]["item"]
+    return trial.run(f"ingest {name} --device D1 --unit U1 {times}")[0]["item"]
 
 
-def console(browser, origin):
+def console(browser, trial, origin):
     def log_in(who):
         browser.open(f"{origin}/login")
         browser.until("window.PublicKeyCredential || seen('[data-no-passkeys]')")
@@ -96,7 +89,7 @@ def console(browser, origin):
 
     browser.open(f"{origin}/check")
     browser.look("check", "seen('[data-check=script] .green') && seen('[data-check=new-key] .amber')")
-    code = strongroom("--as security passkey invite legal")["invitation"]
+    code = trial.run("--as security passkey invite legal")["invitation"]
     browser.open(f"{origin}/enrol")
     browser.value(f"one('[name=code]').value = one('main [name=name]').value = '{code}'")
     browser.follow("one('main .go').click()")
@@ -109,19 +102,19 @@ def console(browser, origin):
             if screen == "health":
                 browser.until("location.search.includes('unattended')")
 
-    view(ingest("sound.wav", "sine"))
+    view(ingest(trial, "sound.wav", "sine"))
     browser.click("#play")
     browser.look("sound", f"footage.currentTime > 0.5 && {IS_MARKED}")
-    view(ingest("picture.png", "testsrc -frames:v 1"))
+    view(ingest(trial, "picture.png", "testsrc -frames:v 1"))
     browser.look("picture", f"footage.naturalWidth && {IS_MARKED}")
     browser.value("one('.watermark').style.bottom = 'auto'")
     browser.look("no-watermark", "seen('#unmarked') && !one('#footage')")
-    item = ingest("film.mp4", "testsrc -pix_fmt yuv420p -c:v libx264")
+    item = ingest(trial, "film.mp4", "testsrc -pix_fmt yuv420p -c:v libx264")
     view(item)
     browser.look("no-h264", f"seen('#no-h264') && {IS_MARKED}")
 
-    request = strongroom(f"--as legal request submit --act copy --item {item} --reason test")["request"]
-    strongroom(f"--as head request approve {request}")
+    request = trial.run(f"--as legal request submit --act copy --item {item} --reason test")["request"]
+    trial.run(f"--as head request approve {request}")
     log_in("archivist")
     browser.open(f"{origin}/copy/{request}")
     browser.follow("one('main .go').click()")
@@ -164,19 +157,13 @@ def main():
     application = QApplication(["browser"])
     browser = Browser(sys.argv[2] if sys.argv[2:] else None)
     assert "Chrome/80." in browser.profile().httpUserAgent(), browser.profile().httpUserAgent()
-    with tempfile.TemporaryDirectory() as folder:
-        os.chdir(folder)
-        os.environ["STRONGROOM_CONTEXT"] = f"{folder}/trial/context.toml"
-        try:
-            subprocess.run([sys.argv[1], "demo", "--keep", "--dir", folder], check=True, stdout=subprocess.DEVNULL)
-            down("cluster")
-            trial = strongroom("dev up --dir trial --nodes 3 --scheme 2+1 --samples")
-            package(browser, Path(folder, "package/REQ-1"))
-            wall(browser, trial["wall"])
-            console(browser, trial["consoles"][0])
-        finally:
-            down("cluster")
-            down("trial")
+    with temporary_trial(sys.argv[1], "trial") as trial:
+        with Trial(trial.binary, trial.work, "cluster") as demo:
+            call(demo.binary, "demo", "--keep", "--dir", demo.work, env=demo.environment)
+        places = trial.up("--nodes 3 --scheme 2+1 --samples")
+        package(browser, trial.work / "package/REQ-1")
+        wall(browser, places["wall"])
+        console(browser, trial, places["consoles"][0])
     application.quit()
     print("browser: passed")
 

@@ -9,6 +9,8 @@ import subprocess
 import time
 from pathlib import Path
 
+from trial import wait_for
+
 TIMEOUT_S = 600
 CACHE = Path.home() / ".cache/strongroom/guest-1"
 PACKAGES = "systemd-sysv,udev,dbus,linux-image-amd64,sudo,socat,iproute2,dosfstools,exfatprogs,fdisk,adduser"
@@ -49,11 +51,7 @@ def bare_system():
 
 
 def until(what, is_so):
-    deadline = time.monotonic() + TIMEOUT_S
-    while not (found := is_so()):
-        assert time.monotonic() < deadline, f"{what} did not come about"
-        time.sleep(0.3)
-    return found
+    return wait_for(what, is_so, TIMEOUT_S)
 
 
 class Guest:

@@ -13,13 +13,15 @@ import os
 import re
 import shlex
 import struct
-import subprocess
 import sys
 import tempfile
 import time
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "common"))
+
 from guest import Guest, until
+from trial import Trial, call
 
 GUIDE = Path(__file__).resolve().parents[2] / "docs/operate/station.md"
 STEPS = dict(re.findall(r"^\*\*(\d+)\..*?```sh\n(.*?)```", GUIDE.read_text(), re.MULTILINE | re.DOTALL))
@@ -61,27 +63,13 @@ def at_terminal(script):
 
 
 class Play:
-    def __init__(self, folder, binary):
-        self.folder, self.binary, self.guest, self.recordings, self.cards = folder, binary, None, [], 0
+    def __init__(self, trial):
+        self.trial, self.folder, self.guest, self.recordings, self.cards = trial, trial.work, None, [], 0
 
     def outside(self, script):
-        settings = {
-            "STRONGROOM_CONTEXT": f"{self.folder}/cluster/context.toml",
-            "PATH": f"{self.binary.parent}:{os.environ['PATH']}",
-        }
-        done = subprocess.run(
-            ["bash", "-ec", script],
-            cwd=self.folder,
-            env=os.environ | settings,
-            capture_output=True,
-            text=True,
-            check=False,
-        )
-        assert done.returncode == 0, f"{script}: {done.stdout}{done.stderr}"
-        return done.stdout
-
-    def ask(self, words):
-        return json.loads(self.outside(f"strongroom {words} --output json"))
+        path = f"{Path(self.trial.binary).parent}:{os.environ['PATH']}"
+        settings = {"STRONGROOM_CONTEXT": str(self.trial.context), "PATH": path}
+        return call("bash", "-ec", script, cwd=self.folder, env=self.trial.environment | settings)
 
     def bay(self, number):
         said = self.guest.run("strongroom station status --output json 2>/dev/null || true")
@@ -193,10 +181,10 @@ class Play:
         guest.pull(1)
         guest.plug(1, card)
         self.wait(1, "sealed 2/2 -2")
-        assert abs(self.ask("device show D1")["clock_offset_ms"] - 3_600_000) < 5000
+        assert abs(self.trial.run("device show D1")["clock_offset_ms"] - 3_600_000) < 5000
 
     def play(self, package):
-        nodes = self.ask("dev up --dir cluster --nodes 3 --scheme 1+2 --no-console")["nodes"]
+        nodes = self.trial.up("--nodes 3 --scheme 1+2 --no-console")["nodes"]
         say("making and starting the machine")
         self.guest = Guest(self.folder, package, [node["client"].rpartition(":")[2] for node in nodes])
         self.guest.start()
@@ -206,7 +194,7 @@ class Play:
             for how in ["pulled", "power cut"]:
                 self.break_off(kind, how)
         self.bad_input()
-        items = self.ask("item list")
+        items = self.trial.run("item list")
         assert sorted(item["sha256"] for item in items) == sorted(self.recordings), "each is sealed once, bit for bit"
         assert all(item["device"] == "D1" and item["recorded_start"].startswith("2026-01-05T") for item in items)
         say(f"all of it works: {len(items)} recordings")
@@ -216,8 +204,8 @@ def main():
     if len(sys.argv) != 3 or os.geteuid() != 0:
         sys.exit(__doc__)
     binary, package = (Path(word).resolve() for word in sys.argv[1:])
-    with tempfile.TemporaryDirectory() as folder:
-        play = Play(Path(folder), binary)
+    with tempfile.TemporaryDirectory() as folder, Trial(binary, Path(folder), "cluster") as trial:
+        play = Play(trial)
         try:
             play.play(package)
         except AssertionError:
@@ -227,7 +215,6 @@ def main():
         finally:
             if play.guest:
                 play.guest.cut_power()
-            play.outside("strongroom dev down --dir cluster")
 
 
 main()

@@ -81,7 +81,7 @@ def versions_since(first: str) -> list[str]:
 
 
 def answer(cluster: Cluster, program: str, reading: Reading) -> dict[str, Any]:
-    with tempfile.TemporaryDirectory(dir=cluster.folder) as folder:
+    with tempfile.TemporaryDirectory(dir=cluster.trial.work) as folder:
         to = Path(folder, "to")
         words = reading.line.format(to=to, **cluster.films, **cluster.months).split()
         is_csv = reading.line.endswith("--output csv")
@@ -90,11 +90,11 @@ def answer(cluster: Cluster, program: str, reading: Reading) -> dict[str, Any]:
         def steady(text: str) -> str:
             return without_the_moment(cluster, text.removeprefix("\ufeff").replace(str(to), "{to}"))
 
-        given: dict[str, Any] = {"exit": done.returncode}
-        if done.stdout and is_csv:
-            given["csv"] = without_columns(cells(steady(done.stdout)), reading.unsettled)
-        elif done.stdout:
-            given["json"] = without_keys(json.loads(steady(done.stdout)), reading.unsettled)
+        given: dict[str, Any] = {"exit": done.code}
+        if done.out and is_csv:
+            given["csv"] = without_columns(cells(steady(done.out)), reading.unsettled)
+        elif done.out:
+            given["json"] = without_keys(json.loads(steady(done.out)), reading.unsettled)
         if to.is_file():
             given["lines"] = steady(to.read_text()).splitlines()
         for file in to.glob("*.csv"):

@@ -8,24 +8,24 @@ cluster with any program, and always at the same time of the same day.
 """
 
 import contextlib
-import fcntl
 import importlib
 import json
 import os
 import re
-import socket
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from pathlib import Path
-from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "common"))
+
+from trial import CHECKOUT, Outcome, Trial, execute, reserve_ports, wait_for
 
 HERE = Path(__file__).resolve().parent
-CHECKOUT = HERE.parents[1]
 NODES = ["n1", "n2", "n3"]
 # These stages need addresses and folders outside the cluster.
 STAGES_LEFT_OUT = {"archive", "operations", "witness", "maintenance"}
@@ -43,14 +43,11 @@ LAST_STEPS = """
 # By then, whatever lasts minutes has ended, and whatever lasts days has not.
 STOPPED_SECONDS = 3 * 3600
 PATIENCE_SECONDS = 300
-# Those of crates/testkit/src/ports.rs, with its locks.
-PORTS = range(9000, 10_200, 3)
 
 
 @dataclass
 class Cluster:
-    folder: Path
-    environment: dict[str, str]
+    trial: Trial
     # The item of each film, by its name.
     films: dict[str, str]
     # The month in which most things were done, and the one more than half a year before.
@@ -58,21 +55,9 @@ class Cluster:
     # When it was started, in UTC: by its machines' clocks, and by its own, which was set ahead.
     starts: list[datetime]
 
-    def run(self, program: str, words: list[str]) -> subprocess.CompletedProcess[str]:
-        return subprocess.run(
-            [program, *words],
-            cwd=self.folder,
-            env=self.environment,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            encoding="utf-8",
-        )
-
-    def ask(self, program: str, line: str) -> Any:
-        done = self.run(program, [*line.split(), "--output", "json"])
-        if done.returncode:
-            raise RuntimeError(f"{program} {line}: {done.stderr}")
-        return json.loads(done.stdout or "null")
+    def run(self, program: str, words: list[str]) -> Outcome:
+        """The client may be another program than that of the nodes."""
+        return execute(program, *words, cwd=self.trial.work, env=self.trial.environment)
 
 
 def built(commit: str) -> str:
@@ -86,22 +71,17 @@ def archive_of(commit: str) -> Path:
 @contextlib.contextmanager
 def running(archive: Path, program: str, later_seconds: int = 0) -> Iterator[Cluster]:
     """A copy of a stored cluster, whose nodes run `program`. A later program has upgraded it."""
-    with contextlib.ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+    with tempfile.TemporaryDirectory() as work:
+        folder = Path(work)
         subprocess.run(["tar", "--extract", "--file", archive, "--directory", folder], check=True)
         facts = json.loads((folder / "lived-in.json").read_text())
-        move_to_free_ports(folder / "c", stack)
+        move_to_free_ports(folder / "c")
         start = facts["stopped"] + STOPPED_SECONDS + later_seconds
         starts = [datetime(1970, 1, 1) + timedelta(days, start) for days in (0, facts["days_ahead"])]
-        cluster = Cluster(folder, environment(folder, start), facts["films"], facts["months"], starts)
-        # Nodes outlive whoever starts them. This ends them when its input ends, also if this process is killed.
-        reap = ["sh", "-c", 'read -r _; exec "$0" dev down --dir c >/dev/null 2>&1', program]
-        stack.enter_context(
-            subprocess.Popen(reap, cwd=folder, env=cluster.environment, stdin=subprocess.PIPE, process_group=0)
-        )
-        cluster.ask(program, f"dev start {' '.join(NODES)} --dir c")
-        settle(cluster, program)
-        yield cluster
+        with Trial(program, folder, "c", environment(folder, start)) as trial:
+            trial.run("dev start --dir c", *NODES)
+            settle(trial)
+            yield Cluster(trial, facts["films"], facts["months"], starts)
 
 
 def environment(folder: Path, start: int) -> dict[str, str]:
@@ -124,15 +104,14 @@ def environment(folder: Path, start: int) -> dict[str, str]:
         "NO_FAKE_STAT": "1",
         # Otherwise each command starts twice on AMD.
         "GLIBC_TUNABLES": "glibc.cpu.x86_rep_movsb_threshold=0x10000000",
-        "STRONGROOM_CONTEXT": "c/context.toml",
         "STRONGROOM_PATIENCE": f"{PATIENCE_SECONDS}s",
         "STRONGROOM_TRIAL_SPEED": "10",
     }
 
 
-def move_to_free_ports(cluster: Path, locks: contextlib.ExitStack) -> None:
+def move_to_free_ports(cluster: Path) -> None:
     stored = re.findall(r"127\.0\.0\.1:\d+", (cluster / "dev.toml").read_text())
-    ports = [port for _ in NODES for port in three_ports(locks)]
+    ports = [port for _ in NODES for port in reserve_ports()]
     moved = {old: f"127.0.0.1:{port}" for old, port in zip(stored, ports, strict=True)}
     peers = "".join(f'{node} = "127.0.0.1:{port}"\n' for node, port in zip(NODES, ports[1::3], strict=True))
     for file in [*cluster.glob("*.toml"), *cluster.glob("nodes/*/node.toml")]:
@@ -142,59 +121,38 @@ def move_to_free_ports(cluster: Path, locks: contextlib.ExitStack) -> None:
         file.write_text(text)
 
 
-def three_ports(locks: contextlib.ExitStack) -> range:
-    folder = Path.home() / ".cache/strongroom/test-ports"
-    folder.mkdir(parents=True, exist_ok=True)
-    for first in PORTS:
-        ports = range(first, first + 3)
-        with contextlib.ExitStack() as attempt, contextlib.suppress(OSError):
-            lock = attempt.enter_context((folder / str(first)).open("w"))
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            for port in ports:
-                socket.create_server(("127.0.0.1", port)).close()
-            locks.push(attempt.pop_all())
-            return ports
-    raise RuntimeError(f"no three ports of {PORTS} are free")
-
-
-def settle(cluster: Cluster, program: str) -> None:
+def settle(trial: Trial) -> None:
     """Waits for the program's own rules, for whole indexes, and for two ticks of the clock that leave no record."""
-    rules = int(re.findall(r"rules version (\d+)", cluster.run(program, ["--version"]).stdout)[0])
+    rules = int(re.findall(r"rules version (\d+)", trial.execute("--version").out)[0])
 
     def is_upgraded() -> bool:
-        status = cluster.ask(program, "cluster status")
+        status = trial.run("cluster status")
         return status["rules_version"] == rules and not status.get("fillings")
 
     def tick() -> datetime:
-        return datetime.fromisoformat(cluster.ask(program, "cluster clock")["wall"])
+        return datetime.fromisoformat(trial.run("cluster clock")["wall"])
 
     def await_tick() -> None:
         last = tick()
-        wait_for("a tick of the clock", lambda: tick() > last)
+        wait_for("a tick of the clock", lambda: tick() > last, PATIENCE_SECONDS)
 
     def is_quiet() -> bool:
-        before = cluster.ask(program, "ledger checkpoint")["size"]
+        before = trial.run("ledger checkpoint")["size"]
         await_tick()
         await_tick()
-        return bool(cluster.ask(program, "ledger checkpoint")["size"] == before)
+        return bool(trial.run("ledger checkpoint")["size"] == before)
 
-    wait_for("the upgrade", is_upgraded)
-    wait_for("a quiet ledger", is_quiet)
-
-
-def wait_for(what: str, is_so: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    while not is_so():
-        if time.monotonic() > deadline:
-            raise RuntimeError(f"waited in vain for {what}")
-        time.sleep(0.5)
+    wait_for("the upgrade", is_upgraded, PATIENCE_SECONDS)
+    wait_for("a quiet ledger", is_quiet, PATIENCE_SECONDS)
 
 
 def store(commit: str, program: str, archive: Path) -> None:
     with tempfile.TemporaryDirectory() as sources, tempfile.TemporaryDirectory() as folder:
-        packed = subprocess.check_output(["git", "archive", commit, "tests/whole", "profiles"], cwd=CHECKOUT)
+        packed = subprocess.check_output(["git", "archive", commit, "tests", "profiles"], cwd=CHECKOUT)
         subprocess.run(["tar", "--extract", "--directory", sources], input=packed, check=True)
-        sys.path.insert(0, f"{sources}/tests/whole")
+        sys.path[:0] = [f"{sources}/tests/whole", f"{sources}/tests/common"]
+        # Otherwise the release's steps would get today's module, and through it today's profiles.
+        del sys.modules["trial"]
         states = importlib.import_module("states")
         office = states.Office(program, Path(folder))
         first_month = office.time()[:7]

@@ -21,7 +21,6 @@ Run it once for each release. It overwrites no archive, because the tests have t
 import base64
 import hashlib
 import html
-import http.cookiejar
 import json
 import os
 import random
@@ -31,10 +30,13 @@ import subprocess
 import sys
 import tempfile
 import time
-import urllib.parse
-import urllib.request
 import wave
 from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "common"))
+
+import trial
+from trial import Failed, execute, retry
 
 HERE = Path(__file__).resolve().parent
 COMMIT = sys.argv[1]
@@ -44,28 +46,25 @@ ITEMS = {}
 
 
 def run(line):
-    words = [BINARY, *shlex.split(line.format(**ITEMS)), "--output", "json"]
-    return subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+    return execute(BINARY, *shlex.split(line.format(**ITEMS)), "--output", "json")
 
 
 def say(line):
-    done = run(line)
-    if done.returncode:
-        sys.exit(f"{line}: {done.stderr}")
-    return json.loads(done.stdout or "null")
+    if not (done := run(line)):
+        raise Failed(f"{line}: {done.out}{done.err}")
+    return done.json if done.out else None
 
 
 def until(line, is_so=lambda _: True):
-    for _ in range(240):
-        done = run(line)
-        if done.returncode == 0 and is_so(json.loads(done.stdout or "null")):
-            return
-        time.sleep(0.5)
-    sys.exit(f"{line}: {done.stdout}{done.stderr}")
+    def check():
+        if not is_so(answer := say(line)):
+            raise Failed(f"{line}: {answer}")
+
+    retry(check, seconds=180)
 
 
 def has(command):
-    return run(f"{command} --help").returncode == 0
+    return bool(run(f"{command} --help"))
 
 
 def ingest(name, size, about="--device D1 --label place=gate"):
@@ -95,7 +94,7 @@ def keep():
 
 
 def dispose():
-    assert run("--as archivist disposal propose --item {gone} --basis 到期").returncode == 3
+    assert run("--as archivist disposal propose --item {gone} --basis 到期").code == 3
     let_pass(200)
     say("--as archivist disposal propose --item {gone} --basis 到期")
     let_pass(8)
@@ -162,26 +161,23 @@ def use_rules_6():
     say("cluster line limit d2 500mbit --reason 与办公共用线路")
 
 
-class Browser:
+class Browser(trial.Browser):
     """Sends the console's forms, and signs them with an Ed25519 passkey."""
 
-    def __init__(self, origin):
-        self.origin = origin
-        self.opener = urllib.request.build_opener(
-            urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor(http.cookiejar.CookieJar())
-        )
-        self.opener.addheaders = [("Origin", origin)]
-
-    def open(self, path, body=None):
-        with self.opener.open(self.origin + path, body) as answer:
-            self.page = answer.read().decode()
+    def open(self, path, fields=None):
+        answer = self.visit(path, fields)
+        while answer.location:
+            answer = self.visit(answer.location.partition("#")[0])
+        if answer.status != 200:
+            raise Failed(f"{path}: {answer.status}")
+        self.page = answer.text
 
     def submit(self, which, values):
         form = next(form for form in re.findall(r"<form .*?</form>", self.page, re.S) if which in form)
         inputs = [dict(re.findall(r'([\w-]+)="([^"]*)"', tag)) for tag in re.findall(r"<input [^>]*>", form)]
         fields = {one["name"]: html.unescape(one.get("value", "")) for one in inputs if "name" in one}
         action = html.unescape(re.search(r'action="([^"]*)"', form)[1])
-        self.open(action, urllib.parse.urlencode(fields | values).encode())
+        self.open(action, fields | values)
 
     def shown(self, name):
         return html.unescape(re.search(f'id="{name}"[^>]*>([^<]*)', self.page)[1])

@@ -142,7 +142,7 @@ def records(release: Release) -> Iterator[str]:
     """The numbers in records with their names, which packages hold too."""
     for kind, pattern, file in [
         ("act", r'^    (\d+) \w+ "([^"]+)" \[', "declarations/src/table.rs"),
-        ("fact", r'^        (\d+) \w+ = "(\w+)",', "custody/src/base/record.rs"),
+        ("fact", r'^        (\d+) \w+ = "(\w+)",', "*/src/**/record.rs"),
         ("reason", r'^    (\d+) \w+ "(\w+)" \w+;', "types/src/reason.rs"),
     ]:
         yield from (f"{kind} {number}: {name}" for number, name in release.found(pattern, f"crates/{file}"))

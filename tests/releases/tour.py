@@ -7,6 +7,7 @@ record.py keeps what it prints for a release, and a test compares that with what
 step must run on every release, or stand behind `has`. It exits with 1 if a step ended otherwise than it says.
 """
 
+import contextlib
 import json
 import os
 import re
@@ -14,13 +15,16 @@ import shlex
 import subprocess
 import sys
 import tempfile
-import time
 import urllib.request
 import wave
 from collections.abc import Callable, Iterator
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "common"))
+
+from trial import Failed, Outcome, Trial, execute, within
 
 BINARY = os.path.abspath(sys.argv[1])
 PATIENCE_SECONDS = 120
@@ -38,11 +42,11 @@ wrong: list[str] = []
 
 
 def main() -> None:
-    with tempfile.TemporaryDirectory() as folder:
-        os.chdir(folder)
-        # Nodes outlive whoever starts them. This ends them when its input ends, also if the tour is killed.
-        reap = ["sh", "-c", 'read -r _; exec "$0" dev down --dir "$1" >/dev/null 2>&1', BINARY, f"{folder}/c"]
-        reaper = subprocess.Popen(reap, stdin=subprocess.PIPE, process_group=0)
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        contextlib.chdir(folder),
+        Trial(BINARY, Path(folder), "c", environment()),
+    ):
         try:
             run("dev up --dir c --nodes 3 --scheme 1+2")
             people()
@@ -71,7 +75,6 @@ def main() -> None:
                 storage_node()
         finally:
             run("dev down --dir c --delete")
-            reaper.communicate()
             print(*sorted({line.replace(" number", " any") if line in UNSETTLED else line for line in seen}), sep="\n")
             print(*wrong, sep="\n", file=sys.stderr)
     sys.exit(bool(wrong))
@@ -499,12 +502,15 @@ def storage_node() -> None:
 
 
 def await_metrics(awaited: list[str]) -> None:
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    while missing := [name for name in awaited if not any(name in line for line in seen)]:
-        assert time.monotonic() < deadline, f"no node has the metrics {missing}"
+    def missing() -> list[str]:
+        return [name for name in awaited if not any(name in line for line in seen)]
+
+    def have_come() -> bool:
         for node in run("dev status --dir c")["nodes"]:
             seen.update(metrics(node["metrics"]))
-        time.sleep(0.3)
+        return not missing()
+
+    assert not missing() or within(PATIENCE_SECONDS, have_come), f"no node has the metrics {missing()}"
 
 
 def damage(item: str) -> None:
@@ -523,24 +529,26 @@ def run(line: str, code: int = 0, until: Callable[[Any], Any] | None = None, nam
     command = re.match(r"(?:--as \S+ )?((?:[a-z][a-z-]*(?: |$))+(?:\w+\.\w+)?)", line)
     assert command, line
     name = name or " ".join([command[1].strip(), *(word for word in words if word in SHAPES)])
-    # After a wrong step, what is waited for may never come.
-    deadline = time.monotonic() + (10 if wrong else PATIENCE_SECONDS)
-    while True:
+    done, answer = Outcome(code, "", ""), None
+
+    def is_answered() -> bool:
+        nonlocal done, answer
         done = call(*words, "--output", "json")
-        answer = json.loads(done.stdout or "null")
-        if not until or (done.returncode == code and until(answer)):
-            break
-        assert time.monotonic() < deadline, f"{line}: {answer}: {done.stderr}"
-        time.sleep(0.3)
-    if done.returncode != code:
-        wrong.append(f"{line}: exit {done.returncode}, not {code}: {done.stderr}")
-    seen.add(f"{name}: exit {done.returncode}")
+        answer = json.loads(done.out or "null")
+        return not until or (done.code == code and bool(until(answer)))
+
+    # After a wrong step, what is waited for may never come.
+    if not within(10 if wrong else PATIENCE_SECONDS, is_answered):
+        raise Failed(f"{line}: {answer}: {done.err}")
+    if done.code != code:
+        wrong.append(f"{line}: exit {done.code}, not {code}: {done.err}")
+    seen.add(f"{name}: exit {done.code}")
     seen.update(f"{name}: {key}" for key in keys("", answer))
     return answer
 
 
-def call(*words: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([BINARY, *words], stdin=subprocess.DEVNULL, capture_output=True, text=True, env=environment())
+def call(*words: str) -> Outcome:
+    return execute(BINARY, *words, env=environment())
 
 
 def environment() -> dict[str, str]:
@@ -552,7 +560,7 @@ def environment() -> dict[str, str]:
 
 
 def has(command: str) -> bool:
-    return call(*command.split(), "--help").returncode == 0
+    return bool(call(*command.split(), "--help"))
 
 
 def keys(path: str, value: Any) -> Iterator[str]:

@@ -7,29 +7,27 @@ It needs only Python's own library, so signatures and spreadsheets are made inde
 """
 
 import base64
-import contextlib
 import hmac
 import http.client
 import http.server
 import json
 import os
 import random
-import signal
-import ssl
 import subprocess
 import sys
 import tempfile
 import threading
 import time
-import tomllib
 import uuid
 import zipfile
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
-PROFILES = Path(__file__).resolve().parents[2] / "profiles"
-# Only something that never happens takes so long.
-PATIENCE_SECONDS = 90
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "common"))
+
+from trial import CHECKOUT, PATIENCE_SECONDS, Trial, isolated_environment, wait_for
+
+PROFILES = CHECKOUT / "profiles"
 BEIJING = timezone(timedelta(hours=8))
 HEADINGS = "任务编号,执法人员,执法证号,开始时间,结束时间,执法类型,地点,当事人,执法事项,案号,单位"
 
@@ -38,92 +36,44 @@ def same(found, expected):
     assert found == expected, f"\n   found {found}\nexpected {expected}"
 
 
-def eventually(look, what):
-    end = time.monotonic() + PATIENCE_SECONDS
-    while not (answer := look()):
-        assert time.monotonic() < end, f"waited in vain for {what}"
-        time.sleep(0.25)
-    return answer
+class Agency(Trial):
+    """Two nodes and the units U1 and U2."""
 
-
-class Agency:
-    """Two nodes and the units U1 and U2. Commands run in its folder."""
-
-    def __init__(self, binary, folder):
-        self.binary, self.folder, self.processes = binary, folder, []
-        self.environment = {name: value for name, value in os.environ.items() if not name.startswith("STRONGROOM_")}
-        self.environment |= {
-            "STRONGROOM_CONTEXT": "c/context.toml",
-            "STRONGROOM_PATIENCE": f"{PATIENCE_SECONDS}s",
-            "STRONGROOM_TRIAL_SPEED": "3",
-            "XDG_CONFIG_HOME": str(folder / "home"),
-            "XDG_STATE_HOME": str(folder / "home"),
-        }
+    timeout_seconds = 2 * PATIENCE_SECONDS
 
     def start(self):
         profiles = [word for name in ("dev", "xiamen-chengguan") for word in ("--profile", PROFILES / f"{name}.toml")]
-        self.do(None, "dev up --dir c --nodes 2 --districts 2 --scheme 1+1 --no-console", *profiles)
-        self.nodes = tomllib.loads((self.folder / "c/context.toml").read_text())["endpoints"]
+        self.up("--nodes 2 --districts 2 --scheme 1+1 --no-console", *profiles)
 
-    def stop(self):
-        for process in self.processes:
-            process.kill()
-            process.wait()
-        self.run(None, "dev down --dir c")
+    def do(self, who, line):
+        return self.run(f"--as {who} {line}")
 
-    def command(self, who, line, *more, lang="en"):
-        identity = ["--as", who] if who else []
-        return [self.binary, "--yes", "--lang", lang, "--output", "json", *identity, *line.split(), *more]
-
-    def run(self, who, line, *more, lang="en"):
-        return subprocess.run(
-            self.command(who, line, *more, lang=lang),
-            cwd=self.folder,
-            env=self.environment,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=2 * PATIENCE_SECONDS,
-            check=False,
-        )
-
-    def do(self, who, line, *more):
-        done = self.run(who, line, *more)
-        assert done.returncode == 0, f"{line}: {done.stdout}{done.stderr}"
-        return json.loads(done.stdout or "null")
+    def tries(self, who, line, lang="en"):
+        return self.attempt(f"--as {who} {line}", lang=lang)
 
     def refused(self, who, line, words):
-        done = self.run(who, line)
-        assert done.returncode != 0 and words in done.stderr, f"{line}: exits {done.returncode}, {done.stderr}"
+        done = self.tries(who, line)
+        assert not done and words in done.err, f"{line}: exits {done.code}, {done.err}"
 
-    def spawn(self, who, line):
-        command = self.command(who, line)
-        process = subprocess.Popen(command, cwd=self.folder, env=self.environment, stdout=subprocess.DEVNULL)
-        self.processes.append(process)
-        return process
+    def serve(self, who, line):
+        return self.spawn("--yes", "--output", "json", "--as", who, *line.split(), stdout=subprocess.DEVNULL)
 
     def call(self, who, method, message, node=0):
         """A call over HTTP and JSON: its status and its answer."""
-        tls = ssl.create_default_context(cafile=self.folder / "c/pki/client-ca.pem")
-        tls.load_cert_chain(self.folder / f"c/identities/{who}.pem", self.folder / f"c/identities/{who}.key")
-        connection = http.client.HTTPSConnection(self.nodes[node], context=tls, timeout=PATIENCE_SECONDS)
-        with contextlib.closing(connection):
-            headers = {"Content-Type": "application/json"}
-            connection.request("POST", f"/strongroom.{method}", json.dumps(message), headers)
-            answer = connection.getresponse()
-            return answer.status, json.load(answer)
+        answer = self.request(who, "POST", f"/strongroom.{method}", json.dumps(message), node=node)
+        return answer.status, json.loads(answer.body)
 
     def register(self, name, rights):
-        self.do(None, f"pki issue-client {name} --authorities c/pki --to c/identities")
+        self.run(f"pki issue-client {name} --authorities c/pki --to c/identities")
         self.do("security", f"principal register {name} --certificate c/identities/{name}.pem {rights}")
-        with (self.folder / "c/context.toml").open("a") as context:
+        with self.context.open("a") as context:
             context.write(f'\n[identities."{name}"]\n')
             context.write(f'certificate = "identities/{name}.pem"\nkey = "identities/{name}.key"\n')
 
     def record(self, camera="D1", start=None, station=("station", "U1")):
         """Uploads five minutes of footage, and returns its item."""
         name = f"{uuid.uuid4().hex[:8]}x.mp4"
-        (self.folder / name).write_bytes(os.urandom(3000))
+        (self.work / name).write_bytes(os.urandom(3000))
         end = start and start + timedelta(minutes=5)
         times = f"--recorded-start {start.isoformat()} --recorded-end {end.isoformat()}" if start else ""
         return self.do(station[0], f"ingest {name} --device {camera} --unit {station[1]} {times}")[0]["item"]
@@ -189,12 +139,12 @@ def feed(agency):
 
     agency.let_pass(400)
     proposing = f"disposal propose --item {old} --basis b"
-    batch = json.loads(eventually(lambda: agency.run("archivist", proposing).stdout, "the end of retention"))["batch"]
+    batch = json.loads(wait_for("the end of retention", lambda: agency.tries("archivist", proposing).out))["batch"]
     agency.let_pass(8)
     for who in ("legal", "head"):
-        eventually(lambda it=who: agency.run(it, f"disposal approve {batch}").returncode == 0, "an approval")
+        wait_for("an approval", lambda it=who: agency.tries(it, f"disposal approve {batch}"))
     executing = f"disposal execute {batch} --supervisor inspector --supervisor unit-head"
-    eventually(lambda: agency.run("custodian", executing).returncode == 0, "the disposal")
+    wait_for("the disposal", lambda: agency.tries("custodian", executing))
     reader.catch_up()
 
     events = agency.events()
@@ -262,25 +212,25 @@ class Hook(http.server.BaseHTTPRequestHandler):
 def webhook(agency):
     """The forwarder loses nothing when the receiver fails or it is killed, and what it repeats has the same id."""
     key, receiver = os.urandom(32), Receiver([500, 302, 200, None])
-    (agency.folder / "secret").write_text(f"whsec_{base64.b64encode(key).decode()}\r\n")
-    (agency.folder / "short").write_text("c2hvcnQ=")
+    (agency.work / "secret").write_text(f"whsec_{base64.b64encode(key).decode()}\r\n")
+    (agency.work / "short").write_text("c2hvcnQ=")
     forward = f"event forward --to http://127.0.0.1:{receiver.server_port}/hook --secret secret --cursor cursor"
     items = [agency.record() for _ in range(3)]
     agency.refused("system", forward.replace("--secret secret", "--secret short"), "24 random bytes")
     agency.refused("system", f"{forward} --once", "HTTP 500")
 
-    forwarder = agency.spawn("system", forward)
-    eventually(lambda: len(receiver.posts) == 4, "the second event")
+    forwarder = agency.serve("system", forward)
+    wait_for("the second event", lambda: len(receiver.posts) == 4)
     agency.refused("system", f"{forward} --once", "another forwarder")
     forwarder.kill()
     forwarder.wait()
     receiver.release.set()
 
-    forwarder = agency.spawn("system", forward)
+    forwarder = agency.serve("system", forward)
     items.append(agency.record())
     events = agency.events()
-    eventually(lambda: len(receiver.posts) == 7, "an event that happens later")
-    eventually(lambda: int((agency.folder / "cursor").read_text().split("-")[0]) >= events[-1]["record"], "the cursor")
+    wait_for("an event that happens later", lambda: len(receiver.posts) == 7)
+    wait_for("the cursor", lambda: int((agency.work / "cursor").read_text().split("-")[0]) >= events[-1]["record"])
     forwarder.kill()
     forwarder.wait()
     agency.do("system", f"{forward} --once")
@@ -324,28 +274,28 @@ def write_xlsx(path, rows):
 
 def sheets(agency):
     """A sheet is planned before it is entered, means the same in each form, and enters nothing of a bad matter."""
-    (agency.folder / "people.csv").write_text("姓名,岗位,单位,执法证号\n王芳,recorder,U1,ZF01\n李强,recorder,U1,ZF02\n")
+    (agency.work / "people.csv").write_text("姓名,岗位,单位,执法证号\n王芳,recorder,U1,ZF01\n李强,recorder,U1,ZF02\n")
     agency.do("security", "principal import people.csv --apply")
-    (agency.folder / "more.csv").write_text("姓名,岗位,单位,执法证号\n王芳,recorder,U1,ZF07\n赵敏,recorder,U1,ZF02\n")
-    namesake, taken = json.loads(agency.run("security", "principal import more.csv").stdout)
+    (agency.work / "more.csv").write_text("姓名,岗位,单位,执法证号\n王芳,recorder,U1,ZF07\n赵敏,recorder,U1,ZF02\n")
+    namesake, taken = agency.tries("security", "principal import more.csv").json
     assert "王芳2" in namesake["problem"] and "李强" in taken["problem"], (namesake, taken)
 
     def line(number, officers="王芳、李强", start="2026/3/2 9:10", end="2026/3/2 9:47", cards="", place="湖滨南路88号"):
         return f"{number},{officers},{cards},{start},{end},巡查,{place},鑫禾餐饮店,占道经营,城罚〔2026〕1号,U1"
 
     def write(name, *lines):
-        (agency.folder / name).write_bytes("\r\n".join(["三月执法任务", HEADINGS, *lines, ""]).encode("gbk"))
+        (agency.work / name).write_bytes("\r\n".join(["三月执法任务", HEADINGS, *lines, ""]).encode("gbk"))
 
     def imported(words, code=0, lang="en"):
-        done = agency.run("system", f"matter import {words}", lang=lang)
-        assert done.returncode == code, done.stdout + done.stderr
-        return json.loads(done.stdout)
+        done = agency.tries("system", f"matter import {words}", lang=lang)
+        assert done.code == code, done.out + done.err
+        return done.json
 
     def plans(words, code=0):
         return [row["plan"] for row in imported(words, code)]
 
     def is_open(number):
-        return agency.run("legal", f"activity show {number}").returncode == 0
+        return bool(agency.tries("legal", f"activity show {number}"))
 
     write("a.csv", line("M-1"), line("M-2", "王芳", "2026/3/2 14:00", "2026/3/2 14:29:59"))
     same(plans("a.csv"), ["new", "new"])
@@ -362,7 +312,7 @@ def sheets(agency):
 
     morning, afternoon = [(9, 10), (9, 47)], [(14, 0), (14, 29, 59)]
     rows = [cells("M-1", "李强", *morning), cells("M-2", "王芳", *afternoon), cells("M-1", "王芳", *morning)]
-    write_xlsx(agency.folder / "a.xlsx", [HEADINGS.split(","), *rows])
+    write_xlsx(agency.work / "a.xlsx", [HEADINGS.split(","), *rows])
     same(plans("a.xlsx --apply"), ["present", "present"])
 
     bad = [
@@ -390,13 +340,13 @@ def sheets(agency):
     same(plans("c.csv --apply"), ["entered"])
     same((len(agency.do("legal", "case list")), len(agency.do("system", "activity show M-3")["officers"])), (1, 1))
 
-    drop = agency.folder / "drop"
+    drop = agency.work / "drop"
     drop.mkdir()
     write("drop/1.csv", line("W-1"))
     write("drop/2.csv", line("W-2", end=""))
     write("drop/~$1.csv", line("W-3"))
-    agency.spawn("system", "matter watch drop")
-    eventually(lambda: list(drop.glob("done/*-1.csv")) and list(drop.glob("failed/*-2.csv")), "the dropped files")
+    agency.serve("system", "matter watch drop")
+    wait_for("the dropped files", lambda: list(drop.glob("done/*-1.csv")) and list(drop.glob("failed/*-2.csv")))
     same([is_open(f"W-{number}") for number in (1, 2, 3)], [True, False, False])
 
 
@@ -423,11 +373,11 @@ def plans(agency: Agency) -> None:
         return f"M-{dice.randrange(300)},{officer},{times},{kind},湖滨南路,甲店,占道经营,{case(turn)},{unit()}"
 
     def agree(who: str, noun: str, headings: str, lines: list[str]) -> list[dict]:
-        (agency.folder / "random.csv").write_text("\n".join([headings, *lines]))
-        plan, run = (agency.run(who, f"{noun} import random.csv {flag}") for flag in ("", "--apply"))
-        assert plan.stdout and plan.returncode == run.returncode, plan.stderr + run.stderr
-        rows = json.loads(plan.stdout)
-        for planned, done in zip(rows, json.loads(run.stdout), strict=True):
+        (agency.work / "random.csv").write_text("\n".join([headings, *lines]))
+        plan, run = (agency.tries(who, f"{noun} import random.csv {flag}") for flag in ("", "--apply"))
+        assert plan.out and plan.code == run.code, plan.err + run.err
+        rows = plan.json
+        for planned, done in zip(rows, run.json, strict=True):
             same(done, planned | ({"plan": "entered"} if planned["plan"] in ("new", "changed") else {}))
             met.add(f"{noun} {planned['plan']} {planned['problem']} {planned.get('note')}")
         return rows
@@ -446,7 +396,7 @@ def plans(agency: Agency) -> None:
         before = cases()
         rows = agree("system", "matter", HEADINGS, [matter(turn) for _ in range(120)])
         same(sorted(cases() - before), sorted(row["case"] for row in rows if row["opens_case"]))
-        again = json.loads(agency.run("system", "matter import random.csv").stdout)
+        again = agency.tries("system", "matter import random.csv").json
         for planned, stored in zip(rows, again, strict=True):
             if planned["plan"] != "bad":
                 # A matter that is present is shown as the cluster has stored it.
@@ -531,7 +481,7 @@ def matching(agency):
     waiting = agency.record("D1", at(10.5 + 2))
     post(matter(6, 10, 11), complete=False)
     agency.let_pass(2)
-    eventually(lambda: tags(waiting)[2] == ["C-6"], "the binding after a day")
+    wait_for("the binding after a day", lambda: tags(waiting)[2] == ["C-6"])
 
     correction = agency.do("legal", f"correction propose binding C-6 {waiting} --reason r")["correction"]
     agency.do("head", f"correction approve {correction}")
@@ -548,14 +498,11 @@ def main():
     plays = {play.__name__: play for play in (feed, webhook, sheets, plans, matching)}
     if len(sys.argv) != 3 or sys.argv[2] not in plays:
         sys.exit(__doc__)
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     with tempfile.TemporaryDirectory() as folder:
-        agency = Agency(os.path.abspath(sys.argv[1]), Path(folder))
-        try:
+        work = Path(folder)
+        with Agency(sys.argv[1], work, "c", isolated_environment(work)) as agency:
             agency.start()
             plays[sys.argv[2]](agency)
-        finally:
-            agency.stop()
 
 
 if __name__ == "__main__":

@@ -17,12 +17,14 @@ from collections import Counter
 from datetime import datetime, timedelta
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "common"))
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "whole"))
 
 import agreement
 import unseen
 from small import same
-from world import PATIENCE_SECONDS, World, require
+from trial import PATIENCE_SECONDS, within
+from world import World, require
 
 NAME, CASE, PREFIX = "old-2022", "厦城罚〔2022〕7号", "D:\\执法视频"
 HEADINGS = ["资料编号", "文件路径", "执法人员", "设备编号", "开始时间", "结束时间", "案号", "案由", "校验值", "当事人"]
@@ -94,12 +96,10 @@ class Office(World):
 
     def kill_after(self, count):
         """Kills a run once its journal has so many rows."""
-        words = [self.binary, "--as", "custodian", "takeover", "run", NAME, "--apply", *SOURCE.split()]
+        words = ["--as", "custodian", "takeover", "run", NAME, "--apply", *SOURCE.split()]
         quiet = {"stdin": subprocess.DEVNULL, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
-        end = time.monotonic() + PATIENCE_SECONDS
-        with subprocess.Popen(words, cwd=self.folder, env=self.environment, **quiet) as run:
-            while run.poll() is None and time.monotonic() < end and self.journalled() < count:
-                time.sleep(0.002)
+        with self.trial.spawn(*words, **quiet) as run:
+            within(PATIENCE_SECONDS, lambda: run.poll() is not None or self.journalled() >= count, pause=0.002)
             run.kill()
         is_midway = run.returncode == -signal.SIGKILL and self.journalled() >= count
         require(is_midway, "the run is killed midway", f"it ended with {run.returncode}")
@@ -185,10 +185,8 @@ def nothing_is_late_and_no_past_report_changes(office):
 
 def the_old_store_is_only_read(office):
     for line in (f"run {NAME} --list old/a.csv", f"run {NAME} --list index.csv", f"finish {NAME} --report old/a.csv"):
-        refused = subprocess.run(
-            [office.binary, "takeover", *line.split()], cwd=office.folder, env=office.environment, capture_output=True
-        )
-        same(refused.returncode, 2, "our own files are refused a place in the old store")
+        refused = office.trial.execute("takeover", *line.split())
+        same(refused.code, 2, "our own files are refused a place in the old store")
     require(office.old_store() == office.old_store_before, "the old store is unchanged")
 
 
@@ -294,18 +292,15 @@ CHAPTERS = [
 
 
 def main():
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     with tempfile.TemporaryDirectory() as folder:
         office = Office(str(Path(sys.argv[1]).resolve()), Path(folder))
-        try:
+        with office.trial:
             office.must(None, "dev up --dir c --nodes 3 --scheme 2+1 --no-console")
             office.reports_before, office.old_store_before = office.reports(), office.old_store()
             for chapter in CHAPTERS:
                 began = time.monotonic()
                 chapter(office)
                 print(f"{chapter.__name__.replace('_', ' ')}: {time.monotonic() - began:.1f} s", flush=True)
-        finally:
-            office.stop()
 
 
 if __name__ == "__main__":

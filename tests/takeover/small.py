@@ -4,7 +4,8 @@ import csv
 import os
 from pathlib import Path
 
-from world import Outcome, World, require
+from trial import Outcome
+from world import World, require
 
 
 class Store:

@@ -9,17 +9,19 @@ import pty
 import re
 import select
 import shutil
-import subprocess
 import sys
 import tempfile
 from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "common"))
 
 import peers
 import receivers
 import signing_on
 from second_provider import second_provider
 from second_token import second_token
-from world import PATIENCE_SECONDS, SHARES, Broken, World, eventually, require
+from trial import PATIENCE_SECONDS
+from world import SHARES, Broken, World, eventually, require
 
 PASSPHRASE = "五个 不相干 的 词 和 空格"
 NODES = ("n1", "n2", "n3")
@@ -48,10 +50,8 @@ def read_back(world, item):
 def at_terminal(world, line, *answers):
     """Types each answer when a secret is asked for. Gives the exit code, and all that the terminal showed."""
     ours, theirs = pty.openpty()
-    words, shown, left = [world.binary, "--lang", "en", "--yes", *line.split()], b"", list(answers)
-    process = subprocess.Popen(
-        words, cwd=world.folder, env=world.environment, stdin=theirs, stdout=theirs, stderr=theirs
-    )
+    shown, left = b"", list(answers)
+    process = world.trial.spawn("--lang", "en", "--yes", *line.split(), stdin=theirs, stdout=theirs, stderr=theirs)
     os.close(theirs)
     with contextlib.suppress(OSError):
         while select.select([ours], [], [], PATIENCE_SECONDS)[0]:
@@ -67,9 +67,8 @@ def at_terminal(world, line, *answers):
 
 def compared(world, who, line):
     """Runs a command with the fingerprint that it shows and wants back. The comparing is tested elsewhere."""
-    words = [world.binary, "--yes", *(["--as", who] if who else []), *line.split()]
-    shown = subprocess.run(words, cwd=world.folder, env=world.environment, input=b"", capture_output=True, check=False)
-    digits = re.search(r"\d{5}( \d{5}){5}", (shown.stdout + shown.stderr).decode())[0].replace(" ", "")
+    shown = world.trial.execute("--yes", *(["--as", who] if who else []), *line.split())
+    digits = re.search(r"\d{5}( \d{5}){5}", shown.out + shown.err)[0].replace(" ", "")
     world.must(who, f"{line} --fingerprint {digits}")
 
 
@@ -93,12 +92,8 @@ def personal_keys(world):
         require(code == 0, "the key connects and signs", shown)
 
     def is_locked_out(context):
-        done = subprocess.run(
-            [world.binary, "--lang", "en", *context.split(), "principal", "whoami"],
-            cwd=world.folder, env=world.environment, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-            check=False,
-        )  # fmt: skip
-        return done.returncode != 0 and "identity unlock" in done.stderr
+        done = world.trial.execute("--lang", "en", *context.split(), "principal", "whoami")
+        return not done and "identity unlock" in done.err
 
     item = seal(world)
     require(at_terminal(world, "identity new wang --to wang", "short")[0] == 2, "a short passphrase is refused")

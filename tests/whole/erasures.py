@@ -6,7 +6,8 @@ from pathlib import Path
 from typing import Any
 
 from model import Erasure, Fate, Film, Life
-from world import PATIENCE_SECONDS, Broken, Outcome, eventually, require, subcommands, within
+from trial import PATIENCE_SECONDS, Outcome, within
+from world import Broken, eventually, require, subcommands
 
 COOLING_OFF_DAYS = 7
 

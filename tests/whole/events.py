@@ -17,6 +17,7 @@ import recordings
 import tagging
 import takeovers
 from model import ORDINARY, Capture, Fate, Film, Ground, Inspection, Life, Request, Route, Told, View
+from trial import within
 from world import (
     NARROW_BYTES,
     SHARES,
@@ -29,7 +30,6 @@ from world import (
     eventually,
     require,
     troubles,
-    within,
 )
 
 Play = TypeVar("Play", bound=Callable[..., None])
@@ -705,7 +705,7 @@ def look_around(life: Life, film: Film) -> None:
     if life.world.has_register:
         pages += ["/holders", f"/holders/copies?holder={life.world.stations['b'].holder}"]
     for page in pages:
-        require(browser.ask("GET", page, lang=life.lang).status < 500, "every page renders", page)
+        require(browser.get_in(life.lang, page).status < 500, "every page renders", page)
 
 
 # Secrets, and the end of an item

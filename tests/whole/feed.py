@@ -1,24 +1,19 @@
 """The feed of events, as a system reads it from the cursor that it keeps, and what each role may find in it."""
 
 import base64
-import contextlib
 import hmac
 import http.client
 import http.server
 import itertools
 import json
 import os
-import ssl
 import threading
-import tomllib
 from collections import Counter
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from model import Life, Told
-from world import PATIENCE_SECONDS, Row, World, eventually, require
-
-JSON = "application/json"
+from world import Row, World, eventually, require
 
 # Roles that see only some kinds. The legal office and a system see all.
 KINDS_OF_ROLES = {"recorder": {"sealed", "bound", "approved"}, "secrecy": {"sealed", "disposed", "removed"}}
@@ -182,21 +177,13 @@ def forwarded(world: World, after: str) -> tuple[list[Event], str]:
 
 def over_http(world: World, after: str) -> tuple[list[Event], str]:
     """In small pages, each from another node."""
-    path = world.folder / world.environment["STRONGROOM_CONTEXT"]
-    context = tomllib.loads(path.read_text())
-    tls, identity = ssl.create_default_context(cafile=path.parent / context["ca"]), context["identities"]["system"]
-    tls.load_cert_chain(path.parent / identity["certificate"], path.parent / identity["key"])
-    nodes, events = itertools.cycle(context["endpoints"]), []
+    nodes, events = itertools.cycle(range(len(world.trial.endpoints))), []
 
     def ask() -> Any:
-        body = json.dumps({"after": after, "pageSize": 7})
-        node = http.client.HTTPSConnection(next(nodes), timeout=PATIENCE_SECONDS, context=tls)
-        with contextlib.closing(node):
-            node.request("POST", "/strongroom.event.v1.EventService/ListEvents", body, {"Content-Type": JSON})
-            answer = node.getresponse()
-            text = answer.read()
-            require(answer.status in (200, 503), "the feed is served as JSON", text)
-            return json.loads(text) if answer.status == 200 else None
+        path, body = "/strongroom.event.v1.EventService/ListEvents", json.dumps({"after": after, "pageSize": 7})
+        answer = world.trial.request("system", "POST", path, body, node=next(nodes))
+        require(answer.status in (200, 503), "the feed is served as JSON", answer.body)
+        return json.loads(answer.body) if answer.status == 200 else None
 
     while True:
         page = eventually(ask, "the feed is served as JSON")

@@ -11,7 +11,8 @@ from enum import Enum, auto
 from pathlib import Path
 from typing import NamedTuple, TypeVar
 
-from world import Broken, Browser, Outcome, Row, Spool, Station, World, require
+from trial import Outcome
+from world import Broken, Browser, Row, Spool, Station, World, require
 
 FLOOR_DAYS = 180
 # What was taken over stays so long, however old it is.

@@ -19,9 +19,12 @@ import tomllib
 from collections import Counter
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "common"))
+
 from cells import CASE, COLLEAGUE, COURT, GONE, KEEPER, OFFICER, Item, Story, during
 from cells import at as shown
-from world import CHECKOUT, Broken, World, eventually, require
+from trial import CHECKOUT
+from world import Broken, World, eventually, require
 
 CAST = {OFFICER: "recorder --unit U1", KEEPER: "custodian --unit U1", "孙悦": "legal", "周立": "unit-head --unit U1"}
 CAST |= {"钱江": "head", "吴海": "archivist", "郑洁": "inspector"}
@@ -62,8 +65,8 @@ class Watched(World):
 
     def view(self, who: str, request: str, item: str) -> None:
         """The command prints an address once the view is recorded, and serves it until it is ended."""
-        words = [self.binary, "--context", f"c/{who}.toml", "--as", who, "view", request, item]
-        with subprocess.Popen(words, cwd=self.folder, env=self.environment, stdout=subprocess.PIPE) as viewing:
+        words = ["--context", f"c/{who}.toml", "--as", who, "view", request, item]
+        with self.trial.spawn(*words, stdout=subprocess.PIPE) as viewing:
             address = viewing.stdout.read(1)
             viewing.kill()
         require(address, "an approver may view a masked copy", who)

@@ -2,37 +2,23 @@
 
 import contextlib
 import ctypes
-import fcntl
 import functools
 import http.server
 import json
 import os
-import socket
 import subprocess
 import sys
 import threading
 import urllib.request
 from pathlib import Path
 
+from trial import reserve_ports
 from world import eventually, require
 
 SOFTHSM = "/usr/lib/softhsm/libsofthsm2.so"
 PIN = "27182818"
 SM2_ID = "distid:1234567812345678"
-LOCKS = []
-
-
-def free_port():
-    """Reserved as the tests in Rust reserve theirs."""
-    folder = Path.home() / ".cache/strongroom/test-ports"
-    folder.mkdir(parents=True, exist_ok=True)
-    for port in range(9000, 10_200, 3):
-        with contextlib.suppress(OSError), socket.socket() as probe:
-            fcntl.flock(lock := (folder / str(port)).open("w"), fcntl.LOCK_EX | fcntl.LOCK_NB)
-            probe.bind(("127.0.0.1", port))
-            LOCKS.append(lock)
-            return port
-    raise OSError("no port is free")
+TCP_LISTEN = "0A"
 
 
 def has_keyring():
@@ -42,8 +28,10 @@ def has_keyring():
 
 
 def listens(port):
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
+    """Asks the kernel. A probe would be a failed TLS handshake, after which rsyslog can break off the next session."""
+    tables = [table for table in (Path("/proc/net/tcp"), Path("/proc/net/tcp6")) if table.exists()]
+    sockets = [line.split() for table in tables for line in table.read_text().splitlines()[1:]]
+    return any(local.endswith(f":{port:04X}") and state == TCP_LISTEN for _, local, _, state, *_ in sockets)
 
 
 @contextlib.contextmanager
@@ -101,7 +89,7 @@ class Centre:
     """rsyslog, which takes only the forwarder's certificate. It writes each message as it has parsed it."""
 
     def __init__(self, world):
-        self.world, self.port, self.file = world, free_port(), world.folder / "audit.log"
+        self.world, self.port, self.file = world, reserve_ports()[0], world.folder / "audit.log"
         certify(world, "centre")
         certify(world, "forwarder")
         self.options = f"--to localhost:{self.port} --ca centre.pem --certificate forwarder.pem --key forwarder.key"

@@ -17,6 +17,8 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "common"))
+
 import erasures
 import events
 import fire
@@ -25,7 +27,8 @@ import tagging
 import units
 from feed import Feed
 from model import Life
-from world import CHECKOUT, Broken, Line, World, require, subcommands
+from trial import CHECKOUT
+from world import Broken, Line, World, require, subcommands
 
 ACTS, STEPS_IN_ACT = 8, 3
 # Each life draws from so few events that they meet often.

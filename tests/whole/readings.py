@@ -20,8 +20,11 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "common"))
+
 from states import STAGES, WORDS, Office
-from world import CHECKOUT, Broken, Outcome
+from trial import CHECKOUT, Outcome
+from world import Broken
 
 THREADS = min(4, os.cpu_count() + 1)
 
@@ -269,6 +272,7 @@ NOT_RUN = {
     "archive load": "changes something",
     "archive verify": "changes something",
     "cluster deploy": "its plan needs machines that answer over SSH",
+    "cluster restore run": "its plan needs machines that answer over SSH",
     "cluster upgrade": "its plan needs machines that answer over SSH",
     "derive stills": "changes something",
     "device numbers": "changes something",

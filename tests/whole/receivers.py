@@ -6,7 +6,8 @@ import ssl
 import threading
 
 import peers
-from world import CHECKOUT, Outcome, World, require
+from trial import CHECKOUT, Outcome
+from world import World, require
 
 
 class Hook(http.server.BaseHTTPRequestHandler):

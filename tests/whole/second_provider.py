@@ -1,10 +1,8 @@
 """Single sign-on at oidc-provider: `sso test`, names from UserInfo, a shared computer, and no `auth_time`."""
 
 import base64
-import contextlib
 import hashlib
 import html
-import http.client
 import json
 import os
 import re
@@ -14,56 +12,47 @@ import urllib.parse
 from pathlib import Path
 
 import peers
-from signing_on import FORM, SECRET, Console, Page
-from world import CHECKOUT, PATIENCE_SECONDS, Outcome, World, require
+from signing_on import SECRET, Console
+from trial import CHECKOUT, Browser, Outcome, reserve_ports
+from world import World, require
 
 BY_NAME = "--claim preferred_username"
 
 
-class Computer:
+class Computer(Browser):
     """A browser that keeps the cookies of both sites, and can be closed."""
 
-    def __init__(self, origin: str) -> None:
-        self.origin, self.was_asked = origin, False
-        self.cookies: dict[tuple[str, str], str] = {}
-
-    def ask(self, url: str, fields: dict[str, str] | None = None, has_cookies: bool = True) -> Page:
-        url = urllib.parse.urljoin(self.origin, url)
-        host, path = re.fullmatch("http://([^/]*)(.*)", url).groups()
-        own = [it.split(";")[0] for (site, _), it in self.cookies.items() if site == host and has_cookies]
-        headers = FORM | {"cookie": "; ".join(it for it in own if not it.endswith("="))}
-        if url.startswith(self.origin):
-            headers["origin"] = self.origin
-        with contextlib.closing(http.client.HTTPConnection(host, timeout=PATIENCE_SECONDS)) as connection:
-            connection.request("POST" if fields else "GET", path, fields and urllib.parse.urlencode(fields), headers)
-            answer = connection.getresponse()
-            self.cookies |= {(host, it.split("=")[0]): it for it in answer.headers.get_all("set-cookie", [])}
-            location = answer.headers["location"]
-            return Page(answer.status, answer.read().decode(), location and urllib.parse.urljoin(url, location))
+    was_asked = False
 
     def close(self) -> None:
         self.cookies = {key: it for key, it in self.cookies.items() if re.search("(?i)max-age=|expires=", it)}
 
+    def follow(self, url: str, fields: dict[str, str] | None = None) -> str:
+        """The full address that a page or a form leads to."""
+        location = self.visit(url, fields).location
+        require(location, "the provider leads on", url)
+        return urllib.parse.urljoin(url, location)
+
     def at_provider(self, url: str, user: str | None, seconds_ago: int = 0) -> str | None:
         """Where the provider sends the browser back to. Without a user, the way ends at its login page."""
-        url = self.ask(url).location
+        url = self.follow(url)
         self.was_asked = "/interaction/" in url
         if not self.was_asked:
             return url
-        return user and self.ask(self.ask(url, {"user": user, "seconds_ago": str(seconds_ago)}).location).location
+        return user and self.follow(self.follow(url, {"user": user, "seconds_ago": str(seconds_ago)}))
 
     def sign_on(self, user: str | None, seconds_ago: int = 0) -> str:
-        if not (back := self.at_provider(self.ask("/login/sso").location, user, seconds_ago)):
+        if not (back := self.at_provider(self.visit("/login/sso").location, user, seconds_ago)):
             return ""
-        form = re.search("<form[^>]*data-send.*?</form>", self.ask(back, has_cookies=False).text)[0]
-        return self.ask("/login/sso", fields_of(form)).text
+        form = re.search("<form[^>]*data-send.*?</form>", self.visit(back, cookies={}).text)[0]
+        return self.visit("/login/sso", fields_of(form)).text
 
     def log_out(self) -> None:
-        self.ask("/logout", {"_key": fields_of(self.ask("/").text)["_key"]})
+        self.visit("/logout", {"_key": fields_of(self.visit("/").text)["_key"]})
         require(not self.is_in(), "a logout ends the login")
 
     def is_in(self) -> bool:
-        return self.ask("/").status == 200
+        return self.visit("/").status == 200
 
 
 def fields_of(form: str) -> dict[str, str]:
@@ -71,7 +60,7 @@ def fields_of(form: str) -> dict[str, str]:
 
 
 def second_provider(world: World) -> None:
-    port, provider_port = peers.free_port(), peers.free_port()
+    port, provider_port, _ = reserve_ports()
     origin, issuer = f"http://localhost:{port}", f"http://127.0.0.1:{provider_port}"
     (world.folder / "sso.secret").write_text(f"{SECRET}\n")
     library = subprocess.check_output([CHECKOUT / "scripts/tools.sh", "oidc-provider"], text=True).strip()
@@ -109,7 +98,7 @@ def tested(world: World, origin: str, terms: str, form: str = "--lang en --outpu
                     # A person is no faster, and within one second the provider's clock would not advance.
                     time.sleep(1)
                 back = computer.at_provider(line.strip(), "wangfang", ages.pop(0))
-                page = computer.ask(back, has_cookies=False).text
+                page = computer.visit(back, cookies={}).text
                 require("复制到您的终端" in page and "data-send" not in page, "a console spends no code of a test")
                 print(back, file=process.stdin, flush=True)
         out = process.stdout.read()
@@ -170,7 +159,7 @@ def mixed_tokens(world: World, origin: str, issuer: str) -> None:
         back = computer.at_provider(f"{issuer}/auth?{urllib.parse.urlencode(asked)}", user)
         fields = client | {"grant_type": "authorization_code", "code": re.search("code=([^&]+)", back)[1]}
         fields |= {"code_verifier": "v" * 43, "client_secret": SECRET}
-        return json.loads(computer.ask(f"{issuer}/token", fields).text)
+        return json.loads(computer.visit(f"{issuer}/token", fields).text)
 
     own, others = tokens("liqiang"), tokens("wangfang")
     body = {"tokenSha256": base64.b64encode(digest).decode(), "origin": origin, "idToken": own["id_token"]}
@@ -189,12 +178,12 @@ def without_auth_time(world: World, computer: Computer, issuer: str) -> None:
     require("auth_time" in computer.sign_on("liqiang") and not computer.is_in(), "auth_time is needed unless waived")
     told = admit(world, f"{issuer} --client-id timeless --without-auth-time")
     require("next person" in told, "the signers read what they give up", told)
-    require("prompt=login" in Computer(computer.origin).ask("/login/sso").location, "it is always told to ask")
+    require("prompt=login" in Computer(computer.origin).visit("/login/sso").location, "it is always told to ask")
     page = computer.sign_on("liqiang")
     require(computer.is_in(), "people sign on without auth_time, and by a signed answer of UserInfo", page)
     computer.log_out()
-    link = re.search(r'href="([^"]+)"[^>]*>同时退出', computer.ask("/login").text)[1]
-    question = computer.ask(computer.ask(link).location).text
-    computer.ask(re.search('action="([^"]+)"', question)[1], fields_of(question) | {"logout": "yes"})
+    link = re.search(r'href="([^"]+)"[^>]*>同时退出', computer.visit("/login").text)[1]
+    question = computer.visit(computer.follow(link)).text
+    computer.visit(re.search('action="([^"]+)"', question)[1], fields_of(question) | {"logout": "yes"})
     computer.sign_on(None)
     require(computer.was_asked and not computer.is_in(), "the login page leads to the provider's own logout")

@@ -102,8 +102,7 @@ def second_token(world: World) -> None:
 
 
 def start(world: World, line: str, **variables: str) -> int:
-    words, environment = [world.binary, *line.split()], world.environment | variables
-    return subprocess.run(words, cwd=world.folder, env=environment, capture_output=True, check=False).returncode
+    return world.trial.execute(*line.split(), **variables).code
 
 
 def services(world: World, uri: str) -> None:

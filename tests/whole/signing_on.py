@@ -13,59 +13,48 @@ import ssl
 import time
 import tomllib
 import urllib.parse
-from collections import namedtuple
 
 import peers
-from world import PATIENCE_SECONDS, eventually, require
+import trial
+from trial import PATIENCE_SECONDS, reserve_ports
+from world import eventually, require
 
-Page = namedtuple("Page", "status text location")
-FORM = {"content-type": "application/x-www-form-urlencoded"}
 SECRET = "0123456789abcdef"
 
 
-class Browser:
-    """It follows no redirect by itself, and keeps only the console's cookies."""
+class Browser(trial.Browser):
+    """It comes to the gateway from its own address, and sends cookies only to the console."""
 
     def __init__(self, world, origin, address):
-        self.origin, self.address, self.cookies = origin, address, {}
+        super().__init__(origin)
+        self.address = address
         self.tls = ssl.create_default_context(cafile=world.folder / "gateway.pem")
 
-    def connect(self, url):
-        parts, settings = urllib.parse.urlsplit(url), {"timeout": PATIENCE_SECONDS}
-        if parts.scheme == "http":
-            return http.client.HTTPConnection(parts.netloc, **settings)
-        return http.client.HTTPSConnection(parts.netloc, source_address=(self.address, 0), context=self.tls, **settings)
+    def connect(self, site):
+        if site.startswith("http://"):
+            return super().connect(site)
+        host, source = site.removeprefix("https://"), (self.address, 0)
+        return http.client.HTTPSConnection(host, source_address=source, context=self.tls, timeout=PATIENCE_SECONDS)
 
-    def ask(self, url, fields=None, headers=(), has_cookies=True):
-        url, headers = urllib.parse.urljoin(self.origin, url), dict(headers) | (FORM if fields else {})
-        if is_ours := url.startswith(self.origin):
-            cookies = "; ".join(f"{name}={value}" for name, value in self.cookies.items() if value and has_cookies)
-            headers |= {"cookie": cookies, "origin": self.origin}
-        with contextlib.closing(self.connect(url)) as connection:
-            path = re.sub("^https?://[^/]*", "", url)
-            connection.request("POST" if fields else "GET", path, fields and urllib.parse.urlencode(fields), headers)
-            answer = connection.getresponse()
-            if is_ours:
-                for cookie in answer.headers.get_all("set-cookie", []):
-                    self.cookies.update([cookie.split(";")[0].split("=", 1)])
-            return Page(answer.status, answer.read().decode(), answer.headers["location"])
+    def cookies_for(self, site):
+        return super().cookies_for(site) if site == self.origin else {}
 
     def at_provider(self, url, user):
         """Where the provider sends a user who has typed their password."""
-        token = re.search(r'name="token" value="([^"]+)"', self.ask(url).text)[1]
-        return self.ask(url, {"token": token, "user": user, "password": user}).location
+        token = re.search(r'name="token" value="([^"]+)"', self.visit(url).text)[1]
+        return self.visit(url, {"token": token, "user": user, "password": user}).location
 
     def come_back(self, url):
         # It is another site's redirect, so it carries no strict cookie.
-        form = re.search("<form[^>]*data-send.*?</form>", self.ask(url, has_cookies=False).text)[0]
+        form = re.search("<form[^>]*data-send.*?</form>", self.visit(url, cookies={}).text)[0]
         fields = {name: html.unescape(value) for name, value in re.findall(r'name="(\w+)" value="([^"]*)"', form)}
-        return self.ask("/login/sso", fields, {"x-forwarded-for": "203.0.113.7"})
+        return self.visit("/login/sso", fields, {"x-forwarded-for": "203.0.113.7"})
 
     def sign_on(self, user, next_page="/"):
-        return self.come_back(self.at_provider(self.ask(f"/login/sso?next={next_page}").location, user))
+        return self.come_back(self.at_provider(self.visit(f"/login/sso?next={next_page}").location, user))
 
     def is_in(self):
-        return self.ask("/").status == 200
+        return self.visit("/").status == 200
 
 
 class Console:
@@ -73,7 +62,7 @@ class Console:
 
     def __init__(self, world, browser, issuer):
         self.context = tomllib.loads((world.folder / "c/context.toml").read_text())
-        self.browser, self.issuer, self.folder = browser, issuer, world.folder / "c"
+        self.browser, self.issuer, self.trial = browser, issuer, world.trial
 
     def id_token(self, digest, cluster=None, client="console"):
         said = f"strongroom sign-on v1\n{cluster or self.context['cluster']}\n{digest.hex()}\n{self.browser.origin}"
@@ -87,19 +76,12 @@ class Console:
             "redirect_uri": back,
         }
         fields |= {"code_verifier": verifier, "client_id": client, "client_secret": SECRET}
-        return json.loads(self.browser.ask(f"{self.issuer}/oauth2/token", fields).text)["id_token"]
+        return json.loads(self.browser.visit(f"{self.issuer}/oauth2/token", fields).text)["id_token"]
 
     def call(self, method, body, who="console", headers=()):
-        files, tls = (
-            self.context["identities"][who],
-            ssl.create_default_context(cafile=self.folder / self.context["ca"]),
-        )
-        tls.load_cert_chain(self.folder / files["certificate"], self.folder / files["key"])
+        path = f"/strongroom.identity.v1.IdentityService/{method}"
         body = json.dumps(body | {"idempotencyKey": os.urandom(8).hex()})
-        with contextlib.closing(http.client.HTTPSConnection(self.context["endpoints"][0], context=tls)) as node:
-            headers = {"content-type": "application/json", **dict(headers)}
-            node.request("POST", f"/strongroom.identity.v1.IdentityService/{method}", body, headers)
-            return node.getresponse().read().decode()
+        return self.trial.request(who, "POST", path, body, dict(headers)).text
 
     def log_in(self, digest, id_token, expected):
         body = {"tokenSha256": base64.b64encode(digest).decode(), "origin": self.browser.origin, "idToken": id_token}
@@ -109,7 +91,7 @@ class Console:
 
 def sign_on(world):
     """Officers log in by the agency's provider, through its gateway, and nobody by a token that is not theirs."""
-    port, console_port, provider_port = (peers.free_port() for _ in range(3))
+    port, console_port, provider_port = reserve_ports()
     origin, issuer = f"https://localhost:{port}", f"http://127.0.0.1:{provider_port}"
     (world.folder / "sso.secret").write_text(f"{SECRET}\n")
     line = (
@@ -135,7 +117,7 @@ def sign_on(world):
             console.log_in(digests[2], console.id_token(digests[2], cluster="0" * 32), "another system")
             console.log_in(digests[0], first, "recordSeq")
             console.log_in(digests[0], first, "used before")
-        require("改用密钥登录" in other.ask("/login/sso").text, "while the provider is down, the page offers the key")
+        require("改用密钥登录" in other.visit("/login/sso").text, "while the provider is down, the page offers the key")
         with provider("--key second --token-seconds 1"):
             console.log_in(digests[1], kept, "no key")
             brief = console.id_token(digests[1])
@@ -145,7 +127,8 @@ def sign_on(world):
             console.log_in(digests[2], console.id_token(digests[2], client="mail"), "another system")
         require(browser.is_in(), "a login outlasts its provider's outage and keys")
         world.must("head", "sso remove --reason r")
-        require(not browser.is_in() and "/login/sso" not in other.ask("/login").text, "logins end with their provider")
+        is_offered = "/login/sso" in other.visit("/login").text
+        require(not browser.is_in() and not is_offered, "logins end with their provider")
         sources(world, console, console_port)
         shares(browser, other)
 
@@ -155,9 +138,9 @@ def admit_and_link(world, browser, issuer):
     require(not world.run("security", "sso admit http://sso.example --client-id c --name n"), "a provider needs TLS")
     for _ in range(2):
         require(not world.must("security", admitting).json["provider"], "one person admits no provider")
-    require("/login/sso" not in browser.ask("/login").text, "a provider that waits is not offered")
+    require("/login/sso" not in browser.visit("/login").text, "a provider that waits is not offered")
     world.must("head", admitting)
-    require("&lt;b&gt;市平台" in browser.ask("/login").text, "the login page names the provider")
+    require("&lt;b&gt;市平台" in browser.visit("/login").text, "the login page names the provider")
     (world.folder / "links.txt").write_bytes("recorder=dwho\r\n\r\nlegal = rtyler\r\n".encode("utf-16"))
     world.must("security", "sso link --from links.txt")
     require("SAME_PERSON" in world.run("security", "sso confirm").err, "one person links no account")
@@ -167,19 +150,19 @@ def admit_and_link(world, browser, issuer):
 
 def log_in_and_out(world, browser, other):
     require("msmith" in other.sign_on("msmith").text and not other.is_in(), "the provider alone lets nobody in")
-    foreign = other.at_provider(other.ask("/login/sso").location, "rtyler")
+    foreign = other.at_provider(other.visit("/login/sso").location, "rtyler")
     require(browser.come_back(foreign).status >= 400 and not browser.is_in(), "a code is good in its own browser alone")
     require(other.sign_on("rtyler", "//example.org").location == "/", "a login leads to no other site")
-    require(other.ask("/cases").status == 200, "legal has the role of legal")
-    url = Browser(world, other.origin, "127.0.0.23").ask("/login/sso").location
+    require(other.visit("/cases").status == 200, "legal has the role of legal")
+    url = Browser(world, other.origin, "127.0.0.23").visit("/login/sso").location
     require("max_age=1800" in url and "prompt" not in url, "the provider's session counts within the idle timeout", url)
     world.must("security", "sso unlink legal --reason r")
     require(not other.is_in(), "a login ends with its link")
-    require("prompt=login" in other.ask("/login/sso").location, "after a login has ended, the provider asks again")
+    require("prompt=login" in other.visit("/login/sso").location, "after a login has ended, the provider asks again")
     require(other.sign_on("dwho").status == 303, "the next person signs on")
-    require("prompt=login" in other.ask("/login/sso").location, "also over a login that was left open")
+    require("prompt=login" in other.visit("/login/sso").location, "also over a login that was left open")
     require(browser.sign_on("dwho", "/items").location == "/items" and browser.is_in(), "an officer needs no passkey")
-    require(browser.ask("/disposals").status == 403, "the provider grants no role")
+    require(browser.visit("/disposals").status == 403, "the provider grants no role")
 
 
 def sources(world, console, console_port):
@@ -199,6 +182,6 @@ def shares(greedy, other):
         for _ in range(190):
             connection = held.enter_context(contextlib.closing(greedy.connect(greedy.origin)))
             connection.request("POST", "/login", b"a", {"origin": greedy.origin, "content-length": "9"})
-        eventually(lambda: greedy.ask("/guide").status == 429, "one browser has only its share")
-        require(other.ask("/guide").status == 200, "the others behind the gateway are served")
-    eventually(lambda: greedy.ask("/guide").status == 200, "a share is given back")
+        eventually(lambda: greedy.visit("/guide").status == 429, "one browser has only its share")
+        require(other.visit("/guide").status == 200, "the others behind the gateway are served")
+    eventually(lambda: greedy.visit("/guide").status == 200, "a share is given back")

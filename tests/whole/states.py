@@ -2,12 +2,11 @@
 
 import os
 import re
-import socket
-import subprocess
 import time
 
 from cells import at
-from world import CHECKOUT, SHARES, World, eventually, require
+from trial import CHECKOUT, reserve_ports
+from world import SHARES, World, eventually, require
 
 # The profile `dev` gets these, so that it allows every step below.
 MORE_RULES = """
@@ -475,15 +474,12 @@ def operations(office):
 
 
 def witness(office):
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        address = f"127.0.0.1:{free.getsockname()[1]}"
+    address = f"127.0.0.1:{reserve_ports()[0]}"
     made = office.must(None, "witness init witness --name example/w1 --policy c/policy.tlog-policy")
     key = re.search(r'example/w1\+[^"\s]+', made.out)
     require(key, "a witness shows its key", made.out)
     with (office.folder / "witness.log").open("w") as log:
-        line = [office.binary, "witness", "run", "witness", "--listen", address]
-        office.witness = subprocess.Popen(line, cwd=office.folder, env=office.environment, stdout=log, stderr=log)
+        office.witness = office.trial.spawn("witness", "run", "witness", "--listen", address, stdout=log, stderr=log)
     office.play(f"security: cluster witness add {key[0]} http://{address} {{why}}")
     eventually(lambda: office.look(None, "cluster witness list")[0]["cosigned_at"], "a witness cosigns")
     office.write("c/policy.tlog-policy", office.must(None, "ledger policy --history", lang="en").out)

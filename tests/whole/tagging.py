@@ -1,7 +1,6 @@
 """A case system tells of matters, and what that must do to the films that were recorded on them."""
 
 import contextlib
-import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -68,10 +67,10 @@ def dropping(life: Life, matters: list[Matter]) -> Iterator[None]:
     write_sheet(life, matters, sheet)
     line = f"matter watch {folder.name} {READING}"
     world.tell(life.number, f"strongroom --context c/dispatch.toml --as dispatch {line} &")
-    words = [world.binary, "--context", "c/dispatch.toml", "--as", "dispatch", *line.split()]
+    words = ["--context", "c/dispatch.toml", "--as", "dispatch", *line.split()]
     with (
         (folder / "log").open("w") as log,
-        subprocess.Popen(words, cwd=world.folder, env=world.environment, stdout=log, stderr=log) as watcher,
+        world.trial.spawn(*words, stdout=log, stderr=log) as watcher,
     ):
         try:
             yield

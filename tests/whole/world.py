@@ -12,18 +12,16 @@ import socket
 import subprocess
 import threading
 import time
-import urllib.parse
 from collections.abc import Callable
-from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
+
+import trial
+from trial import CHECKOUT, PATIENCE_SECONDS, Answer, Outcome, Trial, call, form_key, isolated_environment, within
 
 if TYPE_CHECKING:
     import peers
 
-CHECKOUT = Path(__file__).resolve().parents[2]
-# Only something that never happens takes so long.
-PATIENCE_SECONDS = 90
 SPOOL_BYTES = 8 << 20
 # More than all short films of a world together.
 NARROW_BYTES = 4 << 20
@@ -53,40 +51,17 @@ def require(holds: object, rule: str, detail: object = "") -> None:
         raise Broken(rule, detail)
 
 
-def within(seconds: float, look: Callable[[], Any], pause: float = 0.15) -> Any:
-    """The first true answer of `look`, or its last."""
-    end = time.monotonic() + seconds
-    while not (answer := look()) and time.monotonic() < end:
-        time.sleep(pause)
-        pause = min(pause * 1.5, 2)
-    return answer
-
-
 def eventually(look: Callable[[], Any], rule: str, detail: Callable[[], object] = lambda: "") -> Any:
-    if not (answer := within(PATIENCE_SECONDS, look)):
+    if not (answer := within(PATIENCE_SECONDS, look, pause=0.15, pause_max=2)):
         raise Broken(rule, detail())
     return answer
 
 
 @functools.cache
 def subcommands(binary: str, *words: str) -> list[str]:
-    text = subprocess.run([binary, "--lang", "en", *words, "-h"], capture_output=True, text=True, check=True).stdout
+    text = call(binary, "--lang", "en", *words, "-h")
     listed = re.search(r"^Commands:\n(.*?)\n\n", text, re.M | re.S)
     return [name for name in re.findall(r"^  (\S+)", listed[1] if listed else "", re.M) if name != "help"]
-
-
-@dataclass
-class Outcome:
-    code: int
-    out: str
-    err: str
-
-    def __bool__(self) -> bool:
-        return self.code == 0
-
-    @property
-    def json(self) -> Any:
-        return json.loads(self.out)
 
 
 class World:
@@ -120,17 +95,9 @@ class World:
         # Stations are cut off by sending them to a port that is ours, and where nothing listens.
         self.nowhere = socket.socket()
         self.nowhere.bind(("127.0.0.1", 0))
-        self.environment = {name: value for name, value in os.environ.items() if not name.startswith("STRONGROOM_")}
-        self.environment |= {
-            "STRONGROOM_CONTEXT": "c/context.toml",
-            # Otherwise each command starts twice on AMD.
-            "GLIBC_TUNABLES": "glibc.cpu.x86_rep_movsb_threshold=0x10000000",
-            "STRONGROOM_PATIENCE": f"{PATIENCE_SECONDS}s",
-            "STRONGROOM_TRIAL_SPEED": "3",
-            "SOFTHSM2_CONF": str(folder / "softhsm2.conf"),
-            "XDG_CONFIG_HOME": str(folder / "home"),
-            "XDG_STATE_HOME": str(folder / "home"),
-        }
+        settings = isolated_environment(folder) | {"SOFTHSM2_CONF": str(folder / "softhsm2.conf")}
+        self.trial = Trial(binary, folder, "c", settings)
+        self.environment = self.trial.environment
 
     def start(self) -> None:
         profile = (CHECKOUT / "profiles/dev.toml").read_text().replace("[acts.copy]\n", "[acts.copy]\npaper = true\n")
@@ -138,7 +105,7 @@ class World:
         require(not self.run(None, "cluster inventory --to profile.toml"), "an inventory is written over no file")
         require(not self.run(None, "cluster restore run nowhere.toml --reason r"), "a restore needs an inventory")
         up = self.must(None, "dev up --dir c --nodes 3 --scheme 2+1 --profile profile.toml", lang="en")
-        self.console = re.search(r"http://(localhost:\d+)", up.out + up.err)[1]
+        self.console = re.search(r"http://localhost:\d+", up.out + up.err)[0]
         if self.has_systems:
             self.must("security", "unit add U2 --name u --profile dev")
             self.add_principal("outsider", "--role system --unit U2")
@@ -162,7 +129,7 @@ class World:
     def stop(self) -> None:
         for station in self.stations.values():
             station.kill()
-        subprocess.run([self.binary, "dev", "down", "--dir", "c"], cwd=self.folder, capture_output=True, check=False)
+        self.trial.execute("dev", "down", "--dir", "c")
         self.nowhere.close()
 
     @property
@@ -190,24 +157,17 @@ class World:
         `␣` is a space within an argument."""
         words = (["--context", f"c/{who}.toml"] if who in self.added else []) + (["--as", who] if who else [])
         form = ["--lang", lang] if lang else ["--lang", "en", "--output", "json"]
+        arguments = [it.replace("␣", " ") for it in re.findall(r"(?a)\S+", line)]
         with self.cores:
-            done = subprocess.run(
-                [self.binary, "--yes", *form, *words, *(it.replace("␣", " ") for it in re.findall(r"(?a)\S+", line))],
-                cwd=self.folder,
-                env=self.environment,
-                stdin=subprocess.DEVNULL,
-                capture_output=True,
-                text=True,
-                check=False,
-            )
+            done = self.trial.execute("--yes", *form, *words, *arguments)
         if not is_look:
-            why = re.search(r"\b[A-Z]+(_[A-Z]+)+\b|\b(DISPOSED|REMOVED|QUARANTINED|RESTRICTED)\b", done.stderr)
-            ending = f"   # exits {done.returncode} {why[0] if why else ''}" if done.returncode else ""
+            why = re.search(r"\b[A-Z]+(_[A-Z]+)+\b|\b(DISPOSED|REMOVED|QUARANTINED|RESTRICTED)\b", done.err)
+            ending = f"   # exits {done.code} {why[0] if why else ''}" if done.code else ""
             self.tell(life, f"strongroom {' '.join([*words, line])}{ending}")
-        is_understood = done.returncode in (0, 1, 3) or re.search("INVALID_ARGUMENT|FIELD_MISSING", done.stderr)
-        is_orderly = is_understood and not re.search("panicked|INTERNAL", done.stderr)
-        require(is_orderly, "every command ends in an orderly way", f"{line}: {done.stderr[-600:]}")
-        return Outcome(done.returncode, done.stdout, done.stderr)
+        is_understood = done.code in (0, 1, 3) or re.search("INVALID_ARGUMENT|FIELD_MISSING", done.err)
+        is_orderly = is_understood and not re.search("panicked|INTERNAL", done.err)
+        require(is_orderly, "every command ends in an orderly way", f"{line}: {done.err[-600:]}")
+        return done
 
     def must(
         self, who: str | None, line: str, life: int | None = None, lang: str | None = None, is_look: bool = False
@@ -304,9 +264,7 @@ class Station:
         line = f"--context c/{self.name}.toml --as {self.identity} station run --config {self.name}/station.toml"
         world.tell(None, f"strongroom {line} &   # {'connected' if is_online else 'cut off'}, on disk {self.disk}")
         with (self.folder / "log").open("a") as log:
-            self.process = subprocess.Popen(
-                [world.binary, *line.split()], cwd=world.folder, env=world.environment, stdout=log, stderr=log
-            )
+            self.process = world.trial.spawn(*line.split(), stdout=log, stderr=log)
         eventually((self.folder / "state/wall").exists, "a station starts")
         eventually(lambda: self.status()["connected"] == is_online, "a station connects")
 
@@ -369,49 +327,28 @@ def troubles(tile: Row) -> set[str]:
     return {told["trouble"] for told in tile["troubles"]}
 
 
-class Answer(NamedTuple):
-    """The console's status, where it leads, and as much of the body as came."""
-
-    status: int
-    location: str | None
-    body: bytes
-
-
-class Browser:
+class Browser(trial.Browser):
     """One person at the console."""
 
-    def __init__(self, address: str, who: str) -> None:
-        self.address = address
-        self.cookies: dict[str, str] = {}
+    def __init__(self, origin: str, who: str) -> None:
+        super().__init__(origin)
         self.post("/login/trial", "/login", who=who)
 
-    def ask(self, method: str, path: str, body: str | None = None, key: bytes = b"", **cookies: str) -> Answer:
-        headers = {
-            "Cookie": "; ".join(map("=".join, (self.cookies | cookies).items())),
-            "Origin": f"http://{self.address}",
-            "X-Form-Key": key,
-            "Content-Type": "application/x-www-form-urlencoded",
-        }
-        if path.endswith("/footage"):
-            headers |= {"Sec-Fetch-Dest": "video", "Range": "bytes=0-"}
-        with contextlib.closing(http.client.HTTPConnection(self.address, timeout=PATIENCE_SECONDS)) as connection:
-            connection.request(method, path, body, headers)
-            answer = connection.getresponse()
-            self.cookies.update(it.split(";")[0].split("=", 1) for it in answer.headers.get_all("set-cookie", []))
-            try:
-                return Answer(answer.status, answer.getheader("location"), answer.read())
-            except http.client.IncompleteRead as cut:
-                return Answer(answer.status, None, cut.partial)
+    def get_in(self, lang: str, path: str) -> Answer:
+        return self.visit(path, cookies=self.cookies_for(self.origin) | {"lang": lang})
 
     def get(self, path: str) -> bytes:
-        return self.ask("GET", path).body
+        """As much of the body as comes: the console cuts off footage that may no longer be seen."""
+        try:
+            return self.visit(path).body
+        except http.client.IncompleteRead as cut:
+            return cut.partial
 
     def previews(self, item: str) -> bool:
         """Whether the console would send the item's picture. These films have none, so only their id comes."""
-        key = re.search(rb'name="_key" value="([^"]*)', self.get("/"))[1]
-        return self.ask("PUT", f"/previews?item={item}", key=key).body.startswith(item.encode())
+        key = form_key(self.visit("/").text)
+        return self.ask("PUT", f"/previews?item={item}", headers={"x-form-key": key}).body.startswith(item.encode())
 
     def post(self, path: str, page: str = "/", **fields: str) -> str | None:
         """Where a form leads; None if it is refused."""
-        key = re.search(rb'name="_key" value="([^"]*)', self.get(page))[1]
-        return self.ask("POST", path, urllib.parse.urlencode({"_key": key, **fields})).location
+        return self.visit(path, {"_key": form_key(self.visit(page).text), **fields}).location
