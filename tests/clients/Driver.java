@@ -60,6 +60,9 @@ public final class Driver {
                 return docking.clear().size();
             case "clear-with-secrets":
                 return docking.includeSecrets().clear().size();
+            case "finish":
+                docking.finish(0);
+                return null;
             case "verify":
                 return Receipt.verify(text("receipt").getBytes(UTF_8), text("policies"), path("file")).item.toString();
             case "reissue":

@@ -26,6 +26,8 @@ def run(job: SimpleNamespace) -> object:
             return len(dockings[0].clear())
         case "clear-with-secrets":
             return len(dockings[0].clear(secrets=True))
+        case "finish":
+            return dockings[0].finish(deleted=0)
         case "verify":
             return strongroom.verify_receipt(job.receipt.encode(), job.policies, job.file).item
         case "reissue":

@@ -7,8 +7,9 @@ from base64 import b64decode
 from datetime import datetime, timedelta, timezone
 
 import pytest
-from cluster import Cluster, succeed
+from cluster import Cluster
 from library import Camera, Failure, Library
+from trial import call
 
 BEGAN = datetime.now(timezone(timedelta(hours=8))).replace(microsecond=0) - timedelta(days=3)
 BEGAN_MS = int(BEGAN.timestamp()) * 1000
@@ -18,7 +19,7 @@ BAD_ARGUMENT = "(ValueError|IllegalArgument): .*"
 def test_the_dock_of_the_manual_sends_true_times_or_none_and_clears_the_card(cluster, library, camera, tmp_path):
     dated = camera.record(1000, f"{BEGAN:%Y%m%d%H%M%S}_0001.MP4")
     undated = [camera.record(1000, name).name for name in ("a.MP4", "20260230083000_0002.MP4")]
-    succeed(*library.dock, cluster.context, camera.device, camera.card, cwd=tmp_path)
+    call(*library.dock, cluster.context, camera.device, camera.card, cwd=tmp_path)
     assert len(library.dock_source.splitlines()) <= 20
     camera.assert_cleared()
     found = {item["fileName"]: (*times(item), item["findings"]) for item in cluster.items(camera.device)}
@@ -34,7 +35,7 @@ def test_the_dock_of_the_manual_takes_subfolders_and_names_in_any_encoding(clust
     for name in system:
         (camera.card / name).write_text("no footage")
     (camera.card / "link").symlink_to(tmp_path)
-    succeed(*library.dock, cluster.context, camera.device, camera.card, cwd=tmp_path)
+    call(*library.dock, cluster.context, camera.device, camera.card, cwd=tmp_path)
     camera.assert_stored_once()
     assert {it["fileName"]: b64decode(it.get("fileNameBytes", "")) for it in cluster.items(camera.device)} == names
     assert not any(film.exists() for film in films)
@@ -73,8 +74,17 @@ def test_a_camera_is_docked_by_its_number_and_at_the_time_of_the_cluster(cluster
     liar.lies = {"ListRoster": lambda _: {"nowUnixMs": str(BEGAN_MS)}}
     camera.dock(context=liar.context, device=f"sn-{camera.device}")
     camera.assert_cleared()
-    for call in ("DockDevice", "FinishDocking"):
-        assert int(json.loads(liar.bodies[call])["stationTimeUnixMs"]) == BEGAN_MS
+    for attempt in ("DockDevice", "FinishDocking"):
+        assert int(json.loads(liar.bodies[attempt])["stationTimeUnixMs"]) == BEGAN_MS
+
+
+@pytest.mark.parametrize("spelling", ["cam{}", "ＣＡＭ{}", "CAM·{}", "ＳＮ－{}", "usb-sn-{}"])
+def test_a_camera_is_docked_under_another_spelling(spelling, cluster, camera):
+    digits = camera.device.removeprefix("CAM")
+    cluster.run("device numbers", camera.device, f"SN-{digits}")
+    camera.record(1000)
+    camera.dock(device=spelling.format(digits))
+    camera.assert_cleared()
 
 
 def test_a_link_on_a_card_is_not_followed(cluster, camera, tmp_path):
@@ -128,6 +138,21 @@ def test_a_removed_secret_is_cleared_from_the_card(cluster: Cluster, library: Li
     assert not secret.exists()
 
 
+def test_a_docking_that_has_ended_deletes_nothing(library, camera, liar_to):
+    camera.record(1000)
+    liar = liar_to("station")
+    camera.take(context=liar.context)
+    library.do("finish")
+    with pytest.raises(Failure, match="KeepCard: this docking has ended"):
+        library.do("clear")
+    assert "FinishDocking" in liar.calls
+    assert "ClearDevice" not in liar.calls
+    camera.assert_kept()
+    camera.dock()
+    with pytest.raises(Failure, match="KeepCard: this docking has ended"):
+        library.do("clear")
+
+
 def test_a_file_that_changes_keeps_the_whole_card(cluster, library, camera):
     camera.record(1000)
     film = camera.record(100_000)
@@ -157,12 +182,16 @@ def test_an_unregistered_camera_is_stored_and_not_cleared(camera):
     camera.assert_stored_once()
 
 
-def test_nothing_of_a_suspected_secret_is_sent(cluster, camera, liar_to):
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_nothing_of_a_suspected_secret_is_sent(is_lost, cluster, camera, liar_to):
     cluster.run("device numbers", camera.device, f"SN-{camera.device}")
     camera.record(1000)
     cluster.run("--as custodian secret seal-device --envelope 1 --found-by recorder --reason seen", camera.device)
+    if is_lost:
+        cluster.run("--as custodian device report-loss --circumstances mislaid", camera.device)
     liar = liar_to("station")
-    for said in (camera.device, "\ufeff" + camera.device, camera.device.replace("C", "Ｃ"), f"sn-{camera.device}"):
+    names = (camera.device, "\ufeff" + camera.device, camera.device.replace("C", "Ｃ"))
+    for said in (*names, f"sn-{camera.device}", f"usb-SN-{camera.device}"):
         with pytest.raises(Failure, match="KeepCard: .*state secret"):
             camera.dock(context=liar.context, device=said)
     assert set(liar.calls) == {"ListRoster"}

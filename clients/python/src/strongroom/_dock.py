@@ -18,6 +18,7 @@ from .holder.v1.holder_service_pb2 import LookUpBytesRequest, LookUpBytesRespons
 from .station.v1 import station_service_pb2 as station
 
 BATCH_ITEMS_MAX = 1000
+ENDED = "this docking has ended: call `take` again"
 UNREGISTERED_REMEDY = (
     "keep the card; have the camera registered (`strongroom device add`) and its footage released "
     "(`strongroom item release-quarantine`), then dock it again"
@@ -96,6 +97,8 @@ class Docking:
         self._id, self._at_ms = uuid.uuid4().hex, at_ms
         self._stored: list[tuple[Source, Receipt]] = []
         self._secrets: list[Source] = []
+        self._has_deleted = False
+        self._recorded_count: int | None = None
 
     @property
     def receipts(self) -> dict[Path, Receipt]:
@@ -103,21 +106,31 @@ class Docking:
 
     def clear(self, *, secrets: bool = False) -> list[Path]:
         """Gets the permit, deletes the files and finishes the docking. Returns what it has deleted."""
-        sources = self._permit(secrets=secrets)
+        if self._has_deleted:
+            raise KeepCard(ENDED)
+        sources, item_ids = self._find_clearable(secrets=secrets)
         paths = [source.path for source in sources]
+        # The register takes no second count, and must not get a clearing that will not happen.
+        if self._recorded_count not in (None, len(paths)):
+            raise KeepCard(ENDED)
+        self._record_clearing(item_ids)
         for source in sources:
             source.check_unchanged()
             source.path.unlink()
         for folder in {path.parent for path in paths}:
             _durable.sync_folder(folder)
         self.finish(deleted=len(paths))
+        self._has_deleted = bool(paths)
         return paths
 
     def permit(self, *, secrets: bool = False) -> list[Path]:
         """Has the cluster read every item back and record the clearing. Returns the files that may be deleted now."""
-        return [source.path for source in self._permit(secrets=secrets)]
+        sources, item_ids = self._find_clearable(secrets=secrets)
+        self._record_clearing(item_ids)
+        return [source.path for source in sources]
 
-    def _permit(self, *, secrets: bool) -> list[Source]:
+    def _find_clearable(self, *, secrets: bool) -> tuple[list[Source], list[bytes]]:
+        """The files that may go, and the ids of their items."""
         paths = {bytes.fromhex(receipt.item): source.path for source, receipt in self._stored}
         for item, path in paths.items():
             if _upload.read_back(self._nodes, item) is None:
@@ -131,11 +144,13 @@ class Docking:
                 sources.append(source)
         for source in sources:
             source.compare_again()
-        for first in range(0, len(paths), BATCH_ITEMS_MAX):
-            items = list(paths)[first : first + BATCH_ITEMS_MAX]
+        return sources, list(paths)
+
+    def _record_clearing(self, item_ids: list[bytes]) -> None:
+        for first in range(0, len(item_ids), BATCH_ITEMS_MAX):
+            items = item_ids[first : first + BATCH_ITEMS_MAX]
             clearing = station.ClearDeviceRequest(device_id=self._device, docking_id=self._id, item_ids=items)
             self._nodes.call(clearing, station.ClearDeviceResponse)
-        return sources
 
     def finish(self, deleted: int) -> None:
         """Records the end of the docking, and how many files the dock has deleted."""
@@ -148,6 +163,7 @@ class Docking:
             deleted=deleted,
         )
         self._nodes.call(finishing, station.FinishDockingResponse)
+        self._recorded_count = deleted
 
     def _enter(self, clock_offset_ms: int | None) -> None:
         """This comes before the uploads, because each seal reads the camera's clock from it."""

@@ -18,6 +18,7 @@ import java.util.stream.Collectors;
 public final class Docking {
     private static final String SERVICE = "station.v1.StationService/";
     private static final int BATCH_ITEMS_MAX = 1000;
+    private static final String ENDED = "this docking has ended: call `take` again";
 
     final Map<Source, Receipt> stored = new LinkedHashMap<>();
     final List<Path> gone = new ArrayList<>();
@@ -26,6 +27,8 @@ public final class Docking {
     private final String device;
     private final int count;
     private boolean includesSecrets;
+    private boolean hasDeleted;
+    private Integer recordedCount;
     private final String id = Nodes.newKey();
     private final long atMs;
 
@@ -55,8 +58,17 @@ public final class Docking {
 
     /** Gets the permit, deletes the files and finishes the docking. Returns what it has deleted. */
     public List<Path> clear() throws IOException {
-        List<Source> sources = permitted();
+        if (hasDeleted) {
+            throw new KeepCardException(ENDED);
+        }
+        Clearable clearable = findClearable();
+        List<Source> sources = clearable.sources;
         List<Path> paths = pathsOf(sources);
+        // The register takes no second count, and must not get a clearing that will not happen.
+        if (recordedCount != null && recordedCount != paths.size()) {
+            throw new KeepCardException(ENDED);
+        }
+        recordClearing(clearable.itemIds);
         for (Source source : sources) {
             source.checkUnchanged();
             Files.delete(source.path);
@@ -65,15 +77,18 @@ public final class Docking {
             Durable.syncFolder(folder);
         }
         finish(paths.size());
+        hasDeleted = !paths.isEmpty();
         return paths;
     }
 
     /** Has the cluster read every item back and record the clearing. Returns the files that may be deleted now. */
     public List<Path> permit() throws IOException {
-        return pathsOf(permitted());
+        Clearable clearable = findClearable();
+        recordClearing(clearable.itemIds);
+        return pathsOf(clearable.sources);
     }
 
-    private List<Source> permitted() throws IOException {
+    private Clearable findClearable() throws IOException {
         Map<Id, Path> paths = new LinkedHashMap<>();
         stored.forEach((source, receipt) -> paths.put(receipt.item, source.path));
         for (Id item : paths.keySet()) {
@@ -95,13 +110,16 @@ public final class Docking {
         for (Source source : sources) {
             source.compareAgain();
         }
-        for (int first = 0; first < paths.size(); first += BATCH_ITEMS_MAX) {
+        return new Clearable(sources, new ArrayList<>(paths.keySet()));
+    }
+
+    private void recordClearing(List<Id> itemIds) throws IOException {
+        for (int first = 0; first < itemIds.size(); first += BATCH_ITEMS_MAX) {
             ObjectNode clearing = command();
             ArrayNode items = clearing.putArray("itemIds");
-            paths.keySet().stream().skip(first).limit(BATCH_ITEMS_MAX).forEach(item -> items.add(item.bytes()));
+            itemIds.stream().skip(first).limit(BATCH_ITEMS_MAX).forEach(item -> items.add(item.bytes()));
             nodes.call(SERVICE + "ClearDevice", clearing);
         }
-        return sources;
     }
 
     /** Records the end of the docking, and how many files the dock has deleted. */
@@ -111,6 +129,7 @@ public final class Docking {
                 .put("stationTimeUnixMs", atMs)
                 .put("unIngested", count - stored.size() - gone.size())
                 .put("deleted", deleted));
+        recordedCount = deleted;
     }
 
     /** This comes before the uploads, because each seal reads the camera's clock from it. */
@@ -129,5 +148,16 @@ public final class Docking {
 
     private ObjectNode command() {
         return Client.command().put("deviceId", device).put("dockingId", id);
+    }
+
+    /** The files that may go, and the ids of their items. */
+    private static final class Clearable {
+        final List<Source> sources;
+        final List<Id> itemIds;
+
+        Clearable(List<Source> sources, List<Id> itemIds) {
+            this.sources = sources;
+            this.itemIds = itemIds;
+        }
     }
 }
