@@ -24,7 +24,7 @@ use crate::{
         activity::{self, ACTIVITIES},
         known as labels,
     },
-    item::{ITEMS, ItemRow, LabelValue},
+    item::{ITEMS, ItemRow, LabelValue, words},
     keeping::{
         hold::{self, HOLDS, HoldScope, HoldState, PlaceHold},
         shared,
@@ -54,14 +54,20 @@ pub(super) const UNLESS_SAID: [&str; 5] = ["slip_no", "applicant", "applicant_un
 /// The field 摄录人员.
 pub(super) const RECORDER: &str = "recorder";
 
+/// The field 执法人员.
+const OFFICERS: &str = "officers";
+
+/// The field 摄录地点.
+const PLACE: &str = "place";
+
 /// Fields that name whoever asks.
 const APPLICANTS: [&str; 2] = ["applicant", "applicant_unit"];
 
 /// Labels that say what a recording shows, as the profiles call them.
 const CONTENTS: [&str; 2] = ["content", "inspect_content"];
 
-/// Fields that a recording's label of the same name fills where no register does, as on the printed forms.
-pub(super) const LABELLED: [&str; 5] = ["officers", RECORDER, "place", "brand_model", "format"];
+/// Fields that a recording's label fills where no register does, as on the printed forms.
+pub(super) const LABELLED: [&str; 5] = [OFFICERS, RECORDER, PLACE, "brand_model", "format"];
 
 /// Values that the cluster itself enters into a register. It is stored with the session that it tells of, so that
 /// nobody changes a register afterwards by another name, unit or device.
@@ -163,14 +169,34 @@ pub(super) fn register_entries_for_session(
 fn add_labels_to_entries(rows: &(impl Rows + ?Sized), entered: &mut AutomaticEntries) -> Result<(), RowError> {
     for (id, fields) in &mut entered.of_items {
         let Some(item) = ITEMS.read(rows, id)? else { continue };
+        // Without an activity, which would name the officers, this is the camera's holder.
+        let holder = fields.get(RECORDER).cloned();
         for name in LABELLED {
-            let Some(label) = item.labels.get(name).and_then(|values| values.last()) else { continue };
-            if fields.get(name).is_none_or(String::is_empty) && !label.value.trim().is_empty() {
-                fields.insert(name.to_owned(), label.value.clone());
+            if fields.get(name).is_none_or(String::is_empty) {
+                let fallback = if name == OFFICERS { holder.clone() } else { None };
+                fields.extend(value_from_labels(&item, name).or(fallback).map(|value| (name.to_owned(), value)));
             }
         }
     }
     Ok(())
+}
+
+/// What an item's labels say of a field: under its own name, or else under those that a search, and so a paper, takes for it.
+fn value_from_labels(item: &ItemRow, field: &str) -> Option<String> {
+    let newest = item.labels.iter().filter_map(|(name, values)| Some((name.as_str(), values.last()?.value.as_str())));
+    let labels: BTreeMap<_, _> = newest.filter(|(_, value)| !value.trim().is_empty()).collect();
+    let values_of = |kind: words::Field| -> BTreeSet<&str> {
+        labels.iter().filter(|(name, _)| words::Field::from_label(name) == kind).map(|(_, value)| *value).collect()
+    };
+    let values = match (field, labels.get(field)) {
+        (OFFICERS, _) => values_of(words::Field::Officer),
+        (PLACE, _) => values_of(words::Field::Place),
+        (_, Some(label)) => BTreeSet::from([*label]),
+        // Of several officers, any may have held the camera.
+        (RECORDER, None) => Some(values_of(words::Field::Officer)).filter(|officers| officers.len() == 1)?,
+        (_, None) => return None,
+    };
+    (!values.is_empty()).then(|| Vec::from_iter(values).join("、"))
 }
 
 /// The fields of registers that the cluster fills in for this request.

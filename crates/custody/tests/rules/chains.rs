@@ -1,5 +1,7 @@
 //! The chains of the five profiles at work: purposes, registers before the first byte, the owning unit, standing views.
 
+use std::collections::BTreeMap;
+
 use strongroom_custody::{
     Command,
     field::activity::{ITEM_TIMES, row::ItemTimesRow},
@@ -424,6 +426,58 @@ fn r_000_23_what_is_typed_for_one_film_replaces_nothing_that_is_known_of_another
     let line = uses::build_register_line(&cluster.rows, &row, &used).expect("reads").expect("a register is named");
     assert!(line.fields.iter().any(|field| field.text == "不予显示；别处（据填写）"), "{line:?}");
     assert!(line.fields.iter().all(|field| !field.text.contains("中山路")), "{line:?}");
+}
+
+/// R-000-23: the register names the same people and place as the film's own record.
+#[test]
+fn r_000_23_a_typed_name_hides_no_officer_that_a_label_or_the_camera_gives() {
+    let registered_texts = |labels: &[(&str, &str)], holder: Option<&str>| {
+        let mut cluster = cluster_with_two_unlabelled_films();
+        let times = ItemTimesRow { user: holder.map(parse_id), ..ItemTimesRow::default() };
+        ITEM_TIMES.write(&mut cluster.rows, &item_id(8), &times);
+        let mut film = cluster.item_row(8);
+        film.labels.clear();
+        for (name, value) in fields(labels) {
+            film.labels.insert(name, vec![LabelValue { value, by: parse_id("recorder"), seq: RecordSeq(0) }]);
+        }
+        ITEMS.write(&mut cluster.rows, &item_id(8), &film);
+        let line = register_line_after_copy_out(&mut cluster, &[8], "钱某");
+        ["officers", "recorder", "place"].map(|name| line[name].clone())
+    };
+    let both = |known: &str| format!("钱某（据填写；登记为{known}）");
+    assert_eq!(registered_texts(&[], None), ["钱某"; 3]);
+    assert_eq!(
+        registered_texts(&[("officer", "王强"), ("地点", "中山路")], None),
+        ["王强", "王强", "中山路"].map(both)
+    );
+    assert_eq!(registered_texts(&[], Some("recorder"))[..2], ["recorder"; 2].map(both));
+    let two = registered_texts(&[("officer", "王强"), ("执法人员", "李娜")], None);
+    assert_eq!(two[..2], [both("李娜、王强"), "钱某".to_owned()], "either may have had the camera");
+}
+
+/// The texts of a copy's line, where whoever hands out types `typed` into each field that is asked for, and for 摄录人员.
+fn register_line_after_copy_out(cluster: &mut Cluster, films: &[u8], typed: &str) -> BTreeMap<String, String> {
+    let request = cluster.submit_request("legal", submit_command(RequestAct::Copy, films, &[("reason", "附卷")]));
+    cluster.approve("unit-head", request);
+    let row = request::read(&cluster.rows, request).expect("reads");
+    let rule = act_rule_of_request(&cluster.rows, &row).expect("reads");
+    let mut registered = fields(&[("recorder", typed)]);
+    let missing = request::register::missing_fields(&cluster.rows, &row, &rule, &registered).expect("reads");
+    registered.extend(missing.into_iter().map(|name| (name, typed.to_owned())));
+    let begin = BeginSession { session: session_id(1), under: SessionRight::CopyOut(request), registered };
+    cluster.apply_ok("keeper Q1", Command::BeginSession(begin));
+    let begun = SESSIONS.read(&cluster.rows, &session_id(1)).expect("reads").expect("a session");
+    let used = RegisteredUse {
+        seq: begun.seq,
+        at: cluster.wall,
+        by: None,
+        registered: &begun.registered,
+        entered: begun.entered.as_ref(),
+        items: &row.items,
+        sees_restricted: true,
+    };
+    let line = uses::build_register_line(&cluster.rows, &row, &used).expect("reads").expect("a register is named");
+    line.fields.into_iter().map(|field| (field.name, field.text)).collect()
 }
 
 /// The text and the typed part of `place`, after a copy whose request says 人民路. The first film gets `label` after the
