@@ -324,6 +324,7 @@ retention-by-recording = kept together with item { $other }, of the same recordi
 retention-by-other-unit = kept together with an item of another unit
 class-set-and-lifted = one call either sets a class or lifts one: give `class` or `lifted_class`
 hold-covers-items = Items that it covers now, of those that you may see: { $count }. Listed: { $listed }.
+hold-names-gone-items = Items that were already disposed of or removed when it named them: { $count }. While it stands, it keeps the footage of a disposed item that comes back.
 hold-items-cut = There were too many items to look at all, so it may cover more.
 hold-widenings-cut = The ledger was too long to read to its end, so it may have been widened again. An auditor finds every `hold.place` there.
 retention-by-unnamed-hold = a hold stands over it that is not named to you

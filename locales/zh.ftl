@@ -341,6 +341,7 @@ retention-by-recording = 与同一记录或同一执法活动的资料 { $other 
 retention-by-other-unit = 与其他单位的一件资料一并保存
 class-set-and-lifted = 一次只能确定或解除一项密级：`class` 与 `lifted_class` 只填其一
 hold-covers-items = 目前范围内、您能查到的资料共 { $count } 件，列出 { $listed } 件。
+hold-names-gone-items = 另有 { $count } 件资料在指定时已销毁或移出；已销毁的资料在解除前再次出现的，一并保存。
 hold-items-cut = 资料过多，未能逐件核对，范围内可能另有资料。
 hold-widenings-cut = 存证条目过多，未能全部查阅，此后可能另有扩大范围的记录，可请审计员查询。
 retention-by-unnamed-hold = 有暂缓销毁事项未解除，其名称不在本人权限内

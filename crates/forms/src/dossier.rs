@@ -202,7 +202,7 @@ impl RequestDossier {
     pub(crate) async fn fetch_with_reader(reader: &mut Reader<'_>, id: RequestId) -> Result<Self, FormError> {
         let request = reader.call(ShowRequestRequest { request_id: id.to_string() }).await?.request;
         let request = convert::require_field("request", request)?;
-        let mut facts = items::fetch_form_facts(reader, &request.request_id, &request.item_ids).await?;
+        let mut facts = items::fetch_request_facts(reader, &request).await?;
         let act = match request.act() {
             Act::Unspecified => {
                 let unknown = msg!("request-act-of-later-release", request = id, act = request.act_word());
@@ -234,7 +234,6 @@ impl RequestDossier {
         facts
             .usual
             .insert("applicant_unit".to_owned(), if is_ours { facts.agency.name.clone() } else { "未登记".to_owned() });
-        known.insert("department".to_owned(), reader.unit_name(&facts.unit));
         facts.values = known;
 
         let mut kinds = match act {

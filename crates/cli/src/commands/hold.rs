@@ -134,6 +134,9 @@ async fn show(globals: &Globals, client: &Client, hold: HoldId) -> Result<(), Fa
             page.write_message(msg!("hold-widenings-cut"));
         }
         page.write_message(msg!("hold-covers-items", count = coverage.item_count, listed = coverage.item_ids.len()));
+        if coverage.gone_item_count > 0 {
+            page.write_message(msg!("hold-names-gone-items", count = coverage.gone_item_count));
+        }
         if coverage.items_cut {
             page.write_message(msg!("hold-items-cut"));
         }

@@ -115,6 +115,9 @@ async fn coverage_html(v: &PageRequest, found: &Coverage) -> Markup {
         @if found.widenings_cut { (parts::callout(Tone::Amber, v.render_message(&msg!("hold-widenings-cut")))) }
         (parts::section_html(v.translate("hold-covered-now"), html! {
             p { (v.render_message(&msg!("hold-covers-items", count = found.item_count, listed = items.len()))) }
+            @if found.gone_item_count > 0 {
+                p { (v.render_message(&msg!("hold-names-gone-items", count = found.gone_item_count))) }
+            }
             @if found.items_cut { (parts::callout(Tone::Amber, v.render_message(&msg!("hold-items-cut")))) }
             @if !items.is_empty() { (parts::item_cards(v, &items)) }
         }))

@@ -12,11 +12,12 @@ use strongroom_proto::{
     case::{Case, ListCaseItemsRequest, ShowCaseRequest},
     catalog::{Item, ShowItemRequest},
     convert,
+    request::Request,
     search::{Hit, SearchItemsRequest},
 };
 use strongroom_types::MediaType;
 use strongroom_types::media_facts::{Finding, Source};
-use strongroom_types::{DeviceId, Reason};
+use strongroom_types::{DeviceId, Reason, limits};
 
 use super::{FormSubject, Reader, activity, format_duration};
 use crate::{
@@ -33,21 +34,20 @@ pub(super) const CONTENTS_MAX: usize = 5;
 /// Longer words for a kind of activity are a clause of the regulation, and not a name.
 const KIND_CHARS_MAX: usize = 12;
 
-/// These items, numbered as their copies are: recordings first, and by corrected time.
-pub(crate) async fn fetch_form_facts(
-    reader: &mut Reader<'_>,
-    subject: &str,
-    ids: &[Bytes],
-) -> Result<Facts, FormError> {
-    let (hits, gone) = fetch_hits_and_gone_ids(reader, ids).await?;
-    let unit = hits.first().and_then(|hit| hit.item.as_ref()).map_or("", |item| item.unit_id.as_str());
-    let mut facts = reader.new_facts_for_unit(unit, subject).await?;
+/// A request's items, numbered as their copies are: recordings first, and by corrected time.
+pub(crate) async fn fetch_request_facts(reader: &mut Reader<'_>, request: &Request) -> Result<Facts, FormError> {
+    let (hits, gone) = fetch_hits_and_gone_ids(reader, &request.item_ids).await?;
+    let unit = hits.first().and_then(|hit| hit.item.as_ref()).map_or(&request.unit_id, |item| &item.unit_id);
+    let mut facts = reader.new_facts_for_unit(unit, &request.request_id).await?;
+    // A node of an earlier release does not name the unit of items that are gone.
+    let department = if unit.is_empty() { "不明".to_owned() } else { reader.unit_name(unit) };
     let mut reviewed = None;
     if let [case] = common_cases(&hits)[..] {
         let shown = reader.call_if_visible(ShowCaseRequest { case_id: case.to_owned() }).await?;
         reviewed = shown.and_then(|shown| shown.case);
         facts.values = values! { case_no: case, case_title: reviewed.clone().unwrap_or_default().title };
     }
+    facts.values.insert("department".to_owned(), department);
     facts.rows = build_item_rows(reader, hits, reviewed.as_ref()).await?;
     for id in gone {
         let seq = values! { seq: facts.rows.len() + 1 };
@@ -329,10 +329,8 @@ async fn build_item_rows(
         row.extend(of_activity.into_iter().flatten().filter(|(_, text)| !text.is_empty()));
         for name in LABELS {
             // The annex asks that the list says what the label says; elsewhere the registers know better.
-            // A search gives only the beginning of a long text.
-            let is_its_beginning = |label: &str| label.starts_with(first_filled(&row, &[name]).trim_end_matches('…'));
-            let label = item.labels.get(name).filter(|label| !label.trim().is_empty());
-            if let Some(label) = label.filter(|label| name == "record_item" || is_its_beginning(label)) {
+            let Some(label) = item.labels.get(name).filter(|label| !label.trim().is_empty()) else { continue };
+            if name == "record_item" || is_empty_or_cut_from(first_filled(&row, &[name]), label) {
                 row.insert(name.to_owned(), label.clone());
             }
         }
@@ -348,6 +346,13 @@ async fn build_item_rows(
         rows.push(row);
     }
     Ok(rows)
+}
+
+/// A search gives only the beginning of a long text. A shorter value is whole, even if a label begins with it.
+fn is_empty_or_cut_from(known: &str, label: &str) -> bool {
+    let beginning = known.strip_suffix('…').unwrap_or(known);
+    let was_cut = beginning.chars().count() == limits::CARD_LINE_CHARS_MAX;
+    known.is_empty() || (was_cut && label.trim_ascii().starts_with(beginning))
 }
 
 fn build_item_row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> FieldValues {
@@ -498,6 +503,16 @@ mod tests {
         assert_eq!(super::device_model(&item, None), "A7");
         let listed = super::Device { brand_model: "A7".to_owned(), ..Default::default() };
         assert_eq!(super::device_model(&Item::default(), Some(&listed)), "A7");
+    }
+
+    #[test]
+    fn a_label_completes_a_cut_value_and_replaces_no_whole_one() {
+        assert!(!super::is_empty_or_cut_from("X1", "X10"));
+        assert!(!super::is_empty_or_cut_from("张三", "张三丰"));
+        assert!(super::is_empty_or_cut_from("", "X10"));
+        let beginning = "路".repeat(super::limits::CARD_LINE_CHARS_MAX);
+        assert!(super::is_empty_or_cut_from(&format!("{beginning}…"), &format!("{beginning}口")));
+        assert!(!super::is_empty_or_cut_from(&format!("{beginning}…"), "别处"));
     }
 
     #[test]

@@ -257,8 +257,10 @@ fn request_to_wire(rows: &dyn Rows, row: &RequestRow, now: UnixMillis) -> Result
             (state, next) = (WireState::Ended, vec![refusal.remedy]);
         }
     }
+    let unit = row.items.first().map(|first| item::unit_of(rows, *first)).transpose()?.flatten();
     Ok(Request {
         request_id: row.id.to_string(),
+        unit_id: text_or_empty(unit.as_ref()),
         act: act_to_wire(row.act).into(),
         item_ids: item_ids_to_wire(&row.items),
         lost_item_ids: super::loss::lost_item_ids_among(rows, &row.items)?,

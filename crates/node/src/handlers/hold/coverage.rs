@@ -3,7 +3,12 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use strongroom_custody::{Fact, item::ITEMS, keeping::hold::HoldRow, retention::ReasonsToKeep};
+use strongroom_custody::{
+    Fact,
+    item::ITEMS,
+    keeping::{gone, hold::HoldRow},
+    retention::ReasonsToKeep,
+};
 use strongroom_ledger::tree;
 use strongroom_proto::hold::{Coverage, Widening};
 use tokio::time::Instant;
@@ -17,7 +22,8 @@ const STEP_MAX: Duration = Duration::from_secs(2);
 
 pub(super) fn hold_coverage(look: &ReadContext<'_>, hold: &HoldRow) -> Result<Coverage, Stop> {
     let (widenings, widenings_cut) = find_widenings_in_ledger(look.rows, hold)?;
-    let mut coverage = Coverage { widenings, widenings_cut, ..Coverage::default() };
+    let gone_item_count = gone::gone_items_named_by_hold(look.rows, &hold.id)?.len().try_into().unwrap_or(u64::MAX);
+    let mut coverage = Coverage { widenings, widenings_cut, gone_item_count, ..Coverage::default() };
     if !hold.is_in_force() {
         return Ok(coverage);
     }

@@ -300,6 +300,9 @@ fn check_inspection_forms(office: &Office, item: &str) {
 
 fn check_disposal_forms(office: &Office) {
     let [gone, held] = [3, 4].map(|number| office.ingest(number, "11:00:00", "11:10:00", ""));
+    let asked = office.run_for_json(&format!("request submit --act copy --item {} --reason 附卷", gone.0));
+    let request = expect_json_string(&asked["request"]);
+    office.run_for_json(&format!("request withdraw {request} --reason 不再需要"));
     let record =
         office.run_for_json(&format!("inspection target --item {} --complaint 12346 --reason 投诉", gone.0))["record"]
             .clone();
@@ -351,6 +354,15 @@ fn check_disposal_forms(office: &Office) {
         office.run_for_json(&format!("--as {who} hold release 鑫禾复议 --reason 复议终结"));
     }
     office.assert_form_refused("hold-order 鑫禾复议", "解除来函");
+
+    assert_eq!(office.run_for_json(&format!("request show {request}"))["unit_id"], "U1");
+    office.fill_form_and_assert_text(&format!("retrieval-slip {request} --draft"), "已销毁或移出的资料列于末尾");
+    office.run_for_json(&format!(
+        "hold place 补正 --authority 市司法局 --document 司函5号 --reason 复查 --item {}",
+        gone.0
+    ));
+    office.fill_form_and_assert_text("hold-order 补正", "已销毁或移出的资料1件");
+    assert_eq!(office.run_for_json("hold show 补正")["coverage"]["gone_item_count"], 1);
 
     // What was disposed of comes back twice, and a log comes.
     let send = |name: &str, content: &[u8], more: &str| {
