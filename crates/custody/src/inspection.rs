@@ -24,6 +24,7 @@ use crate::{
         check::{check_required_field, check_text_length, render_form_fields},
         cluster::newest_first_key,
         record::{Fact, Facts},
+        rules::Rules,
         scan,
         step::Stop,
     },
@@ -70,7 +71,17 @@ impl std::fmt::Display for InspectionId {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Draw(draw) => draw.fmt(f),
-            Self::Target(seq) => write!(f, "#{seq}"),
+            Self::Target(seq) => seq.fmt(f),
+        }
+    }
+}
+
+impl InspectionId {
+    /// Its name in a refusal. Earlier rules doubled the `#`, and their records must come out the same.
+    pub(crate) fn name_in_refusals(self, rules: Rules) -> String {
+        match self {
+            Self::Target(seq) if !rules.has_specific_refusal_causes() => format!("#{seq}"),
+            Self::Draw(_) | Self::Target(_) => self.to_string(),
         }
     }
 }
@@ -299,11 +310,12 @@ pub(crate) fn record_item_result(decision: &mut Decision<'_>, command: &RecordRe
     let subject = read_subject(&*decision.rows, command.of)?;
     draw::check_unit_or_agency_rights(&who, subject.unit.as_ref())?;
     if !subject.items.contains(&command.item) {
+        let inspection = command.of.name_in_refusals(decision.rules);
         refuse!(
             NotFound,
             Rule::C7,
-            msg!("inspection-item-not-included", item = command.item, inspection = command.of),
-            msg!("hint-see-inspection-sheet", inspection = command.of)
+            msg!("inspection-item-not-included", item = command.item, inspection = inspection.as_str()),
+            msg!("hint-see-inspection-sheet", inspection = inspection.as_str())
         );
     }
     let inspection = inspection_rule(&*decision.rows, command.item)?;
@@ -355,14 +367,9 @@ pub(crate) fn record_item_result(decision: &mut Decision<'_>, command: &RecordRe
 pub(crate) fn report_rectified(decision: &mut Decision<'_>, command: &AnswerRectification) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::InspectionRectify)?;
     let key = (command.of, command.item, command.entry);
-    let unknown = || {
-        Refusal::not_found(msg!(
-            "the-inspection-entry",
-            entry = command.entry,
-            item = command.item,
-            inspection = command.of
-        ))
-    };
+    let inspection = command.of.name_in_refusals(decision.rules);
+    let unknown =
+        || Refusal::not_found(msg!("the-inspection-entry", entry = command.entry, item = command.item, inspection));
     let mut row = INSPECTION_RESULTS.read(decision.rows, &key)?.ok_or_else(unknown)?;
     let rule = row.rule_to_cite();
     check_required_field(msg!("the-rectification-action"), &command.done, rule)?;

@@ -106,6 +106,7 @@
 //! - A register does not take the first of several officers for the one who recorded.
 //! - A register keeps a recording's labelled place, people and model beside what is typed. Its fields can be named by any form's words.
 //! - The refusal of a colleague's recording, and that of an approval which is not needed any more, give their real causes.
+//! - A refusal names a targeted inspection with one `#`.
 //! - A removal names no station and no device for the copy of an item that no device recorded.
 //!
 //! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.

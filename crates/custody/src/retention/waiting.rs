@@ -54,8 +54,8 @@ pub enum OpenQuestion {
     Correction(CorrectionId),
     /// The removal or the clearing of a suspected secret.
     Secret,
-    /// Its result in an inspection.
-    Inspection(InspectionId),
+    /// Its result in an inspection, and the name that a refusal has for that.
+    Inspection(InspectionId, String),
     /// The search for its film, after an upgrade.
     Tie,
 }
@@ -121,7 +121,8 @@ pub(super) fn questions_of_item(
     }
     for (of, seq, until) in inspections {
         if inspection::read_item_results(rows, of, id)?.is_empty() {
-            kept.push(KeptUntil { until, ..OpenQuestion::Inspection(of).into_reason(id, seq) });
+            let question = OpenQuestion::Inspection(of, of.name_in_refusals(Rules::read(rows)?));
+            kept.push(KeptUntil { until, ..question.into_reason(id, seq) });
         }
     }
     Ok(kept)
@@ -200,8 +201,8 @@ impl OpenQuestion {
                 (Rule::B10, msg!("item-awaits-secrecy", item, record = seq), msg!("hint-remove-or-clear-secret"))
             }
             Self::Tie => (Rule::C4, msg!("item-awaits-tie", item), msg!("hint-wait-for-catch-up")),
-            Self::Inspection(of) => {
-                let message = msg!("item-awaits-inspection", item, inspection = of);
+            Self::Inspection(_, inspection) => {
+                let message = msg!("item-awaits-inspection", item, inspection);
                 (Rule::C7, message, msg!("hint-enter-inspection-result"))
             }
         };

@@ -268,6 +268,9 @@ fn r_004_20_the_head_of_a_unit_inspects_it_every_day_and_nobody_elses() {
     );
     let of = InspectionId::Target(recorded_seq(&cluster.apply_ok("head-n", look(1, "日常检查"))));
     assert_eq!(cluster.last_record().rule, "R-004-20");
+    let other = record_result_command(passing_result(of, item_id(2)));
+    let said = cluster.assert_refused("head-n", other, Reason::NotFound).message.render_english();
+    assert!(said.contains("named by #") && !said.contains("##"), "{said}");
     let row = RecordResult {
         heads: criterion_results(&["recorded_in_full", "conduct"], ""),
         ..passing_result(of, item_id(1))
