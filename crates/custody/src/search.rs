@@ -276,7 +276,7 @@ pub fn items_by_file_name_or_id(rows: &dyn Rows, name: &str) -> Result<Option<Ve
         let Some(position) = IndexPosition::from_key_end(&key) else { continue };
         items.extend(CARDS.read(rows, &(unit, position))?.map(|card| card.item));
     }
-    if let Some([first, last]) = id_range_for_prefix(&name.to_lowercase()) {
+    if let Some([first, last]) = id_range_for_prefix(&name.to_ascii_lowercase()) {
         let found = rows.scan(ITEMS.id, first.as_bytes(), Bound::Included(last.as_bytes()), max)?;
         items.extend(found.iter().filter_map(|(key, _)| ItemId::try_from(key.as_slice()).ok()));
     }

@@ -2,9 +2,9 @@
 //!
 //! Replicas of two builds would otherwise come to different rows. `docs/dev/releases.md` says where each table is used.
 
-use std::fmt::Write as _;
+use std::{fmt::Write as _, fs, path::Path};
 
-use strongroom_types::UnixMillis;
+use strongroom_types::{UnixMillis, unicode};
 use toml::de::DeTable;
 
 #[track_caller]
@@ -39,18 +39,46 @@ fn the_same_characters_are_controls() {
 
 #[test]
 fn the_same_characters_are_letters_or_digits() {
-    assert_unchanged("Unicode's letters and digits", &chars_matching(char::is_alphanumeric), "ec3576bc3f6cee91");
+    assert_unchanged("Unicode's letters and digits", &chars_matching(unicode::is_alphanumeric), "ec3576bc3f6cee91");
+    assert_unchanged("Unicode's digits", &chars_matching(unicode::is_numeric), "adc54f065668336c");
 }
 
 #[test]
 fn every_character_has_the_same_upper_case() {
-    assert_unchanged("Unicode's upper case", &chars_matching(|_| true).to_uppercase(), "0f6be5e707a2bdae");
+    assert_unchanged("Unicode's upper case", &unicode::to_uppercase(&chars_matching(|_| true)), "0f6be5e707a2bdae");
 }
 
 /// Recorded refusals quote what was typed with `{:?}`, which escapes what Unicode has not assigned yet.
 #[test]
 fn every_character_is_quoted_the_same() {
-    assert_unchanged("the escapes of `{:?}`", &format!("{:?}", chars_matching(|_| true)), "4981c5f934ac0920");
+    assert_unchanged("the escapes of `{:?}`", &unicode::quote(&chars_matching(|_| true)), "4981c5f934ac0920");
+}
+
+#[test]
+fn the_rules_ask_the_standard_library_nothing_that_a_new_unicode_changes() {
+    let crates = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let mut open = Vec::from(
+        ["types", "profile", "record", "custody", "topology", "machine"].map(|name| crates.join(name).join("src")),
+    );
+    let methods = [
+        "is_alphanumeric",
+        "is_alphabetic",
+        "is_numeric",
+        "is_uppercase",
+        "is_lowercase",
+        "to_uppercase",
+        "to_lowercase",
+    ];
+    while let Some(path) = open.pop() {
+        if path.is_dir() {
+            open.extend(fs::read_dir(&path).expect("lists").map(|entry| entry.expect("an entry").path()));
+        } else if path.extension().is_some_and(|ending| ending == "rs") && !path.ends_with("types/src/unicode.rs") {
+            let source = fs::read_to_string(&path).expect("reads");
+            for call in methods.iter().flat_map(|name| [format!(".{name}("), format!("char::{name}")]) {
+                assert!(!source.contains(&call), "{} has `{call}`: use `types::unicode`", path.display());
+            }
+        }
+    }
 }
 
 #[test]
@@ -112,4 +140,21 @@ fn the_same_texts_are_toml_and_say_the_same() {
         writeln!(answers, "{:?}", texts.map(|text| is_toml(&text))).expect("a string grows");
     }
     assert_unchanged("the TOML that a profile may be written in", &answers, "f2f7cfda93f813a4");
+}
+
+/// The refusal of a proposed profile is recorded with every mistake, also those that the parser finds after the first.
+#[test]
+fn broken_toml_has_the_same_mistakes() {
+    let pieces = ["{", "}", "[", "]", "=", ",", "a", "\n"];
+    let mut texts = vec!["v=".to_owned()];
+    for _ in 0..5 {
+        texts = texts.iter().flat_map(|text| pieces.map(|piece| format!("{text}{piece}"))).collect();
+    }
+    let mut answers = String::new();
+    for text in texts {
+        for mistake in DeTable::parse_recoverable(&text).1 {
+            writeln!(answers, "{:?} {}", mistake.span(), mistake.message()).expect("a string grows");
+        }
+    }
+    assert_unchanged("the mistakes that are found in broken TOML", &answers, "2caac20b10a2da52");
 }

@@ -42,6 +42,7 @@ mod thread_safe;
 pub mod time;
 mod timing;
 mod unexplained;
+pub mod unicode;
 
 mod cbor;
 

@@ -12,6 +12,7 @@ use strongroom_profile::{
 use strongroom_types::{
     ItemId, Joint, Message, Refusal, Rule, limits, msg,
     rows::{RowError, Rows},
+    unicode,
 };
 
 use crate::{
@@ -220,7 +221,7 @@ fn recording_field_values(
         known => format_duration(known.unwrap_or(0)),
     };
     fields.insert("duration", duration);
-    let ending = about.file_name.rsplit_once('.').map(|(_, ending)| ending.to_uppercase());
+    let ending = about.file_name.rsplit_once('.').map(|(_, ending)| unicode::to_uppercase(ending));
     fields.extend(ending.map(|ending| ("format", ending)));
     let device = DEVICES.read(rows, &about.device)?;
     fields.extend(device.map(|device| ("brand_model", device.brand_model)));

@@ -11,7 +11,7 @@ use fluent_bundle::{FluentArgs, FluentResource, FluentValue, concurrent::FluentB
 use fluent_syntax::ast::{Expression, InlineExpression, PatternElement};
 
 use super::{Joint, Message, Phrase, version_1};
-use crate::{Role, UnixMillis};
+use crate::{Role, UnixMillis, unicode};
 
 /// `locales/en.ftl`.
 pub static ENGLISH: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::new("en", &[&read_locale_file("en.ftl")]));
@@ -138,7 +138,7 @@ pub trait Language {
     }
 
     fn quoted(&self, text: &str) -> String {
-        format!("{text:?}")
+        unicode::quote(text)
     }
 
     fn time(&self, time: UnixMillis) -> String {

@@ -4,7 +4,7 @@
 use strongroom_types::{
     CaseId, Cite, Message, RecordSeq, Rule, UnitId, msg,
     rows::{RowError, Rows},
-    text,
+    text, unicode,
 };
 
 use crate::{
@@ -30,7 +30,7 @@ pub(crate) fn find_usable_by_number(rows: &dyn Rows, number: &CaseId, unit: &Uni
     if CASES.read(rows, &number::current_number(rows, number)?)?.is_none() {
         // Exports write 未立案, NULL or 0 where there is no case, and sometimes several numbers.
         let text = number.as_str();
-        if !text.contains(|it: char| it.is_numeric() && it != '0')
+        if !text.contains(|it: char| unicode::is_numeric(it) && it != '0')
             || text.contains(['、', '，', ',', '；', ';', '"', '\''])
         {
             let message = msg!("matter-case-no-number", case = Message::quoted(text));
