@@ -218,7 +218,7 @@ fi
 
 # Cargo judges our crates by the times of their files, so it would take what another checkout has built for this one's.
 if [ -n "${CARGO_TARGET_DIR:-}" ] && [ "$(cat "$CARGO_TARGET_DIR/checkout" 2>/dev/null)" != "$(pwd -P)" ]; then
-    rm -rf "$CARGO_TARGET_DIR"/{,*/}{debug,release}/.fingerprint/{strongroom,xtask}-*
+    rm -rf "$CARGO_TARGET_DIR"/{,*/}{debug,release}/build/{strongroom,strongroom-*,xtask}
     pwd -P >"$CARGO_TARGET_DIR/checkout"
 fi
 

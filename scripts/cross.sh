@@ -53,8 +53,8 @@ compile_std() {
     (cd "$work/empty" && RUSTC_BOOTSTRAP=1 __CARGO_TESTS_ONLY_SRC_ROOT=$work/lib/rustlib/src/rust/library \
         RUSTFLAGS="-Cembed-bitcode=yes -Cforce-frame-pointers=non-leaf -Zunstable-options" \
         cargo build --quiet --release -Zbuild-std=std,panic_unwind,proc_macro,test --target "$target" --target-dir "$work/target")
-    rm "$work/target/$target"/release/deps/libempty-*
-    cp "$work/target/$target"/release/deps/*.{rlib,rmeta} "$work/root/lib/rustlib/$target/lib/"
+    rm -r "$work/target/$target/release/build/empty"
+    cp "$work/target/$target"/release/build/*/*/out/*.{rlib,rmeta} "$work/root/lib/rustlib/$target/lib/"
     mv "$work/root" "$folder"
     rm -r "$work"
 }

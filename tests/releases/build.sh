@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Prints the path of a release's own binary, and builds it from this repository's history the first time.
+# Prints the path of a release's own binary, and builds it from this repository's history the first time. That takes the
+# Rust of the release, which rustup fetches: 1.95.0 for 0.2.0 and 0.3.0.
 #
 #   tests/releases/build.sh COMMIT
 set -euo pipefail
@@ -20,6 +21,8 @@ if [ ! -e "$binary" ]; then
     mkdir "$source"
     # New file times, so that cargo compiles this commit's crates and keeps the dependencies.
     git archive "$commit" | tar --extract --touch --directory "$source"
+    # Under cargo, this would override the release's own rust-toolchain.toml. A later Rust knows another Unicode.
+    unset RUSTUP_TOOLCHAIN
     # Unoptimised but for the loops over footage and keys: that takes a fifth of the time of a release build.
     fast=()
     for crate in blake3 reed-solomon-erasure sha2 strongroom-codec; do

@@ -138,8 +138,8 @@ fn compress256(state: &mut [u32; 8], blocks: &[[u8; BLOCK_BYTES]]) {
 
 fn state_to_bytes(state: &[u32; 8]) -> [u8; 32] {
     let mut bytes = [0; 32];
-    for (four, word) in bytes.chunks_exact_mut(4).zip(state) {
-        four.copy_from_slice(&word.to_be_bytes());
+    for (four, word) in bytes.as_chunks_mut().0.iter_mut().zip(state) {
+        *four = word.to_be_bytes();
     }
     bytes
 }

@@ -83,7 +83,7 @@ pub fn create(root: &Path, plan: &Plan, system: &ClockAndRandom) -> Result<DevFo
     let root = root.canonicalize().map_err(Failure::file_error_mapper("open", root))?;
     let ports = ports::free_ports(plan.districts.len() * PORTS, system)?;
     let places = plan.districts.iter().zip(plan.kinds.iter().copied());
-    let prepared = (1..).zip(places).zip(ports.chunks_exact(PORTS)).map(|((number, place), ports)| {
+    let prepared = (1..).zip(places).zip(ports.as_chunks::<PORTS>().0).map(|((number, place), ports)| {
         let name = format!("n{number}");
         Machine::prepare(root.join("nodes").join(&name), name, place, ports, system)
     });

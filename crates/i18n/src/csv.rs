@@ -22,7 +22,7 @@ pub fn render_rows<Cell: AsRef<str>>(rows: impl IntoIterator<Item = impl IntoIte
 #[must_use]
 pub fn read_column(text: &str, headings: &[String]) -> Option<Vec<(usize, String)>> {
     // Excel saves "Unicode text" with tabs, and CSV with semicolons in some countries.
-    [b',', b'\t', b';'].into_iter().find_map(|mark| {
+    b",\t;".iter().copied().find_map(|mark| {
         let mut reader = csv::ReaderBuilder::new().flexible(true).delimiter(mark).from_reader(text.as_bytes());
         let at = reader.headers().ok()?.iter().position(|head| headings.iter().any(|known| known == head.trim()))?;
         let rows = reader.into_records().collect::<Result<Vec<_>, _>>().ok()?;

@@ -135,11 +135,11 @@ mod tests {
         let bundle = entry_bundle(&rows, 300, 1).expect("reads").expect("partial");
         let tile = read_hash_tile(&rows, 300, 0, 1).expect("reads").expect("partial");
         let mut rest = bundle.as_slice();
-        for hash in tile.chunks_exact(32) {
+        for hash in tile.as_chunks::<32>().0 {
             let (length, after) = rest.split_first_chunk::<2>().expect("a length");
             let (leaf, after) = after.split_at(usize::from(u16::from_be_bytes(*length)));
             let leaf = Leaf::parse_canonical(leaf).expect("a leaf");
-            assert_eq!(TreeHash::try_from(hash), Ok(leaf.hash()));
+            assert_eq!(TreeHash::try_from(&hash[..]), Ok(leaf.hash()));
             rest = after;
         }
         assert!(rest.is_empty());

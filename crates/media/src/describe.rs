@@ -95,8 +95,7 @@ pub fn decide_file_facts(entry: &Entry<'_>, content: &Content, typed: &TypedValu
     let (start, start_source) = start.map_or((of_file, Source::FileSystem), |start| (start, start_source));
     let end = typed.end.unwrap_or_else(|| start.plus_ms(length));
 
-    let others =
-        [named, of_content, Some(of_file).filter(|_| entry.is_on_card && !entry.is_zone_assumed && length > 0)];
+    let others = [named, of_content, (entry.is_on_card && !entry.is_zone_assumed && length > 0).then_some(of_file)];
     let is_far = |one: i64, other: i64| one.abs_diff(other) > TOLERANCE_MS;
     let times_disagree = saved.is_some()
         || others.into_iter().flatten().any(|other| is_far(other.0, start.0))

@@ -6,6 +6,8 @@
 //! would never arrive if each retry started over. So it continues in the background, and the next attempt waits for it
 //! and sends only the remaining entries.
 
+#![expect(clippy::result_large_err, reason = "openraft's traits name these errors")]
+
 use std::{error::Error, future::Future, io, sync::Arc, time::Duration};
 
 use bytes::Bytes;

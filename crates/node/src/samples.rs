@@ -64,10 +64,10 @@ impl Samples {
     pub(crate) fn recent_samples(&self, now: UnixMillis, span_ms: i64) -> Vec<Sample> {
         let ring = if span_ms <= MINUTES.step_ms * i64::from(MINUTES.slots) { MINUTES } else { HOURS };
         let file = fs::read(&self.path).unwrap_or_default();
-        let slots = file.chunks_exact(SLOT_BYTES).skip(ring.first_slot.into()).take(ring.slots.into());
+        let slots = file.as_chunks::<SLOT_BYTES>().0.iter().skip(ring.first_slot.into()).take(ring.slots.into());
         let span = now.0.saturating_sub(span_ms)..now.0;
         let mut samples: Vec<_> =
-            slots.filter_map(decode_slot).filter(|sample| span.contains(&sample.at_unix_ms)).collect();
+            slots.filter_map(|slot| decode_slot(slot)).filter(|sample| span.contains(&sample.at_unix_ms)).collect();
         samples.sort_by_key(|sample| sample.at_unix_ms);
         let step = samples.len().div_ceil(LISTED_MAX).max(1);
         samples.into_iter().step_by(step).collect()

@@ -194,7 +194,6 @@ pub async fn call_unary<Q: Call>(channel: Channel, request: Request<Q>) -> Resul
 }
 
 /// Like [`call_unary`], for a request that is sent several times and encoded once. The answer is for [`decode`].
-#[must_use]
 pub fn call_unary_encoded(
     channel: Channel,
     path: &'static str,

@@ -216,7 +216,7 @@ impl Board {
         Status {
             unit: config.unit.to_string(),
             connected: contact.is_online,
-            error: Some(lang.render(&contact.why_not)).filter(|_| !contact.why_not.is_empty()),
+            error: (!contact.why_not.is_empty()).then_some(lang.render(&contact.why_not)),
             backlog_files: load.backlog_files,
             backlog_bytes: load.backlog_bytes,
             room_bytes: load.room_bytes,

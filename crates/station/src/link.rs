@@ -188,7 +188,7 @@ impl Link {
             }
             page_token = page.next_page_token;
             if page_token.is_empty() {
-                return Ok((roster, Some(offset_ms).filter(|_| asked_at.elapsed() < ROUND_TRIP_MAX)));
+                return Ok((roster, (asked_at.elapsed() < ROUND_TRIP_MAX).then_some(offset_ms)));
             }
         }
     }

@@ -221,7 +221,7 @@ impl Spool {
     /// The remembered state of a file. A copy that cannot be read counts as none, so that its card is copied again.
     pub(crate) fn find_remembered_file(&self, id: &str) -> Option<Remembered> {
         if let Some(slot) = lock(&self.slots).by_id.get(id) {
-            return Some(slot.entry.known).filter(|_| !slot.is_damaged());
+            return (!slot.is_damaged()).then_some(slot.entry.known);
         }
         journal::read_row(&self.remembered_state_path(id)).unwrap_or_default()
     }

@@ -22,7 +22,8 @@ const GROUP_BYTES: usize = 5;
 pub fn fingerprint(domain: &str, bytes: &[u8]) -> String {
     let digest = Sha256::new().chain_update(domain).chain_update([0_u8]).chain_update(bytes).finalize();
     let number = |group: &[u8]| group.iter().fold(0_u64, |number, byte| number << 8 | u64::from(*byte));
-    let groups = digest.chunks_exact(GROUP_BYTES).take(GROUPS).map(|group| format!("{:05}", number(group) % 100_000));
+    let (groups, _) = digest.as_chunks::<GROUP_BYTES>();
+    let groups = groups.iter().take(GROUPS).map(|group| format!("{:05}", number(group) % 100_000));
     groups.collect::<Vec<_>>().join(" ")
 }
 

@@ -67,7 +67,7 @@ async fn import_spreadsheet(v: &PageRequest) -> Answer {
         }
         state => matches!(state, State::New(_)),
     };
-    let chosen = Some(v.param(matter::CONFIRMED)).filter(|_| matter::is_form_confirmed(v));
+    let chosen = matter::is_form_confirmed(v).then_some(v.param(matter::CONFIRMED));
     let is_asked = |row: &Row| chosen == Some(&row.place) || (chosen == Some("yes") && is_listed(row));
     let asked: Vec<_> = rows.iter_mut().filter(|row| is_new(row) && is_asked(row)).take(STEP_ROWS).collect();
     if register != Register::People {

@@ -35,8 +35,10 @@ pub struct UnassignedStatus {
 /// The corrected start of a recording, where it is plausible.
 #[must_use]
 pub fn corrected_start(item: &ItemRow, times: &ItemTimesRow) -> Option<UnixMillis> {
-    Some(times.corrected_time(item.description.recorded_start))
-        .filter(|_| times.undated_at.is_none())
+    times
+        .undated_at
+        .is_none()
+        .then_some(times.corrected_time(item.description.recorded_start))
         .filter(|at| is_start_plausible(*at, item.sealed_at))
 }
 

@@ -98,7 +98,7 @@ pub fn check_signature(
     let by = access::identify_principal(rows, caller)?;
     let key = signature::signer_key_hash(&signed.signature);
     let person = if assent.act() == Act::PasskeyOffer.name() {
-        Some(by.id.clone()).filter(|_| assent.subject() == key.to_string())
+        (assent.subject() == key.to_string()).then_some(by.id.clone())
     } else {
         active_owner(rows, &key)?.filter(|owner| assent.act() == Act::LoginOpen.name() || *owner == by.id)
     };

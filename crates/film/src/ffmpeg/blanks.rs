@@ -159,9 +159,9 @@ async fn sample_sound(file: &Arc<LocalFile>, probed: &ProbedFile) -> Result<Vec<
         if output.read_exact(&mut second).await.is_err() {
             break;
         }
-        let level = |two: &[u8]| i32::from(i16::from_le_bytes([two[0], two[1]]));
+        let level = |two: &[u8; 2]| i32::from(i16::from_le_bytes(*two));
         let (mut low, mut high) = (i32::MAX, i32::MIN);
-        let is_blank = second.chunks_exact(2).map(level).all(|level| {
+        let is_blank = second.as_chunks::<2>().0.iter().map(level).all(|level| {
             (low, high) = (low.min(level), high.max(level));
             high - low <= SILENT_SWING_MAX
         });

@@ -89,7 +89,7 @@ fn decode_quoted_printable(body: &[u8]) -> Vec<u8> {
     let mut pieces = body.split(|byte| *byte == b'=');
     let mut bytes = pieces.next().unwrap_or_default().to_vec();
     for piece in pieces {
-        let mut byte = [b'='];
+        let mut byte = *b"=";
         match piece {
             [b'\r', b'\n', rest @ ..] | [b'\n', rest @ ..] => bytes.extend_from_slice(rest),
             [high, low, rest @ ..] if hex::decode_to_slice([*high, *low], &mut byte).is_ok() => {

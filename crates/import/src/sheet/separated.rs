@@ -13,7 +13,7 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
     let count = |mark: u8| text.bytes().filter(|byte| *byte == mark).count();
     let guards = text.as_bytes().windows(3).filter(is_guard).count().min(count(b','));
     let most = |mark: &u8| count(*mark) - if *mark == b'\t' { guards } else { 0 };
-    let mark = [b'|', b';', b'\t', b','].into_iter().max_by_key(most).unwrap_or(b',');
+    let mark = b"|;\t,".iter().copied().max_by_key(most).unwrap_or(b',');
     let open =
         || csv::ReaderBuilder::new().has_headers(false).flexible(true).delimiter(mark).from_reader(text.as_bytes());
     let (mut reader, padded) = (open(), width_if_trailing_separators(open()));

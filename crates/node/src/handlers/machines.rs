@@ -208,7 +208,7 @@ fn add_hypothetical_nodes(rows: &mut dyn Rows, seen: &mut PlanMoves, joining: &[
     for planned in joining {
         for _ in 0..planned.node_count {
             let id = NodeId(read::nodes(rows)?.last().map_or(0, |node| node.id.0) + 1);
-            let [disk, key] = [b'd', b'k'].map(|kind| {
+            let [disk, key] = (*b"dk").map(|kind| {
                 let mut bytes = [kind; 32];
                 bytes[..8].copy_from_slice(&id.0.to_be_bytes());
                 bytes

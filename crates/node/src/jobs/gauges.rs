@@ -22,7 +22,7 @@ const INTERVAL: Duration = Duration::from_secs(2);
 
 pub(super) async fn run(node: Arc<Node>) {
     let mut named = Vec::new();
-    for round in 0_u64.. {
+    for round in 0_u64..=u64::MAX {
         metrics::set_raft_gauges(node.id, &node.metastore.metrics());
         node.local
             .disk_stats()

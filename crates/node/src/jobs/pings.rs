@@ -26,7 +26,7 @@ pub(super) async fn run(node: Arc<Node>) {
     pace.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut was_out = false;
     let mut doubted = BTreeSet::new();
-    for round in 0_u64.. {
+    for round in 0_u64..=u64::MAX {
         pace.tick().await;
         match node.directory.node(node.id) {
             Some(own) => update_peer_health_for_placement(&node, &own, Some(node.ping_response())),

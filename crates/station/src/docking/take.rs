@@ -242,8 +242,8 @@ impl Docking {
             seed: rand::random(),
             recovers: None,
             goes_unchecked: false,
-            sealings: Some(self.sealings)
-                .filter(|_| !file.look.as_ref().is_some_and(|(id, _)| self.service.spool.was_suspected_secret(id))),
+            sealings: (!file.look.as_ref().is_some_and(|(id, _)| self.service.spool.was_suspected_secret(id)))
+                .then_some(self.sealings),
         })
     }
 

@@ -121,7 +121,7 @@ fn replay_and_compare(records: &Path, rows: Option<&Path>, policy: Option<&str>)
     }
     Ok(Found {
         records: audit.next,
-        rows: Some(audit.replay.row_hash_sum().rows).filter(|_| is_whole),
+        rows: is_whole.then_some(audit.replay.row_hash_sum().rows),
         passkey_signatures: audit.replay.passkeys().verified_count(),
         compared: compared.filter(|_| is_whole),
         checkpoint: audit.head.size,

@@ -557,7 +557,7 @@ fn execute_disposal(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message>
     row.state = said.require_text(Fact::State)?.to_owned();
     row.executed = Some(said.seq);
     let dropped = said.require_number(Fact::Dropped)?;
-    replay.dropping = Some((id, dropped)).filter(|_| dropped > 0);
+    replay.dropping = (dropped > 0).then_some((id, dropped));
     replay.write_row(&DISPOSALS, &key, &row)
 }
 

@@ -34,7 +34,7 @@ async fn a_mute_reaches_into_a_long_frame_of_sound_whose_format_changes() {
 fn sound_presence_by_half_second(file: &Path) -> String {
     let sound = run_ffmpeg(&format!("-i {} -ar 2000 -ac 1 -f s8 -", file.display()));
     let is_heard = |half: &[u8]| half[400..600].iter().any(|sample| ![0, 255].contains(sample));
-    sound.chunks_exact(1000).map(|half| if is_heard(half) { '#' } else { '.' }).collect()
+    sound.as_chunks::<1000>().0.iter().map(|half| if is_heard(half) { '#' } else { '.' }).collect()
 }
 
 #[tokio::test]

@@ -56,7 +56,7 @@ fn find_faults_in_result(
         }
     }
     if layout["sounds"] != 0 {
-        let wanted: Vec<_> = seconds.map(|second| Some(second.into()).filter(|_| !is_masked || second != 2)).collect();
+        let wanted: Vec<_> = seconds.map(|second| (!is_masked || second != 2).then_some(second.into())).collect();
         faults.extend(
             Some(seconds_encoded_in_sound(file))
                 .filter(|heard| *heard != wanted)
