@@ -54,7 +54,7 @@ LIBRARIES = {
         Library("jitterentropy", "BSD-3-Clause", JITTER, "JENT_M..VERSION|JENT_PATCHLEVEL"),
     ],
     "blake3": [],
-    "libmimalloc-sys": [Library("mimalloc", "MIT", "c_src/mimalloc/v3/include/mimalloc.h", "MI_MALLOC_VERSION")],
+    "libmimalloc-sys": [Library("mimalloc", "MIT", "mimalloc/include/mimalloc.h", "MI_MALLOC_VERSION")],
     "librocksdb-sys": [
         Library(
             "RocksDB",

@@ -421,7 +421,7 @@ impl ServerCertVerifier for RegisteredNodes {
 fn crypto_provider() -> Arc<CryptoProvider> {
     let mut provider = aws_lc_rs::default_provider();
     if cpu::is_ring_faster_for_aes_gcm() {
-        provider.cipher_suites = ring::default_provider().cipher_suites;
+        provider.cipher_suites = ring::DEFAULT_CIPHER_SUITES.to_vec();
     }
     Arc::new(provider)
 }
