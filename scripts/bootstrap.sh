@@ -111,6 +111,13 @@ if ! has cargo; then
     exit 1
 fi
 
+# Debian 12 has only Node.js 18.
+has_node() { has node && has npm && [ "$(node --print 'parseInt(process.versions.node) >= 26')" = true ]; }
+if { needs lint || needs test; } && ! has_node; then
+    say "the linters and the tests beyond \`make test\` need Node.js 26 with npm. Install it (https://nodejs.org), then try again."
+    exit 1
+fi
+
 has_font() { [ -n "$(find /usr/share/fonts -name NotoSerifCJK-Regular.ttc 2>/dev/null)" ]; }
 has_rocksdb() { compgen -G "$HOME/.cache/strongroom/rocksdb-*/librocksdb.*" >/dev/null; }
 has_artifact() { [ -d "/usr/share/maven-repo/$1" ]; }
@@ -126,7 +133,6 @@ fi
 if needs forms && ! has_font; then missing+=(fonts-noto-cjk); fi
 if needs lint || needs test; then
     if ! has git; then missing+=(git); fi
-    if ! has npm; then missing+=(npm); fi
     if ! python3 -c 'import ensurepip, venv' 2>/dev/null; then missing+=(python3-venv); fi
 fi
 while read -r tier package programs; do
@@ -138,8 +144,8 @@ while read -r tier package programs; do
 done < <(grep . scripts/programs.txt)
 
 # The checker of accessibility; crates/strongroom/tests/cluster/console/chromium.rs names the same file.
-axe_version=4.14.1
-axe_sha256=e6b0ce02b84d892e2e33e403485e7f3d6c29e2be6df65daf44d89ba564139745
+axe_version=4.14.2
+axe_sha256=e371a5d1ea99627ab4c1a55c4bcea983e309887f5e86d91472c28a56c84f4d5c
 axe=$HOME/.cache/strongroom/axe-core-$axe_version.js
 if needs test; then
     if ! has pdftotext; then missing+=(poppler-utils); fi

@@ -23,7 +23,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")"
 
 # crates/forms/src/printer.rs names Typst's folder too.
 declare -A versions=([typst]=0.15.1 [cargo-nextest]=0.9.132 [cargo-deny]=0.19.0 [shellcheck]=0.9.0 [minio-server]=2025.01.20.14.49.07
-    [prometheus]=2.42.0 [openssh-server]=1:9.2p1 [qemu-user-static]=1:7.2 [openjdk]=8 [oidc-provider]=8.8.1)
+    [prometheus]=2.42.0 [openssh-server]=1:9.2p1 [qemu-user-static]=1:7.2 [openjdk]=8 [oidc-provider]=9.17.0)
 cache=$HOME/.cache/strongroom
 
 say() { printf '%s\n' "tools: $*" >&2; }
@@ -162,12 +162,11 @@ python_tools() {
     echo "$folder"
 }
 
-# Version 8 runs on the Node 18 of Debian 12.
 oidc_provider() {
     local folder=$cache/oidc-provider-${versions[oidc-provider]}
     lock "$folder"
     if [ ! -e "$folder/complete" ]; then
-        has npm || fail "oidc-provider needs npm: run scripts/bootstrap.sh --test"
+        has npm || fail "oidc-provider needs Node.js 26 with npm (https://nodejs.org)"
         rm -rf "$folder"
         mkdir "$folder"
         npm install --prefix "$folder" --loglevel=error --ignore-scripts --no-audit --no-fund \

@@ -17,7 +17,7 @@ use strongroom_testkit::{poll_until_true_or_timeout, reserve_three_consecutive_p
 use crate::console::visitor::Visitor;
 use crate::console::world::{TIMEOUT, block_on};
 
-const AXE: &str = ".cache/strongroom/axe-core-4.14.1.js";
+const AXE: &str = ".cache/strongroom/axe-core-4.14.2.js";
 const CHECK: &str = "
     // At the end of a list its bar of actions covers no row.
     scrollTo(0, document.body.scrollHeight);
