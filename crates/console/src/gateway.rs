@@ -61,7 +61,12 @@ mod tests {
             ("10.0.0.1", &["伪造, [fd00::1]:9"], "fd00::1"),
             ("10.0.0.1", &["6.6.6.6, unknown"], "10.0.0.1"),
         ] {
-            let line = |text: &&str| ("x-forwarded-for".parse().expect("a name"), text.parse().expect("a value"));
+            let line = |text: &&str| {
+                (
+                    "x-forwarded-for".parse().expect("a name"),
+                    http::HeaderValue::from_bytes(text.as_bytes()).expect("a value"),
+                )
+            };
             let headers: HeaderMap = lines.iter().map(line).collect();
             assert_eq!(
                 gateways.browser_address(peer.parse().expect("an address"), &headers).to_string(),

@@ -100,7 +100,9 @@ impl Reply {
 pub(crate) fn response(status: StatusCode, headers: &[(HeaderName, &str)], body: Body) -> Response {
     let mut response = Response::new(body);
     *response.status_mut() = status;
-    let headers = headers.iter().filter_map(|(name, value)| Some((name.clone(), HeaderValue::from_str(value).ok()?)));
+    let headers = headers
+        .iter()
+        .filter_map(|(name, value)| Some((name.clone(), HeaderValue::from_bytes(value.as_bytes()).ok()?)));
     response.headers_mut().extend(headers);
     response
 }

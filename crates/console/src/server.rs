@@ -154,7 +154,7 @@ async fn respond_to_request(console: Arc<Console>, browser: IpAddr, request: Req
             layout::render_page_response(&v, &page, v.inbox_count().await + v.finished_transcript_draft_count())
         }
     };
-    for cookie in v.lock_notes().cookies.iter().filter_map(|cookie| HeaderValue::from_str(cookie).ok()) {
+    for cookie in v.lock_notes().cookies.iter().filter_map(|cookie| HeaderValue::from_bytes(cookie.as_bytes()).ok()) {
         response.headers_mut().append(header::SET_COOKIE, cookie);
     }
     response
