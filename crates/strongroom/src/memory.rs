@@ -52,6 +52,8 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// `mi_option_purge_delay` in `mimalloc.h`.
 const PURGE_DELAY: c_int = 15;
+/// `mi_option_arena_purge_mult`, by which arenas multiply that delay.
+const ARENA_PURGE_MULT: c_int = 24;
 /// Memory that is not used again for this long goes back to the kernel.
 const KEPT_MS: c_long = 5_000;
 
@@ -70,9 +72,12 @@ pub(crate) fn disable_huge_pages() {
 
 /// Keeps freed memory for [`KEPT_MS`].
 pub(crate) fn set_mimalloc_purge_delay() {
-    // SAFETY: sets one integer of the allocator under its own synchronisation; an option that it does not know is
+    // SAFETY: sets integers of the allocator under its own synchronisation; an option that it does not know is
     // ignored by it.
-    unsafe { mi_option_set(PURGE_DELAY, KEPT_MS) };
+    unsafe {
+        mi_option_set(PURGE_DELAY, KEPT_MS);
+        mi_option_set(ARENA_PURGE_MULT, 1);
+    }
 }
 
 /// RocksDB allocates through glibc, which gives each thread an arena and reuses freed memory only within it. Entries are applied on
@@ -121,14 +126,18 @@ mod tests {
         if std::env::var_os(NAME).is_none() {
             let own = std::env::current_exe().expect("this program");
             let test = "memory::tests::the_delay_is_the_option_that_the_environment_calls_purge_delay";
-            let again = std::process::Command::new(own).args(["--exact", test]).env(NAME, "4321").status();
+            let again = std::process::Command::new(own)
+                .args(["--exact", test])
+                .env(NAME, "4321")
+                .env("MIMALLOC_ARENA_PURGE_MULT", "7")
+                .status();
             assert!(again.expect("runs").success());
             return;
         }
-        // SAFETY: reads one integer of the allocator.
-        let read = || unsafe { mi_option_get(PURGE_DELAY) };
-        assert_eq!(read(), 4321, "option {PURGE_DELAY} is another one in this version");
+        // SAFETY: reads integers of the allocator.
+        let read = || [PURGE_DELAY, ARENA_PURGE_MULT].map(|option| unsafe { mi_option_get(option) });
+        assert_eq!(read(), [4321, 7], "the options have other numbers in this version");
         set_mimalloc_purge_delay();
-        assert_eq!(read(), KEPT_MS);
+        assert_eq!(read(), [KEPT_MS, 1]);
     }
 }
