@@ -6,7 +6,7 @@ use strongroom_custody::request::session::{SESSIONS, SessionRow};
 use strongroom_custody::{Record, RecordedActor, Value, base::record::Fact, keeping};
 use strongroom_ledger::tree::{self, StoredRecord};
 use strongroom_proto::catalog;
-use strongroom_types::SessionId;
+use strongroom_types::{SessionId, states::Class};
 
 use super::{masking, prelude::*, recording};
 
@@ -35,27 +35,34 @@ pub(super) fn redact_restricted_facts(
     Ok(had_query)
 }
 
-/// Removes the reason from the facts of a record that set or lifted a restriction, unless the caller may read it on the item.
+/// Removes the reason from the facts of a record about a restriction or a state secret, unless the caller may read it on the item.
 /// It stays hidden after the lifting, since it may tell of another member of the recording. Returns whether it removed one.
 pub(super) fn redact_restriction_reason(
     look: &ReadContext<'_>,
     record: &Record,
     facts: &mut BTreeMap<String, String>,
 ) -> Result<bool, Stop> {
-    Ok(is_reason_hidden(look, record)? && facts.remove(Fact::ReasonGiven.name()).is_some())
+    Ok(hidden_reason_fact(look, record)?.is_some_and(|reason| facts.remove(reason.name()).is_some()))
 }
 
-/// Whether this record set or lifted a restriction whose reason the caller may not read.
-pub(super) fn is_reason_hidden(look: &ReadContext<'_>, record: &Record) -> Result<bool, Stop> {
-    if ![Act::ItemRestrict, Act::ItemUnrestrict].contains(&record.act) {
-        return Ok(false);
-    }
+/// The fact that says why this record restricted an item, changed the classes of a state secret, or began or withdrew
+/// its removal. None if the caller may read that.
+pub(super) fn hidden_reason_fact(look: &ReadContext<'_>, record: &Record) -> Result<Option<Fact>, Stop> {
+    let is_secret = |class| record.fact_as_text(class) == Some(Class::StateSecret.name());
+    let classifies_secret = record.act == Act::ItemClassify && (is_secret(Fact::Before) || is_secret(Fact::After));
+    let reason = if [Act::ItemRestrict, Act::ItemUnrestrict, Act::SecretWithdraw].contains(&record.act) {
+        Fact::ReasonGiven
+    } else if classifies_secret || record.act == Act::SecretPropose {
+        Fact::Basis
+    } else {
+        return Ok(None);
+    };
     for item in &record.items {
         if !recording::may_access_stored_or_gone_item(look, *item)? {
-            return Ok(true);
+            return Ok(Some(reason));
         }
     }
-    Ok(!keeping::may_see_restricted_text(&look.principal))
+    Ok((!keeping::may_see_restricted_text(&look.principal)).then_some(reason))
 }
 
 /// Masks the message of a recorded refusal, as its caller saw it masked. Returns whether that changed anything.

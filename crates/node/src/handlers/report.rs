@@ -323,7 +323,7 @@ fn trail_page_from_ledger_scan(
 
 /// A hidden reason is not matched, or a trail would confirm a guess of it.
 fn mentions_name_to_reader(look: &ReadContext<'_>, record: &Record, name: &str) -> Result<bool, Stop> {
-    if record.fact_as_text(Fact::ReasonGiven) == Some(name) && record::is_reason_hidden(look, record)? {
+    if record::hidden_reason_fact(look, record)?.is_some_and(|reason| record.fact_as_text(reason) == Some(name)) {
         return Ok(record.stamp.principal.as_ref().is_some_and(|principal| principal.as_str() == name));
     }
     Ok(trail::record_mentions_name(record, name))

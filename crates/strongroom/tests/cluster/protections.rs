@@ -1,7 +1,7 @@
 //! What protects an item is shown to those who decide, at the command line and in the console.
 
 use serde_json::{Value, json};
-use strongroom_testkit::wait_for;
+use strongroom_testkit::{Cluster, Shape, wait_for};
 
 use crate::console::visitor::Visitor;
 use crate::console::world::World;
@@ -210,6 +210,33 @@ fn restrictions_add_up_and_requests_show_them(world: &World, [film, log]: [&str;
         &format!("copy-out REQ-2 --to {}", world.cluster.scratch_path("out").display()),
         &["personal-information"],
     );
+}
+
+#[test]
+fn the_basis_of_a_state_secret_reaches_only_those_who_read_restricted_items() {
+    let cluster = Cluster::start_new(crate::BINARY, Shape::three_nodes());
+    let (_, sealed) = cluster.ingest_bytes("film", b"footage");
+    let film = sealed["item"].as_str().expect("an id");
+    let classify = ["--as", "legal", "item", "classify", film, "state-secret", "--basis"];
+    cluster.run_expecting_success(&[&classify[..], &["雷达站的位置"]].concat());
+    cluster.run_expecting_success(&["item", "restrict", film, "--kind", "suspected-secret", "--reason", "涉密"]);
+    let keys = cluster.scratch_path("keys").display().to_string();
+    cluster.run_expecting_success(&["secret", "key", "li", "--to", &keys]);
+    let form = "--organ 保密局 --receiver 李四 --carrier JM-1 --executor archivist --basis 雷达站涉密";
+    let propose = format!("--as legal secret propose {form} --receiver-key {keys}/li.pub --item {film}");
+    cluster.run_expecting_success(&propose.split(' ').collect::<Vec<_>>());
+    cluster.run_expecting_success(&["--as", "legal", "secret", "withdraw", "RMV-1", "--reason", "雷达站有误"]);
+    cluster.run_expecting_success(&[&classify[..], &["雷达站已拆除", "--lift"]].concat());
+    for (reader, count) in [("legal", 4), ("unit-head", 0), ("inspector", 0)] {
+        for [noun, verb] in [["item", "history"], ["trail", "item"]] {
+            let told = cluster.run_for_json(&["--as", reader, noun, verb, film]).to_string();
+            assert_eq!(told.matches("雷达站").count().min(4), count, "{reader}: {noun} {verb}");
+            assert!(
+                count > 0 || !told.contains(&hex::encode("雷达站")),
+                "{reader}: {noun} {verb} has the record's bytes"
+            );
+        }
+    }
 }
 
 fn a_reason_reaches_only_those_who_read_restricted_items(world: &World, film: &str, reason: &str) {
