@@ -396,7 +396,8 @@ fn fetch_request_values(reader: &Reader<'_>, request: &Request, act: RequestAct,
         known.insert(name.to_owned(), if name.ends_with("_at") { at.clone() } else { by.to_owned() });
     }
     let is_granted = [RequestState::Approved, RequestState::Spent].contains(&request.state());
-    let state = if is_granted && request.approvals.is_empty() {
+    let needs_no_approval = is_granted && request.approvals.is_empty();
+    let state = if needs_no_approval {
         "无需审批".to_owned()
     } else if request.state() == RequestState::Spent {
         "已批准并使用".to_owned()
@@ -411,7 +412,7 @@ fn fetch_request_values(reader: &Reader<'_>, request: &Request, act: RequestAct,
         state: state,
         requester: request.requester,
         submitted_at: time(request.submitted_at_unix_ms),
-        approvals: approvals.join("\n"),
+        approvals: if needs_no_approval { state.clone() } else { approvals.join("\n") },
         approvers: distinct_nonempty(request.approvals.iter().map(|one| one.approver.as_str())).join("、"),
         copy_id: begun.map(|step| step.record_seq.to_string()).unwrap_or_default(),
         produced_by: text_or(first_filled(&known, &["produced_by"]), by),

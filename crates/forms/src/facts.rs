@@ -114,6 +114,7 @@ impl Facts {
                 .signers
                 .into_iter()
                 .map(|signer| self.agency.reword_office(kind, &signer).unwrap_or(signer))
+                .filter(|signer| !signer.is_empty())
                 .collect(),
             seal: blank.seal,
         };
@@ -209,7 +210,8 @@ impl Agency {
             let roles = if roles.contains(&usual) { vec![usual] } else { roles.clone() };
             let words: Option<Vec<_>> =
                 roles.iter().map(|role| profile.roles.get(role).map(|office| office.words.as_str())).collect();
-            if let Some(words) = words.filter(|words| !words.is_empty()) {
+            // Where nobody approves, the words are empty, and that line is left out.
+            if let Some(words) = words {
                 self.slip_offices.insert(ours.to_owned(), words.join(joint));
             }
         }
@@ -259,7 +261,8 @@ fn fill_cell(field: &BlankField, known: &FieldValues, said: &FieldValues, row: O
 
 /// A box for each officer, in place of one for all of them (R-000-23).
 fn signers_with_each_officer(form: &Form) -> Vec<String> {
-    let officers = form.rows.iter().flat_map(|row| row["officers"].text.split(['、', '，', ',', '；', ';']));
+    let officers =
+        form.rows.iter().flat_map(|row| row["officers"].text.split(strongroom_profile::words::NAME_SEPARATORS));
     let boxes = distinct_nonempty(officers.map(str::trim)).into_iter().map(|officer| format!("执法人员 {officer}"));
     boxes.chain(form.signers.iter().filter(|signer| !signer.ends_with("执法人员")).cloned()).collect()
 }

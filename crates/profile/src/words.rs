@@ -13,6 +13,10 @@ use strongroom_types::{Joint, Message, Refusal, Role, limits, msg, unicode};
 
 /// Labels whose names begin so are the verdict of a case review 案审.
 pub const VERDICT: &str = "review.";
+/// What people type between several names in one value.
+pub const NAME_SEPARATORS: [char; 5] = ['、', '，', ',', '；', ';'];
+/// What registers and forms say in place of a value that the reader may not know.
+pub const NOT_SHOWN: &str = "不予显示";
 /// The label with which whoever had a camera says that a recording is not theirs, and why.
 pub const DISOWNED: &str = "not_mine";
 /// What forms and registers print after the name of a holder who set [`DISOWNED`].

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use strongroom_profile::{
     acts::{ActRule, RequestAct},
     fields::{LETTER_NO, RECIPIENT_KIND},
-    words::{DISOWNED_NOTE, check_label_name},
+    words::{DISOWNED_NOTE, NAME_SEPARATORS, check_label_name},
 };
 use strongroom_types::{
     ItemId, Joint, Message, Refusal, Rule, limits, msg,
@@ -194,7 +194,11 @@ fn value_from_labels(item: &ItemRow, field: &str) -> Option<String> {
         (PLACE, _) => values_of(words::Field::Place),
         (_, Some(label)) => BTreeSet::from([*label]),
         // Of several officers, any may have held the camera.
-        (RECORDER, None) => Some(values_of(words::Field::Officer)).filter(|officers| officers.len() == 1)?,
+        (RECORDER, None) => {
+            let officers = values_of(words::Field::Officer);
+            let is_one_name = officers.len() == 1 && !officers.iter().any(|names| names.contains(NAME_SEPARATORS));
+            is_one_name.then_some(officers)?
+        }
         (_, None) => return None,
     };
     (!values.is_empty()).then(|| Vec::from_iter(values).join("、"))

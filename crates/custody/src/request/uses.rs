@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::parts::Field;
+use strongroom_profile::words::NOT_SHOWN;
 use strongroom_types::{
     Cite, ItemId, Joint, Message, PrincipalId, RecordSeq, UnixMillis, msg,
     rows::{RowError, Rows, Table},
@@ -27,9 +28,6 @@ pub const USES: Table<u64, ()> = Table::new(110, "uses");
 
 /// Where a restricted item was recorded, and by whom, are among its words.
 const RESTRICTED_FIELDS: [&str; 3] = ["place", "officers", RECORDER];
-
-/// Stands for such words.
-const NOT_SHOWN: &str = "不予显示";
 
 /// One session, as a line of a register tells it.
 pub struct RegisteredUse<'a> {

@@ -453,6 +453,7 @@ fn r_000_23_a_typed_name_hides_no_officer_that_a_label_or_the_camera_gives() {
     assert_eq!(registered_texts(&[], Some("recorder"))[..2], ["recorder"; 2].map(both));
     let two = registered_texts(&[("officer", "王强"), ("执法人员", "李娜")], None);
     assert_eq!(two[..2], [both("李娜、王强"), "钱某".to_owned()], "either may have had the camera");
+    assert_eq!(registered_texts(&[("officers", "李娜、王强")], None), two);
 }
 
 /// The texts of a copy's line, where whoever hands out types `typed` into each field that is asked for, and for 摄录人员.

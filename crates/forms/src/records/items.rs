@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use strongroom_i18n::{Lang, chinese, naming};
-use strongroom_profile::words::{DISOWNED, DISOWNED_NOTE, Of, VERDICT};
+use strongroom_profile::words::{DISOWNED, DISOWNED_NOTE, NAME_SEPARATORS, NOT_SHOWN, Of, VERDICT};
 use strongroom_proto::ingest::MediaFacts;
 use strongroom_proto::{
     activity::{ActivityReport, ShowActivityRequest},
@@ -382,7 +382,7 @@ fn build_item_row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&D
     let (id, is_desk) = (hex::encode(&item.item_id), item.device_id == DeviceId::DESK);
     let ending = item.file_name.rsplit_once('.').map_or("", |(_, ending)| ending);
     let ending = if has(Finding::TypesDisagree) { text_or(&media.container, ending) } else { ending };
-    let recorder = describe_recorder(item, &hit.officers.iter().map(String::as_str).collect::<Vec<_>>());
+    let recorder = describe_recorder(item, &possible_recorders(item, hit));
     // Without an activity, only the register says who was there.
     let is_by_register = item.activity_ids.is_empty() && hit.officers == [item.recorded_by.as_str()];
     let officers = if is_by_register { recorder.clone() } else { hit.officers.join("、") };
@@ -420,7 +420,25 @@ fn build_item_row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&D
     };
     set_printed_text(&mut row, "content", printed_title(item, hit));
     row.extend(matter_cells(item, hit));
+    row.extend(hidden_cells(item));
     row
+}
+
+/// The officers that a search names. Without an activity they come from labels, and do not contradict the label `recorder`.
+fn possible_recorders<'a>(item: &Item, hit: &'a Hit) -> Vec<&'a str> {
+    if item.activity_ids.is_empty() && !first_filled(&item.labels, &["recorder"]).is_empty() {
+        return Vec::new();
+    }
+    distinct_nonempty(hit.officers.iter().flat_map(|names| names.split(NAME_SEPARATORS)).map(str::trim))
+}
+
+/// An item whose words are hidden from the caller comes without its name. What is withheld must not be called unregistered.
+fn hidden_cells(item: &Item) -> FieldValues {
+    if !item.file_name.is_empty() {
+        return FieldValues::new();
+    }
+    let withheld = ["officer", "officers", "recorder", "place", "category", "matter", "record_item"];
+    withheld.into_iter().map(|name| (format!("{OR}{name}"), NOT_SHOWN.to_owned())).collect()
 }
 
 /// 执法事项 where no activity says it. A search's `matter` is what the recording shows, which is something else. It is only
@@ -513,6 +531,14 @@ mod tests {
         let beginning = "路".repeat(super::limits::CARD_LINE_CHARS_MAX);
         assert!(super::is_empty_or_cut_from(&format!("{beginning}…"), &format!("{beginning}口")));
         assert!(!super::is_empty_or_cut_from(&format!("{beginning}…"), "别处"));
+    }
+
+    #[test]
+    fn a_label_of_officers_is_neither_one_recorder_nor_a_register() {
+        let about = Hit { officers: vec!["王甲、李乙".to_owned()], ..Hit::default() };
+        let labelled = Item { labels: [("recorder".to_owned(), "王甲".to_owned())].into(), ..Item::default() };
+        let recorder = |item: Item| describe_recorder(&item, &super::possible_recorders(&item, &about));
+        assert_eq!([labelled, Item::default()].map(recorder), ["王甲", ""]);
     }
 
     #[test]

@@ -321,7 +321,9 @@ fn describe_hold_scope(reader: &Reader<'_>, hold: &Hold) -> String {
     let mut lines: Vec<_> = hold.case_ids.iter().map(|case| format!("案件 {case} 的全部资料")).collect();
     lines.extend((hold.items > 0).then(|| format!("逐件指定的资料 {} 件", hold.items)));
     let gone = hold.coverage.as_ref().map_or(0, |coverage| coverage.gone_item_count);
-    lines.extend((gone > 0).then(|| format!("指定时已销毁或移出的资料 {gone} 件（再次出现的，一并保存）")));
+    lines.extend(
+        (gone > 0).then(|| format!("指定时已销毁或移出的资料 {gone} 件（已销毁的在解除前再次出现的，一并保存）")),
+    );
     lines.extend((hold.activities > 0).then(|| format!("其所属 {} 项执法活动的全部资料", hold.activities)));
     lines.extend(hold.queries.iter().map(query));
     lines.join("\n")

@@ -174,7 +174,10 @@ fn run_transfer_in_browser(world: &World, profile: &str, cast: &str) {
             to,
         ]);
         let slip = std::fs::read_to_string(find_file_by_ending(&folder, ".json").expect("the slip")).expect("reads");
-        assert!(slip.contains("无需审批") && !slip.contains("已批准"), "{slip}");
+        assert!(
+            slip.contains("无需审批") && ["已批准", "尚未批准", "主管领导"].iter().all(|word| !slip.contains(word)),
+            "{slip}"
+        );
     }
 }
 
