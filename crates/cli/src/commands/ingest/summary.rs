@@ -113,7 +113,7 @@ fn item_remarks(output: Output, asked: &Ingest, item: &IngestedItem) -> Vec<Stri
         let odd = cell::codes("findings", odd).render(output.lang);
         notes.push(output.lang.join_with_colon(output.lang.render(&msg!("ingest-accepted-with-finding")), odd));
     }
-    if item.already_ingested {
+    if item.already_ingested && !item.is_gone {
         for Difference { what, sealed, given } in differences_from_sealed(asked, &item.sealed_as) {
             let told = match what {
                 "device" => msg!("ingest-sealed-device-differs", sealed, given),

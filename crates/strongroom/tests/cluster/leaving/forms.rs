@@ -28,6 +28,7 @@ fn every_form_is_filled_from_the_records() {
     for form in office.run_for_json("form list").as_array().expect("a list") {
         assert!(office.printed.borrow().iter().any(|kind| form["kind"] == **kind), "{form} was not printed");
     }
+    check_forms_of_restricted_film(&office);
     check_revoked_approver_forms(&office);
 }
 
@@ -355,7 +356,7 @@ fn check_disposal_forms(office: &Office) {
     }
     office.assert_form_refused("hold-order 鑫禾复议", "解除来函");
 
-    assert_eq!(office.run_for_json(&format!("request show {request}"))["unit_id"], "U1");
+    assert_eq!(office.run_for_json(&format!("request show {request}"))["unit"], "U1");
     office.fill_form_and_assert_text(&format!("retrieval-slip {request} --draft"), "已销毁或移出的资料列于末尾");
     office.run_for_json(&format!(
         "hold place 补正 --authority 市司法局 --document 司函5号 --reason 复查 --item {}",
@@ -363,6 +364,11 @@ fn check_disposal_forms(office: &Office) {
     ));
     office.fill_form_and_assert_text("hold-order 补正", "已销毁或移出的资料1件");
     assert_eq!(office.run_for_json("hold show 补正")["coverage"]["gone_item_count"], 1);
+
+    let again = format!("ingest {} --device D1 --unit U1", office.cluster.scratch_path("VID_0003.mp4").display());
+    let output = office.cluster.run(&words(&again));
+    let said = String::from_utf8([output.stdout, output.stderr].concat()).expect("text");
+    assert!(said.contains("not sent again") && !said.contains("in the cluster already"), "{said}");
 
     // What was disposed of comes back twice, and a log comes.
     let send = |name: &str, content: &[u8], more: &str| {
@@ -384,6 +390,17 @@ fn check_disposal_forms(office: &Office) {
         "巡查 共3项 另有2件资料销毁后再次出现",
     );
     assert!(office.run_for_json("item search VID_0004.log").to_string().contains(&log));
+}
+
+/// The head of the unit signs the disc record, and may not read the words of a restricted film.
+fn check_forms_of_restricted_film(office: &Office) {
+    let (item, _) = office.ingest(6, "13:00:00", "13:10:00", "--label recorder=王甲 --label place=中山路");
+    office.run_for_json(&format!("item restrict {item} --kind personal-information --reason 申请"));
+    let asked = office.run_for_json(&format!("request submit --act copy --item {item} --reason 附卷"));
+    let line = format!("disc-record {}", expect_json_string(&asked["request"]));
+    let pdf = office.fill_form_and_assert_text(&format!("{line} --as unit-head"), "不予显示");
+    let shown = pdf_text_without_spaces(&pdf);
+    assert!(["未登记", "王甲", "中山路"].iter().all(|word| !shown.contains(word)), "{shown}");
 }
 
 fn check_revoked_approver_forms(office: &Office) {
