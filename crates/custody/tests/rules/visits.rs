@@ -249,7 +249,7 @@ fn play_random_step(cluster: &mut Cluster, dice: &mut Dice) {
     let correction = u64::from(dice.roll(8)) + 1;
     let hold = format!("H-{}", dice.roll(2));
     let (who, command) = match dice.roll(16) {
-        0 => ("station", seal_clip_command(number, Some(visit).filter(|_| number != 6))),
+        0 => ("station", seal_clip_command(number, (number != 6).then_some(visit))),
         1 | 2 => ("recorder", attach(number, visit, false)),
         3 => ("recorder", attach(number, visit, true)),
         4 | 5 => ("legal", trigger(number, code, true)),
