@@ -286,7 +286,7 @@ fn a_search_becomes_a_hold(world: &World, item: &str) {
     for (words, matched) in [("--text xinhe", 0), ("--party 鑫禾", 0), ("", 3)] {
         assert_eq!(run_for_json(world, &format!("{preview} {words}"))["matched"], matched, "restricted: {words}");
     }
-    assert_refused_with(world, &format!("{preview} --from 2026-03-05 --to 2026-03-01"), "ends after it starts");
+    assert_refused_with(world, &format!("{preview} --from 2026-03-05 --to 2026-03-01"), "must end after it starts");
     let (legal, address) = (world.logged_in_visitor("legal"), "/holds/new?q=xinhe");
     assert!(legal.get("/items?q=xinhe").links().iter().any(|link| link == address));
     let counted =
