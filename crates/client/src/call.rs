@@ -294,7 +294,7 @@ impl Client {
     }
 
     /// A message as it is sent: with this program's release, and the login where there is one.
-    pub(crate) fn request_with_headers<T>(&self, message: T) -> Request<T> {
+    pub(crate) fn wrap_with_release_and_login<T>(&self, message: T) -> Request<T> {
         let mut request = Request::new(message);
         request.metadata_mut().insert(RELEASE_HEADER, Release::OWN.to_string().parse().expect("it is ASCII"));
         if let Some(token) = &self.login {
@@ -448,7 +448,7 @@ impl Client {
         let (handshakes, request) = (&self.inner.handshakes, &request);
         let send = move |to: Endpoint| {
             async move {
-                let mut message = self.request_with_headers(
+                let mut message = self.wrap_with_release_and_login(
                     handshakes.adapt_request_to_node(&to, method, request.clone(), &self.gaps).await?,
                 );
                 message.set_timeout(deadline);

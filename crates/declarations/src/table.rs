@@ -669,7 +669,7 @@ declare! {
         => 223 organisation::plans::{ApplyPlan, apply_cluster_plan} in Box since 1;
     /// Releases places that slots left when they went elsewhere.
     227 SlotRelease "slot.release" []
-        => 195 disposal::erasure::{ReleaseSlots, order_released_slots_erased} since 1;
+        => 195 disposal::erasure::{ReleaseSlots, order_erasure_of_vacated_slots} since 1;
     /// Proposes a machine as a node.
     230 NodePropose "node.propose" [Ops]
         => 200 organisation::admission::{ProposeNode, propose_node} in Box since 1 runs on_full_disk;

@@ -86,7 +86,7 @@ pub fn build_certificate(rows: &dyn Rows, id: BatchId, under: Option<CheckpointR
     let mut seqs = vec![row.seq, execution.step.seq];
     seqs.extend(row.approvals.iter().chain(&execution.signatures).map(|step| step.seq));
     seqs.extend(&execution.replaced);
-    seqs.extend(site_closing_record_seqs(rows, id)?);
+    seqs.extend(disk_and_replica_closing_seqs(rows, id)?);
     let items = batches::batch_items(rows, id).map_err(internal_refusal)?;
     let certified = |(item, row): (ItemId, BatchItemRow)| CertifiedItem {
         item,
@@ -98,7 +98,7 @@ pub fn build_certificate(rows: &dyn Rows, id: BatchId, under: Option<CheckpointR
 }
 
 /// The records that close each disk's and replica's part in a batch. A joint attestation has none of its own.
-pub(crate) fn site_closing_record_seqs(rows: &dyn Rows, id: BatchId) -> Result<Vec<RecordSeq>, Refusal> {
+pub(crate) fn disk_and_replica_closing_seqs(rows: &dyn Rows, id: BatchId) -> Result<Vec<RecordSeq>, Refusal> {
     let joint = joint::find_covering_erasure(rows, id).map_err(internal_refusal)?;
     let parts = erasure::read_all_site_rows(rows, joint.map_or(id, |joint| joint.number)).map_err(internal_refusal)?;
     let record = |(_, part): (ErasureSite, SiteErasureRow)| match part.state {

@@ -41,7 +41,7 @@ pub fn build_removal_certificate(
     let mut seqs = vec![row.seq, execution.step.seq, signed.step.seq];
     seqs.extend(row.approvals.iter().chain(&execution.signatures).map(|step| step.seq));
     seqs.extend(&execution.replaced);
-    seqs.extend(disposal::site_closing_record_seqs(rows, removals::to_batch_id(id))?);
+    seqs.extend(disposal::disk_and_replica_closing_seqs(rows, removals::to_batch_id(id))?);
     let copies = removals::read_secret_copies(rows, id).map_err(internal_refusal)?;
     seqs.extend(copies.into_iter().filter_map(|copy| copy.destroyed).map(|destroyed| destroyed.step.seq));
     let items = removals::removal_items(rows, id).map_err(internal_refusal)?;

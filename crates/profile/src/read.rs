@@ -82,7 +82,7 @@ fn read_sections(book: &Diagnostics<'_>, table: &Spanned<DeTable<'_>>) -> Profil
         naming: read_section_unless_unspecified(&root, "naming", &mut open, |section| {
             read_naming(section, labels.as_ref())
         }),
-        layout: read_section_unless_unspecified(&root, "layout", &mut open, read_layout),
+        layout: read_section_unless_unspecified(&root, "layout", &mut open, read_folder_layout),
         activities: read_section_unless_unspecified(&root, "activities", &mut open, read_activities),
         exemption: read_section_unless_unspecified(&root, "exemption", &mut open, read_exemption),
         interruption: read_section_unless_unspecified(&root, "interruption", &mut open, read_interruption),
@@ -279,7 +279,7 @@ fn read_naming(section: &Section<'_>, labels: Option<&LabelRule>) -> NamingRule 
     NamingRule { format, source: section.read_source_citation() }
 }
 
-fn read_layout(section: &Section<'_>) -> FolderLayout {
+fn read_folder_layout(section: &Section<'_>) -> FolderLayout {
     let path = section.read_required_text("path");
     for name in parse_placeholders(section, "path", &path) {
         if !LAYOUT_FIELDS.contains(&name.as_str()) {

@@ -93,6 +93,6 @@ fn is_signed_by_removal_recipient(record: &Record, permitted: &PermittedErasure)
     let Ok(statement) = Statement::parse_canonical(text) else { return false };
     let is_of = |list: EraseList| (list.merkle_root(), list.count()) == (permitted.root, permitted.count);
     statement.cluster == permitted.cluster
-        && statement.erase_list().is_some_and(is_of)
+        && statement.originals_to_erase().is_some_and(is_of)
         && statement::is_valid_signature(key, text, signature)
 }

@@ -91,7 +91,7 @@ impl Statement {
 
     /// What its signature allows to be erased: exactly its originals. None if it names no original.
     #[must_use]
-    pub fn erase_list(&self) -> Option<EraseList> {
+    pub fn originals_to_erase(&self) -> Option<EraseList> {
         EraseList::new(self.items.iter().map(|one| EraseTarget::Item(one.item))).ok()
     }
 }

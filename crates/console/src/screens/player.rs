@@ -98,7 +98,7 @@ async fn show_player(v: &PageRequest) -> Answer {
             item.clone(),
             &Vec::from_iter(playlist.visits.get(&lead.visit).cloned()),
         ));
-        let verdict = Box::pin(verdict::panel_html(v, &seat, &ways, &item)).await?;
+        let verdict = Box::pin(verdict::decision_panel_html(v, &seat, &ways, &item)).await?;
         Ok::<_, Stop>((item, ways, verdict))
     });
     let (shown, around) = tokio::join!(Box::pin(check_and_probe_item(v, viewing)), around);

@@ -216,8 +216,8 @@ pub fn figures_of_record(
         (None, Act::RequestReject) => (Figure::Rejected, String::new()),
         (None, Act::ViewBegin) => (Figure::Views, String::new()),
         (None, Act::CopyOutBegin) => (Figure::HandedOut, act()),
-        (None, Act::DeviceReportFault) => return incident_figure(rows, seq, record, Figure::Faults),
-        (None, Act::DeviceReportLoss) => return incident_figure(rows, seq, record, Figure::Losses),
+        (None, Act::DeviceReportFault) => return incident_entries_for_holder(rows, seq, record, Figure::Faults),
+        (None, Act::DeviceReportLoss) => return incident_entries_for_holder(rows, seq, record, Figure::Losses),
         (None, Act::DrawRecord) => (Figure::Draws, String::new()),
         (None, Act::InspectionResult) => return inspection_result_figures(rows, seq, record),
         (None, _) => return Ok(Vec::new()),
@@ -226,7 +226,7 @@ pub fn figures_of_record(
 }
 
 /// A fault or a loss counts for whoever had the device, and not for the custodian who entered it.
-fn incident_figure(
+fn incident_entries_for_holder(
     rows: &(impl Rows + ?Sized),
     seq: RecordSeq,
     record: &Record,

@@ -329,7 +329,9 @@ pub fn retention_relevant_bytes(table: TableId, bytes: &[u8]) -> Result<Option<V
         n if n == HOLDS.id.0 => Some(encode(&kept_hold(&hold::HOLDS.decode(bytes)?))),
         n if n == CORRECTIONS.id.0 => kept_correction(correction::CORRECTIONS.decode(bytes)?).map(|kept| encode(&kept)),
         n if n == DISPOSALS.id.0 => Some(encode(&kept_batch(&disposal::DISPOSALS.decode(bytes)?))),
-        n if n == DISPOSAL_ITEMS.id.0 => Some(encode(&kept_fate(&disposal::DISPOSAL_ITEMS.decode(bytes)?))),
+        n if n == DISPOSAL_ITEMS.id.0 => {
+            Some(encode(&audited_fate_of_batch_item(&disposal::DISPOSAL_ITEMS.decode(bytes)?)))
+        }
         n if n == TOMBSTONES.id.0 => kept_tombstone(&tombstone::TOMBSTONES.decode(bytes)?).map(|kept| encode(&kept)),
         n if n == CASE_TRANSFERS.id.0 => {
             kept_transfer(&transfer::CASE_TRANSFERS.decode(bytes)?).map(|kept| encode(&kept))
@@ -571,7 +573,7 @@ fn kept_batch(row: &BatchRow) -> KeptBatch {
     }
 }
 
-fn kept_fate(row: &BatchItemRow) -> KeptFate {
+fn audited_fate_of_batch_item(row: &BatchItemRow) -> KeptFate {
     let fate = match &row.fate {
         ItemFate::Listed => "listed",
         ItemFate::Disposed => "disposed",

@@ -396,7 +396,7 @@ fn record_disk_erasure(
 
 /// Orders disks to erase the places that moved slots have left. `strongroom_machine` takes the list from the topology,
 /// so no row names a shard there. A list with any other target is refused: this act needs no person's approval.
-pub(crate) fn order_released_slots_erased(
+pub(crate) fn order_erasure_of_vacated_slots(
     decision: &mut Decision<'_>,
     command: &ReleaseSlots,
 ) -> Result<RecordSeq, Stop> {

@@ -397,7 +397,7 @@ fn verify_statement_and_list(
     let statement = build_statement(decision, row)?;
     let text = statement.to_bytes();
     if is_valid_signature(&row.form.receiver_key, &text, &signed.signature)
-        && let Some(list) = statement.erase_list()
+        && let Some(list) = statement.originals_to_erase()
     {
         return Ok((text, list));
     }

@@ -206,11 +206,11 @@ fn item_report(
     let Some(trace::ItemForReports { item, gone }) = trace::read_item_or_trace(rows, id)? else { return Ok(None) };
     let mut times = activity::item_times(rows, id)?;
     let stopped_at = if let Some(GoneItemTrace::Traced { unlabelled_at }) = gone { unlabelled_at } else { None };
-    let lacks_labels = || match gone {
+    let lacks_required_labels = || match gone {
         None => known::missing_required_labels(rows, rules, id, &item).map(|untyped| !untyped.missing.is_empty()),
         Some(_) => Ok(stopped_at.is_some()),
     };
-    if times.labelled_at.is_none() && !lacks_labels()? {
+    if times.labelled_at.is_none() && !lacks_required_labels()? {
         // The opening of the activity said what was missing.
         times.labelled_at = Some(item.sealed_at.max(activity.opened_at));
     }

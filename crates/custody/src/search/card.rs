@@ -91,7 +91,7 @@ impl SearchEntry {
         );
         Ok(Self {
             guarded: said.is_text_hidden(),
-            unlabelled: card.unlabelled && lacks_labels(rows, id, item)?,
+            unlabelled: card.unlabelled && lacks_required_labels(rows, id, item)?,
             ..card
         })
     }
@@ -171,7 +171,7 @@ fn activity_lines(rows: &dyn Rows, id: &ActivityId, item: &ItemRow) -> Result<Ve
 }
 
 /// An activity that was opened after the seal may have said what was missing.
-fn lacks_labels(rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<bool, RowError> {
+fn lacks_required_labels(rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<bool, RowError> {
     match newest_profile(rows, &item.retention.profile) {
         Ok((_, row)) => Ok(!known::missing_required_labels(rows, &deadline::from_profile(&row.profile), id, item)?
             .missing

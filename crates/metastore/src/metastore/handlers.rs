@@ -168,7 +168,7 @@ impl Metastore {
         self.log_and_reject_invalid(from, core.validate_leader_vote(&vote))?;
         let own_vote = core.current_vote();
         if vote < own_vote {
-            return Ok(install_snapshot_response(own_vote));
+            return Ok(snapshot_response_from_vote(own_vote));
         }
         let reception = core.state.snapshots().begin_reception(&header.manifest.0).map_err(ReceiveError::from)?;
         self.log_and_reject_invalid(from, core.check_snapshot_signed(&header, reception.manifest()))?;
@@ -182,7 +182,7 @@ impl Metastore {
             == Offered::Passed
         {
             tracing::info!(peer_id = %from, "a snapshot is not needed: this node has applied later entries");
-            return Ok(install_snapshot_response(core.current_vote()));
+            return Ok(snapshot_response_from_vote(core.current_vote()));
         }
         let shared = Arc::clone(core);
         let adopted = run_blocking(move || shared.state.snapshots().store_received(&received, header.proof)).await;
@@ -193,7 +193,7 @@ impl Metastore {
         };
         let answer = core.raft.install_full_snapshot(vote, snapshot).await;
         answer
-            .map(|answer| install_snapshot_response(answer.vote))
+            .map(|answer| snapshot_response_from_vote(answer.vote))
             .map_err(|fatal| HandleError::Stopped(fatal.to_string()))
     }
 
@@ -281,6 +281,6 @@ fn stopped_error<E: std::error::Error>(error: E) -> HandleError {
     HandleError::Stopped(error.to_string())
 }
 
-fn install_snapshot_response(vote: crate::raft::Vote) -> InstallSnapshotResponse {
+fn snapshot_response_from_vote(vote: crate::raft::Vote) -> InstallSnapshotResponse {
     InstallSnapshotResponse { response_cbor: encoding::to_bytes(&SnapshotAnswerRow { vote: vote.into() }).into() }
 }

@@ -199,7 +199,7 @@ pub(super) fn show_status(look: &ReadContext<'_>, _: ShowStatusRequest) -> Resul
     Ok(ShowStatusResponse {
         cluster_id: cluster.cluster.into(),
         rules_version: Some(rules_version),
-        upgrade: Some(upgrade::status(node, rows)?),
+        upgrade: Some(upgrade::rules_hold_and_index_progress(node, rows)?),
         lost_item_ids: strongroom_custody::item::loss::list_not_written_off(rows, LOST_NAMED_MAX)?
             .into_iter()
             .map(Into::into)

@@ -45,7 +45,7 @@ pub(super) async fn preview(
 ) -> Result<PreviewEffectResponse, Stop> {
     caller.read_authorized(Act::WhoAmI, (), |_, ()| Ok(())).await?;
     let Some(command) = capture_command_of_call(caller, head, convert::require_field("call", asked.call)?).await else {
-        return Ok(refused_response());
+        return Ok(preview_of_refused_command());
     };
     let _turn = TURN.acquire().await.expect("it is never closed");
     caller.read_authorized(Act::WhoAmI, &command, dry_run_and_compare).await
@@ -83,14 +83,14 @@ async fn capture_command_of_call(caller: &Caller, head: &Request<()>, call: Call
     slot.command()
 }
 
-fn refused_response() -> PreviewEffectResponse {
+fn preview_of_refused_command() -> PreviewEffectResponse {
     PreviewEffectResponse { refused: true, ..Default::default() }
 }
 
 fn dry_run_and_compare(look: &ReadContext<'_>, command: &Command) -> Result<PreviewEffectResponse, Stop> {
     let told =
         completion::with_rows_after_dry_run(look, command, |after| compare_before_and_after(look, command, after))?;
-    Ok(told.unwrap_or_else(refused_response))
+    Ok(told.unwrap_or_else(preview_of_refused_command))
 }
 
 fn compare_before_and_after(

@@ -10,7 +10,7 @@ use strongroom_types::{Cite, time::HOUR_MS};
 use super::prelude::*;
 use crate::{jobs, meter, node::Node, progress::Total};
 
-pub(crate) fn status(node: &Node, rows: &dyn Rows) -> Result<Upgrade, RowError> {
+pub(crate) fn rules_hold_and_index_progress(node: &Node, rows: &dyn Rows) -> Result<Upgrade, RowError> {
     let fillings = indexes::list_unfilled(rows)?.into_iter().map(|(index, Progress { step, steps, millionths })| {
         let left_ms =
             millionths.zip(node.progress.rate_per_hour(Total::Filled(index.name, step))).and_then(|(done, rate)| {

@@ -98,7 +98,7 @@ async fn fill_next_index_page(node: &Node) -> Result<Duration, Refusal> {
 fn export_upgrade_and_snapshot_gauges(node: &Node) -> Result<(), RowError> {
     let view = node.metastore.local_view();
     let rows = view.rows();
-    let upgrade = handlers::upgrade::status(node, &*rows)?;
+    let upgrade = handlers::upgrade::rules_hold_and_index_progress(node, &*rows)?;
     metrics::set_upgrade_gauges(rules::version_in_force(&*rows)?, &upgrade);
     let snapshot = node.metastore.arriving_snapshot().unwrap_or_default();
     metrics::set_snapshot_left_bytes(snapshot.size_bytes.saturating_sub(snapshot.received_bytes));

@@ -23,7 +23,7 @@ use super::arguments::{Pause, Why};
 use super::plans::{self, Plan};
 use super::risks::{
     describe_removed_media, describe_rewrites_and_traffic, describe_slots_without_target, duration_text,
-    show_machine_change_plan, show_risks, time_left_cell,
+    show_losses_survived_by_class, show_machine_change_plan, time_left_cell,
 };
 use crate::show;
 
@@ -239,7 +239,7 @@ async fn check_safe_to_stop(
         if !planned.unknown_nodes.is_empty() {
             page.write_message(msg!("stop-views-unknown", nodes = Joint::Comma.join(&planned.unknown_nodes)));
         }
-        show_risks(page, &planned.risks);
+        show_losses_survived_by_class(page, &planned.risks);
     })?;
     if planned.possible { Ok(()) } else { Err(Failure::failed(msg!("hint-keep-nodes-running"))) }
 }

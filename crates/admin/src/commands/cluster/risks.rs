@@ -35,11 +35,11 @@ pub(crate) fn show_machine_change_plan(globals: &Globals, planned: &PlanMachineR
         }
         catalogue_loss_warnings(planned).for_each(|line| page.write_message(line));
         describe_removed_media(&planned.leaving_media).into_iter().for_each(|line| page.write_message(line));
-        show_risks(page, &planned.risks);
+        show_losses_survived_by_class(page, &planned.risks);
         if planned.risks_afterwards != planned.risks {
             page.write_line("");
             page.write_message(msg!("label-risks-after-change"));
-            show_risks(page, &planned.risks_afterwards);
+            show_losses_survived_by_class(page, &planned.risks_afterwards);
         }
     })
 }
@@ -90,7 +90,7 @@ pub(super) fn describe_removed_media(media: &[RemovedMedium]) -> Vec<Message> {
 }
 
 /// Shows how many more losses the volumes of each class survive.
-pub(crate) fn show_risks(page: &mut Page, risks: &[ClassRisk]) {
+pub(crate) fn show_losses_survived_by_class(page: &mut Page, risks: &[ClassRisk]) {
     let volumes = |risk: &ClassRisk| {
         Joint::Comma.join(describe_counts_by_spares(
             risk.unreadable_volumes,

@@ -16,7 +16,7 @@ use strongroom_topology::NodeKind;
 use strongroom_types::states::KeyPlace;
 use strongroom_types::{DiskId, Joint, Message, limits, msg};
 
-use super::risks::{show_risks, time_left_cell};
+use super::risks::{show_losses_survived_by_class, time_left_cell};
 use super::{line, maintenance, rules, views};
 
 /// After this, the status is shown without the end of the repair.
@@ -55,7 +55,7 @@ pub(super) async fn show(output: Output, client: &Client) -> Result<(), Failure>
         describe_encryption_at_rest(&status.nodes).for_each(|remark| page.write_message(remark));
         page.write_table_if_any(&status.lines, &line::district_link_columns());
         page.write_table_if_any(&status.maintenances, &maintenance::columns());
-        show_risks(page, &status.risks);
+        show_losses_survived_by_class(page, &status.risks);
         page.write_table_if_any(
             &status.nodes.iter().flat_map(disks_taking_no_shards).collect::<Vec<_>>(),
             &columns![it: IdleDisk<'_>;

@@ -106,7 +106,7 @@ pub(super) async fn close(v: &PageRequest) -> Answer {
         Outcome::Mistaken,
     ];
     let outcomes = outcomes.map(|one| (i32::from(one).to_string(), super::outcome_text(v, one))).into();
-    case_form(v, v.translate("case-close-case"))
+    empty_form_for_case_action(v, v.translate("case-close-case"))
         .with_introduction(v.translate("case-close-help"))
         .with_field(Field::dropdown("outcome", v.translate("case-outcome"), outcomes))
         .with_field(Field::text_area("reason", v.translate("case-decision-or-reason")))
@@ -122,7 +122,7 @@ pub(super) async fn close(v: &PageRequest) -> Answer {
 
 pub(super) async fn archive_case(v: &PageRequest) -> Answer {
     let title = v.translate("case-archive-file");
-    case_form(v, title)
+    empty_form_for_case_action(v, title)
         .with_introduction(v.translate("case-archive-help"))
         .with_fields(super::term_fields(v))
         .with_button_label(v.translate("ui-go-on-to-sign"))
@@ -134,14 +134,16 @@ pub(super) async fn archive_case(v: &PageRequest) -> Answer {
 }
 
 pub(super) async fn reopen(v: &PageRequest) -> Answer {
-    case_form(v, v.translate("case-reopen-case")).with_field(Field::reason_text_area(v)).show_until_filled(v)?;
+    empty_form_for_case_action(v, v.translate("case-reopen-case"))
+        .with_field(Field::reason_text_area(v))
+        .show_until_filled(v)?;
     let request =
         ReopenCaseRequest { case_id: v.param_line("id"), reason: v.param_line("reason"), ..Default::default() };
     v.call_and_redirect(request, &case_page_address(v)).await
 }
 
 pub(super) async fn renumber_case(v: &PageRequest) -> Answer {
-    case_form(v, v.translate("case-correct-number"))
+    empty_form_for_case_action(v, v.translate("case-correct-number"))
         .with_field(Field::text("number", v.translate("case-right-number")).with_initial_value(v.param("id")))
         .with_field(Field::reason_text_area(v))
         .show_until_filled(v)?;
@@ -160,7 +162,7 @@ pub(super) async fn offer_transfer(v: &PageRequest) -> Answer {
         .case
         .unwrap_or_default();
     let others = v.unit_choices().into_iter().filter(|(id, _)| *id != case.unit_id).collect();
-    case_form(v, v.translate("case-offer-to-another-unit"))
+    empty_form_for_case_action(v, v.translate("case-offer-to-another-unit"))
         .with_introduction(v.translate("case-transfer-help"))
         .with_field(Field::dropdown("unit", v.translate("case-receiving-unit"), others))
         .with_field(Field::text("document", v.translate("case-number-of-letter")).optional())
@@ -191,7 +193,7 @@ pub(super) async fn decline_or_withdraw_transfer(v: &PageRequest) -> Answer {
     v.call_and_redirect(request, "/cases").await
 }
 
-fn case_form(v: &PageRequest, title: &str) -> Form {
+fn empty_form_for_case_action(v: &PageRequest, title: &str) -> Form {
     Form::new(title, case_page_address(v)).with_introduction(html! { b { (link_by_id(v, "case", v.param("id"))) } })
 }
 

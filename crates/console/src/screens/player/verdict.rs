@@ -51,7 +51,12 @@ struct Choice<'a> {
     further: Vec<Field>,
 }
 
-pub(super) async fn panel_html(v: &PageRequest, seat: &Seat, ways: &Ways, item: &Item) -> Result<Markup, Stop> {
+pub(super) async fn decision_panel_html(
+    v: &PageRequest,
+    seat: &Seat,
+    ways: &Ways,
+    item: &Item,
+) -> Result<Markup, Stop> {
     let (playlist, id) = (&seat.sitting.playlist, hex::encode(&item.item_id));
     let given = playlist.lock_progress().verdicts.get(&item.item_id).copied();
     let back = seat::scope_page_address(&seat.sitting.scope);

@@ -237,7 +237,7 @@ impl Tally {
         tally
     }
 
-    pub(super) fn sum_of_unknown_figure(&self, whose: &Whose, figure: &str) -> u64 {
+    pub(super) fn count_for_unknown_figure_name(&self, whose: &Whose, figure: &str) -> u64 {
         self.later.get(figure).and_then(|counts| counts.get(whose)).copied().unwrap_or(0)
     }
 
@@ -282,7 +282,7 @@ mod tests {
         let tally = Tally::for_month(Month::from_calendar_month(calendar), &[muted]);
         assert_eq!(
             [Whose::ALL, Whose::for_unit("U1"), Whose::for_unit("U2")]
-                .map(|it| tally.sum_of_unknown_figure(&it, "muted")),
+                .map(|it| tally.count_for_unknown_figure_name(&it, "muted")),
             [3, 3, 0]
         );
     }

@@ -94,8 +94,8 @@ impl Compared<'_> {
                 tbody { @for whose in self.row_subjects(v, &[]) { tr {
                     th.person[whose.person.is_some()] scope="row" { (parts::user_text_html(&whose.display_name(v))) }
                     @for figure in &figures { td.number {
-                        (self.now.sum_of_unknown_figure(&whose, figure)) " "
-                        small.before { "(" (self.before.sum_of_unknown_figure(&whose, figure)) ")" }
+                        (self.now.count_for_unknown_figure_name(&whose, figure)) " "
+                        small.before { "(" (self.before.count_for_unknown_figure_name(&whose, figure)) ")" }
                     } }
                 } } }
             } }
@@ -134,7 +134,7 @@ impl Compared<'_> {
             for figure in &later {
                 row.extend(
                     [self.now, self.before]
-                        .map(|tally| Cell::Number(tally.sum_of_unknown_figure(&whose, figure), None)),
+                        .map(|tally| Cell::Number(tally.count_for_unknown_figure_name(&whose, figure), None)),
                 );
             }
         }

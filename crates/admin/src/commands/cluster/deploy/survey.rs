@@ -109,7 +109,7 @@ pub(super) fn survey_machines<'a>(
     output: Output,
     lacking: &[&str],
 ) -> Result<(Vec<Found<'a>>, Vec<String>), Failure> {
-    let parts = inventory_parts(inventory);
+    let parts = list_nodes_consoles_and_people(inventory);
     let (mut found, mut unreached, mut count) = (Vec::new(), Vec::new(), 0);
     for (part, looked) in parts.iter().zip(map_in_parallel(&parts, |part| survey_part(inventory, *part, lacking))) {
         match looked {
@@ -129,13 +129,13 @@ pub(super) fn survey_machines<'a>(
 
 /// The machines after a run, without what [`survey_machines`] has told already.
 pub(super) fn survey_quietly(inventory: &Inventory) -> Vec<Found<'_>> {
-    map_in_parallel(&inventory_parts(inventory), |part| survey_part(inventory, *part, &[]).ok())
+    map_in_parallel(&list_nodes_consoles_and_people(inventory), |part| survey_part(inventory, *part, &[]).ok())
         .into_iter()
         .flatten()
         .collect()
 }
 
-fn inventory_parts(inventory: &Inventory) -> Vec<Part<'_>> {
+fn list_nodes_consoles_and_people(inventory: &Inventory) -> Vec<Part<'_>> {
     let (nodes, consoles) = (inventory.nodes.iter().map(Part::Node), inventory.consoles.iter().map(Part::Console));
     nodes.chain(consoles).chain(inventory.people.iter().map(Part::Person)).collect()
 }
