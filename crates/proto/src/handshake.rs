@@ -1,7 +1,7 @@
 //! What a caller and a node tell each other of their releases, and the node's side of that (`docs/dev/design/upgrades.md`).
 //!
-//! A node refuses a request with a field or a value that it does not know. It gives a caller no state or figure that is
-//! newer than the caller's release.
+//! A node refuses a request with a field or a value that it does not know. It gives a caller no state, figure or task that
+//! is newer than the caller's release.
 
 use std::{fmt, str::FromStr};
 
@@ -10,12 +10,13 @@ use strongroom_types::{Message, Refusal, msg};
 use tonic::metadata::MetadataMap;
 
 use crate::{
+    inbox::InboxEntry,
     report::Counted,
     request::RequestState,
     shape::{self, Edit, Found, Shape},
 };
 
-/// Header of a call: the release whose states and figures the caller understands. Of an answer: the node's release.
+/// Header of a call: the release whose states, figures and tasks the caller understands. Of an answer: the node's release.
 pub const RELEASE_HEADER: &str = "strongroom-release";
 
 /// Header of every answer: the rules version in force.
@@ -48,6 +49,16 @@ pub const NEWER_FIGURES: [(&str, Release); 5] = [
 
 /// Newer figures that were split off an older one, under which earlier callers still get them.
 const SPLIT_FIGURES: [(&str, &str); 1] = [("coverage-unknown", "gaps")];
+
+/// Kinds of tasks that callers of earlier releases do not get in an inbox, since they could not say what to do about them.
+pub const NEWER_TASKS: [(&str, Release); 6] = [
+    ("close-lost", Release::new(0, 4)),
+    ("correct-camera", Release::new(0, 4)),
+    ("refile-items", Release::new(0, 4)),
+    ("try-camera", Release::new(0, 4)),
+    ("file-receipt", Release::new(0, 4)),
+    ("note-ended-request", Release::new(0, 4)),
+];
 
 /// The first two parts of a version. The last part counts fixes, which add nothing to the API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -130,7 +141,8 @@ fn describe_if_unknown(found: &Found<'_>) -> Option<Message> {
 
 /// Whether this caller may get answers as they are.
 pub(crate) fn needs_no_downgrade(caller: Release) -> bool {
-    let changes = NEWER_STATES.iter().map(|state| state.since).chain(NEWER_FIGURES.map(|(_, since)| since));
+    let named = NEWER_FIGURES.iter().chain(&NEWER_TASKS).map(|(_, since)| *since);
+    let changes = NEWER_STATES.iter().map(|state| state.since).chain(named);
     changes.max().is_none_or(|newest| newest <= caller)
 }
 
@@ -140,16 +152,32 @@ pub(crate) fn downgrade_answer_for_caller(shape: &'static Shape, answer: &[u8], 
         if let Some((enumeration, value)) = found.enum_value() {
             return Edit::Set(downgrade_enum_value(caller, enumeration.name, value));
         }
-        let is_count = found.nested_message_shape().is_some_and(|shape| shape.name == "strongroom.report.v1.Counted");
-        let Some(counted) = is_count.then(|| Counted::decode(found.contents).ok()).flatten() else { return Edit::Keep };
-        if !NEWER_FIGURES.iter().any(|(newer, since)| *newer == counted.figure && caller < *since) {
-            return Edit::Keep;
-        }
-        match SPLIT_FIGURES.iter().find(|(newer, _)| *newer == counted.figure) {
-            Some((_, older)) => Edit::Replace(Counted { figure: (*older).to_owned(), ..counted }.encode_to_vec()),
-            None => Edit::Drop,
+        match found.nested_message_shape().map(|shape| shape.name) {
+            Some("strongroom.report.v1.Counted") => downgrade_figure(found.contents, caller),
+            Some("strongroom.inbox.v1.InboxEntry") => drop_task_if_newer(found.contents, caller),
+            Some(_) | None => Edit::Keep,
         }
     })
+}
+
+fn downgrade_figure(encoded: &[u8], caller: Release) -> Edit {
+    let Ok(counted) = Counted::decode(encoded) else { return Edit::Keep };
+    if !is_newer_than_caller(&NEWER_FIGURES, &counted.figure, caller) {
+        return Edit::Keep;
+    }
+    match SPLIT_FIGURES.iter().find(|(newer, _)| *newer == counted.figure) {
+        Some((_, older)) => Edit::Replace(Counted { figure: (*older).to_owned(), ..counted }.encode_to_vec()),
+        None => Edit::Drop,
+    }
+}
+
+fn drop_task_if_newer(encoded: &[u8], caller: Release) -> Edit {
+    let is_newer = InboxEntry::decode(encoded).is_ok_and(|task| is_newer_than_caller(&NEWER_TASKS, &task.kind, caller));
+    if is_newer { Edit::Drop } else { Edit::Keep }
+}
+
+fn is_newer_than_caller(newer: &[(&str, Release)], name: &str, caller: Release) -> bool {
+    newer.iter().any(|(listed, since)| *listed == name && caller < *since)
 }
 
 fn downgrade_enum_value(caller: Release, enumeration: &str, value: i32) -> i32 {

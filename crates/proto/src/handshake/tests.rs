@@ -5,6 +5,7 @@ use crate::{
     access::ReadRequest,
     backup::TakeBackupRequest,
     hold::{PreviewHoldRequest, Query, Scope},
+    inbox::{ListInboxRequest, ListInboxResponse},
     ingest::UploadRequest,
     report::{ListFiguresRequest, ListFiguresResponse},
     request::{ListRequestsRequest, ListRequestsResponse, Request, SubmitRequestRequest},
@@ -70,6 +71,18 @@ fn a_caller_gets_no_state_or_figure_that_is_newer_than_its_release() {
     assert_eq!(downgraded_answer::<ListFiguresRequest>(&split, Release::OWN), split);
     assert_eq!(downgraded_answer::<ListFiguresRequest>(&split, Release::UNSAID), figures(&["gaps", "gaps"]));
     assert!(needs_no_downgrade(Release::OWN) && !needs_no_downgrade(Release::new(0, 2)));
+}
+
+#[test]
+fn a_caller_gets_no_task_that_is_newer_than_its_release() {
+    let inbox = |kinds: &[&str]| {
+        let task = |kind: &&str| InboxEntry { kind: (*kind).to_owned(), ..InboxEntry::default() };
+        let entries: Vec<_> = kinds.iter().map(task).collect();
+        ListInboxResponse { waiting: entries.clone(), entries, ..Default::default() }
+    };
+    let now = inbox(&["note-ended-request", "carry-out"]);
+    assert_eq!(downgraded_answer::<ListInboxRequest>(&now, Release::OWN), now);
+    assert_eq!(downgraded_answer::<ListInboxRequest>(&now, Release::UNSAID), inbox(&["carry-out"]));
 }
 
 #[test]
