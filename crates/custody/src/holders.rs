@@ -5,7 +5,7 @@
 //!  a holder reports a copy ─► the standing of its bytes, or two offices, give it an order ─► the holder asks, acts and reports
 //! ```
 //! A copy is known by its digest, because a station has it before any item does. No rule has to remember the orders:
-//! [`crate::apply_and_assert_invariants()`] sees whose standing a command changes, and `follow` brings them in line.
+//! [`crate::apply()`] sees whose standing a command changes, and `follow` brings them in line.
 
 pub mod decisions;
 pub mod parts;

@@ -1,6 +1,6 @@
 //! Indexes: tables that follow from other tables. Each is declared once here.
 //!
-//! [`crate::apply_and_assert_invariants()`] shows every index the rows that a command changes, so no rule has to remember it. Each tick has it fill
+//! [`crate::apply()`] shows every index the rows that a command changes, so no rule has to remember it. Each tick has it fill
 //! a page from the rows that are older than the index. Between ticks the leader adds pages with [`FillIndex`]. Filling an
 //! index again gives the same rows.
 

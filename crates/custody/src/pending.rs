@@ -1,6 +1,6 @@
 //! An index of the rows that may be somebody's task, so that an inbox costs as much as is open, and not as much as was ever done.
 //!
-//! No rule has to remember it: [`crate::apply_and_assert_invariants()`] sees which rows a command changes. A row that is listed is only a candidate, and
+//! No rule has to remember it: [`crate::apply()`] sees which rows a command changes. A row that is listed is only a candidate, and
 //! the inbox still asks the rules. Most rows say by themselves whether they are open. An activity does not, so any change to it or
 //! to its items lists it, and a later tick removes it if its report lacks nothing. A change to a unit or a profile
 //! lists all recent activities again.

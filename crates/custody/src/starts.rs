@@ -1,6 +1,6 @@
 //! What reports count, by when it began. A report on a past month then reads that month, and not all that was entered since.
 //!
-//! Stored items are found by their cards. [`crate::apply_and_assert_invariants()`] lists the activities and the traces that a command changes.
+//! Stored items are found by their cards. [`crate::apply()`] lists the activities and the traces that a command changes.
 
 use std::{collections::BTreeMap, ops::Bound};
 

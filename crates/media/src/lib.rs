@@ -1,8 +1,8 @@
 //! Finds a file's type, length and time of recording.
 //!
-//! [`probe`] reads what the content says. [`describe`] weighs that against the name, the file system and what people
-//! typed, and keeps the source of each fact. Neither fails: what they cannot establish is unknown. Reading is bounded in
-//! bytes, calls and memory, whatever the file claims of itself.
+//! [`probe_content`] reads what the content says. [`decide_file_facts`] weighs that against the name, the file system
+//! and what people typed, and keeps the source of each fact. Neither fails: what they cannot establish is unknown.
+//! Reading is bounded in bytes, calls and memory, whatever the file claims of itself.
 
 mod audio;
 mod chapter;

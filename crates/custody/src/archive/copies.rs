@@ -1,6 +1,6 @@
 //! Where each item is in each archive, and which items wait.
 //!
-//! No rule has to remember these tables: [`crate::apply_and_assert_invariants()`] sees which items a command seals, loses or takes out, and `follow`
+//! No rule has to remember these tables: [`crate::apply()`] sees which items a command seals, loses or takes out, and `follow`
 //! brings them in line.
 
 use std::collections::{BTreeMap, BTreeSet};

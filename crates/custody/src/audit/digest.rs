@@ -1,6 +1,6 @@
 //! The retention digest (rule C3): once an hour a record commits to every row that decides how long anything is kept.
 //!
-//! [`crate::apply_and_assert_invariants()`] keeps the sum ([`SetHash`]) as rows change, in the entry that changes them, so that the hourly record
+//! [`crate::apply()`] keeps the sum ([`SetHash`]) as rows change, in the entry that changes them, so that the hourly record
 //! costs the same for ten items and for a million. The sum is a row itself: it goes with snapshots, and every replica has
 //! the same. A digest says how the rows stood after every record before its own. [`crate::audit::replay`] makes them anew.
 

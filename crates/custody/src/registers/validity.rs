@@ -3,7 +3,7 @@
 //! | it ends when | asked by |
 //! |---|---|
 //! | its signer is revoked, disowns it or loses the key, or a restore comes after it | [`why_decision_ended`] |
-//! | it lapses | its own term, such as [`RoleStepRow::may_still_take_second_step`] |
+//! | it lapses | its own term, such as `RoleStepRow::may_still_take_second_step` |
 //! | a restriction reaches its items after it was given | [`crate::keeping::RestrictionsAndClass::find_restriction_after_decision`] |
 //! | what it rests on ends | the same test, of that |
 //!

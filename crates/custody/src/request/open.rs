@@ -1,4 +1,4 @@
-//! Has each open request keep its items. No rule has to remember that: [`crate::apply_and_assert_invariants()`] sees which requests a command changes.
+//! Has each open request keep its items. No rule has to remember that: [`crate::apply()`] sees which requests a command changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 

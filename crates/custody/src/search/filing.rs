@@ -5,7 +5,7 @@
 //!  POSTINGS   digest of it, position     who has this text
 //!  CARDS      unit, position             all texts of one item
 //! ```
-//! No rule has to remember them: [`crate::apply_and_assert_invariants()`] sees which rows a command changes, and files those items anew. The entry that takes
+//! No rule has to remember them: [`crate::apply()`] sees which rows a command changes, and files those items anew. The entry that takes
 //! an item away also takes its card, and every text that no other item has.
 
 use std::collections::{BTreeMap, BTreeSet};

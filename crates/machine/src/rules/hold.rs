@@ -3,7 +3,7 @@
 //! The earlier release must be able to apply every entry meanwhile, so a hold can be no command of its own. Nodes that
 //! hold report the version in force as their newest, and note the decision in a label of their registration. Each node
 //! copies the newest decision that it finds, so a hold outlasts the node that took it (`docs/dev/design/upgrades.md`).
-//! Where no node could hold yet, the first decision is a [`to_notice`].
+//! Where no node could hold yet, the first decision is a [`notice`].
 
 use std::collections::BTreeMap;
 
